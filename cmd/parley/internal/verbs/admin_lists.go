@@ -21,7 +21,7 @@ import (
 	"parley/core/replica"
 )
 
-// What administrators see of the whole cluster: accounts, rooms and settings.
+// This file implements the administrators' cluster-wide lists of accounts, rooms and settings.
 
 type userJSON struct {
 	V       int      `json:"v"`
@@ -115,7 +115,7 @@ func listAccounts(
 func listAllRooms(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 	rooms, err := allRooms(ctx, s)
 	for i, line := range overview.RoomLines(rooms) {
-		rooms[i].Owners = append([]string{}, rooms[i].Owners...) // JSON has no null for it
+		rooms[i].Owners = append([]string{}, rooms[i].Owners...) // encode as [], not null
 		r.Add(roomOverviewJSON{1, "room_overview", rooms[i]}, safe.Text(line))
 	}
 	return r, err
@@ -138,7 +138,7 @@ func allRooms(ctx context.Context, s *cluster.Session) (all []chat.RoomOverview,
 func setCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args:    args(cobra.MaximumNArgs(2)),
-		Aliases: []string{"set"}, // as parleyd has it
+		Aliases: []string{"set"}, // matches parleyd set
 		Long: `Show all cluster settings, or only the setting NAME. Pass a VALUE to change the
 setting. Only administrators can use this command.`,
 		RunE: func(cmd *cobra.Command, list []string) error { return runSingle(cmd.Context(), a, settings(list)) },
@@ -156,7 +156,7 @@ func typedSet(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return d.Run(settings(words))
 }
 
-// settings takes nothing, a name, or a name and its new value.
+// settings returns a job that lists all settings (no words), shows one (a name) or changes one (a name and a value).
 func settings(words []string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		reply, err := s.Query(ctx, replica.ListSettings{}, problem.Details{})

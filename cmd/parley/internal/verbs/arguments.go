@@ -13,25 +13,26 @@ import (
 	"parley/cmd/parley/internal/problem"
 )
 
-// takesText marks the commands whose last arguments are text: anything may stand there. Its value is what comes before.
+// takesText is the annotation key for commands whose last arguments are free text. Its value is the usage of the
+// arguments that precede the text.
 const takesText = "text"
 
-// keepsDashes marks those of them that get a "--" behind their first argument as an argument, because it shows where
-// the text begins.
+// keepsDashes is the annotation key for free-text commands that receive a "--" after their first argument as an
+// argument, because it marks where the text begins.
 const keepsDashes = "dashes"
 
-// flagLike is what is meant as a flag, known or not: -5, "->" and what has a space in it are not.
+// flagLike matches arguments that look like a flag, known or not. It excludes -5, "->" and anything with a space.
 var flagLike = regexp.MustCompile(`^--?[A-Za-z][A-Za-z0-9-]*(=\S*)?$`)
 
-// separate puts the flags of such a command first, and its text behind a "--", where no part of it can be
-// taken for a flag.
+// separate reorders the arguments of a free-text command: first the flags, then "--", then the text, so that no part of
+// the text is parsed as a flag.
 func separate(root *cobra.Command, args []string, atTerminal bool) []string {
 	cmd, rest, err := root.Find(args)
 	if err != nil || cmd.Annotations[takesText] == "" {
 		return args
 	}
 	cmd.InitDefaultHelpFlag()
-	cmd.InheritedFlags() // so that Flags has them
+	cmd.InheritedFlags() // merges the inherited flags into cmd.Flags()
 	flags := strings.Fields(cmd.CommandPath())[1:]
 	text := []string{"--"}
 	mayExclude := cmd.Flags().Lookup(forgivingFlag) != nil && willForgive(args, atTerminal)
@@ -49,9 +50,11 @@ func separate(root *cobra.Command, args []string, atTerminal bool) []string {
 		case valueFollows && len(rest) > 0:
 			flags = append(flags, arg, rest[0])
 			rest = rest[1:]
-		case valueFollows: // it is missing, and "--" must not be taken for it
+		case valueFollows:
+			// The value is missing. Omit "--", which would be parsed as the value.
 			return append(flags, arg)
-		case mayExclude && !known && flagLike.MatchString(arg) && arg[1] != '-': // parley search invoice -draft
+		case mayExclude && !known && flagLike.MatchString(arg) && arg[1] != '-':
+			// This is an excluded search term, as in "parley search invoice -draft".
 			flags = append(flags, "--"+forgivingFlag)
 			text = append(text, arg)
 		case known || flagLike.MatchString(arg):
@@ -90,7 +93,7 @@ func knownFlag(flags *pflag.FlagSet, arg string) (known, valueFollows bool) {
 	return true, false
 }
 
-// args makes wrong usage of what cobra finds wrong with the arguments.
+// args wraps a cobra argument validator so that its errors become usage errors.
 func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, list []string) error {
 		err := check(cmd, list)
@@ -108,8 +111,8 @@ func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 	}
 }
 
-// noneEmpty is for commands in which an argument that is left out means something wider, or a default. An empty one is
-// most likely a shell variable that is not set, so it must not mean that.
+// rejectEmptyArgs is a validator for commands in which an omitted argument selects a default or a wider scope. An empty
+// argument is probably an unset shell variable, so it must not count as omitted.
 func noneEmpty(cmd *cobra.Command, list []string) error {
 	if slices.Contains(list, "") {
 		return wrongArguments(cmd, "an argument is empty")
@@ -123,12 +126,12 @@ func wrongArguments(cmd *cobra.Command, text string) error {
 		Hint: cmd.CommandPath() + " --help"}
 }
 
-// tooFew reports whether a command that does not take n arguments takes a few more.
+// tooFew reports whether a command that rejects n arguments would accept up to three more.
 func tooFew(check cobra.PositionalArgs, cmd *cobra.Command, n int) bool {
 	return slices.ContainsFunc([]int{1, 2, 3}, func(more int) bool { return check(cmd, make([]string, n+more)) == nil })
 }
 
-// noArgs is for commands behind which only another command may stand.
+// noArgs is the validator for commands that can be followed only by a subcommand.
 func noArgs(_ *cobra.Command, list []string) error {
 	if len(list) > 0 {
 		return problem.Usage("there is no command %q", list[0]) // Run adds suggestions
@@ -136,7 +139,7 @@ func noArgs(_ *cobra.Command, list []string) error {
 	return nil
 }
 
-// badFlag is what pflag says of a flag, and what may have been meant.
+// badFlag converts a pflag error into a usage error, with a hint about what the user may have meant.
 func badFlag(cmd *cobra.Command, err error) error {
 	p := problem.Usage("%s", err)
 	p.Hint = cmd.CommandPath() + " --help"

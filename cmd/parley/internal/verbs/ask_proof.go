@@ -15,9 +15,10 @@ import (
 	"parley/core/chat"
 )
 
-// How single commands ask for more than a password. Line mode does the same in linemode/code_prompt.go.
+// This file prompts one-shot commands for 2FA codes and browser authentication. Line mode has its own prompts.
 
-// codeFlag declares --code. A code may stand on a command line, because it works only once, and only with the password.
+// codeFlag declares --code. A 2FA code is safe on a command line, because it works only once and only with the
+// password.
 func codeFlag(cmd *cobra.Command, p *cluster.Proof) {
 	cmd.Flags().StringVar(&p.Code, "code", "",
 		"`CODE` from your authenticator app, or a recovery code (default: prompt if required)")
@@ -34,7 +35,7 @@ func proofFlags(cmd *cobra.Command, p *cluster.Proof) {
 	cmd.MarkFlagsMutuallyExclusive("code", "browser")
 }
 
-// orBrowser asks for the account's present password, unless the person goes through a browser.
+// orBrowser prompts for the account's current password, unless the user authenticates in a browser.
 func (p *passwords) orBrowser(ctx context.Context, s *cluster.Session, proof *cluster.Proof) (string, error) {
 	policy, err := s.Policy(ctx)
 	if err != nil || policy.OpenAuth || proof.Browser {
@@ -52,7 +53,8 @@ func (p *passwords) orBrowser(ctx context.Context, s *cluster.Session, proof *cl
 	return password, err
 }
 
-// withCodes repeats try with another c.Proof, while a code can help and a person is there to type it.
+// withCodes calls try. While it fails for lack of a valid 2FA code and standard input is a terminal, withCodes prompts
+// for a code, stores it in c.Proof and retries.
 func withCodes(ctx context.Context, s *cluster.Session, c *cluster.Login, try func() error) error {
 	for {
 		err := try()
@@ -81,13 +83,13 @@ func askCode(ctx context.Context, s *cluster.Session, q *cluster.CodeQuestion) (
 	return proof, err
 }
 
-// prover holds the flags of a command that needs a fresh proof.
+// reauthenticator holds the flags of a command that requires recent authentication.
 type prover struct {
 	passwords
 	proof cluster.Proof
 }
 
-// provingCommand makes such a command, with n arguments.
+// reauthCommand creates a command that takes n arguments and requires recent authentication.
 func provingCommand(
 	a *app.App, n int, long string,
 	job func(context.Context, *cluster.Session, *prover, []string) (cluster.JobResult, error),
@@ -108,12 +110,12 @@ func provingCommand(
 	return cmd
 }
 
-// whenAsked calls do. If the cluster wants a fresh proof, it gives one and calls do again.
+// retryWithReauth calls do. If the cluster requires recent authentication, it reauthenticates and calls do again.
 func (p *prover) whenAsked(ctx context.Context, s *cluster.Session, do func() error) error {
 	if err := do(); !problem.HasCode(err, string(chat.ProofNeeded)) {
 		return err
 	}
-	if p.flag() == "" { // or a question comes without a reason
+	if p.flag() == "" { // explain the prompt that follows
 		s.Note("first confirm that it is you, %s", s.Profile.Device.Account)
 	}
 	c := cluster.Login{Proof: p.proof}
@@ -127,7 +129,8 @@ func (p *prover) whenAsked(ctx context.Context, s *cluster.Session, do func() er
 	return do()
 }
 
-// remind tells an account that it lacks the link or the second factor which the team has required since its login.
+// remind warns the user if the account is missing an SSO link or 2FA that the team has made mandatory since the user
+// signed in.
 func remind(s *cluster.Session, me chat.Identity) {
 	switch {
 	case me.MustLink:

@@ -47,7 +47,7 @@ The exit code is 1 if any message is missing.`,
 func audit(ctx context.Context, s *cluster.Session, resend, dismiss bool) error {
 	f, err := s.CompareReceipts(ctx, s.Link)
 	if err != nil {
-		// the old servers may be gone for good, or have new keys
+		// After a restore, the old servers may be gone permanently or have new keys.
 		if p := *problem.From(err); p.Exit == exit.NotApplied {
 			p.Hint = "if the cluster was restored, first run parley join with a new invite. Otherwise: " + p.Hint
 			return &p
@@ -80,7 +80,7 @@ func audit(ctx context.Context, s *cluster.Session, resend, dismiss bool) error 
 	return failed
 }
 
-// resendMessage sends a message again. Its key makes that happen once, even after a crash.
+// resendMessage resends a lost message. An idempotency key prevents a duplicate, even after a crash.
 func resendMessage(ctx context.Context, s *cluster.Session, r profile.Receipt, resent cluster.Resent) error {
 	if r.Body == "" {
 		return &problem.Error{Exit: exit.No, Class: "rejected", Text: "the version that sent it kept no text",
@@ -94,9 +94,11 @@ func resendMessage(ctx context.Context, s *cluster.Session, r profile.Receipt, r
 	if err != nil {
 		return err
 	}
-	key := fmt.Sprintf("parley audit %d %d %s", r.Epoch, r.Pos, r.Chain) // after a rollback, a position is used again
+	// The key includes the chain checksum because log positions are reused after a rollback.
+	key := fmt.Sprintf("parley audit %d %d %s", r.Epoch, r.Pos, r.Chain)
 	reply, err := s.Await(ctx, client.Request{Command: cmd, Key: key, Patient: true}, problem.Details{Name: r.To}, nil)
-	// a run that crashed has sent it, and found its thread or group in another state
+	// An earlier run sent the message and crashed. Its command differed because the thread or group DM was in another
+	// state.
 	if errors.Is(err, client.ErrKeyUsed) {
 		return nil
 	}

@@ -74,7 +74,7 @@ func changeBlock(ctx context.Context, s *cluster.Session, name string, cmd chat.
 		safe.Text(name)+" is "+state+".")
 }
 
-// listBlocked lists whom the account has blocked.
+// listBlocked prints the users that the account has blocked.
 func listBlocked(ctx context.Context, s *cluster.Session) error {
 	if err := allKnowBlocks(ctx, s); err != nil {
 		return err
@@ -93,7 +93,8 @@ func listBlocked(ctx context.Context, s *cluster.Session) error {
 	return nil
 }
 
-// allKnowBlocks looks for a server that could not even read what is asked: it would only end the connection.
+// requireBlockSupport returns an error if any server predates blocking. Such a server can't decode the request and
+// would just close the connection.
 func allKnowBlocks(ctx context.Context, s *cluster.Session) error {
 	for _, server := range s.Link.Status(ctx) {
 		if server.Err == nil && server.Level == 0 {

@@ -15,7 +15,7 @@ import (
 	"parley/realnet/trust"
 )
 
-// botVerbs are the rows of the table for the accounts of programs.
+// botVerbs are the command table's entries for bot accounts.
 var botVerbs = []verb{
 	{use: "bot", short: "Manage bot accounts and tokens (admin)", group: groupAdministration, command: parentCommand,
 		line: `\bot WHAT [NAME]`, help: "manage bots: create, list, set, token or revoke",
@@ -44,8 +44,9 @@ messages are kept. To issue a new token, run parley bot token NAME.`)},
 
 type botJSON struct {
 	V int    `json:"v"`
-	T string `json:"t"` // bot
-	// created, token set, revoked, set; pending: nobody knows yet whether the token is in force
+	T string `json:"t"` // always "bot"
+	// State is "created", "token set", "revoked", "set", or "pending" if it is not yet known whether the token is
+	// valid.
 	State string   `json:"state"`
 	Name  string   `json:"name"`
 	UID   chat.UID `json:"uid,omitempty"`
@@ -137,7 +138,7 @@ func listBots(ctx context.Context, s *cluster.Session) (cluster.JobResult, error
 	return r, err
 }
 
-// addBotDetails continues the last line.
+// addBotDetails appends a bot's details to the last line of r.
 func addBotDetails(r *cluster.JobResult, a chat.Account) {
 	for _, line := range overview.BotDetails(a) {
 		r.Lines[len(r.Lines)-1].Text += "\n" + safe.Text(line)
@@ -156,7 +157,7 @@ func replaceToken(name string) cluster.Job {
 	})
 }
 
-// giveToken draws a token, has the command with its hash decided, and shows the token.
+// issueToken returns a job that generates a token, commits a command containing its hash, and prints the token.
 func giveToken(name, state string, command func(chat.InviteHash) chat.Command) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		token, hash := trust.NewToken()
@@ -173,7 +174,8 @@ func giveToken(name, state string, command func(chat.InviteHash) chat.Command) c
 		default:
 			r.Notes = []string{overview.TokenNote(name)}
 		}
-		r.Add(made, token) // no Pos: --quiet prints it too
+		// r.Pos stays zero so that --quiet still prints the token.
+		r.Add(made, token)
 		return r, nil
 	}
 }

@@ -22,9 +22,10 @@ import (
 	"parley/core/replica"
 )
 
-// Stars, closed conversations and saved messages. They belong to the account, so the page has them too.
+// This file implements stars, closed conversations and saved messages. These preferences are stored in the account, so
+// the web app shares them.
 
-// choiceVerbs are the rows of the table for them.
+// preferenceVerbs are the command table's entries for sidebar preferences and saved messages.
 var choiceVerbs = []verb{
 	conversationRow(star, verb{use: "star CONV", short: "Star a conversation to keep it at the top of the sidebar",
 		line: `\star [#ROOM|@NAME]`, help: "star the current or named conversation"}),
@@ -55,7 +56,8 @@ var choiceVerbs = []verb{
 		line: `\saved`, help: "list saved messages", section: linemode.ForList, typed: typedSaved},
 }
 
-// conversationRow completes the row of a verb that takes one conversation. In line mode that of the prompt will do.
+// conversationVerb fills in the table entry of a command that takes one conversation. In line mode, the argument
+// defaults to the current conversation.
 func conversationRow(job func(name string) cluster.Job, v verb) verb {
 	v.group = groupList
 	v.section = linemode.ForList
@@ -78,7 +80,7 @@ func conversationRow(job func(name string) cluster.Job, v verb) verb {
 	return v
 }
 
-// listRow completes the row of a verb that takes nothing.
+// listVerb fills in the table entry of a command that takes no arguments.
 func listRow(job cluster.Job, v verb) verb {
 	v.group = groupList
 	v.section = linemode.ForList
@@ -125,7 +127,8 @@ func reopen(name string) cluster.Job {
 	})
 }
 
-// chooseFor changes a choice about one of the account's conversations. text has a place for its address.
+// setPreference returns a job that changes a preference for one of the account's conversations. text is the
+// confirmation message, with a %s for the conversation's address.
 func chooseFor(name, state, text string, choice func(*chat.Summary) chat.SetChoice) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		if err := cluster.CheckConversation(name); err != nil {
@@ -151,10 +154,10 @@ func chooseFor(name, state, text string, choice func(*chat.Summary) chat.SetChoi
 	}
 }
 
-// listedJSON is a conversation about which the account has made a choice.
+// conversationPrefsJSON is the JSON output for a starred or closed conversation.
 type listedJSON struct {
 	V       int    `json:"v"`
-	T       string `json:"t"` // conversation
+	T       string `json:"t"` // always "conversation"
 	Conv    string `json:"conv"`
 	Starred bool   `json:"starred"`
 	Closed  bool   `json:"closed"`
@@ -189,12 +192,12 @@ func listChosen(
 	return r, err
 }
 
-// filterJSON says whether the list of conversations leaves out what is read.
+// onlyUnreadJSON is the JSON output that says whether the sidebar hides conversations with no unread messages.
 type filterJSON struct {
 	V   int    `json:"v"`
-	T   string `json:"t"` // only_unread
+	T   string `json:"t"` // always "only_unread"
 	On  bool   `json:"on"`
-	Pos uint64 `json:"pos,omitempty"` // of a change
+	Pos uint64 `json:"pos,omitempty"` // log position, if the setting was changed
 }
 
 func onlyUnreadCommand(a *app.App) *cobra.Command {
@@ -245,12 +248,13 @@ func onlyUnread(word string) (cluster.Job, error) {
 func saveMessage(m messageRef) cluster.Job   { return setSaved(m, true) }
 func unsaveMessage(m messageRef) cluster.Job { return setSaved(m, false) }
 
-// typedSave is \save and \unsave.
+// typedSave handles \save and \unsave in line mode.
 func typedSave(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return typedAbout(d, c, "", func(m messageRef, _ []string) cluster.Job { return setSaved(m, c.Verb == "save") })
 }
 
-// setSaved looks a message up before it saves it, because servers take any number in a choice.
+// setSaved returns a job that saves or unsaves a message. It checks that a message exists before saving it, because
+// servers don't validate sequence numbers in preferences.
 func setSaved(m messageRef, saved bool) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		_, seq, err := m.find(ctx, s)

@@ -16,14 +16,15 @@ import (
 	"parley/core/chat"
 )
 
-// cleanedJSON says what a command that cleans up has done.
+// cleanedJSON is the JSON output of "room clean" and "room leave-all".
 type cleanedJSON struct {
 	V           int    `json:"v"`
 	T           string `json:"t"`
-	Rooms       uint64 `json:"rooms"`       // archived
-	Memberships uint64 `json:"memberships"` // ended
+	Rooms       uint64 `json:"rooms"`       // number of rooms archived
+	Memberships uint64 `json:"memberships"` // number of memberships removed
 	Pos         uint64 `json:"pos"`
-	Spared      uint64 `json:"spared,omitempty"` // groups and private rooms that keep their members
+	// Spared is the number of group DMs and private rooms that kept their members.
+	Spared uint64 `json:"spared,omitempty"`
 }
 
 func cleanRoomsCommand(a *app.App) *cobra.Command {
@@ -92,7 +93,7 @@ func stayedNote(groups uint64) string {
 		", because a group would close for everybody. You can mute it instead"
 }
 
-// nameOrFlag gives the one argument, or nothing if a flag takes its place.
+// nameOrFlag returns the account name argument, or "" if the flag is set instead. Exactly one of the two is required.
 func nameOrFlag(cmd *cobra.Command, list []string, set bool, flag string) (string, error) {
 	name := strings.TrimPrefix(strings.Join(list, ""), "@")
 	switch {
@@ -105,7 +106,7 @@ func nameOrFlag(cmd *cobra.Command, list []string, set bool, flag string) (strin
 	return name, nil
 }
 
-// cleanUp repeats a command until it has nothing left to do.
+// cleanUp returns a job that resubmits cmd until it changes nothing, and reports the totals.
 func cleanUp(cmd chat.Command, name string, spared func(uint64) string, words func(cleanedJSON) string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		did := cleanedJSON{V: 1, T: "cleaned"}

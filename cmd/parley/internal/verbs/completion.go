@@ -17,16 +17,16 @@ import (
 	"parley/core/replica"
 )
 
-// What a shell offers when somebody presses Tab. cobra knows the commands and flags; here are names, profiles and
-// choices. Nothing here may ask a question or take long: what is not known in time is not offered.
+// This file implements shell completion of names, profiles and flag values. Cobra completes commands and flags.
+// Completion must never prompt or be slow, so results that don't arrive in time are omitted.
 
-// tabPatience is how long the servers have to name people.
+// completionTimeout is how long completion waits for the servers.
 const tabPatience = 700 * time.Millisecond
 
-// completer finds what to offer.
+// completer computes shell completion candidates.
 type completer struct{ *app.App }
 
-// completeArguments completes what stands behind a command that takes these arguments.
+// completeArguments returns the completion function for a command that takes the given kinds of arguments.
 func (a completer) completeArguments(kinds []argument, words []string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, list []string, begun string) ([]string, cobra.ShellCompDirective) {
 		kind := kinds[min(len(list), len(kinds)-1)]
@@ -57,7 +57,7 @@ func (a completer) completeArguments(kinds []argument, words []string) cobra.Com
 	}
 }
 
-// emojiOnTab completes the name of an emoji, with its colons if the first one is typed.
+// emoji completes an emoji name, adding both colons if the user typed the first.
 func (a completer) emojiOnTab(cmd *cobra.Command, begun string, withStandard bool) (names []string) {
 	prefix, colons := strings.CutPrefix(begun, ":")
 	if a.Configure(cmd.Flags()) == nil {
@@ -74,7 +74,7 @@ func (a completer) emojiOnTab(cmd *cobra.Command, begun string, withStandard boo
 	return names
 }
 
-// people completes names of accounts, also the last one of a group, and behind a # those of rooms.
+// people completes an account name, the last name in a group DM address, or a room name after a #.
 func (a completer) people(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
 	if a.Configure(cmd.Flags()) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
@@ -84,10 +84,10 @@ func (a completer) people(cmd *cobra.Command, _ []string, begun string) ([]strin
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
-// connected calls ask with a session, unless nobody is logged in.
+// withSession calls ask with a connected session. It does nothing if the profile is not signed in or can't connect.
 func (a completer) connected(ctx context.Context, ask func(context.Context, *cluster.Session)) {
 	if _, err := os.Stat(a.Dirs.File(a.Settings.Profile, "device")); err != nil {
-		return // nobody is logged in, and nothing shall be made for that
+		return // not signed in: avoid creating a profile
 	}
 	s, err := cluster.Open(a.App)
 	if err != nil || !s.Profile.Device.Known() {
@@ -95,7 +95,7 @@ func (a completer) connected(ctx context.Context, ask func(context.Context, *clu
 	}
 	a.Settings.Stale = true
 	a.Settings.Quiet = true
-	s.HoldOutbox = true // what waits in the outbox is not sent by a Tab
+	s.HoldOutbox = true // completion must not flush the outbox
 	if err := s.Connect(); err != nil {
 		return
 	}
@@ -115,14 +115,15 @@ func namesOnTab(ctx context.Context, s *cluster.Session, begun string) (names []
 	prefix := strings.TrimPrefix(begun[strings.LastIndexByte(begun, ',')+1:], "@")
 	at := begun[:len(begun)-len(prefix)]
 	_ = s.Names(ctx, replica.List{Prefix: prefix}, cluster.NamesPage, func(name string) error {
-		// a shell drops what does not begin as typed
+		// Keep the typed prefix exactly, because shells discard candidates that don't start with it.
 		names = append(names, at+prefix+name[min(len(prefix), len(name)):])
 		return nil
 	})
 	return names
 }
 
-// userGroups completes the name of a user group, with an @ or without. A shell that can also shows who is in it.
+// userGroups completes a user group name, with or without the @. Shells that support descriptions also show its
+// members.
 func (a completer) userGroups(cmd *cobra.Command, begun string) (names []string) {
 	if a.Configure(cmd.Flags()) != nil {
 		return nil
@@ -138,7 +139,7 @@ func (a completer) userGroups(cmd *cobra.Command, begun string) (names []string)
 	return names
 }
 
-// rooms completes the name of a room, with a # or without.
+// rooms completes a room name, with or without the #.
 func (a completer) rooms(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
 	names, directive := a.people(cmd, nil, format.Room(begun))
 	for i := range names {
@@ -156,7 +157,7 @@ func (a completer) profiles(cmd *cobra.Command, _ []string, _ string) ([]string,
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
-// choices are what flags that take a word know.
+// flagValues maps flag names to their completion candidates.
 var choices = map[string][]string{
 	"color": {"auto", "always", "never"}, "notify": {"off", "bell", "desktop"}, "from": {"cursor", "now"},
 	"wait": {"applied"},
@@ -165,8 +166,8 @@ var choices = map[string][]string{
 
 var timesOnTab = []string{"20m", "1h", "noon", "tomorrow", "monday"}
 
-// completeFlags says what may stand behind the flags of a command and of those below it. Where neither a file nor
-// anything else is known to be meant, nothing is offered.
+// completeFlags registers completion for the flags of cmd and its subcommands. A flag that takes neither a file nor a
+// known kind of value gets no candidates.
 func (a completer) completeFlags(cmd *cobra.Command) {
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		complete := cobra.FixedCompletions(choices[f.Name], cobra.ShellCompDirectiveNoFileComp)

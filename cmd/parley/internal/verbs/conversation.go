@@ -13,12 +13,12 @@ import (
 	"parley/core/chat"
 )
 
-// How commands name a conversation: alice, #ops, ada,bob for a group, or #ops:ID for an archived room,
-// whose own name is free.
+// Commands address a conversation as alice, #ops, ada,bob (a group DM) or #ops:ID (an archived room whose name has been
+// released). shellCommentHint is shown when the shell may have dropped an unquoted #ops as a comment.
 
 const shellComment = "a shell takes #ops for a comment: write '#ops' or --room ops"
 
-// withRoomFlag lets --room NAME stand for a first argument '#NAME', which a shell takes for a comment
+// withRoomFlag adds --room NAME as an alternative to a first argument of '#NAME', which a shell treats as a comment
 // unless it is quoted.
 func withRoomFlag(cmd *cobra.Command) *cobra.Command {
 	room := cmd.Flags().String("room", "", "room `NAME`, as an alternative to the '#NAME' argument")
@@ -53,8 +53,8 @@ func cutConversation(words []string) (name string, rest []string) {
 	return format.Bare(words[0]), words[1:]
 }
 
-// spellings gives the names under which events of a conversation are found. A room also goes by its id, which a rename
-// keeps. The error says why nothing may come from a room.
+// spellings returns the names that identify a conversation's events. For a room, these include a name with its ID,
+// which survives a rename. An error explains why the room may produce no events.
 func spellings(ctx context.Context, s *cluster.Session, name string) ([]string, error) {
 	names := []string{s.WholeName(name)}
 	if !chat.IsRoom(name) {

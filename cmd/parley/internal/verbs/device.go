@@ -18,9 +18,9 @@ import (
 	"parley/core/replica"
 )
 
-// In this file an empty name means one's own account.
+// In this file, an empty account name means the user's own account.
 
-// allOthers stands in the place of an id for all devices of an account but this one.
+// allOtherDevices is accepted instead of a device ID to select all of an account's devices except this one.
 const allOthers = "others"
 
 type deviceJSON struct {
@@ -105,7 +105,8 @@ func typedLogOutUser(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return d.Invalid(c.Line, `it is \kick NAME, or \kick NAME ID for one device; \devices NAME shows the ids`)
 }
 
-// aboutUser is a job about the account that a person has named.
+// withUserName strips any leading @ from a typed account name and returns job(name). If the name is invalid, it returns
+// a job that fails.
 func aboutUser(name string, job func(name string) cluster.Job) cluster.Job {
 	if name = strings.TrimPrefix(name, "@"); format.ValidName(name) {
 		return job(name)
@@ -115,7 +116,7 @@ func aboutUser(name string, job func(name string) cluster.Job) cluster.Job {
 	}
 }
 
-// logOutUser takes a name, and perhaps an id.
+// logOutUser returns a job that signs a user out. words holds an account name and an optional device ID.
 func logOutUser(words []string) cluster.Job {
 	return aboutUser(words[0], func(name string) cluster.Job { return endDevices(name, append(words, allOthers)[1]) })
 }
@@ -125,7 +126,7 @@ func askDevices(ctx context.Context, s *cluster.Session, name string) (*replica.
 	return listOf(reply.Devices, err)
 }
 
-// listOf demands that the answer to a query has its list.
+// requireList returns a protocol error if a successful response is missing its list.
 func listOf[T any](list *T, err error) (*T, error) {
 	if err == nil && list == nil {
 		err = &problem.Error{Exit: exit.Protocol, Text: "the server's answer has no list"}

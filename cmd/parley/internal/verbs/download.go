@@ -72,7 +72,7 @@ is complete.`,
 	return cmd
 }
 
-// typedDownload is \download [#ROOM|@NAME] [N [NAME…]].
+// typedDownload handles \download [#ROOM|@NAME] [N [NAME…]] in line mode.
 func typedDownload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words, _, whole := linemode.CutPaths(c.Rest)
 	name, words := cutConversation(words)
@@ -94,7 +94,8 @@ func typedDownload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		if err := atTerminalOnly(s, `\download`); err != nil {
 			return r, err
 		}
-		here, _ := os.Getwd() // people have long forgotten where they started parley
+		// Print absolute paths, because the user may not remember where parley was started.
+		here, _ := os.Getwd()
 		r, err = download(m, words, cmp.Or(here, "."))(ctx, s)
 		for i := range r.Lines {
 			r.Lines[i].Text = "Saved as " + r.Lines[i].Text
@@ -103,7 +104,7 @@ func typedDownload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	})
 }
 
-// download saves the chosen files of a message. A lost one does not keep the others from being saved.
+// download returns a job that saves the selected attachments of a message. It continues past a lost attachment.
 func download(m messageRef, choices []string, output string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		if err := s.CheckAddress(ctx, m.name); err != nil {
@@ -134,7 +135,8 @@ func download(m messageRef, choices []string, output string) cluster.Job {
 				r.Add(render.FileObject(&e, f, path), safe.Text(path))
 				continue
 			}
-			s.Warn("not saved", r.Failed) // only the last failure ends the command
+			// Only the last failure becomes the command's error, so print the previous one as a warning.
+			s.Warn("not saved", r.Failed)
 			r.Failed = err
 			if !problem.HasCode(err, string(chat.LostFile)) {
 				break
@@ -166,7 +168,7 @@ func messageWithFiles(ctx context.Context, s *cluster.Session, m messageRef) (e 
 	return e, none
 }
 
-// chooseFiles gives the files that are named, or all.
+// chooseFiles returns the attachments selected by name or position, or all of them if choices is empty.
 func chooseFiles(e *event.Event, choices []string) (files []event.File, _ error) {
 	if len(choices) == 0 {
 		return e.Files, nil
@@ -193,7 +195,7 @@ func choiceHint(e *event.Event) string {
 	return "choose a file by its place or its name, behind the message's number: " + strings.Join(list, ", ")
 }
 
-// destination reads --output. name is empty if it is a folder.
+// parseOutputPath splits the value of --output. name is empty if the value is a directory.
 func destination(output string) (dir, name string, _ error) {
 	if output == "-" {
 		return "", output, nil
@@ -208,7 +210,8 @@ func destination(output string) (dir, name string, _ error) {
 	return cmp.Or(dir, "."), name, nil
 }
 
-// save downloads a file into a folder. Without a name, it takes a free one that is made from the file's.
+// saveAttachment downloads an attachment into dir. If name is empty, it derives an unused file name from the
+// attachment's name.
 func save(ctx context.Context, s *cluster.Session, f event.File, dir, name string) (path string, err error) {
 	path = filepath.Join(dir, cmp.Or(name, safename.Of(f.Name)))
 	draft, err := localfile.NewDraft(dir)
@@ -260,7 +263,7 @@ parley download CONV NUMBER.`,
 	})
 }
 
-// usualFiles is how many messages a list of files has unless it is told otherwise.
+// defaultFileLimit is the default number of messages whose attachments are listed.
 const usualFiles = 50
 
 func typedFiles(d *linemode.Dialogue, c linemode.Call) []linemode.Action {

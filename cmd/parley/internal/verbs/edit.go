@@ -71,7 +71,8 @@ backups until they are pruned.`,
 	}
 }
 
-// typedAboutMessage is \edit, \unsend and \reply, in the conversation of the prompt. Alone, each shows the numbers.
+// typedAboutMessage handles \edit, \unsend and \reply in line mode's current conversation. Without arguments, each
+// lists recent messages with their numbers.
 func typedAboutMessage(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	rest := strings.TrimLeft(c.Rest, " ")
 	how := `\` + c.Verb + " N TEXT; without N, or with . for it, the last message is meant"
@@ -98,17 +99,19 @@ func typedAboutMessage(d *linemode.Dialogue, c linemode.Call) []linemode.Action 
 			`a reply in a thread has no quote: type the text alone, or leave the thread with \thread`)
 	case c.Verb == "reply":
 		return d.Reply(seq, text)
-	case seq == cluster.LastMessage && d.Unanswered(): // the one before it would be changed
+	case seq == cluster.LastMessage && d.Unanswered():
+		// While a send is pending, "last" would select the message before it.
 		return d.Refuse(errStillOnItsWay)
 	}
 	return d.Run(revise(messageRef{d.Conversation(), seq, d.Thread()}, text))
 }
 
-// errStillOnItsWay refuses a verb about the last message while it is not known which that is.
+// errLastMessagePending rejects a command on the user's last message while a send is still unconfirmed.
 var errStillOnItsWay = &problem.Error{Exit: exit.NotApplied, Text: "your last message is still on its way",
 	Hint: "try again when it is sent"}
 
-// showNumbers shows the last messages of the prompt's conversation or thread with their numbers, and how to use those.
+// showNumbers returns a job that lists the latest messages of the current conversation or thread with their numbers,
+// followed by the usage text how.
 func showNumbers(d *linemode.Dialogue, how string) cluster.Job {
 	q := replica.History{With: d.Conversation(), Root: d.Thread(), Latest: true}
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
@@ -131,10 +134,12 @@ func parseSeq(word string) (uint64, error) {
 	return seq, nil
 }
 
-// toRevise looks a message up, if its number or its files are needed. If there is none, the command will say so.
+// findMessageToEdit fetches a message if its sequence number or attachments are needed. A missing numbered message is
+// not an error here, because the command that follows will report it.
 func toRevise(ctx context.Context, s *cluster.Session, m messageRef, body string) (event.Event, error) {
 	switch {
-	case m.seq == cluster.LastMessage: // also one that is taken back: unsend, run twice, must not take two
+	case m.seq == cluster.LastMessage:
+		// Deleted messages count too, so that running unsend twice doesn't delete two messages.
 		return s.LastOf(ctx, m.name, m.root, "of yours", (*event.Event).Own)
 	case body == "":
 		return event.Event{}, nil
@@ -146,14 +151,14 @@ func toRevise(ctx context.Context, s *cluster.Session, m messageRef, body string
 	return e, err
 }
 
-// isRefusal says that the cluster has answered, and lacks the message or does not show it. After any other failure it
-// may have files.
+// isDefiniteRejection reports whether the cluster responded that the message is missing or inaccessible. After any
+// other failure, the message may exist and have attachments.
 func isRefusal(p *problem.Error) bool {
 	return p.Code != "" && p.Exit != exit.NotApplied &&
 		(p.Class == "" || p.Class == problem.ClassName(session.Rejected))
 }
 
-// revise edits a message, or takes it back if body is empty.
+// editOrDelete returns a job that edits a message, or deletes it if body is empty.
 func revise(m messageRef, body string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		if err := s.CheckAddress(ctx, m.name); err != nil {
@@ -203,14 +208,14 @@ func revise(m messageRef, body string) cluster.Job {
 	}
 }
 
-// explainTooLate says what else can be done about a message that is older than a day.
+// explainTooLate updates p with the remaining options for a message that is more than a day old.
 func explainTooLate(ctx context.Context, s *cluster.Session, p *problem.Error, m messageRef, unsend bool) {
 	const always = "; the setting take-back, which operators change, can allow it at any age"
 	if unsend {
 		p.Text = "a message can be taken back only for a day"
 	}
 	switch rules, err := erasureRules(ctx, s); {
-	case err != nil: // an older cluster
+	case err != nil: // older cluster: keep the default hint
 	case !unsend && rules.UnsendAlways:
 		p.Text = "a message can be changed only for a day"
 		p.Hint = fmt.Sprintf("send a correction as a reply, or take it back: parley unsend %s %d",

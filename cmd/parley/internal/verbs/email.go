@@ -191,8 +191,8 @@ func removeEmail(name string) cluster.Job {
 		"Email address removed.")
 }
 
-// reviewEmail follows a password change that has returned the error changed. If the password was stolen, it removes
-// the address, which the thief may have added in order to reset the new password.
+// reviewEmail checks the account's email address after a password change, whose error is passed as changed. If the
+// password was stolen, it removes the address, which the attacker may have added in order to reset the new password.
 func reviewEmail(ctx context.Context, s *cluster.Session, wasStolen bool, changed error) error {
 	const advice = "an intruder may have added an email address to your account. Check it with parley email"
 	switch {

@@ -20,7 +20,7 @@ import (
 	"parley/realnet/client"
 )
 
-// Sending invites and password reset links by email.
+// This file sends invites and password reset links by email.
 
 type emailedJSON struct {
 	V         int    `json:"v"`
@@ -126,7 +126,8 @@ func requestResetEmail(ctx context.Context, a *app.App, who string) error {
 		Hint: "try the web app, or " + otherwise}
 }
 
-// hasReachablePage is false for plain HTTP on another machine, which serves it only on its own loopback interface.
+// hasReachableWebApp reports whether this machine can reach the server's web app. Plain HTTP is served only on
+// loopback, so it is unreachable on another machine.
 func hasReachablePage(server client.ServerStatus) bool {
 	isLocal := func(hostPort string) bool {
 		host := (&url.URL{Host: hostPort}).Hostname()

@@ -32,7 +32,7 @@ import (
 	"parley/realnet/progress"
 )
 
-// emojiVerbs are the rows of the table for custom emoji.
+// emojiVerbs are the command table's entries for custom emoji.
 var emojiVerbs = []verb{
 	{use: "emoji", short: "Manage custom emoji", group: groupMessages, command: parentCommand},
 	{use: "emoji add [NAME] FILE|FOLDER", short: "Add custom emoji from an image or a folder of images",
@@ -46,7 +46,7 @@ var emojiVerbs = []verb{
 
 type emojiJSON struct {
 	V      int    `json:"v"`
-	T      string `json:"t"`     // emoji
+	T      string `json:"t"`     // always "emoji"
 	State  string `json:"state"` // active, added, unchanged, refused, removed
 	Name   string `json:"name"`
 	By     string `json:"by,omitempty"`
@@ -54,10 +54,10 @@ type emojiJSON struct {
 	Size   int64  `json:"size,omitempty"`
 	Width  uint32 `json:"width,omitempty"`
 	Height uint32 `json:"height,omitempty"`
-	Key    string `json:"key,omitempty"` // of its file
+	Key    string `json:"key,omitempty"` // key of the image file
 	Pos    uint64 `json:"pos,omitempty"`
-	Path   string `json:"path,omitempty"` // from which it was to be added
-	Code   string `json:"code,omitempty"` // of a refusal
+	Path   string `json:"path,omitempty"` // local path of the image to add
+	Code   string `json:"code,omitempty"` // error code, if rejected
 	Why    string `json:"why,omitempty"`
 }
 
@@ -68,7 +68,7 @@ func emojiObject(e chat.CustomEmoji, state string) emojiJSON {
 		Type: mediaType, Size: f.Size, Width: f.Width, Height: f.Height, Key: photoKey(f.Key())}
 }
 
-// emojiCode is a name as people write it in a message.
+// emojiCode returns an emoji name in the :name: form used in messages.
 func emojiCode(name string) string { return ":" + safe.Text(name) + ":" }
 
 func addEmojiCommand(a *app.App) *cobra.Command {
@@ -127,7 +127,8 @@ func typedEmoji(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 			`it is \emoji list, add NAME FILE, add FOLDER or remove NAME; put a path with spaces in quotes`)
 	}
 	return d.Transfer(func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		if !s.StdinIsTerminal() { // a script may pass on lines that others wrote
+		// A script may pipe in untrusted lines, which must not be able to upload local files.
+		if !s.StdinIsTerminal() {
 			return cluster.JobResult{}, &problem.Error{Exit: exit.Usage, Text: `\emoji add works only at a terminal`,
 				Hint: "scripts use parley emoji add NAME FILE"}
 		}
@@ -169,7 +170,7 @@ func removeEmoji(word string) cluster.Job {
 	}
 }
 
-// addEmoji takes a name and a file, or only a file, or a folder.
+// addEmoji returns a job that adds custom emoji. words holds a name and a file, only a file, or a folder.
 func addEmoji(words []string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		path := words[len(words)-1]
@@ -197,10 +198,10 @@ func addEmoji(words []string) cluster.Job {
 	}
 }
 
-// emojiAdder adds pictures one after another, so that the client waits whenever the cluster's rate asks for it.
+// emojiAdder adds images sequentially, so that the client can wait whenever it hits the cluster's rate limit.
 type emojiAdder struct {
 	session *cluster.Session
-	known   map[string]chat.CustomEmoji // by name
+	known   map[string]chat.CustomEmoji // existing emoji, by name
 	result  cluster.JobResult
 
 	added, unchanged int
@@ -214,7 +215,8 @@ func newEmojiAdder(s *cluster.Session, all replica.EmojiList) *emojiAdder {
 	return a
 }
 
-// addFolder goes on after a refusal of one file, and stops at any that the next file would meet too.
+// addFolder adds every image in a folder. It continues after an error that concerns one file, and stops at an error
+// that would also affect the next.
 func (a *emojiAdder) addFolder(ctx context.Context, folder string) (cluster.JobResult, error) {
 	paths, notes, err := picturesIn(folder)
 	if err != nil {
@@ -260,7 +262,7 @@ func (a *emojiAdder) noteRefusal(name, path string, p *problem.Error) {
 	a.result.Add(object, "Refused: "+safe.Text(text))
 }
 
-// picturesIn lists the files of a folder by name, without those that file managers hide.
+// listImageFiles returns a folder's files sorted by name, excluding those that file managers hide.
 func picturesIn(folder string) (paths, notes []string, _ error) {
 	entries, err := os.ReadDir(folder)
 	if err != nil {
@@ -271,7 +273,8 @@ func picturesIn(folder string) (paths, notes []string, _ error) {
 		switch info, err := os.Stat(path); {
 		case strings.HasPrefix(e.Name(), "."),
 			slices.Contains([]string{"thumbs.db", "desktop.ini"}, strings.ToLower(e.Name())):
-		case err != nil, info.Mode().IsRegular(): // a broken link is refused with the other files that cannot be read
+		case err != nil, info.Mode().IsRegular():
+			// Include a broken symlink so that it is reported like any other unreadable file.
 			paths = append(paths, path)
 		case info.IsDir():
 			notes = append(notes, fmt.Sprintf("the subfolder %q is left out", e.Name()))
@@ -286,7 +289,7 @@ func picturesIn(folder string) (paths, notes []string, _ error) {
 	return paths, notes, nil
 }
 
-// add makes one emoji, unless it is there with the same picture.
+// add creates one emoji, unless it already exists with the same image.
 func (a *emojiAdder) add(ctx context.Context, name, path string) error {
 	d := problem.Details{Emoji: cmp.Or(name, filepath.Base(path)), File: filepath.Base(path)}
 	if d.Why = emojiname.Check(name); d.Why != nil {
@@ -316,7 +319,7 @@ func (a *emojiAdder) add(ctx context.Context, name, path string) error {
 	return nil
 }
 
-// read gives a file's bytes without the place where they were taken, because everybody can fetch an emoji.
+// read returns an image with its location metadata removed, because every user can download an emoji.
 func (a *emojiAdder) read(ctx context.Context, path string, d problem.Details) ([]byte, error) {
 	list := []outgoing{{path: path, name: d.File}}
 	defer closeFiles(list)
@@ -342,7 +345,7 @@ func (a *emojiAdder) read(ctx context.Context, path string, d problem.Details) (
 	return picture, nil
 }
 
-// upload stores a picture, and makes it the emoji d.Emoji.
+// upload uploads an image and registers it as the emoji named d.Emoji.
 func (a *emojiAdder) upload(ctx context.Context, picture []byte, d problem.Details) (emojiJSON, error) {
 	s := a.session
 	u := client.Upload{Name: d.Emoji, Size: int64(len(picture)), Content: bytes.NewReader(picture), ForEmoji: true}

@@ -21,7 +21,7 @@ import (
 	"parley/core/replica"
 )
 
-// erasureVerbs are the rows of the table for erasure, moderation (moderate.go) and retention (retention.go).
+// erasureVerbs are the command table's entries for erasure, moderation (moderate.go) and retention (retention.go).
 var erasureVerbs = []verb{
 	{line: `\delete --erase`, help: "delete your account and erase your messages", section: linemode.ForAccount,
 		typed: typedDelete},
@@ -58,7 +58,8 @@ var erasureVerbs = []verb{
 		typed: typedActions},
 }
 
-// confirmed makes a plan, says what it erases, and asks if the flags do not answer.
+// confirmed builds the plan for a destructive operation, prints its warning, and prompts for confirmation unless the
+// flags already gave it.
 func confirmed(
 	ctx context.Context, s *cluster.Session, planner cluster.Planner, given cluster.Consent,
 ) (cluster.Plan, error) {
@@ -89,7 +90,7 @@ func confirmed(
 	return p, p.Answer(line)
 }
 
-// runPlan does a plan as a single command.
+// runPlan confirms and executes a plan as a one-shot command.
 func runPlan(ctx context.Context, a *app.App, planner cluster.Planner, given cluster.Consent) error {
 	return runSingle(ctx, a, func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		p, err := confirmed(ctx, s, planner, given)
@@ -100,13 +101,13 @@ func runPlan(ctx context.Context, a *app.App, planner cluster.Planner, given clu
 	})
 }
 
-// cutFlag takes a flag without a value out of the words of a typed line.
+// cutFlag removes a boolean flag from the words of a line-mode command.
 func cutFlag(words []string, flag string) (rest []string, found bool) {
 	rest = slices.DeleteFunc(slices.Clone(words), func(word string) bool { return word == flag })
 	return rest, len(rest) < len(words)
 }
 
-// cutConsent takes --yes and --confirm NAME out of a typed line, and gives its other words.
+// cutConsent extracts --yes and --confirm NAME from a line-mode command and returns the remaining words.
 func cutConsent(line string) (words []string, given cluster.Consent) {
 	words, given.Yes = cutFlag(strings.Fields(line), "--yes")
 	if i := slices.Index(words, "--confirm"); i >= 0 && i+1 < len(words) {
@@ -116,16 +117,16 @@ func cutConsent(line string) (words []string, given cluster.Consent) {
 	return words, given
 }
 
-// previewJSON says what a command is about to erase.
+// previewJSON is the JSON output that describes what a command is about to erase.
 type previewJSON struct {
 	V    int    `json:"v"`
 	T    string `json:"t"`
 	Conv string `json:"conv,omitempty"`
-	Name string `json:"name,omitempty"` // of an account
+	Name string `json:"name,omitempty"` // account name
 	overview.Preview
 }
 
-// preview asks what a command would erase.
+// previewErasure asks the cluster what a command would erase.
 func preview(ctx context.Context, s *cluster.Session, q replica.PreviewErasure) (chat.Preview, previewJSON, error) {
 	reply, err := s.Query(ctx, q, problem.Details{Name: q.Name})
 	p, err := listOf(reply.Preview, err)
@@ -143,7 +144,7 @@ func preview(ctx context.Context, s *cluster.Session, q replica.PreviewErasure) 
 	return *p, object, nil
 }
 
-// warningLines makes cluster.Plan.Warning.
+// warningLines splits text into sanitised lines for cluster.Plan.Warning.
 func warningLines(text string) (lines []string) {
 	for line := range strings.Lines(text) {
 		lines = append(lines, safe.Text(strings.TrimSuffix(line, "\n")))
@@ -193,7 +194,7 @@ func planRoomDeletion(room string) cluster.Planner {
 	}
 }
 
-// roomDeletedJSON says what a DeleteRoom has done.
+// roomDeletedJSON is the JSON output of "room delete".
 type roomDeletedJSON struct {
 	render.RoomJSON
 	Messages uint64 `json:"messages"`
@@ -273,7 +274,8 @@ func planErasure(name string, deleted bool) cluster.Planner {
 			warning = append(warning, consequences(ctx, s, name, departure.Erasure)...)
 		}
 		again := p.Name
-		if deleted { // the name alone would mean an earlier account, once this one is erased
+		// Require the ID too. Once this account is erased, the name alone would select an earlier account.
+		if deleted {
 			again = fmt.Sprintf("%s:%d", p.Name, p.UID)
 		}
 		return cluster.Plan{Warning: warning, Object: object, Name: again, Do: eraseUser(p)}, nil
@@ -292,8 +294,8 @@ func eraseUser(p chat.Preview) cluster.Job {
 	}
 }
 
-// typedDelete is \delete. A line that may mean --erase is never taken for a plain deletion, after which only an
-// administrator could erase.
+// typedDelete handles \delete in line mode. A line that might be a mistyped --erase is never treated as a plain
+// deletion, after which only an administrator could erase the messages.
 func typedDelete(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if !strings.Contains(c.Rest, "--") && !strings.Contains(c.Rest, "erase") {
 		if d.FullScreen() && strings.TrimSpace(c.Rest) != "" {
@@ -308,9 +310,10 @@ func typedDelete(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return d.DeleteAndErase(planOwnErasure, given)
 }
 
-// planOwnErasure has no job: the password is asked for next.
+// planOwnErasure returns the plan for erasing the user's own account. The plan has no job, because the caller prompts
+// for the password next.
 func planOwnErasure(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
-	_, err := erasureRules(ctx, s) // an older server says so before anything is asked
+	_, err := erasureRules(ctx, s) // fail on an older server before prompting
 	if err != nil {
 		return cluster.Plan{}, err
 	}

@@ -54,10 +54,10 @@ without it and the exit code is 1.`,
 	}
 }
 
-// exportJSON is what --json prints.
+// exportJSON is the JSON output of "parley export".
 type exportJSON struct {
 	V    int    `json:"v"`
-	T    string `json:"t"` // export
+	T    string `json:"t"` // always "export"
 	File string `json:"file"`
 	slackexport.Summary
 }
@@ -124,14 +124,16 @@ func writeExport(
 	if sum, err = slackexport.Write(ctx, out, scratch, from); err != nil {
 		return sum, err
 	}
-	if r.sameHistory() != nil { // numbers and ids may mean something else since
+	// After a restore, sequence numbers and IDs may refer to different things.
+	if r.sameHistory() != nil {
 		return sum, &problem.Error{Exit: exit.NotApplied,
 			Text: "the cluster was restored from a backup during the export", Hint: "run the command again"}
 	}
 	return sum, nil
 }
 
-// fetchForExport leaves out a file that cannot be had, as long as the cluster answers otherwise.
+// fetchForExport downloads an attachment. If the attachment is unavailable but the cluster still responds, it returns
+// the reason instead of an error, so that the export continues.
 func fetchForExport(ctx context.Context, s *cluster.Session, f chat.File, to io.Writer) (missing string, _ error) {
 	_, err := s.Link.Download(ctx, client.Download{File: f.Key(), To: to, Size: f.Size})
 	if err == nil || ctx.Err() != nil || errors.As(err, new(*fs.PathError)) {

@@ -7,7 +7,8 @@ import (
 	"parley/core/replica"
 )
 
-// readAdditions reads what an export has beside people and conversations. An older cluster has none of it.
+// readExtras reads user groups, custom emoji, scheduled messages, sidebar sections and the email address. It skips any
+// that an older cluster doesn't support.
 func (r *exportReader) readAdditions(from *slackexport.Source) error {
 	from.Owner = r.me
 	for _, read := range []func(*slackexport.Source) (replica.Reply, bool, error){

@@ -18,8 +18,8 @@ import (
 	"parley/realnet/progress"
 )
 
-// exportReader reads all that an account may, with the queries of any client, one at a time. Each conversation ends
-// where it ended when it was listed.
+// exportReader reads everything that an account can access, using ordinary client queries, one at a time. Each
+// conversation is read up to the message that was its last when it was listed.
 type exportReader struct {
 	ctx         context.Context
 	s           *cluster.Session
@@ -28,7 +28,7 @@ type exportReader struct {
 
 	summaries map[chat.ConversationID]chat.Summary
 	accounts  map[chat.UID]slackexport.Account
-	byName    map[string]chat.UID // by the name that is shown: "ada", "ada (deleted)"
+	byName    map[string]chat.UID // keyed by displayed name: "ada", "ada (deleted)"
 }
 
 func newExportReader(ctx context.Context, s *cluster.Session) *exportReader {
@@ -37,7 +37,7 @@ func newExportReader(ctx context.Context, s *cluster.Session) *exportReader {
 		byName: map[string]chat.UID{}}
 }
 
-// source describes all but the bytes of files, and counts the messages.
+// source returns the export's source, apart from attachment contents, and the number of messages.
 func (r *exportReader) source() (from slackexport.Source, messages int64, _ error) {
 	me, err := r.s.Identity(r.ctx)
 	if err != nil {
@@ -55,7 +55,7 @@ func (r *exportReader) source() (from slackexport.Source, messages int64, _ erro
 	for _, id := range slices.Sorted(maps.Keys(r.summaries)) {
 		sum := r.summaries[id]
 		c, err := r.describe(sum)
-		if problem.HasCode(err, string(chat.NoSuchRoom)) { // it was deleted or left meanwhile
+		if problem.HasCode(err, string(chat.NoSuchRoom)) { // deleted or left since it was listed
 			continue
 		} else if err != nil {
 			return from, 0, err
@@ -90,7 +90,7 @@ func (r *exportReader) clusterID() (string, error) {
 func (r *exportReader) readPeople() error {
 	for q := (replica.ListPeople{}); ; {
 		reply, err := r.s.Ask(r.ctx, q)
-		// it has no profiles; members and authors are found in the conversations
+		// An older cluster has no profiles. Members and authors are collected from the conversations instead.
 		if reply.Code == string(replica.OlderServer) {
 			return nil
 		} else if err != nil || reply.People == nil {
@@ -114,8 +114,8 @@ func (r *exportReader) readPeople() error {
 	}
 }
 
-// note adds an account that the directory does not have, such as a deleted one, or an author whom a guest
-// no longer sees.
+// addAccount records an account that is missing from the directory, such as a deleted account or an author that a guest
+// can no longer see. It returns uid.
 func (r *exportReader) note(uid chat.UID, shown string) chat.UID {
 	if _, known := r.accounts[uid]; !known && uid != 0 {
 		a := slackexport.Account{Kind: slackexport.Member}
@@ -131,8 +131,8 @@ func (r *exportReader) note(uid chat.UID, shown string) chat.UID {
 	return uid
 }
 
-// named finds an account of which only the name is told, as with a reaction. One that is not known gets a uid that no
-// cluster gives.
+// uidForName returns the UID of an account that is identified only by name, as in a reaction. An unknown name gets a
+// synthetic UID that no cluster assigns.
 func (r *exportReader) named(shown string) chat.UID {
 	if uid, known := r.byName[shown]; known || shown == "system" {
 		return uid
@@ -142,8 +142,8 @@ func (r *exportReader) named(shown string) chat.UID {
 	return r.note(1<<62|chat.UID(h.Sum32()), shown)
 }
 
-// listConversations finds the account's own, the public rooms that it has not joined, and those with
-// people whom it blocks.
+// listConversations collects the account's conversations, the public rooms that it hasn't joined, and its DMs with
+// blocked users.
 func (r *exportReader) listConversations() error {
 	own, err := r.s.Conversations(r.ctx)
 	if err != nil {
@@ -215,7 +215,8 @@ func (r *exportReader) messages(c *slackexport.Conversation) iter.Seq2[slackexpo
 				return
 			}
 			t := cmp.Or(reply.Thread, &replica.Thread{})
-			if len(t.Messages) == 0 { // it was deleted or left meanwhile, or the rest has expired
+			// The room was deleted or left since it was listed, or its remaining messages have expired.
+			if len(t.Messages) == 0 {
 				return
 			}
 			for i := range t.Messages {
@@ -232,7 +233,7 @@ func (r *exportReader) messages(c *slackexport.Conversation) iter.Seq2[slackexpo
 	}
 }
 
-// exportPage is how many messages are asked for at once; the cluster may give fewer.
+// exportPageSize is the number of messages requested per query. The cluster may return fewer.
 const exportPage = 500
 
 func (r *exportReader) message(from *chat.Message) slackexport.Message {

@@ -6,14 +6,15 @@ import (
 	"parley/cmd/parley/internal/cluster"
 )
 
-// A guest sees little, and should learn why.
+// These messages explain a guest's restricted access.
 
 const (
 	guestSees        = "you are a guest: you see only the rooms that you were added to, and the people in them"
 	askForMembership = "ask somebody who is no guest to do it, or an administrator for the role member"
 )
 
-// isGuest asks for the sake of a note or a hint, so it does not wait long, and no answer counts as no.
+// isGuest reports whether the account is a guest. The result only selects a note or hint, so the query has a short
+// timeout and a failure counts as false.
 func isGuest(ctx context.Context, s *cluster.Session) bool {
 	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
@@ -21,7 +22,7 @@ func isGuest(ctx context.Context, s *cluster.Session) bool {
 	return me.Guest
 }
 
-// guestNotes explains an empty list to a guest. Others get nothing.
+// guestNotes returns a note that explains an empty list to a guest, or nil for other users.
 func guestNotes(ctx context.Context, s *cluster.Session) []string {
 	if !isGuest(ctx, s) {
 		return nil

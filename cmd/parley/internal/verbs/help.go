@@ -52,7 +52,7 @@ func shortHelp(root *cobra.Command) string {
 	return text.String() + moreUsage
 }
 
-// topics are pages of help that are no commands.
+// topics returns the help pages that are not commands.
 func topics() []*cobra.Command {
 	return []*cobra.Command{
 		{Use: "environment", Short: "Environment variables and configuration files", Long: environmentHelp},
@@ -104,7 +104,7 @@ You rarely need to set the following variables:
   GOGC, GOMEMLIMIT            override check's garbage collector tuning
   PARLEY_CHECKS_APART         set by check for its large-file subprocess`
 
-// lineModeHelp stands above the verbs.
+// lineModeHelp precedes the list of commands in "parley help line-mode".
 const lineModeHelp = `At the first prompt:
   1|NAME    sign up
   2|NAME    sign in

@@ -28,7 +28,7 @@ import (
 	"parley/realnet/trust"
 )
 
-// hookVerbs are the rows of the table for incoming webhooks.
+// hookVerbs are the command table's entries for incoming webhooks.
 var hookVerbs = []verb{
 	{use: "hook", short: "Manage a room's incoming webhooks (owner)", group: groupMessages, command: parentCommand,
 		line: `\hook WHAT [NAME]`, help: "manage webhooks: create, list, set, take or revoke", section: linemode.InRoom,
@@ -45,13 +45,14 @@ var hookVerbs = []verb{
 		command: revokeHookCommand},
 }
 
-// defaultHookName is the author of a webhook's messages unless its maker chooses another.
+// defaultHookName is the author name on a webhook's messages unless its creator chooses another.
 const defaultHookName = "webhook"
 
 type hookJSON struct {
 	V int    `json:"v"`
-	T string `json:"t"` // hook
-	// active, stopped, created, set, taken, revoked; pending: nobody knows yet whether its URL works
+	T string `json:"t"` // always "hook"
+	// State is "active", "stopped", "created", "set", "taken", "revoked", or "pending" if it is not yet known whether
+	// the URL is valid.
 	State  string   `json:"state"`
 	ID     chat.UID `json:"id,omitempty"`
 	Name   string   `json:"name"`
@@ -61,7 +62,7 @@ type hookJSON struct {
 	UsedAt string   `json:"used_at,omitempty"`
 	URL    string   `json:"url,omitempty"`
 	Pos    uint64   `json:"pos,omitempty"`
-	Why    string   `json:"why,omitempty"` // it is stopped
+	Why    string   `json:"why,omitempty"` // reason that the webhook is stopped
 
 	LegacyMentions bool `json:"legacy_mentions,omitempty"`
 }
@@ -76,10 +77,10 @@ func hookObject(h chat.Hook, state string) hookJSON {
 	return j
 }
 
-// hookJob makes a job for a room, which may be missing, and for a webhook's name or id, which may be empty.
+// hookJob creates a job from a room and a webhook name or ID. Either may be empty.
 type hookJob func(room chat.Where, which string) cluster.Job
 
-// with takes the room and the webhook from words, as far as they are there.
+// bind creates the job from words, which holds an optional room and an optional webhook name or ID.
 func (job hookJob) with(words []string) (cluster.Job, error) {
 	if len(words) == 0 {
 		return job(chat.Where{}, ""), nil
@@ -157,7 +158,8 @@ requires feature level 11.
 	}
 }
 
-// typedHook takes the room from any place in the line, or else from the prompt.
+// typedHook handles \hook in line mode. The room can appear anywhere in the line and defaults to the current
+// conversation.
 func typedHook(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words := strings.Fields(c.Rest)
 	room := d.Conversation()
@@ -192,7 +194,7 @@ func typedHook(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 func createHook(room chat.Where, name string) cluster.Job {
 	return aboutUser(cmp.Or(name, defaultHookName), func(name string) cluster.Job {
 		return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-			// an older cluster and a missing right are told before a missing page
+			// Query first, so that an older cluster or a missing permission is reported before a missing web address.
 			if _, err := askHooks(ctx, s, room); err != nil {
 				return r, err
 			}
@@ -209,14 +211,14 @@ func createHook(room chat.Where, name string) cluster.Job {
 	})
 }
 
-// drawURL makes a webhook's URL, and the hash of its token.
+// newHookURL generates a webhook URL and returns it with the hash of its token.
 func drawURL(ctx context.Context, s *cluster.Session) (string, chat.InviteHash, error) {
 	page, err := hookPage(ctx, s)
 	token, hash := trust.NewToken()
 	return page + "/hooks/" + token, hash, err
 }
 
-// showURL is the result of a command that gives a webhook a URL, and has ended with err.
+// showURL builds the result of a command that assigns a webhook URL. err is the command's error.
 func showURL(made hookJSON, err error) (r cluster.JobResult, _ error) {
 	switch {
 	case isUnsettled(err):
@@ -234,17 +236,18 @@ func showURL(made hookJSON, err error) (r cluster.JobResult, _ error) {
 		r.Notes = append(r.Notes,
 			"the URL works only on the server's own machine; for others, the cluster needs a domain or a proxy")
 	}
-	r.Add(made, safe.Text(made.URL)) // no Pos: --quiet prints it too
+	// r.Pos stays zero so that --quiet still prints the URL.
+	r.Add(made, safe.Text(made.URL))
 	return r, nil
 }
 
-// isUnsettled reports whether a command stays in the outbox, and may yet be applied. The outbox has only the hash of a
-// token, so the token must be shown now.
+// isOutcomeUnknown reports whether a failed command remains in the outbox and may still be applied. The outbox stores
+// only a token's hash, so the caller must print the token now.
 func isUnsettled(err error) bool {
 	return errors.As(err, new(*client.UnknownError)) || errors.As(err, new(*app.Unsettled))
 }
 
-// hookPage gives the URL below which a server takes webhooks, if possible one that other machines can reach.
+// hookBaseURL returns the base URL at which a server accepts webhooks, preferring one that other machines can reach.
 func hookPage(ctx context.Context, s *cluster.Session) (string, error) {
 	server, err := s.AnyServerOf(ctx, s.Link)
 	if err != nil {
@@ -336,7 +339,7 @@ func whyStopped(h chat.Hook) string {
 	return ""
 }
 
-// askHook looks up the webhook that a command is to change.
+// lookUpHook fetches the webhook that a command will change.
 func askHook(ctx context.Context, s *cluster.Session, room chat.Where, which string) (chat.Hook, error) {
 	sameHistory := s.SameHistory()
 	hooks, err := askHooks(ctx, s, room)
@@ -414,8 +417,8 @@ func revokeHook(room chat.Where, which string) cluster.Job {
 	}
 }
 
-// findHook gives the one webhook that a person means by an id, by a name, or by nothing. An id goes
-// before a name of digits.
+// findHook returns the single webhook that matches which: an ID, a name, or "" for the room's only webhook. An ID takes
+// precedence over a numeric name.
 func findHook(hooks []chat.Hook, room chat.Where, which string) (chat.Hook, error) {
 	var named []chat.Hook
 	for _, h := range hooks {
@@ -430,7 +433,8 @@ func findHook(hooks []chat.Hook, room chat.Where, which string) (chat.Hook, erro
 	switch len(named) {
 	case 0:
 		p := problem.Refusal(0, string(chat.NoSuchHook), d).Local()
-		if which == "" { // the text never repeats it: it may be a URL
+		// The error never quotes which, because the user may have passed the secret URL.
+		if which == "" {
 			p.Text = room.Name + " has no webhook"
 		}
 		return chat.Hook{}, p

@@ -93,14 +93,14 @@ for setting up another device, or when sign-up is open to everyone.`,
 	return cmd
 }
 
-// newInviteJSON is an invite with the id by which it can be revoked.
+// newInviteJSON is the JSON output for a new invite, including the ID needed to revoke it.
 type newInviteJSON struct {
 	render.InviteJSON
 	ID    string `json:"id"`
 	Guest bool   `json:"guest,omitempty"`
 }
 
-// openInviteJSON is an invite that is open, or that was revoked just now.
+// openInviteJSON is the JSON output for an invite that is active or was just revoked.
 type openInviteJSON struct {
 	V     int    `json:"v"`
 	T     string `json:"t"`
@@ -176,9 +176,10 @@ func revokeInvite(name string) cluster.Job {
 	}
 }
 
-// invitation says where the cluster and its page are, as a server tells it.
+// invitation asks a server for the cluster's addresses and keys, and for the web app's URL.
 func invitation(ctx context.Context, s *cluster.Session) (in trust.Invitation, page string, err error) {
-	if err := allKnowBlocks(ctx, s); err != nil { // a server without blocks has no TLS either, and an invite demands it
+	// A server that predates blocking also lacks TLS, which an invite requires.
+	if err := allKnowBlocks(ctx, s); err != nil {
 		return in, "", err
 	}
 	server, err := s.AnyServerOf(ctx, s.Link)
@@ -218,7 +219,7 @@ addresses and keys without signing you out.`,
 			if err != nil {
 				return err
 			}
-			if strings.Contains(text, "/reset#") { // a personal invite is one
+			if strings.Contains(text, "/reset#") { // personal invites are reset links
 				c.Claims = true
 				if c.Browser {
 					return problem.Usage("--browser does not go with a personal invite: open that in the browser")
@@ -245,7 +246,7 @@ addresses and keys without signing you out.`,
 	return cmd
 }
 
-// linkText takes an invite or a reset link from the argument, or else from standard input.
+// linkText returns an invite or reset link from the argument, or else from standard input.
 func linkText(ctx context.Context, a *app.App, argument, prompt string) (string, error) {
 	if argument != "" && argument != "-" {
 		return argument, nil
@@ -264,7 +265,8 @@ func readInvitation(ctx context.Context, text string) (in trust.Invitation, err 
 	return in, nil
 }
 
-// joinCluster points the profile at the cluster of an invitation, if that answers, and then signs up or logs in.
+// joinCluster checks that the invitation's cluster responds, saves its servers in the profile, and then signs up or
+// signs in.
 func joinCluster(ctx context.Context, a *app.App, in trust.Invitation, c cluster.Login, pw *passwords) error {
 	s, err := cluster.Open(a)
 	if err != nil {

@@ -23,9 +23,9 @@ import (
 	"parley/core/chat"
 )
 
-// The list of scheduled messages and reminders, and what can be done to one of them.
+// This file implements "parley later", which lists and manages scheduled messages and reminders.
 
-// laterVerbs are the rows of the table for all that waits for its time.
+// laterVerbs are the command table's entries for scheduled messages, reminders and status expiry.
 var laterVerbs = append([]verb{
 	{line: `\schedule TIME TEXT`, help: "schedule a message, for example for tomorrow 9:00", section: linemode.ForLater,
 		typed: typedSchedule, multiline: true},
@@ -44,14 +44,15 @@ var laterVerbs = append([]verb{
 		typed: typedLater, multiline: true},
 }, laterRows()...)
 
-// laterAction is a word behind later that takes an ID, and at most a time or a text. later_edit.go has edit.
+// laterAction is a subcommand of "later" that takes an ID and at most a time or a text. "later edit" is in
+// later_edit.go.
 type laterAction struct {
-	word, takes, short string // takes is what follows the ID
+	word, takes, short string // argUsage describes the arguments after the ID
 	aliases            []string
 	do                 laterStep
 }
 
-// laterStep changes item to what it is afterwards, and gives the command and the state to show.
+// laterStep updates item to its state after the action, and returns the command to submit and the state to print.
 type laterStep func(ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime) (c chat.Command, state string, _ error)
 
 var laterActions = []laterAction{
@@ -117,7 +118,7 @@ Use "last" as the ID to select the most recently delivered reminder.` + roomsHel
 	return cmd
 }
 
-// withoutList removes the word list, which other commands need.
+// trimListWord drops a leading "list", which users type because other commands require it.
 func withoutList(words []string) []string {
 	if len(words) > 0 && words[0] == "list" {
 		return words[1:]
@@ -163,7 +164,7 @@ func (action laterAction) command(a *app.App) *cobra.Command {
 
 func (action laterAction) takesText() bool { return strings.Contains(action.takes, "TEXT") }
 
-// fits says whether the action works with words behind the ID, or without.
+// acceptsArgs reports whether the action is valid with arguments after the ID (hasRest) or without them.
 func (action laterAction) fits(hasRest bool) bool {
 	return strings.Contains(action.takes, "[") || hasRest == (action.takes != "")
 }
@@ -192,7 +193,8 @@ func typedLater(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	at := typedTime{text: rest}
 	job := func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		r, err := laterActions[i].do.job(id, at)(ctx, s)
-		r.Pos = 0 // so that a message that is sent now is shown when the feed brings it
+		// Clear the position so that a message sent now is still printed when it arrives in the feed.
+		r.Pos = 0
 		return r, err
 	}
 	if laterActions[i].takesText() {
@@ -226,7 +228,7 @@ func listScheduled(at typedTime) cluster.Job {
 	}
 }
 
-// addQuote reads the message that a reminder is about as it is now, with the reader's rights.
+// addQuote fetches the current text of the message that a reminder refers to, subject to the user's permissions.
 func addQuote(ctx context.Context, s *cluster.Session, item *render.Scheduled) error {
 	if item.About.Name == "" {
 		return nil
@@ -238,11 +240,13 @@ func addQuote(ctx context.Context, s *cluster.Session, item *render.Scheduled) e
 	return err
 }
 
-// job reads the item first, to show it with its text. The cluster still decides whether the command is in time.
+// job returns a job that runs the step. It fetches the item first in order to print its text, but the cluster still
+// decides whether the command arrived in time.
 func (step laterStep) job(id string, at typedTime) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
 		var item render.Scheduled
-		item.Zone, _ = at.location(s) // a step that reads a time says what is wrong with the zone
+		// A step that parses a time reports an invalid zone itself.
+		item.Zone, _ = at.location(s)
 		sameHistory := s.SameHistory()
 		if item.Scheduled, err = findManaged(ctx, s, id); err != nil {
 			return r, err
@@ -288,8 +292,8 @@ func findScheduled(ctx context.Context, s *cluster.Session, word string) (found 
 	return found, err
 }
 
-// errReminderOver refuses what cannot be done to a reminder that is over. The cluster would say that
-// there is no such ID.
+// errReminderOver rejects an action on a reminder that has already been delivered. The cluster would only report an
+// unknown ID.
 func errReminderOver(id chat.ScheduledID) error {
 	return &problem.Error{Exit: exit.NoSuch, Code: string(chat.Gone), Text: "that reminder has come already",
 		Hint: fmt.Sprintf("parley later put-off %d TIME has it come again", id)}
@@ -327,7 +331,8 @@ func putOff(
 	ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime,
 ) (chat.Command, string, error) {
 	at.text = cmp.Or(strings.TrimSpace(at.text), "in 1 hour")
-	at.mayRepeat = true // to refuse it in other words
+	// Accept a recurrence here in order to reject it below with a more specific error.
+	at.mayRepeat = true
 	due, err := at.read(ctx, s, time.Now())
 	if err != nil {
 		return nil, "", err
@@ -356,7 +361,7 @@ func sendNow(_ context.Context, _ *cluster.Session, item *render.Scheduled, _ ty
 	return chat.ManageScheduled{ID: item.ID, Op: chat.SendScheduledNow}, "sent", nil
 }
 
-// cancelScheduled marks a reminder that is over as done, because the cluster cannot cancel it any more.
+// cancelScheduled cancels an item. A delivered reminder can no longer be cancelled, so it is marked as done instead.
 func cancelScheduled(
 	ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime,
 ) (chat.Command, string, error) {
@@ -375,7 +380,7 @@ func markDone(
 	return chat.ManageScheduled{ID: item.ID, Op: chat.ReminderDone}, "done", nil
 }
 
-// scheduledIDs completes an ID, with what it stands for.
+// scheduledIDs completes the ID of a scheduled item, with a description of each.
 func (a completer) scheduledIDs(cmd *cobra.Command) (ids []string, _ cobra.ShellCompDirective) {
 	if a.Configure(cmd.Flags()) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp

@@ -23,12 +23,12 @@ import (
 type scheduledEdit struct {
 	id      string
 	text    string
-	hasText bool     // otherwise the text stays
-	remove  []string // names of its files
+	hasText bool     // if false, the text is unchanged
+	remove  []string // names of the attachments to remove
 
-	paths          []string // of files to add
+	paths          []string // local files to attach
 	removeLocation bool
-	added          []event.File // once they are uploaded
+	added          []event.File // the new attachments, once uploaded
 }
 
 // uploader checks and uploads the files for a message.
@@ -81,7 +81,8 @@ func uploadArguments(ctx context.Context, s *cluster.Session, to string, list []
 	return uploadFiles(ctx, s, list, nil)
 }
 
-// typedLaterEdit is \later edit ID [--remove-file NAME…] [--file FILE…] [--] [TEXT]. rest is what follows the ID.
+// typedLaterEdit handles \later edit ID [--remove-file NAME…] [--file FILE…] [--] [TEXT]. rest is the line after the
+// ID.
 func typedLaterEdit(d *linemode.Dialogue, c linemode.Call, id, rest string) []linemode.Action {
 	e := &scheduledEdit{id: id}
 	ok := e.takeLine(rest)
@@ -99,7 +100,7 @@ func typedLaterEdit(d *linemode.Dialogue, c linemode.Call, id, rest string) []li
 	}), e.job)
 }
 
-// takeLine reads what follows the ID, and reports whether that is a change. A -- alone is the empty text.
+// parseLine parses the line after the ID and reports whether it specifies a change. A lone -- sets an empty text.
 func (e *scheduledEdit) takeLine(rest string) (ok bool) {
 	if first, _ := linemode.CutWord(rest); !slices.Contains(
 		[]string{"--", "--file", "--remove-file", "--remove-location"}, first,
@@ -126,7 +127,8 @@ func (e *scheduledEdit) takeLine(rest string) (ok bool) {
 	return whole && (e.hasText || len(e.paths)+len(e.remove) > 0)
 }
 
-// upload is the job that comes first. It reads the item, so that nothing is uploaded for a change that cannot be.
+// upload returns the job that runs before e.job. It validates the edit against the item first, to avoid uploading files
+// for a change that would be rejected.
 func (e *scheduledEdit) upload(store uploader) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		if len(e.paths) == 0 {
@@ -157,7 +159,7 @@ func (e *scheduledEdit) upload(store uploader) cluster.Job {
 	}
 }
 
-// keptFiles gives the item's files without those that are to be removed.
+// keptFiles returns the item's attachments, except those being removed.
 func (e *scheduledEdit) keptFiles(item render.Scheduled) ([]event.File, error) {
 	files := item.FileList()
 	for _, name := range e.remove {

@@ -19,11 +19,11 @@ import (
 	"parley/core/chat"
 )
 
-// Holding scheduled items for review, and resuming them. An empty name means one's own account.
+// This file holds scheduled items for review and resumes them. An empty account name means the user's own account.
 
 type heldJSON struct {
 	V    int    `json:"v"`
-	T    string `json:"t"` // hold
+	T    string `json:"t"` // always "hold"
 	Name string `json:"name"`
 	Held uint64 `json:"held"`
 }
@@ -74,7 +74,7 @@ func cutHold(line string) ([]string, holdOption) {
 	return words, holdOption{on: on, typed: true}
 }
 
-// after extends a job that revokes access to an account.
+// wrap extends a job that revokes access to an account so that it then holds the scheduled items, or offers to.
 func (h holdOption) after(name string, revoke cluster.Job) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		r, err := revoke(ctx, s)
@@ -91,14 +91,15 @@ func (h holdOption) after(name string, revoke cluster.Job) cluster.Job {
 	}
 }
 
-// finish is after for a command that prints its own result.
+// finish is the equivalent of wrap for a command that prints its own result. revoked is that command's error.
 func (h holdOption) finish(ctx context.Context, s *cluster.Session, name string, revoked error) error {
 	notes, err := h.follow(ctx, s, name, revoked)
 	noteAll(s, notes)
 	return err
 }
 
-// follow holds the items, or offers to, after a revocation that has returned the error revoked.
+// holdOrOffer holds the account's scheduled items after a revocation, or suggests doing so if the flag is not set.
+// revoked is the revocation's error.
 func (h holdOption) follow(
 	ctx context.Context, s *cluster.Session, name string, revoked error,
 ) (notes []string, _ error) {

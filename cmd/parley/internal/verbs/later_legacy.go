@@ -43,7 +43,7 @@ func (g grammar) checkEnd(at, text string) error {
 	return when.CheckEnd(at, text)
 }
 
-// parse reads a text in the grammar of t.
+// parse parses text using t's grammar.
 func (t typedTime) parse(text string, now time.Time) (when.Time, error) {
 	if t.grammar == legacyGrammar {
 		return when.ParseLegacy(text, now)
@@ -57,10 +57,11 @@ type timedText struct {
 	text string
 }
 
-// forScript returns the split to try first, with the other as its fallback if that may be needed. The legacy split also
-// wins if the current one takes words from the text that don't affect the time.
+// chooseScriptSplit returns the split to try first, with the other as its fallback if that may be needed. The legacy
+// split is also preferred if the current one consumes words of the text that don't affect the time.
 func forScript(current, legacy timedText, isCurrentValid, isLegacyValid bool) timedText {
-	losesWords := !slices.Contains([]string{legacy.text, "", "-"}, current.text) // "" and "-" stand for another text
+	// "" and "-" are placeholders, not literal text.
+	losesWords := !slices.Contains([]string{legacy.text, "", "-"}, current.text)
 	switch {
 	case !isLegacyValid || legacy.at.doubt != nil || !legacy.at.isTime(legacy.at.text):
 		return current
@@ -86,12 +87,12 @@ func orFallback(split timedText, jobFor func(timedText) cluster.Job) cluster.Job
 	}
 }
 
-// isRejection reports whether a command was invalid, which means that it had no effect.
+// isInvalidInput reports whether a command was rejected as invalid, which means that it had no effect.
 func isRejection(err error) bool {
 	return err != nil && slices.Contains([]int{exit.Usage, exit.Data, exit.Config}, problem.From(err).Exit)
 }
 
-// splitInLineMode splits a line in the current grammar at a terminal, and applies forScript otherwise.
+// splitInLineMode splits a line using the current grammar at a terminal, and using chooseScriptSplit otherwise.
 func splitInLineMode(
 	d *linemode.Dialogue, line string, split func(grammar, string) (typedTime, string), needsText bool,
 ) (typedTime, string) {
@@ -108,7 +109,7 @@ func splitInLineMode(
 	return first.at, first.text
 }
 
-// takeScriptArguments is takeArguments for a script.
+// parseScriptArguments is like parseArguments, but falls back to the legacy grammar for scripts.
 func (o *scheduling) takeScriptArguments(cmd *cobra.Command, list []string) (words []string) {
 	legacy := *o
 	legacy.at.grammar = legacyGrammar
@@ -134,8 +135,8 @@ func (o *scheduling) takeScriptArguments(cmd *cobra.Command, list []string) (wor
 
 func joinWords(words []string) string { return textinput.UnixLines(strings.Join(words, " ")) }
 
-// allowLegacyText lets the words after a script's --at begin with one that only the current grammar takes for a part of
-// the time.
+// allowLegacyText switches t to the legacy grammar if the text after a script's --at starts with a word that only the
+// current grammar treats as part of the time.
 func (t *typedTime) allowLegacyText(words []string) {
 	legacy := *t
 	legacy.grammar = legacyGrammar

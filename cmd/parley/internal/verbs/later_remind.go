@@ -19,7 +19,7 @@ import (
 	"parley/core/chat"
 )
 
-// parley remind, and its verbs in line mode.
+// This file implements "parley remind" and its line-mode equivalents.
 
 const remindHelp = `Set a reminder for TIME. It arrives as a message from "parley" and notifies you
 like a DM. If you put '#ROOM' or @NAME first, the text is sent to that
@@ -43,7 +43,7 @@ func remindCommand(a *app.App) *cobra.Command {
 	var about, number string
 	cmd := &cobra.Command{
 		Args: args(func(cmd *cobra.Command, list []string) error {
-			if cmd.Flags().Changed("at") { // one about a message needs no more
+			if cmd.Flags().Changed("at") { // a reminder about a message needs no text
 				return nil
 			}
 			return cobra.MinimumNArgs(1)(cmd, list)
@@ -84,8 +84,8 @@ func remindCommand(a *app.App) *cobra.Command {
 	return cmd
 }
 
-// takeArguments reads [me|#ROOM|@NAME] and the TIME, and gives the words of the text. With hasTime, --at has given
-// the time.
+// parseArguments parses [me|#ROOM|@NAME] and the TIME, and returns the words of the text. hasTime means that --at
+// supplied the time.
 func (o *scheduling) takeArguments(list []string, hasTime bool) (words []string) {
 	o.at.mayRepeat = true
 	o.To, list = cutConversation(list)
@@ -105,7 +105,7 @@ func (o *scheduling) takeArguments(list []string, hasTime bool) (words []string)
 		return list
 	}
 	var at typedTime
-	if len(list) == 1 { // all stands in one pair of quotes
+	if len(list) == 1 { // the whole reminder is one quoted argument
 		var text string
 		if at, text = o.at.grammar.splitReminder(strings.TrimPrefix(list[0], "me ")); text != "" {
 			words = []string{text}
@@ -119,7 +119,7 @@ func (o *scheduling) takeArguments(list []string, hasTime bool) (words []string)
 	return words
 }
 
-// splitArguments finds the TIME at the beginning or at the end of a list. An argument in quotes is never split.
+// splitArguments finds the TIME at the start or end of an argument list. A quoted argument is never split.
 func (g grammar) splitArguments(list []string) (at typedTime, words []string) {
 	unquoted := singleWords(list)
 	first, _ := g.cut(strings.Join(unquoted, " "))
@@ -139,7 +139,8 @@ func (g grammar) splitArguments(list []string) (at typedTime, words []string) {
 	if rest[0] == "to" {
 		rest = rest[1:]
 	}
-	if len(strings.Fields(rest[0])) > 1 { // the shell has removed the quotes that show where the text ends
+	// Restore the quotes that the shell removed, because they mark where the text ends.
+	if len(strings.Fields(rest[0])) > 1 {
 		line = `"` + rest[0] + `" ` + strings.Join(rest[1:], " ")
 	}
 	found, text := g.splitReminder(line)
@@ -158,7 +159,7 @@ func (g grammar) splitArguments(list []string) (at typedTime, words []string) {
 	return at, list[n:]
 }
 
-// checkArguments refuses wrong usage. words are those of the text.
+// checkArguments returns a usage error if the arguments are invalid. words is the reminder's text.
 func (o *scheduling) checkArguments(cmd *cobra.Command, words []string) error {
 	switch isAbout := cmd.Flags().Changed("about"); {
 	case isAbout != cmd.Flags().Changed("message"):
@@ -181,13 +182,14 @@ func (o *scheduling) checkArguments(cmd *cobra.Command, words []string) error {
 	return nil
 }
 
-// isNameBeforeTime reports whether a name stands in the place of TIME, as it does in parley send.
+// isNameBeforeTime reports whether the user put a bare name before the TIME, as if for "parley send".
 func (t typedTime) isNameBeforeTime(rest []string) bool {
 	next, _ := when.Cut(strings.Join(rest, " "))
 	return format.ValidName(t.text) && !t.isTime(t.text) && !t.isTime(t.text+" "+next) && t.isTime(next)
 }
 
-// remind is the job of a reminder, which may be about a message. With mayAsk it puts a terminal's questions itself.
+// remind returns the job that creates a reminder, optionally about a message. If mayAsk is set, the job prompts for any
+// confirmation at a terminal.
 func (o *scheduling) remind(about messageRef, mayAsk bool) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
 		if o.To != "" {
@@ -198,7 +200,8 @@ func (o *scheduling) remind(about messageRef, mayAsk bool) cluster.Job {
 				return r, err
 			}
 		}
-		if mayAsk && s.CanAsk() && o.key == "" { // each run with a key must give the same command
+		// With an idempotency key, every run must submit the same command, so names are not resolved.
+		if mayAsk && s.CanAsk() && o.key == "" {
 			p, err := o.lookUp(ctx, s)
 			if err == nil && p.Question != "" {
 				err = s.Confirm(ctx, p.Question)
@@ -211,8 +214,8 @@ func (o *scheduling) remind(about messageRef, mayAsk bool) cluster.Job {
 	}
 }
 
-// typedRemind is \remind [me|#ROOM|@NAME] TIME TEXT, or TEXT TIME. Without a name it is for oneself, wherever the
-// prompt stands.
+// typedRemind handles \remind [me|#ROOM|@NAME] TIME TEXT, or TEXT TIME. Without a name, the reminder is for the user,
+// regardless of the current conversation.
 func typedRemind(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	o := &scheduling{Schedule: chat.Schedule{Kind: chat.Reminder}}
 	to, rest := cutRecipient(c.Rest)
@@ -232,7 +235,7 @@ func typedRemind(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return o.confirm(d, func(d *linemode.Dialogue) []linemode.Action { return d.Run(o.job) })
 }
 
-// typedRemindAbout is \remind-about [#ROOM|@NAME] N TIME [TEXT].
+// typedRemindAbout handles \remind-about [#ROOM|@NAME] N TIME [TEXT].
 func typedRemindAbout(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	const how = `\remind-about N TIME [TEXT] reminds you of message N; . is the last one`
 	name, rest := cutRecipient(c.Rest)

@@ -17,7 +17,8 @@ import (
 	"parley/core/chat"
 )
 
-// The recurring reminders that belong to a room, and skipping an occurrence. An item with an Author is from that list.
+// This file manages the recurring reminders that belong to a room, and skips occurrences. An item has an Author only if
+// it came from a room's list of reminders.
 
 const roomsHelp = `
 
@@ -30,7 +31,7 @@ const takeHelp = `Take over a recurring reminder from parley later --rooms. It k
 gets a new ID and posts in your name. Without TEXT, it keeps the text that was
 last posted. Its author is notified.`
 
-// listRoomReminders takes the words after --rooms, which are none or a room.
+// listRoomReminders returns the job for "later --rooms". words is empty or holds one room.
 func listRoomReminders(words []string, at typedTime) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		zone, err := at.location(s)
@@ -53,7 +54,7 @@ func listRoomReminders(words []string, at typedTime) cluster.Job {
 	}
 }
 
-// findManaged is findScheduled, and also searches the reminders of the rooms that the account manages.
+// findManaged is like findScheduled, but also searches the reminders of the rooms that the account manages.
 func findManaged(ctx context.Context, s *cluster.Session, word string) (chat.Scheduled, error) {
 	own, missing := findScheduled(ctx, s, word)
 	id, _ := strconv.ParseUint(word, 10, 63)
@@ -67,7 +68,7 @@ func findManaged(ctx context.Context, s *cluster.Session, word string) (chat.Sch
 	return item, nil
 }
 
-// refuseOthers rejects a command that only an item's author can give.
+// requireAuthor returns an error if item belongs to another user and only its author may submit c.
 func refuseOthers(item chat.Scheduled, c chat.Command) error {
 	if _, manages := c.(chat.ManageReminder); manages || item.Author == "" {
 		return nil
@@ -77,7 +78,7 @@ func refuseOthers(item chat.Scheduled, c chat.Command) error {
 		Hint: fmt.Sprintf("you can skip or cancel it, or take it over with parley later take %d", item.ID)}
 }
 
-// nextOccurrence returns the first one that is after both the item's next time and now.
+// nextOccurrence returns a recurring reminder's first occurrence after both its current due time and now.
 func nextOccurrence(item *render.Scheduled) (when.Time, error) {
 	zone, known := cluster.LoadZone(item.Repeat.Zone)
 	if !known {
@@ -104,7 +105,7 @@ func skipOccurrence(
 	return chat.ManageReminder{ID: item.ID, Op: chat.SkipReminder, Room: item.To, Due: item.Due}, item.StateWord(), err
 }
 
-// takeOver gets the new text, if there is one, in the place of a time.
+// takeOver transfers a room's recurring reminder to the user. rest.text holds the optional new text instead of a time.
 func takeOver(
 	ctx context.Context, s *cluster.Session, item *render.Scheduled, rest typedTime,
 ) (chat.Command, string, error) {

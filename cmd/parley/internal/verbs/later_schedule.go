@@ -19,15 +19,16 @@ import (
 	"parley/realnet/client"
 )
 
-// What a scheduled message, a reminder and the end of a status have in common, and \schedule. later.go has their list.
+// This file contains \schedule and the code shared by scheduled messages, reminders and status expiry. later.go lists
+// and manages them.
 
-// scheduling is a chat.Schedule whose time is not read yet.
+// scheduleRequest is a chat.Schedule whose time has not been parsed yet.
 type scheduling struct {
 	chat.Schedule
 	at    typedTime
-	files []event.File // uploaded; Body ends with their lines
-	key   string       // --id
-	notes []string     // about names that reach nobody
+	files []event.File // uploaded attachments, which Body lists at its end
+	key   string       // idempotency key from --id
+	notes []string     // warnings about mentions that notify no one
 }
 
 func scheduledSend(c chat.Send) chat.Schedule {
@@ -59,7 +60,7 @@ func (o *scheduling) submit(ctx context.Context, s *cluster.Session) (r cluster.
 		return r, err
 	}
 	c := withTime(o.Schedule, due)
-	// a message to oneself would not notify
+	// A message to oneself would not trigger a notification, so make it a personal reminder.
 	if c.Kind == chat.Reminder && format.SameName(c.To, s.Profile.Device.Account) {
 		c.To = ""
 		c.ToUID = 0
@@ -75,8 +76,8 @@ func (o *scheduling) submit(ctx context.Context, s *cluster.Session) (r cluster.
 	return r, explainKey(o.key, "parley later", err)
 }
 
-// lookUp does at a terminal what comes before any message: typed names become those of accounts, and a namesake or a
-// large room asks.
+// resolveAndWarn runs the interactive checks that precede any message. It resolves typed names to account names, and
+// returns a plan with a question if the recipient's name was reused or a mention would notify many people.
 func (o *scheduling) lookUp(ctx context.Context, s *cluster.Session) (p cluster.Plan, _ error) {
 	due, err := o.at.read(ctx, s, time.Now())
 	if err != nil || o.To == "" {
@@ -99,12 +100,13 @@ func (o *scheduling) lookUp(ctx context.Context, s *cluster.Session) (p cluster.
 	return p, nil
 }
 
-// confirm asks line mode's questions about the time and the recipients.
+// confirm asks the line-mode user to confirm the time and the recipients if necessary, and then calls yes.
 func (o *scheduling) confirm(d *linemode.Dialogue, yes func(*linemode.Dialogue) []linemode.Action) []linemode.Action {
 	return o.at.confirmHalf(d, func(d *linemode.Dialogue) []linemode.Action { return d.Warn(o.lookUp, yes) })
 }
 
-// check refuses a text that cannot be sent. Only a reminder about a message, and a message with files, need none.
+// check validates the recipient and the text. needsText is false only for a reminder about a message or a message with
+// attachments.
 func (o *scheduling) check(needsText bool) error {
 	if o.To != "" {
 		if err := cluster.CheckRecipient(o.To); err != nil {
@@ -117,7 +119,7 @@ func (o *scheduling) check(needsText bool) error {
 	return textinput.CheckBody(o.Body)
 }
 
-// typedSchedule is \schedule [#ROOM|@NAME] TIME [--file FILE…] [--] TEXT.
+// typedSchedule handles \schedule [#ROOM|@NAME] TIME [--file FILE…] [--] TEXT.
 func typedSchedule(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	const usage = `it is \schedule TIME TEXT, or \schedule TIME --file FILE… -- TEXT; TIME is such as tomorrow 9:00`
 	o := &scheduling{Schedule: scheduledSend(d.Draft())}
@@ -134,7 +136,7 @@ func typedSchedule(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		paths, o.Body, whole = linemode.CutPaths(files)
 	}
 	paths, removeLocation := cutFlag(paths, "--remove-location")
-	paths, _ = cutFlag(paths, "--file") // it may be repeated, as in a shell
+	paths, _ = cutFlag(paths, "--file") // --file may be repeated, as in a shell
 	switch {
 	case o.To == "":
 		return d.Invalid(c.Line, whichConversation)

@@ -14,9 +14,9 @@ import (
 	"parley/core/replica"
 )
 
-// A status that ends by itself.
+// This file implements statuses that expire automatically.
 
-// statusUntil sets a status that ends by itself. Without a text, the present status is meant.
+// statusUntil returns a job that sets a status with an expiry time. If text is empty, it keeps the current status.
 func statusUntil(at typedTime, text string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		if at.grammar == currentGrammar {
@@ -41,7 +41,7 @@ func statusUntil(at typedTime, text string) cluster.Job {
 	}
 }
 
-// typedStatusUntil is \status-until TIME [TEXT].
+// typedStatusUntil handles \status-until TIME [TEXT].
 func typedStatusUntil(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	at, text := splitInLineMode(d, c.Rest, grammar.cutTime, false)
 	if at.text == "" {
@@ -53,7 +53,8 @@ func typedStatusUntil(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	})
 }
 
-// profileUntil is parley me with --until. The status comes first, so that a wrong time changes nothing.
+// profileUntil returns the job for "parley me --until". It sets the status first, so that an invalid time changes
+// nothing.
 func profileUntil(at typedTime, texts map[string]string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		status, given := texts[statusPart.word]
@@ -72,7 +73,8 @@ func profileUntil(at typedTime, texts map[string]string) cluster.Job {
 	}
 }
 
-// statusEnd says at a terminal when the status ends, if it does and a server tells soon.
+// statusExpiryNotes returns a note saying when the status expires. It does so only at a terminal, and only if a server
+// responds quickly.
 func statusEnd(ctx context.Context, s *cluster.Session, status string) (notes []string) {
 	if status == "" || !s.Painter().People {
 		return nil

@@ -23,30 +23,33 @@ import (
 	"parley/core/chat"
 )
 
-// How a typed TIME becomes an instant: in which zone, and counted from when.
+// This file converts a TIME argument to an instant, choosing the time zone and the reference time for relative phrases.
 
 const timeHelp = `TIME is an RFC 3339 timestamp or a phrase such as "in 20 minutes", "14:30",
 "tomorrow morning", "this friday 2pm" or "1 March 9:00". A day without a time
 means 9:00. The local time zone is used unless you set TZ, pass --zone or end
 the time with a zone, as in "friday 2pm Europe/Lisbon".`
 
-// typedTime is a TIME as it was typed.
+// typedTime is an unparsed TIME argument and the context needed to parse it.
 type typedTime struct {
 	text      string
-	zone      string // --zone
+	zone      string // value of --zone
 	mayRepeat bool
 	separator separator
-	doubt     error       // a *when.Error that says why it may not be the whole time, or may include text
-	was       chat.Repeat // of the reminder that is being changed
-	grammar   grammar
-	fallback  *timedText // what a script's line means if this TIME is rejected
+	// splitErr is a *when.Error that explains why text may be only part of the time, or may include message text.
+	doubt error
+	// was is the existing recurrence of the reminder being changed.
+	was     chat.Repeat
+	grammar grammar
+	// fallback is the legacy interpretation of a script's line, which is tried if this TIME is rejected.
+	fallback *timedText
 }
 
-// separator says what marks the end of a TIME that has a text behind it.
+// separator records how the end of a TIME was distinguished from the text that follows it.
 type separator uint8
 
 const (
-	alone separator = iota // it is an argument of its own, or no text follows
+	alone separator = iota // the TIME is its own argument, or no text follows
 	byWords
 	byDashes
 )
@@ -66,7 +69,7 @@ func (g grammar) cutTime(line string) (t typedTime, text string) {
 	return t, text
 }
 
-// splitReminder is cutTime for a reminder, whose TIME may also follow the text.
+// splitReminder is like cutTime, but for a reminder, whose TIME may also follow the text.
 func (g grammar) splitReminder(line string) (t typedTime, text string) {
 	t, text = g.cutTime(line)
 	if g == currentGrammar {
@@ -76,7 +79,7 @@ func (g grammar) splitReminder(line string) (t typedTime, text string) {
 	return t, text
 }
 
-// readings are the TIME with am and with pm, if a person may mean either.
+// amPmVariants returns the TIME with "am" and with "pm" if it is ambiguous, and nil otherwise.
 func (t typedTime) readings() []string {
 	if t.doubt != nil {
 		return nil
@@ -84,8 +87,8 @@ func (t typedTime) readings() []string {
 	return when.Readings(strings.TrimSpace(t.text), format.Now())
 }
 
-// askHalf asks at a terminal whether "friday at 4:30" is in the morning or in the afternoon. A command with a key is
-// not asked about, because each of its runs must give the same result.
+// askHalf asks the user at a terminal whether a time such as "friday at 4:30" is am or pm. It doesn't ask if the
+// command has an idempotency key, because every run must submit the same command.
 func (t *typedTime) askHalf(ctx context.Context, a *app.App, key string) error {
 	readings := t.readings()
 	if readings == nil || key != "" || !a.CanAsk() {
@@ -105,7 +108,7 @@ func (t *typedTime) askHalf(ctx context.Context, a *app.App, key string) error {
 	return nil
 }
 
-// confirmHalf is askHalf for line mode, whose questions need a yes or a no.
+// confirmAmPm is the equivalent of askHalf for line mode, which supports only yes/no questions.
 func (t *typedTime) confirmHalf(d *linemode.Dialogue, then func(*linemode.Dialogue) []linemode.Action) []linemode.Action {
 	readings := t.readings()
 	if readings == nil {
@@ -122,7 +125,7 @@ func (t *typedTime) zoneFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&t.zone, "zone", "", "time `ZONE`, such as Europe/Berlin (default: the local zone)")
 }
 
-// localZone is this machine's time zone. It is time.Local if only its name is unknown. With an error it is UTC.
+// localZone returns this machine's time zone, or time.Local if its name is unknown. On error, it returns UTC.
 func localZone(getenv func(string) string) (*time.Location, error) {
 	tz := getenv("TZ")
 	now := format.Now()
@@ -131,7 +134,8 @@ func localZone(getenv func(string) string) (*time.Location, error) {
 	switch abbreviation, _ := now.Zone(); {
 	case known && (tz != "" || sameOffsets(zone, now)):
 		return zone, nil
-	case tz != "" && noFile != nil: // package time takes UTC, and says nothing
+	case tz != "" && noFile != nil:
+		// Package time would silently fall back to UTC.
 		return time.UTC, problem.BadConfig(nameTheZone,
 			"TZ=%.60q is not the name of a time zone, so it is not known which time you mean", tz)
 	case abbreviation == "UTC":
@@ -142,7 +146,7 @@ func localZone(getenv func(string) string) (*time.Location, error) {
 
 const nameTheZone = "set TZ to a name such as Europe/Berlin; single commands also take --zone"
 
-// sameOffsets reports whether a zone agrees with that of a time, in all seasons.
+// sameOffsets reports whether zone has the same UTC offset as now's location in each of the next 12 months.
 func sameOffsets(zone *time.Location, now time.Time) bool {
 	for month := range 12 {
 		t := now.AddDate(0, month, 0)
@@ -153,7 +157,7 @@ func sameOffsets(zone *time.Location, now time.Time) bool {
 	return true
 }
 
-// location is the zone that the person means. With an error it is UTC.
+// location returns the zone selected by --zone, or else the local zone. On error, it returns UTC.
 func (t typedTime) location(s *cluster.Session) (*time.Location, error) {
 	if t.zone == "" {
 		return localZone(s.Getenv)
@@ -167,7 +171,7 @@ func (t typedTime) location(s *cluster.Session) (*time.Location, error) {
 	return zone, nil
 }
 
-// read takes the text as typed at a moment.
+// read parses the TIME relative to now.
 func (t typedTime) read(ctx context.Context, s *cluster.Session, now time.Time) (when.Time, error) {
 	zone, noZone := t.location(s)
 	if noZone != nil && (t.zone != "" || needsZone(t.text, now)) {
@@ -186,7 +190,8 @@ func (t typedTime) read(ctx context.Context, s *cluster.Session, now time.Time) 
 	case isNamed:
 		return due, nil
 	}
-	rules, _ := s.NotifyRules(ctx) // without an answer there is no name
+	// Try the zone of the account's quiet hours. If the query fails, the zone's name stays unknown.
+	rules, _ := s.NotifyRules(ctx)
 	if named, known := cluster.LoadZone(rules.Zone); known && sameOffsets(named, now.In(zone)) {
 		return t.parse(t.text, now.In(named))
 	}
@@ -194,7 +199,7 @@ func (t typedTime) read(ctx context.Context, s *cluster.Session, now time.Time) 
 		"a repeat follows the summer time of a zone, and the name of this machine's zone is not known")
 }
 
-// needsZone reports whether a text means another instant in another zone. "in 20 minutes" does not.
+// needsZone reports whether the instant that text denotes depends on the time zone. "in 20 minutes" does not.
 func needsZone(text string, now time.Time) bool {
 	here, err := when.Parse(text, now.UTC())
 	there, _ := when.Parse(text, now.In(time.FixedZone("", 60)))
@@ -219,8 +224,8 @@ func badTime(text, hint string) error {
 	return &problem.Error{Exit: exit.Data, Code: string(chat.BadTime), Text: text, Hint: hint}
 }
 
-// checkQuoted refuses the value of --at if the arguments behind it go on with the time. Otherwise --at tomorrow 14:00
-// hello would send "14:00 hello" at 9:00.
+// checkQuoted rejects the value of --at if the following arguments continue the time. Otherwise, "--at tomorrow 14:00
+// hello" would send "14:00 hello" at 9:00.
 func (t typedTime) checkQuoted(words []string) error {
 	if t.text == "" || len(words) < 2 {
 		return nil
@@ -236,14 +241,14 @@ func (t typedTime) checkQuoted(words []string) error {
 		Hint: fmt.Sprintf("write --at %s, or put the text in quotes if it begins behind %q", shell.Text(whole), t.text)}
 }
 
-// isTime reports whether a text means an instant, even if one in the past.
+// isTime reports whether text is a valid time, even if it is in the past.
 func (t typedTime) isTime(text string) bool {
 	_, err := t.parse(text, format.Now())
 	refusal, isRefused := errors.AsType[*when.Error](err)
 	return !isRefused || refusal.Cause == when.Past
 }
 
-// singleWords gives the arguments before the first one that must have been typed in quotes.
+// unquotedPrefix returns the arguments before the first one that must have been quoted in the shell.
 func singleWords(list []string) []string {
 	if i := slices.IndexFunc(list, func(word string) bool { return len(strings.Fields(word)) != 1 }); i >= 0 {
 		return list[:i]
@@ -251,8 +256,9 @@ func singleWords(list []string) []string {
 	return list
 }
 
-// readOnce is read for a command with a key, which may be empty. Each run must give the same command, so "in 20
-// minutes" counts from the first one. Call done when the command has been given: until then, other runs wait.
+// readOnce is like read, for a command with an optional idempotency key. Every run with the same key must submit the
+// same command, so "in 20 minutes" is relative to the first run. Call done after submitting the command. Until then,
+// other runs with the key block.
 func (t typedTime) readOnce(
 	ctx context.Context, s *cluster.Session, key string,
 ) (due when.Time, done func(), err error) {
@@ -260,11 +266,12 @@ func (t typedTime) readOnce(
 		due, err = t.read(ctx, s, time.Now())
 		return due, func() {}, err
 	}
-	record, err := s.Profile.OpenUploadRecord(ctx, "\x00"+key) // apart from that of its files: no argument has a NUL
+	// The NUL prefix keeps this record separate from the key's upload record, since no argument can contain a NUL.
+	record, err := s.Profile.OpenUploadRecord(ctx, "\x00"+key)
 	if err != nil {
 		return due, func() {}, err
 	}
-	done = func() { _ = record.Close() } // it is saved, or not needed
+	done = func() { _ = record.Close() } // the record is already saved or not needed
 	taken, err := s.HasKey(key)
 	if err == nil && !taken {
 		record.TypedAt = time.Now().UnixMilli()

@@ -34,10 +34,12 @@ func typedMentions(d *linemode.Dialogue, _ linemode.Call) []linemode.Action {
 
 func listMentions(limit int) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		rooms, _ := s.Conversations(ctx) // only for a note. They come first, so that the list has what they count
+		// The rooms are needed only for a note. Fetch them first, so that the list includes every mention that they
+		// count.
+		rooms, _ := s.Conversations(ctx)
 		list, err := s.ListMessages(ctx, replica.ListMessages{Kind: replica.Mentions}, limit, nil)
 		for i := range list {
-			list[i].Mention = true // even if an edit has taken @here out
+			list[i].Mention = true // even if an edit removed the @here
 		}
 		if limit == 0 || len(list) < limit {
 			r.Notes = unlistedMentions(s, rooms, list)
@@ -50,7 +52,8 @@ func listMentions(limit int) cluster.Job {
 	}
 }
 
-// unlistedMentions names the rooms that count more unread mentions than the whole list has of them.
+// unlistedMentions returns a note for each room whose unread mention count exceeds its unread mentions in the complete
+// list.
 func unlistedMentions(s *cluster.Session, rooms []chat.Summary, list []event.Event) (notes []string) {
 	for _, room := range rooms {
 		missing := int(room.Mentions)
@@ -68,8 +71,8 @@ func unlistedMentions(s *cluster.Session, rooms []chat.Summary, list []event.Eve
 	return notes
 }
 
-// confirmReach asks a person before a text notifies everybody in a large room, or a user group that may not be meant.
-// A script is never asked.
+// confirmReach asks for confirmation before a message notifies everyone in a large room, or a user group that the
+// sender may not intend. Scripts are never prompted.
 func confirmReach(ctx context.Context, s *cluster.Session, to, body string) error {
 	if !s.CanAsk() {
 		return nil
@@ -80,8 +83,8 @@ func confirmReach(ctx context.Context, s *cluster.Session, to, body string) erro
 	return nil
 }
 
-// checkNames turns the names that a person has typed into those of accounts, and tells of those that reach nobody.
-// With --id the text stays, because each run must give the same command.
+// checkNames replaces typed names in body with account names, and warns about mentions that notify no one. With --id,
+// body is unchanged, because every run must submit the same command.
 func checkNames(ctx context.Context, s *cluster.Session, o sending, body string) string {
 	var notes []string
 	if s.CanAsk() && o.id == "" {

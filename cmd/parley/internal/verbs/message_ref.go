@@ -13,21 +13,22 @@ import (
 	"parley/core/replica"
 )
 
-// messageRef is how reactions, pins and threads name a message.
+// messageRef identifies the message that a command such as react or pin acts on.
 type messageRef struct {
-	name string // of the conversation
-	seq  uint64 // or cluster.LastMessage
-	root uint64 // the last message is that of this thread; 0: that of the conversation
+	name string // conversation name
+	seq  uint64 // sequence number, or cluster.LastMessage
+	// root is the thread in which to find the last message, or 0 for the conversation itself.
+	root uint64
 }
 
-// parseMessage reads CONV NUMBER at the beginning of a command's arguments.
+// parseMessage parses CONV NUMBER at the start of a command's arguments.
 func parseMessage(list []string) (messageRef, error) {
 	name := format.Bare(list[0])
 	seq, err := parseSeq(list[1])
 	return messageRef{name: name, seq: seq}, cmp.Or(cluster.CheckConversation(name), err)
 }
 
-// ifAddress runs a job only if Session.CheckAddress takes the name.
+// withValidAddress returns a job that runs job only if Session.CheckAddress accepts name.
 func ifAddress(name string, job cluster.Job) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		if err := s.CheckAddress(ctx, name); err != nil {
@@ -37,7 +38,7 @@ func ifAddress(name string, job cluster.Job) cluster.Job {
 	}
 }
 
-// find gives the conversation and the number. It asks the servers only for the last message.
+// find returns the message's conversation and sequence number. It fetches messages only to resolve "last".
 func (m messageRef) find(ctx context.Context, s *cluster.Session) (chat.Where, uint64, error) {
 	name := s.WholeName(m.name)
 	in := chat.ParseWhere(name)
@@ -59,8 +60,8 @@ func (m messageRef) find(ctx context.Context, s *cluster.Session) (chat.Where, u
 	return in, e.Seq, err
 }
 
-// typedMessage reads [#ROOM|@NAME] [N] from the words of a verb that takes so many more. What is left out
-// comes from the prompt.
+// parseTypedMessage parses [#ROOM|@NAME] [N] from the arguments of a line-mode command. more is the number of arguments
+// that must follow. Omitted parts default to the last message of the current conversation or thread.
 func typedMessage(d *linemode.Dialogue, words []string, more int) (m messageRef, rest []string, ok bool) {
 	if len(words) > more {
 		m.name, words = cutConversation(words)
@@ -83,8 +84,8 @@ func typedMessage(d *linemode.Dialogue, words []string, more int) (m messageRef,
 
 const whichConversation = "in which conversation? Type @NAME or #ROOM first"
 
-// typedAbout does a job about a message in line mode. more names the words that follow N. Alone, the verb
-// shows the numbers.
+// runOnMessage runs a line-mode command that acts on a message. more is the usage of the arguments after N. Without
+// arguments, the command lists recent messages with their numbers.
 func typedAbout(
 	d *linemode.Dialogue, c linemode.Call, more string, job func(messageRef, []string) cluster.Job,
 ) []linemode.Action {

@@ -26,7 +26,7 @@ import (
 	"parley/core/session"
 )
 
-// Removing and reporting messages, and the record of actions.
+// This file implements message removal, reports and the audit log.
 
 func removeCommand(a *app.App) *cobra.Command {
 	var given cluster.Consent
@@ -77,7 +77,8 @@ func planRemoval(m messageRef) cluster.Planner {
 			return cluster.Plan{}, err
 		}
 		var e event.Event
-		if m.seq == cluster.LastMessage { // also one that has lost its text: a second run must not remove another
+		// Deleted messages count too, so that a second run doesn't remove another message.
+		if m.seq == cluster.LastMessage {
 			e, err = s.LastOf(ctx, m.name, m.root, "to remove", func(*event.Event) bool { return true })
 		} else {
 			e, err = s.MessageToAnswer(ctx, m.name, m.seq)
@@ -86,12 +87,13 @@ func planRemoval(m messageRef) cluster.Planner {
 			return cluster.Plan{}, err
 		}
 		p, err := removal(s, &e, s.WholeName(m.name))
-		p.Scripted = m.seq != cluster.LastMessage // the last one may have come just now
+		// Always confirm "last", which could select a message that has only just arrived.
+		p.Scripted = m.seq != cluster.LastMessage
 		return p, err
 	}
 }
 
-// removal is the plan for a message of the conversation that has this name.
+// planRemoveEvent returns the plan for removing the message e from the named conversation.
 func removal(s *cluster.Session, e *event.Event, name string) (cluster.Plan, error) {
 	d := problem.Details{Name: name, Seq: e.Seq, Removes: true}
 	if e.Unsent() {
@@ -114,7 +116,7 @@ func removal(s *cluster.Session, e *event.Event, name string) (cluster.Plan, err
 	}}, nil
 }
 
-// settled is the result of a command about a message.
+// messageResult builds the result of a command that acted on a message.
 func settled(s *cluster.Session, reply replica.Reply, state, name string, seq uint64, words string) cluster.JobResult {
 	receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
 		Conv: format.Address(name), Seq: seq}
@@ -197,7 +199,7 @@ func report(m messageRef, reason string) cluster.Job {
 	}
 }
 
-// reportJSON is one person's report.
+// reportJSON is the JSON output for one user's report of a message.
 type reportJSON struct {
 	V       int    `json:"v"`
 	T       string `json:"t"`
@@ -207,7 +209,7 @@ type reportJSON struct {
 	Reason  string `json:"reason"`
 	Message any    `json:"message"`
 
-	EditedSince bool `json:"edited_since,omitempty"` // the text is not the one that was reported
+	EditedSince bool `json:"edited_since,omitempty"` // the message was edited after the report
 }
 
 func reportsCommand(a *app.App) *cobra.Command {
@@ -304,7 +306,8 @@ func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 	switch {
 	case editedSince(one):
 		text += "\n  " + editedSinceReport
-	case !s.StdoutIsTerminal(): // the text is the reported one, so scripts get their two lines
+	case !s.StdoutIsTerminal():
+		// The text is still the reported text, so keep the two-line format that scripts expect.
 	case one.Message.Edited != 0 && !e.Unsent():
 		text += "\n  It was last edited before this report."
 	}
@@ -312,7 +315,7 @@ func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 		editedSince(one)}, text)
 }
 
-// planSettling removes the message of a report, or dismisses the report.
+// planResolveReport plans either the removal of a reported message or the dismissal of its reports.
 func planSettling(id uint64, remove bool) cluster.Planner {
 	return func(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
 		page, err := reportsAfter(ctx, s, max(id, 1)-1)
@@ -342,19 +345,19 @@ func planSettling(id uint64, remove bool) cluster.Planner {
 	}
 }
 
-// actionJSON is a line of the record of actions.
+// actionJSON is the JSON output for an audit log entry.
 type actionJSON struct {
 	V        int    `json:"v"`
 	T        string `json:"t"`
 	Pos      uint64 `json:"pos"`
 	At       string `json:"at"`
 	By       string `json:"by,omitempty"`
-	Operator bool   `json:"operator,omitempty"` // in place of by
+	Operator bool   `json:"operator,omitempty"` // set instead of By for an operator's action
 	Kind     string `json:"kind"`
 	Text     string `json:"text"`
 }
 
-// usualActions is how many actions are listed unless more are asked for.
+// defaultActionLimit is the default number of audit log entries listed.
 const usualActions = 50
 
 func actionsCommand(a *app.App) *cobra.Command {
@@ -382,14 +385,15 @@ func typedActions(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return d.Run(listActions(limit, `\actions 0`))
 }
 
-// listActions gives the last actions; limit 0 is all. all is the command for that.
+// listActions returns a job that lists the latest limit audit log entries, or all if limit is 0. all is the command to
+// suggest for listing every entry.
 func listActions(limit int, all string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		actions, more, err := fetchActions(ctx, s, limit)
 		var rows [][]string
 		for _, a := range actions {
 			r.Add(actionJSON{1, "action", a.Index, render.TimeJSON(a.Date), a.By, a.By == "", a.Kind, a.Text}, "")
-			by := cmp.Or(safe.Text(a.By), "an operator") // no account's name has a space
+			by := cmp.Or(safe.Text(a.By), "an operator") // unambiguous: account names have no spaces
 			rows = append(rows, []string{time.UnixMilli(a.Date).Format("2006-01-02 15:04"), by, safe.Text(a.Text)})
 		}
 		if err != nil {
@@ -408,7 +412,8 @@ func listActions(limit int, all string) cluster.Job {
 	}
 }
 
-// fetchActions collects pages up to the limit, and says whether there are more. With an error it returns what it has.
+// fetchActions fetches up to limit audit log entries and reports whether there are more. On error, it also returns the
+// entries fetched so far.
 func fetchActions(ctx context.Context, s *cluster.Session, limit int) (list []chat.Action, more bool, _ error) {
 	var q replica.ListActions
 	for {

@@ -14,10 +14,11 @@ import (
 	"parley/core/replica"
 )
 
-// A deleted account's name can be taken by a stranger. Before a command gives something to such a namesake, a person at
-// a terminal is asked. A script gets a warning afterwards, and goes on.
+// Anyone can register a deleted account's name. The code calls the new account a namesake. Before a command sends or
+// grants anything to a namesake, a user at a terminal must confirm it. A script proceeds and gets a warning afterwards.
 
-// confirmPerson looks a name up if there is somebody to ask, and asks if it is a namesake's.
+// confirmPerson looks up name and asks for confirmation if it was reused after a deletion. It does nothing if the user
+// can't be prompted.
 func confirmPerson(ctx context.Context, s *cluster.Session, name, question string) (cluster.Person, error) {
 	if !s.CanAsk() {
 		return cluster.Person{}, nil
@@ -37,8 +38,8 @@ func confirmNamesake(ctx context.Context, s *cluster.Session, p cluster.Person, 
 	return s.Confirm(ctx, question)
 }
 
-// confirmRecipient is confirmPerson for a message. That goes into the outbox even if no server answers,
-// so it needs no look-up.
+// confirmRecipient is like confirmPerson, for the recipient of a message. A failed lookup is ignored, because a message
+// is queued in the outbox even if no server responds.
 func confirmRecipient(ctx context.Context, s *cluster.Session, name string) (cluster.Person, error) {
 	if !s.CanAsk() {
 		return cluster.Person{}, nil
@@ -56,22 +57,24 @@ func confirmRecipient(ctx context.Context, s *cluster.Session, name string) (clu
 func lookUpBriefly(ctx context.Context, s *cluster.Session, name string) cluster.Person {
 	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
-	p, _ := s.Person(ctx, name) // the command itself says what is wrong
+	p, _ := s.Person(ctx, name) // the command itself reports any error
 	return p
 }
 
-// grant is a command that gives the account with a name access or rights. It cannot name a uid, as a Send can.
+// grant is a command that gives a named account access or permissions. Unlike a Send, it can't be bound to a UID.
 type grant struct {
 	name  string
-	meant cluster.Person // whom the person has seen or confirmed; zero in a script
-	undo  string         // a command that takes it back
+	meant cluster.Person // the account that the user saw or confirmed; zero in a script
+	undo  string         // command line that reverses the grant
 }
 
-// decide has the command decided. It gives the date of a namesake of which nobody was warned yet, and otherwise 0.
+// decide submits the grant. If the name was reused and the user hasn't been warned, it returns the date on which the
+// earlier account was deleted, and otherwise 0.
 func (g grant) decide(
 	ctx context.Context, s *cluster.Session, decide func() (replica.Reply, error),
 ) (_ replica.Reply, namesake int64, _ error) {
-	if g.meant.Namesake != 0 { // the question may have stood for long
+	// The prompt may have been open for a long time, so check that the name still refers to the same account.
+	if g.meant.Namesake != 0 {
 		if present, err := s.Person(ctx, g.name); present.UID != g.meant.UID {
 			return replica.Reply{}, 0,
 				cmp.Or[error](err, &problem.Error{Exit: exit.NoSuch, Code: string(chat.Recreated),
@@ -93,12 +96,12 @@ func (g grant) decide(
 	return reply, 0, nil
 }
 
-// namesakeJSON is the field by which --json warns, as it does for a message.
+// reusedNameJSON is the JSON field that warns about a reused name, as for a message.
 type namesakeJSON struct {
-	Recreated string `json:"recreated,omitempty"` // an earlier account of that name ended then
+	Recreated string `json:"recreated,omitempty"` // when the earlier account was deleted
 }
 
-// warnOfNamesake gives the warning for scripts: as a field for --json, and otherwise as notes.
+// reusedNameWarning returns the warning about a reused name: a field with --json, and otherwise notes.
 func warnOfNamesake(s *cluster.Session, name string, date int64) (namesakeJSON, []string) {
 	switch {
 	case date == 0:

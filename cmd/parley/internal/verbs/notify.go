@@ -22,10 +22,10 @@ import (
 	"parley/core/replica"
 )
 
-// What notifies an account, on all its devices. This file shows the settings, and has those of conversations. pause.go
-// has the others.
+// This file shows an account's notification settings, which apply to all its devices, and changes the per-conversation
+// levels. pause.go changes the account-wide settings.
 
-// notifyVerbs are the rows of the table for notifications.
+// notifyVerbs are the command table's entries for notifications.
 var notifyVerbs = []verb{
 	{use: "notifications [CONV [LEVEL]]", short: "Show or change notification settings", group: groupNotifications,
 		arguments: []argument{argConversation, argWord}, words: render.NotifyLevels, command: notificationsCommand,
@@ -56,14 +56,14 @@ var notifyVerbs = []verb{
 		line: `\previews [on|off]`, help: "show or hide message text in notifications"}),
 }
 
-// levelJSON is what notifies in one conversation.
+// notifyLevelJSON is the JSON output for one conversation's notification level.
 type levelJSON struct {
 	V        int    `json:"v"`
 	T        string `json:"t"`
 	Conv     string `json:"conv"`
 	Level    string `json:"level"`
-	Notifies string `json:"notifies"`      // Level, or what the default is there
-	Pos      uint64 `json:"pos,omitempty"` // of a change
+	Notifies string `json:"notifies"`      // Level, with "default" resolved
+	Pos      uint64 `json:"pos,omitempty"` // log position, if the level was changed
 }
 
 func levelObject(c chat.Summary, level chat.NotifyLevel) levelJSON {
@@ -71,7 +71,7 @@ func levelObject(c chat.Summary, level chat.NotifyLevel) levelJSON {
 		Notifies: render.NotifyLevel(inEffect(c, level))}
 }
 
-// inEffect gives the level that the default stands for in a conversation. Other levels stay as they are.
+// effectiveLevel resolves the default level for a conversation. It returns other levels unchanged.
 func inEffect(c chat.Summary, level chat.NotifyLevel) chat.NotifyLevel {
 	switch {
 	case level != chat.NotifyDefault:
@@ -124,7 +124,7 @@ notifications and line mode.`,
 	}
 }
 
-// typedNotifications takes a level alone for the conversation of the prompt.
+// typedNotifications handles \notifications. A level without a conversation applies to the current conversation.
 func typedNotifications(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words := strings.Fields(c.Rest)
 	if name, _ := cutConversation(words); name == "" && len(words) == 1 {
@@ -143,7 +143,8 @@ func typedNotifications(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 	return d.Run(job)
 }
 
-// notifications takes nothing, a conversation, or a conversation and its new level.
+// notifications returns a job that lists all settings (no words), shows a conversation's level (one word) or changes it
+// (two words).
 func notifications(words []string) (cluster.Job, error) {
 	if len(words) == 0 {
 		return listNotifications, nil
@@ -163,17 +164,18 @@ func notifications(words []string) (cluster.Job, error) {
 	return chooseLevel(words[0], func(chat.NotifyLevel) chat.NotifyLevel { return level }), nil
 }
 
-// badNotifyWords refuses the arguments of a verb. Line mode shows no hint, so the text says what would do.
+// verbUsageError returns a usage error for a verb's arguments. Line mode doesn't show hints, so the text itself must
+// say what is valid.
 func badNotifyWords(verb, format string, args ...any) error {
 	return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf(format, args...), Hint: "parley " + verb + " --help"}
 }
 
-// levelChoice gives a conversation's new level, from the present one.
+// levelChoice computes a conversation's new notification level from its current level.
 type levelChoice func(present chat.NotifyLevel) chat.NotifyLevel
 
 func mute(chat.NotifyLevel) chat.NotifyLevel { return chat.NotifyNothing }
 
-// unmute leaves the level of a conversation that is not muted.
+// unmute restores the default level if the conversation is muted, and otherwise keeps its level.
 func unmute(present chat.NotifyLevel) chat.NotifyLevel {
 	if present == chat.NotifyNothing {
 		return chat.NotifyDefault
@@ -215,7 +217,7 @@ func askNotify(ctx context.Context, s *cluster.Session) (*replica.NotifyState, e
 	return listOf(reply.Notify, err)
 }
 
-// chooseLevel changes the level of a conversation, unless choose is nil, and shows it.
+// chooseLevel returns a job that changes a conversation's level, unless choose is nil, and prints it.
 func chooseLevel(typed string, choose levelChoice) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		name := format.Bare(typed)
@@ -248,7 +250,7 @@ func chooseLevel(typed string, choose levelChoice) cluster.Job {
 	}
 }
 
-// listNotifications shows the account's settings, and then each conversation that does not have the default.
+// listNotifications shows the account's settings, followed by each conversation with a non-default level.
 func listNotifications(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 	state, err := askNotify(ctx, s)
 	if err != nil {

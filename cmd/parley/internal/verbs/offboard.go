@@ -22,13 +22,13 @@ import (
 
 type belongingsJSON struct {
 	V int    `json:"v"`
-	T string `json:"t"` // belongings
+	T string `json:"t"` // always "belongings"
 	departure.Listed
 }
 
 type offboardedJSON struct {
 	render.AccountJSON
-	Held uint64 `json:"held"` // the scheduled items of bots that are now held for review
+	Held uint64 `json:"held"` // number of bots' scheduled items now held for review
 }
 
 func offboardCommand(a *app.App) *cobra.Command {
@@ -51,13 +51,13 @@ func offboardCommand(a *app.App) *cobra.Command {
 	return cmd
 }
 
-// offboarding is what was looked up for a departure.
+// offboarding holds the information gathered before offboarding a user.
 type offboarding struct {
 	before   *chat.Belongings
 	cmd      chat.Offboard
 	ofBots   departure.BotHooks
 	back     departure.WaysBack
-	namesake []string // the warning about who takes over
+	namesake []string // warns that the successor's name was reused
 }
 
 func lookUpOffboarding(
@@ -91,7 +91,7 @@ func (f *offboarding) object() belongingsJSON {
 	return belongingsJSON{1, "belongings", departure.Describe(f.before, f.cmd, f.ofBots, f.back)}
 }
 
-// lines adds the notes that belong to a plan.
+// lines returns the plan's lines followed by the related notes.
 func (f *offboarding) lines(s *cluster.Session, plan []string) []string {
 	if s.Painter().People {
 		plan = append(plan, departure.HoldNotes(f.before, f.cmd)...)
@@ -133,7 +133,8 @@ func planOffboard(name string, o *departure.Options) cluster.Planner {
 	}
 }
 
-// checkHandover looks at who is to take over, before anybody is asked. It warns of a namesake.
+// checkHandover validates the successor before the confirmation prompt. It returns a warning if the successor's name
+// was reused.
 func checkHandover(ctx context.Context, s *cluster.Session, cmd chat.Offboard) (warning []string, _ error) {
 	d := problem.Details{Name: cmd.To}
 	if !format.ValidName(cmd.To) {
@@ -194,9 +195,11 @@ func waysBack(ctx context.Context, s *cluster.Session, b *chat.Belongings) depar
 	return departure.FindWaysBack(b, invites.Invites.Open, settings.Settings.Settings)
 }
 
-// dismissFromWarningRoom follows a demotion. It does below level Continuity what the servers do from then on.
+// dismissFromWarningRoom removes a demoted administrator from chat.WarningRoom. From feature level Continuity on, the
+// servers do this themselves.
 func dismissFromWarningRoom(ctx context.Context, s *cluster.Session, name string) (notes []string) {
-	if s.Settings.Record != "" { // no history with a call in that room can be checked
+	// A recorded history with an operation in that room can't be checked for linearizability.
+	if s.Settings.Record != "" {
 		return nil
 	}
 	room := chat.Where{Name: chat.WarningRoom}
@@ -215,8 +218,8 @@ func dismissFromWarningRoom(ctx context.Context, s *cluster.Session, name string
 	return nil
 }
 
-// tryBelongings gives nil if no answer comes soon, or the server is older. It is for notes, on which no
-// change must depend.
+// tryBelongings returns what an account owns, or nil if the server is slow or too old. Use the result only for notes,
+// never to decide a change.
 func tryBelongings(ctx context.Context, s *cluster.Session, name string) *chat.Belongings {
 	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
@@ -234,7 +237,7 @@ func consequences(ctx context.Context, s *cluster.Session, name string, change d
 	return safeLines(notes)
 }
 
-// warnOfOwnDeletion comes before the question whether to delete one's account.
+// warnOfOwnDeletion returns the warnings shown before the user confirms deleting their own account.
 func warnOfOwnDeletion(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 	return cluster.JobResult{Notes: consequences(ctx, s, s.Profile.Device.Account, departure.Deletion)}, nil
 }

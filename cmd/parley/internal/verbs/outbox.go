@@ -80,7 +80,8 @@ func voidCommand(a *app.App) *cobra.Command {
 	}
 }
 
-// withOutbox opens the profile's outbox, if it has one. Nothing in it is sent by itself.
+// withOutbox calls do with a session on the profile's outbox, if there is one. Pending commands are not retried
+// automatically.
 func withOutbox(a *app.App, do func(*cluster.Session) error) error {
 	s, err := cluster.Open(a)
 	if err != nil || s.Profile.Device == nil {
@@ -94,7 +95,7 @@ func withOutbox(a *app.App, do func(*cluster.Session) error) error {
 	return do(s)
 }
 
-// retryAll asks again for each, under its own number.
+// retryAll retries each pending command with its original sequence number.
 func retryAll(ctx context.Context, s *cluster.Session, pw *passwords) error {
 	var failed error
 	for line := range s.EachPending {
@@ -134,8 +135,8 @@ func secretsFor(ctx context.Context, s *cluster.Session, line client.PendingLine
 	return []string{present, next}, err
 }
 
-// voidAll settles each number without repeating its command. What a closed device left can never
-// apply, so the device may be forgotten with it.
+// voidAll resolves each pending command without retrying it. A closed device's commands can never be applied, so the
+// profile discards the device along with them.
 func voidAll(ctx context.Context, s *cluster.Session) error {
 	if err := eachUnsent(s, "dropped", s.Profile.DropUnsent); err != nil {
 		return err

@@ -23,7 +23,7 @@ import (
 	"parley/realnet/trust"
 )
 
-// The notification settings that hold for all conversations: a pause, quiet hours and previews.
+// This file implements the account-wide notification settings: pause, quiet hours and previews.
 
 const pauseHelp = `Pause notifications on all your devices for a TIME such as 30m, 1h30m or 2d, or
 until you run parley resume. You still receive messages. When the pause ends,
@@ -39,20 +39,20 @@ midnight.
 
 You can change the hours and the days independently. Pass "off" to clear both.`
 
-// notifySettingsJSON is those settings.
+// notifySettingsJSON is the JSON output for the account-wide notification settings.
 type notifySettingsJSON struct {
 	V           int      `json:"v"`
 	T           string   `json:"t"`
 	Paused      bool     `json:"paused"`
-	PausedUntil string   `json:"paused_until,omitempty"` // empty: until it is resumed
+	PausedUntil string   `json:"paused_until,omitempty"` // empty if paused until resumed
 	QuietFrom   string   `json:"quiet_from,omitempty"`
 	QuietTo     string   `json:"quiet_to,omitempty"`
 	QuietDays   []string `json:"quiet_days,omitempty"`
 	Zone        string   `json:"zone,omitempty"`
-	Silent      bool     `json:"silent"` // a pause or quiet hours hold now
+	Silent      bool     `json:"silent"` // a pause or quiet hours are in effect now
 	Previews    bool     `json:"previews"`
-	LineMode    string   `json:"line_mode"` // of this device
-	Push        string   `json:"push"`      // of the cluster
+	LineMode    string   `json:"line_mode"` // this device's line-mode alert setting
+	Push        string   `json:"push"`      // whether the cluster sends push notifications
 	Pos         uint64   `json:"pos,omitempty"`
 }
 
@@ -85,7 +85,7 @@ func onOff(on bool) string {
 	return "off"
 }
 
-// pauseWords says how long a pause lasts. It is empty if there is none.
+// describePause describes how long notifications are paused, or returns "" if they are not.
 func pauseWords(n chat.NotifySettings, now time.Time) string {
 	switch {
 	case n.PausedUntil == chat.PausedForEver:
@@ -96,7 +96,7 @@ func pauseWords(n chat.NotifySettings, now time.Time) string {
 	return ""
 }
 
-// quietWords says when the quiet hours are. It is empty if there are none.
+// describeQuietHours describes the quiet hours, or returns "" if none are set.
 func quietWords(n chat.NotifySettings) string {
 	if !n.HasQuietHours() {
 		return ""
@@ -105,14 +105,15 @@ func quietWords(n chat.NotifySettings) string {
 	return render.QuietTimes(n) + " " + safe.Text(zone)
 }
 
-// settingChange is what a verb's arguments ask for.
+// settingChange is a parsed request to show or change one notification setting.
 type settingChange struct {
 	part chat.NotifyParts
-	// set changes that part of the present settings. If it is nil, the part is only shown.
+	// set applies the change to the current settings. If set is nil, the setting is only shown.
 	set func(n *chat.NotifySettings, now time.Time, getenv func(string) string) error
 }
 
-// settingRow completes the row of a verb whose arguments are the same as a single command and in line mode.
+// notifySettingVerb fills in the table entry of a verb that takes the same arguments as a one-shot command and in line
+// mode.
 func settingRow(parse func(words []string) (settingChange, error), long string, v verb) verb {
 	v.group = groupNotifications
 	v.section = linemode.ForNotifications
@@ -176,7 +177,7 @@ func settingSentence(part chat.NotifyParts, n chat.NotifySettings, o notifySetti
 	return "Notifications hide the text of messages."
 }
 
-// pauseUntil makes the change that gives a pause this end.
+// pauseUntil returns the change that pauses notifications until the time that end computes.
 func pauseUntil(end func(now time.Time) int64) settingChange {
 	return settingChange{chat.NotifyPause, func(n *chat.NotifySettings, now time.Time, _ func(string) string) error {
 		n.PausedUntil = end(now)
@@ -224,11 +225,11 @@ func parsePreviews(words []string) (settingChange, error) {
 
 const weekday = `(?:sun(?:day)?|mon(?:day)?|tue(?:sday)?|wed(?:nesday)?|thu(?:rsday)?|fri(?:day)?|sat(?:urday)?)`
 
-// quietHours matches [FROM-TO] [DAYS] [ZONE], with a space behind each. A time may lack its minutes.
+// quietHoursPattern matches [FROM-TO] [DAYS] [ZONE], each followed by a space. A time may omit its minutes.
 var quietHours = regexp.MustCompile(`(?i)^(?:(\d\d?)(?::(\d\d))? ?[-–] ?(\d\d?)(?::(\d\d))? )?` +
 	`((?:` + weekday + `(?:-` + weekday + `)?(?:, ?| ))*)(?:(\S+) )?$`)
 
-// parseDays reads the DAYS that quietHours has matched.
+// parseDays converts the DAYS matched by quietHoursPattern to a bit set, with Sunday as bit 0.
 func parseDays(text string) (days uint8) {
 	number := func(name string) int {
 		return strings.Index("sun mon tue wed thu fri sat", strings.ToLower(name[:3])) / 4
@@ -282,7 +283,7 @@ func parseQuiet(words []string) (settingChange, error) {
 		if m[1] != "" {
 			n.QuietFrom = from
 			n.QuietTo = to
-		} else if n.QuietFrom != n.QuietTo { // the hours stay, and so does their zone
+		} else if n.QuietFrom != n.QuietTo { // the hours are unchanged, so keep their zone
 			name = cmp.Or(name, n.Zone)
 		}
 		name = cmp.Or(name, machineZone(getenv("TZ"), "/etc"))
@@ -299,19 +300,19 @@ func parseQuiet(words []string) (settingChange, error) {
 	return c, nil
 }
 
-// minuteOfDay takes digits. 24:00 is midnight too.
+// minuteOfDay converts strings of digits to minutes since midnight. It accepts 24:00 as midnight.
 func minuteOfDay(hours, minutes string) (_ int, exists bool) {
 	const day = 24 * 60
 	h, _ := strconv.Atoi(hours)
-	m, _ := strconv.Atoi(minutes) // none: 0
+	m, _ := strconv.Atoi(minutes) // 0 if omitted
 	return (h*60 + m) % day, m < 60 && h*60+m <= day
 }
 
-// machineZone gives what may be the IANA name of the local time zone, which package time does not tell. It looks where
-// that package does: at the variable TZ, and then at the link localtime in the directory etc.
+// machineZone returns the probable IANA name of the local time zone, which package time doesn't expose. Like that
+// package, it checks TZ and then the localtime symlink in the directory etc.
 func machineZone(tz, etc string) string {
 	name := cmp.Or(strings.TrimPrefix(tz, ":"), etc+"/localtime")
-	for range 8 { // a link may lead to another one
+	for range 8 { // follow a chain of symlinks
 		if _, below, found := strings.Cut(name, "/zoneinfo/"); found {
 			return strings.TrimPrefix(below, "posix/")
 		}
@@ -327,6 +328,7 @@ func machineZone(tz, etc string) string {
 	if name != etc+"/localtime" {
 		return ""
 	}
-	data, _ := os.ReadFile(etc + "/timezone") // where localtime is a copy, Debian has the name there
+	// If localtime is a copy instead of a symlink, Debian stores the name in this file.
+	data, _ := os.ReadFile(etc + "/timezone")
 	return strings.TrimSpace(string(data))
 }

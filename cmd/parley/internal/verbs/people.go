@@ -21,7 +21,7 @@ import (
 	"parley/internal/accountname"
 )
 
-// peopleVerbs are the rows of the table for profiles, the directory, and the names and histories of rooms.
+// peopleVerbs are the command table's entries for user profiles, the directory and room configuration.
 var peopleVerbs = []verb{
 	{use: "me", short: "Show or change your display name, title, status and photo", group: groupAccount,
 		command: meCommand,
@@ -62,7 +62,7 @@ var peopleVerbs = []verb{
 		line: `\autojoin on|off`, help: "add new users to the room automatically", section: linemode.InRoom}),
 }
 
-// personJSON is a line of the directory, or one's own profile.
+// personJSON is the JSON output for a directory entry or the user's own profile.
 type personJSON struct {
 	V           int      `json:"v"`
 	T           string   `json:"t"`
@@ -73,14 +73,14 @@ type personJSON struct {
 	Status      string   `json:"status"`
 	Role        string   `json:"role"`
 	Online      bool     `json:"online"`
-	Pos         uint64   `json:"pos,omitempty"`   // of a change
-	Photo       string   `json:"photo,omitempty"` // the key of its file
+	Pos         uint64   `json:"pos,omitempty"`   // log position, if the profile was changed
+	Photo       string   `json:"photo,omitempty"` // key of the photo file
 	Bot         bool     `json:"bot,omitempty"`
 	Suspended   bool     `json:"suspended,omitempty"`
 }
 
-// notHereYet marks an imported person who has not signed in yet, as in the page. Only a screen gets it, since scripts
-// may read these lists.
+// unclaimedLabel marks an imported user who hasn't signed in yet, as in the web app. It is printed only at a terminal,
+// because scripts may parse these lists.
 const notHereYet = "not here yet"
 
 func personObject(p chat.Person) personJSON {
@@ -90,7 +90,7 @@ func personObject(p chat.Person) personJSON {
 		Bot: p.Bot, Suspended: p.Suspended}
 }
 
-// roleText is the role for people, who also see that an account is a bot.
+// roleText returns the role for human-readable output, which also shows whether the account is a bot.
 func (p personJSON) roleText() string {
 	switch {
 	case !p.Bot:
@@ -108,10 +108,10 @@ func photoKey(key chat.FileKey) string {
 	return key.String()
 }
 
-// profilePart is one of the texts that people write about themselves.
+// profileField describes a free-text field of a user profile.
 type profilePart struct {
-	word  string // its flag, and its word in line mode
-	limit string // as a refusal names it
+	word  string // flag name, and keyword in line mode
+	limit string // name of the length limit in errors
 	most  int
 	bit   chat.ProfileParts
 	in    func(*personJSON) *string
@@ -128,10 +128,10 @@ var profileParts = []profilePart{
 var statusPart = profilePart{"status", "status", chat.MaxStatus, chat.ProfileStatus,
 	func(p *personJSON) *string { return &p.Status }}
 
-// photoWord is the flag for the photo, and its word in line mode. Its text is a path.
+// photoWord is the flag name and line-mode keyword for the profile photo. Its value is a path.
 const photoWord = "photo"
 
-// check refuses what cannot be sent. The servers refuse more.
+// check rejects text that is invalid or too long. The servers apply further checks.
 func (part profilePart) check(text string) error {
 	d := problem.Details{Label: fmt.Sprintf("%s=%d", part.limit, part.most)}
 	switch {
@@ -224,7 +224,7 @@ func typedPhoto(d *linemode.Dialogue, c linemode.Call, text string) []linemode.A
 	})
 }
 
-// ownProfile changes the parts that texts has, by their words, and shows the profile.
+// ownProfile returns a job that updates the fields in texts, which is keyed by flag name, and prints the profile.
 func ownProfile(texts map[string]string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		page, err := directoryPage(ctx, s, replica.ListPeople{Only: s.Profile.Device.Account})
@@ -245,7 +245,8 @@ func ownProfile(texts map[string]string) cluster.Job {
 	}
 }
 
-// changeProfile makes the changes in the cluster, and in me. It checks the texts first, so a bad one changes no photo.
+// changeProfile applies the changes to the cluster and to me. It validates the texts first, so that an invalid text
+// leaves the photo unchanged.
 func changeProfile(ctx context.Context, s *cluster.Session, me *personJSON, texts map[string]string) error {
 	var parts chat.ProfileParts
 	for _, part := range profileParts {
@@ -280,7 +281,7 @@ func changeProfile(ctx context.Context, s *cluster.Session, me *personJSON, text
 	return nil
 }
 
-// profileText has a line for each fact.
+// profileText formats the profile with one field per line.
 func (p personJSON) profileText() string {
 	lines := []string{"account: " + safe.Text(p.Name)}
 	for _, part := range profileParts {
@@ -318,7 +319,7 @@ func directoryPage(ctx context.Context, s *cluster.Session, q replica.ListPeople
 	return listOf(reply.People, err)
 }
 
-// directory collects all pages.
+// fetchDirectory fetches every page of the user directory.
 func directory(ctx context.Context, s *cluster.Session) (all []chat.Person, _ error) {
 	for q := (replica.ListPeople{}); ; q.After = all[len(all)-1].Name {
 		page, err := directoryPage(ctx, s, q)
@@ -363,7 +364,8 @@ func (p personJSON) matches(words string) bool {
 	})
 }
 
-// personState tells only a screen who is not here yet, because scripts do not know those words.
+// personState returns a user's presence or state. "not here yet" appears only at a terminal, because scripts don't
+// expect that value.
 func personState(p chat.Person, onScreen bool) string {
 	if onScreen && p.Unclaimed && !p.Suspended {
 		return notHereYet
@@ -371,8 +373,8 @@ func personState(p chat.Person, onScreen bool) string {
 	return overview.State(chat.Account{Online: p.Online, Suspended: p.Suspended})
 }
 
-// cells is a row of the directory. What the person cannot choose stands first, so that a display name
-// cannot pose as it.
+// cells returns a directory row. The fields that the user can't edit come first, so that a display name can't spoof
+// them.
 func (p personJSON) cells(state string) []string {
 	status := safe.Line(p.Status, chat.MaxStatus)
 	if status != "" {

@@ -18,7 +18,7 @@ import (
 	"parley/core/replica"
 )
 
-// messageCommand makes a command whose arguments are CONV NUMBER.
+// messageCommand creates a command whose arguments are CONV NUMBER.
 func messageCommand(job func(messageRef) cluster.Job) func(*app.App) *cobra.Command {
 	return func(a *app.App) *cobra.Command {
 		return &cobra.Command{
@@ -37,7 +37,7 @@ func messageCommand(job func(messageRef) cluster.Job) func(*app.App) *cobra.Comm
 func pin(m messageRef) cluster.Job   { return setPin(m, false) }
 func unpin(m messageRef) cluster.Job { return setPin(m, true) }
 
-// typedPin is \pin and \unpin.
+// typedPin handles \pin and \unpin in line mode.
 func typedPin(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return typedAbout(d, c, "", func(m messageRef, _ []string) cluster.Job { return setPin(m, c.Verb == "unpin") })
 }
@@ -91,7 +91,7 @@ func listPins(name string, limit int) cluster.Job {
 	}
 }
 
-// withLimit gives a command that prints a list its flag --limit.
+// withLimit adds a --limit flag, whose default is usual, to a command that prints a list.
 func withLimit(
 	usual int, cmd *cobra.Command, run func(cmd *cobra.Command, list []string, limit int) error,
 ) *cobra.Command {

@@ -70,7 +70,7 @@ check, keeps the directory and history, and exits with 1.`,
 	return cmd
 }
 
-// replicaCommand is a server of the demo: this binary, run again.
+// replicaCommand is the hidden command with which the demo re-executes this binary as a server.
 func replicaCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Hidden: true, Args: args(cobra.ExactArgs(1)),

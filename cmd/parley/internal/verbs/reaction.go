@@ -32,7 +32,7 @@ retry.
 EMOJI is an emoji or its name, such as tada, :tada:, +1 or :wave::skin-tone-4:.
 You can also name a custom emoji, or an imported reaction that is already on the
 message.`,
-		Annotations: map[string]string{takesText: "CONV NUMBER"}, // -1 is an emoji, and no flag
+		Annotations: map[string]string{takesText: "CONV NUMBER"}, // so that -1 is an emoji, not a flag
 		RunE: func(cmd *cobra.Command, list []string) error {
 			m, err := parseMessage(list)
 			if err != nil {
@@ -45,7 +45,7 @@ message.`,
 	return cmd
 }
 
-// typedReact is \react and \unreact.
+// typedReact handles \react and \unreact in line mode.
 func typedReact(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return typedAbout(d, c, " EMOJI", func(m messageRef, words []string) cluster.Job {
 		return react(m, words[0], c.Verb == "unreact")
@@ -59,7 +59,8 @@ func react(m messageRef, word string, remove bool) cluster.Job {
 		isName := emojiname.Check(name) == nil
 		isSymbol := !strings.Contains(word, ":") && chat.ValidImportedEmoji(word) // such as ℹ, which is also a letter
 		custom := emoji == "" || (emoji == word && isName && !isSymbol)
-		if custom { // the team's own, or a reaction that an import has left and people can join
+		// This is a custom emoji, or an imported reaction that other users can add to.
+		if custom {
 			emoji = ":" + name + ":"
 		}
 		if custom && !isName && !chat.ValidImportedEmoji(emoji) {

@@ -77,7 +77,7 @@ func makeResetLink(name string, life trust.Lifetime) cluster.Job {
 			in.Code = code
 			link := trust.ResetLink{Invitation: in, Name: name}.Text(page)
 			warning, notes := warnOfNamesake(s, name, reply.Result.Recreated)
-			// no Pos: --quiet prints it too
+			// r.Pos stays zero so that --quiet still prints the link.
 			r.Add(resetLinkJSON{1, "reset", name, link, time.Duration(life).Milliseconds(), warning}, safe.Text(link))
 			r.Notes = append(notes, overview.ResetNote(name, life))
 			return r, nil
@@ -138,7 +138,7 @@ signs you in without a password or code.`,
 	return cmd
 }
 
-// useResetLink sets the password of the link's account, and logs in. If c has a name, it must be that account's.
+// useResetLink sets the password of the link's account and signs in. If c has a name, it must match that account.
 func useResetLink(ctx context.Context, a *app.App, text string, c cluster.Login, pw *passwords) error {
 	text, err := linkText(ctx, a, text, "Reset link: ")
 	if err != nil {
@@ -157,7 +157,8 @@ func useResetLink(ctx context.Context, a *app.App, text string, c cluster.Login,
 		return err
 	}
 	c.Claims = c.Claims || strings.Contains(text, "/welcome")
-	c.Takeover = c.Rescue // the device in use may be the lost one
+	// The currently signed-in device may be the one that was lost.
+	c.Takeover = c.Rescue
 	c.Reset = !c.Rescue
 	c.Name = link.Name
 	c.Invite = link.Invitation.Code
@@ -171,12 +172,12 @@ func readResetLink(ctx context.Context, text string) (link trust.ResetLink, err 
 	return link, nil
 }
 
-// forgetIfClosed clears a profile whose device was logged out from elsewhere. It asks the profile's own servers, not
-// those of a link.
+// forgetIfClosed clears a profile whose device was signed out remotely. It queries the profile's own servers, not those
+// in a link.
 func forgetIfClosed(ctx context.Context, a *app.App) error {
 	s, err := cluster.OpenLoggedIn(a, nil)
 	if err != nil {
-		return nil // nobody is logged in, or what follows says what is wrong
+		return nil // not signed in, or a later step reports the error
 	}
 	defer s.Close()
 	if _, err = s.Identity(ctx); problem.HasCode(err, "E_NO_SESSION") || problem.HasCode(err, "E_FENCED") {

@@ -20,12 +20,12 @@ import (
 	"parley/core/replica"
 )
 
-// retentionJSON is the retention that is in force in a room, or without conv that of the cluster.
+// retentionJSON is the JSON output for a room's effective retention period, or the cluster's if Conv is empty.
 type retentionJSON struct {
 	V       int    `json:"v"`
 	T       string `json:"t"`
 	Conv    string `json:"conv,omitempty"`
-	Seconds int64  `json:"retention_sec"` // 0: everything is kept
+	Seconds int64  `json:"retention_sec"` // 0 means that messages are kept forever
 	Pos     uint64 `json:"pos,omitempty"`
 }
 
@@ -42,7 +42,8 @@ to "cluster" to remove its override.
 
 If you shorten the period, the command shows how much will be erased immediately
 and asks for confirmation. In a script, pass --yes. Erasure cannot be undone.`,
-		Annotations: map[string]string{takesText: "ROOM"}, // so that -1 is refused as a retention, and not as a flag
+		// This makes -1 an invalid retention period instead of an unknown flag.
+		Annotations: map[string]string{takesText: "ROOM"},
 		RunE: func(cmd *cobra.Command, list []string) error {
 			planner, err := planRetention(list, given)
 			if err != nil {
@@ -55,7 +56,8 @@ and asks for confirmation. In a script, pass --yes. Erasure cannot be undone.`,
 	return cmd
 }
 
-// typedRetention never means the room of the prompt: a number alone is for the cluster, as in a shell.
+// typedRetention handles \retention. It never defaults to the current room: as in a shell, a number alone applies to
+// the cluster.
 func typedRetention(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words, given := cutConsent(c.Rest)
 	if len(words) > 2 {
@@ -68,7 +70,7 @@ func typedRetention(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return d.RunPlan(planner, given)
 }
 
-// planRetention reads [ROOM] [VALUE]. A room needs its # only if its name could be a value.
+// planRetention parses [ROOM] [VALUE]. A room needs its # only if its name could be mistaken for a value.
 func planRetention(words []string, given cluster.Consent) (cluster.Planner, error) {
 	var room string
 	if len(words) > 0 && !isRetention(words[0]) {
@@ -78,7 +80,8 @@ func planRetention(words []string, given cluster.Consent) (cluster.Planner, erro
 			return nil, err
 		}
 	}
-	if len(words) == 0 && given.Yes { // a script has lost its value, and would take the exit code for success
+	// A script's variable was probably empty, and the script would mistake exit code 0 for a successful change.
+	if len(words) == 0 && given.Yes {
 		return nil, &problem.Error{Exit: exit.Usage, Text: "--yes needs a retention to set",
 			Hint: "parley retention --help"}
 	}
@@ -106,13 +109,13 @@ func planRetention(words []string, given cluster.Consent) (cluster.Planner, erro
 	}, nil
 }
 
-// isRetention reports whether a word is meant as one, be it wrong.
+// looksLikeRetention reports whether word is intended as a retention period, even an invalid one.
 func isRetention(word string) bool {
 	return strings.EqualFold(word, "off") || strings.EqualFold(word, "cluster") ||
 		strings.IndexAny(word, "-+.0123456789") == 0
 }
 
-// erasureRules asks for the settings of the cluster that everybody may know.
+// erasureRules fetches the cluster's retention and deletion settings, which any user can read.
 func erasureRules(ctx context.Context, s *cluster.Session) (replica.ErasedList, error) {
 	reply, err := s.Query(ctx, replica.ListErased{After: math.MaxInt64}, problem.Details{})
 	rules, err := listOf(reply.Erased, err)

@@ -24,16 +24,16 @@ import (
 	"parley/core/session"
 )
 
-// roomVerb is what the verbs about one room have in common: parley room join, \join and the like.
+// roomVerb implements a verb that acts on one room, such as "parley room join" and \join.
 type roomVerb struct {
-	op          chat.RoomOp // 0: it only reads
-	arguments   string      // behind the room
-	least, most int         // how many of them
-	state       string      // for JSON
-	done        string      // for people; details fill it in
+	op          chat.RoomOp // 0 for a read-only verb
+	arguments   string      // usage of the arguments after ROOM
+	least, most int         // number of arguments allowed after ROOM
+	state       string      // state in the JSON output
+	done        string      // template for problem.Details.Fill
 }
 
-// roomRow gives a row of the table the functions of a roomVerb.
+// roomRow fills in a table entry with the handlers of a roomVerb.
 func roomRow(op chat.RoomOp, state, done string, row verb) verb {
 	v := roomVerb{op: op, state: state, done: done, least: len(row.arguments) - 1, most: len(row.arguments) - 1}
 	_, v.arguments, _ = strings.Cut(row.use, " ROOM")
@@ -98,9 +98,10 @@ func (v roomVerb) command(a *app.App) *cobra.Command {
 	if v.most > v.least {
 		cmd.Annotations = map[string]string{takesText: "ROOM"}
 	}
-	if v.op == chat.InviteMember { // for everybody, so that it gives no block away
+	// Print this note after every invitation, so that it doesn't reveal a block.
+	if v.op == chat.InviteMember {
 		cmd.PostRun = func(_ *cobra.Command, list []string) {
-			if !a.Settings.JSON && a.StdoutIsTerminal() { // a script's success stays silent
+			if !a.Settings.JSON && a.StdoutIsTerminal() { // stay silent in scripts
 				a.Note("an invitation adds nobody who blocks you; parley room members '%s' shows who is in",
 					format.Room(list[0]))
 			}
@@ -109,7 +110,8 @@ func (v roomVerb) command(a *app.App) *cobra.Command {
 	return cmd
 }
 
-// run is parley room join and the like. It checks the words before it connects, and asks before it changes anything.
+// run executes the verb as a one-shot command. It validates the arguments before connecting, and asks for any
+// confirmation before changing anything.
 func (v roomVerb) run(ctx context.Context, a *app.App, room string, words []string, private bool) error {
 	do, err := v.job(room, words, private)
 	if err != nil {
@@ -124,7 +126,7 @@ func (v roomVerb) run(ctx context.Context, a *app.App, room string, words []stri
 	})
 }
 
-// askFirst has the user confirm who is meant, if the verb grants something, and then the verb's consequences.
+// askFirst asks the user to confirm the grantee, if the verb grants something, and then the verb's consequences.
 func (v roomVerb) askFirst(
 	ctx context.Context, s *cluster.Session, room string, words []string,
 ) (meant cluster.Person, err error) {
@@ -140,7 +142,7 @@ func (v roomVerb) askFirst(
 	return meant, err
 }
 
-// typed is \join and the like. Most are about the room in the prompt unless they name another.
+// typed executes the verb in line mode. Most verbs default to the current room.
 func (v roomVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words := strings.Fields(c.Rest)
 	private := false
@@ -182,8 +184,8 @@ func (v roomVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 	return d.Run(do(cluster.Person{}))
 }
 
-// grantsTo says to whom the words behind the room give access or rights, and what to ask if that is a namesake. The
-// name is empty if they give nothing.
+// grantee returns the account to which the arguments after ROOM grant access or permissions, and the question to ask if
+// that name was reused. The name is empty if the verb grants nothing.
 func (v roomVerb) grantsTo(words []string) (name, question string) {
 	switch {
 	case v.op == chat.InviteMember:
@@ -194,8 +196,8 @@ func (v roomVerb) grantsTo(words []string) (name, question string) {
 	return "", ""
 }
 
-// job checks the words behind the room, of which the caller has counted least to most. The job still needs to know whom
-// a person means by the name of grantsTo.
+// job validates the arguments after ROOM, whose count the caller has checked. It returns a function that creates the
+// job once the grantee has been resolved.
 func (v roomVerb) job(room string, words []string, private bool) (func(meant cluster.Person) cluster.Job, error) {
 	room = format.NormalRoom(room)
 	c := chat.ChangeRoom{Op: v.op, Room: chat.ParseWhere(room), Private: private}
@@ -275,7 +277,7 @@ type roomChangeJSON struct {
 	namesakeJSON
 }
 
-// decideChange has a change decided, as a grant if it is one.
+// decideChange submits a room change. Changes that grant access or ownership are checked for a reused name.
 func decideChange(
 	ctx context.Context, s *cluster.Session, c chat.ChangeRoom, meant cluster.Person, d problem.Details,
 ) (_ replica.Reply, namesake int64, _ error) {
@@ -292,7 +294,7 @@ func decideChange(
 	return reply, 0, err
 }
 
-// explainRoomRefusal finds better words for the codes that have two meanings.
+// explainRoomRefusal rewords the errors whose codes have more than one meaning.
 func explainRoomRefusal(ctx context.Context, s *cluster.Session, c chat.ChangeRoom, err error) error {
 	switch p := problem.From(err); {
 	case p.Code == "E_NOT_ALLOWED" && (c.Op == chat.CreateRoom || c.Op == chat.InviteMember) && isGuest(ctx, s):
@@ -307,7 +309,7 @@ func explainRoomRefusal(ctx context.Context, s *cluster.Session, c chat.ChangeRo
 	case p.Code == "E_NOT_MEMBER" && c.User != "" && c.Op != chat.InviteMember:
 		if room, err := s.Summary(ctx, c.Room.Name); err == nil && room.Member {
 			p.Text = fmt.Sprintf("%s is not a member of %s", c.User, room.Name)
-		} else { // an administrator need not be one
+		} else { // an administrator need not be a member
 			p.Text = fmt.Sprintf("you or %s are not a member of %s", c.User, c.Room.Name)
 		}
 		p.Hint = fmt.Sprintf("parley room members '%s' shows who is", c.Room.Name)
@@ -315,7 +317,7 @@ func explainRoomRefusal(ctx context.Context, s *cluster.Session, c chat.ChangeRo
 	return err
 }
 
-// roomLine describes a room. A pipe gets only the facts that scripts have always found there.
+// roomLine describes a room. Piped output omits the newer attributes, to keep its format stable for scripts.
 func roomLine(s *cluster.Session, room chat.Summary) string {
 	if !s.StdoutIsTerminal() {
 		room.Guests = 0
@@ -336,7 +338,7 @@ func listRooms(mine, archived bool) cluster.Job {
 				return replica.ListRooms{After: last.FullName(), Archived: archived}
 			})
 		}
-		// a server of 0.3 ignores the field, and lists the open rooms
+		// A 0.3 server ignores the Archived field and lists the active rooms.
 		if archived && len(rooms) > 0 && !rooms[0].Archived {
 			return r, problem.Refusal(session.NotApplied, "E_OLDER_SERVER",
 				problem.Details{Why: errOlder("the one that answered")})

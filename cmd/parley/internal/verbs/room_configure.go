@@ -24,16 +24,17 @@ import (
 	"parley/core/session"
 )
 
-// configureVerb is a verb about a room's names, its archive or its history: parley room rename, \share and the like.
+// configureVerb implements a verb that changes a room's names, archive state or history visibility, such as "parley
+// room rename" and \share.
 type configureVerb struct {
-	op       chat.ConfigureOp // 0: it only describes the room
-	option   chat.RoomOption  // unless it is 0, the verb sets this instead
-	words    int              // how many it takes, with the room
-	inPrompt bool             // in line mode, the room may be left out
-	usage    string           // in line mode
+	op       chat.ConfigureOp // 0 if the verb only describes the room
+	option   chat.RoomOption  // if non-zero, the verb sets this option instead
+	words    int              // number of arguments, including the room
+	inPrompt bool             // line mode defaults to the current room
+	usage    string           // usage text for line mode
 }
 
-// configureRow gives a row of the table the functions of a configureVerb.
+// configureRow fills in a table entry with the handlers of a configureVerb.
 func configureRow(op chat.ConfigureOp, row verb) verb {
 	return configureVerb{op: op}.complete(row)
 }
@@ -68,7 +69,8 @@ func (v configureVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.A
 	if v.inPrompt && len(words) < v.words && chat.IsRoom(d.Conversation()) {
 		words = slices.Insert(words, 0, d.Conversation())
 	}
-	// At a room's prompt only a # names another room: \rename dev ops must not rename #dev, nor \share all share #all.
+	// Inside a room, naming another room requires a #. Otherwise "\rename dev ops" would rename #dev, and "\share all"
+	// would share #all.
 	if len(words) != v.words || (v.inPrompt && chat.IsRoom(d.Conversation()) && !chat.IsRoom(words[0])) {
 		return d.Invalid(c.Line, "it is "+v.usage)
 	}
@@ -82,7 +84,7 @@ func (v configureVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.A
 	return d.Run(do)
 }
 
-// job takes the room, and for a rename its new name.
+// job creates the verb's job. words holds the room, followed by its new name or the option's value if applicable.
 func (v configureVerb) job(words []string) (cluster.Job, error) {
 	room := format.NormalRoom(format.Room(words[0]))
 	c := chat.ConfigureRoom{Op: v.op, Room: chat.ParseWhere(room)}
@@ -110,10 +112,10 @@ func checkRoomName(name string) error {
 	return nil
 }
 
-// roomInfoJSON is a room with what a list does not show.
+// roomInfoJSON is the JSON output of "room info", which has more detail than a room list.
 type roomInfoJSON struct {
 	render.RoomJSON
-	History  string   `json:"history"` // public, shared or since joining
+	History  string   `json:"history"` // "public", "shared" or "since joining"
 	Owners   []string `json:"owners"`
 	OldNames []string `json:"old_names"`
 
@@ -151,7 +153,7 @@ func describeRoom(where chat.Where) cluster.Job {
 	}
 }
 
-// historyRule says who reads a room's history, to programs and to people.
+// historyRule describes who can read a room's history, as a JSON value and as a sentence.
 func historyRule(room chat.Summary) (rule, sentence string) {
 	switch {
 	case !room.Private:
@@ -162,10 +164,10 @@ func historyRule(room chat.Summary) (rule, sentence string) {
 	return "since joining", "members read only what was said since they joined"
 }
 
-// roomConfiguredJSON says what a ConfigureRoom has done.
+// roomConfiguredJSON is the JSON output for an applied ConfigureRoom command.
 type roomConfiguredJSON struct {
 	render.RoomJSON
-	OldName string `json:"old_name,omitempty"` // that a rename has left, or that is freed
+	OldName string `json:"old_name,omitempty"` // the name before a rename, or the released name
 }
 
 func configureRoom(c chat.ConfigureRoom) cluster.Job {
@@ -187,7 +189,8 @@ func configureRoom(c chat.ConfigureRoom) cluster.Job {
 			return r, &problem.Error{Exit: exit.NoSuch, Text: c.Name + " is not an old name",
 				Hint: "parley room info " + shell.Word(room.FullName()) + " shows the old names"}
 		}
-		c.Room.ID = room.ID // the name may lead elsewhere by the time that the command is applied
+		// Pin the ID, because the name may refer to another room by the time the command is applied.
+		c.Room.ID = room.ID
 		reply, err := s.Decide(ctx, c, problem.Details{Room: room.Name})
 		if err != nil {
 			return r, explainConfigureRefusal(ctx, s, c, room, err)
@@ -198,7 +201,7 @@ func configureRoom(c chat.ConfigureRoom) cluster.Job {
 	}
 }
 
-// configured says what holds after c. room is from before it.
+// describeConfigured describes the result of c. room is the room's state before c.
 func configured(c chat.ConfigureRoom, room chat.Summary) (out roomConfiguredJSON, text string) {
 	out.RoomJSON = render.RoomJSON{V: 1, T: "room", Conv: room.Name, ID: uint64(room.ID)}
 	switch c.Op {
@@ -235,7 +238,7 @@ func configured(c chat.ConfigureRoom, room chat.Summary) (out roomConfiguredJSON
 	return out, text
 }
 
-// findArchived gives the id of the archived room that a plain name means. It is 0 if the account knows of none.
+// findArchived returns the ID of the archived room with the given name, or 0 if the account knows of none.
 func findArchived(ctx context.Context, s *cluster.Session, name string) (chat.ConversationID, error) {
 	known, managed, err := archivedRooms(ctx, s, name)
 	if len(managed) > 0 {
@@ -257,7 +260,7 @@ func findArchived(ctx context.Context, s *cluster.Session, name string) (chat.Co
 		Hint: "parley room unarchive " + shell.Word(names[len(names)-1]) + " opens the newest"}
 }
 
-// archivedRooms lists the archived rooms of a name that the account is in, and those that it manages.
+// archivedRooms returns the archived rooms with the given name that the account belongs to, and those that it manages.
 func archivedRooms(
 	ctx context.Context, s *cluster.Session, name string,
 ) (joined, managed []chat.ConversationID, _ error) {
@@ -286,7 +289,7 @@ func archivedRooms(
 	return joined, managed, err
 }
 
-// explainConfigureRefusal finds better words for the codes that have several meanings.
+// explainConfigureRefusal rewords the errors whose codes have more than one meaning.
 func explainConfigureRefusal(
 	ctx context.Context, s *cluster.Session, c chat.ConfigureRoom, room chat.Summary, err error,
 ) error {

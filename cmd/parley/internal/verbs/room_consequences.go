@@ -13,11 +13,11 @@ import (
 	"parley/core/replica"
 )
 
-// Some changes of a room do more than their names say. Everybody is told afterwards, and a person at a terminal is
-// asked first if the effect cannot be undone. The command works without these look-ups, so they are brief, and their
-// errors do not count.
+// Some room changes have side effects that aren't obvious. The user is told about them afterwards, and at a terminal is
+// asked first if they are irreversible. The command works without these lookups, so they have short timeouts and their
+// errors are ignored.
 
-// roomWithMember gives a room and one of its members. What is not found is zero.
+// roomWithMember fetches a room and its member with the given name. Either is zero if not found.
 func roomWithMember(
 	ctx context.Context, s *cluster.Session, in chat.Where, name string,
 ) (room chat.Summary, member chat.RoomMember) {
@@ -43,7 +43,7 @@ func guestReads(name string, room chat.Summary) string {
 	return safe.Text(fmt.Sprintf("%s is a guest, and as a member reads all that was ever said in %s", name, room.Name))
 }
 
-// lastReader warns the only member of a private room who leaves it. It is empty for any other change.
+// lastMemberWarning returns a warning if c makes the only member of a private room leave it, and nil otherwise.
 func lastReader(ctx context.Context, s *cluster.Session, c chat.ChangeRoom) []string {
 	if c.Op != chat.LeaveRoom {
 		return nil
@@ -59,7 +59,7 @@ func lastReader(ctx context.Context, s *cluster.Session, c chat.ChangeRoom) []st
 	return nil
 }
 
-// warning plans the question before a change. The plan has no job.
+// warning plans the confirmation prompt for a change. The plan has no job.
 func (v roomVerb) warning(name, user string) cluster.Planner {
 	in := chat.ParseWhere(name)
 	return func(ctx context.Context, s *cluster.Session) (p cluster.Plan, _ error) {

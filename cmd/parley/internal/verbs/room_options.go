@@ -15,7 +15,7 @@ import (
 	"parley/core/replica"
 )
 
-// optionRow completes the row of a verb that takes a room, and on or off.
+// optionRow fills in the table entry of a verb that takes a room and "on" or "off".
 func optionRow(option chat.RoomOption, row verb) verb {
 	row.arguments = []argument{argRoom, argWord}
 	row.words = []string{"on", "off"}

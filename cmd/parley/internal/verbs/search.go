@@ -17,7 +17,7 @@ import (
 	"parley/core/replica"
 )
 
-// usualHits is how many messages a search shows unless it is told otherwise.
+// defaultSearchLimit is the default number of search results.
 const usualHits = 20
 
 func searchCommand(a *app.App) *cobra.Command {
@@ -75,7 +75,8 @@ The following features are enabled at a terminal. To use them in a pipe or with
 
 const forgivingFlag = "forgiving"
 
-// willForgive looks at arguments that are not parsed yet, because the answer decides whether -draft is a flag.
+// usesForgivingSearch reports whether the search will be in forgiving mode. It inspects the unparsed arguments, because
+// the result determines whether -draft is a flag or an excluded word.
 func willForgive(args []string, atTerminal bool) bool {
 	has := func(flag string) bool { return slices.Contains(args, "--"+flag) }
 	isTurnedOff := has(forgivingFlag+"=false") || has("json") || has("plain")
@@ -149,7 +150,7 @@ func (r *searchRequest) notesOn(found searchResult, s *cluster.Session) (notes [
 	return notes
 }
 
-// collectHits collects pages until it has limit hits or the server stops early; limit 0 is all.
+// collectHits fetches pages until it has limit results or the server stops early. A limit of 0 means no limit.
 func collectHits(ctx context.Context, s *cluster.Session, q replica.Search, limit int) (searchResult, error) {
 	r := searchResult{query: q, end: render.SearchJSON{V: 1, T: "search", More: true}}
 	for stopped := false; r.end.More && (limit == 0 || len(r.hits) < limit); {

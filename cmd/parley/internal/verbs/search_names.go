@@ -1,7 +1,7 @@
 package verbs
 
-// People type the names that they see, and servers know only those of accounts. The page has the same in
-// parts/find/query.js.
+// Users search with the display names that they see, but servers know only account names. This file translates between
+// them, as the web app does in parts/find/query.js.
 
 import (
 	"fmt"
@@ -14,14 +14,14 @@ import (
 	"parley/internal/markup"
 )
 
-// maxAliasBytes is the limit of replica.Search.Aliases.
+// maxAliasBytes is the size limit of replica.Search.Aliases.
 const maxAliasBytes = 1024
 
-// authorFilter leaves out in:, behind which a name without a sign is a room's.
+// authorFilter matches a from: filter. It doesn't match in:, where a name without a prefix is a room.
 var authorFilter = regexp.MustCompile(`(?i)(?:^|\s)[-−－]?from[:：]`)
 
-// withoutDisplayNames turns from:Nora Quist and @Nora Quist into from:@nq and @nq. It leaves alone what is in quotes,
-// or may be the name of a deleted account.
+// withoutDisplayNames turns "from:Nora Quist" and "@Nora Quist" into "from:@nq" and "@nq". It skips quoted text and
+// anything that could be a deleted account's name.
 func withoutDisplayNames(people markup.Directory, text string) string {
 	isQuoted := func(at int) bool { return strings.Count(text[:at], `"`)%2 == 1 }
 	for _, filter := range slices.Backward(authorFilter.FindAllStringIndex(text, -1)) {
@@ -38,13 +38,14 @@ func withoutDisplayNames(people markup.Directory, text string) string {
 	return text
 }
 
-// beginsWithFullName looks for somebody's display name of several words.
+// beginsWithFullName reports whether text starts with a user's multi-word display name.
 func beginsWithFullName(people markup.Directory, text string) bool {
 	names := people.TypedNames("@"+text, "")
 	return len(names) > 0 && names[0].Start == 0 && names[0].Account != "" && strings.Contains(names[0].Typed, " ")
 }
 
-// aliasesOf lets a display name find the mentions that show it. Their text has the account's name.
+// aliasesOf returns the aliases that let a search for a display name match mentions of that user, whose stored text
+// contains the account name.
 func aliasesOf(people markup.Directory, words string) string {
 	lines := ""
 	for _, part := range append(
@@ -60,7 +61,7 @@ func aliasesOf(people markup.Directory, words string) string {
 	return strings.TrimSuffix(lines, "\n")
 }
 
-// withAccounts applies accountCalled to each line of some filters.
+// resolveFilterNames applies resolveDisplayName to each line of each filter.
 func withAccounts(people markup.Directory, filters ...*string) (err error) {
 	for _, filter := range filters {
 		names := strings.Split(*filter, "\n")
@@ -74,7 +75,8 @@ func withAccounts(people markup.Directory, filters ...*string) (err error) {
 	return nil
 }
 
-// accountCalled gives any name back that is no display name, nor a word of one.
+// resolveDisplayName returns the account whose display name is name or contains it as a word. Any other name is
+// returned unchanged, and an ambiguous name is an error.
 func accountCalled(people markup.Directory, name string) (string, error) {
 	fits := people.Called(name)
 	switch {

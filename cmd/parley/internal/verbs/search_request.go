@@ -18,24 +18,24 @@ import (
 	"parley/realnet/client"
 )
 
-// searchRequest is a search as it was typed.
+// searchRequest is a search as the user typed it.
 type searchRequest struct {
 	text  string
-	in    string // the conversation that was named apart from the text
+	in    string // conversation given separately from the search text
 	limit int
 	mode  searchMode
 
 	partial bool   // the user can continue a slow search, so it may stop early
-	before  uint64 // where it continues; 0: it starts with the newest message
+	before  uint64 // position to continue from, or 0 for the newest message
 }
 
 type searchMode int
 
 const (
-	byOutput searchMode = iota // forgivingIfKnown for people, and exact for scripts
+	byOutput searchMode = iota // forgivingIfSupported for humans, exact for scripts
 	exact
 	forgiving
-	forgivingIfKnown // an older server may search for whole words instead
+	forgivingIfKnown // falls back to whole words on an older server
 )
 
 var (
@@ -43,7 +43,7 @@ var (
 	excludedWord = regexp.MustCompile(`(?:^|[\s\pZ])[-−－][^\s>-]`)
 )
 
-// excludes reports whether a search has a minus outside of quotes. An older server would ignore that minus.
+// hasExcludedWord reports whether a search contains a -word outside quotes. An older server would ignore the minus.
 func excludes(words string) bool {
 	return excludedWord.MatchString(quotedPart.ReplaceAllString(words, `""`))
 }
@@ -52,14 +52,14 @@ func leavesOut(q replica.Search) bool { return q.NotFrom+q.NotIn != "" || exclud
 
 func (r searchRequest) forgives() bool { return r.mode == forgiving || r.mode == forgivingIfKnown }
 
-// searchResult is what a search has found, and the query that was sent last.
+// searchResult holds a search's results and the last query sent.
 type searchResult struct {
 	hits  []event.Event
 	end   render.SearchJSON
 	query replica.Search
 
-	stoppedAt uint64 // for searchRequest.before, if the search ran out of time
-	building  bool   // see replica.Found
+	stoppedAt uint64 // next searchRequest.before, if the search timed out
+	building  bool   // the server is still building its index
 }
 
 func (r searchRequest) run(ctx context.Context, s *cluster.Session) (searchResult, error) {
@@ -68,7 +68,7 @@ func (r searchRequest) run(ctx context.Context, s *cluster.Session) (searchResul
 	}
 	var people markup.Directory
 	if r.forgives() {
-		people, _ = s.Directory(ctx) // without it, only account names are understood
+		people, _ = s.Directory(ctx) // on error, only account names are recognised
 	}
 	q, err := r.query(ctx, s, people)
 	if err != nil {
@@ -76,7 +76,8 @@ func (r searchRequest) run(ctx context.Context, s *cluster.Session) (searchResul
 	}
 	found, err := collectHits(ctx, s, q, r.limit)
 	if q.Forgiving && q.From+q.NotFrom+q.NotIn != "" && problem.HasCode(err, string(replica.BadSearch)) {
-		// The server was asked first, because the directory lacks deleted accounts and webhooks.
+		// Display names are resolved only after the server rejects a name, because the directory omits deleted accounts
+		// and webhooks.
 		if err = withAccounts(people, &q.From, &q.NotFrom, &q.NotIn); err == nil {
 			found, err = collectHits(ctx, s, q, r.limit)
 		}
@@ -111,7 +112,7 @@ func (r searchRequest) query(ctx context.Context, s *cluster.Session, people mar
 	q.Partial = r.partial
 	q.Before = r.before
 	q.Aliases = aliasesOf(people, q.Words)
-	// Scripts still exclude by prefix.
+	// For compatibility, scripts exclude by prefix instead of by word form.
 	q.ExcludeForms = r.mode == forgivingIfKnown || (q.Forgiving && s.Painter().People)
 	if q.In != "" && q.Forgiving && cluster.CheckConversation(q.In) != nil {
 		q.In, err = accountCalled(people, q.In)
@@ -126,7 +127,7 @@ func badSearch(why error) error {
 	return problem.Refusal(session.Rejected, string(replica.BadSearch), problem.Details{Why: why}).Local()
 }
 
-// advice says how to find more, after a search without hits.
+// advice suggests how to broaden a search that had no results.
 func (r searchRequest) advice() string {
 	switch {
 	case excludes(r.text):

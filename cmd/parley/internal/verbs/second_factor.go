@@ -83,7 +83,7 @@ web app.`, addApp)
 }
 
 func addApp(ctx context.Context, s *cluster.Session, p *prover, _ []string) (r cluster.JobResult, _ error) {
-	// Try without a factor first: any refusal but BadProof then comes before the person has scanned a key.
+	// Try without a factor first, so that any error other than BadProof is reported before the user scans a key.
 	if err := addFactor(ctx, s, p, cluster.Proof{}); !problem.HasCode(err, string(chat.BadProof)) {
 		return r, err
 	}
@@ -109,7 +109,7 @@ func addFactor(ctx context.Context, s *cluster.Session, p *prover, proof cluster
 	})
 }
 
-// recoveryResult has no Pos, so --quiet prints the codes too.
+// recoveryResult builds the result that lists new recovery codes. Its Pos is zero so that --quiet still prints them.
 func recoveryResult(s *cluster.Session, codes []string) (r cluster.JobResult) {
 	s.Note(render.RecoveryNote)
 	r.Add(factorJSON{V: 1, T: "factor", Kind: "recovery", Left: new(len(codes)), Codes: codes},
@@ -147,7 +147,8 @@ func removeFactor(ctx context.Context, s *cluster.Session, p *prover, list []str
 		return r, err
 	}
 	id, _ := strconv.ParseUint(list[0], 10, 64)
-	if !slices.ContainsFunc(l.List, func(f chat.Factor) bool { return f.ID == id }) { // before anybody spends a code
+	// Fail before the user spends a code.
+	if !slices.ContainsFunc(l.List, func(f chat.Factor) bool { return f.ID == id }) {
 		return r, problem.Refusal(0, string(chat.NoSuchFactor), problem.Details{}).Local()
 	}
 	err = p.whenAsked(ctx, s, func() error {
@@ -163,7 +164,7 @@ func removeFactor(ctx context.Context, s *cluster.Session, p *prover, list []str
 	return r, err
 }
 
-// provingUserCommand is provingCommand for an administrator's command about the account NAME.
+// reauthUserCommand is like reauthCommand, for an administrator's command on the account NAME.
 func provingUserCommand(a *app.App, long string, job func(p *prover, name string) cluster.Job) *cobra.Command {
 	return provingCommand(a, 1, long, func(
 		ctx context.Context, s *cluster.Session, p *prover, list []string,
@@ -172,7 +173,8 @@ func provingUserCommand(a *app.App, long string, job func(p *prover, name string
 	})
 }
 
-// administer gives such a command. state and text describe the account afterwards, for programs and for people.
+// administer submits an administrator's command, reauthenticating if necessary. state and text describe the account
+// afterwards, in JSON and in human-readable output.
 func (p *prover) administer(
 	ctx context.Context, s *cluster.Session, cmd chat.Command, name, state, text string,
 ) (cluster.JobResult, error) {

@@ -15,32 +15,33 @@ import (
 	"parley/realnet/client"
 )
 
-// lineSender sends each line of standard input: many at once, in order. What asks for patience gets it; at anything
-// else it stops, and says which lines were sent.
+// lineSender sends each line of standard input as a message, pipelined and in order. It retries when the cluster
+// applies backpressure. On any other error, it stops and reports which lines were sent.
 type lineSender struct {
 	*cluster.Session
 	sending
-	input  <-chan inputLine // nil: no more is read
-	window int              // how many may be under way
+	input  <-chan inputLine // nil once reading has stopped
+	window int              // maximum number of lines in flight
 
-	waiting  []*outLine // read, and not on their way: the first goes next
-	flying   []*outLine // on their way, in order
-	returned []*outLine // refused because the queue is full; they go again when flying is empty
+	waiting []*outLine // read but not yet sent, in order
+	flying  []*outLine // sent and awaiting a response, in order
+	// toRetry holds the lines rejected because the queue was full. They are resent once inFlight is empty.
+	returned []*outLine
 	again    <-chan time.Time
-	full     time.Time // since when the queue is full; zero: it is not
+	full     time.Time // zero if the queue is not full
 
-	last    int // number of the last line that was not empty
+	last    int // number of the last non-empty line
 	empty   int
 	sent    spans
 	unknown spans
-	failed  *problem.Error // why it stops
-	at      int            // and at which line
+	failed  *problem.Error // first error, which stops the sender
+	at      int            // number of the line that caused failed
 }
 
-// mostLines is how many lines are under way at most.
+// maxLinesInFlight is the initial size of the send window.
 const mostLines = 32
 
-// inputLine is a line of standard input, or why there are no more.
+// inputLine is a line of standard input, or the error that ended the input.
 type inputLine struct {
 	number int
 	text   string
@@ -50,7 +51,7 @@ type inputLine struct {
 // outLine is a line to be sent.
 type outLine struct {
 	inputLine
-	before int // number of the line before it that was not empty
+	before int // number of the previous non-empty line
 	done   chan client.Outcome
 }
 
@@ -113,7 +114,7 @@ func (l *lineSender) run(ctx context.Context) error {
 	return l.verdict()
 }
 
-// take looks at a line of the input.
+// acceptLine validates a line of input and queues it for sending.
 func (l *lineSender) take(in inputLine) {
 	switch {
 	case in.err == io.EOF:
@@ -132,7 +133,7 @@ func (l *lineSender) take(in inputLine) {
 	}
 }
 
-// start sends the first line that waits.
+// start sends the first waiting line.
 func (l *lineSender) start() {
 	next := l.waiting[0]
 	l.waiting = l.waiting[1:]
@@ -141,12 +142,12 @@ func (l *lineSender) start() {
 		Done: func(out client.Outcome) { next.done <- out }})
 }
 
-// mayWaitForQueue reports whether a line that met a full queue may be sent again.
+// mayWaitForQueue reports whether a line that was rejected by a full queue can be retried.
 func (l *lineSender) mayWaitForQueue() bool {
 	return l.failed == nil && (l.full.IsZero() || time.Since(l.full) < l.Timeout)
 }
 
-// answered takes the answer to the first line under way.
+// handleOutcome processes the response to the oldest line in flight.
 func (l *lineSender) answered(out client.Outcome) {
 	first := l.flying[0]
 	l.flying = l.flying[1:]
@@ -157,7 +158,8 @@ func (l *lineSender) answered(out client.Outcome) {
 	case err == nil:
 		l.sent.add(first)
 		l.full = time.Time{}
-		if len(l.returned) > 0 { // one before it was not: to send that now would change the order
+		// An earlier line was rejected, and resending it now would reorder the messages.
+		if len(l.returned) > 0 {
 			l.fail(l.returned[0].number, problem.Refusal(0, "E_QUEUE_FULL", problem.Details{Name: l.to}))
 		}
 		l.Session.ShowSent(l.command(first.text), out.Reply)
@@ -173,12 +175,13 @@ func (l *lineSender) answered(out client.Outcome) {
 		l.fail(first.number, err)
 	}
 	if len(l.flying) == 0 && len(l.returned) > 0 {
-		l.window = 1 // so that none is accepted behind one that is not
+		// Send one line at a time, so that no line is accepted after an earlier one was rejected.
+		l.window = 1
 		l.again = time.After(min(l.Timeout/10, time.Second))
 	}
 }
 
-// fail stops it: nothing more is read or sent, and what is under way gets its answers. The first reason counts.
+// fail stops reading and sending, but lines in flight still get their responses. Only the first error is kept.
 func (l *lineSender) fail(line int, err error) {
 	l.input = nil
 	l.waiting = nil
@@ -189,7 +192,8 @@ func (l *lineSender) fail(line int, err error) {
 	}
 }
 
-// verdict says at which line it stopped, and what became of the others.
+// finalError returns an error that says at which line the sender stopped and what happened to the other lines, or nil
+// on success.
 func (l *lineSender) verdict() error {
 	if l.failed == nil {
 		return nil
@@ -208,7 +212,7 @@ func (l *lineSender) verdict() error {
 	return &p
 }
 
-// story says which lines were sent.
+// summary describes which lines were sent and which have an unknown outcome.
 func (l *lineSender) story() string {
 	unknown := slices.Clone(l.unknown)
 	for _, o := range l.flying {
@@ -224,7 +228,7 @@ func (l *lineSender) story() string {
 	return text
 }
 
-// spans are numbers of lines, in order; empty lines between two others are no gap.
+// lineRanges is an ordered list of inclusive line number ranges. Empty lines don't break a range.
 type spans [][2]int
 
 func (s *spans) add(l *outLine) {

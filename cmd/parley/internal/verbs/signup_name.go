@@ -17,10 +17,11 @@ import (
 	"parley/internal/accountname"
 )
 
-// How signup and join take "Zoë Müller". Line mode does the same in linemode/login_prompt.go.
+// This file lets signup and join accept a full name such as "Zoë Müller". Line mode does the same in
+// linemode/login_prompt.go.
 
-// checkLoginName refuses a name that no account can have. For a person who signs up at a terminal, it becomes the
-// display name.
+// checkLoginName rejects an invalid account name. If a user is signing up at a terminal, a personal name becomes the
+// display name instead.
 func checkLoginName(a *app.App, c cluster.Login, pw *passwords) (cluster.Login, error) {
 	if format.ValidName(c.Name) || (c.Browser && c.Name == "") {
 		return c, nil
@@ -45,7 +46,7 @@ func checkLoginName(a *app.App, c cluster.Login, pw *passwords) (cluster.Login, 
 	return c, p
 }
 
-// askAccountName asks until it has a name that fits the grammar. Enter takes the proposal, if there is one.
+// askAccountName prompts until it gets a valid account name. An empty response selects proposal, if there is one.
 func askAccountName(ctx context.Context, a *app.App, proposal string) (string, error) {
 	question := "Account name: "
 	if proposal != "" {
@@ -60,14 +61,14 @@ func askAccountName(ctx context.Context, a *app.App, proposal string) (string, e
 	}
 }
 
-// chooseAccountName says why a second name is needed, and asks for it.
+// chooseAccountName explains why an account name is needed in addition to the display name, and prompts for it.
 func chooseAccountName(ctx context.Context, a *app.App, c cluster.Login) (string, error) {
 	a.Note("others will see you as %s. For logins and @mentions, your account also needs a short name in ASCII",
 		safe.Text(c.DisplayName))
 	return askAccountName(ctx, a, c.Name)
 }
 
-// logInOrRename is LogIn. Somebody who was asked for an account's name is asked again if that is taken.
+// logInOrRename calls LogIn. If the user was prompted for an account name and it is taken or invalid, it prompts again.
 func logInOrRename(ctx context.Context, s *cluster.Session, c *cluster.Login) (replica.Reply, error) {
 	for {
 		reply, err := s.LogIn(ctx, *c)

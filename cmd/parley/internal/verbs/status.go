@@ -31,7 +31,7 @@ func statusCommand(a *app.App) *cobra.Command {
 	}
 }
 
-// printStatus prints what the servers said. None that answers is a problem.
+// printStatus prints each server's status. It returns an error if no server responded.
 func printStatus(a *app.App, list []client.ServerStatus) error {
 	up := 0
 	for i := range list {

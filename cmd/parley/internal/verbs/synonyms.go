@@ -62,7 +62,7 @@ var synonyms = suggest.Synonyms{
 	"whoami":         "account, auth status",
 }
 
-// serverCommandHint is for a user who has left out the d of parleyd.
+// serverCommandHint returns a hint if args is a parleyd command that was passed to parley by mistake.
 func serverCommandHint(args []string) string {
 	if len(args) == 0 || !slices.Contains([]string{"dev", "init", "serve"}, args[0]) {
 		return ""

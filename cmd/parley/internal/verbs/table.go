@@ -10,19 +10,19 @@ import (
 	"parley/core/chat"
 )
 
-// table has every verb. The single commands, line mode, both kinds of help and both kinds of completion are made from
-// it. Rows stand in the order in which \help and Tab show them; parley --help sorts by name.
+// table lists every verb. The one-shot commands, line mode, and the help and completion of both are generated from it.
+// \help and Tab show the entries in this order, while "parley --help" sorts them by name.
 var table = slices.Concat(mainVerbs, peopleVerbs, choiceVerbs, laterVerbs, notifyVerbs, erasureVerbs,
 	hookVerbs, botVerbs,
 	userGroupVerbs, emojiVerbs, emailVerbs)
 
-// The arguments of the commands that are about a message.
+// These are the argument lists of commands that act on a message.
 var (
 	oneMessage      = []argument{argConversation, argNumber}
 	messageAndEmoji = []argument{argConversation, argNumber, argEmoji}
 )
 
-// mainVerbs are the rows that do not stand in the file of their feature.
+// mainVerbs are the entries that are not defined in their feature's own file.
 var mainVerbs = []verb{
 	{use: "send TO [TEXT…]", short: "Send a message or files", group: groupMessages,
 		arguments: []argument{argConversation, argText}, command: sendCommand,
@@ -179,7 +179,7 @@ var mainVerbs = []verb{
 		line:    `\set [NAME [VALUE]]`, help: "show or change cluster settings", section: linemode.ForAdministrators,
 		typed: typedSet},
 
-	// Only as single commands.
+	// The remaining verbs are available only as one-shot commands.
 	{use: "tui [CONV]", short: "Open the full-screen terminal UI", group: groupMessages,
 		arguments: []argument{argConversation}, command: tuiCommand},
 	{use: "read [CONV]", short: "Show new messages", group: groupMessages, arguments: []argument{argConversation},

@@ -22,9 +22,9 @@ import (
 	"parley/core/replica"
 )
 
-// Wherever a thread is named by a number, that may be its first message or any of its replies.
+// A command can identify a thread by the sequence number of its root message or of any reply.
 
-// threadFlag adds --thread to a command. What it returns gives the number, or 0 without the flag.
+// threadFlag adds --thread to a command. The returned function parses its value, and returns 0 if the flag is not set.
 func threadFlag(cmd *cobra.Command, usage string) func() (uint64, error) {
 	word := cmd.Flags().String("thread", "", usage)
 	return func() (uint64, error) {
@@ -38,8 +38,8 @@ func threadFlag(cmd *cobra.Command, usage string) func() (uint64, error) {
 	}
 }
 
-// typedThread is \thread [#ROOM|@NAME] N [TEXT], and \also. Alone, each shows the numbers, but \thread leaves the
-// prompt's thread.
+// typedThread handles \thread [#ROOM|@NAME] N [TEXT] and \also. Without arguments, both list recent messages with their
+// numbers, except that \thread leaves the current thread if there is one.
 func typedThread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	how := `\thread N shows a thread, and plain lines then go there; \thread N TEXT replies once`
 	placement := chat.InThread
@@ -65,7 +65,7 @@ func typedThread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case text != "" && textinput.CheckBody(text) != nil:
 		return d.Refuse(textinput.CheckBody(text))
 	case m.seq == cluster.LastMessage && m.root == 0 && d.Unanswered():
-		// in a thread, each message leads into that thread
+		// This matters only outside a thread. Inside one, any "last" message resolves to the same thread.
 		return d.Refuse(errStillOnItsWay)
 	default:
 		return d.OpenThread(m.name, text, placement, func(ctx context.Context, s *cluster.Session) (uint64, error) {
@@ -78,7 +78,7 @@ func typedThread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 func follow(m messageRef) cluster.Job   { return setFollowing(m, false) }
 func unfollow(m messageRef) cluster.Job { return setFollowing(m, true) }
 
-// typedFollow is \follow and \unfollow. Alone, they mean the thread of the prompt.
+// typedFollow handles \follow and \unfollow. Without arguments, they apply to the current thread.
 func typedFollow(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	stop := c.Verb == "unfollow"
 	if strings.TrimSpace(c.Rest) == "" && d.Thread() != 0 {
@@ -108,7 +108,7 @@ func setFollowing(m messageRef, stop bool) cluster.Job {
 	}
 }
 
-// markThread marks a thread as read, to its end or up to reply seq.
+// markThread returns a job that marks a thread as read up to reply seq, or entirely if seq is cluster.LastMessage.
 func markThread(name string, root, seq uint64) cluster.Job {
 	if seq == cluster.LastMessage {
 		seq = math.MaxInt64
@@ -132,8 +132,8 @@ func markThread(name string, root, seq uint64) cluster.Job {
 	}
 }
 
-// markThreadUnread marks a thread as unread from reply seq on, or from the last one of others. For a script, and for a
-// message that is no reply there, it marks the conversation.
+// markThreadUnread returns a job that marks a thread as unread from reply seq, or from the last message by another
+// user. In a script, or if the message is not a thread reply, it marks the conversation instead.
 func markThreadUnread(name string, root, seq uint64) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
 		if !s.Painter().People {
@@ -147,7 +147,8 @@ func markThreadUnread(name string, root, seq uint64) cluster.Job {
 		} else {
 			e, err = s.MessageToAnswer(ctx, name, seq)
 		}
-		// a reply that both show is read once the conversation's mark has passed it
+		// A reply that also appears in the conversation counts as read once the conversation's read mark passes it, so
+		// move that mark too.
 		if err == nil && e.Placement != chat.InThread {
 			r, err = markUnread(name, e.Seq)(ctx, s)
 		}
@@ -163,7 +164,7 @@ func markThreadUnread(name string, root, seq uint64) cluster.Job {
 	}
 }
 
-// markAllThreads marks the threads with news as read, and says how many they were.
+// markAllThreads marks all threads with unread replies as read, and returns how many there were.
 func markAllThreads(ctx context.Context, s *cluster.Session) (int, error) {
 	roots, err := s.ThreadsWithNews(ctx, 0)
 	if err != nil {
@@ -176,7 +177,7 @@ func markAllThreads(ctx context.Context, s *cluster.Session) (int, error) {
 	return len(marks), cluster.MoveThreadMarks(ctx, s.Link, marks)
 }
 
-// showUnreadThreads prints the news of the threads that begin with these messages, and marks them as read.
+// showUnreadThreads prints the unread replies to the given root messages and marks them as read.
 func showUnreadThreads(ctx context.Context, s *cluster.Session, roots []event.Event) error {
 	for _, e := range roots {
 		shown, err := printHistory(ctx, s,
@@ -205,7 +206,7 @@ run parley mark read CONV --thread NUMBER.`,
 	})
 }
 
-// usualThreads is how many threads are listed unless more are asked for.
+// defaultThreadLimit is the default number of threads listed.
 const usualThreads = 50
 
 func typedThreads(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
@@ -228,7 +229,8 @@ func listThreads(all bool, limit int) cluster.Job {
 		p := s.Painter()
 		r.AddMessages(p, list)
 		for i := range list {
-			if text := render.ActivityText(&list[i]); text != "" && !p.People { // people have it in a row of its own
+			// Human-readable output already shows this on its own line.
+			if text := render.ActivityText(&list[i]); text != "" && !p.People {
 				r.Lines[i].Text += "  [" + text + "]"
 			}
 		}

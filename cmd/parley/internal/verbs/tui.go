@@ -15,7 +15,7 @@ import (
 	"parley/cmd/parley/internal/tui"
 )
 
-// screenVerbs is LineMode. Go refuses a table whose rows refer to the table, so it is set afterwards.
+// tuiVerbs is LineMode. It is assigned in init to avoid an initialisation cycle through the command table.
 var screenVerbs func() linemode.Verbs
 
 func init() { screenVerbs = LineMode }
@@ -49,7 +49,7 @@ To customise shortcuts, add lines such as "go-to = alt+k" to
 
 const passwordTries = 3
 
-// openOrLogIn opens the profile, after doing what parley login does if that is needed.
+// openOrLogIn opens the profile, first signing in as "parley login" would if necessary.
 func openOrLogIn(ctx context.Context, a *app.App) (*cluster.Session, error) {
 	s, err := cluster.Open(a)
 	if err != nil {

@@ -12,16 +12,17 @@ import (
 	"parley/cmd/parley/internal/safe"
 )
 
-// The full screen asks before a command that ends somebody's access, or that the person cannot undo. Its users know
-// other chat programs, where the same word may do less. Commands that erase have plans, and ask everywhere.
+// The terminal UI asks for confirmation before a command that revokes access or can't be undone, because its users may
+// know the same command from chat programs where it does less. Commands that erase data have their own plans and ask in
+// every interface.
 
-// typedCall is a command whose words the verb has accepted.
+// typedCall is a command whose arguments the verb has accepted.
 type typedCall struct {
-	room  string   // the one that it names, or else the open conversation
-	words []string // without that room
+	room  string   // the named room, or else the open conversation
+	words []string // the arguments, excluding the room
 }
 
-// word is empty if there are fewer.
+// word returns argument i without a leading @, or "" if it is missing.
 func (c typedCall) word(i int) string {
 	if i >= len(c.words) {
 		return ""
@@ -29,7 +30,8 @@ func (c typedCall) word(i int) string {
 	return strings.TrimPrefix(c.words[i], "@")
 }
 
-// screenQuestions has the question of each such verb. An empty one is not asked.
+// tuiConfirmations maps a verb to the function that builds its confirmation prompt. An empty prompt means that none is
+// needed.
 var screenQuestions = map[string]func(typedCall) string{
 	"kick": func(c typedCall) string {
 		where := "on all devices"
@@ -84,7 +86,7 @@ func askIf(holds bool, question string) string {
 	return ""
 }
 
-// verbsThatAsk gives the verbs for the full screen.
+// withConfirmations adds the terminal UI's confirmation prompts to the verbs in list.
 func verbsThatAsk(list linemode.Verbs) linemode.Verbs {
 	for i, v := range list {
 		if v.Do == nil {
@@ -102,11 +104,11 @@ func verbsThatAsk(list linemode.Verbs) linemode.Verbs {
 	return list
 }
 
-// questionBefore is nil for a command that needs none.
+// confirmationFor returns the planner that confirms a command, or nil if the command needs no confirmation.
 func questionBefore(call linemode.Call, open string) cluster.Planner {
 	words, _ := cutHold(call.Rest)
 	c := typedCall{room: open, words: words}
-	// Room verbs also take a room without its #, before their other words.
+	// Room verbs also accept a room without its # as their first argument.
 	arguments, isRoomVerb := map[string]int{"remove": 1, "role": 2, "archive": 0, "leave": 0, "share": 0}[call.Verb]
 	if isRoomVerb && len(c.words) > arguments {
 		c.room = format.Room(c.words[0])
@@ -127,8 +129,8 @@ func questionBefore(call linemode.Call, open string) cluster.Planner {
 	}
 }
 
-// planLeavingPrivate asks unless the room is public, so that one can join it again. The last member is
-// asked by the verb itself.
+// planLeavingPrivate asks for confirmation before leaving a private room, which the user can't simply rejoin. The verb
+// itself prompts the room's last member.
 func planLeavingPrivate(name string) cluster.Planner {
 	return func(ctx context.Context, s *cluster.Session) (p cluster.Plan, _ error) {
 		room, err := s.Summary(ctx, format.NormalRoom(name))

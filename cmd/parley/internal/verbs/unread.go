@@ -23,8 +23,8 @@ import (
 	"parley/core/replica"
 )
 
-// Read marks belong to the account, and count on all its devices. What one device has printed is another
-// matter: see inbox.
+// Read marks are stored in the account and apply to all its devices. They are separate from the profile's inbox, which
+// tracks what one device has printed.
 
 func unreadCommand(a *app.App) *cobra.Command {
 	var show bool
@@ -63,7 +63,7 @@ func typedUnread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return d.Run(countUnread(format.Bare(strings.TrimSpace(c.Rest)), `\threads`, d.ShownReplies()))
 }
 
-// markCommand makes parley mark read and parley mark unread.
+// markCommand creates "parley mark read" or "parley mark unread".
 func markCommand(mark func(string, uint64) cluster.Job) func(*app.App) *cobra.Command {
 	return func(a *app.App) *cobra.Command {
 		return &cobra.Command{
@@ -80,7 +80,7 @@ func markCommand(mark func(string, uint64) cluster.Job) func(*app.App) *cobra.Co
 	}
 }
 
-// markReadCommand is parley mark read, which can also mark a thread.
+// markReadCommand creates "parley mark read", which can also mark a thread.
 func markReadCommand(a *app.App) *cobra.Command {
 	var thread func() (uint64, error)
 	cmd := markCommand(func(name string, seq uint64) cluster.Job {
@@ -119,8 +119,8 @@ func markAll(ctx context.Context, s *cluster.Session) (cluster.JobResult, error)
 	return r, err
 }
 
-// typedMark is \mark read|unread [CONV] [N]. In a thread, \mark read alone marks the thread, and so does
-// \mark unread [N].
+// typedMark handles \mark read|unread [CONV] [N]. Inside a thread, "\mark read" and "\mark unread [N]" apply to the
+// thread.
 func typedMark(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	const how = `\mark unread or \mark read, then #ROOM or @NAME, then perhaps the number of a message`
 	words := strings.Fields(c.Rest)
@@ -144,13 +144,13 @@ func typedMark(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return d.Run(move(name, seq))
 }
 
-// listUnread lists the conversation that is named, or else all with unread messages.
+// listUnread returns the named conversation, or all conversations with unread messages if name is empty.
 func listUnread(ctx context.Context, s *cluster.Session, name string) ([]chat.Summary, error) {
 	list, err := listNamedOrAll(ctx, s, name)
 	return slices.DeleteFunc(list, func(c chat.Summary) bool { return name == "" && c.Unread == 0 }), err
 }
 
-// listNamedOrAll lists the conversation that is named, or else all, with the newest message first.
+// listNamedOrAll returns the named conversation, or all conversations if name is empty, most recently active first.
 func listNamedOrAll(ctx context.Context, s *cluster.Session, name string) ([]chat.Summary, error) {
 	if name != "" {
 		c, err := s.Summary(ctx, name)
@@ -166,7 +166,8 @@ func listNamedOrAll(ctx context.Context, s *cluster.Session, name string) ([]cha
 
 const nothingUnread = "nothing is unread"
 
-// unreadFor is the count for the reader of standard output. People find replies in their threads.
+// unreadFor returns the unread count to print. Human-readable output excludes thread replies, which are counted in
+// their threads.
 func unreadFor(s *cluster.Session, c chat.Summary) uint64 {
 	if s.Painter().People {
 		return c.Unread - c.UnreadReplies
@@ -174,8 +175,8 @@ func unreadFor(s *cluster.Session, c chat.Summary) uint64 {
 	return c.Unread
 }
 
-// countUnread counts in one conversation, or without a name in all. threads is the command that lists the
-// threads with news.
+// countUnread returns a job that counts the unread messages in one conversation, or in all if name is empty. threads is
+// the command to suggest for listing unread threads.
 func countUnread(name, threads string, seen attention.Replies) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		list, signs, err := listWaiting(ctx, s, name, seen)
@@ -227,7 +228,8 @@ func countsText(sign attention.Sign) string {
 	return text
 }
 
-// listWaiting is listNamedOrAll with what waits in each conversation. A script gets the servers' counts.
+// listWithBadges is like listNamedOrAll, but also returns each conversation's unread badge. Scripts get the servers'
+// unadjusted counts.
 func listWaiting(
 	ctx context.Context, s *cluster.Session, name string, seen attention.Replies,
 ) ([]chat.Summary, []attention.Sign, error) {
@@ -246,15 +248,15 @@ func listWaiting(
 	return list, signs, nil
 }
 
-// onlyOf is the id of the conversation that listUnread has found for a name, or 0 for all.
+// conversationFilter returns the ID of the named conversation in list, or 0 (all conversations) if name is empty.
 func onlyOf(name string, list []chat.Summary) chat.ConversationID {
 	if name == "" {
 		return 0
 	}
-	return cmp.Or(list[0].ID, math.MaxInt64) // nothing was said there yet
+	return cmp.Or(list[0].ID, math.MaxInt64) // no messages yet: match nothing
 }
 
-// showUnread prints what is behind the read marks. A mark moves only when its messages are printed.
+// showUnread prints the messages after the read marks. A mark moves only after its messages have been printed.
 func showUnread(ctx context.Context, s *cluster.Session, name string) error {
 	list, signs, err := listWaiting(ctx, s, name, nil)
 	if err != nil {
@@ -274,7 +276,8 @@ func showUnread(ctx context.Context, s *cluster.Session, name string) error {
 		}
 		shown, err := s.Messages(ctx, replica.History{Conversation: c.ID, After: c.Read,
 			WithoutReplies: people && c.Mentions == 0}, int(c.Last-c.Read))
-		if people { // the conversation's mark also clears the mentions in threads that are not printed below
+		// Keep the thread mentions that aren't printed below, because moving the conversation's mark also clears them.
+		if people {
 			shown = slices.DeleteFunc(shown, func(e event.Event) bool {
 				return e.Placement == chat.InThread && (!e.IsMention() || threads.Unread(&e))
 			})
@@ -290,7 +293,7 @@ func showUnread(ctx context.Context, s *cluster.Session, name string) error {
 	return showUnreadThreads(ctx, s, roots)
 }
 
-// markRead marks a conversation as read up to seq, or without a name all of them.
+// markRead returns a job that marks a conversation as read up to seq, or all conversations if name is empty.
 func markRead(name string, seq uint64) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		list, err := listNamedOrAll(ctx, s, name)
@@ -317,7 +320,7 @@ func markRead(name string, seq uint64) cluster.Job {
 	}
 }
 
-// markUnread marks a conversation as unread from seq on.
+// markUnread returns a job that marks a conversation as unread starting at seq.
 func markUnread(name string, seq uint64) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		c, err := s.Summary(ctx, name)
@@ -335,7 +338,7 @@ func markUnread(name string, seq uint64) cluster.Job {
 	}
 }
 
-// moveMark moves the read mark of c, and says where it stands.
+// moveMark moves the read mark of c and describes its new position.
 func moveMark(ctx context.Context, s *cluster.Session, c chat.Summary, cmd chat.MarkRead) (cluster.JobResult, error) {
 	state := "read"
 	words := "read up to"

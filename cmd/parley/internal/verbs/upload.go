@@ -34,9 +34,10 @@ import (
 	"parley/realnet/progress"
 )
 
-// Files are uploaded first. Then one message names them all, and goes through the outbox like any other.
+// Attachments are uploaded first. A single message then references them all and goes through the outbox like any other
+// message.
 
-// withProgress has transfers shown on standard error, if that is a terminal. Call it before a session is opened.
+// withProgress enables transfer progress on standard error, if that is a terminal. Call it before opening a session.
 func withProgress(ctx context.Context, a *app.App) context.Context {
 	if a.Settings.Quiet {
 		return ctx
@@ -46,12 +47,12 @@ func withProgress(ctx context.Context, a *app.App) context.Context {
 	return progress.With(ctx, line)
 }
 
-// showStep shows work on a file until end is called.
+// showStep shows the progress of an operation on a file until end is called.
 func showStep(ctx context.Context, doing, name string, size int64) (end func()) {
 	return progress.From(ctx).Start(doing+" "+safe.Line(name, 20), size, progress.Bytes)
 }
 
-// counter adds what is written to the step that is shown.
+// progressWriter adds the number of bytes written to the progress line.
 type counter struct{ line *progress.Line }
 
 func (c counter) Write(b []byte) (int, error) {
@@ -59,16 +60,17 @@ func (c counter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// outgoing is a file that is to be sent.
+// outgoingFile is a local file to be uploaded.
 type outgoing struct {
-	path string // - is standard input
+	path string // "-" for standard input
 	name string
 	*localfile.Source
 
 	removeLocation bool
 }
 
-// outgoingFiles checks the paths, and finds the files' names. name is for standard input, or for the only file.
+// outgoingFiles validates the paths and determines the attachment names. name applies to standard input, or to the only
+// file.
 func outgoingFiles(paths []string, name string, removeLocation bool) (list []outgoing, _ error) {
 	stdin := slices.Index(paths, "-")
 	switch {
@@ -92,14 +94,14 @@ func outgoingFiles(paths []string, name string, removeLocation bool) (list []out
 	return list, nil
 }
 
-// openFiles opens all files, and copies at most a byte more than limit of each stream. Call closeFiles in any case.
+// openFiles opens all files, spooling at most limit+1 bytes of each stream. Call closeFiles even if it fails.
 func openFiles(ctx context.Context, s *cluster.Session, list []outgoing, limit int64) (err error) {
 	spool := localfile.Spool{Dir: s.Profile.Path(""), Limit: limit, Progress: counter{progress.From(ctx)}}
 	for i := range list {
 		f := &list[i]
 		switch {
 		case f.Source != nil:
-		case f.path == "-" && s.StdinIsTerminal(): // somebody types there
+		case f.path == "-" && s.StdinIsTerminal(): // no progress line while the user is typing
 			f.Source, err = spool.Read(ctx, s.Stdin)
 		case f.path == "-":
 			end := showStep(ctx, "reading", f.name, 0)
@@ -118,12 +120,12 @@ func openFiles(ctx context.Context, s *cluster.Session, list []outgoing, limit i
 func closeFiles(list []outgoing) {
 	for _, f := range list {
 		if f.Source != nil {
-			_ = f.Close() // it was only read
+			_ = f.Close() // read-only, so the error doesn't matter
 		}
 	}
 }
 
-// unreadable is the problem of a file that cannot be read.
+// readError converts an error from reading the file into a user-facing error.
 func (f outgoing) unreadable(err error) error {
 	what := fmt.Sprintf("%q", f.path)
 	if f.path == "-" {
@@ -145,7 +147,7 @@ func (f outgoing) unreadable(err error) error {
 	return p
 }
 
-// openToUpload opens the files, and refuses all of them if the cluster would not take one.
+// openToUpload opens the files, and fails if any is empty or exceeds the cluster's size limit.
 func openToUpload(ctx context.Context, s *cluster.Session, list []outgoing) error {
 	limit, err := s.Link.LargestFile(ctx)
 	if err != nil {
@@ -167,7 +169,7 @@ func openToUpload(ctx context.Context, s *cluster.Session, list []outgoing) erro
 	return nil
 }
 
-// checkRecipient finds before an upload most of what would refuse its message.
+// checkRecipient detects most reasons for the message to be rejected, before its attachments are uploaded.
 func checkRecipient(ctx context.Context, s *cluster.Session, to string) error {
 	c, err := s.Summary(ctx, to)
 	if err == nil && chat.IsRoom(to) && !c.Member {
@@ -179,7 +181,8 @@ func checkRecipient(ctx context.Context, s *cluster.Session, to string) error {
 	return err
 }
 
-// uploadFiles uploads all files, or leaves none. keys may be nil.
+// uploadFiles uploads all files, or discards the uploads if one fails. keys holds an idempotency key per file, and may
+// be nil.
 func uploadFiles(
 	ctx context.Context, s *cluster.Session, list []outgoing, keys []uint64,
 ) (files []event.File, _ error) {
@@ -204,7 +207,7 @@ func uploadFiles(
 	return files, nil
 }
 
-// prepare does all that comes before the uploads for a message.
+// prepareUpload validates a message and opens its files before they are uploaded.
 func prepare(ctx context.Context, s *cluster.Session, to, text string, list []outgoing) error {
 	if err := textinput.CheckBody(text); err != nil && text != "" {
 		return err
@@ -218,7 +221,7 @@ func prepare(ctx context.Context, s *cluster.Session, to, text string, list []ou
 	return checkLocations(s, list)
 }
 
-// checkLocations removes where photos and videos were taken, if that is asked for. Otherwise it tells of it.
+// checkLocations removes location metadata from photos and videos if requested, and otherwise warns about it.
 func checkLocations(s *cluster.Session, list []outgoing) error {
 	for _, f := range list {
 		switch without, found, err := geotag.Remove(f.SectionReader); {
@@ -234,7 +237,7 @@ func checkLocations(s *cluster.Session, list []outgoing) error {
 	return nil
 }
 
-// sendFiles is parley send with --file.
+// sendFiles implements "parley send --file".
 func sendFiles(ctx context.Context, s *cluster.Session, o sending, text string, list []outgoing) (err error) {
 	defer closeFiles(list)
 	if o.id != "" {
@@ -251,8 +254,8 @@ func sendFiles(ctx context.Context, s *cluster.Session, o sending, text string, 
 	return err
 }
 
-// sendFilesOnce is sendFiles under a key. The record is saved before the uploads, so a run after a crash gets the same
-// files, and again before the message, so a later run can repeat that.
+// sendFilesOnce is sendFiles with an idempotency key. It saves the upload record before the uploads, so that a run
+// after a crash gets the same file IDs, and again before the message, so that a later run can retry the same message.
 func sendFilesOnce(ctx context.Context, s *cluster.Session, o sending, text string, list []outgoing) error {
 	record, err := s.Profile.OpenUploadRecord(ctx, o.id)
 	if err != nil {
@@ -268,7 +271,7 @@ func sendFilesOnce(ctx context.Context, s *cluster.Session, o sending, text stri
 	} else {
 		err = uploadAndSend(ctx, s, o, text, list, record)
 	}
-	// the uploads of an earlier run have expired. The refusal has freed the key
+	// The uploads of an earlier run have expired. The rejection released the key, so start again.
 	if problem.HasCode(err, string(chat.NoSuchFile)) {
 		record.Files = nil
 		err = uploadAndSend(ctx, s, o, text, list, record)
@@ -276,7 +279,7 @@ func sendFilesOnce(ctx context.Context, s *cluster.Session, o sending, text stri
 	return err
 }
 
-// repeatMessage gives the message of an earlier run again, if the files are the same. Nothing is uploaded.
+// retryKeyedMessage resubmits the message of an earlier run if the files are unchanged. It uploads nothing.
 func repeatMessage(
 	ctx context.Context, s *cluster.Session, o sending, text string, list []outgoing, record *profile.UploadRecord,
 ) error {
@@ -347,7 +350,7 @@ func saveRecord(record *profile.UploadRecord) error {
 	return nil
 }
 
-// describeFiles gives the names, sizes and hashes.
+// describeFiles returns the name, size and hash of each file.
 func describeFiles(ctx context.Context, list []outgoing) (files []event.File, _ error) {
 	for _, f := range list {
 		end := showStep(ctx, "reading", f.name, f.Size())
@@ -363,7 +366,7 @@ func describeFiles(ctx context.Context, list []outgoing) (files []event.File, _ 
 
 func sameFile(a, b event.File) bool { return a.Name == b.Name && a.SHA256 == b.SHA256 }
 
-// typedUpload is \upload. The message then goes its way like a typed one.
+// typedUpload handles \upload. After the upload, the message is sent like any other line-mode message.
 func typedUpload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	paths, text, whole := linemode.CutPaths(c.Rest)
 	paths, removeLocation := cutFlag(paths, "--remove-location")
@@ -383,7 +386,7 @@ func typedUpload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	})
 }
 
-// uploadTyped uploads the files that a verb of line mode names.
+// uploadTyped uploads the files named in a line-mode command.
 func uploadTyped(
 	ctx context.Context, s *cluster.Session, verb, to, text string, list []outgoing,
 ) ([]event.File, error) {
@@ -404,8 +407,8 @@ func uploadTyped(
 	return uploadFiles(ctx, s, list, nil)
 }
 
-// atTerminalOnly refuses a verb that reads or writes this machine's files in a pipe. A script may pass on lines that
-// others wrote.
+// requireTerminal rejects a verb that reads or writes local files unless standard input is a terminal, because a script
+// may pipe in untrusted lines.
 func atTerminalOnly(s *cluster.Session, verb string) error {
 	if s.StdinIsTerminal() {
 		return nil
@@ -443,8 +446,8 @@ func setPhoto(
 	return reply, stored[0].Key(), err
 }
 
-// drawPhoto leaves a picture's metadata and its name behind, because everybody can fetch a photo. The
-// result needs no Close.
+// reencodePhoto re-encodes an image without its metadata or file name, because every user can download a profile photo.
+// The result doesn't need to be closed.
 func drawPhoto(f outgoing) (outgoing, error) {
 	picture, err := io.ReadAll(f)
 	if err != nil {

@@ -155,7 +155,7 @@ func promote(ctx context.Context, s *cluster.Session, name string) error {
 	return nil
 }
 
-// withUser connects for a command about somebody else's account.
+// withUser validates name and connects, for a command on another user's account.
 func withUser(a *app.App, name string, do func(s *cluster.Session, name string) error) error {
 	if name = strings.TrimPrefix(name, "@"); !format.ValidName(name) {
 		return problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: name}).Local()
@@ -172,7 +172,7 @@ func withUser(a *app.App, name string, do func(s *cluster.Session, name string) 
 	return err
 }
 
-// changeUser has a command decided, and shows the account: as out, or as its name followed by text.
+// changeUser submits cmd and prints the account: out in JSON mode, and otherwise its name followed by text.
 func changeUser(
 	ctx context.Context, s *cluster.Session, cmd chat.Command, out render.AccountJSON, text string, passwords ...string,
 ) error {
@@ -187,7 +187,7 @@ func changeUser(
 	return nil
 }
 
-// restrictUser is changeUser, and says what follows for the account's belongings.
+// restrictUser is like changeUser, but also prints the consequences for what the account owns.
 func restrictUser(
 	ctx context.Context, s *cluster.Session, cmd chat.Command, change departure.Change,
 	out render.AccountJSON, text string,
@@ -200,9 +200,9 @@ func restrictUser(
 	return err
 }
 
-// administer is Decide for the commands of administrators. It asks first whether this account is one, which servers of
-// every version can answer. An older server could not read the command, and a newer one would raise the feature level
-// for nothing.
+// administer is Session.Decide for administrators' commands. It first checks that the account is an administrator,
+// using a query that every server version supports. Otherwise, an older server would fail to decode the command, and a
+// newer one would raise the feature level needlessly.
 func administer(
 	ctx context.Context, s *cluster.Session, cmd chat.Command, d problem.Details, passwords ...string,
 ) (replica.Reply, error) {

@@ -28,7 +28,7 @@ var (
 	userGroupAndPeople = []argument{argUserGroup, argPeople}
 )
 
-// userGroupVerbs are the rows of the table for user groups.
+// userGroupVerbs are the command table's entries for user groups.
 var userGroupVerbs = []verb{
 	{use: "usergroup", short: "List and manage user groups, such as @oncall", group: groupMessages,
 		command: parentCommand,
@@ -60,17 +60,17 @@ var userGroupVerbs = []verb{
 		command: userGroupCommand("delete")},
 }
 
-// userGroupAction is what follows parley usergroup.
+// userGroupAction describes a subcommand of "parley usergroup".
 type userGroupAction struct {
-	op          chat.UserGroupOp // 0: it only reads
-	state       string           // for JSON
-	least, most int              // words, with the group's name
+	op          chat.UserGroupOp // 0 for a read-only subcommand
+	state       string           // state in the JSON output
+	least, most int              // argument counts, including the group name
 	flags       []string
 
 	Long string // as in cobra.Command
 }
 
-// anyNumber is userGroupAction.most for a list of people, or a text.
+// unlimitedArgs is the maxArgs of a subcommand that takes a list of users or free text.
 const anyNumber = 1 << 20
 
 const whoChangesMembers = "You must be an administrator or one of the group's managers."
@@ -108,10 +108,10 @@ asked to confirm at a terminal, but not in a script. Only administrators can
 delete groups.`},
 }
 
-// userGroupCall is a command as it was typed, in a shell or in line mode.
+// userGroupCall is a usergroup command as typed in a shell or in line mode.
 type userGroupCall struct {
 	action      string
-	words       []string // the group's name first
+	words       []string // arguments, starting with the group name
 	description string
 	nobody      bool
 	members     bool
@@ -165,7 +165,7 @@ func typedUserGroup(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return d.RunPlan(planner, cluster.Consent{Yes: call.yes})
 }
 
-// parseUserGroupCall reads what follows \usergroup. A description takes the rest of the line.
+// parseUserGroupCall parses the arguments of \usergroup. A description consumes the rest of the line.
 func parseUserGroupCall(line string) (call userGroupCall, ok bool) {
 	words := strings.Fields(line)
 	if len(words) == 0 {
@@ -195,7 +195,7 @@ func parseUserGroupCall(line string) (call userGroupCall, ok bool) {
 	return call, action.least <= len(call.words) && len(call.words) <= action.most
 }
 
-// unquoted takes off the quotes that a shell would need around a text.
+// unquoted removes the surrounding quotes that a shell would have required.
 func unquoted(text string) string {
 	if len(text) >= 2 && strings.IndexAny(text, `'"`) == 0 && strings.IndexByte(text[1:], text[0]) == len(text)-2 {
 		return text[1 : len(text)-1]
@@ -203,7 +203,7 @@ func unquoted(text string) string {
 	return text
 }
 
-// plan checks what needs no server. Only a deletion has a question.
+// plan validates the call locally and returns its planner. Only a deletion needs confirmation.
 func (c userGroupCall) plan() (cluster.Planner, error) {
 	do := listUserGroups
 	if c.action != "list" {
@@ -261,8 +261,8 @@ func userGroupName(typed string) (string, error) {
 	return name, nil
 }
 
-// people joins names, which may have an @ and commas. An empty list needs a flag: it is most likely a shell variable
-// that is not set.
+// people returns the names in words as a comma-separated list. The words may contain @ prefixes and commas. An empty
+// list requires a flag, because it is probably an unset shell variable.
 func (c userGroupCall) people(words []string) (string, error) {
 	var names []string
 	for _, word := range words {
@@ -287,10 +287,10 @@ func (c userGroupCall) people(words []string) (string, error) {
 	return strings.Join(names, ","), nil
 }
 
-// userGroupJSON is a user group as it is.
+// userGroupJSON is the JSON output for a user group.
 type userGroupJSON struct {
 	V             int              `json:"v"`
-	T             string           `json:"t"` // usergroup
+	T             string           `json:"t"` // always "usergroup"
 	ID            chat.UserGroupID `json:"id"`
 	Name          string           `json:"name"`
 	Description   string           `json:"description"`
@@ -300,13 +300,13 @@ type userGroupJSON struct {
 	MayChange     bool             `json:"may_change"` // this account may change the members
 }
 
-// userGroupChangeJSON says what was done to one.
+// userGroupChangeJSON is the JSON output for a change to a user group.
 type userGroupChangeJSON struct {
 	V     int              `json:"v"`
-	T     string           `json:"t"` // usergroup_change
+	T     string           `json:"t"` // always "usergroup_change"
 	State string           `json:"state"`
 	ID    chat.UserGroupID `json:"id"`
-	Name  string           `json:"name"` // after the change
+	Name  string           `json:"name"` // group name after the change
 	Pos   uint64           `json:"pos"`
 }
 
@@ -384,7 +384,8 @@ func planUserGroupDeletion(cmd chat.ChangeUserGroup) cluster.Planner {
 	return func(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
 		g, err := findUserGroup(ctx, s, cmd.Name)
 		byID := cmd
-		byID.ID = g.ID // the name may pass to another one while the question is open
+		// Pin the ID, because another group could take the name while the prompt is open.
+		byID.ID = g.ID
 		warning := fmt.Sprintf("@%s has %s, and will mention nobody",
 			safe.Text(g.Name), format.Count(len(g.Members), "member"))
 		do := changeUserGroup(byID, userGroupActions["delete"].state)
@@ -401,7 +402,7 @@ func changeUserGroup(cmd chat.ChangeUserGroup, state string) cluster.Job {
 	}
 }
 
-// userGroupNews says what holds after a change, also if it held before.
+// describeUserGroupChange describes the state after a change, in words that are also true if nothing changed.
 func userGroupNews(cmd chat.ChangeUserGroup, name string) string {
 	people := strings.FieldsFunc(cmd.People, func(r rune) bool { return r == ',' })
 	names := cmp.Or(render.SomeNames(people, len(people)), "nobody")

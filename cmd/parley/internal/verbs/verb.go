@@ -13,26 +13,29 @@ import (
 	"parley/cmd/parley/internal/linemode"
 )
 
-// verb is a row of the table: a single command, a verb of line mode, or both.
-// TestEveryVerbIsComplete says what a row lacks.
+// verb is an entry in the command table: a one-shot command, a line-mode command, or both. TestEveryVerbIsComplete
+// reports missing fields.
 type verb struct {
-	// what follows "parley": the command's words in lower case, then its arguments
-	use       string
-	short     string     // its line in --help
-	group     group      // where that line stands; a subcommand has none
-	arguments []argument // for Tab and --room; nothing is offered behind the last one
-	words     []string   // what Tab offers for argWord, and in line mode
-	// makes the rest: flags, long help, the check of the arguments, and what it does
+	// use is the usage after "parley": the command's words in lower case, followed by its arguments.
+	use   string
+	short string // summary in --help
+	group group  // heading in --help; empty for a subcommand
+	// arguments drives completion and --room. Nothing is completed after the last argument.
+	arguments []argument
+	words     []string // completions for argWord and for line mode
+	// command creates the cobra command with its flags, long help, argument validation and handler.
 	command func(*app.App) *cobra.Command
 
-	// as \help shows it. A row that does not begin with \ is only shown
-	line      string
-	help      string                                                    // what stands beside it there
-	section   linemode.Section                                          // where it stands there
-	typed     func(*linemode.Dialogue, linemode.Call) []linemode.Action // what it does in line mode
-	multiline bool                                                      // the typed line may hold pasted line ends
+	// line is the usage shown by \help. An entry that doesn't start with \ is documentation only.
+	line    string
+	help    string           // description in \help
+	section linemode.Section // section of \help
+	// typed is the line-mode handler.
+	typed     func(*linemode.Dialogue, linemode.Call) []linemode.Action
+	multiline bool // the line may contain pasted newlines
 
-	namesFollow bool // in line mode, Tab offers user groups and people behind the first of words
+	// namesFollow makes line mode complete user groups and users after the subcommand.
+	namesFollow bool
 }
 
 // group is a heading of parley --help.
@@ -45,44 +48,44 @@ const (
 	groupAccount        group = "Account:"
 	groupAdministration group = "Administration:"
 	groupServers        group = "Servers and verification:"
-	groupOther          group = "Additional Commands:" // cobra prints it above those without a group
+	groupOther          group = "Additional Commands:" // cobra's heading for ungrouped commands
 )
 
-// argument is what a command expects in one place.
+// argument is the kind of a command's positional argument.
 type argument uint8
 
 const (
 	argText argument = iota + 1 // any number of words
 	argPerson
 	argConversation  // alice, @alice, #ops or ada,bob
-	argConversations // any number of them
+	argConversations // any number of users
 	argRoom
 	argNewRoom
-	argRole   // in a room
-	argNumber // of a message
+	argRole   // a role in a room
+	argNumber // a message's sequence number
 	argEmoji
 	argCustomEmoji
-	argWord      // one of the row's words
+	argWord      // one of verb.words
 	argPaths     // any number of files to send
-	argHistories // any number of files
+	argHistories // any number of recorded history files
 	argScheduled // the ID of a scheduled message or a reminder
 	argUserGroup
-	argPeople // any number of them
+	argPeople // any number of conversations
 )
 
 // commandWords matches a verb's use up to its arguments.
 var commandWords = regexp.MustCompile(`^([a-z-]+( |$))*`)
 
-// path is the words that name the single command, as in "room join". It is empty if there is none.
+// path returns the words that name the one-shot command, such as "room join", or "" if there is none.
 func (v verb) path() string { return strings.TrimSpace(commandWords.FindString(v.use)) }
 
-// parent is the path of the command above; empty: parley itself.
+// parent returns the path of the parent command, or "" for a top-level command.
 func (v verb) parent() string {
 	path := v.path()
 	return path[:max(0, strings.LastIndexByte(path, ' '))]
 }
 
-// addCommands puts the single commands of the table below root.
+// addCommands adds the table's one-shot commands to root.
 func addCommands(root *cobra.Command, a *app.App) {
 	for _, g := range []group{
 		groupMessages, groupList, groupNotifications, groupAccount, groupAdministration, groupServers,
@@ -125,7 +128,7 @@ func parentCommand(*app.App) *cobra.Command {
 	return &cobra.Command{Args: noArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
 }
 
-// LineMode returns the rows of the table that line mode has.
+// LineMode returns the table entries that are available in line mode.
 func LineMode() (list linemode.Verbs) {
 	for _, v := range table {
 		if v.line != "" {
@@ -139,15 +142,15 @@ func LineMode() (list linemode.Verbs) {
 	return list
 }
 
-// offline marks the commands that do not talk to servers as a client: there is nothing to record.
+// offline is the annotation key for commands that don't connect to servers as a client, and so have nothing to record.
 const offline = "offline"
 
 func isOffline(cmd *cobra.Command) bool { return cmd.Annotations[offline] != "" }
 
-// ownServers marks the commands that find their servers themselves, and start --record when they have.
+// ownServers is the annotation key for commands that discover their servers themselves, and start --record only then.
 const ownServers = "own servers"
 
-// runSingle does a job as a single command.
+// runSingle runs a job as a one-shot command and prints its result.
 func runSingle(ctx context.Context, a *app.App, do cluster.Job) error {
 	s, err := cluster.OpenLoggedIn(a, nil)
 	if err != nil {
