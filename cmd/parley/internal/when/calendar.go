@@ -8,7 +8,7 @@ import (
 	"parley/core/chat"
 )
 
-// wall is what the clocks of a time's zone show, as a time in UTC.
+// wallClock returns t's local date and time of day, reinterpreted as UTC.
 func wall(t time.Time) time.Time {
 	return t.UTC().Add(time.Duration(offsetAt(t, t.Location())) * time.Second)
 }
@@ -17,7 +17,7 @@ func dayOf(t time.Time) time.Time {
 	return time.Date(t.Year(), t.Month(), t.Day(), 0, 0, 0, 0, time.UTC)
 }
 
-// dayOfMonth takes the last day of a month that is too short.
+// dayOfMonth returns the given date, clamped to the last day of the month.
 func dayOfMonth(year int, month time.Month, day int) time.Time {
 	last := time.Date(year, month+1, 0, 0, 0, 0, 0, time.UTC)
 	return last.AddDate(0, 0, min(0, day-last.Day()))
@@ -28,7 +28,8 @@ func offsetAt(t time.Time, zone *time.Location) (seconds int) {
 	return seconds
 }
 
-// instant is when the clocks of a zone first show a time, or have skipped it. time.Date leaves both cases open.
+// fromWallClock returns the first instant at which the wall clock in zone reads shown. If a daylight saving change
+// skips that time, it returns the instant of the change. time.Date leaves both cases unspecified.
 func instant(shown time.Time, zone *time.Location) time.Time {
 	var at time.Time
 	for _, near := range []time.Time{shown.AddDate(0, 0, -1), shown.AddDate(0, 0, 1)} {
@@ -37,11 +38,11 @@ func instant(shown time.Time, zone *time.Location) time.Time {
 			return at
 		}
 	}
-	_, change := at.ZoneBounds() // at stands before the gap
+	_, change := at.ZoneBounds() // at is just before the skipped interval
 	return change
 }
 
-// Instant writes a time with its weekday, date and zone.
+// Instant formats a time with its weekday, date and zone.
 func Instant(t time.Time) string {
 	zone := t.Location().String()
 	if zone == "Local" || zone == "" {
@@ -50,7 +51,7 @@ func Instant(t time.Time) string {
 	return t.Format("Mon 2 Jan 2006 15:04 (") + zone + ")"
 }
 
-// Days names days of the week, beginning with Monday: mon, thu.
+// Days returns the abbreviated names of the given weekdays, starting from Monday: mon, thu.
 func Days(days chat.Weekdays) (names []string) {
 	for i := 1; i <= len(weekdays); i++ {
 		if day := i % len(weekdays); days>>day&1 != 0 {
@@ -60,7 +61,7 @@ func Days(days chat.Weekdays) (names []string) {
 	return names
 }
 
-// Every writes a repeat as it can be typed, without its zone.
+// Every formats a recurrence, without its zone, in a form that Parse accepts.
 func Every(r chat.Repeat) string {
 	days := strings.Join(Days(r.Days), ", ")
 	switch month := MonthOf(r); {
@@ -80,7 +81,8 @@ func Every(r chat.Repeat) string {
 	return fmt.Sprintf("every %s at %02d:%02d", days, r.Minute/60, r.Minute%60)
 }
 
-// MonthOf is the month of a yearly repeat, or 0. A repeat every 12 months on the 31st has none if that is no date.
+// MonthOf returns the month of a yearly recurrence, or 0. It also returns 0 for a 12-month interval whose day, such as
+// the 31st, doesn't exist in that month.
 func MonthOf(r chat.Repeat) time.Month {
 	const leapYear = 2000
 	month := time.Month(r.Phase) + 1
@@ -102,13 +104,13 @@ func ordinal(day int) string {
 	return fmt.Sprint(day, "th")
 }
 
-// DueMs is the date for the cluster. It is rounded up, so that nothing is sent before its time.
+// DueMs returns the due time in Unix milliseconds. It rounds up, so that nothing is sent early.
 func (t Time) DueMs() int64 { return t.At.Add(time.Millisecond - 1).UnixMilli() }
 
-// Repeats reports whether it is more than a single time.
+// Repeats reports whether t is recurring.
 func (t Time) Repeats() bool { return t.Every != chat.Repeat{} }
 
-// String says what was understood.
+// String describes the parsed time so that the user can check it.
 func (t Time) String() string {
 	switch zone := t.Every.Zone; {
 	case !t.Repeats():

@@ -10,7 +10,7 @@ import (
 )
 
 var (
-	wordPattern      = regexp.MustCompile(`[^\s\v\x{85}\pZ,]+`) // as Parse splits
+	wordPattern      = regexp.MustCompile(`[^\s\v\x{85}\pZ,]+`) // splits words in the same way as Parse
 	gapPattern       = regexp.MustCompile(`^,?[\s\pZ]?`)
 	separatorPattern = regexp.MustCompile(`^([^\n]*?)(?:^| )--(?: |\n|$)`)
 	delayPartPattern = regexp.MustCompile(`(\d+ *|\ban? +)([a-z]+)`)
@@ -18,10 +18,10 @@ var (
 	fromNowPattern      = regexp.MustCompile(`(?i),? +from +now$`)
 	afterFromNowPattern = regexp.MustCompile(`(?i)^ +(?:on|onwards?|until|till)(?:[\s,.:;!]|$)`)
 
-	// a time does not end with one of these
+	// openers are words that can be part of a time but can't end one.
 	openers = slices.Concat(fillers, strings.Fields("in a an every next this around @"))
 
-	// People mean such a word as a part of the time, wherever it is.
+	// partOfTimePattern matches words that count as part of the time wherever they appear.
 	partOfTimePattern = pattern(
 		`^(?:\d|(?:utc|gmt)[+-]\d|[+-]\d\d:?\d\d$|REGION/)`,
 		`^(?:NEAR|PLURAL|WEEKDAY|weds|weekday|DAY(?:[-–—/&]DAY)+|MONTH)$`,
@@ -31,9 +31,9 @@ var (
 	)
 )
 
-// Other words continue a time only in some places. Anywhere else they begin the text, as "to" does in "tomorrow to call
-// Bob". These patterns see the words of a line with ‸ before the word in question. The time extends to the end of the
-// match, except for a group at its end.
+// Other words continue a time only in certain contexts. Elsewhere they start the text, as "to" does in "tomorrow to
+// call Bob". These patterns are matched against the words of a line, with ‸ inserted before the word being tested. The
+// time extends to the end of the match, excluding any trailing capture group, which acts as a lookahead.
 var (
 	continuationPattern = pattern(
 		`^ (?:on |at )?‸(?:OFTEN|each|weekends|midday|@CLOCK|@\d\d?|NUMBER (?:[ap]m|o['’]?clock)) `,
@@ -71,7 +71,7 @@ var (
 		` (?:@?CLOCK|(?:at |@)\d\d?|at NUMBER|PART|tonight) (?:.* )?‸\(?(?:ZONE(?: time)?|OFFSET|REGION/\S+)\)? `,
 		`^ (?:at )?CLOCK ‸[-–—∙·] (?:DAY|DATE) `,
 	)
-	// These apply only while the time has no time of day.
+	// clockContinuationPattern applies only if the time doesn't have a time of day yet.
 	clockContinuationPattern = pattern(
 		` ‸(?:after|before|by|from|between|until|till|about|[-–—]) (?:CLOCK|\d\d? (?:RANGE|and) \d\S*) `,
 		` ‸(?:midday|lunchtime|eod|cob|(?:by )?end of (?:the )?day|(?:early|late) (?:in the )?PART) `,
@@ -81,7 +81,8 @@ var (
 	placePattern    = pattern(`‸(PLACE) time `)
 	hasClockPattern = pattern(` (?:@?CLOCK|at (?:\d\d?|NUMBER)|AMOUNT(?:HOURS|minutes?|mins?|m)|\d+h\d+m) `)
 
-	// These begin the text, although their first words could continue a time: "7:00 wake time" is not in Pacific/Wake.
+	// textPattern matches phrases that start the text even though they could continue a time: "7:00 wake time" is not
+	// in Pacific/Wake.
 	textPattern = pattern(
 		`‸(?:wake|easter|christmas|reunion|midway|north|south|west|act|yap) time `,
 		`‸PLACE time (?:track(?:ing|er)|sheets?|off|zones?|reports?|logs?|entry|entries|management|series|slots?|limits?) `,
@@ -91,14 +92,14 @@ var (
 		`^ in (?:AMOUNT(?:HOURS|minutes?|mins?|m) ?)+ ‸(?:earlier|before|after) `,
 		`(?:^ in (?:AMOUNT(?:HOURS|minutes?|mins?|m) ?)+| (?:today|tomorrow) (?:at )?CLOCK) (?:on |in )?‸(?:NUMBER UNIT|weekends|DAY(?:[-–—/&]DAY)+|(?:work ?|working |business )days) `,
 	)
-	// Such a word begins the text, as in "9:00 Central station", unless the next words suggest that it is a zone.
+	// A zone word starts the text, as in "9:00 Central station", unless the following words match afterZonePattern.
 	zoneWordPattern  = pattern(`‸(?:eastern|central|mountain|pacific) \S`)
 	afterZonePattern = pattern(`‸\S+ (?:time|standard|daylight|CLAUSE|(?:at |on |@|next |this )?(?:CLOCK|DAY|DATE)|at \d\d?|every|each|OFTEN|meeting|stand-?up) `)
 )
 
-// Cut splits a line into the time that it begins with, and the text behind that, byte for byte. The time ends at a --
-// in the first line, or else with the last word that can belong to one. So a mistake in it is refused by Parse, and
-// does not become text.
+// Cut splits a line into its leading time and the remaining text, which is preserved byte for byte. The time ends at a
+// -- in the first line, or else after the last word that can be part of a time. As a result, a mistake in the time is
+// rejected by Parse instead of becoming part of the text.
 func Cut(line string) (at, text string) {
 	if m := separatorPattern.FindStringSubmatch(line); m != nil {
 		return strings.TrimSpace(m[1]), line[len(m[0]):]
@@ -132,8 +133,8 @@ func cutAt(line string, end int) (at, text string) {
 
 func textAfter(line string, end int) string { return line[end+len(gapPattern.FindString(line[end:])):] }
 
-// plain returns the words of a text as patterns expect them: in lower case, without punctuation at their ends, and with
-// a space before and after each.
+// patternText normalises text for pattern matching: words are lower-cased, stripped of trailing punctuation and
+// surrounded by single spaces.
 func plain(text string) string {
 	words := wordPattern.FindAllString(strings.ToLower(text), -1)
 	for i, word := range words {
@@ -143,8 +144,8 @@ func plain(text string) string {
 	return " " + strings.Join(words, " ") + " "
 }
 
-// continuation is the number of words from words[i] on that continue the time before them. isText reports that the
-// text begins there, even with a word that is usually part of a time.
+// continuation returns how many words, starting at words[i], continue the preceding time. isText reports that the text
+// starts at words[i], even if that word is usually part of a time.
 func continuation(words []string, i int) (n int, isText bool) {
 	before := strings.Join(slices.Concat([]string{""}, words[:i], []string{""}), " ")
 	text := before + "‸" + strings.Join(words[i:min(len(words), i+mostTimeWords)], " ") + " "
@@ -167,13 +168,14 @@ func continuation(words []string, i int) (n int, isText bool) {
 	return len(strings.Fields(taken)), false
 }
 
-// The end of such a time may be the beginning of the text: "2pm PT call", "5pm on the 3rd floor".
+// These patterns match times whose last words could instead start the text: "2pm PT call", "5pm on the 3rd floor".
 var (
 	zoneOrTextPattern = pattern(` (?:[cmp]t|eastern|central|mountain|pacific) $`)
 	dayOrTextPattern  = pattern(` the NTH $`)
 	hasMonthPattern   = pattern(` (?:MONTH|REPEAT) `)
 
-	// These endings are certain only before some texts: "9:00 Berlin time call Bob", but not "9:00 Berlin time capsule".
+	// weakEndPattern matches endings that are unambiguous only if clearEndPattern also matches: "9:00 Berlin time call
+	// Bob", but not "9:00 Berlin time capsule".
 	weakEndPattern  = pattern(` (?:CLOCK|at \d\d?) (?:(?:NEAR|WEEKDAY) )?(?:PLACE time|OFTEN|weekends|(?:work ?|working |business )days) $`)
 	clearEndPattern = pattern(
 		` (?:ZONE|in PLACE) time ‸`,
@@ -183,7 +185,7 @@ var (
 	)
 )
 
-// CheckEnd returns an *Error if a time that Cut has found without a -- may end with words of the text.
+// CheckEnd returns an *Error if a time that Cut found without a -- might end with words that belong to the text.
 func CheckEnd(at, text string) error {
 	words := plain(at)
 	mayBeDay := dayOrTextPattern().MatchString(words) && !hasMonthPattern().MatchString(words)
@@ -198,8 +200,8 @@ func mayHoldText(at string) error {
 	return &Error{Ambiguous, fmt.Sprintf("%q is ambiguous: its last words may belong to the text", at), lineExamples}
 }
 
-// isDelayOutOfOrder finds "in 1h 2 days left" and "in 20 minutes a second look". People write the parts of a delay from
-// the largest unit down, and only the first with "a".
+// isDelayOutOfOrder detects delays that have absorbed part of the text, such as "in 1h 2 days left" and "in 20 minutes
+// a second look". A real delay lists its units from largest to smallest, and uses "a" only for the first.
 func isDelayOutOfOrder(delay string) bool {
 	var before time.Duration
 	for _, m := range delayPartPattern.FindAllStringSubmatch(delay, -1) {

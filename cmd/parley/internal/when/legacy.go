@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// The legacy grammar is that of release 0.6. It knows fewer words, so it leaves "EOD report" to the text where Cut
-// takes "EOD" for a part of the time. Scripts rely on it, so neither its words nor their meaning may change, which
-// TestScriptsKeepTheirTimes in realnet/released checks. The patterns avoid the terms that may grow for that reason.
+// The legacy grammar is that of release 0.6. It has a smaller vocabulary, so it treats "EOD report" as text where Cut
+// treats "EOD" as part of the time. Scripts rely on it, so neither its words nor their meaning may change, which
+// TestScriptsKeepTheirTimes in realnet/released checks. These patterns therefore avoid any entries of terms that might
+// be extended.
 
 var (
 	legacyOpeners = strings.Fields("at on the of and in a an every next this around @")
@@ -20,7 +21,7 @@ var (
 		`^`+legacyUnit+`$`,
 		`^(?:utc|gmt|[bij]st|[ce]es?t|msk|ae[sd]t|[ecmp][sd]t)$`,
 	)
-	// legacyFormPattern sees a text without its time of day and without fillers.
+	// legacyFormPattern is matched after the time of day and filler words have been removed.
 	legacyFormPattern = pattern(
 		`^(?:|today|tomorrow|yesterday|next week|(?:next )?WEEKDAY|\d{4}-\d\d-\d\d)$`,
 		`^(?:WEEKDAY )?(?:`+nth+` MONTH|MONTH `+nth+`)(?: \d{4})?$`,
@@ -93,8 +94,9 @@ func (p *parser) parseLegacy(text string) (Time, error) {
 	return p.onDays(text)
 }
 
-// AddsNothing reports whether a time always means the same as a shorter one in the legacy grammar, as "in 2 hours from
-// now" does. It tries each day of the week, spread over a year, because "friday this week" is not always "friday".
+// AddsNothing reports whether at always means the same as the shorter legacyAt does in the legacy grammar, as with "in
+// 2 hours from now" and "in 2 hours". It tests each day of the week, spread over a year, because "friday this week" is
+// not always "friday".
 func AddsNothing(at, legacyAt string, now time.Time) bool {
 	const daysApart = 53
 	isKnown := false

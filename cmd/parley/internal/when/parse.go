@@ -15,16 +15,16 @@ import (
 	"parley/core/chat"
 )
 
-// Time is an instant, or a repeat with its first instant.
+// Time is a single instant, or a recurrence and its first occurrence.
 type Time struct {
-	At    time.Time   // in the zone in which it was typed
-	Every chat.Repeat // zero for a single time
+	At    time.Time   // in the zone that the text was parsed in
+	Every chat.Repeat // zero for a one-time instant
 }
 
-// Cause says why a text is refused.
+// Cause classifies why a text was rejected.
 type Cause string
 
-// The causes.
+// These are the reasons for rejecting a text.
 const (
 	Past       Cause = "past"
 	Ambiguous  Cause = "ambiguous"
@@ -32,16 +32,16 @@ const (
 	Unknown    Cause = "unknown"
 )
 
-// Error is the refusal of a text.
+// Error describes why a text is not a valid time.
 type Error struct {
 	Cause   Cause
 	Msg     string
-	Example string // what to type instead
+	Example string // example of valid input
 }
 
 func (e *Error) Error() string { return e.Msg }
 
-// causeOf is "" for nil.
+// causeOf returns the Cause of an *Error, or "" for any other error and for nil.
 func causeOf(err error) Cause {
 	if refusal, ok := errors.AsType[*Error](err); ok {
 		return refusal.Cause
@@ -51,12 +51,13 @@ func causeOf(err error) Cause {
 
 const (
 	maxTextBytes = 200
-	defaultClock = 9 * time.Hour // for a day without a time
+	defaultClock = 9 * time.Hour // time of day if only a day is given
 
-	// Nobody can tell whether "at 3" is at night. From this hour on, a bare number is read on the 24-hour clock.
+	// A bare hour below firstPlainHour, as in "at 3", is ambiguous between am and pm. Later hours use the 24-hour
+	// clock.
 	firstPlainHour = 7
 
-	nth = `(\d\d?)(?:st|nd|rd|th)?` // a day of a month
+	nth = `(\d\d?)(?:st|nd|rd|th)?` // matches a day of the month
 )
 
 var (
@@ -73,33 +74,36 @@ var (
 	rangePattern     = pattern(`^WEEKDAY-WEEKDAY\b`)
 	earlyHourPattern = regexp.MustCompile(`(?i)(?:^|[\s,@])[1-6]:\d\d\b|(?:\bat\s+|\baround\s+|@\s*)(?:[1-6](?::\d\d)?|one|two|three|four|five|six)\b`)
 
-	// Package time takes these offsets, but RFC 3339 does not.
+	// badOffsetPattern matches offsets that package time accepts but RFC 3339 forbids.
 	badOffsetPattern = regexp.MustCompile(`[+-](24:\d\d|\d\d:60)$`)
 )
 
-// parser holds a text whose time of day has been taken out.
+// parser holds the state of one parse, including the time of day and zone extracted from the text.
 type parser struct {
-	typed    string
-	now      time.Time
-	today    time.Time // days are midnights in UTC, so that each has 24 hours
+	typed string
+	now   time.Time
+	// today is the current date. Dates are represented as midnight UTC, so that every day has 24 hours.
+	today    time.Time
 	clock    time.Duration
 	hasClock bool
-	midnight bool // the word, which does not say whether a day begins or ends
+	// midnight is set if the text says "midnight", which could be the start or the end of a day.
+	midnight bool
 
-	was        chat.Repeat // see ParseChange
-	hasZone    bool
-	zoneHours  string // the offset that the zone's name implies, if any
-	hasDay     bool   // the text has more than a time of day
-	impliesDay bool   // it is a repeat such as "every month", which takes its day from today
-	isOnTheNth bool   // a bare "15th" is a date only after "on the"
+	was       chat.Repeat // the recurrence passed to ParseChange
+	hasZone   bool
+	zoneHours string // the offset that the zone's name implies, if any
+	hasDay    bool   // the text specifies a day
+	// impliesDay is set for a recurrence such as "every month", which takes its day from the start date.
+	impliesDay bool
+	isOnTheNth bool // a bare "15th" is a date only after "on the"
 }
 
-// Parse reads a text in the zone of now, unless the text names another zone. Its error is an *Error. It ignores no word
-// that it does not know.
+// Parse parses text relative to now, in now's zone unless the text names another. Unknown words are never ignored. Any
+// error is an *Error.
 func Parse(text string, now time.Time) (Time, error) { return ParseChange(text, now, chat.Repeat{}) }
 
-// ParseChange is Parse for the new time of an item. If the interval is unchanged and the text does not say when to
-// start, the item stays in the same weeks or months.
+// ParseChange is like Parse, for rescheduling an item whose recurrence is was. If the interval is unchanged and the
+// text has no start date, the item keeps recurring in the same weeks or months.
 func ParseChange(text string, now time.Time, was chat.Repeat) (Time, error) {
 	_, t, err := read(text, now, was)
 	if err != nil {
@@ -108,7 +112,7 @@ func ParseChange(text string, now time.Time, was chat.Repeat) (Time, error) {
 	return t, nil
 }
 
-// read also returns the parser, which knows which parts the text had.
+// read is like ParseChange, but also returns the parser, which records the parts that the text contained.
 func read(text string, now time.Time, was chat.Repeat) (*parser, Time, error) {
 	p := newParser(text, now)
 	p.was = was
@@ -120,7 +124,7 @@ func newParser(text string, now time.Time) *parser {
 	return &parser{typed: strings.Join(strings.Fields(text), " "), now: now, today: dayOf(now), clock: defaultClock}
 }
 
-// read passes the words of a text to one of the two grammars, and checks the result.
+// read normalises the spacing of text, parses it with the current or the legacy grammar, and validates the result.
 func (p *parser) read(text string, parse func(string) (Time, error)) (Time, error) {
 	if len(text) > maxTextBytes {
 		return Time{}, &Error{Unknown, "that is too long for a time", examples}
@@ -136,8 +140,9 @@ func (p *parser) read(text string, parse func(string) (Time, error)) (Time, erro
 	return t, err
 }
 
-// Readings returns a text such as "friday at 4:30" with am and with pm, if it has an early hour that could be either.
-// Parse reads "4:30" on the 24-hour clock, which scripts rely on, so interactive clients ask first.
+// Readings returns the am and pm variants of a text such as "friday at 4:30", whose early hour could be either. It
+// returns nil for any other text. Parse interprets "4:30" on the 24-hour clock, which scripts rely on, so interactive
+// clients ask first.
 func Readings(text string, now time.Time) (readings []string) {
 	bounds := earlyHourPattern.FindStringIndex(text)
 	if bounds == nil {
@@ -156,7 +161,7 @@ func Readings(text string, now time.Time) (readings []string) {
 	return readings
 }
 
-// OfStatusEnd returns the text to parse for the end of a status, where "today" means the end of the day.
+// OfStatusEnd rewrites the text of a status expiry time, in which "today" means the end of the day.
 func OfStatusEnd(text string) string {
 	if slices.Contains([]string{" today ", " end of today ", " end of day ", " end of the day "}, plain(text)) {
 		return "midnight"
@@ -187,7 +192,7 @@ func (p *parser) parse(text string) (Time, error) {
 	return p.onDays(applyRules(wordOrders, withoutFillers(text)))
 }
 
-// timestamp reads a match of instantPattern.
+// timestamp parses a text that matches instantPattern.
 func (p *parser) timestamp(text string) (Time, error) {
 	at, err := time.Parse(time.RFC3339, strings.ToUpper(text[:10]+"t"+text[11:]))
 	if err != nil || badOffsetPattern.MatchString(text) {
@@ -203,7 +208,7 @@ func withoutFillers(text string) string {
 	return strings.Join(slices.DeleteFunc(strings.Fields(text), isFiller), " ")
 }
 
-// onDays reads a text without its time of day and without fillers.
+// parseDayPart parses what remains after the time of day and filler words have been removed.
 func (p *parser) onDays(text string) (Time, error) {
 	p.hasDay = text != ""
 	if p.midnight && p.hasDay && text != "every day" {
@@ -219,7 +224,7 @@ func (p *parser) onDays(text string) (Time, error) {
 	return Time{At: p.on(day)}, err
 }
 
-// takeClock returns the text without its first time of day.
+// extractTimeOfDay stores the first time of day in p and returns the text without it.
 func (p *parser) takeClock(text string) (string, error) {
 	var part partOfDay
 	if m := partPattern().FindStringSubmatch(text); m != nil {
@@ -273,7 +278,8 @@ func (p *parser) hour(m []string, part partOfDay) (int, error) {
 	return hour, nil
 }
 
-// delay reads "1h30m" or "2 weeks". Days and months keep the time of day, even if the clocks change meanwhile.
+// delay parses a duration such as "1h30m" or "2 weeks". Days and months preserve the time of day across daylight saving
+// changes.
 func (p *parser) delay(text string) (at time.Time, ok bool) {
 	var sum span
 	if text == "" {
@@ -307,7 +313,7 @@ func (p *parser) delay(text string) (at time.Time, ok bool) {
 	return instant(day.Add(wall(p.now).Sub(p.today)), p.now.Location()).Add(sum.elapsed), true
 }
 
-// day reads all that names one day.
+// day parses any phrase that names a single day.
 func (p *parser) day(text string) (time.Time, error) {
 	switch {
 	case text == "" && p.midnight, text == "tomorrow":
@@ -340,8 +346,8 @@ func (p *parser) day(text string) (time.Time, error) {
 	return day, err
 }
 
-// weekday reads "friday", "this friday" or "next friday" if which is "", "this" or "next". With week, it reads "friday
-// this week" or "friday next week".
+// weekday resolves "friday", "this friday" or "next friday" if which is "", "this" or "next". If week is set, it
+// resolves "friday this week" or "friday next week".
 func (p *parser) weekday(which string, weekday int, week string) (time.Time, error) {
 	today := int(p.today.Weekday())
 	ahead := (weekday - today + 7) % 7
@@ -359,7 +365,7 @@ func (p *parser) weekday(which string, weekday int, week string) (time.Time, err
 	return p.today.AddDate(0, 0, ahead), nil
 }
 
-// nextMonthDay finds the first such day of a month that has not passed.
+// nextMonthDay returns the next date, starting from today, that is day n of a month.
 func (p *parser) nextMonthDay(n int) (time.Time, error) {
 	const longestGap = 62
 	for ahead := range longestGap {
@@ -370,7 +376,7 @@ func (p *parser) nextMonthDay(n int) (time.Time, error) {
 	return time.Time{}, p.impossible("day of a month")
 }
 
-// date takes the first year in which the day has not passed, if it is given none.
+// date validates and returns a date. If year is empty, it uses the first year in which the date has not passed.
 func (p *parser) date(year string, month, dayNumber int) (time.Time, error) {
 	const longestLeapGap = 8
 	first := p.today.Year()
@@ -389,10 +395,10 @@ func (p *parser) date(year string, month, dayNumber int) (time.Time, error) {
 	return time.Time{}, p.impossible("date")
 }
 
-// on is the instant of the typed time of day.
+// atTimeOfDay returns the instant of the parsed time of day on the given day.
 func (p *parser) on(day time.Time) time.Time { return instant(day.Add(p.clock), p.now.Location()) }
 
-// number reads digits that a pattern has matched. None mean 0.
+// parseDigits converts digits that a pattern has matched. An empty string yields 0.
 func number(digits string) int {
 	n, _ := strconv.Atoi(digits)
 	return n

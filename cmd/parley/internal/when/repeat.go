@@ -15,7 +15,7 @@ var (
 	yearDayPattern  = pattern(`^DATE$`)
 )
 
-// repeat reads what follows "every".
+// repeat parses the text after "every".
 func (p *parser) repeat(text string) (Time, error) {
 	text, startText, hasStart := strings.Cut(text, " starting ")
 	start := p.today
@@ -42,7 +42,8 @@ func (p *parser) repeat(text string) (Time, error) {
 		every = every.Including(anchor)
 	case keepsCycle && !hasStart:
 		every.Phase = p.was.Phase
-	default: // the first matching day decides which weeks or months count
+	default:
+		// The first matching day determines in which weeks or months the item recurs.
 		always := every
 		always.Interval = 0
 		every = every.Including(p.next(always, after))
@@ -50,14 +51,16 @@ func (p *parser) repeat(text string) (Time, error) {
 	return Time{At: p.next(every, after), Every: every}, nil
 }
 
-// next is the first occurrence after a date.
+// next returns the first occurrence of r after the given Unix time in milliseconds.
 func (p *parser) next(r chat.Repeat, after int64) time.Time {
 	zone := p.now.Location()
-	r.Zone = "UTC" // any valid name, because the zone may have none
+	// Any valid name will do, since the callback supplies the offsets and the real zone may be unnamed.
+	r.Zone = "UTC"
 	return time.UnixMilli(r.Next(after, func(date int64) int { return offsetAt(time.UnixMilli(date), zone) })).In(zone)
 }
 
-// cycle reads the days and the interval of a repeat. If the text implies one of its dates, anchor is that date.
+// parseRecurrence parses the days and interval of a recurrence. If the text implies the date of an occurrence, anchor
+// is that date.
 func (p *parser) cycle(text string, start time.Time) (r chat.Repeat, anchor time.Time, _ error) {
 	m := periodPattern().FindStringSubmatch(text)
 	if m == nil {
@@ -104,7 +107,8 @@ func (p *parser) cycle(text string, start time.Time) (r chat.Repeat, anchor time
 	return r, anchor, nil
 }
 
-// daysNamed returns 0 unless it knows every word. A range such as fri-mon may include the weekend.
+// daysNamed parses a list of weekdays, and returns 0 if any word is unknown. A range such as fri-mon can wrap around
+// the weekend.
 func daysNamed(text string) (days chat.Weekdays) {
 	for word := range strings.FieldsSeq(text) {
 		from, to, isRange := strings.Cut(word, "-")

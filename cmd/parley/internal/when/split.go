@@ -20,7 +20,7 @@ var (
 	textEndPattern   = regexp.MustCompile(`(?:\s+[-–—])?[\s,]*$`)
 	adjectivePattern = pattern(`^ OFTEN $`)
 
-	// The first word of such a time belongs to the text: "turn it on tomorrow", "rest for a week".
+	// badStartPattern matches a time whose first word belongs to the text: "turn it on tomorrow", "rest for a week".
 	badStartPattern = pattern(
 		`^ (?:and|of|&|\+|the (?:DAY|MONTH|CLOCK|OFTEN|next|every|at|on|in)) `,
 		`^ (?:on|at|in) (?:on|at|in|every|each|next|this|NEAR|OFTEN) `,
@@ -47,9 +47,9 @@ var (
 	clearStartPattern = pattern(`^ (?:every|each|on|in (?:\d\S*|NUMBER|an?|half)|at (?:\d\S*|NUMBER|noon)) `)
 )
 
-// Split separates a reminder's time from its text. A line that begins with a time is split as Cut does. Otherwise the
-// time may come last, and the text loses a leading "to" and the quotes around it. If the line has no time, at is what
-// Cut found, and Parse refuses it. The error is an *Error that says why the split is uncertain.
+// Split separates a reminder's time from its text. A line that starts with a time is split as by Cut. Otherwise the
+// time may come last, in which case a leading "to" and surrounding quotes are removed from the text. If the line has no
+// time, at is the result of Cut, which Parse rejects. Any error is an *Error that explains why the split is ambiguous.
 func Split(line string, now time.Time) (at, text string, _ error) {
 	at, text = Cut(line)
 	if text == "" || separatorPattern.MatchString(line) {
@@ -72,8 +72,8 @@ func Split(line string, now time.Time) (at, text string, _ error) {
 
 func mentionsDay(text string) bool { return dayMentionPattern().MatchString(plain(text)) }
 
-// cutLast finds the longest time at the end of a line. If there is none, it prefers one that Parse has a specific
-// complaint about, and otherwise returns "".
+// cutTrailingTime finds the longest time at the end of a line. If none is valid, it returns one for which Parse reports
+// a specific error, or else "".
 func cutLast(line string, now time.Time) (at, text string, doubt error) {
 	line = line[len(leadPattern.FindString(line)):]
 	if m := quotedPattern.FindStringSubmatch(line); m != nil && LooksLikeTime(m[2], now) {
@@ -109,7 +109,7 @@ func startsInText(at string) bool {
 	return isLength || badStartPattern().MatchString(words)
 }
 
-// isUncertainAfter reports whether a text may contain part of the time that p has read after it.
+// isUncertainAfter reports whether text may contain part of the time t that p parsed from the words after it.
 func (p *parser) isUncertainAfter(text string, t Time) bool {
 	words := plain(text)
 	switch {
@@ -122,7 +122,7 @@ func (p *parser) isUncertainAfter(text string, t Time) bool {
 	return anotherTimePattern().MatchString(words)
 }
 
-// LooksLikeTime reports whether Parse knows all the words of a text, even if it refuses what they mean.
+// LooksLikeTime reports whether Parse recognises every word of text, even if it rejects the resulting time.
 func LooksLikeTime(text string, now time.Time) bool {
 	_, err := Parse(text, now)
 	return causeOf(err) != Unknown

@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// The vocabulary, and the rules that rewrite everyday phrases into the few forms that parse.go and repeat.go read.
-// realnet/web/page/parts/later/time_words.js has the same patterns, so they use only syntax that JavaScript shares.
+// This file defines the vocabulary, and the rules that rewrite everyday phrases into the few forms that parse.go and
+// repeat.go parse. realnet/web/page/parts/later/time_words.js has the same patterns, so they use only syntax that
+// JavaScript also supports.
 
 var (
 	fillers  = strings.Fields("at on the of and")
@@ -24,7 +25,7 @@ var numberWords = map[string]string{
 	"forty": "40", "forty-five": "45", "fifty": "50", "sixty": "60", "ninety": "90",
 }
 
-// terms are the names that a pattern can use in capital letters.
+// terms maps the upper-case macros that patterns can use to their regular expressions.
 var terms = map[string]string{
 	"WEEKDAY": abbreviations(weekdays),
 	"MONTH":   abbreviations(months),
@@ -52,7 +53,7 @@ var terms = map[string]string{
 	"ZONE":    `utc|gmt|[ecmp][sd]?t|eastern|central|mountain|pacific|[bijk]st|[ce]es?t|msk|sgt|hkt|(?:ae|nz)[sd]t`,
 }
 
-// abbreviations matches what named accepts.
+// abbreviations returns a regular expression for the prefixes that indexByPrefix accepts.
 func abbreviations(names []string) string {
 	var all []string
 	for _, name := range names {
@@ -71,7 +72,8 @@ func expand(source string) string {
 	})
 }
 
-// pattern matches any of the sources. It is compiled on first use, because most commands read no time.
+// pattern returns a regular expression that matches any of the sources. It is compiled on first use, because most
+// commands don't parse a time.
 func pattern(sources ...string) func() *regexp.Regexp {
 	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expand(strings.Join(sources, "|"))) })
 }
@@ -90,7 +92,7 @@ func applyRules(rules []rewrite, text string) string {
 	return text
 }
 
-// spellings come before the number words are replaced.
+// spellings are the rules applied before number words are replaced with digits.
 var spellings = []rewrite{
 	rule(`^ (\d{4}-\d\d-\d\d)t ?`, " ${1} "),
 	rule(`([ap])\.m\b\.?`, "${1}m"),
@@ -106,7 +108,7 @@ var spellings = []rewrite{
 	rule(` (NUMBER) (fifteen|thirty|forty-five) `, " ${1}:${2} "),
 }
 
-// phrases see a text with a space at each end, in which numbers are digits.
+// phrases are the rules applied after number words are replaced. Their input has a space at each end.
 var phrases = []rewrite{
 	rule(` (?:at )?(\d\d?) o['’]? ?clock `, " at ${1} "),
 	rule(` (\d\d?)\.?(\d\d) ?([ap]m) `, " ${1}:${2}${3} "),
@@ -142,7 +144,7 @@ var phrases = []rewrite{
 	rule(` (?:(?:starting|beginning)(?: from)?|from) `, " starting "),
 }
 
-// wordOrders see a text without its time of day and without fillers.
+// wordOrders are the rules applied after the time of day and filler words have been removed.
 var wordOrders = []rewrite{
 	rule(`^(.*[a-z].*) (every (?:\d+ )?(?:week|month|year)s?)( starting .*|$)`, "${2} ${1}${3}"),
 	rule(`^(PLURAL)`, "every ${1}"),
@@ -158,14 +160,15 @@ var (
 	numericDatePattern = pattern(` (?:(on|every) (\d\d?)/(\d\d?)|(\d\d?)[/.-](\d\d?)[/.-](\d{4})) `)
 )
 
-// normalize returns a text in lower case with a space at each end.
+// normalize lower-cases text, applies the spelling and phrase rules, and adds a space at each end.
 func normalize(text string) string {
 	text = applyRules(spellings, " "+strings.ToLower(text)+" ")
 	text = numberPattern().ReplaceAllStringFunc(text, func(word string) string { return numberWords[word] })
 	return applyRules(phrases, numericDatePattern().ReplaceAllStringFunc(text, spellDate))
 }
 
-// spellDate names the month of a date such as 25/12/2027, if the order of day and month cannot matter.
+// spellDate rewrites a numeric date such as 25/12/2027 with the month's name, if the order of day and month is
+// unambiguous.
 func spellDate(date string) string {
 	m := numericDatePattern().FindStringSubmatch(date)
 	month := min(number(m[2]+m[4]), number(m[3]+m[5]))
@@ -176,12 +179,13 @@ func spellDate(date string) string {
 	return fmt.Sprintf(" %s %d %s %s ", m[1], day, months[month-1], m[6])
 }
 
-// named is the index of the name that begins with word, or -1. Three letters tell all days and all months apart.
+// indexByPrefix returns the index of the name that starts with word, or -1. word needs three letters, which is enough
+// to distinguish all weekdays and all months.
 func named(names []string, word string) int {
 	return slices.IndexFunc(names, func(name string) bool { return len(word) >= 3 && strings.HasPrefix(name, word) })
 }
 
-// span is a length of time. Days and months are those of the calendar.
+// calendarDuration is a length of time, made up of calendar days, calendar months and elapsed time.
 type span struct {
 	elapsed      time.Duration
 	days, months int
@@ -205,7 +209,8 @@ var units = func() map[string]span {
 	return byWord
 }()
 
-// partOfDay has the hour that a word such as "evening" means by itself, and the hours that can go with the word.
+// partOfDay holds the default hour for a word such as "evening", and the range of hours that can be combined with that
+// word.
 type partOfDay struct{ usual, first, last int }
 
 var partsOfDay = map[string]partOfDay{

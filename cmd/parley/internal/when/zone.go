@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// zoneWords lists, for each zone, the words that name it. A word that is only right in summer or in winter has its
-// offset in hours. CST and IST are missing because each is in use on several continents.
+// zoneWords lists each zone's IANA name followed by its aliases. An alias that is valid only in summer or in winter
+// includes its offset in hours. CST and IST are omitted because each is used on several continents.
 var zoneWords = []string{
 	"UTC utc gmt",
 	"America/New_York et eastern est=-5 edt=-4",
@@ -39,7 +39,7 @@ var (
 	nearDayPattern   = pattern(`\b(?:NEAR|this PART)\b`)
 )
 
-// takeZone returns the text without its time zone, and makes that the zone in which the rest is read.
+// extractZone returns the text without its time zone, and switches the parser to that zone.
 func (p *parser) takeZone(text string) (string, error) {
 	m := zonePattern().FindStringSubmatch(text + " ")
 	if m == nil {
@@ -66,7 +66,8 @@ func (p *parser) takeZone(text string) (string, error) {
 	return strings.TrimSpace(strings.Replace(text+" ", m[0], " ", 1)), nil
 }
 
-// zoneNamed finds a zone by one of zoneWords, its IANA name or its city. hours is the offset that the name implies.
+// zoneNamed looks up a zone by an alias in zoneWords, its IANA name or its city. hours is the offset that the name
+// implies, if any.
 func zoneNamed(name string) (_ *time.Location, hours string) {
 	lower := strings.ToLower(name)
 	for _, line := range zoneWords {
@@ -94,7 +95,7 @@ func zoneNamed(name string) (_ *time.Location, hours string) {
 	return nil, ""
 }
 
-// fixedZone has no name. It is nil if no place has such an offset.
+// fixedZone returns an unnamed zone with the given offset, or nil if the offset is out of range.
 func fixedZone(sign string, hours, minutes int) *time.Location {
 	if hours > 14 || minutes > 59 {
 		return nil
@@ -102,7 +103,8 @@ func fixedZone(sign string, hours, minutes int) *time.Location {
 	return time.FixedZone("", number(sign+"1")*(hours*3600+minutes*60))
 }
 
-// checkZone refuses a zone that does not fit the result. "PST" in July may mean the local time or an hour later.
+// checkZone rejects a zone that is inconsistent with the result. For example, "PST" in July could mean local time or an
+// hour later.
 func (p *parser) checkZone(t Time) error {
 	zone := t.At.Location()
 	switch {
