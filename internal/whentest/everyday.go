@@ -96,15 +96,15 @@ var everydayPhrases = []Case{
 	{"every 2 years", Unknown, ""},
 }
 
-// Line is a whole reminder, and its parts. It is typed at the first of Moments.
+// Line is a test case for splitting a reminder into its time and its text, evaluated at the first of Moments.
 type Line struct {
 	Typed    string
-	At, Text string // both are empty if the line must be refused
+	At, Text string // both are empty if the line must be rejected
 }
 
-// Lines is the table of reminders.
+// Lines lists the test cases for splitting reminders.
 var Lines = []Line{
-	// A complete time at the start keeps all of its text.
+	// If the line starts with a complete time, everything after it is text.
 	{"tomorrow to call Bob at 5pm", "tomorrow", "to call Bob at 5pm"},
 	{"at 5pm to do list", "at 5pm", "to do list"},
 	{"friday to friday's party", "friday", "to friday's party"},
@@ -152,7 +152,7 @@ var Lines = []Line{
 	{"tomorrow 9:00 in two weeks we ship", "tomorrow 9:00", "in two weeks we ship"},
 	{"friday 2pm -- CT scan", "friday 2pm", "CT scan"},
 
-	// The rest of a time never becomes text.
+	// Words that continue a time never become text.
 	{"every monday to friday at 9:45 stand-up", "every monday to friday at 9:45", "stand-up"},
 	{"every mon & thu 10:00 plants", "every mon & thu 10:00", "plants"},
 	{"every day except sunday at 18:00 plants", "every day except sunday at 18:00", "plants"},

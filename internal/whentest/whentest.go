@@ -1,27 +1,29 @@
 // Package whentest provides the time parsing test cases that the web app and the terminal client share.
 package whentest
 
-// The causes for which a time is refused.
+// These are the reasons for rejecting a time.
 const (
 	Past       = "past"
 	Ambiguous  = "ambiguous"
-	Impossible = "impossible" // the calendar or the clock has no such thing
+	Impossible = "impossible" // no such date or time of day
 	Unknown    = "unknown"
 )
 
-// Moment is a time and a place at which somebody types.
+// Moment is a current time and zone, and the test cases to evaluate there.
 type Moment struct {
 	Now   string // RFC 3339
 	Zone  string
 	Cases []Case
 }
 
-// Case is a text, and what it means.
+// Case is an input text and its expected result.
 type Case struct {
 	Typed string
-	Want  string // the instant in RFC 3339, which for a repeat is the first one; or the cause of the refusal
-	Every string // for a repeat: its days in the order sun,mon,…,sat, or its day of the month; then its time of day
-	// After that come "every N" if it skips weeks or months, and its zone if that is not the moment's.
+	// Want is the instant in RFC 3339 (the first occurrence of a recurrence), or the reason for rejection.
+	Want string
+	// Every describes a recurrence: its weekdays in the order sun,mon,…,sat or its day of the month, then its time of
+	// day, then "every N" if it skips weeks or months, and finally its zone if that differs from the Moment's.
+	Every string
 }
 
 const (
@@ -29,7 +31,7 @@ const (
 	weekdays = "mon,tue,wed,thu,fri "
 )
 
-// Moments is the table.
+// Moments lists the test cases for parsing times.
 var Moments = []Moment{
 	{"2027-01-06T10:15:30+01:00", "Europe/Berlin", []Case{ // a Wednesday
 		{"2027-03-01T09:00:00Z", "2027-03-01T10:00:00+01:00", ""},
@@ -161,17 +163,17 @@ var Moments = []Moment{
 		{"every day 2:30", "2027-03-28T03:00:00+02:00", daily + "02:30"},
 		{"every weekday 9:00", "2027-03-29T09:00:00+02:00", weekdays + "09:00"},
 	}},
-	{"2027-10-30T12:00:00+02:00", "Europe/Berlin", []Case{ // tonight the hour from 2:00 comes twice
+	{"2027-10-30T12:00:00+02:00", "Europe/Berlin", []Case{ // tonight the hour from 2:00 occurs twice
 		{"tomorrow 2:30", "2027-10-31T02:30:00+02:00", ""},
 		{"tomorrow 3:00", "2027-10-31T03:00:00+01:00", ""},
 		{"in 1d 1h", "2027-10-31T13:00:00+01:00", ""},
 	}},
-	{"2027-10-31T02:15:00+01:00", "Europe/Berlin", []Case{ // in the second of those two hours
+	{"2027-10-31T02:15:00+01:00", "Europe/Berlin", []Case{ // during the repeat of that hour
 		{"in 10 minutes", "2027-10-31T02:25:00+01:00", ""},
 		{"2:30", Past, ""},
 		{"every day 2:30", "2027-11-01T02:30:00+01:00", daily + "02:30"},
 	}},
-	{"2027-03-13T23:30:00-05:00", "America/New_York", []Case{ // it is Sunday in UTC
+	{"2027-03-13T23:30:00-05:00", "America/New_York", []Case{ // already Sunday in UTC
 		{"tomorrow 2:30am", "2027-03-14T03:00:00-04:00", ""},
 		{"sat 11:45pm", "2027-03-13T23:45:00-05:00", ""},
 		{"nov 7 1:30am", "2027-11-07T01:30:00-04:00", ""},
@@ -180,12 +182,12 @@ var Moments = []Moment{
 		{"midnight", "2027-09-05T01:00:00-03:00", ""},
 		{"tomorrow 0:30", "2027-09-05T01:00:00-03:00", ""},
 	}},
-	{"2027-04-03T12:00:00+11:00", "Australia/Lord_Howe", []Case{ // its clocks move by half an hour
+	{"2027-04-03T12:00:00+11:00", "Australia/Lord_Howe", []Case{ // daylight saving shifts by half an hour
 		{"tomorrow 1:45", "2027-04-04T01:45:00+11:00", ""},
 		{"tomorrow 2:00", "2027-04-04T02:00:00+10:30", ""},
 		{"3 oct 2:15", "2027-10-03T02:30:00+11:00", ""},
 	}},
-	{"2027-01-31T00:10:00+05:30", "Asia/Kolkata", []Case{ // it is the 30th in UTC
+	{"2027-01-31T00:10:00+05:30", "Asia/Kolkata", []Case{ // still the 30th in UTC
 		{"tomorrow", "2027-02-01T09:00:00+05:30", ""},
 		{"in 1 month", "2027-02-28T00:10:00+05:30", ""},
 		{"every month on the 31st 0:05", "2027-02-28T00:05:00+05:30", "31 00:05"},
