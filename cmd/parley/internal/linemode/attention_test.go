@@ -150,7 +150,7 @@ func TestStoppedMarkIsExplained(t *testing.T) {
 	batch := d.reading.Take()
 	at := attention.Place{Conversation: opsRoom.ID}
 	unread := marksMoved{batch: batch, stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 3, Left: 30}}}
-	far := marksMoved{batch: batch, stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 1, Left: mostHistory + 1}}}
+	far := marksMoved{batch: batch, stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 1, Left: maxHistoryMessages + 1}}}
 	mention := marksMoved{batch: batch,
 		stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 4, Mention: 2, Clear: 5}}}
 	play(t, d, []exchange{

@@ -80,7 +80,7 @@ func (d *Dialogue) Send(c Call) []Action {
 }
 
 // maxHistoryMessages is the maximum number of messages that \history shows.
-const mostHistory = 1000
+const maxHistoryMessages = 1000
 
 // History handles \history [NAME] [N].
 func (d *Dialogue) History(c Call) []Action {
@@ -88,7 +88,7 @@ func (d *Dialogue) History(c Call) []Action {
 	named := false
 	for _, word := range strings.Fields(c.Rest) {
 		if n, err := strconv.Atoi(word); err == nil && n > 0 && ask.with != "" {
-			ask.limit = min(n, mostHistory)
+			ask.limit = min(n, maxHistoryMessages)
 			continue
 		}
 		if named {

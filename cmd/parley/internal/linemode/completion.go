@@ -19,7 +19,7 @@ import (
 )
 
 // completionTimeout is how long Tab waits for names from the server.
-const completeWithin = 300 * time.Millisecond
+const completionTimeout = 300 * time.Millisecond
 
 // firstArgument matches a line that ends in the first argument of a verb.
 var firstArgument = regexp.MustCompile(`^[\\/](\S+) +\S*$`)
@@ -46,11 +46,11 @@ func wordBefore(line string, pos int) (word string, first bool) {
 
 // namePrefixPattern matches the text that completion keeps before a name: a search filter or opening punctuation,
 // followed by the earlier names of a group DM address.
-var lead = regexp.MustCompile(`^(?:(?i:from|in):|[(\["'*_~]*)(?:@?[\w.-]+,)*`)
+var namePrefixPattern = regexp.MustCompile(`^(?:(?i:from|in):|[(\["'*_~]*)(?:@?[\w.-]+,)*`)
 
 // embeddedSigilPattern matches an @ or # that is full-width, or that directly follows text in a writing system without
 // spaces.
-var signInSentence = regexp.MustCompile(`^(.*[^\x00-\x7f]|(?:from|in):|)([@#＠＃])([^@#＠＃,]*)$`)
+var embeddedSigilPattern = regexp.MustCompile(`^(.*[^\x00-\x7f]|(?:from|in):|)([@#＠＃])([^@#＠＃,]*)$`)
 
 // completions returns the candidates for Tab: commands (after a leading \ or /), names (with or without @), rooms, and
 // emoji (after a colon).
@@ -74,7 +74,7 @@ func (d Dialogue) completions(line string, pos int, names func(prefix string) []
 			fit = append(fit, name+":")
 		}
 	case mark == "@":
-		fit = append(names(word), d.userGroupsOnTab(front, word, first)...)
+		fit = append(names(word), d.completeUserGroups(front, word, first)...)
 		if word != "" && format.HasMembers(d.to) {
 			fit = append(fit, withPrefix(wordsForAll, word)...)
 		}
@@ -91,13 +91,13 @@ func (d Dialogue) completions(line string, pos int, names func(prefix string) []
 // splitWord splits a word such as "(@bo" into its prefix, the sigil that gives its kind, and the rest. Each part may be
 // empty.
 func splitWord(whole string) (front, mark, word string) {
-	if m := signInSentence.FindStringSubmatch(whole); m != nil {
+	if m := embeddedSigilPattern.FindStringSubmatch(whole); m != nil {
 		if strings.ContainsAny(m[2], "#＃") {
 			return m[1], "", "#" + m[3]
 		}
 		return m[1], "@", m[3]
 	}
-	front = lead.FindString(whole)
+	front = namePrefixPattern.FindString(whole)
 	word = whole[len(front):]
 	if word != "" && strings.ContainsRune(`\/@:`, rune(word[0])) {
 		return front, word[:1], word[1:]
@@ -145,7 +145,7 @@ func withPrefix(choices []string, prefix string) []string {
 
 // echoesAsMessage reports whether a typed line will be printed again as a message, in which case the editor must erase
 // it. It finds out by running the line on a copy of the dialogue.
-func (d Dialogue) vanishes(line string) bool {
+func (d Dialogue) echoesAsMessage(line string) bool {
 	if d.mode == atPaste || (d.mode == atWork && line == "") {
 		return true
 	}
@@ -175,7 +175,7 @@ func (m *shell) question() editor.Question {
 		return q
 	}
 	announce := m.announceTyping()
-	q.Vanish = d.vanishes
+	q.Vanish = d.echoesAsMessage
 	q.Edited = func(line string) {
 		m.tasks.post(m.keyPressed)
 		announce(line)
@@ -188,21 +188,21 @@ func (m *shell) question() editor.Question {
 // completer returns the function for Question.Complete.
 func (m *shell) completer(d Dialogue, link app.Link) func(line string, pos int) []string {
 	d.emojiOnTab = func(prefix string) []string {
-		ctx, cancel := context.WithTimeout(m.ctx, m.Settings.Scaled(completeWithin))
+		ctx, cancel := context.WithTimeout(m.ctx, m.Settings.Scaled(completionTimeout))
 		defer cancel()
 		return cluster.EmojiOnTab(ctx, link, prefix)
 	}
 	return func(line string, pos int) []string {
 		if d.pathFollows(line[:pos]) {
-			return pathsOnTab(line[:pos], m.Getenv)
+			return completePaths(line[:pos], m.Getenv)
 		}
 		return d.completions(line, pos, func(prefix string) []string {
-			ctx, cancel := context.WithTimeout(m.ctx, m.Settings.Scaled(completeWithin))
+			ctx, cancel := context.WithTimeout(m.ctx, m.Settings.Scaled(completionTimeout))
 			defer cancel()
 			if chat.IsRoom(prefix) {
 				return cluster.RoomsOnTab(ctx, link, prefix)
 			}
-			return inFront(peopleOnTab(ctx, link, prefix), cluster.MemberNames(ctx, link, d.to))
+			return membersFirst(completePeople(ctx, link, prefix), cluster.MemberNames(ctx, link, d.to))
 		})
 	}
 }
@@ -210,7 +210,7 @@ func (m *shell) completer(d Dialogue, link app.Link) func(line string, pos int) 
 // completePeople returns the account names that start with prefix. If there are none, it returns the accounts with a
 // matching word in their display name, as far as the server responds in time. Combining both sets would leave no common
 // prefix for Tab to insert.
-func peopleOnTab(ctx context.Context, link app.Link, prefix string) (names []string) {
+func completePeople(ctx context.Context, link app.Link, prefix string) (names []string) {
 	reply, err := link.Ask(ctx, replica.List{Prefix: prefix, Limit: cluster.NamesPage}, true)
 	if err == nil && reply.Page != nil && len(reply.Page.Names) > 0 {
 		return reply.Page.Names
@@ -237,7 +237,7 @@ func peopleOnTab(ctx context.Context, link app.Link, prefix string) (names []str
 }
 
 // membersFirst returns names, reordered so that those in members come first.
-func inFront(names, members []string) []string {
+func membersFirst(names, members []string) []string {
 	var front, rest []string
 	for _, name := range names {
 		if slices.ContainsFunc(members, func(member string) bool { return format.SameName(member, name) }) {

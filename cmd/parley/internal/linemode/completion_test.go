@@ -34,7 +34,7 @@ func TestTabCompletesEmojiAndFilters(t *testing.T) {
 
 func TestTabListsMembersFirst(t *testing.T) {
 	if got := fmt.Sprint(
-		inFront([]string{"bea", "Ben", "bo", "bob"}, []string{"ada", "ben", "bob"}),
+		membersFirst([]string{"bea", "Ben", "bo", "bob"}, []string{"ada", "ben", "bob"}),
 	); got != "[Ben bob bea bo]" {
 		t.Error(got)
 	}

@@ -154,7 +154,7 @@ func (d Dialogue) pathFollows(line string) bool {
 var pathEscapes = strings.NewReplacer(" ", `\ `, "'", `\'`, `"`, `\"`, `\`, `\\`)
 
 // completePaths completes the path at the end of line. The editor replaces only the text after the last space.
-func pathsOnTab(line string, getenv func(string) string) (list []string) {
+func completePaths(line string, getenv func(string) string) (list []string) {
 	_, rest := CutWord(line)
 	words, _, whole := CutPaths(rest + "*") // the * guarantees a last word
 	if !whole || len(words) == 0 {

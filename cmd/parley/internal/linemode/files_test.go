@@ -39,7 +39,7 @@ func TestPathsOnTab(t *testing.T) {
 		`\upload ~/m`: `~/my\ files/`, `\upload a ~/my\ f`: `files/`, `\upload ~/my\ files/`: `files/sub/`,
 		`\upload ~/my\ files/.`: `files/.hidden/`,
 	} {
-		if got := pathsOnTab(line, func(string) string { return home }); !slices.Equal(got, []string{want}) {
+		if got := completePaths(line, func(string) string { return home }); !slices.Equal(got, []string{want}) {
 			t.Errorf("%s completes to %q, want %q", line, got, want)
 		}
 	}

@@ -32,7 +32,7 @@ func (d *Dialogue) hint(format string, args ...any) []Action {
 const (
 	nameRule = "A name: 1 to 32 of a-z, 0-9, '.', '_' and '-'; a letter or digit first."
 
-	doorHelp = `1|NAME    sign up: a new account
+	loginPromptHelp = `1|NAME    sign up: a new account
 2|NAME    log in
 2|NAME!   log in, end the login elsewhere
 Ctrl+C    leave
@@ -68,7 +68,7 @@ func (d *Dialogue) lost(line string) []Action {
 	if d.terminal {
 		switch strings.ToLower(strings.TrimLeft(line, `\/`)) {
 		case "help", "?", "h":
-			return d.hint(doorHelp)
+			return d.hint(loginPromptHelp)
 		case "quit", "exit", "q":
 			return []Action{quit{exit.OK}}
 		}

@@ -16,8 +16,8 @@ func TestFirstScreen(t *testing.T) {
 	play(t, d, []exchange{
 		{begun{}, "-- Welcome to Parley. To sign up as anna, type 1|anna\n-- help explains more, Ctrl+C leaves.\n-- " +
 			nameRule, askDoor},
-		{typed{"help"}, told(d.hint(doorHelp)), askDoor},
-		{typed{"?"}, told(d.hint(doorHelp)), askDoor},
+		{typed{"help"}, told(d.hint(loginPromptHelp)), askDoor},
+		{typed{"?"}, told(d.hint(loginPromptHelp)), askDoor},
 		{typed{"anna"}, invalidInput + "\n-- 1|anna signs up, 2|anna logs in", askDoor},
 		{typed{"1|.anna"}, invalidInput + "\n-- " + nameRule, askDoor},
 		{typed{"3|anna"}, invalidInput + "\n-- 1|NAME signs up, 2|NAME logs in", askDoor},

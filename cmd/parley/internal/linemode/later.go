@@ -37,7 +37,7 @@ func fullScreenText(line say) string {
 
 // reminderHint returns a hint with the available commands, to print after a reminder or a notice about a scheduled
 // message.
-func (d *Dialogue) answerHint(e *event.Event) []Action {
+func (d *Dialogue) reminderHint(e *event.Event) []Action {
 	switch {
 	case e.Kind != event.KindMessage || !e.FromServers() || e.Unsent():
 		return nil

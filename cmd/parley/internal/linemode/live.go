@@ -19,11 +19,11 @@ import (
 // changed. If there is no previous one, it prints the current state.
 
 // maxActivities bounds the size of Dialogue.activities. The map is cleared when it reaches this size.
-const mostActivities = 10000
+const maxActivities = 10000
 
 // noteActivity caches a message's activity unless a newer one is cached, and returns the previous entry.
 func (d *Dialogue) noteActivity(id event.MessageID, a chat.Activity) (before chat.Activity, known bool) {
-	if d.activities == nil || len(d.activities) >= mostActivities {
+	if d.activities == nil || len(d.activities) >= maxActivities {
 		d.activities = map[event.MessageID]chat.Activity{}
 	}
 	if before, known = d.activities[id]; !known || a.Changed > before.Changed {
@@ -76,8 +76,8 @@ func (m *shell) showLive() {
 		case d.me == "" || m.away > 0: // signed out, or missed messages aren't printed yet
 		case t != nil && d.to != "":
 			m.typists = append(m.typists.without(t.Name),
-				typist{t.Name, m.reader.NameOf(ctx, t.Conversation), t.Root, time.Now().Add(typingLasts)})
-			time.AfterFunc(typingLasts, func() { m.tasks.post(func() {}) }) // wake the loop to expire the indicator
+				typist{t.Name, m.reader.NameOf(ctx, t.Conversation), t.Root, time.Now().Add(typingIndicatorTTL)})
+			time.AfterFunc(typingIndicatorTTL, func() { m.tasks.post(func() {}) }) // wake the loop to expire the indicator
 		case c != nil:
 			m.showChange(ctx, c)
 		}
@@ -85,7 +85,7 @@ func (m *shell) showLive() {
 }
 
 // typingIndicatorTTL is how long a user is shown as typing.
-const typingLasts = 2 * replica.TypingEvery
+const typingIndicatorTTL = 2 * replica.TypingEvery
 
 // typist is a user who is typing in a conversation, or in its thread with the given root.
 type typist struct {

@@ -15,11 +15,11 @@ import (
 // alert: see cluster.NotifyRules.
 
 // alertSettingFile is the file in the profile that stores the alert method.
-const noticeFile = "notify"
+const alertSettingFile = "notify"
 
 // ChosenNotice returns a profile's saved alert method: one of app.NotifyChoices, or "".
 func ChosenNotice(p *profile.Profile) string {
-	data, _ := os.ReadFile(p.Path(noticeFile)) // a missing file means no choice
+	data, _ := os.ReadFile(p.Path(alertSettingFile)) // a missing file means no choice
 	return strings.TrimSpace(string(data))
 }
 
@@ -38,7 +38,7 @@ func (m *shell) chooseNotice(how string) error {
 	if m.notice == last {
 		return nil
 	}
-	return profile.ReplaceFile(m.Profile.Path(noticeFile), []byte(m.notice+"\n"))
+	return profile.ReplaceFile(m.Profile.Path(alertSettingFile), []byte(m.notice+"\n"))
 }
 
 // prepareAlerts refreshes the account's notification settings before events are shown, if alerts are enabled.
@@ -49,7 +49,7 @@ func (m *shell) prepareAlerts(events []event.Event) {
 }
 
 // hiddenPreviewText replaces a message's text in an alert if the account has turned previews off.
-const hiddenText = "New message"
+const hiddenPreviewText = "New message"
 
 // alertFor returns an alert for a new event, if the account's settings call for one.
 func (d *Dialogue) alertFor(e *event.Event) []Action {
@@ -61,7 +61,7 @@ func (d *Dialogue) alertFor(e *event.Event) []Action {
 		a.from += " in " + format.WithoutMe(e.Peer(), d.me)
 	}
 	if d.notify.HideText {
-		a.text = hiddenText
+		a.text = hiddenPreviewText
 	}
 	return []Action{a}
 }

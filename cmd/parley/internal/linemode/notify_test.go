@@ -76,7 +76,7 @@ func TestAlertsFollowPauseAndQuietHours(t *testing.T) {
 		text     string
 	}{
 		{chat.NotifySettings{}, "hi"},
-		{chat.NotifySettings{HideText: true}, hiddenText},
+		{chat.NotifySettings{HideText: true}, hiddenPreviewText},
 		{chat.NotifySettings{PausedUntil: monday.UnixMilli() - 1}, "hi"},
 		{chat.NotifySettings{PausedUntil: monday.UnixMilli() + 1}, ""},
 		{chat.NotifySettings{PausedUntil: chat.PausedForEver}, ""},

@@ -20,7 +20,7 @@ type outage struct {
 }
 
 // outageGracePeriod is how long a disconnection can last before it is reported.
-const outageLasts = 500 * time.Millisecond
+const outageGracePeriod = 500 * time.Millisecond
 
 // heard returns the notices to print now. If wait is true, the caller must call flush after outageGracePeriod.
 func (o *outage) heard(n client.Note, text string) (say []string, wait bool) {
@@ -40,7 +40,7 @@ func (o *outage) heard(n client.Note, text string) (say []string, wait bool) {
 }
 
 // flush returns the delayed notices, if there is still no server.
-func (o *outage) lasts() []string {
+func (o *outage) flush() []string {
 	say := o.held
 	o.told = o.told || len(say) > 0
 	o.held = nil
@@ -67,7 +67,7 @@ func (m *shell) askNames(link app.Link) {
 	}()
 }
 
-func (m *shell) called(server string) string {
+func (m *shell) serverName(server string) string {
 	if name := m.nodes[server]; name != "" {
 		return name
 	}
@@ -85,10 +85,10 @@ func (m *shell) heard(n client.Note) {
 	if n.Kind == client.Restored || n.Kind == client.WentBack {
 		m.restored()
 	}
-	n.Server = m.called(n.Server)
+	n.Server = m.serverName(n.Server)
 	n.Trying = slices.Clone(n.Trying)
 	for i, server := range n.Trying {
-		n.Trying[i] = m.called(server)
+		n.Trying[i] = m.serverName(server)
 	}
 	object := render.ConnectionObject(n)
 	if n.Kept > 0 && m.Link != nil { // the client's count includes read marks
@@ -114,7 +114,7 @@ func (m *shell) heard(n client.Note) {
 		say, wait := m.outage.heard(n, text)
 		m.tell(say...)
 		if wait {
-			time.AfterFunc(outageLasts, func() { m.tasks.post(func() { m.tell(m.outage.lasts()...) }) })
+			time.AfterFunc(outageGracePeriod, func() { m.tasks.post(func() { m.tell(m.outage.flush()...) }) })
 		}
 	}
 }

@@ -30,7 +30,7 @@ func TestOnlyOutagesThatLastAreTold(t *testing.T) {
 			t.Errorf("note %d: says %q, waits: %t", i, say, wait)
 		}
 	}
-	if say := o.lasts(); !slices.Equal(say, []string{"x", "x"}) {
+	if say := o.flush(); !slices.Equal(say, []string{"x", "x"}) {
 		t.Errorf("when it lasts it says %q", say)
 	}
 	if say, _ := o.heard(back, "back"); !slices.Equal(say, []string{"back"}) {

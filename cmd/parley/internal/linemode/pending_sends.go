@@ -40,9 +40,9 @@ func (l pendingSend) command() chat.Send {
 // sent it, or on arrival in the feed if another device did. A message's acknowledgement and its feed event can arrive
 // in either order.
 type pendingSends struct {
-	last  uint64
-	under map[uint64]*pendingSend // unacknowledged messages, by ID
-	acked map[event.Place]bool    // already shown, but not yet seen in the feed
+	lastID uint64
+	under  map[uint64]*pendingSend // unacknowledged messages, by ID
+	acked  map[event.Place]bool    // already shown, but not yet seen in the feed
 	// held buffers the user's own messages from the feed, because they may duplicate a message in flight.
 	held []event.Event
 	// late counts the messages that were shown as pending and then acknowledged, until that is reported.
@@ -60,8 +60,8 @@ func (l *pendingSends) takeUp(c chat.Send) pendingSend {
 }
 
 func (l *pendingSends) add(x pendingSend) pendingSend {
-	l.last++
-	x.id = l.last
+	l.lastID++
+	x.id = l.lastID
 	if l.under == nil {
 		l.under = map[uint64]*pendingSend{}
 		l.acked = map[event.Place]bool{}
@@ -98,7 +98,7 @@ func (l *pendingSends) pending() bool {
 func (l *pendingSends) done(id uint64, r *chat.Result) (was pendingSend, others []event.Event) {
 	was = *l.under[id]
 	delete(l.under, id)
-	if r != nil && !toOneself(r) {
+	if r != nil && !isNoteToSelf(r) {
 		at := event.Place{Members: event.MembersOf(r.Members, r.Conversation), Seq: r.Seq}
 		if !l.release(at) {
 			l.acked[at] = true
@@ -111,7 +111,7 @@ func (l *pendingSends) done(id uint64, r *chat.Result) (was pendingSend, others 
 	return was, others
 }
 
-func toOneself(r *chat.Result) bool { return r.Members[0] != 0 && r.Members[0] == r.Members[1] }
+func isNoteToSelf(r *chat.Result) bool { return r.Members[0] != 0 && r.Members[0] == r.Members[1] }
 
 func (l *pendingSends) release(at event.Place) bool {
 	for i := range l.held {
@@ -141,12 +141,12 @@ func (l *pendingSends) came(e event.Event) bool {
 func (d *Dialogue) answered(in sendDone) []Action {
 	if in.err != nil {
 		l, others := d.sent.done(in.id, nil)
-		return slices.Concat(d.notSent(l, in.err), d.settled(), d.shown(others))
+		return slices.Concat(d.notSent(l, in.err), d.confirmPendingSent(), d.shown(others))
 	}
 	r := &in.reply.Result
 	l, others := d.sent.done(in.id, r)
 	l.to = render.NameIn(l.to, &in.reply)
-	d.onScreen(event.MembersOf(r.Members, r.Conversation))
+	d.noteConversationShown(event.MembersOf(r.Members, r.Conversation))
 	var acts []Action
 	if news := d.paint.Recreated(l.to, r.Recreated); news != "" {
 		acts = []Action{note{news}}
@@ -156,12 +156,12 @@ func (d *Dialogue) answered(in sendDone) []Action {
 		clear(d.sent.acked) // the terminal UI's feed bypasses the dialogue
 	case d.terminal && l.slow:
 		d.sent.late++
-		acts = append(acts, d.settled()...)
-	case d.terminal && toOneself(r): // a note to self is printed from the feed
+		acts = append(acts, d.confirmPendingSent()...)
+	case d.terminal && isNoteToSelf(r): // a note to self is printed from the feed
 	default:
 		acts = slices.Concat(acts, d.dated(r.Date, sendLine(d.own(), l),
 			render.SentObject(l.to, in.reply).Placed(l.replyTo, l.placement)),
-			d.presence(l.to, r.Sent || r.Label != ""))
+			d.offlineHint(l.to, r.Sent || r.Label != ""))
 	}
 	if r.Label != "" {
 		acts = append(acts, note{render.Suspended(r.Label)})
@@ -170,7 +170,7 @@ func (d *Dialogue) answered(in sendDone) []Action {
 }
 
 // offlineHint says that the recipient is offline, without repeating that for consecutive messages.
-func (d *Dialogue) presence(name string, here bool) []Action {
+func (d *Dialogue) offlineHint(name string, here bool) []Action {
 	switch known := format.SameName(name, d.absent); {
 	case here && known:
 		d.absent = ""
@@ -182,7 +182,7 @@ func (d *Dialogue) presence(name string, here bool) []Action {
 }
 
 // confirmPendingSent reports that the messages shown as pending have all been sent, without printing them again.
-func (d *Dialogue) settled() []Action {
+func (d *Dialogue) confirmPendingSent() []Action {
 	n := d.sent.late
 	if n == 0 || d.sent.pending() {
 		return nil
@@ -207,16 +207,16 @@ func (d *Dialogue) notSent(l pendingSend, err error) []Action {
 	case d.fullScreen && problem.HasCode(err, "E_VOIDED"): // the view has restored the text as a draft
 		return []Action{note{"the message to " + d.paint.Conversation(l.to) + " is withdrawn"}}
 	case p != nil && p.Code == "E_NO_SUCH_USER" && !chat.IsGroup(l.to):
-		d.lose(l.to)
+		d.clearRecipient(l.to)
 		acts = d.failure(err, noRecipient)
 	case p != nil && p.Code == "E_NO_SUCH_USER" && l.uid != 0: // the group DM existed, and uid is its ID
-		d.lose(l.to)
+		d.clearRecipient(l.to)
 		acts = d.failure(problem.ClosedGroup(fmt.Sprintf("%s:%d", chat.ParseWhere(l.to).Name, l.uid)), "")
 	case p != nil && p.Code == "E_RECREATED":
-		d.lose(l.to)
+		d.clearRecipient(l.to)
 		acts = append(d.failure(err, ""), d.hint("@%s writes to the new account", l.to)...)
 	case problem.HasCode(err, "E_NO_SUCH_ROOM", "E_NOT_MEMBER", "E_NO_SUCH_USER", "E_BAD_GROUP"):
-		d.lose(l.to)
+		d.clearRecipient(l.to)
 		acts = d.failure(err, "")
 	case d.fullScreen && problem.HasCode(err, string(chat.TooLarge)): // the view keeps the text
 		acts = d.failure(TooLarge(l.body), "")
@@ -234,7 +234,7 @@ func (d *Dialogue) notSent(l pendingSend, err error) []Action {
 
 // clearRecipient deselects the current conversation if it is name, which is no longer valid and could be reused by
 // someone else.
-func (d *Dialogue) lose(name string) {
+func (d *Dialogue) clearRecipient(name string) {
 	if d.terminal && format.SameName(name, d.to) {
 		d.toUID = 0
 		d.gone = d.to
@@ -245,17 +245,17 @@ func (d *Dialogue) lose(name string) {
 // came handles an event from the feed.
 func (d *Dialogue) came(e event.Event) []Action {
 	d.followRename(&e)
-	d.followRoot(&e)
+	d.refreshRootQuote(&e)
 	if d.terminal && e.Kind == event.KindMessage {
 		d.noteActivities(e)
 	}
-	if d.fetched(&e) { // the earlier replies have arrived too
+	if d.isShownFromHistory(&e) { // the earlier replies have arrived too
 		d.reading.ShowInThread(e)
 	}
-	if d.echoes(&e) {
+	if d.isAlreadyReported(&e) {
 		return nil
 	}
-	if e.Kind == event.KindMessage && (d.fetched(&e) || (e.Mine() && !d.sent.came(e))) {
+	if e.Kind == event.KindMessage && (d.isShownFromHistory(&e) || (e.Mine() && !d.sent.came(e))) {
 		return nil
 	}
 	return append(d.shown([]event.Event{e}), d.alertFor(&e)...)
@@ -269,13 +269,13 @@ func (d *Dialogue) shown(events []event.Event) []Action {
 			acts = append(acts, note{news})
 		}
 		if e.Kind != event.KindMembership {
-			d.onScreen(e.Members)
+			d.noteConversationShown(e.Members)
 		}
 		if e.Kind == event.KindMessage && e.From != e.Me {
 			d.heard = e.Peer()
 		}
 		d.noteShown(e)
-		acts = slices.Concat(acts, d.line(e), d.answerHint(e))
+		acts = slices.Concat(acts, d.line(e), d.reminderHint(e))
 	}
 	return acts
 }

@@ -92,17 +92,17 @@ func (d *Dialogue) marksMoved(in marksMoved) (acts []Action) {
 			d.stops = map[attention.Place]uint64{}
 		}
 		d.stops[stop.Place] = stop.Seq
-		acts = append(acts, d.explain(stop)...)
+		acts = append(acts, d.explainUnread(stop)...)
 	}
 	return acts
 }
 
-func (d *Dialogue) explain(stop attention.Stop) []Action {
+func (d *Dialogue) explainUnread(stop attention.Stop) []Action {
 	in := d.address(stop.Name)
 	if stop.Mention != 0 {
 		return d.hint(`a reply in %s mentions you; \thread %[1]s %d shows its thread`, in, stop.Mention)
 	}
-	if stop.Left > mostHistory {
+	if stop.Left > maxHistoryMessages {
 		return d.shellHint(fmt.Sprintf(`%s stays unread from message %d; \mark read %[1]s skips it, or: parley unread '%[1]s' --show`,
 			in, stop.Seq))
 	}
@@ -112,13 +112,13 @@ func (d *Dialogue) explain(stop attention.Stop) []Action {
 
 // keyMarkInterval limits how often key presses advance read marks. In a busy room, every key press would otherwise
 // cause a write.
-const marksByKeysEvery = time.Second
+const keyMarkInterval = time.Second
 
 // keyPressed marks shown messages as read before the line is finished, because typing a reply can take longer than the
 // push notification delay.
 func (m *shell) keyPressed() {
 	d := &m.dialogue
-	if d.mode == atWork && d.reading.IsDue() && time.Since(m.markedByKey) >= marksByKeysEvery {
+	if d.mode == atWork && d.reading.IsDue() && time.Since(m.markedByKey) >= keyMarkInterval {
 		m.markedByKey = time.Now()
 		m.markShown()
 	}

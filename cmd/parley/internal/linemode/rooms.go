@@ -172,7 +172,7 @@ func (d *Dialogue) jobDone(in jobDone) []Action {
 
 // isAlreadyReported reports whether an event only repeats a job's printed result. It relies on the feed being in log
 // order to discard older positions.
-func (d *Dialogue) echoes(e *event.Event) bool {
+func (d *Dialogue) isAlreadyReported(e *event.Event) bool {
 	d.told = slices.DeleteFunc(d.told, func(pos uint64) bool { return pos < e.Pos })
 	return e.Kind != event.KindSkipped && slices.Contains(d.told, e.Pos)
 }

@@ -47,7 +47,7 @@ type readState struct {
 
 // isRead reports whether a message has been read. A reply can be unread in its thread regardless of the room's read
 // mark.
-func (r readState) has(e *event.Event) bool {
+func (r readState) isRead(e *event.Event) bool {
 	return e.Kind == event.KindMessage && e.Seq <= r.rooms[e.Conversation] && !r.threads.Unread(e)
 }
 
@@ -79,7 +79,7 @@ func (m *shell) roomMarks(ctx context.Context) event.ReadMarks {
 func (m *shell) notReadBefore(events []event.Event) (rest []event.Event) {
 	counts := map[string]int{}
 	for _, e := range events {
-		if m.readBefore.has(&e) {
+		if m.readBefore.isRead(&e) {
 			counts[format.WithoutMe(e.Peer(), m.dialogue.me)]++
 		} else {
 			rest = append(rest, e)

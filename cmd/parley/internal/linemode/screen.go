@@ -38,13 +38,13 @@ type Screen struct {
 	lastID atomic.Uint64
 
 	// The following fields are owned by the shell's goroutine.
-	queue   []Command // commands not yet started
-	running *Command
-	printed Printed // output not yet sent to the view
-	state   State   // the state last sent to the view
-	trouble string  // see State.Trouble
+	queue      []Command // commands not yet started
+	running    *Command
+	printed    Printed // output not yet sent to the view
+	state      State   // the state last sent to the view
+	outageText string  // see State.Trouble
 	// inheritedOutbox holds the commands that were in the outbox at startup and are still pending.
-	earlier []client.PendingLine
+	inheritedOutbox []client.PendingLine
 	// backlog is the number of the last event that arrived while the user was away. Those events don't trigger alerts.
 	backlog uint64
 }
@@ -134,7 +134,7 @@ func OpenScreen(ctx context.Context, session *cluster.Session, verbs Verbs) (_ *
 	m.reader.Live = true
 	m.reader.Reads = true
 	m.screen = &Screen{Session: session.Borrow(), shell: m, verbs: verbs}
-	m.screen.earlier = m.Link.Pending()
+	m.screen.inheritedOutbox = m.Link.Pending()
 	return m.screen, nil
 }
 
@@ -163,7 +163,7 @@ func (s *Screen) takeUp() {
 	m := s.shell
 	m.dialogue.step(resumed{m.Profile.Device.Account})
 	m.learnNames()
-	m.takeUpSends(s.earlier)
+	m.takeUpSends(s.inheritedOutbox)
 	m.attach()
 }
 
@@ -268,7 +268,7 @@ func (s *Screen) advance() {
 		m.step(typed{c.Line})
 		s.report()
 	}
-	state := State{Server: m.called(s.Session.Link.Server()), Trouble: s.trouble, Transfer: m.cancelTransfer != nil}
+	state := State{Server: m.serverName(s.Session.Link.Server()), Trouble: s.outageText, Transfer: m.cancelTransfer != nil}
 	if d.mode == busy && s.running != nil {
 		state.Busy = cmp.Or(m.progress, safe.Line(s.running.Line, 40))
 	}
@@ -338,13 +338,13 @@ func (s *Screen) noteQuoted(object any) {
 
 // heard handles a connection event. text is its human-readable description.
 func (s *Screen) heard(n client.Note, text string) {
-	if n.Kind != client.NoMajority && (n.Kind != client.ServerLost || s.trouble != "") {
+	if n.Kind != client.NoMajority && (n.Kind != client.ServerLost || s.outageText != "") {
 		return
 	}
-	if s.trouble == "" {
+	if s.outageText == "" {
 		go s.awaitMajority()
 	}
-	s.trouble = text
+	s.outageText = text
 }
 
 // awaitMajority clears the outage once a quorum read succeeds. ServerBack is not enough, because an isolated server
@@ -363,7 +363,7 @@ func (s *Screen) awaitMajority() {
 		}
 		time.Sleep(app.BetweenRounds)
 	}
-	m.tasks.post(func() { s.trouble = "" })
+	m.tasks.post(func() { s.outageText = "" })
 	m.askNames(link) // this server may have been down at startup
 }
 

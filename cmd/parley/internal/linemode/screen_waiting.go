@@ -43,15 +43,15 @@ func (s *Screen) withWaiting(state State) State {
 // stillWaiting returns the commands that an earlier process left in the outbox, except read marks and the messages
 // reported as Sending.
 func (s *Screen) stillWaiting() []client.PendingLine {
-	s.earlier = slices.DeleteFunc(s.earlier, func(line client.PendingLine) bool {
+	s.inheritedOutbox = slices.DeleteFunc(s.inheritedOutbox, func(line client.PendingLine) bool {
 		_, isMessage := line.Command.(chat.Send)
 		return !line.Withdrawn && (isMessage || line.Void || cluster.IsReadMark(line))
 	})
-	if len(s.earlier) > 0 {
+	if len(s.inheritedOutbox) > 0 {
 		pending := s.Session.Link.Pending()
-		s.earlier = slices.DeleteFunc(s.earlier, func(line client.PendingLine) bool {
+		s.inheritedOutbox = slices.DeleteFunc(s.inheritedOutbox, func(line client.PendingLine) bool {
 			return !slices.ContainsFunc(pending, func(other client.PendingLine) bool { return other.DSeq == line.DSeq })
 		})
 	}
-	return s.earlier
+	return s.inheritedOutbox
 }

@@ -22,7 +22,7 @@ func (m *taskQueue) post(f func()) {
 	}
 }
 
-// take removes and returns all queued functions. Call it after receiving from wake.
+// take removes and returns all queued functions. Call it after receiving from the bell channel.
 func (m *taskQueue) take() []func() {
 	m.mu.Lock()
 	defer m.mu.Unlock()

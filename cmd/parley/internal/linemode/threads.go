@@ -38,7 +38,7 @@ func (t thread) place(l pendingSend, placement chat.Placement) pendingSend {
 
 // refreshRootQuote updates the cached quote of the thread's root, so that edited, deleted or erased text isn't printed
 // again with each reply.
-func (d *Dialogue) followRoot(e *event.Event) {
+func (d *Dialogue) refreshRootQuote(e *event.Event) {
 	t := &d.thread
 	switch {
 	case t.root == 0 || e.Former || !format.SameName(e.Peer(), t.in):
@@ -50,7 +50,7 @@ func (d *Dialogue) followRoot(e *event.Event) {
 }
 
 // threadReplyLimit is the number of replies shown on entering a thread.
-const shownReplies = 20
+const threadReplyLimit = 20
 
 // Thread returns the root of the current thread, or 0 if the user is not in a thread.
 func (d *Dialogue) Thread() uint64 { return d.thread.root }
@@ -71,7 +71,7 @@ func (d *Dialogue) OpenThread(
 		func(ctx context.Context, s *cluster.Session) (_ cluster.JobResult, err error) {
 			q := replica.History{With: name, Latest: true}
 			if q.Root, err = find(ctx, s); err == nil {
-				t, err = s.Thread(ctx, q, shownReplies)
+				t, err = s.Thread(ctx, q, threadReplyLimit)
 			}
 			if err == nil && t.Erased && text != "" {
 				err = &problem.Error{Exit: exit.Data, Code: string(chat.NoSuchMessage), Text: t.RootErased()}

@@ -51,7 +51,7 @@ func (d *Dialogue) line(e *event.Event) []Action {
 	return acts
 }
 
-// ownPainter returns the painter for the user's own messages. At a terminal, only other users' names are coloured,
+// own returns the painter for the user's own messages. At a terminal, only other users' names are coloured,
 // which makes senders easy to distinguish.
 func (d *Dialogue) own() render.Painter {
 	if d.terminal {
@@ -100,7 +100,7 @@ func (d *Dialogue) missed(events []event.Event) []Action {
 		acts = append(acts, note{sum})
 	}
 	for _, e := range event.WithoutSeenEdits(events) {
-		if !d.echoes(&e) && (e.Kind != event.KindMessage || !e.Mine() || d.sent.came(e)) {
+		if !d.isAlreadyReported(&e) && (e.Kind != event.KindMessage || !e.Mine() || d.sent.came(e)) {
 			acts = append(acts, d.shown([]event.Event{e})...)
 		}
 	}
@@ -152,7 +152,7 @@ func countByAuthor(events []event.Event, me string) (total int, sum string) {
 }
 
 // noteConversationShown records that a message of the conversation has been shown.
-func (d *Dialogue) onScreen(members [2]uint64) {
+func (d *Dialogue) noteConversationShown(members [2]uint64) {
 	if _, ok := d.talks[members]; d.terminal && !ok {
 		if d.talks == nil {
 			d.talks = map[[2]uint64]recalled{}
@@ -173,14 +173,14 @@ func (d *Dialogue) recall(events []event.Event) []Action {
 	}
 	acts := d.hint(`the last messages with %s; \history shows more`, safe.Text(format.WithoutMe(first.Peer(), d.me)))
 	acts = append(acts, d.conversationLines(events)...)
-	d.onScreen(first.Members)
+	d.noteConversationShown(first.Members)
 	d.talks[first.Members] = recalled{first.Seq, events[len(events)-1].Seq}
 	return acts
 }
 
 // isShownFromHistory reports whether recall already printed an event before it arrived in the feed. recall omits thread
 // replies.
-func (d *Dialogue) fetched(e *event.Event) bool {
+func (d *Dialogue) isShownFromHistory(e *event.Event) bool {
 	r := d.talks[e.Members]
 	return e.Placement != chat.InThread && r.from > 0 && r.from <= e.Seq && e.Seq <= r.to
 }

@@ -105,11 +105,11 @@ func TestOwnMessagesStandOnce(t *testing.T) {
 	for line, want := range map[string]bool{"hi": true, `\\hi`: true, "": true, `\send carl hi`: true,
 		"@carl hi": true, "one\ntwo": true,
 		`\help`: false, `\hi`: false, "@carl": false, "@": false, "@ü hi": false, strings.Repeat("x", 70000): false} {
-		if got := d.vanishes(line); got != want {
+		if got := d.echoesAsMessage(line); got != want {
 			t.Errorf("%.20q vanishes: %t", line, got)
 		}
 	}
-	d.vanishes("hi")
+	d.echoesAsMessage("hi")
 	if len(d.sent.under) != 0 {
 		t.Error("asking whether a line is a message sends it")
 	}

@@ -17,9 +17,9 @@ import (
 // userGroups is the cache, which the shell shares with all copies of its dialogue. Only the shell's goroutine modifies
 // it.
 type userGroups struct {
-	list    atomic.Pointer[cluster.UserGroups]
-	running bool // a fetch is in progress
-	again   bool // another fetch was requested during this one
+	list         atomic.Pointer[cluster.UserGroups]
+	fetching     bool // a fetch is in progress
+	needsRefetch bool // another fetch was requested during this one
 }
 
 // known returns the cached user groups. It is safe to call from any goroutine and on a nil receiver.
@@ -47,29 +47,29 @@ func (u *userGroups) has(name string) bool {
 // triggers another refresh.
 func (m *shell) readUserGroups() {
 	r := m.userGroups
-	r.again = r.running
+	r.needsRefetch = r.fetching
 	link := m.Link
 	me := m.dialogue.me
-	if r.running || !m.dialogue.terminal || link == nil || me == "" {
+	if r.fetching || !m.dialogue.terminal || link == nil || me == "" {
 		return
 	}
-	r.running = true
+	r.fetching = true
 	go func() {
 		defer onpanic.CleanUp()
 		list, ok := cluster.LookUpUserGroups(m.ctx, link)
 		m.tasks.post(func() {
-			r.running = false
+			r.fetching = false
 			if ok && m.dialogue.me == me {
-				m.takeUserGroups(list)
+				m.storeUserGroups(list)
 			}
-			if r.again {
+			if r.needsRefetch {
 				m.readUserGroups()
 			}
 		})
 	}()
 }
 
-func (m *shell) takeUserGroups(list cluster.UserGroups) {
+func (m *shell) storeUserGroups(list cluster.UserGroups) {
 	m.userGroups.list.Store(&list)
 	if m.screen != nil {
 		m.screen.tell(list)
@@ -87,7 +87,7 @@ func (m *shell) followUserGroups(events []event.Event) {
 
 // completeUserGroups returns the user groups that match a word after an @. It returns none where only an account is
 // valid.
-func (d Dialogue) userGroupsOnTab(front, word string, first bool) []string {
+func (d Dialogue) completeUserGroups(front, word string, first bool) []string {
 	namesRecipient := first && !d.fullScreen && !format.HasMembers(d.to)
 	if namesRecipient || strings.HasSuffix(front, ":") || strings.HasSuffix(front, ",") {
 		return nil
