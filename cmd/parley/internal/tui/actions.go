@@ -12,17 +12,17 @@ import (
 // bindings file are all driven by the table of actions.
 type action struct {
 	// name identifies the action in the key bindings file. Users' files depend on it, so it must not change.
-	name  string
-	keys  string // default keys, in Bubble Tea's notation
-	where scope
-	help  string // description in the F1 help
+	name   string
+	keys   string // default keys, in Bubble Tea's notation
+	scopes scope
+	help   string // description in the F1 help
 
-	do   func(*model)
-	when func(*model) bool // nil means always enabled
+	do      func(*model)
+	enabled func(*model) bool // nil means always enabled
 	// hint returns the action's label in the key hint bar, or "" to omit it. It may be nil.
 	hint func(*model) string
 	// pairedWith names another action whose key shares this action's entry in the key hint bar.
-	pair string
+	pairedWith string
 }
 
 // scope is a bit set of the contexts that can have keyboard focus.
@@ -36,9 +36,9 @@ const (
 	// inHelp is combined with inField or onMessage while the help is shown and the draft is empty.
 	inHelp
 
-	inPanes    = inField | onMessage
-	whileTyped = inField | inDialog
-	everywhere = inPanes | inDialog | inQuestion
+	inPanes     = inField | onMessage
+	inTextInput = inField | inDialog
+	everywhere  = inPanes | inDialog | inQuestion
 )
 
 // actionTable lists all actions. If two have the same default key, the first enabled one gets it. The key hint bar uses
@@ -48,183 +48,183 @@ const (
 // must never modify a message.
 func actionTable() []action {
 	return []action{
-		{name: "yes", keys: "y Y ctrl+y", where: inQuestion, help: "confirm", hint: says("yes"), do: (*model).accept},
-		{name: "no", keys: "n", where: inQuestion, help: "cancel (any other key also cancels)", hint: says("no"),
+		{name: "yes", keys: "y Y ctrl+y", scopes: inQuestion, help: "confirm", hint: staticHint("yes"), do: (*model).accept},
+		{name: "no", keys: "n", scopes: inQuestion, help: "cancel (any other key also cancels)", hint: staticHint("no"),
 			do: (*model).dismiss},
-		{name: "choose", keys: "enter", where: inDialog, help: "choose the selected item", do: (*model).accept,
-			when: func(m *model) bool { return m.hasItems() || m.dialog().entered != nil },
-			hint: func(m *model) string { return cmp.Or(m.dialog().enterDoes, "ok") }},
-		{name: "send", keys: "enter", where: inField, help: "send the message or run the command", do: (*model).submit,
-			hint: saysIf((*model).hasTyped, "send")},
-		{name: "new-line", keys: "ctrl+j alt+enter shift+enter", where: inField, help: "insert a new line",
-			hint: says("new line"),
-			when: (*model).hasTyped, do: func(m *model) { m.draft().Insert("\n") }},
-		{name: "send-later", keys: "alt+e", where: inField, help: "schedule the message", do: (*model).sendLater,
-			hint: saysIf((*model).hasTyped, "later")},
-		{name: "send-file-later", keys: "alt+e", where: inDialog, help: "schedule the file whose path you typed",
-			do: (*model).sendFileLater, when: (*model).asksForFile, hint: says("later")},
-		{name: "text-new-line", keys: "ctrl+j alt+enter shift+enter", where: inDialog,
+		{name: "choose", keys: "enter", scopes: inDialog, help: "choose the selected item", do: (*model).accept,
+			enabled: func(m *model) bool { return m.hasItems() || m.dialog().onEnter != nil },
+			hint:    func(m *model) string { return cmp.Or(m.dialog().enterLabel, "ok") }},
+		{name: "send", keys: "enter", scopes: inField, help: "send the message or run the command", do: (*model).submit,
+			hint: hintIf((*model).hasTyped, "send")},
+		{name: "new-line", keys: "ctrl+j alt+enter shift+enter", scopes: inField, help: "insert a new line",
+			hint:    staticHint("new line"),
+			enabled: (*model).hasTyped, do: func(m *model) { m.draft().Insert("\n") }},
+		{name: "send-later", keys: "alt+e", scopes: inField, help: "schedule the message", do: (*model).sendLater,
+			hint: hintIf((*model).hasTyped, "later")},
+		{name: "send-file-later", keys: "alt+e", scopes: inDialog, help: "schedule the file whose path you typed",
+			do: (*model).sendFileLater, enabled: (*model).asksForFile, hint: staticHint("later")},
+		{name: "text-new-line", keys: "ctrl+j alt+enter shift+enter", scopes: inDialog,
 			help: "insert a new line in a scheduled message",
-			hint: says("new line"), when: (*model).editsLines, do: func(m *model) { m.dialog().insert("\n") }},
-		{name: "text-up", keys: "up", where: inDialog, help: "move up in a scheduled message",
-			when: (*model).editsLines,
-			do:   func(m *model) { m.moveInDialog(-1) }},
-		{name: "text-down", keys: "down", where: inDialog, help: "move down in a scheduled message",
-			when: (*model).editsLines,
-			do:   func(m *model) { m.moveInDialog(1) }},
-		{name: "complete", keys: "tab", where: whileTyped, help: "complete @name, #room, :emoji or commands",
-			when: (*model).canComplete, do: func(m *model) { m.completion.next() },
-			hint: saysIf(func(m *model) bool { return m.dialog() != nil }, "complete")},
-		{name: "choice-down", keys: "down ctrl+n tab", where: inDialog, help: "select the next item",
-			hint: says("choose"), pair: "choice-up",
-			when: (*model).hasItems, do: func(m *model) { m.dialog().move(1) }},
-		{name: "choice-up", keys: "up ctrl+p shift+tab", where: inDialog, help: "select the previous item",
+			hint: staticHint("new line"), enabled: (*model).editsLines, do: func(m *model) { m.dialog().insert("\n") }},
+		{name: "text-up", keys: "up", scopes: inDialog, help: "move up in a scheduled message",
+			enabled: (*model).editsLines,
+			do:      func(m *model) { m.moveInDialog(-1) }},
+		{name: "text-down", keys: "down", scopes: inDialog, help: "move down in a scheduled message",
+			enabled: (*model).editsLines,
+			do:      func(m *model) { m.moveInDialog(1) }},
+		{name: "complete", keys: "tab", scopes: inTextInput, help: "complete @name, #room, :emoji or commands",
+			enabled: (*model).canComplete, do: func(m *model) { m.completion.next() },
+			hint: hintIf(func(m *model) bool { return m.dialog() != nil }, "complete")},
+		{name: "choice-down", keys: "down ctrl+n tab", scopes: inDialog, help: "select the next item",
+			hint: staticHint("choose"), pairedWith: "choice-up",
+			enabled: (*model).hasItems, do: func(m *model) { m.dialog().move(1) }},
+		{name: "choice-up", keys: "up ctrl+p shift+tab", scopes: inDialog, help: "select the previous item",
 			do: func(m *model) { m.dialog().move(-1) }},
-		{name: "recall", keys: "ctrl+p ctrl+up", where: inField, help: "recall earlier input",
+		{name: "recall", keys: "ctrl+p ctrl+up", scopes: inField, help: "recall earlier input",
 			do: func(m *model) { m.draft().recall(1) }},
-		{name: "recall-next", keys: "ctrl+n ctrl+down", where: inField, help: "recall later input",
-			when: func(m *model) bool { return m.draft().recalled() > 0 }, do: func(m *model) { m.draft().recall(-1) }},
-		{name: "back", keys: "esc", where: inPanes | inDialog, help: "close a list, the output, a quote or the thread",
+		{name: "recall-next", keys: "ctrl+n ctrl+down", scopes: inField, help: "recall later input",
+			enabled: func(m *model) bool { return m.draft().recalled() > 0 }, do: func(m *model) { m.draft().recall(-1) }},
+		{name: "back", keys: "esc", scopes: inPanes | inDialog, help: "close a list, the output, a quote or the thread",
 			do: (*model).back, hint: (*model).backHint},
-		{name: "close-help", keys: "q", where: inHelp, help: "close this help", do: func(m *model) {
+		{name: "close-help", keys: "q", scopes: inHelp, help: "close this help", do: func(m *model) {
 			m.output = output{}
 		}},
-		{name: "up", keys: "up", where: inField, help: "move up a line, then select a message", do: (*model).upInField,
-			hint: saysIf(func(m *model) bool { return !m.hasTyped() }, "select")},
-		{name: "down", keys: "down", where: inField, help: "move down a line", do: func(m *model) { m.moveInDraft(1) }},
-		{name: "stop", keys: "ctrl+c", where: inPanes | inDialog, help: "stop a transfer, or clear the field",
+		{name: "up", keys: "up", scopes: inField, help: "move up a line, then select a message", do: (*model).upInField,
+			hint: hintIf(func(m *model) bool { return !m.hasTyped() }, "select")},
+		{name: "down", keys: "down", scopes: inField, help: "move down a line", do: func(m *model) { m.moveInDraft(1) }},
+		{name: "stop", keys: "ctrl+c", scopes: inPanes | inDialog, help: "stop a transfer, or clear the field",
 			do:   (*model).stop,
-			hint: saysIf(func(m *model) bool { return m.state.Transfer && m.dialog() == nil }, "stop")},
-		{name: "leave-if-empty", keys: "ctrl+d", where: inField, help: "quit if the field is empty",
-			when: func(m *model) bool { return !m.hasTyped() }, do: (*model).leave},
+			hint: hintIf(func(m *model) bool { return m.state.Transfer && m.dialog() == nil }, "stop")},
+		{name: "leave-if-empty", keys: "ctrl+d", scopes: inField, help: "quit if the field is empty",
+			enabled: func(m *model) bool { return !m.hasTyped() }, do: (*model).leave},
 
-		{name: "unsent", keys: "alt+w", where: inPanes, help: "show drafts, or withdraw pending messages",
-			do: (*model).showUnsent, hint: saysIf(func(m *model) bool {
+		{name: "unsent", keys: "alt+w", scopes: inPanes, help: "show drafts, or withdraw pending messages",
+			do: (*model).showUnsent, hint: hintIf(func(m *model) bool {
 				return m.state.Trouble != "" && m.pending() > 0
 			}, "not sent")},
-		{name: "next-hit", keys: "alt+n f3", where: inPanes, help: "go to the next search or list result",
-			pair: "previous-hit",
-			hint: saysIf((*model).isAtHit, "hits"), when: (*model).hasHits, do: func(m *model) {
+		{name: "next-hit", keys: "alt+n f3", scopes: inPanes, help: "go to the next search or list result",
+			pairedWith: "previous-hit",
+			hint:       hintIf((*model).isAtHit, "hits"), enabled: (*model).hasHits, do: func(m *model) {
 				m.stepThroughHits(1)
 			}},
-		{name: "previous-hit", keys: "alt+p shift+f3", where: inPanes, help: "go to the previous result",
-			when: (*model).hasHits, do: func(m *model) { m.stepThroughHits(-1) }},
+		{name: "previous-hit", keys: "alt+p shift+f3", scopes: inPanes, help: "go to the previous result",
+			enabled: (*model).hasHits, do: func(m *model) { m.stepThroughHits(-1) }},
 
-		{name: "select-up", keys: "up", where: onMessage, help: "select the previous message", do: func(m *model) {
+		{name: "select-up", keys: "up", scopes: onMessage, help: "select the previous message", do: func(m *model) {
 			m.active.moveSelection(-1)
 		}},
-		{name: "select-down", keys: "down", where: onMessage, help: "select the next message", do: func(m *model) {
+		{name: "select-down", keys: "down", scopes: onMessage, help: "select the next message", do: func(m *model) {
 			m.active.moveSelection(1)
 		}},
-		{name: "thread", keys: "enter", where: onMessage, help: "open its thread", hint: says("thread"),
-			when: func(m *model) bool { return selected(isWritten)(m) && m.active.root == 0 },
-			do:   onSelected((*model).replyInThread)},
-		{name: "open", keys: "ctrl+o", where: onMessage, help: "open its link or file", hint: says("open"),
-			when: selected(hasLinksOrFiles), do: onSelected((*model).openLinkOrFile)},
-		{name: "copy-link", keys: "ctrl+u", where: onMessage, help: "copy its link", hint: says("copy link"),
-			when: selected(hasLinks), do: onSelected((*model).copyLinkOf)},
-		{name: "save-files", keys: "ctrl+s", where: onMessage, help: "save its files in the current folder",
-			hint: says("save"),
-			when: (*model).showsFiles, do: (*model).saveShownFiles},
-		{name: "reply", keys: "ctrl+r", where: onMessage, help: "reply with a quote", hint: says("reply"),
-			when: selected(hasText), do: onSelected((*model).replyWithQuote)},
-		{name: "react", keys: "+", where: onMessage, help: "add or remove a reaction", hint: says("react"),
-			when: selected(hasText), do: onSelected((*model).askForReaction)},
-		{name: "edit", keys: "ctrl+e", where: onMessage, help: "edit it", hint: says("edit"),
-			when: selected(hasOwnText), do: onSelected((*model).edit)},
-		{name: "take-back", keys: "ctrl+d delete", where: onMessage, help: "delete it", hint: says("delete"),
-			when: selected(hasOwnText), do: onSelected((*model).takeBack)},
-		{name: "copy", keys: "ctrl+y", where: onMessage, help: "copy its text", hint: says("copy"),
-			when: selected(hasText), do: onSelected((*model).copyText)},
-		{name: "pin", keys: "ctrl+p", where: onMessage, help: "pin or unpin it", hint: says("pin"),
-			when: selected(hasText), do: onSelected((*model).togglePin)},
-		{name: "save-for-later", keys: "alt+b", where: onMessage, help: "save or unsave it",
-			when: selected(hasText), do: onSelected((*model).toggleSaved)},
-		{name: "remind", keys: "alt+r", where: onMessage, help: "set, complete or snooze a reminder",
-			hint: says("remind"), when: selected(hasText), do: onSelected((*model).remindOf)},
-		{name: "mark-unread", keys: "alt+m", where: onMessage, help: "mark it as unread",
-			when: selected(hasText), do: onSelected((*model).markUnread)},
+		{name: "thread", keys: "enter", scopes: onMessage, help: "open its thread", hint: staticHint("thread"),
+			enabled: func(m *model) bool { return whenSelected(isUserMessage)(m) && m.active.root == 0 },
+			do:      onSelected((*model).replyInThread)},
+		{name: "open", keys: "ctrl+o", scopes: onMessage, help: "open its link or file", hint: staticHint("open"),
+			enabled: whenSelected(hasLinksOrFiles), do: onSelected((*model).openLinkOrFile)},
+		{name: "copy-link", keys: "ctrl+u", scopes: onMessage, help: "copy its link", hint: staticHint("copy link"),
+			enabled: whenSelected(hasLinks), do: onSelected((*model).copyLinkOf)},
+		{name: "save-files", keys: "ctrl+s", scopes: onMessage, help: "save its files in the current folder",
+			hint:    staticHint("save"),
+			enabled: (*model).showsFiles, do: (*model).saveShownFiles},
+		{name: "reply", keys: "ctrl+r", scopes: onMessage, help: "reply with a quote", hint: staticHint("reply"),
+			enabled: whenSelected(hasText), do: onSelected((*model).replyWithQuote)},
+		{name: "react", keys: "+", scopes: onMessage, help: "add or remove a reaction", hint: staticHint("react"),
+			enabled: whenSelected(hasText), do: onSelected((*model).askForReaction)},
+		{name: "edit", keys: "ctrl+e", scopes: onMessage, help: "edit it", hint: staticHint("edit"),
+			enabled: whenSelected(hasOwnText), do: onSelected((*model).edit)},
+		{name: "take-back", keys: "ctrl+d delete", scopes: onMessage, help: "delete it", hint: staticHint("delete"),
+			enabled: whenSelected(hasOwnText), do: onSelected((*model).confirmDelete)},
+		{name: "copy", keys: "ctrl+y", scopes: onMessage, help: "copy its text", hint: staticHint("copy"),
+			enabled: whenSelected(hasText), do: onSelected((*model).copyText)},
+		{name: "pin", keys: "ctrl+p", scopes: onMessage, help: "pin or unpin it", hint: staticHint("pin"),
+			enabled: whenSelected(hasText), do: onSelected((*model).togglePin)},
+		{name: "save-for-later", keys: "alt+b", scopes: onMessage, help: "save or unsave it",
+			enabled: whenSelected(hasText), do: onSelected((*model).toggleSaved)},
+		{name: "remind", keys: "alt+r", scopes: onMessage, help: "set, complete or snooze a reminder",
+			hint: staticHint("remind"), enabled: whenSelected(hasText), do: onSelected((*model).remindOf)},
+		{name: "mark-unread", keys: "alt+m", scopes: onMessage, help: "mark it as unread",
+			enabled: whenSelected(hasText), do: onSelected((*model).markUnread)},
 
-		{name: "go-to", keys: "ctrl+k", where: inPanes, help: "go to a conversation, a person or a room",
-			hint: says("go to"),
+		{name: "go-to", keys: "ctrl+k", scopes: inPanes, help: "go to a conversation, a person or a room",
+			hint: staticHint("go to"),
 			do:   (*model).askWhereTo},
-		{name: "next-unread", keys: "ctrl+n", where: inPanes, help: "go to the next unread conversation or thread",
-			hint: says("unread"),
+		{name: "next-unread", keys: "ctrl+n", scopes: inPanes, help: "go to the next unread conversation or thread",
+			hint: staticHint("unread"),
 			do:   (*model).openNextUnread},
-		{name: "other-pane", keys: "shift+tab tab", where: inPanes, help: "switch between conversation and thread",
-			hint: says("other pane"), when: func(m *model) bool { return m.thread != nil }, do: (*model).switchPane},
-		{name: "search", keys: "ctrl+f", where: inPanes, help: "search", hint: says("search"),
+		{name: "other-pane", keys: "shift+tab tab", scopes: inPanes, help: "switch between conversation and thread",
+			hint: staticHint("other pane"), enabled: func(m *model) bool { return m.thread != nil }, do: (*model).switchPane},
+		{name: "search", keys: "ctrl+f", scopes: inPanes, help: "search", hint: staticHint("search"),
 			do: (*model).askForSearch},
-		{name: "mentions", keys: "ctrl+g", where: inPanes, help: "show your mentions", hint: says("mentions"),
+		{name: "mentions", keys: "ctrl+g", scopes: inPanes, help: "show your mentions", hint: staticHint("mentions"),
 			do: (*model).showMentions},
-		{name: "threads", keys: "ctrl+t", where: inPanes, help: "show followed threads", hint: says("threads"),
+		{name: "threads", keys: "ctrl+t", scopes: inPanes, help: "show followed threads", hint: staticHint("threads"),
 			do: (*model).showThreads},
-		{name: "saved", keys: "alt+v", where: inPanes, help: "show saved messages", do: (*model).showSaved},
-		{name: "later", keys: "alt+a", where: inPanes, help: "show scheduled messages and reminders",
+		{name: "saved", keys: "alt+v", scopes: inPanes, help: "show saved messages", do: (*model).showSaved},
+		{name: "later", keys: "alt+a", scopes: inPanes, help: "show scheduled messages and reminders",
 			do: (*model).showLater},
-		{name: "star", keys: "alt+s", where: inPanes, help: "star or unstar the conversation",
-			when: (*model).isMember, do: (*model).toggleStar},
-		{name: "collapse", keys: "alt+z", where: inPanes, help: "collapse or expand the sidebar section",
-			when: (*model).isMember, do: (*model).toggleOpenSection},
-		{name: "close", keys: "alt+x", where: inPanes, help: "close or reopen the DM or group DM",
-			when: (*model).isMember, do: (*model).toggleClosed},
-		{name: "send-file", keys: "ctrl+o", where: inPanes, help: "send a file", hint: says("file"),
-			when: func(m *model) bool { return m.main.in.Name != "" }, do: (*model).askForFile},
-		{name: "editor", keys: "ctrl+x", where: inPanes, help: "write in $EDITOR", hint: says("editor"),
+		{name: "star", keys: "alt+s", scopes: inPanes, help: "star or unstar the conversation",
+			enabled: (*model).isMember, do: (*model).toggleStar},
+		{name: "collapse", keys: "alt+z", scopes: inPanes, help: "collapse or expand the sidebar section",
+			enabled: (*model).isMember, do: (*model).toggleOpenSection},
+		{name: "close", keys: "alt+x", scopes: inPanes, help: "close or reopen the DM or group DM",
+			enabled: (*model).isMember, do: (*model).toggleClosed},
+		{name: "send-file", keys: "ctrl+o", scopes: inPanes, help: "send a file", hint: staticHint("file"),
+			enabled: func(m *model) bool { return m.main.in.Name != "" }, do: (*model).askForFile},
+		{name: "editor", keys: "ctrl+x", scopes: inPanes, help: "write in $EDITOR", hint: staticHint("editor"),
 			do: (*model).openEditor},
-		{name: "links", keys: "alt+u", where: inPanes, help: "open or copy a link on the screen",
+		{name: "links", keys: "alt+u", scopes: inPanes, help: "open or copy a link on the screen",
 			do: (*model).showLinks},
-		{name: "hide-list", keys: "alt+l", where: inPanes, help: "hide or show the sidebar",
+		{name: "hide-list", keys: "alt+l", scopes: inPanes, help: "hide or show the sidebar",
 			do: func(m *model) { m.listHidden = !m.listHidden }},
-		{name: "previous", keys: "alt+o ctrl+^ ctrl+6", where: inPanes, help: "return to the previous conversation",
+		{name: "previous", keys: "alt+o ctrl+^ ctrl+6", scopes: inPanes, help: "return to the previous conversation",
 			do: (*model).openPrevious},
-		{name: "conversation-up", keys: "alt+up", where: inPanes, help: "open the conversation above",
+		{name: "conversation-up", keys: "alt+up", scopes: inPanes, help: "open the conversation above",
 			do: func(m *model) { m.openNeighbour(-1) }},
-		{name: "conversation-down", keys: "alt+down", where: inPanes, help: "open the conversation below",
+		{name: "conversation-down", keys: "alt+down", scopes: inPanes, help: "open the conversation below",
 			do: func(m *model) { m.openNeighbour(1) }},
-		{name: "page-up", keys: "pgup", where: inPanes | inDialog, help: "scroll up",
+		{name: "page-up", keys: "pgup", scopes: inPanes | inDialog, help: "scroll up",
 			do: func(m *model) { m.turnPage(-1) }},
-		{name: "page-down", keys: "pgdown", where: inPanes | inDialog, help: "scroll down",
+		{name: "page-down", keys: "pgdown", scopes: inPanes | inDialog, help: "scroll down",
 			do: func(m *model) { m.turnPage(1) }},
-		{name: "end", keys: "end", where: inPanes, help: "skip to the newest message, from the end of the field",
-			when: (*model).isAtEndOfField, do: func(m *model) { m.active.toEnd() }},
-		{name: "newest", keys: "ctrl+end", where: inPanes, help: "skip to the newest message",
+		{name: "end", keys: "end", scopes: inPanes, help: "skip to the newest message, from the end of the field",
+			enabled: (*model).isAtEndOfField, do: func(m *model) { m.active.toEnd() }},
+		{name: "newest", keys: "ctrl+end", scopes: inPanes, help: "skip to the newest message",
 			do: func(m *model) { m.active.toEnd() }},
 
-		{name: "help", keys: "f1", where: everywhere, help: "show this help", hint: says("help"),
+		{name: "help", keys: "f1", scopes: everywhere, help: "show this help", hint: staticHint("help"),
 			do: (*model).showHelp},
-		{name: "leave", keys: "ctrl+q", where: everywhere, help: "quit without signing out", do: (*model).leave,
-			hint: saysIf(func(m *model) bool { return m.scope()&inField != 0 && m.width >= onePaneBelow }, "quit")},
-		{name: "suspend", keys: "ctrl+z", where: everywhere, help: "suspend",
-			do: func(m *model) { m.cmds = append(m.cmds, tea.Exec(suspension{}, nil)) }},
-		{name: "redraw", keys: "ctrl+l", where: everywhere, help: "redraw the screen",
+		{name: "leave", keys: "ctrl+q", scopes: everywhere, help: "quit without signing out", do: (*model).leave,
+			hint: hintIf(func(m *model) bool { return m.scope()&inField != 0 && m.width >= twoPaneMinWidth }, "quit")},
+		{name: "suspend", keys: "ctrl+z", scopes: everywhere, help: "suspend",
+			do: func(m *model) { m.cmds = append(m.cmds, tea.Exec(suspendCommand{}, nil)) }},
+		{name: "redraw", keys: "ctrl+l", scopes: everywhere, help: "redraw the screen",
 			do: func(m *model) { m.cmds = append(m.cmds, tea.ClearScreen) }},
 
-		editing("left", "left ctrl+b", "a character left"),
-		editing("right", "right", "a character right"),
-		editing("word-left", "alt+b ctrl+left alt+left", "a word left"),
-		editing("word-right", "alt+f ctrl+right alt+right", "a word right"),
-		editing("line-start", "ctrl+a home", "to the start"),
-		editing("line-end", "ctrl+e end", "to the end"),
-		editing("erase", "backspace shift+backspace ctrl+h", "delete the previous character"),
-		editing("delete", "delete ctrl+d", "delete the next character"),
-		editing("cut-to-space", "ctrl+w", "cut back to a space"),
-		editing("cut-word", "alt+backspace ctrl+backspace", "cut a word"),
-		editing("cut-next-word", "alt+d", "cut the next word"),
-		editing("cut-to-start", "ctrl+u", "cut back to the start"),
-		editing("put-back", "ctrl+y", "paste the last text cut or cleared"),
-		editing("undo", "ctrl+_ ctrl+/ ctrl+shift+-", "undo"),
+		editAction("left", "left ctrl+b", "a character left"),
+		editAction("right", "right", "a character right"),
+		editAction("word-left", "alt+b ctrl+left alt+left", "a word left"),
+		editAction("word-right", "alt+f ctrl+right alt+right", "a word right"),
+		editAction("line-start", "ctrl+a home", "to the start"),
+		editAction("line-end", "ctrl+e end", "to the end"),
+		editAction("erase", "backspace shift+backspace ctrl+h", "delete the previous character"),
+		editAction("delete", "delete ctrl+d", "delete the next character"),
+		editAction("cut-to-space", "ctrl+w", "cut back to a space"),
+		editAction("cut-word", "alt+backspace ctrl+backspace", "cut a word"),
+		editAction("cut-next-word", "alt+d", "cut the next word"),
+		editAction("cut-to-start", "ctrl+u", "cut back to the start"),
+		editAction("put-back", "ctrl+y", "paste the last text cut or cleared"),
+		editAction("undo", "ctrl+_ ctrl+/ ctrl+shift+-", "undo"),
 	}
 }
 
 // editAction returns the action for the editor.Field operation with the given name.
-func editing(name, keys, help string) action {
-	return action{name: name, keys: keys, where: whileTyped, help: help, do: func(m *model) { m.editField(name) }}
+func editAction(name, keys, help string) action {
+	return action{name: name, keys: keys, scopes: inTextInput, help: help, do: func(m *model) { m.editField(name) }}
 }
 
-func says(word string) func(*model) string { return func(*model) string { return word } }
+func staticHint(word string) func(*model) string { return func(*model) string { return word } }
 
-func saysIf(holds func(*model) bool, word string) func(*model) string {
+func hintIf(holds func(*model) bool, word string) func(*model) string {
 	return func(m *model) string {
 		if holds(m) {
 			return word
@@ -234,7 +234,7 @@ func saysIf(holds func(*model) bool, word string) func(*model) string {
 }
 
 // whenSelected turns a predicate on a message into a condition on the selected message.
-func selected(fits func(*event.Event) bool) func(*model) bool {
+func whenSelected(fits func(*event.Event) bool) func(*model) bool {
 	return func(m *model) bool { return m.selection() != nil && fits(m.selection()) }
 }
 
@@ -242,10 +242,10 @@ func onSelected(do func(*model, event.Event)) func(*model) {
 	return func(m *model) { do(m, *m.selection()) }
 }
 
-func isWritten(e *event.Event) bool  { return !e.Notice }
-func hasText(e *event.Event) bool    { return isWritten(e) && !e.Unsent() }
-func hasOwnText(e *event.Event) bool { return hasText(e) && e.Own() }
-func hasFiles(e *event.Event) bool   { return len(e.Files) > 0 }
+func isUserMessage(e *event.Event) bool { return !e.Notice }
+func hasText(e *event.Event) bool       { return isUserMessage(e) && !e.Unsent() }
+func hasOwnText(e *event.Event) bool    { return hasText(e) && e.Own() }
+func hasFiles(e *event.Event) bool      { return len(e.Files) > 0 }
 
 func (m *model) hasTyped() bool { return m.draft().Text() != "" }
 func (m *model) hasItems() bool { return len(m.dialog().items) > 0 }
@@ -272,7 +272,7 @@ func (m *model) back() {
 		m.output = output{}
 	case m.active.selected != 0:
 		m.active.selected = 0
-	case m.draft().about != nil:
+	case m.draft().target != nil:
 		m.draft().cancel()
 	case m.thread != nil:
 		m.closeThread()
@@ -285,7 +285,7 @@ func (m *model) backHint() string {
 		return "cancel"
 	case m.active.selected != 0:
 		return "back"
-	case m.draft().about != nil:
+	case m.draft().target != nil:
 		return "cancel"
 	case m.thread != nil:
 		return "close"
@@ -305,7 +305,7 @@ func (m *model) stop() {
 		m.draft().Clear()
 	default:
 		// Don't quit, because the key may have been intended for a transfer that just finished.
-		m.brief(m.keys.spelled("leave") + " quits.")
+		m.flash(m.keys.keyName("leave") + " quits.")
 	}
 }
 
@@ -322,7 +322,7 @@ func (m *model) upInField() {
 
 func (m *model) openPrevious() {
 	if len(m.recent) < 2 {
-		m.brief("No previous conversation.")
+		m.flash("No previous conversation.")
 		return
 	}
 	m.open(m.recent[1].in)

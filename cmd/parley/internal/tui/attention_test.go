@@ -34,7 +34,7 @@ func TestAttentionCases(t *testing.T) {
 		a := &app.App{Stdout: io.Discard, Getenv: func(string) string { return "" }}
 		device := &profile.Device{UID: w.Ada.UID, Account: w.Ada.Name}
 		s := &cluster.Session{App: a, Profile: &profile.Profile{Device: device}, Link: deviceLink{Device: w.Ada}}
-		b := withoutDisk{servers{Screen: &linemode.Screen{Session: s}, ctx: t.Context()}}
+		b := withoutDisk{clusterBackend{Screen: &linemode.Screen{Session: s}, ctx: t.Context()}}
 		screen := &team{TB: t, m: newModel(b, w.Ada.Name, "", noon)}
 		return watcher{screen.start(60, 24), w, b}
 	}
@@ -54,7 +54,7 @@ func (deviceLink) Status(context.Context) []client.ServerStatus {
 
 type noLink struct{ app.Link }
 
-type withoutDisk struct{ servers }
+type withoutDisk struct{ clusterBackend }
 
 func (withoutDisk) save([]profile.SavedPlace) error { return nil }
 
@@ -94,10 +94,10 @@ func (w watcher) Hear(seq uint64, changed bool) {
 	w.tell(news)
 }
 
-func (w watcher) Open() { w.tell(answer(func() { w.m.open(w.in()) })) }
+func (w watcher) Open() { w.tell(asyncResult(func() { w.m.open(w.in()) })) }
 
 func (w watcher) OpenThread() {
-	w.tell(answer(func() { w.m.openMessage(w.message(w.world.Root), true) }))
+	w.tell(asyncResult(func() { w.m.openMessage(w.message(w.world.Root), true) }))
 }
 
 // MarkUnread does what the shell would for /mark unread.
@@ -119,7 +119,7 @@ func (w watcher) Sign() attentiontest.Sign {
 	s := w.in().sign
 	return attentiontest.Sign{Unread: s.Unread, Mentions: s.Mentions, Threads: s.Threads,
 		Personal: s.Personal, Added: s.Added,
-		Starred: s.Starred, Unlisted: !slices.Contains(w.m.shown(), w.in())}
+		Starred: s.Starred, Unlisted: !slices.Contains(w.m.sidebarConversations(), w.in())}
 }
 
 func (w *team) walkAway() { w.tell(tick(w.m.now.Add(attention.PresentFor + time.Second))) }

@@ -30,9 +30,9 @@ type backend interface {
 
 	// These methods block on a server or the disk, so the model calls them only asynchronously, through ask or do.
 	Complete(conversation, line string) []string
-	overview(stale) (overview, error)
+	overview(staleParts) (overview, error)
 	summary(name string) (chat.Summary, error)
-	directory() ([]listed, error)
+	directory() ([]directoryEntry, error)
 	page(replica.History) (cluster.Page, error)
 	list(replica.ListKind) ([]event.Event, error)
 	search(text string, before uint64) (Found, error)
@@ -74,9 +74,9 @@ type Found struct {
 }
 
 // clusterBackend is the production implementation of backend.
-type servers struct {
+type clusterBackend struct {
 	*linemode.Screen
-	*placeFile
+	*placeStore
 	ctx  context.Context
 	jobs Jobs
 }
@@ -87,11 +87,11 @@ type overview struct {
 	rules         cluster.NotifyRules // set if stale.choices
 	choices       attention.Choices   // set if stale.choices
 	scheduled     []chat.Scheduled    // set if stale.choices
-	noScheduled   error               // the servers are too old to support scheduling
+	scheduledErr  error               // the servers are too old to support scheduling
 	threads       []event.Event       // roots of unread threads; set if stale.threads
 }
 
-func (b servers) overview(due stale) (o overview, _ error) {
+func (b clusterBackend) overview(due staleParts) (o overview, _ error) {
 	s := b.Session
 	var parts []func() (err error)
 	add := func(part func() (err error)) { parts = append(parts, part) }
@@ -112,7 +112,7 @@ func (b servers) overview(due stale) (o overview, _ error) {
 		})
 		add(func() (err error) {
 			if o.scheduled, err = s.Scheduled(b.ctx); problem.HasCode(err, string(replica.OlderServer)) {
-				o.noScheduled = err
+				o.scheduledErr = err
 				return nil
 			}
 			return err
@@ -126,7 +126,7 @@ func (b servers) overview(due stale) (o overview, _ error) {
 	return o, err
 }
 
-func (b servers) conversations(due stale) (list []chat.Summary, _ error) {
+func (b clusterBackend) conversations(due staleParts) (list []chat.Summary, _ error) {
 	if due.all {
 		return b.Session.Conversations(b.ctx)
 	}
@@ -140,7 +140,7 @@ func (b servers) conversations(due stale) (list []chat.Summary, _ error) {
 	return list, nil
 }
 
-func (b servers) facts(checks []attention.MentionCheck, gaps []attention.Gap) (f facts, err error) {
+func (b clusterBackend) facts(checks []attention.MentionCheck, gaps []attention.Gap) (f facts, err error) {
 	if f.mentions, err = b.Session.MentionsFor(b.ctx, checks); err != nil {
 		return f, err
 	}
@@ -148,15 +148,15 @@ func (b servers) facts(checks []attention.MentionCheck, gaps []attention.Gap) (f
 	return f, err
 }
 
-func (b servers) message(id event.MessageID) (event.Event, error) {
+func (b clusterBackend) message(id event.MessageID) (event.Event, error) {
 	return b.Session.Message(b.ctx, id)
 }
 
-func (b servers) savedMessages() ([]event.Event, error) {
-	return b.Session.SavedMessages(b.ctx, mostHits)
+func (b clusterBackend) savedMessages() ([]event.Event, error) {
+	return b.Session.SavedMessages(b.ctx, maxHits)
 }
 
-func (b servers) people(names []string) ([]chat.Person, error) {
+func (b clusterBackend) people(names []string) ([]chat.Person, error) {
 	reply, err := b.Session.Link.Ask(b.ctx, replica.ListPeople{Only: strings.Join(names, ",")}, true)
 	if reply.People == nil {
 		return nil, err
@@ -164,27 +164,29 @@ func (b servers) people(names []string) ([]chat.Person, error) {
 	return reply.People.List, nil
 }
 
-func (b servers) choose(c chat.SetChoice) error {
+func (b clusterBackend) choose(c chat.SetChoice) error {
 	_, err := b.Session.Link.Do(b.ctx, c)
 	return err
 }
 
-func (b servers) changeSidebar(c chat.ChangeSidebar) error {
+func (b clusterBackend) changeSidebar(c chat.ChangeSidebar) error {
 	_, err := b.Session.Decide(b.ctx, c, problem.Details{})
 	return err
 }
 
-func (b servers) summary(name string) (chat.Summary, error) { return b.Session.Summary(b.ctx, name) }
+func (b clusterBackend) summary(name string) (chat.Summary, error) {
+	return b.Session.Summary(b.ctx, name)
+}
 
 // directoryEntry is a room and its topic, or an account and its display name.
-type listed struct{ name, about string }
+type directoryEntry struct{ name, about string }
 
-func (b servers) directory() (list []listed, _ error) {
+func (b clusterBackend) directory() (list []directoryEntry, _ error) {
 	rooms, err := b.Session.AllPages(b.ctx, func(last chat.Summary) replica.Query {
 		return replica.ListRooms{After: last.Name}
 	})
 	for _, room := range rooms {
-		list = append(list, listed{room.FullName(), room.Topic})
+		list = append(list, directoryEntry{room.FullName(), room.Topic})
 	}
 	for q := (replica.ListPeople{}); ; {
 		reply, failed := b.Session.Ask(b.ctx, q)
@@ -192,7 +194,7 @@ func (b servers) directory() (list []listed, _ error) {
 			return list, cmp.Or(err, failed)
 		}
 		for _, p := range reply.People.List {
-			list = append(list, listed{p.Name, p.DisplayName})
+			list = append(list, directoryEntry{p.Name, p.DisplayName})
 			q.After = p.Name
 		}
 		if !reply.People.More {
@@ -201,43 +203,45 @@ func (b servers) directory() (list []listed, _ error) {
 	}
 }
 
-func (b servers) page(q replica.History) (cluster.Page, error) { return b.Session.Page(b.ctx, q) }
+func (b clusterBackend) page(q replica.History) (cluster.Page, error) {
+	return b.Session.Page(b.ctx, q)
+}
 
 // maxHits is the maximum number of messages that a search or list fetches at a time.
-const mostHits = 100
+const maxHits = 100
 
-func (b servers) list(kind replica.ListKind) ([]event.Event, error) {
-	return b.Session.ListMessages(b.ctx, replica.ListMessages{Kind: kind}, mostHits, nil)
+func (b clusterBackend) list(kind replica.ListKind) ([]event.Event, error) {
+	return b.Session.ListMessages(b.ctx, replica.ListMessages{Kind: kind}, maxHits, nil)
 }
 
-func (b servers) search(text string, before uint64) (Found, error) {
-	return b.jobs.Search(b.ctx, b.Session, text, before, mostHits)
+func (b clusterBackend) search(text string, before uint64) (Found, error) {
+	return b.jobs.Search(b.ctx, b.Session, text, before, maxHits)
 }
 
-func (b servers) mentionNotes(to, body string) []string {
+func (b clusterBackend) mentionNotes(to, body string) []string {
 	return b.Session.MentionNotes(b.ctx, to, body)
 }
 
-func (b servers) revise(in string, seq uint64, body string) error {
+func (b clusterBackend) revise(in string, seq uint64, body string) error {
 	_, err := b.jobs.Revise(in, seq, body)(b.ctx, b.Session)
 	return err
 }
 
-func (b servers) react(in string, seq uint64, emoji string, remove bool) error {
+func (b clusterBackend) react(in string, seq uint64, emoji string, remove bool) error {
 	_, err := b.jobs.React(in, seq, emoji, remove)(b.ctx, b.Session)
 	return err
 }
 
-func (b servers) customEmoji() ([]chat.CustomEmoji, error) {
+func (b clusterBackend) customEmoji() ([]chat.CustomEmoji, error) {
 	all, err := b.Session.CustomEmoji(b.ctx)
 	return all.List, err
 }
 
-func (b servers) markShown(batch attention.Batch) ([]attention.Stop, error) {
+func (b clusterBackend) markShown(batch attention.Batch) ([]attention.Stop, error) {
 	return b.Session.MarkShown(b.ctx, batch)
 }
 
-func (b servers) typing(q replica.Typing) error {
+func (b clusterBackend) typing(q replica.Typing) error {
 	ctx, cancel := context.WithTimeout(b.ctx, replica.TypingEvery)
 	defer cancel()
 	_, err := b.Session.Link.Ask(ctx, q, true)

@@ -14,8 +14,8 @@ func (m *model) command(line string) {
 	m.output = output{}
 	c := linemode.Command{Place: m.active.forShell(), Line: line}
 	word, _ := linemode.CutWord(line[1:])
-	if d := m.draft(); (word == "upload" || word == "schedule") && d.about != nil && !d.editing {
-		c.ReplyTo = d.about.Seq
+	if d := m.draft(); (word == "upload" || word == "schedule") && d.target != nil && !d.editing {
+		c.ReplyTo = d.target.Seq
 		d.cancel()
 	}
 	m.backend.Do(c)
@@ -65,7 +65,7 @@ func (m *model) askTextOrCommand(p *pane, d *draft) {
 		return
 	}
 	// As with a dropped file, pressing Enter again or continuing to type sends it as text.
-	m.push(&dialog{kind: choice, title: "These lines start with /" +
+	m.push(&dialog{kind: listDialog, title: "These lines start with /" +
 		verb, height: 2, typingAccepts: true, items: []item{
 		{left: "send them as a message to " + p.in.label, choose: send},
 		{left: "run the command", choose: func() { m.typedCommand(d) }},

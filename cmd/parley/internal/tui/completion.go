@@ -13,12 +13,12 @@ import (
 type completion struct {
 	field *editor.Field
 	// line is the field's text up to the cursor. The remaining fields are reset when it changes.
-	line    string
-	begin   int // offset of the word in line
-	words   []string
-	taken   int // number of times Tab has inserted a candidate
-	asked   bool
-	pressed bool // Tab was pressed, possibly before words arrived
+	line       string
+	begin      int // offset of the word in line
+	words      []string
+	tabCount   int // number of times Tab has inserted a candidate
+	requested  bool
+	tabPressed bool // Tab was pressed, possibly before words arrived
 }
 
 // completing returns the focused field, or nil, and the verb to prepend to its text for line mode's completer.
@@ -46,18 +46,18 @@ func (m *model) suggest() {
 	}
 	word := line[c.begin:]
 	marked := strings.IndexAny(word, `@#＃\/`) == 0 || strings.Contains(word, "＠") || (len(word) > 2 && word[0] == ':')
-	if c.asked || (!marked && !c.pressed) {
+	if c.requested || (!marked && !c.tabPressed) {
 		return
 	}
-	c.asked = true
+	c.requested = true
 	if word == "@" || word == "＠" { // new accounts don't produce events
 		m.loadDirectory(func() {})
 	}
 	in := m.main.in.Name
 	ask(m, func() ([]string, error) { return m.backend.Complete(in, verb+line), nil }, func(words []string, _ error) {
-		if c.field == f && c.line == line && c.taken == 0 {
+		if c.field == f && c.line == line && c.tabCount == 0 {
 			c.words = words
-			if c.pressed {
+			if c.tabPressed {
 				c.next()
 			}
 		}
@@ -66,16 +66,16 @@ func (m *model) suggest() {
 
 // next handles Tab. It inserts the first candidate, and cycles through the others on later calls.
 func (c *completion) next() {
-	c.pressed = true
+	c.tabPressed = true
 	if len(c.words) == 0 {
 		return
 	}
-	word := c.words[c.taken%len(c.words)]
+	word := c.words[c.tabCount%len(c.words)]
 	if !strings.HasSuffix(word, "/") { // a directory path continues
 		word += " "
 	}
 	c.field.Replace(c.begin, word)
-	c.taken++
+	c.tabCount++
 	if len(c.words) > 1 {
 		c.line = c.field.Text()[:c.field.Pos()]
 	}
@@ -88,7 +88,7 @@ func (c *completion) view(groups cluster.UserGroups) string {
 	if len(c.words) == 0 {
 		return ""
 	}
-	first := max(0, c.taken-1) % len(c.words)
+	first := max(0, c.tabCount-1) % len(c.words)
 	var parts []string
 	for _, word := range c.words[first:min(len(c.words), first+most)] {
 		if picture := render.Emoji(word); strings.HasPrefix(word, ":") && picture != "" && picture != word {

@@ -25,48 +25,48 @@ import (
 // draft is the unsent input for a conversation or thread.
 type draft struct {
 	editor.Field
-	about   *event.Event // the message being quoted or, if editing, replaced
+	target  *event.Event // the message being quoted or, if editing, replaced
 	editing bool
-	before  string // the draft text saved during an edit
+	stashed string // the draft text saved during an edit
 
-	dropped []dropped // files whose paths were pasted
+	dropped []droppedFiles // files whose paths were pasted
 
-	entered []string // this session's input, newest first, without duplicates
+	inputHistory []string // this session's input, newest first, without duplicates
 }
 
-const mostEntered = 100
+const maxInputHistory = 100
 
 // remember adds the current text to the input history.
 func (d *draft) remember() {
-	others := slices.DeleteFunc(d.entered, func(text string) bool { return text == d.Text() })
-	d.entered = slices.Insert(others[:min(len(others), mostEntered-1)], 0, d.Text())
+	others := slices.DeleteFunc(d.inputHistory, func(text string) bool { return text == d.Text() })
+	d.inputHistory = slices.Insert(others[:min(len(others), maxInputHistory-1)], 0, d.Text())
 }
 
 // recalled returns how many steps back the current text is in the input history, or 0 if it is new.
-func (d *draft) recalled() int { return slices.Index(d.entered, d.Text()) + 1 }
+func (d *draft) recalled() int { return slices.Index(d.inputHistory, d.Text()) + 1 }
 
 // recall moves back through the input history, or forward towards an empty field. It never replaces new text.
 func (d *draft) recall(steps int) {
 	switch to := d.recalled() + steps; {
-	case d.recalled() == 0 && d.Text() != "", to > len(d.entered):
+	case d.recalled() == 0 && d.Text() != "", to > len(d.inputHistory):
 	case to == 0:
 		d.Set("")
 	default:
-		d.Set(d.entered[to-1])
+		d.Set(d.inputHistory[to-1])
 	}
 }
 
 // cancel ends a quote or an edit. Modified text from the edit is kept in the input history.
 func (d *draft) cancel() {
 	if d.editing {
-		if old, _ := event.CutFiles(d.about.Body, d.about.Files); d.Text() != old && d.Text() != "" {
+		if old, _ := event.CutFiles(d.target.Body, d.target.Files); d.Text() != old && d.Text() != "" {
 			d.remember()
 		}
-		d.Set(d.before)
+		d.Set(d.stashed)
 	}
-	d.about = nil
+	d.target = nil
 	d.editing = false
-	d.before = ""
+	d.stashed = ""
 }
 
 func (m *model) draft() *draft { return m.draftAt(m.active.place) }
@@ -110,10 +110,10 @@ func (m *model) submit() {
 func (m *model) sendText(p *pane, text string) {
 	switch {
 	case p.in.Name == "":
-		m.brief("Press " + m.keys.spelled("go-to") + " to choose a conversation first.")
+		m.flash("Press " + m.keys.keyName("go-to") + " to choose a conversation first.")
 	case textinput.CheckBody(text) != nil:
 		m.output = output{}
-		m.refuseText(text, textinput.CheckBody(text))
+		m.rejectText(text, textinput.CheckBody(text))
 	default:
 		text = m.withAccountNames(text, "")
 		m.confirmPartner(func() { m.confirmReach(p.in, text, func() { m.send(p, text) }) })
@@ -121,7 +121,7 @@ func (m *model) sendText(p *pane, text string) {
 }
 
 // rejectText is like fail, for an error about a message's text.
-func (m *model) refuseText(text string, err error) {
+func (m *model) rejectText(text string, err error) {
 	if problem.HasCode(err, string(chat.TooLarge)) {
 		err = linemode.TooLarge(text)
 	}
@@ -129,19 +129,19 @@ func (m *model) refuseText(text string, err error) {
 }
 
 func (c *conversation) canJoin() bool {
-	isOpenToAll := !c.Archived && !c.Private && c.lost == nil
+	isOpenToAll := !c.Archived && !c.Private && c.accessErr == nil
 	return chat.IsRoom(c.Name) && !c.Member && isOpenToAll
 }
 
 // confirmPartner asks for confirmation before the first message to an account that has reused a deleted account's name.
 func (m *model) confirmPartner(yes func()) {
 	c := m.main.in
-	if c.namesake == 0 || c.agreed {
+	if c.namesake == 0 || c.namesakeOK {
 		yes()
 		return
 	}
 	m.confirm(m.paint.Recreated(c.Name, c.namesake)+". Message the new account?", func() {
-		c.agreed = true
+		c.namesakeOK = true
 		yes()
 	})
 }
@@ -180,7 +180,7 @@ func (m *model) knownPeople() markup.Directory {
 
 // warnUnreachable reports the mentions in a sent message that notify no one. It then reloads the directory, which may
 // have been stale.
-func (m *model) tellOfNames(to, body string) {
+func (m *model) warnUnreachable(to, body string) {
 	if !cluster.MayMention(body) {
 		return
 	}
@@ -193,7 +193,7 @@ func (m *model) tellOfNames(to, body string) {
 }
 
 // outgoingMessage is a message sent from this device that is not yet in its pane's history.
-type outgoing struct {
+type outgoingMessage struct {
 	chat.Send
 	id    uint64
 	from  place  // where it was typed; zero if sent by a verb or an earlier process
@@ -210,30 +210,30 @@ func (m *model) send(p *pane, text string) {
 	if p.root != 0 {
 		c.ReplyTo = p.root
 		c.Placement = chat.InThread
-	} else if d.about != nil {
-		c.ReplyTo = d.about.Seq
+	} else if d.target != nil {
+		c.ReplyTo = d.target.Seq
 	}
-	m.outgoing = append(m.outgoing, &outgoing{Send: c, id: m.backend.Send(c), from: p.place, after: p.in.Last})
+	m.outgoing = append(m.outgoing, &outgoingMessage{Send: c, id: m.backend.Send(c), from: p.place, after: p.in.Last})
 	d.remember()
-	*d = draft{entered: d.entered}
+	*d = draft{inputHistory: d.inputHistory}
 	m.output = output{}
 	m.typedAt = time.Time{}
-	p.hasNew = false
+	p.showNewDivider = false
 	m.saving.due = true
 	p.toEnd()
-	m.tellOfNames(p.in.FullName(), text)
+	m.warnUnreachable(p.in.FullName(), text)
 }
 
 // outgoingIn returns the outgoing messages to show at the bottom of a pane. The feed can arrive before the
 // acknowledgement, so it omits any message whose text is already in the pane.
-func (m *model) outgoingIn(p *pane) (list []*outgoing) {
-	m.outgoing = slices.DeleteFunc(m.outgoing, func(o *outgoing) bool {
-		return o.seq != 0 && (o.from != m.active.place || o.seq <= m.active.through)
+func (m *model) outgoingIn(p *pane) (list []*outgoingMessage) {
+	m.outgoing = slices.DeleteFunc(m.outgoing, func(o *outgoingMessage) bool {
+		return o.seq != 0 && (o.from != m.active.place || o.seq <= m.active.loadedThrough)
 	})
 	matched := uint64(0)
 	for _, o := range m.outgoing {
 		here := o.from.in == p.in || (o.from.in == nil && format.SameName(o.To, p.in.FullName()))
-		if !here || !p.holds(o.Placement, o.ReplyTo) {
+		if !here || !p.contains(o.Placement, o.ReplyTo) {
 			continue
 		}
 		i := slices.IndexFunc(p.messages, func(msg *message) bool {
@@ -249,18 +249,18 @@ func (m *model) outgoingIn(p *pane) (list []*outgoing) {
 }
 
 func (m *model) answered(a linemode.Answered) {
-	i := slices.IndexFunc(m.outgoing, func(o *outgoing) bool { return o.id == a.ID })
+	i := slices.IndexFunc(m.outgoing, func(o *outgoingMessage) bool { return o.id == a.ID })
 	o := m.outgoing[i]
 	if a.Err != nil { // the shell prints the error and the text
 		m.outgoing = slices.Delete(m.outgoing, i, i+1)
 		returns := problem.From(a.Err).Class == "rejected" && !o.withdrawn
-		if d := m.drafts[o.from]; returns && d != nil && d.Text() == "" && d.about == nil {
+		if d := m.drafts[o.from]; returns && d != nil && d.Text() == "" && d.target == nil {
 			m.returnToField(o.from, o.Send)
 		}
 		return
 	}
 	if o.withdrawn {
-		m.tellTooLate(o)
+		m.reportNotWithdrawn(o)
 	}
 	o.seq = a.Result.Seq
 	for _, later := range m.outgoing[i+1:] {
@@ -272,11 +272,11 @@ func (m *model) answered(a linemode.Answered) {
 }
 
 func (m *model) saveEdit(at place, d *draft) {
-	e := *d.about
+	e := *d.target
 	text := d.Text()
 	in := at.in.FullName()
 	if err := textinput.CheckBody(text); err != nil {
-		m.refuseText(text, err)
+		m.rejectText(text, err)
 		return
 	}
 	d.remember()
@@ -285,12 +285,12 @@ func (m *model) saveEdit(at place, d *draft) {
 		return
 	}
 	text = m.withAccountNames(text, e.Body)
-	m.tellOfNames(in, text)
-	c := &change{what: "edit to " + safe.Line(text, 200), in: at.in, seq: e.Seq}
-	m.change(c, func() error { return m.backend.revise(in, e.Seq, text) }, func(err error) {
+	m.warnUnreachable(in, text)
+	c := &pendingChange{description: "edit to " + safe.Line(text, 200), in: at.in, seq: e.Seq}
+	m.doPending(c, func() error { return m.backend.revise(in, e.Seq, text) }, func(err error) {
 		if err != nil {
-			m.refuseText(text, err)
-			m.print("not saved (" + m.keys.spelled("recall") + " restores the text): " + safe.Line(text, 40))
+			m.rejectText(text, err)
+			m.print("not saved (" + m.keys.keyName("recall") + " restores the text): " + safe.Line(text, 40))
 		}
 	})
 }
@@ -315,14 +315,14 @@ func (m *model) openEditor() {
 	m.active.selected = 0
 	at := m.active.place
 	before := d.Text()
-	m.cmds = append(m.cmds, m.backend.runEditor(at.saved(d.before), before, func(e profile.Edited, err error) tea.Msg {
-		return answer(func() {
-			m.saving.takeOver(e)
+	m.cmds = append(m.cmds, m.backend.runEditor(at.saved(d.stashed), before, func(e profile.Edited, err error) tea.Msg {
+		return asyncResult(func() {
+			m.saving.adoptEdited(e)
 			outcome := "your draft is unchanged"
 			if text := cleanLines(e.Text); text != cleanLines(before) {
 				d.MoveTo(len(d.Text()))
 				d.Replace(0, text)
-				outcome = "your draft contains the saved text, which " + m.keys.spelled("undo") + " undoes"
+				outcome = "your draft contains the saved text, which " + m.keys.keyName("undo") + " undoes"
 			}
 			if m.drafts[at] != d { // a restore closed the thread during the edit
 				m.print("not sent, because message numbers may have changed: " + safe.Text(d.Text()))
@@ -337,7 +337,7 @@ func (m *model) openEditor() {
 func (m *model) askForFile() {
 	d := &dialog{title: "Send a file to " + m.main.in.label, completesAs: uploadVerb,
 		note: "Type a path or drop a file here. Tab completes. Add a message after --"}
-	d.entered = func(text string) {
+	d.onEnter = func(text string) {
 		m.close(d)
 		m.active.toEnd()
 		m.command(uploadVerb + text)

@@ -18,15 +18,15 @@ import (
 // message gives it an ID.
 type conversation struct {
 	chat.Summary
-	label    string   // sanitised display name
-	namesake int64    // see cluster.Person.Namesake
-	agreed   bool     // the user confirmed messaging a reused name
-	savedAs  chat.UID // recipient saved by the last run; 0 once the list has loaded
+	label          string   // sanitised display name
+	namesake       int64    // see cluster.Person.Namesake
+	namesakeOK     bool     // the user confirmed messaging a reused name
+	savedRecipient chat.UID // recipient saved by the last run; 0 once the list has loaded
 
-	sign     attention.Sign // unread badge, set by recount
-	section  int            // index into attention.Choices.Sections, set by recount
-	accepted bool           // the user has seen that they were added
-	lost     error          // why the account can no longer read it, or nil
+	sign      attention.Sign // unread badge, set by recount
+	section   int            // index into attention.Choices.Sections, set by recount
+	accepted  bool           // the user has seen that they were added
+	accessErr error          // why the account can no longer read it, or nil
 }
 
 // unread counts the messages after the read mark, whether or not they need attention. It excludes replies that appear
@@ -36,9 +36,9 @@ func (c *conversation) unread() uint64 { return c.Unread - min(c.Unread, c.Unrea
 // recipient returns the value for chat.Send.ToUID.
 func (c *conversation) recipient() chat.UID {
 	if format.HasMembers(c.Name) {
-		return cmp.Or(chat.UID(c.ID), c.savedAs)
+		return cmp.Or(chat.UID(c.ID), c.savedRecipient)
 	}
-	return cmp.Or(c.Partner, c.savedAs)
+	return cmp.Or(c.Partner, c.savedRecipient)
 }
 
 // conversationList holds the account's conversations, as last fetched from the servers.
@@ -46,34 +46,34 @@ type conversationList struct {
 	all       []*conversation // rooms first, then the others, each sorted by name
 	rules     cluster.NotifyRules
 	facts     attention.Facts
-	directory []listed
+	directory []directoryEntry
 	loaded    bool
-	waiting
+	unreadState
 
-	stale    stale
+	stale    staleParts
 	requests throttle
 
-	headings   []heading              // from the last layout
-	tops       map[chat.SectionID]int // index of the first visible conversation per section
-	scrolledIn *conversation          // the open conversation when the list was last scrolled
+	headings      []heading              // from the last layout
+	scrollOffsets map[chat.SectionID]int // index of the first visible conversation per section
+	scrolledIn    *conversation          // the open conversation when the list was last scrolled
 }
 
 // staleParts records which parts of the conversation list must be refetched.
-type stale struct {
+type staleParts struct {
 	ids                   []chat.ConversationID
 	all, threads, choices bool
 }
 
-var allStale = stale{all: true, threads: true, choices: true}
+var allStale = staleParts{all: true, threads: true, choices: true}
 
 // maxSingleFetches is the maximum number of conversations refetched individually. Beyond that, fetching the whole list
 // is cheaper.
-const mostSingly = 8
+const maxSingleFetches = 8
 
-func (s *stale) add(id chat.ConversationID) {
+func (s *staleParts) add(id chat.ConversationID) {
 	if !s.all && !slices.Contains(s.ids, id) {
 		s.ids = append(s.ids, id)
-		s.all = len(s.ids) > mostSingly
+		s.all = len(s.ids) > maxSingleFetches
 	}
 }
 
@@ -84,22 +84,22 @@ func (m *model) refreshList() {
 	if !isDue || !l.requests.begin() {
 		return
 	}
-	l.stale = stale{}
+	l.stale = staleParts{}
 	ask(m, func() (overview, error) { return m.backend.overview(due) }, func(o overview, err error) {
 		l.requests.running = false
 		if err == nil {
-			m.takeOverview(due, o)
+			m.applyOverview(due, o)
 			return
 		}
 		l.stale = allStale
-		l.requests.begun = requestsPerTick
+		l.requests.startedThisTick = requestsPerTick
 		if !l.loaded {
 			m.main.failure = err
 		}
 	})
 }
 
-func (m *model) takeOverview(due stale, o overview) {
+func (m *model) applyOverview(due staleParts, o overview) {
 	l := &m.list
 	if due.threads {
 		l.facts.SetThreads(o.threads)
@@ -108,9 +108,9 @@ func (m *model) takeOverview(due stale, o overview) {
 		l.rules = o.rules
 		l.facts.Choices = o.choices
 		l.changed = true
-		m.takeScheduled(o.scheduled, o.noScheduled)
+		m.applyScheduled(o.scheduled, o.scheduledErr)
 	}
-	m.takeSummaries(o.conversations, due.all)
+	m.applySummaries(o.conversations, due.all)
 	if l.loaded {
 		return
 	}
@@ -129,7 +129,7 @@ func (m *model) startsOffline() bool { return !m.list.loaded && m.state.Trouble 
 
 // applySummaries merges fetched summaries, and detects conversations that the account lost access to without an event.
 // all means that list is complete.
-func (m *model) takeSummaries(list []chat.Summary, all bool) {
+func (m *model) applySummaries(list []chat.Summary, all bool) {
 	named := map[chat.ConversationID]bool{} // false if the account can't access it
 	for _, s := range list {
 		named[s.ID] = s.Name != ""
@@ -140,7 +140,7 @@ func (m *model) takeSummaries(list []chat.Summary, all bool) {
 		switch {
 		case c.ID == 0 && all:
 			c.Member = !chat.IsRoom(c.Name) // servers don't list conversations with no messages
-		case wasExpected && !isThere && c.lost == nil:
+		case wasExpected && !isThere && c.accessErr == nil:
 			c.Member = false
 			m.inPanes(c.ID, (*pane).reload) // reloading shows whether it is still readable
 		}
@@ -170,13 +170,13 @@ func (m *model) merge(summaries ...chat.Summary) (c *conversation) {
 			c = &conversation{}
 			l.all = append(l.all, c)
 		}
-		m.takeSummary(c, s)
+		m.applySummary(c, s)
 	}
 	l.sort()
 	return c
 }
 
-func (m *model) takeSummary(c *conversation, s chat.Summary) {
+func (m *model) applySummary(c *conversation, s chat.Summary) {
 	was := c.Summary
 	s.Last = max(s.Last, c.Last) // the feed may be ahead of the response
 	c.Summary = s
@@ -184,13 +184,13 @@ func (m *model) takeSummary(c *conversation, s chat.Summary) {
 		c.label = m.label(s.Name)
 	}
 	switch {
-	case was.ID != s.ID || c.lost != nil:
+	case was.ID != s.ID || c.accessErr != nil:
 		// Events are routed by ID, so this conversation's panes have missed some.
 		m.inPanes(c.ID, (*pane).reload)
 	case s.First > was.First:
 		m.dropBefore(c, s.First)
 	}
-	c.lost = nil
+	c.accessErr = nil
 	if was.Member && s.Member && was.Read != s.Read {
 		m.inPanes(c.ID, func(p *pane) { p.followMark(was.Read, s.Read) })
 	}
@@ -214,7 +214,7 @@ func (m *model) label(name string) string {
 }
 
 // sidebarConversations returns the conversations that the sidebar lists, in order.
-func (m *model) shown() []*conversation {
+func (m *model) sidebarConversations() []*conversation {
 	m.recount()
 	return slices.DeleteFunc(slices.Clone(m.list.ordered), func(c *conversation) bool {
 		isHiddenIfRead := !c.Member || c.Archived || c.sign.HiddenIfRead || m.isCollapsed(c)
@@ -226,11 +226,11 @@ func (m *model) shown() []*conversation {
 func (m *model) muted(c *conversation) bool { return c.sign.Muted }
 
 func (m *model) openFirst() {
-	shown := m.shown()
+	shown := m.sidebarConversations()
 	general := m.findNamed(chat.General)
 	switch {
-	case m.first != "":
-		m.openNamed(m.first, m.open)
+	case m.initialName != "":
+		m.openNamed(m.initialName, m.open)
 	case general != nil:
 		m.open(general)
 	case len(shown) > 0:
@@ -239,7 +239,7 @@ func (m *model) openFirst() {
 }
 
 // maxRecentPanes is the number of conversations whose messages stay cached.
-const mostRecent = 12
+const maxRecentPanes = 12
 
 // open shows a conversation at its first unread message, or at its end.
 func (m *model) open(c *conversation) {
@@ -248,7 +248,7 @@ func (m *model) open(c *conversation) {
 		p = m.recent[i]
 		m.recent = slices.Delete(m.recent, i, i+1)
 	}
-	m.recent = slices.Insert(m.recent[:min(len(m.recent), mostRecent-1)], 0, p)
+	m.recent = slices.Insert(m.recent[:min(len(m.recent), maxRecentPanes-1)], 0, p)
 	// Keep text typed before the list loaded.
 	if early := m.draftAt(m.main.place); m.main.in.Name == "" && c.Name != "" {
 		m.draftAt(p.place).Insert(early.Text())
@@ -259,7 +259,7 @@ func (m *model) open(c *conversation) {
 	m.thread = nil
 	m.list.scrolledIn = nil
 	read := c.Read
-	if m.marks.sending.Visits[p.forMarks()] != nil { // the read mark update is still in flight
+	if m.marks.inFlight.Visits[p.forMarks()] != nil { // the read mark update is still in flight
 		read = max(read, p.read)
 	}
 	p.enter(read, c.unread() > 0 && read < c.Last)
@@ -358,7 +358,7 @@ func (m *model) openMessage(e event.Event, thread bool) {
 
 // openNeighbour opens the conversation above or below in the sidebar.
 func (m *model) openNeighbour(step int) {
-	if shown := m.shown(); len(shown) > 0 {
+	if shown := m.sidebarConversations(); len(shown) > 0 {
 		m.open(shown[(slices.Index(shown, m.main.in)+step+2*len(shown))%len(shown)])
 	}
 }

@@ -37,7 +37,7 @@ type desktop interface {
 	openFile(event.File) error
 }
 
-func (b servers) runEditor(at profile.SavedPlace, text string, done func(profile.Edited, error) tea.Msg) tea.Cmd {
+func (b clusterBackend) runEditor(at profile.SavedPlace, text string, done func(profile.Edited, error) tea.Msg) tea.Cmd {
 	getenv := b.Session.Getenv
 	words, _, _ := linemode.CutPaths(cmp.Or(getenv("VISUAL"), getenv("EDITOR")))
 	if len(words) == 0 {
@@ -59,9 +59,9 @@ func (b servers) runEditor(at profile.SavedPlace, text string, done func(profile
 }
 
 // statTimeout prevents a path on an unreachable network file system from freezing the UI.
-const lookWithin = 300 * time.Millisecond
+const statTimeout = 300 * time.Millisecond
 
-func (b servers) areFiles(paths []string) bool {
+func (b clusterBackend) areFiles(paths []string) bool {
 	found := make(chan bool, 1)
 	go func() {
 		found <- !slices.ContainsFunc(paths, func(path string) bool {
@@ -72,12 +72,12 @@ func (b servers) areFiles(paths []string) bool {
 	select {
 	case all := <-found:
 		return all
-	case <-time.After(lookWithin):
+	case <-time.After(statTimeout):
 		return false
 	}
 }
 
-func (b servers) openLink(uri string) error {
+func (b clusterBackend) openLink(uri string) error {
 	getenv := b.Session.Getenv
 	first, _, _ := strings.Cut(getenv("BROWSER"), string(os.PathListSeparator))
 	words, _, _ := linemode.CutPaths(first)
@@ -88,7 +88,7 @@ func (b servers) openLink(uri string) error {
 }
 
 // openFile downloads and opens a temporary copy of an attachment, which is kept until parley exits.
-func (b servers) openFile(f event.File) error {
+func (b clusterBackend) openFile(f event.File) error {
 	dir, err := b.Session.Profile.OpenedDir()
 	if err != nil {
 		return err
@@ -124,7 +124,7 @@ func openOnDesktop(what string, getenv func(string) string) error {
 }
 
 // launchWait is how long launch waits for a program to fail. Some openers keep running while their window is open.
-const failsWithin = 3 * time.Second
+const launchWait = 3 * time.Second
 
 // launch runs a program without a shell, detached from the terminal.
 func launch(words []string) error {
@@ -137,7 +137,7 @@ func launch(words []string) error {
 		if err != nil {
 			return fmt.Errorf("run %s: %w", words[0], err)
 		}
-	case <-time.After(failsWithin):
+	case <-time.After(launchWait):
 	}
 	return nil
 }

@@ -14,16 +14,16 @@ import (
 
 // dialog is a prompt or a list that temporarily replaces the draft field.
 type dialog struct {
-	kind    dialogKind
-	title   string
-	note    string // shown if there are no items
-	field   editor.Field
-	offered bool // typing replaces the field's initial text
+	kind      dialogKind
+	title     string
+	note      string // shown if there are no items
+	field     editor.Field
+	prefilled bool // typing replaces the field's initial text
 
 	header    []string // sanitised lines above the items
 	fieldRows int      // if greater than 1, the field is multi-line
 
-	enterDoes string // label for Enter, where "ok" would mislead
+	enterLabel string // label for Enter, where "ok" would mislead
 
 	typingAccepts bool // typing chooses the first item and continues in the draft
 
@@ -32,21 +32,21 @@ type dialog struct {
 	chosen int
 
 	filter      func(text string) []item // returns the items for the typed text; may be nil
-	entered     func(text string)        // called for Enter without items, or for y; may be nil
-	cancelled   func()                   // may be nil
+	onEnter     func(text string)        // called for Enter without items, or for y; may be nil
+	onCancel    func()                   // may be nil
 	completesAs string                   // the verb whose arguments Tab completes
 
-	listed  []event.MessageID // in a list of messages, the message for each item
-	filling *hits             // the latest list request; other responses are dropped
+	messageIDs  []event.MessageID // in a list of messages, the message for each item
+	pendingHits *hits             // the latest list request; other responses are dropped
 }
 
 type dialogKind uint8
 
 const (
-	entry dialogKind = iota
-	secret
-	choice // has no text field
-	yesOrNo
+	textDialog dialogKind = iota
+	secretDialog
+	listDialog // has no text field
+	confirmDialog
 )
 
 // item is a row of a list.
@@ -81,7 +81,7 @@ func (d *dialog) refresh() {
 func (d *dialog) move(step int) { d.chosen = max(0, min(d.chosen+step, len(d.items)-1)) }
 
 func (m *model) confirm(question string, yes func()) {
-	m.push(&dialog{kind: yesOrNo, note: question, entered: func(string) { yes() }})
+	m.push(&dialog{kind: confirmDialog, note: question, onEnter: func(string) { yes() }})
 }
 
 func (m *model) accept() {
@@ -89,37 +89,37 @@ func (m *model) accept() {
 	case len(d.items) > 0:
 		m.close(d)
 		d.items[d.chosen].choose()
-	case d.kind == yesOrNo:
+	case d.kind == confirmDialog:
 		m.close(d)
-		d.entered("y")
-	case d.entered != nil:
-		d.entered(d.field.Text())
+		d.onEnter("y")
+	case d.onEnter != nil:
+		d.onEnter(d.field.Text())
 	}
 }
 
 func (m *model) dismiss() {
 	d := m.dialog()
 	m.close(d)
-	if d.cancelled != nil {
-		d.cancelled()
+	if d.onCancel != nil {
+		d.onCancel()
 	}
 }
 
 // focusTextInput prepares for typed or pasted text. It reports whether a text field has focus, and shows a hint if not.
-func (m *model) takesText() bool {
+func (m *model) focusTextInput() bool {
 	if d := m.dialog(); d != nil && d.typingAccepts {
 		d.chosen = 0
 		m.accept()
 	}
-	if d := m.dialog(); d != nil && (d.kind == choice || d.kind == yesOrNo) {
-		m.brief("You cannot type here. Press " + m.keys.spelled("back") + " to go back.")
+	if d := m.dialog(); d != nil && (d.kind == listDialog || d.kind == confirmDialog) {
+		m.flash("You cannot type here. Press " + m.keys.keyName("back") + " to go back.")
 		return false
 	}
 	return true
 }
 
 func (d *dialog) insert(text string) {
-	if d.offered {
+	if d.prefilled {
 		d.change((*editor.Field).Clear)
 	}
 	d.change(func(f *editor.Field) { f.Insert(text) })
@@ -128,9 +128,9 @@ func (d *dialog) insert(text string) {
 // change edits the field, if the dialog has one.
 func (d *dialog) change(edit func(*editor.Field)) {
 	before := d.field.Text()
-	if d.kind == entry || d.kind == secret {
+	if d.kind == textDialog || d.kind == secretDialog {
 		edit(&d.field)
-		d.offered = false
+		d.prefilled = false
 	}
 	if d.field.Text() != before {
 		d.refresh()
@@ -138,7 +138,7 @@ func (d *dialog) change(edit func(*editor.Field)) {
 }
 
 // renderedBox is a drawn dialog or draft field.
-type sheet struct {
+type renderedBox struct {
 	lines     []string
 	cursor    *tea.Position
 	itemsFrom int // line of the first visible item
@@ -151,7 +151,7 @@ func (m *model) drawHeader(d *dialog, width, height int) (rows []string) {
 		return nil
 	}
 	rows = m.ruler.wrap(strings.Join(d.header, "\n"), width)
-	return append(rows[:min(len(rows), height-1, shortList)], "")
+	return append(rows[:min(len(rows), height-1, shortListRows)], "")
 }
 
 func (m *model) editsLines() bool { return m.dialog().fieldRows > 1 }
@@ -161,13 +161,13 @@ func (m *model) moveInDialog(step int) {
 }
 
 // drawDialog draws at most height rows.
-func (m *model) drawDialog(d *dialog, width, height int) (s sheet) {
+func (m *model) drawDialog(d *dialog, width, height int) (s renderedBox) {
 	inner := width - 2*boxMargin
 	var lines []string
 	switch d.kind {
-	case entry:
+	case textDialog:
 		text, cursor := m.ruler.drawField(&d.field, inner-2, max(1, min(d.fieldRows, height-2)))
-		if d.offered {
+		if d.prefilled {
 			text[0] = reversed(text[0])
 		}
 		lines = []string{accent("› ") + text[0]}
@@ -175,9 +175,9 @@ func (m *model) drawDialog(d *dialog, width, height int) (s sheet) {
 			lines = append(lines, "  "+row)
 		}
 		s.cursor = &tea.Position{X: boxMargin + 2 + cursor.X, Y: 1 + cursor.Y}
-	case choice:
+	case listDialog:
 		lines = m.drawHeader(d, inner, height-2-len(d.items))
-	case secret:
+	case secretDialog:
 		lines = []string{accent("› ") + faint("(hidden)")}
 		s.cursor = &tea.Position{X: boxMargin + 2, Y: 1}
 	}

@@ -14,22 +14,22 @@ import (
 // so the path stays in the draft, and sending asks whether to upload the file.
 
 // droppedFiles is a part of a draft that consists of paths to local files.
-type dropped struct {
+type droppedFiles struct {
 	text  string
 	paths []string
 }
 
 const (
-	uploadVerb      = `\upload `
-	mostDroppedText = 16 << 10
+	uploadVerb          = `\upload `
+	maxDroppedTextBytes = 16 << 10
 )
 
 // filesNamedBy returns the files that text names, if it consists only of their paths. Otherwise it returns the zero
 // value.
-func (m *model) filesNamedBy(text string) dropped {
+func (m *model) filesNamedBy(text string) droppedFiles {
 	text = strings.TrimSpace(text)
-	if text == "" || len(text) > mostDroppedText {
-		return dropped{}
+	if text == "" || len(text) > maxDroppedTextBytes {
+		return droppedFiles{}
 	}
 	words, rest, whole := linemode.CutPaths(strings.ReplaceAll(text, "\n", " "))
 	if !whole || rest != "" {
@@ -37,10 +37,10 @@ func (m *model) filesNamedBy(text string) dropped {
 	}
 	for _, list := range [][]string{words, strings.Split(text, "\n")} { // not every terminal quotes paths
 		if paths := absolutePaths(list); paths != nil && m.backend.areFiles(paths) {
-			return dropped{text, paths}
+			return droppedFiles{text, paths}
 		}
 	}
-	return dropped{}
+	return droppedFiles{}
 }
 
 // absolutePaths returns words as paths, or nil unless each is an absolute path, a ~/ path or a local file: URL.
@@ -58,7 +58,7 @@ func absolutePaths(words []string) (paths []string) {
 }
 
 // quoted returns the paths, quoted as arguments for the upload verb.
-func (f dropped) quoted() string {
+func (f droppedFiles) quoted() string {
 	var words []string
 	for _, path := range f.paths {
 		words = append(words, "'"+strings.ReplaceAll(path, "'", `'"'"'`)+"'")
@@ -66,7 +66,7 @@ func (f dropped) quoted() string {
 	return strings.Join(words, " ")
 }
 
-func (f dropped) label() string {
+func (f droppedFiles) label() string {
 	if len(f.paths) > 1 {
 		return format.Count(len(f.paths), "file")
 	}
@@ -74,10 +74,10 @@ func (f dropped) label() string {
 }
 
 // droppedIn returns the files dropped into a draft and the remaining text. It returns none for a command or an edit.
-func (m *model) droppedIn(d *draft) (all dropped, caption string) {
+func (m *model) droppedIn(d *draft) (all droppedFiles, caption string) {
 	word, _ := linemode.CutWord(d.Text())
 	if d.editing || (strings.IndexAny(word, `\/`) == 0 && m.backend.IsVerb(cmp.Or(ircVerbs[word[1:]], word[1:]))) {
-		return dropped{}, ""
+		return droppedFiles{}, ""
 	}
 	caption = d.Text()
 	for _, f := range d.dropped {
@@ -90,7 +90,7 @@ func (m *model) droppedIn(d *draft) (all dropped, caption string) {
 }
 
 // filesOf is like droppedIn, but also detects paths that the terminal typed instead of pasting.
-func (m *model) filesOf(d *draft) (_ dropped, caption string) {
+func (m *model) filesOf(d *draft) (_ droppedFiles, caption string) {
 	if whole := m.filesNamedBy(d.Text()); whole.paths != nil && !d.editing {
 		return whole, ""
 	}
@@ -120,7 +120,7 @@ func (m *model) offerFiles() bool {
 	}
 	text, _ := m.parseDraft(d.Text())
 	// Users often press Enter twice or keep typing, so text is the default and uploading needs a deliberate choice.
-	m.push(&dialog{kind: choice, title: "Send to " + p.in.label, height: 2, typingAccepts: true, items: []item{
+	m.push(&dialog{kind: listDialog, title: "Send to " + p.in.label, height: 2, typingAccepts: true, items: []item{
 		{left: "the path as text", choose: func() { m.sendText(p, text) }},
 		{left: "the file: " + files.label(), choose: func() { m.confirmPartner(upload) }},
 	}})

@@ -40,44 +40,44 @@ func (m *model) received(r linemode.Received) {
 	// Apply typing indicators first, so that a message clears its author's indicator.
 	for _, push := range r.Live {
 		if t := push.Typist; t != nil {
-			m.stopsTyping(t.Name)
+			m.clearTyping(t.Name)
 			m.typists = append(m.typists, typist{*t, m.now.Add(2 * replica.TypingEvery)})
 		}
 	}
 	for _, e := range r.Events {
 		if !e.Former && e.Conversation != 0 {
-			m.takeEvent(e)
+			m.applyEvent(e)
 		}
 	}
 	for _, push := range r.Live {
-		m.takeChange(push)
+		m.applyLiveUpdate(push)
 	}
 }
 
-func (m *model) stopsTyping(name string) {
+func (m *model) clearTyping(name string) {
 	m.typists = slices.DeleteFunc(m.typists, func(t typist) bool { return t.Name == name })
 }
 
-func (m *model) takeEvent(e event.Event) {
+func (m *model) applyEvent(e event.Event) {
 	l := &m.list
 	l.stale.add(e.Conversation)
 	l.facts.Follow(&e)
 	switch e.Kind {
 	case event.KindMessage:
-		m.stopsTyping(e.Author())
-		m.people.heardFrom(e.Author())
+		m.clearTyping(e.Author())
+		m.people.noteMessageFrom(e.Author())
 		l.stale.threads = l.stale.threads || e.Root() != 0
 		m.inPanes(e.Conversation, func(p *pane) { p.add(e) })
 	case event.KindEdit:
 		m.inPanes(e.Conversation, func(p *pane) { p.change(func(old *event.Event) bool { return followEdit(old, e) }) })
-		m.edited(e)
+		m.applyEdit(e)
 		if e.Root() != 0 { // the edit may have added or removed a mention
-			l.settled = nil
+			l.lastChecked = nil
 			l.stale.threads = true
 			m.marks.Retry(e.Conversation)
 		}
 	case event.KindMembership:
-		m.takeMembership(e)
+		m.applyMembership(e)
 	case event.KindSkipped:
 		m.inPanes(e.Conversation, (*pane).reload)
 		l.forgetFacts(e.Conversation)
@@ -87,15 +87,15 @@ func (m *model) takeEvent(e event.Event) {
 
 // applyMembership handles a membership event. If access to a room is certainly lost, it clears the room from the screen
 // without waiting for a server.
-func (m *model) takeMembership(e event.Event) {
+func (m *model) applyMembership(e event.Event) {
 	m.list.stale = allStale
 	c := m.list.byID(e.Conversation)
 	isOut := e.Change == chat.RemovedEvent || e.Change == chat.LeftEvent
 	switch {
 	case c != nil && isOut && (e.Erased || c.Private):
-		m.lose(c, cluster.LostRoom(e.Erased))
+		m.revokeAccess(c, cluster.LostRoom(e.Erased))
 	case isOut: // a guest loses access even to a public room
-		m.takeOff(func(id event.MessageID) bool { return id.Conversation == e.Conversation }, false)
+		m.redact(func(id event.MessageID) bool { return id.Conversation == e.Conversation }, false)
 	}
 	m.inPanes(e.Conversation, (*pane).reload)
 }
@@ -105,14 +105,14 @@ func followEdit(old *event.Event, edit event.Event) (changed bool) {
 	return old.Seq == edit.Seq || old.ReplyTo == edit.Seq
 }
 
-func (m *model) takeChange(push replica.Push) {
+func (m *model) applyLiveUpdate(push replica.Push) {
 	switch c := push.Activity; {
 	case c != nil:
 		m.list.stale.threads = m.list.stale.threads || c.Activity.Replies > 0
 		m.list.facts.SetFollowing(attention.Place{Conversation: c.Conversation, Root: c.Seq}, c.Activity.Following)
 		m.inPanes(c.Conversation, func(p *pane) { p.change(func(e *event.Event) bool { return followActivity(e, c) }) })
 	case push.Erased:
-		m.erased()
+		m.applyErasure()
 		m.reloadAll()
 	case push.Read != nil && push.Read.ID == 0: // sent after switching servers
 		m.reloadAll()
@@ -138,19 +138,19 @@ func (m *model) reloadAll() {
 		p.reload()
 	}
 	for _, d := range m.drafts {
-		if d.about != nil {
-			m.checkQuote(d)
+		if d.target != nil {
+			m.refetchQuote(d)
 		}
 	}
 }
 
 // previewPollInterval is how often an open room is refetched if the account hasn't joined it, since such a room sends
 // no events.
-const previewEvery = 10 * time.Second
+const previewPollInterval = 10 * time.Second
 
 func (m *model) refreshPreview() {
 	c := m.main.in
-	if c.Member || c.lost != nil || c.ID == 0 || m.now.Sub(m.previewedAt) < previewEvery {
+	if c.Member || c.accessErr != nil || c.ID == 0 || m.now.Sub(m.previewedAt) < previewPollInterval {
 		return
 	}
 	m.previewedAt = m.now
@@ -160,8 +160,8 @@ func (m *model) refreshPreview() {
 // restored discards all state that depends on IDs or sequence numbers after a restore. Conversations are matched again
 // by name.
 func (m *model) restored() {
-	m.history++
-	interrupted := m.active.root != 0 || m.draft().about != nil || len(m.dialogs) > 0
+	m.restoreEpoch++
+	interrupted := m.active.root != 0 || m.draft().target != nil || len(m.dialogs) > 0
 	for at, d := range m.drafts {
 		if (at.root != 0 || d.editing) && d.Text() != "" {
 			m.print("not sent, because message numbers may have changed: " + safe.Text(d.Text()))
@@ -179,22 +179,22 @@ func (m *model) restored() {
 		c.UnreadReplies = 0
 		c.Mentions = 0
 	}
-	m.outgoing = slices.DeleteFunc(m.outgoing, func(o *outgoing) bool { return o.seq != 0 })
-	m.dialogs = slices.DeleteFunc(m.dialogs, func(d *dialog) bool { return d.cancelled == nil })
+	m.outgoing = slices.DeleteFunc(m.outgoing, func(o *outgoingMessage) bool { return o.seq != 0 })
+	m.dialogs = slices.DeleteFunc(m.dialogs, func(d *dialog) bool { return d.onCancel == nil })
 	m.marks = readMarks{}
 	m.completion = completion{}
 	m.recent = nil
 	m.typists = nil
 	m.later.items = nil
 	m.list.requests = throttle{}
-	m.list.waiting = waiting{changed: true}
+	m.list.unreadState = unreadState{changed: true}
 	m.list.facts = attention.Facts{}
 	m.people.requests = throttle{}
 	m.open(m.main.in)
 	m.reloadAll()
 	// Capture further typing, which was intended for a thread, quote or dialog and not for the conversation.
 	if interrupted {
-		m.push(&dialog{title: "The cluster was restored. Press " + m.keys.spelled("back") + " to continue",
-			kind: choice})
+		m.push(&dialog{title: "The cluster was restored. Press " + m.keys.keyName("back") + " to continue",
+			kind: listDialog})
 	}
 }

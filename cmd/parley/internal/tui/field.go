@@ -76,14 +76,14 @@ func (r ruler) moveInField(f *editor.Field, width, step int) bool {
 
 // maxPasteBytes is far above the message size limit. It prevents a huge accidental paste from slowing down every key
 // press.
-const mostPasted = 256 << 10
+const maxPasteBytes = 256 << 10
 
 func (m *model) paste(text string) {
 	text = cleanLines(text)
-	takes := m.takesText()
+	takes := m.focusTextInput()
 	switch d := m.dialog(); {
 	case !takes:
-	case len(text) > mostPasted:
+	case len(text) > maxPasteBytes:
 		m.fail(linemode.TooLarge(text))
 	case d == nil:
 		m.active.selected = 0

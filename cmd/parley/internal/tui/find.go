@@ -16,8 +16,8 @@ import (
 
 // These are the heights of list dialogs.
 const (
-	shortList = 8
-	longList  = 16
+	shortListRows = 8
+	longListRows  = 16
 )
 
 // destination is an entry in the "go to" dialog.
@@ -32,11 +32,11 @@ func (m *model) askWhereTo() { m.offerDestinations("Go to", "") }
 // users once the directory has loaded.
 func (m *model) offerDestinations(title, typed string) {
 	all := m.destinations()
-	d := &dialog{title: title, height: shortList,
+	d := &dialog{title: title, height: shortListRows,
 		note: "No matches. Enter opens the exact name; ada,bob opens a group DM."}
 	d.field.Set(typed)
-	d.filter = func(text string) []item { return matching(all, text) }
-	d.entered = func(text string) {
+	d.filter = func(text string) []item { return matchDestinations(all, text) }
+	d.onEnter = func(text string) {
 		m.close(d)
 		m.openNamed(format.Bare(strings.ReplaceAll(text, " ", "")), m.open)
 	}
@@ -52,7 +52,7 @@ func (m *model) offerDestinations(title, typed string) {
 
 func (m *model) loadDirectory(then func()) {
 	// Ignore errors, because the conversation list is usable without the directory.
-	ask(m, m.backend.directory, func(list []listed, _ error) {
+	ask(m, m.backend.directory, func(list []directoryEntry, _ error) {
 		if len(list) > 0 {
 			m.list.directory = list
 			then()
@@ -99,7 +99,7 @@ func searchable(text string) string {
 
 // matchDestinations filters and ranks destinations: exact matches first, then prefix matches, substring matches and
 // description matches.
-func matching(all []destination, typed string) []item {
+func matchDestinations(all []destination, typed string) []item {
 	typed = searchable(strings.TrimSpace(typed))
 	text := strings.TrimLeft(typed, "#@")
 	var exact, begins, has, described []item
@@ -125,22 +125,22 @@ func (m *model) askForSearch() {
 	d := &dialog{title: "Search", completesAs: `\search `}
 	d.filter = func(string) []item {
 		d.title = "Search"
-		d.filling = nil
+		d.pendingHits = nil
 		d.note = faint(`Words, "exact", -not, from:@ada, in:#ops, has:link or on:monday`)
 		return nil
 	}
-	d.entered = func(text string) { m.search(d, hits{typed: text}) }
+	d.onEnter = func(text string) { m.search(d, hits{typed: text}) }
 	m.push(d)
 	if m.hits != nil && m.hits.typed != "" {
 		d.field.Set(m.hits.typed)
-		d.offered = true
-		d.entered(m.hits.typed)
+		d.prefilled = true
+		d.onEnter(m.hits.typed)
 	}
 }
 
 // search starts a search, or continues it if h stopped early.
 func (m *model) search(d *dialog, h hits) {
-	m.fill(d, &h, "No results.", func() ([]event.Event, error) {
+	m.loadMessageList(d, &h, "No results.", func() ([]event.Event, error) {
 		found, err := m.backend.search(h.typed, h.stoppedAt)
 		if err == nil { // no race: the model reads h only after this returns
 			h.query = found.Query
@@ -169,9 +169,9 @@ func (m *model) showThreads() {
 }
 
 func (m *model) showList(title, empty string, kind replica.ListKind) {
-	d := &dialog{kind: choice, title: title}
+	d := &dialog{kind: listDialog, title: title}
 	m.push(d)
-	m.fill(d, &hits{threads: kind == replica.FollowedThreads}, empty, func() ([]event.Event, error) {
+	m.loadMessageList(d, &hits{threads: kind == replica.FollowedThreads}, empty, func() ([]event.Event, error) {
 		return m.backend.list(kind)
 	})
 }
@@ -183,10 +183,10 @@ type hitRow struct {
 }
 
 // loadMessageList fetches messages and shows them as the items of a dialog.
-func (m *model) fill(d *dialog, h *hits, empty string, request func() ([]event.Event, error)) {
+func (m *model) loadMessageList(d *dialog, h *hits, empty string, request func() ([]event.Event, error)) {
 	d.note = faint("Loading…")
-	h.history = m.history
-	d.filling = h
+	h.restoreEpoch = m.restoreEpoch
+	d.pendingHits = h
 	paint := m.paint
 	r := m.ruler
 	zone := m.now.Location()
@@ -199,7 +199,7 @@ func (m *model) fill(d *dialog, h *hits, empty string, request func() ([]event.E
 		return rows, err
 	}
 	ask(m, find, func(rows []hitRow, err error) {
-		if d.filling != h {
+		if d.pendingHits != h {
 			return
 		}
 		d.note = empty
@@ -211,7 +211,7 @@ func (m *model) fill(d *dialog, h *hits, empty string, request func() ([]event.E
 		if err != nil {
 			d.note = safe.Text(problem.From(err).Text)
 			if h.stoppedAt != 0 { // the note is hidden while there are rows
-				m.brief(d.note)
+				m.flash(d.note)
 			}
 		}
 		m.listHits(d, h, rows)
@@ -219,20 +219,20 @@ func (m *model) fill(d *dialog, h *hits, empty string, request func() ([]event.E
 }
 
 const (
-	widestPlace = 13
-	hitMargins  = 38 // approximate width of a row excluding the excerpt
+	maxPlaceWidth = 13
+	hitMargins    = 38 // approximate width of a row excluding the excerpt
 )
 
 // listHits appends rows to the results in h. It selects the last opened result, if that is among them.
 func (m *model) listHits(d *dialog, h *hits, rows []hitRow) {
 	d.items = d.items[:len(h.list)]
-	d.listed = d.listed[:len(h.list)]
+	d.messageIDs = d.messageIDs[:len(h.list)]
 	d.chosen = len(h.list)
 	for i := range d.items {
 		d.items[i].choose = func() { m.openHit(h, i) }
 	}
 	for _, e := range rows {
-		h.placeWidth = min(max(h.placeWidth, m.ruler.width(m.label(e.Peer()))), widestPlace)
+		h.placeWidth = min(max(h.placeWidth, m.ruler.width(m.label(e.Peer()))), maxPlaceWidth)
 	}
 	for _, e := range rows {
 		i := len(h.list)
@@ -240,13 +240,13 @@ func (m *model) listHits(d *dialog, h *hits, rows []hitRow) {
 		if e.Body == "" {
 			text = m.quote(e.AsQuote())
 		}
-		right := cmp.Or(m.newsOf(&e.Event), faint(m.timeOf(e.Date).Format("2 Jan")))
-		if d.offered && m.hasHits() && m.hits.isOpened(&e.Event) {
+		right := cmp.Or(m.unreadLabel(&e.Event), faint(m.timeOf(e.Date).Format("2 Jan")))
+		if d.prefilled && m.hasHits() && m.hits.isOpened(&e.Event) {
 			d.chosen = i
 		}
 		left := bold(m.ruler.fit(m.label(e.Peer()), h.placeWidth)) + " " + text
 		d.items = append(d.items, item{left: left, right: right, choose: func() { m.openHit(h, i) }})
-		d.listed = append(d.listed, idOf(&e.Event))
+		d.messageIDs = append(d.messageIDs, idOf(&e.Event))
 		e.Body = ""
 		e.Quote = nil
 		h.list = append(h.list, e.Event)
@@ -254,6 +254,6 @@ func (m *model) listHits(d *dialog, h *hits, rows []hitRow) {
 	if h.stoppedAt != 0 {
 		m.offerToContinue(d, h)
 	}
-	d.height = min(len(d.items), longList)
+	d.height = min(len(d.items), longListRows)
 	d.move(0)
 }

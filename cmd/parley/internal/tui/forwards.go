@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	mostOriginals  = 3 // per message
+	maxOriginals   = 3 // per message
 	forwardDepth   = 2 // includes a forward of a forward
 	originalsBatch = 16
 	originalsPoll  = 15 * time.Second // rooms that the user hasn't joined send no events
@@ -34,38 +34,38 @@ const (
 // forwards caches the originals shown in the panes. Drawing adds the ones it needs, and loadOriginals fetches them.
 type forwards struct {
 	site      *site // nil until fetched
-	siteDue   bool
+	siteStale bool
 	originals map[event.MessageID]*original
-	asking    bool // one request runs at a time
+	fetching  bool // one request runs at a time
 	polledAt  time.Time
 }
 
 // original is a message that a link refers to.
 type original struct {
 	event.Event      // zero if inaccessible or not yet fetched
-	known       bool // a server has responded
-	due         bool // stale, as is any response in flight
+	fetched     bool // a server has responded
+	needsFetch  bool // stale, as is any response in flight
 	drawn       bool // drawn since the last redrawOriginals
 }
 
 // site holds what is needed to recognise links to this cluster.
 type site struct {
-	id    string   // see client.Client.OriginID
-	pages []string // as reported by the servers
+	id         string   // see client.Client.OriginID
+	webAppURLs []string // as reported by the servers
 }
 
-func (b servers) site() (s site, err error) {
+func (b clusterBackend) site() (s site, err error) {
 	s.id, err = b.Session.Link.OriginID(b.ctx)
 	if err != nil {
 		return s, err
 	}
 	for _, server := range b.Session.Link.Status(b.ctx) {
-		s.pages = append(s.pages, server.Page, server.Policy.SignInPage)
+		s.webAppURLs = append(s.webAppURLs, server.Page, server.Policy.SignInPage)
 	}
 	return s, nil
 }
 
-func (b servers) originals(ids []event.MessageID) ([]event.Event, error) {
+func (b clusterBackend) originals(ids []event.MessageID) ([]event.Event, error) {
 	list := make([]event.Event, len(ids))
 	err := cluster.Together(len(ids), func(i int) (err error) {
 		list[i], err = b.Session.Message(b.ctx, ids[i])
@@ -99,7 +99,7 @@ func (s *site) messageAt(url string) (id event.MessageID, ok bool) {
 	if mark := parts[2]; mark != "" {
 		return id, len(mark) == markDigits && strings.HasPrefix(s.id, mark)
 	}
-	return id, slices.ContainsFunc(s.pages, func(page string) bool { return originOf(page) == originOf(parts[1]) })
+	return id, slices.ContainsFunc(s.webAppURLs, func(page string) bool { return originOf(page) == originOf(parts[1]) })
 }
 
 // reference is a link to a message.
@@ -108,7 +108,7 @@ type reference struct {
 	forward string // the link's text, if it is alone on its line
 }
 
-func mayRefer(e *event.Event) bool { return !e.Notice && strings.Contains(e.Body, "#/c/") }
+func mayLinkToMessage(e *event.Event) bool { return !e.Notice && strings.Contains(e.Body, "#/c/") }
 
 // referencesIn returns the distinct messages that a text links to.
 func (s *site) referencesIn(text string) (list []reference) {
@@ -129,12 +129,12 @@ func (s *site) referencesIn(text string) (list []reference) {
 			}
 		}
 	}
-	return list[:min(len(list), mostOriginals)]
+	return list[:min(len(list), maxOriginals)]
 }
 
 // references returns the messages that e links to, or nil until the site has been fetched.
 func (f *forwards) references(e *event.Event) []reference {
-	if f.site == nil || !mayRefer(e) {
+	if f.site == nil || !mayLinkToMessage(e) {
 		return nil
 	}
 	return f.site.referencesIn(e.Body)
@@ -142,19 +142,19 @@ func (f *forwards) references(e *event.Event) []reference {
 
 // bodyWithOriginals renders a message's body followed by the messages that it links to, recursively up to depth.
 func (m *model) bodyWithOriginals(e *event.Event, width, depth int) string {
-	if depth == 0 || !mayRefer(e) {
+	if depth == 0 || !mayLinkToMessage(e) {
 		return m.body(e)
 	}
 	f := &m.forwards
 	if f.originals == nil { // initialise on the first link
 		f.originals = map[event.MessageID]*original{}
-		f.siteDue = true
+		f.siteStale = true
 	}
 	own := *e
 	var below []string
 	for _, r := range f.references(e) {
 		if f.originals[r.to] == nil {
-			f.originals[r.to] = &original{due: true}
+			f.originals[r.to] = &original{needsFetch: true}
 		}
 		o := f.originals[r.to]
 		o.drawn = true
@@ -181,7 +181,7 @@ func withoutLine(text, line string) string {
 
 func (m *model) drawOriginal(o *original, isForward bool, width, depth int) string {
 	switch {
-	case !o.known:
+	case !o.fetched:
 		return faint("Forwarded: loading…")
 	case o.Seq == 0:
 		return faint("Forwarded: this message is private or was erased.")
@@ -191,12 +191,12 @@ func (m *model) drawOriginal(o *original, isForward bool, width, depth int) stri
 		lead = faint("Forwarded: ")
 	}
 	at := m.timeOf(o.Date)
-	origin := fmt.Sprintf(" %s · %s, %s", whereSaid(&o.Event), m.day(at), at.Format("15:04"))
-	return lead + throughout(boldOn, m.paint.Author(&o.Event)) + faint(origin) + "\n" +
+	origin := fmt.Sprintf(" %s · %s, %s", describeLocation(&o.Event), m.day(at), at.Format("15:04"))
+	return lead + withAttribute(boldOn, m.paint.Author(&o.Event)) + faint(origin) + "\n" +
 		m.bodyWithOriginals(&o.Event, width, depth-1)
 }
 
-func whereSaid(e *event.Event) string {
+func describeLocation(e *event.Event) string {
 	where := "to " + oneLine(e.Peer())
 	switch {
 	case strings.HasPrefix(e.Peer(), "#"):
@@ -218,7 +218,7 @@ func (m *model) redrawOriginals() {
 	}
 	for _, p := range m.panes() {
 		for _, msg := range p.messages {
-			if mayRefer(&msg.Event) {
+			if mayLinkToMessage(&msg.Event) {
 				msg.rows = nil
 			}
 		}
@@ -229,18 +229,18 @@ func (m *model) redrawOriginals() {
 func (m *model) loadOriginals() {
 	f := &m.forwards
 	maps.DeleteFunc(f.originals, func(_ event.MessageID, o *original) bool { return !o.drawn })
-	if f.asking {
+	if f.fetching {
 		return
 	}
-	if f.siteDue {
+	if f.siteStale {
 		m.loadSite()
 		return
 	}
 	var ids []event.MessageID
 	var asked []*original
 	for id, o := range f.originals {
-		if o.due && len(ids) < originalsBatch {
-			o.due = false
+		if o.needsFetch && len(ids) < originalsBatch {
+			o.needsFetch = false
 			ids = append(ids, id)
 			asked = append(asked, o)
 		}
@@ -248,13 +248,13 @@ func (m *model) loadOriginals() {
 	if len(ids) == 0 {
 		return
 	}
-	f.asking = true
+	f.fetching = true
 	ask(m, func() ([]event.Event, error) { return m.backend.originals(ids) }, func(list []event.Event, err error) {
-		f.asking = false
+		f.fetching = false
 		for i, o := range asked {
-			if err == nil && !o.due {
+			if err == nil && !o.needsFetch {
 				o.Event = list[i]
-				o.known = true
+				o.fetched = true
 			}
 		}
 		m.redrawOriginals()
@@ -263,10 +263,10 @@ func (m *model) loadOriginals() {
 
 func (m *model) loadSite() {
 	f := &m.forwards
-	f.siteDue = false
-	f.asking = true
+	f.siteStale = false
+	f.fetching = true
 	ask(m, m.backend.site, func(s site, err error) {
-		f.asking = false
+		f.fetching = false
 		if err == nil {
 			f.site = &s
 			m.redrawOriginals()
@@ -286,36 +286,36 @@ func (m *model) followOriginals(msg tea.Msg) {
 	case tick:
 		if time.Time(msg).Sub(f.polledAt) >= originalsPoll {
 			f.polledAt = time.Time(msg)
-			f.siteDue = f.siteDue || f.site == nil
-			m.renewOriginals(true, func(id event.MessageID, o *original) bool {
+			f.siteStale = f.siteStale || f.site == nil
+			m.invalidateOriginals(true, func(id event.MessageID, o *original) bool {
 				c := m.list.byID(id.Conversation)
-				return !o.known || (o.Seq != 0 && (c == nil || !c.Member))
+				return !o.fetched || (o.Seq != 0 && (c == nil || !c.Member))
 			})
 		}
 	case linemode.Attached:
-		f.siteDue = true
-		m.renewOriginals(true, all)
+		f.siteStale = true
+		m.invalidateOriginals(true, all)
 	case linemode.Restored:
 		m.redrawOriginals()
 		m.forwards = forwards{}
 	case linemode.Received:
 		for _, e := range msg.Events {
-			m.originalsHear(e)
+			m.applyToOriginals(e)
 		}
 		for _, push := range msg.Live {
 			if push.Erased {
-				m.renewOriginals(false, all)
+				m.invalidateOriginals(false, all)
 			}
 		}
 	}
 }
 
-func (m *model) originalsHear(e event.Event) {
+func (m *model) applyToOriginals(e event.Event) {
 	isIn := func(id event.MessageID, _ *original) bool { return id.Conversation == e.Conversation }
 	switch {
 	case e.Former:
 	case e.Kind == event.KindEdit:
-		m.renewOriginals(true, func(id event.MessageID, o *original) bool {
+		m.invalidateOriginals(true, func(id event.MessageID, o *original) bool {
 			isIt := isIn(id, o) && id.Seq == e.Seq
 			if isIt && o.Seq != 0 {
 				o.Follow(&e)
@@ -323,15 +323,15 @@ func (m *model) originalsHear(e event.Event) {
 			return isIt
 		})
 	case e.Kind == event.KindMembership, e.Kind == event.KindSkipped:
-		m.renewOriginals(false, isIn)
+		m.invalidateOriginals(false, isIn)
 	case e.Notice: // the room may have been renamed or hidden its history
-		m.renewOriginals(true, isIn)
+		m.invalidateOriginals(true, isIn)
 	}
 }
 
 // invalidateOriginals marks the matching originals for refetching. If keep is set, their text stays visible until the
 // response arrives.
-func (m *model) renewOriginals(keep bool, isStale func(event.MessageID, *original) bool) {
+func (m *model) invalidateOriginals(keep bool, isStale func(event.MessageID, *original) bool) {
 	changed := false
 	for id, o := range m.forwards.originals {
 		if !isStale(id, o) {
@@ -340,7 +340,7 @@ func (m *model) renewOriginals(keep bool, isStale func(event.MessageID, *origina
 		if !keep {
 			*o = original{}
 		}
-		o.due = true
+		o.needsFetch = true
 		changed = true
 	}
 	if changed {
@@ -362,7 +362,7 @@ func (m *model) originalsOf(e *event.Event, depth int) (list []event.Event) {
 // originalItems returns list items for going to a message's originals and for opening their attachments and links.
 func (m *model) originalItems(e *event.Event) (items []item) {
 	for _, o := range m.originalsOf(e, forwardDepth) {
-		label := "message from " + oneLine(o.Author()) + " " + whereSaid(&o)
+		label := "message from " + oneLine(o.Author()) + " " + describeLocation(&o)
 		items = append(items, item{left: label, choose: func() { m.openMessage(o, false) }})
 		for _, f := range o.Files {
 			items = append(items,
@@ -387,7 +387,7 @@ func (m *model) filesToSave(e *event.Event) (items []item) {
 			in = "@" + in
 		}
 		if hasFiles(&o) {
-			label := "files from " + oneLine(o.Author()) + " " + whereSaid(&o)
+			label := "files from " + oneLine(o.Author()) + " " + describeLocation(&o)
 			items = append(items, item{left: label, choose: func() {
 				m.command(fmt.Sprintf(`\download %s %d`, in, o.Seq))
 			}})

@@ -18,7 +18,7 @@ func (w *team) site() (site, error) {
 	if w.down {
 		return site{}, context.DeadlineExceeded
 	}
-	return site{id: "5f3a09c1deadbeef", pages: []string{"http://127.0.0.1:8080", "", "https://Chat.example/"}}, nil
+	return site{id: "5f3a09c1deadbeef", webAppURLs: []string{"http://127.0.0.1:8080", "", "https://Chat.example/"}}, nil
 }
 
 func (w *team) originals(ids []event.MessageID) (list []event.Event, _ error) {
@@ -40,7 +40,7 @@ func withForward(t *testing.T, text string) *team {
 	w.post(ops, "cy", event.Event{Body: chat.WithFiles("the *plan*", "map.png"),
 		Files: []event.File{{Name: "map.png", Size: 2048}}})
 	w.post(general, "bob", event.Event{Body: text})
-	w.m.first = "#general"
+	w.m.initialName = "#general"
 	return w.start(100, 24)
 }
 

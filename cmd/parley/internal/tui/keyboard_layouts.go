@@ -29,13 +29,13 @@ var keyboardLayouts = []string{
 
 // punctuationOnLetterKeys maps the ASCII punctuation that Greek and Hebrew layouts put on letter keys to the Latin
 // letters.
-var signsAtLetters = map[rune]rune{';': 'q', '/': 'q', '\'': 'w'}
+var punctuationOnLetterKeys = map[rune]rune{';': 'q', '/': 'q', '\'': 'w'}
 
 // latinKey returns the Latin key at the position of the pressed key. It returns 0 if that is unknown or if the key must
 // be identified by its own label: Dvorak's Ctrl+' is not Ctrl+Q.
 func latinKey(k tea.Key) rune {
 	switch {
-	case k.Code <= unicode.MaxASCII && signsAtLetters[k.Code] != k.BaseCode:
+	case k.Code <= unicode.MaxASCII && punctuationOnLetterKeys[k.Code] != k.BaseCode:
 		return 0
 	case k.Code <= unicode.MaxASCII, k.BaseCode != 0:
 		return k.BaseCode
@@ -81,5 +81,5 @@ func isInUnknownLayout(k tea.Key) bool {
 // characters.
 func (m *model) usePlainKeys() {
 	m.cmds = append(m.cmds, tea.Raw(ansi.KittyKeyboard(0, 1)+ansi.ResetModifyOtherKeys))
-	m.brief("Press the key again. " + m.keys.spelled("new-line") + " inserts a new line, and Shift+Enter may send.")
+	m.flash("Press the key again. " + m.keys.keyName("new-line") + " inserts a new line, and Shift+Enter may send.")
 }

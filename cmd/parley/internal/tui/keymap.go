@@ -40,7 +40,7 @@ func (list bindings) named(name string) *binding {
 }
 
 // forKey returns the binding that handles a key, or nil.
-func (list bindings) of(key string) (first *binding) {
+func (list bindings) forKey(key string) (first *binding) {
 	for _, b := range list {
 		if slices.Contains(b.added, key) {
 			return b
@@ -57,7 +57,7 @@ func (list bindings) of(key string) (first *binding) {
 func (list bindings) label(name string) string {
 	b := cmp.Or(list.named(name), &binding{})
 	for _, key := range b.bound {
-		if list.of(key) == b {
+		if list.forKey(key) == b {
 			return shortLabel(key)
 		}
 	}
@@ -65,7 +65,7 @@ func (list bindings) label(name string) string {
 }
 
 // keyName returns the name of an action's first key for use in a sentence, such as Ctrl+K.
-func (k keymap) spelled(name string) string {
+func (k keymap) keyName(name string) string {
 	switch b := k.named(name); {
 	case b == nil:
 		panic(fmt.Sprintf("tui: there is no action %q", name))

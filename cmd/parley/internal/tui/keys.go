@@ -17,7 +17,7 @@ import (
 func (m *model) scope() scope {
 	s := inField
 	switch d := m.dialog(); {
-	case d != nil && d.kind == yesOrNo:
+	case d != nil && d.kind == confirmDialog:
 		return inQuestion
 	case d != nil:
 		return inDialog
@@ -31,10 +31,10 @@ func (m *model) scope() scope {
 }
 
 // enabledBindings returns the bindings whose actions are currently available.
-func (m *model) possible() (list bindings) {
+func (m *model) enabledBindings() (list bindings) {
 	here := m.scope()
 	for _, b := range m.keys.bindings {
-		if b.where&here != 0 && (b.when == nil || b.when(m)) {
+		if b.scopes&here != 0 && (b.enabled == nil || b.enabled(m)) {
 			list = append(list, b)
 		}
 	}
@@ -42,9 +42,9 @@ func (m *model) possible() (list bindings) {
 }
 
 func (m *model) press(k tea.KeyPressMsg) {
-	possible := m.possible()
+	possible := m.enabledBindings()
 	for _, name := range keyNames(k.Key(), m.scope() == inQuestion) {
-		if b := possible.of(name); b != nil {
+		if b := possible.forKey(name); b != nil {
 			b.do(m)
 			return
 		}
@@ -52,7 +52,7 @@ func (m *model) press(k tea.KeyPressMsg) {
 	switch d := m.dialog(); {
 	case isInUnknownLayout(k.Key()):
 		m.usePlainKeys()
-	case d != nil && d.kind == yesOrNo:
+	case d != nil && d.kind == confirmDialog:
 		m.dismiss()
 	case k.Text != "":
 		m.typeText(k.Text)
@@ -60,7 +60,7 @@ func (m *model) press(k tea.KeyPressMsg) {
 }
 
 func (m *model) typeText(text string) {
-	takes := m.takesText()
+	takes := m.focusTextInput()
 	switch d := m.dialog(); {
 	case !takes:
 	case d != nil:
@@ -88,7 +88,7 @@ func helpSection(where scope) int {
 		return 1
 	case where == onMessage:
 		return 2
-	case where == whileTyped:
+	case where == inTextInput:
 		return 3
 	case where&(inPanes|inHelp) == 0:
 		return 4
@@ -104,7 +104,7 @@ func (m *model) showHelp() {
 	for section, title := range helpTitles {
 		m.print(bold(title))
 		for _, b := range m.keys.bindings {
-			if helpSection(b.where) == section {
+			if helpSection(b.scopes) == section {
 				m.print(m.helpLine(b))
 			}
 		}
@@ -142,7 +142,7 @@ func (m *model) helpLine(b *binding) string {
 type keyHint struct {
 	label, word string
 	do          func()
-	stays       bool // kept even if the bar is too narrow
+	alwaysShown bool // kept even if the bar is too narrow
 }
 
 const keyGap = "  "
@@ -151,8 +151,8 @@ func (h keyHint) columns() int { return lipgloss.Width(h.label + " " + h.word + 
 
 // visibleKeyHints returns the entries that fit in the key hint bar. It includes only keys that currently trigger their
 // action.
-func (m *model) keysInSight() (list []keyHint) {
-	possible := m.possible()
+func (m *model) visibleKeyHints() (list []keyHint) {
+	possible := m.enabledBindings()
 	width := 1 - len(keyGap)
 	for _, b := range possible {
 		if b.hint == nil || b.hint(m) == "" {
@@ -162,15 +162,15 @@ func (m *model) keysInSight() (list []keyHint) {
 		if label == "" {
 			continue
 		}
-		if b.pair != "" {
-			label = strings.TrimSpace(possible.label(b.pair) + " " + label)
+		if b.pairedWith != "" {
+			label = strings.TrimSpace(possible.label(b.pairedWith) + " " + label)
 		}
-		h := keyHint{label, b.hint(m), func() { b.do(m) }, b.where == everywhere}
+		h := keyHint{label, b.hint(m), func() { b.do(m) }, b.scopes == everywhere}
 		list = append(list, h)
 		width += h.columns()
 	}
 	for i := len(list) - 1; i >= 0 && width > m.width; i-- {
-		if !list[i].stays {
+		if !list[i].alwaysShown {
 			width -= list[i].columns()
 			list = slices.Delete(list, i, i+1)
 		}
@@ -178,9 +178,9 @@ func (m *model) keysInSight() (list []keyHint) {
 	return list
 }
 
-func (m *model) keyLine() string {
+func (m *model) keyHintBar() string {
 	var keys []key.Binding
-	for _, h := range m.keysInSight() {
+	for _, h := range m.visibleKeyHints() {
 		keys = append(keys, key.NewBinding(key.WithKeys(h.label), key.WithHelp(h.label, h.word)))
 	}
 	line := help.Model{ShortSeparator: keyGap, Styles: help.Styles{ShortKey: boldStyle, ShortDesc: faintStyle}}

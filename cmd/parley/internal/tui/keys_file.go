@@ -17,7 +17,7 @@ import (
 // action.
 
 // maxKeyFileErrors is the maximum number of errors shown. A file with more is probably not a key bindings file.
-const mostFaults = 8
+const maxKeyFileErrors = 8
 
 // useKeys applies the contents of a key bindings file and shows any errors in it.
 func (m *model) useKeys(path, text string) {
@@ -28,11 +28,11 @@ func (m *model) useKeys(path, text string) {
 		return
 	}
 	m.print("In " + safe.Text(path) + ":")
-	m.print(faults[:min(len(faults), mostFaults)]...)
-	if more := len(faults) - mostFaults; more > 0 {
+	m.print(faults[:min(len(faults), maxKeyFileErrors)]...)
+	if more := len(faults) - maxKeyFileErrors; more > 0 {
 		m.print(fmt.Sprintf("and %d more", more))
 	}
-	m.print("The other bindings work. " + m.keys.spelled("help") + " lists all actions and keys.")
+	m.print("The other bindings work. " + m.keys.keyName("help") + " lists all actions and keys.")
 }
 
 // parseKeys parses a key bindings file. It skips invalid lines, whose actions keep their default keys. The returned
@@ -47,7 +47,7 @@ func parseKeys(text string) (k keymap, faults []string) {
 		}
 		b, err := k.parseLine(line)
 		if err == nil {
-			err = changed.admit(b)
+			err = changed.checkConflicts(b)
 		}
 		if err != nil {
 			faults = append(faults, fmt.Sprintf("line %d: %s", i+1, safe.Line(err.Error(), 200)))
@@ -61,7 +61,7 @@ func parseKeys(text string) (k keymap, faults []string) {
 		for _, other := range k.bindings {
 			had := len(other.bound)
 			other.bound = slices.DeleteFunc(other.bound, func(key string) bool {
-				return other.line == 0 && b.takes(key, other)
+				return other.line == 0 && b.displaces(key, other)
 			})
 			if had > 0 && len(other.bound) == 0 {
 				const fault = "line %d uses the only remaining key for %[2]s; add %[2]s = KEY, or %[2]s = none"
@@ -92,7 +92,7 @@ func (k keymap) parseLine(line string) (*binding, error) {
 		if err != nil {
 			return nil, err
 		}
-		if (isCharacter(key) || key == "space") && b.where&whileTyped != 0 {
+		if (isCharacter(key) || key == "space") && b.scopes&inTextInput != 0 {
 			return nil, fmt.Errorf("%q is needed for typing; give %s a key with ctrl or alt", key, name)
 		}
 		if slices.Contains(b.bound, key) {
@@ -130,13 +130,13 @@ func (k keymap) unknownAction(name string) error {
 }
 
 // checkConflicts returns an error if b conflicts with an earlier line.
-func (earlier bindings) admit(b *binding) error {
+func (earlier bindings) checkConflicts(b *binding) error {
 	for _, other := range earlier {
 		if other.name == b.name {
 			return fmt.Errorf("line %d already binds %s; list all its keys on one line", other.line, b.name)
 		}
 		for _, key := range b.bound {
-			if slices.Contains(other.bound, key) && (b.takes(key, other) || other.takes(key, b)) {
+			if slices.Contains(other.bound, key) && (b.displaces(key, other) || other.displaces(key, b)) {
 				return fmt.Errorf("line %d already binds %s to %s", other.line, longLabel(key), other.name)
 			}
 		}
@@ -146,10 +146,10 @@ func (earlier bindings) admit(b *binding) error {
 
 // displaces reports whether binding key to b removes it from other. An action with a wider scope keeps its default key
 // in the remaining contexts: with "reply = ctrl+k", that key is still go-to in the draft field.
-func (b *binding) takes(key string, other *binding) bool {
-	isNarrower := b.where&^other.where == 0 && b.where != other.where
+func (b *binding) displaces(key string, other *binding) bool {
+	isNarrower := b.scopes&^other.scopes == 0 && b.scopes != other.scopes
 	keepsDefault := isNarrower && !slices.Contains(other.added, key)
-	return slices.Contains(b.added, key) && b.where&other.where != 0 && !keepsDefault
+	return slices.Contains(b.added, key) && b.scopes&other.scopes != 0 && !keepsDefault
 }
 
 var (
@@ -157,7 +157,7 @@ var (
 	namedKey      = regexp.MustCompile(
 		`^((pg)?(up|down)|left|right|home|end|enter|tab|esc|space|backspace|delete|insert|f[1-9]|f1\d)$`,
 	)
-	otherSpelling = map[string]string{
+	keyAliases = map[string]string{
 		"control": "ctrl", "option": "alt", "meta": "alt", "cmd": "super", "escape": "esc",
 		"return": "enter", "del": "delete",
 		"pageup": "pgup", "pagedown": "pgdown", "pgdn": "pgdown", "↑": "up", "↓": "down", "←": "left", "→": "right",
@@ -165,7 +165,7 @@ var (
 	shortModifier = regexp.MustCompile(`^(\^|⇧|C-|M-|(?i:ctrl-|alt-|shift-))(.+)$`)
 	longModifiers = map[string]string{"^": "ctrl", "⇧": "shift", "C-": "ctrl", "M-": "alt"}
 	// indistinguishableKeys maps a key to another for which most terminals send the same bytes.
-	sameBytes = map[string]string{"ctrl+i": "Tab", "ctrl+m": "Enter", "ctrl+[": "Esc"}
+	indistinguishableKeys = map[string]string{"ctrl+i": "Tab", "ctrl+m": "Enter", "ctrl+[": "Esc"}
 )
 
 // parseKey converts a key to Bubble Tea's notation. It also accepts the notations of the F1 help and tmux: ^K, C-k.
@@ -179,12 +179,12 @@ func parseKey(word string) (string, error) {
 	modifiers, base := cutModifiers(rest)
 	held = append(held, strings.FieldsFunc(modifiers, func(r rune) bool { return r == '+' })...)
 	for i := range held {
-		held[i] = usualSpelling(held[i])
+		held[i] = canonicalKeyName(held[i])
 		if !slices.Contains(modifierNames, held[i]) {
 			return "", fmt.Errorf("%.40q is not a key; the modifiers are ctrl, alt, shift and super", word)
 		}
 	}
-	name := usualSpelling(base)
+	name := canonicalKeyName(base)
 	switch isTyped := isCharacter(name) && unicode.IsPrint([]rune(name)[0]); {
 	case !isTyped && !namedKey.MatchString(name):
 		return "", fmt.Errorf("%.40q is not a key; keys look like ctrl+k, alt+up, shift+tab or f2", word)
@@ -200,14 +200,14 @@ func parseKey(word string) (string, error) {
 		}
 	}
 	key += name
-	if sameBytes[key] != "" {
+	if indistinguishableKeys[key] != "" {
 		return "", fmt.Errorf("most terminals cannot tell %s from %s; choose another key",
-			longLabel(key), sameBytes[key])
+			longLabel(key), indistinguishableKeys[key])
 	}
 	return key, nil
 }
 
-func usualSpelling(word string) string {
+func canonicalKeyName(word string) string {
 	word = strings.ToLower(word)
-	return cmp.Or(otherSpelling[word], word)
+	return cmp.Or(keyAliases[word], word)
 }

@@ -64,7 +64,7 @@ func TestWrongLinesOfKeys(t *testing.T) {
 		if len(faults) != 1 || !strings.HasPrefix(faults[0], want) {
 			t.Errorf("%q: got %q, want %q", line, faults, want)
 		}
-		if got := k.spelled("search") + k.spelled("go-to") + k.spelled("leave"); got != "F2Ctrl+KF10" {
+		if got := k.keyName("search") + k.keyName("go-to") + k.keyName("leave"); got != "F2Ctrl+KF10" {
 			t.Errorf("%q: the keys are %s", line, got)
 		}
 	}

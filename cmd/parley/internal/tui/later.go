@@ -24,33 +24,33 @@ import (
 // changes.
 
 // scheduledState holds the account's scheduled items and the state of their dialogs.
-type later struct {
-	items   []chat.Scheduled
-	failure error // set if the servers are too old to support scheduling
-	list    *dialog
-	ofRooms []chat.Scheduled // see loadRoomReminders
+type scheduledState struct {
+	items         []chat.Scheduled
+	failure       error // set if the servers are too old to support scheduling
+	list          *dialog
+	roomReminders []chat.Scheduled // see loadRoomReminders
 
-	zone    func() (*time.Location, error) // the local time zone, or UTC on error
-	shownIn *time.Location                 // result of zone when the list was fetched; nil until then
+	zone        func() (*time.Location, error) // the local time zone, or UTC on error
+	displayZone *time.Location                 // result of zone when the list was fetched; nil until then
 	// restoreText maps a running command line to the function that restores its text if it fails.
-	onFault map[string]func()
+	restoreText map[string]func()
 }
 
 // listed returns the rows of the list.
-func (l *later) listed() []chat.Scheduled { return slices.Concat(l.items, l.ofRooms) }
+func (l *scheduledState) listed() []chat.Scheduled { return slices.Concat(l.items, l.roomReminders) }
 
 func (m *model) scheduled(item chat.Scheduled) render.Scheduled {
-	return render.Scheduled{Scheduled: item, Zone: m.later.shownIn, HidesNumbers: true}
+	return render.Scheduled{Scheduled: item, Zone: m.later.displayZone, HidesNumbers: true}
 }
 
 // applyScheduled stores the fetched items. If the list is open, the selection stays on the same item, because the user
 // may be about to press Enter.
-func (m *model) takeScheduled(items []chat.Scheduled, failure error) {
+func (m *model) applyScheduled(items []chat.Scheduled, failure error) {
 	l := &m.later
 	before := l.listed()
 	l.items = items
 	l.failure = failure
-	l.shownIn, _ = l.zone()
+	l.displayZone, _ = l.zone()
 	d := l.list
 	if !slices.Contains(m.dialogs, d) {
 		return
@@ -66,18 +66,18 @@ func (m *model) takeScheduled(items []chat.Scheduled, failure error) {
 // text if the command fails.
 func (m *model) commandWithText(c linemode.Command, giveBack func()) {
 	m.output = output{}
-	m.later.onFault[c.Line] = giveBack
+	m.later.restoreText[c.Line] = giveBack
 	m.backend.Do(c)
 }
 
 // restoreTextOnFailure is called with the output of every command. If one started by commandWithText has failed, it
 // restores the text.
-func (m *model) laterEnded(p linemode.Printed) {
+func (m *model) restoreTextOnFailure(p linemode.Printed) {
 	if p.Ends == nil {
 		return
 	}
-	giveBack := m.later.onFault[p.Ends.Line]
-	delete(m.later.onFault, p.Ends.Line)
+	giveBack := m.later.restoreText[p.Ends.Line]
+	delete(m.later.restoreText, p.Ends.Line)
 	if p.Failed && giveBack != nil {
 		giveBack()
 	}
@@ -91,15 +91,15 @@ func (m *model) sendLater() {
 	files, caption := m.filesOf(d)
 	switch {
 	case p.in.Name == "":
-		m.brief("Press " + m.keys.spelled("go-to") + " to choose a conversation first.")
+		m.flash("Press " + m.keys.keyName("go-to") + " to choose a conversation first.")
 	case d.editing, strings.TrimSpace(text) == "", isCommand && files.paths == nil:
-		m.brief("Write a message first. " + m.keys.spelled("send-later") + " then sends it later.")
+		m.flash("Write a message first. " + m.keys.keyName("send-later") + " then sends it later.")
 	case textinput.CheckBody(text) != nil:
-		m.refuseText(text, textinput.CheckBody(text))
+		m.rejectText(text, textinput.CheckBody(text))
 	case files.paths == nil:
 		m.scheduleDraft(p, " -- "+text)
 	default:
-		m.push(&dialog{kind: choice, title: "Send later to " + p.in.label, height: 2, items: []item{
+		m.push(&dialog{kind: listDialog, title: "Send later to " + p.in.label, height: 2, items: []item{
 			{left: "the path as text", choose: func() { m.scheduleDraft(p, " -- "+text) }},
 			{left: "the file: " + files.label(), choose: func() {
 				m.scheduleDraft(p, " --file "+files.quoted()+" -- "+caption)
@@ -149,22 +149,22 @@ func (m *model) commandFromDraft(p *pane, line string) {
 	}
 	d := m.draftAt(p.place)
 	c := linemode.Command{Place: p.forShell(), Line: line}
-	kept := draft{about: d.about}
-	if strings.HasPrefix(line, "/schedule ") && d.about != nil {
-		c.ReplyTo = d.about.Seq
-		kept.about = nil
+	kept := draft{target: d.target}
+	if strings.HasPrefix(line, "/schedule ") && d.target != nil {
+		c.ReplyTo = d.target.Seq
+		kept.target = nil
 	}
 	typed := d.Text()
 	files := d.dropped
 	d.remember()
-	kept.entered = d.entered
+	kept.inputHistory = d.inputHistory
 	*d = kept
 	m.saving.due = true
 	m.commandWithText(c, func() {
 		d := m.draftAt(p.place)
-		d.giveBack(typed)
+		d.appendText(typed)
 		d.dropped = append(d.dropped, files...)
-		if c.ReplyTo != 0 && d.about == nil {
+		if c.ReplyTo != 0 && d.target == nil {
 			m.restoreQuote(p.place, c.ReplyTo)
 		}
 	})
@@ -172,7 +172,7 @@ func (m *model) commandFromDraft(p *pane, line string) {
 
 // deliveredReminder returns the reminder that was delivered as message id, if it has not been snoozed or marked as
 // done.
-func (m *model) reminderThatMade(id event.MessageID) (_ chat.Scheduled, found bool) {
+func (m *model) deliveredReminder(id event.MessageID) (_ chat.Scheduled, found bool) {
 	for _, item := range m.later.items {
 		if item.State == chat.Reminded && item.SentIn == id.Conversation && item.SentSeq == id.Seq {
 			return item, true
@@ -185,7 +185,7 @@ func (m *model) reminderThatMade(id event.MessageID) (_ chat.Scheduled, found bo
 // actions instead.
 func (m *model) remindOf(e event.Event) {
 	m.active.selected = 0
-	if item, found := m.reminderThatMade(idOf(&e)); found {
+	if item, found := m.deliveredReminder(idOf(&e)); found {
 		m.offerActions(item)
 		return
 	}
@@ -196,8 +196,8 @@ func (m *model) remindOf(e event.Event) {
 
 // remindersAbout returns the lines about reminders to show below a message.
 func (m *model) remindersAbout(id event.MessageID) (lines []string) {
-	if _, found := m.reminderThatMade(id); found {
-		lines = append(lines, "select it and press "+m.keys.spelled("remind")+": done, or snooze")
+	if _, found := m.deliveredReminder(id); found {
+		lines = append(lines, "select it and press "+m.keys.keyName("remind")+": done, or snooze")
 	}
 	for _, item := range m.later.items {
 		if item.AboutSeq == id.Seq && item.About.ID == id.Conversation && item.Due != 0 {
@@ -208,7 +208,7 @@ func (m *model) remindersAbout(id event.MessageID) (lines []string) {
 }
 
 // isScheduledFor reports whether an item will be sent to a place. A conversation includes its threads.
-func isFor(item chat.Scheduled, at place) bool {
+func isScheduledFor(item chat.Scheduled, at place) bool {
 	sameKind := format.HasMembers(item.To) == format.HasMembers(at.in.Name)
 	isThere := item.To != "" && sameKind && item.ToUID == at.in.recipient()
 	if item.ToUID == 0 || at.in.recipient() == 0 { // the conversation has no messages yet
@@ -220,12 +220,12 @@ func isFor(item chat.Scheduled, at place) bool {
 // scheduledBelow returns the indicator shown below a pane for its scheduled items, or "" if there are none.
 func (m *model) scheduledBelow(p *pane) string {
 	waiting := count(m.later.items, func(item chat.Scheduled) bool {
-		return isFor(item, p.place) && item.State == chat.Pending
+		return isScheduledFor(item, p.place) && item.State == chat.Pending
 	})
 	stuck := count(m.later.items, func(item chat.Scheduled) bool {
-		return isFor(item, p.place) && m.scheduled(item).IsStuck()
+		return isScheduledFor(item, p.place) && m.scheduled(item).IsStuck()
 	})
-	key := faint(" " + m.keys.spelled("later") + " ")
+	key := faint(" " + m.keys.keyName("later") + " ")
 	switch {
 	case stuck > 0:
 		return urgent(fmt.Sprintf("%d scheduled, not sent", stuck)) + key
@@ -241,7 +241,7 @@ func (m *model) laterEntry() []item {
 	needsAnswer := func(item chat.Scheduled) bool { return item.State == chat.Reminded || m.scheduled(item).IsStuck() }
 	switch n := count(m.later.items, needsAnswer); {
 	case n > 0:
-		return []item{counted("Later", n, m.showLater)}
+		return []item{countedItem("Later", n, m.showLater)}
 	case len(m.later.items) > 0:
 		return []item{{"Later", faint(strconv.Itoa(len(m.later.items))), m.showLater}}
 	}
@@ -250,7 +250,7 @@ func (m *model) laterEntry() []item {
 
 func (m *model) showLater() {
 	m.list.stale.choices = m.list.stale.choices || m.later.failure != nil // retry, since an upgrade sends no event
-	m.later.list = &dialog{kind: choice, title: "Later"}
+	m.later.list = &dialog{kind: listDialog, title: "Later"}
 	m.loadRoomReminders(m.later.list)
 	m.fillLater(m.later.list)
 	m.push(m.later.list)
@@ -258,13 +258,13 @@ func (m *model) showLater() {
 
 func (m *model) fillLater(d *dialog) {
 	d.items = nil
-	d.height = min(len(m.later.listed()), longList)
-	d.note = "Nothing is scheduled. " + m.keys.spelled("send-later") +
+	d.height = min(len(m.later.listed()), longListRows)
+	d.note = "Nothing is scheduled. " + m.keys.keyName("send-later") +
 		" sends a draft later, and /remind sets a reminder."
 	switch {
 	case m.later.failure != nil:
 		d.note = safe.Text(problem.From(m.later.failure).Text)
-	case m.later.shownIn == nil:
+	case m.later.displayZone == nil:
 		d.note = faint("Loading…")
 	}
 	for _, one := range m.later.listed() {
@@ -288,7 +288,7 @@ func (m *model) offerActions(one chat.Scheduled) {
 		return
 	}
 	s := m.scheduled(one)
-	d := &dialog{kind: choice, title: capitalized(s.What(m.paint.Me)), header: []string{s.When()}}
+	d := &dialog{kind: listDialog, title: capitalized(s.What(m.paint.Me)), header: []string{s.When()}}
 	if s.IsStuck() {
 		d.header = append(d.header, urgent("Not sent:")+" "+s.Why())
 	}
@@ -329,8 +329,8 @@ func (m *model) offerActions(one chat.Scheduled) {
 	m.push(d)
 	if s.About.Name != "" {
 		about := event.MessageID{Conversation: s.About.ID, Seq: s.AboutSeq}
-		d.listed = []event.MessageID{about}
-		m.reviseLists(func(id event.MessageID) bool { return id == about })
+		d.messageIDs = []event.MessageID{about}
+		m.refreshListRows(func(id event.MessageID) bool { return id == about })
 	}
 }
 

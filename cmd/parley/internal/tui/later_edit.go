@@ -16,14 +16,14 @@ import (
 // change is rejected, it reopens the prompt so that the text is not lost.
 func (m *model) askForText(one chat.Scheduled, text string) {
 	const rows = 5
-	d := &dialog{title: "New text", fieldRows: rows, enterDoes: "save"}
+	d := &dialog{title: "New text", fieldRows: rows, enterLabel: "save"}
 	action := "edit"
 	if one.Author != "" {
 		action = "take"
 		d.title = "Post it in your name, with this text"
 	}
 	d.field.Set(text)
-	d.entered = func(text string) {
+	d.onEnter = func(text string) {
 		m.close(d)
 		c := linemode.Command{Place: m.active.forShell(), Line: fmt.Sprintf("/later %s %d -- %s", action, one.ID, text)}
 		m.commandWithText(c, func() {
@@ -60,9 +60,9 @@ func (m *model) offerToEditSent(one chat.Scheduled, d *dialog) {
 			return
 		}
 		d.title = "Already sent. Edit the sent message?"
-		d.entered = func(text string) {
+		d.onEnter = func(text string) {
 			if err := textinput.CheckBody(text); err != nil { // an empty text would delete the message
-				m.refuseText(text, err)
+				m.rejectText(text, err)
 				return
 			}
 			m.close(d)

@@ -141,7 +141,7 @@ func TestRemindOfMessage(t *testing.T) {
 // The list says that the servers are too old, and asks again each time that it opens.
 func TestLaterWithOlderServers(t *testing.T) {
 	w := newTeam(t).start(100, 24)
-	w.tell(answer(func() { w.m.takeScheduled(nil, errors.New("too old")) }))
+	w.tell(asyncResult(func() { w.m.applyScheduled(nil, errors.New("too old")) }))
 	w.update(keyOf("alt+a"))
 	w.sees("too old", 1)
 	w.scheduled = []chat.Scheduled{{ID: 7, Kind: chat.Reminder, State: chat.Held, LastDue: 1, Body: "tea"}}

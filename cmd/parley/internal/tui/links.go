@@ -27,7 +27,7 @@ func linksIn(text string) []link {
 	if !strings.ContainsAny(text, ":.") {
 		return nil
 	}
-	return slices.DeleteFunc(partsOf(text), func(l link) bool { return !isSafeLink(l.target) })
+	return slices.DeleteFunc(linkSegments(text), func(l link) bool { return !isSafeLink(l.target) })
 }
 
 // isSafeLink allows only web and mailto links. Other schemes can launch arbitrary programs, and an opener would treat a
@@ -54,13 +54,13 @@ const (
 	linkStart = "\x1b]8;"
 	linkEnd   = linkStart + ";\a"
 
-	longestHyperlink = 2048 // terminals ignore longer ones, and each row repeats the target
+	maxHyperlinkBytes = 2048 // terminals ignore longer ones, and each row repeats the target
 )
 
 // asHyperlink wraps styled text in an OSC 8 hyperlink. The ID tells the terminal which rows belong to the same link.
 func asHyperlink(painted, target string) string {
 	uri := link{target: target}.uri()
-	if !isSafeLink(target) || len(uri) > longestHyperlink {
+	if !isSafeLink(target) || len(uri) > maxHyperlinkBytes {
 		return painted
 	}
 	return ansi.SetHyperlink(uri, fmt.Sprintf("id=%x", crc32.ChecksumIEEE([]byte(uri)))) + painted + linkEnd
@@ -68,13 +68,13 @@ func asHyperlink(painted, target string) string {
 
 // addHyperlinks adds hyperlinks to sanitised text that still shows its markup and may contain styles. It consumes every
 // segment before a link, because a label or code span may contain the same URL as part of another.
-func linked(text string) string {
+func addHyperlinks(text string) string {
 	plain := ansi.Strip(text)
 	if !strings.ContainsAny(plain, ":.") {
 		return text
 	}
 	var b strings.Builder
-	for _, part := range partsOf(plain) {
+	for _, part := range linkSegments(plain) {
 		i := strings.Index(plain, part.shown)
 		if i < 0 {
 			break
@@ -89,7 +89,7 @@ func linked(text string) string {
 }
 
 // linkSegments returns the segments of text between its markup characters, in order. Only links have a target.
-func partsOf(text string) (parts []link) {
+func linkSegments(text string) (parts []link) {
 	for _, line := range markup.Parse(text) {
 		if line.Kind == markup.Code {
 			parts = append(parts, link{shown: line.Marker})
@@ -156,7 +156,7 @@ func (m *model) offer(title string, items []item) {
 }
 
 func (m *model) choose(title string, items []item) {
-	m.push(&dialog{kind: choice, title: title, items: items, height: min(len(items), longList)})
+	m.push(&dialog{kind: listDialog, title: title, items: items, height: min(len(items), longListRows)})
 }
 
 func (m *model) openLinkOrFile(e event.Event) {
@@ -181,7 +181,7 @@ func (m *model) copyLinkOf(e event.Event) {
 
 // minTokenLength is the length from which a word in command output is offered for copying, such as a parley:// link, a
 // token or a path.
-const shortestToken = 30
+const minTokenLength = 30
 
 // showLinks lists the visible links, from the bottom up. This is the only way to reach the links in a topic or in
 // command output.
@@ -199,7 +199,7 @@ func (m *model) showLinks() {
 	}
 	var items []item
 	for word := range strings.FieldsSeq(printed) {
-		if len(word) >= shortestToken && len(linksIn(word)) == 0 {
+		if len(word) >= minTokenLength && len(linksIn(word)) == 0 {
 			items = append(items, item{left: faint("copy ") + word, choose: func() { m.copy(word) }})
 		}
 	}
@@ -209,7 +209,7 @@ func (m *model) showLinks() {
 			item{left: faint("copy ") + l.shown, choose: func() { m.copy(l.target) }})
 	}
 	if len(items) == 0 {
-		m.brief("No links on the screen.")
+		m.flash("No links on the screen.")
 		return
 	}
 	m.choose("Links", items)
@@ -218,12 +218,12 @@ func (m *model) showLinks() {
 // copy sets the clipboard through the terminal, so it also works over SSH.
 func (m *model) copy(text string) {
 	m.cmds = append(m.cmds, tea.SetClipboard(text))
-	m.brief("Copied, if your terminal supports it.")
+	m.flash("Copied, if your terminal supports it.")
 }
 
 // openLink opens a link in the browser. If that fails, for example over SSH, it copies the link instead.
 func (m *model) openLink(l link) {
-	m.brief("Opening " + m.ruler.cut(l.shown, m.width/2))
+	m.flash("Opening " + m.ruler.cut(l.shown, m.width/2))
 	m.do(func() error { return m.backend.openLink(l.uri()) }, func(err error) {
 		if err != nil {
 			m.cmds = append(m.cmds, tea.SetClipboard(l.target))
@@ -235,21 +235,22 @@ func (m *model) openLink(l link) {
 
 // safeFileExtensions lists the file types that a desktop only displays or plays. Other types may be executed, or
 // contain scripts or macros.
-var onlyShown = strings.Fields(`.png .jpg .jpeg .gif .webp .avif .heic .bmp .tif .tiff .pdf .txt .log .md .json .diff .patch
+var safeFileExtensions = strings.Fields(
+	`.png .jpg .jpeg .gif .webp .avif .heic .bmp .tif .tiff .pdf .txt .log .md .json .diff .patch
 	.mp3 .m4a .ogg .opus .wav .flac .mp4 .m4v .mov .webm .mkv`)
 
 func (m *model) openFile(f event.File) {
 	name := render.FileName(f)
-	if ending := strings.ToLower(path.Ext(safename.Of(f.Name))); !slices.Contains(onlyShown, ending) {
+	if ending := strings.ToLower(path.Ext(safename.Of(f.Name))); !slices.Contains(safeFileExtensions, ending) {
 		m.print(name + " was not opened, because this type of file can run code. " +
-			m.keys.spelled("save-files") + " saves it.")
+			m.keys.keyName("save-files") + " saves it.")
 		return
 	}
-	m.brief("Opening " + name)
-	m.change(&change{what: "open " + name}, func() error { return m.backend.openFile(f) }, func(err error) {
+	m.flash("Opening " + name)
+	m.doPending(&pendingChange{description: "open " + name}, func() error { return m.backend.openFile(f) }, func(err error) {
 		if err != nil {
 			m.print("Could not open "+name+": "+oneLine(problem.From(err).Text),
-				m.keys.spelled("save-files")+" saves it.")
+				m.keys.keyName("save-files")+" saves it.")
 		}
 	})
 }

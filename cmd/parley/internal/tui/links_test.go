@@ -117,7 +117,7 @@ func TestHyperlinkStandsWhereItsLinkIs(t *testing.T) {
 		"[https://bank.com/login](https://bank.co)", "`https://bank.com/login` https://bank.co",
 		"```\nhttps://bank.com/login\n```\nhttps://bank.co",
 	} {
-		for _, painted := range []string{w.m.formatted(text), linked(text), linked(faint(text[:9]) + text[9:])} {
+		for _, painted := range []string{w.m.formatted(text), addHyperlinks(text), addHyperlinks(faint(text[:9]) + text[9:])} {
 			at := hyperlink.FindAllStringIndex(painted, -1)
 			if len(at) != 1 || !strings.Contains(ansi.Strip(painted[:at[0][0]]), "https://bank.com/login") {
 				t.Errorf("%q is painted as %q", text, painted)

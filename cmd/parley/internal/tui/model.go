@@ -18,13 +18,13 @@ import (
 // model is the UI's state. Update first handles a Bubble Tea message and then calls reconcile, which requests whatever
 // is missing. Handlers therefore never need to load, lay out or mark anything themselves.
 type model struct {
-	backend backend
-	paint   render.Painter
-	ruler   ruler
-	keys    keymap
-	now     time.Time // time of the last tick
-	cmds    []tea.Cmd // commands returned by the current Update
-	history int       // counts restores; responses from an earlier epoch are dropped
+	backend      backend
+	paint        render.Painter
+	ruler        ruler
+	keys         keymap
+	now          time.Time // time of the last tick
+	cmds         []tea.Cmd // commands returned by the current Update
+	restoreEpoch int       // counts restores; responses from an earlier epoch are dropped
 
 	width, height int
 	layout        layout
@@ -32,26 +32,26 @@ type model struct {
 	presence      attention.Presence
 
 	list   conversationList
-	people people
+	people peopleCache
 	// initialName is the conversation named on the command line, or else the one that was open in the last run.
-	first  string
-	main   *pane   // never nil; its conversation has no name until one is opened
-	thread *pane   // nil, or a thread of main's conversation
-	active *pane   // the focused pane: main or thread
-	recent []*pane // conversation panes kept up to date, most recently visited first
+	initialName string
+	main        *pane   // never nil; its conversation has no name until one is opened
+	thread      *pane   // nil, or a thread of main's conversation
+	active      *pane   // the focused pane: main or thread
+	recent      []*pane // conversation panes kept up to date, most recently visited first
 
 	drafts     map[place]*draft
 	draftRoots map[*conversation][]uint64 // thread roots that have an entry in drafts
-	saving     saving
-	outgoing   []*outgoing
-	changes    []*change
+	saving     saveState
+	outgoing   []*outgoingMessage
+	changes    []*pendingChange
 	completion completion
 	userGroups cluster.UserGroups
 	typists    []typist
 	typedAt    time.Time // when the last typing indicator was sent
 	marks      readMarks
 	forwards   forwards
-	later      later
+	later      scheduledState
 
 	dialogs []*dialog // a stack; the last dialog is shown and has focus
 	output  output
@@ -66,19 +66,20 @@ type model struct {
 type tick time.Time
 
 // asyncResult is a callback that delivers a request's result on the model's goroutine.
-type answer func()
+type asyncResult func()
 
 func newModel(b backend, me, first string, now time.Time) *model {
-	m := &model{backend: b, first: first, now: now, drafts: map[place]*draft{}}
+	m := &model{backend: b, initialName: first, now: now, drafts: map[place]*draft{}}
 	m.keys = defaultKeys()
 	m.draftRoots = map[*conversation][]uint64{}
 	m.paint = newPainter(func(string) string { return "" })
 	m.paint.Me = me
 	m.main = &pane{place: place{in: &conversation{}}}
 	m.active = m.main
-	m.list.stale = stale{all: true, choices: true}
+	m.list.stale = staleParts{all: true, choices: true}
 	m.people.known = map[string]person{}
-	m.later = later{zone: func() (*time.Location, error) { return m.now.Location(), nil }, onFault: map[string]func(){}}
+	m.later = scheduledState{zone: func() (*time.Location, error) { return m.now.Location(), nil },
+		restoreText: map[string]func(){}}
 	m.presence.NoteInput(now)
 	return m
 }
@@ -86,11 +87,11 @@ func newModel(b backend, me, first string, now time.Time) *model {
 // ask runs request on another goroutine, where it must not access the model. then runs in a later Update, unless the
 // cluster was restored in the meantime.
 func ask[T any](m *model, request func() (T, error), then func(T, error)) {
-	history := m.history
+	history := m.restoreEpoch
 	m.cmds = append(m.cmds, func() tea.Msg {
 		result, err := request()
-		return answer(func() {
-			if m.history == history {
+		return asyncResult(func() {
+			if m.restoreEpoch == history {
 				then(result, err)
 			}
 		})
@@ -101,7 +102,7 @@ func ask[T any](m *model, request func() (T, error), then func(T, error)) {
 func (m *model) do(request func() error, then func(error)) {
 	m.cmds = append(m.cmds, func() tea.Msg {
 		err := request()
-		return answer(func() { then(err) })
+		return asyncResult(func() { then(err) })
 	})
 }
 
@@ -112,14 +113,14 @@ func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	m.fromTerminal(msg)
 	m.followOriginals(msg)
 	m.fromBackend(msg)
-	m.settle()
+	m.reconcile()
 	return m, tea.Batch(m.cmds...)
 }
 
 func (m *model) fromTerminal(msg tea.Msg) {
 	switch msg.(type) {
 	case tea.KeyPressMsg, tea.PasteMsg, tea.MouseClickMsg, tea.MouseWheelMsg, tea.FocusMsg:
-		m.personActs()
+		m.noteUserInput()
 	}
 	switch msg := msg.(type) {
 	case tea.WindowSizeMsg:
@@ -146,21 +147,21 @@ func (m *model) fromTerminal(msg tea.Msg) {
 
 func (m *model) fromBackend(msg tea.Msg) {
 	switch msg := msg.(type) {
-	case answer:
+	case asyncResult:
 		msg()
 	case tick:
 		m.tick(time.Time(msg))
 	case linemode.Received:
 		m.received(msg)
 	case linemode.Sending:
-		m.outgoing = append(m.outgoing, &outgoing{id: msg.ID, Send: msg.Send})
+		m.outgoing = append(m.outgoing, &outgoingMessage{id: msg.ID, Send: msg.Send})
 	case linemode.Answered:
 		m.answered(msg)
 	case linemode.Printed:
 		m.printed(msg)
 		m.noteQuoted(msg.Quoted)
 		m.leaveClosed(msg)
-		m.laterEnded(msg)
+		m.restoreTextOnFailure(msg)
 	case linemode.State:
 		m.state = msg
 		if m.startsOffline() && m.main.in.Name == "" && m.dialog() == nil {
@@ -181,18 +182,18 @@ func (m *model) fromBackend(msg tea.Msg) {
 func (m *model) tick(now time.Time) {
 	m.now = now
 	m.saving.due = true
-	m.list.requests.begun = 0
-	m.list.factRequests.begun = 0
-	m.people.requests.begun = 0
-	m.marks.requests.begun = 0
+	m.list.requests.startedThisTick = 0
+	m.list.factRequests.startedThisTick = 0
+	m.people.requests.startedThisTick = 0
+	m.marks.requests.startedThisTick = 0
 	m.refreshPreview()
 	m.typists = slices.DeleteFunc(m.typists, func(t typist) bool { return now.After(t.until) })
-	if m.output.brief && now.Sub(m.output.since) > briefLasts {
+	if m.output.transient && now.Sub(m.output.since) > briefOutputDuration {
 		m.output = output{}
 	}
 }
 
-func (m *model) settle() {
+func (m *model) reconcile() {
 	if len(m.output.lines) == 0 {
 		m.printedMessages = nil
 	}
@@ -214,18 +215,18 @@ func (m *model) settle() {
 
 // throttle allows one request at a time and at most requestsPerTick per second, however busy the rooms are.
 type throttle struct {
-	running bool
-	begun   int
+	running         bool
+	startedThisTick int
 }
 
 const requestsPerTick = 5
 
 func (t *throttle) begin() bool {
-	if t.running || t.begun >= requestsPerTick {
+	if t.running || t.startedThisTick >= requestsPerTick {
 		return false
 	}
 	t.running = true
-	t.begun++
+	t.startedThisTick++
 	return true
 }
 

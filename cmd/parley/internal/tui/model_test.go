@@ -287,7 +287,7 @@ func TestPanicRestoresTerminal(t *testing.T) {
 		tea.WithWindowSize(80, 24))
 	term.Open()
 	<-taken
-	term.Tell(answer(func() { panic("planted by the test") }))
+	term.Tell(asyncResult(func() { panic("planted by the test") }))
 	<-ended
 	term.Close()
 	if !errors.Is(term.err, tea.ErrProgramPanic) || !strings.Contains(out.String(), ansi.ResetModeAltScreenSaveCursor) {

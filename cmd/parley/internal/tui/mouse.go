@@ -47,7 +47,7 @@ func (m *model) click(at tea.Mouse) {
 }
 
 func (m *model) clickKey(x int) {
-	for _, b := range m.keysInSight() {
+	for _, b := range m.visibleKeyHints() {
 		if x -= b.columns(); x < 0 {
 			b.do()
 			return
@@ -75,7 +75,7 @@ func (m *model) clickPane(p *pane, at tea.Mouse) {
 	switch i := at.Y - 1 - p.emptyRows(); {
 	case at.Y == 0 && p.root != 0 && at.X >= p.x+p.width-3:
 		m.closeThread()
-	case i < 0 || i >= len(view) || view[i].kind == betweenRow:
+	case i < 0 || i >= len(view) || view[i].kind == spacerRow:
 		p.selected = 0
 	case view[i].kind == repliesRow || view[i].seq == p.selected:
 		p.selected = view[i].seq

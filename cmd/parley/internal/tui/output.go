@@ -13,10 +13,10 @@ import (
 // output holds the text that commands have printed. It never takes focus from the draft, because it can appear at any
 // time.
 type output struct {
-	lines  []string
-	brief  bool // a single line shown temporarily in the status line
-	since  time.Time
-	isHelp bool // q also closes it, as in a pager
+	lines     []string
+	transient bool // a single line shown temporarily in the status line
+	since     time.Time
+	isHelp    bool // q also closes it, as in a pager
 
 	rows   []string // lines wrapped to width
 	width  int
@@ -24,11 +24,11 @@ type output struct {
 	hidden int // number of rows that didn't fit
 }
 
-const briefLasts = 6 * time.Second
+const briefOutputDuration = 6 * time.Second
 
 // print appends sanitised lines, which stay until Esc or the next command.
 func (m *model) print(lines ...string) {
-	if m.output.brief {
+	if m.output.transient {
 		m.output = output{}
 	}
 	m.output.lines = append(m.output.lines, lines...)
@@ -36,11 +36,11 @@ func (m *model) print(lines ...string) {
 }
 
 // flash shows a routine message temporarily in the status line, or as normal output if it doesn't fit there.
-func (m *model) brief(line string) {
+func (m *model) flash(line string) {
 	const serverColumns = 16
 	m.print(line)
 	fits := m.ruler.width(line) <= m.width-serverColumns && !strings.Contains(line, "\n")
-	m.output.brief = fits && len(m.output.lines) == 1 && m.state.Trouble == ""
+	m.output.transient = fits && len(m.output.lines) == 1 && m.state.Trouble == ""
 	m.output.since = m.now
 }
 
@@ -65,12 +65,12 @@ func (m *model) printed(p linemode.Printed) {
 			}
 		})
 	case p.Ends != nil && !p.Failed && len(p.Lines) == 1:
-		m.brief(p.Lines[0])
+		m.flash(p.Lines[0])
 	case len(p.Lines) > 0:
 		m.print(p.Lines...)
 	}
 	if p.Prompt != "" {
-		m.askForShell(p)
+		m.showVerbPrompt(p)
 	}
 	if p.UnreadFrom.Seq != 0 {
 		m.marks.KeepUnread(p.UnreadFrom)
@@ -81,8 +81,8 @@ func (m *model) printed(p linemode.Printed) {
 }
 
 // showVerbPrompt opens a dialog for a prompt from a line-mode verb.
-func (m *model) askForShell(p linemode.Printed) {
-	d := &dialog{title: strings.TrimSuffix(p.Prompt, ": "), cancelled: m.backend.Interrupt}
+func (m *model) showVerbPrompt(p linemode.Printed) {
+	d := &dialog{title: strings.TrimSuffix(p.Prompt, ": "), onCancel: m.backend.Interrupt}
 	if m.ruler.width(d.title) > m.width/2 {
 		d.note = d.title
 		d.title = ""
@@ -91,12 +91,12 @@ func (m *model) askForShell(p linemode.Printed) {
 		// Require Enter instead of a single key, because this prompt can appear while the user is typing.
 		d.title = ""
 		d.note = question + "\nType y and press Enter to confirm. Anything else cancels."
-		d.enterDoes = "answer"
+		d.enterLabel = "answer"
 	}
 	if p.Secret {
-		d.kind = secret
+		d.kind = secretDialog
 	}
-	d.entered = func(text string) {
+	d.onEnter = func(text string) {
 		m.close(d)
 		m.output = output{}
 		m.backend.Answer(text)
@@ -107,20 +107,20 @@ func (m *model) askForShell(p linemode.Printed) {
 // drawOutput draws at most height rows.
 func (m *model) drawOutput(width, height int) []string {
 	o := &m.output
-	if len(o.lines) == 0 || o.brief || height < smallestBox {
+	if len(o.lines) == 0 || o.transient || height < minBoxHeight {
 		o.hidden = 0
 		return nil
 	}
 	if o.rows == nil || o.width != width {
-		o.rows = m.ruler.wrap(linked(strings.Join(o.lines, "\n")), width-2*boxMargin)
+		o.rows = m.ruler.wrap(addHyperlinks(strings.Join(o.lines, "\n")), width-2*boxMargin)
 		o.width = width
 	}
 	o.hidden = max(0, len(o.rows)-(height-2))
 	o.offset = max(0, min(o.offset, o.hidden))
-	title := m.keys.spelled("back") + " closes"
+	title := m.keys.keyName("back") + " closes"
 	if o.hidden > 0 {
 		title += fmt.Sprintf(" · %s and %s scroll · %d more",
-			m.keys.spelled("page-up"), m.keys.spelled("page-down"), o.hidden-o.offset)
+			m.keys.keyName("page-up"), m.keys.keyName("page-down"), o.hidden-o.offset)
 	}
 	return m.ruler.box(faint(title), o.rows[o.offset:o.offset+len(o.rows)-o.hidden], width, faint)
 }

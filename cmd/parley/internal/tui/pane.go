@@ -27,31 +27,31 @@ type pane struct {
 	hasOlder bool
 	// loadedThrough is the sequence number up to which the window contains every message of the place, from its first
 	// message on.
-	through uint64
-	notes   []string
+	loadedThrough uint64
+	notes         []string
 
-	loaded  bool
-	stale   bool // the window must be refetched
-	loading bool // one request runs at a time
-	jumps   int  // incremented by discard, to drop responses in flight
+	loaded     bool
+	stale      bool // the window must be refetched
+	loading    bool // one request runs at a time
+	generation int  // incremented by discard, to drop responses in flight
 	// pendingUpdates holds the changes that arrived during a fetch, which may be newer than the fetched page.
-	changes  []func(*event.Event) bool
-	failure  error
-	failedAt time.Time
+	pendingUpdates []func(*event.Event) bool
+	failure        error
+	failedAt       time.Time
 
-	top       position // scroll position; zero follows the newest message
-	arrivedAt uint64   // loadedThrough when the view last reached the bottom
-	selected  uint64   // selected message, or 0 if the draft has focus
+	top         position // scroll position; zero follows the newest message
+	seqAtBottom uint64   // loadedThrough when the view last reached the bottom
+	selected    uint64   // selected message, or 0 if the draft has focus
 
-	read     uint64 // last message shown or skipped
-	passing  passing
-	heldBack bool // top was set automatically to keep an unread message visible
+	read           uint64 // last message shown or skipped
+	skipMode       skipMode
+	pinnedToUnread bool // top was set automatically to keep an unread message visible
 	// showNewDivider draws a "new" divider above the first message from another user after newAfter.
-	hasNew   bool
-	newAfter uint64
-	halfRead bool // had unread messages when last visible
+	showNewDivider bool
+	newAfter       uint64
+	halfRead       bool // had unread messages when last visible
 
-	replies map[uint64]bool // in a thread, the replies visible during this visit
+	seenReplies map[uint64]bool // in a thread, the replies visible during this visit
 
 	// These fields are set by arrange and layOutRows.
 	x, width, height int // height counts only message rows
@@ -60,12 +60,12 @@ type pane struct {
 }
 
 // skipMode determines how noteShown treats the messages above the view after a jump to the end.
-type passing uint8
+type skipMode uint8
 
 const (
-	passesNothing passing = iota
-	passesRead            // nothing was unread when the visit began
-	passesUnread          // the user jumped to the end, so they count as read
+	skipNone   skipMode = iota
+	skipRead            // nothing was unread when the visit began
+	skipUnread          // the user jumped to the end, so they count as read
 )
 
 // position is a row offset from the start of a message. It is unaffected by rows added above that message.
@@ -83,14 +83,14 @@ const (
 func (p *pane) enter(read uint64, hasUnread bool) {
 	p.selected = 0
 	p.read = read
-	p.replies = nil
+	p.seenReplies = nil
 	p.newAfter = read
-	p.hasNew = hasUnread
+	p.showNewDivider = hasUnread
 	if hasUnread {
 		p.moveTo(read + 1)
 	} else {
 		p.toEnd()
-		p.passing = passesRead
+		p.skipMode = skipRead
 	}
 }
 
@@ -104,9 +104,9 @@ const contextRows = 3
 
 func (p *pane) moveTo(seq uint64) {
 	p.top = position{seq, -contextRows}
-	p.passing = passesNothing
-	p.heldBack = false
-	if len(p.messages) == 0 || (seq < p.messages[0].Seq && p.hasOlder) || seq > p.through+1 {
+	p.skipMode = skipNone
+	p.pinnedToUnread = false
+	if len(p.messages) == 0 || (seq < p.messages[0].Seq && p.hasOlder) || seq > p.loadedThrough+1 {
 		p.discard()
 	}
 }
@@ -115,30 +115,30 @@ func (p *pane) moveTo(seq uint64) {
 func (p *pane) toEnd() {
 	p.top = position{}
 	p.selected = 0
-	p.passing = passesUnread
+	p.skipMode = skipUnread
 	// Stay at the end even if the user is away, in which case nothing is marked as read.
-	p.arrivedAt = p.in.Last
-	if !p.loaded || p.in.Last > p.through+pageSize {
+	p.seqAtBottom = p.in.Last
+	if !p.loaded || p.in.Last > p.loadedThrough+pageSize {
 		p.discard()
 	}
 }
 
 func (p *pane) discard() {
 	p.messages = nil
-	p.through = 0
+	p.loadedThrough = 0
 	p.loaded = false
 	p.loading = false
 	p.stale = true
 	p.hasOlder = false
-	p.jumps++
+	p.generation++
 }
 
 func (p *pane) reload() { p.stale = true }
 
-func (p *pane) hasNewer() bool { return p.through < p.in.Last }
+func (p *pane) hasNewer() bool { return p.loadedThrough < p.in.Last }
 
 // contains reports whether a message of the conversation belongs to this place.
-func (at place) holds(placement chat.Placement, replyTo uint64) bool {
+func (at place) contains(placement chat.Placement, replyTo uint64) bool {
 	if at.root == 0 {
 		return placement != chat.InThread
 	}
@@ -148,11 +148,11 @@ func (at place) holds(placement chat.Placement, replyTo uint64) bool {
 // add appends a message from the feed, if it directly follows the window.
 func (p *pane) add(e event.Event) {
 	p.in.Last = max(p.in.Last, e.Seq)
-	if !p.loaded || e.Seq != p.through+1 {
+	if !p.loaded || e.Seq != p.loadedThrough+1 {
 		return
 	}
-	p.through = e.Seq
-	if p.holds(e.Placement, e.ReplyTo) {
+	p.loadedThrough = e.Seq
+	if p.contains(e.Placement, e.ReplyTo) {
 		p.messages = append(p.messages, &message{Event: e})
 		p.trim()
 	}
@@ -161,7 +161,7 @@ func (p *pane) add(e event.Event) {
 // change calls apply for each message, and redraws those for which it reports a change.
 func (p *pane) change(apply func(*event.Event) bool) {
 	if p.loading {
-		p.changes = append(p.changes, apply)
+		p.pendingUpdates = append(p.pendingUpdates, apply)
 	}
 	for _, msg := range p.messages {
 		if apply(&msg.Event) {
@@ -188,7 +188,7 @@ func (p *pane) trim() {
 		return
 	}
 	p.messages = slices.Delete(p.messages, size, len(p.messages))
-	p.through = p.messages[size-1].Seq
+	p.loadedThrough = p.messages[size-1].Seq
 }
 
 // load fetches the next page that the view needs, prefetching one screen ahead.
@@ -209,9 +209,9 @@ func (m *model) load(p *pane) {
 	case anew:
 		q.After = p.top.seq - min(p.top.seq, pageSize/4)
 	case p.hasNewer() && len(p.rows)-p.offset <= 2*p.height:
-		q.After = p.through
+		q.After = p.loadedThrough
 	case p.hasOlder && len(p.messages) == 0:
-		q.Before = p.through + 1
+		q.Before = p.loadedThrough + 1
 	case p.hasOlder && p.offset < p.height:
 		q.Before = p.messages[0].Seq
 	default:
@@ -223,11 +223,11 @@ func (m *model) load(p *pane) {
 func (m *model) fetch(p *pane, q replica.History, anew bool) {
 	p.loading = true
 	p.stale = false
-	p.changes = nil
-	jumps := p.jumps
+	p.pendingUpdates = nil
+	jumps := p.generation
 	last := p.in.Last
 	ask(m, func() (cluster.Page, error) { return m.backend.page(q) }, func(page cluster.Page, err error) {
-		if p.jumps != jumps {
+		if p.generation != jumps {
 			return
 		}
 		if err == nil && page.Last < last {
@@ -238,12 +238,12 @@ func (m *model) fetch(p *pane, q replica.History, anew bool) {
 		p.failedAt = m.now
 		switch {
 		case err == nil:
-			p.in.lost = nil
-			p.takePage(q, page, anew)
+			p.in.accessErr = nil
+			p.applyPage(q, page, anew)
 		case problem.HasCode(err, string(chat.NoSuchRoom)):
-			m.lose(p.in, err)
-		case p.in.lost != nil: // an outage doesn't restore access
-			p.failure = p.in.lost
+			m.revokeAccess(p.in, err)
+		case p.in.accessErr != nil: // an outage doesn't restore access
+			p.failure = p.in.accessErr
 		case problem.From(err).Exit != exit.NotApplied: // the account can't read it
 			p.messages = nil
 			p.loaded = false
@@ -252,23 +252,23 @@ func (m *model) fetch(p *pane, q replica.History, anew bool) {
 	})
 }
 
-func (p *pane) takePage(q replica.History, page cluster.Page, anew bool) {
+func (p *pane) applyPage(q replica.History, page cluster.Page, anew bool) {
 	p.in.Last = max(p.in.Last, page.Last)
 	p.in.namesake = page.Partner.Namesake
 	p.in.Partner = cmp.Or(p.in.Partner, page.Partner.UID)
 	if anew {
 		p.messages = nil
-		p.through = 0
+		p.loadedThrough = 0
 		p.notes = page.Notes
 		p.loaded = true
 		p.hasOlder = (q.Latest && page.More) || q.After > p.root
 	}
 	if q.Before != 0 {
 		p.prepend(q.Before, page)
-	} else if anew || q.After <= p.through { // otherwise the window was trimmed during the fetch
+	} else if anew || q.After <= p.loadedThrough { // otherwise the window was trimmed during the fetch
 		p.extend(page, page.More && !q.Latest)
 	}
-	for _, apply := range p.changes {
+	for _, apply := range p.pendingUpdates {
 		p.change(apply)
 	}
 	p.trim()
@@ -284,11 +284,11 @@ func (p *pane) prepend(before uint64, page cluster.Page) {
 }
 
 func (p *pane) extend(page cluster.Page, more bool) {
-	p.messages = append(p.messages, p.messagesOf(page, p.through)...)
+	p.messages = append(p.messages, p.messagesOf(page, p.loadedThrough)...)
 	if more && len(page.Messages) > 0 {
 		page.Last = page.Messages[len(page.Messages)-1].Seq
 	}
-	p.through = max(p.through, page.Last)
+	p.loadedThrough = max(p.loadedThrough, page.Last)
 }
 
 // messagesOf returns the page's messages after the given sequence number. Every page of a thread includes the root,

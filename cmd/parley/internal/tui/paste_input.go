@@ -34,7 +34,7 @@ const (
 const (
 	// A recognised paste lasts until the input pauses for pasteEndsAfter. Before it is recognised, its chunks can be at
 	// most maxChunkGap apart, which is faster than anyone types.
-	piecesWithin   = 10 * time.Millisecond
+	maxChunkGap    = 10 * time.Millisecond
 	pasteEndsAfter = 100 * time.Millisecond
 
 	pasteStart = ansi.BracketedPasteStart
@@ -60,7 +60,7 @@ func (in *pasteInput) Read(p []byte) (int, error) {
 		return in.File.Read(p)
 	}
 	n, err := in.File.Read(p[:room])
-	for err == nil && n < room && in.mayBeginPaste(p[:n]) && in.hasMore(piecesWithin) {
+	for err == nil && n < room && in.mayBeginPaste(p[:n]) && in.hasMore(maxChunkGap) {
 		var more int
 		more, err = in.File.Read(p[n:room])
 		n += more

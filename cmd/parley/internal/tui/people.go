@@ -11,47 +11,47 @@ import (
 
 // peopleCache holds the display names and presence of the users visible in the sidebar. Both are polled, because
 // neither produces events.
-type people struct {
+type peopleCache struct {
 	known    map[string]person // keyed by account name
-	inSight  []string          // set by sidebarEntries
+	visible  []string          // set by sidebarEntries
 	requests throttle
 
 	// accountByName maps a case- and accent-folded account or display name to its account, or to "" if it is ambiguous.
-	bearers map[string]string
-	from    []listed // the directory that accountByName was built from
+	accountByName map[string]string
+	indexedFrom   []directoryEntry // the directory that accountByName was built from
 }
 
 type person struct {
 	displayName string // sanitised; may be empty
 	key         string // displayName's key in peopleCache.accountByName
 	online      bool
-	asked       time.Time
+	fetchedAt   time.Time
 }
 
 // personCacheTTL is how long a user's entry is used before it is refetched.
-const personLasts = 20 * time.Second
+const personCacheTTL = 20 * time.Second
 
 // maxPeoplePerQuery is the size of one directory page.
-const mostPeopleAtOnce = 100
+const maxPeoplePerQuery = 100
 
 // refreshPeople fetches the visible users' entries. It doesn't refresh existing entries while the user is away.
 func (m *model) refreshPeople() {
 	p := &m.people
 	present := m.presence.IsPresent(m.now)
-	due := slices.DeleteFunc(slices.Clone(p.inSight), func(name string) bool {
+	due := slices.DeleteFunc(slices.Clone(p.visible), func(name string) bool {
 		known, found := p.known[name]
-		return found && (!present || m.now.Sub(known.asked) < personLasts)
+		return found && (!present || m.now.Sub(known.fetchedAt) < personCacheTTL)
 	})
 	if len(due) == 0 || !m.list.loaded || !p.requests.begin() {
 		return
 	}
 	slices.Sort(due)
 	due = slices.Compact(due)
-	due = due[:min(len(due), mostPeopleAtOnce)]
+	due = due[:min(len(due), maxPeoplePerQuery)]
 	ask(m, func() ([]chat.Person, error) { return m.backend.people(due) }, func(list []chat.Person, err error) {
 		p.requests.running = false
 		for _, name := range due {
-			unlisted := person{asked: m.now}
+			unlisted := person{fetchedAt: m.now}
 			if err != nil {
 				unlisted.displayName = p.known[name].displayName
 				unlisted.key = p.known[name].key
@@ -65,39 +65,39 @@ func (m *model) refreshPeople() {
 }
 
 // noteMessageFrom expires the entry of a user who is cached as offline but has just sent a message.
-func (p *people) heardFrom(name string) {
+func (p *peopleCache) noteMessageFrom(name string) {
 	if known, found := p.known[name]; found && !known.online {
-		known.asked = time.Time{}
+		known.fetchedAt = time.Time{}
 		p.known[name] = known
 	}
 }
 
 // indexDirectory rebuilds accountByName, unless the directory is unchanged.
-func (p *people) follow(directory []listed) {
-	if len(directory) == 0 || (len(p.from) > 0 && &p.from[0] == &directory[0]) {
+func (p *peopleCache) indexDirectory(directory []directoryEntry) {
+	if len(directory) == 0 || (len(p.indexedFrom) > 0 && &p.indexedFrom[0] == &directory[0]) {
 		return
 	}
-	p.from = directory
-	p.bearers = map[string]string{}
+	p.indexedFrom = directory
+	p.accountByName = map[string]string{}
 	for _, l := range directory {
 		if chat.IsRoom(l.name) {
 			continue
 		}
 		for _, key := range []string{searchable(l.name), searchable(l.about)} {
 			bearer := l.name
-			if other, taken := p.bearers[key]; taken && other != bearer {
+			if other, taken := p.accountByName[key]; taken && other != bearer {
 				bearer = ""
 			}
-			p.bearers[key] = bearer
+			p.accountByName[key] = bearer
 		}
 	}
 }
 
 // shownName returns a user's display name. Anyone can choose any display name, so it falls back to the account name if
 // the display name could be mistaken for another user, a room or the presence indicator.
-func (p *people) shownName(name string) string {
+func (p *peopleCache) shownName(name string) string {
 	known := p.known[name]
-	bearer, taken := p.bearers[known.key]
+	bearer, taken := p.accountByName[known.key]
 	if known.displayName == "" || (taken && bearer != name) ||
 		strings.ContainsAny(known.displayName, "#@,"+onlineSign) {
 		return name
@@ -116,7 +116,7 @@ func (m *model) nameInList(c *conversation) (name string, online bool) {
 	if c.Archived || slices.ContainsFunc(names, func(name string) bool { return !format.ValidName(name) }) {
 		return c.label, false
 	}
-	p.inSight = append(p.inSight, names...)
+	p.visible = append(p.visible, names...)
 	if len(names) == 1 {
 		return p.shownName(names[0]), p.known[names[0]].online
 	}

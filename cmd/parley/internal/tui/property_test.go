@@ -189,11 +189,11 @@ func (s session) checkPanes() {
 			}
 		}
 		r := s.room(p.in.ID)
-		for _, e := range r.history(p.root, after, p.through+1) {
+		for _, e := range r.history(p.root, after, p.loadedThrough+1) {
 			want = append(want, fmt.Sprint(e.Seq, e.Body))
 		}
-		if !p.loaded || !slices.Equal(got, want) || (p.top.seq == 0 && p.through != r.Last) {
-			s.Fatalf("%s, thread %d, through %d of %d:\ngot  %q\nwant %q", r.Name, p.root, p.through, r.Last, got, want)
+		if !p.loaded || !slices.Equal(got, want) || (p.top.seq == 0 && p.loadedThrough != r.Last) {
+			s.Fatalf("%s, thread %d, through %d of %d:\ngot  %q\nwant %q", r.Name, p.root, p.loadedThrough, r.Last, got, want)
 		}
 	}
 }

@@ -11,13 +11,13 @@ import (
 // readMarks holds the read progress that has not been confirmed by the servers.
 type readMarks struct {
 	attention.Reader
-	sending  attention.Batch // the batch being sent
+	inFlight attention.Batch // the batch being sent
 	requests throttle
 }
 
 // unsent returns all unconfirmed progress, including the batch in flight. It is called on exit.
 func (r *readMarks) unsent() attention.Reader {
-	r.PutBack(r.sending)
+	r.PutBack(r.inFlight)
 	return r.Reader
 }
 
@@ -27,7 +27,7 @@ func (at place) forMarks() attention.Place {
 
 // noteUserInput is called before a key press or click takes effect. A user who returns is assumed to have seen what is
 // on screen.
-func (m *model) personActs() {
+func (m *model) noteUserInput() {
 	wasThere := m.presence.IsPresent(m.now)
 	m.presence.NoteInput(m.now)
 	if wasThere {
@@ -62,30 +62,30 @@ func (p *pane) hasUnreadAbove() bool {
 // to the end.
 func (m *model) noteShown(p *pane) {
 	present := m.presence.IsPresent(m.now)
-	if !present && p.firstUnread() != 0 && p.passing == passesNothing {
-		p.hasNew = true
+	if !present && p.firstUnread() != 0 && p.skipMode == skipNone {
+		p.showNewDivider = true
 		p.newAfter = p.read
 	}
 	if !p.loaded {
 		return
 	}
 	if !present || len(m.dialogs) > 0 || p.height == 0 {
-		p.passing = passesNothing
+		p.skipMode = skipNone
 		return
 	}
 	m.noteReplies(p)
-	if !p.hasUnreadAbove() || p.passing != passesNothing {
-		m.readOn(p)
+	if !p.hasUnreadAbove() || p.skipMode != skipNone {
+		m.advanceRead(p)
 	}
 	if !p.hasNewer() {
-		p.passing = passesNothing
+		p.skipMode = skipNone
 	}
 	p.halfRead = p.hasNewer() || p.firstUnread() != 0
 	m.acceptRoom(p.in)
 }
 
 // advanceRead moves p.read to the last fully visible message.
-func (m *model) readOn(p *pane) {
+func (m *model) advanceRead(p *pane) {
 	leftOut := false
 	i, _ := p.index(p.read + 1)
 	for ; i < len(p.messages) && !p.endsBelowView(p.messages[i].Seq); i++ {
@@ -102,7 +102,7 @@ func (m *model) readOn(p *pane) {
 		}
 	}
 	hasMark := p.in.Member && p.in.ID != 0 // a conversation gets its ID with its first message
-	if p.passing == passesUnread && hasMark && (leftOut || m.hasUnread(p.place)) {
+	if p.skipMode == skipUnread && hasMark && (leftOut || m.hasUnread(p.place)) {
 		m.marks.Skip(p.forMarks(), p.read)
 	}
 }
@@ -122,16 +122,16 @@ func (m *model) noteReplies(p *pane) {
 	if p.root == 0 || len(view) == 0 || !p.in.Member {
 		return
 	}
-	if p.replies == nil {
-		p.replies = map[uint64]bool{}
+	if p.seenReplies == nil {
+		p.seenReplies = map[uint64]bool{}
 	}
 	i, _ := p.index(view[0].seq)
 	for ; i < len(p.messages) && !p.endsBelowView(p.messages[i].Seq); i++ {
 		e := &p.messages[i].Event
-		if p.replies[e.Seq] {
+		if p.seenReplies[e.Seq] {
 			continue
 		}
-		p.replies[e.Seq] = true
+		p.seenReplies[e.Seq] = true
 		isNew := e.Seq > p.in.Read && !m.marks.Replies()[event.MessageID{Conversation: e.Conversation, Seq: e.Seq}]
 		if isNew && e.Root() != 0 && !e.Own() {
 			m.marks.ShowInThread(*e)
@@ -156,11 +156,11 @@ func (p *pane) followMark(was, read uint64) {
 	switch {
 	case p.root != 0:
 	case read < was:
-		p.hasNew = true
+		p.showNewDivider = true
 		p.newAfter = read
 	case read > p.read:
 		p.read = read
-		if p.heldBack {
+		if p.pinnedToUnread {
 			p.top = position{}
 		}
 	}
@@ -172,15 +172,15 @@ func (m *model) sendMarks() {
 		return
 	}
 	batch := r.Take()
-	r.sending = batch
+	r.inFlight = batch
 	ask(m, func() ([]attention.Stop, error) { return m.backend.markShown(batch) }, func(
 		stops []attention.Stop, err error,
 	) {
 		r.requests.running = false
-		r.sending = attention.Batch{}
+		r.inFlight = attention.Batch{}
 		if err != nil {
 			r.PutBack(batch)
-			r.requests.begun = requestsPerTick
+			r.requests.startedThisTick = requestsPerTick
 			return
 		}
 		r.Done(batch, stops)

@@ -11,7 +11,7 @@ import (
 
 // The Later list ends with other users' recurring reminders in the rooms that the account manages.
 
-func (b servers) roomReminders() ([]chat.Scheduled, error) {
+func (b clusterBackend) roomReminders() ([]chat.Scheduled, error) {
 	list, err := b.Session.RoomReminders(b.ctx, "")
 	if problem.HasCode(err, string(replica.OlderServer)) {
 		return nil, nil
@@ -21,13 +21,13 @@ func (b servers) roomReminders() ([]chat.Scheduled, error) {
 
 // loadRoomReminders fetches the rooms' reminders each time the list is opened, because changes produce no events.
 func (m *model) loadRoomReminders(d *dialog) {
-	m.later.ofRooms = nil
+	m.later.roomReminders = nil
 	ask(m, m.backend.roomReminders, func(list []chat.Scheduled, err error) {
 		if m.later.list != d || !slices.Contains(m.dialogs, d) {
 			return
 		}
 		m.fail(err)
-		m.later.ofRooms = slices.DeleteFunc(list, func(one chat.Scheduled) bool { return one.Author == m.paint.Me })
+		m.later.roomReminders = slices.DeleteFunc(list, func(one chat.Scheduled) bool { return one.Author == m.paint.Me })
 		m.fillLater(d)
 	})
 }
@@ -36,7 +36,7 @@ func (m *model) loadRoomReminders(d *dialog) {
 // because the author is notified.
 func (m *model) offerRoomActions(one chat.Scheduled) {
 	s := m.scheduled(one)
-	d := &dialog{kind: choice, title: capitalized(s.What(m.paint.Me)), header: []string{s.When()}}
+	d := &dialog{kind: listDialog, title: capitalized(s.What(m.paint.Me)), header: []string{s.When()}}
 	if s.IsStuck() {
 		d.header = append(d.header, urgent("Stopped."))
 	}

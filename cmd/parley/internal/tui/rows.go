@@ -16,17 +16,17 @@ import (
 // message is a message and its cached rendering.
 type message struct {
 	event.Event
-	rows  []row
-	shape shape // the parameters that rows was rendered with
+	rows      []row
+	renderKey renderKey // the parameters that rows was rendered with
 }
 
 // renderKey holds everything that a message's rendering depends on, apart from the message itself.
-type shape struct {
+type renderKey struct {
 	ruler    ruler
 	width    int
 	heading  bool
 	inThread bool
-	found    *hits // the search whose matches are highlighted; may be nil
+	search   *hits // the search whose matches are highlighted; may be nil
 }
 
 // row is one line of a pane. The rows of a pane are sorted by seq.
@@ -37,32 +37,32 @@ type row struct {
 	kind rowKind
 }
 
-const belowAll = math.MaxInt64
+const seqAfterAll = math.MaxInt64
 
 type rowKind uint8
 
 const (
-	betweenRow rowKind = iota // not part of a message
+	spacerRow rowKind = iota // not part of a message
 	textRow
 	mentionRow
 	repliesRow // a click opens the thread
 )
 
 const (
-	sameBreath  = 5 * time.Minute // one author's messages within this interval share a heading
-	roomyHeight = 30              // from this height, a blank row precedes each heading
-	indent      = "  "            // indents text so that it can't spoof a heading
+	groupingInterval   = 5 * time.Minute // one author's messages within this interval share a heading
+	spacedLayoutHeight = 30              // from this height, a blank row precedes each heading
+	indent             = "  "            // indents text so that it can't spoof a heading
 )
 
 func (m *model) layOutRows(p *pane) {
 	p.rows = p.rows[:0]
-	if text := m.beginning(p); text != "" {
+	if text := m.historyHeader(p); text != "" {
 		for _, line := range m.ruler.wrap(text, p.width-2) {
 			p.rows = append(p.rows, row{text: faint(line)})
 		}
 	}
 	previous := &message{}
-	awaitsNew := p.hasNew
+	awaitsNew := p.showNewDivider
 	for _, msg := range p.messages {
 		isNew := awaitsNew && msg.Seq > p.newAfter && !msg.Own()
 		awaitsNew = awaitsNew && !isNew
@@ -71,7 +71,7 @@ func (m *model) layOutRows(p *pane) {
 	}
 	for _, o := range m.outgoingIn(p) {
 		for _, line := range m.outgoingLines(o, p.width-2) {
-			p.rows = append(p.rows, row{text: line, seq: belowAll})
+			p.rows = append(p.rows, row{text: line, seq: seqAfterAll})
 		}
 	}
 	p.placeView()
@@ -79,14 +79,14 @@ func (m *model) layOutRows(p *pane) {
 }
 
 // historyHeader returns the status text shown above the messages.
-func (m *model) beginning(p *pane) string {
+func (m *model) historyHeader(p *pane) string {
 	switch {
 	case p.failure != nil:
 		return safe.Text(problem.From(p.failure).Text)
 	case p.in.Name == "" && m.list.loaded:
-		return m.keys.spelled("go-to") + " finds people and rooms."
+		return m.keys.keyName("go-to") + " finds people and rooms."
 	case p.in.Name == "" && m.startsOffline():
-		return m.keys.spelled("go-to") + " opens a conversation by its full name, such as #general."
+		return m.keys.keyName("go-to") + " opens a conversation by its full name, such as #general."
 	case !p.loaded && m.state.Trouble != "":
 		return "Messages will load when you reconnect. You can keep writing."
 	case !p.loaded || p.hasOlder:
@@ -105,17 +105,17 @@ func (m *model) addMessage(p *pane, previous, msg *message, isNew bool) {
 	between := m.dividerAbove(p, previous, msg, isNew)
 	mayContinue := between == "" && previous.Notice == msg.Notice
 	continues := mayContinue &&
-		(msg.Notice || (previous.Author() == msg.Author() && msg.Date-previous.Date < sameBreath.Milliseconds()))
-	if !continues && m.height >= roomyHeight {
+		(msg.Notice || (previous.Author() == msg.Author() && msg.Date-previous.Date < groupingInterval.Milliseconds()))
+	if !continues && m.height >= spacedLayoutHeight {
 		p.rows = append(p.rows, row{seq: msg.Seq})
 	}
 	if between != "" {
 		p.rows = append(p.rows, row{text: between, seq: msg.Seq})
 	}
-	if s := (shape{m.ruler, p.width - 2, !continues, p.root != 0, m.searchThatFound(&msg.Event)}); msg.rows == nil ||
-		msg.shape != s {
+	if s := (renderKey{m.ruler, p.width - 2, !continues, p.root != 0, m.searchThatFound(&msg.Event)}); msg.rows == nil ||
+		msg.renderKey != s {
 		msg.rows = m.draw(&msg.Event, s)
-		msg.shape = s
+		msg.renderKey = s
 	}
 	p.rows = append(p.rows, msg.rows...)
 	for _, line := range m.unsentAbout(p, msg.Seq) {
@@ -162,7 +162,7 @@ func divider(label string, width int) string {
 	return strings.Repeat("─", rest/2) + " " + label + " " + strings.Repeat("─", rest-rest/2)
 }
 
-func (m *model) draw(e *event.Event, s shape) (rows []row) {
+func (m *model) draw(e *event.Event, s renderKey) (rows []row) {
 	add := func(kind rowKind, text string) {
 		for _, line := range m.ruler.wrap(text, s.width-len(indent)) {
 			rows = append(rows, row{indent + line, e.Seq, kind})
@@ -178,7 +178,7 @@ func (m *model) draw(e *event.Event, s shape) (rows []row) {
 	if e.ReplyTo != 0 && !e.Unsent() && (!s.inThread || e.Root() == 0) {
 		add(kind, faint(m.ruler.cut("↳ "+m.quote(e.Quote), s.width-len(indent))))
 	}
-	add(kind, s.found.marked(m.bodyWithOriginals(e, s.width-len(indent), forwardDepth)))
+	add(kind, s.search.highlight(m.bodyWithOriginals(e, s.width-len(indent), forwardDepth)))
 	if a := e.Activity; a != nil && !e.Unsent() && (len(a.Reactions) > 0 || a.PinnedBy != "") {
 		add(kind, reactions(a))
 	}
@@ -192,7 +192,7 @@ func (m *model) draw(e *event.Event, s shape) (rows []row) {
 // and the account name must stay visible.
 func (m *model) heading(e *event.Event, width int) string {
 	clock := "  " + faint(m.timeOf(e.Date).Format("15:04"))
-	if line := throughout(boldOn, m.paint.Author(e)) + clock; m.ruler.width(line) <= width {
+	if line := withAttribute(boldOn, m.paint.Author(e)) + clock; m.ruler.width(line) <= width {
 		return line
 	}
 	short := *e
@@ -215,7 +215,7 @@ func (m *model) body(e *event.Event) string {
 	case e.Unsent():
 		return faint("(" + render.Fate(e.AsQuote()) + ")")
 	case e.Notice:
-		return faint("· " + linked(oneLine(e.Author()+" "+e.Body)))
+		return faint("· " + addHyperlinks(oneLine(e.Author()+" "+e.Body)))
 	}
 	var lines []string
 	if text, _ := event.CutFiles(render.InPlainWords(e, m.now.Location()), e.Files); text != "" {
@@ -234,7 +234,7 @@ func (m *model) formatted(text string) string {
 	painted := strings.TrimPrefix(strings.ReplaceAll(m.paint.LinkedText(text, asHyperlink), safe.Continuation, "\n"),
 		"\n")
 	if !m.paint.Formats() {
-		return linked(painted)
+		return addHyperlinks(painted)
 	}
 	return painted
 }
@@ -267,13 +267,13 @@ func replies(a *chat.Activity) string {
 	return text + " " + faint(oneLine(strings.Join(a.Repliers, ", ")))
 }
 
-func (m *model) outgoingLines(o *outgoing, width int) (lines []string) {
-	if m.height >= roomyHeight {
+func (m *model) outgoingLines(o *outgoingMessage, width int) (lines []string) {
+	if m.height >= spacedLayoutHeight {
 		lines = append(lines, "")
 	}
 	state := o.state()
 	if o.isPending() && !o.withdrawn && m.state.Trouble != "" {
-		state += " · " + m.keys.spelled("unsent") + " withdraws"
+		state += " · " + m.keys.keyName("unsent") + " withdraws"
 	}
 	lines = append(lines, bold(m.paint.Name(m.paint.Me))+"  "+faint(state))
 	for _, line := range m.ruler.wrap(m.formatted(o.Body), width-len(indent)) {

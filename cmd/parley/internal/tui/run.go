@@ -68,8 +68,8 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 	if s.Painter().HasColours() {
 		colours = colorprofile.ANSI // the terminal's own palette suits its background, light or dark
 	}
-	file := &placeFile{profile: screen.Session.Profile}
-	m := newModel(servers{screen, file, ctx, jobs}, s.Profile.Device.Account, first, time.Now())
+	file := &placeStore{profile: screen.Session.Profile}
+	m := newModel(clusterBackend{screen, file, ctx, jobs}, s.Profile.Device.Account, first, time.Now())
 	m.later.zone = func() (*time.Location, error) { return jobs.Zone(s.Getenv) }
 	m.readProfile(file.profile)
 	// Closing a window sends two SIGHUPs, one from the shell and one from the kernel. The second must not kill the
@@ -121,13 +121,13 @@ const (
 
 // suspendCommand implements the suspend action as a tea.ExecCommand. tea.Suspend would block forever if the program was
 // not started by a shell.
-type suspension struct{}
+type suspendCommand struct{}
 
-func (suspension) SetStdin(io.Reader)  {}
-func (suspension) SetStdout(io.Writer) {}
-func (suspension) SetStderr(io.Writer) {}
+func (suspendCommand) SetStdin(io.Reader)  {}
+func (suspendCommand) SetStdout(io.Writer) {}
+func (suspendCommand) SetStderr(io.Writer) {}
 
-func (suspension) Run() error {
+func (suspendCommand) Run() error {
 	editor.Suspend()
 	return nil
 }

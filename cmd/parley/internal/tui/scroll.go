@@ -23,7 +23,7 @@ func (p *pane) scrollTo(offset int) {
 	case len(p.messages) == 0:
 	case p.offset == p.lastOffset() && !p.hasNewer():
 		p.top = position{}
-		p.arrivedAt = p.through
+		p.seqAtBottom = p.loadedThrough
 	default:
 		first := p.rows[min(p.offset, len(p.rows)-1)] // a dialog may leave no rows visible
 		seq := min(max(first.seq, p.messages[0].Seq), p.messages[len(p.messages)-1].Seq)
@@ -34,8 +34,8 @@ func (p *pane) scrollTo(offset int) {
 // scroll scrolls by rows and clears the selection, so that no key acts on an off-screen message.
 func (p *pane) scroll(rows int) {
 	p.selected = 0
-	p.passing = passesNothing
-	p.heldBack = false
+	p.skipMode = skipNone
+	p.pinnedToUnread = false
 	p.scrollTo(p.offset + rows)
 }
 
@@ -45,9 +45,9 @@ func (p *pane) placeView() {
 	switch unread := p.firstUnread(); {
 	case p.top.seq != 0:
 		p.scrollTo(p.rowOf(p.top.seq) + p.top.row)
-	case unread > p.arrivedAt && p.passing == passesNothing && p.rowOf(unread) < p.offset:
+	case unread > p.seqAtBottom && p.skipMode == skipNone && p.rowOf(unread) < p.offset:
 		p.scrollTo(p.rowOf(unread)) // don't let unseen messages scroll away
-		p.heldBack = true
+		p.pinnedToUnread = true
 	}
 	if _, found := p.index(p.selected); found {
 		p.scrollTo(min(p.rowOf(p.selected), max(p.offset, p.rowOf(p.selected+1)-p.height)))
@@ -56,7 +56,7 @@ func (p *pane) placeView() {
 
 // moveSelection selects the previous or next message. Moving past the last message focuses the draft.
 func (p *pane) moveSelection(step int) {
-	p.heldBack = false
+	p.pinnedToUnread = false
 	i, _ := p.index(p.selected)
 	if view := p.inView(); p.selected == 0 && len(view) > 0 {
 		i, _ = p.index(view[len(view)-1].seq + 1)

@@ -14,9 +14,9 @@ var builtInTitles = map[chat.SectionID]string{chat.StarredSection: "Starred", ch
 // section is a sidebar section and the rows allocated to it.
 type section struct {
 	chat.Section
-	all    []*conversation
-	others []*conversation // the conversations in all without a reserved row
-	height int             // rows allocated to scrollable
+	all        []*conversation
+	scrollable []*conversation // the conversations in all without a reserved row
+	height     int             // rows allocated to scrollable
 }
 
 func (s *section) title() string {

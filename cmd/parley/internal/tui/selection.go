@@ -38,27 +38,27 @@ func (m *model) replyWithQuote(e event.Event) {
 	d.cancel()
 	m.active.selected = 0
 	if m.active.root == 0 {
-		d.about = &e
+		d.target = &e
 	}
 }
 
 func (m *model) edit(e event.Event) {
 	d := m.draft()
 	d.cancel()
-	d.about = &e
+	d.target = &e
 	d.editing = true
-	d.before = d.Text()
+	d.stashed = d.Text()
 	m.active.selected = 0
 	text, _ := event.CutFiles(e.Body, e.Files)
 	d.Set(text)
 }
 
-func (m *model) takeBack(e event.Event) {
+func (m *model) confirmDelete(e event.Event) {
 	in := m.main.in.FullName()
-	c := &change{what: "delete", in: m.main.in, seq: e.Seq}
+	c := &pendingChange{description: "delete", in: m.main.in, seq: e.Seq}
 	m.confirm("Delete this message? This cannot be undone.", func() {
 		m.active.selected = 0
-		m.change(c, func() error { return m.backend.revise(in, e.Seq, "") }, m.fail)
+		m.doPending(c, func() error { return m.backend.revise(in, e.Seq, "") }, m.fail)
 	})
 }
 
@@ -87,14 +87,14 @@ func (m *model) askForReaction(e event.Event) {
 	given := cmp.Or(e.Activity, &chat.Activity{}).Reactions
 	offer := func(emoji, words string) item {
 		mine := slices.ContainsFunc(given, func(r chat.Reaction) bool { return r.Mine && r.Emoji == emoji })
-		c := &change{what: "react with " + oneLine(emoji), in: m.main.in, seq: e.Seq}
+		c := &pendingChange{description: "react with " + oneLine(emoji), in: m.main.in, seq: e.Seq}
 		it := item{left: oneLine(emoji) + "  " + oneLine(words), choose: func() {
 			m.active.selected = 0
-			m.change(c, func() error { return m.backend.react(in, e.Seq, emoji, mine) }, m.fail)
+			m.doPending(c, func() error { return m.backend.react(in, e.Seq, emoji, mine) }, m.fail)
 		}}
 		if mine {
 			it.right = faint("remove")
-			c.what = "remove your " + oneLine(emoji)
+			c.description = "remove your " + oneLine(emoji)
 		}
 		return it
 	}
@@ -118,7 +118,7 @@ func (m *model) askForReaction(e event.Event) {
 		}
 		return items
 	}
-	d := &dialog{title: "React", height: shortList, note: "No matching emoji.", filter: filter}
+	d := &dialog{title: "React", height: shortListRows, note: "No matching emoji.", filter: filter}
 	m.push(d)
 	// Ignore errors, because the standard emoji are usable without the custom ones.
 	ask(m, m.backend.customEmoji, func(list []chat.CustomEmoji, _ error) {

@@ -43,21 +43,21 @@ type heading struct {
 // sidebarEntries returns the rows of the sidebar. If not all conversations fit, those that need attention get rows
 // first. The rest scroll in the remaining space, per section, so that a long list of rooms can't hide the DMs.
 func (m *model) sidebarEntries(height int) []item {
-	shown := m.shown()
-	entries := m.listsOfMessages()
+	shown := m.sidebarConversations()
+	entries := m.messageListEntries()
 	sections := m.sectionsOf(shown, (height-len(entries))/2)
 	free := max(0, height-len(entries)-len(sections))
 	roomy := len(shown)+len(sections) <= free
 	reserved := m.reserveRows(shown, free-1) // leave one row for the open conversation
 	for i := range sections {
 		s := &sections[i]
-		s.others = slices.DeleteFunc(slices.Clone(s.all), func(c *conversation) bool {
+		s.scrollable = slices.DeleteFunc(slices.Clone(s.all), func(c *conversation) bool {
 			return slices.Contains(reserved, c)
 		})
 	}
 	shareRows(sections, m.main.in, free-len(reserved))
-	m.people.inSight = nil
-	m.people.follow(m.list.directory)
+	m.people.visible = nil
+	m.people.indexDirectory(m.list.directory)
 	m.list.headings = nil
 	for _, s := range sections {
 		m.list.headings = append(m.list.headings, heading{s.ID, len(entries)})
@@ -70,9 +70,9 @@ func (m *model) sidebarEntries(height int) []item {
 }
 
 // messageListEntries returns the rows above the conversations, such as Mentions and Threads.
-func (m *model) listsOfMessages() []item {
+func (m *model) messageListEntries() []item {
 	l := &m.list
-	entries := []item{counted("Mentions", l.mentions, m.showMentions), counted("Threads", l.threads, m.showThreads)}
+	entries := []item{countedItem("Mentions", l.mentions, m.showMentions), countedItem("Threads", l.threads, m.showThreads)}
 	if n := len(l.facts.Choices.Saved); n > 0 {
 		entries = append(entries, item{"Saved", faint(strconv.Itoa(n)), m.showSaved})
 	}
@@ -83,7 +83,7 @@ func (m *model) listsOfMessages() []item {
 	return entries
 }
 
-func counted(label string, n int, open func()) item {
+func countedItem(label string, n int, open func()) item {
 	if n == 0 {
 		return item{label, "", open}
 	}
@@ -104,14 +104,14 @@ func (m *model) reserveRows(shown []*conversation, most int) (reserved []*conver
 			}
 		}
 	}
-	isUrgent := func(c *conversation) bool { return m.urgency(c) == forMe }
+	isUrgent := func(c *conversation) bool { return m.urgency(c) == urgencyPersonal }
 	if m.list.scrolledIn == m.main.in {
-		reserve(m.list.withNews, most*2/3, isUrgent)
+		reserve(m.list.withUnread, most*2/3, isUrgent)
 		return reserved
 	}
-	reserve(m.list.withNews, most, isUrgent)
+	reserve(m.list.withUnread, most, isUrgent)
 	reserve(shown, len(reserved)+(most-len(reserved))/3, func(c *conversation) bool { return c.sign.Starred })
-	reserve(m.list.withNews, most, func(c *conversation) bool { return c.sign.Waits() })
+	reserve(m.list.withUnread, most, func(c *conversation) bool { return c.sign.Waits() })
 	reserve(shown, most, m.hasDraft)
 	return reserved
 }
@@ -123,7 +123,7 @@ func shareRows(sections []section, open *conversation, free int) {
 		for before := -1; before != free; {
 			before = free
 			for i := range sections {
-				if s := &sections[i]; min(rows, free, len(s.others)-s.height) > 0 && fits(s) {
+				if s := &sections[i]; min(rows, free, len(s.scrollable)-s.height) > 0 && fits(s) {
 					s.height++
 					rows--
 					free--
@@ -133,7 +133,7 @@ func shareRows(sections []section, open *conversation, free int) {
 	}
 	isStarred := func(s *section) bool { return s.ID == chat.StarredSection }
 	isDirect := func(s *section) bool { return s.ID == chat.DirectSection }
-	give(1, func(s *section) bool { return slices.Contains(s.others, open) })
+	give(1, func(s *section) bool { return slices.Contains(s.scrollable, open) })
 	give(free*2/3, isStarred)
 	give(free/2, isDirect)
 	give(free, func(s *section) bool { return !isStarred(s) && !isDirect(s) })
@@ -144,15 +144,15 @@ func shareRows(sections []section, open *conversation, free int) {
 // addSection appends a section's rows. It keeps the open conversation visible, unless the user has scrolled away from
 // it.
 func (m *model) addSection(entries []item, s section, reserved []*conversation) []item {
-	top := m.list.tops[s.ID]
-	if i := slices.Index(s.others, m.main.in); i >= 0 && m.list.scrolledIn != m.main.in &&
+	top := m.list.scrollOffsets[s.ID]
+	if i := slices.Index(s.scrollable, m.main.in); i >= 0 && m.list.scrolledIn != m.main.in &&
 		(i < top || i >= top+s.height) {
 		top = i - s.height/2
 	}
-	top = max(0, min(top, len(s.others)-s.height))
+	top = max(0, min(top, len(s.scrollable)-s.height))
 	m.list.scrollTo(s.ID, top)
-	window := s.others[top : top+s.height]
-	beyond := m.outOfSight("↑", s.others[:top]) + m.outOfSight("↓", s.others[top+s.height:])
+	window := s.scrollable[top : top+s.height]
+	beyond := m.overflowIndicator("↑", s.scrollable[:top]) + m.overflowIndicator("↓", s.scrollable[top+s.height:])
 	click := m.askWhereTo
 	if s.Collapsed {
 		click = func() { m.toggleSection(s.Section) }
@@ -199,7 +199,7 @@ func (m *model) scrollList(y, rows int) {
 	l := &m.list
 	for i, h := range slices.Backward(l.headings) {
 		if h.y <= y || i == 0 {
-			l.scrollTo(h.id, l.tops[h.id]+rows)
+			l.scrollTo(h.id, l.scrollOffsets[h.id]+rows)
 			break
 		}
 	}
@@ -207,10 +207,10 @@ func (m *model) scrollList(y, rows int) {
 }
 
 func (l *conversationList) scrollTo(id chat.SectionID, top int) {
-	if l.tops == nil {
-		l.tops = map[chat.SectionID]int{}
+	if l.scrollOffsets == nil {
+		l.scrollOffsets = map[chat.SectionID]int{}
 	}
-	l.tops[id] = top
+	l.scrollOffsets[id] = top
 }
 
 // shorten truncates a room's name in the middle, because related rooms often differ only at the end.
@@ -223,12 +223,12 @@ func (m *model) shorten(label string, width int) string {
 }
 
 // overflowIndicator returns an arrow for the conversations that don't fit, with a count of those that are unread.
-func (m *model) outOfSight(arrow string, list []*conversation) string {
+func (m *model) overflowIndicator(arrow string, list []*conversation) string {
 	unread := 0
 	paint := bold
 	for _, c := range list {
 		unread += min(1, m.urgency(c))
-		if m.urgency(c) == forMe {
+		if m.urgency(c) == urgencyPersonal {
 			paint = urgent
 		}
 	}
@@ -251,7 +251,7 @@ func (m *model) drawSidebar(height int) []string {
 }
 
 func (m *model) drawItem(it item, width int, current bool) string {
-	line := m.ruler.spread(" "+it.left, " "+it.right+" ", width)
+	line := m.ruler.justify(" "+it.left, " "+it.right+" ", width)
 	if current {
 		return reversed(ansi.Strip(line))
 	}

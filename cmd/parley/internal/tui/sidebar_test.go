@@ -156,7 +156,7 @@ func TestPeopleInTheList(t *testing.T) {
 		{Name: "eve6", DisplayName: "CY"}, {Name: "eve7", DisplayName: "#ops"}, {Name: "eve8", DisplayName: "Eve ●"}}
 	w.start(80, 24).lists("Bob Ström ●", "Bob, Cy", "eve6", "eve7", "eve8")
 	w.persons[0].Online = false
-	w.tell(tick(w.m.now.Add(personLasts)))
+	w.tell(tick(w.m.now.Add(personCacheTTL)))
 	w.lists("Bob Ström")
 }
 

@@ -247,10 +247,10 @@ func (w *team) Complete(_, line string) []string {
 	return nil
 }
 
-func (w *team) directory() ([]listed, error) {
-	list := []listed{{"bob", "Röbert"}}
+func (w *team) directory() ([]directoryEntry, error) {
+	list := []directoryEntry{{"bob", "Röbert"}}
 	for _, p := range w.persons {
-		list = append(list, listed{p.Name, p.DisplayName})
+		list = append(list, directoryEntry{p.Name, p.DisplayName})
 	}
 	return list, nil
 }
@@ -293,7 +293,7 @@ func (w *team) summary(name string) (chat.Summary, error) {
 	return s, nil
 }
 
-func (w *team) overview(due stale) (o overview, _ error) {
+func (w *team) overview(due staleParts) (o overview, _ error) {
 	if w.down {
 		return o, context.DeadlineExceeded
 	}

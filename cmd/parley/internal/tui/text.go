@@ -36,7 +36,7 @@ func painter(style lipgloss.Style) func(line string) string {
 const boldOn = "\x1b[1m"
 
 // withAttribute applies an attribute to the whole of a styled text, reapplying it after each reset sequence.
-func throughout(attribute, text string) string {
+func withAttribute(attribute, text string) string {
 	text = strings.ReplaceAll(text, "\x1b[0m", ansi.ResetStyle)
 	return attribute + strings.ReplaceAll(text, ansi.ResetStyle, ansi.ResetStyle+attribute) + ansi.ResetStyle
 }
@@ -171,7 +171,7 @@ func (r ruler) fit(text string, width int) string {
 }
 
 // justify aligns two texts with the ends of a row, truncating the left one if necessary.
-func (r ruler) spread(left, right string, width int) string {
+func (r ruler) justify(left, right string, width int) string {
 	right = r.cut(right, width)
 	return r.fit(left, width-r.width(right)) + right
 }
@@ -204,7 +204,7 @@ func rowEnd(line string, limit int, next func(string) (string, int, int)) int {
 // between the rows.
 func (r ruler) wrap(text string, width int) (rows []string) {
 	for line := range strings.SplitSeq(text, "\n") {
-		hang := hangOf(line, width)
+		hang := hangingIndent(line, width)
 		style := ""
 		for lead := ""; ; lead = hang {
 			end := rowEnd(line, width-r.width(lead), r.next)
@@ -228,7 +228,7 @@ func (r ruler) wrap(text string, width int) (rows []string) {
 }
 
 // hangingIndent returns the prefix for a line's continuation rows: its indentation and any quote bar.
-func hangOf(line string, width int) string {
+func hangingIndent(line string, width int) string {
 	text := strings.TrimLeft(line, " ")
 	spaces := line[:min(len(line)-len(text), width/4)]
 	switch {

@@ -15,25 +15,25 @@ import (
 // drafts.
 
 // pendingChange is a request started by a key, such as a reaction, that is waiting for the cluster.
-type change struct {
-	what string // sanitised
+type pendingChange struct {
+	description string // sanitised
 	// in, seq and restoreEpoch identify the affected message. in is nil if there is none.
-	in      *conversation
-	seq     uint64
-	history int
+	in           *conversation
+	seq          uint64
+	restoreEpoch int
 }
 
 // doPending is like do, but shows the request as pending until it finishes.
-func (m *model) change(c *change, request func() error, then func(error)) {
-	c.history = m.history
+func (m *model) doPending(c *pendingChange, request func() error, then func(error)) {
+	c.restoreEpoch = m.restoreEpoch
 	m.changes = append(m.changes, c)
 	m.do(request, func(err error) {
-		m.changes = slices.DeleteFunc(m.changes, func(other *change) bool { return other == c })
+		m.changes = slices.DeleteFunc(m.changes, func(other *pendingChange) bool { return other == c })
 		then(err)
 	})
 }
 
-func (o *outgoing) isPending() bool { return o.seq == 0 }
+func (o *outgoingMessage) isPending() bool { return o.seq == 0 }
 
 func (m *model) waitingCommands() []string {
 	return strings.FieldsFunc(m.state.Waiting, func(r rune) bool { return r == '\n' })
@@ -41,21 +41,21 @@ func (m *model) waitingCommands() []string {
 
 // pending counts the messages, changes and commands that are waiting for the cluster.
 func (m *model) pending() int {
-	return count(m.outgoing, (*outgoing).isPending) + len(m.changes) + len(m.waitingCommands())
+	return count(m.outgoing, (*outgoingMessage).isPending) + len(m.changes) + len(m.waitingCommands())
 }
 
 // mayLoseChanges reports whether a pending operation may not be in the outbox yet. For example, an edit first has to
 // fetch its message.
 func (m *model) mayLoseChanges() bool {
-	return slices.ContainsFunc(m.changes, func(c *change) bool { return c.in != nil }) || m.state.Unsaved
+	return slices.ContainsFunc(m.changes, func(c *pendingChange) bool { return c.in != nil }) || m.state.Unsaved
 }
 
 // unsentAbout returns the lines to show below a message: its pending changes, a draft in its closed thread, and its
 // reminders.
 func (m *model) unsentAbout(p *pane, seq uint64) (lines []string) {
 	for _, c := range m.changes {
-		if c.in == p.in && c.seq == seq && c.history == m.history {
-			lines = append(lines, "pending: "+c.what)
+		if c.in == p.in && c.seq == seq && c.restoreEpoch == m.restoreEpoch {
+			lines = append(lines, "pending: "+c.description)
 		}
 	}
 	isThreadOpen := m.thread != nil && m.thread.root == seq
@@ -71,7 +71,7 @@ func (m *model) showUnsent() {
 	add := func(where, text, state string, choose func()) {
 		items = append(items, item{left: strings.TrimSpace(where + " " + text), right: faint(state), choose: choose})
 	}
-	cannotWithdraw := func() { m.brief("Only messages can be withdrawn.") }
+	cannotWithdraw := func() { m.flash("Only messages can be withdrawn.") }
 	for _, o := range m.outgoing {
 		if o.isPending() {
 			add(bold(m.label(o.To)), oneLine(o.Body), o.state(), func() { m.askToWithdraw(o) })
@@ -82,7 +82,7 @@ func (m *model) showUnsent() {
 		if c.in != nil {
 			where = bold(c.in.label) + fmt.Sprintf(" message %d:", c.seq)
 		}
-		add(where, c.what, "pending", cannotWithdraw)
+		add(where, c.description, "pending", cannotWithdraw)
 	}
 	for _, line := range m.waitingCommands() {
 		add("", line, "pending", cannotWithdraw)
@@ -94,14 +94,14 @@ func (m *model) showUnsent() {
 		}
 		add(bold(at.in.label), oneLine(m.drafts[at].Text()), state, func() { m.openPlace(at) })
 	}
-	m.push(&dialog{kind: choice, title: "Not sent yet", items: items, height: min(len(items), longList),
+	m.push(&dialog{kind: listDialog, title: "Not sent yet", items: items, height: min(len(items), longListRows),
 		note: "No pending messages or drafts."})
 }
 
 // draftPlaces returns the places that have a non-empty draft.
 func (m *model) draftPlaces() (list []place) {
 	for at, d := range m.drafts {
-		if at.in.Name != "" && (d.Text() != "" || d.before != "") {
+		if at.in.Name != "" && (d.Text() != "" || d.stashed != "") {
 			list = append(list, at)
 		}
 	}
@@ -118,7 +118,7 @@ func (m *model) openPlace(at place) {
 	}
 }
 
-func (o *outgoing) state() string {
+func (o *outgoingMessage) state() string {
 	switch {
 	case !o.isPending():
 		return "sent"
@@ -128,9 +128,9 @@ func (o *outgoing) state() string {
 	return "pending"
 }
 
-func (m *model) askToWithdraw(o *outgoing) {
+func (m *model) askToWithdraw(o *outgoingMessage) {
 	if o.withdrawn {
-		m.brief("Waiting for the servers to confirm the withdrawal.")
+		m.flash("Waiting for the servers to confirm the withdrawal.")
 		return
 	}
 	question := "Withdraw this message? Its text will become a draft."
@@ -142,13 +142,13 @@ func (m *model) askToWithdraw(o *outgoing) {
 
 // withdraw cancels a pending message and immediately restores its text, so that it can be corrected offline. If a
 // server already has the message, the cluster decides which came first, and answered reports the outcome.
-func (m *model) withdraw(o *outgoing) {
+func (m *model) withdraw(o *outgoingMessage) {
 	i := slices.Index(m.outgoing, o)
 	if i < 0 || !o.isPending() {
-		m.tellTooLate(o)
+		m.reportNotWithdrawn(o)
 		return
 	}
-	later := count(m.outgoing[i+1:], func(other *outgoing) bool {
+	later := count(m.outgoing[i+1:], func(other *outgoingMessage) bool {
 		return other.isPending() && !other.withdrawn && other.To == o.To && other.Body == o.Body
 	})
 	o.withdrawn = true
@@ -178,10 +178,10 @@ func (m *model) returnToField(at place, c chat.Send) {
 	d.setUnsent(m.asDraft(strings.Trim(begun+"\n"+withoutFiles(c), "\n")))
 	switch {
 	case c.ReplyTo == 0 || c.Placement != chat.InConversation:
-	case d.about == nil:
+	case d.target == nil:
 		m.restoreQuote(at, c.ReplyTo)
-	case d.editing || d.about.Seq != c.ReplyTo:
-		m.brief("The text was restored without its quote, because your draft refers to another message.")
+	case d.editing || d.target.Seq != c.ReplyTo:
+		m.flash("The text was restored without its quote, because your draft refers to another message.")
 	}
 }
 
@@ -191,18 +191,18 @@ func (m *model) restoreQuote(at place, seq uint64) {
 	d := m.draftAt(at)
 	if i, found := m.main.index(seq); found && m.main.place == at {
 		e := m.main.messages[i].Event
-		d.about = &e
+		d.target = &e
 		return
 	}
 	name := fmt.Sprint("message ", seq)
-	d.about = &event.Event{Conversation: at.in.ID, Seq: seq, Names: [2]string{name, name}, Body: "…"}
-	m.checkQuote(d)
+	d.target = &event.Event{Conversation: at.in.ID, Seq: seq, Names: [2]string{name, name}, Body: "…"}
+	m.refetchQuote(d)
 }
 
-func (m *model) tellTooLate(o *outgoing) {
+func (m *model) reportNotWithdrawn(o *outgoingMessage) {
 	m.print("Too late to withdraw: the message to " + m.label(o.To) +
 		" was delivered. To delete it, select it and press " +
-		m.keys.spelled("take-back") + ".")
+		m.keys.keyName("take-back") + ".")
 }
 
 // withoutFiles returns a message's text without the lines that list its attachments.
@@ -212,11 +212,11 @@ func withoutFiles(c chat.Send) string {
 }
 
 // appendText adds text to the draft on a new line.
-func (d *draft) giveBack(text string) { d.setUnsent(strings.Trim(d.unsent()+"\n"+text, "\n")) }
+func (d *draft) appendText(text string) { d.setUnsent(strings.Trim(d.unsent()+"\n"+text, "\n")) }
 
 func (d *draft) setUnsent(whole string) {
 	if d.editing {
-		d.before = whole
+		d.stashed = whole
 	} else {
 		d.Set(whole)
 	}
@@ -228,7 +228,7 @@ func (d *draft) unsent() string {
 	case d == nil:
 		return ""
 	case d.editing:
-		return d.before
+		return d.stashed
 	}
 	return d.Text()
 }

@@ -18,22 +18,22 @@ type layout struct {
 	entries    []item
 	currentY   int // sidebar row of the open conversation; 0 if not visible
 	panes      []*pane
-	fields     []sheet // each pane's draft field; empty while a dialog is open
+	fields     []renderedBox // each pane's draft field; empty while a dialog is open
 	paneHeight int
 	output     []string
-	dialog     sheet
+	dialog     renderedBox
 }
 
 func (l *layout) dialogY() int { return l.paneHeight + len(l.output) }
 
 const (
-	minWidth       = 20
-	minHeight      = 8
-	onePaneBelow   = 70
-	threePanesFrom = 110
-	bottomRows     = 2
-	paneFrame      = 2 // rows for the title and the footer
-	smallestBox    = 3 // one row plus its border
+	minWidth          = 20
+	minHeight         = 8
+	twoPaneMinWidth   = 70
+	threePaneMinWidth = 110
+	bottomRows        = 2
+	paneFrame         = 2 // rows for the title and the footer
+	minBoxHeight      = 3 // one row plus its border
 )
 
 func (m *model) tooSmall() bool { return m.width < minWidth || m.height < minHeight }
@@ -45,20 +45,20 @@ func (m *model) arrange() {
 	}
 	l := &m.layout
 	height := m.height - bottomRows
-	listFits := m.width >= threePanesFrom || (m.width >= onePaneBelow && m.thread == nil)
+	listFits := m.width >= threePaneMinWidth || (m.width >= twoPaneMinWidth && m.thread == nil)
 	if listFits && !m.listHidden {
 		l.sidebar = min(30, max(22, m.width/5))
 		l.entries = m.sidebarEntries(height)
 	}
 	width := m.width - l.sidebar
-	forPanes := min(paneFrame+1+smallestBox, height-smallestBox)
+	forPanes := min(paneFrame+1+minBoxHeight, height-minBoxHeight)
 	if d := m.dialog(); d != nil {
 		l.dialog = m.drawDialog(d, width, height-paneFrame)
 		forPanes = paneFrame
 	}
 	l.output = m.drawOutput(width, height-len(l.dialog.lines)-forPanes)
 	l.paneHeight = height - len(l.dialog.lines) - len(l.output)
-	if m.thread == nil || m.width < onePaneBelow {
+	if m.thread == nil || m.width < twoPaneMinWidth {
 		m.placePane(m.active, l.sidebar, width)
 		return
 	}
@@ -71,7 +71,7 @@ func (m *model) placePane(p *pane, x, width int) {
 	l := &m.layout
 	p.x = x
 	p.width = width
-	var field sheet
+	var field renderedBox
 	if m.dialog() == nil {
 		field = m.drawDraft(p, max(1, (l.paneHeight-paneFrame-2)/3))
 	}
@@ -80,7 +80,7 @@ func (m *model) placePane(p *pane, x, width int) {
 	l.fields = append(l.fields, field)
 }
 
-func (m *model) drawDraft(p *pane, height int) sheet {
+func (m *model) drawDraft(p *pane, height int) renderedBox {
 	d := m.draftAt(p.place)
 	lines, cursor := m.ruler.drawField(&d.Field, p.width-2*boxMargin, height)
 	if d.Text() == "" {
@@ -90,23 +90,23 @@ func (m *model) drawDraft(p *pane, height int) sheet {
 	if d.editing {
 		title = bold("Edit your message")
 	} else if files, _ := m.droppedIn(d); files.paths != nil {
-		title = bold(m.keys.spelled("send")+" offers to send the file: ") + files.label()
-	} else if d.about != nil {
-		title = bold("Reply to ") + m.quote(d.about.AsQuote())
+		title = bold(m.keys.keyName("send")+" offers to send the file: ") + files.label()
+	} else if d.target != nil {
+		title = bold("Reply to ") + m.quote(d.target.AsQuote())
 	}
 	if p != m.active || p.selected != 0 {
-		return sheet{lines: m.ruler.box(title, lines, p.width, faint)}
+		return renderedBox{lines: m.ruler.box(title, lines, p.width, faint)}
 	}
 	cursor.X += boxMargin
 	cursor.Y++
-	return sheet{lines: m.ruler.box(title, lines, p.width, accent), cursor: &cursor}
+	return renderedBox{lines: m.ruler.box(title, lines, p.width, accent), cursor: &cursor}
 }
 
 func (at place) placeholder() string {
 	switch c := at.in; {
 	case c.Name == "":
 		return ""
-	case c.lost != nil:
+	case c.accessErr != nil:
 		return "You cannot post here"
 	case c.Archived:
 		return "This conversation is archived"
@@ -130,18 +130,18 @@ func (m *model) View() tea.View {
 	l := &m.layout
 	lines := m.drawPane(l.panes[0], l.fields[0])
 	if len(l.panes) > 1 {
-		lines = beside(lines, faint("│"), m.drawPane(l.panes[1], l.fields[1]))
+		lines = joinColumns(lines, faint("│"), m.drawPane(l.panes[1], l.fields[1]))
 	}
 	lines = slices.Concat(lines, l.output, l.dialog.lines)
 	if l.sidebar > 0 {
-		lines = beside(m.drawSidebar(len(lines)), "", lines)
+		lines = joinColumns(m.drawSidebar(len(lines)), "", lines)
 	}
-	v.Content = strings.Join(append(lines, m.statusLine(), m.keyLine()), "\n")
+	v.Content = strings.Join(append(lines, m.statusLine(), m.keyHintBar()), "\n")
 	v.Cursor = m.cursor()
 	return v
 }
 
-func beside(left []string, edge string, right []string) []string {
+func joinColumns(left []string, edge string, right []string) []string {
 	for i := range left {
 		left[i] += edge + right[i]
 	}
@@ -177,11 +177,11 @@ func (p *pane) emptyRows() int {
 	return p.height - len(p.inView())
 }
 
-func (m *model) drawPane(p *pane, field sheet) []string {
+func (m *model) drawPane(p *pane, field renderedBox) []string {
 	lines := padded([]string{m.title(p)}, 1+p.emptyRows())
 	for _, r := range p.inView() {
 		margin := " "
-		if r.kind != betweenRow && r.seq == p.selected {
+		if r.kind != spacerRow && r.seq == p.selected {
 			margin = accent("▌")
 		} else if r.kind == mentionRow {
 			margin = urgent("▏")
@@ -200,7 +200,7 @@ func (m *model) drawPane(p *pane, field sheet) []string {
 func (m *model) title(p *pane) string {
 	c := p.in
 	if p.root != 0 {
-		return m.ruler.spread(titled(" Thread ")+" "+faint("in "+c.label), faint(" × "), p.width)
+		return m.ruler.justify(titled(" Thread ")+" "+faint("in "+c.label), faint(" × "), p.width)
 	}
 	var facts []string
 	if c.Private && !c.Group {
@@ -219,7 +219,7 @@ func (m *model) title(p *pane) string {
 		facts = append(facts, "muted")
 	}
 	if c.Topic != "" {
-		facts = append(facts, linked(oneLine(c.Topic)))
+		facts = append(facts, addHyperlinks(oneLine(c.Topic)))
 	}
 	return titled(" "+cmp.Or(c.label, "Parley")+" ") + " " + faint(strings.Join(facts, " · "))
 }
@@ -241,13 +241,13 @@ func (m *model) belowMessages(p *pane) string {
 	case p.selected != 0:
 		right = faint(m.hitNumber(p) + fmt.Sprintf("message %d ", p.selected))
 	case p.loaded && p.top.seq != 0 && m.dialog() == nil:
-		right = accent("↓ more") + faint(" "+m.keys.spelled("page-down")+", "+m.keys.spelled("end")+" ")
+		right = accent("↓ more") + faint(" "+m.keys.keyName("page-down")+", "+m.keys.keyName("end")+" ")
 	case p.hasUnreadAbove() && m.dialog() == nil:
-		right = accent("↑ unread") + faint(" "+m.keys.spelled("end")+" skips ")
+		right = accent("↑ unread") + faint(" "+m.keys.keyName("end")+" skips ")
 	default:
-		right = cmp.Or(m.leadBelow(p), m.scheduledBelow(p))
+		right = cmp.Or(m.threadIndicator(p), m.scheduledBelow(p))
 	}
-	return m.ruler.spread(" "+m.paint.Typists(names), right, p.width)
+	return m.ruler.justify(" "+m.paint.Typists(names), right, p.width)
 }
 
 func (m *model) statusLine() string {
@@ -266,7 +266,7 @@ func (m *model) statusLine() string {
 	case m.state.Trouble != "":
 	case m.state.Busy != "":
 		parts = append(parts, m.state.Busy)
-	case m.output.brief:
+	case m.output.transient:
 		parts = append(parts, m.output.lines[0])
 	case m.layout.sidebar == 0 && unread != "":
 		parts = append(parts, unread)
@@ -275,7 +275,7 @@ func (m *model) statusLine() string {
 	}
 	news := " " + strings.Join(parts, " · ")
 	connection = m.ruler.cut(connection, max(m.width/5, m.width-m.ruler.width(news)-2))
-	return m.ruler.spread(news, " "+connection+" ", m.width)
+	return m.ruler.justify(news, " "+connection+" ", m.width)
 }
 
 // unreadElsewhere summarises the other conversations while the sidebar is hidden. It names the most recent one that has
@@ -284,11 +284,11 @@ func (m *model) unreadElsewhere() string {
 	var newest *conversation
 	unread := 0
 	for _, c := range m.list.all {
-		if c == m.main.in || m.urgency(c) == nothingNew {
+		if c == m.main.in || m.urgency(c) == urgencyNone {
 			continue
 		}
 		unread++
-		if m.urgency(c) == forMe && (newest == nil || c.LastIndex > newest.LastIndex) {
+		if m.urgency(c) == urgencyPersonal && (newest == nil || c.LastIndex > newest.LastIndex) {
 			newest = c
 		}
 	}
@@ -305,7 +305,7 @@ func (m *model) unreadElsewhere() string {
 
 // windowTitle returns the window title, which counts the conversations with unread messages that notify the user.
 func (m *model) windowTitle() string {
-	if n := count(m.list.withNews, func(c *conversation) bool { return c.sign.Personal }); n > 0 {
+	if n := count(m.list.withUnread, func(c *conversation) bool { return c.sign.Personal }); n > 0 {
 		return fmt.Sprintf("(%d) Parley", n)
 	}
 	return "Parley"

@@ -15,27 +15,27 @@ import (
 
 // unreadState is the part of conversationList that recount derives. Caching it keeps key presses cheap with thousands
 // of conversations.
-type waiting struct {
-	changed  bool            // the other fields need recomputing
-	ordered  []*conversation // in sidebar order, including hidden conversations
-	withNews []*conversation // with unread messages or threads, most urgent first
-	mentions int
-	threads  int // number of threads with unread replies
+type unreadState struct {
+	changed    bool            // the other fields need recomputing
+	ordered    []*conversation // in sidebar order, including hidden conversations
+	withUnread []*conversation // with unread messages or threads, most urgent first
+	mentions   int
+	threads    int // number of threads with unread replies
 
-	checks, settled []attention.MentionCheck // mention checks needed now, and those last fetched
-	gaps            []attention.Gap          // the most urgent missing message ranges
-	factRequests    throttle
+	checks, lastChecked []attention.MentionCheck // mention checks needed now, and those last fetched
+	gaps                []attention.Gap          // the most urgent missing message ranges
+	factRequests        throttle
 }
 
 // maxGapsPerFetch bounds the load on the servers when the UI starts with many unread conversations.
-const gapsAtOnce = 8
+const maxGapsPerFetch = 8
 
 func (m *model) recount() {
 	l := &m.list
 	if !l.changed {
 		return
 	}
-	l.waiting = waiting{settled: l.settled, factRequests: l.factRequests}
+	l.unreadState = unreadState{lastChecked: l.lastChecked, factRequests: l.factRequests}
 	sections := make([][]*conversation, len(l.facts.Choices.Sections()))
 	for _, c := range l.all {
 		c.sign = l.facts.SignOf(&c.Summary, l.rules.Level(c.ID), m.marks.Replies())
@@ -46,7 +46,7 @@ func (m *model) recount() {
 		c.section = l.facts.Choices.SectionOf(&c.Summary)
 		sections[c.section] = append(sections[c.section], c)
 		if c.sign.Waits() || len(c.sign.Leads) > 0 {
-			l.withNews = append(l.withNews, c)
+			l.withUnread = append(l.withUnread, c)
 		}
 		if check, needed := l.facts.MentionCheckFor(&c.Summary); needed {
 			l.checks = append(l.checks, check)
@@ -58,34 +58,34 @@ func (m *model) recount() {
 		}
 	}
 	l.ordered = slices.Concat(sections...)
-	slices.SortStableFunc(l.withNews, func(a, b *conversation) int {
+	slices.SortStableFunc(l.withUnread, func(a, b *conversation) int {
 		return cmp.Or(m.urgency(b)-m.urgency(a), newestFirst(a, b))
 	})
-	for _, c := range l.withNews {
-		if len(l.gaps) < gapsAtOnce {
+	for _, c := range l.withUnread {
+		if len(l.gaps) < maxGapsPerFetch {
 			l.gaps = append(l.gaps, l.facts.GapsIn(&c.Summary, l.rules.Level(c.ID))...)
 		}
 	}
-	l.gaps = l.gaps[:min(len(l.gaps), gapsAtOnce)] // one conversation may have many threads
+	l.gaps = l.gaps[:min(len(l.gaps), maxGapsPerFetch)] // one conversation may have many threads
 }
 
 func newestFirst(a, b *conversation) int { return cmp.Compare(b.LastIndex, a.LastIndex) }
 
 // These are the urgency levels of a conversation.
 const (
-	nothingNew = iota
-	forAnybody // unread, but doesn't notify
-	forMe      // such as a mention or a DM
+	urgencyNone     = iota
+	urgencyUnread   // unread, but doesn't notify
+	urgencyPersonal // such as a mention or a DM
 )
 
 func (m *model) urgency(c *conversation) int {
 	switch {
 	case !c.sign.Waits():
-		return nothingNew
+		return urgencyNone
 	case c.sign.Personal:
-		return forMe
+		return urgencyPersonal
 	}
-	return forAnybody
+	return urgencyUnread
 }
 
 // facts is the result of backend.facts.
@@ -100,21 +100,21 @@ func (m *model) refreshFacts() {
 	checks := l.checks
 	gaps := l.gaps
 	if len(checks) == 0 {
-		l.settled = nil
+		l.lastChecked = nil
 	}
-	if slices.Equal(checks, l.settled) {
+	if slices.Equal(checks, l.lastChecked) {
 		checks = nil
 	}
 	if len(checks)+len(gaps) == 0 || !l.factRequests.begin() {
 		return
 	}
-	l.settled = l.checks
+	l.lastChecked = l.checks
 	ask(m, func() (facts, error) { return m.backend.facts(checks, gaps) }, func(f facts, err error) {
 		l.factRequests.running = false
 		l.changed = true
 		if err != nil {
-			l.settled = nil
-			l.factRequests.begun = requestsPerTick
+			l.lastChecked = nil
+			l.factRequests.startedThisTick = requestsPerTick
 			return
 		}
 		if len(checks) > 0 {
@@ -130,12 +130,12 @@ func (m *model) refreshFacts() {
 // if id is 0.
 func (l *conversationList) forgetFacts(id chat.ConversationID) {
 	l.facts.Forget(id)
-	l.settled = nil
+	l.lastChecked = nil
 	l.changed = true
 }
 
 // unreadTarget is a destination for the "next unread" key.
-type stop struct {
+type unreadTarget struct {
 	in   *conversation
 	lead attention.Lead // the thread to open; zero for the conversation itself
 	rank int
@@ -143,26 +143,26 @@ type stop struct {
 
 // These ranks extend the urgency levels for unread threads.
 const (
-	threadRank  = nothingNew
-	mentionRank = forMe + 1
+	threadRank  = urgencyNone
+	mentionRank = urgencyPersonal + 1
 )
 
 // nextUnreadTarget prefers mentions in threads, then anything else that notifies, then other rooms, and finally their
 // threads. A conversation that the user left partly read ranks last, so that the key doesn't keep returning to it.
-func (m *model) nextStop() (best stop, found bool) {
-	offer := func(s stop) {
+func (m *model) nextUnreadTarget() (best unreadTarget, found bool) {
+	offer := func(s unreadTarget) {
 		if !found || s.rank > best.rank {
 			best = s
 			found = true
 		}
 	}
-	for _, c := range m.list.withNews {
+	for _, c := range m.list.withUnread {
 		if c.sign.Here && c != m.main.in {
-			offer(stop{in: c, rank: m.rankOf(c)})
+			offer(unreadTarget{in: c, rank: m.rankOf(c)})
 		}
 		for _, lead := range c.sign.Leads {
 			if !m.isAt(c, lead) {
-				offer(stop{c, lead, rankOfLead(c, lead)})
+				offer(unreadTarget{c, lead, rankOfLead(c, lead)})
 			}
 		}
 	}
@@ -171,7 +171,7 @@ func (m *model) nextStop() (best stop, found bool) {
 
 func (m *model) rankOf(c *conversation) int {
 	if i := slices.IndexFunc(m.recent, func(p *pane) bool { return p.in == c && p.halfRead }); i >= 0 {
-		return i - mostRecent
+		return i - maxRecentPanes
 	}
 	return m.urgency(c)
 }
@@ -179,11 +179,11 @@ func (m *model) rankOf(c *conversation) int {
 func rankOfLead(c *conversation, lead attention.Lead) int {
 	switch {
 	case lead.Mentioned && c.sign.Muted:
-		return forAnybody
+		return urgencyUnread
 	case lead.Mentioned:
 		return mentionRank
 	case !chat.IsRoom(c.Name) && !c.sign.Muted:
-		return forMe
+		return urgencyPersonal
 	}
 	return threadRank
 }
@@ -196,9 +196,9 @@ func (m *model) isAt(c *conversation, lead attention.Lead) bool {
 
 func (m *model) openNextUnread() {
 	m.recount()
-	s, found := m.nextStop()
+	s, found := m.nextUnreadTarget()
 	if !found {
-		m.brief("No other unread messages.")
+		m.flash("No other unread messages.")
 		return
 	}
 	if s.in != m.main.in {
@@ -213,14 +213,14 @@ func (m *model) openNextUnread() {
 }
 
 // threadIndicator returns a notice of unread replies in the open conversation, whose root may be far off screen, or "".
-func (m *model) leadBelow(p *pane) string {
+func (m *model) threadIndicator(p *pane) string {
 	i := slices.IndexFunc(p.in.sign.Leads, func(lead attention.Lead) bool { return !m.isAt(p.in, lead) })
 	if p.root != 0 || i < 0 || m.dialog() != nil {
 		return ""
 	}
 	key := " "
-	if s, _ := m.nextStop(); s.in == p.in {
-		key = faint(" " + m.keys.spelled("next-unread") + " ")
+	if s, _ := m.nextUnreadTarget(); s.in == p.in {
+		key = faint(" " + m.keys.keyName("next-unread") + " ")
 	}
 	switch {
 	case p.in.sign.Leads[i].Mentioned:
@@ -232,7 +232,7 @@ func (m *model) leadBelow(p *pane) string {
 }
 
 // unreadLabel returns the list label for a thread root with unread replies or for an unseen mention, or "".
-func (m *model) newsOf(e *event.Event) string {
+func (m *model) unreadLabel(e *event.Event) string {
 	c := m.list.byID(e.Conversation)
 	switch a := e.Activity; {
 	case a != nil && a.Unread > 0:

@@ -16,10 +16,10 @@ import (
 // hits is a list of results: a search, the mentions, the threads or the saved messages. The model keeps the list from
 // which a message was last opened.
 type hits struct {
-	list    []event.Event // without message text, which may be erased later
-	at      int           // index of the last opened result
-	history int           // model.restoreEpoch when the list was fetched
-	threads bool          // each result opens its thread
+	list         []event.Event // without message text, which may be erased later
+	current      int           // index of the last opened result
+	restoreEpoch int           // model.restoreEpoch when the list was fetched
+	threads      bool          // each result opens its thread
 
 	typed  string         // the search text; empty for other lists
 	query  replica.Search // the query sent for typed
@@ -30,30 +30,30 @@ type hits struct {
 	building   bool   // see Found.Advice
 }
 
-func (m *model) hasHits() bool { return m.hits != nil && m.hits.history == m.history }
+func (m *model) hasHits() bool { return m.hits != nil && m.hits.restoreEpoch == m.restoreEpoch }
 
 func (m *model) openHit(h *hits, i int) {
 	m.hits = h
-	h.at = i
+	h.current = i
 	m.openMessage(h.list[i], h.threads)
 }
 
 func (m *model) stepThroughHits(step int) {
 	h := m.hits
-	switch to := h.at + step; {
+	switch to := h.current + step; {
 	case to >= 0 && to < len(h.list):
 		m.openHit(h, to)
 	case !m.isAtHit():
-		m.openHit(h, h.at)
+		m.openHit(h, h.current)
 	case step > 0:
-		m.brief("This is the last result.")
+		m.flash("This is the last result.")
 	default:
-		m.brief("This is the first result.")
+		m.flash("This is the first result.")
 	}
 }
 
 func (h *hits) isOpened(e *event.Event) bool {
-	return e.Conversation == h.list[h.at].Conversation && e.Seq == h.list[h.at].Seq
+	return e.Conversation == h.list[h.current].Conversation && e.Seq == h.list[h.current].Seq
 }
 
 func (m *model) isAtHit() bool {
@@ -65,7 +65,7 @@ func (m *model) hitNumber(p *pane) string {
 	if p != m.active || !m.isAtHit() {
 		return ""
 	}
-	return fmt.Sprintf("result %d of %d · ", m.hits.at+1, len(m.hits.list))
+	return fmt.Sprintf("result %d of %d · ", m.hits.current+1, len(m.hits.list))
 }
 
 // searchThatFound returns the search whose current result is e, or nil.
@@ -79,7 +79,7 @@ func (m *model) searchThatFound(e *event.Event) *hits {
 const reverseOn = "\x1b[7m"
 
 // highlight shows the search's matches in reverse video. text must be sanitised and may contain styles.
-func (h *hits) marked(text string) string {
+func (h *hits) highlight(text string) string {
 	if h == nil || h.typed == "" {
 		return text
 	}
@@ -139,7 +139,7 @@ func (h *hits) excerpt(r ruler, text string, lead int) string {
 		}
 		start = "…" + start
 	}
-	return h.marked(start + safe.Line(text[matches[0][0]:], mostRunes))
+	return h.highlight(start + safe.Line(text[matches[0][0]:], mostRunes))
 }
 
 // showMatch scrolls to the match in a selected result that is taller than its pane.

@@ -13,8 +13,8 @@ import (
 // a draft's quote, in a list of messages or in command output.
 
 // revokeAccess clears a conversation that is no longer readable, and shows the reason.
-func (m *model) lose(c *conversation, why error) {
-	c.lost = why
+func (m *model) revokeAccess(c *conversation, why error) {
+	c.accessErr = why
 	c.Summary = chat.Summary{ID: c.ID, Name: c.Name, Partner: c.Partner, Archived: c.Archived}
 	m.list.changed = true
 	for _, p := range m.panes() {
@@ -26,11 +26,11 @@ func (m *model) lose(c *conversation, why error) {
 			p.failure = why
 		}
 	}
-	m.list.directory = slices.DeleteFunc(slices.Clone(m.list.directory), func(l listed) bool {
+	m.list.directory = slices.DeleteFunc(slices.Clone(m.list.directory), func(l directoryEntry) bool {
 		return l.name == c.FullName()
 	})
 	if c.ID != 0 {
-		m.takeOff(func(id event.MessageID) bool { return id.Conversation == c.ID }, true)
+		m.redact(func(id event.MessageID) bool { return id.Conversation == c.ID }, true)
 	}
 }
 
@@ -40,44 +40,44 @@ func (m *model) dropBefore(c *conversation, first uint64) {
 		p.messages = slices.DeleteFunc(p.messages, func(msg *message) bool { return msg.Seq < first })
 		p.reload() // refresh quotes of the removed messages
 	})
-	m.takeOff(func(id event.MessageID) bool { return id.Conversation == c.ID && id.Seq < first }, true)
+	m.redact(func(id event.MessageID) bool { return id.Conversation == c.ID && id.Seq < first }, true)
 }
 
 // applyErasure handles an erasure whose scope is unknown. It discards the hidden panes, which would otherwise show
 // their old messages until reloaded.
-func (m *model) erased() {
+func (m *model) applyErasure() {
 	for _, p := range m.recent {
 		if p != m.main {
 			p.discard()
 		}
 	}
-	m.takeOff(func(event.MessageID) bool { return true }, false)
+	m.redact(func(event.MessageID) bool { return true }, false)
 }
 
 // applyEdit applies a message's edit or deletion to everything outside the panes.
-func (m *model) edited(e event.Event) {
+func (m *model) applyEdit(e event.Event) {
 	for _, d := range m.drafts {
-		if d.about != nil && d.about.Conversation == e.Conversation && d.about.Seq == e.Seq {
-			m.reviseQuote(d, e)
+		if d.target != nil && d.target.Conversation == e.Conversation && d.target.Seq == e.Seq {
+			m.updateQuote(d, e)
 		}
 	}
 	hit := func(id event.MessageID) bool { return id == event.MessageID{Conversation: e.Conversation, Seq: e.Seq} }
 	m.closeOutput(hit)
-	m.reviseLists(hit)
+	m.refreshListRows(hit)
 }
 
 // redact removes the matching messages from everything outside the panes. Unless certain is set, quoted messages are
 // refetched instead of being dropped.
-func (m *model) takeOff(hit func(event.MessageID) bool, certain bool) {
+func (m *model) redact(hit func(event.MessageID) bool, certain bool) {
 	m.closeOutput(hit)
-	m.reviseLists(hit)
+	m.refreshListRows(hit)
 	for _, d := range m.drafts {
 		switch {
-		case d.about == nil || !hit(idOf(d.about)):
+		case d.target == nil || !hit(idOf(d.target)):
 		case certain:
-			m.reviseQuote(d, event.Event{})
+			m.updateQuote(d, event.Event{})
 		default:
-			m.checkQuote(d)
+			m.refetchQuote(d)
 		}
 	}
 }
@@ -87,20 +87,20 @@ func idOf(e *event.Event) event.MessageID {
 }
 
 // refetchQuote refetches the message that a draft quotes or edits, because an event may have been missed.
-func (m *model) checkQuote(d *draft) {
-	about := d.about
+func (m *model) refetchQuote(d *draft) {
+	about := d.target
 	id := idOf(about)
 	ask(m, func() (event.Event, error) { return m.backend.message(id) }, func(e event.Event, err error) {
-		if err == nil && d.about == about {
-			m.reviseQuote(d, e)
+		if err == nil && d.target == about {
+			m.updateQuote(d, e)
 		}
 	})
 }
 
 // updateQuote applies the current state of the message that a draft quotes or edits. now is zero if the message is
 // gone. The user's own text is kept.
-func (m *model) reviseQuote(d *draft, now event.Event) {
-	old, _ := event.CutFiles(d.about.Body, d.about.Files)
+func (m *model) updateQuote(d *draft, now event.Event) {
+	old, _ := event.CutFiles(d.target.Body, d.target.Files)
 	isGone := now.Seq == 0
 	switch {
 	case d.editing && (isGone || now.Unsent()) && d.Text() == old:
@@ -109,13 +109,13 @@ func (m *model) reviseQuote(d *draft, now event.Event) {
 	case isGone:
 		d.cancel()
 	default:
-		about := *d.about
+		about := *d.target
 		about.Body = now.Body
 		about.Files = now.Files
 		about.Edited = now.Edited
 		about.RemovedBy = now.RemovedBy
 		about.AuthorErased = now.AuthorErased
-		d.about = &about
+		d.target = &about
 	}
 }
 
@@ -138,15 +138,15 @@ func (m *model) closeOutput(hit func(event.MessageID) bool) {
 	if slices.ContainsFunc(m.printedMessages, hit) && !m.output.isHelp {
 		m.output = output{}
 		m.printedMessages = nil
-		m.brief("The list was closed because its messages changed.")
+		m.flash("The list was closed because its messages changed.")
 	}
 }
 
 // refreshListRows blanks the rows of the matching messages in open lists and refetches them. Rows don't move, because
 // the user may be about to press Enter.
-func (m *model) reviseLists(hit func(event.MessageID) bool) {
+func (m *model) refreshListRows(hit func(event.MessageID) bool) {
 	for _, d := range m.dialogs {
-		for i, id := range d.listed {
+		for i, id := range d.messageIDs {
 			if i >= len(d.items) || !hit(id) {
 				continue
 			}

@@ -44,7 +44,7 @@ func (m *model) leaveClosed(p linemode.Printed) {
 	for _, visited := range m.recent {
 		others = append(others, visited.in)
 	}
-	shown := m.shown()
+	shown := m.sidebarConversations()
 	others = append(others, shown...)
 	if i := slices.IndexFunc(others, func(c *conversation) bool {
 		return c != m.main.in && !c.sign.Waits() && slices.Contains(shown, c)
@@ -64,9 +64,9 @@ func (m *model) toggleSaved(e event.Event) {
 }
 
 func (m *model) showSaved() {
-	d := &dialog{kind: choice, title: "Saved"}
+	d := &dialog{kind: listDialog, title: "Saved"}
 	m.push(d)
-	m.fill(d, &hits{}, "No saved messages. Select a message and press "+m.keys.spelled("save-for-later")+".",
+	m.loadMessageList(d, &hits{}, "No saved messages. Select a message and press "+m.keys.keyName("save-for-later")+".",
 		m.backend.savedMessages)
 }
 

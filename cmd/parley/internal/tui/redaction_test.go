@@ -72,7 +72,7 @@ func TestLostTextLeavesTheScreen(t *testing.T) {
 				loss.happen(w)
 				w.tell()
 				if placeName == "earlier pane" {
-					w.update(answer(func() { w.m.open(c) })) // before a server answers
+					w.update(asyncResult(func() { w.m.open(c) })) // before a server answers
 					w.sees("secret", 0)
 					w.down = false
 					w.tell()
@@ -98,7 +98,7 @@ func TestPreviewNoticesThatItIsLost(t *testing.T) {
 	w.room(ops).Member = false
 	w.restart("#ops").sees("line 1.", 1)
 	w.loseOps(false, false)
-	w.tell(tick(w.m.now.Add(previewEvery)))
+	w.tell(tick(w.m.now.Add(previewPollInterval)))
 	w.sees("line 1.", 0)
 	w.room(ops).refusal = nil
 	w.room(ops).Member = true

@@ -16,7 +16,7 @@ import (
 // doesn't store quotes or edits, because they contain message text that may be erased later.
 
 // saveState tracks which of the model's state has been saved to the profile.
-type saving struct {
+type saveState struct {
 	saved []profile.SavedPlace
 	// due is set once per second, and on each send so that a sent draft doesn't reappear after a crash.
 	due     bool
@@ -27,7 +27,7 @@ type saving struct {
 	edited []profile.Edited
 }
 
-func (s *saving) takeOver(e profile.Edited) {
+func (s *saveState) adoptEdited(e profile.Edited) {
 	s.edited = append(s.edited, e)
 	s.due = true
 }
@@ -36,17 +36,17 @@ func (s *saving) takeOver(e profile.Edited) {
 // same draft replaces an earlier one.
 func (m *model) withEdited(saved []profile.SavedPlace, edited []profile.Edited, rescued []string) []profile.SavedPlace {
 	for _, e := range edited {
-		m.saving.takeOver(e)
+		m.saving.adoptEdited(e)
 		s := e.Place
 		s.Draft = strings.TrimLeft(s.Draft+"\n"+cleanLines(e.Text), "\n")
 		switch {
 		case s.Draft == "":
 		case s.Name == "":
-			m.draft().giveBack(s.Draft)
+			m.draft().appendText(s.Draft)
 		default:
 			saved = append(saved, s)
 			m.print("The text from your editor was saved as a draft in " + m.label(s.Name) + ". " +
-				m.keys.spelled("unsent") + " lists all drafts.")
+				m.keys.keyName("unsent") + " lists all drafts.")
 		}
 	}
 	for _, path := range rescued {
@@ -62,18 +62,18 @@ func (m *model) resume(saved []profile.SavedPlace) {
 	for _, s := range saved {
 		if named[s.Name] == nil {
 			summary := chat.Summary{Name: s.Name, Members: s.Members, Member: true}
-			named[s.Name] = &conversation{Summary: summary, label: m.label(s.Name), savedAs: s.Recipient}
+			named[s.Name] = &conversation{Summary: summary, label: m.label(s.Name), savedRecipient: s.Recipient}
 			m.list.all = append(m.list.all, named[s.Name])
 		}
-		if s.Open && m.first == "" {
-			m.first = s.Name
+		if s.Open && m.initialName == "" {
+			m.initialName = s.Name
 		}
 		if s.Draft != "" {
 			m.draftAt(place{named[s.Name], s.Root}).Set(s.Draft)
 		}
 	}
 	m.list.sort()
-	if m.first == "" || m.findNamed(m.first) != nil {
+	if m.initialName == "" || m.findNamed(m.initialName) != nil {
 		m.openFirst()
 	}
 }
@@ -81,10 +81,10 @@ func (m *model) resume(saved []profile.SavedPlace) {
 // dropUnlisted removes the saved conversations that the servers no longer list, unless they are open or have a draft.
 func (m *model) dropUnlisted() {
 	m.list.all = slices.DeleteFunc(m.list.all, func(c *conversation) bool {
-		return c.ID == 0 && c.savedAs != 0 && c != m.main.in && !m.hasDraft(c)
+		return c.ID == 0 && c.savedRecipient != 0 && c != m.main.in && !m.hasDraft(c)
 	})
 	for _, c := range m.list.all {
-		c.savedAs = 0
+		c.savedRecipient = 0
 	}
 }
 
@@ -102,7 +102,7 @@ func (at place) saved(draft string) profile.SavedPlace {
 // toSave returns the state to save: the conversations, followed by the drafts.
 func (m *model) toSave() (list []profile.SavedPlace) {
 	for _, c := range m.list.all {
-		if c.Member && !c.Archived && (c.ID != 0 || c.savedAs != 0) {
+		if c.Member && !c.Archived && (c.ID != 0 || c.savedRecipient != 0) {
 			s := place{in: c}.saved("")
 			s.Open = c == m.main.in
 			list = append(list, s)
@@ -164,13 +164,13 @@ func (m *model) unsaved() (n int) {
 
 // placeStore saves the state to the profile. Bubble Tea doesn't wait for its commands on exit, so placeStore rejects
 // any write that arrives after saveLast.
-type placeFile struct {
+type placeStore struct {
 	profile *profile.Profile
 	mu      sync.Mutex
 	closed  bool
 }
 
-func (f *placeFile) save(list []profile.SavedPlace) error {
+func (f *placeStore) save(list []profile.SavedPlace) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {
@@ -179,7 +179,7 @@ func (f *placeFile) save(list []profile.SavedPlace) error {
 	return f.profile.SavePlaces(list)
 }
 
-func (f *placeFile) saveLast(list []profile.SavedPlace) error {
+func (f *placeStore) saveLast(list []profile.SavedPlace) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.closed = true
