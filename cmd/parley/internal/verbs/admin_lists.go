@@ -85,7 +85,7 @@ func listAccounts(
 ) (r cluster.JobResult, _ error) {
 	for q := (replica.ListAccounts{}); ; {
 		reply, err := s.Query(ctx, q, problem.Details{})
-		page, err := listOf(reply.Accounts, err)
+		page, err := requireList(reply.Accounts, err)
 		if err != nil {
 			return r, err
 		}
@@ -124,7 +124,7 @@ func listAllRooms(ctx context.Context, s *cluster.Session) (r cluster.JobResult,
 func allRooms(ctx context.Context, s *cluster.Session) (all []chat.RoomOverview, _ error) {
 	for q := (replica.ListAllRooms{}); ; q.After = all[len(all)-1].ID {
 		reply, err := s.Query(ctx, q, problem.Details{})
-		page, err := listOf(reply.Rooms, err)
+		page, err := requireList(reply.Rooms, err)
 		if err != nil {
 			return nil, err
 		}
@@ -160,7 +160,7 @@ func typedSet(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 func settings(words []string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		reply, err := s.Query(ctx, replica.ListSettings{}, problem.Details{})
-		list, err := listOf(reply.Settings, err)
+		list, err := requireList(reply.Settings, err)
 		if err != nil {
 			return r, err
 		}

@@ -35,7 +35,7 @@ func separate(root *cobra.Command, args []string, atTerminal bool) []string {
 	cmd.InheritedFlags() // merges the inherited flags into cmd.Flags()
 	flags := strings.Fields(cmd.CommandPath())[1:]
 	text := []string{"--"}
-	mayExclude := cmd.Flags().Lookup(forgivingFlag) != nil && willForgive(args, atTerminal)
+	mayExclude := cmd.Flags().Lookup(forgivingFlag) != nil && usesForgivingSearch(args, atTerminal)
 	for len(rest) > 0 {
 		arg := rest[0]
 		rest = rest[1:]
@@ -113,7 +113,7 @@ func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 
 // rejectEmptyArgs is a validator for commands in which an omitted argument selects a default or a wider scope. An empty
 // argument is probably an unset shell variable, so it must not count as omitted.
-func noneEmpty(cmd *cobra.Command, list []string) error {
+func rejectEmptyArgs(cmd *cobra.Command, list []string) error {
 	if slices.Contains(list, "") {
 		return wrongArguments(cmd, "an argument is empty")
 	}
@@ -144,7 +144,7 @@ func badFlag(cmd *cobra.Command, err error) error {
 	p := problem.Usage("%s", err)
 	p.Hint = cmd.CommandPath() + " --help"
 	if strings.HasSuffix(p.Text, "argument: --in") || strings.HasSuffix(p.Text, "argument: --room") {
-		p.Hint = shellComment
+		p.Hint = shellCommentHint
 	}
 	name, unknown := strings.CutPrefix(err.Error(), "unknown flag: --")
 	if !unknown && !strings.HasPrefix(err.Error(), "unknown shorthand flag") {

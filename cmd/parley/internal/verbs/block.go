@@ -63,7 +63,7 @@ func changeBlock(ctx context.Context, s *cluster.Session, name string, cmd chat.
 	if !format.ValidName(name) {
 		return problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: name}).Local()
 	}
-	if err := allKnowBlocks(ctx, s); err != nil {
+	if err := requireBlockSupport(ctx, s); err != nil {
 		return err
 	}
 	reply, err := s.Decide(ctx, cmd, problem.Details{Name: name})
@@ -76,7 +76,7 @@ func changeBlock(ctx context.Context, s *cluster.Session, name string, cmd chat.
 
 // listBlocked prints the users that the account has blocked.
 func listBlocked(ctx context.Context, s *cluster.Session) error {
-	if err := allKnowBlocks(ctx, s); err != nil {
+	if err := requireBlockSupport(ctx, s); err != nil {
 		return err
 	}
 	reply, err := s.Ask(ctx, replica.ListBlocked{})
@@ -95,7 +95,7 @@ func listBlocked(ctx context.Context, s *cluster.Session) error {
 
 // requireBlockSupport returns an error if any server predates blocking. Such a server can't decode the request and
 // would just close the connection.
-func allKnowBlocks(ctx context.Context, s *cluster.Session) error {
+func requireBlockSupport(ctx context.Context, s *cluster.Session) error {
 	for _, server := range s.Link.Status(ctx) {
 		if server.Err == nil && server.Level == 0 {
 			return problem.Refusal(session.NotApplied, "E_OLDER_SERVER",

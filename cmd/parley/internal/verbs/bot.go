@@ -60,7 +60,7 @@ func botCommand(job func(name string) cluster.Job, long string) func(*app.App) *
 			Args: args(cobra.ExactArgs(1)),
 			Long: long,
 			RunE: func(cmd *cobra.Command, list []string) error {
-				return runSingle(cmd.Context(), a, aboutUser(list[0], job))
+				return runSingle(cmd.Context(), a, withUserName(list[0], job))
 			},
 		}
 	}
@@ -70,7 +70,7 @@ func botCommand(job func(name string) cluster.Job, long string) func(*app.App) *
 func tokenCommand(revoke func(name string) cluster.Job, long string) func(*app.App) *cobra.Command {
 	return func(a *app.App) *cobra.Command {
 		var hold holdOption
-		job := func(name string) cluster.Job { return hold.after(name, revoke(name)) }
+		job := func(name string) cluster.Job { return hold.wrap(name, revoke(name)) }
 		return hold.addTo(botCommand(job, long)(a))
 	}
 }
@@ -98,7 +98,7 @@ func setBotCommand(a *app.App) *cobra.Command {
 
 func setBot(bot, setting, value string) (cluster.Job, error) {
 	cmd, err := overview.ParseBotSetting(bot, setting, value)
-	return aboutUser(bot, func(name string) cluster.Job {
+	return withUserName(bot, func(name string) cluster.Job {
 		cmd.Name = name
 		return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 			reply, err := administer(ctx, s, cmd, problem.Details{Name: name, Bot: true})
@@ -113,12 +113,12 @@ func typedBot(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	jobs := map[string]func(string) cluster.Job{"token": replaceToken, "revoke": revokeToken}
 	switch words, hold := cutHold(c.Rest); {
 	case len(words) == 2 && jobs[words[0]] != nil:
-		return d.Run(hold.after(words[1], aboutUser(words[1], jobs[words[0]])))
+		return d.Run(hold.wrap(words[1], withUserName(words[1], jobs[words[0]])))
 	case hold.on: // no other action takes the flag
 	case len(words) == 0, len(words) == 1 && words[0] == "list":
 		return d.Run(listBots)
 	case len(words) == 2 && words[0] == "create":
-		return d.Run(aboutUser(words[1], createBot))
+		return d.Run(withUserName(words[1], createBot))
 	case len(words) == 4 && words[0] == "set":
 		job, err := setBot(words[1], words[2], words[3])
 		if err != nil {
@@ -146,25 +146,25 @@ func addBotDetails(r *cluster.JobResult, a chat.Account) {
 }
 
 func createBot(name string) cluster.Job {
-	return giveToken(name, "created", func(hash chat.InviteHash) chat.Command {
+	return issueToken(name, "created", func(hash chat.InviteHash) chat.Command {
 		return chat.CreateBot{Name: name, Hash: hash}
 	})
 }
 
 func replaceToken(name string) cluster.Job {
-	return giveToken(name, "token set", func(hash chat.InviteHash) chat.Command {
+	return issueToken(name, "token set", func(hash chat.InviteHash) chat.Command {
 		return chat.SetBotToken{Name: name, Hash: hash}
 	})
 }
 
 // issueToken returns a job that generates a token, commits a command containing its hash, and prints the token.
-func giveToken(name, state string, command func(chat.InviteHash) chat.Command) cluster.Job {
+func issueToken(name, state string, command func(chat.InviteHash) chat.Command) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		token, hash := trust.NewToken()
 		reply, err := administer(ctx, s, command(hash), problem.Details{Name: name, Bot: true})
 		made := botJSON{1, "bot", state, name, reply.Result.UID, token, uint64(reply.Pos.Index)}
 		switch {
-		case isUnsettled(err):
+		case isOutcomeUnknown(err):
 			made.State = "pending"
 			made.Pos = 0
 			r.Failed = err

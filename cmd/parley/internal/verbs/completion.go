@@ -21,7 +21,7 @@ import (
 // Completion must never prompt or be slow, so results that don't arrive in time are omitted.
 
 // completionTimeout is how long completion waits for the servers.
-const tabPatience = 700 * time.Millisecond
+const completionTimeout = 700 * time.Millisecond
 
 // completer computes shell completion candidates.
 type completer struct{ *app.App }
@@ -47,7 +47,7 @@ func (a completer) completeArguments(kinds []argument, words []string) cobra.Com
 		case kind == argNumber:
 			return []string{"last"}, cobra.ShellCompDirectiveNoFileComp
 		case kind == argEmoji, kind == argCustomEmoji:
-			return a.emojiOnTab(cmd, begun, kind == argEmoji), cobra.ShellCompDirectiveNoFileComp
+			return a.emoji(cmd, begun, kind == argEmoji), cobra.ShellCompDirectiveNoFileComp
 		case kind == argWord:
 			return words, cobra.ShellCompDirectiveNoFileComp
 		case kind == argRole:
@@ -58,10 +58,10 @@ func (a completer) completeArguments(kinds []argument, words []string) cobra.Com
 }
 
 // emoji completes an emoji name, adding both colons if the user typed the first.
-func (a completer) emojiOnTab(cmd *cobra.Command, begun string, withStandard bool) (names []string) {
+func (a completer) emoji(cmd *cobra.Command, begun string, withStandard bool) (names []string) {
 	prefix, colons := strings.CutPrefix(begun, ":")
 	if a.Configure(cmd.Flags()) == nil {
-		a.connected(cmd.Context(), func(ctx context.Context, s *cluster.Session) {
+		a.withSession(cmd.Context(), func(ctx context.Context, s *cluster.Session) {
 			names = cluster.EmojiOnTab(ctx, s.Link, prefix)
 		})
 	}
@@ -80,12 +80,12 @@ func (a completer) people(cmd *cobra.Command, _ []string, begun string) ([]strin
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	var names []string
-	a.connected(cmd.Context(), func(ctx context.Context, s *cluster.Session) { names = namesOnTab(ctx, s, begun) })
+	a.withSession(cmd.Context(), func(ctx context.Context, s *cluster.Session) { names = completeNames(ctx, s, begun) })
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
 // withSession calls ask with a connected session. It does nothing if the profile is not signed in or can't connect.
-func (a completer) connected(ctx context.Context, ask func(context.Context, *cluster.Session)) {
+func (a completer) withSession(ctx context.Context, ask func(context.Context, *cluster.Session)) {
 	if _, err := os.Stat(a.Dirs.File(a.Settings.Profile, "device")); err != nil {
 		return // not signed in: avoid creating a profile
 	}
@@ -100,12 +100,12 @@ func (a completer) connected(ctx context.Context, ask func(context.Context, *clu
 		return
 	}
 	defer s.Close()
-	ctx, cancel := context.WithTimeout(ctx, a.Settings.Scaled(tabPatience))
+	ctx, cancel := context.WithTimeout(ctx, a.Settings.Scaled(completionTimeout))
 	defer cancel()
 	ask(ctx, s)
 }
 
-func namesOnTab(ctx context.Context, s *cluster.Session, begun string) (names []string) {
+func completeNames(ctx context.Context, s *cluster.Session, begun string) (names []string) {
 	if chat.IsRoom(begun) {
 		for _, room := range cluster.RoomsOnTab(ctx, s.Link, begun) {
 			names = append(names, begun+room[len(format.NormalRoom(begun)):])
@@ -128,7 +128,7 @@ func (a completer) userGroups(cmd *cobra.Command, begun string) (names []string)
 	if a.Configure(cmd.Flags()) != nil {
 		return nil
 	}
-	a.connected(cmd.Context(), func(ctx context.Context, s *cluster.Session) {
+	a.withSession(cmd.Context(), func(ctx context.Context, s *cluster.Session) {
 		list, _ := cluster.LookUpUserGroups(ctx, s.Link)
 		prefix := strings.TrimPrefix(begun, "@")
 		for _, name := range list.Names(prefix) {
@@ -158,19 +158,19 @@ func (a completer) profiles(cmd *cobra.Command, _ []string, _ string) ([]string,
 }
 
 // flagValues maps flag names to their completion candidates.
-var choices = map[string][]string{
+var flagValues = map[string][]string{
 	"color": {"auto", "always", "never"}, "notify": {"off", "bell", "desktop"}, "from": {"cursor", "now"},
 	"wait": {"applied"},
-	"at":   timesOnTab, "until": timesOnTab, "message": {"last"},
+	"at":   timeCompletions, "until": timeCompletions, "message": {"last"},
 }
 
-var timesOnTab = []string{"20m", "1h", "noon", "tomorrow", "monday"}
+var timeCompletions = []string{"20m", "1h", "noon", "tomorrow", "monday"}
 
 // completeFlags registers completion for the flags of cmd and its subcommands. A flag that takes neither a file nor a
 // known kind of value gets no candidates.
 func (a completer) completeFlags(cmd *cobra.Command) {
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		complete := cobra.FixedCompletions(choices[f.Name], cobra.ShellCompDirectiveNoFileComp)
+		complete := cobra.FixedCompletions(flagValues[f.Name], cobra.ShellCompDirectiveNoFileComp)
 		switch {
 		case f.Name == "profile":
 			complete = a.profiles

@@ -21,7 +21,7 @@ import (
 // In this file, an empty account name means the user's own account.
 
 // allOtherDevices is accepted instead of a device ID to select all of an account's devices except this one.
-const allOthers = "others"
+const allOtherDevices = "others"
 
 type deviceJSON struct {
 	V    int    `json:"v"`
@@ -30,7 +30,7 @@ type deviceJSON struct {
 	overview.Device
 }
 
-type endedJSON struct {
+type devicesEndedJSON struct {
 	V     int    `json:"v"`
 	T     string `json:"t"`
 	Name  string `json:"name"`
@@ -54,7 +54,7 @@ parley device list, or "others" for every device except this one.
 Anyone who knows your password can sign in again. To change it, run
 parley passwd.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
-			return runSingle(cmd.Context(), a, hold.after("", endDevices("", list[0])))
+			return runSingle(cmd.Context(), a, hold.wrap("", endDevices("", list[0])))
 		},
 	})
 }
@@ -63,7 +63,7 @@ func userDevicesCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, list []string) error {
-			return runSingle(cmd.Context(), a, aboutUser(list[0], listDevices))
+			return runSingle(cmd.Context(), a, withUserName(list[0], listDevices))
 		},
 	}
 }
@@ -76,7 +76,7 @@ func userLogoutCommand(a *app.App) *cobra.Command {
 parley user devices NAME. The password does not change. If NAME is your own
 account, this device stays signed in.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
-			return runSingle(cmd.Context(), a, hold.after(list[0], logOutUser(list)))
+			return runSingle(cmd.Context(), a, hold.wrap(list[0], logOutUser(list)))
 		},
 	})
 }
@@ -86,28 +86,28 @@ func typedDevices(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case 0:
 		return d.Run(listDevices(""))
 	case 1:
-		return d.Run(aboutUser(words[0], listDevices))
+		return d.Run(withUserName(words[0], listDevices))
 	}
 	return d.Invalid(c.Line, `it is \devices, or for administrators \devices NAME`)
 }
 
 func typedEndDevice(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if words, hold := cutHold(c.Rest); len(words) == 1 {
-		return d.Run(hold.after("", endDevices("", words[0])))
+		return d.Run(hold.wrap("", endDevices("", words[0])))
 	}
 	return d.Invalid(c.Line, `it is \end ID or \end others; \devices shows the ids`)
 }
 
 func typedLogOutUser(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if words, hold := cutHold(c.Rest); len(words) == 1 || len(words) == 2 {
-		return d.Run(hold.after(words[0], logOutUser(words)))
+		return d.Run(hold.wrap(words[0], logOutUser(words)))
 	}
 	return d.Invalid(c.Line, `it is \kick NAME, or \kick NAME ID for one device; \devices NAME shows the ids`)
 }
 
 // withUserName strips any leading @ from a typed account name and returns job(name). If the name is invalid, it returns
 // a job that fails.
-func aboutUser(name string, job func(name string) cluster.Job) cluster.Job {
+func withUserName(name string, job func(name string) cluster.Job) cluster.Job {
 	if name = strings.TrimPrefix(name, "@"); format.ValidName(name) {
 		return job(name)
 	}
@@ -118,16 +118,16 @@ func aboutUser(name string, job func(name string) cluster.Job) cluster.Job {
 
 // logOutUser returns a job that signs a user out. words holds an account name and an optional device ID.
 func logOutUser(words []string) cluster.Job {
-	return aboutUser(words[0], func(name string) cluster.Job { return endDevices(name, append(words, allOthers)[1]) })
+	return withUserName(words[0], func(name string) cluster.Job { return endDevices(name, append(words, allOtherDevices)[1]) })
 }
 
-func askDevices(ctx context.Context, s *cluster.Session, name string) (*replica.DeviceList, error) {
+func queryDevices(ctx context.Context, s *cluster.Session, name string) (*replica.DeviceList, error) {
 	reply, err := s.Query(ctx, replica.ListDevices{Name: name}, problem.Details{Name: name})
-	return listOf(reply.Devices, err)
+	return requireList(reply.Devices, err)
 }
 
 // requireList returns a protocol error if a successful response is missing its list.
-func listOf[T any](list *T, err error) (*T, error) {
+func requireList[T any](list *T, err error) (*T, error) {
 	if err == nil && list == nil {
 		err = &problem.Error{Exit: exit.Protocol, Text: "the server's answer has no list"}
 	}
@@ -136,7 +136,7 @@ func listOf[T any](list *T, err error) (*T, error) {
 
 func listDevices(name string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		list, err := askDevices(ctx, s, name)
+		list, err := queryDevices(ctx, s, name)
 		if err != nil {
 			return r, err
 		}
@@ -152,11 +152,11 @@ func listDevices(name string) cluster.Job {
 
 func endDevices(name, id string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		list, err := askDevices(ctx, s, name)
+		list, err := queryDevices(ctx, s, name)
 		if err != nil {
 			return r, err
 		}
-		cmd := chat.EndDevices{Name: name, All: id == allOthers}
+		cmd := chat.EndDevices{Name: name, All: id == allOtherDevices}
 		if !cmd.All {
 			d, err := overview.FindDevice(list.Devices, id)
 			switch {
@@ -172,7 +172,7 @@ func endDevices(name, id string) cluster.Job {
 			cmd.Device = d.ID
 		}
 		reply, err := s.Decide(ctx, cmd, problem.Details{Name: name})
-		return cluster.Decided(reply, endedJSON{1, "devices", list.Name, reply.Result.Discarded},
+		return cluster.Decided(reply, devicesEndedJSON{1, "devices", list.Name, reply.Result.Discarded},
 			overview.Ended(reply.Result.Discarded)), err
 	}
 }

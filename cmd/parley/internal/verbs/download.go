@@ -86,12 +86,12 @@ func typedDownload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	}
 	switch {
 	case m.name == "":
-		return d.Invalid(c.Line, whichConversation)
+		return d.Invalid(c.Line, noConversationHint)
 	case err != nil || !whole:
 		return d.Invalid(c.Line, `it is \download N, or \download alone for the last files; \files shows the numbers`)
 	}
 	return d.Transfer(func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
-		if err := atTerminalOnly(s, `\download`); err != nil {
+		if err := requireTerminal(s, `\download`); err != nil {
 			return r, err
 		}
 		// Print absolute paths, because the user may not remember where parley was started.
@@ -118,7 +118,7 @@ func download(m messageRef, choices []string, output string) cluster.Job {
 		if err != nil {
 			return r, err
 		}
-		dir, name, err := destination(output)
+		dir, name, err := parseOutputPath(output)
 		if err == nil && len(files) > 1 && name != "" {
 			err = &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("--output %s takes one file, and these are %d",
 				output, len(files)), Hint: choiceHint(&e)}
@@ -127,10 +127,10 @@ func download(m messageRef, choices []string, output string) cluster.Job {
 			return r, err
 		}
 		if output == "-" {
-			return r, fetch(ctx, s, files[0], s.Stdout)
+			return r, fetchAttachment(ctx, s, files[0], s.Stdout)
 		}
 		for _, f := range files {
-			path, err := save(ctx, s, f, dir, name)
+			path, err := saveAttachment(ctx, s, f, dir, name)
 			if err == nil {
 				r.Add(render.FileObject(&e, f, path), safe.Text(path))
 				continue
@@ -196,7 +196,7 @@ func choiceHint(e *event.Event) string {
 }
 
 // parseOutputPath splits the value of --output. name is empty if the value is a directory.
-func destination(output string) (dir, name string, _ error) {
+func parseOutputPath(output string) (dir, name string, _ error) {
 	if output == "-" {
 		return "", output, nil
 	}
@@ -204,7 +204,7 @@ func destination(output string) (dir, name string, _ error) {
 		return output, "", nil
 	}
 	if _, err := os.Lstat(output); err == nil {
-		return "", "", unwritable(output, fs.ErrExist)
+		return "", "", writeError(output, fs.ErrExist)
 	}
 	dir, name = filepath.Split(output)
 	return cmp.Or(dir, "."), name, nil
@@ -212,14 +212,14 @@ func destination(output string) (dir, name string, _ error) {
 
 // saveAttachment downloads an attachment into dir. If name is empty, it derives an unused file name from the
 // attachment's name.
-func save(ctx context.Context, s *cluster.Session, f event.File, dir, name string) (path string, err error) {
+func saveAttachment(ctx context.Context, s *cluster.Session, f event.File, dir, name string) (path string, err error) {
 	path = filepath.Join(dir, cmp.Or(name, safename.Of(f.Name)))
 	draft, err := localfile.NewDraft(dir)
 	if err != nil {
-		return "", unwritable(path, err)
+		return "", writeError(path, err)
 	}
 	defer draft.Close()
-	if err := fetch(ctx, s, f, draft); err != nil {
+	if err := fetchAttachment(ctx, s, f, draft); err != nil {
 		return "", err
 	}
 	if name != "" {
@@ -228,22 +228,22 @@ func save(ctx context.Context, s *cluster.Session, f event.File, dir, name strin
 		path, err = draft.Save(f.Name)
 	}
 	if err != nil {
-		return "", unwritable(path, err)
+		return "", writeError(path, err)
 	}
 	return path, nil
 }
 
-func fetch(ctx context.Context, s *cluster.Session, f event.File, to io.Writer) error {
+func fetchAttachment(ctx context.Context, s *cluster.Session, f event.File, to io.Writer) error {
 	defer showStep(ctx, "downloading", f.Name, f.Size)()
 	_, err := s.Link.Download(ctx,
 		client.Download{File: f.Key(), To: to, Size: f.Size, Progress: progress.From(ctx).Set})
 	if errors.As(err, new(*fs.PathError)) && !errors.Is(err, syscall.EPIPE) {
-		return unwritable(f.Name, err)
+		return writeError(f.Name, err)
 	}
 	return problem.OfTransfer(err, f.Name)
 }
 
-func unwritable(path string, err error) error {
+func writeError(path string, err error) error {
 	if errors.Is(err, fs.ErrExist) {
 		return &problem.Error{Exit: exit.Taken, Text: fmt.Sprintf("%q exists, and is not replaced", path),
 			Hint: "remove it, or give --output another path"}
@@ -258,20 +258,20 @@ func filesCommand(a *app.App) *cobra.Command {
 number, time, author, file size and file name. To download an attachment, run
 parley download CONV NUMBER.`,
 	}
-	return withLimit(usualFiles, cmd, func(cmd *cobra.Command, list []string, limit int) error {
+	return withLimit(defaultFileLimit, cmd, func(cmd *cobra.Command, list []string, limit int) error {
 		return runSingle(cmd.Context(), a, listFiles(format.Bare(list[0]), limit))
 	})
 }
 
 // defaultFileLimit is the default number of messages whose attachments are listed.
-const usualFiles = 50
+const defaultFileLimit = 50
 
 func typedFiles(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	name := cmp.Or(format.Bare(strings.TrimSpace(c.Rest)), d.Conversation())
 	if name == "" {
-		return d.Invalid(c.Line, whichConversation)
+		return d.Invalid(c.Line, noConversationHint)
 	}
-	return d.Run(listFiles(name, usualFiles))
+	return d.Run(listFiles(name, defaultFileLimit))
 }
 
 func messagesWithFiles(ctx context.Context, s *cluster.Session, name string, limit int) ([]event.Event, error) {

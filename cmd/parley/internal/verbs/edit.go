@@ -47,7 +47,7 @@ by parley history, or "last" for your latest message in that conversation. Pass
 			if err != nil {
 				return err
 			}
-			return runSingle(cmd.Context(), a, revise(messageRef{name: format.Bare(list[0]), seq: seq}, body))
+			return runSingle(cmd.Context(), a, editOrDelete(messageRef{name: format.Bare(list[0]), seq: seq}, body))
 		},
 	}
 }
@@ -66,7 +66,7 @@ backups until they are pruned.`,
 			if err != nil {
 				return err
 			}
-			return runSingle(cmd.Context(), a, revise(messageRef{name: format.Bare(list[0]), seq: seq}, ""))
+			return runSingle(cmd.Context(), a, editOrDelete(messageRef{name: format.Bare(list[0]), seq: seq}, ""))
 		},
 	}
 }
@@ -87,7 +87,7 @@ func typedAboutMessage(d *linemode.Dialogue, c linemode.Call) []linemode.Action 
 	}
 	switch bad := textinput.CheckBody(text); {
 	case d.Conversation() == "":
-		return d.Invalid(c.Line, whichConversation)
+		return d.Invalid(c.Line, noConversationHint)
 	case rest == "":
 		return d.Run(showNumbers(d, how))
 	case (c.Verb == "unsend") != (text == ""):
@@ -101,13 +101,13 @@ func typedAboutMessage(d *linemode.Dialogue, c linemode.Call) []linemode.Action 
 		return d.Reply(seq, text)
 	case seq == cluster.LastMessage && d.Unanswered():
 		// While a send is pending, "last" would select the message before it.
-		return d.Refuse(errStillOnItsWay)
+		return d.Refuse(errLastMessagePending)
 	}
-	return d.Run(revise(messageRef{d.Conversation(), seq, d.Thread()}, text))
+	return d.Run(editOrDelete(messageRef{d.Conversation(), seq, d.Thread()}, text))
 }
 
 // errLastMessagePending rejects a command on the user's last message while a send is still unconfirmed.
-var errStillOnItsWay = &problem.Error{Exit: exit.NotApplied, Text: "your last message is still on its way",
+var errLastMessagePending = &problem.Error{Exit: exit.NotApplied, Text: "your last message is still on its way",
 	Hint: "try again when it is sent"}
 
 // showNumbers returns a job that lists the latest messages of the current conversation or thread with their numbers,
@@ -136,7 +136,7 @@ func parseSeq(word string) (uint64, error) {
 
 // findMessageToEdit fetches a message if its sequence number or attachments are needed. A missing numbered message is
 // not an error here, because the command that follows will report it.
-func toRevise(ctx context.Context, s *cluster.Session, m messageRef, body string) (event.Event, error) {
+func findMessageToEdit(ctx context.Context, s *cluster.Session, m messageRef, body string) (event.Event, error) {
 	switch {
 	case m.seq == cluster.LastMessage:
 		// Deleted messages count too, so that running unsend twice doesn't delete two messages.
@@ -145,7 +145,7 @@ func toRevise(ctx context.Context, s *cluster.Session, m messageRef, body string
 		return event.Event{}, nil
 	}
 	e, err := s.MessageToAnswer(ctx, m.name, m.seq)
-	if err != nil && isRefusal(problem.From(err)) {
+	if err != nil && isDefiniteRejection(problem.From(err)) {
 		err = nil
 	}
 	return e, err
@@ -153,13 +153,13 @@ func toRevise(ctx context.Context, s *cluster.Session, m messageRef, body string
 
 // isDefiniteRejection reports whether the cluster responded that the message is missing or inaccessible. After any
 // other failure, the message may exist and have attachments.
-func isRefusal(p *problem.Error) bool {
+func isDefiniteRejection(p *problem.Error) bool {
 	return p.Code != "" && p.Exit != exit.NotApplied &&
 		(p.Class == "" || p.Class == problem.ClassName(session.Rejected))
 }
 
 // editOrDelete returns a job that edits a message, or deletes it if body is empty.
-func revise(m messageRef, body string) cluster.Job {
+func editOrDelete(m messageRef, body string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		if err := s.CheckAddress(ctx, m.name); err != nil {
 			return cluster.JobResult{}, err
@@ -168,7 +168,7 @@ func revise(m messageRef, body string) cluster.Job {
 		seq := m.seq
 		in := chat.ParseWhere(name)
 		sameHistory := s.SameHistory()
-		e, err := toRevise(ctx, s, messageRef{name, seq, m.root}, body)
+		e, err := findMessageToEdit(ctx, s, messageRef{name, seq, m.root}, body)
 		if err = cmp.Or(err, sameHistory()); err != nil {
 			return cluster.JobResult{}, err
 		}

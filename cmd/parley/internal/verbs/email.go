@@ -124,18 +124,18 @@ func parseAddress(text string) (string, error) {
 }
 
 func setEmailCommand(a *app.App) *cobra.Command {
-	return provingCommand(a, 1, `Email a confirmation link to ADDRESS. Your current address stays in use until you
+	return reauthCommand(a, 1, `Email a confirmation link to ADDRESS. Your current address stays in use until you
 confirm the new address. Run the command again to resend the link.`, setEmail)
 }
 
-func setEmail(ctx context.Context, s *cluster.Session, p *prover, list []string) (r cluster.JobResult, _ error) {
+func setEmail(ctx context.Context, s *cluster.Session, p *reauthenticator, list []string) (r cluster.JobResult, _ error) {
 	address, err := parseAddress(list[0])
 	if err != nil {
 		return r, err
 	}
 	set := changeEmail(chat.SetEmail{Address: address}, emailChangeJSON{State: "unconfirmed", Address: address},
 		"Sending a confirmation link to "+address+".")
-	err = p.whenAsked(ctx, s, func() (err error) {
+	err = p.retryWithReauth(ctx, s, func() (err error) {
 		r, err = set(ctx, s)
 		return err
 	})
@@ -181,7 +181,7 @@ receives a final notice. Administrators can pass another user as NAME.`,
 			if len(list) == 0 {
 				return runSingle(cmd.Context(), a, removeEmail(""))
 			}
-			return runSingle(cmd.Context(), a, aboutUser(list[0], removeEmail))
+			return runSingle(cmd.Context(), a, withUserName(list[0], removeEmail))
 		},
 	}
 }
@@ -196,7 +196,7 @@ func removeEmail(name string) cluster.Job {
 func reviewEmail(ctx context.Context, s *cluster.Session, wasStolen bool, changed error) error {
 	const advice = "an intruder may have added an email address to your account. Check it with parley email"
 	switch {
-	case wasStolen && isUnsettled(changed):
+	case wasStolen && isOutcomeUnknown(changed):
 		s.Note(advice)
 		return nil
 	case changed != nil:

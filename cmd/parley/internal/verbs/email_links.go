@@ -102,7 +102,7 @@ func requestResetEmail(ctx context.Context, a *app.App, who string) error {
 	defer visitor.Close()
 	why := "no server has a web address that this machine can reach"
 	for _, server := range append(visitor.Status(ctx), server) {
-		if !hasReachablePage(server) {
+		if !hasReachableWebApp(server) {
 			continue
 		}
 		status, err := postResetRequest(ctx, server.Page, who, a.Settings.Timeout)
@@ -128,7 +128,7 @@ func requestResetEmail(ctx context.Context, a *app.App, who string) error {
 
 // hasReachableWebApp reports whether this machine can reach the server's web app. Plain HTTP is served only on
 // loopback, so it is unreachable on another machine.
-func hasReachablePage(server client.ServerStatus) bool {
+func hasReachableWebApp(server client.ServerStatus) bool {
 	isLocal := func(hostPort string) bool {
 		host := (&url.URL{Host: hostPort}).Hostname()
 		ip, _ := netip.ParseAddr(host)

@@ -73,7 +73,7 @@ func emojiCode(name string) string { return ":" + safe.Text(name) + ":" }
 
 func addEmojiCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
-		Args: cobra.MatchAll(args(cobra.RangeArgs(1, 2)), noneEmpty),
+		Args: cobra.MatchAll(args(cobra.RangeArgs(1, 2)), rejectEmptyArgs),
 		Long: `Add a custom emoji that everyone can use as :NAME: in messages and reactions.
 The image must be a PNG, GIF, JPEG or WebP of at most 256 KiB and 1024×1024
 pixels. Location metadata is removed.
@@ -103,7 +103,7 @@ use the web app.`,
 
 func removeEmojiCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
-		Args: cobra.MatchAll(args(cobra.ExactArgs(1)), noneEmpty),
+		Args: cobra.MatchAll(args(cobra.ExactArgs(1)), rejectEmptyArgs),
 		Long: `Remove a custom emoji and its image. You must be an administrator or the member
 who added it. Messages and reactions that use the emoji show its name instead,
 until someone adds another emoji with that name.`,
@@ -218,7 +218,7 @@ func newEmojiAdder(s *cluster.Session, all replica.EmojiList) *emojiAdder {
 // addFolder adds every image in a folder. It continues after an error that concerns one file, and stops at an error
 // that would also affect the next.
 func (a *emojiAdder) addFolder(ctx context.Context, folder string) (cluster.JobResult, error) {
-	paths, notes, err := picturesIn(folder)
+	paths, notes, err := listImageFiles(folder)
 	if err != nil {
 		return a.result, err
 	}
@@ -263,10 +263,10 @@ func (a *emojiAdder) noteRefusal(name, path string, p *problem.Error) {
 }
 
 // listImageFiles returns a folder's files sorted by name, excluding those that file managers hide.
-func picturesIn(folder string) (paths, notes []string, _ error) {
+func listImageFiles(folder string) (paths, notes []string, _ error) {
 	entries, err := os.ReadDir(folder)
 	if err != nil {
-		return nil, nil, outgoing{path: folder}.unreadable(err)
+		return nil, nil, outgoingFile{path: folder}.readError(err)
 	}
 	for _, e := range entries {
 		path := filepath.Join(folder, e.Name())
@@ -321,7 +321,7 @@ func (a *emojiAdder) add(ctx context.Context, name, path string) error {
 
 // read returns an image with its location metadata removed, because every user can download an emoji.
 func (a *emojiAdder) read(ctx context.Context, path string, d problem.Details) ([]byte, error) {
-	list := []outgoing{{path: path, name: d.File}}
+	list := []outgoingFile{{path: path, name: d.File}}
 	defer closeFiles(list)
 	if err := openFiles(ctx, a.session, list, chat.MaxEmojiBytes); err != nil {
 		return nil, err
@@ -336,11 +336,11 @@ func (a *emojiAdder) read(ctx context.Context, path string, d problem.Details) (
 	}
 	without, _, err := geotag.Remove(f.SectionReader)
 	if err != nil {
-		return nil, f.unreadable(err)
+		return nil, f.readError(err)
 	}
 	picture, err := io.ReadAll(without)
 	if err != nil {
-		return nil, f.unreadable(err)
+		return nil, f.readError(err)
 	}
 	return picture, nil
 }

@@ -42,9 +42,9 @@ var erasureVerbs = []verb{
 		line: `\reports [HOW ID]`, help: "list reports, or remove or dismiss by ID",
 		section: linemode.ForAdministrators,
 		words:   []string{"remove", "dismiss"}, typed: typedReports},
-	{use: "reports remove ID", short: "Remove a reported message", command: settleCommand(true)},
+	{use: "reports remove ID", short: "Remove a reported message", command: resolveReportCommand(true)},
 	{use: "reports dismiss ID", short: "Dismiss all reports on a message and keep the message",
-		command: settleCommand(false)},
+		command: resolveReportCommand(false)},
 	{use: "room delete ROOM", short: "Delete a room and erase its messages and files (admin)",
 		arguments: []argument{argRoom}, command: deleteRoomCommand,
 		line: `\delete-room #ROOM`, help: "delete a room and erase its contents", section: linemode.ForAdministrators,
@@ -127,9 +127,9 @@ type previewJSON struct {
 }
 
 // previewErasure asks the cluster what a command would erase.
-func preview(ctx context.Context, s *cluster.Session, q replica.PreviewErasure) (chat.Preview, previewJSON, error) {
+func previewErasure(ctx context.Context, s *cluster.Session, q replica.PreviewErasure) (chat.Preview, previewJSON, error) {
 	reply, err := s.Query(ctx, q, problem.Details{Name: q.Name})
-	p, err := listOf(reply.Preview, err)
+	p, err := requireList(reply.Preview, err)
 	if err != nil {
 		if p := problem.From(err); p.Code == string(chat.NoSuchRoom) {
 			p.Hint = "parley room list --all shows all rooms; an archived one needs its id"
@@ -183,7 +183,7 @@ func planRoomDeletion(room string) cluster.Planner {
 		if err := checkRoomName(chat.ParseWhere(room).Name); err != nil {
 			return cluster.Plan{}, err
 		}
-		p, object, err := preview(ctx, s, replica.PreviewErasure{Kind: replica.PreviewRoom, Name: room})
+		p, object, err := previewErasure(ctx, s, replica.PreviewErasure{Kind: replica.PreviewRoom, Name: room})
 		if problem.HasCode(err, string(chat.NotAllowed)) {
 			refusal := problem.From(err)
 			refusal.Text = chat.General + " cannot be deleted: new accounts begin there"
@@ -250,7 +250,7 @@ func planErasure(name string, deleted bool) cluster.Planner {
 		if !format.ValidName(name) {
 			return cluster.Plan{}, problem.Refusal(0, string(chat.BadName), problem.Details{Name: name}).Local()
 		}
-		p, object, err := preview(ctx, s,
+		p, object, err := previewErasure(ctx, s,
 			replica.PreviewErasure{Kind: replica.PreviewAccount, Name: name, Deleted: deleted})
 		if err != nil {
 			switch refusal := problem.From(err); chat.Code(refusal.Code) {
@@ -263,7 +263,7 @@ func planErasure(name string, deleted bool) cluster.Planner {
 		}
 		warning := warningLines(overview.AccountWarning(p))
 		if !p.Deleted {
-			if _, _, err := preview(
+			if _, _, err := previewErasure(
 				ctx, s, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: name, Deleted: true},
 			); err == nil {
 				warning = append(warning,

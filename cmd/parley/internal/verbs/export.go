@@ -81,7 +81,7 @@ func exportTo(file string) cluster.Job {
 		case err != nil && ctx.Err() != nil:
 			return r, s.Stopped(ctx)
 		case err != nil:
-			return r, unwritable(file, err)
+			return r, writeError(file, err)
 		}
 		for _, f := range sum.Missing {
 			r.Notes = append(r.Notes, safe.Text(f.String()))
@@ -125,7 +125,7 @@ func writeExport(
 		return sum, err
 	}
 	// After a restore, sequence numbers and IDs may refer to different things.
-	if r.sameHistory() != nil {
+	if r.checkNotRestored() != nil {
 		return sum, &problem.Error{Exit: exit.NotApplied,
 			Text: "the cluster was restored from a backup during the export", Hint: "run the command again"}
 	}

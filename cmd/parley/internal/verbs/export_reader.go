@@ -21,10 +21,10 @@ import (
 // exportReader reads everything that an account can access, using ordinary client queries, one at a time. Each
 // conversation is read up to the message that was its last when it was listed.
 type exportReader struct {
-	ctx         context.Context
-	s           *cluster.Session
-	me          chat.UID
-	sameHistory func() error
+	ctx              context.Context
+	s                *cluster.Session
+	me               chat.UID
+	checkNotRestored func() error
 
 	summaries map[chat.ConversationID]chat.Summary
 	accounts  map[chat.UID]slackexport.Account
@@ -44,11 +44,11 @@ func (r *exportReader) source() (from slackexport.Source, messages int64, _ erro
 		return from, 0, err
 	}
 	r.me = me.UID
-	r.sameHistory = r.s.SameHistory()
+	r.checkNotRestored = r.s.SameHistory()
 	if err := r.readPeople(); err != nil {
 		return from, 0, err
 	}
-	r.note(me.UID, me.Name)
+	r.addAccount(me.UID, me.Name)
 	if err := r.listConversations(); err != nil {
 		return from, 0, err
 	}
@@ -63,7 +63,7 @@ func (r *exportReader) source() (from slackexport.Source, messages int64, _ erro
 		from.Conversations = append(from.Conversations, c)
 		messages = messages + int64(sum.Last+1-sum.First)
 	}
-	if err := r.readAdditions(&from); err != nil {
+	if err := r.readExtras(&from); err != nil {
 		return from, 0, err
 	}
 	for uid, a := range r.accounts {
@@ -116,7 +116,7 @@ func (r *exportReader) readPeople() error {
 
 // addAccount records an account that is missing from the directory, such as a deleted account or an author that a guest
 // can no longer see. It returns uid.
-func (r *exportReader) note(uid chat.UID, shown string) chat.UID {
+func (r *exportReader) addAccount(uid chat.UID, shown string) chat.UID {
 	if _, known := r.accounts[uid]; !known && uid != 0 {
 		a := slackexport.Account{Kind: slackexport.Member}
 		var mark string
@@ -133,13 +133,13 @@ func (r *exportReader) note(uid chat.UID, shown string) chat.UID {
 
 // uidForName returns the UID of an account that is identified only by name, as in a reaction. An unknown name gets a
 // synthetic UID that no cluster assigns.
-func (r *exportReader) named(shown string) chat.UID {
+func (r *exportReader) uidForName(shown string) chat.UID {
 	if uid, known := r.byName[shown]; known || shown == "system" {
 		return uid
 	}
 	h := fnv.New32a()
 	h.Write([]byte(shown))
-	return r.note(1<<62|chat.UID(h.Sum32()), shown)
+	return r.addAccount(1<<62|chat.UID(h.Sum32()), shown)
 }
 
 // listConversations collects the account's conversations, the public rooms that it hasn't joined, and its DMs with
@@ -178,7 +178,7 @@ func (r *exportReader) describe(sum chat.Summary) (slackexport.Conversation, err
 	c := slackexport.Conversation{ID: sum.ID, Name: sum.Name, Topic: sum.Topic, Archived: sum.Archived}
 	if sum.Partner != 0 {
 		c.Type = slackexport.Direct
-		c.Members = []chat.UID{r.me, r.note(sum.Partner, sum.Name)}
+		c.Members = []chat.UID{r.me, r.addAccount(sum.Partner, sum.Name)}
 		return c, nil
 	}
 	l, err := r.s.Listing(r.ctx, replica.ListMembers{Room: chat.Where{ID: sum.ID}}, sum.Name)
@@ -186,7 +186,7 @@ func (r *exportReader) describe(sum chat.Summary) (slackexport.Conversation, err
 		return c, err
 	}
 	for _, m := range l.Members {
-		c.Members = append(c.Members, r.note(m.UID, m.Name))
+		c.Members = append(c.Members, r.addAccount(m.UID, m.Name))
 		if m.Owner {
 			c.Owners = append(c.Owners, m.UID)
 		}
@@ -198,7 +198,7 @@ func (r *exportReader) describe(sum chat.Summary) (slackexport.Conversation, err
 		c.Type = slackexport.Group
 		for name := range strings.SplitSeq(sum.Name, ",") {
 			if !slices.ContainsFunc(l.Members, func(m chat.RoomMember) bool { return m.Name == name }) {
-				c.Members = append(c.Members, r.named(name+" (deleted)"))
+				c.Members = append(c.Members, r.uidForName(name+" (deleted)"))
 			}
 		}
 	}
@@ -208,7 +208,7 @@ func (r *exportReader) describe(sum chat.Summary) (slackexport.Conversation, err
 func (r *exportReader) messages(c *slackexport.Conversation) iter.Seq2[slackexport.Message, error] {
 	return func(yield func(slackexport.Message, error) bool) {
 		sum := r.summaries[c.ID]
-		for q := (replica.History{Conversation: c.ID, After: sum.First - 1, Limit: exportPage}); q.After < sum.Last; {
+		for q := (replica.History{Conversation: c.ID, After: sum.First - 1, Limit: exportPageSize}); q.After < sum.Last; {
 			reply, err := r.s.Ask(r.ctx, q)
 			if err != nil {
 				yield(slackexport.Message{}, err)
@@ -220,7 +220,7 @@ func (r *exportReader) messages(c *slackexport.Conversation) iter.Seq2[slackexpo
 				return
 			}
 			for i := range t.Messages {
-				r.note(t.Messages[i].Author, t.Author(i))
+				r.addAccount(t.Messages[i].Author, t.Author(i))
 			}
 			for i := 0; i < len(t.Messages) && t.Messages[i].Seq <= sum.Last; i++ {
 				progress.From(r.ctx).Add(1)
@@ -234,18 +234,18 @@ func (r *exportReader) messages(c *slackexport.Conversation) iter.Seq2[slackexpo
 }
 
 // exportPageSize is the number of messages requested per query. The cluster may return fewer.
-const exportPage = 500
+const exportPageSize = 500
 
 func (r *exportReader) message(from *chat.Message) slackexport.Message {
 	m := slackexport.MessageOf(from)
 	activity := cmp.Or(from.Activity, &chat.Activity{})
 	if m.Pinned = activity.PinnedBy != ""; m.Pinned {
-		m.PinnedBy = r.named(activity.PinnedBy)
+		m.PinnedBy = r.uidForName(activity.PinnedBy)
 	}
 	for _, shown := range activity.Reactions {
 		reaction := slackexport.Reaction{Emoji: shown.Emoji, Count: shown.Count}
 		for _, name := range shown.Names {
-			reaction.By = append(reaction.By, r.named(name))
+			reaction.By = append(reaction.By, r.uidForName(name))
 		}
 		if shown.Mine && !slices.Contains(reaction.By, r.me) {
 			reaction.By = append(reaction.By, r.me)

@@ -9,8 +9,8 @@ import (
 // These messages explain a guest's restricted access.
 
 const (
-	guestSees        = "you are a guest: you see only the rooms that you were added to, and the people in them"
-	askForMembership = "ask somebody who is no guest to do it, or an administrator for the role member"
+	guestAccessNote     = "you are a guest: you see only the rooms that you were added to, and the people in them"
+	guestPermissionHint = "ask somebody who is no guest to do it, or an administrator for the role member"
 )
 
 // isGuest reports whether the account is a guest. The result only selects a note or hint, so the query has a short
@@ -27,5 +27,5 @@ func guestNotes(ctx context.Context, s *cluster.Session) []string {
 	if !isGuest(ctx, s) {
 		return nil
 	}
-	return []string{guestSees + ". Ask a member to add " + s.Profile.Device.Account + " to a room"}
+	return []string{guestAccessNote + ". Ask a member to add " + s.Profile.Device.Account + " to a room"}
 }

@@ -81,7 +81,7 @@ func hookObject(h chat.Hook, state string) hookJSON {
 type hookJob func(room chat.Where, which string) cluster.Job
 
 // bind creates the job from words, which holds an optional room and an optional webhook name or ID.
-func (job hookJob) with(words []string) (cluster.Job, error) {
+func (job hookJob) bind(words []string) (cluster.Job, error) {
 	if len(words) == 0 {
 		return job(chat.Where{}, ""), nil
 	}
@@ -91,13 +91,13 @@ func (job hookJob) with(words []string) (cluster.Job, error) {
 
 func (job hookJob) command(a *app.App, least, most int) *cobra.Command {
 	return &cobra.Command{
-		Args: cobra.MatchAll(args(cobra.RangeArgs(least, most)), noneEmpty),
+		Args: cobra.MatchAll(args(cobra.RangeArgs(least, most)), rejectEmptyArgs),
 		RunE: func(cmd *cobra.Command, list []string) error { return job.run(cmd.Context(), a, list) },
 	}
 }
 
 func (job hookJob) run(ctx context.Context, a *app.App, words []string) error {
-	do, err := job.with(words)
+	do, err := job.bind(words)
 	if err != nil {
 		return err
 	}
@@ -145,7 +145,7 @@ replace a URL in a private room, you must be a member of that room.`
 
 func setHookCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
-		Args: cobra.MatchAll(args(cobra.ExactArgs(4)), noneEmpty),
+		Args: cobra.MatchAll(args(cobra.ExactArgs(4)), rejectEmptyArgs),
 		Long: `Change a webhook's setting. You must own the room or be an administrator. This
 requires feature level 11.
 
@@ -184,7 +184,7 @@ func typedHook(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 			`it is \hook create #ROOM [NAME], \hook list #ROOM, \hook set #ROOM ID|NAME SETTING VALUE, `+
 				`\hook take #ROOM [ID|NAME] [--new-url] or \hook revoke #ROOM [ID|NAME]`)
 	}
-	do, err := job.with(append([]string{room}, words[1:]...))
+	do, err := job.bind(append([]string{room}, words[1:]...))
 	if err != nil {
 		return d.Refuse(err)
 	}
@@ -192,13 +192,13 @@ func typedHook(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 }
 
 func createHook(room chat.Where, name string) cluster.Job {
-	return aboutUser(cmp.Or(name, defaultHookName), func(name string) cluster.Job {
+	return withUserName(cmp.Or(name, defaultHookName), func(name string) cluster.Job {
 		return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 			// Query first, so that an older cluster or a missing permission is reported before a missing web address.
-			if _, err := askHooks(ctx, s, room); err != nil {
+			if _, err := queryHooks(ctx, s, room); err != nil {
 				return r, err
 			}
-			address, hash, err := drawURL(ctx, s)
+			address, hash, err := newHookURL(ctx, s)
 			if err != nil {
 				return r, err
 			}
@@ -212,8 +212,8 @@ func createHook(room chat.Where, name string) cluster.Job {
 }
 
 // newHookURL generates a webhook URL and returns it with the hash of its token.
-func drawURL(ctx context.Context, s *cluster.Session) (string, chat.InviteHash, error) {
-	page, err := hookPage(ctx, s)
+func newHookURL(ctx context.Context, s *cluster.Session) (string, chat.InviteHash, error) {
+	page, err := hookBaseURL(ctx, s)
 	token, hash := trust.NewToken()
 	return page + "/hooks/" + token, hash, err
 }
@@ -221,7 +221,7 @@ func drawURL(ctx context.Context, s *cluster.Session) (string, chat.InviteHash, 
 // showURL builds the result of a command that assigns a webhook URL. err is the command's error.
 func showURL(made hookJSON, err error) (r cluster.JobResult, _ error) {
 	switch {
-	case isUnsettled(err):
+	case isOutcomeUnknown(err):
 		made.State = "pending"
 		made.Pos = 0
 		r.Failed = err
@@ -232,7 +232,7 @@ func showURL(made hookJSON, err error) (r cluster.JobResult, _ error) {
 		r.Notes = []string{fmt.Sprintf("whoever has this URL can write to %s as %s. It is shown only now",
 			safe.Text(made.Conv), safe.Text(made.Name))}
 	}
-	if onOneMachine(made.URL) {
+	if isLoopbackURL(made.URL) {
 		r.Notes = append(r.Notes,
 			"the URL works only on the server's own machine; for others, the cluster needs a domain or a proxy")
 	}
@@ -243,20 +243,20 @@ func showURL(made hookJSON, err error) (r cluster.JobResult, _ error) {
 
 // isOutcomeUnknown reports whether a failed command remains in the outbox and may still be applied. The outbox stores
 // only a token's hash, so the caller must print the token now.
-func isUnsettled(err error) bool {
+func isOutcomeUnknown(err error) bool {
 	return errors.As(err, new(*client.UnknownError)) || errors.As(err, new(*app.Unsettled))
 }
 
 // hookBaseURL returns the base URL at which a server accepts webhooks, preferring one that other machines can reach.
-func hookPage(ctx context.Context, s *cluster.Session) (string, error) {
+func hookBaseURL(ctx context.Context, s *cluster.Session) (string, error) {
 	server, err := s.AnyServerOf(ctx, s.Link)
 	if err != nil {
 		return "", err
 	}
 	page := server.Page
-	if page == "" || onOneMachine(page) {
+	if page == "" || isLoopbackURL(page) {
 		for _, other := range s.Link.Status(ctx) {
-			if other.Page != "" && (page == "" || (onOneMachine(page) && !onOneMachine(other.Page))) {
+			if other.Page != "" && (page == "" || (isLoopbackURL(page) && !isLoopbackURL(other.Page))) {
 				page = other.Page
 			}
 		}
@@ -269,7 +269,7 @@ func hookPage(ctx context.Context, s *cluster.Session) (string, error) {
 	return strings.TrimSuffix(page, "/"), nil
 }
 
-func onOneMachine(page string) bool {
+func isLoopbackURL(page string) bool {
 	u, err := url.Parse(page)
 	if err != nil {
 		return false
@@ -278,9 +278,9 @@ func onOneMachine(page string) bool {
 	return address.IsLoopback() || u.Hostname() == "localhost"
 }
 
-func askHooks(ctx context.Context, s *cluster.Session, room chat.Where) ([]chat.Hook, error) {
+func queryHooks(ctx context.Context, s *cluster.Session, room chat.Where) ([]chat.Hook, error) {
 	reply, err := s.Query(ctx, replica.ListHooks{Room: room}, problem.Details{Room: room.Name})
-	list, err := listOf(reply.Hooks, err)
+	list, err := requireList(reply.Hooks, err)
 	if err != nil {
 		if p := problem.From(err); p.Code == string(chat.NotAdmin) {
 			p.Text = "only an administrator may list all webhooks"
@@ -294,7 +294,7 @@ func askHooks(ctx context.Context, s *cluster.Session, room chat.Where) ([]chat.
 
 func listHooks(room chat.Where, _ string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		hooks, err := askHooks(ctx, s, room)
+		hooks, err := queryHooks(ctx, s, room)
 		var rows [][]string
 		for _, h := range hooks {
 			used := "never used"
@@ -340,9 +340,9 @@ func whyStopped(h chat.Hook) string {
 }
 
 // lookUpHook fetches the webhook that a command will change.
-func askHook(ctx context.Context, s *cluster.Session, room chat.Where, which string) (chat.Hook, error) {
+func lookUpHook(ctx context.Context, s *cluster.Session, room chat.Where, which string) (chat.Hook, error) {
 	sameHistory := s.SameHistory()
-	hooks, err := askHooks(ctx, s, room)
+	hooks, err := queryHooks(ctx, s, room)
 	if err != nil {
 		return chat.Hook{}, err
 	}
@@ -353,14 +353,14 @@ func askHook(ctx context.Context, s *cluster.Session, room chat.Where, which str
 func takeHook(newURL bool) hookJob {
 	return func(room chat.Where, which string) cluster.Job {
 		return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-			h, err := askHook(ctx, s, room, which)
+			h, err := lookUpHook(ctx, s, room, which)
 			if err != nil {
 				return r, err
 			}
 			cmd := chat.TakeHook{ID: h.ID}
 			taken := hookObject(h, "taken")
 			if newURL {
-				if taken.URL, cmd.Hash, err = drawURL(ctx, s); err != nil {
+				if taken.URL, cmd.Hash, err = newHookURL(ctx, s); err != nil {
 					return r, err
 				}
 			}
@@ -389,7 +389,7 @@ func setHook(setting, value string) hookJob {
 			if err != nil || parsed.Option != chat.BotLegacyMentions {
 				return r, problem.Usage("the only webhook setting is legacy-mentions, which is on or off")
 			}
-			h, err := askHook(ctx, s, room, which)
+			h, err := lookUpHook(ctx, s, room, which)
 			if err != nil {
 				return r, err
 			}
@@ -405,7 +405,7 @@ func setHook(setting, value string) hookJob {
 
 func revokeHook(room chat.Where, which string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		h, err := askHook(ctx, s, room, which)
+		h, err := lookUpHook(ctx, s, room, which)
 		if err != nil {
 			return r, err
 		}

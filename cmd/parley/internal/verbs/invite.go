@@ -179,7 +179,7 @@ func revokeInvite(name string) cluster.Job {
 // invitation asks a server for the cluster's addresses and keys, and for the web app's URL.
 func invitation(ctx context.Context, s *cluster.Session) (in trust.Invitation, page string, err error) {
 	// A server that predates blocking also lacks TLS, which an invite requires.
-	if err := allKnowBlocks(ctx, s); err != nil {
+	if err := requireBlockSupport(ctx, s); err != nil {
 		return in, "", err
 	}
 	server, err := s.AnyServerOf(ctx, s.Link)

@@ -42,14 +42,14 @@ var laterVerbs = append([]verb{
 		line: `\later [ACTION ID]`, help: "list or change items; --rooms lists those of rooms", section: linemode.ForLater,
 		words: []string{"edit", "move", "send", "cancel", "put-off", "done", "hold", "resume", "skip", "take"},
 		typed: typedLater, multiline: true},
-}, laterRows()...)
+}, laterSubcommands()...)
 
 // laterAction is a subcommand of "later" that takes an ID and at most a time or a text. "later edit" is in
 // later_edit.go.
 type laterAction struct {
-	word, takes, short string // argUsage describes the arguments after the ID
-	aliases            []string
-	do                 laterStep
+	word, argUsage, short string // argUsage describes the arguments after the ID
+	aliases               []string
+	do                    laterStep
 }
 
 // laterStep updates item to its state after the action, and returns the command to submit and the state to print.
@@ -59,19 +59,19 @@ var laterActions = []laterAction{
 	{"move", " TIME", "Reschedule an item, including one that failed or is held", nil, moveScheduled},
 	{"send", "", "Send a scheduled item now", nil, sendNow},
 	{"cancel", "", "Cancel a scheduled item so that it is never sent", []string{"delete", "remove"}, cancelScheduled},
-	{"put-off", " [TIME]", "Snooze a reminder until TIME, or for an hour", []string{"snooze"}, putOff},
+	{"put-off", " [TIME]", "Snooze a reminder until TIME, or for an hour", []string{"snooze"}, snoozeReminder},
 	{"done", "", "Mark a reminder as done; a recurring reminder continues", nil, markDone},
 	{"resume", "", "Release an item that is held for review, keeping its schedule", nil, resumeScheduled},
 	{"skip", "", "Skip the next occurrence of a recurring reminder", nil, skipOccurrence},
 	{"take", " [TEXT…]", "Take over a recurring reminder in a room you manage", []string{"take-over"}, takeOver},
 }
 
-func laterRows() []verb {
+func laterSubcommands() []verb {
 	id := []argument{argScheduled}
 	rows := []verb{{use: "later edit ID [TEXT…]", short: "Edit the text or attachments of a scheduled item",
 		arguments: id, command: laterEditCommand}}
 	for _, action := range laterActions {
-		rows = append(rows, verb{use: "later " + action.word + " ID" + action.takes, short: action.short, arguments: id,
+		rows = append(rows, verb{use: "later " + action.word + " ID" + action.argUsage, short: action.short, arguments: id,
 			command: action.command})
 	}
 	return append(rows, verb{use: "later hold [NAME]", short: "Hold all scheduled items for review",
@@ -83,7 +83,7 @@ func laterCommand(a *app.App) *cobra.Command {
 	var ofRooms bool
 	cmd := &cobra.Command{
 		Args: func(cmd *cobra.Command, list []string) error {
-			if list = withoutList(list); len(list) == 0 || (ofRooms && len(list) == 1) {
+			if list = trimListWord(list); len(list) == 0 || (ofRooms && len(list) == 1) {
 				return nil
 			}
 			return noArgs(cmd, list)
@@ -100,7 +100,7 @@ these states:
 Use "last" as the ID to select the most recently delivered reminder.` + roomsHelp,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			if ofRooms {
-				return runSingle(cmd.Context(), a, listRoomReminders(withoutList(list), at))
+				return runSingle(cmd.Context(), a, listRoomReminders(trimListWord(list), at))
 			}
 			return runSingle(cmd.Context(), a, listScheduled(at))
 		},
@@ -119,7 +119,7 @@ Use "last" as the ID to select the most recently delivered reminder.` + roomsHel
 }
 
 // trimListWord drops a leading "list", which users type because other commands require it.
-func withoutList(words []string) []string {
+func trimListWord(words []string) []string {
 	if len(words) > 0 && words[0] == "list" {
 		return words[1:]
 	}
@@ -131,13 +131,13 @@ func (action laterAction) command(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Aliases: action.aliases,
 		Args: args(func(_ *cobra.Command, list []string) error {
-			if len(list) == 0 || !action.fits(len(list) > 1) {
+			if len(list) == 0 || !action.acceptsArgs(len(list) > 1) {
 				return fmt.Errorf("%d arguments", len(list))
 			}
 			return nil
 		}),
 		RunE: func(cmd *cobra.Command, list []string) error {
-			if err := noneEmpty(cmd, list); err != nil {
+			if err := rejectEmptyArgs(cmd, list); err != nil {
 				return err
 			}
 			at.text = strings.Join(list[1:], " ")
@@ -152,7 +152,7 @@ func (action laterAction) command(a *app.App) *cobra.Command {
 	if action.takesText() {
 		cmd.Long = takeHelp
 		cmd.Annotations = map[string]string{takesText: "ID"}
-	} else if action.takes != "" {
+	} else if action.argUsage != "" {
 		cmd.Long = action.short + ".\n\n" + timeHelp
 		if action.word == "move" {
 			cmd.Long += "\n\nAt a terminal, a recurring reminder keeps its time zone unless you name another."
@@ -162,11 +162,11 @@ func (action laterAction) command(a *app.App) *cobra.Command {
 	return cmd
 }
 
-func (action laterAction) takesText() bool { return strings.Contains(action.takes, "TEXT") }
+func (action laterAction) takesText() bool { return strings.Contains(action.argUsage, "TEXT") }
 
 // acceptsArgs reports whether the action is valid with arguments after the ID (hasRest) or without them.
-func (action laterAction) fits(hasRest bool) bool {
-	return strings.Contains(action.takes, "[") || hasRest == (action.takes != "")
+func (action laterAction) acceptsArgs(hasRest bool) bool {
+	return strings.Contains(action.argUsage, "[") || hasRest == (action.argUsage != "")
 }
 
 func typedLater(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
@@ -186,9 +186,9 @@ func typedLater(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		return d.Run(holdNamed(strings.Fields(id)))
 	case i < 0:
 		return d.Invalid(c.Line, `it is \later alone, or with edit, move, send, cancel, put-off or done, and an ID`)
-	case id == "" || !laterActions[i].fits(strings.TrimSpace(rest) != ""):
+	case id == "" || !laterActions[i].acceptsArgs(strings.TrimSpace(rest) != ""):
 		return d.Invalid(c.Line,
-			`it is \later `+word+" ID"+laterActions[i].takes+"; last is the reminder that came last")
+			`it is \later `+word+" ID"+laterActions[i].argUsage+"; last is the reminder that came last")
 	}
 	at := typedTime{text: rest}
 	job := func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
@@ -200,7 +200,7 @@ func typedLater(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if laterActions[i].takesText() {
 		return d.Run(job)
 	}
-	return at.confirmHalf(d, func(d *linemode.Dialogue) []linemode.Action { return d.Run(job) })
+	return at.confirmAmPm(d, func(d *linemode.Dialogue) []linemode.Action { return d.Run(job) })
 }
 
 func listScheduled(at typedTime) cluster.Job {
@@ -255,7 +255,7 @@ func (step laterStep) job(id string, at typedTime) cluster.Job {
 		if err != nil {
 			return r, err
 		}
-		if err := cmp.Or(refuseOthers(item.Scheduled, c), sameHistory()); err != nil {
+		if err := cmp.Or(requireAuthor(item.Scheduled, c), sameHistory()); err != nil {
 			return r, err
 		}
 		reply, err := s.Decide(ctx, c, problem.Details{Name: item.To})
@@ -303,7 +303,7 @@ func moveScheduled(
 	ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime,
 ) (chat.Command, string, error) {
 	if item.IsOver() {
-		return putOff(ctx, s, item, at)
+		return snoozeReminder(ctx, s, item, at)
 	}
 	at.mayRepeat = item.Kind == chat.Reminder
 	at.was = item.Repeat
@@ -327,7 +327,7 @@ func moveScheduled(
 		item.StateWord(), nil
 }
 
-func putOff(
+func snoozeReminder(
 	ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime,
 ) (chat.Command, string, error) {
 	at.text = cmp.Or(strings.TrimSpace(at.text), "in 1 hour")
@@ -385,7 +385,7 @@ func (a completer) scheduledIDs(cmd *cobra.Command) (ids []string, _ cobra.Shell
 	if a.Configure(cmd.Flags()) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	a.connected(cmd.Context(), func(ctx context.Context, s *cluster.Session) {
+	a.withSession(cmd.Context(), func(ctx context.Context, s *cluster.Session) {
 		list, _ := s.Scheduled(ctx)
 		for _, item := range list {
 			what := render.Scheduled{Scheduled: item}.What(s.Profile.Device.Account)

@@ -32,7 +32,7 @@ type scheduledEdit struct {
 }
 
 // uploader checks and uploads the files for a message.
-type uploader func(ctx context.Context, s *cluster.Session, to string, list []outgoing) ([]event.File, error)
+type uploader func(ctx context.Context, s *cluster.Session, to string, list []outgoingFile) ([]event.File, error)
 
 func laterEditCommand(a *app.App) *cobra.Command {
 	var e scheduledEdit
@@ -73,9 +73,9 @@ read it from standard input.`,
 	return cmd
 }
 
-func uploadArguments(ctx context.Context, s *cluster.Session, to string, list []outgoing) ([]event.File, error) {
+func uploadArguments(ctx context.Context, s *cluster.Session, to string, list []outgoingFile) ([]event.File, error) {
 	defer closeFiles(list)
-	if err := prepare(ctx, s, to, "", list); err != nil {
+	if err := prepareUpload(ctx, s, to, "", list); err != nil {
 		return nil, err
 	}
 	return uploadFiles(ctx, s, list, nil)
@@ -85,7 +85,7 @@ func uploadArguments(ctx context.Context, s *cluster.Session, to string, list []
 // ID.
 func typedLaterEdit(d *linemode.Dialogue, c linemode.Call, id, rest string) []linemode.Action {
 	e := &scheduledEdit{id: id}
-	ok := e.takeLine(rest)
+	ok := e.parseLine(rest)
 	if !ok {
 		return d.Invalid(c.Line,
 			`it is \later edit ID TEXT, or \later edit ID [--remove-file NAME…] [--file FILE…] [-- TEXT]`)
@@ -94,14 +94,14 @@ func typedLaterEdit(d *linemode.Dialogue, c linemode.Call, id, rest string) []li
 		return d.Run(e.job)
 	}
 	return d.TransferAndRun(e.upload(func(
-		ctx context.Context, s *cluster.Session, to string, list []outgoing,
+		ctx context.Context, s *cluster.Session, to string, list []outgoingFile,
 	) ([]event.File, error) {
 		return uploadTyped(ctx, s, `\later edit ID --file`, to, "", list)
 	}), e.job)
 }
 
 // parseLine parses the line after the ID and reports whether it specifies a change. A lone -- sets an empty text.
-func (e *scheduledEdit) takeLine(rest string) (ok bool) {
+func (e *scheduledEdit) parseLine(rest string) (ok bool) {
 	if first, _ := linemode.CutWord(rest); !slices.Contains(
 		[]string{"--", "--file", "--remove-file", "--remove-location"}, first,
 	) {

@@ -44,7 +44,7 @@ func holdNamed(words []string) cluster.Job {
 	if len(words) == 0 {
 		return holdScheduled("")
 	}
-	return aboutUser(words[0], holdScheduled)
+	return withUserName(words[0], holdScheduled)
 }
 
 func holdScheduled(name string) cluster.Job {
@@ -57,8 +57,8 @@ func holdScheduled(name string) cluster.Job {
 
 // holdOption is the --hold-scheduled flag of a command that revokes access.
 type holdOption struct {
-	on    bool
-	typed bool // in line mode or parley tui
+	on          bool
+	interactive bool // in line mode or parley tui
 
 	keepsDevices bool // without the flag, an intruder stays signed in
 }
@@ -71,20 +71,20 @@ func (h *holdOption) addTo(cmd *cobra.Command) *cobra.Command {
 // cutHold removes the flag from a typed line and returns the other words.
 func cutHold(line string) ([]string, holdOption) {
 	words, on := cutFlag(strings.Fields(line), "--"+overview.HoldFlag)
-	return words, holdOption{on: on, typed: true}
+	return words, holdOption{on: on, interactive: true}
 }
 
 // wrap extends a job that revokes access to an account so that it then holds the scheduled items, or offers to.
-func (h holdOption) after(name string, revoke cluster.Job) cluster.Job {
+func (h holdOption) wrap(name string, revoke cluster.Job) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		r, err := revoke(ctx, s)
-		if err != nil && !(h.on && isUnsettled(err)) {
+		if err != nil && !(h.on && isOutcomeUnknown(err)) {
 			return r, err
 		}
 		if err != nil {
 			r = cluster.JobResult{Failed: err}
 		}
-		notes, err := h.follow(ctx, s, strings.TrimPrefix(name, "@"), r.Failed)
+		notes, err := h.holdOrOffer(ctx, s, strings.TrimPrefix(name, "@"), r.Failed)
 		r.Notes = append(r.Notes, notes...)
 		r.Failed = err
 		return r, nil
@@ -93,22 +93,22 @@ func (h holdOption) after(name string, revoke cluster.Job) cluster.Job {
 
 // finish is the equivalent of wrap for a command that prints its own result. revoked is that command's error.
 func (h holdOption) finish(ctx context.Context, s *cluster.Session, name string, revoked error) error {
-	notes, err := h.follow(ctx, s, name, revoked)
+	notes, err := h.holdOrOffer(ctx, s, name, revoked)
 	noteAll(s, notes)
 	return err
 }
 
 // holdOrOffer holds the account's scheduled items after a revocation, or suggests doing so if the flag is not set.
 // revoked is the revocation's error.
-func (h holdOption) follow(
+func (h holdOption) holdOrOffer(
 	ctx context.Context, s *cluster.Session, name string, revoked error,
 ) (notes []string, _ error) {
 	command := strings.TrimSpace("parley later hold " + name)
-	if h.typed {
+	if h.interactive {
 		command = strings.Replace(command, "parley ", `\`, 1)
 	}
 	switch {
-	case h.on && isUnsettled(revoked):
+	case h.on && isOutcomeUnknown(revoked):
 		return []string{"nothing is held yet. Once this change is confirmed, run: " + command}, revoked
 	case revoked != nil:
 		return nil, revoked

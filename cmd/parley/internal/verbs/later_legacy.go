@@ -59,11 +59,11 @@ type timedText struct {
 
 // chooseScriptSplit returns the split to try first, with the other as its fallback if that may be needed. The legacy
 // split is also preferred if the current one consumes words of the text that don't affect the time.
-func forScript(current, legacy timedText, isCurrentValid, isLegacyValid bool) timedText {
+func chooseScriptSplit(current, legacy timedText, isCurrentValid, isLegacyValid bool) timedText {
 	// "" and "-" are placeholders, not literal text.
 	losesWords := !slices.Contains([]string{legacy.text, "", "-"}, current.text)
 	switch {
-	case !isLegacyValid || legacy.at.doubt != nil || !legacy.at.isTime(legacy.at.text):
+	case !isLegacyValid || legacy.at.splitErr != nil || !legacy.at.isTime(legacy.at.text):
 		return current
 	case !isCurrentValid, losesWords && when.AddsNothing(current.at.text, legacy.at.text, format.Now()):
 		return legacy
@@ -77,10 +77,10 @@ func forScript(current, legacy timedText, isCurrentValid, isLegacyValid bool) ti
 func orFallback(split timedText, jobFor func(timedText) cluster.Job) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		r, err := jobFor(split)(ctx, s)
-		if split.at.fallback == nil || !isRejection(err) {
+		if split.at.fallback == nil || !isInvalidInput(err) {
 			return r, err
 		}
-		if second, secondErr := jobFor(*split.at.fallback)(ctx, s); !isRejection(secondErr) {
+		if second, secondErr := jobFor(*split.at.fallback)(ctx, s); !isInvalidInput(secondErr) {
 			return second, secondErr
 		}
 		return r, err
@@ -88,7 +88,7 @@ func orFallback(split timedText, jobFor func(timedText) cluster.Job) cluster.Job
 }
 
 // isInvalidInput reports whether a command was rejected as invalid, which means that it had no effect.
-func isRejection(err error) bool {
+func isInvalidInput(err error) bool {
 	return err != nil && slices.Contains([]int{exit.Usage, exit.Data, exit.Config}, problem.From(err).Exit)
 }
 
@@ -105,24 +105,24 @@ func splitInLineMode(
 	isValid := func(t timedText) bool {
 		return t.at.text != "" && (!needsText || textinput.CheckBody(t.text) == nil)
 	}
-	first := forScript(current, legacy, isValid(current), isValid(legacy))
+	first := chooseScriptSplit(current, legacy, isValid(current), isValid(legacy))
 	return first.at, first.text
 }
 
 // parseScriptArguments is like parseArguments, but falls back to the legacy grammar for scripts.
-func (o *scheduling) takeScriptArguments(cmd *cobra.Command, list []string) (words []string) {
+func (o *scheduleRequest) parseScriptArguments(cmd *cobra.Command, list []string) (words []string) {
 	legacy := *o
 	legacy.at.grammar = legacyGrammar
-	legacyWords := legacy.takeArguments(list, cmd.Flags().Changed("at"))
-	words = o.takeArguments(list, cmd.Flags().Changed("at"))
-	isValid := func(o scheduling, words []string) bool {
-		if isStdin(words) && (o.at.doubt != nil || !o.at.isTime(o.at.text)) { // decide before reading the input
+	legacyWords := legacy.parseArguments(list, cmd.Flags().Changed("at"))
+	words = o.parseArguments(list, cmd.Flags().Changed("at"))
+	isValid := func(o scheduleRequest, words []string) bool {
+		if isStdin(words) && (o.at.splitErr != nil || !o.at.isTime(o.at.text)) { // decide before reading the input
 			return false
 		}
 		o.Body = joinWords(words)
 		return cmp.Or(o.checkArguments(cmd, words), o.check(!cmd.Flags().Changed("about"))) == nil
 	}
-	o.at = forScript(timedText{o.at, joinWords(words)}, timedText{legacy.at, joinWords(legacyWords)},
+	o.at = chooseScriptSplit(timedText{o.at, joinWords(words)}, timedText{legacy.at, joinWords(legacyWords)},
 		isValid(*o, words), isValid(legacy, legacyWords)).at
 	switch {
 	case o.at.grammar == legacyGrammar:

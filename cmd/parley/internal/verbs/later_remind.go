@@ -39,7 +39,7 @@ everything after that time is the text. If the text could be mistaken for a
 part of the time, write TIME -- TEXT.`
 
 func remindCommand(a *app.App) *cobra.Command {
-	o := &scheduling{Schedule: chat.Schedule{Kind: chat.Reminder}}
+	o := &scheduleRequest{Schedule: chat.Schedule{Kind: chat.Reminder}}
 	var about, number string
 	cmd := &cobra.Command{
 		Args: args(func(cmd *cobra.Command, list []string) error {
@@ -53,9 +53,9 @@ func remindCommand(a *app.App) *cobra.Command {
 		RunE: func(cmd *cobra.Command, list []string) (err error) {
 			var words []string
 			if a.CanAsk() {
-				words = o.takeArguments(list, cmd.Flags().Changed("at"))
+				words = o.parseArguments(list, cmd.Flags().Changed("at"))
 			} else {
-				words = o.takeScriptArguments(cmd, list)
+				words = o.parseScriptArguments(cmd, list)
 			}
 			if err := o.checkArguments(cmd, words); err != nil {
 				return err
@@ -86,7 +86,7 @@ func remindCommand(a *app.App) *cobra.Command {
 
 // parseArguments parses [me|#ROOM|@NAME] and the TIME, and returns the words of the text. hasTime means that --at
 // supplied the time.
-func (o *scheduling) takeArguments(list []string, hasTime bool) (words []string) {
+func (o *scheduleRequest) parseArguments(list []string, hasTime bool) (words []string) {
 	o.at.mayRepeat = true
 	o.To, list = cutConversation(list)
 	if len(list) > 0 && list[0] == "me" && o.To == "" {
@@ -96,7 +96,7 @@ func (o *scheduling) takeArguments(list []string, hasTime bool) (words []string)
 	switch {
 	case dashes > 0 && !hasTime:
 		o.at.text = strings.Join(list[:dashes], " ")
-		o.at.separator = byDashes
+		o.at.separator = sepDashes
 		return list[dashes+1:]
 	case dashes >= 0:
 		list = slices.Concat(list[:dashes], list[dashes+1:])
@@ -115,22 +115,22 @@ func (o *scheduling) takeArguments(list []string, hasTime bool) (words []string)
 	}
 	o.at.text = at.text
 	o.at.separator = at.separator
-	o.at.doubt = at.doubt
+	o.at.splitErr = at.splitErr
 	return words
 }
 
 // splitArguments finds the TIME at the start or end of an argument list. A quoted argument is never split.
 func (g grammar) splitArguments(list []string) (at typedTime, words []string) {
-	unquoted := singleWords(list)
+	unquoted := unquotedPrefix(list)
 	first, _ := g.cut(strings.Join(unquoted, " "))
 	n := max(1, len(strings.Fields(first)))
 	at.text = strings.Join(list[:n], " ")
 	if len(unquoted) > 0 && n < len(list) {
-		at.separator = byWords
-		at.doubt = g.checkEnd(at.text, strings.Join(unquoted[min(n, len(unquoted)):], " "))
+		at.separator = sepInferred
+		at.splitErr = g.checkEnd(at.text, strings.Join(unquoted[min(n, len(unquoted)):], " "))
 	}
 	hasQuotes := len(unquoted) < len(list)
-	isFirst := g == legacyGrammar || (hasQuotes && (at.isTime(at.text) || at.readings() != nil))
+	isFirst := g == legacyGrammar || (hasQuotes && (at.isTime(at.text) || at.amPmVariants() != nil))
 	if at.text == "" || isFirst {
 		return at, list[n:]
 	}
@@ -145,7 +145,7 @@ func (g grammar) splitArguments(list []string) (at typedTime, words []string) {
 	}
 	found, text := g.splitReminder(line)
 	if found.text == first {
-		at.doubt = found.doubt
+		at.splitErr = found.splitErr
 		return at, list[n:]
 	}
 	for i := len(list) - 1; i > 0; i-- {
@@ -160,7 +160,7 @@ func (g grammar) splitArguments(list []string) (at typedTime, words []string) {
 }
 
 // checkArguments returns a usage error if the arguments are invalid. words is the reminder's text.
-func (o *scheduling) checkArguments(cmd *cobra.Command, words []string) error {
+func (o *scheduleRequest) checkArguments(cmd *cobra.Command, words []string) error {
 	switch isAbout := cmd.Flags().Changed("about"); {
 	case isAbout != cmd.Flags().Changed("message"):
 		return problem.Usage("--about CONV and --message NUMBER go together")
@@ -190,7 +190,7 @@ func (t typedTime) isNameBeforeTime(rest []string) bool {
 
 // remind returns the job that creates a reminder, optionally about a message. If mayAsk is set, the job prompts for any
 // confirmation at a terminal.
-func (o *scheduling) remind(about messageRef, mayAsk bool) cluster.Job {
+func (o *scheduleRequest) remind(about messageRef, mayAsk bool) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
 		if o.To != "" {
 			o.To = s.WholeName(o.To)
@@ -202,7 +202,7 @@ func (o *scheduling) remind(about messageRef, mayAsk bool) cluster.Job {
 		}
 		// With an idempotency key, every run must submit the same command, so names are not resolved.
 		if mayAsk && s.CanAsk() && o.key == "" {
-			p, err := o.lookUp(ctx, s)
+			p, err := o.resolveAndWarn(ctx, s)
 			if err == nil && p.Question != "" {
 				err = s.Confirm(ctx, p.Question)
 			}
@@ -217,7 +217,7 @@ func (o *scheduling) remind(about messageRef, mayAsk bool) cluster.Job {
 // typedRemind handles \remind [me|#ROOM|@NAME] TIME TEXT, or TEXT TIME. Without a name, the reminder is for the user,
 // regardless of the current conversation.
 func typedRemind(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	o := &scheduling{Schedule: chat.Schedule{Kind: chat.Reminder}}
+	o := &scheduleRequest{Schedule: chat.Schedule{Kind: chat.Reminder}}
 	to, rest := cutRecipient(c.Rest)
 	if to != "" {
 		o.To = d.Whole(to)
@@ -240,15 +240,15 @@ func typedRemindAbout(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	const how = `\remind-about N TIME [TEXT] reminds you of message N; . is the last one`
 	name, rest := cutRecipient(c.Rest)
 	number, rest := linemode.CutWord(strings.TrimLeft(rest, " "))
-	m, _, isNumber := typedMessage(d, []string{number}, 0)
+	m, _, isNumber := parseTypedMessage(d, []string{number}, 0)
 	if name != "" {
 		m = messageRef{name: name, seq: m.seq}
 	}
-	o := &scheduling{Schedule: chat.Schedule{Kind: chat.Reminder}}
+	o := &scheduleRequest{Schedule: chat.Schedule{Kind: chat.Reminder}}
 	o.at, o.Body = splitInLineMode(d, rest, grammar.splitReminder, false)
 	switch err := o.check(false); {
 	case m.name == "":
-		return d.Invalid(c.Line, whichConversation)
+		return d.Invalid(c.Line, noConversationHint)
 	case strings.TrimSpace(c.Rest) == "":
 		return d.Run(showNumbers(d, how))
 	case !isNumber || o.at.text == "":
@@ -256,5 +256,5 @@ func typedRemindAbout(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case err != nil:
 		return d.Refuse(err)
 	}
-	return o.at.confirmHalf(d, func(d *linemode.Dialogue) []linemode.Action { return d.Run(o.remind(m, false)) })
+	return o.at.confirmAmPm(d, func(d *linemode.Dialogue) []linemode.Action { return d.Run(o.remind(m, false)) })
 }

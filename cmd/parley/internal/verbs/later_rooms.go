@@ -69,7 +69,7 @@ func findManaged(ctx context.Context, s *cluster.Session, word string) (chat.Sch
 }
 
 // requireAuthor returns an error if item belongs to another user and only its author may submit c.
-func refuseOthers(item chat.Scheduled, c chat.Command) error {
+func requireAuthor(item chat.Scheduled, c chat.Command) error {
 	if _, manages := c.(chat.ManageReminder); manages || item.Author == "" {
 		return nil
 	}

@@ -23,7 +23,7 @@ import (
 // and manages them.
 
 // scheduleRequest is a chat.Schedule whose time has not been parsed yet.
-type scheduling struct {
+type scheduleRequest struct {
 	chat.Schedule
 	at    typedTime
 	files []event.File // uploaded attachments, which Body lists at its end
@@ -43,7 +43,7 @@ func withTime(c chat.Schedule, due when.Time) chat.Schedule {
 	return c
 }
 
-func (o *scheduling) job(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+func (o *scheduleRequest) job(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 	return orFallback(timedText{o.at, o.Body}, func(split timedText) cluster.Job {
 		attempt := *o
 		attempt.at = split.at
@@ -52,7 +52,7 @@ func (o *scheduling) job(ctx context.Context, s *cluster.Session) (cluster.JobRe
 	})(ctx, s)
 }
 
-func (o *scheduling) submit(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+func (o *scheduleRequest) submit(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 	due, done, err := o.at.readOnce(ctx, s, o.key)
 	defer done()
 	if err != nil {
@@ -78,7 +78,7 @@ func (o *scheduling) submit(ctx context.Context, s *cluster.Session) (r cluster.
 
 // resolveAndWarn runs the interactive checks that precede any message. It resolves typed names to account names, and
 // returns a plan with a question if the recipient's name was reused or a mention would notify many people.
-func (o *scheduling) lookUp(ctx context.Context, s *cluster.Session) (p cluster.Plan, _ error) {
+func (o *scheduleRequest) resolveAndWarn(ctx context.Context, s *cluster.Session) (p cluster.Plan, _ error) {
 	due, err := o.at.read(ctx, s, time.Now())
 	if err != nil || o.To == "" {
 		return p, err
@@ -101,13 +101,13 @@ func (o *scheduling) lookUp(ctx context.Context, s *cluster.Session) (p cluster.
 }
 
 // confirm asks the line-mode user to confirm the time and the recipients if necessary, and then calls yes.
-func (o *scheduling) confirm(d *linemode.Dialogue, yes func(*linemode.Dialogue) []linemode.Action) []linemode.Action {
-	return o.at.confirmHalf(d, func(d *linemode.Dialogue) []linemode.Action { return d.Warn(o.lookUp, yes) })
+func (o *scheduleRequest) confirm(d *linemode.Dialogue, yes func(*linemode.Dialogue) []linemode.Action) []linemode.Action {
+	return o.at.confirmAmPm(d, func(d *linemode.Dialogue) []linemode.Action { return d.Warn(o.resolveAndWarn, yes) })
 }
 
 // check validates the recipient and the text. needsText is false only for a reminder about a message or a message with
 // attachments.
-func (o *scheduling) check(needsText bool) error {
+func (o *scheduleRequest) check(needsText bool) error {
 	if o.To != "" {
 		if err := cluster.CheckRecipient(o.To); err != nil {
 			return err
@@ -122,7 +122,7 @@ func (o *scheduling) check(needsText bool) error {
 // typedSchedule handles \schedule [#ROOM|@NAME] TIME [--file FILE…] [--] TEXT.
 func typedSchedule(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	const usage = `it is \schedule TIME TEXT, or \schedule TIME --file FILE… -- TEXT; TIME is such as tomorrow 9:00`
-	o := &scheduling{Schedule: scheduledSend(d.Draft())}
+	o := &scheduleRequest{Schedule: scheduledSend(d.Draft())}
 	to, rest := cutRecipient(c.Rest)
 	if to != "" {
 		o.Schedule = scheduledSend(chat.Send{To: d.Whole(to)})
@@ -139,7 +139,7 @@ func typedSchedule(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	paths, _ = cutFlag(paths, "--file") // --file may be repeated, as in a shell
 	switch {
 	case o.To == "":
-		return d.Invalid(c.Line, whichConversation)
+		return d.Invalid(c.Line, noConversationHint)
 	case o.at.text == "", !whole, slices.Contains(paths, "-"), o.Body == "" && len(paths) == 0:
 		return d.Invalid(c.Line, usage)
 	}
@@ -155,7 +155,7 @@ func typedSchedule(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	})
 }
 
-func (o *scheduling) upload(list []outgoing) cluster.Job {
+func (o *scheduleRequest) upload(list []outgoingFile) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
 		if o.files, err = uploadTyped(ctx, s, `\schedule TIME --file`, o.To, o.Body, list); err != nil {
 			return r, err

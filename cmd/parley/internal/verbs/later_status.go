@@ -22,7 +22,7 @@ func statusUntil(at typedTime, text string) cluster.Job {
 		if at.grammar == currentGrammar {
 			at.text = when.OfStatusEnd(at.text)
 		}
-		o := &scheduling{Schedule: chat.Schedule{Kind: chat.StatusEnd, Body: strings.TrimSpace(text)}, at: at}
+		o := &scheduleRequest{Schedule: chat.Schedule{Kind: chat.StatusEnd, Body: strings.TrimSpace(text)}, at: at}
 		if o.Body == "" {
 			page, err := directoryPage(ctx, s, replica.ListPeople{Only: s.Profile.Device.Account})
 			if err != nil {
@@ -34,7 +34,7 @@ func statusUntil(at typedTime, text string) cluster.Job {
 			}
 			o.Body = page.List[0].Status
 		}
-		if err := statusPart.check(o.Body); err != nil {
+		if err := statusField.check(o.Body); err != nil {
 			return r, err
 		}
 		return o.submit(ctx, s)
@@ -47,7 +47,7 @@ func typedStatusUntil(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if at.text == "" {
 		return d.Invalid(c.Line, `it is \status-until TIME [TEXT], as in \status-until 14:00 at lunch`)
 	}
-	return at.confirmHalf(d, func(d *linemode.Dialogue) []linemode.Action {
+	return at.confirmAmPm(d, func(d *linemode.Dialogue) []linemode.Action {
 		jobFor := func(split timedText) cluster.Job { return statusUntil(split.at, split.text) }
 		return d.Run(orFallback(timedText{at, text}, jobFor))
 	})
@@ -57,12 +57,12 @@ func typedStatusUntil(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 // nothing.
 func profileUntil(at typedTime, texts map[string]string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		status, given := texts[statusPart.word]
+		status, given := texts[statusField.word]
 		if given && strings.TrimSpace(status) == "" {
 			return cluster.JobResult{}, problem.Usage("--until needs a status that is not empty")
 		}
 		ends, err := statusUntil(at, status)(ctx, s)
-		delete(texts, statusPart.word)
+		delete(texts, statusField.word)
 		if err != nil || len(texts) == 0 {
 			return ends, err
 		}
@@ -75,7 +75,7 @@ func profileUntil(at typedTime, texts map[string]string) cluster.Job {
 
 // statusExpiryNotes returns a note saying when the status expires. It does so only at a terminal, and only if a server
 // responds quickly.
-func statusEnd(ctx context.Context, s *cluster.Session, status string) (notes []string) {
+func statusExpiryNotes(ctx context.Context, s *cluster.Session, status string) (notes []string) {
 	if status == "" || !s.Painter().People {
 		return nil
 	}

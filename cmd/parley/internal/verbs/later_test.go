@@ -59,8 +59,8 @@ func TestArgumentsOfRemind(t *testing.T) {
 		"|tea":                       ";;tea",
 		"me":                         ";;",
 	} {
-		var o scheduling
-		words := o.takeArguments(strings.Split(line, "|"), false)
+		var o scheduleRequest
+		words := o.parseArguments(strings.Split(line, "|"), false)
 		if got := o.To + ";" + o.at.text + ";" + strings.Join(words, " "); got != want {
 			t.Errorf("%s: got %s, want %s", line, got, want)
 		}

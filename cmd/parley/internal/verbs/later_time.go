@@ -37,7 +37,7 @@ type typedTime struct {
 	mayRepeat bool
 	separator separator
 	// splitErr is a *when.Error that explains why text may be only part of the time, or may include message text.
-	doubt error
+	splitErr error
 	// was is the existing recurrence of the reminder being changed.
 	was     chat.Repeat
 	grammar grammar
@@ -49,9 +49,9 @@ type typedTime struct {
 type separator uint8
 
 const (
-	alone separator = iota // the TIME is its own argument, or no text follows
-	byWords
-	byDashes
+	separateArg separator = iota // the TIME is its own argument, or no text follows
+	sepInferred
+	sepDashes
 )
 
 // cutTime splits a line into its TIME and its text.
@@ -61,10 +61,10 @@ func (g grammar) cutTime(line string) (t typedTime, text string) {
 	first, _, _ := strings.Cut(line, "\n")
 	switch {
 	case slices.Contains(strings.Split(first, " "), "--"):
-		t.separator = byDashes
+		t.separator = sepDashes
 	case text != "":
-		t.separator = byWords
-		t.doubt = g.checkEnd(t.text, text)
+		t.separator = sepInferred
+		t.splitErr = g.checkEnd(t.text, text)
 	}
 	return t, text
 }
@@ -73,15 +73,15 @@ func (g grammar) cutTime(line string) (t typedTime, text string) {
 func (g grammar) splitReminder(line string) (t typedTime, text string) {
 	t, text = g.cutTime(line)
 	if g == currentGrammar {
-		t.text, text, t.doubt = when.Split(line, format.Now())
+		t.text, text, t.splitErr = when.Split(line, format.Now())
 	}
 	t.mayRepeat = true
 	return t, text
 }
 
 // amPmVariants returns the TIME with "am" and with "pm" if it is ambiguous, and nil otherwise.
-func (t typedTime) readings() []string {
-	if t.doubt != nil {
+func (t typedTime) amPmVariants() []string {
+	if t.splitErr != nil {
 		return nil
 	}
 	return when.Readings(strings.TrimSpace(t.text), format.Now())
@@ -90,7 +90,7 @@ func (t typedTime) readings() []string {
 // askHalf asks the user at a terminal whether a time such as "friday at 4:30" is am or pm. It doesn't ask if the
 // command has an idempotency key, because every run must submit the same command.
 func (t *typedTime) askHalf(ctx context.Context, a *app.App, key string) error {
-	readings := t.readings()
+	readings := t.amPmVariants()
 	if readings == nil || key != "" || !a.CanAsk() {
 		return nil
 	}
@@ -109,8 +109,8 @@ func (t *typedTime) askHalf(ctx context.Context, a *app.App, key string) error {
 }
 
 // confirmAmPm is the equivalent of askHalf for line mode, which supports only yes/no questions.
-func (t *typedTime) confirmHalf(d *linemode.Dialogue, then func(*linemode.Dialogue) []linemode.Action) []linemode.Action {
-	readings := t.readings()
+func (t *typedTime) confirmAmPm(d *linemode.Dialogue, then func(*linemode.Dialogue) []linemode.Action) []linemode.Action {
+	readings := t.amPmVariants()
 	if readings == nil {
 		return then(d)
 	}
@@ -136,7 +136,7 @@ func localZone(getenv func(string) string) (*time.Location, error) {
 		return zone, nil
 	case tz != "" && noFile != nil:
 		// Package time would silently fall back to UTC.
-		return time.UTC, problem.BadConfig(nameTheZone,
+		return time.UTC, problem.BadConfig(zoneHint,
 			"TZ=%.60q is not the name of a time zone, so it is not known which time you mean", tz)
 	case abbreviation == "UTC":
 		return time.UTC, nil
@@ -144,7 +144,7 @@ func localZone(getenv func(string) string) (*time.Location, error) {
 	return now.Location(), nil
 }
 
-const nameTheZone = "set TZ to a name such as Europe/Berlin; single commands also take --zone"
+const zoneHint = "set TZ to a name such as Europe/Berlin; single commands also take --zone"
 
 // sameOffsets reports whether zone has the same UTC offset as now's location in each of the next 12 months.
 func sameOffsets(zone *time.Location, now time.Time) bool {
@@ -178,10 +178,10 @@ func (t typedTime) read(ctx context.Context, s *cluster.Session, now time.Time) 
 		return when.Time{}, noZone
 	}
 	due, err := t.parse(t.text, now.In(zone))
-	refusal, isRefused := errors.AsType[*when.Error](cmp.Or(err, t.doubt))
+	refusal, isRefused := errors.AsType[*when.Error](cmp.Or(err, t.splitErr))
 	switch _, isNamed := cluster.LoadZone(due.Every.Zone); {
 	case isRefused:
-		return due, t.refused(refusal)
+		return due, t.explainError(refusal)
 	case !due.Repeats():
 		return due, nil
 	case !t.mayRepeat:
@@ -195,7 +195,7 @@ func (t typedTime) read(ctx context.Context, s *cluster.Session, now time.Time) 
 	if named, known := cluster.LoadZone(rules.Zone); known && sameOffsets(named, now.In(zone)) {
 		return t.parse(t.text, now.In(named))
 	}
-	return due, problem.BadConfig(nameTheZone,
+	return due, problem.BadConfig(zoneHint,
 		"a repeat follows the summer time of a zone, and the name of this machine's zone is not known")
 }
 
@@ -208,13 +208,13 @@ func needsZone(text string, now time.Time) bool {
 
 const dashesHint = "to show where the time ends, write TIME -- TEXT"
 
-func (t typedTime) refused(refusal *when.Error) error {
+func (t typedTime) explainError(refusal *when.Error) error {
 	hint := "write a time such as " + refusal.Example
 	switch {
 	case refusal.Cause == when.Past:
-	case t.separator == byWords:
+	case t.separator == sepInferred:
 		hint = dashesHint + "; " + hint
-	case t.separator == byDashes:
+	case t.separator == sepDashes:
 		hint = "all before the first -- is the time; " + hint
 	}
 	return badTime(refusal.Msg, hint)
@@ -230,10 +230,10 @@ func (t typedTime) checkQuoted(words []string) error {
 	if t.text == "" || len(words) < 2 {
 		return nil
 	}
-	more := singleWords(words[:len(words)-1])
+	more := unquotedPrefix(words[:len(words)-1])
 	whole, _ := t.grammar.cut(t.text + " " + strings.Join(more, " "))
 	// The last word can show that the one before it is text, as in --at 9:00 Central station.
-	withLast, _ := t.grammar.cut(t.text + " " + strings.Join(singleWords(words), " "))
+	withLast, _ := t.grammar.cut(t.text + " " + strings.Join(unquotedPrefix(words), " "))
 	if min(len(whole), len(withLast)) <= len(t.text) || !t.isTime(whole) {
 		return nil
 	}
@@ -249,7 +249,7 @@ func (t typedTime) isTime(text string) bool {
 }
 
 // unquotedPrefix returns the arguments before the first one that must have been quoted in the shell.
-func singleWords(list []string) []string {
+func unquotedPrefix(list []string) []string {
 	if i := slices.IndexFunc(list, func(word string) bool { return len(strings.Fields(word)) != 1 }); i >= 0 {
 		return list[:i]
 	}

@@ -23,13 +23,13 @@ func mentionsCommand(a *app.App) *cobra.Command {
 includes mentions of your name or your user groups, @channel, @everyone, @here
 if you were online, and replies that quote you.`,
 	}
-	return withLimit(usualHits, cmd, func(cmd *cobra.Command, _ []string, limit int) error {
+	return withLimit(defaultSearchLimit, cmd, func(cmd *cobra.Command, _ []string, limit int) error {
 		return runSingle(cmd.Context(), a, listMentions(limit))
 	})
 }
 
 func typedMentions(d *linemode.Dialogue, _ linemode.Call) []linemode.Action {
-	return d.Run(listMentions(usualHits))
+	return d.Run(listMentions(defaultSearchLimit))
 }
 
 func listMentions(limit int) cluster.Job {

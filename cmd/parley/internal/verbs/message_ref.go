@@ -29,7 +29,7 @@ func parseMessage(list []string) (messageRef, error) {
 }
 
 // withValidAddress returns a job that runs job only if Session.CheckAddress accepts name.
-func ifAddress(name string, job cluster.Job) cluster.Job {
+func withValidAddress(name string, job cluster.Job) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		if err := s.CheckAddress(ctx, name); err != nil {
 			return cluster.JobResult{}, err
@@ -62,7 +62,7 @@ func (m messageRef) find(ctx context.Context, s *cluster.Session) (chat.Where, u
 
 // parseTypedMessage parses [#ROOM|@NAME] [N] from the arguments of a line-mode command. more is the number of arguments
 // that must follow. Omitted parts default to the last message of the current conversation or thread.
-func typedMessage(d *linemode.Dialogue, words []string, more int) (m messageRef, rest []string, ok bool) {
+func parseTypedMessage(d *linemode.Dialogue, words []string, more int) (m messageRef, rest []string, ok bool) {
 	if len(words) > more {
 		m.name, words = cutConversation(words)
 	}
@@ -82,24 +82,24 @@ func typedMessage(d *linemode.Dialogue, words []string, more int) (m messageRef,
 	return m, words, len(words) == more
 }
 
-const whichConversation = "in which conversation? Type @NAME or #ROOM first"
+const noConversationHint = "in which conversation? Type @NAME or #ROOM first"
 
 // runOnMessage runs a line-mode command that acts on a message. more is the usage of the arguments after N. Without
 // arguments, the command lists recent messages with their numbers.
-func typedAbout(
+func runOnMessage(
 	d *linemode.Dialogue, c linemode.Call, more string, job func(messageRef, []string) cluster.Job,
 ) []linemode.Action {
 	how := `\` + c.Verb + " N" + more + "; with . for N the last message is meant"
 	words := strings.Fields(c.Rest)
-	switch m, rest, ok := typedMessage(d, words, len(strings.Fields(more))); {
+	switch m, rest, ok := parseTypedMessage(d, words, len(strings.Fields(more))); {
 	case m.name == "":
-		return d.Invalid(c.Line, whichConversation)
+		return d.Invalid(c.Line, noConversationHint)
 	case len(words) == 0:
 		return d.Run(showNumbers(d, how))
 	case !ok:
 		return d.Invalid(c.Line, how)
 	case m.seq == cluster.LastMessage && d.Unanswered():
-		return d.Refuse(errStillOnItsWay)
+		return d.Refuse(errLastMessagePending)
 	default:
 		return d.Run(job(m, rest))
 	}

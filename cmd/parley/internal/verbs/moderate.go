@@ -57,15 +57,15 @@ For messages in DMs and group DMs, use parley report.`,
 func typedRemove(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	const how = `\remove-message N; with . for N the last message is meant`
 	words, given := cutConsent(c.Rest)
-	switch m, _, ok := typedMessage(d, words, 0); {
+	switch m, _, ok := parseTypedMessage(d, words, 0); {
 	case m.name == "":
-		return d.Invalid(c.Line, whichConversation)
+		return d.Invalid(c.Line, noConversationHint)
 	case len(words) == 0:
 		return d.Run(showNumbers(d, how))
 	case !ok, len(words) == 1 && strings.ContainsAny(words[0][:1], "#@"):
 		return d.Invalid(c.Line, how)
 	case m.seq == cluster.LastMessage && d.Unanswered():
-		return d.Refuse(errStillOnItsWay)
+		return d.Refuse(errLastMessagePending)
 	default:
 		return d.RunPlan(planRemoval(m), given)
 	}
@@ -86,7 +86,7 @@ func planRemoval(m messageRef) cluster.Planner {
 		if err != nil {
 			return cluster.Plan{}, err
 		}
-		p, err := removal(s, &e, s.WholeName(m.name))
+		p, err := planRemoveEvent(s, &e, s.WholeName(m.name))
 		// Always confirm "last", which could select a message that has only just arrived.
 		p.Scripted = m.seq != cluster.LastMessage
 		return p, err
@@ -94,7 +94,7 @@ func planRemoval(m messageRef) cluster.Planner {
 }
 
 // planRemoveEvent returns the plan for removing the message e from the named conversation.
-func removal(s *cluster.Session, e *event.Event, name string) (cluster.Plan, error) {
+func planRemoveEvent(s *cluster.Session, e *event.Event, name string) (cluster.Plan, error) {
 	d := problem.Details{Name: name, Seq: e.Seq, Removes: true}
 	if e.Unsent() {
 		p := problem.Refusal(session.Rejected, string(chat.Unsent), d)
@@ -107,7 +107,7 @@ func removal(s *cluster.Session, e *event.Event, name string) (cluster.Plan, err
 		if err == nil {
 			s.DropReplaced(ctx, reply, *e, "", s.Profile.Device.Account)
 		}
-		return settled(s, reply, "removed", name, e.Seq, "is removed"), err
+		return messageResult(s, reply, "removed", name, e.Seq, "is removed"), err
 	}
 	return cluster.Plan{Question: "Remove it?", Scripted: true, Do: do, Warning: []string{
 		fmt.Sprintf(`Message %d of %s in %s: "%s"`,
@@ -117,7 +117,7 @@ func removal(s *cluster.Session, e *event.Event, name string) (cluster.Plan, err
 }
 
 // messageResult builds the result of a command that acted on a message.
-func settled(s *cluster.Session, reply replica.Reply, state, name string, seq uint64, words string) cluster.JobResult {
+func messageResult(s *cluster.Session, reply replica.Reply, state, name string, seq uint64, words string) cluster.JobResult {
 	receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
 		Conv: format.Address(name), Seq: seq}
 	return cluster.Decided(reply, receipt, fmt.Sprintf("Message %d in %s %s.", seq, s.Painter().Address(name), words))
@@ -154,9 +154,9 @@ func typedReport(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if name, _ := cutConversation(words); name != "" {
 		n = 2
 	}
-	switch m, _, ok := typedMessage(d, words[:min(n, len(words))], 0); {
+	switch m, _, ok := parseTypedMessage(d, words[:min(n, len(words))], 0); {
 	case m.name == "":
-		return d.Invalid(c.Line, whichConversation)
+		return d.Invalid(c.Line, noConversationHint)
 	case len(words) == 0:
 		return d.Run(showNumbers(d, how))
 	case !ok, len(words) < n:
@@ -195,7 +195,7 @@ func report(m messageRef, reason string) cluster.Job {
 				p.Hint = "shorten it, or leave it out"
 			}
 		}
-		return settled(s, reply, "reported", name, cmd.Seq, "is reported: the administrators can now read it"), err
+		return messageResult(s, reply, "reported", name, cmd.Seq, "is reported: the administrators can now read it"), err
 	}
 }
 
@@ -226,7 +226,7 @@ message.`,
 	}
 }
 
-func settleCommand(remove bool) func(*app.App) *cobra.Command {
+func resolveReportCommand(remove bool) func(*app.App) *cobra.Command {
 	return func(a *app.App) *cobra.Command {
 		var given cluster.Consent
 		cmd := &cobra.Command{
@@ -237,7 +237,7 @@ func settleCommand(remove bool) func(*app.App) *cobra.Command {
 					return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%q is not the id of a report", list[0]),
 						Hint: "the open reports have their ids: parley reports"}
 				}
-				return runPlan(cmd.Context(), a, planSettling(id, remove), given)
+				return runPlan(cmd.Context(), a, planResolveReport(id, remove), given)
 			},
 		}
 		if remove {
@@ -257,12 +257,12 @@ func typedReports(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if err != nil || len(words) != 2 || (words[0] != "remove" && words[0] != "dismiss") {
 		return d.Invalid(c.Line, how)
 	}
-	return d.RunPlan(planSettling(id, words[0] == "remove"), given)
+	return d.RunPlan(planResolveReport(id, words[0] == "remove"), given)
 }
 
 func reportsAfter(ctx context.Context, s *cluster.Session, id uint64) (*replica.ReportList, error) {
 	reply, err := s.Query(ctx, replica.ListReports{After: id}, problem.Details{})
-	return listOf(reply.Reports, err)
+	return requireList(reply.Reports, err)
 }
 
 func listReports(how string) cluster.Job {
@@ -316,7 +316,7 @@ func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 }
 
 // planResolveReport plans either the removal of a reported message or the dismissal of its reports.
-func planSettling(id uint64, remove bool) cluster.Planner {
+func planResolveReport(id uint64, remove bool) cluster.Planner {
 	return func(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
 		page, err := reportsAfter(ctx, s, max(id, 1)-1)
 		if err != nil {
@@ -329,7 +329,7 @@ func planSettling(id uint64, remove bool) cluster.Planner {
 		e := s.HitEvent(page.Reports[i].Hit, replica.Pos{})
 		name := page.Reports[i].In
 		if remove {
-			p, err := removal(s, &e, name)
+			p, err := planRemoveEvent(s, &e, name)
 			if err != nil {
 				problem.From(err).Hint = fmt.Sprintf("parley reports dismiss %d closes the report", id)
 			} else if editedSince(page.Reports[i]) {
@@ -340,7 +340,7 @@ func planSettling(id uint64, remove bool) cluster.Planner {
 		return cluster.Plan{Do: func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 			reply, err := s.Decide(ctx, chat.DismissReport{In: chat.Where{ID: e.Conversation}, Seq: e.Seq},
 				problem.Details{})
-			return settled(s, reply, "dismissed", name, e.Seq, "stays, and the reports on it are closed"), err
+			return messageResult(s, reply, "dismissed", name, e.Seq, "stays, and the reports on it are closed"), err
 		}}, nil
 	}
 }
@@ -358,10 +358,10 @@ type actionJSON struct {
 }
 
 // defaultActionLimit is the default number of audit log entries listed.
-const usualActions = 50
+const defaultActionLimit = 50
 
 func actionsCommand(a *app.App) *cobra.Command {
-	cmd := withLimit(usualActions, &cobra.Command{
+	cmd := withLimit(defaultActionLimit, &cobra.Command{
 		Args: args(cobra.NoArgs),
 		Long: `Show the audit log of administrator and operator actions, newest first. Each
 entry records who did what and when. The log never contains message text and is
@@ -374,7 +374,7 @@ not affected by erasure.`,
 }
 
 func typedActions(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	limit := usualActions
+	limit := defaultActionLimit
 	word := strings.TrimSpace(c.Rest)
 	if word != "" {
 		var err error
@@ -419,7 +419,7 @@ func fetchActions(ctx context.Context, s *cluster.Session, limit int) (list []ch
 	for {
 		q.Limit = max(limit-len(list), 0)
 		reply, err := s.Query(ctx, q, problem.Details{})
-		page, err := listOf(reply.Actions, err)
+		page, err := requireList(reply.Actions, err)
 		if err != nil {
 			return list, false, err
 		}

@@ -40,24 +40,24 @@ var notifyVerbs = []verb{
 		arguments: []argument{argConversation}, command: muteCommand(unmute),
 		line: `\unmute [#ROOM|@NAME]`, help: "unmute the conversation", section: linemode.ForNotifications,
 		typed: typedMute(unmute)},
-	settingRow(parsePause, pauseHelp, verb{
+	notifySettingVerb(parsePause, pauseHelp, verb{
 		use: "pause [TIME]", short: "Pause all notifications (do not disturb)",
 		words: []string{"30m", "1h", "2h", "1d"},
 		line:  `\pause [TIME]`, help: `pause for 30m, 2h or 1d, or until \resume`}),
-	settingRow(parseResume, "", verb{
+	notifySettingVerb(parseResume, "", verb{
 		use: "resume", short: "Resume paused notifications",
 		line: `\resume`, help: "resume notifications"}),
-	settingRow(parseQuiet, quietHelp, verb{
+	notifySettingVerb(parseQuiet, quietHelp, verb{
 		use: "quiet [[FROM-TO] [DAYS] [ZONE]|off]", short: "Set quiet hours and days",
 		words: []string{"22:00-07:00", "off"},
 		line:  `\quiet [FROM-TO|off]`, help: "set quiet hours: 22:00-07:00 [sat,sun] [ZONE]"}),
-	settingRow(parsePreviews, "", verb{
+	notifySettingVerb(parsePreviews, "", verb{
 		use: "previews [on|off]", short: "Show or hide message text in notifications", words: []string{"on", "off"},
 		line: `\previews [on|off]`, help: "show or hide message text in notifications"}),
 }
 
 // notifyLevelJSON is the JSON output for one conversation's notification level.
-type levelJSON struct {
+type notifyLevelJSON struct {
 	V        int    `json:"v"`
 	T        string `json:"t"`
 	Conv     string `json:"conv"`
@@ -66,13 +66,13 @@ type levelJSON struct {
 	Pos      uint64 `json:"pos,omitempty"` // log position, if the level was changed
 }
 
-func levelObject(c chat.Summary, level chat.NotifyLevel) levelJSON {
-	return levelJSON{V: 1, T: "notify_level", Conv: format.Address(c.FullName()), Level: render.NotifyLevel(level),
-		Notifies: render.NotifyLevel(inEffect(c, level))}
+func levelObject(c chat.Summary, level chat.NotifyLevel) notifyLevelJSON {
+	return notifyLevelJSON{V: 1, T: "notify_level", Conv: format.Address(c.FullName()), Level: render.NotifyLevel(level),
+		Notifies: render.NotifyLevel(effectiveLevel(c, level))}
 }
 
 // effectiveLevel resolves the default level for a conversation. It returns other levels unchanged.
-func inEffect(c chat.Summary, level chat.NotifyLevel) chat.NotifyLevel {
+func effectiveLevel(c chat.Summary, level chat.NotifyLevel) chat.NotifyLevel {
 	switch {
 	case level != chat.NotifyDefault:
 		return level
@@ -84,7 +84,7 @@ func inEffect(c chat.Summary, level chat.NotifyLevel) chat.NotifyLevel {
 
 func levelSentence(p render.Painter, c chat.Summary, level chat.NotifyLevel) string {
 	text := "is muted"
-	switch inEffect(c, level) {
+	switch effectiveLevel(c, level) {
 	case chat.NotifyEverything:
 		text = "notifies you of every message"
 	case chat.NotifyMentions:
@@ -134,7 +134,7 @@ func typedNotifications(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 	case len(words) > 2:
 		return d.Invalid(c.Line, `it is \notifications #ROOM LEVEL, or \notifications @NAME LEVEL`)
 	case len(words) == 2 && words[0] == "":
-		return d.Invalid(c.Line, whichConversation)
+		return d.Invalid(c.Line, noConversationHint)
 	}
 	job, err := notifications(words)
 	if err != nil {
@@ -153,12 +153,12 @@ func notifications(words []string) (cluster.Job, error) {
 	level, isLevel := parseLevel(last)
 	switch {
 	case len(words) == 1 && isLevel:
-		return nil, badNotifyWords("notifications",
+		return nil, verbUsageError("notifications",
 			"the conversation is missing before %q; an account of that name is @%[1]s", last)
 	case len(words) == 1:
 		return chooseLevel(words[0], nil), nil
 	case !isLevel:
-		return nil, badNotifyWords("notifications",
+		return nil, verbUsageError("notifications",
 			"%.40q is no level: choose everything, mentions, nothing or default", last)
 	}
 	return chooseLevel(words[0], func(chat.NotifyLevel) chat.NotifyLevel { return level }), nil
@@ -166,7 +166,7 @@ func notifications(words []string) (cluster.Job, error) {
 
 // verbUsageError returns a usage error for a verb's arguments. Line mode doesn't show hints, so the text itself must
 // say what is valid.
-func badNotifyWords(verb, format string, args ...any) error {
+func verbUsageError(verb, format string, args ...any) error {
 	return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf(format, args...), Hint: "parley " + verb + " --help"}
 }
 
@@ -203,7 +203,7 @@ func typedMute(choose levelChoice) func(*linemode.Dialogue, linemode.Call) []lin
 	return func(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		switch name := cmp.Or(strings.TrimSpace(c.Rest), d.Conversation()); {
 		case name == "":
-			return d.Invalid(c.Line, whichConversation)
+			return d.Invalid(c.Line, noConversationHint)
 		case strings.Contains(name, " "):
 			return d.Invalid(c.Line, `only #ROOM or @NAME may follow; \pause TIME stops all notifications for a time`)
 		default:
@@ -212,9 +212,9 @@ func typedMute(choose levelChoice) func(*linemode.Dialogue, linemode.Call) []lin
 	}
 }
 
-func askNotify(ctx context.Context, s *cluster.Session) (*replica.NotifyState, error) {
+func queryNotifyState(ctx context.Context, s *cluster.Session) (*replica.NotifyState, error) {
 	reply, err := s.Query(ctx, replica.ShowNotify{}, problem.Details{})
-	return listOf(reply.Notify, err)
+	return requireList(reply.Notify, err)
 }
 
 // chooseLevel returns a job that changes a conversation's level, unless choose is nil, and prints it.
@@ -224,7 +224,7 @@ func chooseLevel(typed string, choose levelChoice) cluster.Job {
 		if err := cluster.CheckRecipient(name); err != nil {
 			return r, err
 		}
-		state, err := askNotify(ctx, s)
+		state, err := queryNotifyState(ctx, s)
 		if err != nil {
 			return r, err
 		}
@@ -252,7 +252,7 @@ func chooseLevel(typed string, choose levelChoice) cluster.Job {
 
 // listNotifications shows the account's settings, followed by each conversation with a non-default level.
 func listNotifications(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-	state, err := askNotify(ctx, s)
+	state, err := queryNotifyState(ctx, s)
 	if err != nil {
 		return r, err
 	}
@@ -269,8 +269,8 @@ func listNotifications(ctx context.Context, s *cluster.Session) (r cluster.JobRe
 
 	object := settingsObject(s, state, now)
 	r.Add(object, strings.Join(overview.Table([][]string{
-		{"paused:", cmp.Or(pauseWords(state.Settings, now), "no")},
-		{"quiet hours:", cmp.Or(quietWords(state.Settings), "off")},
+		{"paused:", cmp.Or(describePause(state.Settings, now), "no")},
+		{"quiet hours:", cmp.Or(describeQuietHours(state.Settings), "off")},
 		{"previews:", onOff(object.Previews)},
 		{"line mode:", object.LineMode + ` (on this device; \notify there changes it)`},
 		{"default:", "everything in direct conversations and groups, mentions in rooms"},

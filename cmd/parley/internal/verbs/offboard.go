@@ -53,11 +53,11 @@ func offboardCommand(a *app.App) *cobra.Command {
 
 // offboarding holds the information gathered before offboarding a user.
 type offboarding struct {
-	before   *chat.Belongings
-	cmd      chat.Offboard
-	ofBots   departure.BotHooks
-	back     departure.WaysBack
-	namesake []string // warns that the successor's name was reused
+	before      *chat.Belongings
+	cmd         chat.Offboard
+	botHooks    departure.BotHooks
+	reentry     departure.WaysBack
+	nameWarning []string // warns that the successor's name was reused
 }
 
 func lookUpOffboarding(
@@ -66,7 +66,7 @@ func lookUpOffboarding(
 	to := cmp.Or(o.To(), s.Profile.Device.Account)
 	q := replica.ListBelongings{Name: name, To: strings.ToValidUTF8(to, "?")}
 	reply, err := s.Query(ctx, q, problem.Details{Name: name})
-	b, err := listOf(reply.Belongings, err)
+	b, err := requireList(reply.Belongings, err)
 	if err != nil {
 		return nil, err
 	}
@@ -84,11 +84,11 @@ func lookUpOffboarding(
 	ofBots := departure.FindBotHooks(ctx, b, func(ctx context.Context, bot string) *chat.Belongings {
 		return tryBelongings(ctx, s, bot)
 	})
-	return &offboarding{b, cmd, ofBots, waysBack(ctx, s, b), namesake}, err
+	return &offboarding{b, cmd, ofBots, findReentryRoutes(ctx, s, b), namesake}, err
 }
 
 func (f *offboarding) object() belongingsJSON {
-	return belongingsJSON{1, "belongings", departure.Describe(f.before, f.cmd, f.ofBots, f.back)}
+	return belongingsJSON{1, "belongings", departure.Describe(f.before, f.cmd, f.botHooks, f.reentry)}
 }
 
 // lines returns the plan's lines followed by the related notes.
@@ -96,7 +96,7 @@ func (f *offboarding) lines(s *cluster.Session, plan []string) []string {
 	if s.Painter().People {
 		plan = append(plan, departure.HoldNotes(f.before, f.cmd)...)
 	}
-	return append(safeLines(append(plan, f.ofBots.Notes(f.cmd.Name, ownCommand)...)), f.namesake...)
+	return append(safeLines(append(plan, f.botHooks.Notes(f.cmd.Name, parleyCommandLine)...)), f.nameWarning...)
 }
 
 func showOffboarding(name string, o *departure.Options) cluster.Job {
@@ -110,7 +110,7 @@ func showOffboarding(name string, o *departure.Options) cluster.Job {
 			plan = departure.Plan(f.before, f.cmd)
 		}
 		r.Add(f.object(), strings.Join(f.lines(s, plan), "\n"))
-		r.Notes = safeLines(f.back.Notes(f.cmd.Name, o.EndInvites, ownCommand))
+		r.Notes = safeLines(f.reentry.Notes(f.cmd.Name, o.EndInvites, parleyCommandLine))
 		return r, nil
 	}
 }
@@ -121,13 +121,13 @@ func planOffboard(name string, o *departure.Options) cluster.Planner {
 		if err != nil {
 			return cluster.Plan{}, err
 		}
-		if o.EndInvites && f.back.Unknown {
+		if o.EndInvites && f.reentry.Unknown {
 			return cluster.Plan{}, &problem.Error{
 				Exit: exit.Refused, Text: "the open invites could not be listed: nothing was changed",
 				Hint: "try again",
 			}
 		}
-		back := safeLines(f.back.Notes(f.cmd.Name, o.EndInvites, ownCommand))
+		back := safeLines(f.reentry.Notes(f.cmd.Name, o.EndInvites, parleyCommandLine))
 		return cluster.Plan{Warning: append(f.lines(s, departure.Plan(f.before, f.cmd)), back...), Object: f.object(),
 			Question: "Offboard " + safe.Text(f.cmd.Name) + "?", Do: f.job(o.EndInvites)}, nil
 	}
@@ -158,23 +158,23 @@ func (f *offboarding) job(endInvites bool) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		reply, err := s.Decide(ctx, cmd, problem.Details{Name: cmd.Name})
 		if err == nil && endInvites {
-			err = revokeAll(ctx, s, f.back.Invites)
+			err = revokeInvites(ctx, s, f.reentry.Invites)
 		}
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
 		account := render.AccountJSON{V: 1, T: "account", Name: cmd.Name, UID: uint64(cmd.UID), State: "offboarded"}
 		r := cluster.Decided(reply, offboardedJSON{account, reply.Result.Discarded}, safe.Text(cmd.Name)+" is offboarded.")
-		notes := append(f.ofBots.Notes(cmd.Name, ownCommand), dismissFromWarningRoom(ctx, s, cmd.Name)...)
+		notes := append(f.botHooks.Notes(cmd.Name, parleyCommandLine), dismissFromWarningRoom(ctx, s, cmd.Name)...)
 		if held := reply.Result.Discarded; held > 0 && s.Painter().People {
 			notes = append(notes, departure.HeldNote(held))
 		}
-		r.Notes = safeLines(append(departure.ToDo(before, tryBelongings(ctx, s, cmd.Name), cmd, ownCommand), notes...))
+		r.Notes = safeLines(append(departure.ToDo(before, tryBelongings(ctx, s, cmd.Name), cmd, parleyCommandLine), notes...))
 		return r, nil
 	}
 }
 
-func revokeAll(ctx context.Context, s *cluster.Session, list []chat.OpenInvite) error {
+func revokeInvites(ctx context.Context, s *cluster.Session, list []chat.OpenInvite) error {
 	for _, v := range list {
 		if _, err := s.Decide(ctx, chat.RevokeInvite{Hash: v.Hash}, problem.Details{}); err != nil {
 			s.Note("the account is offboarded, but some invites may still be open: repeat the command")
@@ -184,7 +184,7 @@ func revokeAll(ctx context.Context, s *cluster.Session, list []chat.OpenInvite) 
 	return nil
 }
 
-func waysBack(ctx context.Context, s *cluster.Session, b *chat.Belongings) departure.WaysBack {
+func findReentryRoutes(ctx context.Context, s *cluster.Session, b *chat.Belongings) departure.WaysBack {
 	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
 	invites, _ := s.Link.Ask(ctx, replica.ListInvites{}, false)
@@ -230,9 +230,9 @@ func tryBelongings(ctx context.Context, s *cluster.Session, name string) *chat.B
 // consequences describes what a change will do to an account's belongings. Call it before the change.
 func consequences(ctx context.Context, s *cluster.Session, name string, change departure.Change) []string {
 	b := tryBelongings(ctx, s, name)
-	notes := departure.Consequences(b, change, ownCommand)
+	notes := departure.Consequences(b, change, parleyCommandLine)
 	if b != nil && change != departure.Demotion && b.UID != s.Profile.Device.UID {
-		notes = append(notes, waysBack(ctx, s, b).Notes(b.Name, false, ownCommand)...)
+		notes = append(notes, findReentryRoutes(ctx, s, b).Notes(b.Name, false, parleyCommandLine)...)
 	}
 	return safeLines(notes)
 }
@@ -242,6 +242,6 @@ func warnOfOwnDeletion(ctx context.Context, s *cluster.Session) (cluster.JobResu
 	return cluster.JobResult{Notes: consequences(ctx, s, s.Profile.Device.Account, departure.Deletion)}, nil
 }
 
-func ownCommand(words string) string { return "parley " + words }
+func parleyCommandLine(words string) string { return "parley " + words }
 
 func safeLines(lines []string) []string { return warningLines(strings.Join(lines, "\n")) }

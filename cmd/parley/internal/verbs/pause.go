@@ -86,7 +86,7 @@ func onOff(on bool) string {
 }
 
 // describePause describes how long notifications are paused, or returns "" if they are not.
-func pauseWords(n chat.NotifySettings, now time.Time) string {
+func describePause(n chat.NotifySettings, now time.Time) string {
 	switch {
 	case n.PausedUntil == chat.PausedForEver:
 		return "until you resume"
@@ -97,7 +97,7 @@ func pauseWords(n chat.NotifySettings, now time.Time) string {
 }
 
 // describeQuietHours describes the quiet hours, or returns "" if none are set.
-func quietWords(n chat.NotifySettings) string {
+func describeQuietHours(n chat.NotifySettings) string {
 	if !n.HasQuietHours() {
 		return ""
 	}
@@ -114,7 +114,7 @@ type settingChange struct {
 
 // notifySettingVerb fills in the table entry of a verb that takes the same arguments as a one-shot command and in line
 // mode.
-func settingRow(parse func(words []string) (settingChange, error), long string, v verb) verb {
+func notifySettingVerb(parse func(words []string) (settingChange, error), long string, v verb) verb {
 	v.group = groupNotifications
 	v.section = linemode.ForNotifications
 	if len(v.words) > 0 {
@@ -140,7 +140,7 @@ func settingRow(parse func(words []string) (settingChange, error), long string, 
 }
 
 func (c settingChange) job(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-	state, err := askNotify(ctx, s)
+	state, err := queryNotifyState(ctx, s)
 	if err != nil {
 		return r, err
 	}
@@ -164,13 +164,13 @@ func (c settingChange) job(ctx context.Context, s *cluster.Session) (r cluster.J
 func settingSentence(part chat.NotifyParts, n chat.NotifySettings, o notifySettingsJSON, now time.Time) string {
 	switch {
 	case part == chat.NotifyPause && o.Paused:
-		return "Notifications are paused " + pauseWords(n, now) + "."
+		return "Notifications are paused " + describePause(n, now) + "."
 	case part == chat.NotifyPause && o.Silent:
-		return "Notifications are not paused, but it is within your quiet hours: " + quietWords(n) + "."
+		return "Notifications are not paused, but it is within your quiet hours: " + describeQuietHours(n) + "."
 	case part == chat.NotifyPause:
 		return "Notifications are not paused."
 	case part == chat.NotifyQuiet:
-		return "Quiet hours are " + cmp.Or(quietWords(n), "off") + "."
+		return "Quiet hours are " + cmp.Or(describeQuietHours(n), "off") + "."
 	case o.Previews:
 		return "Notifications show the text of messages."
 	}
@@ -193,7 +193,7 @@ func parsePause(words []string) (settingChange, error) {
 	case text == "off":
 		return parseResume(nil)
 	case length.Set(text) != nil:
-		return settingChange{}, badNotifyWords("pause",
+		return settingChange{}, verbUsageError("pause",
 			"cannot pause for %.40q: give a time such as 30m, 2h or 7d, at most %v",
 			text, trust.Lifetime(chat.MaxInviteLifeNs))
 	}
@@ -203,7 +203,7 @@ func parsePause(words []string) (settingChange, error) {
 func parseResume(words []string) (settingChange, error) {
 	if len(words) > 0 {
 		return settingChange{},
-			badNotifyWords("resume", "resume ends the pause of all notifications, and takes no argument")
+			verbUsageError("resume", "resume ends the pause of all notifications, and takes no argument")
 	}
 	return pauseUntil(func(time.Time) int64 { return 0 }), nil
 }
@@ -218,7 +218,7 @@ func parsePreviews(words []string) (settingChange, error) {
 			return nil
 		}
 	default:
-		return c, badNotifyWords("previews", "previews can be on or off, not %.40q", text)
+		return c, verbUsageError("previews", "previews can be on or off, not %.40q", text)
 	}
 	return c, nil
 }
@@ -226,7 +226,7 @@ func parsePreviews(words []string) (settingChange, error) {
 const weekday = `(?:sun(?:day)?|mon(?:day)?|tue(?:sday)?|wed(?:nesday)?|thu(?:rsday)?|fri(?:day)?|sat(?:urday)?)`
 
 // quietHoursPattern matches [FROM-TO] [DAYS] [ZONE], each followed by a space. A time may omit its minutes.
-var quietHours = regexp.MustCompile(`(?i)^(?:(\d\d?)(?::(\d\d))? ?[-–] ?(\d\d?)(?::(\d\d))? )?` +
+var quietHoursPattern = regexp.MustCompile(`(?i)^(?:(\d\d?)(?::(\d\d))? ?[-–] ?(\d\d?)(?::(\d\d))? )?` +
 	`((?:` + weekday + `(?:-` + weekday + `)?(?:, ?| ))*)(?:(\S+) )?$`)
 
 // parseDays converts the DAYS matched by quietHoursPattern to a bit set, with Sunday as bit 0.
@@ -260,9 +260,9 @@ func parseQuiet(words []string) (settingChange, error) {
 		}
 		return c, nil
 	}
-	m := quietHours.FindStringSubmatch(text + " ")
+	m := quietHoursPattern.FindStringSubmatch(text + " ")
 	if m == nil || m[1]+m[5] == "" {
-		return c, badNotifyWords("quiet",
+		return c, verbUsageError("quiet",
 			"%.60q are no quiet hours: write them as 22:00-07:00 or sat,sun or both, perhaps with a time zone behind, or off", text)
 	}
 	from, fromExists := minuteOfDay(m[1], m[2])
@@ -270,12 +270,12 @@ func parseQuiet(words []string) (settingChange, error) {
 	_, zoneExists := cluster.LoadZone(m[6])
 	switch {
 	case !fromExists || !toExists:
-		return c, badNotifyWords("quiet", "%.60q are no quiet hours: a time of day is 00:00 to 24:00", text)
+		return c, verbUsageError("quiet", "%.60q are no quiet hours: a time of day is 00:00 to 24:00", text)
 	case m[1] != "" && from == to:
-		return c, badNotifyWords("quiet",
+		return c, verbUsageError("quiet",
 			"quiet hours must end at another time than they begin; for whole days, name them, as in sat,sun")
 	case m[6] != "" && !zoneExists:
-		return c, badNotifyWords("quiet",
+		return c, verbUsageError("quiet",
 			"there is no time zone or day %.60q: give a name such as Europe/Berlin, America/New_York or UTC", m[6])
 	}
 	c.set = func(n *chat.NotifySettings, now time.Time, getenv func(string) string) error {
@@ -289,7 +289,7 @@ func parseQuiet(words []string) (settingChange, error) {
 		name = cmp.Or(name, machineZone(getenv("TZ"), "/etc"))
 		zone, known := cluster.LoadZone(name)
 		if !known {
-			return badNotifyWords("quiet",
+			return verbUsageError("quiet",
 				"the name of this machine's time zone is not known: put one such as Europe/Berlin behind the hours")
 		}
 		n.QuietDays = cmp.Or(parseDays(m[5]), n.QuietDays)

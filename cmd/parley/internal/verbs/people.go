@@ -81,7 +81,7 @@ type personJSON struct {
 
 // unclaimedLabel marks an imported user who hasn't signed in yet, as in the web app. It is printed only at a terminal,
 // because scripts may parse these lists.
-const notHereYet = "not here yet"
+const unclaimedLabel = "not here yet"
 
 func personObject(p chat.Person) personJSON {
 	return personJSON{V: 1, T: "person", Name: p.Name, UID: p.UID, DisplayName: p.DisplayName,
@@ -109,35 +109,35 @@ func photoKey(key chat.FileKey) string {
 }
 
 // profileField describes a free-text field of a user profile.
-type profilePart struct {
-	word  string // flag name, and keyword in line mode
-	limit string // name of the length limit in errors
-	most  int
-	bit   chat.ProfileParts
-	in    func(*personJSON) *string
+type profileField struct {
+	word      string // flag name, and keyword in line mode
+	limitName string // name of the length limit in errors
+	maxRunes  int
+	bit       chat.ProfileParts
+	valueIn   func(*personJSON) *string
 }
 
-var profileParts = []profilePart{
+var profileFields = []profileField{
 	{"name", "display-name", chat.MaxDisplayName, chat.ProfileName, func(p *personJSON) *string {
 		return &p.DisplayName
 	}},
 	{"title", "title", chat.MaxTitle, chat.ProfileTitle, func(p *personJSON) *string { return &p.Title }},
-	statusPart,
+	statusField,
 }
 
-var statusPart = profilePart{"status", "status", chat.MaxStatus, chat.ProfileStatus,
+var statusField = profileField{"status", "status", chat.MaxStatus, chat.ProfileStatus,
 	func(p *personJSON) *string { return &p.Status }}
 
 // photoWord is the flag name and line-mode keyword for the profile photo. Its value is a path.
 const photoWord = "photo"
 
 // check rejects text that is invalid or too long. The servers apply further checks.
-func (part profilePart) check(text string) error {
-	d := problem.Details{Label: fmt.Sprintf("%s=%d", part.limit, part.most)}
+func (part profileField) check(text string) error {
+	d := problem.Details{Label: fmt.Sprintf("%s=%d", part.limitName, part.maxRunes)}
 	switch {
 	case !utf8.ValidString(text), strings.ContainsRune(text, 0):
 		return problem.Refusal(0, string(chat.BadText), d).Local()
-	case utf8.RuneCountInString(text) > part.most:
+	case utf8.RuneCountInString(text) > part.maxRunes:
 		return problem.Refusal(0, string(chat.TooLarge), d).Local()
 	}
 	return nil
@@ -161,7 +161,7 @@ of the day.
 ` + timeHelp,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			texts := map[string]string{}
-			for _, part := range profileParts {
+			for _, part := range profileFields {
 				if flag := cmd.Flags().Lookup(part.word); flag.Changed {
 					texts[part.word] = flag.Value.String()
 				}
@@ -182,9 +182,9 @@ of the day.
 	cmd.Flags().StringVar(&until.text, "until", "", "clear the status at `TIME`")
 	until.zoneFlag(cmd)
 	cmd.Flags().String(photoWord, "", "your photo: a PNG, JPEG, GIF or WebP `FILE`")
-	for _, part := range profileParts {
+	for _, part := range profileFields {
 		cmd.Flags().String(part.word, "", fmt.Sprintf("your %s: `TEXT` of up to %d characters",
-			strings.ReplaceAll(part.limit, "-", " "), part.most))
+			strings.ReplaceAll(part.limitName, "-", " "), part.maxRunes))
 	}
 	return cmd
 }
@@ -198,7 +198,7 @@ func typedMe(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		return d.Run(ownProfile(nil))
 	case word == photoWord && text != "":
 		return typedPhoto(d, c, text)
-	case text == "" || !slices.ContainsFunc(profileParts, func(part profilePart) bool { return part.word == word }):
+	case text == "" || !slices.ContainsFunc(profileFields, func(part profileField) bool { return part.word == word }):
 		hint := `it is \me name TEXT, \me title TEXT, \me status TEXT or \me photo FILE; '' removes one`
 		if d.FullScreen() {
 			hint = `\me sends no action; write _waves_ for italics. It changes your profile:` + "\n" +
@@ -217,7 +217,7 @@ func typedPhoto(d *linemode.Dialogue, c linemode.Call, text string) []linemode.A
 		return d.Invalid(c.Line, `it is \me photo FILE; put a path with spaces in quotes`)
 	}
 	return d.Transfer(func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		if err := atTerminalOnly(s, `\me photo`); err != nil {
+		if err := requireTerminal(s, `\me photo`); err != nil {
 			return cluster.JobResult{}, err
 		}
 		return ownProfile(map[string]string{photoWord: linemode.ExpandHome(paths[0], s.Getenv)})(ctx, s)
@@ -240,7 +240,7 @@ func ownProfile(texts map[string]string) cluster.Job {
 		}
 		r.Add(me, me.profileText())
 		r.Pos = me.Pos
-		r.Notes = statusEnd(ctx, s, me.Status)
+		r.Notes = statusExpiryNotes(ctx, s, me.Status)
 		return r, nil
 	}
 }
@@ -249,7 +249,7 @@ func ownProfile(texts map[string]string) cluster.Job {
 // leaves the photo unchanged.
 func changeProfile(ctx context.Context, s *cluster.Session, me *personJSON, texts map[string]string) error {
 	var parts chat.ProfileParts
-	for _, part := range profileParts {
+	for _, part := range profileFields {
 		text, given := texts[part.word]
 		if !given {
 			continue
@@ -258,7 +258,7 @@ func changeProfile(ctx context.Context, s *cluster.Session, me *personJSON, text
 		if err := part.check(text); err != nil {
 			return err
 		}
-		*part.in(me) = text
+		*part.valueIn(me) = text
 		parts |= part.bit
 	}
 	if path, given := texts[photoWord]; given {
@@ -284,9 +284,9 @@ func changeProfile(ctx context.Context, s *cluster.Session, me *personJSON, text
 // profileText formats the profile with one field per line.
 func (p personJSON) profileText() string {
 	lines := []string{"account: " + safe.Text(p.Name)}
-	for _, part := range profileParts {
+	for _, part := range profileFields {
 		lines = append(lines,
-			strings.TrimSpace(fmt.Sprintf("%-8s %s", part.word+":", safe.Line(*part.in(&p), part.most))))
+			strings.TrimSpace(fmt.Sprintf("%-8s %s", part.word+":", safe.Line(*part.valueIn(&p), part.maxRunes))))
 	}
 	if p.Photo != "" {
 		lines = append(lines, "photo:   yes")
@@ -316,11 +316,11 @@ func typedPeople(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 
 func directoryPage(ctx context.Context, s *cluster.Session, q replica.ListPeople) (*replica.People, error) {
 	reply, err := s.Query(ctx, q, problem.Details{})
-	return listOf(reply.People, err)
+	return requireList(reply.People, err)
 }
 
 // fetchDirectory fetches every page of the user directory.
-func directory(ctx context.Context, s *cluster.Session) (all []chat.Person, _ error) {
+func fetchDirectory(ctx context.Context, s *cluster.Session) (all []chat.Person, _ error) {
 	for q := (replica.ListPeople{}); ; q.After = all[len(all)-1].Name {
 		page, err := directoryPage(ctx, s, q)
 		if err != nil {
@@ -335,7 +335,7 @@ func directory(ctx context.Context, s *cluster.Session) (all []chat.Person, _ er
 
 func listPeople(words string, onlyOnline bool) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		all, err := directory(ctx, s)
+		all, err := fetchDirectory(ctx, s)
 		var found []personJSON
 		var rows [][]string
 		for _, person := range all {
@@ -351,7 +351,7 @@ func listPeople(words string, onlyOnline bool) cluster.Job {
 			r.Notes = []string{"nobody found"}
 		}
 		if len(all) == 1 && all[0].Guest {
-			r.Notes = append(r.Notes, guestSees)
+			r.Notes = append(r.Notes, guestAccessNote)
 		}
 		return r, err
 	}
@@ -368,7 +368,7 @@ func (p personJSON) matches(words string) bool {
 // expect that value.
 func personState(p chat.Person, onScreen bool) string {
 	if onScreen && p.Unclaimed && !p.Suspended {
-		return notHereYet
+		return unclaimedLabel
 	}
 	return overview.State(chat.Account{Online: p.Online, Suspended: p.Suspended})
 }

@@ -39,7 +39,7 @@ func unpin(m messageRef) cluster.Job { return setPin(m, true) }
 
 // typedPin handles \pin and \unpin in line mode.
 func typedPin(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	return typedAbout(d, c, "", func(m messageRef, _ []string) cluster.Job { return setPin(m, c.Verb == "unpin") })
+	return runOnMessage(d, c, "", func(m messageRef, _ []string) cluster.Job { return setPin(m, c.Verb == "unpin") })
 }
 
 func setPin(m messageRef, remove bool) cluster.Job {
@@ -71,7 +71,7 @@ func pinsCommand(a *app.App) *cobra.Command {
 func typedPins(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	name := cmp.Or(format.Bare(strings.TrimSpace(c.Rest)), d.Conversation())
 	if name == "" {
-		return d.Invalid(c.Line, whichConversation)
+		return d.Invalid(c.Line, noConversationHint)
 	}
 	return d.Run(listPins(name, 0))
 }

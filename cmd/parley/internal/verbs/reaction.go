@@ -47,7 +47,7 @@ message.`,
 
 // typedReact handles \react and \unreact in line mode.
 func typedReact(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	return typedAbout(d, c, " EMOJI", func(m messageRef, words []string) cluster.Job {
+	return runOnMessage(d, c, " EMOJI", func(m messageRef, words []string) cluster.Job {
 		return react(m, words[0], c.Verb == "unreact")
 	})
 }

@@ -25,7 +25,7 @@ type resetLinkJSON struct {
 	Name      string `json:"name"`
 	Link      string `json:"link"`
 	ExpiresMs int64  `json:"expires_in_ms"`
-	namesakeJSON
+	reusedNameJSON
 }
 
 func resetLinkCommand(a *app.App) *cobra.Command {
@@ -42,7 +42,7 @@ For an imported account that has not been claimed, this creates a new personal
 invite, which you can send with --email.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			if cmd.Flags().Changed("email") {
-				return runSingle(cmd.Context(), a, aboutUser(list[0], func(name string) cluster.Job {
+				return runSingle(cmd.Context(), a, withUserName(list[0], func(name string) cluster.Job {
 					return emailInvites(chat.MailInvite{Name: name, LifeNs: int64(life)}, address)
 				}))
 			}
@@ -63,7 +63,7 @@ func typedResetLink(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 }
 
 func makeResetLink(name string, life trust.Lifetime) cluster.Job {
-	return aboutUser(name, func(name string) cluster.Job {
+	return withUserName(name, func(name string) cluster.Job {
 		return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 			in, page, err := invitation(ctx, s)
 			if err != nil {
@@ -76,7 +76,7 @@ func makeResetLink(name string, life trust.Lifetime) cluster.Job {
 			}
 			in.Code = code
 			link := trust.ResetLink{Invitation: in, Name: name}.Text(page)
-			warning, notes := warnOfNamesake(s, name, reply.Result.Recreated)
+			warning, notes := reusedNameWarning(s, name, reply.Result.Recreated)
 			// r.Pos stays zero so that --quiet still prints the link.
 			r.Add(resetLinkJSON{1, "reset", name, link, time.Duration(life).Milliseconds(), warning}, safe.Text(link))
 			r.Notes = append(notes, overview.ResetNote(name, life))

@@ -32,7 +32,7 @@ type retentionJSON struct {
 func retentionCommand(a *app.App) *cobra.Command {
 	var given cluster.Consent
 	cmd := &cobra.Command{
-		Args: cobra.MatchAll(args(cobra.MaximumNArgs(2)), noneEmpty),
+		Args: cobra.MatchAll(args(cobra.MaximumNArgs(2)), rejectEmptyArgs),
 		Long: `Show how long messages and files are kept. Without ROOM, the command shows the
 cluster's retention period and any of your rooms that override it. The cluster's
 period also applies to DMs and group DMs.
@@ -73,7 +73,7 @@ func typedRetention(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 // planRetention parses [ROOM] [VALUE]. A room needs its # only if its name could be mistaken for a value.
 func planRetention(words []string, given cluster.Consent) (cluster.Planner, error) {
 	var room string
-	if len(words) > 0 && !isRetention(words[0]) {
+	if len(words) > 0 && !looksLikeRetention(words[0]) {
 		room = format.NormalRoom(format.Room(words[0]))
 		words = words[1:]
 		if err := checkRoomName(chat.ParseWhere(room).Name); err != nil {
@@ -96,7 +96,7 @@ func planRetention(words []string, given cluster.Consent) (cluster.Planner, erro
 			Hint: "parley retention --help"}
 	}
 	return func(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
-		p, object, err := preview(ctx, s, replica.PreviewErasure{
+		p, object, err := previewErasure(ctx, s, replica.PreviewErasure{
 			Kind: replica.PreviewRetention, Name: room, Seconds: seconds, DateMs: time.Now().UnixMilli(), Pins: true,
 		})
 		if err != nil {
@@ -110,7 +110,7 @@ func planRetention(words []string, given cluster.Consent) (cluster.Planner, erro
 }
 
 // looksLikeRetention reports whether word is intended as a retention period, even an invalid one.
-func isRetention(word string) bool {
+func looksLikeRetention(word string) bool {
 	return strings.EqualFold(word, "off") || strings.EqualFold(word, "cluster") ||
 		strings.IndexAny(word, "-+.0123456789") == 0
 }
@@ -118,7 +118,7 @@ func isRetention(word string) bool {
 // erasureRules fetches the cluster's retention and deletion settings, which any user can read.
 func erasureRules(ctx context.Context, s *cluster.Session) (replica.ErasedList, error) {
 	reply, err := s.Query(ctx, replica.ListErased{After: math.MaxInt64}, problem.Details{})
-	rules, err := listOf(reply.Erased, err)
+	rules, err := requireList(reply.Erased, err)
 	if err != nil {
 		return replica.ErasedList{}, err
 	}

@@ -26,20 +26,20 @@ import (
 
 // roomVerb implements a verb that acts on one room, such as "parley room join" and \join.
 type roomVerb struct {
-	op          chat.RoomOp // 0 for a read-only verb
-	arguments   string      // usage of the arguments after ROOM
-	least, most int         // number of arguments allowed after ROOM
-	state       string      // state in the JSON output
-	done        string      // template for problem.Details.Fill
+	op               chat.RoomOp // 0 for a read-only verb
+	arguments        string      // usage of the arguments after ROOM
+	minArgs, maxArgs int         // number of arguments allowed after ROOM
+	state            string      // state in the JSON output
+	successText      string      // template for problem.Details.Fill
 }
 
 // roomRow fills in a table entry with the handlers of a roomVerb.
 func roomRow(op chat.RoomOp, state, done string, row verb) verb {
-	v := roomVerb{op: op, state: state, done: done, least: len(row.arguments) - 1, most: len(row.arguments) - 1}
+	v := roomVerb{op: op, state: state, successText: done, minArgs: len(row.arguments) - 1, maxArgs: len(row.arguments) - 1}
 	_, v.arguments, _ = strings.Cut(row.use, " ROOM")
 	if slices.Contains(row.arguments, argText) {
-		v.least--
-		v.most = math.MaxInt - 1
+		v.minArgs--
+		v.maxArgs = math.MaxInt - 1
 	}
 	row.command = v.command
 	row.typed = v.typed
@@ -87,7 +87,7 @@ func typedRooms(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 func (v roomVerb) command(a *app.App) *cobra.Command {
 	var private bool
 	cmd := &cobra.Command{
-		Args: args(cobra.RangeArgs(1+v.least, 1+v.most)),
+		Args: args(cobra.RangeArgs(1+v.minArgs, 1+v.maxArgs)),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return v.run(cmd.Context(), a, format.Room(list[0]), list[1:], private)
 		},
@@ -95,7 +95,7 @@ func (v roomVerb) command(a *app.App) *cobra.Command {
 	if v.op == chat.CreateRoom {
 		cmd.Flags().BoolVar(&private, "private", false, "make the room visible only to invited members")
 	}
-	if v.most > v.least {
+	if v.maxArgs > v.minArgs {
 		cmd.Annotations = map[string]string{takesText: "ROOM"}
 	}
 	// Print this note after every invitation, so that it doesn't reveal a block.
@@ -130,7 +130,7 @@ func (v roomVerb) run(ctx context.Context, a *app.App, room string, words []stri
 func (v roomVerb) askFirst(
 	ctx context.Context, s *cluster.Session, room string, words []string,
 ) (meant cluster.Person, err error) {
-	name, question := v.grantsTo(words)
+	name, question := v.grantee(words)
 	if name != "" {
 		if meant, err = confirmPerson(ctx, s, name, question); err != nil {
 			return meant, err
@@ -153,14 +153,14 @@ func (v roomVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 	room := d.Conversation()
 	enters := v.op == chat.CreateRoom || v.op == chat.JoinRoom
 	switch {
-	case len(words) > 0 && (chat.IsRoom(words[0]) || enters || len(words) > v.most):
+	case len(words) > 0 && (chat.IsRoom(words[0]) || enters || len(words) > v.maxArgs):
 		room = format.Room(words[0])
 		words = words[1:]
 	case enters, v.op == chat.ArchiveRoom:
 		room = ""
 	}
 	switch {
-	case !chat.IsRoom(room) || len(words) < v.least || len(words) > v.most:
+	case !chat.IsRoom(room) || len(words) < v.minArgs || len(words) > v.maxArgs:
 		return d.Invalid(c.Line, `it is \`+c.Verb+" #ROOM"+v.arguments)
 	case v.op == chat.CreateRoom && !private && len(words) == 1 && strings.TrimLeft(words[0], "-") == "private":
 		return d.Invalid(c.Line, `\create `+safe.Text(room)+" --private makes a private room")
@@ -171,7 +171,7 @@ func (v roomVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 	if err != nil {
 		return d.Refuse(err)
 	}
-	switch name, question := v.grantsTo(words); {
+	switch name, question := v.grantee(words); {
 	case name != "":
 		return d.RunFor(name, question, v.warning(room, name), do)
 	case enters:
@@ -186,7 +186,7 @@ func (v roomVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 
 // grantee returns the account to which the arguments after ROOM grant access or permissions, and the question to ask if
 // that name was reused. The name is empty if the verb grants nothing.
-func (v roomVerb) grantsTo(words []string) (name, question string) {
+func (v roomVerb) grantee(words []string) (name, question string) {
 	switch {
 	case v.op == chat.InviteMember:
 		return strings.TrimPrefix(words[0], "@"), "Invite the new account?"
@@ -212,7 +212,7 @@ func (v roomVerb) job(room string, words []string, private bool) (func(meant clu
 		return func(cluster.Person) cluster.Job { return showTopic(room) }, nil
 	case v.op == chat.CreateRoom && c.Room.ID != 0:
 		return nil, problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: room}).Local()
-	case v.least == 0:
+	case v.minArgs == 0:
 		c.Topic = strings.Join(words, " ")
 		return change, checkTopic(c.Topic)
 	}
@@ -243,12 +243,12 @@ func checkTopic(topic string) error {
 func (v roomVerb) change(c chat.ChangeRoom, meant cluster.Person) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		d := problem.Details{Room: c.Room.Name, Name: c.User}
-		lost := lastReader(ctx, s, c)
+		lost := lastMemberWarning(ctx, s, c)
 		reply, namesake, err := decideChange(ctx, s, c, meant, d)
 		if err != nil {
 			return cluster.JobResult{}, explainRoomRefusal(ctx, s, c, err)
 		}
-		text := d.Fill(v.done)
+		text := d.Fill(v.successText)
 		out := render.RoomJSON{V: 1, T: "room", Conv: d.Room, ID: uint64(reply.Result.Conversation), State: v.state,
 			Pos:  uint64(reply.Pos.Index),
 			Name: c.User, Topic: c.Topic, Private: c.Private}
@@ -263,7 +263,7 @@ func (v roomVerb) change(c chat.ChangeRoom, meant cluster.Person) cluster.Job {
 		case c.Op == chat.CreateRoom:
 			text += " Everybody can read it."
 		}
-		warning, notes := warnOfNamesake(s, c.User, namesake)
+		warning, notes := reusedNameWarning(s, c.User, namesake)
 		result := cluster.Decided(reply, roomChangeJSON{out, warning}, text)
 		if !s.Settings.JSON {
 			result.Notes = slices.Concat(notes, lost, roomNotes(ctx, s, c, reply.Result.Conversation))
@@ -274,7 +274,7 @@ func (v roomVerb) change(c chat.ChangeRoom, meant cluster.Person) cluster.Job {
 
 type roomChangeJSON struct {
 	render.RoomJSON
-	namesakeJSON
+	reusedNameJSON
 }
 
 // decideChange submits a room change. Changes that grant access or ownership are checked for a reused name.
@@ -299,7 +299,7 @@ func explainRoomRefusal(ctx context.Context, s *cluster.Session, c chat.ChangeRo
 	switch p := problem.From(err); {
 	case p.Code == "E_NOT_ALLOWED" && (c.Op == chat.CreateRoom || c.Op == chat.InviteMember) && isGuest(ctx, s):
 		p.Text = "a guest cannot create rooms or add people to them"
-		p.Hint = askForMembership
+		p.Hint = guestPermissionHint
 	case p.Code == "E_NO_SUCH_ROOM" && c.Op == chat.JoinRoom && isGuest(ctx, s):
 		p.Text = "a guest cannot join rooms"
 		p.Hint = "ask a member of the room to add you"
@@ -410,7 +410,7 @@ func memberText(m chat.RoomMember, onScreen bool, unclaimed []string) string {
 		text += " (suspended)"
 	}
 	if slices.Contains(unclaimed, m.Name) {
-		text += " (" + notHereYet + ")"
+		text += " (" + unclaimedLabel + ")"
 	}
 	return text
 }

@@ -27,11 +27,11 @@ import (
 // configureVerb implements a verb that changes a room's names, archive state or history visibility, such as "parley
 // room rename" and \share.
 type configureVerb struct {
-	op       chat.ConfigureOp // 0 if the verb only describes the room
-	option   chat.RoomOption  // if non-zero, the verb sets this option instead
-	words    int              // number of arguments, including the room
-	inPrompt bool             // line mode defaults to the current room
-	usage    string           // usage text for line mode
+	op           chat.ConfigureOp // 0 if the verb only describes the room
+	option       chat.RoomOption  // if non-zero, the verb sets this option instead
+	argCount     int              // number of arguments, including the room
+	roomOptional bool             // line mode defaults to the current room
+	usage        string           // usage text for line mode
 }
 
 // configureRow fills in a table entry with the handlers of a configureVerb.
@@ -40,10 +40,10 @@ func configureRow(op chat.ConfigureOp, row verb) verb {
 }
 
 func (v configureVerb) complete(row verb) verb {
-	v.words = len(row.arguments)
-	v.inPrompt = row.section == linemode.InRoom
+	v.argCount = len(row.arguments)
+	v.roomOptional = row.section == linemode.InRoom
 	v.usage = row.line
-	if word, rest := linemode.CutWord(row.line); v.inPrompt {
+	if word, rest := linemode.CutWord(row.line); v.roomOptional {
 		v.usage = strings.TrimSpace(word + " #ROOM " + rest)
 	}
 	row.command = v.command
@@ -53,7 +53,7 @@ func (v configureVerb) complete(row verb) verb {
 
 func (v configureVerb) command(a *app.App) *cobra.Command {
 	return &cobra.Command{
-		Args: args(cobra.ExactArgs(v.words)),
+		Args: args(cobra.ExactArgs(v.argCount)),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			do, err := v.job(list)
 			if err != nil {
@@ -66,12 +66,12 @@ func (v configureVerb) command(a *app.App) *cobra.Command {
 
 func (v configureVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words := strings.Fields(c.Rest)
-	if v.inPrompt && len(words) < v.words && chat.IsRoom(d.Conversation()) {
+	if v.roomOptional && len(words) < v.argCount && chat.IsRoom(d.Conversation()) {
 		words = slices.Insert(words, 0, d.Conversation())
 	}
 	// Inside a room, naming another room requires a #. Otherwise "\rename dev ops" would rename #dev, and "\share all"
 	// would share #all.
-	if len(words) != v.words || (v.inPrompt && chat.IsRoom(d.Conversation()) && !chat.IsRoom(words[0])) {
+	if len(words) != v.argCount || (v.roomOptional && chat.IsRoom(d.Conversation()) && !chat.IsRoom(words[0])) {
 		return d.Invalid(c.Line, "it is "+v.usage)
 	}
 	do, err := v.job(words)
@@ -195,14 +195,14 @@ func configureRoom(c chat.ConfigureRoom) cluster.Job {
 		if err != nil {
 			return r, explainConfigureRefusal(ctx, s, c, room, err)
 		}
-		out, text := configured(c, room)
+		out, text := describeConfigured(c, room)
 		out.Pos = uint64(reply.Pos.Index)
 		return cluster.Decided(reply, out, safe.Text(text)), nil
 	}
 }
 
 // describeConfigured describes the result of c. room is the room's state before c.
-func configured(c chat.ConfigureRoom, room chat.Summary) (out roomConfiguredJSON, text string) {
+func describeConfigured(c chat.ConfigureRoom, room chat.Summary) (out roomConfiguredJSON, text string) {
 	out.RoomJSON = render.RoomJSON{V: 1, T: "room", Conv: room.Name, ID: uint64(room.ID)}
 	switch c.Op {
 	case chat.RenameRoom:
@@ -311,7 +311,7 @@ func explainConfigureRefusal(
 	case code != chat.NotAllowed:
 	case isGuest(ctx, s):
 		p.Text = "a guest cannot change " + room.Name + " in this way"
-		p.Hint = askForMembership
+		p.Hint = guestPermissionHint
 	case room.Name == chat.WarningRoom:
 		p.Text = "nobody can change " + room.Name + " in this way"
 		p.Hint = ""

@@ -35,7 +35,7 @@ func roomWithMember(
 
 func hidesHistory(room chat.Summary) bool { return room.Private && !room.SharedHistory }
 
-func guestReads(name string, room chat.Summary) string {
+func guestHistoryWarning(name string, room chat.Summary) string {
 	if hidesHistory(room) {
 		return safe.Text(fmt.Sprintf("%s is a guest, and as a member reads all that is said in %s from now on",
 			name, room.Name))
@@ -44,7 +44,7 @@ func guestReads(name string, room chat.Summary) string {
 }
 
 // lastMemberWarning returns a warning if c makes the only member of a private room leave it, and nil otherwise.
-func lastReader(ctx context.Context, s *cluster.Session, c chat.ChangeRoom) []string {
+func lastMemberWarning(ctx context.Context, s *cluster.Session, c chat.ChangeRoom) []string {
 	if c.Op != chat.LeaveRoom {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (v roomVerb) warning(name, user string) cluster.Planner {
 	in := chat.ParseWhere(name)
 	return func(ctx context.Context, s *cluster.Session) (p cluster.Plan, _ error) {
 		if v.op != chat.InviteMember {
-			return cluster.Plan{Warning: lastReader(ctx, s, chat.ChangeRoom{Op: v.op, Room: in}),
+			return cluster.Plan{Warning: lastMemberWarning(ctx, s, chat.ChangeRoom{Op: v.op, Room: in}),
 				Question: "Leave it?"}, nil
 		}
 		ctx, cancel := s.Briefly(ctx)
@@ -74,7 +74,7 @@ func (v roomVerb) warning(name, user string) cluster.Planner {
 			return p, nil
 		}
 		if room, member := roomWithMember(ctx, s, in, user); room.Member && member.UID == 0 {
-			p = cluster.Plan{Warning: []string{guestReads(user, room)}, Question: "Add the guest?"}
+			p = cluster.Plan{Warning: []string{guestHistoryWarning(user, room)}, Question: "Add the guest?"}
 		}
 		return p, nil
 	}
@@ -95,13 +95,13 @@ func roomNotes(ctx context.Context, s *cluster.Session, c chat.ChangeRoom, id ch
 				undo = "whoever manages the room can"
 			}
 			notes = append(notes, fmt.Sprintf("%s; %s undo that: %s",
-				guestReads(c.User, room), undo, s.Complete("parley room remove "+word+" "+c.User)))
+				guestHistoryWarning(c.User, room), undo, s.Complete("parley room remove "+word+" "+c.User)))
 		} else if hidesHistory(room) && room.Last > 1 {
 			notes = append(notes,
 				"new members do not see earlier messages, until an owner runs "+s.Complete("parley room share "+word))
 		}
 	case chat.ArchiveRoom:
-		hooks, _ := askHooks(ctx, s, in)
+		hooks, _ := queryHooks(ctx, s, in)
 		for _, h := range hooks {
 			notes = append(notes,
 				fmt.Sprintf("the webhook %s is refused from now on: give its sender a webhook of another room, or run %s",

@@ -18,7 +18,7 @@ import (
 )
 
 // defaultSearchLimit is the default number of search results.
-const usualHits = 20
+const defaultSearchLimit = 20
 
 func searchCommand(a *app.App) *cobra.Command {
 	var in, room string
@@ -67,7 +67,7 @@ The following features are enabled at a terminal. To use them in a pipe or with
 	}
 	cmd.Flags().StringVar(&in, "in", "", "search only in `CONV`: alice, '#ops' or ada,bob")
 	cmd.Flags().StringVar(&room, "room", "", "search only in room `NAME`")
-	cmd.Flags().IntVar(&limit, "limit", usualHits, "show at most `N` messages (0 for no limit)")
+	cmd.Flags().IntVar(&limit, "limit", defaultSearchLimit, "show at most `N` messages (0 for no limit)")
 	cmd.Flags().BoolVar(&forgives, forgivingFlag, false,
 		"match other word forms, and enable -word and extra filters (default at a terminal)")
 	return cmd
@@ -77,7 +77,7 @@ const forgivingFlag = "forgiving"
 
 // usesForgivingSearch reports whether the search will be in forgiving mode. It inspects the unparsed arguments, because
 // the result determines whether -draft is a flag or an excluded word.
-func willForgive(args []string, atTerminal bool) bool {
+func usesForgivingSearch(args []string, atTerminal bool) bool {
 	has := func(flag string) bool { return slices.Contains(args, "--"+flag) }
 	isTurnedOff := has(forgivingFlag+"=false") || has("json") || has("plain")
 	return has(forgivingFlag) || has(forgivingFlag+"=true") || (atTerminal && !isTurnedOff)
@@ -88,7 +88,7 @@ func typedSearch(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if len(words) == 0 {
 		return d.Invalid(c.Line, `\search WORDS, \search #ROOM WORDS or \search @NAME WORDS`)
 	}
-	r := &searchRequest{text: strings.Join(words, " "), in: in, limit: usualHits}
+	r := &searchRequest{text: strings.Join(words, " "), in: in, limit: defaultSearchLimit}
 	return d.RunAndOffer(r.job, r.hasStopped, continueSearch)
 }
 

@@ -62,11 +62,11 @@ func aliasesOf(people markup.Directory, words string) string {
 }
 
 // resolveFilterNames applies resolveDisplayName to each line of each filter.
-func withAccounts(people markup.Directory, filters ...*string) (err error) {
+func resolveFilterNames(people markup.Directory, filters ...*string) (err error) {
 	for _, filter := range filters {
 		names := strings.Split(*filter, "\n")
 		for i := range names {
-			if names[i], err = accountCalled(people, names[i]); err != nil {
+			if names[i], err = resolveDisplayName(people, names[i]); err != nil {
 				return err
 			}
 		}
@@ -77,7 +77,7 @@ func withAccounts(people markup.Directory, filters ...*string) (err error) {
 
 // resolveDisplayName returns the account whose display name is name or contains it as a word. Any other name is
 // returned unchanged, and an ambiguous name is an error.
-func accountCalled(people markup.Directory, name string) (string, error) {
+func resolveDisplayName(people markup.Directory, name string) (string, error) {
 	fits := people.Called(name)
 	switch {
 	case len(fits) == 0, slices.ContainsFunc(fits, func(p markup.Person) bool { return format.SameName(p.Name, name) }):

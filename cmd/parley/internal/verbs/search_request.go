@@ -32,10 +32,10 @@ type searchRequest struct {
 type searchMode int
 
 const (
-	byOutput searchMode = iota // forgivingIfSupported for humans, exact for scripts
+	autoSearchMode searchMode = iota // forgivingIfSupported for humans, exact for scripts
 	exact
 	forgiving
-	forgivingIfKnown // falls back to whole words on an older server
+	forgivingIfSupported // falls back to whole words on an older server
 )
 
 var (
@@ -44,13 +44,15 @@ var (
 )
 
 // hasExcludedWord reports whether a search contains a -word outside quotes. An older server would ignore the minus.
-func excludes(words string) bool {
+func hasExcludedWord(words string) bool {
 	return excludedWord.MatchString(quotedPart.ReplaceAllString(words, `""`))
 }
 
-func leavesOut(q replica.Search) bool { return q.NotFrom+q.NotIn != "" || excludes(q.Words) }
+func hasExclusions(q replica.Search) bool { return q.NotFrom+q.NotIn != "" || hasExcludedWord(q.Words) }
 
-func (r searchRequest) forgives() bool { return r.mode == forgiving || r.mode == forgivingIfKnown }
+func (r searchRequest) isForgiving() bool {
+	return r.mode == forgiving || r.mode == forgivingIfSupported
+}
 
 // searchResult holds a search's results and the last query sent.
 type searchResult struct {
@@ -63,11 +65,11 @@ type searchResult struct {
 }
 
 func (r searchRequest) run(ctx context.Context, s *cluster.Session) (searchResult, error) {
-	if r.mode == byOutput && s.Painter().People {
-		r.mode = forgivingIfKnown
+	if r.mode == autoSearchMode && s.Painter().People {
+		r.mode = forgivingIfSupported
 	}
 	var people markup.Directory
-	if r.forgives() {
+	if r.isForgiving() {
 		people, _ = s.Directory(ctx) // on error, only account names are recognised
 	}
 	q, err := r.query(ctx, s, people)
@@ -78,11 +80,11 @@ func (r searchRequest) run(ctx context.Context, s *cluster.Session) (searchResul
 	if q.Forgiving && q.From+q.NotFrom+q.NotIn != "" && problem.HasCode(err, string(replica.BadSearch)) {
 		// Display names are resolved only after the server rejects a name, because the directory omits deleted accounts
 		// and webhooks.
-		if err = withAccounts(people, &q.From, &q.NotFrom, &q.NotIn); err == nil {
+		if err = resolveFilterNames(people, &q.From, &q.NotFrom, &q.NotIn); err == nil {
 			found, err = collectHits(ctx, s, q, r.limit)
 		}
 	}
-	mayBeExact := r.mode == forgivingIfKnown && q.With|q.Without == 0 && !leavesOut(q)
+	mayBeExact := r.mode == forgivingIfSupported && q.With|q.Without == 0 && !hasExclusions(q)
 	if mayBeExact && problem.HasCode(err, string(replica.OlderServer)) {
 		s.Note("the server runs an older version, and finds only whole words")
 		q.Forgiving = false
@@ -97,7 +99,7 @@ func (r searchRequest) query(ctx context.Context, s *cluster.Session, people mar
 	}
 	parse := client.ParseSearch
 	text := r.text
-	if r.forgives() {
+	if r.isForgiving() {
 		parse = client.ParseForgivingSearch
 		text = withoutDisplayNames(people, text)
 	}
@@ -113,9 +115,9 @@ func (r searchRequest) query(ctx context.Context, s *cluster.Session, people mar
 	q.Before = r.before
 	q.Aliases = aliasesOf(people, q.Words)
 	// For compatibility, scripts exclude by prefix instead of by word form.
-	q.ExcludeForms = r.mode == forgivingIfKnown || (q.Forgiving && s.Painter().People)
+	q.ExcludeForms = r.mode == forgivingIfSupported || (q.Forgiving && s.Painter().People)
 	if q.In != "" && q.Forgiving && cluster.CheckConversation(q.In) != nil {
-		q.In, err = accountCalled(people, q.In)
+		q.In, err = resolveDisplayName(people, q.In)
 	}
 	if q.In == "" || err != nil {
 		return q, err
@@ -130,7 +132,7 @@ func badSearch(why error) error {
 // advice suggests how to broaden a search that had no results.
 func (r searchRequest) advice() string {
 	switch {
-	case excludes(r.text):
+	case hasExcludedWord(r.text):
 		return "a minus leaves out: to find a word that has one, put it in quotes"
 	case quotedPart.MatchString(r.text):
 		return "quotes keep words exact: try without them"

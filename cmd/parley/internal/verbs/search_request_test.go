@@ -14,7 +14,7 @@ func TestOnlyAMinusOutsideOfQuotesExcludes(t *testing.T) {
 		`invoice -draft`: true, `-"first draft"`: true, `"rm -rf" -draft`: true,
 		`"rm -rf"`: false, `“rm -rf”`: false, `"rm -rf`: false, `"Raft"-based`: false, `--force a -> b`: false,
 	} {
-		if got := excludes(words); got != want {
+		if got := hasExcludedWord(words); got != want {
 			t.Errorf("excludes(%q) = %v, want %v", words, got, want)
 		}
 	}

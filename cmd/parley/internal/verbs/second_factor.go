@@ -43,13 +43,13 @@ func listFactorsCommand(a *app.App) *cobra.Command {
 	}
 }
 
-func askFactors(ctx context.Context, s *cluster.Session) (*chat.FactorList, error) {
+func queryFactors(ctx context.Context, s *cluster.Session) (*chat.FactorList, error) {
 	reply, err := s.Query(ctx, replica.ListFactors{}, problem.Details{})
-	return listOf(reply.Factors, err)
+	return requireList(reply.Factors, err)
 }
 
 func listFactors(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-	l, err := askFactors(ctx, s)
+	l, err := queryFactors(ctx, s)
 	if err != nil || len(l.List) == 0 {
 		return cluster.JobResult{Notes: []string{s.Complete(
 			"this account has no second factor; parley factor add adds an authenticator app",
@@ -76,13 +76,13 @@ func listFactors(ctx context.Context, s *cluster.Session) (r cluster.JobResult, 
 }
 
 func addFactorCommand(a *app.App) *cobra.Command {
-	return provingCommand(a, 0, `Add an authenticator app, or replace your current app. The command prints a
+	return reauthCommand(a, 0, `Add an authenticator app, or replace your current app. The command prints a
 setup key, asks for the first code from the app, and then prints ten new
 recovery codes. After that, you need a code to sign in. To add a passkey, use the
-web app.`, addApp)
+web app.`, addAuthenticatorApp)
 }
 
-func addApp(ctx context.Context, s *cluster.Session, p *prover, _ []string) (r cluster.JobResult, _ error) {
+func addAuthenticatorApp(ctx context.Context, s *cluster.Session, p *reauthenticator, _ []string) (r cluster.JobResult, _ error) {
 	// Try without a factor first, so that any error other than BadProof is reported before the user scans a key.
 	if err := addFactor(ctx, s, p, cluster.Proof{}); !problem.HasCode(err, string(chat.BadProof)) {
 		return r, err
@@ -102,8 +102,8 @@ func addApp(ctx context.Context, s *cluster.Session, p *prover, _ []string) (r c
 	return r, nil
 }
 
-func addFactor(ctx context.Context, s *cluster.Session, p *prover, proof cluster.Proof) error {
-	return p.whenAsked(ctx, s, func() error {
+func addFactor(ctx context.Context, s *cluster.Session, p *reauthenticator, proof cluster.Proof) error {
+	return p.retryWithReauth(ctx, s, func() error {
 		_, err := s.AwaitWith(ctx, client.Request{Command: chat.AddFactor{}}, problem.Details{}, "", proof)
 		return err
 	})
@@ -118,11 +118,11 @@ func recoveryResult(s *cluster.Session, codes []string) (r cluster.JobResult) {
 }
 
 func renewRecoveryCommand(a *app.App) *cobra.Command {
-	return provingCommand(a, 0, "Generate ten new recovery codes. Your previous codes stop working.", renewRecovery)
+	return reauthCommand(a, 0, "Generate ten new recovery codes. Your previous codes stop working.", renewRecovery)
 }
 
-func renewRecovery(ctx context.Context, s *cluster.Session, p *prover, _ []string) (r cluster.JobResult, _ error) {
-	if l, err := askFactors(ctx, s); err != nil {
+func renewRecovery(ctx context.Context, s *cluster.Session, p *reauthenticator, _ []string) (r cluster.JobResult, _ error) {
+	if l, err := queryFactors(ctx, s); err != nil {
 		return r, err
 	} else if len(l.List) == 0 {
 		return r, &problem.Error{Exit: exit.Refused,
@@ -136,13 +136,13 @@ func renewRecovery(ctx context.Context, s *cluster.Session, p *prover, _ []strin
 }
 
 func removeFactorCommand(a *app.App) *cobra.Command {
-	return provingCommand(a, 1, `Remove your authenticator app or a passkey, using an ID from parley factor list.
+	return reauthCommand(a, 1, `Remove your authenticator app or a passkey, using an ID from parley factor list.
 Removing the last one also deletes your recovery codes, and you can then sign in
 with just your password.`, removeFactor)
 }
 
-func removeFactor(ctx context.Context, s *cluster.Session, p *prover, list []string) (r cluster.JobResult, _ error) {
-	l, err := askFactors(ctx, s)
+func removeFactor(ctx context.Context, s *cluster.Session, p *reauthenticator, list []string) (r cluster.JobResult, _ error) {
+	l, err := queryFactors(ctx, s)
 	if err != nil {
 		return r, err
 	}
@@ -151,7 +151,7 @@ func removeFactor(ctx context.Context, s *cluster.Session, p *prover, list []str
 	if !slices.ContainsFunc(l.List, func(f chat.Factor) bool { return f.ID == id }) {
 		return r, problem.Refusal(0, string(chat.NoSuchFactor), problem.Details{}).Local()
 	}
-	err = p.whenAsked(ctx, s, func() error {
+	err = p.retryWithReauth(ctx, s, func() error {
 		reply, err := s.Decide(ctx, chat.RemoveFactor{ID: id}, problem.Details{})
 		r = cluster.Decided(reply, s.AccountObject("factor removed", 0), "Removed.")
 		return err
@@ -165,21 +165,21 @@ func removeFactor(ctx context.Context, s *cluster.Session, p *prover, list []str
 }
 
 // reauthUserCommand is like reauthCommand, for an administrator's command on the account NAME.
-func provingUserCommand(a *app.App, long string, job func(p *prover, name string) cluster.Job) *cobra.Command {
-	return provingCommand(a, 1, long, func(
-		ctx context.Context, s *cluster.Session, p *prover, list []string,
+func reauthUserCommand(a *app.App, long string, job func(p *reauthenticator, name string) cluster.Job) *cobra.Command {
+	return reauthCommand(a, 1, long, func(
+		ctx context.Context, s *cluster.Session, p *reauthenticator, list []string,
 	) (cluster.JobResult, error) {
-		return aboutUser(list[0], func(name string) cluster.Job { return job(p, name) })(ctx, s)
+		return withUserName(list[0], func(name string) cluster.Job { return job(p, name) })(ctx, s)
 	})
 }
 
 // administer submits an administrator's command, reauthenticating if necessary. state and text describe the account
 // afterwards, in JSON and in human-readable output.
-func (p *prover) administer(
+func (p *reauthenticator) administer(
 	ctx context.Context, s *cluster.Session, cmd chat.Command, name, state, text string,
 ) (cluster.JobResult, error) {
 	var reply replica.Reply
-	err := p.whenAsked(ctx, s, func() (err error) {
+	err := p.retryWithReauth(ctx, s, func() (err error) {
 		reply, err = administer(ctx, s, cmd, problem.Details{Name: name})
 		return err
 	})
@@ -189,12 +189,12 @@ func (p *prover) administer(
 
 func resetFactorsCommand(a *app.App) *cobra.Command {
 	var hold holdOption
-	return hold.addTo(provingUserCommand(a, overview.ResetFactorsHelp, func(p *prover, name string) cluster.Job {
-		return hold.after(name, resetFactors(p, name))
+	return hold.addTo(reauthUserCommand(a, overview.ResetFactorsHelp, func(p *reauthenticator, name string) cluster.Job {
+		return hold.wrap(name, resetFactors(p, name))
 	}))
 }
 
-func resetFactors(p *prover, name string) cluster.Job {
+func resetFactors(p *reauthenticator, name string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		r, err := p.administer(ctx, s, chat.ResetFactors{Name: name}, name, "factors reset", overview.FactorsReset)
 		if problem.HasCode(err, string(chat.Yourself)) {
@@ -211,9 +211,9 @@ const unlinkHelp = `Unlink NAME from their SSO identity and sign them out everyw
 password or link another SSO identity, they need a link from
 parley user reset NAME.`
 
-func unlinkCommand(a *app.App) *cobra.Command { return provingUserCommand(a, unlinkHelp, unlink) }
+func unlinkCommand(a *app.App) *cobra.Command { return reauthUserCommand(a, unlinkHelp, unlink) }
 
-func unlink(p *prover, name string) cluster.Job {
+func unlink(p *reauthenticator, name string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		return p.administer(ctx, s, chat.Unlink{Name: name}, name, "unlinked", "is linked to no company account")
 	}

@@ -23,23 +23,23 @@ type lineSender struct {
 	input  <-chan inputLine // nil once reading has stopped
 	window int              // maximum number of lines in flight
 
-	waiting []*outLine // read but not yet sent, in order
-	flying  []*outLine // sent and awaiting a response, in order
+	waiting  []*outLine // read but not yet sent, in order
+	inFlight []*outLine // sent and awaiting a response, in order
 	// toRetry holds the lines rejected because the queue was full. They are resent once inFlight is empty.
-	returned []*outLine
-	again    <-chan time.Time
-	full     time.Time // zero if the queue is not full
+	toRetry        []*outLine
+	retryTimer     <-chan time.Time
+	queueFullSince time.Time // zero if the queue is not full
 
-	last    int // number of the last non-empty line
-	empty   int
-	sent    spans
-	unknown spans
-	failed  *problem.Error // first error, which stops the sender
-	at      int            // number of the line that caused failed
+	lastLine   int // number of the last non-empty line
+	emptyLines int
+	sent       lineRanges
+	unknown    lineRanges
+	failed     *problem.Error // first error, which stops the sender
+	failedLine int            // number of the line that caused failed
 }
 
 // maxLinesInFlight is the initial size of the send window.
-const mostLines = 32
+const maxLinesInFlight = 32
 
 // inputLine is a line of standard input, or the error that ended the input.
 type inputLine struct {
@@ -51,8 +51,8 @@ type inputLine struct {
 // outLine is a line to be sent.
 type outLine struct {
 	inputLine
-	before int // number of the previous non-empty line
-	done   chan client.Outcome
+	prevLine int // number of the previous non-empty line
+	done     chan client.Outcome
 }
 
 func sendLines(ctx context.Context, s *cluster.Session, o sending) (err error) {
@@ -63,10 +63,10 @@ func sendLines(ctx context.Context, s *cluster.Session, o sending) (err error) {
 	}
 	input := make(chan inputLine)
 	go readLines(ctx, s.Input(), input)
-	l := &lineSender{Session: s, sending: o, input: input, window: mostLines}
+	l := &lineSender{Session: s, sending: o, input: input, window: maxLinesInFlight}
 	err = l.run(ctx)
-	if l.empty > 0 {
-		s.Note("empty lines left out: %d", l.empty)
+	if l.emptyLines > 0 {
+		s.Note("empty lines left out: %d", l.emptyLines)
 	}
 	return err
 }
@@ -86,50 +86,50 @@ func readLines(ctx context.Context, in *textinput.Reader, lines chan<- inputLine
 }
 
 func (l *lineSender) run(ctx context.Context) error {
-	for l.input != nil || len(l.flying)+len(l.waiting)+len(l.returned) > 0 {
-		for len(l.returned) == 0 && len(l.waiting) > 0 && len(l.flying) < l.window {
+	for l.input != nil || len(l.inFlight)+len(l.waiting)+len(l.toRetry) > 0 {
+		for len(l.toRetry) == 0 && len(l.waiting) > 0 && len(l.inFlight) < l.window {
 			l.start()
 		}
 		input := l.input
 		answer := chan client.Outcome(nil)
-		if len(l.waiting)+len(l.returned) > 0 {
+		if len(l.waiting)+len(l.toRetry) > 0 {
 			input = nil
 		}
-		if len(l.flying) > 0 {
-			answer = l.flying[0].done
+		if len(l.inFlight) > 0 {
+			answer = l.inFlight[0].done
 		}
 		select {
 		case in := <-input:
-			l.take(in)
+			l.acceptLine(in)
 		case out := <-answer:
-			l.answered(out)
-		case <-l.again:
-			l.waiting = append(l.returned, l.waiting...)
-			l.returned = nil
+			l.handleOutcome(out)
+		case <-l.retryTimer:
+			l.waiting = append(l.toRetry, l.waiting...)
+			l.toRetry = nil
 		case <-ctx.Done():
-			l.Note("%s", l.story())
+			l.Note("%s", l.summary())
 			return l.Stopped(ctx)
 		}
 	}
-	return l.verdict()
+	return l.finalError()
 }
 
 // acceptLine validates a line of input and queues it for sending.
-func (l *lineSender) take(in inputLine) {
+func (l *lineSender) acceptLine(in inputLine) {
 	switch {
 	case in.err == io.EOF:
 		l.input = nil
 	case in.err != nil:
 		l.fail(in.number, &problem.Error{Exit: exit.NoInput, Text: "read standard input: " + problem.Cause(in.err)})
 	case in.text == "":
-		l.empty++
+		l.emptyLines++
 	default:
 		if err := textinput.CheckBody(in.text); err != nil {
 			l.fail(in.number, err)
 			return
 		}
-		l.waiting = append(l.waiting, &outLine{in, l.last, make(chan client.Outcome, 1)})
-		l.last = in.number
+		l.waiting = append(l.waiting, &outLine{in, l.lastLine, make(chan client.Outcome, 1)})
+		l.lastLine = in.number
 	}
 }
 
@@ -137,47 +137,47 @@ func (l *lineSender) take(in inputLine) {
 func (l *lineSender) start() {
 	next := l.waiting[0]
 	l.waiting = l.waiting[1:]
-	l.flying = append(l.flying, next)
+	l.inFlight = append(l.inFlight, next)
 	l.Link.Start(client.Request{Command: l.command(next.text), Timeout: l.Timeout, Patient: true,
 		Done: func(out client.Outcome) { next.done <- out }})
 }
 
 // mayWaitForQueue reports whether a line that was rejected by a full queue can be retried.
 func (l *lineSender) mayWaitForQueue() bool {
-	return l.failed == nil && (l.full.IsZero() || time.Since(l.full) < l.Timeout)
+	return l.failed == nil && (l.queueFullSince.IsZero() || time.Since(l.queueFullSince) < l.Timeout)
 }
 
 // handleOutcome processes the response to the oldest line in flight.
-func (l *lineSender) answered(out client.Outcome) {
-	first := l.flying[0]
-	l.flying = l.flying[1:]
+func (l *lineSender) handleOutcome(out client.Outcome) {
+	first := l.inFlight[0]
+	l.inFlight = l.inFlight[1:]
 	err := problem.OfOutcome(out, problem.Details{Name: l.to})
 	var p *problem.Error
 	var unknown *client.UnknownError
 	switch {
 	case err == nil:
 		l.sent.add(first)
-		l.full = time.Time{}
+		l.queueFullSince = time.Time{}
 		// An earlier line was rejected, and resending it now would reorder the messages.
-		if len(l.returned) > 0 {
-			l.fail(l.returned[0].number, problem.Refusal(0, "E_QUEUE_FULL", problem.Details{Name: l.to}))
+		if len(l.toRetry) > 0 {
+			l.fail(l.toRetry[0].number, problem.Refusal(0, "E_QUEUE_FULL", problem.Details{Name: l.to}))
 		}
 		l.Session.ShowSent(l.command(first.text), out.Reply)
 	case errors.As(err, &unknown):
 		l.unknown.add(first)
 		l.fail(first.number, err)
 	case errors.As(err, &p) && p.Code == "E_QUEUE_FULL" && l.mayWaitForQueue():
-		l.returned = append(l.returned, first)
-		if l.full.IsZero() {
-			l.full = time.Now()
+		l.toRetry = append(l.toRetry, first)
+		if l.queueFullSince.IsZero() {
+			l.queueFullSince = time.Now()
 		}
 	default:
 		l.fail(first.number, err)
 	}
-	if len(l.flying) == 0 && len(l.returned) > 0 {
+	if len(l.inFlight) == 0 && len(l.toRetry) > 0 {
 		// Send one line at a time, so that no line is accepted after an earlier one was rejected.
 		l.window = 1
-		l.again = time.After(min(l.Timeout/10, time.Second))
+		l.retryTimer = time.After(min(l.Timeout/10, time.Second))
 	}
 }
 
@@ -185,22 +185,22 @@ func (l *lineSender) answered(out client.Outcome) {
 func (l *lineSender) fail(line int, err error) {
 	l.input = nil
 	l.waiting = nil
-	l.returned = nil
+	l.toRetry = nil
 	if l.failed == nil {
 		l.failed = problem.From(err)
-		l.at = line
+		l.failedLine = line
 	}
 }
 
 // finalError returns an error that says at which line the sender stopped and what happened to the other lines, or nil
 // on success.
-func (l *lineSender) verdict() error {
+func (l *lineSender) finalError() error {
 	if l.failed == nil {
 		return nil
 	}
 	p := *l.failed
-	p.Line = l.at
-	p.Text = fmt.Sprintf("stopped at line %d: %s\n%s", l.at, p.Text, l.story())
+	p.Line = l.failedLine
+	p.Text = fmt.Sprintf("stopped at line %d: %s\n%s", l.failedLine, p.Text, l.summary())
 	if p.Code == "E_TOO_LARGE" {
 		p.Hint = "split it"
 	}
@@ -213,9 +213,9 @@ func (l *lineSender) verdict() error {
 }
 
 // summary describes which lines were sent and which have an unknown outcome.
-func (l *lineSender) story() string {
+func (l *lineSender) summary() string {
 	unknown := slices.Clone(l.unknown)
-	for _, o := range l.flying {
+	for _, o := range l.inFlight {
 		unknown.add(o)
 	}
 	text := "no line was sent"
@@ -229,17 +229,17 @@ func (l *lineSender) story() string {
 }
 
 // lineRanges is an ordered list of inclusive line number ranges. Empty lines don't break a range.
-type spans [][2]int
+type lineRanges [][2]int
 
-func (s *spans) add(l *outLine) {
-	if n := len(*s); n > 0 && (*s)[n-1][1] == l.before {
+func (s *lineRanges) add(l *outLine) {
+	if n := len(*s); n > 0 && (*s)[n-1][1] == l.prevLine {
 		(*s)[n-1][1] = l.number
 		return
 	}
 	*s = append(*s, [2]int{l.number, l.number})
 }
 
-func (s spans) String() string {
+func (s lineRanges) String() string {
 	text := ""
 	for i, span := range s {
 		switch {

@@ -12,7 +12,7 @@ import (
 
 // table lists every verb. The one-shot commands, line mode, and the help and completion of both are generated from it.
 // \help and Tab show the entries in this order, while "parley --help" sorts them by name.
-var table = slices.Concat(mainVerbs, peopleVerbs, choiceVerbs, laterVerbs, notifyVerbs, erasureVerbs,
+var table = slices.Concat(mainVerbs, peopleVerbs, preferenceVerbs, laterVerbs, notifyVerbs, erasureVerbs,
 	hookVerbs, botVerbs,
 	userGroupVerbs, emojiVerbs, emailVerbs)
 
@@ -61,7 +61,7 @@ var mainVerbs = []verb{
 		line: `\end ID|others`, help: "sign out one or all of your other devices", section: linemode.ForAccount,
 		typed: typedEndDevice},
 	{line: `\notify HOW`, help: "set new message alerts: off, bell or desktop", section: linemode.ForAccount,
-		words: choices["notify"], typed: (*linemode.Dialogue).Notify},
+		words: flagValues["notify"], typed: (*linemode.Dialogue).Notify},
 
 	{line: `@NAME,NAME [TEXT]`, help: "like @NAME, for a group DM", section: linemode.Anywhere},
 	{line: `#ROOM [TEXT]`, help: "like @NAME, for a room you belong to", section: linemode.Anywhere},

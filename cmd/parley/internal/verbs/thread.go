@@ -53,9 +53,9 @@ func typedThread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		first, text = linemode.CutWord(strings.TrimLeft(text, " "))
 		words = append(words, first)
 	}
-	switch m, _, ok := typedMessage(d, words, 0); {
+	switch m, _, ok := parseTypedMessage(d, words, 0); {
 	case m.name == "":
-		return d.Invalid(c.Line, whichConversation)
+		return d.Invalid(c.Line, noConversationHint)
 	case len(words) == 0 && d.Thread() != 0 && placement == chat.InThread:
 		return d.LeaveThread()
 	case len(words) == 0:
@@ -66,7 +66,7 @@ func typedThread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		return d.Refuse(textinput.CheckBody(text))
 	case m.seq == cluster.LastMessage && m.root == 0 && d.Unanswered():
 		// This matters only outside a thread. Inside one, any "last" message resolves to the same thread.
-		return d.Refuse(errStillOnItsWay)
+		return d.Refuse(errLastMessagePending)
 	default:
 		return d.OpenThread(m.name, text, placement, func(ctx context.Context, s *cluster.Session) (uint64, error) {
 			_, seq, err := m.find(ctx, s)
@@ -84,7 +84,7 @@ func typedFollow(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if strings.TrimSpace(c.Rest) == "" && d.Thread() != 0 {
 		return d.Run(setFollowing(messageRef{name: d.Conversation(), seq: d.Thread()}, stop))
 	}
-	return typedAbout(d, c, "", func(m messageRef, _ []string) cluster.Job { return setFollowing(m, stop) })
+	return runOnMessage(d, c, "", func(m messageRef, _ []string) cluster.Job { return setFollowing(m, stop) })
 }
 
 func setFollowing(m messageRef, stop bool) cluster.Job {
@@ -201,20 +201,20 @@ To read a thread, run parley history CONV --thread NUMBER. To mark it as read,
 run parley mark read CONV --thread NUMBER.`,
 	}
 	all := cmd.Flags().Bool("all", false, "include threads with no unread replies")
-	return withLimit(usualThreads, cmd, func(cmd *cobra.Command, _ []string, limit int) error {
+	return withLimit(defaultThreadLimit, cmd, func(cmd *cobra.Command, _ []string, limit int) error {
 		return runSingle(cmd.Context(), a, listThreads(*all, limit))
 	})
 }
 
 // defaultThreadLimit is the default number of threads listed.
-const usualThreads = 50
+const defaultThreadLimit = 50
 
 func typedThreads(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	word := strings.TrimSpace(c.Rest)
 	if word != "" && word != "all" {
 		return d.Invalid(c.Line, `\threads lists the threads with news, \threads all each one that you follow`)
 	}
-	return d.Run(listThreads(word == "all", usualThreads))
+	return d.Run(listThreads(word == "all", defaultThreadLimit))
 }
 
 func listThreads(all bool, limit int) cluster.Job {

@@ -16,9 +16,9 @@ import (
 )
 
 // tuiVerbs is LineMode. It is assigned in init to avoid an initialisation cycle through the command table.
-var screenVerbs func() linemode.Verbs
+var tuiVerbs func() linemode.Verbs
 
-func init() { screenVerbs = LineMode }
+func init() { tuiVerbs = LineMode }
 
 func tuiCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
@@ -42,7 +42,7 @@ To customise shortcuts, add lines such as "go-to = alt+k" to
 			if err != nil {
 				return err
 			}
-			return tui.Run(cmd.Context(), s, first, verbsThatAsk(screenVerbs()), screenJobs())
+			return tui.Run(cmd.Context(), s, first, withConfirmations(tuiVerbs()), tuiJobs())
 		},
 	}
 }
@@ -76,17 +76,17 @@ func openOrLogIn(ctx context.Context, a *app.App) (*cluster.Session, error) {
 	return cluster.Open(a)
 }
 
-func screenJobs() tui.Jobs {
+func tuiJobs() tui.Jobs {
 	return tui.Jobs{
 		Zone: localZone,
 		Revise: func(in string, seq uint64, body string) cluster.Job {
-			return revise(messageRef{name: in, seq: seq}, body)
+			return editOrDelete(messageRef{name: in, seq: seq}, body)
 		},
 		React: func(in string, seq uint64, emoji string, remove bool) cluster.Job {
 			return react(messageRef{name: in, seq: seq}, emoji, remove)
 		},
 		Search: func(ctx context.Context, s *cluster.Session, text string, before uint64, limit int) (tui.Found, error) {
-			request := searchRequest{text: text, limit: limit, mode: forgivingIfKnown, partial: true, before: before}
+			request := searchRequest{text: text, limit: limit, mode: forgivingIfSupported, partial: true, before: before}
 			found, err := request.run(ctx, s)
 			return tui.Found{Hits: found.hits, Query: found.query, Advice: request.advice(),
 				StoppedAt: found.stoppedAt, Building: found.building}, err

@@ -74,7 +74,7 @@ func markCommand(mark func(string, uint64) cluster.Job) func(*app.App) *cobra.Co
 				if err := cmp.Or(cluster.CheckConversation(name), err); err != nil {
 					return err
 				}
-				return runSingle(cmd.Context(), a, ifAddress(name, mark(name, seq)))
+				return runSingle(cmd.Context(), a, withValidAddress(name, mark(name, seq)))
 			},
 		}
 	}
@@ -179,7 +179,7 @@ func unreadFor(s *cluster.Session, c chat.Summary) uint64 {
 // the command to suggest for listing unread threads.
 func countUnread(name, threads string, seen attention.Replies) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		list, signs, err := listWaiting(ctx, s, name, seen)
+		list, signs, err := listWithBadges(ctx, s, name, seen)
 		if err != nil {
 			return r, err
 		}
@@ -230,7 +230,7 @@ func countsText(sign attention.Sign) string {
 
 // listWithBadges is like listNamedOrAll, but also returns each conversation's unread badge. Scripts get the servers'
 // unadjusted counts.
-func listWaiting(
+func listWithBadges(
 	ctx context.Context, s *cluster.Session, name string, seen attention.Replies,
 ) ([]chat.Summary, []attention.Sign, error) {
 	list, err := listNamedOrAll(ctx, s, name)
@@ -249,7 +249,7 @@ func listWaiting(
 }
 
 // conversationFilter returns the ID of the named conversation in list, or 0 (all conversations) if name is empty.
-func onlyOf(name string, list []chat.Summary) chat.ConversationID {
+func conversationFilter(name string, list []chat.Summary) chat.ConversationID {
 	if name == "" {
 		return 0
 	}
@@ -258,14 +258,14 @@ func onlyOf(name string, list []chat.Summary) chat.ConversationID {
 
 // showUnread prints the messages after the read marks. A mark moves only after its messages have been printed.
 func showUnread(ctx context.Context, s *cluster.Session, name string) error {
-	list, signs, err := listWaiting(ctx, s, name, nil)
+	list, signs, err := listWithBadges(ctx, s, name, nil)
 	if err != nil {
 		return err
 	}
 	people := s.Painter().People
 	var roots []event.Event
 	if people {
-		if roots, err = s.ThreadsWithNews(ctx, onlyOf(name, list)); err != nil {
+		if roots, err = s.ThreadsWithNews(ctx, conversationFilter(name, list)); err != nil {
 			return err
 		}
 	}

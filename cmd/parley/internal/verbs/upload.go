@@ -53,15 +53,15 @@ func showStep(ctx context.Context, doing, name string, size int64) (end func()) 
 }
 
 // progressWriter adds the number of bytes written to the progress line.
-type counter struct{ line *progress.Line }
+type progressWriter struct{ line *progress.Line }
 
-func (c counter) Write(b []byte) (int, error) {
+func (c progressWriter) Write(b []byte) (int, error) {
 	c.line.Add(int64(len(b)))
 	return len(b), nil
 }
 
 // outgoingFile is a local file to be uploaded.
-type outgoing struct {
+type outgoingFile struct {
 	path string // "-" for standard input
 	name string
 	*localfile.Source
@@ -71,7 +71,7 @@ type outgoing struct {
 
 // outgoingFiles validates the paths and determines the attachment names. name applies to standard input, or to the only
 // file.
-func outgoingFiles(paths []string, name string, removeLocation bool) (list []outgoing, _ error) {
+func outgoingFiles(paths []string, name string, removeLocation bool) (list []outgoingFile, _ error) {
 	stdin := slices.Index(paths, "-")
 	switch {
 	case len(paths) > chat.MaxFiles:
@@ -84,7 +84,7 @@ func outgoingFiles(paths []string, name string, removeLocation bool) (list []out
 		return nil, problem.Usage("--name names standard input, or the only --file")
 	}
 	for i, path := range paths {
-		f := outgoing{path: path, name: filepath.Base(path), removeLocation: removeLocation}
+		f := outgoingFile{path: path, name: filepath.Base(path), removeLocation: removeLocation}
 		if i == stdin || len(paths) == 1 {
 			f.name = cmp.Or(name, f.name)
 		}
@@ -95,8 +95,8 @@ func outgoingFiles(paths []string, name string, removeLocation bool) (list []out
 }
 
 // openFiles opens all files, spooling at most limit+1 bytes of each stream. Call closeFiles even if it fails.
-func openFiles(ctx context.Context, s *cluster.Session, list []outgoing, limit int64) (err error) {
-	spool := localfile.Spool{Dir: s.Profile.Path(""), Limit: limit, Progress: counter{progress.From(ctx)}}
+func openFiles(ctx context.Context, s *cluster.Session, list []outgoingFile, limit int64) (err error) {
+	spool := localfile.Spool{Dir: s.Profile.Path(""), Limit: limit, Progress: progressWriter{progress.From(ctx)}}
 	for i := range list {
 		f := &list[i]
 		switch {
@@ -111,13 +111,13 @@ func openFiles(ctx context.Context, s *cluster.Session, list []outgoing, limit i
 			f.Source, err = spool.Open(ctx, f.path)
 		}
 		if err != nil {
-			return f.unreadable(err)
+			return f.readError(err)
 		}
 	}
 	return nil
 }
 
-func closeFiles(list []outgoing) {
+func closeFiles(list []outgoingFile) {
 	for _, f := range list {
 		if f.Source != nil {
 			_ = f.Close() // read-only, so the error doesn't matter
@@ -126,7 +126,7 @@ func closeFiles(list []outgoing) {
 }
 
 // readError converts an error from reading the file into a user-facing error.
-func (f outgoing) unreadable(err error) error {
+func (f outgoingFile) readError(err error) error {
 	what := fmt.Sprintf("%q", f.path)
 	if f.path == "-" {
 		what = "standard input"
@@ -148,7 +148,7 @@ func (f outgoing) unreadable(err error) error {
 }
 
 // openToUpload opens the files, and fails if any is empty or exceeds the cluster's size limit.
-func openToUpload(ctx context.Context, s *cluster.Session, list []outgoing) error {
+func openToUpload(ctx context.Context, s *cluster.Session, list []outgoingFile) error {
 	limit, err := s.Link.LargestFile(ctx)
 	if err != nil {
 		return problem.OfTransfer(err, list[0].name)
@@ -184,7 +184,7 @@ func checkRecipient(ctx context.Context, s *cluster.Session, to string) error {
 // uploadFiles uploads all files, or discards the uploads if one fails. keys holds an idempotency key per file, and may
 // be nil.
 func uploadFiles(
-	ctx context.Context, s *cluster.Session, list []outgoing, keys []uint64,
+	ctx context.Context, s *cluster.Session, list []outgoingFile, keys []uint64,
 ) (files []event.File, _ error) {
 	for i, f := range list {
 		u := client.Upload{Name: f.name, Size: f.Size(), Content: f, Progress: progress.From(ctx).Set}
@@ -195,7 +195,7 @@ func uploadFiles(
 		stored, err := s.Link.Upload(ctx, u)
 		end()
 		if errors.As(err, new(*fs.PathError)) || errors.Is(err, localfile.ErrChanged) {
-			err = f.unreadable(err)
+			err = f.readError(err)
 		}
 		if err != nil {
 			err = problem.OfTransfer(err, f.name)
@@ -208,7 +208,7 @@ func uploadFiles(
 }
 
 // prepareUpload validates a message and opens its files before they are uploaded.
-func prepare(ctx context.Context, s *cluster.Session, to, text string, list []outgoing) error {
+func prepareUpload(ctx context.Context, s *cluster.Session, to, text string, list []outgoingFile) error {
 	if err := textinput.CheckBody(text); err != nil && text != "" {
 		return err
 	}
@@ -222,11 +222,11 @@ func prepare(ctx context.Context, s *cluster.Session, to, text string, list []ou
 }
 
 // checkLocations removes location metadata from photos and videos if requested, and otherwise warns about it.
-func checkLocations(s *cluster.Session, list []outgoing) error {
+func checkLocations(s *cluster.Session, list []outgoingFile) error {
 	for _, f := range list {
 		switch without, found, err := geotag.Remove(f.SectionReader); {
 		case err != nil:
-			return f.unreadable(err)
+			return f.readError(err)
 		case found && f.removeLocation:
 			f.Source.SectionReader = without
 			s.Note("%q is sent without the location at which it was taken", f.name)
@@ -238,12 +238,12 @@ func checkLocations(s *cluster.Session, list []outgoing) error {
 }
 
 // sendFiles implements "parley send --file".
-func sendFiles(ctx context.Context, s *cluster.Session, o sending, text string, list []outgoing) (err error) {
+func sendFiles(ctx context.Context, s *cluster.Session, o sending, text string, list []outgoingFile) (err error) {
 	defer closeFiles(list)
 	if o.id != "" {
 		return sendFilesOnce(ctx, s, o, text, list)
 	}
-	if err := prepare(ctx, s, o.to, text, list); err != nil {
+	if err := prepareUpload(ctx, s, o.to, text, list); err != nil {
 		return err
 	}
 	if o.files, err = uploadFiles(ctx, s, list, nil); err != nil {
@@ -256,7 +256,7 @@ func sendFiles(ctx context.Context, s *cluster.Session, o sending, text string, 
 
 // sendFilesOnce is sendFiles with an idempotency key. It saves the upload record before the uploads, so that a run
 // after a crash gets the same file IDs, and again before the message, so that a later run can retry the same message.
-func sendFilesOnce(ctx context.Context, s *cluster.Session, o sending, text string, list []outgoing) error {
+func sendFilesOnce(ctx context.Context, s *cluster.Session, o sending, text string, list []outgoingFile) error {
 	record, err := s.Profile.OpenUploadRecord(ctx, o.id)
 	if err != nil {
 		return err
@@ -267,7 +267,7 @@ func sendFilesOnce(ctx context.Context, s *cluster.Session, o sending, text stri
 		return err
 	}
 	if taken {
-		err = repeatMessage(ctx, s, o, text, list, record)
+		err = retryKeyedMessage(ctx, s, o, text, list, record)
 	} else {
 		err = uploadAndSend(ctx, s, o, text, list, record)
 	}
@@ -280,8 +280,8 @@ func sendFilesOnce(ctx context.Context, s *cluster.Session, o sending, text stri
 }
 
 // retryKeyedMessage resubmits the message of an earlier run if the files are unchanged. It uploads nothing.
-func repeatMessage(
-	ctx context.Context, s *cluster.Session, o sending, text string, list []outgoing, record *profile.UploadRecord,
+func retryKeyedMessage(
+	ctx context.Context, s *cluster.Session, o sending, text string, list []outgoingFile, record *profile.UploadRecord,
 ) error {
 	if len(record.Files) != len(list) {
 		return keyUsed(o.id)
@@ -305,9 +305,9 @@ func repeatMessage(
 }
 
 func uploadAndSend(
-	ctx context.Context, s *cluster.Session, o sending, text string, list []outgoing, record *profile.UploadRecord,
+	ctx context.Context, s *cluster.Session, o sending, text string, list []outgoingFile, record *profile.UploadRecord,
 ) error {
-	if err := prepare(ctx, s, o.to, text, list); err != nil {
+	if err := prepareUpload(ctx, s, o.to, text, list); err != nil {
 		return err
 	}
 	files, err := describeFiles(ctx, list)
@@ -329,7 +329,7 @@ func uploadAndSend(
 	}
 	for i := range files {
 		if !sameFile(files[i], o.files[i]) {
-			err = list[i].unreadable(localfile.ErrChanged)
+			err = list[i].readError(localfile.ErrChanged)
 			s.DropFiles(ctx, o.files, err)
 			return err
 		}
@@ -351,13 +351,13 @@ func saveRecord(record *profile.UploadRecord) error {
 }
 
 // describeFiles returns the name, size and hash of each file.
-func describeFiles(ctx context.Context, list []outgoing) (files []event.File, _ error) {
+func describeFiles(ctx context.Context, list []outgoingFile) (files []event.File, _ error) {
 	for _, f := range list {
 		end := showStep(ctx, "reading", f.name, f.Size())
-		sum, err := f.Sum(ctx, counter{progress.From(ctx)})
+		sum, err := f.Sum(ctx, progressWriter{progress.From(ctx)})
 		end()
 		if err != nil {
-			return nil, f.unreadable(err)
+			return nil, f.readError(err)
 		}
 		files = append(files, event.File{Name: f.name, Size: f.Size(), SHA256: hex.EncodeToString(sum[:])})
 	}
@@ -373,7 +373,7 @@ func typedUpload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	to := d.Conversation()
 	switch {
 	case to == "":
-		return d.Invalid(c.Line, whichConversation)
+		return d.Invalid(c.Line, noConversationHint)
 	case len(paths) == 0 || !whole || slices.Contains(paths, "-"):
 		return d.Invalid(c.Line, `it is \upload FILE… [-- TEXT]; put a path with spaces in quotes`)
 	}
@@ -388,16 +388,16 @@ func typedUpload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 
 // uploadTyped uploads the files named in a line-mode command.
 func uploadTyped(
-	ctx context.Context, s *cluster.Session, verb, to, text string, list []outgoing,
+	ctx context.Context, s *cluster.Session, verb, to, text string, list []outgoingFile,
 ) ([]event.File, error) {
-	if err := atTerminalOnly(s, verb); err != nil {
+	if err := requireTerminal(s, verb); err != nil {
 		return nil, err
 	}
 	defer closeFiles(list)
 	for i := range list {
 		list[i].path = linemode.ExpandHome(list[i].path, s.Getenv)
 	}
-	err := prepare(ctx, s, to, text, list)
+	err := prepareUpload(ctx, s, to, text, list)
 	if p, ok := err.(*problem.Error); ok && p.Exit == exit.NoInput && p.Hint == "" && len(list) > 1 {
 		p.Hint = "a text goes behind --, as in " + verb + " a.png -- look at this"
 	}
@@ -409,7 +409,7 @@ func uploadTyped(
 
 // requireTerminal rejects a verb that reads or writes local files unless standard input is a terminal, because a script
 // may pipe in untrusted lines.
-func atTerminalOnly(s *cluster.Session, verb string) error {
+func requireTerminal(s *cluster.Session, verb string) error {
 	if s.StdinIsTerminal() {
 		return nil
 	}
@@ -425,7 +425,7 @@ func setPhoto(
 		reply, err = s.Decide(ctx, chat.SetPhoto{}, problem.Details{})
 		return reply, none, err
 	}
-	list := []outgoing{{path: path, name: chat.FileName(filepath.Base(path))}}
+	list := []outgoingFile{{path: path, name: chat.FileName(filepath.Base(path))}}
 	if path == "-" {
 		list[0].name = "photo"
 	}
@@ -433,11 +433,11 @@ func setPhoto(
 	if err := openToUpload(ctx, s, list); err != nil {
 		return reply, none, err
 	}
-	drawn, err := drawPhoto(list[0])
+	drawn, err := reencodePhoto(list[0])
 	if err != nil {
 		return reply, none, err
 	}
-	stored, err := uploadFiles(ctx, s, []outgoing{drawn}, nil)
+	stored, err := uploadFiles(ctx, s, []outgoingFile{drawn}, nil)
 	if err != nil {
 		return reply, none, err
 	}
@@ -448,10 +448,10 @@ func setPhoto(
 
 // reencodePhoto re-encodes an image without its metadata or file name, because every user can download a profile photo.
 // The result doesn't need to be closed.
-func drawPhoto(f outgoing) (outgoing, error) {
+func reencodePhoto(f outgoingFile) (outgoingFile, error) {
 	picture, err := io.ReadAll(f)
 	if err != nil {
-		return f, f.unreadable(err)
+		return f, f.readError(err)
 	}
 	drawn, name, err := photo.Draw(picture)
 	if err != nil {
@@ -461,5 +461,5 @@ func drawPhoto(f outgoing) (outgoing, error) {
 		return f, p
 	}
 	content := io.NewSectionReader(bytes.NewReader(drawn), 0, int64(len(drawn)))
-	return outgoing{path: f.path, name: name, Source: &localfile.Source{SectionReader: content}}, nil
+	return outgoingFile{path: f.path, name: name, Source: &localfile.Source{SectionReader: content}}, nil
 }

@@ -145,10 +145,10 @@ func promote(ctx context.Context, s *cluster.Session, name string) error {
 	if err != nil {
 		return err
 	}
-	warning, notes := warnOfNamesake(s, name, namesake)
+	warning, notes := reusedNameWarning(s, name, namesake)
 	s.ShowDone(struct {
 		render.AccountJSON
-		namesakeJSON
+		reusedNameJSON
 	}{render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID), State: "role set",
 		Role: "admin"}, warning}, name+" has the role admin.")
 	noteAll(s, notes)

@@ -62,47 +62,47 @@ var userGroupVerbs = []verb{
 
 // userGroupAction describes a subcommand of "parley usergroup".
 type userGroupAction struct {
-	op          chat.UserGroupOp // 0 for a read-only subcommand
-	state       string           // state in the JSON output
-	least, most int              // argument counts, including the group name
-	flags       []string
+	op               chat.UserGroupOp // 0 for a read-only subcommand
+	state            string           // state in the JSON output
+	minArgs, maxArgs int              // argument counts, including the group name
+	flags            []string
 
 	Long string // as in cobra.Command
 }
 
 // unlimitedArgs is the maxArgs of a subcommand that takes a list of users or free text.
-const anyNumber = 1 << 20
+const unlimitedArgs = 1 << 20
 
 const whoChangesMembers = "You must be an administrator or one of the group's managers."
 
 var userGroupActions = map[string]userGroupAction{
 	"list": {Long: `List each user group's name, size, members and description. Guests see only the
 members who are already visible to them.`},
-	"show": {least: 1, most: 1},
-	"create": {op: chat.CreateUserGroup, state: "created", least: 1, most: anyNumber, flags: []string{"description"},
+	"show": {minArgs: 1, maxArgs: 1},
+	"create": {op: chat.CreateUserGroup, state: "created", minArgs: 1, maxArgs: unlimitedArgs, flags: []string{"description"},
 		Long: `Create a user group. Writing @NAME in a message mentions the group members who
 are in that conversation. A group cannot have the same name as an account, or be
 called here, channel or everyone. Only administrators can create groups.`},
-	"add": {op: chat.AddToUserGroup, state: "added", least: 2, most: anyNumber,
+	"add": {op: chat.AddToUserGroup, state: "added", minArgs: 2, maxArgs: unlimitedArgs,
 		Long: `Add people to a user group. Existing members are ignored.
 ` + whoChangesMembers},
-	"remove": {op: chat.RemoveFromUserGroup, state: "removed", least: 2, most: anyNumber,
+	"remove": {op: chat.RemoveFromUserGroup, state: "removed", minArgs: 2, maxArgs: unlimitedArgs,
 		Long: `Remove people from a user group. Users who are not in the group are ignored.
 ` + whoChangesMembers},
-	"set": {op: chat.SetUserGroupMembers, state: "members set", least: 1, most: anyNumber, flags: []string{"nobody"},
+	"set": {op: chat.SetUserGroupMembers, state: "members set", minArgs: 1, maxArgs: unlimitedArgs, flags: []string{"nobody"},
 		Long: `Replace all members of a user group atomically, so that a mention reaches either
 the old members or the new members. If any name is invalid, nothing changes.
 ` + whoChangesMembers},
-	"managers": {op: chat.SetUserGroupManagers, state: "managers set", least: 1, most: anyNumber,
+	"managers": {op: chat.SetUserGroupManagers, state: "managers set", minArgs: 1, maxArgs: unlimitedArgs,
 		flags: []string{"nobody", "members"},
 		Long: `Choose who can change a user group's members, in addition to administrators.
 This replaces the current list of managers. Bots can be managers. Only
 administrators can use this command.`},
-	"rename": {op: chat.RenameUserGroup, state: "renamed", least: 2, most: 2,
+	"rename": {op: chat.RenameUserGroup, state: "renamed", minArgs: 2, maxArgs: 2,
 		Long: `Rename a user group. The old name no longer mentions anyone and can be reused.
 Existing messages are unchanged. Only administrators can rename groups.`},
-	"describe": {op: chat.DescribeUserGroup, state: "described", least: 2, most: anyNumber},
-	"delete": {op: chat.DeleteUserGroup, state: "deleted", least: 1, most: 1, flags: []string{"yes"},
+	"describe": {op: chat.DescribeUserGroup, state: "described", minArgs: 2, maxArgs: unlimitedArgs},
+	"delete": {op: chat.DeleteUserGroup, state: "deleted", minArgs: 1, maxArgs: 1, flags: []string{"yes"},
 		Long: `Delete a user group and release its name. Existing mentions are kept. You are
 asked to confirm at a terminal, but not in a script. Only administrators can
 delete groups.`},
@@ -123,7 +123,7 @@ func userGroupCommand(name string) func(*app.App) *cobra.Command {
 		action := userGroupActions[name]
 		call := userGroupCall{action: name}
 		cmd := &cobra.Command{
-			Args: args(cobra.RangeArgs(action.least, action.most)),
+			Args: args(cobra.RangeArgs(action.minArgs, action.maxArgs)),
 			Long: action.Long,
 			RunE: func(cmd *cobra.Command, list []string) error {
 				call.words = list
@@ -192,7 +192,7 @@ func parseUserGroupCall(line string) (call userGroupCall, ok bool) {
 	if action.op == chat.DescribeUserGroup && len(call.words) > 1 {
 		call.words = []string{call.words[0], unquoted(strings.Join(call.words[1:], " "))}
 	}
-	return call, action.least <= len(call.words) && len(call.words) <= action.most
+	return call, action.minArgs <= len(call.words) && len(call.words) <= action.maxArgs
 }
 
 // unquoted removes the surrounding quotes that a shell would have required.
@@ -336,7 +336,7 @@ func listUserGroups(ctx context.Context, s *cluster.Session) (r cluster.JobResul
 func findUserGroup(ctx context.Context, s *cluster.Session, name string) (chat.UserGroup, error) {
 	d := problem.Details{UserGroup: name}
 	reply, err := s.Query(ctx, replica.ListUserGroups{Only: name}, d)
-	found, err := listOf(reply.UserGroups, err)
+	found, err := requireList(reply.UserGroups, err)
 	switch {
 	case err != nil:
 		return chat.UserGroup{}, err
@@ -362,7 +362,7 @@ func showUserGroup(name string) cluster.Job {
 		lines := []string{
 			strings.TrimSpace("@" + g.Name + "  " + g.Description),
 			strings.TrimSuffix(format.Count(len(members), "member")+": "+strings.Join(members, ", "), ": "),
-			"who may change them: " + whoManages(render.UserGroupNames(g.Managers), g.MembersManage),
+			"who may change them: " + describeManagers(render.UserGroupNames(g.Managers), g.MembersManage),
 		}
 		for i := range lines {
 			lines[i] = safe.Text(lines[i])
@@ -372,7 +372,7 @@ func showUserGroup(name string) cluster.Job {
 	}
 }
 
-func whoManages(managers []string, members bool) string {
+func describeManagers(managers []string, members bool) string {
 	all := append([]string{"administrators"}, managers...)
 	if members {
 		all = append(all, "its members")
@@ -398,12 +398,12 @@ func changeUserGroup(cmd chat.ChangeUserGroup, state string) cluster.Job {
 		reply, err := s.Decide(ctx, cmd, render.DetailsOf(cmd))
 		done := userGroupChangeJSON{V: 1, T: "usergroup_change", State: state, ID: chat.UserGroupID(reply.Result.Seq),
 			Name: reply.Result.Label, Pos: uint64(reply.Pos.Index)}
-		return cluster.Decided(reply, done, safe.Text(userGroupNews(cmd, "@"+done.Name))), err
+		return cluster.Decided(reply, done, safe.Text(describeUserGroupChange(cmd, "@"+done.Name))), err
 	}
 }
 
 // describeUserGroupChange describes the state after a change, in words that are also true if nothing changed.
-func userGroupNews(cmd chat.ChangeUserGroup, name string) string {
+func describeUserGroupChange(cmd chat.ChangeUserGroup, name string) string {
 	people := strings.FieldsFunc(cmd.People, func(r rune) bool { return r == ',' })
 	names := cmp.Or(render.SomeNames(people, len(people)), "nobody")
 	switch cmd.Op {
@@ -416,7 +416,7 @@ func userGroupNews(cmd chat.ChangeUserGroup, name string) string {
 	case chat.DeleteUserGroup:
 		return name + " is deleted."
 	case chat.SetUserGroupManagers:
-		return fmt.Sprintf("Who may change the members of %s: %s.", name, whoManages(people, cmd.MembersManage))
+		return fmt.Sprintf("Who may change the members of %s: %s.", name, describeManagers(people, cmd.MembersManage))
 	case chat.AddToUserGroup:
 		return fmt.Sprintf("%s now also mentions %s.", name, names)
 	case chat.RemoveFromUserGroup:

@@ -26,18 +26,18 @@ import (
 // the web app shares them.
 
 // preferenceVerbs are the command table's entries for sidebar preferences and saved messages.
-var choiceVerbs = []verb{
-	conversationRow(star, verb{use: "star CONV", short: "Star a conversation to keep it at the top of the sidebar",
+var preferenceVerbs = []verb{
+	conversationVerb(star, verb{use: "star CONV", short: "Star a conversation to keep it at the top of the sidebar",
 		line: `\star [#ROOM|@NAME]`, help: "star the current or named conversation"}),
-	conversationRow(unstar, verb{use: "unstar CONV", short: "Remove the star from a conversation",
+	conversationVerb(unstar, verb{use: "unstar CONV", short: "Remove the star from a conversation",
 		line: `\unstar [#ROOM|@NAME]`, help: "remove the star"}),
-	listRow(listStars, verb{use: "stars", short: "List starred conversations",
+	listVerb(listStars, verb{use: "stars", short: "List starred conversations",
 		line: `\stars`, help: "list starred conversations"}),
-	conversationRow(closeConversation, verb{use: "close CONV", short: "Hide a DM or group DM until its next message",
+	conversationVerb(closeConversation, verb{use: "close CONV", short: "Hide a DM or group DM until its next message",
 		line: `\close [@NAME]`, help: "hide a DM or group DM until its next message"}),
-	conversationRow(reopen, verb{use: "reopen CONV", short: "Show a closed conversation in the sidebar again",
+	conversationVerb(reopen, verb{use: "reopen CONV", short: "Show a closed conversation in the sidebar again",
 		line: `\reopen [@NAME]`, help: "show a closed conversation again"}),
-	listRow(listClosed, verb{use: "closed", short: "List closed conversations",
+	listVerb(listClosed, verb{use: "closed", short: "List closed conversations",
 		line: `\closed`, help: "list closed conversations"}),
 	{use: "only-unread [on|off]", short: "Show only unread conversations in the sidebar", group: groupList,
 		arguments: []argument{argWord}, words: []string{"on", "off"}, command: onlyUnreadCommand,
@@ -58,7 +58,7 @@ var choiceVerbs = []verb{
 
 // conversationVerb fills in the table entry of a command that takes one conversation. In line mode, the argument
 // defaults to the current conversation.
-func conversationRow(job func(name string) cluster.Job, v verb) verb {
+func conversationVerb(job func(name string) cluster.Job, v verb) verb {
 	v.group = groupList
 	v.section = linemode.ForList
 	v.arguments = []argument{argConversation}
@@ -70,7 +70,7 @@ func conversationRow(job func(name string) cluster.Job, v verb) verb {
 	v.typed = func(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		switch name := cmp.Or(strings.TrimSpace(c.Rest), d.Conversation()); {
 		case name == "":
-			return d.Invalid(c.Line, whichConversation)
+			return d.Invalid(c.Line, noConversationHint)
 		case strings.Contains(name, " "):
 			return d.Invalid(c.Line, "it is "+v.line)
 		default:
@@ -81,7 +81,7 @@ func conversationRow(job func(name string) cluster.Job, v verb) verb {
 }
 
 // listVerb fills in the table entry of a command that takes no arguments.
-func listRow(job cluster.Job, v verb) verb {
+func listVerb(job cluster.Job, v verb) verb {
 	v.group = groupList
 	v.section = linemode.ForList
 	v.command = func(a *app.App) *cobra.Command {
@@ -99,13 +99,13 @@ func listRow(job cluster.Job, v verb) verb {
 }
 
 func star(name string) cluster.Job {
-	return chooseFor(name, "starred", "%s has a star.", func(c *chat.Summary) chat.SetChoice {
+	return setPreference(name, "starred", "%s has a star.", func(c *chat.Summary) chat.SetChoice {
 		return attention.Star(c, true)
 	})
 }
 
 func unstar(name string) cluster.Job {
-	return chooseFor(name, "unstarred", "%s has no star.", func(c *chat.Summary) chat.SetChoice {
+	return setPreference(name, "unstarred", "%s has no star.", func(c *chat.Summary) chat.SetChoice {
 		return attention.Star(c, false)
 	})
 }
@@ -118,18 +118,18 @@ func closeConversation(name string) cluster.Job {
 		}
 	}
 	const text = "%s is closed until it has a new message."
-	return chooseFor(name, "closed", text, func(c *chat.Summary) chat.SetChoice { return attention.Close(c, true) })
+	return setPreference(name, "closed", text, func(c *chat.Summary) chat.SetChoice { return attention.Close(c, true) })
 }
 
 func reopen(name string) cluster.Job {
-	return chooseFor(name, "reopened", "%s is on your list.", func(c *chat.Summary) chat.SetChoice {
+	return setPreference(name, "reopened", "%s is on your list.", func(c *chat.Summary) chat.SetChoice {
 		return attention.Close(c, false)
 	})
 }
 
 // setPreference returns a job that changes a preference for one of the account's conversations. text is the
 // confirmation message, with a %s for the conversation's address.
-func chooseFor(name, state, text string, choice func(*chat.Summary) chat.SetChoice) cluster.Job {
+func setPreference(name, state, text string, choice func(*chat.Summary) chat.SetChoice) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		if err := cluster.CheckConversation(name); err != nil {
 			return r, err
@@ -155,7 +155,7 @@ func chooseFor(name, state, text string, choice func(*chat.Summary) chat.SetChoi
 }
 
 // conversationPrefsJSON is the JSON output for a starred or closed conversation.
-type listedJSON struct {
+type conversationPrefsJSON struct {
 	V       int    `json:"v"`
 	T       string `json:"t"` // always "conversation"
 	Conv    string `json:"conv"`
@@ -164,15 +164,15 @@ type listedJSON struct {
 }
 
 func listStars(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-	return listChosen(ctx, s, "no conversation has a star", func(c listedJSON) bool { return c.Starred })
+	return listByPreference(ctx, s, "no conversation has a star", func(c conversationPrefsJSON) bool { return c.Starred })
 }
 
 func listClosed(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-	return listChosen(ctx, s, "no conversation is closed", func(c listedJSON) bool { return c.Closed })
+	return listByPreference(ctx, s, "no conversation is closed", func(c conversationPrefsJSON) bool { return c.Closed })
 }
 
-func listChosen(
-	ctx context.Context, s *cluster.Session, none string, fits func(listedJSON) bool,
+func listByPreference(
+	ctx context.Context, s *cluster.Session, none string, fits func(conversationPrefsJSON) bool,
 ) (r cluster.JobResult, _ error) {
 	choices, err := s.Choices(ctx)
 	if err != nil {
@@ -181,7 +181,7 @@ func listChosen(
 	list, err := s.Conversations(ctx)
 	slices.SortFunc(list, func(a, b chat.Summary) int { return strings.Compare(a.Name, b.Name) })
 	for _, c := range list {
-		object := listedJSON{1, "conversation", format.Address(c.FullName()), choices.Starred(c.ID), choices.Closed(&c)}
+		object := conversationPrefsJSON{1, "conversation", format.Address(c.FullName()), choices.Starred(c.ID), choices.Closed(&c)}
 		if fits(object) {
 			r.Add(object, s.Painter().Address(c.FullName()))
 		}
@@ -193,7 +193,7 @@ func listChosen(
 }
 
 // onlyUnreadJSON is the JSON output that says whether the sidebar hides conversations with no unread messages.
-type filterJSON struct {
+type onlyUnreadJSON struct {
 	V   int    `json:"v"`
 	T   string `json:"t"` // always "only_unread"
 	On  bool   `json:"on"`
@@ -226,7 +226,7 @@ func typedOnlyUnread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 
 func onlyUnread(word string) (cluster.Job, error) {
 	if word != "" && word != "on" && word != "off" {
-		return nil, badNotifyWords("only-unread", "only-unread can be on or off, not %.40q", word)
+		return nil, verbUsageError("only-unread", "only-unread can be on or off, not %.40q", word)
 	}
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
 		choices := attention.Choices{OnlyUnread: word == "on"}
@@ -240,7 +240,7 @@ func onlyUnread(word string) (cluster.Job, error) {
 		if choices.OnlyUnread {
 			text = "Your list has only what is unread."
 		}
-		return cluster.Decided(reply, filterJSON{1, "only_unread", choices.OnlyUnread, uint64(reply.Pos.Index)}, text),
+		return cluster.Decided(reply, onlyUnreadJSON{1, "only_unread", choices.OnlyUnread, uint64(reply.Pos.Index)}, text),
 			err
 	}, nil
 }
@@ -250,7 +250,7 @@ func unsaveMessage(m messageRef) cluster.Job { return setSaved(m, false) }
 
 // typedSave handles \save and \unsave in line mode.
 func typedSave(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	return typedAbout(d, c, "", func(m messageRef, _ []string) cluster.Job { return setSaved(m, c.Verb == "save") })
+	return runOnMessage(d, c, "", func(m messageRef, _ []string) cluster.Job { return setSaved(m, c.Verb == "save") })
 }
 
 // setSaved returns a job that saves or unsaves a message. It checks that a message exists before saving it, because

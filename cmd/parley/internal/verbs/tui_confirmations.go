@@ -32,17 +32,17 @@ func (c typedCall) word(i int) string {
 
 // tuiConfirmations maps a verb to the function that builds its confirmation prompt. An empty prompt means that none is
 // needed.
-var screenQuestions = map[string]func(typedCall) string{
+var tuiConfirmations = map[string]func(typedCall) string{
 	"kick": func(c typedCall) string {
 		where := "on all devices"
-		if c.word(1) != "" && c.word(1) != allOthers {
+		if c.word(1) != "" && c.word(1) != allOtherDevices {
 			where = "on the device " + c.word(1)
 		}
 		return fmt.Sprintf("/kick does not remove anyone from a room; use /remove %[1]s for that. Sign %[1]s out %[2]s?",
 			c.word(0), where)
 	},
 	"end": func(c typedCall) string {
-		if c.word(0) == allOthers {
+		if c.word(0) == allOtherDevices {
 			return "Sign out all your other devices?"
 		}
 		return "Sign out your device " + c.word(0) + "?"
@@ -87,13 +87,13 @@ func askIf(holds bool, question string) string {
 }
 
 // withConfirmations adds the terminal UI's confirmation prompts to the verbs in list.
-func verbsThatAsk(list linemode.Verbs) linemode.Verbs {
+func withConfirmations(list linemode.Verbs) linemode.Verbs {
 	for i, v := range list {
 		if v.Do == nil {
 			continue
 		}
 		list[i].Do = func(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-			planner := questionBefore(c, d.Conversation())
+			planner := confirmationFor(c, d.Conversation())
 			work := v.Do(d, c)
 			if planner == nil {
 				return work
@@ -105,7 +105,7 @@ func verbsThatAsk(list linemode.Verbs) linemode.Verbs {
 }
 
 // confirmationFor returns the planner that confirms a command, or nil if the command needs no confirmation.
-func questionBefore(call linemode.Call, open string) cluster.Planner {
+func confirmationFor(call linemode.Call, open string) cluster.Planner {
 	words, _ := cutHold(call.Rest)
 	c := typedCall{room: open, words: words}
 	// Room verbs also accept a room without its # as their first argument.
@@ -118,7 +118,7 @@ func questionBefore(call linemode.Call, open string) cluster.Planner {
 		return planLeavingPrivate(c.room)
 	}
 	question := ""
-	if ask := screenQuestions[call.Verb]; ask != nil {
+	if ask := tuiConfirmations[call.Verb]; ask != nil {
 		question = safe.Text(ask(c))
 	}
 	if question == "" {

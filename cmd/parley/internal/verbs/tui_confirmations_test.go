@@ -37,7 +37,7 @@ func TestQuestionsOfTheFullScreen(t *testing.T) {
 	} {
 		verb, rest := linemode.CutWord(line[1:])
 		got := ""
-		if planner := questionBefore(linemode.Call{Verb: verb, Rest: rest, Line: line}, "#ops"); planner != nil {
+		if planner := confirmationFor(linemode.Call{Verb: verb, Rest: rest, Line: line}, "#ops"); planner != nil {
 			plan, _ := planner(t.Context(), nil)
 			got = plan.Question
 		}
@@ -45,7 +45,7 @@ func TestQuestionsOfTheFullScreen(t *testing.T) {
 			t.Errorf("%s: asks %q, want %q", line, got, want)
 		}
 	}
-	for name := range screenQuestions {
+	for name := range tuiConfirmations {
 		if !slices.ContainsFunc(LineMode(), func(v linemode.Verb) bool {
 			return strings.HasPrefix(v.Usage+" ", `\`+name+" ")
 		}) {

@@ -27,10 +27,10 @@ func confirmPerson(ctx context.Context, s *cluster.Session, name, question strin
 	if err != nil {
 		return meant, err
 	}
-	return meant, confirmNamesake(ctx, s, meant, question)
+	return meant, confirmReusedName(ctx, s, meant, question)
 }
 
-func confirmNamesake(ctx context.Context, s *cluster.Session, p cluster.Person, question string) error {
+func confirmReusedName(ctx context.Context, s *cluster.Session, p cluster.Person, question string) error {
 	if p.Namesake == 0 {
 		return nil
 	}
@@ -51,7 +51,7 @@ func confirmRecipient(ctx context.Context, s *cluster.Session, name string) (clu
 		return cluster.Person{}, nil
 	}
 	meant := lookUpBriefly(ctx, s, name)
-	return meant, confirmNamesake(ctx, s, meant, "Send it to the new account?")
+	return meant, confirmReusedName(ctx, s, meant, "Send it to the new account?")
 }
 
 func lookUpBriefly(ctx context.Context, s *cluster.Session, name string) cluster.Person {
@@ -63,9 +63,9 @@ func lookUpBriefly(ctx context.Context, s *cluster.Session, name string) cluster
 
 // grant is a command that gives a named account access or permissions. Unlike a Send, it can't be bound to a UID.
 type grant struct {
-	name  string
-	meant cluster.Person // the account that the user saw or confirmed; zero in a script
-	undo  string         // command line that reverses the grant
+	name          string
+	confirmedUser cluster.Person // the account that the user saw or confirmed; zero in a script
+	undo          string         // command line that reverses the grant
 }
 
 // decide submits the grant. If the name was reused and the user hasn't been warned, it returns the date on which the
@@ -74,8 +74,8 @@ func (g grant) decide(
 	ctx context.Context, s *cluster.Session, decide func() (replica.Reply, error),
 ) (_ replica.Reply, namesake int64, _ error) {
 	// The prompt may have been open for a long time, so check that the name still refers to the same account.
-	if g.meant.Namesake != 0 {
-		if present, err := s.Person(ctx, g.name); present.UID != g.meant.UID {
+	if g.confirmedUser.Namesake != 0 {
+		if present, err := s.Person(ctx, g.name); present.UID != g.confirmedUser.UID {
 			return replica.Reply{}, 0,
 				cmp.Or[error](err, &problem.Error{Exit: exit.NoSuch, Code: string(chat.Recreated),
 					Text: g.name + " was deleted meanwhile, and the name taken again: nothing was changed"})
@@ -85,9 +85,9 @@ func (g grant) decide(
 	switch {
 	case err != nil:
 		return reply, 0, err
-	case g.meant.UID == 0:
+	case g.confirmedUser.UID == 0:
 		return reply, lookUpBriefly(ctx, s, g.name).Namesake, nil
-	case reply.Result.UID != g.meant.UID:
+	case reply.Result.UID != g.confirmedUser.UID:
 		return reply, 0, &problem.Error{Exit: exit.NoSuch, Code: string(chat.Recreated),
 			Hint: g.undo + " takes it back",
 			Text: fmt.Sprintf("it is done, but for a new account: %s was deleted just now, and the name taken again",
@@ -97,17 +97,17 @@ func (g grant) decide(
 }
 
 // reusedNameJSON is the JSON field that warns about a reused name, as for a message.
-type namesakeJSON struct {
+type reusedNameJSON struct {
 	Recreated string `json:"recreated,omitempty"` // when the earlier account was deleted
 }
 
 // reusedNameWarning returns the warning about a reused name: a field with --json, and otherwise notes.
-func warnOfNamesake(s *cluster.Session, name string, date int64) (namesakeJSON, []string) {
+func reusedNameWarning(s *cluster.Session, name string, date int64) (reusedNameJSON, []string) {
 	switch {
 	case date == 0:
-		return namesakeJSON{}, nil
+		return reusedNameJSON{}, nil
 	case s.Settings.JSON:
-		return namesakeJSON{render.TimeJSON(date)}, nil
+		return reusedNameJSON{render.TimeJSON(date)}, nil
 	}
-	return namesakeJSON{}, []string{s.Painter().Recreated(name, date)}
+	return reusedNameJSON{}, []string{s.Painter().Recreated(name, date)}
 }

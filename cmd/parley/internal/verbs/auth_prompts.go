@@ -84,17 +84,17 @@ func askCode(ctx context.Context, s *cluster.Session, q *cluster.CodeQuestion) (
 }
 
 // reauthenticator holds the flags of a command that requires recent authentication.
-type prover struct {
+type reauthenticator struct {
 	passwords
 	proof cluster.Proof
 }
 
 // reauthCommand creates a command that takes n arguments and requires recent authentication.
-func provingCommand(
+func reauthCommand(
 	a *app.App, n int, long string,
-	job func(context.Context, *cluster.Session, *prover, []string) (cluster.JobResult, error),
+	job func(context.Context, *cluster.Session, *reauthenticator, []string) (cluster.JobResult, error),
 ) *cobra.Command {
-	p := &prover{passwords: passwords{app: a}}
+	p := &reauthenticator{passwords: passwords{app: a}}
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(n)),
 		Long: long + "\n\nYou are prompted for your password and 2FA code unless you have authenticated\non this device in the last ten minutes.",
@@ -111,7 +111,7 @@ func provingCommand(
 }
 
 // retryWithReauth calls do. If the cluster requires recent authentication, it reauthenticates and calls do again.
-func (p *prover) whenAsked(ctx context.Context, s *cluster.Session, do func() error) error {
+func (p *reauthenticator) retryWithReauth(ctx context.Context, s *cluster.Session, do func() error) error {
 	if err := do(); !problem.HasCode(err, string(chat.ProofNeeded)) {
 		return err
 	}

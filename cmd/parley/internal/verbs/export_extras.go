@@ -9,7 +9,7 @@ import (
 
 // readExtras reads user groups, custom emoji, scheduled messages, sidebar sections and the email address. It skips any
 // that an older cluster doesn't support.
-func (r *exportReader) readAdditions(from *slackexport.Source) error {
+func (r *exportReader) readExtras(from *slackexport.Source) error {
 	from.Owner = r.me
 	for _, read := range []func(*slackexport.Source) (replica.Reply, bool, error){
 		r.moreUserGroups, r.moreEmoji, r.moreScheduled, r.sections, r.email,
@@ -36,7 +36,7 @@ func (r *exportReader) moreUserGroups(from *slackexport.Source) (_ replica.Reply
 	}
 	for _, g := range reply.UserGroups.List {
 		for _, who := range slices.Concat(g.Members, g.Managers) {
-			r.note(who.UID, who.Name)
+			r.addAccount(who.UID, who.Name)
 		}
 		from.UserGroups = append(from.UserGroups, g)
 	}
