@@ -9,7 +9,7 @@ import (
 )
 
 // wallClock returns t's local date and time of day, reinterpreted as UTC.
-func wall(t time.Time) time.Time {
+func wallClock(t time.Time) time.Time {
 	return t.UTC().Add(time.Duration(offsetAt(t, t.Location())) * time.Second)
 }
 
@@ -30,11 +30,11 @@ func offsetAt(t time.Time, zone *time.Location) (seconds int) {
 
 // fromWallClock returns the first instant at which the wall clock in zone reads shown. If a daylight saving change
 // skips that time, it returns the instant of the change. time.Date leaves both cases unspecified.
-func instant(shown time.Time, zone *time.Location) time.Time {
+func fromWallClock(shown time.Time, zone *time.Location) time.Time {
 	var at time.Time
 	for _, near := range []time.Time{shown.AddDate(0, 0, -1), shown.AddDate(0, 0, 1)} {
 		at = shown.Add(-time.Duration(offsetAt(near, zone)) * time.Second).In(zone)
-		if wall(at).Equal(shown) {
+		if wallClock(at).Equal(shown) {
 			return at
 		}
 	}

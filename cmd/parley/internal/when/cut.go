@@ -105,8 +105,8 @@ func Cut(line string) (at, text string) {
 		return strings.TrimSpace(m[1]), line[len(m[0]):]
 	}
 	first, _, _ := strings.Cut(line, "\n")
-	bounds := wordPattern.FindAllStringIndex(first, 2*mostTimeWords)
-	words := strings.Fields(plain(first))
+	bounds := wordPattern.FindAllStringIndex(first, 2*maxTimeWords)
+	words := strings.Fields(patternText(first))
 	end := 0
 	for i := 0; i < min(len(bounds), len(words)); i++ {
 		n, isText := continuation(words, i)
@@ -125,7 +125,7 @@ func Cut(line string) (at, text string) {
 
 // cutAt splits a line after the last word that can belong to its time. After a delay, "from now on" is text.
 func cutAt(line string, end int) (at, text string) {
-	if afterFromNowPattern.MatchString(line[end:]) && !strings.Contains(plain(line[:end]), " every ") {
+	if afterFromNowPattern.MatchString(line[end:]) && !strings.Contains(patternText(line[:end]), " every ") {
 		end -= len(fromNowPattern.FindString(line[:end]))
 	}
 	return strings.TrimSpace(line[:end]), textAfter(line, end)
@@ -135,7 +135,7 @@ func textAfter(line string, end int) string { return line[end+len(gapPattern.Fin
 
 // patternText normalises text for pattern matching: words are lower-cased, stripped of trailing punctuation and
 // surrounded by single spaces.
-func plain(text string) string {
+func patternText(text string) string {
 	words := wordPattern.FindAllString(strings.ToLower(text), -1)
 	for i, word := range words {
 		word = cmp.Or(strings.TrimRight(word, ".:;!"), word)
@@ -148,7 +148,7 @@ func plain(text string) string {
 // starts at words[i], even if that word is usually part of a time.
 func continuation(words []string, i int) (n int, isText bool) {
 	before := strings.Join(slices.Concat([]string{""}, words[:i], []string{""}), " ")
-	text := before + "‸" + strings.Join(words[i:min(len(words), i+mostTimeWords)], " ") + " "
+	text := before + "‸" + strings.Join(words[i:min(len(words), i+maxTimeWords)], " ") + " "
 	if textPattern().MatchString(text) || (zoneWordPattern().MatchString(text) && !afterZonePattern().MatchString(text)) {
 		return 0, true
 	}
@@ -187,16 +187,16 @@ var (
 
 // CheckEnd returns an *Error if a time that Cut found without a -- might end with words that belong to the text.
 func CheckEnd(at, text string) error {
-	words := plain(at)
+	words := patternText(at)
 	mayBeDay := dayOrTextPattern().MatchString(words) && !hasMonthPattern().MatchString(words)
-	isWeak := weakEndPattern().MatchString(words) && !clearEndPattern().MatchString(words+"‸"+plain(text)[1:])
+	isWeak := weakEndPattern().MatchString(words) && !clearEndPattern().MatchString(words+"‸"+patternText(text)[1:])
 	if mayBeDay || isWeak || zoneOrTextPattern().MatchString(words) || isDelayOutOfOrder(words) {
-		return mayHoldText(at)
+		return ambiguousEndError(at)
 	}
 	return nil
 }
 
-func mayHoldText(at string) error {
+func ambiguousEndError(at string) error {
 	return &Error{Ambiguous, fmt.Sprintf("%q is ambiguous: its last words may belong to the text", at), lineExamples}
 }
 

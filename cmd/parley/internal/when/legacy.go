@@ -59,7 +59,7 @@ func CutLegacy(line string) (at, text string) {
 // CheckLegacyEnd is CheckEnd for a time that CutLegacy has found.
 func CheckLegacyEnd(at string) error {
 	if isDelayOutOfOrder(strings.ToLower(at)) {
-		return mayHoldText(at)
+		return ambiguousEndError(at)
 	}
 	return nil
 }
@@ -83,7 +83,7 @@ func (p *parser) parseLegacy(text string) (Time, error) {
 	if partPattern().MatchString(text) {
 		return Time{}, p.unknown()
 	}
-	text, err := p.takeClock(text)
+	text, err := p.extractTimeOfDay(text)
 	if err != nil {
 		return Time{}, err
 	}
@@ -91,7 +91,7 @@ func (p *parser) parseLegacy(text string) (Time, error) {
 	if !legacyFormPattern().MatchString(text) {
 		return Time{}, p.unknown()
 	}
-	return p.onDays(text)
+	return p.parseDayPart(text)
 }
 
 // AddsNothing reports whether at always means the same as the shorter legacyAt does in the legacy grammar, as with "in

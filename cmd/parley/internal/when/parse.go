@@ -89,7 +89,7 @@ type parser struct {
 	// midnight is set if the text says "midnight", which could be the start or the end of a day.
 	midnight bool
 
-	was       chat.Repeat // the recurrence passed to ParseChange
+	oldRepeat chat.Repeat // the recurrence passed to ParseChange
 	hasZone   bool
 	zoneHours string // the offset that the zone's name implies, if any
 	hasDay    bool   // the text specifies a day
@@ -115,7 +115,7 @@ func ParseChange(text string, now time.Time, was chat.Repeat) (Time, error) {
 // read is like ParseChange, but also returns the parser, which records the parts that the text contained.
 func read(text string, now time.Time, was chat.Repeat) (*parser, Time, error) {
 	p := newParser(text, now)
-	p.was = was
+	p.oldRepeat = was
 	t, err := p.read(text, p.parse)
 	return p, t, err
 }
@@ -163,7 +163,7 @@ func Readings(text string, now time.Time) (readings []string) {
 
 // OfStatusEnd rewrites the text of a status expiry time, in which "today" means the end of the day.
 func OfStatusEnd(text string) string {
-	if slices.Contains([]string{" today ", " end of today ", " end of day ", " end of the day "}, plain(text)) {
+	if slices.Contains([]string{" today ", " end of today ", " end of day ", " end of the day "}, patternText(text)) {
 		return "midnight"
 	}
 	return text
@@ -174,7 +174,7 @@ func (p *parser) parse(text string) (Time, error) {
 	if lower := strings.ToLower(text); instantPattern.MatchString(lower) {
 		return p.timestamp(lower)
 	}
-	text, err := p.takeZone(text)
+	text, err := p.extractZone(text)
 	if err != nil {
 		return Time{}, err
 	}
@@ -185,11 +185,11 @@ func (p *parser) parse(text string) (Time, error) {
 		}
 	}
 	p.isOnTheNth = onTheNthPattern().MatchString(text)
-	text, err = p.takeClock(text)
+	text, err = p.extractTimeOfDay(text)
 	if err != nil {
 		return Time{}, err
 	}
-	return p.onDays(applyRules(wordOrders, withoutFillers(text)))
+	return p.parseDayPart(applyRules(wordOrders, withoutFillers(text)))
 }
 
 // timestamp parses a text that matches instantPattern.
@@ -209,7 +209,7 @@ func withoutFillers(text string) string {
 }
 
 // parseDayPart parses what remains after the time of day and filler words have been removed.
-func (p *parser) onDays(text string) (Time, error) {
+func (p *parser) parseDayPart(text string) (Time, error) {
 	p.hasDay = text != ""
 	if p.midnight && p.hasDay && text != "every day" {
 		return Time{}, p.ambiguous("midnight may begin that day or end it", `"0:00" or "23:59"`)
@@ -221,16 +221,16 @@ func (p *parser) onDays(text string) (Time, error) {
 		return Time{At: at}, nil
 	}
 	day, err := p.day(text)
-	return Time{At: p.on(day)}, err
+	return Time{At: p.atTimeOfDay(day)}, err
 }
 
 // extractTimeOfDay stores the first time of day in p and returns the text without it.
-func (p *parser) takeClock(text string) (string, error) {
+func (p *parser) extractTimeOfDay(text string) (string, error) {
 	var part partOfDay
 	if m := partPattern().FindStringSubmatch(text); m != nil {
 		part = partsOfDay[m[1]]
 		text = strings.Replace(text, m[0], " ", 1)
-		p.clock = time.Duration(part.usual) * time.Hour
+		p.clock = time.Duration(part.defaultHour) * time.Hour
 		p.hasClock = true
 	}
 	p.midnight = strings.Contains(text, " midnight ")
@@ -248,7 +248,7 @@ func (p *parser) takeClock(text string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		p.clock = time.Duration(hour*3600+number(m[3])*60+number(m[4])) * time.Second
+		p.clock = time.Duration(hour*3600+parseDigits(m[3])*60+parseDigits(m[4])) * time.Second
 		p.hasClock = true
 		return text[:from] + " " + text[from+len(m[0]):], nil
 	}
@@ -257,13 +257,13 @@ func (p *parser) takeClock(text string) (string, error) {
 
 // hour returns the hour of a match of clockPattern on the 24-hour clock. part is zero if the text names none.
 func (p *parser) hour(m []string, part partOfDay) (int, error) {
-	hour := number(m[2])
+	hour := parseDigits(m[2])
 	half := m[5]
 	hasPart := part != partOfDay{}
 	hourExists := hour <= 23 && (half == "" || (hour >= 1 && hour <= 12))
 	isEarly := hour > 0 && hour < firstPlainHour
 	switch {
-	case !hourExists || number(m[3]) > 59 || number(m[4]) > 59:
+	case !hourExists || parseDigits(m[3]) > 59 || parseDigits(m[4]) > 59:
 		return 0, p.impossible("time of day")
 	case half == "a":
 		hour %= 12
@@ -281,7 +281,7 @@ func (p *parser) hour(m []string, part partOfDay) (int, error) {
 // delay parses a duration such as "1h30m" or "2 weeks". Days and months preserve the time of day across daylight saving
 // changes.
 func (p *parser) delay(text string) (at time.Time, ok bool) {
-	var sum span
+	var sum calendarDuration
 	if text == "" {
 		return at, false
 	}
@@ -293,7 +293,7 @@ func (p *parser) delay(text string) (at time.Time, ok bool) {
 		text = text[len(m[0]):]
 		n := 1
 		if m[1][0] != 'a' {
-			n = number(strings.TrimSpace(m[1]))
+			n = parseDigits(strings.TrimSpace(m[1]))
 		}
 		u, known := units[m[2]]
 		if !known {
@@ -306,11 +306,11 @@ func (p *parser) delay(text string) (at time.Time, ok bool) {
 	day := dayOfMonth(p.today.Year(), p.today.Month()+time.Month(sum.months), p.today.Day()).AddDate(0, 0, sum.days)
 	switch {
 	case p.hasClock:
-		return p.on(day), sum.elapsed == 0
+		return p.atTimeOfDay(day), sum.elapsed == 0
 	case day.Equal(p.today):
 		return p.now.Add(sum.elapsed), true
 	}
-	return instant(day.Add(wall(p.now).Sub(p.today)), p.now.Location()).Add(sum.elapsed), true
+	return fromWallClock(day.Add(wallClock(p.now).Sub(p.today)), p.now.Location()).Add(sum.elapsed), true
 }
 
 // day parses any phrase that names a single day.
@@ -327,20 +327,20 @@ func (p *parser) day(text string) (time.Time, error) {
 	case text == "next week":
 		text = "next monday"
 	case p.isOnTheNth && monthDayPattern().MatchString(text):
-		return p.nextMonthDay(number(monthDayPattern().FindStringSubmatch(text)[1]))
+		return p.nextMonthDay(parseDigits(monthDayPattern().FindStringSubmatch(text)[1]))
 	}
 	if m := weekdayPattern().FindStringSubmatch(text); m != nil {
-		return p.weekday(m[1], named(weekdays, m[2]), m[3])
+		return p.weekday(m[1], indexByPrefix(weekdays, m[2]), m[3])
 	}
 	if m := isoPattern.FindStringSubmatch(text); m != nil {
-		return p.date(m[1], number(m[2]), number(m[3]))
+		return p.date(m[1], parseDigits(m[2]), parseDigits(m[3]))
 	}
 	m := datePattern.FindStringSubmatch(text)
-	if m == nil || named(months, m[3]+m[4]) < 0 || (m[1] != "" && named(weekdays, m[1]) < 0) {
+	if m == nil || indexByPrefix(months, m[3]+m[4]) < 0 || (m[1] != "" && indexByPrefix(weekdays, m[1]) < 0) {
 		return time.Time{}, p.unknown()
 	}
-	day, err := p.date(m[6], named(months, m[3]+m[4])+1, number(m[2]+m[5]))
-	if err == nil && m[1] != "" && named(weekdays, m[1]) != int(day.Weekday()) {
+	day, err := p.date(m[6], indexByPrefix(months, m[3]+m[4])+1, parseDigits(m[2]+m[5]))
+	if err == nil && m[1] != "" && indexByPrefix(weekdays, m[1]) != int(day.Weekday()) {
 		return day, p.ambiguous(day.Format("2 January 2006 is a Monday"), day.Format(`"Mon 2 Jan"`))
 	}
 	return day, err
@@ -351,7 +351,7 @@ func (p *parser) day(text string) (time.Time, error) {
 func (p *parser) weekday(which string, weekday int, week string) (time.Time, error) {
 	today := int(p.today.Weekday())
 	ahead := (weekday - today + 7) % 7
-	isLaterToday := which == "" && p.hasClock && p.on(p.today).After(p.now)
+	isLaterToday := which == "" && p.hasClock && p.atTimeOfDay(p.today).After(p.now)
 	switch {
 	case week != "" && (weekday == 0 || today == 0):
 		return time.Time{}, p.ambiguous("a week may begin on Sunday or on Monday", `"sunday" or "1 March"`)
@@ -382,7 +382,7 @@ func (p *parser) date(year string, month, dayNumber int) (time.Time, error) {
 	first := p.today.Year()
 	last := first + longestLeapGap
 	if year != "" {
-		first = number(year)
+		first = parseDigits(year)
 		last = first
 	}
 	for y := first; y <= last; y++ {
@@ -396,10 +396,12 @@ func (p *parser) date(year string, month, dayNumber int) (time.Time, error) {
 }
 
 // atTimeOfDay returns the instant of the parsed time of day on the given day.
-func (p *parser) on(day time.Time) time.Time { return instant(day.Add(p.clock), p.now.Location()) }
+func (p *parser) atTimeOfDay(day time.Time) time.Time {
+	return fromWallClock(day.Add(p.clock), p.now.Location())
+}
 
 // parseDigits converts digits that a pattern has matched. An empty string yields 0.
-func number(digits string) int {
+func parseDigits(digits string) int {
 	n, _ := strconv.Atoi(digits)
 	return n
 }

@@ -25,9 +25,9 @@ func (p *parser) repeat(text string) (Time, error) {
 		if start, err = p.day(startText); err != nil {
 			return Time{}, err
 		}
-		after = max(after, instant(start, p.now.Location()).UnixMilli()-1)
+		after = max(after, fromWallClock(start, p.now.Location()).UnixMilli()-1)
 	}
-	every, anchor, err := p.cycle(text, start)
+	every, anchor, err := p.parseRecurrence(text, start)
 	if err != nil {
 		return Time{}, err
 	}
@@ -36,12 +36,12 @@ func (p *parser) repeat(text string) (Time, error) {
 	if p.clock%time.Minute != 0 {
 		return Time{}, p.unknownRepeat()
 	}
-	keepsCycle := every.Interval == p.was.Interval && (every.MonthDay == 0) == (p.was.MonthDay == 0)
+	keepsCycle := every.Interval == p.oldRepeat.Interval && (every.MonthDay == 0) == (p.oldRepeat.MonthDay == 0)
 	switch {
 	case !anchor.IsZero():
 		every = every.Including(anchor)
 	case keepsCycle && !hasStart:
-		every.Phase = p.was.Phase
+		every.Phase = p.oldRepeat.Phase
 	default:
 		// The first matching day determines in which weeks or months the item recurs.
 		always := every
@@ -61,12 +61,12 @@ func (p *parser) next(r chat.Repeat, after int64) time.Time {
 
 // parseRecurrence parses the days and interval of a recurrence. If the text implies the date of an occurrence, anchor
 // is that date.
-func (p *parser) cycle(text string, start time.Time) (r chat.Repeat, anchor time.Time, _ error) {
+func (p *parser) parseRecurrence(text string, start time.Time) (r chat.Repeat, anchor time.Time, _ error) {
 	m := periodPattern().FindStringSubmatch(text)
 	if m == nil {
 		m = []string{text, "", "week", text}
 	}
-	n := number(cmp.Or(m[1], "1"))
+	n := parseDigits(cmp.Or(m[1], "1"))
 	period := m[2]
 	days := m[3]
 	p.impliesDay = days == ""
@@ -84,7 +84,7 @@ func (p *parser) cycle(text string, start time.Time) (r chat.Repeat, anchor time
 	case p.impliesDay:
 		r.MonthDay = start.Day()
 	case period == "month" && monthDayPattern().MatchString(days):
-		r.MonthDay = number(monthDayPattern().FindStringSubmatch(days)[1])
+		r.MonthDay = parseDigits(monthDayPattern().FindStringSubmatch(days)[1])
 		if r.MonthDay < 1 || r.MonthDay > 31 {
 			return r, anchor, p.impossible("day of a month")
 		}
@@ -115,8 +115,8 @@ func daysNamed(text string) (days chat.Weekdays) {
 		if !isRange {
 			to = from
 		}
-		first := named(weekdays, from)
-		last := named(weekdays, to)
+		first := indexByPrefix(weekdays, from)
+		last := indexByPrefix(weekdays, to)
 		switch {
 		case word == "day":
 			days |= chat.EveryDay

@@ -12,7 +12,7 @@ import (
 // A reminder's time can also follow its text, as in "to water the plants in 2 hours". The text may then contain the
 // rest of the time, or another time, so these patterns look for anything that the user could have meant as one.
 
-const mostTimeWords = 20
+const maxTimeWords = 20
 
 var (
 	quotedPattern    = regexp.MustCompile(`(?s)^["“](.+)["”],?\s+([^"”]+)$`)
@@ -56,31 +56,31 @@ func Split(line string, now time.Time) (at, text string, _ error) {
 		return at, text, nil
 	}
 	p, _, err := read(at, now, chat.Repeat{})
-	isAdjective := adjectivePattern().MatchString(plain(at)) // as in "weekly report on friday"
+	isAdjective := adjectivePattern().MatchString(patternText(at)) // as in "weekly report on friday"
 	isIncomplete := isAdjective || (p.impliesDay && mentionsDay(text))
 	if causeOf(err) != Unknown && !isIncomplete {
 		return at, text, CheckEnd(at, text)
 	}
-	if last, before, doubt := cutLast(line, now); last != "" {
+	if last, before, doubt := cutTrailingTime(line, now); last != "" {
 		return last, before, doubt
 	}
 	if isIncomplete {
-		return at, text, mayHoldText(at)
+		return at, text, ambiguousEndError(at)
 	}
 	return at, text, nil
 }
 
-func mentionsDay(text string) bool { return dayMentionPattern().MatchString(plain(text)) }
+func mentionsDay(text string) bool { return dayMentionPattern().MatchString(patternText(text)) }
 
 // cutTrailingTime finds the longest time at the end of a line. If none is valid, it returns one for which Parse reports
 // a specific error, or else "".
-func cutLast(line string, now time.Time) (at, text string, doubt error) {
+func cutTrailingTime(line string, now time.Time) (at, text string, doubt error) {
 	line = line[len(leadPattern.FindString(line)):]
 	if m := quotedPattern.FindStringSubmatch(line); m != nil && LooksLikeTime(m[2], now) {
 		return strings.TrimSpace(m[2]), m[1], nil
 	}
 	words := wordPattern.FindAllStringIndex(line, -1)
-	for i := max(1, len(words)-mostTimeWords); i < len(words); i++ {
+	for i := max(1, len(words)-maxTimeWords); i < len(words); i++ {
 		before := line[:words[i][0]]
 		last := strings.TrimSpace(line[len(before):])
 		p, t, err := read(last, now, chat.Repeat{})
@@ -104,18 +104,18 @@ func cutLast(line string, now time.Time) (at, text string, doubt error) {
 }
 
 func startsInText(at string) bool {
-	words := plain(at)
+	words := patternText(at)
 	isLength := bareDelayPattern().MatchString(words) && !strings.Contains(words, " from now ")
 	return isLength || badStartPattern().MatchString(words)
 }
 
 // isUncertainAfter reports whether text may contain part of the time t that p parsed from the words after it.
 func (p *parser) isUncertainAfter(text string, t Time) bool {
-	words := plain(text)
+	words := patternText(text)
 	switch {
 	case (!p.hasDay || p.impliesDay) && mentionsDay(text),
 		!p.hasClock && clockMentionPattern().MatchString(words),
-		lastNumberPattern().MatchString(words) && !clearStartPattern().MatchString(plain(p.typed)),
+		lastNumberPattern().MatchString(words) && !clearStartPattern().MatchString(patternText(p.typed)),
 		!t.Repeats() && repeatMentionPattern().MatchString(words):
 		return true
 	}

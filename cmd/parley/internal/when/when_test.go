@@ -191,7 +191,7 @@ func checkWhole(t *testing.T, text string, parsed Time, now time.Time) {
 		at, rest := splitOrRefuse(line, now)
 		cut, err := Parse(at, now)
 		differs := !cut.At.Equal(parsed.At) || cut.Every != parsed.Every
-		if err == nil && differs && !strings.Contains(text, "\n") && !repeatMentionPattern().MatchString(plain(rest)) {
+		if err == nil && differs && !strings.Contains(text, "\n") && !repeatMentionPattern().MatchString(patternText(rest)) {
 			t.Errorf("%q is split into %q and %q", line, at, rest)
 		}
 	}

@@ -171,8 +171,8 @@ func normalize(text string) string {
 // unambiguous.
 func spellDate(date string) string {
 	m := numericDatePattern().FindStringSubmatch(date)
-	month := min(number(m[2]+m[4]), number(m[3]+m[5]))
-	day := max(number(m[2]+m[4]), number(m[3]+m[5]))
+	month := min(parseDigits(m[2]+m[4]), parseDigits(m[3]+m[5]))
+	day := max(parseDigits(m[2]+m[4]), parseDigits(m[3]+m[5]))
 	if month < 1 || month > len(months) || (day <= len(months) && day != month) {
 		return date
 	}
@@ -181,19 +181,19 @@ func spellDate(date string) string {
 
 // indexByPrefix returns the index of the name that starts with word, or -1. word needs three letters, which is enough
 // to distinguish all weekdays and all months.
-func named(names []string, word string) int {
+func indexByPrefix(names []string, word string) int {
 	return slices.IndexFunc(names, func(name string) bool { return len(word) >= 3 && strings.HasPrefix(name, word) })
 }
 
 // calendarDuration is a length of time, made up of calendar days, calendar months and elapsed time.
-type span struct {
+type calendarDuration struct {
 	elapsed      time.Duration
 	days, months int
 }
 
-var units = func() map[string]span {
-	byWord := map[string]span{}
-	for words, s := range map[string]span{
+var units = func() map[string]calendarDuration {
+	byWord := map[string]calendarDuration{}
+	for words, s := range map[string]calendarDuration{
 		"s sec secs second seconds": {elapsed: time.Second},
 		"m min mins minute minutes": {elapsed: time.Minute},
 		"h hr hrs hour hours":       {elapsed: time.Hour},
@@ -211,7 +211,7 @@ var units = func() map[string]span {
 
 // partOfDay holds the default hour for a word such as "evening", and the range of hours that can be combined with that
 // word.
-type partOfDay struct{ usual, first, last int }
+type partOfDay struct{ defaultHour, first, last int }
 
 var partsOfDay = map[string]partOfDay{
 	"morning": {9, 0, 11}, "afternoon": {15, 12, 18}, "evening": {18, 16, 23}, "night": {20, 18, 23},

@@ -40,14 +40,14 @@ var (
 )
 
 // extractZone returns the text without its time zone, and switches the parser to that zone.
-func (p *parser) takeZone(text string) (string, error) {
+func (p *parser) extractZone(text string) (string, error) {
 	m := zonePattern().FindStringSubmatch(text + " ")
 	if m == nil {
 		return text, nil
 	}
 	zone, hours := zoneNamed(m[1] + m[2] + m[3])
 	if offset := offsetPattern.FindStringSubmatch(m[0]); offset != nil {
-		zone = fixedZone(offset[1], number(offset[2]), number(offset[3]))
+		zone = fixedZone(offset[1], parseDigits(offset[2]), parseDigits(offset[3]))
 	}
 	switch {
 	case zone == nil && m[3] != "":
@@ -100,7 +100,7 @@ func fixedZone(sign string, hours, minutes int) *time.Location {
 	if hours > 14 || minutes > 59 {
 		return nil
 	}
-	return time.FixedZone("", number(sign+"1")*(hours*3600+minutes*60))
+	return time.FixedZone("", parseDigits(sign+"1")*(hours*3600+minutes*60))
 }
 
 // checkZone rejects a zone that is inconsistent with the result. For example, "PST" in July could mean local time or an
@@ -110,7 +110,7 @@ func (p *parser) checkZone(t Time) error {
 	switch {
 	case p.hasZone && !p.hasClock:
 		return &Error{Unknown, fmt.Sprintf("%q has a time zone, but no time of day", p.typed), zoneExamples}
-	case p.zoneHours != "" && number(p.zoneHours)*3600 != offsetAt(t.At, zone):
+	case p.zoneHours != "" && parseDigits(p.zoneHours)*3600 != offsetAt(t.At, zone):
 		return p.ambiguous(fmt.Sprintf("%s uses another offset on that date", zone),
 			fmt.Sprintf(`"%s %s"`, t.At.Format("Monday 15:04"), zone))
 	case t.Repeats() && p.hasZone && t.Every.Zone == "":
