@@ -27,22 +27,22 @@ func TestReplicaPartsOwnTheirState(t *testing.T) {
 // Each rule finds a violation that is planted in the real package.
 func TestReplicaPartBansBite(t *testing.T) {
 	code := loadReplica(t, map[string]string{
-		"apply.go": `func _(m *Machine) { s := &m.scheduler; s.lookAt = 0; s.soon(0); m.relays = relays{}; _ = m.erasure.nextAt }`,
+		"apply.go": `func _(m *Machine) { s := &m.scheduler; s.nextCheckAt = 0; s.checkBy(0); m.relays = relays{}; _ = m.erasure.nextAt }`,
 		"relay.go": `func (m *Machine) planted() { m.sessions = nil }`,
 		"fetch.go": `func _(in Fetched, out *Output) { out.Fetches = nil; _ = in.Rows.Sets }`,
 	})
-	unused := strings.NewReplacer("ownEntry,", "ownEntry, fire,", "Uses: date,", "Uses: courier, date,")
+	unused := strings.NewReplacer("ownEntry,", "ownEntry, enqueueDue,", "Uses: date,", "Uses: courier, date,")
 	got := code.faults(unused.Replace(mapOf(t, "core/replica")))
 	for _, want := range []string{
-		"apply.go uses lookAt, which is no entry point of scheduler",
-		"apply.go uses soon, which is no entry point of scheduler",
+		"apply.go uses nextCheckAt, which is no entry point of scheduler",
+		"apply.go uses checkBy, which is no entry point of scheduler",
 		"apply.go uses relays, which is no entry point of relays",
 		"apply.go uses nextAt, which is no entry point of erasure",
 		"relay.go declares Machine.planted: make it a method of relays",
 		"relay.go uses Machine.sessions, which is not listed for relays",
 		"fetch.go uses Fetches: read the store through store_read.go",
 		"fetch.go uses Sets: read the store through store_read.go",
-		"fire is listed for scheduler, and not used",
+		"enqueueDue is listed for scheduler, and not used",
 		"courier is listed for scheduler, and not used",
 	} {
 		if !slices.Contains(got, want) {
