@@ -9,8 +9,9 @@ import (
 	"parley/realnet/internal/contact"
 )
 
-// The replica stops serving stale reads some time after its last contact with a majority: see core/replica/stale.go.
-// Its monotonic clock restarts with the process, so the server saves the time of the last contact in a file.
+// The replica stops serving stale reads some time after its last contact with a majority: see
+// core/replica/stale_reads.go. Its monotonic clock restarts with the process, so the server saves the time of the last
+// contact in a file.
 
 // defaultStaleFor is how long stale reads are served without a majority. It covers an outage that starts just before a
 // week's holiday.

@@ -17,8 +17,8 @@ import (
 )
 
 // This file classifies the errors that stop a server or prevent it from starting. Some are transient, such as a disk
-// error or an exhausted resource, and are worth a restart. core/replica/ending.go decides what happens for each class.
-// Stores classify their own errors, and this file classifies all others.
+// error or an exhausted resource, and are worth a restart. core/replica/store_failure.go decides what happens for each
+// class. Stores classify their own errors, and this file classifies all others.
 
 // Judged wraps a transient error in a *replica.Failure that says when to restart. It returns other errors, and those
 // that are already classified, unchanged.

@@ -1,7 +1,7 @@
 package raft
 
 // A server with a stalled disk withdraws from the cluster until the disk responds. The caller detects the stall (see
-// core/replica/stall.go) and reports it with the Stall input.
+// core/replica/disk_stall.go) and reports it with the Stall input.
 //
 // Such a server cannot make a vote or an entry durable. If it kept responding to heartbeats, the leader would consider
 // it alive and keep sending entries and snapshots, which would accumulate in memory for as long as the stall lasts.
