@@ -1,6 +1,6 @@
 package chat
 
-// The salvage of accounts, with their feeds and devices: see Sound.
+// This file salvages accounts, feeds and devices. See Sound.
 
 import (
 	"cmp"
@@ -11,17 +11,17 @@ import (
 	"parley/core/row"
 )
 
-// accounts are those that have a row, and those that others point at.
+// accounts loads the surviving account rows, and creates placeholders for missing accounts that other rows refer to.
 func (m *mender) accounts(rows []row.Row) {
 	l := loader{s: m.s}
-	for _, r := range slices.Backward(rows) { // of two with one name the later one lives
+	for _, r := range slices.Backward(rows) { // if two accounts share a name, the later one keeps it
 		if l.account(r.Values) != nil {
 			v := slices.Clone(r.Values)
 			v[3] = row.I(0)
 			v[4] = row.I(0)
 			v[5] = row.S("")
 			v[6] = row.I(int64(m.left.Applied))
-			_ = l.account(v) // one that has ended is never refused
+			_ = l.account(v) // loading a deleted account never fails
 		}
 	}
 	slices.SortFunc(m.s.accounts, byUID)
@@ -46,7 +46,7 @@ func (m *mender) accounts(rows []row.Row) {
 	}
 }
 
-// pointed makes up an account that something points at, unless it is there.
+// pointed returns the account with this UID. If its row is lost, it creates a deleted placeholder account.
 func (m *mender) pointed(uid UID) *account {
 	if a := m.s.byUID(uid); a != nil {
 		return a
@@ -58,7 +58,7 @@ func (m *mender) pointed(uid UID) *account {
 	return a
 }
 
-// mailboxes brings in the feeds. One that is not whole begins anew, behind all numbers that it may have had.
+// mailboxes salvages the feeds. An incomplete feed restarts empty, above any event number that it may have used.
 func (m *mender) mailboxes(rows []row.Row) {
 	slices.SortFunc(m.s.byKey, func(a, b *account) int { return compareKey(a, b.key) })
 	l := loader{s: m.s}
@@ -93,10 +93,10 @@ func (m *mender) renumber(a *account, blocks map[uint64]row.Row) {
 	}
 	for _, id := range m.order {
 		if t := m.threads[id]; slices.Contains(t.members, a.uid) {
-			n += t.last // each may have been an event of its own
+			n += t.last // each message may have had its own event
 		}
 	}
-	if m.s.level >= Rooms { // joins and edits were events, too
+	if m.s.level >= Rooms { // joins and edits also produce events
 		n += m.left.Applied
 	}
 	n = (n/feedBlock + 1) * feedBlock
@@ -108,12 +108,12 @@ func (m *mender) renumber(a *account, blocks map[uint64]row.Row) {
 	m.lose(Lost{What: LostFeed, Account: a.name})
 }
 
-// devices brings in those whose accounts live, and their leases.
+// devices salvages the devices of live accounts, and their leases.
 func (m *mender) devices(rows []row.Row) {
 	s := m.s
 	l := loader{s: m.s}
 	for _, r := range rows {
-		_ = l.device(r.Values) // a device that does not fit has to log in again
+		_ = l.device(r.Values) // a device with an invalid row has to sign in again
 	}
 	for _, a := range s.byKey {
 		for _, d := range slices.Clone(a.devices) {

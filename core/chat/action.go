@@ -7,17 +7,17 @@ import (
 	"parley/core/row"
 )
 
-// Action is a line in the record of what administrators and operators did. It never has what somebody wrote in a
-// message, and no erasure removes it.
+// Action is an audit log record of something that an administrator or operator did. It never contains message text, and
+// is never erased.
 type Action struct {
 	Index uint64 `json:"position"`
 	Date  int64  `json:"date_ms"`
-	By    string `json:"by"`   // the name of the account; empty: an operator
+	By    string `json:"by"`   // account name; empty for an operator
 	Kind  string `json:"kind"` // Info.Name of the command
-	Text  string `json:"text"` // as Audit gives it
+	Text  string `json:"text"` // the result of Audit
 }
 
-// record adds a command to the record, if Audit tells of it. What servers do by themselves is left out.
+// record appends a command to the audit log if Audit describes it. Background commands are omitted.
 func record(at Stamp, by string, cmd Command, out *Outcome) {
 	text := Audit(cmd, out)
 	if at.Level < Teams || text == "" || cmd.info().Background {
@@ -30,7 +30,7 @@ func record(at Stamp, by string, cmd Command, out *Outcome) {
 	out.Effects = append(out.Effects, row.Effect{Op: row.Insert, Row: r})
 }
 
-// countOf writes "1 day" or "30 days".
+// countOf formats a count with its noun, such as "1 day" or "30 days".
 func countOf(n int64, noun string) string {
 	if n != 1 {
 		noun += "s"
@@ -38,12 +38,12 @@ func countOf(n int64, noun string) string {
 	return fmt.Sprintf("%d %s", n, noun)
 }
 
-// ActionRange asks for the last n actions before a position, the newest first.
+// ActionRange selects the last n audit log records before a log index, newest first.
 func ActionRange(before uint64, n int) row.Range {
 	return row.Range{Table: actionTable, To: int64(before - 1), Desc: true, Limit: n}
 }
 
-// ActionOf reads a row of an ActionRange.
+// ActionOf decodes a row of an ActionRange.
 func ActionOf(r row.Row) Action {
 	v := r.Values
 	return Action{uint64(v[0].Int), v[1].Int, v[2].Str, v[3].Str, v[4].Str}

@@ -8,33 +8,32 @@ import (
 	"parley/core/row"
 )
 
-// A message's activity is all that people attach to it: reactions (reaction.go), a pin (pin.go), and the thread that
-// begins with it (replies.go). It is one row on disk, so it takes no memory, and readers get it in the same step as
-// edits.
+// A message's activity consists of its reactions (reaction.go), its pin (pin.go) and the thread that starts at it
+// (replies.go). It is stored as one cold row, so it uses no memory, and readers fetch it together with edits.
 //
-// Apply reads no rows. So the leader gives it the present row as evidence, and proposes only one command for a message
-// at a time: see core/replica/evidence.go.
+// Apply cannot read rows. The leader therefore passes the current row as evidence, and proposes only one command per
+// message at a time (see core/replica/evidence.go).
 
-// Activity is what is attached to a message, as one account sees it.
+// Activity contains the reactions, pin and thread summary of a message, as one account sees them.
 type Activity struct {
-	// position of the last change. Of two Activities of a message, the one with the higher position is newer
+	// Changed is the log index of the last change. Of two Activities of one message, the higher value is newer.
 	Changed uint64
 
 	Reactions []Reaction // in the order of their first use
 	PinnedBy  string     // empty: the message is not pinned
 
-	Replies       uint64 // in the thread that begins with the message
-	LastReply     uint64 // its number
+	Replies       uint64 // number of replies in the message's thread
+	LastReply     uint64 // sequence number of the last reply
 	LastReplyDate int64
-	Repliers      []string // who wrote last, the newest first, up to MaxShownRepliers
+	Repliers      []string // most recent repliers, newest first, up to MaxShownRepliers
 
 	// These are zero unless the account follows the thread.
 	Following bool
 	Read      uint64 // the thread's read mark
-	Unread    uint64 // replies of others behind it, among the last KeptNumbers replies
+	Unread    uint64 // others' replies after Read, among the last KeptNumbers replies
 }
 
-// activity is what the row holds.
+// activity is the decoded content of an activity row.
 type activity struct {
 	changed   uint64
 	reactions []reaction
@@ -42,18 +41,18 @@ type activity struct {
 	threadOfReplies
 }
 
-// StoredActivity is the row of one message's activity. State.Activity says what an account sees of it.
+// StoredActivity is the row of one message's activity. State.Activity converts it to an account's view.
 type StoredActivity struct {
 	Conversation ConversationID
 	Seq          uint64
-	Message      uint64 // the position of the message
+	Message      uint64 // log index of the message
 	Bytes        string // for Evidence.Activity
 
 	activity activity
 }
 
-// Activity gives what an account sees of a stored activity. The caller has checked that the account may
-// read the message.
+// Activity returns an account's view of a stored activity. The caller must have checked that the account may read the
+// message.
 func (s *State) Activity(viewer UID, stored *StoredActivity) *Activity {
 	a := &stored.activity
 	shown := &Activity{Changed: a.changed, Reactions: s.showReactions(viewer, s.withoutErased(a.reactions))}
@@ -68,9 +67,9 @@ func (s *State) Activity(viewer UID, stored *StoredActivity) *Activity {
 type subject struct {
 	view
 	message  *Message
-	activity        // as the command leaves it
-	stored   string // the bytes of its row; empty: it has none
-	found    string // those of the activity that the command began with
+	activity        // the activity as modified by the command
+	stored   string // encoding in the stored row; empty if there is no row
+	found    string // encoding of the pruned activity before the command
 }
 
 // subject finds message seq of a conversation that the caller is in, and reads its activity from the evidence.
@@ -88,21 +87,22 @@ func (s *State) subject(x execution, in Where, seq uint64) (*subject, Code) {
 	return s.subjectIn(v, x.evidence), OK
 }
 
-// isOf says whether the evidence has a message. It has not if the message was not there yet when the leader looked.
+// isOf reports whether the evidence contains message seq of c and a valid activity. The message is missing if it did
+// not exist yet when the leader read the store.
 func (ev Evidence) isOf(c *conversation, seq uint64) bool {
 	_, err := decodeActivity(ev.Activity)
 	return ev.Message != nil && ev.Message.Conversation == c.id && ev.Message.Seq == seq && err == nil
 }
 
-// subjectIn makes a subject of evidence that isOf has checked.
+// subjectIn builds a subject from evidence that has passed isOf.
 func (s *State) subjectIn(v view, ev Evidence) *subject {
 	a, _ := decodeActivity(ev.Activity)
 	a = s.pruned(a, s.ownerOf(ev.Message))
 	return &subject{v, ev.Message, a, ev.Activity, string(a.appendTo(nil))}
 }
 
-// publicSubject is subject for a change that others see, which an archive or a block forbids. The message
-// must have its text.
+// publicSubject is like subject, for a change that other users see. It fails if the room is archived, the caller blocks
+// the other user, or the message was deleted.
 func (s *State) publicSubject(x execution, in Where, seq uint64) (*subject, Code) {
 	sub, code := s.subject(x, in, seq)
 	if code != OK {
@@ -116,7 +116,7 @@ func (s *State) keepActivity(x execution, sub *subject) {
 	if string(sub.activity.appendTo(nil)) == sub.found {
 		return
 	}
-	before, _ := decodeActivity(sub.stored) // subject has read it
+	before, _ := decodeActivity(sub.stored) // already validated by isOf
 	msg := sub.message
 	out := x.out
 	sub.changed = x.at.Index
@@ -133,7 +133,8 @@ func (s *State) keepActivity(x execution, sub *subject) {
 	s.holdActivity(msg, stored.Bytes)
 }
 
-// listRows are the rows by which lists find a message with this activity, sorted as appendDifference needs them.
+// listRows returns the index rows (followed threads and pins) for a message with this activity, sorted as
+// appendDifference requires.
 func (a *activity) listRows(msg *Message) []row.Row {
 	rows := a.followedRows(msg)
 	if a.pinnedBy != 0 {
@@ -142,8 +143,8 @@ func (a *activity) listRows(msg *Message) []row.Row {
 	return rows
 }
 
-// appendDifference appends the effects that turn one sorted list of rows into another. A row never
-// changes under its key.
+// appendDifference appends the puts and deletes that turn one sorted list of rows into another. Rows with equal keys
+// are assumed to be equal.
 func appendDifference(effects []row.Effect, before, after []row.Row) []row.Effect {
 	compare := func(a, b row.Row) int {
 		return cmp.Or(cmp.Compare(a.Table.Name, b.Table.Name), row.CompareKeys(a.Table, a.Values, b.Values))
@@ -161,8 +162,8 @@ func appendDifference(effects []row.Effect, before, after []row.Row) []row.Effec
 	return effects
 }
 
-// Readers lists the members of a conversation who may read message seq, and are to hear of what an account does there
-// now. A block keeps that out of a direct conversation.
+// Readers returns the members of a conversation who may read message seq and should be told about an action by the
+// account of. In a direct conversation, a member who blocks that account is omitted.
 func (s *State) Readers(id ConversationID, seq uint64, of UID) (list []UID) {
 	if r := s.roomByID(id); r != nil {
 		for _, m := range r.members {
@@ -181,13 +182,13 @@ func (s *State) Readers(id ConversationID, seq uint64, of UID) (list []UID) {
 	return list
 }
 
-// appendTo appends the position of the last change, the reactions, who pinned, and the thread.
+// appendTo encodes the log index of the last change, the reactions, the pinning user and the thread.
 func (a *activity) appendTo(b []byte) []byte {
 	b = appendReactions(appendNumber(b, a.changed), a.reactions)
 	return a.threadOfReplies.appendTo(appendNumber(b, uint64(a.pinnedBy)))
 }
 
-// decodeActivity reads the bytes of an activity. None at all are those of a message without a row.
+// decodeActivity decodes an activity. An empty string stands for a message without an activity row.
 func decodeActivity(bytes string) (activity, error) {
 	if bytes == "" {
 		return activity{}, nil
@@ -203,14 +204,14 @@ var (
 		Name: "activity", Key: 2, Later: true,
 		Columns: append(numberColumns("conversation", "seq", "message"), blobColumns("bytes")...),
 	}
-	// activityKeyTable repeats the keys of activityTable. Most messages have no activity, so a reader could not tell
-	// otherwise that one is lost.
+	// activityKeyTable duplicates the keys of activityTable. Most messages have no activity, so a reader could not
+	// otherwise detect a lost row.
 	activityKeyTable = &row.Table{Name: "activity_key", Key: 2, Later: true,
 		Columns: numberColumns("conversation", "seq")}
 
 	activityState = &table{Table: activityTable, forget: outlivesAccounts, learn: (*mender).learnActivity,
 		salvage: (*mender).activities}
-	// with the activities
+	// Key rows are rebuilt when the activities are salvaged.
 	activityKeyState = &table{Table: activityKeyTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
 )
 
@@ -237,8 +238,8 @@ func activityOf(r row.Row) (a StoredActivity, err error) {
 	return a, nil
 }
 
-// ActivityRanges asks for the activities of the messages from…to of a conversation. The first range has
-// the activities themselves.
+// ActivityRanges selects the activities of messages from…to of a conversation. The first range contains the activities,
+// and the second their keys.
 func ActivityRanges(id ConversationID, from, to uint64) []row.Range {
 	rows := row.Range{Table: activityTable, Eq: int64(id), From: int64(from), To: int64(to)}
 	keys := rows
@@ -246,8 +247,8 @@ func ActivityRanges(id ConversationID, from, to uint64) []row.Range {
 	return []row.Range{rows, keys}
 }
 
-// ActivitiesOf takes the rows of ActivityRanges out of a list, and sorts them by message. It fails if an
-// activity is missing.
+// ActivitiesOf extracts the rows of ActivityRanges from a list and sorts them by message. It returns an error if a key
+// has no activity row.
 func ActivitiesOf(rows []row.Row) (list []StoredActivity, others []row.Row, err error) {
 	var wanted []row.Row
 	there := map[rowKey]bool{}

@@ -7,8 +7,8 @@ import (
 	"parley/core/row"
 )
 
-// The part of Sound that is about activities. Only reactions, pins and followers are taken from their rows. All that
-// counts or finds replies is made anew from the messages, so it agrees with them.
+// This file salvages activities (see Sound). Only reactions, pins and followers are taken from the stored rows. Reply
+// counts and reply indexes are rebuilt from the messages, so they are consistent with them.
 
 func (m *mender) learnActivity(r row.Row) {
 	if a, err := activityOf(r); err == nil {
@@ -36,8 +36,8 @@ func (m *mender) activities(rows []row.Row) {
 	}
 }
 
-// standing gives the message of an entry if its conversation stands, or else nil. It ignores guessed indexes, because
-// a row that names such an entry may belong to a message in another conversation.
+// standing returns the message at a log index, or nil if the message or its conversation was not salvaged. It ignores
+// guessed indexes, because a row that refers to such an entry may belong to a message in another conversation.
 func (m *mender) standing(index uint64) *Message {
 	if msg := m.messages[index]; msg != nil && !m.guessed[index] && m.s.threadOf(msg.Conversation) != nil {
 		return msg
@@ -45,13 +45,13 @@ func (m *mender) standing(index uint64) *Message {
 	return nil
 }
 
-// countReplies enters each reply into its root's activity, the list of replies and the runs.
+// countReplies rebuilds the reply counts in the roots' activities, the reply index and the reply runs.
 func (m *mender) countReplies(byMessage map[uint64]*activity) {
 	for _, id := range m.order {
 		c := m.s.threadOf(id)
 		places := m.threads[id].places
 		runs := map[uint64]run{}
-		orphans := map[uint64]*activity{} // of the roots that are swept, by number
+		orphans := map[uint64]*activity{} // activities of swept roots, by sequence number
 		for seq := m.threads[id].erased.swept + 1; c != nil && seq <= c.last; seq++ {
 			msg := m.messages[places[seq]]
 			if msg.Placement == InConversation {

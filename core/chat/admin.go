@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// An administrator is an account with that role. An operator is whoever runs a server, and has no account.
+// An administrator is an account with the admin role. An operator runs a server and has no account.
 
-// audited is a command of an administrator or an operator. The server's log tells of each.
+// audited is implemented by administrator and operator commands. Servers log each of them.
 type audited interface {
 	Command
 	audit(out *Outcome) string
 }
 
-// Audit says what an administrator or an operator did with a command that had this outcome: "suspended eve". It is
-// empty for other commands, and for one that was refused or had nothing to do.
+// Audit describes what an administrator's or operator's command did, such as "suspended eve". It returns "" for other
+// commands, and for a command that was rejected or had no effect.
 func Audit(cmd Command, out *Outcome) string {
 	if c, ok := cmd.(audited); ok && out.Result.Code == OK {
 		return c.audit(out)
@@ -32,7 +32,7 @@ func roleName(admin, guest bool) string {
 	return "member"
 }
 
-// roleLevel is the feature level that a command needs which gives a role.
+// roleLevel returns the feature level required by a command that assigns a role.
 func roleLevel(guest bool) uint8 {
 	if guest {
 		return Teams
@@ -40,7 +40,7 @@ func roleLevel(guest bool) uint8 {
 	return Administrators
 }
 
-// by is the administrator who gives a command, or 0 for an operator.
+// by returns the UID of the calling account, or 0 for an operator.
 func (x execution) by() UID {
 	if x.device == nil {
 		return 0
@@ -48,8 +48,8 @@ func (x execution) by() UID {
 	return x.caller().uid
 }
 
-// SetRole makes an account an administrator, a guest, or with neither a member. It stays in its rooms, but see
-// dismissFromWarningRooms.
+// SetRole makes an account an administrator, a guest or, if neither flag is set, a member. The account stays in its
+// rooms, except as described at dismissFromWarningRooms.
 type SetRole struct {
 	Name  string
 	Admin bool
@@ -94,7 +94,7 @@ func (c SetRole) audit(*Outcome) string {
 	return "gave " + c.Name + " the role " + roleName(c.Admin, c.Guest)
 }
 
-// Suspend closes the devices of an account and refuses its logins. Messages to it are queued.
+// Suspend signs out an account's devices and prevents it from signing in. Messages to the account are queued.
 type Suspend struct{ Name string }
 
 func (Suspend) info() Info {
@@ -137,8 +137,8 @@ func (c Resume) apply(s *State, x execution) {
 
 func (c Resume) audit(*Outcome) string { return "resumed " + c.Name }
 
-// ResetPassword gives an account the credential in the evidence, and closes its devices. From level Teams
-// on its invites end.
+// ResetPassword replaces an account's password hash with the one in the evidence, and signs out its devices. From level
+// Teams on, it also revokes the account's invites.
 type ResetPassword struct{ Name string }
 
 func (ResetPassword) info() Info {
@@ -158,13 +158,13 @@ func (c ResetPassword) apply(s *State, x execution) {
 	} else if a != nil {
 		s.setPassword(x.at, a, x.evidence.Hash)
 		s.closeAll(a, nil, DeviceClosed, x.out)
-		s.Mail().revokeAddress(x, a) // whoever stole the old password may have added it
+		s.Mail().revokeAddress(x, a) // an attacker with the old password may have added the address
 	}
 }
 
 func (c ResetPassword) audit(*Outcome) string { return "reset the password of " + c.Name }
 
-// SetPassword is an operator's ResetPassword. It brings the credential itself.
+// SetPassword is the operator's version of ResetPassword. The command itself contains the password hash.
 type SetPassword struct{ Name, Hash string }
 
 func (SetPassword) info() Info {
@@ -182,11 +182,12 @@ func (c SetPassword) apply(s *State, x execution) {
 
 func (c SetPassword) audit(out *Outcome) string { return ResetPassword{c.Name}.audit(out) }
 
-// DeleteUser is an operator's DeleteAccount. It does nothing if the account is deleted already, and spares a namesake.
+// DeleteUser is the operator's version of DeleteAccount. It does nothing if the account is already deleted, and never
+// deletes a newer account with the same name.
 type DeleteUser struct {
 	Name string
 	UID  UID
-	Date int64 // the operator's: a leader that no client calls does not know the date
+	Date int64 // set by the operator, because a leader without client calls does not know the date
 }
 
 func (DeleteUser) info() Info {
@@ -223,16 +224,17 @@ func (s *State) deleteUser(at Stamp, c DeleteUser, out *Outcome) {
 	s.removeAccount(at, a, out)
 }
 
-// removeAccount ends somebody else's account. The hooks of one that is suspended end with it, or they
-// could write again.
+// removeAccount deletes an account on behalf of an administrator or operator. A suspended account's webhooks are
+// revoked, because lifting the suspension would let them post again.
 func (s *State) removeAccount(at Stamp, a *account, out *Outcome) {
 	s.endHooks(func(p *program) bool { return a.suspended && p.maker == a.uid })
 	s.setSuspended(a, false)
 	s.endAccount(at, a, out)
 }
 
-// target finds the account that a command names, or refuses. It is never the caller's own: the last administrator would
-// be locked out, and a device could change its password without knowing it.
+// target returns the account that a command names, or sets an error in out and returns nil. Callers may not target
+// their own account: the last administrator could be locked out, and a device could change the password without knowing
+// it.
 func (s *State) target(by UID, name string, out *Outcome) *account {
 	a := s.names[fold(name)]
 	switch {
@@ -279,30 +281,30 @@ type Account struct {
 	UID       UID    `json:"uid"`
 	Admin     bool   `json:"admin"`
 	Suspended bool   `json:"suspended"`
-	Devices   int    `json:"devices"` // logged in, and not fenced
-	Online    bool   `json:"online"`  // one of them holds a lease
+	Devices   int    `json:"devices"` // signed in and not fenced
+	Online    bool   `json:"online"`  // a device holds a lease
 	Queued    uint64 `json:"queued"`
-	Recreated int64  `json:"recreated_ms,omitempty"` // date at which an earlier account of this name was deleted
+	Recreated int64  `json:"recreated_ms,omitempty"` // deletion date of an earlier account with this name
 	Guest     bool   `json:"guest,omitempty"`
 	Bot       bool   `json:"bot,omitempty"`
-	HasToken  bool   `json:"has_token,omitempty"` // it is a bot that can log in
-	Unclaimed bool   `json:"unclaimed,omitempty"` // it is a person's, and has no password yet
+	HasToken  bool   `json:"has_token,omitempty"` // a bot with a valid token
+	Unclaimed bool   `json:"unclaimed,omitempty"` // a user account that has no password yet
 
-	// TokenHolder is who got a bot's token: a name as it is shown, or "an operator". It is not known of a token from
-	// below level Upkeep.
+	// TokenHolder is the display name of the user who received a bot's token, or "an operator". It is empty for a token
+	// that was issued below level Upkeep.
 	TokenHolder string `json:"token_holder,omitempty"`
-	FileBytes   int64  `json:"file_bytes,omitempty"` // what counts against file-quota
+	FileBytes   int64  `json:"file_bytes,omitempty"` // bytes charged to file-quota
 
-	Linked  bool `json:"linked,omitempty"`  // it signs in through the provider
-	Removed bool `json:"removed,omitempty"` // the provider has ended its sign-in, and there was none since
+	Linked  bool `json:"linked,omitempty"`  // signs in with SSO
+	Removed bool `json:"removed,omitempty"` // signed out by the identity provider, and not signed in since
 
-	App         bool   `json:"app,omitempty"` // it has an authenticator app
+	App         bool   `json:"app,omitempty"` // has an authenticator app
 	Passkeys    int    `json:"passkeys,omitempty"`
-	PasskeyHost string `json:"passkey_host,omitempty"` // the name at which the newest one works
+	PasskeyHost string `json:"passkey_host,omitempty"` // host name of the newest passkey
 
-	OutsideRules bool `json:"outside_rules,omitempty"` // it is linked, and no allowed domain or group has admitted it
+	OutsideRules bool `json:"outside_rules,omitempty"` // linked, but never matched by an allowed domain or group
 
-	InDoubt bool `json:"in_doubt,omitempty"` // the last renewal of its company sign-in has failed
+	InDoubt bool `json:"in_doubt,omitempty"` // the last SSO token refresh failed
 
 	// These are for bots.
 	Options     BotOptions `json:"settings,omitzero"`
@@ -316,7 +318,7 @@ func (s *State) isUnclaimed(a *account) bool {
 	return a.ended == 0 && a.hash == "" && !a.program && !s.settings.OpenAuth
 }
 
-// Accounts lists up to limit accounts by name, from the given one on.
+// Accounts returns up to limit accounts in name order, starting at from.
 func (s *State) Accounts(from string, limit int) (list []Account) {
 	i, _ := slices.BinarySearchFunc(s.byKey, fold(from), compareKey)
 	for _, a := range s.byKey[i:min(i+limit, len(s.byKey))] {

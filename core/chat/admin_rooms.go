@@ -2,25 +2,25 @@ package chat
 
 import "fmt"
 
-// RoomOverview is what administrators and operators see of every room. It has nothing that was written
-// there, not even the topic.
+// RoomOverview is the view that administrators and operators have of any room. It contains no content, not even the
+// topic.
 type RoomOverview struct {
 	ID   ConversationID `json:"id"`
 	Name string         `json:"name"`
-	// the oldest accounts among them, up to MaxShownOwners. From level Upkeep on, none that is suspended
+	// Owners lists up to MaxShownOwners owners, oldest account first. From level Upkeep on, it omits suspended owners.
 	Owners   []string `json:"owners"`
 	Members  int      `json:"members"`
 	Private  bool     `json:"private"`
 	Archived bool     `json:"archived"`
 
-	RetentionSec int64 `json:"retention_sec,omitempty"` // its own, as in SetRetention
-	Importing    bool  `json:"importing,omitempty"`     // nobody can read it until its import is finished
+	RetentionSec int64 `json:"retention_sec,omitempty"` // the room's own setting; see SetRetention
+	Importing    bool  `json:"importing,omitempty"`     // hidden until its import finishes
 }
 
 // MaxShownOwners bounds RoomOverview.Owners.
 const MaxShownOwners = 5
 
-// AllRooms gives a page of all rooms, by id from behind after. Groups are left out, as direct conversations are.
+// AllRooms returns a page of all rooms with IDs above after, in ID order. It omits group DMs and direct conversations.
 func (s *State) AllRooms(after ConversationID, limit int) (list []RoomOverview, more bool) {
 	for _, r := range following(s.rooms.all, after, compareRoomID) {
 		if r.isGroup() || r.isDeleted() {
@@ -34,7 +34,7 @@ func (s *State) AllRooms(after ConversationID, limit int) (list []RoomOverview, 
 	return list, false
 }
 
-// overview describes a room. The account but, which may be nil, is left out of its owners.
+// overview describes a room, omitting the account but, which may be nil, from its owners.
 func (s *State) overview(r *room, but *account) RoomOverview {
 	shown := RoomOverview{ID: r.thread.id, Name: r.name, Members: len(r.members), Private: r.private,
 		Archived: r.archived, RetentionSec: r.retention}
@@ -47,8 +47,8 @@ func (s *State) overview(r *room, but *account) RoomOverview {
 	return shown
 }
 
-// ManageRoom lets an operator do what an administrator may do to a room without an owner: make one of its members the
-// owner, or archive it. That leaves no notice, as an operator has no account. If it is done already, nothing happens.
+// ManageRoom lets an operator appoint an owner for a room that has none, or archive it, as an administrator can. It
+// posts no notice, because an operator has no account. It is idempotent.
 type ManageRoom struct {
 	Room  ConversationID
 	Owner string // empty: archive the room
@@ -105,7 +105,7 @@ func (c ManageRoom) audit(out *Outcome) string {
 	return roomDeed(out.Name, c.Owner)
 }
 
-// audit tells of a change that only the caller's role as an administrator has allowed.
+// audit describes a change that the caller could make only as an administrator.
 func (c ChangeRoom) audit(out *Outcome) string {
 	switch {
 	case out.Name == "":

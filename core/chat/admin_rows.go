@@ -9,15 +9,15 @@ import (
 	"parley/core/row"
 )
 
-// Invites, roles and suspensions are rows among the settings, as blocks are, so that stores of every version have the
-// same tables. Numbers in names are hexadecimal. A row whose value would be 0 is not there.
+// Invites, roles and suspensions are stored in the setting table, like blocks, so that stores of all versions have the
+// same tables. Numbers in row names are hexadecimal. Rows with the value 0 are omitted.
 const (
-	invitePrefix    = "invite:"      // then hash:by:expires; the value is guests<<62 | admins<<32 | uses
-	inviteOnlyName  = "invite_only"  // 1
+	invitePrefix    = "invite:"      // followed by hash:by:expires; the value is guests<<62 | admins<<32 | uses
+	inviteOnlyName  = "invite_only"  // the value is 1
 	longestBodyName = "longest_body" // see LongestBody
 	operatorSeqName = "operator_seq" // see ByOperator
-	rolePrefix      = "role:"        // then the uid; 1: administrator
-	suspendedPrefix = "suspended:"   // then the uid; 1
+	rolePrefix      = "role:"        // followed by the UID; 1 means administrator
+	suspendedPrefix = "suspended:"   // followed by the UID; the value is 1
 )
 
 func settingRow(name string, value int64) row.Row {
@@ -42,14 +42,15 @@ func (v *invite) row() row.Row {
 	return settingRow(v.name(), int64(bit(v.guests)<<62|v.admins<<32|v.uses))
 }
 
-// GenesisWithInvite is Genesis and the founding invite. Its first user becomes an administrator, but from level
-// Oversight on only if the team has none who can sign in. The settings must say InviteOnly.
+// GenesisWithInvite returns the rows of Genesis plus the founding invite. The invite's first user becomes an
+// administrator, but from level Oversight on only if the team has no administrator who can sign in. settings.InviteOnly
+// must be set.
 func GenesisWithInvite(settings Settings, hash InviteHash) []row.Row {
 	first := invite{hash: hash, expires: FirstInviteLifeNs, uses: FirstInviteUses, admins: 1}
 	return genesis(settings, first.row())
 }
 
-// change notes the new value of one of these rows, or of a setting, for the next Flush.
+// change records a new value for a row of the setting table, to be written by the next Flush.
 func (s *State) change(r row.Row) {
 	if i, found := slices.BinarySearchFunc(s.changed.admin, r, compareSettings); found {
 		s.changed.admin[i] = r
@@ -71,7 +72,7 @@ func (s *State) flushAdmin(eff []row.Effect) []row.Effect {
 	return eff
 }
 
-// adminRows gives all of these rows, by key.
+// adminRows returns the invite, role, suspension and related rows of the setting table, sorted by key.
 func (s *State) adminRows() (rows []row.Row) {
 	for i := range s.invites {
 		rows = append(rows, s.invites[i].row())
@@ -104,7 +105,7 @@ func isAdminRow(r row.Row) bool {
 	})
 }
 
-// splitAdmin takes these rows from among the settings.
+// splitAdmin separates the rows that match isAdminRow from the other setting rows.
 func splitAdmin(settings []row.Row) (admin, rest []row.Row) {
 	for _, r := range settings {
 		if isAdminRow(r) {
@@ -116,10 +117,10 @@ func splitAdmin(settings []row.Row) (admin, rest []row.Row) {
 	return admin, rest
 }
 
-// loadAdmin takes in these rows, once the accounts are there. It goes on after a bad one, so a damaged
-// store keeps the others.
+// loadAdmin loads the rows that match isAdminRow. The accounts must already be loaded. It continues after an invalid
+// row, so that salvage keeps the others.
 func (s *State) loadAdmin(rows []row.Row) (err error) {
-	for _, r := range slices.Backward(rows) { // invites last: they need their administrators
+	for _, r := range slices.Backward(rows) { // invites load last because they refer to administrators
 		if bad := s.loadAdminRow(r.Values[0].Str, r.Values[1].Int); bad != nil {
 			err = fmt.Errorf("setting %q: %w", r.Values[0].Str, bad)
 		}

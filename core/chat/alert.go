@@ -8,21 +8,21 @@ import (
 	"parley/core/row"
 )
 
-// Alert is an unread message that waits to be sent to the subscriptions of an account. Apply makes it with the message,
-// so it is as durable. It goes when the message is read or taken back, when the account leaves, or when all
-// subscriptions are Through.
+// Alert is an unread message that is waiting to be pushed to an account's subscriptions. Apply creates it in the same
+// entry as the message, so it is equally durable. It is removed when the message is read or deleted, when the account
+// leaves the conversation, or when every Subscription.Through has passed it.
 type Alert struct {
-	Message      uint64 // its position
-	Time         int64  // when it was said, in cluster time
+	Message      uint64 // log index of the message
+	Time         int64  // cluster time at which the message was sent
 	Conversation ConversationID
 	Seq          uint64
-	Root         uint64 // of the thread that it is a reply in; 0: it is none
+	Root         uint64 // sequence number of the thread's root; 0 if not a thread reply
 	Author       UID
 	Reasons      Reasons
 }
 
-// An account keeps so many alerts, and so many of them for one conversation or thread. A notification shows only the
-// newest message of a conversation. The others serve if that is taken back.
+// The maximum number of alerts per account, and per conversation or thread. A notification shows only the newest
+// message of a conversation. Older alerts are the fallback if that message is deleted.
 const (
 	MaxAlerts        = 256
 	MaxAlertsInPlace = 16
@@ -31,13 +31,13 @@ const (
 // AlertLifeNs is how long an alert may wait for a push service, or for the end of a pause.
 const AlertLifeNs = 7 * dayNs
 
-// Alerts gives those of an account, the oldest first. The list is lent until the next entry.
+// Alerts returns an account's alerts, oldest first. The slice is valid only until the next entry is applied.
 func (s *State) Alerts(uid UID) []Alert { return s.byUID(uid).notifying().alerts }
 
-// AlertCount is how many alerts all accounts have.
+// AlertCount returns the total number of alerts of all accounts.
 func (s *State) AlertCount() int { return s.alertCount }
 
-// Notifies says whether an alert may be sent to a device, at a cluster time.
+// Notifies reports whether an alert may be sent to a device, at a cluster time.
 func (s *State) Notifies(dev DeviceID, alert *Alert, now int64) bool {
 	d := s.devices[dev]
 	return d != nil && !s.fenced(d) && now-alert.Time < AlertLifeNs && s.wants(d.owner, alert)
@@ -49,7 +49,7 @@ func (s *State) wants(a *account, alert *Alert) bool {
 		a.notifyLevel(alert.Conversation).Notifies(alert.Reasons)
 }
 
-// updateAlerts follows what an entry has done to messages and read marks.
+// updateAlerts updates alerts and missed-message records after an entry has changed messages or read marks.
 func (s *State) updateAlerts(out *Outcome) {
 	s.Mail().update(out)
 	if len(s.subscribers) == 0 || s.webPush.Off || out.Result.Code != OK {
@@ -57,7 +57,7 @@ func (s *State) updateAlerts(out *Outcome) {
 	}
 	if msg := out.Message; msg != nil {
 		s.raiseAlerts(msg, out)
-		s.dropReadAlerts(msg.Author, msg.Conversation) // writing much moves the mark
+		s.dropReadAlerts(msg.Author, msg.Conversation) // sending many messages can advance the author's read mark
 	}
 	if out.Edited != nil {
 		s.reviseAlerts(out.Edited, out.Mentions)
@@ -65,7 +65,8 @@ func (s *State) updateAlerts(out *Outcome) {
 	s.dropReadAlerts(out.Reader, out.Result.Conversation)
 }
 
-// dropReadAlerts follows the read mark of a conversation. A thread that the account follows has a mark of its own.
+// dropReadAlerts removes the alerts at or before an account's read mark in a conversation. It skips replies in followed
+// threads, which have their own read mark.
 func (s *State) dropReadAlerts(uid UID, id ConversationID) {
 	a := lookup(s.subscribers, uid, compareUID)
 	if a == nil || len(a.notifying().alerts) == 0 {
@@ -79,7 +80,7 @@ func (s *State) dropReadAlerts(uid UID, id ConversationID) {
 	}
 }
 
-// subscribersIn gives the members of a conversation who have a subscription.
+// subscribersIn returns the members of a conversation who have a subscription.
 func (s *State) subscribersIn(id ConversationID) (list []view) {
 	if r := s.roomByID(id); r != nil {
 		for _, m := range r.members {
@@ -126,7 +127,8 @@ func (s *State) raiseAlerts(msg *Message, out *Outcome) {
 	}
 }
 
-// isMentioned says whether a message, as it is now, mentions the viewer. Only the servers write as account 0.
+// isMentioned reports whether the current text of a message mentions the viewer. In a room, system messages (author 0)
+// mention every member.
 func (v view) isMentioned(msg *Message, level uint8, mentions *StoredMentions) bool {
 	if v.room == nil {
 		return mentionsAt(level, msg.Body, v.viewer.name) || mentions.has(v.viewer.uid)
@@ -151,9 +153,9 @@ func (s *State) addAlert(a *account, alert Alert) {
 	s.alertCount++
 }
 
-// leastNeeded chooses the message that goes from a full list: the first that has a newer one in its conversation, if
-// there is one. Two stay, or steady writing would keep all from becoming due: the oldest, and the oldest that no
-// subscription has passed.
+// leastNeeded returns the message whose alert should be evicted from a full list. It prefers the oldest alert that has
+// a newer one in the same conversation. It never picks the oldest alert, or the oldest that no subscription has passed,
+// because a steady stream of messages could otherwise keep any alert from becoming due.
 func (n *notifying) leastNeeded(alerts []Alert) uint64 {
 	var through, first uint64
 	for _, sub := range n.subscriptions {
@@ -174,7 +176,7 @@ func (n *notifying) leastNeeded(alerts []Alert) uint64 {
 	return first
 }
 
-// reviseAlerts follows an Edit or an Unsend. An edit can end a mention, but it notifies nobody anew.
+// reviseAlerts updates alerts after an Edit or Unsend. An edit can remove a mention, but never creates an alert.
 func (s *State) reviseAlerts(msg *Message, mentions *StoredMentions) {
 	for _, v := range s.subscribersIn(msg.Conversation) {
 		switch alert := v.viewer.alert(msg.Index); {
@@ -188,7 +190,8 @@ func (s *State) reviseAlerts(msg *Message, mentions *StoredMentions) {
 	}
 }
 
-// dropThreadAlerts is for the replies up to seq that an account has read, or no longer wants to hear of.
+// dropThreadAlerts removes the viewer's alerts for a thread's replies up to seq, after the viewer has read them or
+// unfollowed the thread.
 func (s *State) dropThreadAlerts(root *subject, seq uint64) {
 	isRead := func(alert *Alert) bool {
 		return alert.Conversation == root.thread.id && alert.Root == root.message.Seq && alert.Seq <= seq
@@ -197,7 +200,7 @@ func (s *State) dropThreadAlerts(root *subject, seq uint64) {
 	s.Mail().dropMissed(root.viewer.email(), isRead)
 }
 
-// stopNotifying is for an account that leaves a conversation.
+// stopNotifying clears the notification level, alerts and missed messages of an account that leaves a conversation.
 func (s *State) stopNotifying(a *account, id ConversationID, out *Outcome) {
 	if s.putNotifyLevel(a, id, NotifyDefault) {
 		out.notifyChanged(a)
@@ -206,7 +209,7 @@ func (s *State) stopNotifying(a *account, id ConversationID, out *Outcome) {
 	s.Mail().dropMissed(a.email(), func(alert *Alert) bool { return alert.Conversation == id })
 }
 
-// dropSettledAlerts removes those that no subscription waits for.
+// dropSettledAlerts removes the alerts that all of an account's subscriptions have passed.
 func (s *State) dropSettledAlerts(a *account) {
 	through := ^uint64(0)
 	for _, sub := range a.notifying().subscriptions {
@@ -262,12 +265,12 @@ func (s *State) touchAlert(a *account, message uint64) {
 	}
 }
 
-// alertTable has the alerts that are not shared: see alert_shared.go.
+// alertTable stores the alerts that belong to a single account. See alert_shared.go for the others.
 var alertTable = &row.Table{Name: "alert", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(storedAlert))}
 
 var alertState = &table{
 	Table: alertTable, loadRow: (*State).loadAlert, salvage: (*mender).alerts,
-	check:  checkedElsewhere, // when they are made or loaded
+	check:  checkedElsewhere, // validated when created or loaded
 	forget: func(s *State, d deletion) { s.dropSettledAlerts(d.account) },
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if alert := s.byUID(UID(key[1])).alert(key[0]); alert != nil {
@@ -286,7 +289,7 @@ var alertState = &table{
 	},
 }
 
-// storedAlert is an alert with the account that waits for it.
+// storedAlert is an alert together with its recipient.
 type storedAlert struct {
 	account UID
 	Alert
@@ -332,7 +335,8 @@ func (m *mender) alerts(rows []row.Row) {
 	salvagedAtTeams((*State).loadAlert)(m, standing)
 }
 
-// hasMessageOf says whether the message of an alert stands. It must, because the leader reads it.
+// hasMessageOf reports whether an alert's message was salvaged. An alert is kept only then, because the leader reads
+// the message to send it.
 func (m *mender) hasMessageOf(alert Alert) bool {
 	msg := m.standing(alert.Message)
 	return msg != nil && !msg.Unsent() && msg.Conversation == alert.Conversation && msg.Seq == alert.Seq

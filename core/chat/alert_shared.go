@@ -10,10 +10,10 @@ import (
 // From level Upkeep on, the alerts of a message that notifies several accounts are stored as one row. In memory each
 // account has its own.
 
-// sharedAlert names the accounts that still have an alert for such a message. It goes with the last of them.
+// sharedAlert lists the accounts that still have an alert for one message. It is removed with the last of those alerts.
 type sharedAlert struct {
 	message  uint64
-	accounts []UID // rising
+	accounts []UID // ascending
 }
 
 func compareShared(shared *sharedAlert, message uint64) int {
@@ -28,7 +28,7 @@ func (s *State) shareAlert(message uint64, accounts []UID) {
 	s.sharedAlerts = insert(s.sharedAlerts, &sharedAlert{message, accounts}, message, compareShared)
 }
 
-// unshareAlert is for an account whose alert has gone.
+// unshareAlert removes an account from a message's shared row after the account's alert was dropped.
 func (s *State) unshareAlert(uid UID, message uint64) {
 	if shared := s.sharedAlert(message); shared != nil {
 		if shared.accounts = without(shared.accounts, uid, cmp.Compare); len(shared.accounts) == 0 {
@@ -37,11 +37,11 @@ func (s *State) unshareAlert(uid UID, message uint64) {
 	}
 }
 
-// storedSharedAlert is what the alerts of a message have in common, and who has them.
+// storedSharedAlert is the row that stores the common fields of a message's alerts, and their recipients.
 type storedSharedAlert struct {
 	Alert
-	// accounts is a numberSet. Each account stands in it as four times its uid, plus 2 if the message mentions it,
-	// plus 1 if it follows the thread.
+	// accounts is a numberSet with one element per recipient: uid<<2, plus 2 if the message mentions the recipient,
+	// plus 1 if the recipient follows the thread.
 	accounts string
 }
 
@@ -62,8 +62,8 @@ var sharedAlertTable = &row.Table{
 
 var sharedAlertState = &table{
 	Table: sharedAlertTable, salvage: (*mender).sharedAlerts,
-	loadRow: (*State).loadSharedAlert, check: checkedElsewhere, // when they are made or loaded
-	forget: outlivesAccounts, // alertState takes the account out
+	loadRow: (*State).loadSharedAlert, check: checkedElsewhere, // validated when created or loaded
+	forget: outlivesAccounts, // alertState removes the account
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if shared := s.sharedAlert(key[0]); shared != nil {
 			return s.sharedAlertRow(shared), true
@@ -87,7 +87,8 @@ func (s *State) sharedAlertRow(shared *sharedAlert) row.Row {
 	return rowOf(sharedAlertTable, &storedSharedAlert{*alert, string(setOf(list, len(list)))})
 }
 
-// loadSharedAlert leaves out the accounts that cannot have the alert. Load notices that, because the row then differs.
+// loadSharedAlert skips accounts for which the alert is invalid. Load still detects them, because the row no longer
+// round-trips.
 func (s *State) loadSharedAlert(v []row.Value) error {
 	var stored storedSharedAlert
 	readRow(v, &stored)

@@ -8,20 +8,19 @@ import (
 	"parley/core/row"
 )
 
-// The setting backup-recipient has the public keys for which servers encrypt their scheduled backups. Only operators
-// set it: with a key of her own, an administrator could read private rooms in the backups, or make all backups useless.
+// The backup-recipient setting lists the public keys with which servers encrypt scheduled backups. Only operators may
+// set it. An administrator could otherwise add a key to read private rooms from backups, or make all backups unusable.
 
 const (
 	backupRecipientName = "backup-recipient"
 	maxBackupRecipients = 4
 )
 
-// BackupRecipient returns the public keys of the setting backup-recipient, with commas. It is empty while
-// the setting is off.
+// BackupRecipient returns the comma-separated public keys of the backup-recipient setting, or "" if it is off.
 func (s *State) BackupRecipient() string { return s.backupRecipient }
 
-// checkBackupRecipient checks only the form of the keys, and leaves their checksums to the programs. Its error does not
-// repeat the value, which may be a secret key.
+// checkBackupRecipient validates the syntax of the keys but not their checksums, which the executables verify. The
+// error does not quote the value, which may be a secret key.
 func checkBackupRecipient(value string) error {
 	if value == "off" {
 		return nil
@@ -57,7 +56,7 @@ func (s *State) describeBackupRecipient() Setting {
 		"public keys of age for which scheduled backups are encrypted; only operators set it"}
 }
 
-// The keys are stored as a textSetting is, but strangers do not see them.
+// The keys are stored like a textSetting, but are not shown to unauthenticated clients.
 var (
 	backupRecipientText = &textSetting{
 		name: backupRecipientName, maxBytes: 63 * maxBackupRecipients, level: Upkeep,

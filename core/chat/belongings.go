@@ -2,34 +2,34 @@ package chat
 
 import "slices"
 
-// Belongings is what others would miss, or what would stay open, if an account went. It has nothing that anybody wrote,
-// and does not tell an outsider who is in a private room.
+// Belongings lists what an account owns or has left open, for review before it is offboarded or deleted. It contains no
+// message text, and does not reveal the members of a private room to non-members.
 type Belongings struct {
 	UID       UID
 	Name      string
 	Admin     bool
-	LastAdmin bool // no other person can sign in as an administrator
+	LastAdmin bool // no other user can sign in as an administrator
 	Suspended bool
 	Deleted   bool
 
-	Rooms []RoomOverview // the active ones that it owns. Their Owners are the others
+	Rooms []RoomOverview // active rooms that the account owns; Owners omits the account
 	Hooks []Hook
-	Bots  []string // whose token it got
-	// whose token was made below level Upkeep, so that it may have got it. Only for administrators and operators
+	Bots  []string // bots whose token the account received
+	// OtherBots have a token from below level Upkeep, whose holder is unknown. Only administrators and operators see
+	// them.
 	OtherBots []string
 	Invites   []OpenInvite
 	Devices   []Device
-	More      bool // a list is cut short
+	More      bool // at least one list was truncated
 
-	ResetLinks int // that it has made, and that are open
-	Groups     int // open ones, which its deletion closes
-	Reports    int // open ones, by it or about it, which its erasure closes
+	ResetLinks int // unexpired reset links that the account created
+	Groups     int // open group DMs, which deleting the account would close
+	Reports    int // open reports by or about the account, which erasing it would close
 
-	// WithTo names those Rooms that have the next owner as a member, and WithoutTo those that do not: see
-	// CheckHandover.
+	// WithTo lists the Rooms in which the successor is a member, and WithoutTo the others. See CheckHandover.
 	WithTo, WithoutTo []string
 
-	UserGroups []string // of which it is a member or a manager
+	UserGroups []string // user groups that the account belongs to or manages
 	// EmptiedGroups are those UserGroups that have no other member. Only for administrators and operators.
 	EmptiedGroups []string
 	Reminders     []LeftReminder
@@ -42,8 +42,8 @@ type Belongings struct {
 // maxBelongings bounds each list of Belongings.
 const maxBelongings = 1000
 
-// Belongings describes the last account that has or had a name, at a cluster time. The asker is that account, an
-// administrator, or with 0 an operator.
+// Belongings describes the most recent account with this name at cluster time now. The asker must be that account, an
+// administrator, or 0 for an operator.
 func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code) {
 	by := s.byUID(asker)
 	bearers := s.bearers(name)
@@ -101,8 +101,8 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 	return b, OK
 }
 
-// CheckHandover fills in WithTo and WithoutTo. A private room is in neither, unless the asker is a member or asks
-// about itself.
+// CheckHandover fills in WithTo and WithoutTo for the successor to. A private room appears in neither list unless the
+// asker is a member of it or is the successor.
 func (s *State) CheckHandover(b *Belongings, asker UID, to string) {
 	by := s.byUID(asker)
 	next := s.recipient(to)
@@ -128,7 +128,7 @@ func appendBelonging[T any](b *Belongings, list []T, item T) []T {
 	return append(list, item)
 }
 
-// administers says that a person can sign in to the account, and read warnings and reports.
+// administers reports whether a is an administrator who can sign in, and can therefore read warnings and reports.
 func (s *State) administers(a *account) bool {
 	if !s.isHumanAdmin(a) {
 		return false
@@ -137,12 +137,13 @@ func (s *State) administers(a *account) bool {
 	return !link.removed || !s.isLinked(a)
 }
 
-// isHumanAdmin is also true of somebody whom the provider has removed, and who is yet to be offboarded.
+// isHumanAdmin reports whether a is an administrator that is claimed, not suspended and not a bot. Unlike administers,
+// it includes users whom the identity provider has removed.
 func (s *State) isHumanAdmin(a *account) bool {
 	return a.admin && !a.suspended && !a.program && !s.isUnclaimed(a)
 }
 
-// LacksAdministrator says that there are accounts, and that no person can sign in as an administrator.
+// LacksAdministrator reports whether the cluster has accounts, but no user who can sign in as an administrator.
 func (s *State) LacksAdministrator() bool {
 	return len(s.byKey) > 0 && !s.hasAdministrator()
 }

@@ -9,14 +9,14 @@ import (
 	"parley/core/row"
 )
 
-// Who blocks an account gets no events of what it says, on no device. The conversation has those messages all the same,
-// where the history shows them, and their author is told what everybody is told. docs/reference/protocol.md lists what
-// still gives a block away. In the other direction nothing is sent either, for no answer would come.
+// A user who blocks an account receives no feed events for that account's messages. The messages are still stored and
+// appear in the history, and their author gets the usual response. docs/reference/protocol.md lists what can still
+// reveal a block. The blocking user cannot send to the blocked account either, because no reply could arrive.
 
-// maxBlocked is how many accounts one may block, unless that limit is set.
+// maxBlocked is the default of the max-blocked limit.
 const maxBlocked = 1000
 
-// Block keeps what an account says from now on out of one's own feed; Unblock ends that.
+// Block keeps an account's future messages out of the caller's feed until Unblock.
 type Block struct{ Name string }
 
 func (Block) info() Info {
@@ -99,7 +99,8 @@ func (s *State) removeBlock(a, other *account) {
 	s.changed.blocks = append(s.changed.blocks, [2]UID{a.uid, other.uid})
 }
 
-// forgetBlocks ends all blocks by and against an account: whoever has its name next is somebody else.
+// forgetBlocks removes all blocks by and against a deleted account, so that they do not affect the next user of its
+// name.
 func (s *State) forgetBlocks(a *account) {
 	for _, other := range slices.Clone(a.extras().blocked) {
 		s.removeBlock(a, other)
@@ -109,7 +110,7 @@ func (s *State) forgetBlocks(a *account) {
 	}
 }
 
-// Blocked are the names that an account has blocked, in order.
+// Blocked returns the sorted names of the accounts that an account blocks.
 func (s *State) Blocked(uid UID) []string {
 	a := s.byUID(uid)
 	if a == nil {
@@ -125,8 +126,9 @@ func (s *State) Blocked(uid UID) []string {
 	return names
 }
 
-// A block is a row among the settings, as the level is, so that stores of every version have the same tables. Its name
-// is blockPrefix and both uids, in hexadecimal so that they sort; its value is 1.
+// Blocks are stored in the setting table, like the feature level, so that stores of all versions have the same tables.
+// A row's name is blockPrefix followed by both UIDs in fixed-width hexadecimal, which sorts numerically. Its value is
+// 1.
 const blockPrefix = "block:"
 
 func blockRow(a, other UID) row.Row {
@@ -154,7 +156,7 @@ func (s *State) flushBlocks(eff []row.Effect) []row.Effect {
 	return eff
 }
 
-// splitBlocks takes the blocks from among the settings: they come first, in the order of keys.
+// splitBlocks separates the block rows, which sort first, from the other setting rows.
 func splitBlocks(settings []row.Row) (blocks, rest []row.Row) {
 	for i, r := range settings {
 		if isBlock(r) {
@@ -166,7 +168,7 @@ func splitBlocks(settings []row.Row) (blocks, rest []row.Row) {
 	return blocks, rest
 }
 
-// loadBlocks takes in the rows of blocks, once the accounts are there.
+// loadBlocks loads the block rows. The accounts must already be loaded.
 func (s *State) loadBlocks(rows []row.Row) error {
 	for i, r := range rows {
 		var pair [2]uint64

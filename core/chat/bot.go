@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// A bot has one token. That is its password, so it logs in as people do, and all rules for accounts hold for it.
+// A bot has one token, which serves as its password. It signs in like a user, and all account rules apply to it.
 
-// The refusals about bots.
+// The errors for bots.
 const (
 	// NotBot means that the command requires a bot, but the account belongs to a person.
 	// Rejected: check the name with `parley bot list`.
@@ -20,11 +20,11 @@ const (
 
 const tokenPrefix = "$token$"
 
-// TokenCredential is what a bot has in place of a password's hash. A token is too long to guess, so it needs no salt
-// and no slow hash.
+// TokenCredential returns the credential that a bot has instead of a password hash. A token is too long to guess, so it
+// needs neither a salt nor a slow hash.
 func TokenCredential(hash InviteHash) string { return fmt.Sprintf("%s%x", tokenPrefix, hash[:]) }
 
-// TokenOf reads a TokenCredential. The password fits if this is its SHA-256.
+// TokenOf parses a TokenCredential. A password is correct if its SHA-256 equals hash.
 func TokenOf(credential string) (hash InviteHash, ok bool) {
 	var read []byte
 	if _, err := fmt.Sscanf(credential, tokenPrefix+"%x", &read); err != nil {
@@ -34,7 +34,7 @@ func TokenOf(credential string) (hash InviteHash, ok bool) {
 	return hash, credential == TokenCredential(hash)
 }
 
-// CreateBot makes a bot whose token has this hash. It is in no room. If that bot is there already, nothing happens.
+// CreateBot creates a bot whose token has this hash. The bot joins no rooms. The command is idempotent.
 type CreateBot struct {
 	Name string
 	Hash InviteHash
@@ -76,8 +76,7 @@ func (CreateBot) audit(out *Outcome) string {
 	return "made the bot " + out.Name
 }
 
-// SetBotToken replaces a bot's token, or with a zero hash revokes it. That closes its devices. If it is so already,
-// nothing happens.
+// SetBotToken replaces a bot's token, or revokes it if Hash is zero, and signs out the bot's devices. It is idempotent.
 type SetBotToken struct {
 	Name string
 	Hash InviteHash
@@ -125,7 +124,8 @@ func (s *State) replaceToken(x execution, bot *program, hash InviteHash) {
 	s.closeAll(bot.account, nil, DeviceClosed, x.out)
 }
 
-// noteHolder records who gets a bot's new token. If the caller is a bot too, that is whoever holds the caller's token.
+// noteHolder records who receives a bot's new token. If the caller is itself a bot, that is the holder of the caller's
+// token.
 func (s *State) noteHolder(x execution, bot *program) {
 	holder := cmp.Or(x.by(), bot.account.uid)
 	if caller := s.program(x.by()); caller != nil {

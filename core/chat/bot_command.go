@@ -1,9 +1,10 @@
 package chat
 
-// A bot can give some commands with its token alone, inside a Post. They run as if one of its devices had given them,
-// but take no lease and fence nobody. So any number of servers and devices can act for one bot at once.
+// A bot can submit some commands with only its token, wrapped in a Post. They run as if one of its devices had
+// submitted them, but take no lease and fence no device. Any number of servers and devices can therefore act for one
+// bot concurrently.
 
-// BotOf returns the bot whose token has this hash. It refuses any other token with NoSuchHook, and a
+// BotOf returns the bot whose token has this hash. It rejects any other token with NoSuchHook, and a
 // suspended bot with Suspended.
 func (s *State) BotOf(hash InviteHash) (UID, Code) {
 	switch p := s.programs.byHash[hash]; {
@@ -16,7 +17,7 @@ func (s *State) BotOf(hash InviteHash) (UID, Code) {
 	}
 }
 
-// Carried decodes c.Command. It returns nil unless a post may carry that at the newest level.
+// Carried decodes c.Command. It returns nil unless a Post may wrap that command at the newest feature level.
 func (c Post) Carried() Command {
 	if cmd, _ := DecodeCommand([]byte(c.Command)); mayCarry(cmd, NewestLevel) {
 		return cmd
@@ -63,8 +64,7 @@ func (s *State) applyCarried(x execution, p *program, c *Post) {
 	record(x.at, p.account.name, cmd, x.out)
 }
 
-// WaitingFile returns the stored file that an account has uploaded under a key, as long as no message names it. nil:
-// there is none.
+// WaitingFile returns the stored but unattached file that an account uploaded with this key, or nil.
 func (s *State) WaitingFile(owner UID, key uint64) *File {
 	for _, f := range s.files.waiting {
 		if f.owner == owner && f.upload == key && f.State == FileStored {
@@ -74,8 +74,8 @@ func (s *State) WaitingFile(owner UID, key uint64) *File {
 	return nil
 }
 
-// FileOfUpload is WaitingFile for a bot's file that may be in a message by now. Such a file keeps its key from level
-// Continuity on. 0: there is none.
+// FileOfUpload returns the ID of the file that a bot uploaded with this key, or 0. Unlike WaitingFile, it also finds
+// attached files, which keep their key from level Continuity on.
 func (s *State) FileOfUpload(bot UID, key uint64) FileID {
 	if sent := s.files.byUpload[uploadKey{bot, key}]; len(sent) > 0 {
 		return sent[0].ID
@@ -86,16 +86,15 @@ func (s *State) FileOfUpload(bot UID, key uint64) FileID {
 	return 0
 }
 
-// PlacedFile is a file, and the message that has it.
+// PlacedFile is a file together with its owner and the message that it is attached to.
 type PlacedFile struct {
 	File
 	Owner        UID
-	Conversation ConversationID // 0: it waits for a message
+	Conversation ConversationID // 0 if the file is not attached yet
 	Seq          uint64
 }
 
-// FindFile describes a file that an account may read, unless it is a photo or an emoji, or its bytes are
-// still on their way.
+// FindFile describes a file that an account may read. It does not find profile photos, emoji or unfinished uploads.
 func (s *State) FindFile(uid UID, id FileID) (PlacedFile, bool) {
 	f := s.files.byID(id)
 	if !s.MayReadFile(uid, id) || f.use == isPhoto || f.use == isEmoji || f.State == FileReserved {

@@ -23,14 +23,14 @@ import (
 // place. A late note therefore cannot reopen an acknowledged envelope. An acknowledgement that was not yet noted when a
 // server failed leads to a redelivery.
 
-// MaxOpenEnvelopes is how many envelopes of a bot may wait for their acknowledgements.
+// MaxOpenEnvelopes is the maximum number of unacknowledged envelopes per bot.
 const MaxOpenEnvelopes = 1024
 
-// EnvelopePlace orders the envelopes that a bot's feed gives. One with only After set lies between two events.
+// EnvelopePlace is the position of an envelope in a bot's feed. A place with only After set lies between two events.
 type EnvelopePlace struct {
-	After   uint64 // so many events of the feed come before the envelope's own
-	Seq     uint64 // of its message. One event can stand for many messages
-	Mention bool   // it is the app_mention, which follows the message
+	After   uint64 // number of feed events before the envelope's event
+	Seq     uint64 // sequence number of the message; one event can cover many
+	Mention bool   // the app_mention envelope, which follows the message envelope
 }
 
 // Compare returns -1, 0 or 1, as cmp.Compare does.
@@ -39,15 +39,15 @@ func (p EnvelopePlace) Compare(other EnvelopePlace) int {
 		cmp.Compare(bit(p.Mention), bit(other.Mention)))
 }
 
-// Envelope is one event of Socket Mode. It points at its message, so erasure need not know of it.
+// Envelope is one Socket Mode event. It only refers to its message, so erasure does not have to handle it.
 type Envelope struct {
 	Place        EnvelopePlace
 	Conversation ConversationID
-	Edit         uint64 // the position of the edit that it tells of; 0: it tells of the new message
-	Timeouts     uint64 // how often a connected bot has not acknowledged it in time
+	Edit         uint64 // log index of the reported edit; 0 for a new message
+	Timeouts     uint64 // number of acknowledgement timeouts while the bot was connected
 }
 
-// BotDelivery says how far a bot has got. Up to Through, only the envelopes in Open need to come again.
+// BotDelivery is a bot's delivery progress. Up to Through, only the envelopes in Open need redelivery.
 type BotDelivery struct {
 	Through EnvelopePlace
 	Open    []Envelope // by place
@@ -64,9 +64,9 @@ func (d BotDelivery) Find(place EnvelopePlace) (e Envelope, found bool) {
 	return e, found
 }
 
-// merge returns the delivery after a note, and how many envelopes the note newly gives up. cursor is that of the
-// sockets' device. An envelope stays open only while all who know of it say so. So notes may come twice, late, and from
-// several sockets.
+// merge returns the delivery state after a note, and the number of envelopes that the note newly abandons. cursor is
+// the feed cursor of the sockets' device. An envelope stays open only while every note that covers it lists it, so
+// notes may be duplicated, delayed or sent by several sockets.
 func (d BotDelivery) merge(c NoteDelivery, cursor uint64) (merged BotDelivery, givenUp uint64) {
 	isNew := func(p EnvelopePlace) bool { return p.Compare(d.Through) > 0 && p.After >= cursor }
 	merged.Through = slices.MaxFunc([]EnvelopePlace{d.Through, c.Delivery.Through}, EnvelopePlace.Compare)
@@ -97,7 +97,8 @@ func (d BotDelivery) isValid(feedLength uint64) bool {
 	return d.Through.Compare(EnvelopePlace{After: feedLength}) <= 0 && arePlacesUpTo(d.Through, places)
 }
 
-// arePlacesUpTo says that a list has places of envelopes, in rising order, and not too many.
+// arePlacesUpTo reports whether places is a strictly ascending list of at most MaxOpenEnvelopes envelope places, none
+// of them after last.
 func arePlacesUpTo(last EnvelopePlace, places []EnvelopePlace) bool {
 	for i, p := range places {
 		rises := i == 0 || places[i-1].Compare(p) < 0
@@ -108,23 +109,24 @@ func arePlacesUpTo(last EnvelopePlace, places []EnvelopePlace) bool {
 	return len(places) <= MaxOpenEnvelopes
 }
 
-// GivenUp tells administrators of the envelopes that a bot has never acknowledged. All but Count describe the last one.
+// GivenUp summarises, for administrators, the envelopes that were abandoned without an acknowledgement. All fields
+// except Count describe the most recent one.
 type GivenUp struct {
 	Count   uint64 `json:"count"`
 	Event   string `json:"event"`             // Slack's name, such as message.channels
-	Channel string `json:"channel,omitempty"` // empty: the bot has lost that conversation
-	Seq     uint64 `json:"seq"`               // the number of the message there
-	Date    int64  `json:"date_ms"`           // when it was given up
+	Channel string `json:"channel,omitempty"` // empty if the bot can no longer see the conversation
+	Seq     uint64 `json:"seq"`               // sequence number of the message
+	Date    int64  `json:"date_ms"`           // when the envelope was abandoned
 }
 
 func (g GivenUp) isValid() bool { return BotRefusal{Error: g.Event, Channel: g.Channel}.isValid() }
 
-// NoteDelivery is the command with which a server stores what one socket of a bot knows. An envelope stays open only
-// while all notes that know of it say so.
+// NoteDelivery records the delivery progress of one of a bot's sockets. An envelope stays open only while every note
+// that covers it lists it.
 type NoteDelivery struct {
-	Device   DeviceID // of the bot's sockets
+	Device   DeviceID // the device that the bot's sockets share
 	Delivery BotDelivery
-	GivenUp  []EnvelopePlace // in rising order; none of them is open
+	GivenUp  []EnvelopePlace // abandoned envelopes, ascending; none is in Delivery.Open
 
 	// These describe the last of GivenUp.
 	Event, Channel string
@@ -204,16 +206,16 @@ func (c NoteDelivery) apply(s *State, x execution) {
 	}
 }
 
-// BotDelivery returns what the sockets of a bot have noted. The caller owns it.
+// BotDelivery returns a copy of the merged delivery progress of a bot's sockets.
 func (s *State) BotDelivery(bot UID) BotDelivery {
 	r := reader{rest: []byte(s.deliveryRecord(bot).delivery)}
 	return r.botDelivery() // zero without a row
 }
 
-// deliveryRecord is a bot's row, from its first NoteDelivery on.
+// deliveryRecord is the row of a bot's delivery progress. The first NoteDelivery creates it.
 type deliveryRecord struct {
 	account  UID
-	delivery string // the bytes of a BotDelivery
+	delivery string // an encoded BotDelivery
 	givenUp  GivenUp
 }
 
@@ -247,7 +249,8 @@ func (r *deliveryRecord) columns(c *columns) {
 
 func (r deliveryRecord) row() row.Row { return rowOf(deliveryTable, &r) }
 
-// canHaveDelivery refuses a place beyond the feed, as after a salvage: sockets would skip the next events.
+// canHaveDelivery validates a row. It rejects a place beyond the end of the feed, which can occur after a salvage and
+// would make sockets skip the next events.
 func (s *State) canHaveDelivery(r deliveryRecord) bool {
 	bytes := reader{rest: []byte(r.delivery)}
 	d := bytes.botDelivery()

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// EventSet is a choice among the events of Socket Mode, as a Slack app subscribes to them. Zero stands for all.
+// EventSet is the set of Socket Mode event types that a bot subscribes to. Zero means all types.
 type EventSet uint8
 
-// The events. The first four are messages: in public rooms, in private rooms, from one person, and in groups.
+// The event types. The first four are messages in public rooms, private rooms, direct conversations and group DMs.
 const (
 	ChannelMessages EventSet = 1 << iota
 	PrivateMessages
@@ -26,10 +26,10 @@ func eventNames() []string {
 	return []string{"message.channels", "message.groups", "message.im", "message.mpim", "app_mention"}
 }
 
-// Has says whether an event is chosen.
+// Has reports whether the set includes an event type.
 func (s EventSet) Has(event EventSet) bool { return s == 0 || s&event != 0 }
 
-// String returns "all", or Slack's names with commas between them.
+// String returns "all", or Slack's names separated by commas.
 func (s EventSet) String() string {
 	if s == 0 {
 		return "all"

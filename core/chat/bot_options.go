@@ -6,19 +6,19 @@ import (
 	"parley/core/row"
 )
 
-// BotOptions are the settings of one bot. They concern its calls over HTTP, and its sockets.
+// BotOptions are the settings of one bot. They affect its HTTP calls and its sockets.
 type BotOptions struct {
 	RepeatSec  uint64 `json:"repeat_window_sec,omitempty"` // see DerivedKey; 0: off
-	BacklogSec uint64 `json:"backlog_sec,omitempty"`       // a new socket skips what is older; 0: nothing
-	EditEvents bool   `json:"edit_events,omitempty"`       // sockets tell of edits and deletions
+	BacklogSec uint64 `json:"backlog_sec,omitempty"`       // a new socket skips older events; 0: no limit
+	EditEvents bool   `json:"edit_events,omitempty"`       // sockets report edits and deletions
 
-	// LegacyAPI has conversations.history and chat.update work as in release 0.4: a history begins with the newest
-	// message, and an update replaces the whole text. Setting it needs level Everyday.
+	// LegacyAPI makes conversations.history and chat.update behave as in release 0.4: history starts with the newest
+	// message, and an update replaces the whole text. Setting it requires level Everyday.
 	LegacyAPI bool `json:"legacy_api,omitempty"`
 
 	// Setting these needs level Everyday too.
-	Events       EventSet `json:"events,omitempty"`        // that sockets bring
-	RetryForever bool     `json:"retry_forever,omitempty"` // sockets give up no envelope
+	Events       EventSet `json:"events,omitempty"`        // event types that sockets deliver
+	RetryForever bool     `json:"retry_forever,omitempty"` // sockets never abandon an envelope
 
 	// These two restore the behaviour of release 0.5. Setting them needs level Safeguards.
 	LegacyMentions bool `json:"legacy_mentions,omitempty"` // parse and link_names do not turn mentions off
@@ -55,7 +55,7 @@ func (o BotOption) Max() uint64 {
 	return 0
 }
 
-// level returns the feature level that has brought an option.
+// level returns the feature level that introduced an option.
 func (o BotOption) level() uint8 {
 	switch o {
 	case BotLegacyAPI, BotEvents, BotRetryForever:
@@ -66,7 +66,7 @@ func (o BotOption) level() uint8 {
 	return Continuity
 }
 
-// SetBotOption changes one setting of a bot. If it is so already, nothing happens.
+// SetBotOption changes one setting of a bot. It is idempotent.
 type SetBotOption struct {
 	Name   string
 	Option BotOption
@@ -126,7 +126,7 @@ func (c SetBotOption) audit(out *Outcome) string {
 	return fmt.Sprintf("changed the bot %s: %s is %s", out.Name, name, value)
 }
 
-// Words returns the option and its value as people type them.
+// Words returns the option's name and value in command-line form.
 func (c SetBotOption) Words() (name, value string) {
 	switch c.Option {
 	case BotRepeatWindow:
@@ -173,11 +173,11 @@ func (s *State) BotOptions(bot UID) BotOptions {
 	return o
 }
 
-// botRecord is what a living bot has beside its token. It has no row until something is set or refused.
+// botRecord holds a live bot's options and last error. It has no row until either is set.
 type botRecord struct {
 	account UID
-	options BotOptions // those of level Continuity
-	refusal BotRefusal // the last
+	options BotOptions // only the options of level Continuity
+	refusal BotRefusal // the most recent rejected call
 }
 
 func (s *State) botRecord(uid UID) botRecord {

@@ -2,8 +2,8 @@ package chat
 
 import "parley/core/row"
 
-// laterBotOptions holds the options from level Everyday on, for which the table bot has no columns. An option has a row
-// while its value is not 0, so a new one needs no new table.
+// laterBotOptions holds the options introduced from level Everyday on, for which the bot table has no columns. Each
+// non-zero value has its own row, so a new option needs no new table.
 type laterBotOptions struct{ rows rowSet[botOptionValue] }
 
 type botOptionValue struct {
@@ -17,7 +17,7 @@ func (l *laterBotOptions) value(bot UID, option BotOption) uint64 {
 	return v.value
 }
 
-// change applies a command whose value is in range. An older entry may name the option, which its level did not know.
+// change applies a command whose value is in range. It rejects an option that is newer than the entry's feature level.
 func (l *laterBotOptions) change(s *State, x execution, bot *account, c SetBotOption) {
 	if x.at.Level < c.Option.level() {
 		x.out.Result = Result{Code: BadSetting}
@@ -44,7 +44,7 @@ var botOptionTable = &row.Table{
 
 var botOptionState = func() *table {
 	rows := func(s *State) *rowSet[botOptionValue] { return &s.botOptions.rows }
-	t := unownedRowSetTable(botOptionTable, Everyday, rows, readBotOption) // a webhook's account never lives
+	t := unownedRowSetTable(botOptionTable, Everyday, rows, readBotOption) // webhook accounts are never live
 	t.forget = func(s *State, d deletion) { rows(s).removeAll(s, d.account) }
 	t.salvage = func(m *mender, stored []row.Row) {
 		for i, r := range stored {

@@ -6,12 +6,13 @@ import (
 	"unicode/utf8"
 )
 
-// Some senders take a refusal for a success, so a bot's last one is kept for administrators. Most refusals never reach
-// the log. The server that has answered tells of them, as it tells of its warnings.
+// Some integrations mistake an error response for success, so a bot's last error is kept for administrators. Most
+// rejected calls never reach the log. The server that rejected the call therefore reports it with a separate command,
+// as it does for warnings.
 
-// BotRefusal is a call over HTTP that was refused. Each text is a line of at most MaxRefusalText characters.
+// BotRefusal describes a rejected HTTP call. Each string is one line of at most MaxRefusalText characters.
 type BotRefusal struct {
-	Error   string `json:"error"`             // Slack's word, such as not_in_channel
+	Error   string `json:"error"`             // Slack's error name, such as not_in_channel
 	Method  string `json:"method"`            // such as chat.postMessage
 	Channel string `json:"channel,omitempty"` // the conversation that the call has named
 	Date    int64  `json:"date_ms"`
@@ -30,7 +31,7 @@ func (r BotRefusal) clone() BotRefusal {
 	return BotRefusal{strings.Clone(r.Error), strings.Clone(r.Method), strings.Clone(r.Channel), r.Date}
 }
 
-// NoteRefusal replaces the last refusal of the bot whose token has this hash. The bot may be suspended.
+// NoteRefusal records the most recent rejected call of the bot whose token has this hash. The bot may be suspended.
 type NoteRefusal struct {
 	Hash    InviteHash
 	Refusal BotRefusal
@@ -69,8 +70,8 @@ func (s *State) botWithToken(hash InviteHash) (botRecord, bool) {
 	return botRecord{}, false
 }
 
-// IsWorthNoting says whether a refusal should go into the log. A bot that keeps failing in one way costs
-// an entry a minute.
+// IsWorthNoting reports whether a rejected call should be written to the log. It limits identical errors to one entry
+// per minute.
 func (s *State) IsWorthNoting(c NoteRefusal) bool {
 	b, found := s.botWithToken(c.Hash)
 	last := b.refusal

@@ -9,15 +9,15 @@ import (
 	"parley/core/row"
 )
 
-// Bucket is a place outside the servers that keeps files. Its credentials are not replicated: each server has its own.
+// Bucket is an object storage location for attachments. Its credentials are not replicated: each server has its own.
 type Bucket struct {
-	Since  uint64 // position of the SetBucket; 0: there never was one
+	Since  uint64 // log index of the SetBucket; 0 if no bucket was ever set
 	URL    string // empty: files are kept on the servers' disks
-	Folder string // in the bucket. It keeps two clusters apart that were given the same URL
-	Epoch  uint64 // of the cluster that may write there. A restored cluster has another one
+	Folder string // path in the bucket, which separates clusters that use the same URL
+	Epoch  uint64 // epoch of the cluster that may write; a restore changes the epoch
 }
 
-// Place is the URL of the folder, or empty.
+// Place returns the URL of the folder, or empty.
 func (b Bucket) Place() string {
 	if b.URL == "" {
 		return ""
@@ -26,8 +26,8 @@ func (b Bucket) Place() string {
 	return strings.TrimSuffix(path, "/") + "/" + b.Folder + b.URL[len(path):]
 }
 
-// SetBucket is an operator's: files move to this bucket, or with an empty URL back to the disks. The Folder of the
-// first one is kept for ever. If that is the bucket already, for the same Epoch, nothing happens.
+// SetBucket is an operator command that moves files to this bucket, or back to the servers' disks if URL is empty. The
+// Folder of the first SetBucket is permanent. The command does nothing if URL and Epoch are unchanged.
 type SetBucket struct {
 	URL    string
 	Folder string
@@ -70,7 +70,7 @@ func (b *Bucket) wellFormed() bool {
 	return b.Folder != "" && len(b.URL)+len(b.Folder) <= maxBucketURL && validLine(b.URL) && validLine(b.Folder)
 }
 
-// Bucket is the one that was set last.
+// Bucket returns the most recently set bucket.
 func (s *State) Bucket() Bucket { return s.files.bucket() }
 
 func (fs *files) bucket() Bucket {
@@ -80,7 +80,7 @@ func (fs *files) bucket() Bucket {
 	return fs.buckets[len(fs.buckets)-1]
 }
 
-// BucketSince finds a bucket that is or was in force, or else gives zero.
+// BucketSince returns the current or former bucket that was set at this log index, or the zero value.
 func (s *State) BucketSince(since uint64) Bucket {
 	if i := slices.IndexFunc(s.files.buckets, func(b Bucket) bool { return b.Since == since }); i >= 0 {
 		return s.files.buckets[i]
@@ -96,7 +96,7 @@ var bucketTable = &row.Table{
 }
 
 var bucketState = &table{
-	Table: bucketTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are set or loaded
+	Table: bucketTable, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
 	loadRow: (*State).loadBucket, salvage: salvagedAtTeams((*State).loadBucket),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.BucketSince(key[0]).row(), true },
 	rows: func(s *State, each func(row.Row)) {
@@ -113,7 +113,7 @@ func (b Bucket) row() row.Row {
 	return r
 }
 
-// BucketsOf reads the buckets from among rows of any tables.
+// BucketsOf decodes the buckets from among rows of any tables.
 func BucketsOf(rows []row.Row) ([]Bucket, error) {
 	var s State
 	err := loadAll(slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool { return r.Table != bucketTable }),

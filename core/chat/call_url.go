@@ -22,7 +22,7 @@ var (
 	callURLState = callURLSetting.state()
 )
 
-// CallURL is the value of the setting call-url. It is empty while calls are off.
+// CallURL returns the value of the setting call-url. It is empty while calls are off.
 func (s *State) CallURL() string { return s.callURL }
 
 // checkCallURL accepts only patterns whose links lead to one fixed host, and that every client recognises as a whole

@@ -27,34 +27,34 @@ import (
 // published, because the server may crash before it reports the result. The delays between attempts are measured in
 // cluster time, so they persist across restarts and leader changes instead of depending on one server's memory.
 
-// Certificate is what the cluster has for one name.
+// Certificate is the certificate for one DNS name, together with the state of its last order.
 type Certificate struct {
 	Name string
 
 	Chain, Key              string // PEM; empty: there is none yet
 	NotBeforeMs, NotAfterMs int64  // Unix time
-	Directory               string // of the CA that has issued it
+	Directory               string // directory URL of the issuing CA
 	Proven                  string // the Addresses of the last order that the CA has validated
-	Wanted                  bool   // an operator has asked for a new one
+	Wanted                  bool   // an operator has requested renewal
 
-	// The rest is about the last order.
+	// The remaining fields describe the last order.
 
-	Order, Server, Up uint64 // Up: how many servers were up when it began
+	Order, Server, Up uint64 // Up is the number of reachable servers when the order began
 	Addresses         string // as in BeginOrder
 	Open              bool
-	Token             string // of its challenge, while it is open
-	Time              int64  // cluster time at which it began, or ended
+	Token             string // the challenge token, while the order is open
+	Time              int64  // cluster time at which the order began or ended
 	Error             string
-	Away              bool   // it failed before the CA had answered
-	Failures          uint64 // in a row, and with the same Away
-	HoldNs            int64  // the CA has asked for this pause
+	Away              bool   // the order failed without a response from the CA
+	Failures          uint64 // consecutive failures with the same value of Away
+	HoldNs            int64  // retry delay requested by the CA
 
 	id          uint64 // the key of its row
 	validations validations
 }
 
-// validations are the cluster times at which the CA last validated or refused a name, the newest first; 0: never. Let's
-// Encrypt allows five failures an hour.
+// validations holds the cluster times of the last validation attempts for a name, newest first. Unused slots are 0.
+// Let's Encrypt allows five failures per hour.
 type validations [5]int64
 
 func (v *validations) add(time int64) {
@@ -62,7 +62,7 @@ func (v *validations) add(time int64) {
 	v[0] = max(time, 1)
 }
 
-// Certificate gives the item for a name; the zero value if it was never ordered.
+// Certificate returns the certificate for a name, or the zero value if none was ever ordered.
 func (d *Domain) Certificate(name string) Certificate {
 	if i := d.find(name); i >= 0 {
 		return d.Certificates[i]
@@ -77,7 +77,7 @@ func (d *Domain) find(name string) int {
 // RenewAtMs is when two thirds of the certificate's life have passed.
 func (c Certificate) RenewAtMs() int64 { return c.NotBeforeMs + (c.NotAfterMs-c.NotBeforeMs)/3*2 }
 
-// The refusals of orders.
+// The errors for orders.
 const (
 	// OrderNotDue means that a server tried to order a certificate too early, or for a name that it is not responsible
 	// for. Only servers receive this error.
@@ -92,13 +92,13 @@ const (
 type BeginOrder struct {
 	Name      string
 	Server    uint64
-	Order     uint64 // drawn by the server, so that it can repeat the command
-	DateMs    int64  // its wall clock
-	Addresses string // that the name has as seen from there; empty: none, or not known
-	Up        uint64 // how many servers it has a link to, with itself
-	Down      uint64 // the server of the name's last order, if it has no link to that one; else 0
+	Order     uint64 // random ID chosen by the server, which makes retries idempotent
+	DateMs    int64  // the server's wall clock
+	Addresses string // the name's addresses as the server resolves them; empty if none or unknown
+	Up        uint64 // number of servers that it is connected to, including itself
+	Down      uint64 // the server of the name's last order if that is unreachable, otherwise 0
 
-	BadRecords bool // it sees DNS records that are missing or wrong, so the order is likely to fail
+	BadRecords bool // DNS records are missing or wrong, so the order is likely to fail
 }
 
 func (c BeginOrder) info() Info {
@@ -129,7 +129,7 @@ func (c BeginOrder) apply(s *State, x execution) {
 	}
 	cert := s.domain.Certificate(c.Name)
 	switch {
-	case cert.Open && cert.Order == c.Order: // a repeat
+	case cert.Open && cert.Order == c.Order: // a retry
 	case c.Name != s.domain.Name && c.Name != s.domain.ServerName(c.Server), c.Order == cert.Order,
 		s.domain.Wait(c, x.at.Time) > 0:
 		x.out.Result.Code = OrderNotDue
@@ -146,7 +146,7 @@ func (c BeginOrder) apply(s *State, x execution) {
 	}
 }
 
-// with gives the domain with a changed or a new item.
+// with returns a copy of the domain with cert added or replaced.
 func (d *Domain) with(cert Certificate) *Domain {
 	next := d.clone()
 	if i := d.find(cert.Name); i >= 0 {
@@ -160,8 +160,8 @@ func (d *Domain) with(cert Certificate) *Domain {
 	return next
 }
 
-// withoutEnded drops what nobody renews: the certificates of removed servers and of earlier domains, once they have
-// ended. One server's date alone is not believed, so the certificate's life must also have passed in cluster time.
+// withoutEnded removes expired certificates that are no longer renewed, such as those of removed servers and earlier
+// domains. One server's clock is not trusted, so the certificate's lifetime must also have passed in cluster time.
 func (d *Domain) withoutEnded(now, dateMs int64) *Domain {
 	d.Certificates = slices.DeleteFunc(d.Certificates, func(c Certificate) bool {
 		return c.NotAfterMs < dateMs && time.Duration(now-c.Time) > max(c.life(), 24*time.Hour)
@@ -169,14 +169,14 @@ func (d *Domain) withoutEnded(now, dateMs int64) *Domain {
 	return d
 }
 
-// OrderWithin is how long a server may work on an order. A little later another one may take over.
+// OrderWithin is how long a server may work on an order. Another server may take over shortly afterwards.
 const OrderWithin = 90 * time.Second
 
-// retryPauses follow the first, second and further failures in a row.
+// retryPauses is the backoff after the first, second and later consecutive failures.
 var retryPauses = [...]time.Duration{15 * time.Second, 2 * time.Minute, 10 * time.Minute, 50 * time.Minute, time.Hour,
 	2 * time.Hour, 4 * time.Hour}
 
-// Wait says how long after the cluster time now an order is due. It is 0 or less if one is due.
+// Wait returns the time from cluster time now until an order is due. It is 0 or less if an order is due.
 func (d *Domain) Wait(c BeginOrder, now int64) time.Duration {
 	cert := d.Certificate(c.Name)
 	if cert.Name == "" {
@@ -185,12 +185,13 @@ func (d *Domain) Wait(c BeginOrder, now int64) time.Duration {
 	since := time.Duration(now - cert.Time)
 	current := cert.Chain != "" && cert.Directory == d.Directory
 	wait := cert.retryWait(c, now)
-	if current { // a CA whose certificates last only hours expects more orders, and a long pause would outlast them
+	// A CA with short-lived certificates expects more orders, and a long backoff would outlast the certificate.
+	if current {
 		wait = min(wait, max(cert.life()/20, milliseconds(c.DateMs-cert.NotAfterMs)/2)-since)
 	}
 	if current && !cert.Wanted {
 		wait = max(wait, milliseconds(cert.RenewAtMs()-c.DateMs))
-		if cert.Error == "" && !cert.Open { // or a server whose clock is far ahead would renew without end
+		if cert.Error == "" && !cert.Open { // otherwise a server whose clock is far ahead would renew endlessly
 			wait = max(wait, min(cert.life()/3, time.Hour)-since)
 		}
 	}
@@ -203,11 +204,11 @@ func (d *Domain) Wait(c BeginOrder, now int64) time.Duration {
 	return max(wait, time.Duration(cert.HoldNs)-since)
 }
 
-// retryWait is the part of Wait that depends on failures. Of five validations in an hour, the last is kept for when
-// something has changed: the name's addresses, the servers that are up, or an operator's word. Two are kept while the
-// records look bad.
+// retryWait returns the part of Wait that is caused by failures. Of the five validations allowed per hour, one is
+// reserved for a change in the name's addresses, in the reachable servers, or an operator's renewal request. Two are
+// reserved while the DNS records look wrong.
 func (c Certificate) retryWait(next BeginOrder, now int64) time.Duration {
-	again := next.Server == c.Server // another server's resolver may have other answers
+	again := next.Server == c.Server // another server's resolver may return other addresses
 	changed := again && ((next.Addresses != "" && next.Addresses != c.Addresses) || next.Up > c.Up)
 	pause := time.Duration(0)
 	anHour := len(c.validations)
@@ -236,13 +237,12 @@ func (c Certificate) retryWait(next BeginOrder, now int64) time.Duration {
 
 func (c Certificate) life() time.Duration { return milliseconds(c.NotAfterMs - c.NotBeforeMs) }
 
-// milliseconds stops at about 30 years, so that sums do not overflow.
+// milliseconds converts ms to a Duration, clamped to about 30 years so that sums do not overflow.
 func milliseconds(ms int64) time.Duration {
 	return time.Duration(min(max(ms, -1e12), 1e12)) * time.Millisecond
 }
 
-// UpdateOrder is the next step of an open order. With a Chain or an Error it ends the order. Otherwise it
-// publishes Token.
+// UpdateOrder advances an open order. It closes the order if Chain or Error is set, and otherwise publishes Token.
 type UpdateOrder struct {
 	Name  string
 	Order uint64
@@ -253,8 +253,8 @@ type UpdateOrder struct {
 	NotBeforeMs, NotAfterMs int64
 
 	Error  string
-	Away   bool  // the CA has not answered
-	HoldNs int64 // the pause that it asks for
+	Away   bool  // the CA did not respond
+	HoldNs int64 // retry delay requested by the CA
 }
 
 func (c UpdateOrder) info() Info {
@@ -285,7 +285,7 @@ func (c UpdateOrder) audit(*Outcome) string {
 	return ""
 }
 
-// maxHold bounds a pause that a CA asks for. The longest of Let's Encrypt is a week.
+// maxHold caps the retry delay that a CA can request. Let's Encrypt requests at most a week.
 const maxHold = 7 * dayNs
 
 func (c UpdateOrder) apply(s *State, x execution) {
@@ -306,7 +306,7 @@ func (c UpdateOrder) apply(s *State, x execution) {
 		cert.Directory = s.domain.Directory
 		cert.Wanted = false
 		cert.Failures = 0
-		if cert.Token != "" { // else the CA has relied on an earlier validation
+		if cert.Token != "" { // otherwise the CA reused an earlier validation
 			cert.Proven = cert.Addresses
 		}
 		cert.end(x.at.Time, UpdateOrder{})
@@ -319,7 +319,7 @@ func (c UpdateOrder) apply(s *State, x execution) {
 		}
 		cert.Failures++
 		cert.end(x.at.Time, c)
-	case c.Token != cert.Token: // it counts from now on, because the server may die before it tells how it went
+	case c.Token != cert.Token: // count the validation now, because the server may crash before it reports the result
 		cert.Token = c.Token
 		cert.validations.add(x.at.Time)
 	}
@@ -335,7 +335,7 @@ func (c *Certificate) end(now int64, how UpdateOrder) {
 	c.HoldNs = min(max(how.HoldNs, 0), maxHold)
 }
 
-// RenewCertificates has the servers order new certificates now, as far as the limits of the CA allow.
+// RenewCertificates makes the servers order new certificates as soon as the CA's rate limits allow.
 type RenewCertificates struct{}
 
 func (RenewCertificates) info() Info {
@@ -401,12 +401,12 @@ func (s *State) loadCertificate(values []row.Value) error {
 	if d == nil || c.Name == "" || c.id > maxKey || slices.ContainsFunc(d.Certificates, conflicts) {
 		return fmt.Errorf("certificate %d has no domain, no name of its own, or is out of order", c.id)
 	}
-	d.Certificates = append(d.Certificates, c) // nobody else has the domain yet
+	d.Certificates = append(d.Certificates, c) // safe because the domain is not shared yet
 	return nil
 }
 
 var certificateState = &table{
-	Table: certificateTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
+	Table: certificateTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
 	loadRow: (*State).loadCertificate,
 	rows: func(s *State, each func(row.Row)) {
 		for _, c := range s.certificates() {

@@ -6,8 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// Which characters names may have. Apply must give the same result for ever, so it uses these fixed ranges, and none of
-// Unicode's tables, which grow.
+// This file defines the characters that names may contain. Apply must give the same results in every version, so it
+// uses fixed ranges instead of the Unicode tables, which grow.
 
 // runeRanges lists the first and the last character of each range.
 type runeRanges [][2]rune
@@ -17,7 +17,8 @@ func (list runeRanges) has(r rune) bool {
 }
 
 var (
-	// hidden characters control a terminal, end a line, turn its direction, show nothing, or have no agreed picture.
+	// hidden contains control characters, line separators, bidirectional controls, invisible characters and characters
+	// without a standard glyph.
 	hidden = runeRanges{
 		{0, 0x1f}, {0x7f, 0x9f}, {0xad, 0xad}, {0x34f, 0x34f}, {0x61c, 0x61c}, {0x115f, 0x1160},
 		{0x17b4, 0x17b5}, {0x180b, 0x180f},
@@ -26,12 +27,11 @@ var (
 		{0xfdd0, 0xfdef}, {0xfeff, 0xfeff}, {0xffa0, 0xffa0}, {0xfff0, 0xffff}, {0x1bca0, 0x1bca3}, {0x1d173, 0x1d17a},
 		{0xe0000, 0xe001f}, {0xe0080, 0xe00ff}, {0xe01f0, 0x10ffff},
 	}
-	// shaping characters show nothing themselves, but emoji and some scripts need them: joiners,
-	// variation selectors and tags.
+	// shaping contains invisible characters that emoji and some scripts need: joiners, variation selectors and tags.
 	shaping = runeRanges{{0x200c, 0x200d}, {0xfe00, 0xfe0f}, {0xe0020, 0xe007f}, {0xe0100, 0xe01ef}}
 	spaces  = runeRanges{{' ', ' '}, {0xa0, 0xa0}, {0x1680, 0x1680}, {0x2000, 0x200a}, {0x202f, 0x202f},
 		{0x205f, 0x205f}, {0x3000, 0x3000}}
-	// latin has the Latin letters beyond ASCII, and the accents that follow a letter. The page's markup.js has a copy.
+	// latin contains the non-ASCII Latin letters and the combining accents. The web app's markup.js has a copy.
 	latin = runeRanges{
 		{0xaa, 0xaa}, {0xba, 0xba}, {0xc0, 0xd6}, {0xd8, 0xf6}, {0xf8, 0x2bb}, {0x300, 0x36f}, {0x1ab0, 0x1aff},
 		{0x1d00, 0x1eff}, {0x2c60, 0x2c7f}, {0xa720, 0xa7ff}, {0xab30, 0xab6f}, {0xfb00, 0xfb06}, {0xfe20, 0xfe2f},
@@ -40,13 +40,14 @@ var (
 
 func visible(r rune) bool { return !hidden.has(r) && !shaping.has(r) && !spaces.has(r) }
 
-// validLine says whether a text is empty, or one line that begins with something visible and hides nothing.
+// validLine reports whether text is empty, or is one line of UTF-8 that starts with a visible character and contains no
+// hidden characters.
 func validLine(text string) bool {
 	first, _ := utf8.DecodeRuneInString(text)
 	return text == "" || (utf8.ValidString(text) && visible(first) && !strings.ContainsFunc(text, hidden.has))
 }
 
-// printableASCII says whether a text has only ASCII's letters, digits and punctuation, and so no space.
+// printableASCII reports whether a text has only ASCII's letters, digits and punctuation, and so no space.
 func printableASCII(text string) bool {
 	return !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' })
 }

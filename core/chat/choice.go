@@ -9,18 +9,18 @@ import (
 	"parley/core/row"
 )
 
-// Choice is a small value that an account's devices share, such as a star on a conversation. Servers give it no
-// meaning, and no erasure looks into it. So it may name a message by its number, but must not hold its text.
+// Choice is a key-value preference that an account's devices share, such as a star on a conversation. It is opaque to
+// servers and to erasure, so it may refer to a message by sequence number but must not contain its text.
 type Choice struct{ Key, Value string }
 
-// The bounds of an account's choices.
+// The limits on an account's preferences.
 const (
 	MaxChoices     = 1000
 	maxChoiceKey   = 48 // bytes
 	maxChoiceValue = 32
 )
 
-// The refusals of a SetChoice.
+// The errors for a SetChoice.
 const (
 	// BadChoice means that the key or value of a preference, such as a star, is invalid.
 	// Rejected: use printable ASCII, with 1 to 48 bytes for the key and at most 32 for the value.
@@ -35,7 +35,7 @@ func (c Choice) wellFormed() bool {
 		printableASCII(strings.ReplaceAll(c.Key+c.Value, " ", ""))
 }
 
-// storedChoice is a Choice with the entry that added its key. It is never changed.
+// storedChoice is a preference with the log index of the entry that added its key. It is immutable.
 type storedChoice struct {
 	entry uint64
 	Choice
@@ -43,8 +43,8 @@ type storedChoice struct {
 
 func compareChoice(c *storedChoice, entry uint64) int { return cmp.Compare(c.entry, entry) }
 
-// SetChoice changes one choice of the caller, or with an empty Value removes it. The others stay, so devices do not
-// overwrite each other.
+// SetChoice sets one of the caller's preferences, or removes it if Value is empty. Other keys are unaffected, so
+// devices do not overwrite each other's changes.
 type SetChoice struct{ Key, Value string }
 
 func (SetChoice) info() Info {
@@ -71,7 +71,7 @@ func (c SetChoice) apply(s *State, x execution) {
 	}
 }
 
-// choice is zero if the account has none with this key.
+// choice returns the preference with this key, or the zero value.
 func (a *account) choice(key string) storedChoice {
 	for _, c := range a.extras().choices {
 		if c.Key == key {
@@ -92,7 +92,7 @@ func (a *account) putChoice(entry uint64, c Choice) {
 	}
 }
 
-// Choices lists the choices of an account, the oldest key first.
+// Choices returns an account's preferences in the order in which their keys were added.
 func (s *State) Choices(uid UID) (list []Choice) {
 	for _, c := range s.byUID(uid).extras().choices {
 		list = append(list, c.Choice)
@@ -107,7 +107,7 @@ var choiceTable = &row.Table{
 }
 
 var choiceState = &table{
-	Table: choiceTable, check: checkedElsewhere, // when they are set or loaded
+	Table: choiceTable, check: checkedElsewhere, // validated when set or loaded
 	loadRow: (*State).loadChoice, salvage: salvagedAt(Upkeep, (*State).loadChoice),
 	forget: func(s *State, d deletion) {
 		for _, c := range slices.Backward(d.account.extras().choices) {

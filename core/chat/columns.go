@@ -25,15 +25,15 @@ import (
 type columns struct {
 	pass   columnPass
 	list   []row.Column // the columns that were described so far
-	values []row.Value  // those not yet written or read
-	misfit bool         // an array was read from a value of another length
+	values []row.Value  // the values that remain to be written or read
+	misfit bool         // a stored value had the wrong length for its array
 }
 
 type columnPass uint8
 
 const (
 	describingColumns columnPass = iota
-	writingColumns               // never stores into a field, so others may read the value meanwhile
+	writingColumns               // does not modify fields, so concurrent readers are safe
 	readingColumns
 )
 
@@ -60,19 +60,19 @@ func rowOf(t *row.Table, v storedValue) row.Row {
 	return row.Row{Table: t, Values: values}
 }
 
-// readRow sets the stored fields of v, which then shares no memory with the row. It reports whether each array had a
-// value of its own length. If not, the array has as much of the value as fits.
+// readRow sets the stored fields of v from a row, without aliasing the row's memory. It reports whether all array
+// values had the right length. A value of the wrong length is copied as far as it fits.
 func readRow(values []row.Value, v storedValue) (arraysFit bool) {
 	c := columns{pass: readingColumns, values: values}
 	v.columns(&c)
 	return !c.misfit
 }
 
-// readIf returns the reader of a rowSet's rows. canStand says whether a state can have the value.
+// readIf returns a row decoder for a rowSet. canStand reports whether a decoded value is valid in the given state.
 func readIf[T any, P storedPointer[T]](canStand func(*State, T) bool) func(*State, []row.Value) (T, bool) {
 	return func(s *State, values []row.Value) (T, bool) {
 		var v T
-		readRow(values, P(&v)) // Load notices an array that does not fit, because the row then differs
+		readRow(values, P(&v)) // Load detects a wrong array length because the row does not round-trip
 		return v, canStand(s, v)
 	}
 }
@@ -86,7 +86,7 @@ func rowsWhere[T any, P storedPointer[T]](rows []row.Row, keep func(T) bool) []r
 	})
 }
 
-// next moves on to a column, and returns its value. While the table is described, nobody reads that value.
+// next advances to the next column and returns its value. In the describing pass, the value is a dummy.
 func (c *columns) next(name string, kind row.Kind) *row.Value {
 	if c.pass == describingColumns {
 		c.list = append(c.list, row.Column{Name: name, Kind: kind})
@@ -123,7 +123,7 @@ func (c *columns) blob(name string, field *string) { c.stringColumn(name, row.Bl
 
 func (c *columns) stringColumn(name string, kind row.Kind, field *string) {
 	if v := c.next(name, kind); c.pass == readingColumns {
-		*field = strings.Clone(v.Str) // it may be part of a large block: see texts
+		*field = strings.Clone(v.Str) // the string may alias a large block; see texts
 	} else {
 		v.Str = *field
 	}

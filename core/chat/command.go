@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// Command is what a client, an operator or the leader itself asks of the chat; the set is closed.
-// EncodeCommand and DecodeCommand give it canonical bytes, and InfoOf describes it.
+// Command is a request from a client, an operator or the leader. The set of commands is closed. EncodeCommand and
+// DecodeCommand convert a command to and from its canonical encoding, and InfoOf describes it.
 //
-// A command and these methods stand in the file of its feature. Input logs store the names of the types,
-// so those never change.
+// Each command is defined in its feature's file. Input logs store the type names, so they must never change.
 type Command interface {
 	info() Info
-	// appendTo appends the bytes that follow the kind, and decode reads them. See encode.go for the forms of values.
+	// appendTo appends the encoding that follows the kind byte, and decode parses it. See encode.go for the value
+	// formats.
 	appendTo(b []byte) []byte
 	decode(r *reader) Command
 	// apply changes the state. It is called only for a sender that Info.From allows.
@@ -53,10 +53,10 @@ var commands = []Command{
 	Heard{}, Expire{}, CloseIdle{}, Raise{}, ByOperator{},
 }
 
-// Commands gives the zero value of each type of command.
+// Commands returns the zero value of each type of command.
 func Commands() []Command { return slices.Clone(commands) }
 
-// byKind finds the type of a command by its first byte.
+// byKind maps the first byte of an encoded command to the zero value of its type.
 var byKind = func() (list [256]Command) {
 	for _, c := range commands {
 		kind := c.info().Kind
@@ -68,45 +68,47 @@ var byKind = func() (list [256]Command) {
 	return list
 }()
 
-// Info is what other layers need to know of a command. They ask InfoOf instead of listing types.
-// Every command sets the first five fields: their zero values are invalid.
+// Info describes a command to the other layers, which call InfoOf instead of switching on types. Every command must set
+// the first five fields, whose zero values are invalid.
 type Info struct {
-	Kind byte   // the first of its bytes. Kinds 64 to 127 are the leader's own. None is ever used again
+	Kind byte   // first byte of the encoding. Kinds 64 to 127 are leader commands. Kinds are never reused
 	Name string // one word in lower case, for logs
-	// no entry of a lower feature level may hold it. A new command, or a new field, has the level that brought it
+	// Level is the lowest feature level whose log entries may contain the command. A new command or field requires the
+	// level that introduced it.
 	Level uint8
 	From  Senders
 	Rate  Rate
 
-	// Bytes counts the texts that may be longer than a name. They count against the server's memory while
-	// the command waits.
+	// Bytes is the total size of the strings that may be longer than a name. It counts towards the server's memory
+	// limit while the command is pending.
 	Bytes int
-	// In is the conversation that the command names. In a room it costs an event for each member, unless it is Quiet.
+	// In is the conversation that the command targets. In a room, the command is charged one event per member unless it
+	// is Quiet.
 	In    Where
 	Quiet bool
-	// With NeedsMessage the leader reads message Seq of In, and gives it to Apply as Evidence.Message.
+	// If NeedsMessage is set, the leader reads message Seq of In and passes it to Apply as Evidence.Message.
 	Seq          uint64
 	NeedsMessage bool
-	// Account is a name whose true spelling the reply is to tell.
+	// Account is an account name whose canonical spelling the response should include.
 	Account string
 
 	ChecksPassword bool // the leader verifies the caller's password first
-	SetsPassword   bool // the leader hashes a new one first
-	// FirstContact says that a new device may begin with the command. Token is then that device's, and
-	// the last of the bytes.
+	SetsPassword   bool // the leader hashes a new password first
+	// FirstContact means that the command can be a new device's first command. Token is then that device's token, and
+	// comes last in the encoding.
 	FirstContact bool
 	Token        Token
-	WhenFenced   bool // a device may give it after another one has taken over
+	WhenFenced   bool // allowed even after another device has taken over the account
 
-	// it passes while the disk is short of space, because it frees space, or needs little and cannot wait
+	// WhenDiskIsShort allows the command while disk space is low, because it frees space or is small and urgent.
 	WhenDiskIsShort bool
-	Background      bool // programs give it without being asked, so it never raises the feature level
+	Background      bool // sent automatically, so it never triggers a feature level upgrade
 
-	// With NeedsActivity the leader also reads the activity of message Seq, which the command may change:
-	// see activity.go.
+	// If NeedsActivity is set, the leader also reads the activity of message Seq, which the command may change. See
+	// activity.go.
 	NeedsActivity bool
 
-	Ways Ways // the proofs that it takes beside a password, or in its place
+	Ways Ways // authentication methods accepted in addition to or instead of a password
 }
 
 // InfoOf describes a command. The Info of nil is zero.
@@ -117,46 +119,46 @@ func InfoOf(cmd Command) Info {
 	return cmd.info()
 }
 
-// Senders is a set of those who may give a command.
+// Senders is the set of parties that may submit a command.
 type Senders uint8
 
-// Who gives commands.
+// The senders of commands.
 const (
 	FromAccounts  Senders = 1 << iota // a device of any account
 	FromAdmins                        // a device of an administrator
 	FromOperators                     // inside a ByOperator: see OperatorMay
 	FromLeader
 
-	// FromClients are those whose commands come over the wire, under a number.
+	// FromClients covers the commands that arrive over the wire with a command number.
 	FromClients = FromAccounts | FromAdmins
 )
 
-// Any says whether the two sets have a sender in common.
+// Any reports whether the two sets have a sender in common.
 func (s Senders) Any(of Senders) bool { return s&of != 0 }
 
-// Rate names the limit on how often one account may give a command.
+// Rate identifies the per-account rate limit that applies to a command.
 type Rate uint8
 
 // The rates.
 const (
 	Unlimited Rate = iota + 1
-	Writing        // Settings.SendPerSec, which all such commands share
-	Marking        // a multiple of that, counted apart
+	Writing        // limited by Settings.SendPerSec, which all such commands share
+	Marking        // limited separately, at a multiple of Settings.SendPerSec
 )
 
-// execution is what a command is applied with. It is passed by value, so that it stays off the heap.
+// execution is the context in which a command is applied. It is passed by value so that it stays off the heap.
 type execution struct {
 	at       Stamp
-	id       DeviceID // of the calling device
-	device   *device  // nil at a first contact, and for operators and the leader
+	id       DeviceID // ID of the calling device
+	device   *device  // nil for a new device's first command, for operators and for the leader
 	evidence Evidence
 	out      *Outcome
 }
 
-// caller is the account of the calling device.
+// caller returns the account of the calling device.
 func (x execution) caller() *account { return x.device.owner }
 
-// Void does nothing; its number is burnt.
+// Void is a no-op that only consumes its command number.
 type Void struct{}
 
 func (Void) info() Info {

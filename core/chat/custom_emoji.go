@@ -7,11 +7,12 @@ import (
 	"unicode/utf8"
 )
 
-// A custom emoji is a file with a use of its own, as a photo is. The file's name is the emoji's, and its owner is who
-// added it. Texts and reactions hold only :name:, so they show whichever picture has that name when they are read.
+// A custom emoji is a file with its own fileUse, like a profile photo. The file's name is the emoji's name, and its
+// owner is the user who added it. Messages and reactions contain only :name:, so they show the image that has that name
+// when they are read.
 //
-// Apply can neither decode a picture nor know the names of the standard emoji, which grow with Unicode. The server that
-// takes the upload checks both, and vouches for them by the file's type: see EmojiType.
+// Apply cannot decode images, and does not know the names of the standard emoji, which grow with Unicode. The server
+// that receives the upload checks both, and records the check in the file's type (see EmojiType).
 
 // The limits of custom emoji.
 const (
@@ -21,7 +22,7 @@ const (
 	MaxCustomEmoji = 10_000 // in the cluster
 )
 
-// The refusals about custom emoji.
+// The errors for custom emoji.
 const (
 	// BadEmojiName means that the custom emoji's name is invalid.
 	// Rejected: use up to 100 bytes of lowercase letters in any script, digits, `_`, `-`, `+` and `'`.
@@ -40,7 +41,7 @@ const (
 	emojiMark    = ";use=emoji"
 )
 
-// EmojiType is the File.Type of an upload that a server has checked for use as a custom emoji.
+// EmojiType returns the File.Type of an upload that a server has checked for use as a custom emoji.
 func EmojiType(mediaType string) string { return mediaType + emojiMark }
 
 // EmojiMediaType is the reverse of EmojiType. For any other file it returns the type as it is, and false.
@@ -48,9 +49,9 @@ func (f *File) EmojiMediaType() (mediaType string, forEmoji bool) {
 	return strings.CutSuffix(f.Type, emojiMark)
 }
 
-// ValidEmojiName says whether a name, without its colons, has the form of a custom emoji's. Beyond ASCII it takes every
-// visible character, because Apply knows no Unicode tables. The server that takes the upload allows only letters and
-// digits there.
+// ValidEmojiName reports whether a name, without its colons, is syntactically valid for a custom emoji. It accepts
+// every visible non-ASCII character, because Apply does not use Unicode tables. The server that receives the upload
+// restricts those characters to letters and digits.
 func ValidEmojiName(name string) bool {
 	isForeign := func(r rune) bool {
 		if r >= utf8.RuneSelf {
@@ -61,19 +62,19 @@ func ValidEmojiName(name string) bool {
 	return name != "" && len(name) <= MaxEmojiName && utf8.ValidString(name) && !strings.ContainsFunc(name, isForeign)
 }
 
-// fitsEmoji says whether a file was uploaded as a custom emoji, and is within the limits.
+// fitsEmoji reports whether a file was uploaded as a custom emoji, and is within the limits.
 func (f *File) fitsEmoji() bool {
 	_, checked := f.EmojiMediaType()
 	return checked && ValidEmojiName(f.Name) && f.Size <= MaxEmojiBytes && max(f.Width, f.Height) <= MaxEmojiSide
 }
 
-// AddEmoji makes a custom emoji of a picture that the caller has uploaded for that, under the same name.
+// AddEmoji creates a custom emoji from an image that the caller uploaded as an emoji with the same name.
 type AddEmoji struct {
 	Name string // without colons
 	File FileID
 }
 
-// Its rate is not that of messages, so whoever adds a folder can go on writing.
+// AddEmoji does not use the message rate limit, so a user who adds a folder of emoji can still send messages.
 func (AddEmoji) info() Info {
 	return Info{Kind: 241, Name: "addemoji", Level: Everyday, From: FromAccounts | FromOperators, Rate: Marking}
 }
@@ -112,7 +113,7 @@ func (c AddEmoji) apply(s *State, x execution) {
 
 func (c AddEmoji) audit(*Outcome) string { return "added the emoji :" + c.Name + ":" }
 
-// RemoveEmoji removes a custom emoji and its file. Texts and reactions that have it keep its name.
+// RemoveEmoji removes a custom emoji and its file. Messages and reactions that use it keep its name.
 type RemoveEmoji struct{ Name string }
 
 func (RemoveEmoji) info() Info {
@@ -157,7 +158,8 @@ func (e *emojiIndex) remove(f *file) {
 	e.version ^= f.fingerprint()
 }
 
-// fingerprint mixes a file's key into one number. The shifts keep files with the same bytes from cancelling each other.
+// fingerprint hashes a file's key to 64 bits. The mixing keeps files with identical content from cancelling out in the
+// XOR.
 func (f *File) fingerprint() uint64 {
 	const odd = 0x9e3779b97f4a7c15
 	n := (binary.BigEndian.Uint64(f.Sum[:]) + uint64(f.ID)) * odd
@@ -165,7 +167,7 @@ func (f *File) fingerprint() uint64 {
 	return n ^ n>>32
 }
 
-// hasReaction says whether a reaction such as :partyparrot: names a custom emoji.
+// hasReaction reports whether a reaction such as :partyparrot: names a custom emoji.
 func (e *emojiIndex) hasReaction(emoji string) bool {
 	name := strings.Trim(emoji, ":")
 	return emoji == ":"+name+":" && e.named(name) != nil
@@ -175,17 +177,18 @@ func (e *emojiIndex) hasReaction(emoji string) bool {
 type CustomEmoji struct {
 	Name      string // without colons
 	File      File   // its Type is the plain media type
-	By        string // who added it; empty: an operator or an erased account. Guests are not told
+	By        string // who added the emoji; empty for operators, erased accounts and guest viewers
 	MayRemove bool   // the account that reads the list may remove it
 }
 
-// EmojiSet reads the custom emoji of a state. Where it takes an account, that must exist, and 0 is an operator.
+// EmojiSet provides read access to the custom emoji. An account passed to its methods must exist, or be 0 for an
+// operator.
 type EmojiSet struct{ s *State }
 
-// Emoji gives the custom emoji.
+// Emoji returns the custom emoji.
 func (s *State) Emoji() EmojiSet { return EmojiSet{s} }
 
-// Version is a checksum of the set, and 0 if it is empty. A client that has seen this version need not ask again, even
+// Version returns a checksum of the set, and 0 if it is empty. A client that has seen this version need not ask again, even
 // after a restore.
 func (e EmojiSet) Version() uint64 { return e.s.files.emoji.version }
 
@@ -206,7 +209,7 @@ func (e EmojiSet) Named(viewer UID, name string) (CustomEmoji, bool) {
 	return CustomEmoji{}, false
 }
 
-// MayAdd says whether an account has the right to add emoji.
+// MayAdd reports whether an account has the right to add emoji.
 func (e EmojiSet) MayAdd(uid UID) bool { return e.refuseAdder(uid).Code == OK }
 
 func (e EmojiSet) refuseAdder(uid UID) Result {

@@ -7,8 +7,8 @@ import (
 	"parley/core/row"
 )
 
-// The daily limit bounds what one account adds to every server's disk. Apply counts, so the count survives whatever the
-// rows survive, and the refusal is a recorded answer that no client repeats.
+// The daily limit bounds how much one account can add to the servers' disks. Apply does the accounting, so the usage is
+// as durable as the rows, and exceeding the limit is a recorded result that clients do not retry.
 
 // DailyLimit means that the text would exceed the account's `daily-bytes` limit.
 // Rejected: wait up to 24 hours for the limit to reset, or ask for a higher limit. Clients do not retry.
@@ -16,25 +16,27 @@ const DailyLimit Code = "E_DAILY_LIMIT"
 
 const (
 	dayNs = 24 * 3600 * second
-	// rowBytes is about what a message's rows take beside its text.
+	// rowBytes is the approximate storage overhead of a message, excluding its text.
 	rowBytes = 128
-	// eventBytes is about what each feed stores of a message. An abandoned device keeps that for months. A listed
-	// mention takes as much.
+	// eventBytes is the approximate size of a message's event in one feed, which an abandoned device can retain for
+	// months. A row in a mention list has a similar size.
 	eventBytes = 10
 )
 
-// dayOfHooks is added to the uid of an account for the day that its hooks share. That one outlives the
-// account, as they do.
+// dayOfHooks is ORed into an account's UID to form the key of the daily usage that its webhooks share. Like the
+// webhooks, that usage outlives the account.
 const dayOfHooks UID = 1 << 62
 
-// writingDay begins with the first text that an account writes after its last day has ended.
+// writingDay is an account's usage in a 24-hour window. A window starts with the first write after the previous one
+// ended.
 type writingDay struct {
 	since int64 // cluster time
 	bytes int64
 }
 
-// dailyCost is what a command counts for if it succeeds. What adds no text is free, so an account at its limit can
-// still take messages back, leave and archive. Other limits bound what these commands store.
+// dailyCost returns the bytes charged to the daily limit if a command succeeds. Commands that add no text are free, so
+// an account at its limit can still delete messages, leave rooms and archive them. Other limits bound what those
+// commands store.
 func (s *State) dailyCost(at Stamp, d *device, cmd Command, info *Info) int64 {
 	if at.Level < Teams || info.Rate != Writing || s.settings.SendPerSec == 0 {
 		return 0
@@ -45,7 +47,7 @@ func (s *State) dailyCost(at Stamp, d *device, cmd Command, info *Info) int64 {
 	return int64(info.Bytes) + rowBytes
 }
 
-// applyWithinDay applies a command that costs so many bytes, if its caller has them left.
+// applyWithinDay applies a command and charges cost bytes, or rejects it if that would exceed the caller's daily limit.
 func (s *State) applyWithinDay(cmd Command, x execution, cost int64) {
 	uid := x.caller().uid
 	if day, ok := s.dayWith(x, uid, cost); ok {
@@ -61,7 +63,8 @@ func (s *State) presentDay(key UID, now int64) writingDay {
 	return writingDay{since: now}
 }
 
-// dayWith gives the day of an account with so many bytes more, or refuses.
+// dayWith returns an account's daily usage plus cost. If that exceeds the limit, it sets the error result and returns
+// false.
 func (s *State) dayWith(x execution, uid UID, cost int64) (day writingDay, ok bool) {
 	day = s.presentDay(uid, x.at.Time)
 	if day.bytes += cost; day.bytes > s.limit(limitDailyBytes) {
@@ -71,10 +74,10 @@ func (s *State) dayWith(x execution, uid UID, cost int64) (day writingDay, ok bo
 	return day, true
 }
 
-// keepDay counts a command that has succeeded.
+// keepDay stores the daily usage if the command succeeded.
 func (s *State) keepDay(uid UID, day writingDay, out *Outcome) {
 	if out.Result.Code == OK {
-		// known only now, so the last text of a day may overdraw
+		// The fan-out is known only now, so the last message of a day may exceed the limit.
 		day.bytes += eventBytes * int64(len(out.Events)+s.reachedMembers(out))
 		s.days[uid] = day
 		s.touchRow(writingDayTable, rowKey{uint64(uid)})
@@ -85,7 +88,7 @@ var writingDayTable = &row.Table{Name: "writing_day", Key: 1, Hot: true, Later: 
 	Columns: numberColumns("account", "since", "bytes")}
 
 var writingDayState = &table{
-	Table: writingDayTable, rowAt: (*State).dayAt, check: checkedElsewhere, // when they are loaded
+	Table: writingDayTable, rowAt: (*State).dayAt, check: checkedElsewhere, // validated on load
 	loadRow: (*State).loadDay, salvage: salvagedAtTeams((*State).loadDay),
 	rows: func(s *State, each func(row.Row)) {
 		for _, kind := range [...]UID{0, dayOfUploads, dayOfHooks} {

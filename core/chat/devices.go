@@ -9,18 +9,19 @@ import (
 	"parley/core/row"
 )
 
-// Device is what an account, an administrator or an operator sees of a device that is logged in.
+// Device describes a signed-in device to its owner, an administrator or an operator.
 type Device struct {
-	ID      DeviceID // nobody can act as the device without its secret
-	Label   string   // what it called itself at its login
-	Since   int64    // date of that login
-	IdleNs  int64    // cluster time since its last use; up to an hour too long
-	Online  bool     // it holds a lease
-	Current bool     // it is the one that asks
+	ID      DeviceID // not sensitive: acting as the device requires its secret
+	Label   string   // the name that the device gave at sign-in
+	Since   int64    // date of the sign-in
+	IdleNs  int64    // cluster time since the last use; overestimated by up to an hour
+	Online  bool     // the device holds a lease
+	Current bool     // this is the requesting device
 }
 
-// Devices lists the devices of the account called name, the newest login first. asker is an open device, or nil for an
-// operator. An empty name means the asker's account. Fenced devices are left out: only the password lets them back in.
+// Devices lists the devices of the named account, most recent sign-in first. asker is a signed-in device, or nil for an
+// operator. An empty name means the asker's account. Fenced devices are omitted, because they need the password to
+// continue.
 func (s *State) Devices(asker *DeviceID, name string, now int64) (owner string, list []Device, code Code) {
 	var caller *device
 	if asker != nil {
@@ -41,7 +42,8 @@ func (s *State) Devices(asker *DeviceID, name string, now int64) (owner string, 
 	return a.name, list, OK
 }
 
-// deviceOwner finds the account whose devices a caller wants to see or end. The caller is nil for an operator.
+// deviceOwner resolves the account whose devices the caller wants to list or sign out, and checks permission. caller is
+// nil for an operator.
 func (s *State) deviceOwner(caller *device, name string) (*account, Code) {
 	a := s.names[fold(name)]
 	switch {
@@ -55,12 +57,11 @@ func (s *State) deviceOwner(caller *device, name string) (*account, Code) {
 	return a, OK
 }
 
-// EndDevices closes one device of an account, or all but the caller. Result.Discarded counts those that were logged in.
-// A device that the account does not have is no error, so the command can be repeated. The caller ends itself with
-// Logout.
+// EndDevices signs out one device of an account, or all except the caller. Result.Discarded counts the unfenced devices
+// among them. An unknown device is not an error, so the command is idempotent. A device signs itself out with Logout.
 type EndDevices struct {
 	Name   string   // empty: the caller's own account. Only administrators and operators may name another
-	Device DeviceID // unless All
+	Device DeviceID // ignored if All is set
 	All    bool
 }
 
@@ -93,7 +94,7 @@ func (c EndDevices) apply(s *State, x execution) {
 			s.endDevice(x.at, d, x.ender(a), x.out)
 		}
 	}
-	if c.All || len(x.out.Closed) > 0 { // or a thief comes back with what the device has made
+	if c.All || len(x.out.Closed) > 0 { // otherwise an attacker could return with a grant that the device created
 		s.endGrants(a)
 	}
 	if a.uid != x.by() && len(x.out.Closed) > 0 {
@@ -111,7 +112,7 @@ func (c EndDevices) audit(out *Outcome) string {
 	return fmt.Sprintf("ended the device %x of %s", c.Device[:4], out.Name)
 }
 
-// ender names the caller for a device of a, to follow "signed out by".
+// ender describes the caller to a device of a, completing the phrase "signed out by".
 func (x execution) ender(a *account) string {
 	switch {
 	case x.device == nil:
@@ -124,7 +125,8 @@ func (x execution) ender(a *account) string {
 	return `your device "` + x.device.label + `"`
 }
 
-// endDevice closes a device and tells its feed who did that. It keeps a note, in case the device is away.
+// endDevice signs out a device and ends its feed with the reason by. It also keeps a tombstone, in case the device is
+// offline.
 func (s *State) endDevice(at Stamp, d *device, by string, out *Outcome) {
 	if !s.fenced(d) {
 		out.Endings = append(out.Endings, Ending{Device: d.id, Reason: DeviceClosed, By: by})
@@ -145,7 +147,8 @@ func (s *State) endAllDevices(at Stamp, a *account, by string, out *Outcome) {
 	}
 }
 
-// endedDevice says who ended a device. Its key is the entry, and the device's place among those that the entry closed.
+// endedDevice is a tombstone that records who signed out a device. Its key is the log index and the device's position
+// among those that the entry signed out.
 type endedDevice struct {
 	key   rowKey
 	owner UID
@@ -155,11 +158,12 @@ type endedDevice struct {
 }
 
 const (
-	endedNs  = 7 * dayNs // for as long as the session table can tell the device from a stranger
+	endedNs  = 7 * dayNs // as long as the session table remembers a closed device
 	maxEnded = 10_000
 )
 
-// EndedBy says who ended a device, as Ending.By does. It is empty if that is not known, or a week ago.
+// EndedBy returns who signed out a device, like Ending.By. It returns "" if that is unknown or happened a week or more
+// ago.
 func (s *State) EndedBy(dev DeviceID, now int64) string {
 	for i := len(s.ended) - 1; i >= 0 && now-s.ended[i].time < endedNs; i-- {
 		if s.ended[i].id == dev {
@@ -178,7 +182,7 @@ var endedDeviceTable = &row.Table{
 }
 
 var endedDeviceState = &table{
-	Table: endedDeviceTable, check: checkedElsewhere, // when they are loaded
+	Table: endedDeviceTable, check: checkedElsewhere, // validated on load
 	loadRow: (*State).loadEnded, salvage: salvagedAtTeams((*State).loadEnded),
 	rows: func(s *State, each func(row.Row)) {
 		for i := range s.ended {

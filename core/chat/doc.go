@@ -51,7 +51,7 @@
 //	provider_removal.go provider_token.go provider_doubt.go import_address.go provider_move.go provider_leavers.go
 //	provider_address.go provider_standing.go factor.go factor_proof.go factor_rows.go
 //
-// Administration covers roles, invites, offboarding, the audit log and warnings. It may use accounts, rooms, programs
+// Administration covers roles, invites, offboarding, the audit log and warnings. It may use accounts, rooms, bots
 // and reports.
 //
 //	admin.go admin_rooms.go admin_rows.go invite.go action.go warning.go warning_watch.go belongings.go offboard.go

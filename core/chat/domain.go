@@ -8,37 +8,38 @@ import (
 	"parley/core/row"
 )
 
-// Domain is the name under which a cluster serves its page, with the certificates that it gets by ACME (RFC 8555). It
-// has private keys, so no query gives it to a client. It never changes: a command makes a new one, and so other
+// Domain is the DNS name at which a cluster serves the web app, with the certificates that it obtains by ACME (RFC
+// 8555). It contains private keys, so no query returns it to a client. It is immutable: commands replace it, so other
 // goroutines may read it.
 type Domain struct {
-	Name       string // that all servers share. Each also has one below it: see ServerName
+	Name       string // shared by all servers. Each also has a subdomain; see ServerName
 	Directory  string // the URL of the CA's directory
-	Root       string // PEM: what the CA's own TLS certificate may be signed by, besides the system's roots
+	Root       string // PEM roots for the CA's own TLS certificate, in addition to the system roots
 	AccountKey string
 
-	// Since is the position of the entry that set this Name, or of a later ConfirmRestore. A cluster that was restored
+	// Since is the log index of the entry that set this Name, or of a later ConfirmRestore. A cluster that was restored
 	// from a backup which holds that entry has inherited the domain.
 	Since uint64
 
-	// Certificates has an item for each name that was ordered. Those of an earlier Name stay until they end.
+	// Certificates has an item for each name that was ordered. Certificates for an earlier Name remain until they
+	// expire.
 	Certificates []Certificate
 }
 
-// Domain is nil if the cluster has none.
+// Domain returns the cluster's domain, or nil.
 func (s *State) Domain() *Domain { return s.domain }
 
-// Inherited says that the domain is that of a cluster whose history this one shares up to the position fork. 0: there
-// is no such cluster.
+// Inherited reports whether the domain was inherited from the cluster whose log this cluster shares up to index fork. A
+// fork of 0 means that the cluster was not restored.
 func (d *Domain) Inherited(fork uint64) bool { return d != nil && fork != 0 && d.Since <= fork }
 
-// ServerName is the name of one server.
+// ServerName returns the name of one server.
 func (d *Domain) ServerName(server uint64) string { return fmt.Sprintf("n%d.%s", server, d.Name) }
 
-// LetsEncrypt is the directory of a domain for which no other was named.
+// LetsEncrypt is the default ACME directory.
 const LetsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
 
-// The refusals of the commands for domains and certificates.
+// The errors for the commands for domains and certificates.
 const (
 	// BadDomain means that the domain is not a valid DNS name, or the CA's URL or root certificate is too long.
 	// Rejected: use a name such as chat.example.com, without a port, path or wildcard.
@@ -48,8 +49,8 @@ const (
 	NoDomain Code = "E_NO_DOMAIN"
 )
 
-// SetDomain gives the cluster a domain, changes it, or with an empty Name forgets it and all its keys. An empty
-// Directory keeps the present CA. AccountKey is taken only if the CA is new.
+// SetDomain sets or changes the cluster's domain. An empty Name removes the domain and all its keys. An empty Directory
+// keeps the current CA. AccountKey is used only if the CA changes.
 type SetDomain struct{ Name, Directory, Root, AccountKey string }
 
 func (c SetDomain) info() Info {
@@ -73,11 +74,11 @@ func (c SetDomain) audit(*Outcome) string {
 }
 
 const (
-	maxDomainName = 240      // of DNS's 253, the rest is for a server's label
-	maxPEM        = 64 << 10 // of a chain, a key or roots
+	maxDomainName = 240      // leaves room for a server's label within the DNS limit of 253
+	maxPEM        = 64 << 10 // bytes of a chain, a key or the roots
 )
 
-// Check says why the cluster would refuse the command.
+// Check returns an error if the cluster would reject the command.
 func (c SetDomain) Check() error {
 	labels := strings.Split(c.Name, ".")
 	switch {
@@ -116,10 +117,11 @@ func (c SetDomain) apply(s *State, x execution) {
 	}
 }
 
-// changedBy keeps all certificates, so the page goes on while the new name or the new CA does not work.
+// changedBy returns the domain after c. It keeps all certificates, so the web app stays reachable until the new name or
+// CA works.
 func (d *Domain) changedBy(c SetDomain, index uint64) *Domain {
 	next := d.clone()
-	if c.Name != d.Name { // the same name confirms nothing: a drill may start with the original's --domain
+	if c.Name != d.Name { // an unchanged name must not confirm a restore: a test restore may use the same --domain
 		next.Name = c.Name
 		next.Since = index
 	}
@@ -134,7 +136,7 @@ func (d *Domain) changedBy(c SetDomain, index uint64) *Domain {
 	for i := range next.Certificates {
 		cert := &next.Certificates[i]
 		cert.Failures = 0
-		if c.Directory != d.Directory { // what the old CA has said and counted does not matter
+		if c.Directory != d.Directory { // the old CA's errors and rate limits no longer apply
 			cert.Open = false
 			cert.Token = ""
 			cert.Error = ""
@@ -151,7 +153,7 @@ func (d *Domain) clone() *Domain {
 	return &next
 }
 
-// putDomain replaces the domain. Its rows are few and change seldom, so all are written again.
+// putDomain replaces the domain. It rewrites all of the domain's rows, which are few and rarely change.
 func (s *State) putDomain(next *Domain) {
 	for _, d := range []*Domain{s.domain, next} {
 		if d == nil {
@@ -180,7 +182,7 @@ func blobColumns(names ...string) (list []row.Column) {
 }
 
 var domainState = &table{
-	Table: domainTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is set or loaded
+	Table: domainTable, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
 	rowAt: (*State).domainRow, loadRow: (*State).loadDomain, salvage: salvagedAtTeams((*State).loadDomain),
 	rows: singleRow((*State).domainRow),
 }

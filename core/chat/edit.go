@@ -8,11 +8,11 @@ import (
 	"parley/core/row"
 )
 
-// The newest text of an edited message is a row of the edit table. The message's own row has ReplacedBody then, or
-// below level Teams the first text, which the chain covers. Unsend empties both. Apply reads no rows, so what it needs
-// of the message comes as evidence.
+// The current text of an edited message is stored in the edit table. The message's own row then contains ReplacedBody
+// or, below level Teams, the original text that the hash chain covers. Unsend clears both. Apply cannot read rows, so
+// the leader passes the message as evidence.
 
-// Edit gives one's own message another text.
+// Edit replaces the text of one of the caller's messages.
 type Edit struct {
 	In   Where
 	Seq  uint64
@@ -36,7 +36,7 @@ func (c Edit) apply(s *State, x execution) {
 	s.revise(x, c, false)
 }
 
-// Unsend takes one's own message back, with its files, reactions and pin.
+// Unsend deletes one of the caller's messages, with its attachments, reactions and pin.
 type Unsend struct {
 	In  Where
 	Seq uint64
@@ -57,16 +57,16 @@ func (c Unsend) apply(s *State, x execution) {
 	s.revise(x, Edit{In: c.In, Seq: c.Seq}, true)
 }
 
-// unsent is a message that has lost its text, for as long as an edit could be allowed or evidence from
-// before could be under way.
+// unsent is a tombstone for a deleted message. It is kept while an edit could still be allowed, or evidence read before
+// the deletion could still be in flight.
 type unsent struct {
 	index uint64
-	time  int64 // when it was said; from level Teams on, when it lost its text
+	time  int64 // time of sending, or from level Teams on, of deletion
 }
 
 func compareUnsent(u unsent, index uint64) int { return cmp.Compare(u.index, index) }
 
-// revise executes an Edit, or with unsend an Unsend.
+// revise applies an Edit, or an Unsend if unsend is set.
 func (s *State) revise(x execution, c Edit, unsend bool) {
 	v, code := s.memberView(x.caller(), c.In)
 	if code == OK && !unsend {
@@ -83,7 +83,7 @@ func (s *State) revise(x execution, c Edit, unsend bool) {
 	}
 }
 
-// rewrite gives the message of the evidence a new text, or none, and tells its readers.
+// rewrite stores the new text of a message, which is empty for a deletion, and notifies its readers.
 func (s *State) rewrite(x execution, v view, msg Message) {
 	s.outdateUpdate(msg.Conversation, msg.Seq)
 	at := x.at
@@ -105,7 +105,8 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 	}
 	if at.Level >= Teams {
 		s.noteErasure(at)
-	} else if s.level >= Teams { // it was proposed while the Raise was in the log, whose walk may have missed it
+	} else if s.level >= Teams {
+		// The entry was proposed before the Raise was applied, so the Raise's blanking walk may miss it.
 		s.beginWalk(at)
 	}
 	out.Edited.Files = s.Attachments(msg.Index)
@@ -119,7 +120,7 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 	s.tellEdit(v, &msg, out)
 }
 
-// appendEdit appends the rows that give a message its present text.
+// appendEdit appends the rows that store a message's current text.
 func appendEdit(effects []row.Effect, at Stamp, msg *Message) []row.Effect {
 	edit := numberRow(editTable, uint64(msg.Conversation), msg.Seq, at.Index, msg.Index)
 	edit.Values[4].Str = msg.Body
@@ -127,7 +128,7 @@ func appendEdit(effects []row.Effect, at Stamp, msg *Message) []row.Effect {
 		row.Effect{Op: row.Put, Row: editedRow(edit, msg.RemovedBy != "")})
 }
 
-// unsend erases the first text of a message, and what is attached to it. Its thread stays.
+// unsend erases the original text of a message and its attachments, reactions and pin. The thread remains.
 func (s *State) unsend(x execution, v view, msg Message) {
 	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg)})
 	s.removeFilesOf(msg.Index, x.out)
@@ -144,11 +145,11 @@ func (s *State) unsend(x execution, v view, msg Message) {
 	s.dropLayout(&msg, x.out)
 }
 
-// ReplacedBody stands in the row of an edited message in place of its first text. Only a reader who may not get the
-// present text sees it.
+// ReplacedBody replaces the original text in the row of an edited message. Only readers who may not see the current
+// text receive it.
 const ReplacedBody = "[This message was edited. Its earlier text is erased.]"
 
-// Replaced gives the message with ReplacedBody.
+// Replaced returns the message with ReplacedBody.
 func (m Message) Replaced() Message {
 	m.Body = ReplacedBody
 	return m
@@ -166,7 +167,8 @@ func (s *State) refuseEdit(v view, body string) Code {
 	return cmp.Or(v.refuseWriting(), s.refuseBody(body))
 }
 
-// refuseWriting says whether an archive or a block keeps the viewer from changing what others see.
+// refuseWriting returns an error code if the viewer may not make visible changes, because the room is archived or the
+// viewer blocks the other user.
 func (v view) refuseWriting() Code {
 	switch {
 	case v.room != nil && v.room.archived:
@@ -198,7 +200,7 @@ func (s *State) revisesAtAnyAge(at Stamp, unsend bool) bool {
 	return s.settings.EditAlways && at.Level >= Upkeep
 }
 
-// refuseEvidence checks that the leader has read a message, and that it still has its text.
+// refuseEvidence checks that the evidence contains message seq, and that the message has not been deleted.
 func (s *State) refuseEvidence(x execution, c *conversation, seq uint64) Code {
 	if !x.evidence.isOf(c, seq) {
 		return Retry
@@ -206,7 +208,7 @@ func (s *State) refuseEvidence(x execution, c *conversation, seq uint64) Code {
 	return s.refuseUnsent(x.evidence)
 }
 
-// refuseUnsent checks that the message of the evidence had its text when the leader read it, and has not lost it since.
+// refuseUnsent returns Unsent if the message in the evidence was deleted or erased, before or after the leader read it.
 func (s *State) refuseUnsent(ev Evidence) Code {
 	if ev.Unsent || s.wasJustUnsent(ev.Message.Index) || s.IsErased(ev.Message.Author) {
 		return Unsent
@@ -244,9 +246,9 @@ func (s *State) tellEdit(v view, msg *Message, out *Outcome) {
 	}
 }
 
-// FollowsEdits says whether the feed of an account may show a message with a text that is newer than its event. It may
-// not once the account has left a private room, or blocks its partner. Deleting an account ends the blocks against it,
-// so a deleted partner counts as blocked.
+// FollowsEdits reports whether an account's feed may show a message with a text that is newer than its event. It may
+// not after the account has left a private room or blocked the author of a direct message. Deleting an account removes
+// the blocks against it, so a deleted author counts as blocked.
 func (s *State) FollowsEdits(uid UID, msg *Message) bool {
 	a := s.byUID(uid)
 	author := s.byUID(msg.Author)
@@ -260,7 +262,7 @@ func (s *State) FollowsEdits(uid UID, msg *Message) bool {
 	return author.ended == 0 && !a.blocks(author)
 }
 
-// expireUnsent forgets the messages that are too old to be edited.
+// expireUnsent drops the tombstones that are older than the edit window.
 func (s *State) expireUnsent(at Stamp) {
 	s.unsent = slices.DeleteFunc(s.unsent, func(u unsent) bool {
 		old := at.Time-u.time >= EditWindowNs
@@ -271,7 +273,7 @@ func (s *State) expireUnsent(at Stamp) {
 	})
 }
 
-// HasEdits says whether any message of a conversation was edited or taken back. If none was, readers need no EditRange.
+// HasEdits reports whether any message of a conversation was edited or deleted. If not, readers can skip EditRange.
 func (s *State) HasEdits(id ConversationID) bool {
 	t := s.threadOf(id)
 	return t != nil && t.edited
@@ -280,7 +282,7 @@ func (s *State) HasEdits(id ConversationID) bool {
 var unsentTable = &row.Table{Name: "unsent", Key: 1, Hot: true, Later: true, Columns: numberColumns("message", "time")}
 
 var unsentState = &table{
-	Table: unsentTable, forget: outlivesAccounts, check: checkedElsewhere, // their order, when they are loaded
+	Table: unsentTable, forget: outlivesAccounts, check: checkedElsewhere, // their order is validated on load
 	rows: func(s *State, each func(row.Row)) {
 		for _, u := range s.unsent {
 			each(u.row())
@@ -308,8 +310,8 @@ var (
 		Columns: append(numberColumns("conversation", "seq", "index", "message"),
 			row.Column{Name: "body", Kind: row.Text}),
 	}
-	// editedTable repeats the keys of editTable. Most messages have no edit, so a reader could not tell otherwise that
-	// one is lost. For the same reason the index is negative if the message must have a row in removalTable.
+	// editedTable duplicates the keys of editTable. Most messages have no edit, so a reader could not otherwise detect
+	// a lost row. For the same reason, the index column is negated if the message must have a row in removalTable.
 	editedTable = &row.Table{Name: "edited", Key: 2, Later: true,
 		Columns: numberColumns("conversation", "seq", "index", "message")}
 	// editLogTable lets the search index find what has changed since a position.
@@ -322,7 +324,7 @@ var (
 		salvage: (*mender).revisions}
 	editLogState = &table{Table: editLogTable, forget: outlivesAccounts, learn: (*mender).learnRevision,
 		salvage: (*mender).revisions}
-	editedState = &table{Table: editedTable, forget: outlivesAccounts, salvage: salvagedElsewhere} // with the edits
+	editedState = &table{Table: editedTable, forget: outlivesAccounts, salvage: salvagedElsewhere} // salvaged with the edits
 )
 
 func (m *mender) learnRevision(r row.Row) {
@@ -333,7 +335,7 @@ func (m *mender) learnRevision(r row.Row) {
 	}
 }
 
-// revisions keeps the rows of edits whose conversations stand.
+// revisions salvages the edit rows of the salvaged conversations.
 func (m *mender) revisions(rows []row.Row) {
 	removed := map[uint64]bool{}
 	for _, r := range m.withStanding(m.by[removalTable], 2) {
@@ -346,49 +348,49 @@ func (m *mender) revisions(rows []row.Row) {
 		}
 		if msg := m.messages[rev.Message]; msg != nil && msg.Body == lostBody && rev.Body != "" &&
 			m.mayHoldErasedAuthors() {
-			continue // nothing says who wrote it, so it may be an erased account
+			continue // the author is unknown, and may be an erased account
 		}
 		m.s.threadOf(rev.Conversation).edited = true
 		m.cold = append(m.cold, r)
-		if r.Table == editTable { // made anew: one without its edit would stop readers
+		if r.Table == editTable { // rebuild the key row, because a key without its edit would make reads fail
 			m.cold = append(m.cold, editedRow(r, removed[rev.Message]))
 		}
 		if msg := m.messages[rev.Message]; msg != nil && r.Table == editTable && rev.Body == "" {
-			msg.Body = "" // the log must not bring back what was taken back
+			msg.Body = "" // a deleted text must not be restored from the log
 		}
 	}
 }
 
 // Revision is an Edit or Unsend as it is stored.
 type Revision struct {
-	Index        uint64 // its position
-	Message      uint64 // that of the message
+	Index        uint64 // log index of the edit
+	Message      uint64 // log index of the message
 	Conversation ConversationID
 	Seq          uint64
-	Body         string // empty: the message has lost its text
+	Body         string // empty if the message was deleted
 
 	RemovedBy    UID // as in Message
 	AuthorErased bool
 }
 
-// EditRange asks for the newest revisions of the messages from…to of a conversation.
+// EditRange selects the newest revisions of the messages from…to of a conversation.
 func EditRange(id ConversationID, from, to uint64) row.Range {
 	return row.Range{Table: editTable, Eq: int64(id), From: int64(from), To: int64(to)}
 }
 
-// EditedRange asks which messages of an EditRange must have a revision.
+// EditedRange selects the keys of the messages in an EditRange that must have a revision.
 func EditedRange(edits row.Range) row.Range {
 	edits.Table = editedTable
 	return edits
 }
 
-// RevisionRanges asks for all that RevisionsOf needs to notice a lost row. The EditRange comes first.
+// RevisionRanges returns all ranges that RevisionsOf needs to detect a lost row. The EditRange comes first.
 func RevisionRanges(id ConversationID, from, to uint64) []row.Range {
 	edits := EditRange(id, from, to)
 	return []row.Range{edits, EditedRange(edits), RemovalRange(edits)}
 }
 
-// RevisionsOf reads the rows of EditRanges, their EditedRanges and RemovalRanges, and sorts them by message. It fails
+// RevisionsOf decodes the rows of EditRanges, their EditedRanges and RemovalRanges, and sorts them by message. It fails
 // if a row is missing.
 func RevisionsOf(rows []row.Row) ([]Revision, error) {
 	var list, wanted, removed []Revision
@@ -427,7 +429,7 @@ func RevisionsOf(rows []row.Row) ([]Revision, error) {
 
 func compareRevisions(a, b Revision) int { return cmp.Compare(a.Message, b.Message) }
 
-// Revised gives a stored message as it is now, with its files. The revisions are sorted as RevisionsOf sorts them.
+// Revised returns a stored message with its current text and attachments. revisions must be sorted as by RevisionsOf.
 func (s *State) Revised(msg Message, revisions []Revision) Message {
 	if i, found := slices.BinarySearchFunc(revisions, Revision{Message: msg.Index}, compareRevisions); found {
 		rev := &revisions[i]
@@ -445,12 +447,12 @@ func (s *State) Revised(msg Message, revisions []Revision) Message {
 	return msg
 }
 
-// EditLogRange asks for the revisions at the positions from…to, without their bodies.
+// EditLogRange selects the revisions at the positions from…to, without their bodies.
 func EditLogRange(from, to uint64) row.Range {
 	return row.Range{Table: editLogTable, From: int64(from), To: int64(to)}
 }
 
-// RevisionOf reads a row of an EditRange, an EditedRange or an EditLogRange.
+// RevisionOf decodes a row of an EditRange, an EditedRange or an EditLogRange.
 func RevisionOf(r row.Row) (Revision, error) {
 	n := func(i int) uint64 { return uint64(r.Values[i].Int) }
 	if r.Table == editLogTable && fits(r, editLogTable) == nil {
@@ -467,7 +469,7 @@ func RevisionOf(r row.Row) (Revision, error) {
 		nil
 }
 
-// MessageIndex is the position of the message that an event shows, 0 if it shows none.
+// MessageIndex returns the log index of the message that an event refers to, or 0.
 func (e *Event) MessageIndex() uint64 {
 	if e.Kind == MessageEvent {
 		return e.Index

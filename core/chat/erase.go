@@ -28,23 +28,23 @@ import (
 // (room_delete.go) do. A message in the middle of a conversation keeps its number and loses only its content: see
 // edit.go, remove.go and erase_account.go.
 
-// erasure is what the state knows of all that was erased.
+// erasure is the replicated state of all erasures, sweeps and cluster-wide retention.
 type erasure struct {
-	last          uint64          // position of the last entry that has erased or swept something
-	conversations []*conversation // those with an erasedPart, by id
-	toDelete      uint64          // their messages that are erased and not swept
-	accounts      []erasedAccount // by uid
+	last          uint64          // log index of the last entry that erased or swept data
+	conversations []*conversation // conversations with an erasedPart, by ID
+	toDelete      uint64          // number of messages that are erased but not yet swept
+	accounts      []erasedAccount // by UID
 	walk          walk
-	retention     int64 // of the cluster, in seconds; 0: none
+	retention     int64 // the cluster's retention in seconds; 0: none
 	calendar      calendar
 }
 
-// erasedPart is the beginning of a conversation. Invariant: swept ≤ through ≤ the last number.
+// erasedPart is the erased prefix of a conversation. Invariant: swept ≤ through ≤ the last sequence number.
 type erasedPart struct {
-	through uint64 // the messages up to here are erased …
-	swept   uint64 // … and the rows of those up to here are deleted
-	changed uint64 // position of the entry that has moved through
-	deleted bool   // it is a room that was deleted
+	through uint64 // sequence number of the last erased message
+	swept   uint64 // sequence number of the last message whose rows are deleted
+	changed uint64 // log index of the entry that last advanced through
+	deleted bool   // the conversation is a deleted room
 }
 
 func (c *conversation) erasedPart() erasedPart {
@@ -79,13 +79,13 @@ func (s *State) eraseThrough(at Stamp, c *conversation, through uint64, out *Out
 	s.passErased(c, through)
 	for _, v := range s.subscribersIn(c.id) {
 		s.dropAlerts(v.viewer, func(alert *Alert) bool { return alert.Conversation == c.id && alert.Seq <= through })
-		s.dropReadAlerts(v.viewer.uid, c.id) // the mark may have moved further
+		s.dropReadAlerts(v.viewer.uid, c.id) // the read mark may have advanced past through
 	}
 	s.closeReports(func(r *report) bool { return r.conversation == c.id && r.seq <= through })
 	out.ErasedChanged = true
 }
 
-// passErased lets erased messages count as read, and as delivered.
+// passErased marks the erased messages as read and delivered for all members.
 func (s *State) passErased(c *conversation, through uint64) {
 	if r := s.roomByID(c.id); r != nil {
 		for _, m := range r.members {
@@ -104,8 +104,8 @@ func (s *State) passErased(c *conversation, through uint64) {
 	}
 }
 
-// pass moves the mark up to seq, and says whether it was before that. Nothing tells which of the older own messages it
-// passes, so it passes all of them.
+// pass advances the mark to at least seq, and reports whether it moved. The positions of the messages counted in
+// m.older are unknown, so the mark moves past all of them.
 func (m *readMark) pass(seq, last uint64) bool {
 	if m.read >= seq {
 		return false
@@ -118,16 +118,16 @@ func (m *readMark) pass(seq, last uint64) bool {
 	return true
 }
 
-// noteErasure tells all servers that their files may now hold bytes that have to go.
+// noteErasure records that the servers' files may now contain erased bytes that must be purged.
 func (s *State) noteErasure(at Stamp) {
 	s.erasure.last = at.Index
 	s.touchRow(erasureTable, rowKey{})
 }
 
-// LastErasure is the position of the last entry that has erased or swept something. 0: none has.
+// LastErasure returns the log index of the last entry that erased or swept data, or 0.
 func (s *State) LastErasure() uint64 { return s.erasure.last }
 
-// ErasedThrough is the number up to which the messages of a conversation are erased. Their rows may be missing.
+// ErasedThrough returns the number up to which the messages of a conversation are erased. Their rows may be missing.
 func (s *State) ErasedThrough(id ConversationID) uint64 {
 	if c := lookup(s.erasure.conversations, id, compareConversation); c != nil {
 		return c.erased.through
@@ -135,18 +135,18 @@ func (s *State) ErasedThrough(id ConversationID) uint64 {
 	return 0
 }
 
-// ErasedCount is how many conversations have lost their first messages.
+// ErasedCount returns the number of conversations with an erased prefix.
 func (s *State) ErasedCount() int { return len(s.erasure.conversations) }
 
-// ErasedEvent stands in a feed in place of an event whose message is erased with all before it. From and To are the
-// number of that message. A server makes it when it reads the feed, and never stores it.
+// ErasedEvent replaces a feed event whose message lies in the erased prefix of its conversation. From and To are that
+// message's sequence number. Servers generate it when they read a feed, and never store it.
 const ErasedEvent = MemberEvent + 1
 
-// Erasures lists what was erased in bulk, so that whoever has copies can drop them.
+// Erasures lists bulk erasures, so that holders of cached copies can drop them.
 type Erasures struct {
 	Conversations []ErasedSpan
-	Rooms         []ConversationID // that are deleted
-	Accounts      []UID            // whose messages and reactions are erased
+	Rooms         []ConversationID // deleted rooms
+	Accounts      []UID            // accounts whose messages and reactions are erased
 }
 
 // ErasedSpan says that the messages of a conversation are erased up to a number.
@@ -163,8 +163,8 @@ func (e *Erasures) add(id ConversationID, p erasedPart) {
 	}
 }
 
-// Erasures lists what was erased after a position. Of rooms that the account may not read it names only the ids of
-// deleted ones.
+// Erasures lists the erasures after a log index. Rooms that the account may not read are omitted, except for the IDs of
+// deleted rooms.
 func (s *State) Erasures(uid UID, after uint64) (list Erasures) {
 	a := s.byUID(uid)
 	for _, c := range s.erasure.conversations {
@@ -183,12 +183,12 @@ func (s *State) Erasures(uid UID, after uint64) (list Erasures) {
 	return list
 }
 
-// ErasureRanges asks a store for all that ErasuresOf reads.
+// ErasureRanges selects all that ErasuresOf reads.
 func ErasureRanges() []row.Range {
 	return []row.Range{{Table: erasedTable, To: maxKey}, {Table: erasedAccountTable, To: maxKey}}
 }
 
-// ErasuresOf reads the rows of ErasureRanges.
+// ErasuresOf decodes the rows of ErasureRanges.
 func ErasuresOf(rows []row.Row) (list Erasures, err error) {
 	for _, r := range rows {
 		if fits(r, erasedAccountTable) == nil {
@@ -202,7 +202,7 @@ func ErasuresOf(rows []row.Row) (list Erasures, err error) {
 	return list, nil
 }
 
-// LastErasureRange asks a store for the row that LastErasureOf reads.
+// LastErasureRange selects the row that LastErasureOf reads.
 func LastErasureRange() row.Range { return row.Range{Table: erasureTable} }
 
 // LastErasureOf is State.LastErasure, from the rows of LastErasureRange.
@@ -280,7 +280,8 @@ func (m *mender) learnErased(r row.Row) {
 	m.note(t, t.erased.through, 0)
 }
 
-// isSwept says whether the rows of a message were deleted. A row that names it is then a leftover, and goes too.
+// isSwept reports whether a message's rows were deleted by a sweep. Any remaining row that refers to the message is
+// dropped too.
 func (m *mender) isSwept(id ConversationID, seq uint64) bool {
 	return m.threads[id] != nil && seq <= m.threads[id].erased.swept
 }
@@ -289,7 +290,7 @@ func (m *mender) erasedParts(rows []row.Row) {
 	for _, stored := range rows {
 		if r := m.s.roomByID(ConversationID(stored.Values[0].Int)); r != nil && !r.archived &&
 			erasedPartOf(stored.Values).deleted {
-			m.s.archive(r) // its own row is lost
+			m.s.archive(r) // the room's own row was lost
 		}
 	}
 	salvagedAtTeams((*State).loadErased)(m, rows)
@@ -302,7 +303,7 @@ var erasureTable = &row.Table{
 }
 
 var erasureState = &table{
-	Table: erasureTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is loaded
+	Table: erasureTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
 	loadRow: (*State).loadErasure, salvage: (*mender).erasure,
 	rowAt: func(s *State, _ rowKey) (row.Row, bool) { return s.erasure.row(), true },
 	rows: func(s *State, each func(row.Row)) {
@@ -326,8 +327,8 @@ func (s *State) loadErasure(v []row.Value) error {
 	return nil
 }
 
-// erasure has all conversations blanked again if the log has brought back a message, or nothing says how
-// far that had come.
+// erasure salvages the erasure row. It restarts the blanking walk if a message had to be rebuilt, possibly from the
+// log, or if the walk's progress was lost.
 func (m *mender) erasure(rows []row.Row) {
 	s := m.s
 	salvagedAtTeams((*State).loadErasure)(m, rows)
@@ -337,7 +338,7 @@ func (m *mender) erasure(rows []row.Row) {
 	}
 }
 
-// mayHoldErasedAuthors says that the rows of an erased account may not all be blanked yet.
+// mayHoldErasedAuthors reports whether the rows of an erased account may not all be blanked yet.
 func (m *mender) mayHoldErasedAuthors() bool {
 	rows := m.by[erasureTable]
 	return len(m.by[erasedAccountTable]) > 0 && (len(rows) == 0 || rows[0].Values[2].Int != 0)

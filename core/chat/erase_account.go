@@ -8,14 +8,14 @@ import (
 	"parley/core/row"
 )
 
-// The messages of an erased account lie anywhere, so readers hide them by their author until the sweep has blanked
-// their rows. They keep their numbers, and the account keeps its name.
+// An erased account's messages can be in any conversation, so reads hide them by author until the sweep has blanked
+// their rows. The messages keep their sequence numbers, and the account keeps its name.
 
-// EraseUser deletes an account, unless it is deleted already, and erases its messages, reactions and files. An account
-// does that to itself with DeleteAccount.
+// EraseUser deletes an account if necessary, and erases its messages, reactions and files. Users erase their own
+// account with DeleteAccount.
 type EraseUser struct {
 	Name string
-	UID  UID // so that a repeated command spares a namesake. State.PreviewAccount tells it
+	UID  UID // keeps a retry from erasing a newer account with this name; see State.PreviewAccount
 }
 
 func (EraseUser) info() Info {
@@ -54,9 +54,9 @@ func (EraseUser) audit(out *Outcome) string {
 	return "erased the account " + out.Name
 }
 
-// ownerOf is the account whose erasure takes a message's text: its author, or the one whom the servers have reminded
-// with it. The note for a lost message has no author either, and below level Everyday it must fare as it does on older
-// servers.
+// ownerOf returns the account whose erasure also erases a message: its author, or the recipient of a system reminder.
+// The placeholder for a lost message also has no author, and below level Everyday it must be treated as older servers
+// treat it.
 func (s *State) ownerOf(msg *Message) UID {
 	if msg.Author != 0 || s.level < Everyday {
 		return msg.Author
@@ -70,12 +70,12 @@ func (s *State) ownerOf(msg *Message) UID {
 // erasedAccount is a deleted account whose messages are erased.
 type erasedAccount struct {
 	uid   UID
-	index uint64 // of the entry that did it
+	index uint64 // log index of the erasure
 }
 
 func compareErased(e erasedAccount, uid UID) int { return cmp.Compare(e.uid, uid) }
 
-// erasedAt is the position at which an account was erased, or 0.
+// erasedAt returns the position at which an account was erased, or 0.
 func (s *State) erasedAt(uid UID) uint64 {
 	if i, found := slices.BinarySearchFunc(s.erasure.accounts, uid, compareErased); found {
 		return s.erasure.accounts[i].index
@@ -96,8 +96,8 @@ func (s *State) eraseAccount(at Stamp, a *account, out *Outcome) {
 	out.ErasedChanged = true
 }
 
-// WithErasedAuthors gives the revisions of some messages, sorted as RevisionsOf sorts them, with one for each message
-// whose author is erased.
+// WithErasedAuthors adds an empty revision for each of the messages whose author is erased. The result is sorted as by
+// RevisionsOf.
 func (s *State) WithErasedAuthors(messages []row.Row, revisions []Revision) []Revision {
 	if len(s.erasure.accounts) == 0 {
 		return revisions
@@ -115,10 +115,10 @@ func (s *State) WithErasedAuthors(messages []row.Row, revisions []Revision) []Re
 	return slices.CompactFunc(list, func(a, b Revision) bool { return a.Message == b.Message })
 }
 
-// IsErased says whether the messages of an account are erased.
+// IsErased reports whether the messages of an account are erased.
 func (s *State) IsErased(uid UID) bool { return s.erasedAt(uid) != 0 }
 
-// withoutErased gives reactions without those of erased accounts. It does not change its argument.
+// withoutErased returns reactions without those of erased accounts. It does not change its argument.
 func (s *State) withoutErased(reactions []reaction) (left []reaction) {
 	if len(s.erasure.accounts) == 0 {
 		return reactions
@@ -131,8 +131,8 @@ func (s *State) withoutErased(reactions []reaction) (left []reaction) {
 	return left
 }
 
-// pruned is the activity of a message as the sweep leaves it. Commands begin with that, so it makes no difference how
-// far the sweep is.
+// pruned returns a message's activity as the sweep would leave it. Commands start from this value, so their results do
+// not depend on the sweep's progress.
 func (s *State) pruned(a activity, owner UID) activity {
 	a.reactions = s.withoutErased(a.reactions)
 	if s.IsErased(owner) {
@@ -146,7 +146,7 @@ var erasedAccountTable = &row.Table{Name: "erased_account", Key: 1, Hot: true, L
 	Columns: numberColumns("account", "entry")}
 
 var erasedAccountState = &table{
-	Table: erasedAccountTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
+	Table: erasedAccountTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
 	loadRow: (*State).loadErasedAccount, salvage: salvagedAtTeams((*State).loadErasedAccount),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return numberRow(erasedAccountTable, key[0], s.erasedAt(UID(key[0]))), true

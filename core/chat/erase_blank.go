@@ -20,14 +20,15 @@ import (
 // imports wait until the walk ends. Commands prune an activity in the same way before they change it, so a later
 // command cannot bring erased reactions back.
 
-// walk is how far that sweep is.
+// walk is the progress of the blanking sweep.
 type walk struct {
-	began uint64 // position of the entry that started it; 0: none is under way
+	began uint64 // log index of the entry that started the walk; 0 if none is running
 	done  Cursor
-	again bool // an account was erased meanwhile, so another one follows
+	again bool // an account was erased during the walk, so another walk follows
 }
 
-// Cursor stands behind all conversations with lower ids, and behind message Seq of this one.
+// Cursor is the position of a walk. All conversations with lower IDs are done, and so are the messages of Conversation
+// up to Seq.
 type Cursor struct {
 	Conversation ConversationID
 	Seq          uint64
@@ -61,7 +62,7 @@ func (s *State) nextWalked(walked Piece, n uint64) Piece {
 		}
 		p := Piece{Conversation: c.id, From: done + 1, To: min(done+n, c.last), Walk: w.began}
 		p.Done = Cursor{c.id, p.To}
-		if p.To == c.last { // what is said from now on needs nothing
+		if p.To == c.last { // later messages never need blanking
 			p.Done = Cursor{Conversation: c.id + 1}
 		}
 		return p
@@ -69,7 +70,7 @@ func (s *State) nextWalked(walked Piece, n uint64) Piece {
 	return Piece{Walk: w.began}
 }
 
-// threadFrom gives the conversation of either kind with the lowest id from one on, or nil.
+// threadFrom returns the room or direct conversation with the lowest ID that is at least id, or nil.
 func (s *State) threadFrom(id ConversationID) (first *conversation) {
 	if i, _ := slices.BinarySearchFunc(s.conversations, id, compareConversation); i < len(s.conversations) {
 		first = s.conversations[i]
@@ -82,26 +83,26 @@ func (s *State) threadFrom(id ConversationID) (first *conversation) {
 }
 
 func (s *State) mayNeedBlanking(c *conversation) bool {
-	// Nobody knows who has been in a room, or has reacted in an export.
+	// A room's former members are unknown, and so are the users who reacted in an imported conversation.
 	if c.members[0] == nil || (s.imported(c.id) != nil && s.HasActivity(c.id)) {
 		return c.edited || len(s.erasure.accounts) > 0
 	}
 	return c.edited || s.IsErased(c.members[0].uid) || s.IsErased(c.members[1].uid)
 }
 
-// BlankErased is the leader's: one step of a walk. It carries rows as the leader has read them, because
-// Apply reads none.
+// BlankErased is the leader command for one step of a walk. It contains the rows that the leader read, because Apply
+// cannot read them.
 type BlankErased struct {
 	Walk     uint64    // as in Piece
 	Done     Cursor    // zero: the walk ends
-	Messages []Blanked // that need it
+	Messages []Blanked // only the messages that need blanking
 }
 
 // Blanked is a message whose text or activity a walk changes.
 type Blanked struct {
 	Message Message // as in Evidence
-	Text    bool    // its row holds a text that has to go
-	// as in Evidence, if that has something to lose. No entry before this one may be waiting to change it
+	Text    bool    // the message's row contains text that must be erased
+	// Activity is as in Evidence, or empty if it needs no pruning. No earlier unapplied entry may change it.
 	Activity string
 }
 
@@ -178,8 +179,8 @@ func (s *State) blank(b *Blanked, out *Outcome) {
 	}
 }
 
-// Blanking makes the step for a piece of a walk out of its messages and the rows of its SweepRanges. The step may end
-// before the piece does.
+// Blanking builds the step for a piece of a walk from its messages and the rows of its SweepRanges. The step may cover
+// only a prefix of the piece.
 func (s *State) Blanking(p Piece, messages []Message, rows []row.Row) (BlankErased, error) {
 	activities, others, err := ActivitiesOf(rows)
 	if err != nil {

@@ -16,26 +16,26 @@ import (
 // the erased ones. A duplicate or late step from a former leader therefore cannot skip messages or advance into
 // messages that are still visible.
 
-// Piece is the messages that the leader reads for one step of a sweep.
+// Piece is the range of messages that the leader reads for one step of a sweep.
 type Piece struct {
-	Conversation ConversationID // 0: none are left, and the step ends the walk
+	Conversation ConversationID // 0 if no messages remain and the step ends the walk
 	From, To     uint64
-	Walk         uint64 // the position at which its walk began; 0: the messages are to be deleted
-	Done         Cursor // how far the walk is behind it
+	Walk         uint64 // log index at which the blanking walk began; 0 for a deleting sweep
+	Done         Cursor // the walk's cursor after this piece
 
-	referencesFrom uint64 // the references of earlier entries are all about later messages
+	referencesFrom uint64 // references from earlier entries all concern later messages
 	rows           int    // Sizes.SweptRows; 0: stepRows
 }
 
 func (p Piece) mostRows() int { return cmp.Or(p.rows, stepRows) }
 
-// Sweeps says how many erased messages still have their rows, and whether a walk is under way.
+// Sweeps returns the number of erased messages that still have rows, and whether a blanking walk is running.
 func (s *State) Sweeps() (toDelete uint64, walking bool) {
 	return s.erasure.toDelete, s.erasure.walk.began != 0
 }
 
-// NextPiece gives up to n messages to sweep. Some sweep must be due. walked is the last piece of a walk
-// that needed no step.
+// NextPiece returns up to n messages to sweep. A sweep must be pending. walked is the last piece of a walk that needed
+// no step.
 func (s *State) NextPiece(walked Piece, n uint64) Piece {
 	n = min(n, uint64(s.sizes.SweptMessages))
 	for i := 0; s.erasure.toDelete > 0; i++ {
@@ -47,13 +47,14 @@ func (s *State) NextPiece(walked Piece, n uint64) Piece {
 	return s.nextWalked(walked, n)
 }
 
-// Outdated says that rows of a piece may be gone: an earlier step was still under way when it was made.
+// Outdated reports whether rows of a piece may already be deleted, because an earlier step was in flight when the piece
+// was chosen.
 func (s *State) Outdated(p Piece) bool {
 	return p.From <= s.threadOf(p.Conversation).erasedPart().swept
 }
 
-// SweepRanges asks for what a step needs beside the messages of its piece. Where two tables have a key, it asks both:
-// if the leader has lost one of the rows, the step must not leave the other replicas with an erased text.
+// SweepRanges selects the rows that a step needs besides its messages. If two tables share a key, it selects both, so
+// that a row that the leader has lost does not leave erased text on the other replicas.
 func (s *State) SweepRanges(p Piece) (ranges []row.Range) {
 	c := s.threadOf(p.Conversation)
 	if c.edited {
@@ -81,8 +82,8 @@ func (s *State) SweepRanges(p Piece) (ranges []row.Range) {
 	return ranges
 }
 
-// DeleteErased is the leader's: it deletes the rows of the erased messages From…To, which must be the first that still
-// have theirs. With To = From-1 it deletes only rows that refer to erased messages.
+// DeleteErased is the leader command that deletes the rows of the erased messages From…To, which must be the first
+// unswept messages. If To is From-1, it deletes only rows that refer to erased messages.
 type DeleteErased struct {
 	Conversation ConversationID
 	From, To     uint64
@@ -91,20 +92,20 @@ type DeleteErased struct {
 
 // RowKey names a row that a sweep can delete.
 type RowKey struct {
-	Table uint8 // a place in sweptTables
+	Table uint8 // index into sweptTables
 	Key   [2]uint64
 }
 
-// sweptTables are the cold tables with rows about single messages. Log entries name them by their places,
-// so a new one comes last.
+// sweptTables lists the cold tables that have per-message rows. Log entries refer to them by index, so new tables must
+// be appended.
 var sweptTables = []*row.Table{
 	messageTable, editTable, editedTable, editLogTable, removalTable, referenceTable,
 	activityTable, activityKeyTable, pinTable, followedTable, replyTable, runTable, mentionTable,
 	messageNoteTable, sharedMentionTable, layoutTable, mentionedTable, layoutKeyTable, mentionedKeyTable,
 }
 
-// stepRows is about how many rows one step deletes. All replicas write them at once, and others' messages
-// wait meanwhile.
+// stepRows is roughly the number of rows that one step deletes. All replicas apply a step at the same time, and it
+// delays other messages.
 const stepRows = 512
 
 func (DeleteErased) info() Info {
@@ -163,13 +164,14 @@ func (s *State) deleteRow(t *row.Table, key rowKey, out *Outcome) {
 	out.Effects = append(out.Effects, row.Effect{Op: row.Delete, Row: row.Row{Table: t, Values: v}})
 }
 
-// Deletion makes the step for a piece out of its messages and the rows of its SweepRanges. The step may end before the
-// piece does. References go first, in steps of their own if need be, because one message can have any number of them.
+// Deletion builds the step for a piece from its messages and the rows of its SweepRanges. The step may cover only a
+// prefix of the piece. References are deleted first, in separate steps if necessary, because a message can have any
+// number of them.
 func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error) {
 	c := DeleteErased{Conversation: p.Conversation, From: p.From, To: p.From - 1}
 	d := doomed{messages: messages}
 	references := 0
-	_, _, err := ActivitiesOf(rows) // only the activity tells which lists have its message
+	_, _, err := ActivitiesOf(rows) // only the activity shows which lists contain its message
 	for _, r := range rows {
 		if r.Table != referenceTable {
 			err = cmp.Or(err, d.addOthers(r))
@@ -199,17 +201,17 @@ func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error)
 	return c, nil
 }
 
-// references is how many of them are read with a piece.
+// references returns the maximum number of reference rows to read with a piece.
 func (p Piece) references() int {
 	if p.referencesFrom != 0 {
-		return 8 * p.mostRows() // most are only passed over
+		return 8 * p.mostRows() // most are only skipped
 	}
 	return int(max(p.To+1-p.From, uint64(min(threadBlock, p.mostRows()))))
 }
 
-// SkipReferences says whether the piece must be read again before its Deletion, and then moves it on to the next
-// references. They stand in the order of their entries, so that of a late edit can lie behind any number that are about
-// later messages.
+// SkipReferences reports whether the piece must be read again before Deletion, and if so advances it to the next
+// references. References are ordered by log index, so the reference of a late edit can follow any number of references
+// to later messages.
 func (p *Piece) SkipReferences(messages []Message, rows []row.Row) bool {
 	var references int
 	var lastRead, lastEdit uint64
@@ -222,7 +224,7 @@ func (p *Piece) SkipReferences(messages []Message, rows []row.Row) bool {
 			references++
 			lastRead = max(lastRead, uint64(r.Values[1].Int))
 		case editedTable, editTable:
-			rev, _ := RevisionOf(r) // Deletion reports a damaged row
+			rev, _ := RevisionOf(r) // Deletion reports a corrupt row
 			lastEdit = max(lastEdit, rev.Index)
 		}
 	}
@@ -237,7 +239,7 @@ func sweptKey(t *row.Table, key rowKey) RowKey {
 	return RowKey{uint8(slices.Index(sweptTables, t)), key}
 }
 
-// addReferred adds a reference, and the rows that it leads to.
+// addReferred adds a reference row and the rows that it points to.
 func (c *DeleteErased) addReferred(r row.Row) error {
 	entry := uint64(r.Values[1].Int)
 	message := uint64(r.Values[2].Int)
@@ -259,15 +261,15 @@ func (c *DeleteErased) addReferred(r row.Row) error {
 	return nil
 }
 
-// doomed gathers the rows that go with some consecutive messages.
+// doomed collects the rows to delete together with a range of consecutive messages.
 type doomed struct {
 	messages []Message
 	rows     []doomedRow
-	edited   []uint64 // the numbers of those whose edit is among the rows
+	edited   []uint64 // sequence numbers of the messages whose edit rows were added
 }
 
 type doomedRow struct {
-	message uint64 // its position
+	message uint64 // log index of the message
 	RowKey
 }
 
@@ -277,7 +279,7 @@ func (d *doomed) add(message uint64, t *row.Table, key rowKey) {
 
 func (d *doomed) addRow(message uint64, r row.Row) { d.add(message, r.Table, keyOf(r)) }
 
-// addOthers adds a row of SweepRanges, and those that it tells of.
+// addOthers adds a row from SweepRanges, and the related rows that can be derived from it.
 func (d *doomed) addOthers(r row.Row) error {
 	key := keyOf(r)
 	first := d.messages[0].Seq
@@ -310,9 +312,9 @@ func (d *doomed) addOthers(r row.Row) error {
 	return nil
 }
 
-// referenceTable lets a sweep find the rows about a message whose keys do not begin with its conversation. It has a row
-// for each entry that has edited a message, which leads to edit_log, or has put it on the lists of some accounts'
-// mentions. Account 0 stands for the room's list.
+// referenceTable lets a sweep find a message's rows whose keys do not start with the conversation. It has a row for
+// each entry that edited a message, which points to edit_log, or that added the message to mention lists. Account 0
+// stands for the room's shared list.
 var referenceTable = &row.Table{
 	Name: "reference", Key: 2, Later: true,
 	Columns: append(numberColumns("conversation", "entry", "message"), blobColumns("mentioned")...),
@@ -323,7 +325,7 @@ var referenceState = &table{
 	salvage: func(m *mender, rows []row.Row) { m.keepStanding(rows, 2) },
 }
 
-// noteReferences writes the row for the entry that has had an outcome, if it needs one.
+// noteReferences writes the reference row for an entry's outcome, if it needs one.
 func noteReferences(at Stamp, out *Outcome) {
 	msg := cmp.Or(out.Message, out.Edited)
 	if msg == nil {

@@ -5,24 +5,25 @@ import (
 	"slices"
 )
 
-// Preview says what an erasure would take, so that a program can ask first. It also has the id that the command needs.
+// Preview describes what an erasure would remove, so that a client can ask for confirmation. It also contains the ID
+// that the command needs.
 type Preview struct {
-	Room          ConversationID // 0: it is about the cluster, or an account
+	Room          ConversationID // 0 for the whole cluster or an account
 	UID           UID
-	Name          string // of the room or the account, as it is spelt
+	Name          string // canonical name of the room or account
 	Deleted       bool   // the account is deleted already
-	Messages      uint64 // not counted for an account: only the sweep finds them
-	Conversations uint64 // that lose messages
+	Messages      uint64 // 0 for an account, because only the sweep finds its messages
+	Conversations uint64 // number of conversations that would lose messages
 	Files         FileCount
-	Seconds       int64 // the retention that the room or the cluster has now, as in SetRetention
+	Seconds       int64 // current retention of the room or cluster, as in SetRetention
 
-	ByDate   bool   // of a retention: imported messages age by their dates. If not, …
-	Imported uint64 // … so many stay that are too old by their dates
+	ByDate   bool   // for retention: imported messages age by their original dates
+	Imported uint64 // unless ByDate: imported messages that are kept although their dates are too old
 
-	Pins uint64 // of a retention, if they were asked for: so many of the Messages are pinned
+	Pins uint64 // for retention, if requested: how many of Messages are pinned
 }
 
-// PreviewRoom is for a DeleteRoom.
+// PreviewRoom previews a DeleteRoom.
 func (s *State) PreviewRoom(w Where) (Preview, Code) {
 	r := s.room(w)
 	if code := refuseDeletion(r); code != OK {
@@ -33,9 +34,9 @@ func (s *State) PreviewRoom(w Where) (Preview, Code) {
 	return p, OK
 }
 
-// PreviewAccount is for an EraseUser by an administrator, or with 0 by an operator. A name means the last account that
-// has or had it, so a script that runs twice meets nobody else. With deleted it means the last deleted one that is not
-// erased.
+// PreviewAccount previews an EraseUser by an administrator, or by an operator if by is 0. name means the most recent
+// account with that name, so a script that runs twice does not hit another account. If deleted is set, it means the
+// most recent deleted account that is not erased.
 func (s *State) PreviewAccount(by UID, name string, deleted bool) (Preview, Code) {
 	bearers := slices.DeleteFunc(s.authorsCalled(name), func(a *account) bool {
 		return deleted && (a.ended == 0 || s.IsErased(a.uid))
@@ -56,8 +57,8 @@ func (s *State) PreviewAccount(by UID, name string, deleted bool) (Preview, Code
 	return p, OK
 }
 
-// PreviewRetention is for a SetRetention at a cluster time; the zero Where means the cluster. The caller finds the
-// messages that are too old in the conversations that it gets, and gives them to CountExpiries.
+// PreviewRetention previews a SetRetention at cluster time now. The zero Where means the cluster. The caller must find
+// the expired messages in the returned conversations and pass them to CountExpiries.
 func (s *State) PreviewRetention(w Where, seconds, now int64) (Preview, []Aging, Code) {
 	c := SetRetention{Cluster: w == Where{}, Seconds: seconds}
 	if named := s.room(w); named != nil {
@@ -82,7 +83,7 @@ func (s *State) PreviewRetention(w Where, seconds, now int64) (Preview, []Aging,
 	}), OK
 }
 
-// CountExpiries adds to p what these would erase now.
+// CountExpiries adds the messages, conversations and files that the expiries would erase to p.
 func (s *State) CountExpiries(p *Preview, list []Expiry) {
 	through := map[ConversationID]uint64{}
 	for _, e := range list {
@@ -99,7 +100,7 @@ func (s *State) CountExpiries(p *Preview, list []Expiry) {
 	}
 }
 
-// isErasedFile says that the row of a file only waits for the sweep.
+// isErasedFile reports whether a file's message is erased, so that its row is only waiting for the sweep.
 func (s *State) isErasedFile(f *file) bool {
 	return f.use == inMessage && (f.seq <= s.ErasedThrough(f.conversation) || s.IsErased(f.owner))
 }

@@ -9,12 +9,12 @@ import (
 	"parley/core/row"
 )
 
-// An operator's export reads a state and the rows of the same position. It gets what a member of every
-// conversation would.
+// An operator's export reads a state and the rows at the same log index. It sees what a member of every conversation
+// would see.
 
-// RecordExport only writes into the record of actions that an export begins.
+// RecordExport only records the start of an export in the audit log.
 type RecordExport struct {
-	Private       bool // it has private rooms, groups and direct conversations
+	Private       bool // includes private rooms, group DMs and direct conversations
 	Conversations uint64
 }
 
@@ -37,13 +37,13 @@ func (c RecordExport) audit(*Outcome) string {
 	return "exported " + countOf(int64(c.Conversations), "public room")
 }
 
-// Exportable is all accounts and conversations. Deleted rooms, and those that are being imported, are left out.
+// Exportable lists all accounts and conversations, except deleted rooms and unfinished imports.
 type Exportable struct {
-	Accounts      []ExportedAccount      // by uid
-	Conversations []ExportedConversation // by id
+	Accounts      []ExportedAccount      // by UID
+	Conversations []ExportedConversation // by ID
 }
 
-// ExportedAccount is an account, living or not.
+// ExportedAccount is a live or deleted account.
 type ExportedAccount struct {
 	UID         UID
 	Name        string
@@ -57,12 +57,12 @@ type ExportedAccount struct {
 // ExportedConversation is a room, a group or a direct conversation.
 type ExportedConversation struct {
 	ID          ConversationID
-	Name        string // of a room or a group; empty: it is a direct conversation
+	Name        string // name of the room or group DM; empty for a direct conversation
 	Topic       string
 	Group       bool
-	Private     bool // also groups and direct conversations are
+	Private     bool // also true for group DMs and direct conversations
 	Archived    bool
-	Members     []UID // of a group, also those that are deleted. A conversation with oneself has one
+	Members     []UID // includes a group DM's deleted members; a conversation with oneself has one
 	Owners      []UID
 	First, Last uint64 // the messages that are not erased
 }
@@ -106,9 +106,9 @@ func (s *State) exportedRoom(r *room) ExportedConversation {
 	return c
 }
 
-// foundersOf finds the people in the name of a group. For one who has gone, that is the last bearer of the name before
-// the group was made. But an import also brings groups of people who had left before it. So there a living account
-// counts only if no other had its name.
+// foundersOf resolves the names in a group DM's name to accounts. For a former member, it picks the last account that
+// had the name before the group was created. An import can also create groups with users who had already left, so in an
+// imported group a live account is picked only if no other account had the name.
 func (s *State) foundersOf(r *room) (list []UID) {
 	for name := range strings.SplitSeq(r.name, ",") {
 		if i := slices.IndexFunc(r.members, func(m *membership) bool { return m.account.name == name }); i >= 0 {
@@ -129,7 +129,8 @@ func (s *State) foundersOf(r *room) (list []UID) {
 	return list
 }
 
-// ExportedMessage is a message as it is now. Its Activity is nil: these have all of it that is not about one reader.
+// ExportedMessage is the current state of a message. Message.Activity is nil, and the other fields contain the parts of
+// the activity that do not depend on the reader.
 type ExportedMessage struct {
 	Message
 	Reactions []ImportedReaction
@@ -137,8 +138,8 @@ type ExportedMessage struct {
 	Replies   uint64
 }
 
-// ReadMessages gives the messages from…to of a conversation, which must be among those that Exportable names. fetch
-// gives the rows of all ranges, in their order.
+// ReadMessages returns messages from…to of a conversation, which must be in the range that Exportable reports. fetch
+// must return the rows of all ranges in order.
 func (s *State) ReadMessages(
 	id ConversationID, from, to uint64, fetch func([]row.Range) ([]row.Row, error),
 ) ([]ExportedMessage, error) {

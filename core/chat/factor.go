@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// A second factor is an authenticator app (RFC 6238) or a passkey. The first one comes with recovery codes. This file
-// adds, removes and lists them; factor_proof.go decides whether a code or a signature counts. The rules are in
-// rules/factors.md.
+// This file adds, removes and lists 2FA methods: authenticator apps (RFC 6238) and passkeys. An account's first factor
+// comes with recovery codes. factor_proof.go decides whether a code or signature is accepted, and rules/factors.md
+// specifies the rules.
 
-// The refusals of changes to second factors.
+// The errors for changes to second factors.
 const (
 	// NoSuchFactor means that the account has no authenticator app or passkey with that ID.
 	// Rejected: check the ID with `parley factor list`.
@@ -20,7 +20,7 @@ const (
 	TooManyPasskeys Code = "E_TOO_MANY_PASSKEYS"
 )
 
-// RecoveryCodes is how many recovery codes an account gets at once.
+// RecoveryCodes is the number of recovery codes in a set.
 const RecoveryCodes = 10
 
 const (
@@ -30,7 +30,7 @@ const (
 
 // Passkey is the public part of a WebAuthn credential.
 type Passkey struct {
-	Credential string // its id, unique in the cluster
+	Credential string // credential ID, unique in the cluster
 	Key        string // in COSE form
 	Host       string // the RP ID: browsers use the passkey only at this name
 	Name       string // chosen by its owner
@@ -45,11 +45,11 @@ func (k Passkey) wellFormed() bool {
 
 func validSeed(seed string) bool { return 16 <= len(seed) && len(seed) <= 64 }
 
-// NewFactor is what a proof ByNewFactor brings: an app or a passkey, recovery codes, or both.
+// NewFactor is the payload of a ByNewFactor proof: an app or a passkey, recovery codes, or both.
 type NewFactor struct {
-	Seed     string // of an app
+	Seed     string // the authenticator app's secret
 	Passkey  Passkey
-	Recovery string // the SHA-256 of each code, one after the other
+	Recovery string // concatenated SHA-256 hashes of the codes
 }
 
 func (n *NewFactor) wellFormed(first bool) bool {
@@ -77,21 +77,21 @@ func (r *reader) newFactor() NewFactor {
 	return NewFactor{r.text(), Passkey{r.text(), r.text(), r.text(), r.text()}, r.text()}
 }
 
-// factors holds the second factors of one account. An account that has this value cannot sign in with its password
-// alone. It has an app or a passkey, unless a salvage has lost them.
+// factors holds the 2FA methods of one account. An account that has this value cannot sign in with only its password.
+// It has an app or a passkey, unless they were lost in a salvage.
 type factors struct {
 	app      authenticator // zero: there is none
 	passkeys []*storedPasskey
 	recovery string // the hashes of the unused codes
 
-	failures    uint64 // wrong codes since a factor was accepted
-	lockedUntil int64  // cluster time before which no code of the app counts
-	challenged  uint64 // the entry that spent a challenge last. It has also spent all that were issued before it
+	failures    uint64 // wrong codes since the last accepted factor
+	lockedUntil int64  // cluster time until which the app's codes are rejected
+	challenged  uint64 // log index of the last passkey use, which invalidates all challenges issued before it
 }
 
-// factorUse is what apps and passkeys have in common.
+// factorUse holds the fields that apps and passkeys share.
 type factorUse struct {
-	id          uint64 // the entry that added it
+	id          uint64 // log index of the entry that added the factor
 	added, used int64  // dates
 	counter     uint64 // the last accepted time step of an app, or the signature counter of a passkey
 }
@@ -122,7 +122,8 @@ func (f factors) count() uint64 { return bit(f.app.id != 0) + uint64(len(f.passk
 
 func (f factors) passkey(id uint64) *storedPasskey { return lookup(f.passkeys, id, comparePasskey) }
 
-// editFactors returns an account's factors for a change, and has the next Flush write them.
+// editFactors returns an account's factors for modification, creating them if necessary, and marks their row as
+// changed.
 func (s *State) editFactors(a *account) *factors {
 	if !a.hasFactors() {
 		a.editExtras().factors = &factors{}
@@ -131,8 +132,8 @@ func (s *State) editFactors(a *account) *factors {
 	return a.extra.factors
 }
 
-// AddFactor gives the caller's account what its proof ByNewFactor brings. An app replaces the earlier one, and so do
-// recovery codes. The device needs a fresh proof.
+// AddFactor adds the factor in the caller's ByNewFactor proof to the caller's account. A new app or new recovery codes
+// replace the old ones. The device must have authenticated recently.
 type AddFactor struct{}
 
 func (AddFactor) info() Info {
@@ -148,7 +149,8 @@ func (AddFactor) apply(s *State, x execution) {
 	a := x.caller()
 	unproved := s.refuseUnproved(x)
 	in, _ := s.signInOf(x.device)
-	if x.at.Time < in.freshUntil && s.refuseWay(a, in.way) == FactorNeeded { // the password is all that it has
+	// The account has no factor yet, so a recent password is enough.
+	if x.at.Time < in.freshUntil && s.refuseWay(a, in.way) == FactorNeeded {
 		unproved = OK
 	}
 	if x.out.Result.Code = cmp.Or(
@@ -157,17 +159,18 @@ func (AddFactor) apply(s *State, x execution) {
 		return
 	}
 	if n := x.evidence.Proof.Factor; (n.Seed != "" && a.factors().app.id != 0) || (n.Recovery != "" && a.hasFactors()) {
-		s.endGrants(a) // or whoever has the replaced ones could replace these in turn
+		s.endGrants(a) // otherwise a holder of the replaced factors could replace the new ones
 		s.endOtherProofs(x.device)
 	}
 	s.spendProof(x, a)
-	if in.way == ByPassword { // or the next step would ask for a code, and this one's is used
+	// Otherwise the next sensitive command would ask for a code, and the current code is spent.
+	if in.way == ByPassword {
 		in.way = ByNewFactor
 		s.signIns.put(s, in)
 	}
 }
 
-// refuseFactors says why an account can have no second factor.
+// refuseFactors returns an error code if an account cannot use 2FA.
 func (s *State) refuseFactors(a *account) Code {
 	switch {
 	case s.settings.OpenAuth:
@@ -220,8 +223,8 @@ func (s *State) putPasskey(a *account, use factorUse, k Passkey) {
 	s.passkeyOwners[k.Credential] = a
 }
 
-// RemoveFactor removes the caller's app or one of its passkeys. The recovery codes go with the last one. The device
-// needs a fresh proof.
+// RemoveFactor removes the caller's app or one of its passkeys. Removing the last factor also removes the recovery
+// codes. The device must have authenticated recently.
 type RemoveFactor struct{ ID uint64 }
 
 func (RemoveFactor) info() Info {
@@ -260,8 +263,8 @@ func (s *State) refuseToRemoveFactor(a *account, id uint64) Code {
 	return OK
 }
 
-// ResetFactors removes all second factors of somebody who has lost them. Password and devices stay. Result.Discarded
-// counts the factors. An administrator's device needs a fresh proof.
+// ResetFactors removes all 2FA methods of a user who has lost them. The password and devices are unaffected.
+// Result.Discarded counts the removed factors. An administrator's device must have authenticated recently.
 type ResetFactors struct{ Name string }
 
 func (ResetFactors) info() Info {
@@ -283,7 +286,7 @@ func (c ResetFactors) apply(s *State, x execution) {
 		x.out.Result.Discarded = a.factors().count()
 		s.dropFactors(a)
 		s.endGrants(a)
-		s.endOtherProofs(&device{owner: a}) // or the lost phone could add a factor of its own
+		s.endOtherProofs(&device{owner: a}) // otherwise the lost phone could add a new factor
 	}
 }
 
@@ -310,23 +313,23 @@ func (s *State) dropPasskey(a *account, k *storedPasskey) {
 	s.touchRow(passkeyTable, rowKey{uint64(a.uid), k.id})
 }
 
-// Factor is what its owner sees of an app or a passkey.
+// Factor describes an app or a passkey to its owner.
 type Factor struct {
 	ID      uint64
 	Passkey bool
 
-	Name, Host, Credential string // of a passkey
+	Name, Host, Credential string // passkeys only
 
 	Added, Used int64 // dates; Used is 0 before the first use
 }
 
-// FactorList has the second factors of an account: the app, then the passkeys from the oldest on.
+// FactorList lists an account's 2FA methods: the app, then the passkeys, oldest first.
 type FactorList struct {
 	List     []Factor
-	Recovery int // codes that are unused
+	Recovery int // number of unused recovery codes
 }
 
-// Factors lists the second factors of a living account.
+// Factors lists the second factors of a live account.
 func (s *State) Factors(uid UID) FactorList {
 	f := s.byUID(uid).factors()
 	l := FactorList{Recovery: len(f.recovery) / recoveryHashLen}
@@ -339,10 +342,10 @@ func (s *State) Factors(uid UID) FactorList {
 	return l
 }
 
-// HasPasskeys says whether any account has a passkey.
+// HasPasskeys reports whether any account has a passkey.
 func (s *State) HasPasskeys() bool { return len(s.passkeyOwners) > 0 }
 
-// describe adds what administrators see of an account's factors.
+// describe fills in the 2FA fields of the administrators' view of an account.
 func (f factors) describe(shown *Account) {
 	shown.App = f.app.id != 0
 	shown.Passkeys = len(f.passkeys)

@@ -17,7 +17,7 @@ import "cmp"
 // names the app or passkey that was checked, so the proof is not accepted if that factor has been replaced in the
 // meantime.
 
-// The refusals of a sign-in for its second factor.
+// The errors of 2FA at sign-in.
 const (
 	// CodeNeeded means that the password or reset link is correct, but the account requires 2FA.
 	// Rejected: sign in with a one-time code, recovery code or passkey. If your client does not support these, create a
@@ -39,8 +39,8 @@ const (
 	CodesLocked Code = "E_CODES_LOCKED"
 )
 
-// From the fifth wrong code on, each one doubles the wait. Somebody with the password gets fewer than 400 guesses in a
-// year in which the owner does not sign in, and each is right with a chance of 3 in a million.
+// From the fifth wrong code on, each failure doubles the lockout. An attacker who knows the password gets fewer than
+// 400 guesses in a year in which the owner does not sign in, and each guess has a chance of 3 in a million.
 const (
 	failuresBeforeLock = 5
 	firstLockNs        = 30 * second
@@ -49,14 +49,15 @@ const (
 
 func (w Way) isFactor() bool { return waysOf(ByCode, ByRecoveryCode, ByPasskey, ByNewFactor).Has(w) }
 
-// needsFactor says that the setting second-factor applies to an account.
+// needsFactor reports whether the second-factor setting requires 2FA for an account.
 func (s *State) needsFactor(a *account) bool {
 	return s.settings.RequireFactor && s.refuseFactors(a) == OK && !s.mustLink(a)
 }
 
 func (s *State) mustEnrol(a *account) bool { return s.needsFactor(a) && !a.hasFactors() }
 
-// AppSeed gives the seed and the id of an account's app, for the leader's shell. They are zero if there is none.
+// AppSeed returns the secret and ID of an account's authenticator app, so that the leader's shell can verify a code.
+// Both are zero if there is no app.
 func (s *State) AppSeed(uid UID) (seed string, id uint64) {
 	if a := s.byUID(uid); a != nil {
 		return a.factors().app.seed, a.factors().app.id
@@ -64,7 +65,7 @@ func (s *State) AppSeed(uid UID) (seed string, id uint64) {
 	return "", 0
 }
 
-// FindPasskey gives the passkey with a credential id, for the leader's shell. All is zero if there is none.
+// FindPasskey looks up a passkey by credential ID for the leader's shell. It returns zero values if there is none.
 func (s *State) FindPasskey(credential string) (key Passkey, owner UID, id uint64) {
 	if a := s.passkeyOwners[credential]; a != nil {
 		for _, k := range a.factors().passkeys {
@@ -76,19 +77,19 @@ func (s *State) FindPasskey(credential string) (key Passkey, owner UID, id uint6
 	return Passkey{}, 0, 0
 }
 
-// refuseFactorProof judges a proof whose way isFactor. It changes nothing but the count of wrong codes.
+// refuseFactorProof checks a 2FA proof. It changes nothing except the count of wrong codes and the lockout.
 func (s *State) refuseFactorProof(at Stamp, a *account, p *Proof) Code {
 	switch f := a.factors(); {
 	case p.Way == ByCode:
 		return s.refuseCode(at, a, p)
 	case p.Way == ByPasskey:
 		return f.refusePasskey(at, p)
-	case p.Way == ByNewFactor && a.hasFactors(): // or the password alone would replace them
+	case p.Way == ByNewFactor && a.hasFactors(): // otherwise the password alone could replace the factors
 		return CodeNeeded
 	case p.Way == ByNewFactor:
 		return cmp.Or(s.refuseFactors(a), s.refuseEnrolment(at, a, p))
 	case p.Refusal != OK || f.findRecovery(p.Data) < 0:
-		// 80 bits need no lock, and so the owner gets in while somebody guesses
+		// Recovery codes have 80 bits and need no lockout, so the owner can sign in while an attacker is guessing.
 		return BadCode
 	}
 	return OK
@@ -117,7 +118,7 @@ func (f *factors) countFailure(at Stamp) {
 	}
 }
 
-// refusal is the result for a code of refuseProof.
+// refusal converts an error code from refuseProof to a Result, adding the remaining lockout time.
 func (a *account) refusal(at Stamp, code Code) Result {
 	if code == CodesLocked {
 		return Result{Code: code, Seq: uint64((a.factors().lockedUntil - at.Time + second - 1) / second)}
@@ -133,19 +134,20 @@ func (f factors) refusePasskey(at Stamp, p *Proof) Code {
 		return BadProof
 	case f.hasSpent(at, p.Challenge):
 		return ProofSpent
-	case p.Counter != 0 && p.Counter <= k.counter: // the key was copied. Synced passkeys always count 0
+	case p.Counter != 0 && p.Counter <= k.counter: // the passkey was cloned. Synced passkeys always report 0
 		return BadProof
 	}
 	return OK
 }
 
-// hasSpent says whether a challenge that was issued at a position is of no use any more. So strangers can ask for any
-// number of challenges, and none is stored. A position that is still to come belongs to a history that was rolled back.
+// hasSpent reports whether a passkey challenge that was issued at a log index is no longer valid. Challenges are never
+// stored, so unauthenticated clients can request any number of them. An index in the future belongs to a history that
+// was rolled back.
 func (f factors) hasSpent(at Stamp, issued uint64) bool {
 	return issued < f.challenged || issued >= at.Index
 }
 
-// findRecovery gives the offset of a hash, or -1.
+// findRecovery returns the offset of a hash in f.recovery, or -1.
 func (f factors) findRecovery(hash string) int {
 	for i := 0; i < len(f.recovery); i += recoveryHashLen {
 		if f.recovery[i:i+recoveryHashLen] == hash {
@@ -155,7 +157,7 @@ func (f factors) findRecovery(hash string) int {
 	return -1
 }
 
-// spendFactorProof uses up a proof that was not refused, once its command has succeeded.
+// spendFactorProof consumes an accepted proof after its command has succeeded.
 func (s *State) spendFactorProof(at Stamp, a *account, p *Proof) {
 	f := s.editFactors(a)
 	f.failures = 0

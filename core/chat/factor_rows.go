@@ -12,7 +12,7 @@ var factorTable = &row.Table{
 }
 
 var factorState = &table{
-	Table: factorTable, check: checkedElsewhere, // when they are added or loaded
+	Table: factorTable, check: checkedElsewhere, // validated when added or loaded
 	rowAt: (*State).factorRow, loadRow: (*State).loadFactors, salvage: salvagedAt(Upkeep, (*State).loadFactors),
 	forget: func(s *State, d deletion) { s.dropFactors(d.account) },
 	rows: func(s *State, each func(row.Row)) {
@@ -25,7 +25,7 @@ var factorState = &table{
 	},
 }
 
-// storedFactors is an account with its second factors. The passkeys have rows of their own.
+// storedFactors is the row of an account's 2FA state. Passkeys have their own rows.
 type storedFactors struct {
 	account UID
 	factors
@@ -65,7 +65,7 @@ func (s *State) loadFactors(v []row.Value) error {
 var passkeyTable = &row.Table{Name: "passkey", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(ownedPasskey))}
 
 var passkeyState = &table{
-	Table: passkeyTable, check: checkedElsewhere, // when they are added or loaded
+	Table: passkeyTable, check: checkedElsewhere, // validated when added or loaded
 	loadRow: (*State).loadPasskey, salvage: (*mender).passkeys,
 	forget: func(s *State, d deletion) { s.dropFactors(d.account) },
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
@@ -115,7 +115,8 @@ func (s *State) loadPasskey(v []row.Value) error {
 	return nil
 }
 
-// passkeys also keeps those whose account has lost its row of factorTable. Otherwise the password alone would open it.
+// passkeys salvages passkeys, recreating their account's row in factorTable if it was lost. Otherwise the password
+// alone would be enough to sign in.
 func (m *mender) passkeys(rows []row.Row) {
 	for _, r := range rows {
 		var k ownedPasskey

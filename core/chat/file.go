@@ -9,26 +9,26 @@ import (
 	"unicode/utf8"
 )
 
-// A file is a row here, and bytes on the servers' disks or in a bucket. Apply never looks at the bytes: the leader says
-// when they are safe. core/replica/file-safety.md has the whole protocol.
+// An attachment consists of a row in this package and content on the servers' disks or in a bucket. Apply never sees
+// the content: the leader reports when it is durable. core/replica/file-safety.md describes the protocol.
 //
-// file_upload.go takes a file from its reservation to "stored". file_message.go gives it to a message or a profile, and
-// says who may read it. bucket.go says where files go that outgrow the disks, and file_rows.go has the tables.
+// file_upload.go takes a file from reservation to the stored state. file_message.go attaches it to a message or profile
+// and checks read access. bucket.go configures object storage, and file_rows.go defines the tables.
 
 // FileID is the log index of the entry that reserved a file.
 type FileID uint64
 
-// FileKey names the bytes of a file on disks, in buckets and in backups. The id alone would not do, because a restore
-// uses indexes again.
+// FileKey identifies a file's content on disks, in buckets and in backups. The ID alone is not enough, because a
+// restored cluster reuses log indexes.
 type FileKey struct {
 	ID  FileID
 	Sum [32]byte // SHA-256
 }
 
-// String is the id, a hyphen, and the sum in hex.
+// String returns the ID, a hyphen, and the sum in hex.
 func (k FileKey) String() string { return fmt.Sprintf("%d-%x", k.ID, k.Sum) }
 
-// Compare orders keys by id first.
+// Compare orders keys by ID first.
 func (k FileKey) Compare(other FileKey) int {
 	if k.ID != other.ID {
 		return cmp.Compare(k.ID, other.ID)
@@ -36,7 +36,7 @@ func (k FileKey) Compare(other FileKey) int {
 	return slices.Compare(k.Sum[:], other.Sum[:])
 }
 
-// ParseFileKey reads what FileKey.String gives, and nothing else.
+// ParseFileKey parses the output of FileKey.String, and rejects any other form.
 func ParseFileKey(text string) (key FileKey, ok bool) {
 	number, sum, _ := strings.Cut(text, "-")
 	id, err := strconv.ParseUint(number, 10, 64)
@@ -59,30 +59,31 @@ type File struct {
 	ID   FileID
 	Sum  [32]byte
 	Size int64
-	Name string // as FileName leaves it. It is text, and never a path
+	Name string // sanitised by FileName; never used as a path
 
-	// The server that took the upload has read these from the bytes.
+	// The server that received the upload derived these fields from the content.
 	Type          string // a media type, such as image/png
-	Width, Height uint32 // of a picture or a video as it is shown; 0: not known
+	Width, Height uint32 // display size of an image or video; 0 if unknown
 
 	State FileState
 }
 
-// Key names the file's bytes.
+// Key returns the key of the file's content.
 func (f *File) Key() FileKey { return FileKey{f.ID, f.Sum} }
 
-// FileState says how safe the bytes of a file are.
+// FileState is the durability of a file's content.
 type FileState uint8
 
 // The states of a file.
 const (
-	FileReserved FileState = iota + 1 // on their way
-	FileStored                        // a majority of the voters has synced them, or the bucket has
-	// they were stored, and no copy is known. One that turns up makes the file stored again
+	FileReserved FileState = iota + 1 // the upload is not durable yet
+	FileStored                        // synced by a majority of voters, or acknowledged by the bucket
+	// FileLost means that the content was stored but no copy is known. If a copy is found, the file becomes FileStored
+	// again.
 	FileLost
 )
 
-// The refusals about files.
+// The errors for files.
 const (
 	// NoSuchFile means that the file does not exist, or the caller cannot read or attach it. Uploads expire after a day
 	// unless they are attached to a message.
@@ -103,8 +104,8 @@ const (
 
 const maxFileName = 255 // bytes
 
-// FileName makes a name fit for a file. It keeps the last part of a path, without characters that break a line or turn
-// its direction, and shortens it before the extension.
+// FileName sanitises a file name. It keeps the last path element, removes hidden characters such as bidirectional
+// controls, replaces line breaks with spaces, and truncates a long name before its extension.
 func FileName(raw string) string {
 	name := strings.Map(func(r rune) rune {
 		switch {
@@ -132,31 +133,32 @@ func FileName(raw string) string {
 	return name
 }
 
-// FileRow is a file with what servers need to know of it.
+// FileRow is a file with the metadata that servers need to replicate it.
 type FileRow struct {
 	File
-	Changed uint64 // position of the last change of State or Bucket
-	Bucket  uint64 // Bucket.Since of the last one that has acknowledged the bytes; 0: none has, or they have moved out
+	Changed uint64 // log index of the last change to State or Bucket
+	Bucket  uint64 // Bucket.Since of the last bucket that acknowledged the content; 0 if none, or it has moved out
 }
 
-// file is all that a row holds.
+// file is the complete row of a file.
 type file struct {
 	FileRow
 	owner   UID
 	use     fileUse
-	givenUp bool // it is lost, and an operator has said so
+	givenUp bool // an operator has declared the file lost
 
-	// While it waits:
-	upload uint64 // Upload.Key. A bot's file keeps it, because the Web API has given it out as the file's id
-	until  int64  // cluster time
+	// These fields are set while the file is unattached.
+	upload uint64 // Upload.Key. A bot's file keeps it after attachment, because the Web API uses it as the file ID
+	until  int64  // cluster time at which the file expires
 
-	// In a message:
+	// These fields are set once the file is attached to a message.
 	conversation ConversationID
 	seq, message uint64
-	place        uint64 // among the message's files
+	place        uint64 // position among the message's files
 }
 
-// fileUse says what keeps a file. It changes from waiting to another one, and from isScheduled to inMessage.
+// fileUse is what a file is attached to. It can change from waits to any other value, and from isScheduled to
+// inMessage.
 type fileUse uint8
 
 const (
@@ -164,20 +166,20 @@ const (
 	inMessage
 	isPhoto
 	isEmoji     // see custom_emoji.go
-	isScheduled // in a scheduled message. The file's message is then the ScheduledID
+	isScheduled // attached to a scheduled message; file.message is the ScheduledID
 )
 
-// files has all files, and the ways to find them. Only index and unindex change these.
+// files holds all files and their indexes. Only index and unindex update the secondary indexes.
 type files struct {
-	all       []*file               // by id
-	waiting   []*file               // by the time at which they expire
-	byMessage map[uint64][]*file    // by place; looked up only, as the next three
-	byUpload  map[uploadKey][]*file // those in bots' messages, by id
+	all       []*file               // by ID
+	waiting   []*file               // unattached files, by expiry time
+	byMessage map[uint64][]*file    // sorted by place. None of these four maps is iterated
+	byUpload  map[uploadKey][]*file // files in bots' messages, by ID
 	photos    map[UID]*file
 	bytesOf   map[UID]int64
 	emoji     emojiIndex
 	totals    FileTotals
-	buckets   []Bucket // all that were ever set, in that order
+	buckets   []Bucket // all buckets that were ever set, oldest first
 }
 
 type uploadKey struct {
@@ -190,8 +192,8 @@ type FileTotals struct {
 	All      FileCount // in any state: the quotas count these
 	Reserved FileCount
 	Lost     FileCount
-	GivenUp  FileCount // those of the lost ones that an operator has declared so
-	InBucket FileCount // stored, in the bucket that was set last
+	GivenUp  FileCount // lost files that an operator has declared lost
+	InBucket FileCount // stored in the current bucket
 }
 
 // FileCount is a number of files and their size.
@@ -265,7 +267,7 @@ func (fs *files) unindex(f *file) {
 
 func (fs *files) count(f *file, sign int64) {
 	t := &fs.totals
-	if f.use != isEmoji { // those are the team's
+	if f.use != isEmoji { // emoji count towards no user's quota
 		fs.bytesOf[f.owner] += sign * f.Size
 	}
 	t.All.add(sign, f.Size)
@@ -280,7 +282,7 @@ func (fs *files) count(f *file, sign int64) {
 	}
 }
 
-// changeFile lets change alter a file's row.
+// changeFile calls change to modify f, and keeps the indexes up to date.
 func (s *State) changeFile(f *file, out *Outcome, change func()) {
 	s.files.unindex(f)
 	change()
@@ -299,7 +301,7 @@ func (s *State) touchFile(f *file, out *Outcome) {
 	out.Files = append(out.Files, f.FileRow)
 }
 
-// File finds a file, whoever may read it. The row belongs to the state. nil: there is none.
+// File returns the row of a file without checking permissions, or nil. The caller must not modify it.
 func (s *State) File(id FileID) *FileRow {
 	if f := s.files.byID(id); f != nil {
 		return &f.FileRow
@@ -307,7 +309,7 @@ func (s *State) File(id FileID) *FileRow {
 	return nil
 }
 
-// FilesAfter gives the rows of the files behind an id, in order.
+// FilesAfter iterates over the files with IDs above id, in order.
 func (s *State) FilesAfter(id FileID) func(yield func(*FileRow) bool) {
 	return func(yield func(*FileRow) bool) {
 		for _, f := range following(s.files.all, id, compareFileID) {

@@ -7,19 +7,19 @@ import (
 	"parley/core/row"
 )
 
-// Files in messages and profiles. The text of a message ends with a line for each of its files. So clients that know no
-// files show their names, a search finds them, and the chain covers them.
+// This file attaches files to messages and profiles. A message's text ends with one line for each attachment. Clients
+// without attachment support therefore show the names, search finds them, and the hash chain covers them.
 
-// MaxFiles is how many files one message can name.
+// MaxFiles is the maximum number of attachments per message.
 const MaxFiles = 10
 
 // Attachments are the files of a message, in the sender's order.
 type Attachments struct{ List []File }
 
-// A name must not mention anybody, or close a block of code that hides a mention.
+// inFileLine escapes a file name so that it cannot mention a user, or close a code block that hides a mention.
 var inFileLine = strings.NewReplacer("@", "＠", "`", "'")
 
-// WithFiles gives the body of a message with a text, which may be empty, and files of these names.
+// WithFiles returns a message body that consists of text, which may be empty, and one line for each file name.
 func WithFiles(text string, names ...string) string {
 	for _, name := range names {
 		if text != "" {
@@ -38,8 +38,8 @@ func (a *Attachments) Names() (names []string) {
 	return names
 }
 
-// Text is the body without the lines that name the message's files. An edit may have changed those: then
-// it is the whole body.
+// Text returns the body without the lines that name the attachments. If an edit has changed those lines, it returns the
+// whole body.
 func (m *Message) Text() string {
 	text, _ := cutFileLines(m.Body, m.Files.Names())
 	return text
@@ -56,7 +56,7 @@ func cutFileLines(body string, names []string) (text string, found bool) {
 	return strings.CutSuffix(body, "\n"+lines)
 }
 
-// Attachments gives the files of the message at a position. nil: it has none.
+// Attachments returns the files of the message at a log index, or nil if it has none.
 func (s *State) Attachments(message uint64) *Attachments {
 	list := s.files.byMessage[message]
 	if len(list) == 0 {
@@ -69,7 +69,7 @@ func (s *State) Attachments(message uint64) *Attachments {
 	return a
 }
 
-// ready gives a file that an account can name, or nil.
+// ready returns a stored, unattached file that belongs to a, or nil.
 func (s *State) ready(a *account, id FileID) *file {
 	if f := s.files.byID(id); f != nil && f.owner == a.uid && f.use == waits && f.State == FileStored {
 		return f
@@ -77,7 +77,7 @@ func (s *State) ready(a *account, id FileID) *file {
 	return nil
 }
 
-// sendFiles is a Send that names files.
+// sendFiles applies a Send that has attachments.
 func (s *State) sendFiles(x execution, c Send) {
 	list, code := s.filesOfSend(x.caller(), &c)
 	x.out.Result.Code = code
@@ -91,7 +91,7 @@ func (s *State) sendFiles(x execution, c Send) {
 	}
 }
 
-// attachFiles gives files that wait to a new message, and to its author.
+// attachFiles attaches files to a message, and makes its author their owner.
 func (s *State) attachFiles(list []*file, msg *Message, out *Outcome) {
 	if len(list) == 0 {
 		return
@@ -118,7 +118,8 @@ func (s *State) filesOfSend(from *account, c *Send) ([]*file, Code) {
 	return namedFiles(c.Body, c.Files, func(id FileID) *file { return s.ready(from, id) })
 }
 
-// namedFiles finds the files of a body that must name them. usable gives nil for one that the body may not have.
+// namedFiles resolves file IDs and checks that body ends with the lines that name those files. usable returns nil for a
+// file that may not be attached.
 func namedFiles(body string, files FileIDs, usable func(FileID) *file) (list []*file, code Code) {
 	ids := files.List()
 	if len(ids) > MaxFiles || FileIDsOf(ids...) != files {
@@ -150,7 +151,8 @@ func (s *State) removeFilesOf(message uint64, out *Outcome) {
 	}
 }
 
-// SetPhoto makes a picture that the caller has uploaded its photo. 0 removes the photo. The one before goes.
+// SetPhoto makes an image that the caller has uploaded the caller's profile photo, and deletes the previous photo. A
+// File of 0 only removes the photo.
 type SetPhoto struct{ File FileID }
 
 func (SetPhoto) info() Info {
@@ -191,7 +193,7 @@ func (f *File) isPicture() bool {
 	return strings.HasPrefix(f.Type, "image/") && f.Width != 0 && uint64(f.Width)*uint64(f.Height) <= MaxPixels
 }
 
-// photo is the key of an account's photo, or zero.
+// photo returns the key of an account's photo, or zero.
 func (s *State) photo(a *account) FileKey {
 	if f := s.files.photos[a.uid]; f != nil && f.State == FileStored {
 		return f.Key()
@@ -199,9 +201,9 @@ func (s *State) photo(a *account) FileKey {
 	return FileKey{}
 }
 
-// MayReadFile says whether an account may read a file now. The rights are those of its message, or of seeing whose
-// photo it is. Everybody may read an emoji. Until something names a file, only its uploader may. Administrators may
-// read the files of a message that is reported.
+// MayReadFile reports whether an account may read a file. An attachment is readable with its message, and by
+// administrators while that message is reported. A profile photo is readable by accounts that can see its owner, and an
+// emoji by everyone. An unattached or scheduled file is readable only by its uploader.
 func (s *State) MayReadFile(uid UID, id FileID) bool {
 	a := s.byUID(uid)
 	f := s.files.byID(id)
@@ -219,5 +221,5 @@ func (s *State) MayReadFile(uid UID, id FileID) bool {
 	return (code == OK && f.seq >= v.first()) || (a.admin && s.reportOn(f.conversation, f.seq) != nil)
 }
 
-// FileList asks for the messages with files that an account may read of a conversation, the newest first.
+// FileList selects the messages with attachments that an account may read in a conversation, newest first.
 func FileList(in Summary) row.Range { return listRange(sharedFileTable, uint64(in.ID), in.First) }

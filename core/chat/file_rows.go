@@ -13,7 +13,7 @@ var (
 	sharedFileTable = &row.Table{Name: "shared_file", Key: 2, Later: true,
 		Columns: numberColumns("conversation", "seq", "message")}
 
-	// with the files
+	// These rows are rebuilt when the files are salvaged.
 	sharedFileState = &table{Table: sharedFileTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
 )
 
@@ -87,7 +87,8 @@ func (s *State) loadFile(v []row.Value) error {
 	return nil
 }
 
-// keeps says whether the message or the account is there that a file belongs to. An emoji needs neither.
+// keeps reports whether the message or account that a file belongs to exists. Emoji and operators' pending uploads need
+// neither.
 func (s *State) keeps(f *file) bool {
 	if f.use == inMessage {
 		t := s.threadOf(f.conversation)
@@ -114,7 +115,7 @@ func (s *State) checkFiles() error {
 	return nil
 }
 
-// forgetFiles removes an account's photo, and its uploads that wait. Its emoji and the files of its messages stay.
+// forgetFiles removes a deleted account's photo and unattached uploads. Its emoji and attachments remain.
 func (s *State) forgetFiles(d deletion) {
 	for _, f := range append(slices.Clone(s.files.waiting), s.files.photos[d.account.uid]) {
 		if f != nil && f.owner == d.account.uid {
@@ -123,7 +124,7 @@ func (s *State) forgetFiles(d deletion) {
 	}
 }
 
-// FilesOf reads the files from among rows of any tables.
+// FilesOf decodes the file rows in a list, ignoring rows of other tables.
 func FilesOf(rows []row.Row) (list []FileRow, err error) {
 	for _, r := range rows {
 		if r.Table != fileTable {
@@ -151,7 +152,7 @@ func (m *mender) learnFile(r row.Row) {
 	}
 }
 
-// files keeps those whose message or account stands, and makes the lists anew.
+// files salvages the files whose message or account was salvaged, and rebuilds the per-conversation file lists.
 func (m *mender) files(rows []row.Row) {
 	salvagedAtTeams((*State).loadFile)(m, slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
 		f, err := fileOf(r.Values)

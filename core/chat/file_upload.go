@@ -7,21 +7,21 @@ import (
 	"strings"
 )
 
-// From an upload to a stored file that waits for its message. Servers give these commands, because only
-// they have seen the bytes.
+// This file takes an upload from its reservation to a stored, unattached file. Servers submit these commands, because
+// only they have seen the content.
 
 const (
-	maxWaitingFiles   = 100       // of one account
-	maxWaitingImports = 1000      // of operators
-	maxClusterFiles   = 1_000_000 // their rows are in memory
+	maxWaitingFiles   = 100       // unattached files per account
+	maxWaitingImports = 1000      // unattached files uploaded by operators
+	maxClusterFiles   = 1_000_000 // limited because file rows are kept in memory
 	maxFileType       = 100       // bytes
 	maxFileWaitNs     = 365 * dayNs
 )
 
-// FileIDs is a list of ids that can be compared with ==, as commands can.
+// FileIDs is a list of file IDs, encoded as a string so that commands remain comparable with ==.
 type FileIDs string
 
-// FileIDsOf makes a list.
+// FileIDsOf encodes a list of file IDs.
 func FileIDsOf(ids ...FileID) FileIDs {
 	var b []byte
 	for _, id := range ids {
@@ -30,7 +30,7 @@ func FileIDsOf(ids ...FileID) FileIDs {
 	return FileIDs(b)
 }
 
-// List gives the ids.
+// List decodes the IDs.
 func (l FileIDs) List() (ids []FileID) {
 	for b := []byte(l); len(b) >= 8; b = b[8:] {
 		ids = append(ids, FileID(binary.BigEndian.Uint64(b)))
@@ -38,19 +38,19 @@ func (l FileIDs) List() (ids []FileID) {
 	return ids
 }
 
-// ReserveFile is the leader's: it makes the row of a file that a server has received. If its Upload has a row that
-// waits, nothing happens.
+// ReserveFile is the leader command that creates the row for a file that a server has received. It does nothing if the
+// same Upload already has an unattached row.
 type ReserveFile struct {
 	Upload
 	Type          string
 	Width, Height uint32
-	LifeNs        int64 // until the row goes, unless the file is stored
+	LifeNs        int64 // time until the row expires unless the file is stored
 }
 
-// Upload tells one upload from all others. It stays the same when the client tries again at another server.
+// Upload identifies an upload. It stays the same when the client retries at another server.
 type Upload struct {
 	Owner UID    // 0: an operator, for an import
-	Key   uint64 // drawn by the client
+	Key   uint64 // random key chosen by the client
 	Size  int64
 	Sum   [32]byte
 	Name  string
@@ -104,7 +104,7 @@ func (f *File) wellFormed() bool {
 	return validSize && validType && f.Name == FileName(f.Name)
 }
 
-// Uploaded finds the file of an upload, as long as it waits. nil: there is none.
+// Uploaded returns the file of an upload while it is unattached, or nil.
 func (s *State) Uploaded(u Upload) *FileRow {
 	for _, f := range s.files.waiting {
 		if (Upload{f.owner, f.upload, f.Size, f.Sum, f.Name}) == u {
@@ -114,8 +114,8 @@ func (s *State) Uploaded(u Upload) *FileRow {
 	return nil
 }
 
-// RefuseUpload says why an account cannot add a file of that size now, if it cannot. An earlier attempt with the same
-// key does not count.
+// RefuseUpload returns an error result if an account cannot upload a file of this size now. A retry with the same key
+// and size is exempt from the quotas.
 func (s *State) RefuseUpload(owner UID, key uint64, size int64) Result {
 	return s.refuseFile(owner, size, isAttemptOf(owner, key, size))
 }
@@ -154,12 +154,12 @@ func (s *State) refuseFile(owner UID, size int64, isAttempt func(*file) bool) Re
 	return Result{}
 }
 
-// StoreFiles is the leader's: a majority of the voters has synced these files, or a bucket has acknowledged them. While
-// no bucket is set, the first also ends a file's move out of an earlier one.
+// StoreFiles is the leader command that records that a majority of voters has synced these files, or that a bucket has
+// acknowledged them. While no bucket is set, a sync to the disks also completes a file's move out of an earlier bucket.
 type StoreFiles struct {
 	Files  FileIDs
-	Bucket uint64 // its Since; 0: the disks. If another one was set meanwhile, nothing happens
-	LifeNs int64  // until the row of a new file goes, unless something names it
+	Bucket uint64 // Bucket.Since, or 0 for the disks. The command is ignored if the bucket has changed
+	LifeNs int64  // time until a new file expires unless it is attached
 }
 
 func (StoreFiles) info() Info {
@@ -188,7 +188,7 @@ func (c StoreFiles) apply(s *State, x execution) {
 			if f.State == FileReserved {
 				f.until = expiry(x.at, c.LifeNs)
 			}
-			if f.State == FileLost || movesOut { // the bucket may be where it was lost
+			if f.State == FileLost || movesOut { // the bucket may have lost the file
 				f.Bucket = 0
 				f.givenUp = false
 			}
@@ -199,12 +199,12 @@ func (c StoreFiles) apply(s *State, x execution) {
 	}
 }
 
-// LoseFiles declares stored files lost, so that no change of members waits for them. Operators give it, and so does the
-// leader when no member has a copy. It deletes nothing. The result is E_NO_SUCH_FILE if one of them has no row; the
-// others are lost all the same.
+// LoseFiles marks stored files as lost, so that membership changes do not wait for them. Operators submit it, and so
+// does the leader when no member has a copy. It deletes nothing. If any file does not exist, the result is
+// E_NO_SUCH_FILE, but the other files are still marked.
 type LoseFiles struct {
 	Files  FileIDs
-	GiveUp bool // an operator knows of the loss, so it is no problem to be reported any more
+	GiveUp bool // an operator has acknowledged the loss, so it is no longer reported
 }
 
 func (LoseFiles) info() Info {
@@ -237,7 +237,7 @@ func (c LoseFiles) audit(out *Outcome) string {
 	return fmt.Sprintf("declared %d files lost", len(out.Files))
 }
 
-// ExpireFiles is the leader's: it removes up to MaxItems files that have waited for too long.
+// ExpireFiles is the leader command that removes up to MaxItems expired unattached files.
 type ExpireFiles struct{}
 
 func (ExpireFiles) info() Info {
@@ -252,12 +252,12 @@ func (ExpireFiles) apply(s *State, x execution) {
 	}
 }
 
-// FilesExpire says whether an ExpireFiles would remove a file at that cluster time.
+// FilesExpire reports whether an ExpireFiles would remove a file at that cluster time.
 func (s *State) FilesExpire(at int64) bool {
 	return len(s.files.waiting) > 0 && s.files.waiting[0].until <= at
 }
 
-// DropFile removes a file that the caller has uploaded, and that nothing names.
+// DropFile removes an unattached file that the caller has uploaded.
 type DropFile struct{ File FileID }
 
 func (DropFile) info() Info {

@@ -7,11 +7,11 @@ import (
 	"parley/core/row"
 )
 
-// A group is a conversation of three to nine people without a name of its own. It is a private room that is named after
-// all its members, "ada,bob,cy", so the same people find the same one. Its first message makes it, nobody manages it,
-// and its members never change. When one of them goes, it is archived.
+// A group DM is an unnamed conversation of three to nine users. It is implemented as a private room named after all its
+// members, such as "ada,bob,cy", so the same users always get the same room. Its first message creates it. It has no
+// owner and fixed members, and is archived when a member is removed.
 
-// The size of a group, with the caller.
+// The size limits of a group DM, including the caller.
 const (
 	MinGroup = 3
 	MaxGroup = 9
@@ -21,15 +21,16 @@ const (
 // Rejected: send a DM to one person, or create a room for a larger group.
 const BadGroup Code = "E_BAD_GROUP"
 
-// IsGroup says whether a name is written as that of a group: names with commas between them, in any order. The caller's
-// may be left out.
+// IsGroup reports whether a name has the syntax of a group DM: comma-separated account names in any order. The caller's
+// own name may be omitted.
 func IsGroup(name string) bool { return !IsRoom(name) && strings.IndexByte(name, ',') >= 0 }
 
 func (r *room) isGroup() bool { return IsGroup(r.name) }
 
 func (r *room) isOpenGroup() bool { return r.isGroup() && !r.archived }
 
-// groupOf finds the people that a means by a list of names, by key, and their group. That is nil if they have none yet.
+// groupOf resolves a list of names as seen by a. It returns the accounts, including a and sorted by key, and their
+// group DM, which is nil if it does not exist yet.
 func (s *State) groupOf(a *account, names string) ([]*account, *room, Code) {
 	people := []*account{a}
 	for name := range strings.SplitSeq(names, ",") {
@@ -62,7 +63,8 @@ func validGroupName(name string) bool {
 	})
 }
 
-// groupView is view for a list of names. People who have said nothing yet are refused as in a direct conversation.
+// groupView is like view, for a list of names. A group without messages yields NoSuchMessage, like a direct
+// conversation.
 func (s *State) groupView(a *account, names string) (view, Code) {
 	switch _, r, code := s.groupOf(a, names); {
 	case code != OK:
@@ -93,8 +95,8 @@ func (s *State) sendToGroup(at Stamp, from *account, c Send, out *Outcome) {
 	}
 }
 
-// refuseGroup checks the first message of a group. It counts as a room that the sender makes, and invites
-// the others to.
+// refuseGroup checks the first message of a group DM. For the limits, the sender creates a room and invites the other
+// members.
 func (s *State) refuseGroup(at Stamp, from *account, people []*account, c *Send) Result {
 	switch {
 	case c.ToUID != 0:
@@ -114,7 +116,7 @@ func (s *State) refuseGroup(at Stamp, from *account, people []*account, c *Send)
 			refusal = s.limitJoining(at, &room{}, from, a)
 		}
 	}
-	switch { // limitJoining has looked at one membership at a time
+	switch { // limitJoining checked each membership separately, so check their sum
 	case refusal.Code != OK:
 	case s.reached(limitAdded, s.rooms.tallies[from.uid].added+len(people)-2):
 		return s.refusedBy(limitAdded, TooManyRooms)
@@ -136,11 +138,11 @@ func (s *State) openGroup(at Stamp, from *account, people []*account) *room {
 	return r
 }
 
-// memberships salvages them, and archives the groups that have lost one: their names would lead some of
-// their people nowhere.
+// memberships salvages the memberships. It archives group DMs that have lost a member, because their names would no
+// longer work for that user.
 func (m *mender) memberships(rows []row.Row) {
 	for _, r := range rows {
-		_ = m.s.loadMembership(r.Values) // one of a room or an account that is gone goes too
+		_ = m.s.loadMembership(r.Values) // a membership of a lost room or account is dropped
 	}
 	m.s.archiveWhere(uint64(len(m.s.rooms.live)), func(r *room) bool {
 		return r.isGroup() && len(r.members) != strings.Count(r.name, ",")+1

@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// What protects a team from its guests: rooms show them, their inviter can remove them, and their uploads have a daily
-// limit. people.go says what a guest sees.
+// This file contains the safeguards for guest accounts: rooms show their number of guests, a guest's inviter can remove
+// the guest, and guest uploads have a daily limit. people.go defines what a guest can see.
 
-// setProfile keeps the counts of guests in the account's rooms.
+// setProfile sets an account's profile and updates the guest counts of its rooms.
 func (a *account) setProfile(p profile) {
 	if more := int(bit(p.guest)) - int(bit(a.isGuest())); more != 0 {
 		for _, m := range a.rooms {
@@ -27,7 +27,7 @@ func (s *State) checkGuests() error {
 	return nil
 }
 
-// isGuestOf says that an account has added this guest, and so may remove it again. m may be nil.
+// isGuestOf reports whether the member is a guest whom a invited, and whom a may therefore remove. m may be nil.
 func (m *membership) isGuestOf(a *account, level uint8) bool {
 	if level < Upkeep || m == nil {
 		return false
@@ -35,8 +35,8 @@ func (m *membership) isGuestOf(a *account, level uint8) bool {
 	return m.account.isGuest() && !m.owner && m.inviter() == a.uid
 }
 
-// showGuests has the room's summary pushed to its members when a guest has come or gone. A public room has no notice
-// for that, and people must know it before they write.
+// showGuests pushes the room's summary to its members when the number of guests has changed. Public rooms post no
+// notice for that, and users need to know before they write.
 func (r *room) showGuests(at Stamp, before int, out *Outcome) {
 	if at.Level < Upkeep || r.guests == before || out.Message != nil {
 		return
@@ -48,15 +48,15 @@ func (r *room) showGuests(at Stamp, before int, out *Outcome) {
 	}
 }
 
-// dayOfUploads is added to the uid of a guest for the day of its uploads: see writingDay.
+// dayOfUploads is ORed into a guest's UID to form the key of the guest's daily upload usage. See writingDay.
 const dayOfUploads UID = 1 << 61
 
-// maxGuestUploads is about how many files fit into a day, however small they are. Each has a row in every
-// server's memory.
+// maxGuestUploads is roughly the maximum number of uploads per guest and day, however small they are. Each file has a
+// row in every server's memory.
 const maxGuestUploads = 1000
 
-// uploadDay gives a guest's day with one more file, or refuses. The day is zero if no limit applies. A file that is
-// removed stays counted, because backups may have it by then.
+// uploadDay returns a guest's daily upload usage including one more file, or an error result. The usage is zero if no
+// limit applies. Removing a file does not refund it, because backups may already contain it.
 func (s *State) uploadDay(at Stamp, owner UID, size int64) (writingDay, Result) {
 	most := s.settings.GuestDailyFiles
 	if at.Level < Upkeep || most == 0 || owner == 0 || !s.IsGuest(owner) {
@@ -69,7 +69,7 @@ func (s *State) uploadDay(at Stamp, owner UID, size int64) (writingDay, Result) 
 	return day, Result{}
 }
 
-// countUpload counts a new file against its owner's day, or refuses it.
+// countUpload charges a new file to its owner's daily upload limit, or returns an error result.
 func (s *State) countUpload(at Stamp, owner UID, size int64) Result {
 	day, refusal := s.uploadDay(at, owner, size)
 	if day.bytes > 0 {

@@ -5,9 +5,10 @@ import (
 	"strings"
 )
 
-// A hook is a token that writes into one room. It is silent while its maker is suspended, until somebody takes it over.
+// A webhook is a token that can post to one room. It is disabled while its creator is suspended, until another user
+// takes it over.
 
-// The refusals about hooks.
+// The errors for hooks.
 const (
 	// NoSuchHook means that the webhook does not exist, is revoked, or belongs to a room that the caller
 	// does not manage.
@@ -20,11 +21,11 @@ const (
 
 const (
 	maxRoomHooks = 20
-	maxOwnHooks  = 1000 // that one account has ever made: their labels stay
+	maxOwnHooks  = 1000 // webhooks ever created per account, because their label accounts are permanent
 )
 
-// CreateHook lets the token with this hash write into a room, under a name. The caller must manage the room. Result.UID
-// is the hook's id.
+// CreateHook creates a webhook that posts to a room under Name, using the token with this hash. The caller must manage
+// the room. Result.UID is the webhook's ID.
 type CreateHook struct {
 	Room Where
 	Name string
@@ -64,7 +65,7 @@ func (c CreateHook) apply(s *State, x execution) {
 	}
 }
 
-// audit tells of a hook that only the caller's role as an administrator has allowed.
+// audit describes a webhook that the caller could create only as an administrator.
 func (CreateHook) audit(out *Outcome) string {
 	if out.Name == "" {
 		return ""
@@ -104,7 +105,7 @@ func (p *program) isHook() bool { return p.room != 0 && p.hasToken() }
 
 func (r *room) hasHook(p *program) bool { return p.room == r.thread.id && p.hasToken() }
 
-// RevokeHook ends a hook. Its messages stay. Whoever manages its room may, and so may every administrator.
+// RevokeHook revokes a webhook. Its messages remain. The caller must own the room or be an administrator.
 type RevokeHook struct{ ID UID }
 
 func (RevokeHook) info() Info {
@@ -129,7 +130,7 @@ func (c RevokeHook) apply(s *State, x execution) {
 	}
 }
 
-// audit is as that of CreateHook.
+// audit describes a revocation that the caller could make only as an administrator.
 func (RevokeHook) audit(out *Outcome) string {
 	if out.Name == "" {
 		return ""
@@ -137,7 +138,7 @@ func (RevokeHook) audit(out *Outcome) string {
 	return "revoked the webhook " + out.Name
 }
 
-// managedHook finds a hook for an owner of its room or an administrator, or gives nil.
+// managedHook returns a webhook if a owns its room or is an administrator, and otherwise nil.
 func (s *State) managedHook(a *account, id UID) *program {
 	if p := s.program(id); p != nil && p.isHook() && (a.admin || s.roomByID(p.room).ownedBy(a)) {
 		return p
@@ -145,12 +146,12 @@ func (s *State) managedHook(a *account, id UID) *program {
 	return nil
 }
 
-// TakeHook makes the caller the maker of a hook, so that it does not depend on the earlier one. Whoever may revoke it
-// may, but no guest. A new token lets the caller write into the room, so for a private room the caller must be a
-// member. It writes no notice.
+// TakeHook makes the caller responsible for a webhook, so that it no longer depends on its previous owner. The caller
+// must be allowed to revoke it and must not be a guest. A new token lets the caller post to the room, so replacing the
+// token in a private room requires membership. The command posts no notice.
 type TakeHook struct {
 	ID   UID
-	Hash InviteHash // of a new token; zero: the token stays
+	Hash InviteHash // hash of a new token; zero keeps the current token
 }
 
 func (TakeHook) info() Info {
@@ -189,7 +190,7 @@ func (c TakeHook) apply(s *State, x execution) {
 	}
 }
 
-// audit is as that of CreateHook.
+// audit describes a takeover that the caller could make only as an administrator.
 func (c TakeHook) audit(out *Outcome) string {
 	switch {
 	case out.Name == "":
@@ -254,17 +255,17 @@ func (s *State) endHooks(ends func(*program) bool) {
 	}
 }
 
-// Hook is what owners and administrators see of a hook.
+// Hook describes a webhook to room owners and administrators.
 type Hook struct {
 	ID       UID
 	Name     string
 	Room     ConversationID
 	RoomName string
-	Maker    string // as it is shown
+	Maker    string // display name of the responsible user
 	Date     int64
-	LastDate int64 // of its last post; 0: it has had none
+	LastDate int64 // date of the last post; 0 if none
 
-	// Its posts are refused while one of these is set.
+	// Posts are rejected while either of these is set.
 	MakerSuspended bool
 	RoomArchived   bool
 
@@ -280,8 +281,8 @@ func (s *State) describeHook(p *program) Hook {
 	}
 }
 
-// Hooks lists those of a room, the oldest first, for an owner or an administrator. With the zero Where it lists all,
-// for an administrator.
+// Hooks lists a room's webhooks, oldest first, for an owner or administrator. With the zero Where, it lists all
+// webhooks for an administrator.
 func (s *State) Hooks(uid UID, w Where) (list []Hook, code Code) {
 	a := s.byUID(uid)
 	r := s.room(w)

@@ -28,31 +28,31 @@ import (
 // Rejected: report it as a bug, with the output of `parleyd import`.
 const BadImport Code = "E_BAD_IMPORT"
 
-const maxSource = 200 // bytes, also of a mark
+const maxSource = 200 // maximum bytes of a source ID or a mark
 
-// imports is what the state knows of all imports.
+// imports is the replicated state of all imports.
 type imports struct {
 	accounts      []importedAccount // by entry
-	conversations []*imported       // by id
+	conversations []*imported       // by ID
 
-	accountOf      map[string]UID // by source; looked up only, as the next
+	accountOf      map[string]UID // by source; this map and the next are never iterated
 	conversationOf map[string]*imported
 
 	notes  []*importNote          // by entry
-	noteOf map[string]*importNote // by key; looked up only
+	noteOf map[string]*importNote // by key; never iterated
 	update update
 
-	restored []*RestoredRoom // by id
+	restored []*RestoredRoom // by ID
 }
 
-// imported is a conversation that an import has begun.
+// imported is a conversation whose import has started, and may have finished.
 type imported struct {
 	id       ConversationID
 	source   string
-	pair     [2]UID // of a direct conversation, sorted; else zero
+	pair     [2]UID // sorted members of a direct conversation; otherwise zero
 	done     bool
-	messages uint64        // that it has got while it was hidden; but see FinishRestore.Origin
-	mark     string        // of the last one that was no step of an update
+	messages uint64        // messages imported while the conversation was hidden; see also FinishRestore.Origin
+	mark     string        // Mark of the last message that was not part of an update
 	threads  []*openThread // by root
 	continued
 }
@@ -67,7 +67,7 @@ func validSource(source string) bool {
 	return source != "" && len(source) <= maxSource && validText(source)
 }
 
-// RecordImport only writes into the record of actions that an import begins.
+// RecordImport only records the start of an import in the audit log.
 type RecordImport struct{ Accounts, Conversations uint64 }
 
 func (RecordImport) info() Info {
@@ -87,13 +87,13 @@ func (c RecordImport) audit(*Outcome) string {
 		countOf(int64(c.Accounts), "account"), countOf(int64(c.Conversations), "conversation"))
 }
 
-// BeginImport makes the hidden room for a conversation, unless its source has one. Result.Conversation is its id. A
-// DeleteRoom abandons it.
+// BeginImport creates the hidden room for a conversation, unless its source already has one. Result.Conversation is the
+// room's ID. DeleteRoom abandons the import.
 type BeginImport struct {
 	Source  string
-	Name    string // for administrators' lists, until it is finished. It need not be free
-	Private bool   // it can never become public, because search indexes rely on that
-	Pair    [2]UID // the two of a direct conversation, who alone may write in it; else zero
+	Name    string // shown to administrators until the import finishes; need not be unique
+	Private bool   // a private room can never become public, which search indexes rely on
+	Pair    [2]UID // the members and only authors of a direct conversation; otherwise zero
 }
 
 func (BeginImport) info() Info {
@@ -133,7 +133,8 @@ func (c BeginImport) apply(s *State, x execution) {
 	}
 }
 
-// canTalk says whether all of these are accounts that can be, or can have been, members of a conversation.
+// canTalk reports whether all of these accounts exist and are not labels, so that they can be current or former members
+// of a conversation.
 func (s *State) canTalk(uids ...UID) bool {
 	return !slices.ContainsFunc(uids, func(uid UID) bool { return s.byUID(uid) == nil || s.byUID(uid).isLabel() })
 }
@@ -149,7 +150,7 @@ func (s *State) addImported(c *imported) {
 	}
 }
 
-// forgetImport lets a room that is deleted be imported again.
+// forgetImport removes the import record of a deleted room, so that it can be imported again.
 func (s *State) forgetImport(r *room) {
 	if c := s.imported(r.thread.id); c != nil {
 		s.endImport(r, c)
@@ -181,7 +182,7 @@ var importedTable = &row.Table{
 }
 
 var importedState = &table{
-	Table: importedTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
+	Table: importedTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
 	loadRow: (*State).loadImported, salvage: (*mender).imports,
 	rows: func(s *State, each func(row.Row)) {
 		for _, c := range s.imports.conversations {
@@ -225,7 +226,8 @@ func (s *State) loadImported(v []row.Value) error {
 	return nil
 }
 
-// imports gives up those that were not finished: their threads may have lost replies. Their rooms stay, archived.
+// imports salvages the finished imports. Unfinished imports are abandoned, because their threads may have lost replies.
+// Their rooms remain archived.
 func (m *mender) imports(rows []row.Row) {
 	salvagedAtTeams((*State).loadImported)(m, rowsWhere(rows, func(c imported) bool { return c.done }))
 }

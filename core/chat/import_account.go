@@ -9,33 +9,33 @@ import (
 	"parley/core/row"
 )
 
-// ImportAccount makes an account without a password, unless its source has one. Result.UID is the account. Its holder
-// claims it with a reset link.
+// ImportAccount creates an account without a password, unless its source is already mapped to an account. Result.UID is
+// the account. The user claims it with a reset link.
 type ImportAccount struct {
 	Source      string
 	Name        string
 	Role        ImportRole
 	DisplayName string
 	Title       string
-	Existing    UID // if not 0, no account is made: the source stands for this one, which must be called Name
+	Existing    UID // if non-zero, Source is mapped to this account instead, whose name must be Name
 }
 
-// ImportRole says what an imported account is.
+// ImportRole is the kind of an imported account.
 type ImportRole uint8
 
-// The last two never live, so their names need not be free.
+// The import roles. Accounts with the last two are never live, so their names need not be available.
 const (
 	AsMember ImportRole = iota + 1
 	AsGuest
 	AsBot     // without a token
-	AsDeleted // somebody who has left
-	AsLabel   // a program that had no account
+	AsDeleted // a user who has left
+	AsLabel   // an integration that had no account
 )
 
-// Lives says whether an account of this role takes its name.
+// Lives reports whether an account with this role is live, and therefore reserves its name.
 func (r ImportRole) Lives() bool { return r < AsDeleted }
 
-// importedAccount ties a source to an account. Several may lead to one.
+// importedAccount maps a source ID to an account. Several sources may map to the same account.
 type importedAccount struct {
 	entry  uint64
 	uid    UID
@@ -73,7 +73,7 @@ func (c ImportAccount) apply(s *State, x execution) {
 	s.touchRow(importedAccountTable, rowKey{x.at.Index})
 }
 
-// audit tells of an account that gets somebody's history.
+// audit describes the mapping of an imported user's history to an existing account.
 func (c ImportAccount) audit(out *Outcome) string {
 	if out.Name == "" {
 		return ""
@@ -129,8 +129,8 @@ var importedAccountTable = &row.Table{
 }
 
 var importedAccountState = &table{
-	Table: importedAccountTable, check: checkedElsewhere, // when they are loaded
-	forget:  outlivesAccounts, // or a second import would bring the account back
+	Table: importedAccountTable, check: checkedElsewhere, // validated on load
+	forget:  outlivesAccounts, // otherwise a second import would recreate the account
 	loadRow: (*State).loadImportedAccount, salvage: salvagedAtTeams((*State).loadImportedAccount),
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.imports.accounts {

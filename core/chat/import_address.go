@@ -6,9 +6,9 @@ import (
 	"parley/core/row"
 )
 
-// SetClaimAddress lets whoever has this verified address at the provider claim an imported account. The address is kept
-// until the account is claimed or deleted, and an empty one removes it. Nothing happens to an account that somebody
-// holds.
+// SetClaimAddress lets the SSO user with this verified email address claim an imported account. The address is kept
+// until the account is claimed or deleted, and an empty address removes it. The command does nothing if the account is
+// already claimed.
 type SetClaimAddress struct {
 	Account UID
 	Address string
@@ -41,13 +41,13 @@ func validClaimAddress(address string) bool {
 	return name != "" && domain != "" && len(address) <= maxClaim && validLine(address)
 }
 
-// claimAddress is the folded address of an unclaimed account.
+// claimAddress is the case-folded email address with which an imported account can be claimed.
 type claimAddress struct {
 	account UID
 	address string
 }
 
-// claimedBy gives nil unless exactly one account waits for the address.
+// claimedBy returns the account that an address can claim, or nil unless there is exactly one.
 func (s *State) claimedBy(address string) (a *account) {
 	address = fold(address)
 	for _, c := range s.addresses {

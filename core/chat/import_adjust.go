@@ -6,13 +6,12 @@ import (
 	"strings"
 )
 
-// AdjustImport makes an imported room follow a later export. It leaves no notice. If that is so already,
-// nothing happens.
+// AdjustImport updates an imported room to match a later export. It posts no notice and is idempotent.
 type AdjustImport struct {
 	Op   AdjustOp
 	Room ConversationID
 	User UID    // the member who is added or removed
-	Text string // the name, the topic, or which backup it was
+	Text string // the name, the topic, or a description of the backup
 }
 
 // AdjustOp is what an AdjustImport does.
@@ -23,12 +22,12 @@ const (
 	AdjustAddMember AdjustOp = iota + 1
 	AdjustAddOwner
 	AdjustRemoveMember
-	AdjustMakePrivate // its members read all of it
+	AdjustMakePrivate // members can read the whole history
 	AdjustArchive
 	AdjustReopen
 	AdjustName
 	AdjustTopic
-	AdjustRecordRestore // only writes into the record of actions that a hidden room is filled from a backup
+	AdjustRecordRestore // only records in the audit log that a hidden room is filled from a backup
 )
 
 func (AdjustImport) info() Info {
@@ -62,7 +61,7 @@ func (c AdjustImport) apply(s *State, x execution) {
 	}
 }
 
-// audit finds the whole line in Outcome.Name.
+// audit uses the description that apply left in Outcome.Name.
 func (c AdjustImport) audit(out *Outcome) string {
 	if out.Name == "" || c.Op == AdjustRecordRestore {
 		return out.Name
@@ -128,18 +127,18 @@ func (s *State) makePrivate(r *room) {
 	if r.options[AutoJoin] {
 		s.putRoomOption(r, AutoJoin, false)
 	}
-	for _, m := range r.members { // in a private room no mark is before its join
+	for _, m := range r.members { // in a private room, a read mark cannot precede the member's join
 		if m.readMark.pass(m.joined, r.thread.last) {
 			s.touchMark(m.account, id)
 			s.dropReadAlerts(m.account.uid, id)
 		}
 	}
-	if len(r.members) == 0 && !r.archived { // nobody could get in
+	if len(r.members) == 0 && !r.archived { // nobody could join it
 		s.archive(r)
 	}
 }
 
-// HiddenFrom is HiddenRooms, and the rooms that were public and that an account may read no longer.
+// HiddenFrom returns HiddenRooms plus the formerly public rooms that an account may no longer read.
 func (s *State) HiddenFrom(uid UID) []ConversationID {
 	list := s.HiddenRooms()
 	for _, c := range s.imports.conversations {
@@ -151,8 +150,8 @@ func (s *State) HiddenFrom(uid UID) []ConversationID {
 	return list
 }
 
-// RematchImport lets a source stand for a living account, in place of the one that an import has made for it. That one
-// must be unclaimed, or a person who had left and is not erased. What it has written stays its own.
+// RematchImport maps a source to a live account instead of the account that an import created for it. The created
+// account must be unclaimed, or a departed user who is not erased. Its messages stay attributed to it.
 type RematchImport struct {
 	Source string
 	UID    UID
@@ -189,7 +188,7 @@ func (c RematchImport) audit(out *Outcome) string { return ImportAccount{Source:
 
 func (s *State) mayRematch(known importedAccount) bool {
 	a := s.byUID(known.uid)
-	if known.entry != uint64(a.uid) { // the import has not made this account
+	if known.entry != uint64(a.uid) { // the import did not create this account
 		return false
 	}
 	return s.isUnclaimed(a) || (a.neverLived() && !a.program && !s.IsErased(a.uid))

@@ -6,18 +6,19 @@ import (
 	"strings"
 )
 
-// FinishImport shows an imported conversation to its members. They have read all of it, and get no event. If it is
-// finished already, nothing happens.
+// FinishImport makes an imported conversation visible to its members. It is marked as read and produces no feed events.
+// The command is idempotent.
 //
-// With a Name it becomes a room. Without, it becomes the direct conversation of its pair, or else the group of Members.
-// If that one is there already, the answer is E_NAME_TAKEN, as for a name. Only a #general without messages gives way.
+// If Name is set, the conversation becomes a room. Otherwise it becomes the direct conversation of its pair, or the
+// group DM of Members. If the name or conversation already exists, the result is E_NAME_TAKEN. Only an empty #general
+// is replaced.
 type FinishImport struct {
 	Conversation ConversationID
 	Name         string
 	Topic        string
 	Archived     bool
-	Members      []UID // deleted ones are left out
-	Owners       []UID // among them
+	Members      []UID // deleted accounts are skipped
+	Owners       []UID // a subset of Members
 }
 
 func (FinishImport) info() Info {
@@ -54,7 +55,7 @@ func (c FinishImport) apply(s *State, x execution) {
 	}
 	if out.Result.Code == OK && !from.done {
 		s.endImport(r, from)
-		out.RetentionChanged = true // it has had none so far
+		out.RetentionChanged = true // retention did not apply during the import
 	}
 	out.Result.Conversation = c.Conversation
 }
@@ -73,7 +74,7 @@ func (s *State) finishRoom(at Stamp, r *room, c FinishImport, out *Outcome) Resu
 		c.Members = append(slices.Clip(c.Members), old.members[i].account.uid)
 	}
 	members := s.living(c.Members)
-	c.Archived = c.Archived || (r.private && len(members) == 0) // nobody could get in
+	c.Archived = c.Archived || (r.private && len(members) == 0) // nobody could join it
 	if old != nil && !c.Archived && !replaces {
 		return Result{Code: NameTaken}
 	}
@@ -120,7 +121,7 @@ func (s *State) finishGroup(r *room, c FinishImport, out *Outcome) Result {
 	return refusal
 }
 
-// living gives those of some accounts that live, each once.
+// living returns the live accounts among uids, without duplicates.
 func (s *State) living(uids []UID) (list []*account) {
 	for _, uid := range slices.Compact(slices.Sorted(slices.Values(uids))) {
 		if a := s.byUID(uid); a.ended == 0 {
@@ -130,7 +131,7 @@ func (s *State) living(uids []UID) (list []*account) {
 	return list
 }
 
-// limitImported checks the cluster's limits for a room with these members. It counts against no account.
+// limitImported checks the cluster-wide limits for a room with these members. Per-account limits do not apply.
 func (s *State) limitImported(members []*account) Result {
 	switch {
 	case s.reached(limitMembers, len(members)-1):
@@ -155,7 +156,7 @@ func (s *State) showRoom(r *room, name string, archived bool, members []*account
 	if r.shared {
 		s.touchRow(sharedHistoryTable, rowKey{uint64(r.thread.id)})
 	}
-	if r.hasCreatorRow = r.thread.last == 0; r.hasCreatorRow { // or its first member would count as its creator
+	if r.hasCreatorRow = r.thread.last == 0; r.hasCreatorRow { // otherwise its first member would count as its creator
 		s.touchRow(roomCreatorTable, rowKey{uint64(r.thread.id)})
 	}
 	for _, a := range members {
@@ -164,8 +165,8 @@ func (s *State) showRoom(r *room, name string, archived bool, members []*account
 	}
 }
 
-// finishDirect moves the messages out of their room. Rows of messages name only their conversation, so
-// they stay as they are.
+// finishDirect converts the hidden room to a direct conversation. Message rows refer only to the conversation ID, so
+// they need no change.
 func (s *State) finishDirect(r *room, pair [2]UID, out *Outcome) Code {
 	if s.pairs[pair] != nil {
 		return NameTaken

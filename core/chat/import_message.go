@@ -9,23 +9,25 @@ import (
 	"parley/core/row"
 )
 
-// ImportMessage is the leader's, for an operator: it adds message Seq to a conversation that is being imported. If that
-// one is there already, nothing happens. If it is not the next, the answer is E_RETRY. It makes no event and mentions
-// nobody.
+// ImportMessage is the leader command, submitted for an operator, that adds message Seq to a conversation that is being
+// imported. It does nothing if the message already exists, and returns E_RETRY if Seq is not the next number. It
+// produces no feed events or mentions.
 type ImportMessage struct {
 	Conversation ConversationID
 	Seq          uint64
-	// its id in the export. That of the last message is kept, so an importer can tell whether it has the same export
+	// Mark is the message's ID in the export. The last Mark is stored, so an importer can verify that it has the same
+	// export.
 	Mark string
 
 	Author UID // 0: the system
 	Date   int64
-	Body   string // empty: it was deleted
+	Body   string // empty for a deleted message
 	Notice bool
 	Edited bool
-	Quote  uint64 // the message that it quotes
+	Quote  uint64 // sequence number of the quoted message
 
-	// of the thread that it is a reply in. That message came with OpensThread, and no reply since with EndsThread
+	// Root is the first message of the thread that this message replies in. The root must have had OpensThread set, and
+	// no reply since may have had EndsThread set.
 	Root        uint64
 	Placement   Placement
 	OpensThread bool
@@ -33,11 +35,12 @@ type ImportMessage struct {
 
 	Reactions []ImportedReaction
 	PinnedBy  UID
-	Files     FileIDs // stored ones that an operator has uploaded. Body must name them: see WithFiles
+	Files     FileIDs // stored files that an operator uploaded. Body must name them; see WithFiles
 
 	// These need level Upkeep.
-	Note string // the importer's own: see import_note.go
-	// of a message from a backup: the cluster time from which its age counts. It must not fall within a conversation
+	Note string // opaque importer data; see import_note.go
+	// Time is set for a message from a backup. It is the cluster time from which the message's age is measured, and
+	// must not decrease within a conversation.
 	Time int64
 	Late LateImport
 }
@@ -46,10 +49,10 @@ func (c *ImportMessage) hasLaterFields() bool {
 	return c.Note != "" || c.Time != 0 || c.Late.Update != 0
 }
 
-// timeAt is Message.Time if the entry has the cluster time now.
+// timeAt returns the Message.Time for an entry at cluster time now.
 func (c *ImportMessage) timeAt(now int64) int64 { return min(cmp.Or(c.Time, now), now) }
 
-// ImportedReaction is an emoji, and who gave it in which order.
+// ImportedReaction is an emoji and the users who reacted with it, in order.
 type ImportedReaction struct {
 	Emoji string // see ValidImportedEmoji
 	By    []UID
@@ -60,11 +63,11 @@ const (
 	MaxImportedEmoji     = 200
 	MaxImportedReactions = mostReactions
 
-	maxOpenThreads = 100_000 // of one conversation
+	maxOpenThreads = 100_000 // per conversation
 )
 
-// ValidImportedEmoji says whether a text is one emoji, or the name of a custom one between colons. That
-// need not exist here.
+// ValidImportedEmoji reports whether a string is a single emoji or a custom emoji's :name:. The custom emoji need not
+// exist.
 func ValidImportedEmoji(emoji string) bool {
 	name := strings.TrimSuffix(strings.TrimPrefix(emoji, ":"), ":")
 	betweenColons := name != "" && len(name) == len(emoji)-2
@@ -73,7 +76,7 @@ func ValidImportedEmoji(emoji string) bool {
 	return custom || validEmoji(emoji)
 }
 
-// Size is an upper bound of how many bytes the command has.
+// Size returns an upper bound on the command's encoded size.
 func (c *ImportMessage) Size() int {
 	n := 100 + len(c.Mark) + len(c.Body) + len(c.Files)
 	if c.hasLaterFields() {
@@ -139,18 +142,18 @@ func importedReactions(reactions []reaction) (list []ImportedReaction) {
 	return list
 }
 
-// HasImported says whether message seq of a conversation is imported.
+// HasImported reports whether message seq of a conversation is imported.
 func (s *State) HasImported(id ConversationID, seq uint64) bool {
 	c := s.imported(id)
 	return c != nil && 1 <= seq && seq <= c.messages
 }
 
-// ImportWaits says that messages cannot be imported now. A walk carries activities as the leader has read them, and
-// would undo a reply that came in between.
+// ImportWaits reports whether imports must wait for a blanking walk. A walk writes back activities as the leader read
+// them, and would undo a reply imported in between.
 func (s *State) ImportWaits() bool { return s.erasure.walk.began != 0 }
 
-// WithoutErased gives a message without what must not be stored: an erased account may have more in an export. A server
-// asks this before the message enters the log.
+// WithoutErased returns c without content that must not be stored, because an export may contain more messages by an
+// erased account. Servers call it before the message enters the log.
 func (s *State) WithoutErased(c ImportMessage) ImportMessage {
 	if c.Late.Update != 0 {
 		return s.stepWithoutErased(c)
@@ -182,7 +185,7 @@ func (c ImportMessage) apply(s *State, x execution) {
 	default:
 		code := s.importMessage(x, to, s.WithoutErased(c))
 		x.out.Result = Result{Code: code}
-		// Nobody is to hear of it.
+		// Imported messages notify nobody.
 		x.out.Message = nil
 		x.out.Activity = nil
 	}
@@ -219,13 +222,13 @@ func (s *State) importMessage(x execution, to *imported, c ImportMessage) Code {
 	return OK
 }
 
-// completeImported gives the message that was just written its other rows.
+// completeImported writes the remaining rows of the message that was just imported.
 func (s *State) completeImported(x execution, v view, c *ImportMessage, files []*file, attached activity) {
 	msg := x.out.Message
 	if c.Note != "" {
 		keepMessageNote(msg, msg.Index, c.Note, x.out)
 	}
-	// the message's row has the same text, so the search index needs no log of it
+	// The message's row has the same text, so the search index needs no edit log row.
 	if c.Edited || (c.Body == "" && !s.IsErased(c.Author)) {
 		x.out.Effects = appendEdit(x.out.Effects, x.at, msg)
 		v.thread.edited = true
@@ -258,7 +261,7 @@ func (s *State) refuseImported(to *imported, c *ImportMessage, hasRoot bool) Cod
 	return s.refuseBody(c.Body)
 }
 
-// importedActivity has the reactions and the pin of a message. What it is given twice counts once.
+// importedActivity builds the reactions and pin of an imported message. Duplicate reactions count once.
 func (s *State) importedActivity(c *ImportMessage) (a activity, code Code) {
 	total := 0
 	for _, r := range c.Reactions {
@@ -281,8 +284,8 @@ func (s *State) importedActivity(c *ImportMessage) (a activity, code Code) {
 	return s.pruned(a, c.Author), OK
 }
 
-// importReply counts the message that was just imported for its thread. With the last one, those who wrote there follow
-// it, and have read it.
+// importReply adds the message that was just imported to its thread. After the last reply, the root's author and the
+// recent repliers follow the thread, which is marked as read for them.
 func (s *State) importReply(x execution, v view, t *openThread, last bool) {
 	msg := x.out.Message
 	root := s.subjectIn(v, Evidence{Message: &t.root, Activity: t.activity})
@@ -300,7 +303,7 @@ func (s *State) importReply(x execution, v view, t *openThread, last bool) {
 	s.touchOpenThread(t)
 }
 
-// bytesOf gives the bytes of an activity that may be nil.
+// bytesOf returns the encoding of an activity, or "" for nil.
 func bytesOf(a *StoredActivity) string {
 	if a == nil {
 		return ""
@@ -308,16 +311,16 @@ func bytesOf(a *StoredActivity) string {
 	return a.Bytes
 }
 
-// openThread is one whose replies are not all imported yet. It has what a reply would get as evidence, so that no reply
-// waits for a read. An update keeps other activities in the same way: see holdActivity.
+// openThread is a thread whose replies are not all imported yet. It caches the evidence that a reply needs, so that
+// replies do not wait for store reads. An update caches other activities in the same way (see holdActivity).
 type openThread struct {
-	root     Message // its position, conversation, number and author
+	root     Message // only Index, Conversation, Seq and Author are set
 	activity string  // as in the root's row
 }
 
 func compareOpenThread(t *openThread, seq uint64) int { return cmp.Compare(t.root.Seq, seq) }
 
-// pruneOpenThreads does to them what the walk for an erased account will do to the rows of their activities.
+// pruneOpenThreads removes erased accounts from the cached activities, as the blanking walk will do for their rows.
 func (s *State) pruneOpenThreads() {
 	for _, c := range s.imports.conversations {
 		for _, t := range c.threads {
@@ -336,8 +339,8 @@ var openThreadTable = &row.Table{
 }
 
 var openThreadState = &table{
-	Table: openThreadTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
-	loadRow: (*State).loadOpenThread, salvage: salvagedElsewhere, // their imports are given up
+	Table: openThreadTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
+	loadRow: (*State).loadOpenThread, salvage: salvagedElsewhere, // salvage abandons unfinished imports
 	rows: func(s *State, each func(row.Row)) {
 		for _, c := range s.imports.conversations {
 			for _, t := range c.threads {

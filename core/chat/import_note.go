@@ -8,16 +8,16 @@ import (
 	"parley/core/row"
 )
 
-// An importer has no memory of its own. It leaves notes of what an export has said, so that it can tell later what has
-// changed in the other chat, and what here. Apply does not read them. They outlive erasure, so they must hold no text
-// of a message.
+// The importer keeps no state of its own. It stores notes about what an export contained, so that it can later tell
+// changes in the other system from changes made in Parley. Apply does not interpret notes. They survive erasure, so
+// they must not contain message text.
 
 const (
 	maxMessageNote = 32 << 10
 	maxImportNote  = 512 << 10
 
-	// deletedRoomNote begins the key under which the state itself notes that an imported room was
-	// deleted. Its source follows.
+	// deletedRoomNote is the key prefix of the note that Apply writes when an imported room is deleted. The room's
+	// source follows it.
 	deletedRoomNote = "deleted "
 )
 
@@ -25,11 +25,11 @@ const (
 // UserGroupID in decimal digits, and ImportedNumbers finds the group by it.
 const UserGroupNote = "usergroup "
 
-// NoteImport keeps a note under a key, in place of the one before.
+// NoteImport stores a note under a key, replacing any previous note.
 type NoteImport struct{ Key, Note string }
 
 type importNote struct {
-	entry uint64 // that first used its key
+	entry uint64 // log index of the entry that first used the key
 	NoteImport
 }
 
@@ -66,7 +66,8 @@ func (s *State) putImportNote(entry uint64, c NoteImport) *importNote {
 	return n
 }
 
-// rememberDeleted lets importers know that people have deleted a room. An unfinished one is only given up.
+// rememberDeleted stores a note that tells importers that a room was deleted. Deleting an unfinished import only
+// abandons it, and leaves no note.
 func (s *State) rememberDeleted(at Stamp, r *room) {
 	if c := s.imported(r.thread.id); c != nil && c.done && at.Level >= Upkeep {
 		s.touchRow(importNoteTable,
@@ -81,7 +82,7 @@ var importNoteTable = &row.Table{
 }
 
 var importNoteState = &table{
-	Table: importNoteTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
+	Table: importNoteTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
 	loadRow: (*State).loadImportNote, salvage: salvagedAt(Upkeep, (*State).loadImportNote),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return lookup(s.imports.notes, key[0], func(n *importNote, entry uint64) int {

@@ -8,8 +8,8 @@ import (
 	"parley/core/row"
 )
 
-// An importer reads back what imports have brought, from a server that goes on applying entries. It gets nothing that
-// people have written here.
+// This file lets an importer read back imported messages from a server that keeps applying entries. It returns no text
+// that users have written in Parley.
 
 // ImportedMessage is an imported message as it is now.
 type ImportedMessage struct {
@@ -22,12 +22,12 @@ type ImportedMessage struct {
 	Files     []File
 	Reactions []ImportedReaction
 	PinnedBy  UID
-	Touched   bool // its activity has changed since the first import
+	Touched   bool // the activity has changed since the first import
 }
 
-// ReadImported gives the messages with some rising ordinals, without those that retention has erased. look calls its
-// argument with the state, and fetch reads the store. It fails if the store lacks rows that the state knows of: try
-// again when it has caught up.
+// ReadImported returns the messages with the given ascending ordinals, except those that retention has erased. look
+// calls its argument with the state, and fetch reads the store. If the store is missing rows that the state knows
+// about, ReadImported fails, and the caller should retry after the store has caught up.
 func ReadImported(
 	id ConversationID, ordinals []uint64, look func(func(*State)) error, fetch func([]row.Range) ([][]row.Row, error),
 ) ([]ImportedMessage, error) {
@@ -43,11 +43,11 @@ func ReadImported(
 
 type importReader struct {
 	id     ConversationID
-	first  uint64 // so many came with the first import
+	first  uint64 // number of messages from the first import
 	list   []ImportedMessage
-	spans  []run    // their numbers
-	places []uint64 // of the conversation's last messages …
-	stored uint64   // … which follow this one
+	spans  []run    // sequence numbers of the messages in list
+	places []uint64 // log indexes of the messages after stored
+	stored uint64   // the last message whose log index must be read from the store
 }
 
 func (r *importReader) plan(s *State, ordinals []uint64) {
@@ -73,7 +73,7 @@ func (r *importReader) plan(s *State, ordinals []uint64) {
 	}
 }
 
-// ranges asks for each message, and then for all else about them.
+// ranges returns one range per message, followed by the ranges of their revisions, notes and activities.
 func (r *importReader) ranges(fetch func([]row.Range) ([][]row.Row, error)) (messages []row.Range, _ error) {
 	var blocks, others []row.Range
 	for _, span := range r.spans {
@@ -161,7 +161,7 @@ func (r *importReader) takeChanges(bySeq map[uint64]*ImportedMessage, rows []row
 	return err
 }
 
-// present adds the files, and takes out what is erased but not swept yet.
+// present adds the attachments, and removes content that is erased but not yet swept.
 func (r *importReader) present(s *State) {
 	for i := range r.list {
 		m := &r.list[i]
@@ -183,15 +183,15 @@ func (r *importReader) present(s *State) {
 	}
 }
 
-// OutOfOrder returns the first and last numbers of those runs of a conversation's messages whose dates may be in any
-// order, and a date that none of them exceeds. Later exports bring such runs, and a room from a backup may be one.
+// OutOfOrder returns the first and last sequence numbers of the runs of messages whose dates may be out of order, and
+// an upper bound on those dates. Later exports add such runs, and a room restored from a backup may be one.
 func (s *State) OutOfOrder(id ConversationID) (runs [][2]uint64, newest int64) {
 	c := s.imported(id)
 	if c == nil {
 		return nil, 0
 	}
 	newest = c.newest
-	if strings.HasPrefix(c.source, "backup ") { // the source that parleyd room restore gives
+	if strings.HasPrefix(c.source, "backup ") { // the source that parleyd room restore uses
 		runs = append(runs, [2]uint64{1, c.messages})
 		newest = maxKey
 	}

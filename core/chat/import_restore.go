@@ -9,8 +9,8 @@ import (
 	"parley/core/row"
 )
 
-// A deleted room comes back as an import: its messages are copied from a backup into a hidden room. That room has a
-// new id. FinishRestore makes it stand for the old one: for its members, for bots, and for later exports.
+// A deleted room is restored as an import: its messages are copied from a backup into a hidden room with a new ID.
+// FinishRestore then makes the copy replace the old room for members, bots and later exports.
 
 // FinishRestore is FinishImport for the copy of a deleted room. A private room cannot return as a public one, and no
 // member may be suspended.
@@ -19,22 +19,22 @@ type FinishRestore struct {
 	Former ConversationID // the deleted room
 	Backup uint64         // the backup's position
 
-	// First has the first number that each of Finish.Members may read. If it is empty, a private room
-	// shares its history.
+	// First contains the first sequence number that each of Finish.Members may read. If it is empty, a private room
+	// shares its history with all members.
 	First []uint64
-	// Origin, if it has a Source, lets later exports continue the room, unless another has that source by now.
+	// If Origin has a Source, later exports can update the room, unless another room now has that source.
 	Origin ImportOrigin
 }
 
-// ImportOrigin says which messages of a room are from an export. People have written the others here.
+// ImportOrigin identifies the messages of a room that came from an export, as opposed to being written in Parley.
 type ImportOrigin struct {
 	Source, Mark string   // as in ImportedConversation
-	Messages     uint64   // so many at its beginning …
-	Late         []uint64 // … and the first and the last number of each further run
+	Messages     uint64   // number of imported messages at the start of the room
+	Late         []uint64 // first and last sequence number of each later imported run
 	Newest       int64    // as in ImportedState
 }
 
-// RestoredRoom ties a room to the deleted one that it is a copy of. It outlasts the deletion of the copy.
+// RestoredRoom links a restored room to the deleted room that it is a copy of. It remains after the copy is deleted.
 type RestoredRoom struct {
 	ID, Former ConversationID // invariant: Former < ID
 	Backup     uint64
@@ -68,7 +68,7 @@ func (FinishRestore) decode(r *reader) Command {
 func (c FinishRestore) apply(s *State, x execution) {
 	id := c.Finish.Conversation
 	r := s.roomByID(id)
-	if r == nil || !r.importing { // it is unknown, or finished already
+	if r == nil || !r.importing { // the room is unknown or already finished
 		c.Finish.apply(s, x)
 		return
 	}
@@ -150,7 +150,8 @@ func (s *State) takeOrigin(c *imported, o ImportOrigin) {
 	s.touchRow(continuedTable, rowKey{uint64(c.id)})
 }
 
-// ImportOrigin describes a room for a copy that lacks its first messages. It is zero if the room was not imported.
+// ImportOrigin returns the origin for a copy of a room that omits the first skipped messages. It is zero if the room
+// was not imported.
 func (s *State) ImportOrigin(id ConversationID, skipped uint64) ImportOrigin {
 	c := s.imported(id)
 	if c == nil {
@@ -170,13 +171,14 @@ func (s *State) ImportedThrough(id ConversationID, seq uint64) uint64 {
 	return cmp.Or(s.imported(id), &imported{}).countThrough(seq)
 }
 
-// RoomAccess says who may read a room. A deleted one keeps Private and Shared.
+// RoomAccess describes who may read a room. A deleted room keeps Private and Shared.
 type RoomAccess struct {
 	Private, Shared bool
-	First           map[UID]uint64 // what each member reads while the history is not shared; looked up only
+	// First message that each member may read unless the history is shared; never iterated.
+	First map[UID]uint64
 }
 
-// RoomAccess is zero if there never was such a room.
+// RoomAccess returns the access rules of a room, or the zero value if it never existed.
 func (s *State) RoomAccess(id ConversationID) RoomAccess {
 	r := s.roomByID(id)
 	if r == nil {
@@ -191,8 +193,8 @@ func (s *State) RoomAccess(id ConversationID) RoomAccess {
 
 func compareRestored(r *RestoredRoom, id ConversationID) int { return cmp.Compare(r.ID, id) }
 
-// RestoredAs lists the rooms that stand for a deleted one, the oldest first. They are copies of it, of its copies, or
-// of the room that it was a copy of. It checks no rights.
+// RestoredAs lists the rooms that replace a deleted room, oldest first. They are copies of it, of its copies, or of its
+// own original. It does not check permissions.
 func (s *State) RestoredAs(id ConversationID) (list []RestoredRoom) {
 	if r := s.roomByID(id); r == nil || !r.isDeleted() {
 		return nil
@@ -221,7 +223,7 @@ var restoredRoomTable = &row.Table{
 }
 
 var restoredRoomState = &table{
-	Table: restoredRoomTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
+	Table: restoredRoomTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
 	loadRow: (*State).loadRestoredRoom, salvage: salvagedAt(Continuity, (*State).loadRestoredRoom),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return lookup(s.imports.restored, ConversationID(key[0]), compareRestored).row(), true
@@ -246,16 +248,16 @@ func (s *State) loadRestoredRoom(v []row.Value) error {
 	return nil
 }
 
-// restoredMemberTable has membership.earlier. It repeats joined, so that a salvage cannot give it to a
-// later membership.
+// restoredMemberTable stores membership.earlier. It duplicates membership.joined, so that salvage cannot apply a row to
+// a later membership.
 var restoredMemberTable = &row.Table{
 	Name: "restored_member", Key: 2, Hot: true, Later: true,
 	Columns: numberColumns("room", "account", "joined", "earlier"),
 }
 
 var restoredMemberState = &table{
-	Table: restoredMemberTable, check: checkedElsewhere, // when they are loaded
-	forget:  outlivesAccounts, // they go with their memberships
+	Table: restoredMemberTable, check: checkedElsewhere, // validated on load
+	forget:  outlivesAccounts, // the rows are deleted with their memberships
 	loadRow: (*State).loadRestoredMember, salvage: salvagedAt(Continuity, (*State).loadRestoredMember),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.membership(key).restoredRow() },
 	rows: func(s *State, each func(row.Row)) {

@@ -6,66 +6,66 @@ import (
 	"strings"
 )
 
-// ImportSite is what an importer must know of a cluster to make its plan.
+// ImportSite describes a cluster to an importer, which uses it to plan an import.
 type ImportSite struct {
-	// What earlier imports have brought, or begun.
+	// The results of earlier imports, including unfinished ones.
 	Accounts      []ImportedAccount
 	Conversations []ImportedConversation
 
-	// What is taken.
+	// The names and conversations that already exist.
 	Living       []Account
-	RoomNames    []string // of the rooms that are not archived, with the old ones that lead there
-	Pairs        [][2]UID // that have a direct conversation; each is sorted
-	Groups       [][]UID  // that are not archived; each is sorted
+	RoomNames    []string // current and former names of the rooms that are not archived
+	Pairs        [][2]UID // sorted members of each direct conversation
+	Groups       [][]UID  // sorted members of each group DM that is not archived
 	EmptyGeneral bool     // #general has no message, so an imported one can take its place
 
-	Level      uint8 // the feature level in force
+	Level      uint8 // the feature level in effect
 	OpenAuth   bool
 	MaxBody    int
 	MaxFile    int64
 	MaxMembers int64
 
-	// What an importer needs to continue conversations. A server of 0.3 tells none of it.
+	// The fields needed to update conversations. Servers of release 0.3 leave them empty.
 	States  []ImportedState // one for each of Conversations
 	Notes   []NoteImport
 	Deleted []string // the sources of imported rooms that were deleted at level Upkeep
 
-	UserGroups []UserGroup // only their ids, and their names, which are taken too
-	Emoji      []string    // the names of the custom ones, in order
+	UserGroups []UserGroup // only IDs and names; accounts cannot use these names
+	Emoji      []string    // sorted names of the custom emoji
 }
 
-// ImportedAccount is the account that a source stands for, as it is now.
+// ImportedAccount is the current state of the account that a source maps to.
 type ImportedAccount struct {
 	Source    string
 	UID       UID
 	Name      string
 	Role      ImportRole
-	Existing  bool // the import has not made it
+	Existing  bool // the import did not create the account
 	Unclaimed bool // as in Account
 
 	Erased     bool
 	MayRematch bool   // see RematchImport
-	Former     UID    // the account that an import had made before a RematchImport …
-	FormerName string // … and its name
+	Former     UID    // the account that the import created, before a RematchImport
+	FormerName string // name of Former
 }
 
-// ImportedConversation says how far the import of a conversation is.
+// ImportedConversation is the progress of a conversation's import.
 type ImportedConversation struct {
 	Source   string
 	ID       ConversationID
-	Name     string // of the room or group, as it is now; empty: it is a direct conversation
+	Name     string // current name of the room or group DM; empty for a direct conversation
 	Done     bool
-	Messages uint64 // that were imported
-	Mark     string // of the last of them
-	Public   bool   // it is a public room, or was begun as one
+	Messages uint64 // number of imported messages
+	Mark     string // Mark of the last imported message
+	Public   bool   // the room is public, or is being imported as public
 }
 
 // ImportedState is an imported conversation as it is now.
 type ImportedState struct {
-	Total    uint64 // imported messages, with the late ones …
-	Expired  uint64 // … and how many of them retention has erased
-	Newest   int64  // the latest date among the messages that updates have brought
-	Used     bool   // it has messages or notices that are not imported
+	Total    uint64 // number of imported messages, including those from updates
+	Expired  uint64 // how many of Total retention has erased
+	Newest   int64  // latest date of the messages added by updates
+	Used     bool   // the conversation has messages or notices that were not imported
 	Pair     [2]UID // as in BeginImport
 	Topic    string
 	Archived bool
@@ -76,7 +76,7 @@ type ImportedState struct {
 type ImportedMember struct {
 	UID   UID
 	Owner bool
-	Added bool // it has joined here, or was invited here
+	Added bool // the member joined or was invited in Parley
 }
 
 // ImportSite describes the cluster.
@@ -143,7 +143,7 @@ func (s *State) importedState(c *imported) ImportedState {
 	return state
 }
 
-// ImportedNames gives the names of the living accounts and the public rooms that were imported under some ids.
+// ImportedNames maps export IDs to the names of the live accounts and public rooms that were imported under them.
 func (s *State) ImportedNames(ids map[string]bool) map[string]string {
 	names := map[string]string{}
 	for _, known := range s.imports.accounts {
@@ -159,8 +159,8 @@ func (s *State) ImportedNames(ids map[string]bool) map[string]string {
 	return names
 }
 
-// ImportedNumbers gives the UID, ConversationID or UserGroupID under which each of these ids was
-// imported. It checks no rights.
+// ImportedNumbers maps export IDs to the UID, ConversationID or UserGroupID that each was imported as. It does not
+// check permissions.
 func (s *State) ImportedNumbers(ids map[string]bool) map[string]uint64 {
 	numbers := map[string]uint64{}
 	for _, a := range s.imports.accounts {
@@ -173,15 +173,15 @@ func (s *State) ImportedNumbers(ids map[string]bool) map[string]uint64 {
 	}
 	for _, n := range s.imports.notes {
 		if source, isGroup := strings.CutPrefix(n.Key, UserGroupNote); isGroup {
-			id, _ := strconv.ParseUint(n.Note, 10, 63) // anything else names no group
+			id, _ := strconv.ParseUint(n.Note, 10, 63) // an invalid note matches no group
 			addBySourceID(numbers, ids, source, id)
 		}
 	}
 	return numbers
 }
 
-// addBySourceID keeps v under the id in a source such as "workspace/id", if that id is wanted. The first
-// import of an id counts.
+// addBySourceID stores v under the ID in a source such as "workspace/id", if that ID is wanted. The first import of an
+// ID wins.
 func addBySourceID[T any](found map[string]T, wanted map[string]bool, source string, v T) {
 	_, id, _ := strings.Cut(source, "/")
 	id, _, _ = strings.Cut(id, "/")
@@ -211,13 +211,14 @@ func (a *account) importRole() ImportRole {
 	return AsMember
 }
 
-// ValidName says whether an account may be called so.
+// ValidName reports whether name is a valid account name.
 func ValidName(name string) bool { return validName(name) }
 
-// ValidRoomName says whether a room may be called so, with its '#'.
+// ValidRoomName reports whether name, including its '#', is a valid room name.
 func ValidRoomName(name string) bool { return validRoomName(name, NewestLevel) }
 
-// CleanLine makes a text fit for a profile: one line of at most so many characters, which hides nothing.
+// CleanLine sanitises text for a profile. The result is one line of no more than most characters, without hidden
+// characters.
 func CleanLine(text string, most int) string {
 	runes := []rune(strings.Join(strings.Fields(strings.ToValidUTF8(text, "?")), " "))
 	runes = slices.DeleteFunc(runes, hidden.has)

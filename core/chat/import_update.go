@@ -24,13 +24,14 @@ import (
 //     to activities in that conversation (core/replica/evidence.go). Those commands therefore cannot overwrite a step
 //     either.
 
-// update says which update is open, and how far it has come.
+// update is the progress of the open import update.
 type update struct {
-	since uint64 // the position that has opened it; 0: none is open
-	steps uint64 // that are applied
+	since uint64 // log index at which the update was opened; 0 if none is open
+	steps uint64 // number of applied steps
 }
 
-// UpdateImport opens an update, and ends the one before. Result.Seq names it. With End it only ends that update.
+// UpdateImport opens an update, closing any previous one. Result.Seq identifies the update. If End is set, the command
+// only closes that update.
 type UpdateImport struct{ End uint64 }
 
 func (UpdateImport) info() Info {
@@ -65,7 +66,7 @@ func (s *State) endUpdate() {
 	s.putUpdate(update{})
 }
 
-// updated gives a conversation that the open update may change, or nil.
+// updated returns a conversation that the open update may change, or nil.
 func (s *State) updated(id ConversationID) *imported {
 	if uint64(id) >= s.imports.update.since {
 		return nil
@@ -73,15 +74,15 @@ func (s *State) updated(id ConversationID) *imported {
 	return s.imported(id)
 }
 
-// outdateUpdate ends the open update if message seq is an imported one, so that the importer reads it again. With seq
-// 0, the whole conversation has changed.
+// outdateUpdate closes the open update if message seq was imported, so that the importer reads it again. A seq of 0
+// means that the whole conversation has changed.
 func (s *State) outdateUpdate(id ConversationID, seq uint64) {
 	if c := s.updated(id); c != nil && (seq == 0 || c.has(seq)) {
 		s.endUpdate()
 	}
 }
 
-// holdActivity keeps the present activity of a message for the steps that follow.
+// holdActivity caches the current activity of an imported message for the later steps of the open update.
 func (s *State) holdActivity(msg *Message, activity string) {
 	c := s.updated(msg.Conversation)
 	if c == nil || !c.has(msg.Seq) {
@@ -106,21 +107,21 @@ func (s *State) releaseActivity(c *imported, seq uint64) {
 	}
 }
 
-// LateImport makes an ImportMessage a step of an update. Its Seq, Root and Quote are then ordinals: they count only the
-// imported messages of the conversation, so the importer knows them in advance. OpensThread says that later steps may
-// name the message, and EndsThread that none will name its root.
+// LateImport turns an ImportMessage into a step of an update. Seq, Root and Quote are then ordinals, which count only
+// the conversation's imported messages, so the importer knows them in advance. OpensThread means that later steps may
+// refer to the message, and EndsThread that no later step refers to its root.
 type LateImport struct {
-	Update uint64 // from UpdateImport. If that has ended, the answer is E_RETRY
-	Step   uint64 // 1, 2, 3, … One that is applied already does nothing
+	Update uint64 // from UpdateImport. If that update is closed, the result is E_RETRY
+	Step   uint64 // starts at 1. A step that was already applied is ignored
 
-	// Amends says that message Seq is there. It gets the Note, the Reactions, and the Body and the pin unless they are
-	// empty. Files, unless empty, lists the files that it has together with new ones.
+	// Amends means that message Seq already exists. The step sets its Note, adds the Reactions, and sets the Body and
+	// pin unless they are empty. Files, unless empty, must list both its existing and its new files.
 	Amends    bool
 	Withdrawn []ImportedReaction
 	Unpins    bool
 
-	Basis ImportBasis // the amended message, or the root of a reply unless this update has brought that
-	Shows bool        // the members get the conversation's new summary, so open pages load it again
+	Basis ImportBasis // the amended message, or a reply's root unless this update imported it
+	Shows bool        // push the new summary to the members, so that open browser tabs reload it
 }
 
 func (l *LateImport) isZero() bool {
@@ -128,13 +129,14 @@ func (l *LateImport) isZero() bool {
 	return l.Update == 0 && l.Step == 0 && changesNothing && l.Basis == ImportBasis{}
 }
 
-// ImportBasis is what a step needs of a stored message. It must have been read after the update was opened.
+// ImportBasis is the stored state of a message that a step depends on. It must have been read after the update was
+// opened.
 type ImportBasis struct {
 	Message  Message // as in Evidence
-	Activity string  // the same
-	Written  uint64  // the position at which an import has last set its text
-	Revised  bool    // it has got another text since, or lost its text
-	Unsent   bool    // it has no text
+	Activity string  // as in Evidence
+	Written  uint64  // log index at which an import last set the text
+	Revised  bool    // the text was edited or deleted since Written
+	Unsent   bool    // the message has no text
 }
 
 func (l *LateImport) appendTo(b []byte) []byte {
@@ -161,7 +163,7 @@ func (r *reader) lateImport() (l LateImport) {
 	return l
 }
 
-// HasApplied says whether an imported message, or a step of the open update, has had its effect.
+// HasApplied reports whether an imported message, or a step of the open update, has already been applied.
 func (s *State) HasApplied(c *ImportMessage) bool {
 	if c.Late.Update == 0 {
 		return s.HasImported(c.Conversation, c.Seq)
@@ -169,8 +171,8 @@ func (s *State) HasApplied(c *ImportMessage) bool {
 	return c.Late.Update == s.imports.update.since && c.Late.Step <= s.imports.update.steps
 }
 
-// stepWithoutErased is WithoutErased for a step. One that is outdated may have a text that somebody has
-// just taken back.
+// stepWithoutErased is WithoutErased for a step. An outdated step loses its content, because a user may just have
+// deleted that text.
 func (s *State) stepWithoutErased(c ImportMessage) ImportMessage {
 	basis := &c.Late.Basis
 	outdated := c.Late.Update != s.imports.update.since
@@ -221,7 +223,8 @@ func (s *State) takeStep(x execution, to *imported, c ImportMessage) (code Code)
 	return code
 }
 
-// lateSubject finds an imported message that retention has not erased, with its present activity. nil: there is none.
+// lateSubject returns an imported message with its current activity, or nil if it does not exist or retention has
+// erased it.
 func (s *State) lateSubject(to *imported, seq uint64, basis *ImportBasis) *subject {
 	v := view{viewer: &account{}, thread: s.threadOf(to.id)}
 	ev := Evidence{Message: &basis.Message, Activity: basis.Activity}
@@ -237,7 +240,7 @@ func (s *State) lateSubject(to *imported, seq uint64, basis *ImportBasis) *subje
 	return s.subjectIn(v, ev)
 }
 
-// addLate gives a message the conversation's next number.
+// addLate appends a message from an update to the end of the conversation.
 func (s *State) addLate(x execution, to *imported, c ImportMessage) Code {
 	t := s.threadOf(to.id)
 	root := s.lateSubject(to, to.numberOf(c.Root), &c.Late.Basis)
@@ -255,7 +258,7 @@ func (s *State) addLate(x execution, to *imported, c ImportMessage) Code {
 		Placement: c.Placement})
 	msg := x.out.Message
 	s.countLate(to, msg)
-	s.dropReadAlerts(c.Author, to.id) // writing much moves the mark
+	s.dropReadAlerts(c.Author, to.id) // sending many messages can advance the author's read mark
 	s.completeImported(x, v, &c, files, attached)
 	s.releaseActivity(to, msg.Seq)
 	if c.OpensThread {
@@ -272,7 +275,7 @@ func (s *State) addLate(x execution, to *imported, c ImportMessage) Code {
 	return OK
 }
 
-// writeQuietly makes the next message without an event. Whoever has read all before it has read it too.
+// writeQuietly appends a message without feed events. It counts as read for members who had read all earlier messages.
 func (s *State) writeQuietly(x execution, v view, msg Message) {
 	t := v.thread
 	note := func(a *account, m *readMark) {
@@ -307,9 +310,9 @@ func (s *State) writeQuietly(x execution, v view, msg Message) {
 	}
 }
 
-// followLate lets the author of a late reply follow its thread. The root's author follows from the first reply on, and
-// in a hidden room all repliers do. Nobody is made to follow again. Followers who have read all other replies have read
-// this one.
+// followLate makes the author of a reply from an update follow the thread. The root's author follows from the first
+// reply on, and in a hidden room so do all recent repliers. Users who have unfollowed stay unfollowed. The reply counts
+// as read for followers who had read all other replies.
 func (s *State) followLate(root *subject, msg *Message, hidden bool) {
 	authors := []reply{{author: msg.Author}}
 	if hidden || root.replies == 0 {
@@ -327,7 +330,7 @@ func (s *State) followLate(root *subject, msg *Message, hidden bool) {
 	}
 }
 
-// amend changes a message that is there.
+// amend applies a step that changes an existing message.
 func (s *State) amend(x execution, to *imported, c ImportMessage) Code {
 	basis := &c.Late.Basis
 	sub := s.lateSubject(to, to.numberOf(c.Seq), basis)
@@ -349,7 +352,7 @@ func (s *State) amend(x execution, to *imported, c ImportMessage) Code {
 		basis.Written = x.at.Index
 	}
 	for _, f := range files {
-		f.place += MaxFiles // so that no two have one place while they are put in order
+		f.place += MaxFiles // keeps places unique while the files are reordered
 	}
 	s.attachFiles(files, &msg, x.out)
 	sub.amend(&added, &c.Late)
@@ -384,7 +387,8 @@ func (a *activity) amend(added *activity, step *LateImport) {
 	}
 }
 
-// amendedFiles checks that a list has all files of a message, and else only an operator's uploads.
+// amendedFiles checks that a non-empty list contains all of a message's files, and otherwise only an operator's
+// uploads.
 func (s *State) amendedFiles(msg *Message, ids FileIDs) (list []*file, code Code) {
 	has := s.files.byMessage[msg.Index]
 	for _, id := range ids.List() {
@@ -416,11 +420,11 @@ func (s *State) rewriteQuietly(x execution, t *conversation, msg *Message) {
 	}
 }
 
-// continued is what updates have done to an imported conversation.
+// continued records the changes that updates have made to an imported conversation.
 type continued struct {
-	late      []run // the numbers of the messages that were imported after it had appeared
+	late      []run // sequence numbers of the messages imported after it became visible
 	newest    int64 // the latest date among the messages of all steps
-	wasPublic bool  // search indexes may still take it for public
+	wasPublic bool  // search indexes may still treat the room as public
 }
 
 func (s *State) countLate(c *imported, msg *Message) {
@@ -437,12 +441,12 @@ func (s *State) countLate(c *imported, msg *Message) {
 	s.touchRow(continuedTable, rowKey{uint64(c.id)})
 }
 
-// has says whether message seq is an imported one.
+// has reports whether message seq is an imported one.
 func (c *imported) has(seq uint64) bool {
 	return seq <= c.messages || slices.ContainsFunc(c.late, func(r run) bool { return r.first <= seq && seq <= r.last })
 }
 
-// total is how many messages are imported.
+// total returns how many messages are imported.
 func (c *imported) total() uint64 { return c.countThrough(maxKey) }
 
 // countThrough counts the imported messages up to a number.
@@ -456,7 +460,7 @@ func (c *imported) countThrough(seq uint64) uint64 {
 	return n
 }
 
-// numberOf gives the number of the imported message with an ordinal, or 0.
+// numberOf returns the sequence number of the imported message with this ordinal, or 0.
 func (c *imported) numberOf(ordinal uint64) uint64 {
 	if ordinal <= c.messages {
 		return ordinal
@@ -477,7 +481,7 @@ var continuedTable = &row.Table{
 }
 
 var continuedState = &table{
-	Table: continuedTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
+	Table: continuedTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
 	loadRow: (*State).loadContinued, salvage: salvagedAt(Upkeep, (*State).loadContinued),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.imported(ConversationID(key[0])).continuedRow() },
 	rows: func(s *State, each func(row.Row)) {
@@ -525,8 +529,8 @@ var updateTable = &row.Table{Name: "import_update", Key: 1, Hot: true, Later: tr
 	Columns: numberColumns("zero", "since", "steps")}
 
 var updateState = &table{
-	Table: updateTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is loaded
-	salvage: salvagedElsewhere, // a salvage ends the open update
+	Table: updateTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
+	salvage: salvagedElsewhere, // salvage closes the open update
 	rowAt:   (*State).updateRow, rows: singleRow((*State).updateRow),
 	loadRow: func(s *State, v []row.Value) error {
 		s.imports.update = update{uint64(v[1].Int), uint64(v[2].Int)}

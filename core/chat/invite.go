@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// InviteHash is the SHA-256 of an invite's code; the code itself never enters a machine. Zero stands for no invite.
+// InviteHash is the SHA-256 of an invite code. The code itself never enters a state machine. Zero means no invite.
 type InviteHash [32]byte
 
-// ID is how people name an invite. Nobody can sign up with it, or with the whole hash.
+// ID returns the short identifier that users see. Neither it nor the full hash can be used to sign up.
 func (h InviteHash) ID() string { return fmt.Sprintf("%x", h[:4]) }
 
-// CreateInvite lets Uses people sign up with the code that has this hash, for LifeNs of cluster time. With Admin they
-// become administrators, with Guest guests. If the caller has an invite with this hash already, that one stays as it
-// is.
+// CreateInvite lets Uses users sign up with the code that has this hash, for LifeNs of cluster time. They become
+// administrators if Admin is set, and guests if Guest is set. If the caller already has an invite with this hash, it is
+// left unchanged.
 type CreateInvite struct {
 	Hash   InviteHash
 	Uses   uint64
@@ -49,7 +49,7 @@ func (c CreateInvite) audit(*Outcome) string {
 		roleName(c.Admin, c.Guest), c.Uses, time.Duration(c.LifeNs))
 }
 
-// RevokeInvite ends an invite, whoever made it. It does nothing if there is none with this hash, so it can be repeated.
+// RevokeInvite revokes an invite, regardless of who created it. It is idempotent.
 type RevokeInvite struct{ Hash InviteHash }
 
 func (RevokeInvite) info() Info {
@@ -73,7 +73,7 @@ func (c RevokeInvite) audit(*Outcome) string { return "revoked the invite " + c.
 // Rejected: revoke an invite with `parley invite revoke ID`, or raise the limit.
 const TooManyOwnInvites Code = "E_TOO_MANY_OWN_INVITES"
 
-// The limits of invites, and the terms of the one that a cluster is founded with.
+// The limits on invites, and the terms of a cluster's founding invite.
 const (
 	MaxInvites      = 1000 // at a time, in the whole cluster
 	MaxInviteUses   = 10_000
@@ -83,21 +83,22 @@ const (
 	FirstInviteLifeNs = 7 * 24 * 3600 * second
 )
 
-// invite is one that can still be used.
+// invite is an invite that can still be used.
 type invite struct {
 	hash    InviteHash
 	by      UID   // an administrator who is not suspended; 0: an operator
 	expires int64 // cluster time
 	uses    uint64
-	admins  uint64 // so many of the next uses make an administrator, but see adminUses. Invariant: admins ≤ uses, 0 < uses.
-	guests  bool   // all uses make a guest
+	// Number of upcoming uses that create an administrator, but see adminUses. Invariant: admins ≤ uses, 0 < uses.
+	admins uint64
+	guests bool // all uses make a guest
 }
 
 func compareInvites(a, b invite) int {
 	return cmp.Or(cmp.Compare(a.expires, b.expires), bytes.Compare(a.hash[:], b.hash[:]))
 }
 
-// findInvite gives a place in s.invites, or -1.
+// findInvite returns an index into s.invites, or -1.
 func (s *State) findInvite(hash InviteHash) int {
 	return slices.IndexFunc(s.invites, func(v invite) bool { return v.hash == hash })
 }
@@ -132,8 +133,8 @@ func (s *State) createInvite(at Stamp, by UID, c CreateInvite) Code {
 	return OK
 }
 
-// hasAllInvites says whether an account has reached its own limit. Operators have none, nor has anybody where sending
-// is not limited.
+// hasAllInvites reports whether an account has reached max-invites. The limit does not apply to operators, or if the
+// send rate is unlimited.
 func (s *State) hasAllInvites(by UID) bool {
 	return by != 0 && s.reached(limitInvites, count(s.invites, func(v invite) bool { return v.by == by }))
 }
@@ -181,14 +182,14 @@ func (s *State) endInvite(i int) {
 	s.invites = slices.Delete(s.invites, i, i+1)
 }
 
-// expireInvites comes before every command, so none finds an invite whose time is over.
+// expireInvites runs before every command, so commands never see an expired invite.
 func (s *State) expireInvites(at Stamp) {
 	for len(s.invites) > 0 && s.invites[0].expires <= at.Time {
 		s.endInvite(0)
 	}
 }
 
-// endInvitesOf keeps a former administrator from coming back through an invite of their own.
+// endInvitesOf revokes an account's invites, so that a former administrator cannot use them to regain access.
 func (s *State) endInvitesOf(a *account) {
 	for i := len(s.invites) - 1; i >= 0; i-- {
 		if s.invites[i].by == a.uid {
@@ -201,8 +202,8 @@ func (s *State) endInvitesOf(a *account) {
 type OpenInvite struct {
 	Hash   InviteHash
 	By     string // the administrator who made it; empty: an operator
-	Uses   uint64 // that are left
-	Admins uint64 // so many of the next uses make an administrator
+	Uses   uint64 // remaining uses
+	Admins uint64 // number of upcoming uses that create an administrator
 	LeftNs int64  // cluster time until it expires
 	Guests bool   // all uses make a guest
 }

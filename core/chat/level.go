@@ -7,48 +7,50 @@ import (
 	"parley/core/row"
 )
 
-// A feature level is a set of rules. Every entry of the log names the level that it was written with, and is applied
-// by the rules of that level for ever: so an old log gives the same rows in every later version.
-// docs/reference/compatibility.md says what that means for whoever runs a cluster, CONTRIBUTING.md how to add a level.
+// A feature level is a version of the rules. Every log entry records the level at which it was written and is always
+// applied with that level's rules, so an old log produces the same rows in every later version.
+// docs/reference/compatibility.md explains the consequences for operators, and CONTRIBUTING.md how to add a level.
 //
-// A level is closed once a release knows it, and release 0.7 knows all up to Safeguards. A new command, field, table,
-// setting, event or rule needs a level above Safeguards: see TestReleasedLevelsAreClosed in realnet/released.
+// A level is closed once it has been released, and release 0.7 includes all levels up to Safeguards. A new command,
+// field, table, setting, event or rule needs a higher level (see TestReleasedLevelsAreClosed in realnet/released).
 const (
-	// FirstLevel is known to every program there is.
+	// FirstLevel is supported by every version.
 	FirstLevel uint8 = 1
-	// OwnIsDelivered: who writes a message has it. So nobody is told that a message which its author wrote to them was
-	// never delivered to the author.
+	// OwnIsDelivered counts a message as delivered to its own author, so it is never reported as undeliverable to that
+	// author.
 	OwnIsDelivered uint8 = 2
-	// InboxIsKept: an account may block others, the last places of its queue are for those who have little in it, and a
-	// reply names a message that is there.
+	// InboxIsKept adds blocking, reserves the last part of an account's queue for senders with few queued messages, and
+	// requires a reply to refer to an existing message.
 	InboxIsKept uint8 = 3
-	// Administrators: invites, roles, suspensions, and commands of operators.
+	// Administrators adds invites, roles, suspensions and operator commands.
 	Administrators uint8 = 4
-	// Members: servers, their addresses and the settings can change, and operators manage accounts.
+	// Members allows changes to the servers, their addresses and the settings, and lets operators manage accounts.
 	Members uint8 = 5
-	// Rooms: rooms, read marks and edits.
+	// Rooms adds rooms, read marks and edits.
 	Rooms uint8 = 6
-	// Teams: limits for each account, invites that can be revoked, stretches of the log, threads, reactions, pins,
-	// groups, profiles and guests, files, erasure, and rooms with longer names that can be renamed, reopened and
-	// shared.
+	// Teams adds per-account limits, revocable invites, log stretches, threads, reactions, pins, group DMs, profiles,
+	// guests, files and erasure. Rooms can have longer names, and can be renamed, reopened and share their history.
 	Teams uint8 = 7
-	// Upkeep: what a team needs over the years. docs/reference/compatibility.md has the list.
+	// Upkeep adds features for long-running teams, such as SSO, 2FA and offboarding. docs/reference/compatibility.md
+	// has the list.
 	Upkeep uint8 = 8
-	// Continuity: who has left stays out, and an outage locks nobody out. docs/reference/compatibility.md has the list.
+	// Continuity keeps departed users out, and keeps an identity provider's outage from locking users out.
+	// docs/reference/compatibility.md has the list.
 	Continuity uint8 = 9
-	// Everyday: what a team and its bots rely on from day to day. docs/reference/compatibility.md has the list.
+	// Everyday adds scheduled messages, user groups, custom emoji and more bot features.
+	// docs/reference/compatibility.md has the list.
 	Everyday uint8 = 10
-	// Safeguards: older bots and webhooks keep their behaviour, and scheduled items can be held for review.
+	// Safeguards preserves the behaviour of older bots and webhooks, and lets scheduled items be held for review.
 	Safeguards uint8 = 11
-	// Oversight: a person is notified when a bot's scheduled items are held, and the founding invite creates an
+	// Oversight notifies a user when a bot's scheduled items are held, and lets the founding invite create an
 	// administrator only if the team has none.
 	Oversight uint8 = 12
 
-	// NewestLevel is the highest level that this program knows.
+	// NewestLevel is the highest level that this version supports.
 	NewestLevel = Oversight
 )
 
-// LevelOf is the level that a command needs: see Info.Level.
+// LevelOf returns the level that a command needs: see Info.Level.
 func LevelOf(cmd Command) uint8 {
 	if cmd == nil {
 		return FirstLevel
@@ -56,7 +58,7 @@ func LevelOf(cmd Command) uint8 {
 	return cmd.info().Level
 }
 
-// Raise is the leader's: from the next entry on this level is in force. It never falls.
+// Raise is the leader command that enables a feature level, starting with the next entry. The level never decreases.
 type Raise struct {
 	Level uint8
 	// NoLegacy lists the legacy settings that existing bots and webhooks do not keep. It needs level Safeguards, and
@@ -64,7 +66,8 @@ type Raise struct {
 	NoLegacy LegacySet
 }
 
-// The level of a Raise is the new one, so that a program which does not know it stops here, and not somewhere behind.
+// A Raise requires the new level itself, so that a version without that level stops at this entry instead of a later
+// one.
 func (c Raise) info() Info {
 	level := c.Level
 	if c.NoLegacy != 0 {
@@ -87,19 +90,19 @@ func (c Raise) apply(s *State, x execution) {
 		s.botOptions.storeLegacy(s, c)
 	}
 	s.raise(x.at, c.Level)
-	if before < Continuity { // for those who were demoted until now
+	if before < Continuity { // remove the users who were demoted before this level
 		s.dismissFromWarningRooms(x)
 	}
 }
 
-// Level is the one in force.
+// Level returns the current feature level.
 func (s *State) Level() uint8 { return max(s.level, FirstLevel) }
 
 func (s *State) raise(at Stamp, level uint8) {
 	if level >= Rooms && s.level < Rooms {
 		s.openGeneral(at)
 	}
-	// what was replaced or taken back is still in the servers' files
+	// Edited and deleted text is still in the servers' files, and must now be erased.
 	if level >= Teams && s.level < Teams && s.anyEdited() {
 		s.beginWalk(at)
 	}
@@ -112,16 +115,15 @@ func (s *State) raise(at Stamp, level uint8) {
 	}
 }
 
-// The level is a row among the settings. There is none as long as the first level is in force: versions that know no
-// other find their own rows, and compare digests with ours.
+// The level is stored in the setting table. There is no row at the first level, so versions that know only that level
+// find the rows they expect and compute the same digests.
 const levelName = "feature_level"
 
 func levelRow(level uint8) row.Row {
 	return row.Row{Table: settingTable, Values: []row.Value{row.S(levelName), row.I(int64(level))}}
 }
 
-// StoredLevel finds the level in force among hot rows. All else in them may be of a version that this one
-// does not know.
+// StoredLevel returns the feature level in a list of hot rows. The other rows may come from an unknown version.
 func StoredLevel(hot []row.Row) uint8 {
 	for _, r := range hot {
 		if r.Table == settingTable && len(r.Values) == len(settingTable.Columns) && r.Values[0].Str == levelName {
@@ -131,7 +133,7 @@ func StoredLevel(hot []row.Row) uint8 {
 	return FirstLevel
 }
 
-// loadLevel takes the level from among the settings, and gives the others.
+// loadLevel loads the level from the setting rows, and returns the remaining rows.
 func (s *State) loadLevel(settings []row.Row) ([]row.Row, error) {
 	i := slices.IndexFunc(settings, func(r row.Row) bool {
 		return len(r.Values) == len(settingTable.Columns) && r.Values[0].Str == levelName

@@ -8,10 +8,10 @@ import (
 	"parley/core/row"
 )
 
-// The limits that keep one account from using up what others need. They are settings: Set changes them, and
-// docs/reference/limits.md explains them. Their defaults are rules of the level that has brought them.
+// These limits keep one account from exhausting shared resources. They are settings that Set changes, and
+// docs/reference/limits.md explains them. Their defaults are part of the rules of the level that introduced them.
 
-// A limit is the key of its row, so a new one comes last.
+// limit identifies a limit. The value is the key of its row, so new limits must be appended.
 type limit uint8
 
 const (
@@ -34,8 +34,8 @@ const (
 	limitCount
 )
 
-// limitRules describes each limit. One onWriting refuses what level Rooms allows, so it is off where
-// Settings.SendPerSec is 0.
+// limitRules describes each limit. A limit with onWriting set rejects commands that level Rooms allowed, so it is
+// disabled if Settings.SendPerSec is 0.
 var limitRules = [limitCount]struct {
 	name           string
 	standard, most int64
@@ -68,7 +68,7 @@ var limitRules = [limitCount]struct {
 		"scheduled messages and reminders in the whole cluster"},
 }
 
-// level is the feature level that has brought a limit.
+// level returns the feature level that introduced a limit.
 func (l limit) level() uint8 {
 	if l >= limitScheduled {
 		return Everyday
@@ -76,10 +76,10 @@ func (l limit) level() uint8 {
 	return Teams
 }
 
-// mostMembers bounds the events of one message, whatever the limit on members is set to.
+// mostMembers is the upper bound of max-members, and therefore of the events per message.
 const mostMembers = 10_000
 
-// limits holds the values that were set; 0: the default.
+// limits holds the configured values. 0 means the default.
 type limits [limitCount]int64
 
 func (v *limits) value(l limit) int64 {
@@ -89,7 +89,7 @@ func (v *limits) value(l limit) int64 {
 	return v[l]
 }
 
-// limit is the value in force. For a limit that is off it is more than anybody can have.
+// limit returns the effective value of a limit. For a disabled limit, it returns a value too large to reach.
 func (s *State) limit(l limit) int64 {
 	if limitRules[l].onWriting && s.settings.SendPerSec == 0 {
 		return 1 << 62
@@ -97,10 +97,10 @@ func (s *State) limit(l limit) int64 {
 	return s.limits.value(l)
 }
 
-// reached says that who has n may have no more.
+// reached reports whether a count of n is at or above the limit.
 func (s *State) reached(l limit, n int) bool { return int64(n) >= s.limit(l) }
 
-// refusedBy is a refusal whose Label names the limit and its value: "max-rooms=1000".
+// refusedBy returns an error result whose Label names the limit and its value, such as "max-rooms=1000".
 func (s *State) refusedBy(l limit, code Code) Result {
 	return Result{Code: code, Label: fmt.Sprintf("%s=%d", limitRules[l].name, s.limit(l))}
 }
@@ -134,8 +134,8 @@ func (s *State) setLimit(l limit, value string) Code {
 	return OK
 }
 
-// DescribeSettings lists the settings in force for people: those of Settings.Describe, then the limits.
-// Those that came after level Teams stand last, so the released ones keep their places.
+// DescribeSettings lists the current settings for display: those of Settings.Describe, then the limits. Settings
+// introduced after level Teams come last, so released settings keep their positions.
 func (s *State) DescribeSettings() []Setting {
 	var list []Setting
 	for l := range limitCount {
@@ -154,11 +154,11 @@ func (s *State) DescribeSettings() []Setting {
 	return list
 }
 
-// LoginsPerDay is how many devices one account may open in a day. The leader enforces it before the log, because a
-// login that Apply refuses leaves a tombstone, too.
+// LoginsPerDay returns how many new devices an account may sign in per day. The leader enforces it before proposing,
+// because even a sign-in that Apply rejects leaves a tombstone.
 func (s *State) LoginsPerDay() int { return int(s.limits.value(limitLogins)) }
 
-// ConversationCount is how many rooms and direct conversations an account is in.
+// ConversationCount returns how many rooms and direct conversations an account is in.
 func (s *State) ConversationCount(uid UID) int {
 	if a := s.byUID(uid); a != nil {
 		return len(a.rooms) + len(a.conversations)
@@ -170,7 +170,7 @@ func (s *State) ConversationCount(uid UID) int {
 var limitTable = &row.Table{Name: "limit_value", Key: 1, Hot: true, Later: true, Columns: numberColumns("id", "value")}
 
 var limitState = &table{
-	Table: limitTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are set or loaded
+	Table: limitTable, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
 	rows: func(s *State, each func(row.Row)) {
 		for l, n := range s.limits {
 			if n != 0 {
@@ -197,12 +197,13 @@ func (s *State) loadLimit(v []row.Value) error {
 	return nil
 }
 
-// salvagedAtTeams is the salvage of a hot table of level Teams. Each row that stands proves that level.
+// salvagedAtTeams is salvagedAt for a hot table of level Teams.
 func salvagedAtTeams(load func(*State, []row.Value) error) func(*mender, []row.Row) {
 	return salvagedAt(Teams, load)
 }
 
-// salvagedAt is the salvage of rows which prove that a level was in force.
+// salvagedAt returns a salvage function that loads every valid row. A valid row proves that the cluster had reached
+// level, so it also raises the state's level.
 func salvagedAt(level uint8, load func(*State, []row.Value) error) func(*mender, []row.Row) {
 	return func(m *mender, rows []row.Row) {
 		for _, r := range rows {

@@ -2,8 +2,9 @@ package chat
 
 import "parley/core/row"
 
-// Pins, files, mentions and followed threads are lists on disk. A row's key is the list's owner and a place in the
-// list. Its last column is the position of a message. A row gives no right to read that message: readers check that.
+// Pins, files, mentions and followed threads are stored as lists in cold tables. A row's key is the list's owner and a
+// position in the list, and its last column is the log index of a message. A row does not grant access to that message,
+// so readers must check permissions.
 
 func listRange(t *row.Table, owner, from uint64) row.Range {
 	return row.Range{Table: t, Eq: int64(owner), From: int64(from), To: maxKey, Desc: true}

@@ -22,14 +22,14 @@ type mailState struct {
 	config   mailConfig
 	accounts []*emailAccount // by account
 	queue    rowSet[queuedLetter]
-	unsent   int // missed messages and open batches of all accounts
+	unsent   int // total number of missed messages and open batches
 }
 
 // mailConfig is zero until a relay is first configured.
 type mailConfig struct {
 	MailRelay
-	since uint64 // position of the first SetMailRelay
-	epoch uint64 // of the cluster that may send: see restore.go
+	since uint64 // log index of the first SetMailRelay
+	epoch uint64 // epoch of the cluster that may send; see restore.go
 }
 
 // MailRelay is the cluster's SMTP configuration. Without a Server, email is off, and only NoResets may be set.
@@ -57,7 +57,7 @@ func (r MailRelay) IsOn() bool { return r.Server != "" }
 
 func (r MailRelay) delayNs() int64 { return cmp.Or(r.DelayNs, hourNs/4) }
 
-// intervalNs is the minimum time between two missed-message emails to one account.
+// intervalNs returns the minimum time between two missed-message emails to one account.
 func (r MailRelay) intervalNs() int64 { return 4 * r.delayNs() }
 
 // Check returns the reason why a cluster would reject the configuration, or nil.
@@ -178,7 +178,7 @@ func (r *mailConfig) columns(c *columns) {
 var mailRelayTable = &row.Table{Name: "mail_relay", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(mailConfig))}
 
 var mailRelayState = &table{
-	Table: mailRelayTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is loaded
+	Table: mailRelayTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
 	loadRow: loadMailRelay, salvage: salvagedAt(Safeguards, loadMailRelay),
 	rowAt: mailRelayRow, rows: singleRow(mailRelayRow),
 }

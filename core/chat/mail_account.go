@@ -14,18 +14,18 @@ type Email struct {
 	FromSSO bool   // the identity provider verified Address, so it only receives notifications
 	Off     bool   // the user has turned off missed-message emails
 	Bounced bool   // the relay permanently rejected Address, which stops missed-message emails
-	Version uint64 // position of the entry that set Address
+	Version uint64 // log index of the entry that set Address
 }
 
-// emailAccount is the email state of a living account. It outlasts the address, so that removing the address does not
+// emailAccount is the email state of a live account. It outlasts the address, so that removing the address does not
 // reset the rate limits.
 type emailAccount struct {
 	account UID
 	Email
 	confirm, reset emailedLink
 
-	missed []Alert // unread mentions and direct messages that have not been reported, by message
-	batch  uint64  // position of the entry that opened a batch of all earlier missed messages; 0: none is open
+	missed []Alert // unread mentions and direct messages that have not been emailed, by log index
+	batch  uint64  // log index of the entry that opened a batch of all earlier missed messages; 0: none is open
 	nextAt int64   // cluster time before which no batch is opened
 }
 

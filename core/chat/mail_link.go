@@ -5,7 +5,7 @@ package chat
 // the link. Only servers fill it in: the client protocol has no such field.
 type MailLink struct {
 	Seed [32]byte
-	Hash InviteHash // of the code
+	Hash InviteHash // hash of the code
 }
 
 func (l MailLink) appendTo(b []byte) []byte { return append(append(b, l.Seed[:]...), l.Hash[:]...) }
@@ -44,7 +44,7 @@ const (
 // previous emailed link. It always succeeds, and Result.Sent reports whether an email was queued.
 type RequestReset struct {
 	Account UID
-	Address string // for which Link was derived
+	Address string // the address for which Link was derived
 	Link    MailLink
 }
 
@@ -184,7 +184,8 @@ func (c MailInvite) isRedundant(s *State, a *account, now int64) bool {
 	return s.HasReset(a.name, c.Link.Hash, now) || (c.KeepOpen && wasEmailed)
 }
 
-// forgetInvitation follows a letter that was never delivered, so that KeepOpen does not skip its account.
+// forgetInvitation clears the record of an invitation that was never delivered, so that KeepOpen does not skip its
+// account.
 func (m Mail) forgetInvitation(l *queuedLetter) {
 	if e := m.find(l.account); l.kind == InviteMail && e != nil && e.reset.hash == l.link.Hash {
 		e.reset = emailedLink{}

@@ -18,14 +18,14 @@ import (
 // reach a mailbox.
 type Missed struct {
 	Conversation ConversationID
-	Seq          uint64   // of the first of them
+	Seq          uint64   // sequence number of the first message
 	Root         uint64   // 0 unless they are shown only in a thread
 	Room         string   // the name of the room or group; empty in a direct conversation
 	Authors      []string // see State.AuthorLabel
 	Mentioned    bool
 }
 
-// update follows what an entry has done to messages and read positions.
+// update updates the missed-message records after an entry has changed messages or read marks.
 func (m Mail) update(out *Outcome) {
 	if !m.s.mail.config.IsOn() || out.Result.Code != OK {
 		return
@@ -103,7 +103,8 @@ func (m Mail) isMissed(e *emailAccount, alert *Alert, now int64) bool {
 	return !m.isRead(v, alert) && m.s.wants(v.viewer, alert)
 }
 
-// isRead uses the conversation's read position. A followed thread has its own: see dropThreadAlerts.
+// isRead reports whether the conversation's read mark covers an alert. A followed thread has its own mark (see
+// dropThreadAlerts).
 func (m Mail) isRead(v view, alert *Alert) bool {
 	return alert.Seq <= m.s.mark(v).read && !(alert.Reasons.InThread && alert.Reasons.Followed)
 }
@@ -140,7 +141,7 @@ func (m Mail) dropRead(uid UID, id ConversationID) {
 	}
 }
 
-// revise follows an edit or a deletion. An edit can remove a mention, but never causes an email.
+// revise updates the records after an edit or deletion. An edit can remove a mention, but never causes an email.
 func (m Mail) revise(msg *Message, mentions *StoredMentions) {
 	m.eachMember(msg.Conversation, func(v view, e *emailAccount) {
 		switch i, found := slices.BinarySearchFunc(e.missed, msg.Index, compareAlert); {
@@ -262,7 +263,7 @@ var missedTable = &row.Table{
 
 var missedState = &table{
 	Table: missedTable, loadRow: loadMissed,
-	check: checkedElsewhere, forget: outlivesAccounts, // emailState does both
+	check: checkedElsewhere, forget: outlivesAccounts, // emailState checks and deletes these rows
 	salvage: func(m *mender, rows []row.Row) {
 		salvagedAt(Safeguards, loadMissed)(m, rowsWhere(rows, func(a storedAlert) bool { return m.hasMessageOf(a.Alert) }))
 	},

@@ -22,9 +22,9 @@ const (
 // Letter contains what is needed to write one email. Entry and Account identify it across retries and leaders.
 type Letter struct {
 	Kind    MailKind
-	Entry   uint64 // position of the entry that queued it
-	Account UID    // the recipient's; 0 for an invitation to a new user
-	Name    string // of Account
+	Entry   uint64 // log index of the entry that queued it
+	Account UID    // the recipient; 0 for an invitation to a new user
+	Name    string // name of Account
 	To      string
 	By      string // InviteMail: the administrator who sent it; empty: an operator
 

@@ -1,15 +1,15 @@
 package chat
 
-// Who a text mentions. Apply depends on this, so a change needs a new feature level. That is why the rule knows only
-// ASCII and the fixed ranges of characters.go.
-// The page (markup.js) and the terminal client (package markup) show as a name just what counts here.
+// This file parses mentions. Apply depends on the result, so any change needs a new feature level. For that reason, the
+// parser uses only ASCII and the fixed ranges in characters.go. The web app (markup.js) and the terminal client
+// (package markup) highlight exactly the same names.
 
 import (
 	"strings"
 	"unicode/utf8"
 )
 
-// Mentions says whether a body mentions the account of that name, by the rule of the newest feature level.
+// Mentions reports whether a body mentions the account of that name, by the rule of the newest feature level.
 func Mentions(body, name string) bool { return mentionsAt(NewestLevel, body, name) }
 
 func mentionsAt(level uint8, body, name string) bool {
@@ -21,8 +21,9 @@ func mentionsAt(level uint8, body, name string) bool {
 	return false
 }
 
-// mentioned gives the names behind '@' in a body. A name may end in a full stop, and so may a sentence: both are given.
-// From level Teams on it leaves out code and links, and from Continuity on the beginning of a longer word.
+// mentioned iterates over the names that follow '@' in a body. Trailing punctuation may belong to the name or to the
+// sentence, so it yields both forms. From level Teams on it skips code and links, and from Continuity on it skips a
+// name that is the prefix of a longer word.
 func mentioned(body string, level uint8) func(yield func(string) bool) {
 	return func(yield func(string) bool) {
 		mentionedAt(body, level)(func(_ int, name string) bool { return yield(name) })
@@ -59,7 +60,8 @@ func ContinuesWord(text string) bool {
 	return (r < utf8.RuneSelf && alphanumeric(byte(r))) || latin.has(r)
 }
 
-// unmentioning is the length of the code or link that begins at body[at], or 0.
+// unmentioning returns the length of the code span or link that starts at body[at], or 0. Mentions inside it are
+// ignored.
 func unmentioning(body string, at int, level uint8) int {
 	rest := body[at:]
 	before := byte(' ')
@@ -79,8 +81,9 @@ func unmentioning(body string, at int, level uint8) int {
 	return 0
 }
 
-// codeLength measures from backticks to those that close them. One or two need as many, next in the same line. Three or
-// more need three or more, anywhere. Backticks that nothing closes stand for themselves.
+// codeLength returns the length of the code span at the start of s. One or two backticks must be closed by the next run
+// on the same line, which must be equally long. Three or more are closed by three or more anywhere. Unclosed backticks
+// are literal.
 func codeLength(s string) int {
 	backticks := func(at int) int { return len(s) - at - len(strings.TrimLeft(s[at:], "`")) }
 	opening := backticks(0)
@@ -94,7 +97,8 @@ func codeLength(s string) int {
 	return opening
 }
 
-// labelledLinkLength measures [text](url). The url may hold parentheses, one deep.
+// labelledLinkLength returns the length of the [text](url) at the start of s, or 0. The URL may contain one level of
+// parentheses.
 func labelledLinkLength(s string) int {
 	end := 1 + strings.IndexAny(s[1:], "[]\n")
 	if end < 2 || !strings.HasPrefix(s[end:], "](") {
@@ -116,8 +120,8 @@ func labelledLinkLength(s string) int {
 	return 0
 }
 
-// addressLength measures an address with the punctuation behind it. It ends before an '@' that follows a character
-// beyond ASCII, because Chinese and Japanese put no space between an address and the words after it.
+// addressLength returns the length of the URL at the start of s, including trailing punctuation. The URL ends before an
+// '@' that follows a non-ASCII character, because Chinese and Japanese put no space after a URL.
 func addressLength(s string) int {
 	n := 1
 	for n < len(s) && s[n] > ' ' && !oneOf(s[n], "<>\"`") {
@@ -129,7 +133,8 @@ func addressLength(s string) int {
 	return n
 }
 
-// prefixLength is the length of that prefix which s begins with, in any case, or 0. The prefixes begin with a letter.
+// prefixLength returns the length of the prefix that s starts with, ignoring case, or 0. Each prefix must start with a
+// letter.
 func prefixLength(s string, prefixes ...string) int {
 	for _, prefix := range prefixes {
 		if len(s) >= len(prefix) && s[0]|0x20 == prefix[0] && fold(s[:len(prefix)]) == prefix {

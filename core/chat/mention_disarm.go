@@ -1,14 +1,15 @@
 package chat
 
-// Programs can send text in which an @ is meant literally. It becomes a wide ＠, but only where it would mention
-// somebody, so that a command such as "npm install @acme/widgets" can be copied. This happens before the log.
+// Bots and webhooks can send text in which an @ is meant literally. This file replaces it with a full-width ＠, but only
+// where it would mention someone, so that a command such as "npm install @acme/widgets" can still be copied. Servers do
+// this before the text enters the log.
 
 import "strings"
 
-// Disarm cuts a text to most bytes, as CutText does, and makes sure that the @ at the offsets in literals mention
-// nobody. The offsets ascend. mentions says whether a name behind an @ would reach anybody.
+// Disarm truncates text to most bytes, like CutText, and escapes each @ at the ascending offsets in literals if it
+// would mention someone. mentions reports whether a name after an @ would notify anyone.
 func Disarm(text string, literals []int, most int, mentions func(name string) bool) string {
-	for { // ＠ is longer than @, and each cut may shorten a name, or take away the end of code or of a link
+	for { // ＠ is longer than @, and each truncation may shorten a name or cut off the end of a code span or link
 		text, literals = disarmOnce(CutText(text, most), literals, mentions)
 		if len(text) <= most {
 			return text
@@ -16,8 +17,8 @@ func Disarm(text string, literals []int, most int, mentions func(name string) bo
 	}
 }
 
-// disarmOnce reads a text as mentioned does. It also returns the new offsets of the literals that stay.
-// It ignores what follows a name, because @adaé mentions ada below level Continuity.
+// disarmOnce makes one escaping pass, parsing text like mentioned. It also returns the new offsets of the literals that
+// it did not escape. It ignores what follows a name, because @adaé mentions ada below level Continuity.
 func disarmOnce(text string, literals []int, mentions func(string) bool) (_ string, kept []int) {
 	var out strings.Builder
 	at := 0
@@ -46,7 +47,7 @@ func disarmOnce(text string, literals []int, mentions func(string) bool) (_ stri
 	return out.String() + text[done:], kept
 }
 
-// mentionLength is the length of the @ and the name that begin at text[at], or 0.
+// mentionLength returns the length of the @ and the name that begin at text[at], or 0.
 func mentionLength(text string, at int) int {
 	if text[at] != '@' || (at > 0 && alphanumeric(text[at-1])) {
 		return 0
@@ -58,8 +59,8 @@ func mentionLength(text string, at int) int {
 	return end - at
 }
 
-// Mentionable returns Disarm's test of names for a Post with this Hash and To. The test does not read the state again,
-// so any goroutine may call it.
+// Mentionable returns the name predicate that Disarm needs for a Post with this Hash and To. The predicate does not
+// access the state, so any goroutine may call it.
 func (s *State) Mentionable(hash InviteHash, to string) func(name string) bool {
 	r := s.room(Where{Name: to})
 	keys := map[string]bool{}
@@ -70,7 +71,7 @@ func (s *State) Mentionable(hash InviteHash, to string) func(name string) bool {
 		for _, m := range r.members {
 			keys[m.account.key] = true
 		}
-	} else { // one person, or the people of a group
+	} else { // a direct conversation or a new group DM
 		for name := range strings.SplitSeq(to, ",") {
 			keys[fold(name)] = true
 		}

@@ -7,10 +7,10 @@ import (
 	"parley/core/row"
 )
 
-// Who a message mentions beyond the names in its text, and the list of each account's mentions. All of it
-// came with level Teams.
+// This file handles mentions other than plain names (@here, @channel and quotes), and each account's list of mentions.
+// All of these were introduced at level Teams.
 
-// Reach is how much of a room a text mentions at once.
+// Reach is the part of a room that a text mentions collectively.
 type Reach uint8
 
 // The reaches, from the narrowest.
@@ -20,7 +20,7 @@ const (
 	ReachesEveryone       // @channel, @everyone
 )
 
-// ReachOf gives the reach of a body, by the rule of the newest feature level.
+// ReachOf returns the reach of a body, by the rule of the newest feature level.
 func ReachOf(body string) Reach { return reachOf(body, NewestLevel) }
 
 func reachOf(body string, level uint8) (reach Reach) {
@@ -38,7 +38,8 @@ func reachOf(body string, level uint8) (reach Reach) {
 	return reach
 }
 
-// addressed gives the other members that a body names or reaches, by uid. groups are the user groups in it.
+// addressed returns the members other than from that a body mentions by name, by user group or collectively, sorted by
+// UID. groups are the user groups in the body.
 func (s *State) addressed(at Stamp, r *room, from *account, body string, groups groupMentions) []*membership {
 	named := groups.addTo(s.named(at, r, from, body), r)
 	reach := reachOf(body, at.Level)
@@ -51,8 +52,8 @@ func (s *State) addressed(at Stamp, r *room, from *account, body string, groups 
 	})
 }
 
-// reachedMembers is the size of the room in which an entry has written @here, @channel or the name of a
-// user group, or 0.
+// reachedMembers returns the room's size if the entry wrote @here, @channel or a user group's name in a room, and
+// otherwise 0.
 func (s *State) reachedMembers(out *Outcome) int {
 	msg := cmp.Or(out.Message, out.Edited)
 	if msg == nil || msg.Notice || s.roomByID(msg.Conversation) == nil {
@@ -64,7 +65,7 @@ func (s *State) reachedMembers(out *Outcome) int {
 	return len(s.roomByID(msg.Conversation).members)
 }
 
-// mentionQuoted counts a quoted reply in a room as a mention of whom it answers.
+// mentionQuoted records a quoting reply in a room as a mention of the quoted author.
 func (s *State) mentionQuoted(x execution) {
 	msg := x.out.Message
 	quoted := x.evidence.Message
@@ -82,14 +83,14 @@ func (s *State) mentionQuoted(x execution) {
 	}
 }
 
-// keepsMentions says that the text of an edited message does not tell whom it has mentioned. Then the
-// edit removes no mention.
+// keepsMentions reports whether an edit must keep all existing mentions, because the text does not determine them: the
+// message quotes another or uses @here.
 func keepsMentions(msg *Message, level uint8) bool {
 	quotes := msg.ReplyTo != 0 && msg.Placement == InConversation
 	return level >= Teams && !msg.Unsent() && (quotes || reachOf(msg.Body, level) == ReachesOnline)
 }
 
-// writeMention puts a message on a member's own list, or takes it off.
+// writeMention adds a message to a member's own mention list, or removes it.
 func writeMention(at Stamp, m *membership, msg *Message, mentions bool, out *Outcome) {
 	if at.Level < Teams {
 		return
@@ -101,15 +102,15 @@ func writeMention(at Stamp, m *membership, msg *Message, mentions bool, out *Out
 	out.Effects = append(out.Effects, e)
 }
 
-// mentionChange is what a new text means for one member.
+// mentionChange records whether a new text mentions a member, and whether that is a change.
 type mentionChange struct {
 	*membership
 	mentioned, isNews bool
 }
 
-// listMentions writes the rows for a new text. It takes all members whom the message mentions now, or has mentioned
-// until now, by uid. Apply cannot read in which kind of list the message stands. So if anybody loses the mention, it is
-// taken out of both kinds.
+// listMentions updates the mention lists for a new text. changes contains all members whom the message mentions now or
+// mentioned before, sorted by UID. Apply cannot read whether the message is in the individual lists or the shared list,
+// so a removed mention is deleted from both.
 func (s *State) listMentions(at Stamp, msg *Message, changes []mentionChange, out *Outcome) {
 	if !slices.ContainsFunc(changes, func(c mentionChange) bool { return c.isNews }) {
 		return
@@ -141,8 +142,7 @@ var (
 	mentionState = &table{Table: mentionTable, forget: outlivesAccounts, salvage: (*mender).mentions}
 )
 
-// MentionList asks for the messages on an account's own list of mentions, the newest first.
-// State.MentionLists has all lists.
+// MentionList selects an account's own mention list, newest first. State.MentionLists also includes the shared lists.
 func MentionList(uid UID) row.Range { return listRange(mentionTable, uint64(uid), 0) }
 
 func (m *mender) mentions(rows []row.Row) { m.keepStanding(rows, 1) }

@@ -7,18 +7,18 @@ import (
 	"parley/core/row"
 )
 
-// A row in each member's list of mentions is a page of the disk for each member. So from level Upkeep on, a message
-// that mentions many has one row, in a list of its room, which names them. An account remembers in which rooms' lists
-// it stands, and reads those with its own.
+// Adding a row to each member's mention list writes one disk page per member. From level Upkeep on, a message that
+// mentions many members therefore gets a single row, which lists them, in the room's shared list. Each account records
+// which shared lists it appears in, and reads them along with its own.
 
-// manyMentioned is how many members a message must mention for that.
+// manyMentioned is the number of mentioned members from which a message uses the shared list.
 const manyMentioned = 64
 
-// mentionSource is the part of a room's list in which an account may stand. It outlasts the membership, as the
-// account's own rows do.
+// mentionSource is the range of a room's shared list in which an account may appear. Like the account's own list, it
+// outlives the membership.
 type mentionSource struct {
 	room     ConversationID
-	from, to uint64 // positions of messages. to is maxKey until the account leaves
+	from, to uint64 // log indexes; to is maxKey until the account leaves
 }
 
 func compareSource(src *mentionSource, id ConversationID) int { return cmp.Compare(src.room, id) }
@@ -36,7 +36,7 @@ func (s *State) touchMentionSource(a *account, id ConversationID) {
 	s.touchRow(mentionSourceTable, rowKey{uint64(a.uid), uint64(id)})
 }
 
-// shareMention writes the row of a message that mentions these members, who are sorted by uid.
+// shareMention writes the row of a message that mentions these members, who are sorted by UID.
 func (s *State) shareMention(msg *Message, members []*membership, out *Outcome) {
 	uids := make([]uint64, len(members))
 	for i, m := range members {
@@ -56,7 +56,8 @@ func (s *State) shareMention(msg *Message, members []*membership, out *Outcome) 
 	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: r})
 }
 
-// closeMentionSource is for an account that leaves a room. It need not read what the room's list gains afterwards.
+// closeMentionSource ends the range when an account leaves a room, so that it does not read later rows of the shared
+// list.
 func (s *State) closeMentionSource(at Stamp, a *account, id ConversationID) {
 	if src := a.mentionSource(id); src != nil && src.to == maxKey {
 		src.to = at.Index
@@ -64,8 +65,8 @@ func (s *State) closeMentionSource(at Stamp, a *account, id ConversationID) {
 	}
 }
 
-// MentionLists asks for all rows that may tell of an account's mentions: its MentionList, and parts of some rooms'
-// lists. ListedFor reads them.
+// MentionLists selects all rows that may contain an account's mentions: its MentionList and ranges of shared lists.
+// ListedFor decodes them.
 func (s *State) MentionLists(uid UID) []row.Range {
 	lists := []row.Range{MentionList(uid)}
 	for _, src := range s.byUID(uid).extras().mentionSources {
@@ -108,7 +109,7 @@ var mentionSourceTable = &row.Table{Name: "mention_source", Key: 2, Hot: true, L
 	Columns: numberColumns("account", "room", "since", "until")}
 
 var mentionSourceState = &table{
-	Table: mentionSourceTable, check: checkedElsewhere, // when they are loaded
+	Table: mentionSourceTable, check: checkedElsewhere, // validated on load
 	loadRow: (*State).loadMentionSource, salvage: salvagedAt(Upkeep, (*State).loadMentionSource),
 	forget: func(s *State, d deletion) {
 		for _, src := range d.account.extras().mentionSources {

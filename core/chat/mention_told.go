@@ -9,24 +9,25 @@ import (
 	"parley/core/row"
 )
 
-// From level Everyday on, each reader is told whether a message mentions them. The text cannot tell: it does not say
-// who was in a user group or in the room, who was online, or whom it quotes. So each text that may mention somebody
-// gets a row with those whom it does mention, even if that is nobody. Without a row the server says nothing, and
-// clients go by the text.
+// From level Everyday on, the server tells each reader whether a message mentions them. The text alone does not show
+// who was in a user group or the room, who was online, or whom the message quotes. Every text that may mention someone
+// therefore gets a row that lists the mentioned accounts, even if there are none. Without a row, clients fall back to
+// parsing the text.
 
-// Mention says whether a message mentions its reader.
+// Mention reports whether a message mentions its reader.
 type Mention uint8
 
 // The values of Message.Mention.
 const (
-	// MentionUntold is for a message that can mention nobody, was imported, or was written below level Everyday. An
-	// older server gives it for all.
+	// MentionUntold means that the server has no information. It is used for messages that cannot mention anyone, were
+	// imported or were written below level Everyday, and by older servers for all messages.
 	MentionUntold Mention = iota
 	NotMentioned
 	Mentioned
 )
 
-// MayMention says whether a message has a name behind an @, or quotes another. No other mentions anybody.
+// MayMention reports whether a message contains an @name or quotes another message. No other message can mention
+// anyone.
 func (m *Message) MayMention() bool {
 	if m.Notice || m.Unsent() {
 		return false
@@ -36,9 +37,9 @@ func (m *Message) MayMention() bool {
 
 func (m *Message) quotes() bool { return m.ReplyTo != 0 && m.Placement == InConversation }
 
-// hasName says whether a text has a name behind an @.
+// hasName reports whether a text contains an @name.
 func hasName(body string) bool {
-	if strings.IndexByte(body, '@') < 0 { // this is much faster than reading the text
+	if strings.IndexByte(body, '@') < 0 { // much faster than parsing the text
 		return false
 	}
 	for range mentioned(body, NewestLevel) {
@@ -47,9 +48,9 @@ func hasName(body string) bool {
 	return false
 }
 
-// MentionsReader says whether a message mentions the account that got it. If the server has not told, it goes by the
-// text, and knows neither user groups nor quotes. hasMembers says that the conversation is a room or a group, in which
-// @here and @channel count.
+// MentionsReader reports whether a message mentions the account that received it. If the server did not say, it parses
+// the text, ignoring user groups and quotes. hasMembers must be true for a room or group DM, where @here and @channel
+// count.
 func (m *Message) MentionsReader(reader UID, name string, hasMembers bool) bool {
 	if m.Mention != MentionUntold {
 		return m.Mention == Mentioned
@@ -60,18 +61,18 @@ func (m *Message) MentionsReader(reader UID, name string, hasMembers bool) bool 
 	return Mentions(m.Body, name) || (hasMembers && ReachOf(m.Body) != ReachesNamed)
 }
 
-// StoredMentions is the row that says whom one text of a message mentions. An edit replaces it.
+// StoredMentions is the row that lists the accounts that a message's current text mentions. An edit replaces it.
 type StoredMentions struct {
-	Message uint64 // its position
+	Message uint64 // log index of the message
 
 	conversation ConversationID
 	seq          uint64
-	written      uint64   // the position of the text
-	accounts     []uint64 // rising
+	written      uint64   // log index of the entry that wrote this text
+	accounts     []uint64 // ascending
 	groups       groupMentions
 }
 
-// For returns what an account is told with a message: Message.Mention and Message.MentionedAs. t may be nil.
+// For returns Message.Mention and Message.MentionedAs for a reader. t may be nil.
 func (t *StoredMentions) For(reader UID, msg *Message) (Mention, string) {
 	if t == nil || t.written != max(msg.Index, msg.Edited) {
 		return MentionUntold, ""
@@ -90,7 +91,7 @@ func (t *StoredMentions) For(reader UID, msg *Message) (Mention, string) {
 
 func (t *StoredMentions) has(uid UID) bool { return t != nil && inSorted(t.accounts, uint64(uid)) }
 
-// userGroups returns those of the text. t may be nil.
+// userGroups returns the user groups in the text. t may be nil.
 func (t *StoredMentions) userGroups() groupMentions {
 	if t == nil {
 		return nil
@@ -118,7 +119,7 @@ func keepMentions(at Stamp, msg *Message, accounts []uint64, groups groupMention
 	}
 }
 
-// keepRoomMentions is keepMentions for a room, if the text needs a row. changes are sorted by uid.
+// keepRoomMentions is keepMentions for a room, if the text needs a row. changes are sorted by UID.
 func keepRoomMentions(at Stamp, msg *Message, changes []mentionChange, groups groupMentions, out *Outcome) {
 	if at.Level < Everyday || !msg.MayMention() {
 		return
@@ -132,8 +133,8 @@ func keepRoomMentions(at Stamp, msg *Message, changes []mentionChange, groups gr
 	keepMentions(at, msg, accounts, groups, out)
 }
 
-// mentionPartner is for a text that the viewer writes in a direct conversation. There a mention is told and notifies,
-// but is neither counted nor listed. earlier is as in userGroups.mentionedIn.
+// mentionPartner records the mentions in a text that the viewer writes in a direct conversation. Such a mention is
+// reported and notifies, but is not counted or added to a mention list. earlier is as in userGroups.mentionedIn.
 func mentionPartner(s *State, at Stamp, v view, msg *Message, earlier groupMentions, out *Outcome) {
 	if at.Level < Everyday || !hasName(msg.Body) {
 		return
@@ -157,7 +158,7 @@ func (t *StoredMentions) add(uid UID, out *Outcome) {
 	}
 }
 
-// dropMentions removes the row of a message that has lost a text, unless the entry has written a new one.
+// dropMentions deletes the row of an edited or deleted message, unless the entry has written a new row.
 func dropMentions(s *State, msg *Message, out *Outcome) {
 	if s.level >= Everyday && out.Mentions == nil {
 		s.deleteRow(mentionedTable, rowKey{uint64(msg.Conversation), msg.Seq}, out)
@@ -213,7 +214,7 @@ func storedMentionsOf(r row.Row) (StoredMentions, error) {
 	return stored.StoredMentions, err
 }
 
-// MentionRange asks whom the messages from…to of a conversation mention.
+// MentionRange selects the StoredMentions of messages from…to of a conversation.
 func MentionRange(id ConversationID, from, to uint64) row.Range {
 	return row.Range{Table: mentionedTable, Eq: int64(id), From: int64(from), To: int64(to)}
 }

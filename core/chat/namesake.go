@@ -1,11 +1,11 @@
 package chat
 
-// Namesake says whether viewer may mistake an account for an earlier one of the same name. If so, it gives the date at
-// which that one was deleted, and otherwise 0.
+// Namesake returns the deletion date of an earlier account with the same name if viewer might confuse the two accounts,
+// and otherwise 0.
 //
-// Memberships end with an account, so nobody knows who shared a room with the earlier one. Therefore everybody counts
-// who was here before the new account, until they write to it. What the new account writes does not count: it could say
-// "hello" first.
+// Deleting an account removes its memberships, so it is unknown who shared a room with it. The warning therefore
+// applies to every user who is older than the new account, until that user writes to it. Messages from the new account
+// do not clear the warning, because an impostor could write first.
 func (s *State) Namesake(viewer, account UID) int64 {
 	a := s.byUID(viewer)
 	other := s.byUID(account)
@@ -18,7 +18,7 @@ func (s *State) Namesake(viewer, account UID) int64 {
 	return other.recreated
 }
 
-// mayHaveWritten says whether a has written in c. The authors of messages from before level Rooms are not known.
+// mayHaveWritten reports whether a has written in c. The authors of messages from before level Rooms are not known.
 func (c *conversation) mayHaveWritten(a *account) bool {
 	unknown := c.marks == nil && c.last > c.notedAuthors()
 	return unknown || len(c.markOf(c.sideOf(a), 1).own) > 0

@@ -9,22 +9,22 @@ import (
 	"parley/core/row"
 )
 
-// What an account wants to be notified of, and when (core/chat/rules/notifications.md). Clients follow
-// these settings too.
+// This file stores what an account wants to be notified about, and when (see rules/notifications.md). Clients apply
+// these settings too. The rest of the feature is in:
 //
-//   - web_push.go: the cluster's key, and the push services that it may use.
-//   - subscription.go: the devices that get Web Push.
-//   - alert.go: the messages that wait to be sent to them. core/replica/internal/notify sends.
+//   - web_push.go: the cluster's key and the allowed push services.
+//   - subscription.go: the devices that receive Web Push.
+//   - alert.go: the messages that are waiting to be pushed. core/replica/internal/notify sends them.
 
-// notifying is all that an account has of notifications.
+// notifying is an account's notification state.
 type notifying struct {
 	settings      NotifySettings
-	levels        []ConversationLevel // by conversation; none is NotifyDefault
-	subscriptions []Subscription      // by id
+	levels        []ConversationLevel // by conversation; NotifyDefault is never stored
+	subscriptions []Subscription      // by ID
 	alerts        []Alert             // by message
 }
 
-// notifying gives them to be read.
+// notifying returns the account's notification state for reading.
 func (a *account) notifying() *notifying {
 	if a.extra == nil || a.extra.notifying == nil {
 		return &notifying{}
@@ -32,7 +32,7 @@ func (a *account) notifying() *notifying {
 	return a.extra.notifying
 }
 
-// editNotifying gives them to be changed.
+// editNotifying returns the account's notification state for modification, creating it if necessary.
 func (a *account) editNotifying() *notifying {
 	if a.editExtras().notifying == nil {
 		a.extra.notifying = &notifying{}
@@ -40,21 +40,22 @@ func (a *account) editNotifying() *notifying {
 	return a.extra.notifying
 }
 
-// NotifySettings hold for all conversations and devices of an account.
+// NotifySettings apply to all of an account's conversations and devices.
 type NotifySettings struct {
 	PausedUntil int64 // Unix milliseconds; 0: there is no pause
 
-	// Quiet hours begin and end so many minutes after midnight in Zone. There are none if the two are equal.
+	// QuietFrom and QuietTo are the bounds of the quiet hours, in minutes after midnight in Zone. Equal values mean no
+	// quiet hours.
 	QuietFrom, QuietTo int
 	Zone               string // an IANA name, such as Europe/Berlin
-	OffsetMin          int    // east of UTC. It serves whoever does not know Zone
+	OffsetMin          int    // minutes east of UTC; the fallback if Zone is unknown
 
-	HideText bool // notifications say who wrote and where, but not what
+	HideText bool // notifications show the author and conversation, but not the text
 
 	QuietDays uint8 // bit 0: all of Sunday in Zone is quiet; bit 1: Monday; and so on
 }
 
-// PausedForEver is the end of a pause that lasts until the account ends it. JavaScript can hold this number.
+// PausedForEver is the PausedUntil of an indefinite pause. It is the largest integer that is safe in JavaScript.
 const PausedForEver = 1<<53 - 1
 
 const (
@@ -63,10 +64,11 @@ const (
 	maxZone      = 64 // bytes
 )
 
-// HasQuietHours says whether Silent needs the offset of Zone.
+// HasQuietHours reports whether Silent needs the offset of Zone.
 func (n NotifySettings) HasQuietHours() bool { return n.QuietFrom != n.QuietTo || n.QuietDays != 0 }
 
-// Silent says whether a pause or quiet hours hold at a date in Unix milliseconds, when Zone is offsetMin east of UTC.
+// Silent reports whether a pause or quiet time applies at a date in Unix milliseconds, given that Zone is offsetMin
+// minutes east of UTC.
 func (n NotifySettings) Silent(dateMs int64, offsetMin int) bool {
 	if n.isQuietDay(dateMs/60_000 + int64(offsetMin)) {
 		return true
@@ -90,8 +92,8 @@ func (n NotifySettings) wellFormed() bool {
 // Rejected: correct the value. `parley notifications` shows the current settings.
 const BadNotifySetting Code = "E_BAD_NOTIFY_SETTING"
 
-// SetNotify changes those of the caller's settings that Parts names. So two devices can change different
-// ones at the same time.
+// SetNotify changes the notification settings selected by Parts, so two devices can change different settings
+// concurrently.
 type SetNotify struct {
 	Parts    NotifyParts
 	Settings NotifySettings
@@ -103,7 +105,8 @@ type NotifyParts uint8
 // The parts.
 const (
 	NotifyPause NotifyParts = 1 << iota // PausedUntil
-	// QuietFrom, QuietTo, QuietDays, Zone and OffsetMin. Hours without days keep the days: see NoQuietDays
+	// NotifyQuiet selects QuietFrom, QuietTo, QuietDays, Zone and OffsetMin. Setting hours without days keeps the
+	// current days (see NoQuietDays).
 	NotifyQuiet
 	NotifyText // HideText
 )
@@ -178,30 +181,31 @@ type NotifyLevel uint8
 // The levels.
 const (
 	NotifyDefault    NotifyLevel = iota // NotifyMentions in rooms, NotifyEverything in direct conversations and groups
-	NotifyEverything                    // but for the replies in threads that the account does not follow
-	NotifyMentions                      // and the replies in threads that it follows
+	NotifyEverything                    // all messages, except replies in threads that the account does not follow
+	NotifyMentions                      // mentions, and replies in followed threads
 	NotifyNothing
 )
 
-// Known says whether l is one of these.
+// Known reports whether l is a valid level.
 func (l NotifyLevel) Known() bool { return l <= NotifyNothing }
 
-// Reasons is what a level needs to know of a message and its reader.
+// Reasons holds the facts about a message and its reader that determine whether it notifies.
 type Reasons struct {
-	InRoom    bool // a group does not count as a room
-	Mentioned bool // a warning of the servers counts as a mention
-	Followed  bool // it is a reply in a thread that the reader follows
-	InThread  bool // it is shown only in its thread
+	InRoom    bool // false in a group DM
+	Mentioned bool // a server warning counts as a mention
+	Followed  bool // the message is a reply in a thread that the reader follows
+	InThread  bool // the message is shown only in its thread
 }
 
-// Notifies is the rule for a message of somebody else that is no notice, and whose author the reader does not block.
+// Notifies reports whether a message notifies at this level. The caller must already have excluded the reader's own
+// messages, notices and blocked authors.
 func (l NotifyLevel) Notifies(r Reasons) bool {
 	everything := l == NotifyEverything || (l == NotifyDefault && !r.InRoom)
 	concernsReader := r.Mentioned || r.Followed
 	return l != NotifyNothing && (concernsReader || (everything && !r.InThread))
 }
 
-// ConversationLevel is an account's choice for one conversation.
+// ConversationLevel is an account's notification level for one conversation.
 type ConversationLevel struct {
 	Conversation ConversationID
 	Level        NotifyLevel
@@ -217,7 +221,7 @@ func (a *account) notifyLevel(id ConversationID) NotifyLevel {
 	return NotifyDefault
 }
 
-// SetNotifyLevel chooses the level of a conversation that the caller is in. The choice ends when the caller leaves.
+// SetNotifyLevel sets the caller's notification level for a conversation. The level is reset when the caller leaves.
 type SetNotifyLevel struct {
 	In    Where
 	Level NotifyLevel
@@ -249,7 +253,7 @@ func (c SetNotifyLevel) apply(s *State, x execution) {
 	}
 }
 
-// putNotifyLevel says whether the level is news.
+// putNotifyLevel sets a notification level and reports whether it changed.
 func (s *State) putNotifyLevel(a *account, id ConversationID, level NotifyLevel) bool {
 	was := a.notifyLevel(id)
 	if level == was {
@@ -266,16 +270,16 @@ func (s *State) putNotifyLevel(a *account, id ConversationID, level NotifyLevel)
 	return true
 }
 
-// NotifySettings gives the settings of an account.
+// NotifySettings returns the settings of an account.
 func (s *State) NotifySettings(uid UID) NotifySettings { return s.byUID(uid).notifying().settings }
 
-// NotifyLevels lists the conversations for which an account has chosen a level, by id.
+// NotifyLevels lists the conversations for which an account has chosen a level, by ID.
 func (s *State) NotifyLevels(uid UID) []ConversationLevel {
 	return slices.Clone(s.byUID(uid).notifying().levels)
 }
 
-// Badge is the number on an account's icon: unread messages where all of them notify, and elsewhere unread mentions,
-// unless nothing does.
+// Badge returns the count for an account's app icon. It counts all unread messages in conversations where every message
+// notifies, nothing in muted conversations, and unread mentions in the others.
 func (s *State) Badge(uid UID) (n uint64) {
 	a := s.byUID(uid)
 	add := func(v view) {
@@ -300,13 +304,13 @@ func (s *State) Badge(uid UID) (n uint64) {
 
 func (v view) inRoom() bool { return v.room != nil && !v.room.isGroup() }
 
-// notifySettingTable has a row for each living account whose settings are not zero.
+// notifySettingTable has a row for each live account whose settings are not zero.
 var notifySettingTable = &row.Table{
 	Name: "notify_setting", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(storedNotifySettings)),
 }
 
 var notifySettingState = &table{
-	Table: notifySettingTable, check: checkedElsewhere, // when they are set or loaded
+	Table: notifySettingTable, check: checkedElsewhere, // validated when set or loaded
 	forget:  func(s *State, d deletion) { s.putNotifySettings(d.account, NotifySettings{}) },
 	loadRow: (*State).loadNotifySettings, salvage: salvagedAtTeams((*State).loadNotifySettings),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.byUID(UID(key[0])).notifySettingRow() },
@@ -337,7 +341,7 @@ func (n *storedNotifySettings) columns(c *columns) {
 
 func (a *account) notifySettingRow() (row.Row, bool) {
 	n := a.notifying().settings
-	if n == (NotifySettings{QuietDays: n.QuietDays}) { // those have their own table
+	if n == (NotifySettings{QuietDays: n.QuietDays}) { // quiet days have their own table
 		return row.Row{}, false
 	}
 	return rowOf(notifySettingTable, &storedNotifySettings{a.uid, n}), true
@@ -358,7 +362,7 @@ var notifyLevelTable = &row.Table{Name: "notify_level", Key: 2, Hot: true, Later
 	Columns: numberColumns("account", "conversation", "level")}
 
 var notifyLevelState = &table{
-	Table: notifyLevelTable, check: checkedElsewhere, // when they are set or loaded
+	Table: notifyLevelTable, check: checkedElsewhere, // validated when set or loaded
 	loadRow: (*State).loadNotifyLevel, salvage: salvagedAtTeams((*State).loadNotifyLevel),
 	forget: func(s *State, d deletion) {
 		for _, l := range s.NotifyLevels(d.account.uid) {
@@ -390,7 +394,8 @@ func (s *State) loadNotifyLevel(v []row.Value) error {
 	return nil
 }
 
-// livingMember is memberView for the numbers of a row.
+// livingMember is memberView for a UID and conversation ID from a stored row. It reports false unless the account is
+// live and a member.
 func (s *State) livingMember(uid UID, id ConversationID) (view, bool) {
 	a := s.byUID(uid)
 	if a == nil || a.ended != 0 || id == 0 {

@@ -2,11 +2,11 @@ package chat
 
 import "slices"
 
-// numberSet holds rising numbers, such as those of messages or of accounts, each as its distance from the one before.
-// That takes about a byte each.
+// numberSet is a delta-encoded ascending list of numbers, such as sequence numbers or UIDs. It uses about one byte per
+// number.
 type numberSet string
 
-// setOf keeps the last n of a rising list.
+// setOf encodes the last n numbers of an ascending list.
 func setOf(list []uint64, n int) numberSet {
 	b := make([]byte, 0, 2*keptMentions)
 	before := uint64(0)
@@ -42,19 +42,19 @@ func (n numberSet) countAfter(seq uint64) uint64 {
 	return uint64(len(list) - i)
 }
 
-// sortedSet makes a list rising, in place, and drops its repeats.
+// sortedSet sorts a list in place and removes duplicates.
 func sortedSet(list []uint64) []uint64 {
 	slices.Sort(list)
 	return slices.Compact(list)
 }
 
-// inSorted says whether a rising list has n.
+// inSorted reports whether an ascending list contains n.
 func inSorted(list []uint64, n uint64) bool {
 	_, found := slices.BinarySearch(list, n)
 	return found
 }
 
-// difference removes from a list, in place, what a rising one has.
+// difference removes the elements of sorted from list, in place.
 func difference(list, sorted []uint64) []uint64 {
 	return slices.DeleteFunc(list, func(n uint64) bool { return inSorted(sorted, n) })
 }

@@ -2,28 +2,28 @@ package chat
 
 import "strings"
 
-// Offboard is a person's departure, in one entry. It suspends the account, and takes the role of an administrator from
-// it. So its devices, invites and reset links end. Its rooms and hooks go to somebody else, and the bots' tokens that
-// it got are revoked. It leaves its user groups. From level Safeguards on, the scheduled messages of those bots are
-// held for review, and Result.Discarded counts them. From level Oversight on, To is notified of that hold, or the
-// administrators are if To is empty.
+// Offboard handles a user's departure in one entry. It suspends the account and removes its administrator role, which
+// revokes its devices, invites and reset links. It hands the account's rooms and webhooks to a successor, revokes the
+// bot tokens that the account received, and removes the account from its user groups. From level Safeguards on, the
+// scheduled messages of those bots are held for review, and Result.Discarded counts them. From level Oversight on, To
+// is notified of the hold, or the administrators are if To is empty.
 //
-// It adds nobody to a room and makes no token, so it opens no private room. It writes no notice into a room. A repeat
-// changes nothing, and one with another To hands over what is left. State.Belongings shows what it is about.
+// The command adds nobody to a room and creates no token, so it grants no access to private rooms. It posts no notices.
+// It is idempotent, and repeating it with another To hands over what remains. State.Belongings lists what it affects.
 type Offboard struct {
 	Name string
-	UID  UID // so that a repeated command spares a namesake. The account may be deleted
-	// To gets the hooks, with their URLs. It becomes an owner of those rooms that have no other, and of which it is a
-	// member. It may be empty.
+	UID  UID // keeps a retry from hitting a newer account with this name. The account may be deleted
+	// To is the optional successor. It takes over the webhooks, whose URLs do not change, and becomes an owner of the
+	// rooms that it is a member of and that have no other owner.
 	To string
 
-	EndHooks     bool // the hooks are revoked instead
+	EndHooks     bool // revoke the webhooks instead
 	KeepTokens   bool // the bots keep their tokens
-	ArchiveRooms bool // the rooms that get no owner are archived. Otherwise administrators manage them
+	ArchiveRooms bool // archive rooms that are left without an owner, instead of leaving them to administrators
 
-	// Refuse has the person's addresses at the provider, with commas between them. No identity with one of them is
-	// linked until the account is resumed or deleted. A list replaces the earlier one, and none keeps it. A bad list,
-	// or one for a deleted account, is refused with BadText. It needs level Continuity.
+	// Refuse is a comma-separated list of the user's addresses at the identity provider. No identity with one of these
+	// addresses can be linked until the account is resumed or deleted. A non-empty list replaces the previous list. An
+	// invalid list, or a list for a deleted account, is rejected with BadText. It requires level Continuity.
 	Refuse string
 }
 
@@ -106,7 +106,7 @@ func (s *State) refuseOffboard(by UID, a, to *account, c Offboard) Code {
 	switch bot := s.program(by); {
 	case a == nil || a.key != fold(c.Name) || a.neverLived():
 		return NoSuchUser
-	case a.uid == by, bot != nil && bot.isHeldBy(a): // whoever leaves could act as that bot
+	case a.uid == by, bot != nil && bot.isHeldBy(a): // the departing user could be acting as that bot
 		return Yourself
 	case c.To != "" && (to == a || !to.mayTakeOver()):
 		return BadHandover
@@ -116,10 +116,10 @@ func (s *State) refuseOffboard(by UID, a, to *account, c Offboard) Code {
 	return OK
 }
 
-// mayTakeOver says whether an account may get what a leaver hands over. a may be nil.
+// mayTakeOver reports whether an account can be a departing user's successor. a may be nil.
 func (a *account) mayTakeOver() bool { return a != nil && !a.suspended && !a.program && !a.isGuest() }
 
-// isLeftBy says that a suspended account owns an active room which has no other owner.
+// isLeftBy reports whether the suspended account a is the only owner of the active room r.
 func (s *State) isLeftBy(a *account, r *room) bool {
 	return !r.archived && r.ownedBy(a) && !s.hasOwner(r)
 }
@@ -138,7 +138,7 @@ func (c Offboard) audit(*Outcome) string {
 	if c.ArchiveRooms {
 		text += ", archiving the rooms without an owner"
 	}
-	if c.Refuse != "" { // no erasure reaches the record, so it does not name them
+	if c.Refuse != "" { // the audit log is never erased, so it must not contain the addresses
 		text += ", refusing their addresses at company sign-in"
 	}
 	return text

@@ -2,19 +2,20 @@ package chat
 
 import "cmp"
 
-// ByOperator is the leader's: a command of an operator. These are numbered 1, 2, 3, … in the whole cluster, and only
-// the next number has an effect. So a copy that comes late cannot undo a later command.
+// ByOperator is the leader command that wraps an operator's command. Operator commands are numbered consecutively
+// across the cluster, and only the next number is applied, so a delayed duplicate cannot undo a later command.
 type ByOperator struct {
 	Seq     uint64
 	Command Command // see OperatorMay
-	// of the operator's server, from level Teams on: a leader that no client calls does not know the date
+	// Date comes from the operator's server, from level Teams on, because a leader without client calls does not know
+	// the date.
 	Date int64
 }
 
 func (c ByOperator) info() Info {
 	level := max(Administrators, LevelOf(c.Command))
 	switch c.Command.(type) {
-	case Suspend, Resume: // operators got these a level after administrators
+	case Suspend, Resume: // operators gained these commands one level after administrators
 		level = Members
 	}
 	if c.Date != 0 {
@@ -41,7 +42,7 @@ func (ByOperator) decode(r *reader) Command {
 			r.fail(errCanonical)
 		}
 	}
-	// so it is no ByOperator: bytes must not choose the depth of the stack
+	// This also rejects a nested ByOperator, so the input cannot control the recursion depth.
 	if inner := byKind[kind]; OperatorMay(inner) {
 		c.Command = inner.decode(r)
 	} else {
@@ -64,9 +65,10 @@ func (c ByOperator) apply(s *State, x execution) {
 	}
 }
 
-// OperatorMay says whether a command can stand in a ByOperator. Giving such a command twice in a row must do no harm:
-// an operator who got no answer repeats it. One that closes devices must also be made known to the judge of histories.
+// OperatorMay reports whether a command may be wrapped in a ByOperator. Such a command must be safe to apply twice in a
+// row, because an operator retries it if there is no response. If it signs out devices, the linearizability checker
+// must also be taught about it.
 func OperatorMay(cmd Command) bool { return InfoOf(cmd).From.Any(FromOperators) }
 
-// OperatorSeq is the number of the last command of an operator, 0 if there was none.
+// OperatorSeq returns the number of the last operator command, or 0.
 func (s *State) OperatorSeq() uint64 { return s.operatorSeq }

@@ -1,10 +1,11 @@
 package chat
 
-// A read mark keeps the numbers of only the last KeptNumbers own messages, and none from before a join. When the mark
-// is put before those, the leader counts the own messages behind it in the store, and the mark keeps that count.
+// A read mark stores the sequence numbers of only the user's last KeptNumbers own messages, and none from before the
+// user joined. When the mark is moved to before those, the leader counts the user's own messages after it in the store,
+// and the mark keeps that count.
 
-// maxCounted is how many messages of a conversation the leader reads for one MarkRead. A mark that needs
-// more stops there.
+// maxCounted is the maximum number of messages that the leader reads for one MarkRead. A mark cannot be moved back
+// further than that.
 const maxCounted = 10_000
 
 // OwnCount is the evidence of a MarkRead: its caller wrote Own of the messages After+1…To of a conversation.
@@ -14,8 +15,8 @@ type OwnCount struct {
 	Own          uint64
 }
 
-// ToCount says which messages the leader is to read for a MarkRead. Zero: none. It also names messages that the mark
-// still keeps, because commands that are not applied yet may push them out.
+// ToCount returns the range that the leader must count for a MarkRead, or the zero value if there is none. The range
+// includes messages that the mark still stores, because unapplied commands may evict them.
 func (s *State) ToCount(uid UID, c MarkRead) OwnCount {
 	a := s.byUID(uid)
 	if a == nil || s.level < Teams {
@@ -30,8 +31,8 @@ func (s *State) ToCount(uid UID, c MarkRead) OwnCount {
 		After: max(v.clamp(c.Seq), last-min(last, uint64(s.sizes.Counted))), To: last}
 }
 
-// placeMark moves the mark m to seq, and counts the own messages behind it that it does not keep. It says false if the
-// evidence does not suffice: too much has happened since the leader looked.
+// placeMark moves m to seq, and uses the evidence to count the user's own later messages that m does not store. It
+// returns false if the evidence is insufficient because too much has changed since the leader read the store.
 func (s *State) placeMark(v view, m *readMark, seq uint64, back bool, ev OwnCount) bool {
 	last := v.thread.last
 	if (!back && m.older == 0) || s.keepsOwnAfter(v, m, seq) {
@@ -47,7 +48,7 @@ func (s *State) placeMark(v view, m *readMark, seq uint64, back bool, ev OwnCoun
 	if ev.Own < kept || ev.Own > ev.To-ev.After {
 		return false
 	}
-	// the older ones are all before the kept ones
+	// Unstored own messages must all precede the stored ones.
 	if ev.Own > kept && m.own.countAfter(ev.After) < m.own.countAfter(0) {
 		return false
 	}
@@ -58,15 +59,16 @@ func (s *State) placeMark(v view, m *readMark, seq uint64, back bool, ev OwnCoun
 	return true
 }
 
-// keepsOwnAfter says whether m has the numbers of all own messages after seq. A direct conversation may have messages
-// from before there were read marks, and nothing says where they end.
+// keepsOwnAfter reports whether m stores the sequence numbers of all own messages after seq. A direct conversation may
+// contain an unknown number of messages from before read marks existed.
 func (s *State) keepsOwnAfter(v view, m *readMark, seq uint64) bool {
 	own := m.own.list()
 	keptReachBack := len(own) > 0 && own[0] <= seq+1
 	return seq == v.thread.last || keptReachBack || (v.room != nil && s.keptSince(v, m, seq))
 }
 
-// keptSince is keepsOwnAfter for a seq that was the last number while there were read marks.
+// keptSince is keepsOwnAfter for a seq that was the conversation's last message at some time after read marks were
+// introduced.
 func (s *State) keptSince(v view, m *readMark, seq uint64) bool {
 	own := m.own.list()
 	return (v.room == nil || seq >= v.member.joined) && (len(own) < s.sizes.KeptNumbers || own[0] <= seq+1)

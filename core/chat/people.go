@@ -10,10 +10,10 @@ import (
 	"parley/core/row"
 )
 
-// What people say of themselves, and whom they can see. A guest sees only the rooms that it was added to, and the
-// people in them.
+// This file implements user profiles and the visibility of accounts. A guest sees only the rooms that the guest was
+// added to, and their members.
 
-// profile is what an account has beside its name. It never changes: a command makes a new one.
+// profile holds an account's profile fields and guest flag. It is immutable: commands replace it.
 type profile struct {
 	displayName, title, status string
 	guest                      bool
@@ -28,7 +28,7 @@ func (a *account) profile() profile {
 
 func (a *account) isGuest() bool { return a.profile().guest }
 
-// isLiving says that an account exists, and is not deleted. a may be nil.
+// isLiving reports whether an account exists, and is not deleted. a may be nil.
 func (a *account) isLiving() bool { return a != nil && a.ended == 0 }
 
 func (s *State) putProfile(a *account, p profile) {
@@ -44,7 +44,7 @@ func (s *State) setGuest(a *account, guest bool) {
 	s.putProfile(a, p)
 }
 
-// SetProfile changes those parts of the caller's profile that Parts names. An empty text removes one.
+// SetProfile changes the profile fields selected by Parts. An empty string clears a field.
 type SetProfile struct {
 	Parts       ProfileParts
 	DisplayName string
@@ -62,14 +62,14 @@ const (
 	ProfileStatus
 )
 
-// The longest parts of a profile, in characters.
+// The maximum lengths of the profile fields, in characters.
 const (
 	MaxDisplayName = 80
 	MaxTitle       = 80
 	MaxStatus      = 140
 )
 
-// SetProfile has no Bytes: it adds no rows, and the wire bounds its texts as it does names.
+// SetProfile sets no Info.Bytes, because it adds no rows and the wire protocol bounds its strings like names.
 func (SetProfile) info() Info {
 	return Info{Kind: 27, Name: "setprofile", Level: Teams, From: FromAccounts, Rate: Writing}
 }
@@ -101,7 +101,7 @@ func (c SetProfile) apply(s *State, x execution) {
 	}
 }
 
-// refusal names the first part that cannot stand, and its limit, in its Label: "title=80".
+// refusal validates the profile. An error's Label names the first invalid field and its limit, such as "title=80".
 func (p profile) refusal() Result {
 	refuse := func(name, text string, most int) Result {
 		switch label := fmt.Sprintf("%s=%d", name, most); {
@@ -116,25 +116,27 @@ func (p profile) refusal() Result {
 		refuse("status", p.status, MaxStatus))
 }
 
-// sees says whether a may know that another account exists. A guest also sees who has a direct conversation with it.
+// sees reports whether a may know that another account exists. A guest sees only accounts that share a room or a direct
+// conversation with the guest.
 func (s *State) sees(a, other *account) bool {
 	if !a.isGuest() || a == other || s.pairs[pairOf(a.uid, other.uid)] != nil {
 		return true
 	}
-	if len(a.rooms) > len(other.rooms) { // so asking this of all accounts looks at each membership once, at most
+	// Scan the shorter list, so that checking all accounts visits each membership at most once.
+	if len(a.rooms) > len(other.rooms) {
 		a, other = other, a
 	}
 	return slices.ContainsFunc(a.rooms, func(m *membership) bool { return m.room.member(other) != nil })
 }
 
-// Sees says whether one account may know that another exists.
+// Sees reports whether one account may know that another exists.
 func (s *State) Sees(viewer, other UID) bool {
 	a := s.byUID(viewer)
 	b := s.byUID(other)
 	return a != nil && b != nil && s.sees(a, b)
 }
 
-// seen is the account now called name, or nil if a sees none.
+// seen returns the live account with this name, or nil if there is none that a may see.
 func (s *State) seen(a *account, name string) *account {
 	if other := s.recipient(name); other != nil && s.sees(a, other) {
 		return other
@@ -142,11 +144,11 @@ func (s *State) seen(a *account, name string) *account {
 	return nil
 }
 
-// IsGuest says whether an account, which must exist, is a guest.
+// IsGuest reports whether an account, which must exist, is a guest.
 func (s *State) IsGuest(uid UID) bool { return s.byUID(uid).isGuest() }
 
-// Spans lists what an account may read of its own conversations. For a guest that is all that it may read. The span of
-// a direct conversation includes its erased messages: see ErasedThrough.
+// Spans returns the readable range of each of an account's conversations. A guest may read nothing else. The span of a
+// direct conversation includes its erased messages (see ErasedThrough).
 func (s *State) Spans(uid UID) (list []Span) {
 	a := s.byUID(uid)
 	for _, c := range a.conversations {
@@ -158,7 +160,7 @@ func (s *State) Spans(uid UID) (list []Span) {
 	return list
 }
 
-// Person is a line of the directory.
+// Person is an entry in the user directory.
 type Person struct {
 	UID         UID
 	Name        string
@@ -180,7 +182,7 @@ func (s *State) person(a *account) Person {
 		a.program, a.suspended, s.isUnclaimed(a)}
 }
 
-// People gives a page of the people whom an account sees, by name.
+// People returns a page of the people whom an account sees, by name.
 func (s *State) People(viewer UID, after string, limit int) (list []Person, more bool) {
 	a := s.byUID(viewer)
 	for _, other := range following(s.byKey, fold(after), compareKey) {
@@ -203,8 +205,8 @@ func (s *State) Person(viewer UID, name string) (Person, bool) {
 	return Person{}, false
 }
 
-// AuthorLabel names an author in a notification: "Ada Lovelace (@ada)". Anybody can take any display name, so it stands
-// alone only if it is the account's name.
+// AuthorLabel formats an author for a notification, such as "Ada Lovelace (@ada)". Anyone can choose any display name,
+// so it appears alone only if it matches the account name.
 func (s *State) AuthorLabel(uid UID) string {
 	a := s.byUID(uid)
 	if a == nil || a.profile().displayName == "" {
@@ -216,7 +218,7 @@ func (s *State) AuthorLabel(uid UID) string {
 	return a.profile().displayName + " (@" + a.name + ")"
 }
 
-// profileTable has a row for each living account whose profile is not empty.
+// profileTable has a row for each live account whose profile is not empty.
 var profileTable = &row.Table{
 	Name: "profile", Key: 1, Hot: true, Later: true,
 	Columns: append(numberColumns("account", "guest"),

@@ -2,8 +2,7 @@ package chat
 
 import "parley/core/row"
 
-// Pin puts a message on the list of its conversation's pins, or takes it off. Every member may do both. If that is so
-// already, nothing happens.
+// Pin pins or unpins a message. Any member may do either. The command is idempotent.
 type Pin struct {
 	In     Where
 	Seq    uint64
@@ -38,12 +37,12 @@ func (c Pin) apply(s *State, x execution) {
 
 var (
 	pinTable = &row.Table{Name: "pin", Key: 2, Later: true, Columns: numberColumns("conversation", "seq", "message")}
-	pinState = &table{Table: pinTable, forget: outlivesAccounts, salvage: salvagedElsewhere} // with the activities
+	pinState = &table{Table: pinTable, forget: outlivesAccounts, salvage: salvagedElsewhere} // salvaged with the activities
 )
 
 func pinRow(msg *Message) row.Row {
 	return numberRow(pinTable, uint64(msg.Conversation), msg.Seq, msg.Index)
 }
 
-// PinList asks for the pins that an account may read of a conversation, the newest message first.
+// PinList selects the pins that an account may read in a conversation, newest message first.
 func PinList(in Summary) row.Range { return listRange(pinTable, uint64(in.ID), in.First) }

@@ -24,41 +24,41 @@ import (
 // recognised only while its key is among the last KeptPosts. Rejected posts are not recorded, so another copy may still
 // succeed.
 
-// KeptPosts is how many keys are kept for each program.
+// KeptPosts is the number of idempotency keys that are kept for each bot or webhook.
 const KeptPosts = 1000
 
-// PostKey tells the posts of one program apart.
+// PostKey is the idempotency key of a post. It is scoped to one bot or webhook.
 type PostKey [16]byte
 
-// Post is the leader's: it sends a message as the program whose token has this hash. If a post with that key is stored
-// already, nothing happens. Result.UID is the program.
+// Post is the leader command that sends a message as the bot or webhook whose token has this hash. It does nothing if a
+// post with this key is already stored. Result.UID is the sender.
 type Post struct {
 	Hash InviteHash
 	Key  PostKey
-	To   string // as in Send. A hook has its room
+	To   string // as in Send; a webhook always posts to its own room
 	Body string
-	Date int64 // of the server that took it: a leader that no client calls does not know the date
-	// Since is a position at which no post had this key. If a later key is forgotten, it may have been this one, and
-	// the answer is E_RETRY. So no copy is stored twice, however late it comes.
+	Date int64 // from the receiving server, because a leader without client calls does not know the date
+	// Since is a log index at which no post had this key. If a key stored after Since has been forgotten, it may have
+	// been this one, and the result is E_RETRY. A duplicate is therefore never stored, however late it arrives.
 	Since uint64
 
-	// Command has the bytes of a bot's command, in the place of To and Body: see Carried. The first result is that
-	// command's own.
+	// Command is an encoded bot command that is applied instead of To and Body (see Carried). The first attempt returns
+	// that command's own result.
 	Command  string
-	Evidence string // the bytes of the leader's Evidence for it
+	Evidence string // the leader's encoded Evidence for Command
 
-	// AttachmentsLine is the line of the text, from 1, with which Slack's attachments begin or would begin. 0: it is
-	// not known. It counts lines, because neither CutText nor Disarm moves those.
+	// AttachmentsLine is the 1-based line at which the Slack attachments start or would start, or 0 if unknown. It
+	// counts lines because CutText and Disarm do not change line numbers.
 	AttachmentsLine uint64
 }
 
-// The bits that say which later fields a Post has.
+// The bits that indicate which optional fields an encoded Post has.
 const (
 	postHasCommand = 1 << iota
 	postHasLayout
 )
 
-// post is one that was stored.
+// post is the deduplication record of a successful Post.
 type post struct {
 	index        uint64
 	conversation ConversationID
@@ -113,7 +113,8 @@ func (Post) decode(r *reader) Command {
 	return c
 }
 
-// Posted says whose token has this hash, and where its post with this key stands. The position is 0 if none is known.
+// Posted looks up the post with this key by the holder of this token. It returns the original result and the post's log
+// index, which is 0 if the key is unknown.
 func (s *State) Posted(hash InviteHash, key PostKey) (r Result, position uint64) {
 	p := s.programs.byHash[hash]
 	if p == nil {
@@ -150,8 +151,9 @@ func (c Post) apply(s *State, x execution) {
 	}
 }
 
-// payer is whose daily limit a post counts against. All hooks of one maker share one, so making more of them gains
-// nothing, and a hook that floods does not silence its maker.
+// payer returns the key of the daily limit that a post is charged to. All webhooks of one creator share a limit that is
+// separate from the creator's own, so creating more webhooks gains nothing, and a flooding webhook does not silence its
+// creator.
 func (p *program) payer() UID {
 	if p.room == 0 {
 		return p.account.uid
@@ -159,7 +161,7 @@ func (p *program) payer() UID {
 	return p.maker | dayOfHooks
 }
 
-// PostReach returns whom a post counts against, and how many members of a room are told of it.
+// PostReach returns the key that a post is charged to, and the number of room members who receive it.
 func (s *State) PostReach(c *Post) (payer UID, members int) {
 	p := s.programs.byHash[c.Hash]
 	to := Where{Name: c.To}
@@ -197,7 +199,8 @@ func (s *State) sendPost(x execution, p *program, c *Post) {
 		Seq: out.Result.Seq}
 }
 
-// keepPost finishes a post that has succeeded, and remembers its key. One that is about no message gets the number 1.
+// keepPost completes a successful post and stores its key. A post that concerns no message is stored with sequence
+// number 1.
 func (s *State) keepPost(x execution, p *program, c *Post) {
 	keepLayout(x, c.AttachmentsLine)
 	noteReferences(x.at, x.out)
@@ -218,7 +221,7 @@ func (s *State) forgetPosts(p *program, n int) {
 	s.touchProgram(p)
 }
 
-// CutText shortens a text to at most so many bytes, and marks the cut.
+// CutText truncates text to no more than most bytes, including an ellipsis that marks the cut.
 func CutText(text string, most int) string {
 	mark := "…"
 	if len(text) <= most {
@@ -240,8 +243,8 @@ var postTable = &row.Table{
 }
 
 var postState = &table{
-	Table: postTable, check: checkedElsewhere, // when they are loaded
-	forget:  outlivesAccounts, // they go with the program's token
+	Table: postTable, check: checkedElsewhere, // validated on load
+	forget:  outlivesAccounts, // the rows are deleted when the bot or webhook is
 	loadRow: (*State).loadPost, salvage: salvagedAtTeams((*State).loadPost),
 	rows: func(s *State, each func(row.Row)) {
 		for _, p := range s.programs.all {

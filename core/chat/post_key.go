@@ -2,12 +2,13 @@ package chat
 
 import "encoding/binary"
 
-// DerivedKey returns the key for a message whose sender has given none. sum stands for the message and its place. Keys
-// outlive erasure, so it must be keyed with the token. The key has 6 bytes of sum, 6 of random, and the
-// second of the date.
+// DerivedKey returns an idempotency key for a message whose sender supplied none. sum is a hash of the message and its
+// destination. Keys survive erasure, so the hash must be keyed with the token. The key consists of 6 bytes of sum, 6
+// bytes of random and the date in seconds.
 //
-// Such keys differ as random ones do. But for a bot with BotOptions.RepeatSec, two count as one if they have the same
-// sum, and are at most that far apart. So the window needs no state of its own, and begins with the stored post.
+// Derived keys are normally as distinct as random ones. For a bot with BotOptions.RepeatSec, however, two keys match if
+// they have the same sum and are at most that many seconds apart. The deduplication window therefore needs no extra
+// state, and starts at the stored post.
 func DerivedKey(sum, random uint64, dateMs int64) (key PostKey) {
 	binary.LittleEndian.PutUint64(key[:], sum)
 	binary.LittleEndian.PutUint64(key[keySumBytes:], random)
@@ -22,14 +23,15 @@ const (
 
 func (k PostKey) second() uint64 { return uint64(binary.LittleEndian.Uint32(k[keySecondAt:])) }
 
-// isWithin says that two keys are derived from one message, and at most a window apart.
+// isWithin reports whether two keys are derived from one message, and at most a window apart.
 func (k PostKey) isWithin(windowSec uint64, other PostKey) bool {
 	earlier := min(k.second(), other.second())
 	later := max(k.second(), other.second())
 	return [keySumBytes]byte(k[:]) == [keySumBytes]byte(other[:]) && earlier != 0 && later-earlier <= windowSec
 }
 
-// findPost returns the kept post with a key, or else the oldest that the bot's window takes for the same, or nil.
+// findPost returns the stored post with this key, or else the oldest post that matches it within the bot's
+// deduplication window, or nil.
 func (s *State) findPost(p *program, key PostKey) *post {
 	for i := range p.posts {
 		if p.posts[i].key == key {
@@ -45,7 +47,7 @@ func (s *State) findPost(p *program, key PostKey) *post {
 	return nil
 }
 
-// Repeats says that a post counts as another of its bot, although their keys differ.
+// Repeats reports whether c is a duplicate of first within the bot's deduplication window, although their keys differ.
 func (s *State) Repeats(c, first *Post) bool {
 	if c.Hash != first.Hash || c.Key == first.Key {
 		return false

@@ -6,13 +6,14 @@ import (
 	"parley/core/row"
 )
 
-// Slack's attachments become lines below a message's own text. A bot may replace either part and keep the other, so
-// each text that it posts gets a row that says where they meet. The row holds no text, and goes with the message.
+// Slack attachments are rendered as lines below a message's own text. A bot may replace either part and keep the other,
+// so each text that it posts gets a row that records the boundary. The row contains no text, and is deleted with the
+// message.
 
 // Layout says where the attachments begin in the text of a bot's message.
 type Layout struct {
 	Author          UID
-	Written         uint64 // the position of the text that it describes. An edit by a device outdates it
+	Written         uint64 // log index of the text that it describes. An edit from a device makes it stale
 	AttachmentsLine uint64 // as in Post
 }
 
@@ -31,7 +32,7 @@ var layoutState = &table{
 	},
 }
 
-// keepLayout writes the row for the text that a post has just written, if it has written one.
+// keepLayout writes the layout row for the text that a post has just written, if any.
 func keepLayout(x execution, attachmentsLine uint64) {
 	msg := cmp.Or(x.out.Message, x.out.Edited)
 	if attachmentsLine == 0 || msg == nil || msg.Unsent() || msg.Notice {
@@ -43,7 +44,7 @@ func keepLayout(x execution, attachmentsLine uint64) {
 	layoutKeys.put(x.at, msg, x.out)
 }
 
-// dropLayout is for a message that loses its text.
+// dropLayout deletes the layout row of a deleted or erased message.
 func (s *State) dropLayout(msg *Message, out *Outcome) {
 	if s.level >= Continuity && s.IsProgram(msg.Author) {
 		s.deleteRow(layoutTable, rowKey{uint64(msg.Conversation), msg.Seq}, out)
@@ -51,12 +52,12 @@ func (s *State) dropLayout(msg *Message, out *Outcome) {
 	}
 }
 
-// LayoutRange asks for the layouts of the messages from…to of a conversation.
+// LayoutRange selects the layouts of the messages from…to of a conversation.
 func LayoutRange(id ConversationID, from, to uint64) row.Range {
 	return row.Range{Table: layoutTable, Eq: int64(id), From: int64(from), To: int64(to)}
 }
 
-// LayoutOf reads a row of a LayoutRange.
+// LayoutOf decodes a row of a LayoutRange.
 func LayoutOf(r row.Row) Layout {
 	return Layout{UID(r.Values[3].Int), uint64(r.Values[4].Int), uint64(r.Values[5].Int)}
 }

@@ -6,59 +6,59 @@ import (
 	"parley/core/row"
 )
 
-// A program is an account that is marked as one, for ever. There are two kinds:
+// A program is an account that is permanently marked as non-human. There are two kinds:
 //
-//   - A bot lives as any account does, and logs in with its token (bot.go).
-//   - A label only stands over messages. It never lives, so it takes no name and nobody can write to it. Each hook has
-//     one (hook.go), and so have the integrations of an import.
+//   - A bot is a live account that signs in with its token (bot.go).
+//   - A label only appears as the author of messages. It is never live, so it reserves no name and cannot receive
+//     messages. Each webhook (hook.go) and each imported integration has one.
 //
-// Both can post with a token alone (post.go). As with an invite, only the hash of a token enters a machine.
+// Both can post with only a token (post.go). As with invites, only a token's hash enters the state machine.
 
 // BadToken means that the hash of a new bot or webhook token is zero or already in use.
 // Rejected: retry with a new random token.
 const BadToken Code = "E_BAD_TOKEN"
 
-// program is what such an account has beside its row.
+// program is the additional state of a bot or label account.
 type program struct {
 	account *account
-	hash    InviteHash // of its token; zero: it has none
+	hash    InviteHash // hash of the token; zero if there is none
 
-	// maker answers for the token: it has made the hook, taken it over, or got the bot's token. For a token that an
-	// operator got, it is the bot itself. 0: it is not known.
+	// maker is the account responsible for the token: the user who created or took over the webhook, or received the
+	// bot's token. It is the bot itself if an operator received the token, and 0 if unknown.
 	maker UID
 
-	// These are for a hook.
+	// These fields are for webhooks.
 	room ConversationID
 	date int64
 
-	lastDate  int64  // of its last post
+	lastDate  int64  // date of the last post
 	posts     []post // the last KeptPosts, in order
-	forgotten uint64 // position of the newest post that is not among them
+	forgotten uint64 // log index of the newest post that was evicted from posts
 }
 
-// programs are all that ever were.
+// programs holds all bots and labels, including revoked and deleted ones.
 type programs struct {
-	all    []*program              // by uid
-	byHash map[InviteHash]*program // looked up only
+	all    []*program              // by UID
+	byHash map[InviteHash]*program // never iterated
 }
 
 func compareProgram(p *program, uid UID) int { return compareUID(p.account, uid) }
 
 func (s *State) program(uid UID) *program { return lookup(s.programs.all, uid, compareProgram) }
 
-// IsProgram says whether an account is a bot or a label.
+// IsProgram reports whether an account is a bot or a label.
 func (s *State) IsProgram(uid UID) bool { return s.program(uid) != nil }
 
-// HasToken says whether an account is a bot or a webhook whose token is not revoked.
+// HasToken reports whether an account is a bot or a webhook whose token is not revoked.
 func (s *State) HasToken(uid UID) bool { return s.IsProgram(uid) && s.program(uid).hasToken() }
 
-// neverLived says that the account was made only to stand over messages: it is a label, or somebody who
-// had left before an import.
+// neverLived reports whether the account was created only to be the author of messages. It is then a label, or a user
+// who had left before an import.
 func (a *account) neverLived() bool { return a.ended == uint64(a.uid) }
 
 func (a *account) isLabel() bool { return a.program && a.neverLived() }
 
-// addAuthor makes an account that never lives.
+// addAuthor creates an account that is never live and only appears as an author.
 func (s *State) addAuthor(at Stamp, name string) *account {
 	a := &account{uid: UID(at.Index), name: name, key: fold(name), ended: at.Index}
 	s.accounts = append(s.accounts, a)
@@ -66,7 +66,7 @@ func (s *State) addAuthor(at Stamp, name string) *account {
 	return a
 }
 
-// markProgram marks the newest account.
+// markProgram marks a as a bot or label. a must be the newest account, which keeps the list sorted.
 func (s *State) markProgram(a *account) *program {
 	p := &program{account: a}
 	s.addProgram(p)
@@ -87,7 +87,7 @@ func (s *State) addProgram(p *program) {
 
 func (p *program) hasToken() bool { return p.hash != InviteHash{} }
 
-// isHeldBy says that the program has a token, and that another account answers for it.
+// isHeldBy reports whether the program has a token for which a, a different account, is responsible.
 func (p *program) isHeldBy(a *account) bool {
 	return p.hasToken() && p.maker == a.uid && p.account != a
 }
@@ -101,7 +101,7 @@ func (s *State) isFreeToken(hash InviteHash) bool {
 	return hash != InviteHash{} && s.programs.byHash[hash] == nil
 }
 
-// setToken gives a program another token, or with a zero hash none.
+// setToken replaces a program's token, or revokes it if hash is zero.
 func (s *State) setToken(p *program, hash InviteHash) {
 	delete(s.programs.byHash, p.hash)
 	p.hash = hash
@@ -111,7 +111,8 @@ func (s *State) setToken(p *program, hash InviteHash) {
 	s.touchProgram(p)
 }
 
-// endProgram takes the token of an account for good, if it is a program.
+// endProgram permanently revokes an account's token and drops its post keys and options. It does nothing unless the
+// account is a bot or label.
 func (s *State) endProgram(a *account) {
 	if p := s.program(a.uid); p != nil {
 		s.setToken(p, InviteHash{})
@@ -123,7 +124,7 @@ func (s *State) endProgram(a *account) {
 var programTable = &row.Table{Name: "program", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(storedProgram))}
 
 var programState = &table{
-	Table: programTable, check: checkedElsewhere, // when they are loaded
+	Table: programTable, check: checkedElsewhere, // validated on load
 	forget:  func(s *State, d deletion) { s.endProgram(d.account) },
 	loadRow: (*State).loadProgram, salvage: (*mender).programs,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.program(UID(key[0])).row(), true },
@@ -136,7 +137,7 @@ var programState = &table{
 
 func (s *State) touchProgram(p *program) { s.touchRow(programTable, rowKey{uint64(p.account.uid)}) }
 
-// storedProgram is a program with the uid that stands for its account in a row.
+// storedProgram is the row of a program, which refers to its account by UID.
 type storedProgram struct {
 	uid UID
 	program
@@ -174,7 +175,8 @@ func (s *State) mayHaveToken(p *program) bool {
 		s.byUID(p.maker) != nil
 }
 
-// programs keeps the mark of a program whose token cannot stand.
+// programs salvages the program rows. If a token is invalid, it drops the token but keeps the account marked as a
+// program.
 func (m *mender) programs(rows []row.Row) {
 	salvagedAtTeams(func(s *State, v []row.Value) error {
 		if s.loadProgram(v) == nil {

@@ -5,23 +5,23 @@ import (
 	"strings"
 )
 
-// Proof is what the leader has found out about a call that came with more than a password, or without one. Clients
-// never supply it.
+// Proof is the leader's verification result for a call that used credentials other than, or in addition to, a password.
+// Clients never supply it.
 type Proof struct {
 	Way     Way
-	Refusal Code   // why the leader's shell did not accept it
-	Version uint64 // of what it was checked against, such as Provider.Version
+	Refusal Code   // why the leader's shell rejected the credential
+	Version uint64 // version of the state that it was checked against, such as Provider.Version
 	Claims  Claims // ByProvider
 
 	// These are for second factors.
-	Account   UID       // whose passkey it is
+	Account   UID       // the passkey's owner
 	Counter   uint64    // the time step of a code, or the signature counter of a passkey
 	Data      string    // the SHA-256 of a recovery code
-	Challenge uint64    // the position at which a passkey's challenge was issued
+	Challenge uint64    // log index at which a passkey's challenge was issued
 	Factor    NewFactor // ByNewFactor
 }
 
-// The refusals of proofs.
+// The errors for proofs.
 const (
 	// BadProof means that a credential other than a password is invalid or does not match the command. For SSO, the
 	// leader's log shows the cause.
@@ -37,10 +37,10 @@ const (
 	ProofNeeded Code = "E_PROOF_NEEDED"
 )
 
-// freshNs is how long a proof counts as fresh, and how long an approval or a single-use password lasts.
+// freshNs is how long an authentication counts as recent, and how long an approval or single-use password is valid.
 const freshNs = 600 * second
 
-// proof is zero for a password alone.
+// proof returns the evidence's proof, or the zero value if only a password was used.
 func (ev Evidence) proof() Proof {
 	if ev.Proof == nil {
 		return Proof{}
@@ -48,10 +48,11 @@ func (ev Evidence) proof() Proof {
 	return *ev.Proof
 }
 
-// refuseProof says why the caller's proof is not good for an account. Whether it is enough is up to refuseWay.
+// refuseProof returns an error code if the caller's proof is invalid for an account. refuseWay decides whether the
+// method is strong enough.
 func (s *State) refuseProof(x execution, a *account) Code {
 	switch p := x.evidence.proof(); p.Way {
-	case ByPassword, ByApproval, ByRescue: // the last two have found the account
+	case ByPassword, ByApproval, ByRescue: // approvals and rescue links were checked when they identified the account
 		return OK
 	case BySinglePassword:
 		if g, ok := s.grantOf(a, p.Way, x.at.Time); !ok || g.entry != p.Version {
@@ -66,7 +67,7 @@ func (s *State) refuseProof(x execution, a *account) Code {
 	return BadProof
 }
 
-// spendProof keeps a proof from working again. It is called once its command has succeeded.
+// spendProof prevents a proof from being reused. It is called after the command has succeeded.
 func (s *State) spendProof(x execution, a *account) {
 	switch p := x.evidence.proof(); p.Way {
 	case ByApproval, ByRescue, BySinglePassword:
@@ -78,15 +79,16 @@ func (s *State) spendProof(x execution, a *account) {
 	}
 }
 
-// origin is the proof that a device or a grant goes back to.
+// origin is the original authentication that a device or grant derives from.
 type origin struct {
 	way        Way
-	session    string // the provider's, if it has named one
-	issuedAt   int64  // Unix seconds: by the provider's clock, or else by the leader's
-	freshUntil int64  // cluster time; 0: it does not count as fresh
+	session    string // the identity provider's session ID, if any
+	issuedAt   int64  // Unix seconds, by the provider's clock for SSO and otherwise by the leader's
+	freshUntil int64  // cluster time until which the authentication counts as recent; 0: never
 }
 
-// originOf looks through an approval or a single-use password, to the proof of the device that made it.
+// originOf returns the origin of the caller's proof. For an approval or single-use password, that is the origin of the
+// device that created it.
 func (s *State) originOf(x execution, a *account) origin {
 	switch p := x.evidence.proof(); p.Way {
 	case ByApproval, BySinglePassword:
@@ -103,9 +105,9 @@ func (s *State) originOf(x execution, a *account) origin {
 	}
 }
 
-// Prove shows again who uses the calling device, in any way that would open one. The device is then fresh for freshNs,
-// and its age begins anew. Where company sign-in is required, an account that is not linked yet can use the proof only
-// for a LinkProvider. One that lacks a required second factor can also use it for an AddFactor.
+// Prove reauthenticates the user of the calling device. The device then counts as recently authenticated for freshNs,
+// and its session age restarts. If SSO is required, an unlinked account can use the proof only for LinkProvider. An
+// account that is missing required 2FA can also use it for AddFactor.
 type Prove struct{}
 
 func (Prove) info() Info {
@@ -142,7 +144,8 @@ func (Prove) apply(s *State, x execution) {
 	s.spendProof(x, a)
 }
 
-// refuseUnproved demands that the calling device has a fresh proof which is still enough for its account.
+// refuseUnproved returns an error code unless the calling device has authenticated recently, with a method that is
+// still strong enough for its account.
 func (s *State) refuseUnproved(x execution) Code {
 	in, _ := s.signInOf(x.device)
 	switch code := s.refuseWay(x.caller(), in.way); {
@@ -154,7 +157,7 @@ func (s *State) refuseUnproved(x execution) Code {
 	return OK
 }
 
-// refuseHolder is for the commands that take either the present password or a fresh proof.
+// refuseHolder checks a command that accepts either the current password or a recent authentication.
 func (s *State) refuseHolder(at Stamp, d *device, ev Evidence) Code {
 	switch {
 	case ev.proof().Way == ByFreshProof:
@@ -165,8 +168,8 @@ func (s *State) refuseHolder(at Stamp, d *device, ev Evidence) Code {
 	return OK
 }
 
-// proofMark begins evidence that has a proof. No other evidence begins so, because it is no number in its
-// shortest form.
+// proofMark is the prefix of encoded evidence that contains a proof. It is a non-canonical varint, so no other evidence
+// starts with it.
 const proofMark = "\x80\x00"
 
 func (p *Proof) appendTo(b []byte) []byte {
@@ -175,7 +178,7 @@ func (p *Proof) appendTo(b []byte) []byte {
 	return p.Factor.appendTo(appendNumber(b, p.Challenge))
 }
 
-// proof reads the beginning of evidence. It gives nil if that is no proof.
+// proof decodes the proof at the start of encoded evidence, or returns nil if there is none.
 func (r *reader) proof() *Proof {
 	if len(r.rest) < len(proofMark) || string(r.rest[:len(proofMark)]) != proofMark {
 		return nil

@@ -11,50 +11,50 @@ import (
 	"parley/core/row"
 )
 
-// Provider is the company's identity provider, and the rules by which it admits people. The client secret is not
-// replicated. Its lists are never changed.
+// Provider is the SSO configuration: the identity provider and the rules that admit users. The client secret is not
+// replicated. The slices are immutable.
 type Provider struct {
-	Issuer   string // empty: company sign-in is off
+	Issuer   string // empty: SSO is off
 	ClientID string
-	Name     string // what the page calls it
+	Name     string // the name that the web app shows
 
-	// One of these must match. Without any, people need an invite or an account.
+	// These are the admission rules, one of which must match. Without any rules, users need an invite or an account.
 	Domains   []string
 	Groups    []string
 	Everybody bool
 
-	Options    string // whatever else the servers need to talk to it
-	RefreshSec int64  // time between the checks of one account; 0: an hour
+	Options    string // settings that only the shell interprets
+	RefreshSec int64  // interval between token refreshes for one account; 0: an hour
 
-	Epoch   uint64 // of the cluster that may refresh. A restored cluster has another one: see ConfirmRestore
+	Epoch   uint64 // epoch of the cluster that may refresh tokens; see ConfirmRestore
 	Version uint64 // index of the entry that set it
 }
 
-// Claims is what the provider says of a person, once the leader's shell has verified it.
+// Claims is the identity provider's information about a user, as verified by the leader's shell.
 type Claims struct {
 	Subject       string
 	Address       string // empty unless the provider has verified it
-	Domain        string // the same
+	Domain        string // empty unless the provider has verified it
 	Groups        []string
 	GroupsOmitted bool // the provider has left them out, because there are too many
 
-	// These are wishes for a new account.
+	// These are suggestions for a new account.
 	Username    string
 	DisplayName string
 
-	Session      string // the provider's, for its logouts
+	Session      string // the provider's session ID, used for back-channel logout
 	IssuedAt     int64  // Unix seconds
 	RefreshToken string // empty: the provider gave none
-	OldSession   bool   // the provider has recognized the browser, and not asked lately who uses it
+	OldSession   bool   // the provider reused a browser session without recent authentication
 
 	TokenLifeSec uint64 // how long the refresh token lasts; 0: the provider does not say. It needs level Continuity
 
-	// Aliases are further usernames and addresses, for which nobody vouches. They can keep a leaver out, and never
-	// admit anybody. They need level Continuity.
+	// Aliases are additional, unverified usernames and addresses. They can block a departed user, but never admit
+	// anyone. They require level Continuity.
 	Aliases []string
 }
 
-// The refusals of company sign-in.
+// The errors for SSO.
 const (
 	// NoProvider means that SSO is not configured.
 	// Rejected: use another authentication method, or ask an operator to run `parleyd sso set`.
@@ -72,7 +72,7 @@ const (
 )
 
 const (
-	maxClaim        = 255 // bytes, as OpenID Connect bounds a subject
+	maxClaim        = 255 // bytes; OpenID Connect's limit for a subject
 	maxRefreshToken = 16 << 10
 	maxRules        = 100
 	maxOptions      = 4 << 10
@@ -80,7 +80,7 @@ const (
 
 func (p *Provider) isOn() bool { return p.Issuer != "" }
 
-// Check says why a cluster would refuse the provider, if it would.
+// Check returns an error if the cluster would reject the provider.
 func (p Provider) Check() error {
 	badDomain := func(d string) bool {
 		return d == "" || len(d) > maxClaim || strings.Trim(fold(d), "abcdefghijklmnopqrstuvwxyz0123456789.-") != ""
@@ -108,18 +108,18 @@ func (p Provider) Check() error {
 	return nil
 }
 
-// matches says whether a rule admits a person.
+// matches reports whether a rule admits a person.
 func (p *Provider) matches(c Claims) bool {
 	return p.Everybody ||
 		slices.ContainsFunc(p.Domains, func(d string) bool { return fold(d) == fold(c.Domain) }) ||
 		slices.ContainsFunc(p.Groups, func(g string) bool { return slices.Contains(c.Groups, g) })
 }
 
-// Passes says that the allowed domains and groups, if there are any, match the claims. That is enough for somebody
-// who has an account.
+// Passes reports whether the claims match an allowed domain or group, or no such rules exist. That is sufficient for a
+// user who already has an account.
 func (p Provider) Passes(c Claims) bool { return len(p.Domains)+len(p.Groups) == 0 || p.matches(c) }
 
-// notAdmitted names a cause that the person could not guess.
+// notAdmitted returns a NotAdmitted result, labelled with the cause if the user could not guess it.
 func (p *Provider) notAdmitted(c Claims) Result {
 	switch {
 	case len(p.Groups) > 0 && c.GroupsOmitted:
@@ -130,7 +130,8 @@ func (p *Provider) notAdmitted(c Claims) Result {
 	return Result{Code: NotAdmitted}
 }
 
-// Trim gives what the log needs of claims: only the groups that a rule names, and no text that is too long.
+// Trim reduces claims to what the log needs. It keeps only the groups that a rule names, and drops strings that are too
+// long.
 func (p Provider) Trim(c Claims) Claims {
 	all := c.Groups
 	c.Groups = nil
@@ -151,7 +152,7 @@ func (p Provider) Trim(c Claims) Claims {
 	return c
 }
 
-// refuseClaims says why a proof is not the word of the present provider.
+// refuseClaims returns an error code unless p contains valid claims from the current provider.
 func (s *State) refuseClaims(p Proof) Code {
 	switch {
 	case !s.provider.isOn():
@@ -168,11 +169,11 @@ func (s *State) refuseClaims(p Proof) Code {
 	return OK
 }
 
-// Provider is zero while company sign-in is off.
+// Provider returns the SSO configuration, or the zero value if SSO is off.
 func (s *State) Provider() Provider { return s.provider }
 
-// SetProvider turns company sign-in on, changes it, or with an empty Issuer turns it off. No device ends. The links to
-// a former issuer count for nothing, but they stay in case it comes back. Apply chooses the Version.
+// SetProvider configures SSO, or turns it off if Issuer is empty. It signs out no devices. Links to a former issuer are
+// ignored, but kept in case that issuer is configured again. Apply assigns the Version.
 type SetProvider struct{ Provider Provider }
 
 func (SetProvider) info() Info {
@@ -186,12 +187,13 @@ func (SetProvider) decode(r *reader) Command { return SetProvider{r.provider()} 
 
 func (c SetProvider) apply(s *State, x execution) { s.setProvider(x, c.Provider, false) }
 
-// setProvider makes company sign-in optional with another issuer, unless the links move: nobody could sign in.
+// setProvider replaces the SSO configuration. A change of issuer makes SSO optional unless linksMove is set, because
+// otherwise nobody could sign in.
 func (s *State) setProvider(x execution, next Provider, linksMove bool) {
 	was := s.provider
 	sameClient := next.Issuer == was.Issuer && next.ClientID == was.ClientID
 	next.Version = was.Version
-	if sameClient { // or a drill that changes a rule would begin to spend the live cluster's tokens
+	if sameClient { // otherwise changing a rule in a test restore would start rotating the live cluster's tokens
 		next.Epoch = was.Epoch
 	}
 	switch {
@@ -245,7 +247,7 @@ func (s *State) confirmProvider(epoch uint64) {
 
 const requireProviderName = "company-sign-in"
 
-// refuseRequirement keeps a team from requiring a sign-in that has never worked for an administrator.
+// refuseRequirement prevents making SSO mandatory before it has worked for an administrator.
 func (s *State) refuseRequirement(next Settings) Code {
 	hasUsedIt := func(a *account) bool {
 		l, linked := s.linkOf(a)
@@ -285,7 +287,7 @@ func (r *reader) provider() Provider {
 func (c *Claims) appendTo(b []byte) []byte {
 	b = appendText(appendText(appendText(b, c.Subject), c.Address), c.Domain)
 	b = appendFlag(appendTextList(b, c.Groups), c.GroupsOmitted)
-	flags := len(b) - 1 // they share that byte
+	flags := len(b) - 1 // the flags share the byte of GroupsOmitted
 	if c.OldSession {
 		b[flags] |= 2
 	}
@@ -330,7 +332,7 @@ var providerTable = &row.Table{Name: "provider", Key: 1, Hot: true, Later: true,
 	Columns: append(numberColumns("id"), blobColumns("config")...)}
 
 var providerState = &table{
-	Table: providerTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is set or loaded
+	Table: providerTable, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
 	rowAt: (*State).providerRow, loadRow: (*State).loadProvider, salvage: salvagedAt(Upkeep, (*State).loadProvider),
 	rows: singleRow((*State).providerRow),
 }

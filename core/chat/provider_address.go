@@ -2,9 +2,10 @@ package chat
 
 import "slices"
 
-// NeedsAddress says that a first sign-in must wait for a verified address, which the provider has failed to tell.
-// unverified is the one that is known, if any. The address might be refused, or claim an imported account. Only the
-// first holds up somebody who is invited: an invite is the way in if the provider never verifies the address.
+// NeedsAddress reports whether a first sign-in must wait for a verified address that the provider failed to supply.
+// unverified is the known address, if any. The address matters if it might be blocked, or might claim an imported
+// account. Only the first reason delays an invited user, because an invite is the fallback if the provider never
+// verifies the address.
 func (s *State) NeedsAddress(c Claims, unverified string, invited bool) bool {
 	if c.Address != "" || s.linkedTo(c.Subject) != nil {
 		return false
@@ -12,6 +13,6 @@ func (s *State) NeedsAddress(c Claims, unverified string, invited bool) bool {
 	mayClaim := slices.ContainsFunc(s.addresses, func(a claimAddress) bool {
 		return (unverified == "" || a.address == fold(unverified)) && s.claimedBy(a.address) != nil
 	})
-	mayBeRefused := unverified == "" && len(s.refused) > 0 // Apply finds a known address among the aliases
+	mayBeRefused := unverified == "" && len(s.refused) > 0 // Apply checks a known address through Claims.Aliases
 	return mayBeRefused || (mayClaim && !invited)
 }

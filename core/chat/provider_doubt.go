@@ -6,42 +6,43 @@ import (
 	"strings"
 )
 
-// A renewal that fails puts its account in doubt. The doubt ends when the provider confirms the person, when the leader
-// finds that the refusal is meant (core/replica/internal/refresh), or after the setting unconfirmed-max.
+// A failed token refresh makes an account unconfirmed ("in doubt"). That state ends when the provider confirms the
+// user, when the leader concludes that the rejection is not an outage (core/replica/internal/refresh), or after the
+// unconfirmed-max setting has elapsed.
 
-// TokenFailure says how a renewal has failed. 0 means that it has not.
+// TokenFailure is the reason why a token refresh failed, or 0 if it did not fail.
 type TokenFailure uint8
 
-// The failures of a renewal. All but the first are refusals.
+// The refresh failures. All except the first are rejections by the provider.
 const (
 	TokenUnanswered TokenFailure = iota + 1 // a time-out, no connection, or status 429
-	TokenRefused                            // any error that is none of the others
+	TokenRefused                            // any other error
 	TokenInvalid                            // invalid_grant
-	TokenExpired                            // the provider says that the person need only sign in again
-	TokenDisowned                           // the provider says that the person's account is disabled or deleted
+	TokenExpired                            // the provider says that the user only needs to sign in again
+	TokenDisowned                           // the provider says that the user's account is disabled or deleted
 )
 
-// IsRefusal says whether the failure may be about the person.
+// IsRefusal reports whether the provider rejected the token, so that the failure may concern the user.
 func (f TokenFailure) IsRefusal() bool { return f > TokenUnanswered }
 
 const defaultUnconfirmedSec = 3 * daySec // from Friday evening to Monday evening
 
-// UnconfirmedNs is how long an account may be in doubt.
+// UnconfirmedNs returns how long an account may stay unconfirmed.
 func (s Settings) UnconfirmedNs() int64 {
 	return int64(cmp.Or(s.UnconfirmedMaxSec, defaultUnconfirmedSec)) * second
 }
 
 func (s *State) isInDoubt(a *account) bool { return s.newestToken(a).doubtSince != 0 }
 
-// RefreshFailed is the leader's: a renewal has not confirmed the person. It does nothing if the token has
-// changed since.
+// RefreshFailed is the leader command that records a token refresh that did not confirm the user. It does nothing if
+// the token has changed since.
 type RefreshFailed struct {
 	Account      UID
 	TokenVersion uint64 // RefreshToken.Version
 	Failure      TokenFailure
-	Final        bool   // the leader has found that the refusal is no outage
-	Token        string // the next one, if the provider has rotated it and then given no claims
-	Reason       string // in the provider's words
+	Final        bool   // the leader has concluded that the rejection is not an outage
+	Token        string // the new token, if the provider rotated it but returned no claims
+	Reason       string // the provider's error description
 	Date         int64  // as in Refreshed
 }
 
@@ -77,7 +78,7 @@ func (c RefreshFailed) apply(s *State, x execution) {
 	s.tokens.put(s, t)
 	switch overdue := now-t.doubtSince >= s.settings.UnconfirmedNs(); {
 	case t.place != s.newestToken(a).place:
-		if c.Final || overdue { // no device ends, because some providers keep only a person's newest token
+		if c.Final || overdue { // sign out no devices, because some providers keep only a user's newest token
 			s.retireToken(x.at, a, t)
 		}
 	case c.Final:
@@ -90,13 +91,13 @@ func (c RefreshFailed) apply(s *State, x execution) {
 	s.judgeLosses(x, true)
 }
 
-// endToken acts on the final refusal of an account's newest token.
+// endToken handles the final rejection of an account's newest token.
 func (c RefreshFailed) endToken(s *State, x execution, a *account, t sessionToken) {
 	switch {
 	case len(s.tokens.of(a)) > 1:
 		s.retireToken(x.at, a, t)
 		s.endSignIns(x, a, t.covers)
-	case t.loggedOut: // its devices have ended. Any others now have no token, and so a day
+	case t.loggedOut: // the session's devices are signed out. Any others now have no token, so they expire in a day
 		s.dropToken(a.uid)
 		s.restartAges(x.at, a)
 	case s.isDeparture(c.Failure):
@@ -116,12 +117,12 @@ func (c RefreshFailed) endToken(s *State, x execution, a *account, t sessionToke
 	}
 }
 
-// isDeparture says whether a refusal shows that the person has left. Below level Everyday, it is a
-// refusal like any other.
+// isDeparture reports whether a failure shows that the user has left. Below level Everyday, TokenDisowned is treated
+// like any other rejection.
 func (s *State) isDeparture(f TokenFailure) bool { return s.level >= Everyday && f == TokenDisowned }
 
-// markUnexplained ends what markRemoved ends, because many providers refuse a leaver as they refuse an old token.
-// But the account is not shown as removed.
+// markUnexplained revokes the same things as markRemoved, because many providers reject a departed user with the same
+// error as an expired token. From level Everyday on, the account is not shown as removed.
 func (s *State) markUnexplained(a *account) {
 	s.markRemoved(a)
 	if l, _ := s.linkOf(a); s.level >= Everyday {
@@ -129,8 +130,8 @@ func (s *State) markUnexplained(a *account) {
 	}
 }
 
-// endDoubt signs out an account that was in doubt for too long. Administrators were warned once for all such accounts.
-// Somebody whom the provider has refused may have left, so their invites end too.
+// endDoubt signs out an account that has been unconfirmed for too long. Administrators were already warned once for all
+// such accounts. A user whom the provider rejected may have left, so that user's invites are revoked too.
 func (c RefreshFailed) endDoubt(s *State, x execution, a *account, t sessionToken) {
 	s.askForSignIn(x, a)
 	if s.isDeparture(c.Failure) {
@@ -144,14 +145,15 @@ func (c RefreshFailed) isExpiry(t sessionToken, refusedAt int64) bool {
 	return c.Failure == TokenExpired || (t.expires != 0 && refusedAt >= t.expires)
 }
 
-// askForSignIn ends an account's tokens and devices. It spares those of a rescue link, which is meant for outages.
+// askForSignIn drops an account's tokens and signs out its devices. It spares devices that used a rescue link, because
+// those links are meant for outages.
 func (s *State) askForSignIn(x execution, a *account) {
 	s.dropToken(a.uid)
 	s.endSignIns(x, a, func(o origin) bool { return o.way != ByRescue })
 	s.watchAges(a)
 }
 
-// quoteReason makes the provider's words a piece of code, in which nothing is a link or a mention.
+// quoteReason formats the provider's error description as inline code, so that it cannot contain links or mentions.
 func quoteReason(reason string) string {
 	const most = 300 // bytes
 	words := strings.FieldsFunc(reason[:min(len(reason), most)], func(r rune) bool {

@@ -8,21 +8,23 @@ import (
 	"parley/core/row"
 )
 
-// Without a link, nothing says who a leaver is at the provider. So from level Continuity on, an Offboard can name
-// addresses to refuse, and administrators hear of the new accounts that may be a leaver's.
+// An account that is not linked has no known identity at the provider, so its departed user could sign up again with
+// SSO. From level Continuity on, Offboard can therefore block addresses, and administrators are notified of new
+// accounts that may belong to a departed user.
 
 const (
 	refusedAddress      = "refused-address" // a Label of NotAdmitted
 	maxRefusedAddresses = 10
 )
 
-// refusedAddresses are those with which no identity is linked. They end when the account is resumed.
+// refusedAddresses lists the addresses of an offboarded account, which no newly linked identity may have. Resuming the
+// account removes the list.
 type refusedAddresses struct {
 	account UID
-	list    string // folded, with commas between them
+	list    string // case-folded and comma-separated
 }
 
-// CheckAddresses says why a cluster would refuse the list in Refuse, if it would.
+// CheckAddresses returns an error if the cluster would reject the list in Refuse.
 func (c Offboard) CheckAddresses() error {
 	if c.Refuse == "" {
 		return nil
@@ -38,10 +40,10 @@ func (c Offboard) CheckAddresses() error {
 	return nil
 }
 
-// knownAs lists the usernames and addresses by which a leaver may be recognized.
+// knownAs returns the usernames and addresses by which a departed user may be recognised.
 func (c Claims) knownAs() []string { return append([]string{c.Address, c.Username}, c.Aliases...) }
 
-// leaverWithAddress finds the account for which one of the person's addresses is refused, or nil.
+// leaverWithAddress returns the offboarded account that has blocked one of the addresses in the claims, or nil.
 func (s *State) leaverWithAddress(c Claims) *account {
 	for _, address := range c.knownAs() {
 		for _, r := range s.refused {
@@ -53,8 +55,9 @@ func (s *State) leaverWithAddress(c Claims) *account {
 	return nil
 }
 
-// FitAliases gives claims as the level in force can store them. Below level Continuity the aliases go. One that has a
-// suspended person's name becomes the username, by which Apply refuses it. code is that of an invite, or zero.
+// FitAliases adapts claims to the current feature level. Below level Continuity, it removes the aliases. An alias that
+// matches a suspended user's name first becomes the username, so that Apply still rejects it. code is the hash of an
+// invite, or zero.
 func (s *State) FitAliases(c Claims, code InviteHash) Claims {
 	if s.level >= Continuity {
 		return c
@@ -68,14 +71,15 @@ func (s *State) FitAliases(c Claims, code InviteHash) Claims {
 	return c
 }
 
-// ResetEvadesRules says that a company sign-in with this code would link an identity that LinkProvider refuses.
-// Removing the person's company account would then end nothing.
+// ResetEvadesRules reports whether an SSO sign-in with this reset code would link an identity that LinkProvider would
+// reject. Removing the user's company account would then not revoke access.
 func (s *State) ResetEvadesRules(c Claims, code InviteHash, now int64) bool {
 	opens := func(l *resetLink) bool { return l.hash == code && now < l.expires }
 	return !s.provider.Passes(c) && s.linkedTo(c.Subject) == nil && slices.ContainsFunc(s.resets, opens)
 }
 
-// announceAdmission records a new account, and tells administrators if the identity just linked needs their look.
+// announceAdmission records a new account in the audit log, and notifies administrators if the newly linked identity
+// needs review.
 func (s *State) announceAdmission(x execution, a *account, who admission) {
 	if s.level < Continuity {
 		return
@@ -83,14 +87,14 @@ func (s *State) announceAdmission(x execution, a *account, who admission) {
 	if who.account == nil {
 		x.out.Name = "joined with company sign-in"
 	}
-	// An entry writes one message, and a new administrator may have got the open warnings.
+	// An entry writes at most one message, and it may already have repeated the open warnings for a new administrator.
 	if why := s.concernAbout(a, who, x.evidence.Proof.Claims); why != "" && x.out.Message == nil {
 		s.tellAdministrators(x.at, fmt.Sprintf("%[1]s has joined with company sign-in. %[2]s "+
 			"If %[1]s should not be here: `parley user offboard %[1]s`.", a.name, why), x.out)
 	}
 }
 
-// concernAbout is empty for an admission of which administrators need not hear.
+// concernAbout returns the reason why administrators should review an admission, or "".
 func (s *State) concernAbout(a *account, who admission, c Claims) string {
 	var leavers []string
 	for _, other := range s.byKey {

@@ -12,20 +12,21 @@ import (
 // Rejected: choose the correct SSO account, or ask an administrator to unlink the account.
 const OtherIdentity Code = "E_OTHER_IDENTITY"
 
-// providerLink ties an account to an identity, which is an issuer and a subject. No two links have the same identity.
+// providerLink links an account to an SSO identity, which is an issuer and a subject. Each identity has at most one
+// link.
 type providerLink struct {
 	account         UID
 	issuer, subject string
 
-	matched bool // a rule has admitted the person at some time, so the rules go on applying. Others came by an invite
-	removed bool // the provider has ended the sign-in, and there was none since
+	matched bool // a rule once admitted the user, so the rules keep applying. False for users admitted only by invite
+	removed bool // the provider signed the user out, and the user has not signed in since
 
-	token   string // for the next refresh; may be empty. Level Continuity has sessionToken instead
-	version uint64 // index of the entry that brought the token, or refreshed it
-	checked int64  // its cluster time
+	token   string // the refresh token, if any. From level Continuity on, sessionToken replaces it
+	version uint64 // log index of the entry that stored or refreshed the token
+	checked int64  // cluster time of that entry
 }
 
-// linkOf finds an account's link to the present provider.
+// linkOf finds an account's link to the current provider.
 func (s *State) linkOf(a *account) (providerLink, bool) {
 	if l, found := s.links.find(rowKey{uint64(a.uid)}); found && l.issuer == s.provider.Issuer {
 		return l, true
@@ -38,7 +39,7 @@ func (s *State) isLinked(a *account) bool {
 	return linked
 }
 
-// linkedTo gives nil if no account has that subject of the present provider.
+// linkedTo returns the account that is linked to this subject of the current provider, or nil.
 func (s *State) linkedTo(subject string) *account {
 	if i := slices.IndexFunc(s.links, func(l providerLink) bool {
 		return l.subject == subject && l.issuer == s.provider.Issuer
@@ -48,7 +49,7 @@ func (s *State) linkedTo(subject string) *account {
 	return nil
 }
 
-// refuseIdentity says why claims do not stand for an account, or no longer admit it.
+// refuseIdentity returns an error code if the claims belong to another identity, or no longer admit the account.
 func (s *State) refuseIdentity(a *account, c Claims) Code {
 	switch l, linked := s.linkOf(a); {
 	case !linked || l.subject != c.Subject:
@@ -59,7 +60,8 @@ func (s *State) refuseIdentity(a *account, c Claims) Code {
 	return OK
 }
 
-// link makes the provider an account's only way in. The ages of its devices begin anew, because they now have a limit.
+// link makes SSO an account's only authentication method. It restarts the session ages of the account's devices, which
+// now have a limit.
 func (s *State) link(at Stamp, a *account, subject string) {
 	s.removeCredentials(at, a)
 	s.standings.removeAll(s, a)
@@ -67,11 +69,11 @@ func (s *State) link(at Stamp, a *account, subject string) {
 	s.restartAges(at, a)
 }
 
-// renewLink notes that the provider has just accepted the person. Claims without a subject bring only a token.
+// renewLink records that the provider has just accepted the user. Claims without a subject only update the token.
 func (s *State) renewLink(at Stamp, l providerLink, c Claims) {
 	l.matched = l.matched || (c.Subject != "" && s.provider.matches(c))
 	l.removed = false
-	if c.RefreshToken != "" { // otherwise a refresh of the old token may be under way, and its answer must still count
+	if c.RefreshToken != "" { // otherwise keep the version, so that an in-flight refresh of the old token still counts
 		l.token = strings.Clone(c.RefreshToken)
 		l.version = at.Index
 		l.checked = at.Time
@@ -89,9 +91,9 @@ func (s *State) dropToken(uid UID) {
 	}
 }
 
-// LinkProvider links the caller's account to the identity in the evidence. The device needs a fresh proof, or a thief
-// of the device could keep the account. The rules apply, or somebody could link a private identity that outlasts their
-// employment.
+// LinkProvider links the caller's account to the identity in the evidence. The device must have authenticated recently,
+// or a thief with the device could take over the account. The admission rules apply, or a user could link a personal
+// identity that outlasts their employment.
 type LinkProvider struct{}
 
 func (LinkProvider) info() Info {
@@ -113,7 +115,7 @@ func (LinkProvider) apply(s *State, x execution) {
 		x.out.Result.Code = ProofNeeded
 	case s.refuseClaims(p) != OK:
 		x.out.Result.Code = s.refuseClaims(p)
-	case s.isLinked(a): // a repeat, unless the identity is another one
+	case s.isLinked(a): // a retry, unless the identity differs
 		Prove{}.apply(s, x)
 	case s.linkedTo(p.Claims.Subject) != nil:
 		x.out.Result.Code = OtherIdentity
@@ -130,9 +132,9 @@ func (LinkProvider) apply(s *State, x execution) {
 
 func (LinkProvider) audit(out *Outcome) string { return out.Name }
 
-// Unlink takes an account's link away, and ends its devices. Its holder then needs a reset link, to choose a password
-// or link another identity. It does nothing to an account without a link. An administrator needs a fresh proof, or a
-// stolen device could take any account.
+// Unlink removes an account's SSO link and signs out its devices. The user then needs a reset link to choose a password
+// or link another identity. The command does nothing if the account has no link. An administrator must have
+// authenticated recently, or a stolen device could take over any account.
 type Unlink struct{ Name string }
 
 func (Unlink) info() Info {

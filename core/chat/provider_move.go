@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// MoveProvider is SetProvider for a provider that has a new issuer and the same subjects. The links to the issuer From
-// become links to the new one, also if that is set already. Refresh tokens do not move: a provider may refuse those of
-// its old address, which would look like the removal of everybody.
+// MoveProvider is SetProvider for a provider that has a new issuer but the same subjects. It moves the links from the
+// issuer From to the new issuer, even if that is already configured. Refresh tokens are not moved, because the provider
+// may reject tokens from its old address, which would look as if all users had been removed.
 //
-// Result.Seq counts the links that have moved. Result.Queued counts those that stay, because another account has got
-// their identity at the new issuer. A repeat moves those whose identity is free by then.
+// Result.Seq counts the moved links. Result.Queued counts the links that stay because another account has the identity
+// at the new issuer. Repeating the command moves links whose identity has become free.
 type MoveProvider struct {
 	Provider Provider
 	From     string

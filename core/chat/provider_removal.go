@@ -6,29 +6,30 @@ import (
 	"slices"
 )
 
-// The provider ends sign-ins in two ways: it refuses the leader's refresh, or it sends a logout.
+// The identity provider can sign users out in two ways: by rejecting the leader's token refresh, or by sending a
+// back-channel logout.
 
 const byProvider = "your company's sign-in"
 
-// What administrators are told of an account.
+// The reasons that administrators are given for a sign-out.
 const (
 	removedThere  = "was removed there, or the session there has ended"
 	knownToBeGone = "was disabled or deleted there"
 	outsideRules  = "is no longer in an allowed domain or group"
 )
 
-// RefreshNs is the time between the refreshes of one account.
+// RefreshNs returns the time between the refreshes of one account.
 func (p Provider) RefreshNs() int64 { return cmp.Or(p.RefreshSec, 3600) * second }
 
-// Refreshed is the leader's: the provider has answered a refresh. It does nothing if a sign-in has
-// brought another token since.
+// Refreshed is the leader command that records the provider's response to a token refresh. It does nothing if a sign-in
+// has replaced the token since.
 type Refreshed struct {
 	Account      UID
 	TokenVersion uint64 // RefreshToken.Version
 	Version      uint64 // Provider.Version
 	Revoked      bool
-	Claims       Claims // without a Subject, only their token counts
-	Date         int64  // the shell's: a leader that no client calls does not know the date
+	Claims       Claims // if Subject is empty, only the refresh token is used
+	Date         int64  // from the shell, because a leader without client calls does not know the date
 }
 
 func (c Refreshed) info() Info {
@@ -49,7 +50,7 @@ func (Refreshed) decode(r *reader) Command {
 }
 
 func (c Refreshed) apply(s *State, x execution) {
-	// the claims were gathered for other rules, but the old token is spent all the same
+	// The claims were trimmed for other rules, so ignore them. The old token is spent regardless.
 	if c.Version != s.provider.Version {
 		c.Claims.Subject = ""
 	}
@@ -57,15 +58,15 @@ func (c Refreshed) apply(s *State, x execution) {
 	switch {
 	case s.level < Continuity:
 		c.applyToLink(s, x)
-	case c.Revoked: // the level has risen since the leader got this answer
+	case c.Revoked: // the feature level has risen since the leader received this response
 		RefreshFailed{Account: c.Account, TokenVersion: c.TokenVersion, Failure: TokenInvalid, Final: true}.apply(s, x)
 	default:
 		c.applyToSession(s, x)
-		s.judgeLosses(x, c.Claims.Subject != "") // a witness that gives no claims would be asked without end
+		s.judgeLosses(x, c.Claims.Subject != "") // a witness that returns no claims would be refreshed endlessly
 	}
 }
 
-// applyToLink is the rule of level Upkeep, where an account has one token.
+// applyToLink applies the response with the rules of level Upkeep, where an account has one token.
 func (c Refreshed) applyToLink(s *State, x execution) {
 	l, _ := s.links.find(rowKey{uint64(c.Account)})
 	if l.token == "" || l.version != c.TokenVersion {
@@ -95,7 +96,7 @@ func (c Refreshed) applyToSession(s *State, x execution) {
 		if c.Claims.Subject != "" && t.place == s.newestToken(a).place {
 			s.notePassing(a, c.Claims, c.TokenVersion)
 		}
-	case t.place != s.newestToken(a).place: // a spare may have the scopes or the claims of an earlier time
+	case t.place != s.newestToken(a).place: // an older token may have outdated scopes or claims
 		s.retireToken(x.at, a, t)
 	case s.level >= Everyday:
 		s.loseRules(x, a, c.Claims)
@@ -115,15 +116,16 @@ func (Refreshed) audit(out *Outcome) string {
 	return "ended all devices of " + out.Name
 }
 
-// removeByProvider ends whatever would let a person back in. It does not suspend: a provider may answer alike for a
-// token that has only expired, and a suspension would stop the account's webhooks. So administrators decide the rest.
+// removeByProvider revokes everything that would let a user back in, and notifies the administrators. It does not
+// suspend the account, because the provider may send the same error for a token that has merely expired, and a
+// suspension would stop the account's webhooks.
 func (s *State) removeByProvider(x execution, a *account, why string) {
 	s.signOutByProvider(x, a)
 	s.markRemoved(a)
 	s.tellAdministrators(x.at, removalNotice(a, why), x.out)
 }
 
-// signOutByProvider ends an account's tokens, devices and grants.
+// signOutByProvider revokes an account's tokens, devices and grants.
 func (s *State) signOutByProvider(x execution, a *account) {
 	s.dropToken(a.uid)
 	s.endAllDevices(x.at, a, byProvider, x.out)
@@ -149,9 +151,9 @@ func (s *State) markRemoved(a *account) {
 	s.endResets(a, true)
 }
 
-// EndProviderSession is a back-channel logout that a server has verified. It ends the devices and grants that go back
-// to a sign-in of Subject in Session, one of which may be empty. It spares those after IssuedAt, so a replay does no
-// harm. Result.Discarded counts the devices.
+// EndProviderSession is a back-channel logout that a server has verified. It revokes the devices and grants that derive
+// from a sign-in of Subject in Session. Either of those may be empty. Sign-ins after IssuedAt are unaffected, so a
+// replay is harmless. Result.Discarded counts the devices.
 type EndProviderSession struct {
 	Version  uint64 // Provider.Version
 	Subject  string
@@ -187,14 +189,15 @@ func (c EndProviderSession) apply(s *State, x execution) {
 
 func (c EndProviderSession) endFor(s *State, x execution, a *account) {
 	ends := func(o origin) bool { return o.issuedAt <= c.IssuedAt && (c.Session == "" || c.Session == o.session) }
-	// a logout of all sessions may be a removal, which the tokens will show
+	// A logout of all sessions may mean that the user was removed. The tokens are kept, because refreshing them will
+	// show that.
 	if s.level >= Continuity && c.Session != "" {
 		s.logOutToken(x.at, a, ends)
 	}
 	s.endSignIns(x, a, ends)
 }
 
-// endSignIns ends the devices and grants of an account that have certain origins.
+// endSignIns revokes an account's devices and grants whose origin matches ends.
 func (s *State) endSignIns(x execution, a *account, ends func(origin) bool) {
 	for _, d := range slices.Clone(a.devices) {
 		if in, _ := s.signInOf(d); ends(in.origin) {

@@ -24,45 +24,47 @@ import (
 // change at the provider. All of this state is replicated, so a new leader continues the inquiry. The verdict is a
 // heuristic, but it affects only invites and reports: the sign-out never waits for it.
 
-// RuleWarningTopic is the topic of the warning that a rule has stopped admitting its people.
+// RuleWarningTopic is the topic of the warning that an SSO rule has stopped admitting its users.
 const RuleWarningTopic = "cluster provider rules"
 
 const (
-	// fewestWitnesses must pass to show that a rule still admits people. If more accounts are lost, as many must pass.
+	// fewestWitnesses is the number of witnesses that Apply waits for before it trusts that a rule still admits users.
+	// If more accounts have lost the rule, it waits for that many.
 	fewestWitnesses = 3
-	// fewestOutnumbering losses count as a change of the rule even if some witnesses pass, as long as
-	// fewer pass than are lost.
+	// fewestOutnumbering is the number of losses from which the rule counts as changed even if some witnesses pass,
+	// provided that the losses outnumber them.
 	fewestOutnumbering = 3
 
-	witnessesAtOnce  = 4 // as many as the leader renews at a time
+	witnessesAtOnce  = 4 // the number of tokens that the leader refreshes concurrently
 	maxNamedAccounts = 10
 )
 
-// signOutState says what is known about the sign-out of an account.
+// signOutState is what is known about why the provider signed an account out.
 type signOutState uint8
 
 const (
-	notInQuestion   signOutState = iota // it is not signed out, or it is known to be removed
-	awaitsWitnesses                     // it has lost its rules, and administrators have not heard of that
-	lostWithOthers                      // they were warned, and none of those people has signed in since
-	unexplained                         // nothing shows that the person has left
-	// it was lost with others, of whom one has signed in since. The end of the warning names it
+	notInQuestion   signOutState = iota // not signed out, or known to be removed
+	awaitsWitnesses                     // no rule admits the user any more, and administrators have not been told
+	lostWithOthers                      // reported as part of a rule change, and no affected user has signed in since
+	unexplained                         // signed out without evidence that the user has left
+	// notBack follows lostWithOthers once another affected user has signed in. The warning's resolution lists these
+	// accounts.
 	notBack
 )
 
-// standing is how a linked account stands with the provider's rules.
+// standing is a linked account's status with respect to the SSO admission rules.
 type standing struct {
 	account UID
 	state   signOutState
-	rules   string // that admitted it last, one a line: see rulesMatching
+	rules   string // the rules that last admitted the user, one per line; see rulesMatching
 
-	// after is the entry of the loss. For an account that passes, its last renewal was asked for after this entry.
+	// after is the log index of the loss. For an account that passes, the last refresh was requested after this index.
 	after uint64
-	cause string // the likely one, if others have the same loss
+	cause string // the likely cause, reported if other users have the same loss
 }
 
-// withoutRules stands in for the rules of somebody who passes without a domain or a group. Those who came by an invite
-// pass whatever the rules are, so they are no witnesses for the others.
+// withoutRules returns the placeholder rule for a user who passes without matching a domain or group. Invited users
+// pass regardless of the rules, so they get a separate placeholder and are not witnesses for the others.
 func (l providerLink) withoutRules() string {
 	if l.matched {
 		return "anybody"
@@ -70,7 +72,7 @@ func (l providerLink) withoutRules() string {
 	return "invite"
 }
 
-// rulesMatching gives lines such as "domain example.org" and "group staff".
+// rulesMatching returns lines such as "domain example.org" and "group staff".
 func (p *Provider) rulesMatching(c Claims) string {
 	var rules []string
 	for _, d := range p.Domains {
@@ -96,7 +98,8 @@ func (p *Provider) allRules() (rules []string) {
 	return rules
 }
 
-// standingOf is for a linked account. One that was last confirmed below level Everyday may have matched any rule.
+// standingOf returns the rule status of a linked account. An account that was last confirmed below level Everyday may
+// have matched any rule.
 func (s *State) standingOf(l providerLink) standing {
 	if st, found := s.standings.find(l.key()); found {
 		return st
@@ -118,7 +121,7 @@ func (st standing) sharesRule(other standing) bool {
 	return false
 }
 
-// standingsIn lists the linked accounts in a state other than notInQuestion.
+// standingsIn returns the linked accounts that are in a state, which must not be notInQuestion.
 func (s *State) standingsIn(state signOutState) (list []standing) {
 	for _, st := range s.standings {
 		if st.state == state && s.isLinked(s.byUID(st.account)) {
@@ -128,7 +131,8 @@ func (s *State) standingsIn(state signOutState) (list []standing) {
 	return list
 }
 
-// notePassing stores the rules that admit a person. askedAfter is 0 for a sign-in, whose claims may be minutes old.
+// notePassing stores the rules that admit a user. askedAfter is a log index that precedes the refresh request. It is 0
+// for a sign-in, whose claims may be minutes old.
 func (s *State) notePassing(a *account, c Claims, askedAfter uint64) {
 	if s.level < Everyday {
 		return
@@ -150,13 +154,14 @@ func (s *State) setSignOutState(st standing, state signOutState) {
 	s.standings.put(s, st)
 }
 
-// isKnownRemoved says whether administrators are to see an account as removed at the provider.
+// isKnownRemoved reports whether administrators are to see an account as removed at the provider.
 func (s *State) isKnownRemoved(l providerLink) bool {
 	st, _ := s.standings.find(l.key())
 	return l.removed && st.state == notInQuestion
 }
 
-// loseRules signs out somebody whose claims no longer admit them. Only their invites wait for judgeLosses.
+// loseRules immediately signs out a user whose claims no longer match a rule. Revoking the user's invites is left to
+// judgeLosses.
 func (s *State) loseRules(x execution, a *account, c Claims) {
 	l, _ := s.linkOf(a)
 	st := s.standingOf(l)
@@ -188,7 +193,7 @@ func (s *State) likelyCause(l providerLink, st standing, c Claims) string {
 	return "their addresses have moved from the domain " + quoteName(name) + " to " + quoteName(c.Domain)
 }
 
-// quoteName makes a name a piece of code, in which nothing is a link or a mention.
+// quoteName formats a name as inline code, so that it cannot contain links or mentions.
 func quoteName(name string) string {
 	safe := func(r rune) rune {
 		if r < ' ' || r == '`' || r == 0x7f {
@@ -199,11 +204,11 @@ func quoteName(name string) string {
 	return fmt.Sprintf("`%.60s`", strings.Map(safe, name))
 }
 
-// witnesses are the accounts with a token that one of certain rules has admitted last.
+// witnesses summarises the accounts that have a refresh token and were last admitted by one of a set of rules.
 type witnesses struct {
-	passed  int        // in a renewal that was asked for after the last loss. An earlier one may predate the change
-	inDoubt int        // of the others
-	open    []*account // the rest
+	passed  int        // passed a refresh that was requested after the last loss
+	inDoubt int        // have not passed, and their last refresh failed
+	open    []*account // still have to be refreshed
 }
 
 func (s *State) witnessesFor(of standing, lastLoss uint64) (w witnesses) {
@@ -223,17 +228,17 @@ func (s *State) witnessesFor(of standing, lastLoss uint64) (w witnesses) {
 	return w
 }
 
-// missing returns whom to ask next, so that so many have passed.
+// missing returns the accounts to refresh next, so that wanted witnesses can pass.
 func (w witnesses) missing(wanted int) []*account {
 	return w.open[:max(0, min(wanted-w.passed, witnessesAtOnce, len(w.open)))]
 }
 
-// lossVerdict sorts the losses that await witnesses. It holds only if nobody is left to ask.
+// lossVerdict classifies the losses that are waiting for witnesses. It is final only if ask is empty.
 type lossVerdict struct {
 	ask      []*account
-	leavers  []standing // their rules still admit others
-	together []standing // their rules admit nobody, or fewer than have lost them
-	late     []standing // administrators were warned of their cause already
+	leavers  []standing // departed users: their rules still admit others
+	together []standing // a rule change: the rules admit nobody, or fewer users than have lost them
+	late     []standing // part of a rule change that was already reported
 }
 
 func (s *State) weighLosses(rest []standing) (v lossVerdict) {
@@ -259,10 +264,10 @@ func (s *State) weighLosses(rest []standing) (v lossVerdict) {
 	if v.ask != nil || v.together == nil {
 		return v
 	}
-	for _, rule := range s.provider.allRules() { // a dropped claim takes several rules along, and is one warning too
+	for _, rule := range s.provider.allRules() { // a dropped claim breaks several rules, and should produce one warning
 		v.ask = append(v.ask, s.witnessesFor(standing{rules: rule}, lastLoss).missing(1)...)
 	}
-	if len(v.together) == 1 { // so it is a departure, once nobody in doubt can show the opposite
+	if len(v.together) == 1 { // a single loss is a departure, once no unconfirmed witness can contradict that
 		if inDoubt == 0 {
 			v.leavers = append(v.leavers, v.together[0])
 		}
@@ -271,9 +276,9 @@ func (s *State) weighLosses(rest []standing) (v lossVerdict) {
 	return v
 }
 
-// judgeLosses follows each answer of the provider. It reports the losses once their witnesses have answered. With
-// mayAsk, it makes further witnesses due. An entry writes one message, so if it has one already, the next answer
-// reports them.
+// judgeLosses runs after each response from the provider, and reports the losses once their witnesses have been
+// refreshed. If mayAsk is set, it schedules refreshes for more witnesses. An entry writes at most one message, so if it
+// already has one, the report waits for the next response.
 func (s *State) judgeLosses(x execution, mayAsk bool) {
 	lost := s.standingsIn(awaitsWitnesses)
 	if lost == nil {
@@ -298,7 +303,8 @@ func (s *State) judgeLosses(x execution, mayAsk bool) {
 	}
 }
 
-// makeDue leaves out a token from below level Continuity, which has only its usual interval.
+// makeDue schedules an immediate refresh for each account. Tokens from below level Continuity keep their normal
+// interval.
 func (s *State) makeDue(at Stamp, accounts []*account) {
 	for _, a := range accounts {
 		if t := s.newestToken(a); t.text != "" && (t.renewBy == 0 || t.renewBy > at.Time) {
@@ -308,7 +314,8 @@ func (s *State) makeDue(at Stamp, accounts []*account) {
 	}
 }
 
-// reportLeavers ends the invites of those who have left a group that still admits others, and returns what to tell.
+// reportLeavers revokes the invites of users who have left a group that still admits others, and returns the messages
+// for administrators.
 func (s *State) reportLeavers(lost []standing) (reports []string) {
 	var leavers []standing
 	for _, st := range lost {
@@ -333,7 +340,8 @@ func (s *State) reportLeavers(lost []standing) (reports []string) {
 	return reports
 }
 
-// openRuleWarning returns what to tell. It stores the warning, so that WarningWatch tells only of its end.
+// openRuleWarning returns the text of the warning. It also stores the warning as open, so that WarningWatch reports
+// only its resolution.
 func (s *State) openRuleWarning(at Stamp, lost []standing) string {
 	w := warning{at.Index, RuleWarningTopic, s.describeLoss(lost)}
 	if s.findWarning(w.topic) < 0 && s.refuseWarning(w) == OK && slices.ContainsFunc(s.byKey, (*account).isWarned) {
@@ -343,8 +351,8 @@ func (s *State) openRuleWarning(at Stamp, lost []standing) string {
 	return "Warning: " + w.text
 }
 
-// RuleWarning is the text for RuleWarningTopic, or empty. It lasts until one of the people whom it names has signed in
-// again, or all are suspended.
+// RuleWarning returns the text for RuleWarningTopic, or "". The warning lasts until one of the listed users signs in
+// again, or all of them are suspended.
 func (s *State) RuleWarning() string {
 	lost := slices.DeleteFunc(s.standingsIn(lostWithOthers), func(st standing) bool {
 		return s.byUID(st.account).suspended
@@ -355,8 +363,8 @@ func (s *State) RuleWarning() string {
 	return s.describeLoss(lost)
 }
 
-// closeRuleWarning returns what to add to the end of the warning. The return of one person does not show that the
-// others have stayed.
+// closeRuleWarning returns the text to append to the warning's resolution. It lists the users who have not signed in
+// again, because one user's return does not show that the others still belong to the team.
 func (s *State) closeRuleWarning() string {
 	var absent []standing
 	for _, st := range s.standingsIn(notBack) {

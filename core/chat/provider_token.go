@@ -7,48 +7,49 @@ import (
 	"parley/core/row"
 )
 
-// From level Continuity on, an account has a refresh token for each of its sessions at the provider, because a token
-// may end with its session. The newest one speaks for the person. The others are spares, which take over if it ends.
+// From level Continuity on, an account has one refresh token for each of its sessions at the provider, because a token
+// may expire with its session. The newest token determines the user's status. The others are spares that take over if
+// it is rejected.
 
 // sessionToken is the refresh token of one session. Its times are cluster times, and 0 means none.
 type sessionToken struct {
 	account UID
-	place   uint64 // index of the sign-in that brought it; 0: it is from below level Continuity
-	version uint64 // index of that entry, or of the provider's last answer
+	place   uint64 // log index of the sign-in that issued the token; 0 if from below level Continuity
+	version uint64 // log index of the sign-in, or of the provider's last response
 	text    string
 
-	session   string // these two are those of the origin of its devices
+	session   string // session and issuedAt match the origin of the session's devices
 	issuedAt  int64
 	loggedOut bool // the provider has ended the session, and has not renewed the token since
 
 	checked int64 // when the provider last accepted it
-	renewBy int64 // it is due then, if the usual interval has not passed before
-	expires int64 // as the provider has announced
+	renewBy int64 // refresh deadline, if earlier than the normal interval
+	expires int64 // expiry announced by the provider
 
-	doubtSince   int64 // the first renewal that has failed since checked
-	refusedSince int64 // the first of those that the provider has answered
+	doubtSince   int64 // time of the first failed refresh since checked
+	refusedSince int64 // time of the first rejected refresh since checked
 }
 
-// RefreshToken is what the leader needs to ask the provider whether it still knows somebody.
+// RefreshToken contains what the leader needs to confirm a user with the provider.
 type RefreshToken struct {
 	Account UID
 	Subject string
 	Token   string
-	Version uint64 // changes with each refresh, and with each sign-in that brings a token
+	Version uint64 // changes with each refresh, and with each sign-in that issues a token
 	Due     int64  // cluster time
 
-	Name string // of the account
+	Name string // account name
 
 	// The rest is zero below level Continuity. Times are cluster times, and 0 means none.
-	Place        uint64 // tells the tokens of an account apart
-	Spare        bool   // the account has a newer one
+	Place        uint64 // distinguishes the tokens of one account
+	Spare        bool   // the account has a newer token
 	LoggedOut    bool   // the provider has sent a logout for its session
 	Expires      int64
-	DoubtSince   int64 // no renewal has worked since then
-	RefusedSince int64 // the provider has refused it since then
+	DoubtSince   int64 // refreshes have failed since this time
+	RefusedSince int64 // the provider has rejected the token since this time
 }
 
-// RefreshTokens yields the refresh tokens of the linked accounts, by uid and place.
+// RefreshTokens yields the refresh tokens of the linked accounts, by UID and place.
 func (s *State) RefreshTokens(yield func(RefreshToken) bool) {
 	every := s.provider.RefreshNs()
 	for _, l := range s.links {
@@ -77,11 +78,11 @@ func (s *State) RefreshTokens(yield func(RefreshToken) bool) {
 }
 
 const (
-	minRenewalNs    = 2 * second // or a token with a fixed end would be renewed ever faster
+	minRenewalNs    = 2 * second // otherwise a token with a fixed expiry would be refreshed ever more often
 	maxTokenLifeSec = 3650 * daySec
 )
 
-// RenewWithinNs is how soon the refresh token must be renewed: after half its life. It is 0 if that is not known.
+// RenewWithinNs returns how soon the refresh token must be renewed: after half its life. It is 0 if that is not known.
 func (c Claims) RenewWithinNs() int64 {
 	if c.TokenLifeSec == 0 {
 		return 0
@@ -110,7 +111,8 @@ func (t *sessionToken) accept(at Stamp, c Claims) {
 	}
 }
 
-// covers says whether a sign-in belongs to the token's session. If the provider names none, each sign-in is one.
+// covers reports whether a sign-in belongs to the token's session. If the provider sends no session ID, each sign-in is
+// its own session.
 func (t sessionToken) covers(o origin) bool {
 	return o.way == ByProvider && o.session == t.session && (t.session != "" || o.issuedAt == t.issuedAt)
 }
@@ -123,8 +125,9 @@ func (l providerLink) sessionToken() sessionToken {
 	return sessionToken{account: l.account, version: l.version, text: l.token, checked: l.checked}
 }
 
-// adoptTokens returns a copy of an account's tokens, oldest first. If its link has one from below level Continuity,
-// that moves here first. Its session was not stored, so it gets that of the latest sign-in which can have brought it.
+// adoptTokens returns a copy of an account's tokens, oldest first. It first migrates a token from below level
+// Continuity out of the link. That token's session was not stored, so it is assigned to the latest sign-in that could
+// have issued it.
 func (s *State) adoptTokens(a *account) []sessionToken {
 	if l, _ := s.linkOf(a); l.token != "" {
 		t := l.sessionToken()
@@ -140,7 +143,7 @@ func (s *State) adoptTokens(a *account) []sessionToken {
 	return slices.Clone(s.tokens.of(a))
 }
 
-// answeredToken finds the token that an answer of the provider is about, unless it has changed since.
+// answeredToken returns the token that a provider's response refers to, unless the token has changed since.
 func (s *State) answeredToken(uid UID, version uint64) (sessionToken, bool) {
 	if a := s.byUID(uid); a != nil && s.level >= Continuity && s.isLinked(a) {
 		for _, t := range s.adoptTokens(a) {
@@ -152,7 +155,7 @@ func (s *State) answeredToken(uid UID, version uint64) (sessionToken, bool) {
 	return sessionToken{}, false
 }
 
-// newestToken is zero if the account has none.
+// newestToken returns an account's newest token, or the zero value.
 func (s *State) newestToken(a *account) sessionToken {
 	if list := s.tokens.of(a); len(list) > 0 {
 		return list[len(list)-1]
@@ -160,8 +163,8 @@ func (s *State) newestToken(a *account) sessionToken {
 	return sessionToken{}
 }
 
-// signedInAtProvider ends all doubt about an account, and keeps the token of the sign-in. Older tokens stay only for
-// other sessions that still have a device.
+// signedInAtProvider marks an account as confirmed and stores the sign-in's refresh token. Older tokens are kept only
+// for other sessions that still have a device.
 func (s *State) signedInAtProvider(at Stamp, a *account, c Claims) {
 	if s.level >= Continuity {
 		next := sessionToken{account: a.uid, place: at.Index, session: strings.Clone(c.Session), issuedAt: c.IssuedAt}
@@ -186,7 +189,8 @@ func (s *State) signedInAtProvider(at Stamp, a *account, c Claims) {
 	s.notePassing(a, c, 0)
 }
 
-// retireToken drops one of several tokens. The person may have left, so the newest of the rest is due at once.
+// retireToken drops one of several tokens. The user may have left, so the newest remaining token is refreshed
+// immediately.
 func (s *State) retireToken(at Stamp, a *account, t sessionToken) {
 	s.tokens.remove(s, t.key())
 	next := s.newestToken(a)
@@ -194,7 +198,7 @@ func (s *State) retireToken(at Stamp, a *account, t sessionToken) {
 	s.tokens.put(s, next)
 }
 
-// logOutToken follows the logout of one session. An account's only token stays, because it may outlast its session.
+// logOutToken handles the logout of one session. An account's only token is kept, because it may outlive its session.
 func (s *State) logOutToken(at Stamp, a *account, ends func(origin) bool) {
 	list := s.adoptTokens(a)
 	switch i := slices.IndexFunc(list, func(t sessionToken) bool { return ends(t.origin()) }); {

@@ -8,11 +8,11 @@ import (
 
 const allDays = 1<<7 - 1
 
-// NoQuietDays, as the QuietDays of a SetNotify, ends the quiet days while quiet hours go on.
+// NoQuietDays is the QuietDays value with which a SetNotify clears the quiet days but keeps quiet hours.
 const NoQuietDays = 1 << 7
 
-// quietDaysAfter keeps the days if only hours are given, because a client of 0.3 knows no days. Ending the hours ends
-// the days too.
+// quietDaysAfter returns the quiet days after a SetNotify. It keeps the current days if only hours are given, because
+// clients of release 0.3 do not know about days. Clearing the hours also clears the days.
 func quietDaysAfter(days uint8, given *NotifySettings) uint8 {
 	switch {
 	case given.QuietDays == NoQuietDays:
@@ -23,7 +23,7 @@ func quietDaysAfter(days uint8, given *NotifySettings) uint8 {
 	return given.QuietDays
 }
 
-// isQuietDay takes the local time in minutes since 1970, which began on a Thursday.
+// isQuietDay reports whether a local time, in minutes since 1970, falls on a quiet day. 1 January 1970 was a Thursday.
 func (n NotifySettings) isQuietDay(minute int64) bool {
 	const (
 		week     = 7 * dayMin
@@ -38,7 +38,7 @@ var quietDaysTable = &row.Table{Name: "quiet_days", Key: 1, Hot: true, Later: tr
 	Columns: numberColumns("account", "days")}
 
 var quietDaysState = &table{
-	Table: quietDaysTable, forget: notifySettingState.forget, check: checkedElsewhere, // when they are set or loaded
+	Table: quietDaysTable, forget: notifySettingState.forget, check: checkedElsewhere, // validated when set or loaded
 	loadRow: (*State).loadQuietDays, salvage: salvagedAt(Upkeep, (*State).loadQuietDays),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		days := s.NotifySettings(UID(key[0])).QuietDays

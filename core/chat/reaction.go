@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// React gives a message the caller's reaction, or takes it away. If that is so already, nothing happens.
+// React adds or removes the caller's reaction to a message. It is idempotent.
 type React struct {
 	In     Where
 	Seq    uint64
@@ -35,7 +35,8 @@ func (React) decode(r *reader) Command {
 func (c React) apply(s *State, x execution) {
 	sub, code := s.publicSubject(x, c.In, c.Seq)
 	isKnown := validEmoji(c.Emoji) || s.files.emoji.hasReaction(c.Emoji)
-	if code == OK && !isKnown && sub.findReaction(c.Emoji) < 0 { // an import brings others, and a removed emoji stays
+	// An emoji already on the message is allowed, even if it was imported or has been removed.
+	if code == OK && !isKnown && sub.findReaction(c.Emoji) < 0 {
 		code = BadEmoji
 	}
 	x.out.Result.Code = code
@@ -51,7 +52,7 @@ func (c React) apply(s *State, x execution) {
 	x.out.Result = Result{Conversation: sub.thread.id, Seq: c.Seq}
 }
 
-// The refusals of React.
+// The errors for React.
 const (
 	// BadEmoji means that a reaction is neither a single emoji of at most 64 bytes nor a custom emoji's `:name:`.
 	// Rejected: use a single emoji. `parley emoji list` shows the custom emoji.
@@ -65,7 +66,7 @@ const (
 const (
 	// MaxShownReactors bounds Reaction.Names.
 	MaxShownReactors = 20
-	// mostReactions bounds a message's row, whatever the limits on kinds and members are set to.
+	// mostReactions bounds the size of an activity row, regardless of the limits on emoji and members.
 	mostReactions = 5000
 	maxEmoji      = 64 // bytes
 )
@@ -74,17 +75,17 @@ const (
 type Reaction struct {
 	Emoji string
 	Count int
-	Names []string // of the first who gave it, up to MaxShownReactors
-	Mine  bool     // the account gave it
+	Names []string // the first users who reacted, up to MaxShownReactors
+	Mine  bool     // the viewer is among the users who reacted
 }
 
-// reaction is one emoji, and who gave it in which order. Invariant: by is not empty, and names nobody twice.
+// reaction is an emoji and the users who reacted with it, in order. Invariant: by is non-empty and has no duplicates.
 type reaction struct {
 	emoji string
 	by    []UID
 }
 
-// findReaction gives a place in a.reactions, or -1.
+// findReaction returns an index into a.reactions, or -1.
 func (a *activity) findReaction(emoji string) int {
 	return slices.IndexFunc(a.reactions, func(r reaction) bool { return emojiKey(r.emoji) == emojiKey(emoji) })
 }
@@ -155,11 +156,12 @@ const (
 	keycap     = '\u20e3'
 )
 
-// emojiKey is what a reaction is unique by. Keyboards differ in whether they ask for the coloured style of a symbol.
+// emojiKey returns the form in which emoji are compared. It drops the variation selector, which only some keyboards
+// send.
 func emojiKey(emoji string) string { return strings.ReplaceAll(emoji, string(emojiStyle), "") }
 
-// validEmoji says whether a text has the form of one emoji. It knows only Unicode's blocks, which never move. So emoji
-// of later versions pass, and so do some symbols that are none.
+// validEmoji reports whether a string has the form of a single emoji. It checks only Unicode blocks, which are stable,
+// so it accepts future emoji and also some symbols that are not emoji.
 func validEmoji(emoji string) bool {
 	if emoji == "" || len(emoji) > maxEmoji || !utf8.ValidString(emoji) {
 		return false

@@ -6,9 +6,9 @@ import (
 	"parley/core/row"
 )
 
-// RemoveMessage erases anybody's message as Unsend does, at any age, and readers see who did it. A room's owners and
-// administrators may remove what they can read there. An administrator may also remove a message that is reported:
-// In.ID then names its conversation.
+// RemoveMessage deletes any user's message, regardless of its age, and shows readers who removed it. Room owners and
+// administrators may remove messages that they can read in the room. An administrator may also remove a reported
+// message, whose conversation In.ID must then identify.
 type RemoveMessage struct {
 	In  Where
 	Seq uint64
@@ -36,7 +36,7 @@ func (c RemoveMessage) apply(s *State, x execution) {
 	}
 	msg := *x.evidence.Message
 	msg.RemovedBy = caller.name
-	if v.room == nil { // the partners hear of it as if the author had taken it back
+	if v.room == nil { // notify both users as if the author had deleted the message
 		v.viewer = v.thread.members[bit(v.thread.members[0].uid != msg.Author)]
 	}
 	s.rewrite(x, v, msg)
@@ -48,7 +48,7 @@ func (c RemoveMessage) apply(s *State, x execution) {
 	}
 }
 
-// audit leaves out a room's owner who is no administrator.
+// audit describes only removals by administrators.
 func (RemoveMessage) audit(out *Outcome) string {
 	if out.Name == "" {
 		return ""
@@ -56,7 +56,7 @@ func (RemoveMessage) audit(out *Outcome) string {
 	return "removed " + out.Name
 }
 
-// moderated finds the conversation of a message that an account may remove.
+// moderated returns the conversation of a message if the account may remove that message.
 func (s *State) moderated(a *account, in Where, seq uint64) (view, Code) {
 	v, code := s.view(a, in)
 	if code == OK {
@@ -75,8 +75,8 @@ func (s *State) moderated(a *account, in Where, seq uint64) (view, Code) {
 	return v, OK
 }
 
-// Locate finds the conversation whose message seq the leader reads as evidence for a command of an account. 0: Apply
-// will refuse it.
+// Locate returns the conversation from which the leader must read message seq as evidence for an account's command. It
+// returns 0 if Apply will reject the command.
 func (s *State) Locate(uid UID, in Where, seq uint64) ConversationID {
 	a := s.byUID(uid)
 	if a == nil {
@@ -92,12 +92,13 @@ func (s *State) Locate(uid UID, in Where, seq uint64) ConversationID {
 	return 0
 }
 
-// describeMessage names a message for the record of actions, without anything that it says.
+// describeMessage identifies a message for the audit log, without any of its content.
 func (s *State) describeMessage(id ConversationID, seq uint64, author UID) string {
 	return fmt.Sprintf("message %d of %s in %s", seq, s.ShownName(author), s.ConversationName(id))
 }
 
-// ConversationName is the name of a room or a group, or those of the two partners: "ada,bob".
+// ConversationName returns the name of a room or group DM, or the two members of a direct conversation, such as
+// "ada,bob".
 func (s *State) ConversationName(id ConversationID) string {
 	if c := s.byID[id]; c != nil {
 		return groupName(c.members[:])
@@ -105,7 +106,7 @@ func (s *State) ConversationName(id ConversationID) string {
 	return s.RoomName(id)
 }
 
-// removalTable says who has removed a message.
+// removalTable records who removed a message.
 var removalTable = &row.Table{Name: "removal", Key: 2, Later: true,
 	Columns: numberColumns("conversation", "seq", "message", "account")}
 
@@ -114,7 +115,7 @@ var removalState = &table{
 	salvage: func(m *mender, rows []row.Row) { m.keepStanding(rows, 2) },
 }
 
-// RemovalRange asks who has removed messages of an EditRange. RevisionsOf reads its rows, too.
+// RemovalRange selects the removals of the messages in an EditRange. RevisionsOf decodes its rows too.
 func RemovalRange(edits row.Range) row.Range {
 	edits.Table = removalTable
 	return edits

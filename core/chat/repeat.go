@@ -2,13 +2,13 @@ package chat
 
 import "time"
 
-// Repeat is a time of day in a named zone, on some days of the week or on one day of the month. The zero
-// value means "once".
+// Repeat is a recurrence rule: a time of day in a named zone, on certain weekdays or on one day of the month. The zero
+// value means no recurrence.
 type Repeat struct {
 	Zone     string // an IANA name, such as Europe/Berlin
-	Minute   int    // of the local day
+	Minute   int    // minutes after local midnight
 	Days     Weekdays
-	MonthDay int // instead of Days. A month that is too short takes its last day
+	MonthDay int // used instead of Days. A shorter month uses its last day
 
 	// Interval limits the repetition to every nth week, or with MonthDay to every nth month, so 12 months mean yearly.
 	// It is 0 for every week or month. Otherwise it is at least 2, and needs level Safeguards.
@@ -38,8 +38,7 @@ const (
 	dayMs    = dayMin * minuteMs
 )
 
-// isValid says whether r repeats, and has a zone, a time and days. Only a server's shell can tell whether
-// the zone exists.
+// isValid reports whether r is a well-formed recurrence. Only a server's shell can check whether the zone exists.
 func (r Repeat) isValid() bool {
 	validZone := r.Zone != "" && len(r.Zone) <= maxZone && printableASCII(r.Zone)
 	weekly := r.MonthDay == 0 && 0 < r.Days && r.Days <= EveryDay && r.Interval <= MaxWeeksApart
@@ -60,7 +59,7 @@ func (r Repeat) Including(day time.Time) Repeat {
 	return r
 }
 
-// level is the feature level that a command with r needs.
+// level returns the feature level that a command with r needs.
 func (r Repeat) level() uint8 {
 	if r.Interval != 0 || r.Phase != 0 {
 		return Safeguards
@@ -68,9 +67,9 @@ func (r Repeat) level() uint8 {
 	return Everyday
 }
 
-// Next returns the first occurrence after a date, or 0 if r is not valid. Dates are Unix milliseconds, and offsetSec
-// says how many seconds the zone is east of UTC at one. A time that the zone skips means the first moment after the
-// gap, and one that it has twice means the first of the two.
+// Next returns the first occurrence after a date, or 0 if r is invalid. Dates are Unix milliseconds, and offsetSec
+// returns the zone's offset east of UTC at a date. A local time that the zone skips maps to the first moment after the
+// gap, and an ambiguous time to its first occurrence.
 func (r Repeat) Next(after int64, offsetSec func(date int64) int) int64 {
 	if !r.isValid() {
 		return 0
@@ -108,7 +107,7 @@ func firstDateAt(local int64, offsetMs func(date int64) int64) int64 {
 	if offsetMs(late) == before {
 		return late
 	}
-	for late-early > 1 { // the change lies between them
+	for late-early > 1 { // binary search for the zone's transition
 		if middle := early + (late-early)/2; offsetMs(middle) == before {
 			early = middle
 		} else {
@@ -138,7 +137,7 @@ func (r Repeat) appendInterval(b []byte) []byte {
 
 // withInterval reads what appendInterval wrote.
 func (r *reader) withInterval(repeat Repeat) Repeat {
-	if len(r.rest) >= 2 && (r.rest[0] != 0 || r.rest[1] != 0) { // end refuses what is left
+	if len(r.rest) >= 2 && (r.rest[0] != 0 || r.rest[1] != 0) { // reader.end rejects any leftover bytes
 		repeat.Interval = r.byte()
 		repeat.Phase = r.byte()
 	}
@@ -157,5 +156,5 @@ func ZoneOf(cmd Command) string {
 	return ""
 }
 
-// unknownZoneMark begins evidence with UnknownZone. Like proofMark, it is no number in its shortest form.
+// unknownZoneMark is the prefix of encoded evidence with UnknownZone set. Like proofMark, it is a non-canonical varint.
 const unknownZoneMark = "\x81\x00"

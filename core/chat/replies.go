@@ -9,12 +9,12 @@ import (
 	"parley/core/row"
 )
 
-// Threads of replies. A reply is a message of its conversation, with the next number, whose ReplyTo names the thread's
-// first message: its root. So order, feeds, rights and search need to know nothing of threads, and older clients show a
-// quoted reply.
+// This file implements reply threads. A reply is an ordinary message with the conversation's next sequence number,
+// whose ReplyTo is the thread's first message, called the root. Ordering, feeds, permissions and search therefore need
+// no thread support, and older clients show a quoting reply.
 //
-// The root's activity counts the replies and lists the followers. reply_runs.go finds the messages that are no replies.
-// In older names, such as those of thread.go, "thread" means a whole conversation.
+// The root's activity counts the replies and lists the followers. reply_runs.go finds the messages that are not
+// replies. In older names, such as those in thread.go, "thread" means a whole conversation.
 
 // Placement says where a message is shown.
 type Placement uint8
@@ -26,7 +26,7 @@ const (
 	InBoth
 )
 
-// Known says whether p is one of these.
+// Known reports whether p is a valid placement.
 func (p Placement) Known() bool { return p <= InBoth }
 
 // IsReply means that the message is already a thread reply, so it cannot start another thread.
@@ -36,17 +36,18 @@ const IsReply Code = "E_IS_REPLY"
 const (
 	// MaxShownRepliers bounds Activity.Repliers.
 	MaxShownRepliers = 5
-	// maxReplySeq bounds the numbers of replies and roots, because the key of a reply's row holds both.
+	// maxReplySeq bounds the sequence numbers of replies and roots, because the key of a reply's row packs both into
+	// one integer.
 	maxReplySeq = 1<<31 - 1
 )
 
 // threadOfReplies is the part of an activity that is about the thread.
 type threadOfReplies struct {
 	replies   uint64
-	lastIndex uint64 // the position of the last reply
+	lastIndex uint64 // the log index of the last reply
 	lastDate  int64
 	recent    []reply    // the last KeptNumbers, in order
-	followers []follower // by uid
+	followers []follower // by UID
 }
 
 type reply struct {
@@ -57,14 +58,14 @@ type reply struct {
 type follower struct {
 	uid     UID
 	read    uint64
-	stopped bool // it does not follow, although the first reply would make it
+	stopped bool // unfollowed before the first reply, which would otherwise subscribe the user
 }
 
 func (f follower) hasNotRead(r reply) bool { return r.seq > f.read && r.author != f.uid }
 
 func compareFollower(f follower, uid UID) int { return cmp.Compare(f.uid, uid) }
 
-// follower gives the entry of an account, or nil.
+// follower returns an account's follower record, or nil.
 func (t *threadOfReplies) follower(uid UID) *follower {
 	if i, found := slices.BinarySearchFunc(t.followers, uid, compareFollower); found {
 		return &t.followers[i]
@@ -72,7 +73,7 @@ func (t *threadOfReplies) follower(uid UID) *follower {
 	return nil
 }
 
-// follow makes an account follow from behind message read on, unless it follows already.
+// follow makes an account follow the thread with its read mark at read, unless it already follows.
 func (t *threadOfReplies) follow(uid UID, read uint64) {
 	if f := t.follower(uid); f == nil {
 		t.followers = insert(t.followers, follower{uid: uid, read: read}, uid, compareFollower)
@@ -81,7 +82,7 @@ func (t *threadOfReplies) follow(uid UID, read uint64) {
 	}
 }
 
-// lastReply is the number of the last reply, or 0.
+// lastReply returns the number of the last reply, or 0.
 func (t *threadOfReplies) lastReply() uint64 {
 	if len(t.recent) == 0 {
 		return 0
@@ -96,7 +97,7 @@ func (t *threadOfReplies) count(msg *Message, kept int) {
 	t.recent = append(t.recent[max(len(t.recent)+1-kept, 0):], reply{msg.Seq, msg.Author})
 }
 
-// root is subject for the first message of a thread.
+// root is like subject, but fails with IsReply if the message is a reply and so cannot be a thread's root.
 func (s *State) root(x execution, in Where, seq uint64) (*subject, Result) {
 	sub, code := s.subject(x, in, seq)
 	if code == OK && sub.message.Placement != InConversation {
@@ -105,7 +106,7 @@ func (s *State) root(x execution, in Where, seq uint64) (*subject, Result) {
 	return sub, Result{Code: code}
 }
 
-// sendReply is a Send into a thread.
+// sendReply applies a Send to a thread.
 func (s *State) sendReply(x execution, c *Send) {
 	root, refusal := s.root(x, Where{Name: c.To}, c.ReplyTo)
 	if refusal.Code == OK && root.thread.last >= maxReplySeq {
@@ -122,7 +123,7 @@ func (s *State) sendReply(x execution, c *Send) {
 	}
 }
 
-// keepReply counts the last message of a conversation for its thread.
+// keepReply adds msg, which must be the conversation's last message, to its thread.
 func (s *State) keepReply(x execution, root *subject, msg *Message) {
 	root.threadOfReplies.count(msg, s.sizes.KeptNumbers)
 	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put, Row: replyRow(msg, root.replies)})
@@ -132,7 +133,8 @@ func (s *State) keepReply(x execution, root *subject, msg *Message) {
 	}
 }
 
-// updateFollowers adds those whom a reply makes follow, and removes those who can no longer read the root.
+// updateFollowers adds the users whom a reply subscribes to the thread, and removes followers who can no longer read
+// the root.
 func (s *State) updateFollowers(x execution, root *subject, msg *Message) {
 	if root.replies == 0 {
 		for _, uid := range s.firstFollowers(x, root) {
@@ -159,14 +161,14 @@ func (s *State) updateFollowers(x execution, root *subject, msg *Message) {
 	})
 }
 
-// firstFollowers are both partners of a direct conversation, or else the root's author and those whom the root names,
-// also through a user group.
+// firstFollowers returns the users whom the first reply subscribes. In a direct conversation those are both members. In
+// a room they are the root's author and the users whom the root mentions by name or user group.
 func (s *State) firstFollowers(x execution, root *subject) []UID {
 	if root.room == nil {
 		return []UID{root.thread.members[0].uid, root.thread.members[1].uid}
 	}
 	list := []UID{root.message.Author}
-	if s.IsErased(root.message.Author) { // its row may still have the text
+	if s.IsErased(root.message.Author) { // the root's row may still contain the erased text
 		return list
 	}
 	for _, m := range x.evidence.userGroups().addTo(s.named(x.at, root.room, nil, x.evidence.Named), root.room) {
@@ -180,7 +182,7 @@ func (s *State) firstFollowers(x execution, root *subject) []UID {
 // NamedIn is State.NamedIn below level Continuity.
 func NamedIn(body string) string { return namedIn(body, Teams) }
 
-// NamedIn gives Evidence.Named for the text of a root, by the rule of the level in force.
+// NamedIn returns Evidence.Named for the text of a root, by the rule of the level in effect.
 func (s *State) NamedIn(body string) string { return namedIn(body, max(s.level, Teams)) }
 
 func namedIn(body string, level uint8) string {
@@ -194,8 +196,7 @@ func namedIn(body string, level uint8) string {
 	return names.String()
 }
 
-// Follow makes the caller follow the thread that begins with message Seq, or stop. What is there already
-// counts as read.
+// Follow makes the caller follow or unfollow the thread that starts at message Seq. Existing replies count as read.
 type Follow struct {
 	In   Where
 	Seq  uint64
@@ -241,8 +242,8 @@ func (c Follow) apply(s *State, x execution) {
 	x.out.Unseen = true
 }
 
-// MarkThread moves the caller's read mark in the thread of message Root forward to Seq. Result.Seq is the mark, or 0 if
-// the caller does not follow the thread: then it has no mark there.
+// MarkThread advances the caller's read mark in the thread of message Root to Seq. Result.Seq is the new mark, or 0 if
+// the caller does not follow the thread and so has no mark.
 type MarkThread struct {
 	In        Where
 	Root, Seq uint64
@@ -351,17 +352,18 @@ func (r *reader) threadOfReplies() threadOfReplies {
 }
 
 var (
-	// replyTable finds the replies of a thread. place is root<<32 | seq. ordinal counts from 1, so a
-	// reader notices a gap.
+	// replyTable indexes the replies of each thread. place is root<<32 | seq. ordinal numbers the replies from 1, so a
+	// reader can detect a gap.
 	replyTable = &row.Table{Name: "reply", Key: 2, Later: true,
 		Columns: numberColumns("conversation", "place", "ordinal", "message")}
-	// followedTable lists the roots of the threads that an account follows, by the position of their last messages.
+	// followedTable lists the roots of the threads that an account follows, ordered by the log index of each thread's
+	// last message.
 	followedTable = &row.Table{Name: "followed", Key: 2, Later: true,
 		Columns: numberColumns("account", "last_entry", "message")}
 
-	// with the activities
+	// These rows are rebuilt when the activities are salvaged.
 	replyState = &table{Table: replyTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
-	// with the activities
+	// These rows are rebuilt when the activities are salvaged.
 	followedState = &table{Table: followedTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
 )
 
@@ -378,17 +380,17 @@ func (t *threadOfReplies) followedRows(root *Message) (rows []row.Row) {
 	return rows
 }
 
-// FollowedList asks for the threads that an account follows, the one with the newest reply first.
+// FollowedList selects the threads that an account follows, the one with the newest reply first.
 func FollowedList(uid UID) row.Range { return listRange(followedTable, uint64(uid), 0) }
 
-// ReplyRange asks for those of the messages from…to of a conversation that are replies in the thread of root.
+// ReplyRange selects the replies to root among messages from…to of a conversation.
 func ReplyRange(id ConversationID, root, from, to uint64) row.Range {
 	place := func(seq uint64) int64 { return int64(min(root, maxReplySeq)<<32 | min(seq, maxReplySeq+1)) }
 	return row.Range{Table: replyTable, Eq: int64(id), From: place(from), To: place(to)}
 }
 
-// RepliesOf gives the positions of the replies in the rows of a ReplyRange, in the order of the rows. It fails if one
-// is missing between them.
+// RepliesOf returns the log indexes of the replies in the rows of a ReplyRange, in row order. It returns an error if
+// there is a gap.
 func RepliesOf(rows []row.Row) (entries []uint64, err error) {
 	for i, r := range rows {
 		if err := fits(r, replyTable); err != nil {

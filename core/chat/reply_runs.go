@@ -8,20 +8,20 @@ import (
 	"parley/core/row"
 )
 
-// A run is a series of messages that are shown only in threads. Between two runs stands at least one message of the
-// conversation itself. So n runs tell a reader the numbers of n such messages, however long the threads are.
+// A run is a maximal range of consecutive messages that are shown only in threads. At least one top-level message lies
+// between two runs, so reading n runs yields about n top-level messages, however long the threads are.
 type run struct{ first, last uint64 }
 
-// keptRuns is how many of a conversation's last runs are in memory, for unread counts. More than 200 messages of others
-// stand between them, so a count up to 200 is exact.
+// keptRuns is the number of a conversation's latest runs that are kept in memory for unread counts. More than 200
+// messages by other users lie between them, so counts up to 200 are exact.
 const keptRuns = 256
 
-// active is what a conversation has once one of its messages has an activity.
+// active is the in-memory state of a conversation in which at least one message has an activity.
 type active struct {
 	runs []run // the last keptRuns, in order
 }
 
-// HasActivity says whether any message of a conversation has an activity. If none has, readers need no ActivityRanges
+// HasActivity reports whether any message of a conversation has an activity. If none has, readers need no ActivityRanges
 // or RunRanges.
 func (s *State) HasActivity(id ConversationID) bool {
 	c := s.threadOf(id)
@@ -41,7 +41,7 @@ func (s *State) extendRun(c *conversation, out *Outcome) {
 	s.touchRow(activeTable, rowKey{uint64(c.id)})
 }
 
-// add notes a number behind all others, and gives its run.
+// add records a sequence number that is higher than all previous ones, and returns the run that contains it.
 func (a *active) add(seq uint64, kept int) run {
 	if n := len(a.runs); n > 0 && a.runs[n-1].last == seq-1 {
 		a.runs[n-1].last = seq
@@ -72,19 +72,20 @@ func (c *conversation) unreadReplies(m readMark) (n uint64) {
 var (
 	runTable = &row.Table{Name: "reply_run", Key: 2, Later: true,
 		Columns: numberColumns("conversation", "first", "last")}
-	runState = &table{Table: runTable, forget: outlivesAccounts, salvage: salvagedElsewhere} // with the activities
+	runState = &table{Table: runTable, forget: outlivesAccounts, salvage: salvagedElsewhere} // salvaged with the activities
 )
 
 func (r run) row(id ConversationID) row.Row { return numberRow(runTable, uint64(id), r.first, r.last) }
 
-// A Window is a page among the messages From…To of a conversation: the first Limit of those that it wants, or the last.
+// A Window selects a page among messages From…To of a conversation: the first Limit matching messages, or the last
+// Limit if Last is set.
 type Window struct {
 	From, To uint64
 	Last     bool
 	Limit    int
 }
 
-// RunRanges asks for the runs that WithoutReplies needs.
+// RunRanges selects the runs that WithoutReplies needs.
 func (w Window) RunRanges(id ConversationID) []row.Range {
 	upTo := func(seq uint64, n int) row.Range {
 		return row.Range{Table: runTable, Eq: int64(id), To: int64(seq), Desc: true, Limit: n}
@@ -96,8 +97,8 @@ func (w Window) RunRanges(id ConversationID) []row.Range {
 		{Table: runTable, Eq: int64(id), From: int64(w.From) + 1, To: int64(w.To), Limit: w.Limit + 1}}
 }
 
-// WithoutReplies gives the numbers of the window's messages that are shown in the conversation itself, from the rows of
-// RunRanges. They begin at the end from which the window is read.
+// WithoutReplies returns the sequence numbers of the window's top-level messages, given the rows of RunRanges. They are
+// in descending order if Last is set.
 func (w Window) WithoutReplies(rows []row.Row) (seqs []uint64) {
 	runs := make([]run, len(rows))
 	for i, r := range rows {
@@ -125,16 +126,16 @@ func (w Window) WithoutReplies(rows []row.Row) (seqs []uint64) {
 	return seqs
 }
 
-// activeTable has a row for each conversation with an activity. runs has two numbers for each: its distance from the
-// one before, and its length less one.
+// activeTable has a row for each conversation with an activity. The runs column stores two numbers per run: its
+// distance from the previous run, and its length minus one.
 var activeTable = &row.Table{
 	Name: "active_conversation", Key: 1, Hot: true, Later: true,
 	Columns: append(numberColumns("conversation"), blobColumns("runs")...),
 }
 
 var activeState = &table{
-	Table: activeTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
-	loadRow: (*State).loadActive, salvage: salvagedElsewhere, // with the activities
+	Table: activeTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
+	loadRow: (*State).loadActive, salvage: salvagedElsewhere, // salvaged with the activities
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return s.threadOf(ConversationID(key[0])).activeRow(), true
 	},

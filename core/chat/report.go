@@ -9,11 +9,9 @@ import (
 	"parley/core/row"
 )
 
-// A report shows one message to administrators, wherever it stands, and lets them remove it. It holds no
-// copy of the text.
+// A report lets administrators read and remove one message in any conversation. It does not contain a copy of the text.
 
-// ReportMessage reports a message of somebody else that the caller may read. If the caller has reported it already,
-// nothing happens.
+// ReportMessage reports another user's message that the caller may read. It is idempotent.
 type ReportMessage struct {
 	In     Where
 	Seq    uint64
@@ -23,13 +21,13 @@ type ReportMessage struct {
 // MaxReason is the length of a report's reason, in bytes.
 const MaxReason = 500
 
-// So many reports can be open: of one account, and in all.
+// The maximum number of open reports per account and per cluster.
 const (
 	maxOwnReports = 50
 	maxReports    = 1000
 )
 
-// The refusals about reports.
+// The errors for reports.
 const (
 	// TooManyReports means that the account has 50 open reports or the cluster has 1,000, as shown in `Result.Label`.
 	// Rejected: wait until an administrator has resolved some reports.
@@ -105,7 +103,7 @@ func refuseReason(reason string) Code {
 	return OK
 }
 
-// DismissReport closes all reports on a message, and leaves the message. In.ID names its conversation.
+// DismissReport closes all reports on a message without removing it. In.ID identifies the conversation.
 type DismissReport struct {
 	In  Where
 	Seq uint64
@@ -134,9 +132,9 @@ func (c DismissReport) apply(s *State, x execution) {
 
 func (DismissReport) audit(out *Outcome) string { return "dismissed the reports on " + out.Name }
 
-// report is an open one. It never changes.
+// report is an open report. It is immutable.
 type report struct {
-	index        uint64 // of the entry that made it
+	index        uint64 // log index of the entry that created it
 	conversation ConversationID
 	seq, message uint64
 	author, by   UID
@@ -146,7 +144,7 @@ type report struct {
 
 func compareReport(r *report, index uint64) int { return cmp.Compare(r.index, index) }
 
-// reportOn gives the first open report on a message, or nil.
+// reportOn returns the first open report on a message, or nil.
 func (s *State) reportOn(id ConversationID, seq uint64) *report {
 	for _, r := range s.reports {
 		if r.conversation == id && r.seq == seq {
@@ -168,14 +166,14 @@ func (s *State) closeReports(closes func(*report) bool) {
 
 // Report is an open report as administrators see it.
 type Report struct {
-	ID      uint64 // its position
-	Message uint64 // that of the message
+	ID      uint64 // log index of the report
+	Message uint64 // log index of the message
 	By      string
 	Date    int64
 	Reason  string
 }
 
-// Reports gives up to limit open reports from behind an id, the oldest first, and says whether there are more.
+// Reports returns up to limit open reports with IDs above after, oldest first, and whether there are more.
 func (s *State) Reports(after uint64, limit int) (list []Report, more bool) {
 	rest := following(s.reports, after, compareReport)
 	for _, r := range rest[:min(len(rest), limit)] {
@@ -184,13 +182,13 @@ func (s *State) Reports(after uint64, limit int) (list []Report, more bool) {
 	return list, len(rest) > limit
 }
 
-// OpenReports is how many there are.
+// OpenReports returns the number of open reports.
 func (s *State) OpenReports() int { return len(s.reports) }
 
 var reportTable = &row.Table{Name: "report", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(report))}
 
 var reportState = &table{
-	Table: reportTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
+	Table: reportTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
 	loadRow: (*State).loadReport, salvage: (*mender).reports,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if r := lookup(s.reports, key[0], compareReport); r != nil {
@@ -229,7 +227,7 @@ func (s *State) loadReport(v []row.Value) error {
 	return nil
 }
 
-// reports keeps those whose message stands.
+// reports salvages the reports whose message was salvaged.
 func (m *mender) reports(rows []row.Row) {
 	standing := rowsWhere(rows, func(r report) bool { return m.standing(r.message) != nil })
 	salvagedAtTeams((*State).loadReport)(m, standing)

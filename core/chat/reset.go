@@ -9,10 +9,10 @@ import (
 	"parley/core/row"
 )
 
-// A reset link lets its holder choose a new password for one account, once. As with an invite, only the hash of its
-// code enters a machine.
+// A reset link is a single-use link for choosing a new password for one account. As with invites, only the hash of its
+// code enters the state machine.
 
-// The refusals of reset links.
+// The errors for reset links.
 const (
 	// NoSuchReset means that the reset link is invalid, expired, already used or replaced. The response does not say
 	// which, because the caller is not authenticated.
@@ -26,15 +26,15 @@ const (
 	NoPasswords Code = "E_NO_PASSWORDS"
 )
 
-// How long a reset link may last. For an account without a password it is a personal invite, which must
+// The maximum lifetimes of a reset link. For an unclaimed account, the link serves as a personal invite and must
 // outlast a holiday.
 const (
 	MaxResetLifeNs = 7 * dayNs
 	MaxClaimLifeNs = 30 * dayNs
 )
 
-// CreateReset makes the code with this hash the account's reset link, for LifeNs of cluster time. An earlier link ends.
-// The password and the devices stay until the link is used.
+// CreateReset creates a reset link with this code hash that is valid for LifeNs of cluster time, replacing any earlier
+// link. The password and devices are unaffected until the link is used.
 type CreateReset struct {
 	Name   string
 	Hash   InviteHash
@@ -64,7 +64,7 @@ func (c CreateReset) apply(s *State, x execution) {
 	}
 }
 
-// linkTarget finds the account that a reset link or a rescue link is for, or refuses.
+// linkTarget returns the account for a new reset link or rescue link, or sets an error result and returns nil.
 func (s *State) linkTarget(x execution, c CreateReset, maxLifeNs int64) *account {
 	switch a := s.target(x.by(), c.Name, x.out); {
 	case a == nil:
@@ -87,8 +87,9 @@ func (c CreateReset) audit(*Outcome) string {
 	return fmt.Sprintf("made a reset link for %s, good for %v", c.Name, time.Duration(c.LifeNs))
 }
 
-// UseReset gives an account the credential in the evidence, closes its devices, and logs the calling device in. First
-// contact. The link's code travels as an invite's does: see Evidence.Invite. The result is that of a Login.
+// UseReset sets an account's password to the hash in the evidence, signs out its devices and signs in the calling
+// device, which must be new. The link's code is passed like an invite's (see Evidence.Invite). The result is the same
+// as for Login.
 type UseReset struct {
 	Name  string
 	Token Token
@@ -125,7 +126,7 @@ func (c UseReset) apply(s *State, x execution) {
 		return
 	}
 	if !s.Mail().hasReset(a.uid, x.evidence.Invite, x.at.Time) {
-		s.Mail().revokeAddress(x, a) // whoever stole the old password may have added it
+		s.Mail().revokeAddress(x, a) // an attacker with the old password may have added the address
 	}
 	s.setPassword(x.at, a, x.evidence.Hash)
 	s.endAllDevices(x.at, a, "a password reset", x.out)
@@ -134,8 +135,8 @@ func (c UseReset) apply(s *State, x execution) {
 
 func (UseReset) audit(*Outcome) string { return "set a new password with a reset link" }
 
-// resetLink is the newest link of an account. It stays when it expires, as there is one at most. It is never changed.
-// Invariant: the account lives and is not suspended.
+// resetLink is an account's latest reset link. It is immutable. Each account has at most one, so expired links need no
+// cleanup. Invariant: the account is live and not suspended.
 type resetLink struct {
 	account UID
 	by      UID   // an administrator who is not suspended; 0: an operator
@@ -145,7 +146,7 @@ type resetLink struct {
 
 func compareReset(l *resetLink, uid UID) int { return cmp.Compare(l.account, uid) }
 
-// HasReset says whether the code with this hash resets the password of the account called name, at a cluster time.
+// HasReset reports whether the code with this hash resets the password of the account called name, at a cluster time.
 func (s *State) HasReset(name string, hash InviteHash, now int64) bool {
 	uid, _ := s.Lookup(name)
 	if s.Mail().hasReset(uid, hash, now) {
@@ -163,7 +164,7 @@ func (s *State) putReset(l *resetLink) {
 	}
 }
 
-// endResets ends the links that an account has made and, with own, the one for itself.
+// endResets revokes the reset links that a created and, if own is set, the link for a itself.
 func (s *State) endResets(a *account, own bool) {
 	s.resets = slices.DeleteFunc(s.resets, func(l *resetLink) bool {
 		ends := l.by == a.uid || (own && l.account == a.uid)
@@ -225,7 +226,8 @@ func (s *State) checkResets() error {
 	return nil
 }
 
-// resets keeps the links whose accounts and makers stand. Roles and suspensions are still rows by then.
+// resets salvages the links whose account and creator are still valid. Roles and suspensions are not loaded yet, so it
+// reads their rows.
 func (m *mender) resets(rows []row.Row) {
 	is := func(prefix string, uid UID) bool {
 		return slices.ContainsFunc(m.by[settingTable], func(r row.Row) bool {

@@ -14,7 +14,7 @@ package chat
 
 // ConfirmRestore is an operator's confirmation that a restored cluster replaces the cluster that it was restored from.
 type ConfirmRestore struct {
-	Epoch uint64 // of the restored cluster
+	Epoch uint64 // epoch of the restored cluster
 }
 
 func (ConfirmRestore) info() Info {

@@ -20,10 +20,10 @@ import (
 // entry's own time and the period then in effect, and ignores messages that are already erased. The leader stores no
 // progress, and a new leader simply searches again.
 
-// SetRetention says for how long the cluster, or one room, keeps messages. The cluster's retention holds for direct
-// conversations, groups, and rooms without one of their own.
+// SetRetention sets how long the cluster or one room keeps messages. The cluster's retention applies to direct
+// conversations, group DMs and rooms without their own setting.
 type SetRetention struct {
-	Cluster bool // instead of Room. A missing id must not be taken for the whole cluster
+	Cluster bool // set instead of Room, so that a missing ID is not mistaken for the whole cluster
 	Room    ConversationID
 	Seconds int64 // 0: the cluster keeps everything, or the room follows the cluster. A room can also have KeepForever
 }
@@ -84,7 +84,7 @@ func (c SetRetention) audit(out *Outcome) string {
 	return fmt.Sprintf("set the retention of %s to %s", out.Name, to)
 }
 
-// retentionTarget finds the room that a command is for; nil: the cluster.
+// retentionTarget validates a command and returns its room, or nil for the cluster.
 func (s *State) retentionTarget(c SetRetention) (*room, Code) {
 	switch {
 	case c.Cluster == (c.Room != 0), c.Seconds > MaxRetentionSec,
@@ -99,7 +99,7 @@ func (s *State) retentionTarget(c SetRetention) (*room, Code) {
 	return nil, NoSuchRoom
 }
 
-// ownRetention points at the setting of a room, or with nil at the cluster's.
+// ownRetention returns a pointer to a room's own setting, or to the cluster's if r is nil.
 func (s *State) ownRetention(r *room) *int64 {
 	if r == nil {
 		return &s.erasure.retention
@@ -107,7 +107,7 @@ func (s *State) ownRetention(r *room) *int64 {
 	return &r.retention
 }
 
-// putRetention says whether that is a change.
+// putRetention sets the retention of a room, or of the cluster if r is nil, and reports whether it changed.
 func (s *State) putRetention(r *room, seconds int64) bool {
 	own := s.ownRetention(r)
 	key := rowKey{}
@@ -122,8 +122,8 @@ func (s *State) putRetention(r *room, seconds int64) bool {
 	return true
 }
 
-// retentionIn is the one in force in a room, or with nil in a direct conversation. 0: none. A room that is being
-// imported has none yet.
+// retentionIn returns the effective retention in seconds of a room, or of direct conversations if r is nil. 0 means
+// none. Retention does not apply while a room is being imported.
 func (s *State) retentionIn(r *room) int64 {
 	if r != nil && r.importing {
 		return 0
@@ -131,10 +131,10 @@ func (s *State) retentionIn(r *room) int64 {
 	return max(cmp.Or(*s.ownRetention(r), s.erasure.retention), 0)
 }
 
-// RetentionSec is the cluster's retention; 0: none.
+// RetentionSec returns the cluster's retention; 0: none.
 func (s *State) RetentionSec() int64 { return s.erasure.retention }
 
-// ShortestRetentionSec is the shortest one that is set anywhere; 0: none is.
+// ShortestRetentionSec returns the shortest retention of the cluster or any room, or 0 if none is set.
 func (s *State) ShortestRetentionSec() int64 {
 	shortest := s.erasure.retention
 	for _, r := range s.rooms.all {
@@ -145,18 +145,18 @@ func (s *State) ShortestRetentionSec() int64 {
 	return shortest
 }
 
-// Aging is a conversation whose first messages may be too old.
+// Aging describes a conversation whose oldest messages may have expired.
 type Aging struct {
 	Conversation ConversationID
-	Last         uint64 // its last number
-	Cutoff       int64  // what was said up to this cluster time is too old
+	Last         uint64 // the last sequence number to consider
+	Cutoff       int64  // messages sent up to this cluster time have expired
 	ByDate       bool   // the messages up to Last are imported, and Cutoff is a date in Unix milliseconds
 }
 
 // Aging lists the conversations that have a retention and messages, at a cluster time.
 func (s *State) Aging(now int64) []Aging { return s.aging(now, s.retentionIn) }
 
-// aging asks retention for that of each room, and with nil for that of direct conversations.
+// aging is like Aging, with the retention periods that retention returns. It passes nil for direct conversations.
 func (s *State) aging(now int64, retention func(*room) int64) (list []Aging) {
 	add := func(c *conversation, seconds int64) {
 		if seconds > 0 && c.kept() > 0 {
@@ -172,11 +172,12 @@ func (s *State) aging(now int64, retention func(*room) int64) (list []Aging) {
 	return list
 }
 
-// ExpireMessages is the leader's: it erases the first messages of conversations, if they are as old as the retention
-// that is in force now.
+// ExpireMessages is the leader command that erases the oldest messages of conversations, if they have expired under the
+// current retention.
 type ExpireMessages struct{ Items []Expiry }
 
-// Expiry says that message Through of a conversation was said at a cluster time, and so all before it no later.
+// Expiry states that message Through of a conversation was sent at cluster time Time, so all earlier messages are at
+// least as old.
 type Expiry struct {
 	Conversation ConversationID
 	Through      uint64
@@ -213,8 +214,8 @@ func (c ExpireMessages) apply(s *State, x execution) {
 	}
 }
 
-// FirstExpiries gives as many from the front of a list as one entry should hold: each may move the read
-// marks of all members.
+// FirstExpiries returns the prefix of list that fits in one entry, given that each item may move the read marks of all
+// members.
 func (s *State) FirstExpiries(list []Expiry) []Expiry {
 	for i, marks := 0, 0; i < len(list); i++ {
 		if r := s.roomByID(list[i].Conversation); r != nil {
@@ -232,12 +233,12 @@ var retentionTable = &row.Table{Name: "retention", Key: 1, Hot: true, Later: tru
 	Columns: numberColumns("room", "seconds")}
 
 var retentionState = &table{
-	Table: retentionTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are set or loaded
+	Table: retentionTable, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
 	loadRow: (*State).loadRetention, salvage: (*mender).retentions,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		r := s.roomByID(ConversationID(key[0]))
 		seconds := *s.ownRetention(r)
-		// see roomAt
+		// An import may have turned the room into a direct conversation (see roomAt).
 		return numberRow(retentionTable, key[0], uint64(seconds)), seconds != 0 && (r != nil || key[0] == 0)
 	},
 	rows: func(s *State, each func(row.Row)) {
@@ -261,7 +262,8 @@ func (s *State) loadRetention(v []row.Value) error {
 	return nil
 }
 
-// retentions turns the cluster's retention off. A room's row that has exempted it may be lost, and nothing would tell.
+// retentions salvages the rooms' settings and turns the cluster's retention off, because a row that exempted a room may
+// have been lost undetectably.
 func (m *mender) retentions(rows []row.Row) {
 	salvagedAtTeams((*State).loadRetention)(m, rows)
 	if m.s.putRetention(nil, 0) {

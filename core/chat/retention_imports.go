@@ -6,18 +6,19 @@ import (
 	"parley/core/row"
 )
 
-// An imported message ages from its import, until an operator has it age by its date. For that the operator says once
-// what the date is, and cluster time counts on from there. So no server's clock erases anything early.
+// By default, an imported message's age is measured from its import. An operator can choose to use its original date
+// instead. The operator then supplies the current date once, and cluster time advances it from there, so a wrong server
+// clock cannot erase anything early.
 
 // AgeImports says how retention counts the age of imported messages, also of those that are imported later.
 type AgeImports struct {
-	DateMs int64 // the present Unix time: they age by their dates. 0: they age from their import
+	DateMs int64 // the current Unix time, to use original dates; 0 to use the time of import
 }
 
 // maxDateMs is in the year 33658. Sums with cluster time cannot overflow below it.
 const maxDateMs = 1e15
 
-// calendar ties cluster time to a date. It is zero while imported messages age from their import.
+// calendar maps cluster time to a date. It is zero while the age of imported messages is measured from their import.
 type calendar struct{ dateMs, time int64 }
 
 func (AgeImports) info() Info {
@@ -65,8 +66,8 @@ func (s *State) importedFront(id ConversationID) uint64 {
 	return 0
 }
 
-// WithImports takes the result of Aging(now), and adds an item ByDate for each conversation that has imported messages.
-// dateMs is the date at cluster time now. With 0 it adds nothing.
+// WithImports extends the result of Aging(now) with a ByDate item for each conversation that has imported messages.
+// dateMs is the date at cluster time now. If it is 0, nothing is added.
 func (s *State) WithImports(list []Aging, now, dateMs int64) []Aging {
 	for _, a := range list {
 		if last := s.importedFront(a.Conversation); dateMs > 0 && last > s.ErasedThrough(a.Conversation) {
@@ -77,7 +78,7 @@ func (s *State) WithImports(list []Aging, now, dateMs int64) []Aging {
 	return list
 }
 
-// CountWithImports is CountExpiries that also takes the messages that are too old by their dates.
+// CountWithImports is like CountExpiries, but also handles imported messages that have expired by their original dates.
 func (s *State) CountWithImports(p *Preview, byTime, byDate []Expiry) {
 	both := append([]Expiry(nil), byTime...)
 	place := map[ConversationID]int{}
@@ -101,8 +102,8 @@ func (s *State) CountWithImports(p *Preview, byTime, byDate []Expiry) {
 	p.Imported = all.Messages - p.Messages
 }
 
-// ExpireImported is the leader's: it is ExpireMessages for imported messages that age by their dates. The Time of each
-// item is the latest date of its messages, in Unix milliseconds.
+// ExpireImported is the leader command that works like ExpireMessages for imported messages that age by their original
+// dates. Each item's Time is the latest date of its messages, in Unix milliseconds.
 type ExpireImported struct{ Items []Expiry }
 
 func (ExpireImported) info() Info {
@@ -133,7 +134,7 @@ var calendarTable = &row.Table{Name: "import_calendar", Key: 1, Hot: true, Later
 	Columns: numberColumns("id", "date", "time")}
 
 var calendarState = &table{
-	Table: calendarTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is set or loaded
+	Table: calendarTable, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
 	rowAt: (*State).calendarRow, loadRow: (*State).loadCalendar, salvage: salvagedAt(Upkeep, (*State).loadCalendar),
 	rows: singleRow((*State).calendarRow),
 }

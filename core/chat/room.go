@@ -8,50 +8,51 @@ import (
 
 // room is a conversation with a name and a list of members.
 type room struct {
-	// thread numbers, chains and places the messages as in a direct conversation. Its members and sides stay empty.
+	// thread holds the sequence numbers, hash chain and message positions, as for a direct conversation. Its members
+	// and sides are unused.
 	thread   conversation
-	name     string // with '#', as it was spelt
-	key      string // the name, folded: unique among those that are not archived
+	name     string // including '#', in its original case
+	key      string // the case-folded name; unique among unarchived rooms
 	topic    string
 	private  bool
 	archived bool
-	members  []*membership // by uid
-	guests   int           // how many of them
+	members  []*membership // by UID
+	guests   int           // number of members who are guests
 
 	creator       UID  // 0: none is known. See findCreator
-	hasCreatorRow bool // its members do not tell who that is: see roomCreatorTable
+	hasCreatorRow bool // the creator cannot be derived from the members; see roomCreatorTable
 
-	shared   bool       // its members read all of it, although it is private
+	shared   bool       // members of this private room can read its whole history
 	oldNames []*oldName // the oldest first
 
-	retention int64 // its own, as in SetRetention
-	importing bool  // it is hidden, archived and without members: see import.go
+	retention int64 // the room's own setting; see SetRetention
+	importing bool  // hidden, archived and without members during an import; see import.go
 
 	options [AutoJoin + 1]bool // by RoomOption
 }
 
-// membership is one account's part in a room, from a join until it leaves.
+// membership is an account's state in a room, from joining until leaving.
 type membership struct {
 	room    *room
 	account *account
-	joined  uint64 // the room's last number at the join
-	earlier uint64 // it also reads so many messages up to joined, as it did before the room was restored
-	// deferred, if not 0, is the first message that is not in the member's feed. All later ones wait, too.
-	// Invariant: joined < deferred ≤ last, or deferred = joined+1 while unannounced.
+	joined  uint64 // the room's last sequence number when the member joined
+	earlier uint64 // number of messages up to joined that the member could read before the room was restored
+	// deferred, if not 0, is the first message that has not been added to the member's feed. All later messages are
+	// deferred too. Invariant: joined < deferred ≤ last, or deferred = joined+1 while unannounced.
 	deferred    uint64
-	unannounced bool // the JoinedEvent waits
+	unannounced bool // the JoinedEvent is deferred too
 	owner       bool
-	by          UID // who joined or invited; 0: the room's creation or a signup made it, or a level below Teams
+	by          UID // who joined or invited; 0 if created with the room, at sign-up or below level Teams
 	readMark
 }
 
-// rooms are all that ever were.
+// rooms holds all rooms, including archived and deleted ones.
 type rooms struct {
-	all         []*room    // by id
-	live        []*room    // those that are not archived, by key
-	oldNames    []*oldName // of those, by key
+	all         []*room    // by ID
+	live        []*room    // unarchived rooms, by key
+	oldNames    []*oldName // former names of the unarchived rooms, by key
 	memberships int
-	tallies     map[UID]tally // looked up only
+	tallies     map[UID]tally // never iterated
 }
 
 func compareRoomKey(r *room, key string) int             { return strings.Compare(r.key, key) }
@@ -59,7 +60,8 @@ func compareRoomID(r *room, id ConversationID) int       { return cmp.Compare(r.
 func compareMember(m *membership, uid UID) int           { return cmp.Compare(m.account.uid, uid) }
 func compareJoined(m *membership, id ConversationID) int { return cmp.Compare(m.room.thread.id, id) }
 
-// lookup, insert and without work on a sorted list. lookup gives nil if the key is not in it.
+// lookup, insert and without operate on a sorted slice. lookup returns nil if the key is missing, and without requires
+// it to be present.
 func lookup[T, K any](list []*T, key K, compare func(*T, K) int) *T {
 	if i, found := slices.BinarySearchFunc(list, key, compare); found {
 		return list[i]
@@ -79,7 +81,7 @@ func without[T, K any](list []T, key K, compare func(T, K) int) []T {
 
 func (s *State) roomByID(id ConversationID) *room { return lookup(s.rooms.all, id, compareRoomID) }
 
-// room finds a room that is not deleted, whoever may see it.
+// room returns the room that w identifies, or nil if it does not exist or is deleted. It does not check permissions.
 func (s *State) room(w Where) *room {
 	if w.ID != 0 {
 		if r := s.roomByID(w.ID); r != nil && !r.isDeleted() {
@@ -100,7 +102,7 @@ func (r *room) readableBy(a *account) bool {
 	return (!r.private && !a.isGuest() && !r.importing) || r.member(a) != nil
 }
 
-// manages says that an account owns a room, or is an administrator while the room has no owner.
+// manages reports whether an account owns a room, or is an administrator while the room has no owner.
 func (s *State) manages(a *account, r *room) bool {
 	if r.ownedBy(a) {
 		return true
@@ -110,14 +112,14 @@ func (s *State) manages(a *account, r *room) bool {
 
 func (s *State) hasOwner(r *room) bool { return slices.ContainsFunc(r.members, s.countsAsOwner) }
 
-// countsAsOwner leaves out an owner who is suspended, from level Upkeep on. That one counts again once it is resumed.
+// countsAsOwner reports whether m is an effective owner. From level Upkeep on, an owner does not count while suspended.
 func (s *State) countsAsOwner(m *membership) bool {
 	return m.owner && (!m.account.suspended || s.level < Upkeep)
 }
 
 func (r *room) ownedBy(a *account) bool { return r.member(a) != nil && r.member(a).owner }
 
-// first is the first number that the member may read.
+// first returns the first sequence number that the member may read.
 func (m *membership) first() uint64 {
 	kept := m.room.thread.erasedPart().through + 1
 	if m.room.shared {
@@ -126,8 +128,8 @@ func (m *membership) first() uint64 {
 	return max(kept, m.firstUnread()-m.earlier)
 }
 
-// firstUnread is the first number that can be behind the member's read mark. It stays readable when a
-// history is hidden again.
+// firstUnread returns the first sequence number that can be after the member's read mark. That message stays readable
+// if the history is hidden again.
 func (m *membership) firstUnread() uint64 {
 	if m.room.private {
 		return m.joined + 1
@@ -142,16 +144,16 @@ type ChangeRoom struct {
 	User    string // InviteMember, RemoveMember, SetMemberRole
 	Topic   string // CreateRoom, SetTopic; may be empty
 	Private bool   // CreateRoom
-	Owner   bool   // SetMemberRole: an owner, or else a plain member
+	Owner   bool   // SetMemberRole: true for an owner, false for a regular member
 }
 
 func (c ChangeRoom) info() Info {
 	info := Info{
 		Kind: 15, Name: "changeroom", Level: Rooms, From: FromAccounts, Rate: Writing,
-		Bytes: len(c.Topic), In: c.Room, Quiet: c.Op != SetTopic, // ArchiveRoom tells all members too, but only once
+		Bytes: len(c.Topic), In: c.Room, Quiet: c.Op != SetTopic, // ArchiveRoom also reaches all members, but only once
 	}
 	if !c.Op.Known() {
-		info.From = 0 // no replica could read it from the log
+		info.From = 0 // reject it before the log, because no replica could decode it
 	}
 	return info
 }
@@ -175,7 +177,7 @@ func (c ChangeRoom) apply(s *State, x execution) { s.changeRoom(x.at, x.caller()
 // RoomOp is what a ChangeRoom does.
 type RoomOp uint8
 
-// The first three leave a notice in the room. The others change its members: see announce.
+// The room operations. The first three post a notice in the room. The others change its members (see announce).
 const (
 	CreateRoom RoomOp = iota + 1
 	SetTopic
@@ -187,7 +189,7 @@ const (
 	SetMemberRole
 )
 
-// Known says whether op is one of these.
+// Known reports whether op is a valid operation.
 func (op RoomOp) Known() bool { return CreateRoom <= op && op <= SetMemberRole }
 
 func (op RoomOp) needsManager() bool {
@@ -230,7 +232,7 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 		s.archive(r)
 		s.post(at, r, caller, Message{Notice: true, Body: archivedNotice}, out)
 	case JoinRoom, InviteMember:
-		if m == nil && !user.blocks(caller) { // a refusal would give the block away
+		if m == nil && !user.blocks(caller) { // ignore it silently, because an error would reveal the block
 			m = s.join(r, user)
 			s.noteMaker(at, m, caller)
 			s.tellJoined(at, m, out)
@@ -261,7 +263,8 @@ func topicNotice(topic string) string {
 	return "set the topic: " + topic
 }
 
-// refuseChange checks a command of caller that concerns user. An outsider cannot tell a private room from none.
+// refuseChange checks a command by caller that affects user. To a non-member, a private room is indistinguishable from
+// a missing room.
 func (s *State) refuseChange(at Stamp, r *room, caller, user *account, c ChangeRoom) Code {
 	if r == nil || (r.archived && c.Op != LeaveRoom) {
 		return NoSuchRoom
@@ -305,7 +308,7 @@ func (s *State) createRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 	r.private = c.Private
 	s.join(r, caller).owner = true
 	s.post(at, r, caller, Message{Notice: true, Body: createdNotice}, out)
-	if at.Level >= Teams && r.key == General { // only an administrator may
+	if at.Level >= Teams && r.key == General { // audited, because only an administrator may create #general
 		out.Name = r.name
 	}
 }
@@ -318,7 +321,7 @@ func (s *State) refuseCreate(at Stamp, caller *account, c ChangeRoom) Result {
 		return Result{Code: BadName}
 	case s.room(Where{Name: name}) != nil:
 		return Result{Code: NameTaken}
-	case fold(name) == General && !caller.admin: // its owner would get every newcomer
+	case fold(name) == General && !caller.admin: // its owner would reach every new user
 		return Result{Code: NotAllowed}
 	}
 	return cmp.Or(s.limitCreating(at, caller), Result{Code: refuseTopic(c.Topic)})
@@ -331,7 +334,7 @@ func (s *State) openRoom(at Stamp, name string) *room {
 	return r
 }
 
-// addRoom enters r into the indexes; ids only grow.
+// addRoom adds r to the indexes. Its ID must be higher than all existing room IDs.
 func (s *State) addRoom(r *room) {
 	s.rooms.all = append(s.rooms.all, r)
 	if !r.archived {
@@ -344,7 +347,7 @@ func (s *State) archive(r *room) {
 	s.markArchived(r)
 }
 
-// markArchived is archive for a room that its caller takes out of rooms.live.
+// markArchived is like archive, but leaves it to the caller to remove the room from rooms.live.
 func (s *State) markArchived(r *room) {
 	for len(r.oldNames) > 0 {
 		s.freeOldName(r, r.oldNames[0].key)
@@ -354,7 +357,7 @@ func (s *State) markArchived(r *room) {
 	s.touchRoom(r)
 }
 
-// openGeneral belongs to the entry that puts rooms in force.
+// openGeneral creates #general and adds the live accounts to it. It runs when level Rooms is enabled.
 func (s *State) openGeneral(at Stamp) {
 	if s.room(Where{Name: General}) == nil {
 		s.openRoom(at, General)
@@ -368,7 +371,8 @@ func (s *State) openGeneral(at Stamp) {
 
 func (s *State) joinGeneral(a *account) { s.joinIfOpen(s.room(Where{Name: General}), a) }
 
-// joinIfOpen makes a membership without an event, unless a limit or the account's role forbids it. r may be nil.
+// joinIfOpen adds an account to a room without a feed event, unless a limit or the account's role forbids it. r may be
+// nil.
 func (s *State) joinIfOpen(r *room, a *account) {
 	mayJoin := r != nil && r.readableBy(a) && r.member(a) == nil
 	if mayJoin && !s.reached(limitMembers, len(r.members)) && !s.reached(limitClusterMemberships, s.rooms.memberships) {
@@ -410,7 +414,7 @@ func (s *State) leave(at Stamp, m *membership, out *Outcome) {
 	s.noteLeft(at, m)
 	s.stopNotifying(a, r.thread.id, out)
 	s.closeMentionSource(at, a, r.thread.id)
-	if r.private && !r.archived && (len(r.members) == 0 || r.isGroup()) { // nobody could get in again
+	if r.private && !r.archived && (len(r.members) == 0 || r.isGroup()) { // nobody could join it again
 		s.archive(r)
 	}
 }

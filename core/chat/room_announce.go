@@ -2,17 +2,19 @@ package chat
 
 import "slices"
 
-// From level Teams on, a private room announces who adds or removes whom, and who leaves: its members must know who
-// reads along. An entry holds one message, so the commands that end memberships in many rooms announce nothing.
+// From level Teams on, a private room posts a notice when a member is added, is removed or leaves, because members need
+// to know who can read their messages. An entry writes at most one message, so commands that remove memberships in many
+// rooms post no notices.
 
-// announce writes the notice of a change of members, if the command has made one. It comes after the change, so a
-// newcomer reads it and a former member does not. The result stays that of the change, and gets the notice's date.
+// announce posts the notice for a membership change, if the command made one. It runs after the change, so a new member
+// sees the notice and a former member does not. The command's result is unchanged, except that it gets the notice's
+// date.
 func (s *State) announce(at Stamp, r *room, caller, user *account, wasMember bool, out *Outcome) {
 	if at.Level < Teams || !r.private || r.archived || wasMember == (r.member(user) != nil) {
 		return
 	}
-	// Without a third person there is nobody to tell. Programs that make a room for two rely on the
-	// numbers of its messages.
+	// Without a third member there is nobody to inform, and scripts that create a room for two rely on its sequence
+	// numbers.
 	if !slices.ContainsFunc(r.members, func(m *membership) bool { return m.account != caller && m.account != user }) {
 		return
 	}
@@ -23,7 +25,7 @@ func (s *State) announce(at Stamp, r *room, caller, user *account, wasMember boo
 		text = "removed " + user.name
 	}
 	for _, m := range r.members {
-		if m.unread(r.thread.last) == 0 { // the notice alone is no reason to look into the room
+		if m.unread(r.thread.last) == 0 { // the notice alone should not make the room unread
 			m.read = r.thread.last + 1
 			m.older = 0
 			s.touchMark(m.account, r.thread.id)
@@ -35,9 +37,9 @@ func (s *State) announce(at Stamp, r *room, caller, user *account, wasMember boo
 	out.Result = result
 }
 
-// announcementCost is what an invitation to a private room counts against the daily limit: its own notice, and that of
-// the membership's end. So leaving and removing are free, and still bounded. Outsiders pay nothing, or a refusal would
-// give the room away.
+// announcementCost returns what an invitation to a private room is charged to the daily limit: its own notice and the
+// notice that will end the membership. Leaving and removing are therefore free but still bounded. Non-members are not
+// charged, because a limit error would reveal the room.
 func (s *State) announcementCost(d *device, cmd Command) int64 {
 	if c, ok := cmd.(ChangeRoom); ok && c.Op == InviteMember {
 		if r := s.room(c.Room); r != nil && r.private && r.member(d.owner) != nil {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Cleaning up after an account that made too many rooms or invitations. No message is removed.
+// This file cleans up after an account that created too many rooms or invitations. It never removes messages.
 
 const (
 	// cleanBatch is how many rooms and memberships one command changes.
@@ -14,18 +14,18 @@ const (
 	excessBatch = 10_000
 )
 
-// CleanRooms archives the rooms that an account has created, without a notice. It also removes from them those whom
-// that account invited, and who have written nothing there. Result.Seq counts the rooms, Result.Discarded the
-// memberships. One command does a bounded part of the work: repeat it until both are 0.
+// CleanRooms archives the rooms that an account created, without posting notices. It also removes the members whom that
+// account invited and who never wrote there. Result.Seq counts the rooms, and Result.Discarded the memberships. One
+// command does a bounded amount of work, so repeat it until both are 0.
 //
-// From level Upkeep on it does nothing that cannot be undone: groups stay as they are, and a private room with a
-// history keeps its members. Result.Queued counts the groups and rooms that are spared.
+// From level Upkeep on, it makes no irreversible changes: group DMs are left alone, and a private room with a history
+// keeps its members. Result.Queued counts the group DMs and rooms that were skipped.
 type CleanRooms struct {
-	// Name means the living account of that name, or else all deleted ones. If it is empty, the command archives the
-	// rooms without members whose creator is deleted or not known.
+	// Name selects the live account with that name, or else all deleted accounts with it. If it is empty, the command
+	// archives the rooms without members whose creator is deleted or unknown.
 	Name    string
-	Deleted bool // the deleted accounts are meant, even if a living one has the name
-	Spam    bool // nothing is spared
+	Deleted bool // select the deleted accounts even if a live account has the name
+	Spam    bool // also make the irreversible changes
 }
 
 func (c CleanRooms) info() Info {
@@ -89,17 +89,18 @@ func (c CleanRooms) apply(s *State, x execution) {
 		Discarded: s.dismiss(x, unwanted, s.sizes.Cleaned-int(archived), true)}
 }
 
-// hasPrivateHistory says that the room has messages which a member loses for good by leaving. The notice of its
-// creation does not count.
+// hasPrivateHistory reports whether a member who leaves the room permanently loses access to messages. The creation
+// notice does not count.
 func (r *room) hasPrivateHistory() bool { return r.isGroup() || (r.private && r.thread.last > 1) }
 
-// LeaveRooms takes the caller out of the rooms to which an account has invited it, unless the caller has written there.
-// Result.Discarded counts them. One command does a bounded part of the work: repeat it until that is 0.
+// LeaveRooms removes the caller from the rooms to which an account invited the caller, except rooms in which the caller
+// has written. Result.Discarded counts them. One command does a bounded amount of work, so repeat it until that is 0.
 //
-// From level Upkeep on the caller stays in open groups, which would close for everybody. Result.Queued counts those.
+// From level Upkeep on, the caller stays in open group DMs, because leaving would close them for everyone.
+// Result.Queued counts those.
 type LeaveRooms struct {
-	// InvitedBy means every account that has or had this name. If it is empty, the caller leaves the archived rooms in
-	// which it has written nothing, however it got there.
+	// InvitedBy selects every account that has or had this name. If it is empty, the caller leaves all archived rooms
+	// in which the caller never wrote.
 	InvitedBy string
 }
 
@@ -117,7 +118,8 @@ func (c LeaveRooms) apply(s *State, x execution) {
 		unwanted = slices.DeleteFunc(slices.Clone(mine), func(m *membership) bool {
 			return !m.room.archived || m.hasWritten()
 		})
-	} else if bearers := s.bearers(c.InvitedBy); len(bearers) > 0 || x.caller().isGuest() { // a guest learns no names
+	} else if bearers := s.bearers(c.InvitedBy); len(bearers) > 0 || x.caller().isGuest() {
+		// A guest must not learn which names exist.
 		unwanted = appendUnwanted(nil, mine, bearers)
 	} else {
 		x.out.Result.Code = NoSuchUser
@@ -129,7 +131,7 @@ func (c LeaveRooms) apply(s *State, x execution) {
 	x.out.Result.Discarded = s.dismiss(x, unwanted, s.sizes.Cleaned, false)
 }
 
-// bearers are the accounts that have or had a name, by uid.
+// bearers returns the live and deleted accounts with this name, by UID. It omits accounts that were never live.
 func (s *State) bearers(name string) (list []*account) {
 	key := fold(name)
 	for _, a := range s.accounts {
@@ -140,16 +142,16 @@ func (s *State) bearers(name string) (list []*account) {
 	return list
 }
 
-// createdBy says whether one of the bearers of a name is known to have created the room. If the creator left below
-// level Teams, the hash chain still shows who it was, as long as the room has only the notices of its creation and its
-// end.
+// createdBy reports whether one of the given accounts, which share a name, is known to have created the room. If the
+// creator left below level Teams, the hash chain still identifies the creator, provided that the room contains only its
+// creation and archive notices.
 func (r *room) createdBy(bearers []*account) bool {
 	t := &r.thread
 	i, _ := slices.BinarySearchFunc(bearers, UID(t.id), compareUID)
 	if i == 0 || r.isClusters() {
 		return false
 	}
-	uid := bearers[i-1].uid // who had the name last before the room was made
+	uid := bearers[i-1].uid // the last account with the name before the room was created
 	if r.creator != 0 || t.last > 2 {
 		return r.creator == uid
 	}
@@ -157,8 +159,8 @@ func (r *room) createdBy(bearers []*account) bool {
 	return t.chain == created || (r.archived && t.chain == created.Next(2, uid, archivedNotice))
 }
 
-// appendUnwanted appends the memberships that one of the bearers of a name has made, and whose members have written
-// nothing. Where no row says who made one, the room's creator is taken for it.
+// appendUnwanted appends the memberships that one of the bearers created and whose member has never written. If a
+// membership's inviter is not recorded, the room's creator is assumed.
 func appendUnwanted(list, from []*membership, bearers []*account) []*membership {
 	for _, m := range from {
 		if !m.hasWritten() &&
@@ -169,7 +171,7 @@ func appendUnwanted(list, from []*membership, bearers []*account) []*membership 
 	return list
 }
 
-// dismiss ends up to most of the memberships, and counts them.
+// dismiss removes the first memberships in list, no more than most, and returns their number.
 func (s *State) dismiss(x execution, list []*membership, most int, removed bool) uint64 {
 	list = list[:min(len(list), most)]
 	for _, m := range list {
@@ -179,7 +181,8 @@ func (s *State) dismiss(x execution, list []*membership, most int, removed bool)
 	return uint64(len(list))
 }
 
-// archiveWhere archives up to most of the active rooms that are due, by name, and counts them.
+// archiveWhere archives active rooms for which due is true, in name order and no more than most, and returns their
+// number.
 func (s *State) archiveWhere(most uint64, due func(*room) bool) (n uint64) {
 	s.rooms.live = slices.DeleteFunc(s.rooms.live, func(r *room) bool {
 		if n == most || !due(r) {
@@ -192,8 +195,9 @@ func (s *State) archiveWhere(most uint64, due func(*room) bool) (n uint64) {
 	return n
 }
 
-// archiveExcess belongs to the deletion of an account. If it has more active rooms than the limit, as it can where that
-// is off, those without members are archived. The rooms of other accounts stay: people may read them without joining.
+// archiveExcess runs when an account is deleted. If the account has more active rooms than max-rooms, which is possible
+// when that limit is disabled, its rooms without members are archived. Other empty rooms stay active, because users can
+// read them without joining.
 func (s *State) archiveExcess(d deletion) {
 	if uid := d.account.uid; d.at.Level >= Teams && int64(s.rooms.tallies[uid].active) > s.limits.value(limitRooms) {
 		s.archiveWhere(excessBatch, func(r *room) bool { return r.creator == uid && len(r.members) == 0 })

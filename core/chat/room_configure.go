@@ -6,7 +6,8 @@ import (
 	"parley/core/row"
 )
 
-// ConfigureRoom is a change that a room's owner makes from level Teams on. If that is so already, nothing happens.
+// ConfigureRoom lets a room's owner rename or reopen it, or change access to its history. It requires level Teams and
+// is idempotent.
 type ConfigureRoom struct {
 	Op   ConfigureOp
 	Room Where
@@ -16,26 +17,26 @@ type ConfigureRoom struct {
 // ConfigureOp is what a ConfigureRoom does.
 type ConfigureOp uint8
 
-// All but FreeRoomName leave a notice in the room.
+// The operations. All except FreeRoomName post a notice in the room.
 const (
-	RenameRoom    ConfigureOp = iota + 1 // the old name still leads to the room
-	FreeRoomName                         // one of its old names leads there no longer
-	UnarchiveRoom                        // if no other room has taken its name
-	ShareHistory                         // the members of a private room read all of it, whenever they joined
-	HideHistory                          // they read it from their joins on, which is the default
+	RenameRoom    ConfigureOp = iota + 1 // the old name still resolves to the room
+	FreeRoomName                         // releases one of the room's former names
+	UnarchiveRoom                        // fails if another room has taken the name
+	ShareHistory                         // members of a private room can read its whole history
+	HideHistory                          // members can read only messages since they joined (the default)
 )
 
-// Known says whether op is one of these.
+// Known reports whether op is a valid operation.
 func (op ConfigureOp) Known() bool { return RenameRoom <= op && op <= HideHistory }
 
 func (c ConfigureRoom) info() Info {
 	info := Info{Kind: 28, Name: "configureroom", Level: Teams, From: FromAccounts, Rate: Writing, In: c.Room,
 		Quiet: c.Op == FreeRoomName}
 	if !info.Quiet {
-		info.Bytes = len(noticeShared) + len(c.Name) // about its notice, which counts against the daily limit
+		info.Bytes = len(noticeShared) + len(c.Name) // approximate size of the notice, for the daily limit
 	}
 	if !c.Op.Known() {
-		info.From = 0 // no replica could read it from the log
+		info.From = 0 // reject it before the log, because no replica could decode it
 	}
 	return info
 }
@@ -80,7 +81,7 @@ func (c ConfigureRoom) apply(s *State, x execution) {
 	}
 }
 
-// audit tells of a change that only the caller's role as an administrator has allowed.
+// audit describes a change that the caller could make only as an administrator.
 func (c ConfigureRoom) audit(out *Outcome) string {
 	switch {
 	case out.Name == "":
@@ -105,15 +106,15 @@ func (s *State) refuseConfiguring(r *room, caller *account, op ConfigureOp) Code
 		return NotMember
 	case !manages, caller.isGuest(), r.key == WarningRoom:
 		return NotAllowed
-	case shares && (!r.private || !member): // an administrator must not open what it cannot read
+	case shares && (!r.private || !member): // an administrator must not share a history that they cannot read
 		return NotAllowed
-	case op == UnarchiveRoom && r.private && len(r.members) == 0: // nobody could get in
+	case op == UnarchiveRoom && r.private && len(r.members) == 0: // nobody could join it
 		return NotAllowed
 	}
 	return OK
 }
 
-// configure makes the change, and gives the notice that tells of it.
+// configure makes the change and returns the notice to post, if any.
 func (s *State) configure(at Stamp, r *room, c ConfigureRoom) (notice string, refusal Result) {
 	switch shared := c.Op == ShareHistory; {
 	case c.Op == RenameRoom:
@@ -148,12 +149,12 @@ func (s *State) unarchive(r *room) (notice string, refusal Result) {
 	return noticeUnarchived, Result{}
 }
 
-// sharedHistoryTable has a row for each private room whose members read all of it.
+// sharedHistoryTable has a row for each private room that shares its history with all members.
 var sharedHistoryTable = &row.Table{Name: "shared_history", Key: 1, Hot: true, Later: true,
 	Columns: numberColumns("room")}
 
 var sharedHistoryState = &table{
-	Table: sharedHistoryTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
+	Table: sharedHistoryTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
 	loadRow: (*State).loadShared, salvage: salvagedAtTeams((*State).loadShared),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return numberRow(sharedHistoryTable, key[0]), s.roomByID(ConversationID(key[0])).shared

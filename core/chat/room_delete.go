@@ -2,12 +2,11 @@ package chat
 
 import "fmt"
 
-// DeleteRoom ends all memberships of a room, and erases all that was said there. Result.Discarded counts the messages.
-// Only the room's id and name are kept, because events in feeds may still name it. If it is deleted already, nothing
-// happens.
+// DeleteRoom removes all members of a room and erases all its messages. Result.Discarded counts the messages. The
+// room's ID and name are kept, because feed events may still refer to it. The command is idempotent.
 type DeleteRoom struct {
 	Room ConversationID
-	Name string // the room's, typed again
+	Name string // the room's name, as confirmation
 }
 
 // NotConfirmed means that the confirmation does not match the name of the room being deleted. The room may have
@@ -68,7 +67,7 @@ func refuseDeletion(r *room) Code {
 
 func (r *room) isDeleted() bool { return r.thread.erasedPart().deleted }
 
-// kept is how many messages of a conversation are not erased with its beginning.
+// kept returns the number of messages after the conversation's erased prefix.
 func (c *conversation) kept() uint64 { return c.last - c.erasedPart().through }
 
 func (s *State) deleteRoom(at Stamp, r *room, out *Outcome) {

@@ -2,8 +2,8 @@ package chat
 
 import "parley/core/checksum"
 
-// What a room writes into the feeds of its members. A feed has each message once and in order: as an event of its own,
-// or within a catch-up event.
+// This file writes room events to the members' feeds. A feed covers each message exactly once and in order, either with
+// its own event or as part of a catch-up event.
 
 func (s *State) sendToRoom(at Stamp, from *account, c *Send, out *Outcome) {
 	r := s.room(Where{Name: c.To})
@@ -34,7 +34,7 @@ func (s *State) refuseRoomSend(r *room, from *account, c *Send) Code {
 	return OK
 }
 
-// write makes msg the next message of a conversation.
+// write appends msg to a conversation, assigning its sequence number and extending the hash chain.
 func (s *State) write(at Stamp, t *conversation, from *account, msg Message, out *Outcome) {
 	t.last++
 	s.chained = appendLink(s.chained[:0], t.chain, t.last, from.uid, msg.Body)
@@ -53,13 +53,13 @@ func (s *State) write(at Stamp, t *conversation, from *account, msg Message, out
 	out.Effects = append(out.Effects, s.insertMessage(out.Message))
 }
 
-// post makes msg the room's next message, and tells the members.
+// post appends msg to a room, and adds or defers an event for each member.
 func (s *State) post(at Stamp, r *room, from *account, msg Message, out *Outcome) {
 	t := &r.thread
 	s.write(at, t, from, msg, out)
 	s.touchRoom(r)
 	out.Result = Result{Conversation: t.id, Seq: t.last, Date: at.Date, Chain: t.chain, Sent: true}
-	if m := r.member(from); m != nil { // an administrator need not be one
+	if m := r.member(from); m != nil { // an administrator or webhook can post without being a member
 		m.wrote(s.sizes.KeptNumbers, t.last)
 		s.touchMark(from, t.id)
 	}
@@ -79,16 +79,16 @@ func (r *room) event(at Stamp, kind EventKind, from, to uint64) Event {
 	return Event{Kind: kind, Index: at.Index, Conversation: r.thread.id, From: from, To: to}
 }
 
-// feedOpen says whether rooms and edits may write into the feed of a. They leave at least half of a queue
-// to direct messages.
+// feedOpen reports whether a's feed has space for room and edit events. Those may use at most half of the queue, which
+// leaves the rest for direct messages.
 func (s *State) feedOpen(a *account) bool {
 	return a.queued() < min(uint64(s.sizes.RoomQueue), (s.queueLimit()+1)/2)
 }
 
-// follows says whether a member gets the room's next event at once.
+// follows reports whether a member receives the room's next event immediately, instead of in a later catch-up.
 func (s *State) follows(m *membership) bool { return m.deferred == 0 && s.feedOpen(m.account) }
 
-// deferFrom sets m.deferred, and keeps the account's count.
+// deferFrom sets m.deferred and updates the account's count of deferred rooms.
 func (m *membership) deferFrom(seq uint64) {
 	if m.deferred != 0 {
 		m.account.roomsDeferred--
@@ -107,8 +107,9 @@ func (s *State) tellJoined(at Stamp, m *membership, out *Outcome) {
 	}
 }
 
-// tellLeft cannot wait for space, as the membership ends. Inviting and removing somebody again and again still fills no
-// queue: who was not told of the join is not told of its end.
+// tellLeft adds the event for the end of a membership. It ignores the queue limit, because there will be no membership
+// to defer the event on. Repeatedly inviting and removing a user still cannot fill the queue, because no event is added
+// if the join was never announced.
 func (s *State) tellLeft(at Stamp, m *membership, removed bool, out *Outcome) {
 	if m.unannounced {
 		return
@@ -146,7 +147,7 @@ func (s *State) tellDeferred(at Stamp, m *membership, out *Outcome) {
 	s.touchMembership(m)
 }
 
-// catchUpRooms tells what rooms have deferred, as far as there is space.
+// catchUpRooms adds an account's deferred room events to its feed while there is space.
 func (s *State) catchUpRooms(at Stamp, a *account, out *Outcome) {
 	for i := 0; a.roomsDeferred > 0 && s.feedOpen(a); i++ {
 		s.tellDeferred(at, a.rooms[i], out)

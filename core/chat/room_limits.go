@@ -7,14 +7,15 @@ import (
 	"parley/core/row"
 )
 
-// From level Teams on, a room counts against its creator, and a membership against who made it: the member who joined,
-// or the account that invited. So nobody can use up the limit of somebody else.
+// From level Teams on, a room counts towards its creator's limits, and a membership towards the limits of the user who
+// joined or invited. One user therefore cannot exhaust another user's limits.
 
-// tally is what counts against an account. It follows from the rows of rooms and memberships, at every level.
+// tally is an account's usage of the room limits. It is derived from the room and membership rows, at every feature
+// level.
 type tally struct {
-	created int // rooms
-	active  int // those of them that are not archived
-	added   int // memberships of others
+	created int // rooms created
+	active  int // created rooms that are not archived
+	added   int // current memberships that the account created for other users
 }
 
 func (s *State) addToTally(uid UID, more tally) {
@@ -62,7 +63,7 @@ func (s *State) limitJoining(at Stamp, r *room, caller, user *account) Result {
 		}
 		return Result{}
 	}
-	// Few lists are as long as a limit, so few are counted.
+	// Most lists are shorter than the limit, so they need not be scanned.
 	full := func(l limit, list []*membership, counts func(*membership) bool) bool {
 		return s.reached(l, len(list)) && s.reached(l, count(list, counts))
 	}
@@ -84,7 +85,7 @@ func (s *State) limitJoining(at Stamp, r *room, caller, user *account) Result {
 	return Result{}
 }
 
-// inviter is the account that made the membership for its member, 0 if none is known to have.
+// inviter returns the account that invited the member, or 0 if there is none or it is unknown.
 func (m *membership) inviter() UID {
 	if m.by == m.account.uid {
 		return 0
@@ -94,8 +95,8 @@ func (m *membership) inviter() UID {
 
 func (m *membership) hasWritten() bool { return m.own != "" }
 
-// chosen says that a membership counts against the member's own limit. Where no row says who made it, it counts once
-// the member has written in the room, as every creator has.
+// chosen reports whether a membership counts towards the member's own max-joined limit. If its origin is not recorded,
+// it counts once the member has written in the room, as every creator has.
 func (m *membership) chosen() bool {
 	if m.room.archived {
 		return false
@@ -103,11 +104,11 @@ func (m *membership) chosen() bool {
 	return m.by == m.account.uid || (m.by == 0 && !m.room.isClusters() && m.hasWritten())
 }
 
-// A room's creator is the member who joined before its first message. So a room needs a row only once its creator has
-// left, and rooms of level Rooms count without being converted. If the creator left below level Teams, the room counts
-// against nobody.
+// A room's creator is the member who joined before its first message. A room therefore needs a creator row only after
+// its creator has left, and rooms from level Rooms need no migration. If the creator left below level Teams, the room
+// counts towards nobody's limits.
 
-// findCreator follows a change of the members who joined before the first message.
+// findCreator recomputes the creator after a change to the members who joined before the first message.
 func (s *State) findCreator(r *room) {
 	if r.hasCreatorRow || r.isClusters() {
 		return
@@ -115,7 +116,7 @@ func (s *State) findCreator(r *room) {
 	s.setCreator(r, r.firstMember())
 }
 
-// isClusters says that the room belongs to the cluster, so it counts against no account.
+// isClusters reports whether the room is #general or #parley, which count towards no account's limits.
 func (r *room) isClusters() bool { return r.key == General || r.key == WarningRoom }
 
 func (r *room) firstMember() UID {
@@ -132,7 +133,7 @@ func (s *State) setCreator(r *room, uid UID) {
 	s.addToTally(r.creator, tally{created: 1, active: active})
 }
 
-// noteMaker keeps who made a new membership.
+// noteMaker records who created a new membership.
 func (s *State) noteMaker(at Stamp, m *membership, by *account) {
 	if at.Level >= Teams {
 		m.by = by.uid
@@ -141,7 +142,7 @@ func (s *State) noteMaker(at Stamp, m *membership, by *account) {
 	}
 }
 
-// noteLeft follows the end of a membership.
+// noteLeft updates the tallies and the creator after a membership has ended.
 func (s *State) noteLeft(at Stamp, m *membership) {
 	r := m.room
 	if m.by != 0 {
@@ -157,7 +158,7 @@ func (s *State) noteLeft(at Stamp, m *membership) {
 	}
 }
 
-// checkTallies counts anew.
+// checkTallies recomputes the tallies and compares them with the cached values.
 func (s *State) checkTallies() error {
 	counted := State{rooms: rooms{tallies: map[UID]tally{}}}
 	for _, r := range s.rooms.all {
@@ -180,8 +181,8 @@ func (s *State) checkTallies() error {
 	return nil
 }
 
-// roomCreatorTable has a row for each room whose creator left it at level Teams, and for each group that a message has
-// made. A room that was imported without messages has a row with the account 0.
+// roomCreatorTable has a row for each room whose creator left it at level Teams or later, and for each group DM that a
+// message created. A room that was imported without messages has a row with account 0.
 var roomCreatorTable = &row.Table{Name: "room_creator", Key: 1, Hot: true, Later: true,
 	Columns: numberColumns("room", "account")}
 
@@ -215,14 +216,14 @@ func (s *State) loadCreator(v []row.Value) error {
 	return nil
 }
 
-// membershipMakerTable has a row for each membership that a join or an invitation made at level Teams.
+// membershipMakerTable has a row for each membership that a join or invitation created at level Teams or later.
 var membershipMakerTable = &row.Table{
 	Name: "membership_maker", Key: 2, Hot: true, Later: true, Columns: numberColumns("room", "account", "maker"),
 }
 
 var membershipMakerState = &table{
-	Table: membershipMakerTable, check: checkedElsewhere, // with the creators
-	forget:  outlivesAccounts, // of the maker; the member's go with its memberships
+	Table: membershipMakerTable, check: checkedElsewhere, // validated by checkTallies
+	forget:  outlivesAccounts, // a row outlives the inviter, and is deleted with its membership
 	loadRow: (*State).loadMaker, salvage: salvagedAtTeams((*State).loadMaker),
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range s.rooms.all {

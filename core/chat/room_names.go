@@ -9,13 +9,13 @@ import (
 	"parley/core/row"
 )
 
-// The names of rooms. Beyond ASCII, two names are the same only if their bytes are: the server's shell gives every name
-// its normal form before the log (realnet/wire/room_names.go), because that needs Unicode's tables.
+// This file validates and changes room names. Non-ASCII characters are compared byte by byte. Normalising them needs
+// the Unicode tables, so the server's shell does that before a name enters the log (realnet/wire/room_names.go).
 
 const (
-	// MaxRoomName is how many characters a room's name may have behind its '#', from level Teams on.
+	// MaxRoomName is the maximum number of characters after the '#' of a room name, from level Teams on.
 	MaxRoomName = 80
-	// MaxOldNames is how many of its earlier names may lead to a room.
+	// MaxOldNames is the maximum number of former names that resolve to one room.
 	MaxOldNames = 20
 )
 
@@ -23,8 +23,8 @@ const (
 // Rejected: release a name with `parley room free OLD`.
 const TooManyNames Code = "E_TOO_MANY_NAMES"
 
-// validRoomName says whether a room may be called so. From level Teams on a name may be longer than an account's, and
-// have all visible characters beyond ASCII.
+// validRoomName reports whether name is a valid room name. From level Teams on, it may be longer than an account name
+// and contain any visible non-ASCII character.
 func validRoomName(name string, level uint8) bool {
 	if !IsRoom(name) || level < Teams {
 		return IsRoom(name) && validName(name[1:])
@@ -38,7 +38,7 @@ func validRoomName(name string, level uint8) bool {
 		!strings.ContainsFunc(name, foreign) && !reservedName(name)
 }
 
-// oldName is an earlier name that still leads to a room, so that scripts and links keep working.
+// oldName is a former name that still resolves to a room, so that scripts and links keep working.
 type oldName struct {
 	room      *room
 	since     uint64 // the position of the rename
@@ -77,7 +77,7 @@ func (s *State) rename(at Stamp, r *room, name string) (notice string, refusal R
 
 const renamedNotice = "renamed the room from "
 
-// RenamedFrom gives the room's name before a notice of its rename. For other messages it is empty.
+// RenamedFrom returns the room's previous name if m is a rename notice, and otherwise "".
 func (m *Message) RenamedFrom() string {
 	names, renamed := strings.CutPrefix(m.Body, renamedNotice)
 	if !m.Notice || !renamed {
@@ -94,7 +94,7 @@ func (s *State) addOldName(r *room, since uint64, name string) *oldName {
 	return n
 }
 
-// freeOldName does nothing if the room has no old name with that key.
+// freeOldName releases a room's former name, if it has one with this key.
 func (s *State) freeOldName(r *room, key string) {
 	if i := slices.IndexFunc(r.oldNames, func(n *oldName) bool { return n.key == key }); i >= 0 {
 		s.touchOldName(r.oldNames[i])
@@ -103,7 +103,7 @@ func (s *State) freeOldName(r *room, key string) {
 	}
 }
 
-// OldNames lists the earlier names that lead to a room, the oldest first.
+// OldNames returns the former names that resolve to a room, oldest first.
 func (s *State) OldNames(id ConversationID) (names []string) {
 	if r := s.roomByID(id); r != nil {
 		for _, n := range r.oldNames {
@@ -119,7 +119,7 @@ var oldNameTable = &row.Table{
 }
 
 var oldNameState = &table{
-	Table: oldNameTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
+	Table: oldNameTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
 	loadRow: (*State).loadOldName, salvage: salvagedAtTeams((*State).loadOldName),
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range s.rooms.all {

@@ -6,7 +6,7 @@ import (
 	"parley/core/row"
 )
 
-// SetRoomOption turns an option of a room on or off. If that is so already, nothing happens.
+// SetRoomOption turns a room option on or off. It is idempotent.
 type SetRoomOption struct {
 	Room   Where
 	Option RoomOption
@@ -18,16 +18,16 @@ type RoomOption uint8
 
 // The options.
 const (
-	// OwnersOnly lets only those who manage the room begin messages, and its webhooks. Other members reply in threads.
-	// Those who manage the room set it, and that leaves a notice.
+	// OwnersOnly allows top-level messages only from the room's managers and webhooks. Other members can reply in
+	// threads. The room's managers set it, which posts a notice.
 	OwnersOnly RoomOption = iota + 1
-	// AutoJoin has new accounts join a public room, as they join #general. Only administrators and operators set it, or
-	// anybody could reach all newcomers. It leaves no notice.
+	// AutoJoin adds new accounts to a public room, like #general. Only administrators and operators may set it, because
+	// otherwise anyone could reach all new users. It posts no notice.
 	AutoJoin
 )
 
-// OwnersOnlyLabel is the Result.Label of a Send that OwnersOnly refuses. The code is NotAllowed, for which older
-// clients have words.
+// OwnersOnlyLabel is the Result.Label of a Send that OwnersOnly rejects. The code is NotAllowed, which older clients
+// can display.
 const OwnersOnlyLabel = "owners-only"
 
 const (
@@ -75,11 +75,11 @@ func (c SetRoomOption) apply(s *State, x execution) {
 	}
 }
 
-// refuse takes nil for an operator.
+// refuse checks the command. caller is nil for an operator.
 func (c SetRoomOption) refuse(s *State, r *room, caller *account) Code {
 	switch {
 	case c.Option == OwnersOnly && caller != nil:
-		return s.refuseConfiguring(r, caller, RenameRoom) // it needs the same rights
+		return s.refuseConfiguring(r, caller, RenameRoom) // requires the same permissions as a rename
 	case r == nil || r.archived || (caller != nil && !r.readableBy(caller)):
 		return NoSuchRoom
 	case c.Option != AutoJoin, caller != nil && !caller.admin, r.private, r.key == General && !c.On:
@@ -88,7 +88,7 @@ func (c SetRoomOption) refuse(s *State, r *room, caller *account) Code {
 	return OK
 }
 
-// audit tells of a change that only an administrator or an operator could make.
+// audit describes a change that only an administrator or operator could make.
 func (c SetRoomOption) audit(out *Outcome) string {
 	switch {
 	case out.Name == "":
@@ -106,7 +106,7 @@ func (s *State) putRoomOption(r *room, o RoomOption, on bool) {
 	s.touchRow(roomOptionTable, rowKey{uint64(r.thread.id), uint64(o)})
 }
 
-// repliesOnly says that OwnersOnly keeps an account from beginning messages.
+// repliesOnly reports whether OwnersOnly restricts an account to thread replies.
 func (s *State) repliesOnly(a *account, r *room) bool {
 	return r.options[OwnersOnly] && !s.manages(a, r)
 }
@@ -130,7 +130,7 @@ var roomOptionTable = &row.Table{Name: "room_option", Key: 2, Hot: true, Later: 
 	Columns: numberColumns("room", "kind")}
 
 var roomOptionState = &table{
-	Table: roomOptionTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are set or loaded
+	Table: roomOptionTable, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
 	loadRow: (*State).loadRoomOption, salvage: salvagedAt(Upkeep, (*State).loadRoomOption),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return numberRow(roomOptionTable, key[:]...), s.roomByID(ConversationID(key[0])).options[key[1]]

@@ -12,7 +12,7 @@ var roomTable = &row.Table{Name: "room", Key: 1, Hot: true, Later: true, Columns
 var roomState = &table{
 	Table: roomTable, rows: (*State).roomRows, rowAt: (*State).roomAt, loadRow: (*State).loadRoom,
 	check: (*State).checkRooms, forget: outlivesAccounts,
-	learn: (*mender).learnRoom, salvage: salvagedElsewhere, // with the conversations
+	learn: (*mender).learnRoom, salvage: salvagedElsewhere, // salvaged with the conversations
 }
 
 var membershipTable = &row.Table{
@@ -23,7 +23,7 @@ var membershipTable = &row.Table{
 var membershipState = &table{
 	Table: membershipTable, rows: (*State).membershipRows, rowAt: (*State).membershipAt,
 	loadRow: (*State).loadMembership,
-	check:   checkedElsewhere, // with their rooms
+	check:   checkedElsewhere, // validated with their rooms
 	learn:   (*mender).learnMembership, salvage: (*mender).memberships,
 	forget: func(s *State, d deletion) { s.leaveAll(d.at, d.account, d.out) },
 }
@@ -34,7 +34,7 @@ func (s *State) touchMembership(m *membership) { s.touchRow(membershipTable, m.k
 
 func (m *membership) key() rowKey { return rowKey{uint64(m.room.thread.id), uint64(m.account.uid)} }
 
-// membership finds the one with a key, or gives nil.
+// membership returns the membership with this row key, or nil.
 func (s *State) membership(key rowKey) *membership {
 	if a := s.byUID(UID(key[1])); a != nil {
 		return lookup(a.rooms, ConversationID(key[0]), compareJoined)
@@ -60,7 +60,7 @@ func (s *State) roomAt(key rowKey) (row.Row, bool) {
 	if r := s.roomByID(ConversationID(key[0])); r != nil {
 		return r.row(), true
 	}
-	return row.Row{}, false // an import has made a direct conversation of it
+	return row.Row{}, false // an import has turned the room into a direct conversation
 }
 
 func (s *State) membershipAt(key rowKey) (row.Row, bool) {
@@ -100,7 +100,7 @@ func (s *State) loadRoom(v []row.Value) error {
 
 func roomOf(v []row.Value) *room {
 	r := new(room)
-	readRow(v, r) // Load notices a chain that does not fit, because the row then differs
+	readRow(v, r) // Load detects a wrong chain length because the row does not round-trip
 	r.key = fold(r.name)
 	return r
 }

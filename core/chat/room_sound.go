@@ -6,7 +6,7 @@ import (
 	"parley/core/row"
 )
 
-// The part of Sound that is about rooms.
+// This file salvages rooms. See Sound.
 
 func (m *mender) learnRoom(stored row.Row) {
 	r := roomOf(stored.Values)
@@ -16,7 +16,7 @@ func (m *mender) learnRoom(stored row.Row) {
 		return
 	}
 	t.room = r
-	places, _ := r.thread.decodePlaces() // check has read them
+	places, _ := r.thread.decodePlaces() // already validated by check
 	for i, index := range places {
 		m.note(t, placesStart(r.thread.last)+uint64(i)+1, index)
 	}
@@ -27,10 +27,11 @@ func (m *mender) learnMembership(r row.Row) {
 	t := m.thread(ConversationID(v[0].Int))
 	t.isRoom = true
 	t.members = append(t.members, UID(v[1].Int))
-	m.note(t, uint64(max(v[2].Int, v[3].Int-v[4].Int)), 0) // an unannounced join defers a message that is yet to come
+	// For an unannounced join, deferred is a message that may not exist yet.
+	m.note(t, uint64(max(v[2].Int, v[3].Int-v[4].Int)), 0)
 }
 
-// isRoom says whether a conversation is known to be a room, or cannot stand as a direct one.
+// isRoom reports whether a conversation is known to be a room, or cannot be a valid direct conversation.
 func (m *mender) isRoom(id ConversationID, t *remainder) bool {
 	switch n := len(t.members); {
 	case t.row != nil || t.isRoom:
@@ -43,7 +44,7 @@ func (m *mender) isRoom(id ConversationID, t *remainder) bool {
 	return m.hasRowFor(t.members)
 }
 
-// room puts a room together. One whose row is gone becomes private: it may have been.
+// room rebuilds a room. If its row is lost, it becomes private, because it may have been private.
 func (m *mender) room(id ConversationID, t *remainder) {
 	r := t.room
 	if r == nil {
@@ -51,7 +52,7 @@ func (m *mender) room(id ConversationID, t *remainder) {
 		r = &room{name: name, key: name, private: true}
 		m.lose(Lost{What: LostRoom, Conversation: id, Members: [2]string{name}})
 	}
-	nobody := &account{name: r.name} // stands for the authors of lost messages
+	nobody := &account{name: r.name} // placeholder author for lost messages
 	c := conversation{id: id, last: t.last, members: [2]*account{nobody, nobody}}
 	m.fill(&c, t)
 	if r.thread.last == c.last { // the stored chain covers lost messages, too
@@ -65,7 +66,7 @@ func (m *mender) room(id ConversationID, t *remainder) {
 	m.s.level = max(m.s.level, Rooms)
 }
 
-// announceRooms tells an account whose feed begins anew what it has not read.
+// announceRooms adds catch-up events for an account's unread room messages after its feed was restarted.
 func (m *mender) announceRooms(a *account, out *Outcome) {
 	for _, member := range a.rooms {
 		if !member.unannounced {

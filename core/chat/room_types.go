@@ -5,16 +5,17 @@ import (
 	"strings"
 )
 
-// The names, limits and events of rooms, and what can be read of them. core/chat/rules/rooms.md has the rules.
+// This file defines the names, limits, events and summaries of rooms. rules/rooms.md specifies the rules.
 
-// Where names a conversation: by ID if that is not 0, else by Name, which is "#room", the name of an account, or a
-// group: see IsGroup. Archived rooms and conversations with deleted accounts have only their ID.
+// Where identifies a conversation by ID, or by Name if ID is 0. Name is "#room", an account name or a group DM (see
+// IsGroup). Archived rooms and conversations with deleted accounts can be identified only by ID.
 type Where struct {
 	Name string
 	ID   ConversationID
 }
 
-// ParseWhere reads a name as people write it: alice, #ops, or #ops:ID for an archived room, whose own name is free.
+// ParseWhere parses a conversation as users type it: alice, #ops, or #ops:ID for an archived room, whose name may be
+// reused.
 func ParseWhere(name string) Where {
 	room, number, _ := strings.Cut(name, ":")
 	if id, err := strconv.ParseUint(number, 10, 63); err == nil && id > 0 && (IsRoom(room) || IsGroup(room)) {
@@ -28,18 +29,18 @@ const General = "#general"
 
 // The limits of rooms, edits and read marks. From level Teams on, the first four are the defaults of settings.
 const (
-	MaxMembers     = 1000      // of a room
+	MaxMembers     = 1000      // per room
 	MaxMemberships = 1_000_000 // in a cluster
 	MaxRooms       = 100_000   // in a cluster, without archived ones
-	MaxRoomsEach   = 1000      // memberships of an account
+	MaxRoomsEach   = 1000      // memberships per account
 	MaxTopic       = 512       // bytes
-	RoomQueue      = 256       // rooms write into a feed while fewer events wait there
-	KeptNumbers    = 32        // of own messages, and of mentions, for each read mark
+	RoomQueue      = 256       // room events are deferred once a feed has this many queued events
+	KeptNumbers    = 32        // own messages, and mentions, that a read mark stores
 
 	EditWindowNs int64 = 24 * 3600 * second
 )
 
-// The refusals of rooms and edits.
+// The errors for rooms and edits.
 const (
 	// NoSuchRoom means that the room or group DM does not exist, is hidden from the caller, or is
 	// archived and read-only.
@@ -67,33 +68,33 @@ const (
 
 // The events of rooms and edits. In the last five, From and To are the room's last number.
 const (
-	EditEvent EventKind = iota + CatchUpEvent + 1 // message From was edited or taken back
-	// the account became a member; its feed has the messages after From
+	EditEvent EventKind = iota + CatchUpEvent + 1 // message From was edited or deleted
+	// JoinedEvent means that the account became a member. Its feed covers the messages after From.
 	JoinedEvent
-	LeftEvent    // it left
-	RemovedEvent // somebody else removed it
-	OwnerEvent   // it became an owner
-	MemberEvent  // it is an owner no longer
+	LeftEvent    // the account left
+	RemovedEvent // another user removed the account
+	OwnerEvent   // the account became an owner
+	MemberEvent  // the account is no longer an owner
 )
 
-// IsRoom says whether a name is written as that of a room.
+// IsRoom reports whether a name has the syntax of a room name.
 func IsRoom(name string) bool { return name != "" && name[0] == '#' }
 
 // Summary is a conversation as one account sees it.
 type Summary struct {
 	ID        ConversationID
-	Name      string // "#room", all members of a group, "ada,bob,cy", or the partner: "alice", "alice (deleted)"
-	Partner   UID    // 0: it is a room
+	Name      string // "#room", a group DM such as "ada,bob,cy", or the other user: "alice", "alice (deleted)"
+	Partner   UID    // the other user; 0 for a room
 	First     uint64 // the first number that the account may read
 	Last      uint64
-	LastIndex uint64 // position of the last message, to sort by; 0: there is none to read
+	LastIndex uint64 // log index of the last message, for sorting; 0 if none is readable
 
 	// These are zero unless the account is a member.
 	Member   bool
 	Owner    bool
 	Read     uint64 // the read mark
 	Unread   uint64
-	Mentions uint64 // among the unread; KeptNumbers means that many or more
+	Mentions uint64 // unread mentions; KeptNumbers means that many or more
 
 	// These are for rooms.
 	Topic    string
@@ -101,20 +102,20 @@ type Summary struct {
 	Private  bool
 	Archived bool
 
-	// UnreadReplies is how many of Unread are shown only in threads. A client that knows threads counts the others,
-	// which is exact up to 200.
+	// UnreadReplies is how many of Unread are shown only in threads. A client with thread support subtracts it from
+	// Unread, and the difference is exact up to 200.
 	UnreadReplies uint64
 	Group         bool
-	SharedHistory bool // of a private room: members read what was said before they joined
+	SharedHistory bool // members of this private room can read messages from before they joined
 
-	Erased       uint64 // the messages up to here are erased for everybody
-	RetentionSec int64  // the one in force; 0: none
+	Erased       uint64 // sequence number of the last message in the erased prefix
+	RetentionSec int64  // effective retention; 0: none
 
 	OwnersOnly, AutoJoin bool // see RoomOption
-	RepliesOnly          bool // OwnersOnly keeps this account from beginning messages
-	Added                bool // somebody else added the account to this room, and it has read nothing since
+	RepliesOnly          bool // OwnersOnly restricts this account to thread replies
+	Added                bool // another user added the account to this room, and it has read nothing since
 
-	Guests int // how many of Members
+	Guests int // number of members who are guests
 }
 
 // FullName is the inverse of ParseWhere.
@@ -125,7 +126,7 @@ func (sum *Summary) FullName() string {
 	return sum.Name
 }
 
-// RoomMember is a line in the list of a room's members.
+// RoomMember is an entry in a room's member list.
 type RoomMember struct {
 	UID   UID
 	Name  string
@@ -134,7 +135,7 @@ type RoomMember struct {
 	Suspended bool
 
 	Guest    bool
-	OwnGuest bool // the account that asks has added this guest, and may remove it
+	OwnGuest bool // the viewer invited this guest, and may remove the guest
 }
 
 // Span says that an account may read a conversation from message First on.

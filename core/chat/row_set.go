@@ -13,9 +13,9 @@ type keyedRow interface {
 	row() row.Row
 }
 
-// rowSet holds the values of one table, by key. Its methods note their changes for the next Flush.
-// If the first number of the key is an account that owns the row, rowSetTable describes the table. Otherwise
-// unownedRowSetTable does.
+// rowSet holds the values of one table, sorted by key. put and remove mark rows as changed for the next Flush. Use
+// rowSetTable to describe the table if the key starts with the account that owns the row, and unownedRowSetTable
+// otherwise.
 type rowSet[T keyedRow] []T
 
 func (l rowSet[T]) search(key rowKey) (int, bool) {
@@ -33,14 +33,14 @@ func (l rowSet[T]) find(key rowKey) (v T, found bool) {
 	return v, found
 }
 
-// under returns the values whose key begins with a number. They are good until the next change.
+// under returns the values whose key starts with first. The slice is valid until the next change.
 func (l rowSet[T]) under(first uint64) []T {
 	from, _ := l.search(rowKey{first})
 	to, _ := l.search(rowKey{first + 1})
 	return l[from:to]
 }
 
-// of gives the values of one account. They are good until the next change.
+// of returns the values that belong to an account. The slice is valid until the next change.
 func (l rowSet[T]) of(a *account) []T { return l.under(uint64(a.uid)) }
 
 func (l *rowSet[T]) set(v T) {
@@ -69,7 +69,8 @@ func (l *rowSet[T]) removeAll(s *State, a *account) {
 	}
 }
 
-// rowSetTable describes a table of level Upkeep whose rows end with their account. read says whether a row can stand.
+// rowSetTable describes a table of level Upkeep whose rows are deleted with their account. read decodes a row and
+// reports whether it is valid.
 func rowSetTable[T keyedRow](
 	t *row.Table, set func(*State) *rowSet[T], read func(*State, []row.Value) (T, bool),
 ) *table {
@@ -87,8 +88,8 @@ func rowSetTable[T keyedRow](
 	return owned
 }
 
-// unownedRowSetTable describes a table whose rows stay when an account goes. level is the feature level that has
-// brought the table. read says whether a row can stand.
+// unownedRowSetTable describes a table whose rows are unaffected by account deletion. level is the feature level that
+// introduced the table. read decodes a row and reports whether it is valid.
 func unownedRowSetTable[T keyedRow](
 	t *row.Table, level uint8, set func(*State) *rowSet[T], read func(*State, []row.Value) (T, bool),
 ) *table {
@@ -101,7 +102,7 @@ func unownedRowSetTable[T keyedRow](
 		return nil
 	}
 	return &table{
-		Table: t, check: checkedElsewhere, // when they are loaded
+		Table: t, check: checkedElsewhere, // validated on load
 		loadRow: load, salvage: salvagedAt(level, load), forget: outlivesAccounts,
 		rowAt: func(s *State, key rowKey) (row.Row, bool) {
 			v, found := set(s).find(key)

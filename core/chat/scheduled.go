@@ -7,81 +7,82 @@ import (
 	"strings"
 )
 
-// An item is a message, a reminder or the end of a status that waits for its time (rules/later.md). Only its writer
-// sees it, unless it is a room's reminder (scheduled_room.go). This file and scheduled_manage.go have the writer's
-// commands. scheduled_fire.go has the leader's, scheduled_due.go tells the leader what is due, and scheduled_rows.go
-// keeps the items.
+// A scheduled item is a message, reminder or status expiry that is waiting for its due time (see rules/later.md). Only
+// its author can see it, unless it is a room's reminder (scheduled_room.go). This file and scheduled_manage.go contain
+// the author's commands, and scheduled_fire.go the leader's. scheduled_due.go tells the leader what is due, and
+// scheduled_rows.go stores the items.
 
-// ScheduledID names an item: a scheduled message, a reminder or the end of a status. It is the log index of the entry
-// that made it.
+// ScheduledID identifies a scheduled message, reminder or status expiry. It is the log index of the entry that created
+// the item.
 type ScheduledID uint64
 
-// ScheduledKind says what an item does at its time.
+// ScheduledKind is what an item does when it is due.
 type ScheduledKind uint8
 
 // The kinds of items.
 const (
-	ScheduledMessage ScheduledKind = iota + 1 // is sent as its writer's Send
-	// without To it is the writer's own, and the servers write it. Else the writer does
+	ScheduledMessage ScheduledKind = iota + 1 // sent like a Send by its author
+	// Reminder without To is a personal reminder, which is delivered as a system message. With To, it is sent in its
+	// author's name.
 	Reminder
-	StatusEnd // clears the writer's status
+	StatusEnd // clears the author's status
 )
 
-// ScheduledState says how the last occurrence of an item has ended. Scheduled.Due says whether another one comes.
+// ScheduledState is the outcome of an item's last occurrence. Scheduled.Due shows whether there is another.
 type ScheduledState uint8
 
 // The states of an item.
 const (
 	Pending  ScheduledState = iota + 1
-	Failed                  // it was refused when it was due
-	Held                    // it was due in a restored cluster, and the old one may have sent it; or see ReviewLabel
-	Reminded                // it is the writer's own reminder, and is not marked as done
-	SentLate                // it has gone, and stays only until its writer is told
+	Failed                  // rejected when it was due
+	Held                    // due in a restored cluster, so possibly already sent; or see ReviewLabel
+	Reminded                // a personal reminder that was delivered but not marked as done
+	SentLate                // sent, and kept only until its author is told about the delay
 )
 
-// Scheduled is a scheduled message, a reminder or the end of a status, as its writer sees it. Dates are Unix
-// milliseconds.
+// Scheduled is a scheduled message, reminder or status expiry, as its author sees it. Dates are Unix milliseconds.
 type Scheduled struct {
 	ID      ScheduledID
 	Kind    ScheduledKind
 	State   ScheduledState
-	Due     int64 // 0: never again, unless its writer acts
+	Due     int64 // 0 if it will not be due again unless its author acts
 	Repeat  Repeat
 	Created int64
 
-	// To is the present name of the conversation, or the last one that the writer may know. It is empty for the
-	// writer's own reminder, and for a status.
+	// To is the conversation's current name, or the last name that the author may know. It is empty for a personal
+	// reminder or a status expiry.
 	To        string
-	ToUID     UID // the partner, or the id of the room or group. 0: there is none, or the group had no message yet
+	ToUID     UID // the recipient, room or group DM. 0 if there is none, or the group DM did not exist yet
 	Body      string
 	ReplyTo   uint64
 	Placement Placement
 	Files     *Attachments
 
-	// A reminder about a message holds only its place. About.Name is empty if the writer may not read the message.
+	// A reminder about a message stores only a reference to it. About.Name is empty if the author may not read the
+	// message.
 	About    Where
 	AboutSeq uint64
 
-	Cause Code // with Failed: the Code and the Label of the refusal
+	Cause Code // if Failed, Cause and Label come from the error result
 	Label string
 
-	LastDue int64          // of the last occurrence that was sent, has failed or was held
-	SentIn  ConversationID // the last message that it has made
+	LastDue int64          // due time of the last occurrence that was sent, failed or held
+	SentIn  ConversationID // SentIn and SentSeq identify the last message that the item sent
 	SentSeq uint64
 
-	Author string // the writer's name. It is set only by State.RoomReminders
+	Author string // set only by State.RoomReminders
 }
 
-// The limits of items, beside the settings max-scheduled and cluster-scheduled.
+// The limits on items, in addition to the max-scheduled and cluster-scheduled settings.
 const (
 	maxAheadMs  int64 = 366 * dayMs
-	maxReminder       = 4000 // bytes of the text of the writer's own reminder
+	maxReminder       = 4000 // maximum bytes of a personal reminder's text
 
-	// bytesPerItem bounds an account's texts on average, because every server keeps them in memory.
+	// bytesPerItem bounds the average text size of an account's items, because every server keeps them in memory.
 	bytesPerItem = 4096
 )
 
-// The refusals about items.
+// The errors for items.
 const (
 	// BadTime means that the scheduled time is invalid. `Result.Label` is `past`, `max-ahead=366d` (too far ahead),
 	// `repeat` (invalid recurrence) or `zone` (unknown time zone).
@@ -100,13 +101,12 @@ const (
 	BadSchedule Code = "E_BAD_SCHEDULE"
 )
 
-// Schedule makes an item: a message that is sent later, a reminder, or the end of a status. Result.Seq is its
-// ScheduledID, and Result.Date its time. A StatusEnd also sets the status to Body, and replaces the account's earlier
-// StatusEnd.
+// Schedule creates a scheduled message, reminder or status expiry. Result.Seq is its ScheduledID, and Result.Date its
+// due time. A StatusEnd also sets the status to Body, and replaces the account's earlier StatusEnd.
 type Schedule struct {
 	Kind   ScheduledKind
-	Due    int64  // in Unix milliseconds. It is the first time, also of one that repeats: see Repeat.Next
-	Repeat Repeat // only of a Reminder
+	Due    int64  // Unix milliseconds of the first occurrence; see Repeat.Next
+	Repeat Repeat // only for a Reminder
 
 	// These are as in Send. A Reminder has only the first three.
 	To        string
@@ -116,7 +116,7 @@ type Schedule struct {
 	Placement Placement
 	Files     FileIDs
 
-	// The caller's own reminder can be about a message.
+	// A personal reminder can refer to a message.
 	About    Where
 	AboutSeq uint64
 }
@@ -126,7 +126,8 @@ func (c Schedule) info() Info {
 		Bytes: len(c.Body), Account: c.To}
 	info.In = c.About
 	info.Quiet = true
-	if c.Placement != InConversation && c.About == (Where{}) { // only the root itself says whether it is a reply
+	// Only the stored root shows whether it is itself a reply.
+	if c.Placement != InConversation && c.About == (Where{}) {
 		info.In = Where{Name: c.To}
 		info.Seq = c.ReplyTo
 		info.NeedsMessage = true
@@ -151,7 +152,7 @@ func (Schedule) decode(r *reader) Command {
 	return c
 }
 
-// fitsKind says that c has only the fields of its kind.
+// fitsKind reports whether c sets only the fields that its kind allows.
 func (c Schedule) fitsKind() bool {
 	isAbout := c.About != Where{}
 	hasTarget := c.To != "" || c.ToUID != 0
@@ -200,7 +201,7 @@ func (c Schedule) apply(s *State, x execution) {
 	x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}
 }
 
-// setTime gives an item a new time, unless it refuses that.
+// setTime validates and sets an item's due time and recurrence.
 func (it *item) setTime(x execution, due int64, repeat Repeat) Result {
 	why := ""
 	switch repeats := repeat != (Repeat{}); {
@@ -224,7 +225,8 @@ func (it *item) setTime(x execution, due int64, repeat Repeat) Result {
 	return Result{}
 }
 
-// bind checks the target and the text of a new item. It replaces names by ids, so that a namesake gets nothing.
+// bind checks the target and text of a new item. It resolves names to IDs, so that a later holder of a name receives
+// nothing.
 func (l Schedules) bind(x execution, it *item) Result {
 	if it.Kind == ScheduledMessage || it.To != "" {
 		return l.bindTarget(x, it)
@@ -239,7 +241,7 @@ func (l Schedules) bind(x execution, it *item) Result {
 	return l.refuseText(it)
 }
 
-// bindTarget refuses what a Send would be refused for now, except a full queue, which may be empty by then.
+// bindTarget applies the checks of an immediate Send, except for a full queue, which may have drained by the due time.
 func (l Schedules) bindTarget(x execution, it *item) Result {
 	s := l.s
 	from := x.caller()
@@ -330,8 +332,8 @@ func (l Schedules) refuseBytes(a *account, more int) Result {
 	return Result{}
 }
 
-// keepFiles makes an item the owner of its files, so that they do not expire. It removes those that the
-// item has had and dropped.
+// keepFiles attaches an item's files to it, so that they do not expire. It removes the files in had that the item no
+// longer lists.
 func (l Schedules) keepFiles(it *item, had FileIDs, out *Outcome) {
 	ids := it.files.List()
 	for _, id := range had.List() {
@@ -350,8 +352,8 @@ func (l Schedules) keepFiles(it *item, had FileIDs, out *Outcome) {
 	}
 }
 
-// fileOf returns a file that an item owns. It is nil only if the item does not own it, or a damaged store
-// has lost its row.
+// fileOf returns a file that is attached to an item. It returns nil if the file is not attached to it, or a corrupt
+// store has lost the row.
 func (l Schedules) fileOf(it *item, id FileID) *file {
 	if f := l.s.files.byID(id); f != nil && f.use == isScheduled && f.message == uint64(it.ID) {
 		return f
@@ -367,7 +369,8 @@ func (l Schedules) statusEnd(a *account) *item {
 	return nil
 }
 
-// dropStatusEnd is for an account that sets its status. The new one must not end at the old one's time.
+// dropStatusEnd cancels the status expiry when an account sets its status, so that the new status does not expire at
+// the old time.
 func (l Schedules) dropStatusEnd(a *account, out *Outcome) {
 	if it := l.statusEnd(a); it != nil {
 		l.remove(it, out)
@@ -380,13 +383,13 @@ func (l Schedules) setStatus(a *account, status string) {
 	l.s.putProfile(a, p)
 }
 
-// ChangeScheduled replaces those parts of an item that Parts names. The result is that of a Schedule.
+// ChangeScheduled replaces the parts of an item selected by Parts. The result is the same as for Schedule.
 type ChangeScheduled struct {
 	ID    ScheduledID
 	Parts ScheduledParts
 
 	Body  string
-	Files FileIDs // all of them: those that stay, and new uploads
+	Files FileIDs // the complete list, including files that are already attached
 
 	Due    int64
 	Repeat Repeat
@@ -398,7 +401,7 @@ type ScheduledParts uint8
 // The parts of an item. Its kind and its target never change.
 const (
 	ScheduledText ScheduledParts = 1 << iota // Body and Files
-	ScheduledTime                            // Due and Repeat. An item that has failed or is held waits again
+	ScheduledTime                            // Due and Repeat. A failed or held item becomes pending again
 )
 
 func (c ChangeScheduled) info() Info {
@@ -459,8 +462,8 @@ func (c ChangeScheduled) change(l Schedules, x execution, it *item) Result {
 	return cmp.Or(Result{Code: code}, l.refuseText(it), l.refuseBytes(x.caller(), grown))
 }
 
-// reschedule stores an item that its writer has changed. Its new version makes the leader's entries stale
-// that are on their way.
+// reschedule stores an item that its author has changed. The new version invalidates leader commands that are in
+// flight.
 func (l Schedules) reschedule(x execution, it item) {
 	it.version = x.at.Index
 	it.untold = 0

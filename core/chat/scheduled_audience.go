@@ -9,13 +9,13 @@ import (
 	"parley/core/row"
 )
 
-// Nobody watches when a scheduled message or a program's post is sent. From level Safeguards on, either everyone whom
-// it addresses is alerted as their settings allow, or someone responsible is told why not (rules/later.md).
+// Scheduled messages and posts by bots and webhooks are sent unattended. From level Safeguards on, either everyone whom
+// they mention is notified as their settings allow, or a responsible user is told why not (see rules/later.md).
 
-// maxMissed is how many reasons one line of news spells out.
+// maxMissed is the maximum number of reasons in one notice.
 const maxMissed = 10
 
-// checkAudience follows an item that a Fire has sent.
+// checkAudience reports the mentions that notified nobody, after a Fire has sent an item.
 func (l Schedules) checkAudience(at Stamp, it *item, out *Outcome) {
 	if at.Level < Safeguards || it.isOwnReminder() {
 		return
@@ -43,7 +43,8 @@ func (l Schedules) checkAudience(at Stamp, it *item, out *Outcome) {
 	}
 }
 
-// mentionsWriter counts only the writer's own name in a message, because an announcement with @channel is for others.
+// mentionsWriter reports whether an item mentions its own author. In a scheduled message only the author's name counts,
+// because an announcement with @channel is meant for others.
 func (it *item) mentionsWriter(s *State, v view) bool {
 	if it.Kind != Reminder {
 		return Mentions(it.Body, v.viewer.name)
@@ -58,7 +59,8 @@ func (it *item) mentionsWriter(s *State, v view) bool {
 	return v.room != nil && (reach == ReachesEveryone || (reach == ReachesOnline && v.viewer.holder() != nil))
 }
 
-// missedInGroups says why the user groups in the viewer's text do not reach everyone, as far as the viewer may know.
+// missedInGroups returns the reasons why the user groups in the viewer's text do not reach all their members, as far as
+// the viewer may know.
 func missedInGroups(s *State, v view, body string) (reasons []string) {
 	viewer := newUserGroupViewer(s, v.viewer.uid)
 	var seen []*userGroup
@@ -82,7 +84,8 @@ func missedInGroups(s *State, v view, body string) (reasons []string) {
 	return reasons
 }
 
-// missedByName is only for rooms. Elsewhere, the name of an outsider is a reference and not a call.
+// missedByName returns the reasons why names in a room message reach nobody. Outside rooms, a non-member's name is only
+// a reference, so it returns nothing.
 func missedByName(s *State, v view, body string) (reasons []string) {
 	if v.room == nil || v.room.isGroup() {
 		return nil
@@ -115,8 +118,9 @@ func listMissed(reasons []string) string {
 	return strings.Join(reasons, "; ")
 }
 
-// MissedByPost says why the user groups in a program's text do not reach all their members in a conversation. It is
-// empty if they do. Names are not checked, because programs relay texts from other systems that contain unrelated ones.
+// MissedByPost explains why the user groups in a bot's or webhook's text do not reach all their members in a
+// conversation, or returns "". It does not check account names, because integrations relay text that contains names
+// from other systems.
 func (s *State) MissedByPost(program UID, in ConversationID, body string) string {
 	if v, found := s.viewOfPost(program, in); found {
 		return listMissed(missedInGroups(s, v, body))
@@ -124,13 +128,14 @@ func (s *State) MissedByPost(program UID, in ConversationID, body string) string
 	return ""
 }
 
-// viewOfPost needs no membership, because a webhook has none.
+// viewOfPost returns a view for the sender of a post. It does not check membership, because a webhook has none.
 func (s *State) viewOfPost(program UID, in ConversationID) (_ view, found bool) {
 	v := view{viewer: s.byUID(program), thread: s.threadOf(in), room: s.roomByID(in)}
 	return v, v.viewer != nil && v.thread != nil
 }
 
-// checkPost follows a Post that has succeeded. The same news about one program is repeated at most once a day.
+// checkPost reports the user group mentions that missed members, after a successful Post. An identical notice about one
+// sender is repeated at most once a day.
 func (l Schedules) checkPost(at Stamp, p *program, out *Outcome) {
 	if at.Level < Safeguards || out.Message == nil || len(out.Mentions.userGroups()) == 0 {
 		return
@@ -158,11 +163,11 @@ func (l Schedules) checkPost(at Stamp, p *program, out *Outcome) {
 	}
 }
 
-// toldMiss is the last news about a program's mention.
+// toldMiss records the last notice about a bot's or webhook's missed mentions, to suppress duplicates.
 type toldMiss struct {
 	program UID
 	time    int64  // cluster time
-	sum     string // the checksum of its text
+	sum     string // checksum of the notice's text
 }
 
 func (v *toldMiss) columns(c *columns) {
@@ -184,8 +189,9 @@ var toldMissState = unownedRowSetTable(toldMissTable, Safeguards,
 		return v, s.IsProgram(v.program)
 	})
 
-// followGroup updates the items that mention a user group which is being renamed, or with an empty name deleted. If an
-// item cannot follow, its writer is told now, because nothing marks the old name as a group's when the item is due.
+// followGroup updates the items that mention a user group that is being renamed, or deleted if name is empty. If an
+// item cannot be updated, its author is notified now, because the old name will not be recognisable as a group when the
+// item is due.
 func (l Schedules) followGroup(at Stamp, g *userGroup, name string, out *Outcome) {
 	if at.Level < Safeguards || fold(name) == g.key {
 		return
@@ -213,7 +219,7 @@ func (l Schedules) followGroup(at Stamp, g *userGroup, name string, out *Outcome
 	}
 }
 
-// renamed returns the item's body with another name in each mention of key. The lines that name files stay.
+// renamed returns the item's body with each mention of key replaced by name. The attachment lines are unchanged.
 func (it *item) renamed(s *State, key, name string) string {
 	text := it.Body
 	for range it.files.List() {
@@ -225,7 +231,7 @@ func (it *item) renamed(s *State, key, name string) string {
 		if fold(word) != key {
 			continue
 		}
-		// "@dev." has two readings: see mentioned
+		// "@dev." can mention either "dev." or "dev" (see mentioned).
 		end := len(text) - len(strings.TrimLeft(text[at+len(word):], ".-_"))
 		whole := text[at:end]
 		switch short := strings.TrimRight(whole, ".-_"); {

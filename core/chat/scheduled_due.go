@@ -1,16 +1,16 @@
 package chat
 
-// What a replica asks about the items: which are due, and how many there are. Only
-// core/replica/scheduler.go acts on the answers.
+// This file lets a replica query which scheduled items are due, and how many there are. Only core/replica/scheduler.go
+// acts on the results.
 
 // Schedules are the scheduled items of a state. Its exported methods are for the leader, which proposes Fire and
 // TellWriter, and for a server's status. A client lists its own items with replica.ListScheduled.
 type Schedules struct{ s *State }
 
-// Schedules returns the scheduled messages, reminders and ends of statuses.
+// Schedules returns the scheduled messages, reminders and status expiries.
 func (s *State) Schedules() Schedules { return Schedules{s} }
 
-// DueWriters yields the accounts that have an item which is due at a date, the one with the oldest first.
+// DueWriters iterates over the accounts that have an item due at a date, most overdue first.
 func (l Schedules) DueWriters(date int64) func(yield func(UID) bool) {
 	return func(yield func(UID) bool) {
 		for _, g := range l.s.agendas.byDue {
@@ -21,8 +21,8 @@ func (l Schedules) DueWriters(date int64) func(yield func(UID) bool) {
 	}
 }
 
-// DueOf yields a Fire for each of the first items of an account that are due at a date, by their times and ids, and how
-// the item repeats. The leader still has to set Next, Fork and Evidence.
+// DueOf yields a Fire and the recurrence for each of an account's items that are due at a date, ordered by due time and
+// ID, and no more than most. The leader still has to set Next, Fork and Evidence.
 func (l Schedules) DueOf(uid UID, date int64, most int) func(yield func(Fire, Repeat) bool) {
 	return func(yield func(Fire, Repeat) bool) {
 		for i, it := range l.agenda(uid).due {
@@ -34,19 +34,19 @@ func (l Schedules) DueOf(uid UID, date int64, most int) func(yield func(Fire, Re
 	}
 }
 
-// HasDue says whether an account has an item that is due at a date.
+// HasDue reports whether an account has an item that is due at a date.
 func (l Schedules) HasDue(uid UID, date int64) bool {
 	due := l.agenda(uid).due
 	return len(due) > 0 && due[0].Due <= date
 }
 
-// FiredAtOnce is how many Fire and TellWriter entries the leader may have under way: Sizes.FiredAtOnce, or its default.
+// FiredAtOnce returns how many Fire and TellWriter entries the leader may have in flight.
 func (l Schedules) FiredAtOnce() int { return l.s.sizes.FiredAtOnce }
 
-// FirstDue is the earliest time of all items; 0: none has a time.
+// FirstDue returns the earliest due time of any item, or 0 if there is none.
 func (l Schedules) FirstDue() int64 { return l.NextWriterDue(0) }
 
-// NextWriterDue is the first date after this one at which DueWriters yields a further account; 0: there is none.
+// NextWriterDue returns the first date after date at which DueWriters yields another account, or 0.
 func (l Schedules) NextWriterDue(date int64) int64 {
 	if later := following(l.s.agendas.byDue, dueKey{date, maxKey}, compareFirstDue); len(later) > 0 {
 		return later[0].due[0].Due
@@ -54,10 +54,12 @@ func (l Schedules) NextWriterDue(date int64) int64 {
 	return 0
 }
 
-// Untold returns the accounts for which a TellWriter has something to say. The list is lent until the next entry.
+// Untold returns the accounts for which a TellWriter has something to report. The slice is valid only until the next
+// entry is applied.
 func (l Schedules) Untold() []UID { return l.s.agendas.untold }
 
-// AwaitsConfirmation says that a cluster which was restored at the entry fork holds items until a ConfirmRestore.
+// AwaitsConfirmation reports whether a cluster that was restored at log index fork has items that it would hold until a
+// ConfirmRestore.
 func (l Schedules) AwaitsConfirmation(fork uint64) bool {
 	if fork == 0 || l.s.agendas.confirmed.index > fork {
 		return false
@@ -72,8 +74,8 @@ func (l Schedules) AwaitsConfirmation(fork uint64) bool {
 	return false
 }
 
-// SendOf returns the Send that an item would make now, without its files. The leader reads the evidence for that. It is
-// nil if the item makes none.
+// SendOf returns the Send that an item would submit now, without its files, so that the leader can read the evidence
+// for it. It returns nil if the item would send none.
 func (l Schedules) SendOf(uid UID, id ScheduledID) Command {
 	if it := l.find(uid, id); it != nil && it.To != "" {
 		if c, code := l.sendOf(it); code == OK {
@@ -85,7 +87,7 @@ func (l Schedules) SendOf(uid UID, id ScheduledID) Command {
 
 // ScheduledTotals counts the items of all accounts.
 type ScheduledTotals struct {
-	Waiting      int // that have a time
+	Waiting      int // items with a due time
 	Failed, Held int // Held only counts items that are held after a restore
 
 	all int

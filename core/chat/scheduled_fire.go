@@ -26,17 +26,17 @@ const (
 	firedAtOnce = 256
 )
 
-// Fire is the leader's command for a scheduled item that is due. The date of its entry is one that a majority's clocks
-// have reached. It does nothing unless the item still has that Version and that time.
+// Fire is the leader command for a scheduled item that is due. The entry's date is one that a majority of clocks have
+// reached. It does nothing unless the item still has this Version and Due.
 type Fire struct {
 	Account UID
 	ID      ScheduledID
-	Version uint64 // the log index of the entry with which its writer has last made or changed it
+	Version uint64 // log index of the author's last change to the item
 	Due     int64
 
-	Next     int64  // if it repeats: its first occurrence after the entry's date. 0: the leader does not know the zone
-	Fork     uint64 // the last entry that the cluster has from the one that it was restored from; 0: there is none
-	Evidence string // the bytes of the leader's Evidence for its Send
+	Next     int64  // next occurrence after the entry's date; 0 if the leader does not know the zone
+	Fork     uint64 // last log index inherited in a restore; 0 if the cluster was not restored
+	Evidence string // the leader's encoded Evidence for the item's Send
 }
 
 func (Fire) info() Info {
@@ -90,7 +90,7 @@ func (c Fire) apply(s *State, x execution) {
 		c.deliver(l, x, &it)
 	}
 	switch result := x.out.Result; result.Code {
-	case Retry: // the leader has looked for the thread's root before the writer could read it, and tries again
+	case Retry: // the leader looked up the thread's root before the author could read it, and will retry
 	case OK:
 		if x.at.Date-c.Due > int64(s.sizes.LateAfterMs) {
 			it.noteUntold(a, SentLate)
@@ -104,8 +104,8 @@ func (c Fire) apply(s *State, x execution) {
 	}
 }
 
-// keepFailed stores an item that was refused. If the cause passes by itself, one that repeats keeps its next time. Its
-// writer then hears only of the first failure in a row, because notices are written even into a full feed.
+// keepFailed stores an item that was rejected. A recurring item keeps its next due time if the cause is temporary. Its
+// author is then told only about the first consecutive failure, because notices are written even to a full feed.
 func (l Schedules) keepFailed(it item, refusal Result, out *Outcome) {
 	passes := isTemporary(refusal.Code)
 	if !passes {
@@ -122,7 +122,7 @@ func (l Schedules) keepFailed(it item, refusal Result, out *Outcome) {
 
 func isTemporary(cause Code) bool { return cause == QueueFull || cause == DailyLimit }
 
-// tellOthers reports a refused item to those who are responsible for it, if its writer may never read a notice.
+// tellOthers reports a rejected item to the users responsible for it, if its author may never read a notice.
 func (l Schedules) tellOthers(at Stamp, it *item, refusal Result) {
 	writer := l.s.byUID(it.account)
 	isOldNews := isTemporary(refusal.Code) && it.State == Failed
@@ -136,17 +136,17 @@ func (l Schedules) tellOthers(at Stamp, it *item, refusal Result) {
 	}
 }
 
-// deliver sends an item as if one of its writer's devices had asked for it, but takes no lease.
+// deliver sends an item as if one of its author's devices had submitted it, but takes no lease.
 func (c Fire) deliver(l Schedules, x execution, it *item) {
 	a := l.s.byUID(it.account)
-	link, _ := l.s.links.find(rowKey{uint64(a.uid)}) // also of a former provider: replacing that lets nobody back in
+	link, _ := l.s.links.find(rowKey{uint64(a.uid)}) // includes a former provider: replacing it readmits nobody
 	evidence, err := DecodeEvidence([]byte(c.Evidence))
 	switch {
 	case a.suspended:
 		x.out.Result = Result{Code: Suspended}
 	case link.removed:
 		x.out.Result = Result{Code: Suspended, Label: "provider"}
-	case a.program && !l.s.HasToken(a.uid): // whoever had the token may have left
+	case a.program && !l.s.HasToken(a.uid): // the token's holder may have left
 		x.out.Result = Result{Code: Suspended, Label: "token"}
 	case err != nil: // see EvidenceTooLarge
 		x.out.Result = Result{Code: TooLarge}
@@ -157,17 +157,17 @@ func (c Fire) deliver(l Schedules, x execution, it *item) {
 	}
 }
 
-// EvidenceTooLarge stands in Fire.Evidence for evidence that fits into no entry. The item then fails.
+// EvidenceTooLarge is the Fire.Evidence for evidence that does not fit in an entry. The item then fails.
 const EvidenceTooLarge = "\xff"
 
-// isHeld says that the cluster which this one was restored from may have sent the item's present
-// occurrence, or may still do so.
+// isHeld reports whether the original of this restored cluster may have sent the item's current occurrence, or may
+// still send it.
 func (l Schedules) isHeld(it *item, fork uint64) bool {
 	confirmed := l.s.agendas.confirmed
 	return it.version <= fork && (confirmed.index <= fork || it.Due <= confirmed.date)
 }
 
-// deliver writes the message of an item for the caller. The result is that of a Send.
+// deliver sends an item's message as the caller. The result is the same as for Send.
 func (l Schedules) deliver(x execution, it *item) {
 	s := l.s
 	if it.isOwnReminder() {
@@ -193,14 +193,14 @@ func (l Schedules) deliver(x execution, it *item) {
 	}
 }
 
-// remind writes the caller's own reminder, within the limits of a message to oneself.
+// remind delivers a personal reminder, subject to the limits on a message to oneself.
 func (l Schedules) remind(x execution, text string) {
 	s := l.s
 	a := x.caller()
 	switch {
 	case a.queued() >= s.queueLimit():
 		x.out.Result = Result{Code: QueueFull}
-	case s.settings.SendPerSec == 0: // that turns the daily limit off
+	case s.settings.SendPerSec == 0: // the daily limit is disabled
 		l.writeToSelf(x.at, a, text, x.out)
 	default:
 		if day, ok := s.dayWith(x, a.uid, int64(len(text))+rowBytes); ok {
@@ -224,7 +224,7 @@ func (l Schedules) filesOf(it *item) (list []*file, code Code) {
 	return list, OK
 }
 
-// send is the Send of an item under the names that it was scheduled with, and without its files.
+// send returns an item's Send with the names that it was scheduled with, and without its files.
 func (it *item) send() Send {
 	c := Send{To: it.To, ToUID: it.ToUID, Body: it.Body, ReplyTo: it.ReplyTo, Placement: it.Placement}
 	if it.Kind == Reminder && it.Body != "" {
@@ -233,7 +233,8 @@ func (it *item) send() Send {
 	return c
 }
 
-// sendOf is send under the present name of the target, unless that has gone, or its writer may not read it any more.
+// sendOf is like send, but uses the target's current name. It fails if the target no longer exists or the author may no
+// longer read it.
 func (l Schedules) sendOf(it *item) (Send, Code) {
 	c := it.send()
 	people := it.people.list()
@@ -260,7 +261,7 @@ func (l Schedules) roomOf(it *item) *room {
 	return l.s.room(Where{ID: ConversationID(it.ToUID)})
 }
 
-// keepSent stores what is left of an item whose message the entry has just written.
+// keepSent updates or removes an item after the entry has sent its message.
 func (l Schedules) keepSent(it item, out *Outcome) {
 	it.SentIn = out.Message.Conversation
 	it.SentSeq = out.Message.Seq
@@ -272,7 +273,7 @@ func (l Schedules) keepSent(it item, out *Outcome) {
 		it.setState(Reminded)
 	case it.Due != 0:
 		it.setState(Pending)
-	case it.repeats(): // it has failed before, and stays so until it gets a new time
+	case it.repeats(): // it failed earlier, and stays failed until it is rescheduled
 	case it.untold == SentLate:
 		it.setState(SentLate)
 		it.Body = ""
@@ -284,8 +285,8 @@ func (l Schedules) keepSent(it item, out *Outcome) {
 	l.put(it, out)
 }
 
-// reminderText is the message of the writer's own reminder. It never quotes the message that it is about,
-// which may be taken back.
+// reminderText returns the text of a personal reminder. It never quotes the referenced message, which may be deleted
+// later.
 func (l Schedules) reminderText(it *item) string {
 	text := "Reminder"
 	switch name := l.show(it).About.Name; {
@@ -303,8 +304,8 @@ func (l Schedules) reminderText(it *item) string {
 	return text
 }
 
-// writeToSelf has the servers write into an account's conversation with itself. Their uid is 0, so every client takes
-// the message for somebody else's: it is unread, and notifies.
+// writeToSelf posts a system message to an account's conversation with itself. The author is UID 0, so all clients
+// treat it as another user's message: it is unread and notifies.
 func (l Schedules) writeToSelf(at Stamp, a *account, text string, out *Outcome) {
 	s := l.s
 	servers := &account{}
@@ -316,18 +317,19 @@ func (l Schedules) writeToSelf(at Stamp, a *account, text string, out *Outcome) 
 	out.Result = Result{Conversation: c.id, Members: c.uids(), Seq: c.last, Date: at.Date, Chain: c.chain}
 }
 
-// noteUntold notes what the writer has to be told. A bot reads its list instead, and see tellOthers.
+// noteUntold records what the item's author must be told. Bots are not told: they read their list instead, and see
+// tellOthers.
 func (it *item) noteUntold(writer *account, news ScheduledState) {
 	if !writer.program {
 		it.untold = news
 	}
 }
 
-// TellWriter is the leader's command that tells an account, in one message, of all its items that have failed, are
-// held, or were sent late, and of its oldest news. It is an entry of its own, because an entry writes only one message.
+// TellWriter is the leader command that sends an account one message about all its failed, held and late items, and its
+// oldest queued notices. It needs its own entry, because an entry writes at most one message.
 type TellWriter struct{ Account UID }
 
-// maxToldItems is how many items the message of a TellWriter names, and how many lines of news it contains.
+// maxToldItems is the maximum number of items, and of queued notices, in the message of a TellWriter.
 const maxToldItems = 5
 
 func (TellWriter) info() Info {
@@ -370,7 +372,7 @@ func (l Schedules) notice(untold []*item) (lines []string) {
 	return lines
 }
 
-// heading begins a line about an item's occurrence at a date, which may be 0. Clients recognize this form.
+// heading returns the start of a notice about an item's occurrence at due, which may be 0. Clients parse this format.
 func (l Schedules) heading(it *item, due int64) string {
 	text := fmt.Sprint("Scheduled message ", it.ID)
 	if it.Kind == Reminder {

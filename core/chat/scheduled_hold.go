@@ -9,7 +9,7 @@ import (
 // an item has no Due, and its LastDue is the time for which it was scheduled.
 const ReviewLabel = "review"
 
-// HoldScheduled holds an account's scheduled messages and reminders until their writer sends, reschedules or cancels
+// HoldScheduled holds an account's scheduled messages and reminders until their author sends, reschedules or cancels
 // them. Result.Discarded counts the newly held items.
 //
 // Send it after the command that revokes a password, device or token, when an intruder can no longer schedule anything.

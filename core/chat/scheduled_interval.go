@@ -27,7 +27,7 @@ var intervalTable = &row.Table{Name: "scheduled_interval", Key: 2, Hot: true, La
 	Columns: columnsOf(new(storedInterval))}
 
 var intervalState = &table{
-	Table: intervalTable, check: checkedElsewhere, // with the items
+	Table: intervalTable, check: checkedElsewhere, // validated with the items
 	forget:  func(*State, deletion) {}, // the rows are deleted with their items
 	loadRow: loadInterval, salvage: salvagedAt(Safeguards, loadInterval),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {

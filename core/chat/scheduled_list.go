@@ -1,9 +1,9 @@
 package chat
 
-// MaxScheduledPage is about how many bytes of texts a page of items has.
+// MaxScheduledPage is the approximate limit on the bytes of text in a page of items.
 const MaxScheduledPage = 256 << 10
 
-// ScheduledOf gives a page of an account's items, by id.
+// ScheduledOf returns a page of an account's items, by ID.
 func (s *State) ScheduledOf(uid UID, after ScheduledID, limit int) (list []Scheduled, more bool) {
 	l := s.Schedules()
 	bytes := 0
@@ -40,7 +40,7 @@ func (l Schedules) show(it *item) Scheduled {
 	return shown
 }
 
-// RoomReminders returns a page of the room reminders that an account manages, by id: those of one room, or with a zero
+// RoomReminders returns a page of the room reminders that an account manages, by ID: those of one room, or with a zero
 // Where those of all rooms. The list contains no text. Clients read the message that SentIn and SentSeq name, so they
 // see only what was posted, and follow edits and deletions. Both fields are 0 if the account may not read that message.
 func (s *State) RoomReminders(uid UID, in Where, after ScheduledID, limit int) (list []Scheduled, more bool, _ Code) {
@@ -62,7 +62,8 @@ func (s *State) RoomReminders(uid UID, in Where, after ScheduledID, limit int) (
 	return list, false, OK
 }
 
-// showToManager hides why a reminder has stopped, because the cause concerns its writer's account.
+// showToManager returns a room manager's view of a reminder. It hides why the reminder stopped, because the cause
+// concerns the author's account.
 func (l Schedules) showToManager(it *item, a *account) Scheduled {
 	r := l.roomOf(it)
 	shown := Scheduled{ID: it.ID, Kind: it.Kind, State: Pending, Due: it.Due, Repeat: it.Repeat, Created: it.Created,
@@ -80,10 +81,10 @@ func (l Schedules) showToManager(it *item, a *account) Scheduled {
 // CountRoomReminders returns how many items RoomReminders has to examine.
 func (s *State) CountRoomReminders() int { return len(s.agendas.ofRooms) }
 
-// LeftReminder is a recurring reminder in a room that stops when its writer leaves.
+// LeftReminder is a recurring room reminder that stops when its author leaves.
 type LeftReminder struct {
-	ID   ScheduledID // 0: it has not posted yet, so it is private and nobody can take it over
-	Room string      // empty: a private room, in which the asker may not know that the writer is a member
+	ID   ScheduledID // 0 if it has not posted yet, so it is private and cannot be taken over
+	Room string      // empty for a private room whose members the asker may not know
 }
 
 // leftBy lists an account's reminders for Belongings. asker is nil for an operator.

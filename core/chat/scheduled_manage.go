@@ -1,7 +1,7 @@
 package chat
 
-// ManageScheduled cancels an item, sends it now, puts it off or marks it as done. The result of SendScheduledNow is
-// that of a Send. Otherwise Result.Seq is the id.
+// ManageScheduled cancels an item, sends it now, snoozes it or marks it as done. The result of SendScheduledNow is the
+// same as for Send. Otherwise Result.Seq is the item's ID.
 type ManageScheduled struct {
 	ID  ScheduledID
 	Op  ScheduledOp
@@ -13,10 +13,10 @@ type ScheduledOp uint8
 
 // The operations.
 const (
-	CancelScheduled  ScheduledOp = iota + 1 // the item goes, with its files and its repetitions
-	SendScheduledNow                        // one that repeats keeps its next time
-	PutOffReminder                          // the caller's own reminder comes at Due, and repeats from there on
-	ReminderDone                            // it goes, unless it repeats
+	CancelScheduled  ScheduledOp = iota + 1 // deletes the item, its files and all future occurrences
+	SendScheduledNow                        // a recurring item keeps its next due time
+	PutOffReminder                          // snoozes a personal reminder until Due, from which it recurs
+	ReminderDone                            // deletes the reminder unless it recurs
 )
 
 func (c ManageScheduled) info() Info {

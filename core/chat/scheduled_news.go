@@ -8,13 +8,14 @@ import (
 	"parley/core/row"
 )
 
-// From level Safeguards on, a TellWriter also delivers news: lines for whoever is responsible for something unattended
-// that did not go as planned. Unlike item.untold, news does not depend on an item in the recipient's list.
+// From level Safeguards on, a TellWriter also delivers queued notices ("news") to the user responsible for an
+// unattended action that did not go as planned. Unlike item.untold, these notices do not depend on an item in the
+// recipient's list.
 
-// maxToldManagers bounds how many of a room's managers receive the same news.
+// maxToldManagers bounds how many of a room's managers receive the same notice.
 const maxToldManagers = 10
 
-// newsLine waits for the next TellWriter of its account. It contains names, but no text that anybody has written.
+// newsLine is a notice that is queued for its account's next TellWriter. It contains names, but no message text.
 type newsLine struct {
 	account UID
 	n       uint64 // orders the lines of an account
@@ -57,8 +58,8 @@ func (l Schedules) listUntold(uid UID) {
 	}
 }
 
-// answerable returns who is told about what an account has scheduled or posted: the person, or whoever holds the token
-// of a bot or webhook. The list is empty if no active person does.
+// answerable returns the users to notify about what an account has scheduled or posted: the user, or the token holder
+// of a bot or webhook. The list is empty if no active user holds the token.
 func (s *State) answerable(a *account) []*account {
 	if !a.program {
 		return []*account{a}
@@ -74,7 +75,8 @@ func (s *State) answerable(a *account) []*account {
 	return []*account{holder}
 }
 
-// answerableIn is answerable for a message that was posted. A room's managers stand in for a missing token holder.
+// answerableIn is like answerable, for a message that was posted. If there is no token holder, it returns the room's
+// managers.
 func (s *State) answerableIn(v view) []*account {
 	if list := s.answerable(v.viewer); list != nil || v.room == nil {
 		return list
@@ -106,7 +108,7 @@ func (v newsLine) row() row.Row { return rowOf(newsTable, &v) }
 var newsTable = &row.Table{Name: "scheduled_news", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(newsLine))}
 
 var newsState = &table{
-	Table: newsTable, check: checkedElsewhere, // when they are loaded
+	Table: newsTable, check: checkedElsewhere, // validated on load
 	loadRow: loadNews, salvage: salvagedAt(Safeguards, loadNews),
 	forget: func(s *State, d deletion) { s.Schedules().takeNews(d.account.uid, len(s.agendas.news)) },
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {

@@ -17,11 +17,11 @@ import (
 // smaller jump cannot pass over an occurrence, and a smaller step back repeats nothing.
 const leapMs = dayMs / 2
 
-// leap contains two dates of a recurring reminder. It is zero unless an occurrence was leapMs late since the writer
-// last set the time.
+// leap records a suspected clock jump for a recurring reminder. It is zero unless an occurrence was at least leapMs
+// late since the author last set the time.
 type leap struct {
 	before int64 // a date that the clocks had reached before the first such occurrence
-	latest int64 // of the last Fire
+	latest int64 // date of the last Fire
 }
 
 // leapAfter returns an item's leap after a Fire.
@@ -50,7 +50,7 @@ type Rewind struct {
 	ID      ScheduledID
 	Version uint64
 	Due     int64
-	Next    int64 // 0: the leader does not know the zone, so the reminder becomes due, and fails
+	Next    int64 // 0 if the leader does not know the zone, so the reminder becomes due and fails
 }
 
 func (Rewind) info() Info {
@@ -79,7 +79,7 @@ func (c Rewind) apply(s *State, x execution) {
 	it.leap = leap{}
 	if c.Next > max(x.at.Date, 0) {
 		it.Due = min(it.Due, c.Next)
-	} else { // a Fire fails for an unknown zone, which tells the writer
+	} else { // a Fire fails for an unknown zone, which notifies the author
 		it.Due = max(x.at.Date, 1)
 	}
 	l.put(it, x.out)
@@ -115,7 +115,7 @@ func (v *storedLeap) columns(c *columns) {
 var leapTable = &row.Table{Name: "scheduled_leap", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(storedLeap))}
 
 var leapState = &table{
-	Table: leapTable, check: checkedElsewhere, // when they are loaded
+	Table: leapTable, check: checkedElsewhere, // validated on load
 	forget:  func(*State, deletion) {}, // the rows are deleted with their items
 	loadRow: loadLeap, salvage: salvagedAt(Safeguards, loadLeap),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {

@@ -2,20 +2,21 @@ package chat
 
 import "fmt"
 
-// A recurring reminder belongs to its room once it has posted there (rules/later.md). The room's managers can then list
-// it, cancel it, skip an occurrence or take it over. They never see its Body, which the writer may have changed since.
+// A recurring reminder belongs to its room once it has posted there (see rules/later.md). The room's managers can then
+// list it, cancel it, skip an occurrence or take it over. They never see its Body, which the author may have changed
+// since.
 
 // maxSkipMs bounds repeated skips. It allows for the occurrence after the next of a yearly reminder.
 const maxSkipMs = 3 * maxAheadMs
 
-// ManageReminder acts on a recurring reminder, and notifies its writer if that is somebody else. It is refused with
-// Gone unless the reminder is in the caller's State.RoomReminders. Writers can also skip any of their own.
+// ManageReminder acts on a recurring reminder, and notifies its author unless that is the caller. It is rejected with
+// Gone unless the reminder is in the caller's State.RoomReminders. Authors can also skip any of their own reminders.
 //
-// Result.Seq is the reminder's id, which changes with a takeover. Result.Date is its next time.
+// Result.Seq is the reminder's ID, which changes with a takeover. Result.Date is its next due time.
 type ManageReminder struct {
 	ID ScheduledID
 	Op ReminderOp
-	// Room is the name of the reminder's room. It is ignored when writers skip their own reminder.
+	// Room is the name of the reminder's room. It is ignored when authors skip their own reminder.
 	Room string
 	// Due is the next time after a skip or a takeover. The caller calculates it with Repeat.Next.
 	Due int64
@@ -103,7 +104,7 @@ func (c ManageReminder) skip(l Schedules, x execution, it item) {
 	}
 }
 
-// takeOver gives the new reminder the old one's last message, so that it belongs to the room from the start.
+// takeOver returns the new reminder the old one's last message, so that it belongs to the room from the start.
 func (c ManageReminder) takeOver(l Schedules, x execution, old *item) {
 	Schedule{Kind: Reminder, Due: c.Due, Repeat: old.Repeat, To: l.roomOf(old).name, Body: c.Body}.apply(l.s, x)
 	if x.out.Result.Code != OK {
@@ -119,8 +120,8 @@ func (c ManageReminder) takeOver(l Schedules, x execution, old *item) {
 func (it *item) repeatsInRoom() bool { return it.repeats() && IsRoom(it.To) }
 func (it *item) belongsToRoom() bool { return it.repeatsInRoom() && it.SentSeq != 0 }
 
-// isManagedBy is for an item that belongsToRoom. Administrators also manage what a suspended writer has left in the
-// rooms that they can read, so that whoever offboards somebody can keep the reminders going.
+// isManagedBy reports whether a manages a reminder that belongs to a room. Administrators also manage a suspended
+// author's reminders in the rooms that they can read, so that they can keep those reminders running after offboarding.
 func (l Schedules) isManagedBy(it *item, a *account) bool {
 	r := l.roomOf(it)
 	if r == nil || r.archived {
@@ -129,7 +130,8 @@ func (l Schedules) isManagedBy(it *item, a *account) bool {
 	return l.s.manages(a, r) || (a.admin && l.s.byUID(it.account).suspended && r.readableBy(a))
 }
 
-// tellRoom notifies a room's managers that one of its reminders has stopped, which its writer may never read.
+// tellRoom notifies a room's managers that one of its reminders has stopped, because its author may never read the
+// notice.
 func (l Schedules) tellRoom(at Stamp, it *item, why string) {
 	r := l.roomOf(it)
 	if at.Level < Safeguards || !it.belongsToRoom() || r == nil || r.archived {

@@ -8,14 +8,15 @@ import (
 	"parley/core/row"
 )
 
-// item is all that a row holds. It never changes: a command makes a new one. Its Files and About.Name are empty.
+// item is the stored form of a scheduled item. It is immutable: commands replace it. Its Files and About.Name are
+// empty.
 type item struct {
 	Scheduled
 	account UID
 	version uint64    // see Fire.Version
-	people  numberSet // of a group that had no message yet
+	people  numberSet // members of a group DM that did not exist yet
 	files   FileIDs
-	untold  ScheduledState // Failed, Held or SentLate, until its writer is told
+	untold  ScheduledState // Failed, Held or SentLate, until the author is notified
 	leap    leap
 }
 
@@ -23,7 +24,7 @@ func (it *item) isOwnReminder() bool { return it.Kind == Reminder && it.To == ""
 func (it *item) repeats() bool       { return it.Repeat != Repeat{} }
 func (it *item) namesRoom() bool     { return it.ToUID != 0 && (IsRoom(it.To) || IsGroup(it.To)) }
 
-// hasGone says that an item has sent its last message, so it is too late to change or cancel it.
+// hasGone reports whether an item has sent its last message, so that it can no longer be changed or cancelled.
 func (it *item) hasGone() bool { return it.State == SentLate || (it.State == Reminded && it.Due == 0) }
 
 func (it *item) setState(state ScheduledState) {
@@ -32,25 +33,25 @@ func (it *item) setState(state ScheduledState) {
 	it.Label = ""
 }
 
-// agenda has the items of one account.
+// agenda holds the scheduled items of one account.
 type agenda struct {
 	account UID
-	items   []*item // by id
-	due     []*item // those with a time, by that and their id
-	untold  []*item // by id
-	bytes   int64   // of their texts
+	items   []*item // items whose author must be notified, by ID
+	due     []*item // items with a due time, by due time and ID
+	untold  []*item // by ID
+	bytes   int64   // total size of the items' texts
 }
 
-// agendas are those of all accounts that have items. They are in memory, and sorted so that nothing has to search for
-// what is due. Only index and unindex change the lists of items.
+// agendas holds the scheduled items of all accounts in memory, sorted so that finding the due items needs no scan. Only
+// index and unindex change the lists of items.
 type agendas struct {
 	all    []*agenda // by account
-	byDue  []*agenda // those with a time, by their first one and their account
-	untold []UID     // sorted: those who have untold items or news. See listUntold
+	byDue  []*agenda // agendas with a due time, by earliest due time and account
+	untold []UID     // sorted accounts with pending notices; see listUntold
 	totals ScheduledTotals
 
-	ofRooms []*item // those that belong to a room, by id
-	leapt   []*item // those that may be rewound, by leapKey
+	ofRooms []*item // reminders that belong to a room, by ID
+	leapt   []*item // reminders that may be rewound, by leapKey
 
 	news   rowSet[newsLine]
 	misses rowSet[toldMiss]
@@ -76,7 +77,7 @@ func compareDue(it *item, key dueKey) int      { return it.dueKey().compare(key)
 func compareAgenda(g *agenda, uid UID) int     { return cmp.Compare(g.account, uid) }
 func compareFirstDue(g *agenda, k dueKey) int  { return g.dueKey().compare(k) }
 
-// agenda returns that of an account, which may be empty.
+// agenda returns an account's agenda, which may be empty.
 func (l Schedules) agenda(uid UID) *agenda {
 	if g := lookup(l.s.agendas.all, uid, compareAgenda); g != nil {
 		return g
@@ -88,7 +89,7 @@ func (l Schedules) find(uid UID, id ScheduledID) *item {
 	return lookup(l.agenda(uid).items, id, compareItem)
 }
 
-// put stores a new item, or a new value of one.
+// put adds or replaces an item.
 func (l Schedules) put(it item, out *Outcome) {
 	if old := l.find(it.account, it.ID); old != nil {
 		l.touchLeap(old)
@@ -151,8 +152,8 @@ func (l Schedules) unindex(it *item) {
 	})
 }
 
-// changeAgenda lets change add an item to its account's agenda, or take it out, and keeps the other lists and the
-// counts right.
+// changeAgenda calls change to add an item to its account's agenda (sign 1) or remove it (sign -1), and updates the
+// other indexes and the totals.
 func (l Schedules) changeAgenda(it *item, sign int, change func(*agenda)) {
 	all := &l.s.agendas
 	g := l.agenda(it.account)
@@ -290,7 +291,7 @@ func (l Schedules) check() error {
 	return nil
 }
 
-// forget erases the items of an account that ends.
+// forget erases the items of a deleted account.
 func (l Schedules) forget(d deletion) {
 	items := slices.Clone(l.agenda(d.account.uid).items)
 	if len(items) == 0 {
@@ -301,11 +302,12 @@ func (l Schedules) forget(d deletion) {
 		l.tellRoom(d.at, it, "that account was deleted. To keep the reminder, set a new one.")
 		l.erase(d.at, it, d.out)
 	}
-	d.out.NotifyChanged = d.out.NotifyChanged[:told] // its feeds end
+	d.out.NotifyChanged = d.out.NotifyChanged[:told] // the account's feeds are ending, so do not notify it
 	l.s.noteErasure(d.at)
 }
 
-// confirmation is the last ConfirmRestore that has found items. Its table has one row, unless index is 0.
+// confirmation records the last ConfirmRestore at which scheduled items existed. Its table has one row, unless index is
+// 0.
 type confirmation struct {
 	id           int64 // always 0
 	index, epoch uint64
@@ -323,7 +325,7 @@ var confirmationTable = &row.Table{Name: "scheduled_restore", Key: 1, Hot: true,
 	Columns: columnsOf(new(confirmation))}
 
 var confirmationState = &table{
-	Table: confirmationTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is loaded
+	Table: confirmationTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
 	rowAt: confirmationRow, rows: singleRow(confirmationRow),
 	loadRow: loadConfirmation, salvage: salvagedAt(Everyday, loadConfirmation),
 }

@@ -2,10 +2,10 @@ package chat
 
 import "parley/core/row"
 
-// The tables of the first feature level. Later ones stand in the files of their features.
+// This file defines the tables of the first feature level. Later tables are defined in their features' files.
 
-// settingTable is written at the birth of a cluster: see Genesis. It also holds blocks, invites and roles; new state
-// gets a table of its own.
+// settingTable is written when a cluster is created (see Genesis). It also stores blocks, invites and roles, but new
+// kinds of state must get their own table.
 var settingTable = &row.Table{
 	Name:    "setting",
 	Columns: []row.Column{{Name: "name", Kind: row.Text}, {Name: "value", Kind: row.Int}},
@@ -25,8 +25,8 @@ var settingState = &table{
 	},
 }
 
-// accountTable is what seldom changes about an account. Rows of deleted ones stay: ended is the index
-// of the entry that deleted it, and says until when the name was its own.
+// accountTable stores the rarely changing fields of an account. Rows of deleted accounts remain: ended is the log index
+// of the deletion, after which the name could be reused.
 var accountTable = &row.Table{
 	Name: "account",
 	Columns: []row.Column{
@@ -43,9 +43,9 @@ var accountState = &table{
 	fast: &fastPath{flush: (*State).flushAccounts, load: (*loader).accounts, clone: (*State).cloneAccounts},
 }
 
-// mailboxTable is what changes with every message, and so is kept short. leases is 24 bytes for each
-// device that holds one, by device: its id, and until when (big-endian). tail is the feed's last events:
-// see block.go. Deleted accounts have no row.
+// mailboxTable stores the fields of an account that change with every message, so its rows are kept small. leases has
+// 24 bytes for each device that holds a lease, sorted by device: its ID and the big-endian expiry time. tail contains
+// the feed's latest events (see block.go). Deleted accounts have no row.
 var mailboxTable = &row.Table{
 	Name: "mailbox",
 	Columns: []row.Column{
@@ -66,7 +66,7 @@ var mailboxState = &table{
 	},
 }
 
-// deviceTable has the open devices. cursor counts under the policy multi only.
+// deviceTable stores the signed-in devices. cursor is used only with the login policy multi.
 var deviceTable = &row.Table{
 	Name: "device",
 	Columns: []row.Column{
@@ -78,7 +78,7 @@ var deviceTable = &row.Table{
 }
 
 var deviceState = &table{
-	Table: deviceTable, rows: (*State).deviceRows, check: checkedElsewhere, // with their accounts
+	Table: deviceTable, rows: (*State).deviceRows, check: checkedElsewhere, // validated with their accounts
 	salvage: (*mender).devices,
 	forget:  func(s *State, d deletion) { s.closeAll(d.account, nil, AccountDeleted, d.out) },
 	fast: &fastPath{
@@ -87,8 +87,8 @@ var deviceState = &table{
 	},
 }
 
-// conversationTable: low and high are the members' uids, sorted. places says where its last messages
-// are: see thread.go.
+// conversationTable stores the direct conversations. low and high are the members' sorted UIDs, and places contains the
+// log indexes of the latest messages (see thread.go).
 var conversationTable = &row.Table{
 	Name: "conversation",
 	Columns: []row.Column{
@@ -110,7 +110,7 @@ var conversationState = &table{
 	},
 }
 
-// messageTable is in log order: id is index<<16 | place among that entry's messages.
+// messageTable stores the messages in log order. id is index<<16 | the position among that entry's messages.
 var messageTable = &row.Table{
 	Name: "message",
 	Columns: []row.Column{
@@ -123,11 +123,10 @@ var messageTable = &row.Table{
 
 var messageState = &table{
 	Table: messageTable, forget: outlivesAccounts,
-	learn: (*mender).learnMessage, salvage: salvagedElsewhere, // with their conversations
+	learn: (*mender).learnMessage, salvage: salvagedElsewhere, // salvaged with their conversations
 }
 
-// threadTable says where the older messages of a conversation are, a block of them in a row: see
-// thread.go.
+// threadTable stores the log indexes of a conversation's older messages, one block per row (see thread.go).
 var threadTable = &row.Table{
 	Name: "thread",
 	Columns: []row.Column{
@@ -138,10 +137,10 @@ var threadTable = &row.Table{
 
 var threadState = &table{
 	Table: threadTable, forget: outlivesAccounts,
-	learn: (*mender).learnPlaces, salvage: salvagedElsewhere, // with their conversations
+	learn: (*mender).learnPlaces, salvage: salvagedElsewhere, // salvaged with their conversations
 }
 
-// feedTable has the events of feeds, a block of them in a row: see block.go.
+// feedTable stores feed events, one block per row (see block.go).
 var feedTable = &row.Table{
 	Name: "feed",
 	Columns: []row.Column{
@@ -152,5 +151,5 @@ var feedTable = &row.Table{
 
 var feedState = &table{
 	Table: feedTable, forget: func(s *State, d deletion) { s.drop(d.account, d.account.length, d.out) },
-	learn: (*mender).learnEvents, salvage: salvagedElsewhere, // with their mailboxes
+	learn: (*mender).learnEvents, salvage: salvagedElsewhere, // salvaged with their mailboxes
 }

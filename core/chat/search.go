@@ -6,9 +6,9 @@ import (
 	"parley/core/row"
 )
 
-// What a search index needs to know of the rows, and of an account's rights.
+// This file provides the rows and permissions that a search index needs.
 
-// ChangesAfter asks for the first n messages after an index, and for the first n edits.
+// ChangesAfter selects the first n messages and the first n edits after a log index.
 func ChangesAfter(index uint64, n int) []row.Range {
 	messages := MessageAt(index + 1)
 	edits := EditLogRange(index+1, maxKey)
@@ -18,13 +18,13 @@ func ChangesAfter(index uint64, n int) []row.Range {
 	return []row.Range{messages, edits}
 }
 
-// Audience is who may read all of a conversation, for ever. That of a private room is zero: see PrivateRooms.
+// Audience describes who may permanently read all of a conversation. It is zero for a private room (see PrivateRooms).
 type Audience struct {
 	Public bool
 	Pair   [2]UID
 }
 
-// AudienceRanges asks for the rows that tell the audiences of conversations.
+// AudienceRanges selects the rows that determine the audiences of conversations.
 func AudienceRanges(ids []ConversationID) (ranges []row.Range) {
 	for _, t := range []*row.Table{conversationTable, roomTable} {
 		for _, id := range ids {
@@ -34,7 +34,7 @@ func AudienceRanges(ids []ConversationID) (ranges []row.Range) {
 	return ranges
 }
 
-// AudienceOf reads one of these rows.
+// AudienceOf decodes a row of AudienceRanges.
 func AudienceOf(r row.Row) (ConversationID, Audience) {
 	v := r.Values
 	if r.Table == roomTable {
@@ -44,8 +44,8 @@ func AudienceOf(r row.Row) (ConversationID, Audience) {
 	return ConversationID(v[0].Int), Audience{Pair: [2]UID{UID(v[1].Int), UID(v[2].Int)}}
 }
 
-// PrivateRooms lists what an account may read of private rooms. Its imported direct conversations are among them,
-// because an index may have met them as hidden rooms.
+// PrivateRooms returns the ranges of private rooms that an account may read. It includes the account's imported direct
+// conversations, because a search index may have seen them as hidden rooms.
 func (s *State) PrivateRooms(uid UID) (list []Span) {
 	for _, c := range s.byUID(uid).conversations {
 		if s.imported(c.id) != nil {
@@ -71,9 +71,9 @@ func (s *State) HiddenRooms() (list []ConversationID) {
 	return list
 }
 
-// AuthorsMeant lists the accounts that a viewer's search for a name means, as far as it sees them. The first is that of
-// lastCalled. Unless that is a living person, all accounts of this name that never lived follow: several hooks are
-// often called alike.
+// AuthorsMeant returns the accounts that match an author name in a search, among those that the viewer may see. The
+// first is the result of lastCalled. Unless that is a live user, it is followed by all never-live accounts with the
+// name, because several webhooks often share a name.
 func (s *State) AuthorsMeant(viewer UID, name string) (list []UID) {
 	last, known := s.lastCalled(name)
 	if !known {
@@ -90,7 +90,7 @@ func (s *State) AuthorsMeant(viewer UID, name string) (list []UID) {
 	return slices.DeleteFunc(list, func(uid UID) bool { return !s.Sees(viewer, uid) && !s.isHookBeside(viewer, uid) })
 }
 
-// isHookBeside says whether an account is the label of a hook in one of a member's rooms.
+// isHookBeside reports whether an account is the label of a hook in one of a member's rooms.
 func (s *State) isHookBeside(member, label UID) bool {
 	p := s.program(label)
 	return p != nil && slices.ContainsFunc(s.byUID(member).rooms, func(m *membership) bool {
@@ -98,7 +98,8 @@ func (s *State) isHookBeside(member, label UID) bool {
 	})
 }
 
-// lastCalled finds the account that has a name, or else the last one that had it. A deleted account's messages stay.
+// lastCalled returns the live account with a name, or else the last account that had it, whose messages may still
+// exist.
 func (s *State) lastCalled(name string) (UID, bool) {
 	if uid, lives := s.Lookup(name); lives {
 		return uid, true
@@ -109,8 +110,8 @@ func (s *State) lastCalled(name string) (UID, bool) {
 	return 0, false
 }
 
-// authorsCalled gives the bearers of a name, and before them the accounts of that name that never lived, labels first.
-// So nobody can put a hook in the place of a person.
+// authorsCalled returns all accounts with a name: labels, then other never-live accounts, then real accounts. Callers
+// pick the last, so a webhook cannot displace a user.
 func (s *State) authorsCalled(name string) (list []*account) {
 	key := fold(name)
 	for _, labels := range [...]bool{true, false} {
@@ -123,7 +124,7 @@ func (s *State) authorsCalled(name string) (list []*account) {
 	return append(list, s.bearers(name)...)
 }
 
-// Blocks says whether one account blocks another.
+// Blocks reports whether one account blocks another.
 func (s *State) Blocks(uid, other UID) bool {
 	a := s.byUID(uid)
 	b := s.byUID(other)

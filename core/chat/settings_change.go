@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Set changes a setting, for an administrator or an operator. Name and Value are as State.DescribeSettings has them.
+// Set changes a setting, for an administrator or operator. Name and Value are as in State.DescribeSettings.
 type Set struct{ Name, Value string }
 
 func (c Set) info() Info {
@@ -27,7 +27,7 @@ func (c Set) info() Info {
 	return info
 }
 
-// Check says why a cluster would refuse the command, if it would.
+// Check returns an error if the cluster would reject the command.
 func (c Set) Check() (err error) {
 	if l, ok := limitNamed(c.Name); ok {
 		_, err = l.parse(c.Value)
@@ -43,7 +43,7 @@ func (c Set) Check() (err error) {
 	return err
 }
 
-// LimitsWriting says that the command changes a limit that is off where Settings.SendPerSec is 0.
+// LimitsWriting reports whether the command changes a limit that is off where Settings.SendPerSec is 0.
 func (c Set) LimitsWriting() bool {
 	l, ok := limitNamed(c.Name)
 	return ok && limitRules[l].onWriting
@@ -62,7 +62,7 @@ func (c Set) apply(s *State, x execution) {
 		x.out.Result.Code = s.setWebPush(x, c)
 		return
 	}
-	// below, there is no such setting
+	// Below the setting's level, it does not exist, and the result is BadSetting instead.
 	if (c.Name == takeBackName || c.Name == editName) && x.device != nil && x.at.Level >= teamSettingLevel(c.Name) {
 		x.out.Result.Code = NotAllowed
 		return
@@ -78,7 +78,7 @@ func (c Set) audit(*Outcome) string { return "set " + c.Name + " to " + c.Value 
 // Rejected: run `parley settings` or `parleyd set` to list the settings and their allowed values.
 const BadSetting Code = "E_BAD_SETTING"
 
-// Setting is one setting as people read and write it.
+// Setting is the display form of one setting.
 type Setting struct {
 	Name    string `json:"name"`
 	Value   string `json:"value"`
@@ -86,17 +86,17 @@ type Setting struct {
 	Meaning string `json:"meaning"`
 }
 
-// option ties a name that people use to fields of Settings. It is a choice of words, or a number.
-// Names and ranges decide what an entry does, so another one needs a feature level.
+// option maps a user-facing setting name to fields of Settings. Its value is either one of a list of words or a number.
+// Names and ranges determine the result of an entry, so changing them needs a new feature level.
 type option struct {
 	name, meaning string
 
-	words []string // the first stands for no flag, each other for its own
+	words []string // words[0] clears all flags, and words[i] sets only flags[i-1]
 	flags []*bool
 
 	number setting
-	unit   int64 // of the stored number
-	unset  int64 // what a stored 0 stands for
+	unit   int64 // stored value per displayed unit
+	unset  int64 // the value that a stored 0 means
 	period bool  // the number is seconds, and is written as 6h or off
 	size   bool  // the number is bytes, and is written as 100MiB or off
 }
@@ -157,7 +157,7 @@ func (o *option) describe() Setting {
 	return d
 }
 
-// set takes a value, if it is allowed.
+// set stores a value if it is valid, and reports whether it was.
 func (o *option) set(value string) bool {
 	if chosen := slices.Index(o.words, value); chosen >= 0 {
 		for i, flag := range o.flags {
@@ -182,7 +182,7 @@ func (o *option) set(value string) bool {
 	return true
 }
 
-// Describe lists the settings for people.
+// Describe returns the settings in display form.
 func (s Settings) Describe() (list []Setting) {
 	for _, o := range s.options() {
 		list = append(list, o.describe())
@@ -190,7 +190,7 @@ func (s Settings) Describe() (list []Setting) {
 	return list
 }
 
-// With gives the settings with one of them changed. The error depends only on name and value.
+// With returns the settings with one of them changed. The error depends only on name and value.
 func (s Settings) With(name, value string) (Settings, error) {
 	options := s.options()
 	switch i := slices.IndexFunc(options, func(o option) bool { return o.name == name }); {
@@ -204,10 +204,10 @@ func (s Settings) With(name, value string) (Settings, error) {
 	return s, nil
 }
 
-// LongestBody is the highest MaxBody that was ever in force. A read must have memory for messages of that size.
+// LongestBody returns the highest MaxBody that was ever in effect. Reads must reserve memory for messages of that size.
 func (s *State) LongestBody() int { return max(s.longestBody, s.settings.MaxBody) }
 
-// set changes a setting, and whatever in the state the new value would not allow.
+// set changes a setting, and adjusts any state that the new value does not allow.
 func (s *State) set(at Stamp, c Set, out *Outcome) {
 	if l, ok := limitNamed(c.Name); ok && at.Level >= l.level() {
 		out.Result.Code = s.setLimit(l, c.Value)
@@ -254,8 +254,8 @@ func (s *State) set(at Stamp, c Set, out *Outcome) {
 	}
 }
 
-// allowSeveral takes an account to the policy multi, where each device has its own cursor and none is fenced. Fenced
-// devices are closed: one that was taken over must not come back without the password.
+// allowSeveral migrates an account to the login policy multi, where each device has its own cursor and none is fenced.
+// It signs out fenced devices, because a device that was taken over must not return without the password.
 func (s *State) allowSeveral(a *account, out *Outcome) {
 	for _, d := range slices.Clone(a.devices) {
 		if d.epoch != a.epoch {
@@ -267,7 +267,8 @@ func (s *State) allowSeveral(a *account, out *Outcome) {
 	}
 }
 
-// fenceAll takes an account with several devices to the policy exclusive. Its owner chooses one by logging in there.
+// fenceAll migrates an account with several devices to the login policy exclusive. The user chooses a device by signing
+// in on it.
 func (s *State) fenceAll(a *account, out *Outcome) {
 	for _, d := range a.devices {
 		s.release(d)

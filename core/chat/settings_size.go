@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// The settings for files are sizes, which people write as 100MiB or off.
+// The file settings are sizes, written like 100MiB or off.
 
 const (
 	defaultMaxFile = 100 << 20
@@ -15,7 +15,7 @@ const (
 	maxFileQuota   = 1 << 50
 )
 
-// LargestFile is how many bytes a file may have.
+// LargestFile returns how many bytes a file may have.
 func (s Settings) LargestFile() int64 { return cmp.Or(s.MaxFile, defaultMaxFile) }
 
 var sizeUnits = []struct {
@@ -24,7 +24,7 @@ var sizeUnits = []struct {
 }{{"TiB", 1 << 40}, {"TB", 1e12}, {"GiB", 1 << 30}, {"GB", 1e9}, {"MiB", 1 << 20}, {"MB", 1e6}, {"KiB", 1 << 10},
 	{"kB", 1e3}, {"B", 1}}
 
-// formatSize writes bytes in the largest unit that divides them.
+// formatSize formats a size with the largest unit that divides it, or as "off" if it is 0.
 func formatSize(bytes int64) string {
 	for _, u := range sizeUnits {
 		if bytes != 0 && bytes%u.bytes == 0 {
@@ -34,7 +34,7 @@ func formatSize(bytes int64) string {
 	return "off"
 }
 
-// parseSize reads off, or a whole number with a unit or of bytes.
+// parseSize parses "off", or an integer with an optional unit.
 func parseSize(text string) (bytes int64, err error) {
 	if text == "off" {
 		return 0, nil

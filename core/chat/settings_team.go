@@ -8,22 +8,23 @@ import (
 	"parley/core/row"
 )
 
-// The settings of level Teams that tell servers what to do: the minimum for passwords, the schedule of backups, the
-// sizes of files, and how long authors can take messages back. A cluster can be founded with them, so their rows may be
-// there before that level is in force. Older programs refuse such a store, because they do not know the table.
+// This file defines the team settings of level Teams and later, such as the minimum password length, the backup
+// schedule, file sizes and the time limit for deleting messages. A cluster can be created with them, so their rows may
+// exist before that level is enabled. Older versions reject such a store, because they do not know the table.
 
 // DefaultBackupKeep is how many backups a server keeps if Settings.BackupKeep is 0.
 const DefaultBackupKeep = 7
 
 const daySec = 24 * 3600
 
-// Only operators set these two. An edit erases the earlier text, so either lets authors erase what they wrote long ago.
+// Only operators may change these two settings. An edit erases the earlier text, so either setting lets authors erase
+// old messages.
 const (
 	takeBackName = "take-back"
 	editName     = "edit"
 )
 
-// teamList has these settings. The place of one is the key of its row, so a new one comes last.
+// teamList returns the team settings. A setting's index is the key of its row, so new settings must be appended.
 func (s *Settings) teamList() []setting {
 	return []setting{
 		{name: "min-password", number: &s.MinPassword, max: 128},
@@ -98,13 +99,13 @@ func (s *Settings) teamOptions() []option {
 	}
 }
 
-// teamSettingNamed gives the key of a setting's row.
+// teamSettingNamed returns the key of a setting's row.
 func teamSettingNamed(name string) (id int, ok bool) {
 	id = slices.IndexFunc(new(Settings).teamList(), func(f setting) bool { return f.name == name })
 	return id, id >= 0
 }
 
-// teamSettingLevel is the feature level that brought one of these settings, and 0 for any other name.
+// teamSettingLevel returns the feature level that brought one of these settings, and 0 for any other name.
 func teamSettingLevel(name string) uint8 {
 	if id, ok := teamSettingNamed(name); ok {
 		return max(Teams, new(Settings).teamList()[id].level)
@@ -112,7 +113,7 @@ func teamSettingLevel(name string) uint8 {
 	return 0
 }
 
-// setForTeam is a Set of one of these settings.
+// setForTeam applies a Set of a team setting.
 func (s *State) setForTeam(at Stamp, id int, c Set) Code {
 	next, err := s.settings.With(c.Name, c.Value)
 	if err != nil || at.Level < teamSettingLevel(c.Name) {
@@ -139,7 +140,7 @@ var periodUnits = []struct {
 	seconds int64
 }{{'d', daySec}, {'h', 3600}, {'m', 60}, {'s', 1}}
 
-// formatPeriod writes seconds in the largest unit that divides them.
+// formatPeriod formats seconds with the largest unit that divides them, or as "off" if they are 0.
 func formatPeriod(seconds int64) string {
 	for _, u := range periodUnits {
 		if seconds != 0 && seconds%u.seconds == 0 {
@@ -149,7 +150,7 @@ func formatPeriod(seconds int64) string {
 	return "off"
 }
 
-// parsePeriod reads off, or whole numbers with units, such as 6h or 1h30m.
+// parsePeriod parses "off", or integers with units, such as 6h or 1h30m.
 func parsePeriod(text string) (seconds int64, err error) {
 	if text == "off" {
 		return 0, nil
@@ -175,7 +176,7 @@ var teamSettingTable = &row.Table{Name: "team_setting", Key: 1, Hot: true, Later
 	Columns: numberColumns("id", "value")}
 
 var teamSettingState = &table{
-	Table: teamSettingTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are set or loaded
+	Table: teamSettingTable, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range teamRows(s.settings) {
 			each(r)

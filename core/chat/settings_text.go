@@ -8,8 +8,8 @@ import (
 	"parley/core/row"
 )
 
-// textSetting is a setting whose value is a line of text. Everybody who reaches a server can read it, so administrators
-// choose its words, and nothing is derived from the accounts.
+// textSetting is a setting whose value is one line of text. Unauthenticated clients can read it, so administrators
+// choose the wording, and nothing is derived from account data.
 type textSetting struct {
 	name, meaning string
 	maxBytes      int
@@ -35,13 +35,13 @@ var (
 	teamNameState = teamNameSetting.state()
 )
 
-// Contact is the value of the setting contact. It may be empty.
+// Contact returns the value of the setting contact. It may be empty.
 func (s *State) Contact() string { return s.contact }
 
-// TeamName is the value of the setting team-name. It may be empty.
+// TeamName returns the value of the setting team-name. It may be empty.
 func (s *State) TeamName() string { return s.teamName }
 
-// textSettingNamed gives nil if there is none.
+// textSettingNamed returns the text setting with this name, or nil.
 func textSettingNamed(name string) *textSetting {
 	for _, t := range [...]*textSetting{contactSetting, teamNameSetting, callURLSetting} {
 		if t.name == name {
@@ -52,8 +52,8 @@ func textSettingNamed(name string) *textSetting {
 }
 
 func (t *textSetting) check(text string) error {
-	// It is shown at terminals, also by parleyd set: so no control characters, nor those that end a line
-	// or turn its direction.
+	// The value is printed to terminals, for example by parleyd set, so reject control characters, line separators and
+	// bidirectional controls.
 	controls := func(r rune) bool {
 		isControl := r < ' ' || (0x7f <= r && r < 0xa0)
 		endsOrTurnsLine := (0x2028 <= r && r <= 0x202e) || (0x2066 <= r && r <= 0x2069)
@@ -85,7 +85,7 @@ var textColumns = append(numberColumns("id"), row.Column{Name: "text", Kind: row
 
 func (t *textSetting) state() *table {
 	return &table{
-		Table: t.table, forget: outlivesAccounts, check: checkedElsewhere, // when it is set or loaded
+		Table: t.table, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
 		rowAt: t.row, rows: singleRow(t.row), loadRow: t.load, salvage: salvagedAt(t.level, t.load),
 	}
 }

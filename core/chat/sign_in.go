@@ -7,13 +7,14 @@ import (
 	"strings"
 )
 
-// SignIn is a Login without a password: the proof finds the account. With the provider's proof it may also link an
-// account or make one, and Evidence.Invite may be an invite or a reset link. A refusal changes nothing.
+// SignIn is a Login without a password, in which the proof identifies the account. With an SSO proof, it may also link
+// or create an account, and Evidence.Invite may be an invite or a reset link. A rejected SignIn changes nothing.
 //
-// The result is that of a Login. Its Label is the account's name, and Sent says that the account is new.
+// The result is the same as for Login. Result.Label is the account's name, and Result.Sent means that the account is
+// new.
 type SignIn struct {
-	// Name is needed for a rescue. If it is set, only this account's approval counts. With the provider it is a wish
-	// for a new account.
+	// Name is required for a rescue link. For an approval, it optionally restricts the account. For SSO, it is the
+	// preferred name of a new account.
 	Name     string
 	Token    Token
 	Label    string
@@ -55,11 +56,11 @@ func (c SignIn) apply(s *State, x execution) {
 
 func (SignIn) audit(out *Outcome) string { return out.Name }
 
-// admission says whom a SignIn is for.
+// admission is the account that a SignIn resolves to, and how it is admitted.
 type admission struct {
-	account *account // nil: a new one
-	links   bool     // the provider's identity is not linked yet
-	invited bool     // it takes one use of the invite
+	account *account // nil if a new account is created
+	links   bool     // the SSO identity must be linked
+	invited bool     // consumes one use of the invite
 }
 
 // identify finds the account of a SignIn, and changes nothing.
@@ -87,7 +88,7 @@ func (s *State) identify(c SignIn, ev Evidence, now int64) (admission, Result) {
 	return admission{account: a}, Result{}
 }
 
-// AccountFor gives the existing account that a SignIn would be for at a cluster time, or 0.
+// AccountFor returns the existing account that a SignIn would be for at a cluster time, or 0.
 func (s *State) AccountFor(c SignIn, ev Evidence, now int64) UID {
 	if who, refusal := s.identify(c, ev, now); refusal.Code == OK && who.account != nil {
 		return who.account.uid
@@ -95,7 +96,8 @@ func (s *State) AccountFor(c SignIn, ev Evidence, now int64) UID {
 	return 0
 }
 
-// admissionOf decides what the provider's word gives a person. code is that of an invite or a reset link, or zero.
+// admissionOf decides which account, if any, verified claims give access to. code is the hash of an invite or reset
+// link, or zero.
 func (s *State) admissionOf(c Claims, code InviteHash, now int64) (admission, Result) {
 	p := &s.provider
 	if a := s.linkedTo(c.Subject); a != nil {
@@ -111,7 +113,7 @@ func (s *State) admissionOf(c Claims, code InviteHash, now int64) (admission, Re
 		return admission{}, p.notAdmitted(c)
 	}
 	if i := slices.IndexFunc(s.resets, func(l *resetLink) bool { return l.hash == code && now < l.expires }); i >= 0 {
-		a := s.byUID(s.resets[i].account) // the link is worth a password, and no more
+		a := s.byUID(s.resets[i].account) // a reset link is only as strong as a password
 		return admission{account: a, links: true}, Result{Code: s.refuseLinking(a, ByPassword)}
 	}
 	invited := code != InviteHash{}
@@ -132,9 +134,8 @@ func (s *State) admissionOf(c Claims, code InviteHash, now int64) (admission, Re
 
 const suspendedName = "suspended-name" // a Label of NotAdmitted
 
-// suspendedNamesake finds a suspended person whom the claims may stand for, or nil. Without a link only names can tell.
-// They prove nothing, so they never give an account: they leave the decision to an administrator, who can invite the
-// person.
+// suspendedNamesake returns a suspended, unlinked user whose name matches the claims, or nil. Names prove nothing, so a
+// match never grants access. It only defers the decision to an administrator, who can invite the user.
 func (s *State) suspendedNamesake(c Claims) *account {
 	names := c.knownAs()
 	shown := fold(c.DisplayName)
@@ -158,13 +159,13 @@ func (s *State) refuseSignIn(x execution, c SignIn, who admission) Result {
 		return Result{Code: DeviceInUse}
 	case a != nil && a.suspended:
 		return Result{Code: Suspended}
-	case who.links: // the account will have no other device, and no other way in
+	case who.links: // the account will have no other device or authentication method
 		return Result{}
 	}
 	return s.refuseDevice(x, who.account, c.Takeover)
 }
 
-// admit links an account to the caller's identity. It makes the account if there is none.
+// admit links an account to the caller's identity, creating the account if necessary.
 func (s *State) admit(x execution, c SignIn, who admission) *account {
 	a := who.account
 	claims := x.evidence.Proof.Claims
@@ -190,7 +191,8 @@ func (s *State) admit(x execution, c SignIn, who admission) *account {
 	return a
 }
 
-// nameFor finds a free name for a new account. It never refuses, because the provider's code is spent by now.
+// nameFor picks an available name for a new account. It never fails, because the provider's authorisation code is
+// already spent.
 func (s *State) nameFor(wish string, c Claims) string {
 	base := cmp.Or(nameIn(wish), nameIn(c.Username), nameIn(c.Address), "user")
 	name := base
@@ -201,7 +203,7 @@ func (s *State) nameFor(wish string, c Claims) string {
 	return name
 }
 
-// nameIn gives those characters of a text before its @ that can stand in a name.
+// nameIn returns the characters before the first @ that are allowed in an account name.
 func nameIn(text string) string {
 	var name []byte
 	for i := 0; i < len(text) && text[i] != '@' && len(name) < maxName; i++ {
@@ -212,17 +214,17 @@ func nameIn(text string) string {
 	return string(name)
 }
 
-// Verdict is what a company sign-in without an invite would do. With neither flag, it would claim an imported account
-// by its address.
+// Verdict describes what an SSO sign-in without an invite would do. If it succeeds with neither flag set, it claims an
+// imported account by its address.
 type Verdict struct {
 	Code    Code
-	Why     string // the Label of the refusal
-	Account string // with NotAdmitted: the suspended account whose name or address the person has, if that is the cause
+	Why     string // the Label of the error
+	Account string // for NotAdmitted: the suspended account whose name or address caused it, if any
 	Linked  bool   // the account is linked already
-	New     bool   // it would be made
+	New     bool   // the account would be created
 }
 
-// Verdict judges the claims of a trial sign-in, and changes nothing.
+// Verdict evaluates the claims of a test sign-in without changing the state.
 func (s *State) Verdict(c Claims) Verdict {
 	c = s.provider.Trim(c)
 	switch who, refusal := s.identify(

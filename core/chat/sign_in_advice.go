@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// What servers read to advise people about signing in. Nothing here changes the state.
+// This file contains read-only queries with which servers advise users about signing in.
 
-// NameToConfirm reports whether a SignIn would make an account under another name than its own Name. proposal is
-// that other name. It is empty if neither the wish nor the claims give one.
+// NameToConfirm reports whether a SignIn would create an account with a name other than c.Name. proposal is that name,
+// or "" if neither c.Name nor the claims suggest one.
 func (s *State) NameToConfirm(c SignIn, ev Evidence, now int64) (proposal string, needed bool) {
 	who, refusal := s.identify(c, ev, now)
 	if refusal.Code != OK || who.account != nil {
@@ -22,7 +22,8 @@ func (s *State) NameToConfirm(c SignIn, ev Evidence, now int64) (proposal string
 	return proposal, proposal != c.Name
 }
 
-// StrandedPasskeys names the people who have passkeys, but none for one of the hosts, and the hosts that they have.
+// StrandedPasskeys returns the users who have passkeys but none for any of hosts, and the hosts of their newest
+// passkeys.
 func (s *State) StrandedPasskeys(hosts []string) (people, madeAt []string) {
 	for _, a := range s.byKey {
 		keys := a.factors().passkeys

@@ -2,24 +2,26 @@ package chat
 
 import "parley/core/row"
 
-// A device ends when it is older than session-max, or was unused for session-idle. The leader's CloseIdle does that.
+// This file implements session expiry. The leader's CloseIdle signs out a device that is older than session-max or has
+// been unused for session-idle.
 
 const (
-	linkedMaxNs = 30 * dayNs // where the provider is the way in, unless session-max is set
-	// without a refresh token, only a new sign-in shows that the provider still knows the person
+	linkedMaxNs = 30 * dayNs // session limit for SSO accounts, unless session-max is set
+	// uncheckedMaxNs is the session limit for SSO accounts without a refresh token, which only a new sign-in can
+	// confirm.
 	uncheckedMaxNs = dayNs
-	minIdleSec     = 60 // an attached device is heard of only every few seconds
+	minIdleSec     = 60 // a connected device reports its use only every few seconds
 
 	byTimeLimit = "the time limit for sessions"
 )
 
-// deviceSignIn says how and when an open device last showed who uses it. A cluster with only passwords and no limit of
-// age keeps none.
+// deviceSignIn records how and when a signed-in device last authenticated. A cluster with only passwords and no session
+// age limit stores none.
 type deviceSignIn struct {
 	account UID
-	place   uint64 // any number that no other device of the account has
+	place   uint64 // an arbitrary number that is unique among the account's devices
 	device  DeviceID
-	since   int64 // cluster time from which its age counts
+	since   int64 // cluster time from which the session's age is measured
 	origin
 }
 
@@ -37,9 +39,9 @@ func (s *State) signInOf(d *device) (in deviceSignIn, found bool) {
 	return in, false
 }
 
-// entered spends the proof with which the calling device has got into an account, and notes it. A device that a grant
-// opens is not fresh, in case its owner was tricked into that. A second approval makes it as fresh as the approver, so
-// grants cannot renew each other for ever.
+// entered records the authentication with which the calling device signed in, and spends its proof. A device that signs
+// in with a grant does not count as recently authenticated, in case the user was tricked into issuing the grant. A
+// second approval makes it only as recent as the approving device, so grants cannot renew each other indefinitely.
 func (s *State) entered(x execution, a *account) {
 	way := x.evidence.proof().Way
 	if in, found := s.signInOf(s.devices[x.id]); found || way != ByPassword || s.limitsAges() {
@@ -54,8 +56,8 @@ func (s *State) entered(x execution, a *account) {
 	s.watchAges(a)
 }
 
-// endOtherProofs takes the fresh proofs from the other devices of an account. They may have been given
-// with the old password.
+// endOtherProofs clears the recent authentication of an account's other devices, which may have used the old
+// credentials.
 func (s *State) endOtherProofs(d *device) {
 	for _, in := range s.signIns.of(d.owner) {
 		if in.device != d.id && in.freshUntil != 0 {
@@ -75,7 +77,7 @@ func (s *State) limitsAges() bool {
 	return s.level >= Upkeep && (s.settings.SessionMaxSec != 0 || s.provider.isOn())
 }
 
-// beginAges follows a change of the limits. The devices whose age is not known count it from now.
+// beginAges runs after the session limits have changed. Devices whose age is unknown start ageing now.
 func (s *State) beginAges(at Stamp) {
 	s.idleFrom = 0
 	if !s.limitsAges() {
@@ -91,8 +93,8 @@ func (s *State) beginAges(at Stamp) {
 	}
 }
 
-// restartAges is for an account that gets a shorter limit which nobody has chosen. Its devices would
-// otherwise end at once.
+// restartAges resets the session ages of an account whose limit has become shorter as a side effect. Its devices could
+// otherwise expire immediately.
 func (s *State) restartAges(at Stamp, a *account) {
 	for _, d := range a.devices {
 		in, _ := s.signInOf(d)
@@ -102,15 +104,15 @@ func (s *State) restartAges(at Stamp, a *account) {
 	s.watchAges(a)
 }
 
-// giveTimeToLink restarts the ages of an account's devices if it must link from now on, because linking
-// needs an open device.
+// giveTimeToLink resets the session ages of an account that must now link to SSO, because linking needs a signed-in
+// device.
 func (s *State) giveTimeToLink(at Stamp, a *account) {
 	if s.mustLink(a) && s.settings.SessionMaxSec == 0 {
 		s.restartAges(at, a)
 	}
 }
 
-// seenEveryNs is how often a device's last use is stored.
+// seenEveryNs returns how often a device's last use is stored.
 func (s *Settings) seenEveryNs() int64 {
 	if s.SessionIdleSec == 0 {
 		return seenNs
@@ -118,8 +120,8 @@ func (s *Settings) seenEveryNs() int64 {
 	return min(seenNs, int64(s.SessionIdleSec)*second/4)
 }
 
-// sharpenLastUses prepares for a shorter session-idle. A device's stored last use may lag by seenEveryNs, so each is
-// moved forward by that much. Otherwise a device that is in use could end at once.
+// sharpenLastUses prepares for a shorter session-idle. A device's stored last use may lag by up to seenEveryNs, so it
+// advances each by that amount. An active device could otherwise expire immediately.
 func (s *State) sharpenLastUses(at Stamp, next Settings) {
 	was := s.settings.seenEveryNs()
 	if next.seenEveryNs() >= was {
@@ -133,7 +135,7 @@ func (s *State) sharpenLastUses(at Stamp, next Settings) {
 	}
 }
 
-// maxAgeNs is 0 if an account's devices may have any age.
+// maxAgeNs returns the maximum session age of an account's devices, or 0 if there is no limit.
 func (s *State) maxAgeNs(a *account) int64 {
 	most := int64(s.settings.SessionMaxSec) * second
 	l, linked := s.linkOf(a)
@@ -146,7 +148,7 @@ func (s *State) maxAgeNs(a *account) int64 {
 	return most
 }
 
-// sessionEnd is the cluster time at which a device reaches one of the two limits, or Never.
+// sessionEnd returns the cluster time at which a device reaches its idle or age limit, or Never.
 func (s *State) sessionEnd(d *device) int64 {
 	end := Never
 	if s.level < Upkeep || d.owner.program {
@@ -162,14 +164,14 @@ func (s *State) sessionEnd(d *device) int64 {
 	return end
 }
 
-// watchAges has Idle look again in time, after a change that may have brought the end of an account's devices nearer.
+// watchAges brings the next Idle scan forward after a change that may make an account's sessions expire sooner.
 func (s *State) watchAges(a *account) {
 	for _, d := range a.devices {
 		s.idleFrom = min(s.idleFrom, s.sessionEnd(d))
 	}
 }
 
-// NextSessionEnd is a cluster time before which no device reaches session-idle or its greatest age. Idle moves it on.
+// NextSessionEnd returns a cluster time before which no session expires. Idle advances it.
 func (s *State) NextSessionEnd() int64 {
 	if !s.limitsAges() && s.settings.SessionIdleSec == 0 {
 		return Never

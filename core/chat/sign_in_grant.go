@@ -9,12 +9,12 @@ import (
 	"parley/core/row"
 )
 
-// A signInGrant opens one device of an account, once. It is an approval, a single-use password or a rescue link. An
-// account has at most one of each, so a grant that has expired may stay.
+// A signInGrant is a single-use credential that signs in one device: an approval, a single-use password or a rescue
+// link. An account has at most one of each kind, so expired grants need no cleanup.
 type signInGrant struct {
 	account UID
 	kind    Way
-	entry   uint64 // that made it
+	entry   uint64 // log index of the entry that created the grant
 	expires int64  // cluster time
 	hash    InviteHash
 	origin
@@ -27,7 +27,8 @@ func (s *State) grantOf(a *account, kind Way, now int64) (signInGrant, bool) {
 	return g, found && now < g.expires
 }
 
-// grantor finds the account that has a grant with this hash. It must have the name, unless that is empty.
+// grantor returns the account that has a valid grant with this hash, or nil. If name is not empty, the account must
+// have that name.
 func (s *State) grantor(name string, kind Way, hash InviteHash, now int64) *account {
 	for _, g := range s.grants {
 		isValid := g.kind == kind && g.hash == hash && now < g.expires
@@ -38,20 +39,20 @@ func (s *State) grantor(name string, kind Way, hash InviteHash, now int64) *acco
 	return nil
 }
 
-// endGrants ends an account's approval and its single-use password. An operator's rescue link stays.
+// endGrants revokes an account's approval and single-use password, but not an operator's rescue link.
 func (s *State) endGrants(a *account) {
 	s.grants.remove(s, grantKey(a.uid, ByApproval))
 	s.grants.remove(s, grantKey(a.uid, BySinglePassword))
 }
 
-// delegate passes the fresh proof of the calling device on to one other device.
+// delegate creates a grant that passes the calling device's recent authentication to one other device.
 func (s *State) delegate(x execution, kind Way, hash InviteHash) Code {
 	switch code := s.refuseUnproved(x); {
 	case x.caller().program:
 		return IsBot
 	case code != OK:
 		return code
-	case s.isInDoubt(x.caller()): // a new sign-in at the provider ends the doubt
+	case s.isInDoubt(x.caller()): // a new SSO sign-in confirms the account again
 		return ProofNeeded
 	case hash == InviteHash{}:
 		return BadProof
@@ -61,21 +62,21 @@ func (s *State) delegate(x execution, kind Way, hash InviteHash) Code {
 	return OK
 }
 
-// Approval is the code that a terminal shows: 80 bits of its token. It is no secret, because only that
-// terminal can use it.
+// Approval is the code that a terminal displays for approval. It consists of 80 bits of the device's token, and is not
+// secret, because only that device can use it.
 type Approval [10]byte
 
-// ApprovalOf gives the code of the device that has a token.
+// ApprovalOf returns the code of the device that has a token.
 func ApprovalOf(t Token) Approval { return Approval(t[:len(Approval{})]) }
 
-// String writes the code as people type it: XXXX-XXXX-XXXX-XXXX.
+// String formats the code as XXXX-XXXX-XXXX-XXXX.
 func (c Approval) String() string {
 	t := base32.StdEncoding.EncodeToString(c[:])
 	return t[:4] + "-" + t[4:8] + "-" + t[8:12] + "-" + t[12:]
 }
 
-// ParseApproval reads a code in either case, with any hyphens and spaces. It takes the digits 0, 1 and 8 for the
-// letters that they look like.
+// ParseApproval parses a code, ignoring case, hyphens and spaces. It reads the digits 0, 1 and 8 as the letters O, I
+// and B.
 func ParseApproval(typed string) (Approval, bool) {
 	plain := strings.NewReplacer("-", "", " ", "", "\t", "", "0", "o", "1", "i", "8", "b").Replace(fold(typed))
 	b, err := base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").DecodeString(plain)
@@ -90,8 +91,8 @@ func (c Approval) hash() (h InviteHash) {
 	return h
 }
 
-// ApproveDevice lets the device with this code give a SignIn for the caller's account, within freshNs. It
-// needs a fresh proof.
+// ApproveDevice lets the device with this code sign in to the caller's account within freshNs. The caller must have
+// authenticated recently.
 type ApproveDevice struct{ Code Approval }
 
 func (ApproveDevice) info() Info {
@@ -110,8 +111,8 @@ func (c ApproveDevice) apply(s *State, x execution) {
 	x.out.Result.Code = s.delegate(x, ByApproval, c.Code.hash())
 }
 
-// CreateSinglePassword lets the password with this SHA-256 pass one Login within freshNs. It is for clients that know
-// only passwords, and needs a fresh proof.
+// CreateSinglePassword makes the password with this SHA-256 valid for one Login within freshNs. It is for clients that
+// support only passwords. The caller must have authenticated recently.
 type CreateSinglePassword struct{ Hash InviteHash }
 
 func (CreateSinglePassword) info() Info {
@@ -128,7 +129,7 @@ func (c CreateSinglePassword) apply(s *State, x execution) {
 	x.out.Result.Code = s.delegate(x, BySinglePassword, c.Hash)
 }
 
-// SinglePassword is Credential for the single-use password that an account has at a cluster time.
+// SinglePassword is like Credential, for an account's single-use password that is valid at cluster time now.
 func (s *State) SinglePassword(name string, now int64) (credential string, version uint64, ok bool) {
 	if a := s.names[fold(name)]; a != nil {
 		if g, ok := s.grantOf(a, BySinglePassword, now); ok {
@@ -141,8 +142,8 @@ func (s *State) SinglePassword(name string, now int64) (credential string, versi
 // MaxRescueLifeNs is how long a rescue link may last.
 const MaxRescueLifeNs = dayNs
 
-// CreateRescue lets the code with this hash open one device of an account, without the provider or a second factor.
-// Only operators give it, who can read all data anyway. Both the link and its use are recorded.
+// CreateRescue creates a rescue link, which signs in one device without SSO or 2FA. Only operators may submit it, and
+// they can read all data anyway. Both the creation and the use of the link are audited.
 type CreateRescue struct {
 	Name   string
 	Hash   InviteHash
@@ -171,7 +172,8 @@ func (c CreateRescue) audit(*Outcome) string {
 	return fmt.Sprintf("made a rescue link for %s, good for %v", c.Name, time.Duration(c.LifeNs))
 }
 
-// rescued has the use of a rescue link recorded. Somebody holds the account from now on, so no address can claim it.
+// rescued records the use of a rescue link in the audit log. The account now counts as claimed, so it can no longer be
+// claimed by address.
 func (s *State) rescued(x execution, a *account) {
 	if s.isUnclaimed(a) {
 		s.setCredential(x.at, a, noPassword)

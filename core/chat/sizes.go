@@ -2,48 +2,49 @@ package chat
 
 import "fmt"
 
-// Sizes bound what the chat keeps, shows and does in one step. A field that is 0 has its default, which is also its
-// largest value. They decide results and rows, so all replicas must have the same ones for the whole life of a cluster.
+// Sizes bounds how much the chat stores, shows and does in one step. A zero field means its default, which is also its
+// maximum. Sizes affect results and rows, so all replicas must use the same values for the lifetime of a cluster.
 // parleyd uses the defaults.
 type Sizes struct {
-	KeptPosts     int `json:"kept_posts,omitempty"`      // keys of one program
-	KeptNumbers   int `json:"kept_numbers,omitempty"`    // own messages of a read mark, and replies of a thread
-	KeptMentions  int `json:"kept_mentions,omitempty"`   // of a read mark, from level Teams on
-	KeptRuns      int `json:"kept_runs,omitempty"`       // of replies, in one conversation
-	KeptStretches int `json:"kept_stretches,omitempty"`  // of the log
-	KeptEndings   int `json:"kept_endings,omitempty"`    // notes on who has ended a device
-	NotedAuthors  int `json:"noted_authors,omitempty"`   // of direct messages, before they go into the read marks
-	Alerts        int `json:"alerts,omitempty"`          // of one account
-	AlertsInPlace int `json:"alerts_in_place,omitempty"` // of those, in one conversation or thread
-	RoomQueue     int `json:"room_queue,omitempty"`      // rooms write into a feed while fewer events wait there
-	ManyMentioned int `json:"many_mentioned,omitempty"`  // a message that mentions so many is listed once for all
+	KeptPosts     int `json:"kept_posts,omitempty"`     // idempotency keys per bot or webhook
+	KeptNumbers   int `json:"kept_numbers,omitempty"`   // own messages per read mark; replies per thread
+	KeptMentions  int `json:"kept_mentions,omitempty"`  // per read mark, from level Teams on
+	KeptRuns      int `json:"kept_runs,omitempty"`      // reply runs per conversation
+	KeptStretches int `json:"kept_stretches,omitempty"` // log stretches
+	KeptEndings   int `json:"kept_endings,omitempty"`   // tombstones of signed-out devices
+	// Direct messages whose authors are buffered before the read marks are updated.
+	NotedAuthors  int `json:"noted_authors,omitempty"`
+	Alerts        int `json:"alerts,omitempty"`          // per account
+	AlertsInPlace int `json:"alerts_in_place,omitempty"` // per account and conversation or thread
+	RoomQueue     int `json:"room_queue,omitempty"`      // queued feed events at which room events are deferred
+	ManyMentioned int `json:"many_mentioned,omitempty"`  // mentioned members at which a message uses the shared list
 
 	ShownReactors int `json:"shown_reactors,omitempty"`
 	ShownRepliers int `json:"shown_repliers,omitempty"`
 	ShownOwners   int `json:"shown_owners,omitempty"`
 
-	// The work of one step.
-	TrimmedBlocks int `json:"trimmed_blocks,omitempty"` // of a feed
+	// These limit the work of one step.
+	TrimmedBlocks int `json:"trimmed_blocks,omitempty"` // feed blocks
 	SweptMessages int `json:"swept_messages,omitempty"`
 	SweptRows     int `json:"swept_rows,omitempty"`
 	Cleaned       int `json:"cleaned,omitempty"` // rooms and memberships
 	Counted       int `json:"counted,omitempty"` // messages that the leader reads for a MarkRead
 
-	// One more of these is refused.
-	OldNames     int `json:"old_names,omitempty"` // of one room
-	Choices      int `json:"choices,omitempty"`   // of one account
-	Passkeys     int `json:"passkeys,omitempty"`  // of one account
+	// Commands that would exceed these limits are rejected.
+	OldNames     int `json:"old_names,omitempty"` // per room
+	Choices      int `json:"choices,omitempty"`   // per account
+	Passkeys     int `json:"passkeys,omitempty"`  // per account
 	Invites      int `json:"invites,omitempty"`
 	RoomHooks    int `json:"room_hooks,omitempty"`
 	OwnHooks     int `json:"own_hooks,omitempty"`
 	OwnReports   int `json:"own_reports,omitempty"`
 	Reports      int `json:"reports,omitempty"`
 	Warnings     int `json:"warnings,omitempty"`
-	WaitingFiles int `json:"waiting_files,omitempty"` // of one account
+	WaitingFiles int `json:"waiting_files,omitempty"` // per account
 
-	// the writer of a scheduled message is told if it is sent so much too late
+	// LateAfterMs is the delay after which the author of a scheduled message is told that it was sent late.
 	LateAfterMs int `json:"late_after_ms,omitempty"`
-	// scheduled items that the leader has taken up, and not applied yet
+	// FiredAtOnce is the number of scheduled items that the leader may have in flight.
 	FiredAtOnce int `json:"fired_at_once,omitempty"`
 
 	UserGroups       int `json:"user_groups,omitempty"`
@@ -51,10 +52,10 @@ type Sizes struct {
 	CustomEmoji      int `json:"custom_emoji,omitempty"`
 
 	Sections             int `json:"sections,omitempty"`              // custom sections in one sidebar
-	SectionConversations int `json:"section_conversations,omitempty"` // in all of those together
+	SectionConversations int `json:"section_conversations,omitempty"` // total in one sidebar
 }
 
-// sizeField ties a field of Sizes to its default.
+// sizeField associates a field of Sizes with its name and default.
 type sizeField struct {
 	name  string
 	value *int
@@ -102,14 +103,14 @@ func (z *Sizes) fields() []sizeField {
 	}
 }
 
-// Check says which size is negative or above its default, if one is.
+// Check returns an error if a size is out of range.
 func (z Sizes) Check() error {
 	for _, f := range z.fields() {
 		if *f.value < 0 || *f.value > f.most {
 			return fmt.Errorf("size %s is %d, want 1 to %d, or 0 for the default", f.name, *f.value, f.most)
 		}
 	}
-	if z.Alerts == 1 || z.Alerts == 2 || z.AlertsInPlace == 1 || z.AlertsInPlace == 2 { // two are never crowded out
+	if z.Alerts == 1 || z.Alerts == 2 || z.AlertsInPlace == 1 || z.AlertsInPlace == 2 { // two alerts are never evicted
 		return fmt.Errorf("sizes alerts and alerts_in_place are %d and %d, want at least 3", z.Alerts, z.AlertsInPlace)
 	}
 	return nil
@@ -124,5 +125,5 @@ func (z Sizes) withDefaults() Sizes {
 	return z
 }
 
-// trimmedEvents is how many events of a feed are dropped at a time.
+// trimmedEvents returns how many events of a feed are dropped at a time.
 func (z *Sizes) trimmedEvents() uint64 { return uint64(z.TrimmedBlocks) * blockEvents }

@@ -9,23 +9,23 @@ import (
 	"parley/core/row"
 )
 
-// Remains are the sound rows of a damaged store, in any order, and what else is known of it.
+// Remains contains the intact rows of a corrupt store, in any order, and what else is known about that store.
 type Remains struct {
-	Settings Settings        // for a store that has lost its own
-	Rows     []row.Row       // of Tables
-	Said     map[uint64]Said // by index: messages that the log still has
-	Applied  uint64          // the index that the rows belong to
-	Level    uint8           // the newest feature level that the log has up to there
+	Settings Settings        // fallback if the stored settings are lost
+	Rows     []row.Row       // rows of the tables in Tables
+	Said     map[uint64]Said // messages that are still in the log, by log index
+	Applied  uint64          // the log index that the rows correspond to
+	Level    uint8           // the highest feature level in the log up to Applied
 }
 
-// Said is a Send as it stands in the log.
+// Said is a message as it appears in the log.
 type Said struct {
 	Device     DeviceID
 	Send       Send
 	Time, Date int64
 }
 
-// SaidIn gives what a command has said, if it is a message.
+// SaidIn returns the message that a command sends, and whether it sends one.
 func SaidIn(cmd Command, dev DeviceID, time, date int64) (Said, bool) {
 	switch c := cmd.(type) {
 	case Send:
@@ -36,7 +36,7 @@ func SaidIn(cmd Command, dev DeviceID, time, date int64) (Said, bool) {
 		}
 		return Said{dev, Send{Body: c.Body}, time, c.Date}, true
 	case ImportMessage:
-		if c.Late.Update != 0 { // it has no numbers, only ordinals
+		if c.Late.Update != 0 { // Root and Quote are ordinals here, not sequence numbers
 			return Said{dev, Send{Body: c.Body}, time, c.Date}, !c.Late.Amends
 		}
 		return Said{dev, Send{Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, c.timeAt(time), c.Date},
@@ -45,28 +45,28 @@ func SaidIn(cmd Command, dev DeviceID, time, date int64) (Said, bool) {
 	return Said{}, false
 }
 
-// Lost is something that is not among the remains, as far as anything points at it.
+// Lost describes something that is missing from the remains, although other rows refer to it.
 type Lost struct {
 	What         LostKind
-	Account      string         // whose
-	Conversation ConversationID // of a message …
-	Members      [2]string      // … and who they are, or first the name of the room
+	Account      string         // for LostAccount and LostFeed
+	Conversation ConversationID // the affected conversation
+	Members      [2]string      // the members' names, or the room's name in the first element
 	Seq          uint64
-	Date         int64 // of the message before; 0: not known
+	Date         int64 // date of the preceding message; 0 if unknown
 }
 
-// LostKind is what was lost.
+// LostKind is the kind of data that was lost.
 type LostKind uint8
 
-// What can be lost.
+// The kinds of loss.
 const (
-	LostSettings     LostKind = iota // those of the cluster's birth take their place
-	LostAccount                      // its name and password: it becomes a deleted account
-	LostFeed                         // which events wait to be delivered: whatever was not delivered is told again
-	LostConversation                 // how far it was delivered, and perhaps with whom it was
-	LostMessage                      // its text: a note takes its place
-	LostRoom                         // its name and topic: it becomes private
-	LostRetention                    // which rooms the cluster's retention spares: it is turned off
+	LostSettings     LostKind = iota // the cluster's initial settings are used instead
+	LostAccount                      // name and password are lost, so it becomes a deleted account
+	LostFeed                         // queued events are lost, so undelivered messages are announced again
+	LostConversation                 // delivery progress is lost, and possibly a member
+	LostMessage                      // the text is replaced by a placeholder
+	LostRoom                         // name and topic are lost, and the room becomes private
+	LostRetention                    // room exemptions may be lost, so the cluster's retention is turned off
 )
 
 func (l Lost) String() string {
@@ -93,12 +93,12 @@ func (l Lost) String() string {
 		l.Seq, l.Conversation, l.Members[0], l.Members[1])
 }
 
-// lostBody is what people see in the place of a message whose text is gone.
+// lostBody is the placeholder text of a lost message.
 const lostBody = "[This message was lost: the server's disk was damaged.]"
 
-// Sound makes of what is left rows that load, table by table and by key, and lists what is missing. Every row that can
-// stand is among them as it was. What others point at is made up: accounts, conversations, and messages, so that the
-// numbers of a conversation stay dense. A feed stands only if it is whole.
+// Sound salvages a corrupt store. It returns a set of rows that loads successfully, sorted by table and key, and a list
+// of what was lost. Valid rows are kept unchanged. Missing accounts, conversations and messages that other rows refer
+// to are replaced by placeholders, so that sequence numbers have no gaps. A feed is kept only if it is complete.
 func Sound(left Remains) ([]row.Row, []Lost) {
 	m := gathered(left)
 	for _, t := range tables {
@@ -113,8 +113,8 @@ func Sound(left Remains) ([]row.Row, []Lost) {
 	return m.rows(), m.lost
 }
 
-// Reached is an entry that rows have surely been applied up to: each message and each account is an entry of its own.
-// It is for a store that has lost its own word on that.
+// Reached returns a lower bound on the log index up to which rows were applied, for a store that has lost its applied
+// index. It relies on each message and each account having its own entry.
 func Reached(rows []row.Row) (at uint64) {
 	m := gathered(Remains{Rows: rows})
 	by := m.by
@@ -139,7 +139,7 @@ func Reached(rows []row.Row) (at uint64) {
 		at = max(at, uint64(r.Values[1].Int))
 	}
 	for _, r := range by[scheduledTable] {
-		at = max(at, uint64(r.Values[2].Int)) // its version
+		at = max(at, uint64(r.Values[2].Int)) // the item's version
 	}
 	for _, r := range by[activityTable] {
 		stored, _ := activityOf(r)
@@ -148,7 +148,7 @@ func Reached(rows []row.Row) (at uint64) {
 	return at
 }
 
-// gathered sorts the remains, and notes what they say of conversations.
+// gathered returns a salvager that has sorted the remains by table and collected what they show about conversations.
 func gathered(left Remains) *mender {
 	m := &mender{s: New(left.Settings), left: left, threads: map[ConversationID]*remainder{},
 		messages: map[uint64]*Message{}, made: map[uint64]bool{}, guessed: map[uint64]bool{},
@@ -167,38 +167,39 @@ func gathered(left Remains) *mender {
 	return m
 }
 
-// mender puts a state together.
+// mender rebuilds a valid state from the remains of a corrupt store.
 type mender struct {
 	s        *State
 	left     Remains
-	by       map[*row.Table][]row.Row // the rows that are left, by key
+	by       map[*row.Table][]row.Row // the surviving rows of each table, sorted by key
 	lost     []Lost
 	threads  map[ConversationID]*remainder
-	order    []ConversationID    // of threads
-	messages map[uint64]*Message // by index
+	order    []ConversationID    // sorted keys of threads
+	messages map[uint64]*Message // by log index
 	feeds    map[UID]map[uint64]row.Row
 	leases   []leasesOf
-	broken   []*account // whose feeds are not whole
+	broken   []*account // accounts whose feeds are incomplete
 	cold     []row.Row
-	made     map[uint64]bool // the entries that made messages, as far as anything says so
-	guessed  map[uint64]bool // the indexes that were made up for messages whose entries nothing records
-	lastFile uint64          // the last entry that has changed a file
-	remade   bool            // some message had lost its row
+	made     map[uint64]bool // log indexes that are known to have created messages
+	guessed  map[uint64]bool // log indexes that were guessed for messages whose real index is lost
+	lastFile uint64          // log index of the last change to a file
+	remade   bool            // at least one message had to be rebuilt
 }
 
-// remainder is what is known of a conversation.
+// remainder is what the surviving rows show about one conversation.
 type remainder struct {
-	row     []row.Value // nil: it is gone
+	row     []row.Value // the conversation's row; nil if lost
 	last    uint64
-	places  map[uint64]uint64 // the index of each message, by number
-	members []UID             // those who wrote in it or were told of it
+	places  map[uint64]uint64 // log index of each message, by sequence number
+	members []UID             // accounts that wrote in it or have feed events for it
 	authors uint64            // as in conversation
 	edited  bool
 	erased  erasedPart
 	isRoom  bool
-	room    *room // as its row has it; nil: there is none
+	room    *room // decoded from the room's row; nil if there is none
 
-	// the servers have written here: reminders in a conversation with oneself, or warnings in a room
+	// mayHaveReminder means that the conversation has system messages, which are personal reminders or, in a room,
+	// warnings.
 	mayHaveReminder bool
 }
 
@@ -211,7 +212,7 @@ func (m *mender) thread(id ConversationID) *remainder {
 	return m.threads[id]
 }
 
-// note takes in that a conversation has a message of that number, made by the entry at index; 0: nothing says which.
+// note records that a conversation has message seq, created at this log index. An index of 0 means unknown.
 func (m *mender) note(t *remainder, seq, index uint64) {
 	t.last = max(t.last, seq)
 	if index != 0 {
@@ -284,7 +285,7 @@ func (m *mender) learnEvents(r row.Row) {
 	}
 }
 
-// settings brings in the settings and the level. Blocks and roles wait for their accounts.
+// settings salvages the settings and the feature level. Blocks and roles are salvaged later, after their accounts.
 func (m *mender) settings(rows []row.Row) {
 	_, rows = splitBlocks(rows)
 	_, rows = splitAdmin(rows)
@@ -301,18 +302,18 @@ func (m *mender) blocksAndRoles() {
 	blocks, rest := splitBlocks(m.by[settingTable])
 	admin, _ := splitAdmin(rest)
 	for _, r := range blocks {
-		_ = m.s.loadBlocks([]row.Row{r}) // one of an account that is gone needs no block
+		_ = m.s.loadBlocks([]row.Row{r}) // a block that involves a lost account is dropped
 	}
-	// a lost row must not open the cluster
+	// A lost row must not open registration.
 	m.s.settings.InviteOnly = m.left.Settings.InviteOnly && !m.s.settings.ClosedRegistration
-	// an account that is gone has no role and no invites
+	// The roles and invites of lost accounts are dropped.
 	_ = m.s.loadAdmin(admin)
 	if len(admin) > 0 {
 		m.s.level = max(m.s.level, Administrators)
 	}
 }
 
-// conversations puts all of them together, rooms too, whether they have a row or not.
+// conversations rebuilds all conversations and rooms, including those whose row is lost.
 func (m *mender) conversations([]row.Row) {
 	maps.DeleteFunc(m.messages, func(_ uint64, msg *Message) bool { return m.isSwept(msg.Conversation, msg.Seq) })
 	for _, id := range m.order {
@@ -320,7 +321,7 @@ func (m *mender) conversations([]row.Row) {
 	}
 }
 
-// conversation puts one together, with all its messages.
+// conversation rebuilds one conversation and its messages.
 func (m *mender) conversation(id ConversationID, t *remainder) {
 	if m.isRoom(id, t) {
 		m.room(id, t)
@@ -335,7 +336,7 @@ func (m *mender) conversation(id ConversationID, t *remainder) {
 	if me := t.members[0]; len(t.members) == 1 && t.mayHaveReminder && !m.writesToSelf(me) {
 		t.members = append(t.members, me)
 	}
-	if len(t.members) == 1 { // nothing says who the other was
+	if len(t.members) == 1 { // the other member is unknown, so use a placeholder
 		uid := UID(id) - 1
 		for ; m.s.byUID(uid) != nil; uid-- {
 		}
@@ -361,12 +362,12 @@ func (m *mender) conversation(id ConversationID, t *remainder) {
 	m.s.addConversation(c)
 }
 
-// writesToSelf says that an account has a conversation with itself that is put together already, or whose row is left.
+// writesToSelf reports whether an account's conversation with itself was already rebuilt or has a surviving row.
 func (m *mender) writesToSelf(uid UID) bool {
 	return m.s.pairs[pairOf(uid, uid)] != nil || m.hasRowFor([]UID{uid, uid})
 }
 
-// hasRowFor says that the row of a direct conversation between these members is left. They are sorted.
+// hasRowFor reports whether the row of a direct conversation between these sorted members has survived.
 func (m *mender) hasRowFor(members []UID) bool {
 	return slices.ContainsFunc(m.order, func(id ConversationID) bool {
 		return m.threads[id].row != nil && slices.Equal(m.threads[id].members, members)
@@ -375,21 +376,21 @@ func (m *mender) hasRowFor(members []UID) bool {
 
 func (c *conversation) names() [2]string { return [2]string{c.members[0].name, c.members[1].name} }
 
-// fill gives a conversation its messages and their places.
+// fill rebuilds a conversation's messages and their log indexes.
 func (m *mender) fill(c *conversation, t *remainder) {
-	end := c.chain // known, if the row is there and the newest
+	end := c.chain // known only if the row survived and is up to date
 	if t.row == nil || uint64(t.row[3].Int) != t.last {
 		end = Chain{}
 	}
 	var before Message
 	var places []byte
 	swept := t.erased.swept
-	// their places share a row with later ones
+	// The log indexes of these swept messages share a row with those of later messages.
 	for seq := min(swept/threadBlock*threadBlock, placesStart(t.last)) + 1; seq <= swept; seq++ {
 		places = appendNumber(places, max(t.places[seq], uint64(c.id))-uint64(c.id))
 	}
 	if swept > 0 {
-		before.Chain = before.Chain.Next(swept, 0, "") // nothing says what it was
+		before.Chain = before.Chain.Next(swept, 0, "") // the real chain value is unknown
 	}
 	for seq := swept + 1; seq <= t.last; seq++ {
 		index := t.places[seq]
@@ -422,8 +423,8 @@ func (m *mender) fill(c *conversation, t *remainder) {
 	}
 }
 
-// free finds an entry that made no message, from an index on if there is one: each message that is missing has left
-// such a place. It is never one that the cluster has yet to write.
+// free returns a log index that created no known message, preferring the first at or after index. Each missing message
+// has left such a gap. It never returns an index that the cluster has yet to write.
 func (m *mender) free(index uint64) uint64 {
 	for from := index; m.made[index]; {
 		if index++; index > m.left.Applied {
@@ -436,7 +437,8 @@ func (m *mender) free(index uint64) uint64 {
 	return index
 }
 
-// again makes up a message, of what the log has of it, or of nothing. Who wrote it the chain can tell.
+// again rebuilds a lost message from the log, or else as a placeholder. The hash chain or the sending device identifies
+// its author.
 //
 // If the index is a guess, that entry may have been rejected or sent to another conversation, so only its text is used,
 // and only if the chain confirms it.
@@ -481,7 +483,7 @@ func (m *mender) again(c *conversation, msg Message, before Chain, next *Message
 	return &msg
 }
 
-// announce tells those whose feeds begin anew what they may not have.
+// announce adds catch-up events for the possibly undelivered messages of accounts whose feeds were restarted.
 func (m *mender) announce() {
 	var out Outcome
 	for _, a := range m.broken {
@@ -498,7 +500,7 @@ func (m *mender) announce() {
 	}
 }
 
-// withStanding gives the rows whose message stands. A column has its position.
+// withStanding returns the rows whose message was salvaged. The given column contains the message's log index.
 func (m *mender) withStanding(rows []row.Row, column int) []row.Row {
 	return slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
 		return m.standing(uint64(r.Values[column].Int)) == nil
@@ -509,7 +511,7 @@ func (m *mender) keepStanding(rows []row.Row, column int) {
 	m.keepAtTeams(m.withStanding(rows, column))
 }
 
-// keepAtTeams keeps rows of a cold table of level Teams. Each proves that level.
+// keepAtTeams keeps rows of a cold table of level Teams. Any such row proves that the cluster had reached that level.
 func (m *mender) keepAtTeams(rows []row.Row) {
 	m.cold = append(m.cold, rows...)
 	if len(rows) > 0 {
@@ -517,7 +519,7 @@ func (m *mender) keepAtTeams(rows []row.Row) {
 	}
 }
 
-// rows gives all of them, table by table, by key.
+// rows returns all salvaged rows, sorted by table and key.
 func (m *mender) rows() []row.Row {
 	rows := m.cold
 	m.s.hotRows(func(r row.Row) { rows = append(rows, r) })

@@ -6,7 +6,7 @@ import (
 	"parley/core/row"
 )
 
-// HotRows returns the state as rows: those that Hash covers. Where two hashes differ, they show in what.
+// HotRows returns the rows that Hash covers. Comparing them shows why two hashes differ.
 func (s *State) HotRows() (rows []row.Row) {
 	s.hotRows(func(r row.Row) { rows = append(rows, row.Row{Table: r.Table, Values: slices.Clone(r.Values)}) })
 	return rows

@@ -6,11 +6,11 @@ import (
 	"parley/core/row"
 )
 
-// Take sets what a stored row says of the settings. Other rows change nothing. All rows of a store make its settings
-// out of the zero value.
+// Take updates the settings from a stored row, ignoring rows that contain no setting. Applying all rows of a store to
+// the zero value yields the store's settings.
 func (s *Settings) Take(r row.Row) {
 	if r.Table == teamSettingTable {
-		_ = s.takeForTeam(r.Values) // Load refuses a bad row
+		_ = s.takeForTeam(r.Values) // Load rejects a bad row
 	}
 	if r.Table != settingTable {
 		return

@@ -27,19 +27,20 @@ import (
 
 // stretch is a run of entries from one term with no jump in the date.
 type stretch struct {
-	first, last uint64 // indexes of entries that count
+	first, last uint64 // log indexes of the first and last entry passed to Pass
 	term        uint64
-	offset      int64  // date less cluster time, in milliseconds; 0: its first entry has no date
-	sum         uint64 // of the log up to first
+	offset      int64  // date minus cluster time, in milliseconds; 0 if the first entry has no date
+	sum         uint64 // checksum of the log up to first
 }
 
 const (
-	maxStretches = 1024   // an election makes one or two
-	dateJumpMs   = 30_000 // a call may wait some seconds between its date and its entry
+	maxStretches = 1024   // an election starts one or two
+	dateJumpMs   = 30_000 // allows for the delay between dating a call and appending its entry
 )
 
-// Pass is told of each entry that counts, before anybody hears of it. at.Date is 0 unless a client brought it. sum is a
-// checksum of the log up to the entry.
+// Pass adds an entry to the stretches. It must be called for each client command and each entry that produces events,
+// before the result is published. at.Date is 0 unless a client submitted the entry. sum is the checksum of the log up
+// to the entry.
 func (s *State) Pass(at Stamp, term, sum uint64) {
 	if s.Level() < Teams {
 		return
@@ -49,7 +50,7 @@ func (s *State) Pass(at Stamp, term, sum uint64) {
 		next.offset = at.Date - at.Time/1e6
 	}
 	if n := len(s.stretches); n > 0 {
-		// A stretch that ends after this entry comes from a damaged store.
+		// A stretch that ends after this entry comes from a corrupt store.
 		if newest := &s.stretches[n-1]; newest.goesOnWith(next) || newest.last >= at.Index {
 			newest.last = max(newest.last, at.Index)
 			s.touchRow(stretchTable, rowKey{newest.first})
@@ -69,7 +70,7 @@ func (a stretch) goesOnWith(b stretch) bool {
 		(b.offset == 0 || (a.offset != 0 && max(a.offset-b.offset, b.offset-a.offset) < dateJumpMs))
 }
 
-// StretchAt gives the last entry up to index that lies in a stretch, and the checksum of that stretch. Both are 0 if
+// StretchAt returns the last entry up to index that lies in a stretch, and the checksum of that stretch. Both are 0 if
 // none is known.
 func (s *State) StretchAt(index uint64) (entry, sum uint64) {
 	i, found := slices.BinarySearchFunc(s.stretches, index, compareStretch)
@@ -98,7 +99,7 @@ var stretchTable = &row.Table{Name: "stretch", Key: 1, Hot: true, Later: true,
 	Columns: numberColumns("first_entry", "last_entry", "term", "ahead_ms", "chain")}
 
 var stretchState = &table{
-	Table: stretchTable, forget: outlivesAccounts, check: checkedElsewhere, // their order, when they are loaded
+	Table: stretchTable, forget: outlivesAccounts, check: checkedElsewhere, // their order is validated on load
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.stretches {
 			each(a.row())

@@ -9,21 +9,21 @@ import (
 	"parley/core/row"
 )
 
-// Subscription is where the notifications for one device go (RFC 8030). Whoever knows it and the cluster's key can
-// notify the device, so only the device is told of it.
+// Subscription is the Web Push endpoint of one device (RFC 8030). Anyone who has it and the cluster's key can notify
+// the device, so it is revealed only to that device.
 type Subscription struct {
-	ID     uint64 // the position of its Subscribe
+	ID     uint64 // log index of the Subscribe
 	Device DeviceID
 
-	// Through says that the alerts up to this position need nothing more: the push service has accepted them, or they
-	// were not to be sent. Only Notified moves it. A new leader goes on from here.
+	// Through is the log index up to which alerts are settled: the push service has accepted them, or they were
+	// skipped. Only Notified advances it. A new leader resumes from here.
 	Through uint64
 
 	Endpoint        string
-	PublicKey, Auth string // the browser's, for RFC 8291
-	Page            string // the origin of the page, which a tap opens
+	PublicKey, Auth string // the browser's keys for RFC 8291
+	Page            string // origin of the web app, which a tap on a notification opens
 
-	Service PushService // of Endpoint; it is not stored
+	Service PushService // derived from Endpoint; not stored
 }
 
 // BadSubscription means that a browser's push subscription is invalid. `Result.Label` identifies the field:
@@ -31,7 +31,7 @@ type Subscription struct {
 // Rejected: turn notifications off and on again on that device.
 const BadSubscription Code = "E_BAD_SUBSCRIPTION"
 
-// Bytes of the parts of a subscription.
+// The sizes of a subscription's fields, in bytes.
 const (
 	maxEndpoint    = 2000
 	maxPage        = 300
@@ -39,12 +39,12 @@ const (
 	authBytes      = 16
 )
 
-// Subscribe gives the calling device a subscription, in the place of the one that it had. Any other with this endpoint
-// ends: a browser has one endpoint, whoever signs in there.
+// Subscribe sets or replaces the calling device's subscription. It removes any other subscription with this endpoint,
+// because a browser has one endpoint regardless of who signs in.
 type Subscribe struct {
 	Endpoint        string
-	PublicKey, Auth string // raw bytes. The shell leaves out a PublicKey that is no point of the curve
-	ServerKey       string // that the browser has subscribed with: see AskPushKey
+	PublicKey, Auth string // raw bytes. The shell omits a PublicKey that is not on the curve
+	ServerKey       string // the key that the browser subscribed with; see AskPushKey
 	Page            string
 }
 
@@ -109,7 +109,7 @@ func validOrigin(page string) bool {
 }
 
 func (s *State) subscribe(a *account, sub Subscription, out *Outcome) {
-	if old, ok := s.SubscriptionOf(sub.Device); ok { // what waits for the device goes to the new endpoint
+	if old, ok := s.SubscriptionOf(sub.Device); ok { // pending alerts go to the new endpoint
 		sub.Through = old.Through
 		old.ID = sub.ID
 		if sub == old {
@@ -175,10 +175,12 @@ func (Unsubscribe) appendTo(b []byte) []byte    { return b }
 func (Unsubscribe) decode(*reader) Command      { return Unsubscribe{} }
 func (Unsubscribe) apply(s *State, x execution) { s.unsubscribe(x.device, x.out) }
 
-// Notified is the leader's: how far it has served these subscriptions. Items for those that have ended do nothing.
+// Notified is the leader command that records the delivery progress of subscriptions. Items for removed subscriptions
+// are ignored.
 type Notified struct{ Items []NotifiedItem }
 
-// NotifiedItem moves Subscription.Through. With Gone, the push service no longer knows the subscription, and it ends.
+// NotifiedItem advances Subscription.Through. Gone means that the push service no longer knows the subscription, which
+// is then removed.
 type NotifiedItem struct {
 	Account      UID
 	Subscription uint64
@@ -232,10 +234,10 @@ func (s *State) SubscriptionOf(dev DeviceID) (Subscription, bool) {
 	return Subscription{}, false
 }
 
-// Subscriptions gives those of an account, by id. The list is lent until the next entry.
+// Subscriptions returns an account's subscriptions by ID. The slice is valid only until the next entry is applied.
 func (s *State) Subscriptions(uid UID) []Subscription { return s.byUID(uid).notifying().subscriptions }
 
-// Subscribers lists the accounts that have a subscription, by uid.
+// Subscribers lists the accounts that have a subscription, by UID.
 func (s *State) Subscribers() []UID {
 	list := make([]UID, len(s.subscribers))
 	for i, a := range s.subscribers {

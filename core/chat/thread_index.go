@@ -27,7 +27,7 @@ func (x ThreadIndex) Candidates(uid UID) row.Range {
 	return listRange(unreadThreadTable, uint64(uid), 0)
 }
 
-// update records a change to the thread that starts with root. It uses the level in force instead of the entry's,
+// update records a change to the thread that starts with root. It uses the level in effect instead of the entry's,
 // because an entry that was proposed before the Raise can be applied after it.
 func (x ThreadIndex) update(e execution, root *Message, before, after *activity) {
 	if x.s.level < Safeguards {
@@ -104,8 +104,8 @@ type IndexThreads struct {
 
 // UnreadThread is a thread with the followers who have unread replies in it.
 type UnreadThread struct {
-	Seq, Message uint64 // the root's number and position
-	LastEntry    uint64 // the position of the last reply
+	Seq, Message uint64 // the root's sequence number and log index
+	LastEntry    uint64 // log index of the last reply
 	Accounts     []UID  // sorted
 }
 
@@ -173,7 +173,7 @@ func (t UnreadThread) rows() (rows []row.Row) {
 // threadBacklog is the part of a conversation that is not indexed yet.
 type threadBacklog struct {
 	conversation ConversationID
-	through      uint64 // its last message
+	through      uint64 // the last message that is not indexed
 	changed      uint64 // the last entry that changed the unread threads in the next window
 }
 
@@ -204,7 +204,7 @@ func (m *mender) indexThreads() {
 	m.s.threadBacklog = nil
 	for _, r := range m.cold {
 		if r.Table == activityTable && m.s.level >= Safeguards {
-			a, _ := activityOf(r) // the mender has encoded it
+			a, _ := activityOf(r) // salvage has just encoded this row
 			m.cold = append(m.cold, a.activity.unreadThread(a.Seq, a.Message).rows()...)
 		}
 	}

@@ -9,27 +9,27 @@ import (
 	"parley/core/row"
 )
 
-// readMark says how far an account has read a conversation. The last own messages and mentions are kept on both sides
-// of the mark, because it can go back.
+// readMark is an account's read position in a conversation. It stores the user's latest own messages and mentions on
+// both sides of the position, because the position can move back.
 type readMark struct {
 	read          uint64
 	own, mentions numberSet
-	// older is how many own messages behind the mark are not in own: see own_count.go.
-	// Invariant: older = 0, or all of own is behind the mark.
+	// older is the number of own messages after the mark that are not in own (see own_count.go). Invariant: older = 0,
+	// or all of own is after the mark.
 	older uint64
 }
 
-// keptMentions is how many mentions a read mark keeps from level Teams on. Up to KeptNumbers the count must be exact,
-// also when many of the newest are taken back.
+// keptMentions is how many mentions a read mark stores from level Teams on. The count must be exact up to KeptNumbers,
+// even if many of the newest mentions are deleted.
 const keptMentions = 4 * KeptNumbers
 
-// unread counts the messages of others behind the mark, up to the last one.
+// unread counts other users' messages after the mark, up to sequence number last.
 func (m *readMark) unread(last uint64) uint64 {
 	return last - m.read - m.own.countAfter(m.read) - m.older
 }
 
-// wrote notes own messages. The mark passes those that are not kept, or they would count as unread. A mark that was put
-// before the kept ones counts them, and stays.
+// wrote records the user's own messages. The mark advances past those that are evicted from own, which would otherwise
+// count as unread. If the mark already counts older own messages, it counts the evicted ones too and does not move.
 func (m *readMark) wrote(kept int, seqs ...uint64) {
 	list := append(m.own.list(), seqs...)
 	switch dropped := len(list) - kept; {
@@ -41,8 +41,8 @@ func (m *readMark) wrote(kept int, seqs ...uint64) {
 	m.own = setOf(list, kept)
 }
 
-// A direct message must not cost a further row. So its author is noted as one bit in the conversation's row, which is
-// written anyway, and the bits go into the read marks when there are maxAuthors of them.
+// Sending a direct message must not write an extra row. Its author is therefore recorded as one bit in the
+// conversation's row, which is written anyway. After maxAuthors messages, the bits are folded into the read marks.
 const maxAuthors = 62
 
 // noteAuthor notes who wrote the last message of a direct conversation.
@@ -62,7 +62,8 @@ func (c *conversation) sideOf(a *account) int {
 	return 1
 }
 
-// markOf is the present read mark of one side. What was said before level Rooms counts as read.
+// markOf returns the current read mark of one member, including the buffered author bits. Messages from before level
+// Rooms count as read.
 func (c *conversation) markOf(side, kept int) readMark {
 	settled := c.last - c.notedAuthors()
 	m := readMark{read: settled}
@@ -138,9 +139,9 @@ func (s *State) markRead(at Stamp, a *account, c MarkRead, own OwnCount, out *Ou
 	out.Reader = a.uid
 }
 
-// mention counts the room's last message for the members that it addresses.
+// mention records the mentions in the room message that the entry has just written.
 func (s *State) mention(at Stamp, r *room, from *account, out *Outcome) {
-	if !out.Message.quotes() && strings.IndexByte(out.Message.Body, '@') < 0 { // most end here
+	if !out.Message.quotes() && strings.IndexByte(out.Message.Body, '@') < 0 { // fast path for most messages
 		return
 	}
 	groups := s.userGroups.mentionedIn(s, at, r.view(from), out.Message.Body, nil, &out.Result)
@@ -154,8 +155,8 @@ func (s *State) mention(at Stamp, r *room, from *account, out *Outcome) {
 	keepRoomMentions(at, out.Message, changes, groups, out)
 }
 
-// reviseMentions counts a message whose text has changed for the members that it addresses, and for no others. earlier
-// are the user groups of the text before.
+// reviseMentions updates the mentions of an edited or deleted message. earlier contains the user groups of the previous
+// text.
 func (s *State) reviseMentions(at Stamp, r *room, from *account, msg *Message, earlier groupMentions, out *Outcome) {
 	groups := s.userGroups.mentionedIn(s, at, r.view(from), msg.Body, earlier, &out.Result)
 	named := s.addressed(at, r, from, msg.Body, groups)
@@ -174,7 +175,7 @@ func (s *State) reviseMentions(at Stamp, r *room, from *account, msg *Message, e
 	keepRoomMentions(at, msg, changes, groups, out)
 }
 
-// named gives the other members that a body mentions, by uid.
+// named returns the members other than from that a body mentions by name, sorted by UID.
 func (s *State) named(at Stamp, r *room, from *account, body string) (list []*membership) {
 	for name := range mentioned(body, at.Level) {
 		if a := s.recipient(name); a != nil && a != from && r.member(a) != nil &&
@@ -185,7 +186,7 @@ func (s *State) named(at Stamp, r *room, from *account, body string) (list []*me
 	return list
 }
 
-// setMention notes whether message seq mentions a member, and says whether that is news.
+// setMention records whether message seq mentions a member, and reports whether that is a change.
 func (s *State) setMention(at Stamp, m *membership, seq uint64, mentions bool) bool {
 	list := m.mentions.appendTo(make([]uint64, 0, keptMentions+1))
 	kept := s.sizes.KeptNumbers
@@ -204,9 +205,9 @@ func (s *State) setMention(at Stamp, m *membership, seq uint64, mentions bool) b
 	return true
 }
 
-// readMarkTable has no row for a member whose mark is as it was at the join. A direct conversation has rows for all of
-// its members, or for none. If a mark counts older own messages, own begins with a 0, which no distance
-// is, and their count.
+// readMarkTable has no row for a member whose mark is unchanged since joining. A direct conversation has rows for all
+// of its members or for none. If readMark.older is not 0, the own column starts with a 0, which is never a valid delta,
+// followed by that count.
 var readMarkTable = &row.Table{
 	Name: "read_mark", Key: 2, Hot: true, Later: true,
 	Columns: append(numberColumns("account", "conversation", "read"),
@@ -215,8 +216,8 @@ var readMarkTable = &row.Table{
 
 var readMarkState = &table{
 	Table: readMarkTable, rows: (*State).markRows, rowAt: (*State).markAt, loadRow: (*State).loadMark,
-	check:  checkedElsewhere, // with their memberships, and when they are loaded
-	forget: outlivesAccounts, // in direct conversations; in rooms they go with the membership
+	check:  checkedElsewhere, // validated with their memberships, and on load
+	forget: outlivesAccounts, // direct conversations keep their marks; a room's are deleted with the membership
 }
 
 func (s *State) touchMark(a *account, id ConversationID) {

@@ -7,9 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// A user group is a name for several accounts, such as @oncall. It shares its name with the accounts, so a word behind
-// an @ has one meaning. user_group_mention.go says what a mention of it does, and user_group_rows.go how it is kept and
-// read.
+// A user group is a name for several accounts, such as @oncall. User groups and accounts share one namespace, so an
+// @name is unambiguous. user_group_mention.go handles mentions, and user_group_rows.go storage and reads.
 
 // UserGroupID is the log index of the entry that made a user group.
 type UserGroupID uint64
@@ -22,7 +21,7 @@ const (
 	MaxUserGroupDescription = 140 // characters
 )
 
-// The refusals of a ChangeUserGroup.
+// The errors for a ChangeUserGroup.
 const (
 	// NoSuchUserGroup means that no user group has that name or ID.
 	// Rejected: check the name with `parley usergroup list`.
@@ -36,16 +35,16 @@ const (
 	TooManyUserGroups Code = "E_TOO_MANY_USER_GROUPS"
 )
 
-// ChangeUserGroup makes, changes or deletes a user group, wholly or not at all. A change that is already in effect
-// succeeds. Result.Seq is the group's id, and Result.Label its name.
+// ChangeUserGroup atomically creates, changes or deletes a user group. A change that is already in effect succeeds.
+// Result.Seq is the group's ID, and Result.Label its name.
 type ChangeUserGroup struct {
 	Op   UserGroupOp
 	Name string
-	ID   UserGroupID // if it is not 0, it names the group in the place of Name. CreateUserGroup ignores it
+	ID   UserGroupID // if not 0, identifies the group instead of Name. CreateUserGroup ignores it
 
 	NewName       string // RenameUserGroup
 	Description   string // CreateUserGroup, DescribeUserGroup
-	People        string // names of accounts, with commas between them
+	People        string // comma-separated account names
 	MembersManage bool   // SetUserGroupManagers: the members may change the members too
 }
 
@@ -65,7 +64,7 @@ const (
 	SetUserGroupMembers // People replace the members
 )
 
-// Known says whether this version has the operation.
+// Known reports whether this version has the operation.
 func (op UserGroupOp) Known() bool { return CreateUserGroup <= op && op <= SetUserGroupMembers }
 
 func (c ChangeUserGroup) info() Info {
@@ -117,14 +116,14 @@ func (c ChangeUserGroup) apply(s *State, x execution) {
 	x.out.Name = c.describe(s, old, &g)
 }
 
-// refuseCaller checks the rights of an account, or with nil of an operator. g is nil if there is no such group.
+// refuseCaller checks the caller's permissions. by is nil for an operator, and g is nil if the group does not exist.
 func (c ChangeUserGroup) refuseCaller(by *account, g *userGroup) Code {
 	switch {
 	case !c.Op.Known():
 		return NotAllowed
 	case by != nil && !by.admin && c.Op < AddToUserGroup:
 		return NotAdmin
-	case by != nil && by.isGuest(): // she does not learn which groups there are
+	case by != nil && by.isGuest(): // a guest must not learn which groups exist
 		return NotAllowed
 	case g == nil:
 		return NoSuchUserGroup
@@ -134,7 +133,7 @@ func (c ChangeUserGroup) refuseCaller(by *account, g *userGroup) Code {
 	return OK
 }
 
-// change makes g what the command asks for. After a refusal g is of no use.
+// change applies the command to g. After an error, g must be discarded.
 func (c ChangeUserGroup) change(s *State, g *userGroup) Result {
 	switch c.Op {
 	case CreateUserGroup:
@@ -203,7 +202,7 @@ func (c ChangeUserGroup) setManagers(s *State, g *userGroup) Result {
 	return Result{}
 }
 
-// people returns the uids of c.People, rising. A refusal has the first unknown name as its label.
+// people returns the ascending UIDs of c.People. An error result has the first unknown name as its Label.
 func (c ChangeUserGroup) people(s *State) (uids []uint64, refusal Result) {
 	if c.People == "" {
 		return nil, Result{}
@@ -243,7 +242,7 @@ func (g *userGroup) refuseDescription() Result {
 	return Result{}
 }
 
-// mayBeChangedBy says whether an account, or with nil an operator, may change the members.
+// mayBeChangedBy reports whether an account may change the group's members. a is nil for an operator.
 func (g *userGroup) mayBeChangedBy(a *account) bool {
 	if a == nil || a.admin {
 		return true
@@ -252,15 +251,15 @@ func (g *userGroup) mayBeChangedBy(a *account) bool {
 	return manages && !a.isGuest()
 }
 
-// isTaken says whether a living account or a user group has a name.
+// isTaken reports whether a live account or a user group has a name.
 func (s *State) isTaken(name string) bool {
 	return s.recipient(name) != nil || s.userGroups.named(fold(name)) != nil
 }
 
 func (ChangeUserGroup) audit(out *Outcome) string { return out.Name }
 
-// describe returns the line of the audit log for a command that has made g of old. It leaves out the description, which
-// no erasure would reach there.
+// describe returns the audit log text for a command that changed old to g. It omits the description, because the audit
+// log is never erased.
 func (c ChangeUserGroup) describe(s *State, old, g *userGroup) string {
 	switch c.Op {
 	case CreateUserGroup:
@@ -283,7 +282,7 @@ func (c ChangeUserGroup) describe(s *State, old, g *userGroup) string {
 	return fmt.Sprintf("changed the user group %s: added %s; removed %s", g.name, added, removed)
 }
 
-// auditedNames writes "nobody", or the first names of some accounts.
+// auditedNames formats the names of up to ten accounts and a count of the rest, or returns "nobody".
 func auditedNames(s *State, uids []uint64) string {
 	const most = 10
 	var names []string

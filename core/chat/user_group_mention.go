@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// The name of a user group reaches those members who are in the conversation when the name is written. The message's
-// StoredMentions remember them. The leader gives that to an edit as evidence, so correcting a typo does not hand an old
-// alarm to today's members.
+// Mentioning a user group reaches the group's members who are in the conversation at that time. The message's
+// StoredMentions records them, and the leader passes that record to an edit as evidence. Correcting a typo in an old
+// message therefore does not mention the group's current members.
 
 const (
 	// maxMentionedUserGroups is how many different user groups of one text count. It bounds the row of StoredMentions.
@@ -16,20 +16,20 @@ const (
 	maxUnreached = 20
 )
 
-// groupMention is the name of a user group in a text, folded, with the uids of those whom it reaches, rising.
+// groupMention is a user group's case-folded name in a text, with the ascending UIDs of the members that it reaches.
 type groupMention struct {
 	name    string
 	reached []uint64
 }
 
-// groupMentions are those of one text, in its order.
+// groupMentions lists the user groups in one text, in order of appearance.
 type groupMentions []groupMention
 
 func (l groupMentions) index(name string) int {
 	return slices.IndexFunc(l, func(g groupMention) bool { return g.name == name })
 }
 
-// reached returns the uids of all whom they reach, rising.
+// reached returns the ascending UIDs of all members that the groups reach.
 func (l groupMentions) reached() (uids []uint64) {
 	for _, g := range l {
 		uids = append(uids, g.reached...)
@@ -37,8 +37,8 @@ func (l groupMentions) reached() (uids []uint64) {
 	return sortedSet(uids)
 }
 
-// mentionedIn finds the user groups in a text that the viewer writes, and tells the result who is not reached. earlier
-// are those of the text that it replaces.
+// mentionedIn finds the user groups in a text that the viewer writes, and records the members that are not reached in
+// result. earlier contains the groups of the text that it replaces.
 func (u userGroups) mentionedIn(
 	s *State, at Stamp, v view, body string, earlier groupMentions, result *Result,
 ) (list groupMentions) {
@@ -62,8 +62,8 @@ func (u userGroups) mentionedIn(
 	return list
 }
 
-// reach sorts the members, without the viewer, by whether a message in a conversation gets to them. A suspended member
-// of the conversation is in both lists: the mention waits, as one by name does.
+// reach partitions the members other than the viewer by whether a message in the conversation reaches them. A suspended
+// member of the conversation is in both lists, because the mention is stored for later, like a mention by name.
 func (g *userGroup) reach(s *State, v view) (reached, missed []uint64) {
 	for _, uid := range g.members.list() {
 		a := s.byUID(UID(uid))
@@ -87,7 +87,7 @@ func noteUnreached(people []UserGroupMember, result *Result) {
 	result.UnreachedCount = uint64(len(people))
 }
 
-// addTo adds those whom the groups reach to a list of a room's members, by uid.
+// addTo adds those whom the groups reach to a list of a room's members, by UID.
 func (l groupMentions) addTo(list []*membership, r *room) []*membership {
 	for _, uid := range l.reached() {
 		if m := lookup(r.members, UID(uid), compareMember); m != nil && lookup(list, UID(uid), compareMember) == nil {
@@ -97,7 +97,8 @@ func (l groupMentions) addTo(list []*membership, r *room) []*membership {
 	return list
 }
 
-// encode returns the bytes of Evidence.UserGroups, and of the column: each name, then its numberSet as a text.
+// encode returns the encoding for Evidence.UserGroups and the stored column: each name, followed by its numberSet as a
+// string.
 func (l groupMentions) encode() string {
 	var b []byte
 	for _, g := range l {
@@ -121,7 +122,7 @@ func decodeGroupMentions(bytes string) (list groupMentions, err error) {
 	return list, nil
 }
 
-// userGroups returns those that the message of the evidence mentions. Bytes that no leader would write count as none.
+// userGroups returns the user groups that the message in the evidence mentions. An invalid encoding counts as none.
 func (ev Evidence) userGroups() groupMentions {
 	list, _ := decodeGroupMentions(ev.UserGroups)
 	return list

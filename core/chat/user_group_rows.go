@@ -8,27 +8,27 @@ import (
 	"parley/core/row"
 )
 
-// userGroup is one row, which is kept in memory. It never changes: a command makes a new one.
+// userGroup is the in-memory row of a user group. It is immutable: commands replace it.
 type userGroup struct {
 	id            UserGroupID
-	name, key     string // as an account's
+	name, key     string // key is the case-folded name
 	description   string
-	members       numberSet // uids of living accounts, …
-	managers      numberSet // … as are these
+	members       numberSet // UIDs of live accounts
+	managers      numberSet // UIDs of live accounts
 	membersManage bool
-	changed       uint64 // position of the last change
+	changed       uint64 // log index of the last change
 	created       int64  // dates
 	updated       int64
 }
 
-// userGroups are all of them, by key.
+// userGroups holds all user groups, sorted by key.
 type userGroups []*userGroup
 
 func compareUserGroup(g *userGroup, key string) int { return strings.Compare(g.key, key) }
 
 func (u userGroups) named(key string) *userGroup { return lookup(u, key, compareUserGroup) }
 
-// find returns the group with this id, or if that is 0 with this name. nil: there is none.
+// find returns the group with this ID, or with this name if id is 0. It returns nil if there is none.
 func (u userGroups) find(id UserGroupID, name string) *userGroup {
 	if id == 0 {
 		return u.named(fold(name))
@@ -39,7 +39,7 @@ func (u userGroups) find(id UserGroupID, name string) *userGroup {
 	return nil
 }
 
-// put adds a group, or replaces the one with its id.
+// put adds a group, or replaces the one with its ID.
 func (u *userGroups) put(s *State, at Stamp, g userGroup, out *Outcome) {
 	g.changed = at.Index
 	g.updated = at.Date
@@ -60,14 +60,14 @@ func (u userGroups) of(a *account) []*userGroup {
 	})
 }
 
-// dismiss takes an account that leaves the team out of all groups.
+// dismiss removes a departing account from all groups.
 func (u *userGroups) dismiss(s *State, at Stamp, a *account, out *Outcome) {
 	for _, g := range u.of(a) {
 		u.put(s, at, g.keeping(func(uid UID) bool { return uid != a.uid }), out)
 	}
 }
 
-// keeping returns g with only some of its members and managers.
+// keeping returns a copy of g with only the members and managers for which keeps is true.
 func (g userGroup) keeping(keeps func(UID) bool) userGroup {
 	for _, set := range []*numberSet{&g.members, &g.managers} {
 		left := slices.DeleteFunc(sortedSet(set.list()), func(uid uint64) bool { return !keeps(UID(uid)) })
@@ -81,13 +81,13 @@ type UserGroup struct {
 	ID            UserGroupID
 	Name          string
 	Description   string
-	Members       []UserGroupMember // by name. A guest gets only those whom she sees, …
-	Managers      []UserGroupMember // … here too. Managers may change the members, as administrators always may
-	MembersManage bool              // and so may the members, except guests
+	Members       []UserGroupMember // by name; a guest gets only visible accounts
+	Managers      []UserGroupMember // filtered like Members. Managers and administrators may change the members
+	MembersManage bool              // members other than guests may also change the members
 	MayChange     bool              // the viewer may change the members
 
-	// Changed is the position of the last change, and Updated its date. Both are 0 for a guest: they would tell of
-	// hidden members.
+	// Changed is the log index of the last change, and Updated is its date. Both are 0 for a guest, because they would
+	// reveal changes to hidden members.
 	Changed          uint64
 	Created, Updated int64
 }
@@ -99,8 +99,9 @@ type UserGroupMember struct {
 	Suspended bool
 }
 
-// UserGroupsAfter yields the user groups that an account sees and whose names come after a name, in order. A guest sees
-// those in which she sees a member. The viewer 0 is an operator, and sees all. The state must not change meanwhile.
+// UserGroupsAfter iterates, in name order, over the user groups after the given name that an account may see. A guest
+// sees the groups that have a member whom the guest can see. Viewer 0 is an operator and sees all groups. The state
+// must not change during the iteration.
 func (s *State) UserGroupsAfter(viewer UID, after string) func(yield func(UserGroup) bool) {
 	return func(yield func(UserGroup) bool) {
 		v := newUserGroupViewer(s, viewer)
@@ -121,7 +122,7 @@ func (s *State) FindUserGroup(viewer UID, id UserGroupID, name string) (UserGrou
 	return UserGroup{}, false
 }
 
-// IdentifyUserGroup returns only the id and the name of what FindUserGroup finds, or zeros. It does not list and sort
+// IdentifyUserGroup returns only the ID and the name of what FindUserGroup finds, or zeros. It does not list and sort
 // the people, so a server can afford it for every mention in a page of messages.
 func (s *State) IdentifyUserGroup(viewer UID, id UserGroupID, name string) (UserGroupID, string) {
 	if g := s.userGroups.find(id, name); g != nil && newUserGroupViewer(s, viewer).seesGroup(g) {
@@ -134,7 +135,7 @@ func (s *State) IdentifyUserGroup(viewer UID, id UserGroupID, name string) (User
 type userGroupViewer struct {
 	s       *State
 	account *account        // nil: an operator
-	seen    map[uint64]bool // by uid, what is known so far, for a guest; nil for all others. Looked up only
+	seen    map[uint64]bool // a guest's visibility cache, by UID; nil for other viewers. Never iterated
 }
 
 func newUserGroupViewer(s *State, uid UID) userGroupViewer {
@@ -176,7 +177,7 @@ func (v userGroupViewer) show(g *userGroup) UserGroup {
 	return shown
 }
 
-// people returns those of some accounts whom the viewer sees, by name.
+// people returns the accounts among uids that the viewer may see, sorted by name.
 func (v userGroupViewer) people(uids []uint64) (list []UserGroupMember) {
 	var seen []*account
 	for _, uid := range uids {
@@ -221,8 +222,8 @@ var userGroupState = &table{
 	},
 }
 
-// loadUserGroup leaves out the people who have no living account, so a salvaged group keeps the others. Load notices
-// that, because the row then differs.
+// loadUserGroup skips members and managers without a live account, so that a salvaged group keeps the others. Load
+// still detects them, because the row no longer round-trips.
 func loadUserGroup(s *State, values []row.Value) error {
 	var g userGroup
 	readRow(values, &g)

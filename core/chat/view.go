@@ -9,11 +9,12 @@ import (
 type view struct {
 	viewer *account
 	thread *conversation
-	room   *room       // nil: it is a direct conversation
-	member *membership // nil: that, or a public room that the viewer has not joined
+	room   *room       // nil for a direct conversation
+	member *membership // nil for a direct conversation, or a room that the viewer has not joined
 }
 
-// view finds a conversation for a. What a may not read is refused like what is not there.
+// view resolves a conversation for a. A conversation that a may not read yields the same error as one that does not
+// exist.
 func (s *State) view(a *account, w Where) (view, Code) {
 	if w.ID == 0 && IsGroup(w.Name) && s.level >= Teams {
 		return s.groupView(a, w.Name)
@@ -51,16 +52,17 @@ func (v view) first() uint64 {
 	switch {
 	case v.member != nil:
 		return v.member.first()
-	case v.room != nil && v.room.private: // an administrator who only manages it
+	case v.room != nil && v.room.private: // an administrator who manages the room without being a member
 		return v.thread.last + 1
 	}
 	return v.thread.erasedPart().through + 1
 }
 
-// has says whether there is a message of that number that the viewer may read.
+// has reports whether message seq exists and the viewer may read it.
 func (v view) has(seq uint64) bool { return v.first() <= seq && seq <= v.thread.last }
 
-// firstUnread is the first number that can ever have been behind the read mark of the viewer, who is a member.
+// firstUnread returns the first sequence number that can ever have been after the viewer's read mark. The viewer must
+// be a member.
 func (v view) firstUnread() uint64 {
 	if v.member != nil {
 		return v.member.firstUnread()
@@ -68,12 +70,12 @@ func (v view) firstUnread() uint64 {
 	return 1
 }
 
-// clamp gives the read mark that is nearest to seq.
+// clamp returns the valid read position that is closest to seq.
 func (v view) clamp(seq uint64) uint64 {
 	return min(max(seq, v.firstUnread()-1, v.thread.erasedPart().through), v.thread.last)
 }
 
-// mark is the viewer's read mark. The viewer must be a member.
+// mark returns the viewer's read mark. The viewer must be a member.
 func (s *State) mark(v view) readMark {
 	if v.room != nil {
 		return v.member.readMark
@@ -103,7 +105,7 @@ func (s *State) summary(v view) Summary {
 		if v.member != nil {
 			sum.Owner = v.member.owner
 			sum.count(t, s.mark(v))
-			// see announce
+			// A private room also has a notice about the join (see announce).
 			sum.Added = !sum.Group && v.member.inviter() != 0 && sum.Read <= v.member.joined+bit(r.private)
 		}
 		return sum
@@ -133,8 +135,8 @@ func (a *account) shownName() string {
 	return a.name
 }
 
-// ShownName is an author's name as people see it: "alice", "alice (deleted)", "alerts (bot)" for a label, or "system"
-// if there never was such an account.
+// ShownName returns an author's display name: "alice", "alice (deleted)", "alerts (bot)" for a label, or "system" if
+// the account never existed.
 func (s *State) ShownName(uid UID) string {
 	if a := s.byUID(uid); a != nil {
 		return a.shownName()
@@ -142,7 +144,7 @@ func (s *State) ShownName(uid UID) string {
 	return "system"
 }
 
-// threadOf finds a conversation of either kind.
+// threadOf returns the room or direct conversation with this ID, or nil.
 func (s *State) threadOf(id ConversationID) *conversation {
 	if c := s.byID[id]; c != nil {
 		return c
@@ -153,7 +155,7 @@ func (s *State) threadOf(id ConversationID) *conversation {
 	return nil
 }
 
-// RoomName is the name of a room, empty if the conversation is none.
+// RoomName returns the name of a room, or "" if the conversation is not a room.
 func (s *State) RoomName(id ConversationID) string {
 	if r := s.roomByID(id); r != nil {
 		return r.name
@@ -174,13 +176,13 @@ func (s *State) Find(uid UID, w Where) (Summary, Code) {
 	return s.summary(v), OK
 }
 
-// Conversations gives a page of an account's rooms and direct conversations, by id. Those with accounts that it blocks
-// are left out, and so are groups. Here and below, the account must exist.
+// Conversations returns a page of an account's rooms and direct conversations, by ID. It omits group DMs and
+// conversations with blocked accounts. For this and the following methods, the account must exist.
 func (s *State) Conversations(uid UID, after ConversationID, limit int) (list []Summary, more bool) {
 	return s.ListConversations(uid, after, limit, false)
 }
 
-// ListConversations is Conversations for a client that may know groups.
+// ListConversations is like Conversations, but includes group DMs if groups is set.
 func (s *State) ListConversations(uid UID, after ConversationID, limit int, groups bool) (list []Summary, more bool) {
 	a := s.byUID(uid)
 	direct := following(a.conversations, after, compareConversation)
@@ -208,12 +210,12 @@ func (s *State) ListConversations(uid UID, after ConversationID, limit int, grou
 	return list, false
 }
 
-// ListRooms gives a page of the rooms that an account may read and that are not archived, by name.
+// ListRooms returns a page of the rooms that an account may read and that are not archived, by name.
 func (s *State) ListRooms(uid UID, after string, limit int) (list []Summary, more bool) {
 	return s.listRooms(s.byUID(uid), following(s.rooms.live, fold(after), compareRoomKey), limit)
 }
 
-// ListArchivedRooms is ListRooms for the archived ones, by id.
+// ListArchivedRooms is ListRooms for the archived ones, by ID.
 func (s *State) ListArchivedRooms(uid UID, after ConversationID, limit int) (list []Summary, more bool) {
 	rooms := slices.Clone(following(s.rooms.all, after, compareRoomID))
 	return s.listRooms(s.byUID(uid), slices.DeleteFunc(rooms, func(r *room) bool {
@@ -234,7 +236,7 @@ func (s *State) listRooms(a *account, rooms []*room, limit int) (list []Summary,
 	return list, false
 }
 
-// following is the part of a sorted list behind a key.
+// following returns the part of a sorted list after a key.
 func following[T, K any](list []T, key K, compare func(T, K) int) []T {
 	i, found := slices.BinarySearchFunc(list, key, compare)
 	if found {

@@ -17,29 +17,29 @@ import (
 // message for each transition, regardless of retries and leader changes. WarningWatch decides when a problem has lasted
 // long enough.
 
-// WarningRoom is where administrators are warned. Nobody can create a room of this name, because the name is reserved.
+// WarningRoom is the room in which administrators receive warnings. The name is reserved, so users cannot create it.
 const WarningRoom = "#parley"
 
-// MaxWarning is the length of a warning's text, and of its topic, in bytes.
+// MaxWarning is the maximum length of a warning's text or topic, in bytes.
 const MaxWarning = 1000
 
 const (
-	maxWarnings      = 100 // that are open at once
+	maxWarnings      = 100 // open at the same time
 	warningRoomTopic = "Warnings of the servers, for administrators"
 )
 
-// warning is one that administrators were told of, and that has not ended.
+// warning is a warning that was posted and is not yet resolved.
 type warning struct {
-	index       uint64 // of the entry that told it
+	index       uint64 // log index of the entry that posted it
 	topic, text string
 }
 
-// Warn tells administrators of a warning, unless they know of one with that topic. Without a Text it tells them that
-// the warning has ended, if they know of it. With no administrator to tell, it is refused with E_NO_SUCH_USER.
+// Warn posts a warning to the administrators, unless one with this topic is open. If Text is empty, it resolves the
+// open warning instead. A new warning is rejected with E_NO_SUCH_USER if there is no administrator.
 type Warn struct {
-	Topic string // what the warning is about. It stays the same while numbers in the text change
+	Topic string // identifies the problem, and stays the same when numbers in the text change
 	Text  string
-	Date  int64 // the server's: a leader that no client calls does not know the date
+	Date  int64 // from the server, because a leader without client calls does not know the date
 }
 
 func (Warn) info() Info {
@@ -72,7 +72,7 @@ func (c Warn) audit(*Outcome) string {
 	return fmt.Sprintf("warned the administrators: %q", c.Text)
 }
 
-// Warnings lists the topics of the warnings that administrators know of, and that have not ended.
+// Warnings returns the topics of the open warnings.
 func (s *State) Warnings() (topics []string) {
 	for _, w := range s.warnings {
 		topics = append(topics, w.topic)
@@ -116,9 +116,8 @@ func (s *State) endWarning(at Stamp, i int, out *Outcome) {
 	s.tellAdministrators(at, "Resolved: "+w.text, out)
 }
 
-// repeatWarnings is for an account that got no warnings before this command. If it does now, the open ones are told
-// again, because the room hides its past from a new member. An entry writes at most one message, so those that do not
-// fit are only counted.
+// repeatWarnings posts the open warnings again if a has just become an active administrator, because the room hides its
+// history from new members. An entry writes at most one message, so warnings that do not fit are only counted.
 func (s *State) repeatWarnings(x execution, a *account) {
 	if x.at.Level < Upkeep || !a.isWarned() || len(s.warnings) == 0 {
 		return
@@ -140,9 +139,9 @@ func (s *State) repeatWarnings(x execution, a *account) {
 
 func (a *account) isWarned() bool { return a.admin && !a.suspended }
 
-// tellAdministrators writes into the WarningRoom, and reports whether anybody is there to read it. It first makes the
-// administrators its only members: whoever was invited meanwhile, or demoted below level Continuity, is out before the
-// text comes.
+// tellAdministrators posts to WarningRoom, and reports whether there is an administrator to read it. It first makes the
+// active administrators the room's only members, which removes users who were invited, or demoted below level
+// Continuity.
 func (s *State) tellAdministrators(at Stamp, text string, out *Outcome) bool {
 	if !slices.ContainsFunc(s.byKey, (*account).isWarned) {
 		return false
@@ -153,7 +152,7 @@ func (s *State) tellAdministrators(at Stamp, text string, out *Outcome) bool {
 		r.private = true
 		r.topic = warningRoomTopic
 	}
-	for _, a := range s.byKey { // before others leave: a private room without members is archived
+	for _, a := range s.byKey { // add members first, because a private room is archived when it becomes empty
 		if a.isWarned() && r.member(a) == nil && len(r.members) < mostMembers {
 			s.tellJoined(at, s.join(r, a), out)
 		}
@@ -164,15 +163,15 @@ func (s *State) tellAdministrators(at Stamp, text string, out *Outcome) bool {
 			s.leave(at, m, out)
 		}
 	}
-	if r.archived { // others had filled it
+	if r.archived { // the room was full of non-administrators, and was archived when they left
 		return s.tellAdministrators(at, text, out)
 	}
-	s.post(at, r, &account{}, Message{Body: text}, out) // no account has the uid 0: it is shown as "system"
+	s.post(at, r, &account{}, Message{Body: text}, out) // UID 0 is shown as "system"
 	return true
 }
 
-// dismissFromWarningRooms leaves only administrators in the WarningRoom and its archived forerunners, from level
-// Continuity on. All others go, because somebody who loses the role may have invited a second account or a bot.
+// dismissFromWarningRooms removes all non-administrators from WarningRoom and its archived predecessors, from level
+// Continuity on. It removes all of them because a demoted user may have invited a second account or a bot.
 func (s *State) dismissFromWarningRooms(x execution) {
 	if s.level < Continuity {
 		return
@@ -197,7 +196,7 @@ var warningTable = &row.Table{
 }
 
 var warningState = &table{
-	Table: warningTable, check: checkedElsewhere, // when they are loaded
+	Table: warningTable, check: checkedElsewhere, // validated on load
 	forget:  outlivesAccounts,
 	loadRow: (*State).loadWarning, salvage: salvagedAtTeams((*State).loadWarning),
 	rows: func(s *State, each func(row.Row)) {

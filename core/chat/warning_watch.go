@@ -6,25 +6,25 @@ import (
 	"time"
 )
 
-// WarningWatch decides when administrators hear of a warning, and of its end. Every server has one, and shows it the
-// cluster's status once per Interval. So a new leader knows how long a warning has lasted. Only the leader gives the
-// commands that result, except after an outage.
+// WarningWatch debounces warnings and their resolutions. Every server has one and passes it the cluster's status once
+// per Interval, so a new leader knows how long a problem has lasted. Only the leader submits the resulting commands,
+// except for the report after an outage.
 //
-// A warning is told once it has lasted for After. It has ended once it was absent for a tenth of that. Shorter gaps do
-// not count, so a server that fails again and again is one warning.
+// A warning is posted once its problem has lasted for After, and is resolved once the problem has been absent for a
+// tenth of that. Shorter gaps are ignored, so a flapping server produces a single warning.
 type WarningWatch struct {
 	After time.Duration
 
 	watching  bool
 	looked    time.Duration
 	sightings []sighting
-	outage    time.Duration // for how long the last looks have found no majority
+	outage    time.Duration // how long the latest calls to Look have seen no majority
 }
 
-// longestBlindness is the longest time between two looks over which a warning counts as lasting.
+// longestBlindness is the longest gap between calls to Look across which a problem counts as continuous.
 const longestBlindness = time.Minute
 
-// sighting is a warning that may not have ended.
+// sighting records when a problem that may still exist was first and last observed.
 type sighting struct {
 	topic       string
 	since, last time.Duration
@@ -33,24 +33,24 @@ type sighting struct {
 // WarningLook is the cluster's status at one moment.
 type WarningLook struct {
 	Now  time.Duration // by this server's monotonic clock
-	Seen []Warn        // a topic begins with the name of its server and a space, if it has one
-	// Silent names the servers that did not answer. A full disk has not ended because its server has died, so their
-	// warnings stay.
+	Seen []Warn        // current problems. A topic starts with its server's name and a space, if it has a server
+	// Silent lists the servers that did not respond. Their warnings stay open, because a server's crash does not
+	// resolve a problem such as a full disk.
 	Silent []string
 	Told   []string // State.Warnings
 	Leads  bool     // this server leads, and a majority follows it
 
-	NoMajority bool          // no leader has one. Otherwise …
-	LeaderFor  time.Duration // … the leader has led for so long
+	NoMajority bool          // no leader has a majority
+	LeaderFor  time.Duration // how long the current leader has led, unless NoMajority is set
 }
 
 // Interval is how often to call Look.
 func (w *WarningWatch) Interval() time.Duration { return min(w.After/40, longestBlindness/4) }
 
-// Look returns the commands that are due. One that has no effect comes again: a warning after another After, an end at
-// the next look.
+// Look returns the commands that are due. A command that has no effect is returned again: a warning after another
+// period of After, and a resolution at the next call.
 func (w *WarningWatch) Look(l WarningLook) (due []Warn) {
-	if !w.watching || l.Now-w.looked > longestBlindness { // nothing is known of the time before
+	if !w.watching || l.Now-w.looked > longestBlindness { // earlier observations are missing or too old
 		w.sightings = nil
 		w.looked = l.Now
 		for _, topic := range l.Told {
@@ -81,12 +81,12 @@ func (w *WarningWatch) Look(l WarningLook) (due []Warn) {
 	return due
 }
 
-// shortestOutage is more than an election takes.
+// shortestOutage is the minimum outage that is reported. It is longer than an election takes.
 const shortestOutage = 10 * time.Second
 
-// followOutage tells of a time without a majority when it is over, because no warning could be stored meanwhile. Any
-// server does that: the new leader may have been down. If the leader has led for much of that time, only this server
-// was cut off.
+// followOutage reports a period without a majority after it has ended, because no warning could be committed during it.
+// Any server may report it, because the new leader may have been down. If the leader has led for more than half of that
+// period, only this server was disconnected, and nothing is reported.
 func (w *WarningWatch) followOutage(l WarningLook) []Warn {
 	lasted := w.outage
 	if l.NoMajority {

@@ -1,28 +1,28 @@
 package chat
 
-// Every command that opens a device asks refuseWay whether its way in is strong enough for the account.
-// TestNoWayInIsWeaker tries them all.
+// Every command that signs in a device calls refuseWay to check that its authentication method is strong enough for the
+// account. TestNoWayInIsWeaker covers all of them.
 
-// Way is how a caller shows who it is.
+// Way is an authentication method.
 type Way uint8
 
-// The ways. The leader's shell checks the first five and the last, and Apply the others.
+// The authentication methods. The leader's shell verifies the first five and the last, and Apply verifies the others.
 const (
 	ByPassword       Way = iota // also a bot's token, a signup and a reset link
-	ByProvider                  // the company's identity provider
+	ByProvider                  // SSO
 	ByCode                      // a one-time code, with a password or a reset link
-	ByRecoveryCode              // the same with a recovery code
+	ByRecoveryCode              // a recovery code, with a password or a reset link
 	ByPasskey                   // with user verification
 	ByApproval                  // see ApproveDevice
 	ByRescue                    // see CreateRescue
 	ByFreshProof                // see Prove
-	BySinglePassword            // see CreateSinglePassword. Clients never name it: they send an ordinary Login
-	// the first code of a new app, or a new passkey: see AddFactor. An account without factors can sign
-	// in with it and its password
+	BySinglePassword            // see CreateSinglePassword. Clients send an ordinary Login instead of naming it
+	// ByNewFactor is the first code of a new app, or a new passkey (see AddFactor). An account without 2FA can sign in
+	// with it and its password.
 	ByNewFactor
 )
 
-// Ways is a set of ways.
+// Ways is a set of authentication methods.
 type Ways uint16
 
 func waysOf(list ...Way) (set Ways) {
@@ -32,10 +32,10 @@ func waysOf(list ...Way) (set Ways) {
 	return set
 }
 
-// Has says whether w is in the set.
+// Has reports whether w is in the set.
 func (set Ways) Has(w Way) bool { return set&(1<<w) != 0 }
 
-// The refusals of a way in that is too weak.
+// The errors for an authentication method that is too weak.
 const (
 	// CompanySignIn means that the account uses SSO, so it cannot have a password or reset link. During sign-up, it
 	// means that new members must use SSO.
@@ -47,8 +47,8 @@ const (
 	LinkNeeded Code = "E_LINK_NEEDED"
 )
 
-// refuseWay decides whether a way in is strong enough for an account. For a signup, the account is blank
-// except for its role.
+// refuseWay returns an error code unless an authentication method is strong enough for an account. For a sign-up, the
+// account is empty except for its role.
 func (s *State) refuseWay(a *account, way Way) Code {
 	switch {
 	case a.program, way == ByRescue:
@@ -57,7 +57,7 @@ func (s *State) refuseWay(a *account, way Way) Code {
 		return OK
 	case s.isLinked(a):
 		return CompanySignIn
-	case way == ByProvider: // the proof was given before the provider was turned off
+	case way == ByProvider: // the proof predates turning SSO off
 		return NoProvider
 	case a.hasFactors() && !way.isFactor():
 		return CodeNeeded
@@ -69,8 +69,8 @@ func (s *State) refuseWay(a *account, way Way) Code {
 	return OK
 }
 
-// refuseLinking is refuseWay for the last proof before an account is linked, or gets its first factor. It does not ask
-// for what that will bring.
+// refuseLinking is refuseWay for the last authentication before an account is linked or gets its first factor. It does
+// not require the link or factor that is about to be added.
 func (s *State) refuseLinking(a *account, way Way) Code {
 	if code := s.refuseWay(a, way); code != LinkNeeded && code != FactorNeeded {
 		return code
@@ -78,7 +78,8 @@ func (s *State) refuseLinking(a *account, way Way) Code {
 	return OK
 }
 
-// refuseEntry says why the caller's proof does not open a device of a. A password has been checked by then.
+// refuseEntry returns an error code unless the caller's proof may sign a device in to a. Any password has already been
+// checked.
 func (s *State) refuseEntry(x execution, a *account) Code {
 	if code := s.refuseProof(x, a); code != OK {
 		return code
@@ -103,11 +104,12 @@ func (s *State) mustLink(a *account) bool {
 	return isRequired && !a.program && !a.isGuest() && !s.isLinked(a)
 }
 
-// noPassword stands in place of the hash of an account that somebody holds without a password. No password fits it, and
-// the account does not count as unclaimed.
+// noPassword is the password hash of a claimed account that has no password. No password matches it, and the account
+// does not count as unclaimed.
 const noPassword = "$none$"
 
-// removeCredentials takes from an account whatever would outlast its holder's employment.
+// removeCredentials removes an account's password, factors and reset link, which would otherwise keep working after the
+// user has left the company.
 func (s *State) removeCredentials(at Stamp, a *account) {
 	s.setCredential(at, a, noPassword)
 	s.dropFactors(a)
@@ -117,8 +119,8 @@ func (s *State) removeCredentials(at Stamp, a *account) {
 	}
 }
 
-// setCredential also ends what stood in for the old one: grants, an address to claim the account by, and a link to a
-// former provider.
+// setCredential sets an account's password hash. It also revokes the other ways to access the account: grants, the
+// claim address, SSO links and tokens, and emailed links.
 func (s *State) setCredential(at Stamp, a *account, hash string) {
 	a.hash = hash
 	a.version = at.Index
@@ -130,13 +132,13 @@ func (s *State) setCredential(at Stamp, a *account, hash string) {
 	s.Mail().cancelLinks(a)
 }
 
-// hasLocalWay says whether an account's holder could sign in without a provider.
+// hasLocalWay reports whether an account has a credential that works without SSO.
 func (s *State) hasLocalWay(a *account) bool {
 	return a.hash != noPassword || len(a.factors().passkeys) > 0
 }
 
-// LockedOut lists, by name, the people who have no way in without the provider. It leaves out those who are suspended,
-// or whose sign-in the provider has ended: they should not be offered one.
+// LockedOut returns the sorted names of the users who cannot sign in without SSO. It omits users who are suspended or
+// were signed out by the provider, because they should not be offered another method.
 func (s *State) LockedOut() (names []string) {
 	for _, a := range s.byKey {
 		if l, _ := s.links.find(rowKey{uint64(a.uid)}); !s.hasLocalWay(a) && !a.suspended && !l.removed {

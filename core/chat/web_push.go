@@ -10,20 +10,20 @@ import (
 	"parley/core/row"
 )
 
-// WebPush is what the whole cluster has of Web Push: its key, and the settings push, push-delay and push-hosts.
+// WebPush is the cluster's Web Push state: its key and the settings push, push-delay and push-hosts.
 type WebPush struct {
-	Key   PushKey // zero until a device asks for it. No query gives Private to a client
-	Epoch uint64  // of the cluster that may send. A restored cluster has another one: see ConfirmRestore
+	Key   PushKey // zero until a device requests it. No query returns Private to a client
+	Epoch uint64  // epoch of the cluster that may send; see ConfirmRestore
 
 	Off      bool
 	delaySec int64  // 0: defaultPushDelaySec
-	hosts    string // those that the operator has added, with commas
+	hosts    string // comma-separated hosts that an operator has added
 }
 
 // PushKey is the P-256 key with which the cluster signs its requests to push services (RFC 8292), in base64url.
 type PushKey struct{ Private, Public string }
 
-// The refusals of Web Push.
+// The errors for Web Push.
 const (
 	// PushOff means that push notifications are disabled, because `push` is `off` or a restore has not been
 	// confirmed.
@@ -41,10 +41,10 @@ const (
 	maxPushHostsBytes   = 1000
 )
 
-// WebPush gives the cluster's part of Web Push.
+// WebPush returns the cluster's Web Push state.
 func (s *State) WebPush() WebPush { return s.webPush }
 
-// DelayNs is how long a message must stay unread before it is sent.
+// DelayNs returns how long a message must stay unread before it is sent.
 func (w WebPush) DelayNs() int64 { return cmp.Or(w.delaySec, defaultPushDelaySec) * second }
 
 func (s *State) putWebPush(w WebPush) {
@@ -54,8 +54,8 @@ func (s *State) putWebPush(w WebPush) {
 	}
 }
 
-// AskPushKey gives the public key that a browser needs to subscribe, as Result.Label. If the cluster has none, the
-// leader puts a SetPushKey before it.
+// AskPushKey returns, in Result.Label, the public key that a browser needs to subscribe. If the cluster has no key, the
+// leader first proposes a SetPushKey.
 type AskPushKey struct{}
 
 func (AskPushKey) info() Info {
@@ -75,7 +75,8 @@ func (AskPushKey) apply(s *State, x execution) {
 	}
 }
 
-// SetPushKey is the leader's. Only the first one has an effect, because every subscription is bound to the key.
+// SetPushKey is the leader command that stores the cluster's push key. Only the first has an effect, because every
+// subscription is bound to the key.
 type SetPushKey struct {
 	Key   PushKey
 	Epoch uint64
@@ -115,13 +116,14 @@ func (s *State) confirmWebPush(epoch uint64, out *Outcome) {
 	}
 }
 
-// A PushService is a server that takes notifications for browsers.
+// A PushService is a server that accepts notifications for browsers.
 type PushService struct {
-	Name  string // its owner, or its item in push-hosts
-	Added bool   // by the operator
+	Name  string // the vendor, or the matching pattern in push-hosts
+	Added bool   // added by an operator
 }
 
-// knownPushServices are those of the browsers. Apply depends on this list, so a change needs a new feature level.
+// knownPushServices lists the browser vendors' push services. Apply depends on this list, so a change needs a new
+// feature level.
 var knownPushServices = []struct{ owner, host string }{
 	{"Google", "fcm.googleapis.com"},
 	{"Google", "jmt17.google.com"}, // for builds of Chromium other than Chrome
@@ -130,10 +132,10 @@ var knownPushServices = []struct{ owner, host string }{
 	{"Apple", "*.push.apple.com"},
 }
 
-// loopbackPush begins the only kind of host that is reached without TLS.
+// loopbackPush is the prefix of the only hosts that are contacted without TLS.
 const loopbackPush = "http://127.0.0.1:"
 
-// service finds the service of an endpoint. It is zero if servers do not send there.
+// service returns the push service of an endpoint, or the zero value if the endpoint is not allowed.
 func (w WebPush) service(endpoint string) PushService {
 	host, ok := pushHostOf(endpoint)
 	matches := func(pattern string) bool {
@@ -153,8 +155,8 @@ func (w WebPush) service(endpoint string) PushService {
 	return PushService{}
 }
 
-// pushHostOf gives the host of an endpoint, as push-hosts would name it. It takes only URLs that all
-// parsers read alike.
+// pushHostOf returns an endpoint's host in the form that push-hosts uses. It accepts only URLs that all parsers
+// interpret in the same way.
 func pushHostOf(endpoint string) (host string, ok bool) {
 	scheme, rest, _ := strings.Cut(endpoint, "://")
 	host, _, hasPath := strings.Cut(rest, "/")
@@ -168,7 +170,7 @@ func pushHostOf(endpoint string) (host string, ok bool) {
 	return host, isHTTP && isUnambiguous && len(endpoint) <= maxEndpoint && validPushHost(host)
 }
 
-// validPushHost takes a name or an IPv4 address in lower case, perhaps with a port.
+// validPushHost reports whether host is a lower-case DNS name or IPv4 address, with an optional port.
 func validPushHost(host string) bool {
 	if strings.HasPrefix(host, loopbackPush) {
 		host = strings.TrimPrefix(host, "http://")
@@ -206,7 +208,7 @@ func (w WebPush) describe() []Setting {
 	}
 }
 
-// with gives w with one of its settings changed. The error depends only on name and value.
+// with returns w with one of its settings changed. The error depends only on name and value.
 func (w WebPush) with(name, value string) (WebPush, error) {
 	var err error
 	switch name {
@@ -241,8 +243,8 @@ func parsePushHosts(value string) (string, error) {
 	return strings.Clone(strings.Join(slices.DeleteFunc(hosts, func(h string) bool { return h == "none" }), ",")), nil
 }
 
-// setWebPush is a Set of one of these settings. An administrator must not choose whom servers contact: that is the
-// operator's network.
+// setWebPush applies a Set of a push setting. Administrators may change only push-delay, because the operator decides
+// which hosts the servers contact.
 func (s *State) setWebPush(x execution, c Set) Code {
 	next, err := s.webPush.with(c.Name, c.Value)
 	switch {
@@ -267,7 +269,7 @@ func (s *State) setWebPush(x execution, c Set) Code {
 var webPushTable = &row.Table{Name: "web_push", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(storedWebPush))}
 
 var webPushState = &table{
-	Table: webPushTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is set or loaded
+	Table: webPushTable, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
 	rowAt: (*State).webPushRow, loadRow: (*State).loadWebPush, salvage: salvagedAtTeams((*State).loadWebPush),
 	rows: singleRow((*State).webPushRow),
 }
