@@ -37,7 +37,7 @@ type account struct {
 
 	admin     bool
 	suspended bool // it has no devices, and gets none
-	program   bool // see program.go
+	program   bool // see bot_accounts.go
 
 	dirty, busy bool // the account row, the mailbox row differs from what was flushed
 }

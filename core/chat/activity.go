@@ -64,16 +64,16 @@ func (s *State) Activity(viewer UID, stored *StoredActivity) *Activity {
 }
 
 // A subject is the message whose activity a command changes.
-type subject struct {
+type activityTarget struct {
 	view
 	message  *Message
 	activity        // the activity as modified by the command
 	stored   string // encoding in the stored row; empty if there is no row
-	found    string // encoding of the pruned activity before the command
+	original string // encoding of the pruned activity before the command
 }
 
-// subject finds message seq of a conversation that the caller is in, and reads its activity from the evidence.
-func (s *State) subject(x execution, in Where, seq uint64) (*subject, Code) {
+// findTarget finds message seq of a conversation that the caller is in, and reads its activity from the evidence.
+func (s *State) findTarget(x execution, in Where, seq uint64) (*activityTarget, Code) {
 	v, code := s.memberView(x.caller(), in)
 	if code != OK {
 		return nil, code
@@ -81,42 +81,42 @@ func (s *State) subject(x execution, in Where, seq uint64) (*subject, Code) {
 	if !v.has(seq) {
 		return nil, NoSuchMessage
 	}
-	if !x.evidence.isOf(v.thread, seq) {
+	if !x.evidence.hasMessage(v.thread, seq) {
 		return nil, Retry
 	}
-	return s.subjectIn(v, x.evidence), OK
+	return s.targetFromEvidence(v, x.evidence), OK
 }
 
-// isOf reports whether the evidence contains message seq of c and a valid activity. The message is missing if it did
-// not exist yet when the leader read the store.
-func (ev Evidence) isOf(c *conversation, seq uint64) bool {
+// hasMessage reports whether the evidence contains message seq of c and a valid activity. The message is missing if it
+// did not exist yet when the leader read the store.
+func (ev Evidence) hasMessage(c *conversation, seq uint64) bool {
 	_, err := decodeActivity(ev.Activity)
 	return ev.Message != nil && ev.Message.Conversation == c.id && ev.Message.Seq == seq && err == nil
 }
 
-// subjectIn builds a subject from evidence that has passed isOf.
-func (s *State) subjectIn(v view, ev Evidence) *subject {
+// targetFromEvidence builds a subject from evidence that has passed hasMessage.
+func (s *State) targetFromEvidence(v view, ev Evidence) *activityTarget {
 	a, _ := decodeActivity(ev.Activity)
-	a = s.pruned(a, s.ownerOf(ev.Message))
-	return &subject{v, ev.Message, a, ev.Activity, string(a.appendTo(nil))}
+	a = s.prunedActivity(a, s.erasureOwner(ev.Message))
+	return &activityTarget{v, ev.Message, a, ev.Activity, string(a.appendTo(nil))}
 }
 
-// publicSubject is like subject, for a change that other users see. It fails if the room is archived, the caller blocks
-// the other user, or the message was deleted.
-func (s *State) publicSubject(x execution, in Where, seq uint64) (*subject, Code) {
-	sub, code := s.subject(x, in, seq)
+// findWritableTarget is like findTarget, for a change that other users see. It fails if the room is archived, the
+// caller blocks the other user, or the message was deleted.
+func (s *State) findWritableTarget(x execution, in Where, seq uint64) (*activityTarget, Code) {
+	sub, code := s.findTarget(x, in, seq)
 	if code != OK {
 		return nil, code
 	}
 	return sub, cmp.Or(sub.refuseWriting(), s.refuseUnsent(x.evidence))
 }
 
-// keepActivity writes the subject's rows, if the command has changed anything.
-func (s *State) keepActivity(x execution, sub *subject) {
-	if string(sub.activity.appendTo(nil)) == sub.found {
+// saveActivity writes the subject's rows, if the command has changed anything.
+func (s *State) saveActivity(x execution, sub *activityTarget) {
+	if string(sub.activity.appendTo(nil)) == sub.original {
 		return
 	}
-	before, _ := decodeActivity(sub.stored) // already validated by isOf
+	before, _ := decodeActivity(sub.stored) // already validated by hasMessage
 	msg := sub.message
 	out := x.out
 	sub.changed = x.at.Index
@@ -130,7 +130,7 @@ func (s *State) keepActivity(x execution, sub *subject) {
 	out.Effects = appendDifference(out.Effects, before.listRows(msg), sub.listRows(msg))
 	s.ThreadIndex().update(x, msg, &before, &sub.activity)
 	s.markActive(sub.thread)
-	s.holdActivity(msg, stored.Bytes)
+	s.cacheActivity(msg, stored.Bytes)
 }
 
 // listRows returns the index rows (followed threads and pins) for a message with this activity, sorted as

@@ -73,7 +73,7 @@ func (c SetRole) apply(s *State, x execution) {
 		x.out.Result.Code = NotAllowed
 		return
 	}
-	if a := s.target(x.by(), c.Name, x.out); a != nil {
+	if a := s.targetAccount(x.by(), c.Name, x.out); a != nil {
 		wasAdmin := a.admin
 		s.setAdmin(a, c.Admin)
 		if !c.Admin {
@@ -109,7 +109,7 @@ func (c Suspend) appendTo(b []byte) []byte { return appendText(b, c.Name) }
 func (Suspend) decode(r *reader) Command { return Suspend{Name: r.text()} }
 
 func (c Suspend) apply(s *State, x execution) {
-	if a := s.target(x.by(), c.Name, x.out); a != nil {
+	if a := s.targetAccount(x.by(), c.Name, x.out); a != nil {
 		s.setSuspended(a, true)
 		s.closeAll(a, nil, DeviceClosed, x.out)
 	}
@@ -129,7 +129,7 @@ func (c Resume) appendTo(b []byte) []byte { return appendText(b, c.Name) }
 func (Resume) decode(r *reader) Command { return Resume{Name: r.text()} }
 
 func (c Resume) apply(s *State, x execution) {
-	if a := s.target(x.by(), c.Name, x.out); a != nil && a.suspended {
+	if a := s.targetAccount(x.by(), c.Name, x.out); a != nil && a.suspended {
 		s.setSuspended(a, false)
 		s.repeatWarnings(x, a)
 	}
@@ -151,7 +151,7 @@ func (c ResetPassword) appendTo(b []byte) []byte { return appendText(b, c.Name) 
 func (ResetPassword) decode(r *reader) Command { return ResetPassword{Name: r.text()} }
 
 func (c ResetPassword) apply(s *State, x execution) {
-	if a := s.target(x.by(), c.Name, x.out); a != nil && a.program {
+	if a := s.targetAccount(x.by(), c.Name, x.out); a != nil && a.program {
 		x.out.Result = Result{Code: IsBot}
 	} else if a != nil && s.isLinked(a) {
 		x.out.Result = Result{Code: CompanySignIn}
@@ -227,15 +227,15 @@ func (s *State) deleteUser(at Stamp, c DeleteUser, out *Outcome) {
 // removeAccount deletes an account on behalf of an administrator or operator. A suspended account's webhooks are
 // revoked, because lifting the suspension would let them post again.
 func (s *State) removeAccount(at Stamp, a *account, out *Outcome) {
-	s.endHooks(func(p *program) bool { return a.suspended && p.maker == a.uid })
+	s.endHooks(func(p *program) bool { return a.suspended && p.responsible == a.uid })
 	s.setSuspended(a, false)
 	s.endAccount(at, a, out)
 }
 
-// target returns the account that a command names, or sets an error in out and returns nil. Callers may not target
-// their own account: the last administrator could be locked out, and a device could change the password without knowing
-// it.
-func (s *State) target(by UID, name string, out *Outcome) *account {
+// targetAccount returns the account that a command names, or sets an error in out and returns nil. Callers may not
+// target their own account: the last administrator could be locked out, and a device could change the password without
+// knowing it.
+func (s *State) targetAccount(by UID, name string, out *Outcome) *account {
 	a := s.names[fold(name)]
 	switch {
 	case a == nil:
@@ -338,7 +338,7 @@ func (s *State) Accounts(from string, limit int) (list []Account) {
 		shown.Linked = linked
 		shown.Removed = s.isKnownRemoved(link)
 		shown.OutsideRules = linked && !link.matched && !s.provider.Passes(Claims{})
-		shown.InDoubt = s.isInDoubt(a)
+		shown.InDoubt = s.isUnconfirmed(a)
 		shown.Email = s.Mail().Email(a.uid).Address
 		shown.FileBytes = s.files.bytesOf[a.uid]
 		for _, d := range a.devices {

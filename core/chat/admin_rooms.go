@@ -22,7 +22,7 @@ const MaxShownOwners = 5
 
 // AllRooms returns a page of all rooms with IDs above after, in ID order. It omits group DMs and direct conversations.
 func (s *State) AllRooms(after ConversationID, limit int) (list []RoomOverview, more bool) {
-	for _, r := range following(s.rooms.all, after, compareRoomID) {
+	for _, r := range sortedAfter(s.rooms.all, after, compareRoomID) {
 		if r.isGroup() || r.isDeleted() {
 			continue
 		}
@@ -95,14 +95,14 @@ func (s *State) manageRoom(at Stamp, c ManageRoom, out *Outcome) Code {
 func (s *State) appoint(at Stamp, m *membership, out *Outcome) {
 	m.owner = true
 	s.touchMembership(m)
-	s.tellRole(at, m, out)
+	s.emitRoleChange(at, m, out)
 }
 
 func (c ManageRoom) audit(out *Outcome) string {
 	if out.Name == "" {
 		return ""
 	}
-	return roomDeed(out.Name, c.Owner)
+	return describeRoomChange(out.Name, c.Owner)
 }
 
 // audit describes a change that the caller could make only as an administrator.
@@ -113,18 +113,18 @@ func (c ChangeRoom) audit(out *Outcome) string {
 	case c.Op == CreateRoom:
 		return "created " + out.Name
 	case c.Op == ArchiveRoom:
-		return roomDeed(out.Name, "")
+		return describeRoomChange(out.Name, "")
 	case c.Op == SetTopic:
 		return "set the topic of " + out.Name
 	case c.Op == RemoveMember:
 		return fmt.Sprintf("removed %s from %s", c.User, out.Name)
 	case c.Owner:
-		return roomDeed(out.Name, c.User)
+		return describeRoomChange(out.Name, c.User)
 	}
 	return ""
 }
 
-func roomDeed(room, owner string) string {
+func describeRoomChange(room, owner string) string {
 	if owner == "" {
 		return "archived " + room
 	}

@@ -40,10 +40,10 @@ func (s *State) AlertCount() int { return s.alertCount }
 // Notifies reports whether an alert may be sent to a device, at a cluster time.
 func (s *State) Notifies(dev DeviceID, alert *Alert, now int64) bool {
 	d := s.devices[dev]
-	return d != nil && !s.fenced(d) && now-alert.Time < AlertLifeNs && s.wants(d.owner, alert)
+	return d != nil && !s.fenced(d) && now-alert.Time < AlertLifeNs && s.wantsAlert(d.owner, alert)
 }
 
-func (s *State) wants(a *account, alert *Alert) bool {
+func (s *State) wantsAlert(a *account, alert *Alert) bool {
 	v, code := s.memberView(a, Where{ID: alert.Conversation})
 	return code == OK && alert.Seq >= v.first() && !s.Blocks(a.uid, alert.Author) &&
 		a.notifyLevel(alert.Conversation).Notifies(alert.Reasons)
@@ -56,7 +56,7 @@ func (s *State) updateAlerts(out *Outcome) {
 		return
 	}
 	if msg := out.Message; msg != nil {
-		s.raiseAlerts(msg, out)
+		s.createAlerts(msg, out)
 		s.dropReadAlerts(msg.Author, msg.Conversation) // sending many messages can advance the author's read mark
 	}
 	if out.Edited != nil {
@@ -99,7 +99,7 @@ func (s *State) subscribersIn(id ConversationID) (list []view) {
 	return list
 }
 
-func (s *State) raiseAlerts(msg *Message, out *Outcome) {
+func (s *State) createAlerts(msg *Message, out *Outcome) {
 	alert := Alert{Message: msg.Index, Time: msg.Time, Conversation: msg.Conversation, Seq: msg.Seq, Author: msg.Author}
 	thread := &threadOfReplies{}
 	if msg.Placement != InConversation {
@@ -113,7 +113,7 @@ func (s *State) raiseAlerts(msg *Message, out *Outcome) {
 			InRoom: v.inRoom(), Mentioned: v.isMentioned(msg, s.level, out.Mentions),
 			Followed: f != nil && !f.stopped, InThread: msg.Placement == InThread,
 		}
-		if v.viewer.uid != msg.Author && !msg.Notice && s.wants(v.viewer, &alert) {
+		if v.viewer.uid != msg.Author && !msg.Notice && s.wantsAlert(v.viewer, &alert) {
 			s.addAlert(v.viewer, alert)
 			accounts = append(accounts, v.viewer.uid)
 		}
@@ -145,18 +145,18 @@ func (s *State) addAlert(a *account, alert Alert) {
 		}
 	}
 	if len(neighbours) >= s.sizes.AlertsInPlace {
-		s.dropAlert(a, n.leastNeeded(neighbours))
+		s.dropAlert(a, n.alertToEvict(neighbours))
 	} else if len(n.alerts) >= s.sizes.Alerts {
-		s.dropAlert(a, n.leastNeeded(n.alerts))
+		s.dropAlert(a, n.alertToEvict(n.alerts))
 	}
 	n.alerts = append(n.alerts, alert)
 	s.alertCount++
 }
 
-// leastNeeded returns the message whose alert should be evicted from a full list. It prefers the oldest alert that has
+// alertToEvict returns the message whose alert should be evicted from a full list. It prefers the oldest alert that has
 // a newer one in the same conversation. It never picks the oldest alert, or the oldest that no subscription has passed,
 // because a steady stream of messages could otherwise keep any alert from becoming due.
-func (n *notifying) leastNeeded(alerts []Alert) uint64 {
+func (n *notifying) alertToEvict(alerts []Alert) uint64 {
 	var through, first uint64
 	for _, sub := range n.subscriptions {
 		through = max(through, sub.Through)
@@ -192,7 +192,7 @@ func (s *State) reviseAlerts(msg *Message, mentions *StoredMentions) {
 
 // dropThreadAlerts removes the viewer's alerts for a thread's replies up to seq, after the viewer has read them or
 // unfollowed the thread.
-func (s *State) dropThreadAlerts(root *subject, seq uint64) {
+func (s *State) dropThreadAlerts(root *activityTarget, seq uint64) {
 	isRead := func(alert *Alert) bool {
 		return alert.Conversation == root.thread.id && alert.Root == root.message.Seq && alert.Seq <= seq
 	}
@@ -338,6 +338,6 @@ func (m *mender) alerts(rows []row.Row) {
 // hasMessageOf reports whether an alert's message was salvaged. An alert is kept only then, because the leader reads
 // the message to send it.
 func (m *mender) hasMessageOf(alert Alert) bool {
-	msg := m.standing(alert.Message)
+	msg := m.salvagedMessage(alert.Message)
 	return msg != nil && !msg.Unsent() && msg.Conversation == alert.Conversation && msg.Seq == alert.Seq
 }

@@ -50,7 +50,7 @@ func (s *State) block(d *device, name string, out *Outcome) {
 	out.Result.UID = other.uid
 }
 
-// Unblock ends a Block.
+// Unblock removes a block.
 type Unblock struct{ Name string }
 
 func (Unblock) info() Info {

@@ -63,7 +63,7 @@ func (c CreateBot) apply(s *State, x execution) {
 	default:
 		a := s.newAccount(x.at, strings.Clone(c.Name), TokenCredential(c.Hash))
 		s.setToken(s.markProgram(a), c.Hash)
-		s.noteHolder(x, s.program(a.uid))
+		s.recordTokenHolder(x, s.program(a.uid))
 		x.out.Result = Result{UID: a.uid, Recreated: a.recreated}
 		x.out.Name = a.name
 	}
@@ -94,7 +94,7 @@ func (SetBotToken) decode(r *reader) Command {
 }
 
 func (c SetBotToken) apply(s *State, x execution) {
-	a := s.target(x.by(), c.Name, x.out)
+	a := s.targetAccount(x.by(), c.Name, x.out)
 	if a == nil {
 		return
 	}
@@ -108,7 +108,7 @@ func (c SetBotToken) apply(s *State, x execution) {
 		s.replaceToken(x, p, c.Hash)
 		x.out.Name = a.name
 		if p.hasToken() {
-			s.Schedules().announceHold(x.at, s.answerable(a), a, "they were scheduled with an earlier token")
+			s.Schedules().announceHold(x.at, s.responsibleUsers(a), a, "they were scheduled with an earlier token")
 		}
 	}
 }
@@ -118,18 +118,18 @@ func (s *State) replaceToken(x execution, bot *program, hash InviteHash) {
 	s.setToken(bot, hash)
 	if bot.hasToken() {
 		credential = TokenCredential(hash)
-		s.noteHolder(x, bot)
+		s.recordTokenHolder(x, bot)
 	}
 	s.setPassword(x.at, bot.account, credential)
 	s.closeAll(bot.account, nil, DeviceClosed, x.out)
 }
 
-// noteHolder records who receives a bot's new token. If the caller is itself a bot, that is the holder of the caller's
-// token.
-func (s *State) noteHolder(x execution, bot *program) {
+// recordTokenHolder records who receives a bot's new token. If the caller is itself a bot, that is the holder of the
+// caller's token.
+func (s *State) recordTokenHolder(x execution, bot *program) {
 	holder := cmp.Or(x.by(), bot.account.uid)
 	if caller := s.program(x.by()); caller != nil {
-		holder = cmp.Or(caller.maker, holder)
+		holder = cmp.Or(caller.responsible, holder)
 	}
 	if x.at.Level >= Upkeep {
 		s.setMaker(bot, holder)
@@ -138,12 +138,12 @@ func (s *State) noteHolder(x execution, bot *program) {
 
 func (s *State) tokenHolder(a *account) string {
 	switch p := s.program(a.uid); {
-	case p == nil || !p.hasToken() || p.maker == 0:
+	case p == nil || !p.hasToken() || p.responsible == 0:
 		return ""
-	case p.maker == a.uid:
+	case p.responsible == a.uid:
 		return "an operator"
 	default:
-		return s.ShownName(p.maker)
+		return s.ShownName(p.responsible)
 	}
 }
 

@@ -19,13 +19,13 @@ func (s *State) BotOf(hash InviteHash) (UID, Code) {
 
 // Carried decodes c.Command. It returns nil unless a Post may wrap that command at the newest feature level.
 func (c Post) Carried() Command {
-	if cmd, _ := DecodeCommand([]byte(c.Command)); mayCarry(cmd, NewestLevel) {
+	if cmd, _ := DecodeCommand([]byte(c.Command)); isBotCommand(cmd, NewestLevel) {
 		return cmd
 	}
 	return nil
 }
 
-func mayCarry(cmd Command, level uint8) bool {
+func isBotCommand(cmd Command, level uint8) bool {
 	switch c := cmd.(type) {
 	case Send, Edit, Unsend, React:
 		return true
@@ -43,10 +43,10 @@ func mayCarry(cmd Command, level uint8) bool {
 	return false
 }
 
-func (s *State) applyCarried(x execution, p *program, c *Post) {
+func (s *State) applyBotCommand(x execution, p *program, c *Post) {
 	cmd := c.Carried()
 	evidence, err := DecodeEvidence([]byte(c.Evidence))
-	if !mayCarry(cmd, x.at.Level) || err != nil || p.room != 0 {
+	if !isBotCommand(cmd, x.at.Level) || err != nil || p.room != 0 {
 		x.out.Result = Result{Code: NotAllowed}
 		return
 	}
@@ -59,7 +59,7 @@ func (s *State) applyCarried(x execution, p *program, c *Post) {
 		cmd.apply(s, x)
 	}
 	if x.out.Result.Code == OK {
-		s.keepPost(x, p, c)
+		s.savePost(x, p, c)
 	}
 	record(x.at, p.account.name, cmd, x.out)
 }

@@ -46,7 +46,7 @@ func (s EventSet) String() string {
 // MarshalText returns what String does.
 func (s EventSet) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText reads what String returns. It also takes spaces between the names, and "message" for all messages.
+// UnmarshalText parses the output of String. It also accepts spaces between the names, and "message" for all messages.
 func (s *EventSet) UnmarshalText(text []byte) error {
 	known := strings.Join(eventNames(), ", ")
 	names := strings.Fields(strings.ReplaceAll(string(text), ",", " "))

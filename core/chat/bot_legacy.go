@@ -82,7 +82,7 @@ func defaultLegacy(p *program, level uint8) LegacySet {
 		return LegacyMentions
 	case p.account.ended != 0:
 		return 0
-	case level < Continuity, p.hasToken() && p.maker == 0:
+	case level < Continuity, p.hasToken() && p.responsible == 0:
 		return allLegacy
 	}
 	return LegacyMentions | LegacyRetries

@@ -87,7 +87,7 @@ func (SetBotOption) decode(r *reader) Command {
 }
 
 func (c SetBotOption) apply(s *State, x execution) {
-	a := s.target(0, c.Name, x.out)
+	a := s.targetAccount(0, c.Name, x.out)
 	switch {
 	case a == nil:
 	case !a.program:

@@ -142,12 +142,12 @@ func (c BeginOrder) apply(s *State, x execution) {
 		cert.Open = true
 		cert.Token = ""
 		cert.Time = x.at.Time
-		s.putDomain(s.domain.with(cert).withoutEnded(x.at.Time, c.DateMs))
+		s.putDomain(s.domain.withCertificate(cert).withoutExpired(x.at.Time, c.DateMs))
 	}
 }
 
-// with returns a copy of the domain with cert added or replaced.
-func (d *Domain) with(cert Certificate) *Domain {
+// withCertificate returns a copy of the domain with cert added or replaced.
+func (d *Domain) withCertificate(cert Certificate) *Domain {
 	next := d.clone()
 	if i := d.find(cert.Name); i >= 0 {
 		next.Certificates[i] = cert
@@ -160,11 +160,11 @@ func (d *Domain) with(cert Certificate) *Domain {
 	return next
 }
 
-// withoutEnded removes expired certificates that are no longer renewed, such as those of removed servers and earlier
+// withoutExpired removes expired certificates that are no longer renewed, such as those of removed servers and earlier
 // domains. One server's clock is not trusted, so the certificate's lifetime must also have passed in cluster time.
-func (d *Domain) withoutEnded(now, dateMs int64) *Domain {
+func (d *Domain) withoutExpired(now, dateMs int64) *Domain {
 	d.Certificates = slices.DeleteFunc(d.Certificates, func(c Certificate) bool {
-		return c.NotAfterMs < dateMs && time.Duration(now-c.Time) > max(c.life(), 24*time.Hour)
+		return c.NotAfterMs < dateMs && time.Duration(now-c.Time) > max(c.lifetime(), 24*time.Hour)
 	})
 	return d
 }
@@ -172,8 +172,8 @@ func (d *Domain) withoutEnded(now, dateMs int64) *Domain {
 // OrderWithin is how long a server may work on an order. Another server may take over shortly afterwards.
 const OrderWithin = 90 * time.Second
 
-// retryPauses is the backoff after the first, second and later consecutive failures.
-var retryPauses = [...]time.Duration{15 * time.Second, 2 * time.Minute, 10 * time.Minute, 50 * time.Minute, time.Hour,
+// retryBackoff is the backoff after the first, second and later consecutive failures.
+var retryBackoff = [...]time.Duration{15 * time.Second, 2 * time.Minute, 10 * time.Minute, 50 * time.Minute, time.Hour,
 	2 * time.Hour, 4 * time.Hour}
 
 // Wait returns the time from cluster time now until an order is due. It is 0 or less if an order is due.
@@ -187,12 +187,12 @@ func (d *Domain) Wait(c BeginOrder, now int64) time.Duration {
 	wait := cert.retryWait(c, now)
 	// A CA with short-lived certificates expects more orders, and a long backoff would outlast the certificate.
 	if current {
-		wait = min(wait, max(cert.life()/20, milliseconds(c.DateMs-cert.NotAfterMs)/2)-since)
+		wait = min(wait, max(cert.lifetime()/20, milliseconds(c.DateMs-cert.NotAfterMs)/2)-since)
 	}
 	if current && !cert.Wanted {
 		wait = max(wait, milliseconds(cert.RenewAtMs()-c.DateMs))
 		if cert.Error == "" && !cert.Open { // otherwise a server whose clock is far ahead would renew endlessly
-			wait = max(wait, min(cert.life()/3, time.Hour)-since)
+			wait = max(wait, min(cert.lifetime()/3, time.Hour)-since)
 		}
 	}
 	switch {
@@ -222,7 +222,7 @@ func (c Certificate) retryWait(next BeginOrder, now int64) time.Duration {
 	case changed:
 		pause = 2 * time.Second
 	default:
-		pause = retryPauses[min(c.Failures, uint64(len(retryPauses)))-1]
+		pause = retryBackoff[min(c.Failures, uint64(len(retryBackoff)))-1]
 		anHour = len(c.validations) - 1
 	}
 	if next.BadRecords && c.Failures > 0 {
@@ -235,7 +235,7 @@ func (c Certificate) retryWait(next BeginOrder, now int64) time.Duration {
 	return wait
 }
 
-func (c Certificate) life() time.Duration { return milliseconds(c.NotAfterMs - c.NotBeforeMs) }
+func (c Certificate) lifetime() time.Duration { return milliseconds(c.NotAfterMs - c.NotBeforeMs) }
 
 // milliseconds converts ms to a Duration, clamped to about 30 years so that sums do not overflow.
 func milliseconds(ms int64) time.Duration {
@@ -323,7 +323,7 @@ func (c UpdateOrder) apply(s *State, x execution) {
 		cert.Token = c.Token
 		cert.validations.add(x.at.Time)
 	}
-	s.putDomain(s.domain.with(cert))
+	s.putDomain(s.domain.withCertificate(cert))
 }
 
 func (c *Certificate) end(now int64, how UpdateOrder) {

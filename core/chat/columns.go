@@ -23,10 +23,10 @@ import (
 // The method only lists columns: it has no conditions, and computes and checks nothing. If a row holds more than the
 // value, such as its owner, wrap both in a struct: see storedAlert. Once a table is released, its list never changes.
 type columns struct {
-	pass   columnPass
-	list   []row.Column // the columns that were described so far
-	values []row.Value  // the values that remain to be written or read
-	misfit bool         // a stored value had the wrong length for its array
+	pass        columnPass
+	list        []row.Column // the columns that were described so far
+	values      []row.Value  // the values that remain to be written or read
+	wrongLength bool         // a stored value had the wrong length for its array
 }
 
 type columnPass uint8
@@ -65,7 +65,7 @@ func rowOf(t *row.Table, v storedValue) row.Row {
 func readRow(values []row.Value, v storedValue) (arraysFit bool) {
 	c := columns{pass: readingColumns, values: values}
 	v.columns(&c)
-	return !c.misfit
+	return !c.wrongLength
 }
 
 // readIf returns a row decoder for a rowSet. canStand reports whether a decoded value is valid in the given state.
@@ -142,7 +142,7 @@ func (c *columns) bytes(name string, field *[]byte) {
 func (c *columns) array(name string, field []byte) {
 	if v := c.next(name, row.Blob); c.pass == readingColumns {
 		copy(field, v.Str)
-		c.misfit = c.misfit || len(v.Str) != len(field)
+		c.wrongLength = c.wrongLength || len(v.Str) != len(field)
 	} else {
 		v.Str = string(field)
 	}

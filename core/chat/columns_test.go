@@ -100,7 +100,7 @@ func TestRowSetHoldsUnownedRows(t *testing.T) {
 	equal(t, "the level that they prove", s.Level(), Continuity)
 
 	samples.forget(s, deletion{account: &account{uid: 7}})
-	equal(t, "rows of group 7 after the deletion of account 7", len(set.under(7)), 2)
+	equal(t, "rows of group 7 after the deletion of account 7", len(set.withPrefix(7)), 2)
 
 	set.remove(s, rowKey{7, 1})
 	set.put(s, sampleRow{group: 8, place: 2, name: "d"})

@@ -44,7 +44,7 @@ const (
 // EmojiType returns the File.Type of an upload that a server has checked for use as a custom emoji.
 func EmojiType(mediaType string) string { return mediaType + emojiMark }
 
-// EmojiMediaType is the reverse of EmojiType. For any other file it returns the type as it is, and false.
+// EmojiMediaType is the reverse of EmojiType. For any other file it returns the unchanged type and false.
 func (f *File) EmojiMediaType() (mediaType string, forEmoji bool) {
 	return strings.CutSuffix(f.Type, emojiMark)
 }
@@ -62,8 +62,8 @@ func ValidEmojiName(name string) bool {
 	return name != "" && len(name) <= MaxEmojiName && utf8.ValidString(name) && !strings.ContainsFunc(name, isForeign)
 }
 
-// fitsEmoji reports whether a file was uploaded as a custom emoji, and is within the limits.
-func (f *File) fitsEmoji() bool {
+// isValidEmoji reports whether a file was uploaded as a custom emoji, and is within the limits.
+func (f *File) isValidEmoji() bool {
 	_, checked := f.EmojiMediaType()
 	return checked && ValidEmojiName(f.Name) && f.Size <= MaxEmojiBytes && max(f.Width, f.Height) <= MaxEmojiSide
 }
@@ -88,7 +88,7 @@ func (AddEmoji) decode(r *reader) Command { return AddEmoji{Name: r.text(), File
 func (c AddEmoji) apply(s *State, x execution) {
 	by := x.by()
 	f := s.files.byID(c.File)
-	isReady := f != nil && f.owner == by && f.use == waits && f.State == FileStored
+	isReady := f != nil && f.owner == by && f.use == unattached && f.State == FileStored
 	switch refusal := s.Emoji().refuseAdder(by); {
 	case refusal.Code != OK:
 		x.out.Result = refusal
@@ -98,7 +98,7 @@ func (c AddEmoji) apply(s *State, x execution) {
 		x.out.Result.Code = EmojiTaken
 	case !isReady:
 		x.out.Result.Code = NoSuchFile
-	case f.Name != c.Name || !f.fitsEmoji():
+	case f.Name != c.Name || !f.isValidEmoji():
 		x.out.Result.Code = BadFile
 	case len(s.files.emoji.byName) >= s.sizes.CustomEmoji:
 		x.out.Result = Result{Code: Quota, Label: fmt.Sprint("cluster-emoji=", s.sizes.CustomEmoji)}
@@ -188,13 +188,13 @@ type EmojiSet struct{ s *State }
 // Emoji returns the custom emoji.
 func (s *State) Emoji() EmojiSet { return EmojiSet{s} }
 
-// Version returns a checksum of the set, and 0 if it is empty. A client that has seen this version need not ask again, even
-// after a restore.
+// Version returns a checksum of the set, and 0 if it is empty. A client that has seen this version need not ask again,
+// even after a restore.
 func (e EmojiSet) Version() uint64 { return e.s.files.emoji.version }
 
 // After lists up to limit emoji whose names come after a name, in order.
 func (e EmojiSet) After(viewer UID, name string, limit int) (list []CustomEmoji, more bool) {
-	rest := following(e.s.files.emoji.byName, name, compareFileName)
+	rest := sortedAfter(e.s.files.emoji.byName, name, compareFileName)
 	for _, f := range rest[:min(limit, len(rest))] {
 		list = append(list, e.show(viewer, f))
 	}

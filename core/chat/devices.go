@@ -91,7 +91,7 @@ func (c EndDevices) apply(s *State, x execution) {
 	for _, d := range slices.Clone(a.devices) {
 		if d != x.device && (c.All || d.id == c.Device) {
 			x.out.Result.Discarded += bit(!s.fenced(d))
-			s.endDevice(x.at, d, x.ender(a), x.out)
+			s.endDevice(x.at, d, x.signOutActor(a), x.out)
 		}
 	}
 	if c.All || len(x.out.Closed) > 0 { // otherwise an attacker could return with a grant that the device created
@@ -112,8 +112,8 @@ func (c EndDevices) audit(out *Outcome) string {
 	return fmt.Sprintf("ended the device %x of %s", c.Device[:4], out.Name)
 }
 
-// ender describes the caller to a device of a, completing the phrase "signed out by".
-func (x execution) ender(a *account) string {
+// signOutActor describes the caller to a device of a, completing the phrase "signed out by".
+func (x execution) signOutActor(a *account) string {
 	switch {
 	case x.device == nil:
 		return "an operator"
@@ -131,7 +131,7 @@ func (s *State) endDevice(at Stamp, d *device, by string, out *Outcome) {
 	if !s.fenced(d) {
 		out.Endings = append(out.Endings, Ending{Device: d.id, Reason: DeviceClosed, By: by})
 	}
-	for len(s.ended) >= s.sizes.KeptEndings || (len(s.ended) > 0 && at.Time-s.ended[0].time >= endedNs) {
+	for len(s.ended) >= s.sizes.KeptEndings || (len(s.ended) > 0 && at.Time-s.ended[0].time >= endedDeviceTTLNs) {
 		s.touchRow(endedDeviceTable, s.ended[0].key)
 		s.ended = s.ended[1:]
 	}
@@ -158,14 +158,14 @@ type endedDevice struct {
 }
 
 const (
-	endedNs  = 7 * dayNs // as long as the session table remembers a closed device
-	maxEnded = 10_000
+	endedDeviceTTLNs = 7 * dayNs // as long as the session table remembers a closed device
+	maxEndedDevices  = 10_000
 )
 
 // EndedBy returns who signed out a device, like Ending.By. It returns "" if that is unknown or happened a week or more
 // ago.
 func (s *State) EndedBy(dev DeviceID, now int64) string {
-	for i := len(s.ended) - 1; i >= 0 && now-s.ended[i].time < endedNs; i-- {
+	for i := len(s.ended) - 1; i >= 0 && now-s.ended[i].time < endedDeviceTTLNs; i-- {
 		if s.ended[i].id == dev {
 			return s.ended[i].by
 		}

@@ -11,6 +11,17 @@
 // Apply changes hot data in memory immediately. Flush later reports which hot rows differ, so a row that changes many
 // times in a batch is written only once.
 //
+// # Terms
+//
+//   - An entry is identified by its log index, which some names call a position. Within its conversation, a message is
+//     identified by its sequence number.
+//   - A time is cluster time, which is replicated and stops while there is no leader. A date is wall-clock time.
+//   - Evidence is data that the leader adds to an entry because Apply cannot compute or read it, such as a cold row.
+//   - A live account is one that has not been deleted. A program is a bot, or the label account of a webhook or an
+//     imported integration.
+//   - A function named refuse… validates a command and returns OK or the error. A function named touch… marks a hot row
+//     as changed for the next Flush.
+//
 // # Files by feature
 //
 // Each command is defined in its feature's file, together with its encoding and rules. The features share one State and
@@ -24,53 +35,55 @@
 //
 // Storage converts the state to rows and back. It accesses the tables of later features through the list in tables.go.
 //
-//	tables.go schema.go rows.go state_rows.go flush.go load.go clone.go check.go stretch.go row_set.go
-//	columns.go number_set.go
+//	tables.go schema.go rows.go state_rows.go flush.go load.go clone.go check.go log_summary.go row_set.go columns.go
+//	number_set.go
 //
 // Salvage builds a valid state from what remains of a corrupt store. It may use the rows of every feature, and no
 // command depends on it.
 //
-//	sound.go account_sound.go room_sound.go activity_sound.go
+//	salvage.go salvage_accounts.go salvage_rooms.go salvage_activities.go
 //
 // Settings are the options and limits that administrators and operators configure. Changing a setting may update the
 // feature that it controls.
 //
 //	settings.go settings_change.go settings_size.go settings_team.go stored_settings.go settings_text.go limits.go
-//	sizes.go daily.go backup_recipient.go call_url.go
+//	sizes.go daily_limit.go backup_recipient.go call_url.go
 //
 // Accounts cover names, devices, leases, profiles and blocking. They may use feeds, and they use rooms for #general and
 // to determine what a guest can see. Deleting an account reaches all other features through their tables.
 //
-//	account.go name.go namesake.go characters.go login.go lease.go devices.go reset.go people.go guest.go blocking.go
-//	choice.go sidebar.go delete.go
+//	account.go name.go namesake.go characters.go login.go lease.go devices.go reset.go profile.go guest.go blocking.go
+//	preferences.go sidebar.go delete.go
 //
 // Authentication covers credentials other than passwords, SSO, 2FA and session expiry. It may use accounts, invites and
-// warnings. Every command that signs a device in must pass the check in way.go.
+// warnings. Every command that signs a device in must pass the check in auth_method.go.
 //
-//	way.go proof.go sign_in.go sign_in_grant.go sign_in_age.go sign_in_advice.go provider.go provider_link.go
-//	provider_removal.go provider_token.go provider_doubt.go import_address.go provider_move.go provider_leavers.go
-//	provider_address.go provider_standing.go factor.go factor_proof.go factor_rows.go
+//	auth_method.go proof.go sign_in.go sign_in_grant.go session_expiry.go sign_in_advice.go provider.go
+//	provider_link.go provider_removal.go provider_token.go provider_refresh_failure.go import_address.go
+//	provider_move.go provider_leavers.go provider_address.go provider_group_loss.go factor.go factor_proof.go
+//	factor_rows.go
 //
 // Administration covers roles, invites, offboarding, the audit log and warnings. It may use accounts, rooms, bots
 // and reports.
 //
-//	admin.go admin_rooms.go admin_rows.go invite.go action.go warning.go warning_watch.go belongings.go offboard.go
+//	admin.go admin_rooms.go admin_rows.go invite.go audit_log.go warning.go warning_watch.go offboard_preview.go
+//	offboard.go
 //
 // Messages and feeds cover sending, editing, mentions and read positions. They may use accounts and rooms, and they
 // keep activities, files, notifications and erasure up to date.
 //
-//	send.go edit.go thread.go feed.go block.go unread.go own_count.go mention.go mention_list.go mention_shared.go
-//	mention_disarm.go mention_told.go key_copy.go
+//	send.go edit.go thread.go feed.go block.go unread.go unread_own_count.go mention.go mention_list.go
+//	mention_shared.go mention_escape.go mention_recipients.go key_copy.go
 //
 // User groups are named sets of accounts that can be mentioned together. They may use accounts and rooms.
 //
 //	user_group.go user_group_rows.go user_group_mention.go
 //
-// Rooms cover rooms, group conversations and membership. They may use accounts, messages and feeds, and they report new
+// Rooms cover rooms, group DMs and membership. They may use accounts, messages and feeds, and they report new
 // messages and departing members to notifications.
 //
 //	room.go room_types.go room_rows.go room_names.go room_configure.go room_announce.go room_feed.go room_limits.go
-//	room_clean.go group.go room_options.go
+//	room_clean.go group_dm.go room_options.go
 //
 // Activities are the reactions, pins and reply threads of a message. They may use accounts, rooms and messages, remove
 // alerts, and check what has been erased.
@@ -99,26 +112,27 @@
 // Erasure covers message removal, reports, retention and sweeps. It may use every feature that stores part of a
 // message.
 //
-//	erase.go erase_account.go erase_blank.go erase_delete.go erase_preview.go remove.go report.go retention.go
+//	erase.go erase_account.go erase_blank.go erase_delete.go erase_preview.go moderation.go report.go retention.go
 //	room_delete.go retention_imports.go
 //
-// Programs are bots and webhooks, with their posts. They may use accounts, rooms and messages.
+// Bots and webhooks, which the code calls programs, can post with only a token. They may use accounts, rooms and
+// messages.
 //
-//	program.go bot.go hook.go post.go post_layout.go bot_command.go bot_options.go bot_options_later.go bot_legacy.go
-//	bot_events.go bot_refusal.go bot_delivery.go post_key.go
+//	bot_accounts.go bot.go webhook.go post.go post_layout.go bot_command.go bot_options.go bot_option_rows.go
+//	bot_legacy.go bot_events.go bot_last_error.go bot_delivery.go post_key.go
 //
-// Imports copy accounts and conversations from another chat system. They may use accounts, programs, rooms, messages,
+// Imports copy accounts and conversations from another chat system. They may use accounts, bots, rooms, messages,
 // activities, files and erasure.
 //
-//	import.go import_account.go import_message.go import_finish.go import_site.go
-//	import_update.go import_read.go import_note.go import_adjust.go import_restore.go
+//	import.go import_account.go import_message.go import_finish.go import_cluster_info.go import_update.go
+//	import_read.go import_note.go import_adjust.go import_restore.go
 //
 // Scheduling covers scheduled messages, reminders and status expiry. It may use accounts, rooms, messages, files, user
-// groups and programs. User groups and programs call it to report mentions that notify nobody.
+// groups and bots. User groups and bots call it to report mentions that notify nobody.
 //
-//	scheduled.go scheduled_fire.go scheduled_due.go scheduled_hold.go scheduled_rows.go repeat.go
-//	scheduled_interval.go
-//	scheduled_manage.go scheduled_list.go scheduled_room.go scheduled_news.go scheduled_audience.go scheduled_rewind.go
+//	scheduled.go scheduled_fire.go scheduled_due.go scheduled_hold.go scheduled_rows.go recurrence.go
+//	scheduled_interval.go scheduled_manage.go scheduled_list.go scheduled_room.go scheduled_notices.go
+//	scheduled_audience.go scheduled_rewind.go
 //
 // The remaining files manage the cluster's domain and certificates, and confirm restores. Only the confirmation may use
 // other features: buckets, notifications, email, SSO and scheduling.

@@ -33,7 +33,7 @@ func (c Edit) appendTo(b []byte) []byte {
 func (Edit) decode(r *reader) Command { return Edit{In: r.where(), Seq: r.number(), Body: r.text()} }
 
 func (c Edit) apply(s *State, x execution) {
-	s.revise(x, c, false)
+	s.applyRevision(x, c, false)
 }
 
 // Unsend deletes one of the caller's messages, with its attachments, reactions and pin.
@@ -54,7 +54,7 @@ func (c Unsend) appendTo(b []byte) []byte { return appendNumber(appendWhere(b, c
 func (Unsend) decode(r *reader) Command { return Unsend{In: r.where(), Seq: r.number()} }
 
 func (c Unsend) apply(s *State, x execution) {
-	s.revise(x, Edit{In: c.In, Seq: c.Seq}, true)
+	s.applyRevision(x, Edit{In: c.In, Seq: c.Seq}, true)
 }
 
 // unsent is a tombstone for a deleted message. It is kept while an edit could still be allowed, or evidence read before
@@ -66,8 +66,8 @@ type unsent struct {
 
 func compareUnsent(u unsent, index uint64) int { return cmp.Compare(u.index, index) }
 
-// revise applies an Edit, or an Unsend if unsend is set.
-func (s *State) revise(x execution, c Edit, unsend bool) {
+// applyRevision applies an Edit, or an Unsend if unsend is set.
+func (s *State) applyRevision(x execution, c Edit, unsend bool) {
 	v, code := s.memberView(x.caller(), c.In)
 	if code == OK && !unsend {
 		code = s.refuseEdit(v, c.Body)
@@ -85,7 +85,7 @@ func (s *State) revise(x execution, c Edit, unsend bool) {
 
 // rewrite stores the new text of a message, which is empty for a deletion, and notifies its readers.
 func (s *State) rewrite(x execution, v view, msg Message) {
-	s.outdateUpdate(msg.Conversation, msg.Seq)
+	s.invalidateUpdate(msg.Conversation, msg.Seq)
 	at := x.at
 	out := x.out
 	msg.Program = s.IsProgram(msg.Author)
@@ -107,7 +107,7 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 		s.noteErasure(at)
 	} else if s.level >= Teams {
 		// The entry was proposed before the Raise was applied, so the Raise's blanking walk may miss it.
-		s.beginWalk(at)
+		s.startBlankingWalk(at)
 	}
 	out.Edited.Files = s.Attachments(msg.Index)
 	v.thread.edited = true
@@ -117,7 +117,7 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 		mentionPartner(s, at, v, &msg, x.evidence.userGroups(), out)
 	}
 	dropMentions(s, &msg, out)
-	s.tellEdit(v, &msg, out)
+	s.emitEditEvents(v, &msg, out)
 }
 
 // appendEdit appends the rows that store a message's current text.
@@ -135,10 +135,10 @@ func (s *State) unsend(x execution, v view, msg Message) {
 	u := unsent{msg.Index, msg.Time}
 	if x.at.Level >= Teams {
 		u.time = x.at.Time
-		sub := s.subjectIn(v, x.evidence)
+		sub := s.targetFromEvidence(v, x.evidence)
 		sub.reactions = nil
 		sub.pinnedBy = 0
-		s.keepActivity(x, sub)
+		s.saveActivity(x, sub)
 	}
 	s.unsent = insert(s.unsent, u, u.index, compareUnsent)
 	s.touchUnsent(u.index)
@@ -183,7 +183,7 @@ func (s *State) refuseRevision(x execution, v view, seq uint64, unsend bool) Cod
 	switch msg := x.evidence.Message; {
 	case !v.has(seq):
 		return NoSuchMessage
-	case !x.evidence.isOf(v.thread, seq):
+	case !x.evidence.hasMessage(v.thread, seq):
 		return Retry
 	case msg.Author != v.viewer.uid || msg.Notice:
 		return NotAllowed
@@ -202,7 +202,7 @@ func (s *State) revisesAtAnyAge(at Stamp, unsend bool) bool {
 
 // refuseEvidence checks that the evidence contains message seq, and that the message has not been deleted.
 func (s *State) refuseEvidence(x execution, c *conversation, seq uint64) Code {
-	if !x.evidence.isOf(c, seq) {
+	if !x.evidence.hasMessage(c, seq) {
 		return Retry
 	}
 	return s.refuseUnsent(x.evidence)
@@ -221,24 +221,24 @@ func (s *State) wasJustUnsent(message uint64) bool {
 	return found
 }
 
-func (s *State) tellEdit(v view, msg *Message, out *Outcome) {
+func (s *State) emitEditEvents(v view, msg *Message, out *Outcome) {
 	e := Event{Kind: EditEvent, Index: msg.Edited, Conversation: msg.Conversation, From: msg.Seq,
 		To: msg.Seq, Said: msg.Index}
 	if v.room != nil {
 		s.touchRoom(v.room)
 		for _, m := range v.room.members {
-			if m.first() <= msg.Seq && s.follows(m) {
+			if m.first() <= msg.Seq && s.receivesLiveEvents(m) {
 				s.tell(m.account, e, out)
 			}
 		}
 		return
 	}
 	s.touchConversation(v.thread)
-	if v.viewer.ended == 0 && s.feedOpen(v.viewer) {
+	if v.viewer.ended == 0 && s.feedHasSpace(v.viewer) {
 		s.tell(v.viewer, e, out)
 	}
 	p := v.thread.partner(v.viewer)
-	if p == v.viewer || p.ended != 0 || !s.feedOpen(p) {
+	if p == v.viewer || p.ended != 0 || !s.feedHasSpace(p) {
 		return
 	}
 	if !p.blocks(v.viewer) || msg.RemovedBy != "" {
@@ -314,7 +314,7 @@ var (
 	// a lost row. For the same reason, the index column is negated if the message must have a row in removalTable.
 	editedTable = &row.Table{Name: "edited", Key: 2, Later: true,
 		Columns: numberColumns("conversation", "seq", "index", "message")}
-	// editLogTable lets the search index find what has changed since a position.
+	// editLogTable lets the search index find what has changed since a log index.
 	editLogTable = &row.Table{
 		Name: "edit_log", Key: 1, Sequential: true, Later: true,
 		Columns: numberColumns("index", "message", "conversation", "seq"),
@@ -331,14 +331,14 @@ func (m *mender) learnRevision(r row.Row) {
 	if rev, err := RevisionOf(r); err == nil {
 		t := m.thread(rev.Conversation)
 		t.edited = true
-		m.note(t, rev.Seq, rev.Message)
+		m.noteMessage(t, rev.Seq, rev.Message)
 	}
 }
 
 // revisions salvages the edit rows of the salvaged conversations.
 func (m *mender) revisions(rows []row.Row) {
 	removed := map[uint64]bool{}
-	for _, r := range m.withStanding(m.by[removalTable], 2) {
+	for _, r := range m.withSalvagedMessage(m.rowsByTable[removalTable], 2) {
 		removed[uint64(r.Values[2].Int)] = true
 	}
 	for _, r := range rows {
@@ -361,7 +361,7 @@ func (m *mender) revisions(rows []row.Row) {
 	}
 }
 
-// Revision is an Edit or Unsend as it is stored.
+// Revision is the stored form of an Edit or Unsend.
 type Revision struct {
 	Index        uint64 // log index of the edit
 	Message      uint64 // log index of the message

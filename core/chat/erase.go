@@ -26,7 +26,7 @@ import (
 //
 // This file handles erasing the oldest messages of a conversation, as retention (retention.go) and room deletion
 // (room_delete.go) do. A message in the middle of a conversation keeps its number and loses only its content: see
-// edit.go, remove.go and erase_account.go.
+// edit.go, moderation.go and erase_account.go.
 
 // erasure is the replicated state of all erasures, sweeps and cluster-wide retention.
 type erasure struct {
@@ -71,12 +71,12 @@ func (s *State) changeErasedPart(at Stamp, c *conversation, p erasedPart) {
 
 // eraseThrough erases the messages of a conversation up to a number.
 func (s *State) eraseThrough(at Stamp, c *conversation, through uint64, out *Outcome) {
-	s.outdateUpdate(c.id, 0)
+	s.invalidateUpdate(c.id, 0)
 	p := c.erasedPart()
 	p.through = through
 	p.changed = at.Index
 	s.changeErasedPart(at, c, p)
-	s.passErased(c, through)
+	s.markErasedRead(c, through)
 	for _, v := range s.subscribersIn(c.id) {
 		s.dropAlerts(v.viewer, func(alert *Alert) bool { return alert.Conversation == c.id && alert.Seq <= through })
 		s.dropReadAlerts(v.viewer.uid, c.id) // the read mark may have advanced past through
@@ -85,28 +85,28 @@ func (s *State) eraseThrough(at Stamp, c *conversation, through uint64, out *Out
 	out.ErasedChanged = true
 }
 
-// passErased marks the erased messages as read and delivered for all members.
-func (s *State) passErased(c *conversation, through uint64) {
+// markErasedRead marks the erased messages as read and delivered for all members.
+func (s *State) markErasedRead(c *conversation, through uint64) {
 	if r := s.roomByID(c.id); r != nil {
 		for _, m := range r.members {
-			if m.readMark.pass(through, c.last) {
+			if m.readMark.advanceTo(through, c.last) {
 				s.touchMark(m.account, c.id)
 			}
 		}
 		return
 	}
-	s.settleMarks(c)
+	s.flushAuthorBits(c)
 	for i, a := range c.members {
 		if c.sideOf(a) == i {
-			c.marks[i].pass(through, c.last)
+			c.marks[i].advanceTo(through, c.last)
 			c.sides[i].delivered = max(c.sides[i].delivered, through)
 		}
 	}
 }
 
-// pass advances the mark to at least seq, and reports whether it moved. The positions of the messages counted in
+// advanceTo advances the mark to at least seq, and reports whether it moved. The positions of the messages counted in
 // m.older are unknown, so the mark moves past all of them.
-func (m *readMark) pass(seq, last uint64) bool {
+func (m *readMark) advanceTo(seq, last uint64) bool {
 	if m.read >= seq {
 		return false
 	}
@@ -149,7 +149,7 @@ type Erasures struct {
 	Accounts      []UID            // accounts whose messages and reactions are erased
 }
 
-// ErasedSpan says that the messages of a conversation are erased up to a number.
+// ErasedSpan is the erased prefix of a conversation, up to sequence number Through.
 type ErasedSpan struct {
 	Conversation ConversationID
 	Through      uint64
@@ -244,7 +244,7 @@ func (s *State) loadErased(v []row.Value) error {
 	id := ConversationID(v[0].Int)
 	p := erasedPartOf(v)
 	c := s.threadOf(id)
-	if c == nil || !s.fitsErased(c, p) {
+	if c == nil || !s.isValidErasedPart(c, p) {
 		return fmt.Errorf("conversation %d is not there, or cannot be erased up to %d and swept up to %d",
 			id, p.through, p.swept)
 	}
@@ -252,7 +252,7 @@ func (s *State) loadErased(v []row.Value) error {
 	return nil
 }
 
-func (s *State) fitsErased(c *conversation, p erasedPart) bool {
+func (s *State) isValidErasedPart(c *conversation, p erasedPart) bool {
 	r := s.roomByID(c.id)
 	inOrder := p.swept <= p.through && p.through <= c.last
 	isEmptiedRoom := r != nil && r.archived && len(r.members) == 0 && p.through == c.last
@@ -263,7 +263,7 @@ func (s *State) checkErased() error {
 	toDelete := uint64(0)
 	for _, c := range s.erasure.conversations {
 		toDelete += c.erased.through - c.erased.swept
-		if !s.fitsErased(c, *c.erased) {
+		if !s.isValidErasedPart(c, *c.erased) {
 			return fmt.Errorf("conversation %d with %d messages cannot be erased so: %+v", c.id, c.last, *c.erased)
 		}
 	}
@@ -277,7 +277,7 @@ func (m *mender) learnErased(r row.Row) {
 	t := m.thread(ConversationID(r.Values[0].Int))
 	t.erased = erasedPartOf(r.Values)
 	t.isRoom = t.isRoom || t.erased.deleted
-	m.note(t, t.erased.through, 0)
+	m.noteMessage(t, t.erased.through, 0)
 }
 
 // isSwept reports whether a message's rows were deleted by a sweep. Any remaining row that refers to the message is
@@ -333,15 +333,15 @@ func (m *mender) erasure(rows []row.Row) {
 	s := m.s
 	salvagedAtTeams((*State).loadErasure)(m, rows)
 	needed := len(s.erasure.accounts) > 0 || s.ErasedCount() > 0 || (s.level >= Teams && s.anyEdited())
-	if needed && (m.remade || s.erasure.last == 0) {
-		s.beginWalk(Stamp{Index: max(m.left.Applied, 1)})
+	if needed && (m.rebuiltMessage || s.erasure.last == 0) {
+		s.startBlankingWalk(Stamp{Index: max(m.remains.Applied, 1)})
 	}
 }
 
 // mayHoldErasedAuthors reports whether the rows of an erased account may not all be blanked yet.
 func (m *mender) mayHoldErasedAuthors() bool {
-	rows := m.by[erasureTable]
-	return len(m.by[erasedAccountTable]) > 0 && (len(rows) == 0 || rows[0].Values[2].Int != 0)
+	rows := m.rowsByTable[erasureTable]
+	return len(m.rowsByTable[erasedAccountTable]) > 0 && (len(rows) == 0 || rows[0].Values[2].Int != 0)
 }
 
 func (s *State) anyEdited() bool {

@@ -54,10 +54,10 @@ func (EraseUser) audit(out *Outcome) string {
 	return "erased the account " + out.Name
 }
 
-// ownerOf returns the account whose erasure also erases a message: its author, or the recipient of a system reminder.
-// The placeholder for a lost message also has no author, and below level Everyday it must be treated as older servers
-// treat it.
-func (s *State) ownerOf(msg *Message) UID {
+// erasureOwner returns the account whose erasure also erases a message: its author, or the recipient of a system
+// reminder. The placeholder for a lost message also has no author, and below level Everyday it must be treated as older
+// servers treat it.
+func (s *State) erasureOwner(msg *Message) UID {
 	if msg.Author != 0 || s.level < Everyday {
 		return msg.Author
 	}
@@ -92,7 +92,7 @@ func (s *State) eraseAccount(at Stamp, a *account, out *Outcome) {
 	s.closeReports(func(r *report) bool { return r.author == a.uid || r.by == a.uid })
 	s.endProgram(a)
 	s.pruneOpenThreads()
-	s.beginWalk(at)
+	s.startBlankingWalk(at)
 	out.ErasedChanged = true
 }
 
@@ -104,8 +104,8 @@ func (s *State) WithErasedAuthors(messages []row.Row, revisions []Revision) []Re
 	}
 	var list []Revision
 	for _, r := range messages {
-		if msg, err := MessageOf(r); err == nil && s.IsErased(s.ownerOf(&msg)) {
-			at := s.erasedAt(s.ownerOf(&msg))
+		if msg, err := MessageOf(r); err == nil && s.IsErased(s.erasureOwner(&msg)) {
+			at := s.erasedAt(s.erasureOwner(&msg))
 			list = append(list, Revision{Index: at, Message: msg.Index, Conversation: msg.Conversation,
 				Seq: msg.Seq, AuthorErased: true})
 		}
@@ -131,9 +131,9 @@ func (s *State) withoutErased(reactions []reaction) (left []reaction) {
 	return left
 }
 
-// pruned returns a message's activity as the sweep would leave it. Commands start from this value, so their results do
-// not depend on the sweep's progress.
-func (s *State) pruned(a activity, owner UID) activity {
+// prunedActivity returns a message's activity as the sweep would leave it. Commands start from this value, so their
+// results do not depend on the sweep's progress.
+func (s *State) prunedActivity(a activity, owner UID) activity {
 	a.reactions = s.withoutErased(a.reactions)
 	if s.IsErased(owner) {
 		a.reactions = nil

@@ -38,7 +38,7 @@ func (c Cursor) before(other Cursor) bool {
 	return cmp.Or(cmp.Compare(c.Conversation, other.Conversation), cmp.Compare(c.Seq, other.Seq)) < 0
 }
 
-func (s *State) beginWalk(at Stamp) {
+func (s *State) startBlankingWalk(at Stamp) {
 	if w := &s.erasure.walk; w.began == 0 {
 		*w = walk{began: at.Index}
 	} else {
@@ -47,7 +47,7 @@ func (s *State) beginWalk(at Stamp) {
 	s.noteErasure(at)
 }
 
-func (s *State) nextWalked(walked Piece, n uint64) Piece {
+func (s *State) nextBlankingPiece(walked Piece, n uint64) Piece {
 	w := s.erasure.walk
 	if walked.Walk == w.began && w.done.before(walked.Done) {
 		w.done = walked.Done
@@ -156,7 +156,7 @@ func (s *State) blank(b *Blanked, out *Outcome) {
 		return
 	}
 	if a, err := decodeActivity(b.Activity); err == nil && b.Activity != "" {
-		left := s.pruned(a, s.ownerOf(&msg))
+		left := s.prunedActivity(a, s.erasureOwner(&msg))
 		stored := StoredActivity{Conversation: c.id, Seq: msg.Seq, Message: msg.Index,
 			Bytes: string(left.appendTo(nil))}
 		out.Effects = appendDifference(append(out.Effects, row.Effect{Op: row.Put, Row: stored.row()}),
@@ -164,7 +164,7 @@ func (s *State) blank(b *Blanked, out *Outcome) {
 	}
 	switch {
 	case !b.Text:
-	case s.IsErased(s.ownerOf(&msg)):
+	case s.IsErased(s.erasureOwner(&msg)):
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg)})
 		s.removeFilesOf(msg.Index, out)
 		s.dropLayout(&msg, out)
@@ -198,10 +198,10 @@ func (s *State) Blanking(p Piece, messages []Message, rows []row.Row) (BlankEras
 			break
 		}
 		b := Blanked{
-			Text: msg.Body != "" && (s.IsErased(s.ownerOf(&msg)) || (edited[msg.Seq] && msg.Body != ReplacedBody)),
+			Text: msg.Body != "" && (s.IsErased(s.erasureOwner(&msg)) || (edited[msg.Seq] && msg.Body != ReplacedBody)),
 		}
 		if len(activities) > 0 && activities[0].Message == msg.Index {
-			if left := s.pruned(activities[0].activity, s.ownerOf(&msg)); string(left.appendTo(nil)) !=
+			if left := s.prunedActivity(activities[0].activity, s.erasureOwner(&msg)); string(left.appendTo(nil)) !=
 				activities[0].Bytes {
 				b.Activity = activities[0].Bytes
 			}

@@ -24,10 +24,10 @@ type Piece struct {
 	Done         Cursor // the walk's cursor after this piece
 
 	referencesFrom uint64 // references from earlier entries all concern later messages
-	rows           int    // Sizes.SweptRows; 0: stepRows
+	rows           int    // Sizes.SweptRows; 0: maxSweepStepRows
 }
 
-func (p Piece) mostRows() int { return cmp.Or(p.rows, stepRows) }
+func (p Piece) maxRows() int { return cmp.Or(p.rows, maxSweepStepRows) }
 
 // Sweeps returns the number of erased messages that still have rows, and whether a blanking walk is running.
 func (s *State) Sweeps() (toDelete uint64, walking bool) {
@@ -44,7 +44,7 @@ func (s *State) NextPiece(walked Piece, n uint64) Piece {
 				rows: s.sizes.SweptRows}
 		}
 	}
-	return s.nextWalked(walked, n)
+	return s.nextBlankingPiece(walked, n)
 }
 
 // Outdated reports whether rows of a piece may already be deleted, because an earlier step was in flight when the piece
@@ -104,9 +104,9 @@ var sweptTables = []*row.Table{
 	messageNoteTable, sharedMentionTable, layoutTable, mentionedTable, layoutKeyTable, mentionedKeyTable,
 }
 
-// stepRows is roughly the number of rows that one step deletes. All replicas apply a step at the same time, and it
-// delays other messages.
-const stepRows = 512
+// maxSweepStepRows is roughly the number of rows that one step deletes. All replicas apply a step at the same time, and
+// it delays other messages.
+const maxSweepStepRows = 512
 
 func (DeleteErased) info() Info {
 	return Info{Kind: 75, Name: "deleteerased", Level: Teams, From: FromLeader, Rate: Unlimited}
@@ -169,15 +169,15 @@ func (s *State) deleteRow(t *row.Table, key rowKey, out *Outcome) {
 // number of them.
 func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error) {
 	c := DeleteErased{Conversation: p.Conversation, From: p.From, To: p.From - 1}
-	d := doomed{messages: messages}
+	d := deletionBatch{messages: messages}
 	references := 0
 	_, _, err := ActivitiesOf(rows) // only the activity shows which lists contain its message
 	for _, r := range rows {
 		if r.Table != referenceTable {
-			err = cmp.Or(err, d.addOthers(r))
+			err = cmp.Or(err, d.addRelated(r))
 		} else {
 			references++
-			if len(c.Rows) < p.mostRows() && uint64(r.Values[2].Int) <= messages[len(messages)-1].Index {
+			if len(c.Rows) < p.maxRows() && uint64(r.Values[2].Int) <= messages[len(messages)-1].Index {
 				err = cmp.Or(err, c.addReferred(r))
 			}
 		}
@@ -192,8 +192,8 @@ func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error)
 			d.addRow(msg.Index, replyRow(msg, 0))
 		}
 	}
-	slices.SortStableFunc(d.rows, func(a, b doomedRow) int { return cmp.Compare(a.message, b.message) })
-	for i, rest := 0, d.rows; i < len(messages) && len(c.Rows) < p.mostRows(); i++ {
+	slices.SortStableFunc(d.rows, func(a, b batchRow) int { return cmp.Compare(a.message, b.message) })
+	for i, rest := 0, d.rows; i < len(messages) && len(c.Rows) < p.maxRows(); i++ {
 		for c.To = messages[i].Seq; len(rest) > 0 && rest[0].message <= messages[i].Index; rest = rest[1:] {
 			c.Rows = append(c.Rows, rest[0].RowKey)
 		}
@@ -204,9 +204,9 @@ func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error)
 // references returns the maximum number of reference rows to read with a piece.
 func (p Piece) references() int {
 	if p.referencesFrom != 0 {
-		return 8 * p.mostRows() // most are only skipped
+		return 8 * p.maxRows() // most are only skipped
 	}
-	return int(max(p.To+1-p.From, uint64(min(threadBlock, p.mostRows()))))
+	return int(max(p.To+1-p.From, uint64(min(threadBlock, p.maxRows()))))
 }
 
 // SkipReferences reports whether the piece must be read again before Deletion, and if so advances it to the next
@@ -261,26 +261,26 @@ func (c *DeleteErased) addReferred(r row.Row) error {
 	return nil
 }
 
-// doomed collects the rows to delete together with a range of consecutive messages.
-type doomed struct {
+// deletionBatch collects the rows to delete together with a range of consecutive messages.
+type deletionBatch struct {
 	messages []Message
-	rows     []doomedRow
+	rows     []batchRow
 	edited   []uint64 // sequence numbers of the messages whose edit rows were added
 }
 
-type doomedRow struct {
+type batchRow struct {
 	message uint64 // log index of the message
 	RowKey
 }
 
-func (d *doomed) add(message uint64, t *row.Table, key rowKey) {
-	d.rows = append(d.rows, doomedRow{message, sweptKey(t, key)})
+func (d *deletionBatch) add(message uint64, t *row.Table, key rowKey) {
+	d.rows = append(d.rows, batchRow{message, sweptKey(t, key)})
 }
 
-func (d *doomed) addRow(message uint64, r row.Row) { d.add(message, r.Table, keyOf(r)) }
+func (d *deletionBatch) addRow(message uint64, r row.Row) { d.add(message, r.Table, keyOf(r)) }
 
-// addOthers adds a row from SweepRanges, and the related rows that can be derived from it.
-func (d *doomed) addOthers(r row.Row) error {
+// addRelated adds a row from SweepRanges, and the related rows that can be derived from it.
+func (d *deletionBatch) addRelated(r row.Row) error {
 	key := keyOf(r)
 	first := d.messages[0].Seq
 	switch r.Table {
@@ -322,7 +322,7 @@ var referenceTable = &row.Table{
 
 var referenceState = &table{
 	Table: referenceTable, forget: outlivesAccounts,
-	salvage: func(m *mender, rows []row.Row) { m.keepStanding(rows, 2) },
+	salvage: func(m *mender, rows []row.Row) { m.keepWithMessage(rows, 2) },
 }
 
 // noteReferences writes the reference row for an entry's outcome, if it needs one.

@@ -38,7 +38,7 @@ func (s *State) PreviewRoom(w Where) (Preview, Code) {
 // account with that name, so a script that runs twice does not hit another account. If deleted is set, it means the
 // most recent deleted account that is not erased.
 func (s *State) PreviewAccount(by UID, name string, deleted bool) (Preview, Code) {
-	bearers := slices.DeleteFunc(s.authorsCalled(name), func(a *account) bool {
+	bearers := slices.DeleteFunc(s.authorsNamed(name), func(a *account) bool {
 		return deleted && (a.ended == 0 || s.IsErased(a.uid))
 	})
 	if len(bearers) == 0 || s.IsErased(bearers[len(bearers)-1].uid) {

@@ -101,21 +101,21 @@ func (s *State) exportedRoom(r *room) ExportedConversation {
 		}
 	}
 	if c.Group && r.archived {
-		c.Members = s.foundersOf(r)
+		c.Members = s.originalGroupMembers(r)
 	}
 	return c
 }
 
-// foundersOf resolves the names in a group DM's name to accounts. For a former member, it picks the last account that
-// had the name before the group was created. An import can also create groups with users who had already left, so in an
-// imported group a live account is picked only if no other account had the name.
-func (s *State) foundersOf(r *room) (list []UID) {
+// originalGroupMembers resolves the names in a group DM's name to accounts. For a former member, it picks the last
+// account that had the name before the group was created. An import can also create groups with users who had already
+// left, so in an imported group a live account is picked only if no other account had the name.
+func (s *State) originalGroupMembers(r *room) (list []UID) {
 	for name := range strings.SplitSeq(r.name, ",") {
 		if i := slices.IndexFunc(r.members, func(m *membership) bool { return m.account.name == name }); i >= 0 {
 			list = append(list, r.members[i].account.uid)
 			continue
 		}
-		earlier := slices.DeleteFunc(s.authorsCalled(name), func(a *account) bool {
+		earlier := slices.DeleteFunc(s.authorsNamed(name), func(a *account) bool {
 			return a.isLabel() || uint64(a.uid) > uint64(r.thread.id)
 		})
 		if n := len(earlier); n > 1 && earlier[n-1].ended == 0 && s.imported(r.thread.id) != nil {
@@ -161,7 +161,7 @@ func (s *State) ReadMessages(
 		e := &list[i]
 		e.Message = s.Revised(msg, revisions)
 		if len(activities) > 0 && activities[0].Message == msg.Index {
-			a := s.pruned(activities[0].activity, s.ownerOf(&msg))
+			a := s.prunedActivity(activities[0].activity, s.erasureOwner(&msg))
 			e.Replies = a.replies
 			activities = activities[1:]
 			if !e.Unsent() {

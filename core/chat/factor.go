@@ -84,9 +84,9 @@ type factors struct {
 	passkeys []*storedPasskey
 	recovery string // the hashes of the unused codes
 
-	failures    uint64 // wrong codes since the last accepted factor
-	lockedUntil int64  // cluster time until which the app's codes are rejected
-	challenged  uint64 // log index of the last passkey use, which invalidates all challenges issued before it
+	failures           uint64 // wrong codes since the last accepted factor
+	lockedUntil        int64  // cluster time until which the app's codes are rejected
+	lastChallengeIndex uint64 // log index of the last passkey use, which invalidates all challenges issued before it
 }
 
 // factorUse holds the fields that apps and passkeys share.
@@ -147,10 +147,10 @@ func (AddFactor) decode(*reader) Command { return AddFactor{} }
 
 func (AddFactor) apply(s *State, x execution) {
 	a := x.caller()
-	unproved := s.refuseUnproved(x)
+	unproved := s.requireRecentAuth(x)
 	in, _ := s.signInOf(x.device)
 	// The account has no factor yet, so a recent password is enough.
-	if x.at.Time < in.freshUntil && s.refuseWay(a, in.way) == FactorNeeded {
+	if x.at.Time < in.freshUntil && s.checkAuthMethod(a, in.way) == FactorNeeded {
 		unproved = OK
 	}
 	if x.out.Result.Code = cmp.Or(
@@ -193,7 +193,7 @@ func (s *State) refuseEnrolment(at Stamp, a *account, p *Proof) Code {
 		return BadProof
 	case p.Factor.Passkey == Passkey{}:
 		return OK
-	case a.factors().hasSpent(at, p.Challenge):
+	case a.factors().isChallengeSpent(at, p.Challenge):
 		return ProofSpent
 	case len(a.factors().passkeys) >= s.sizes.Passkeys:
 		return TooManyPasskeys
@@ -208,7 +208,7 @@ func (s *State) enrol(at Stamp, a *account, p *Proof) {
 		f.app = authenticator{use, strings.Clone(p.Factor.Seed)}
 	}
 	if p.Factor.Passkey != (Passkey{}) {
-		f.challenged = at.Index
+		f.lastChallengeIndex = at.Index
 		s.putPasskey(a, use, p.Factor.Passkey)
 		s.touchRow(passkeyTable, rowKey{uint64(a.uid), use.id})
 	}
@@ -238,7 +238,7 @@ func (RemoveFactor) decode(r *reader) Command { return RemoveFactor{r.number()} 
 
 func (c RemoveFactor) apply(s *State, x execution) {
 	a := x.caller()
-	if x.out.Result.Code = cmp.Or(s.refuseUnproved(x), s.refuseToRemoveFactor(a, c.ID)); x.out.Result.Code != OK {
+	if x.out.Result.Code = cmp.Or(s.requireRecentAuth(x), s.refuseToRemoveFactor(a, c.ID)); x.out.Result.Code != OK {
 		return
 	}
 	switch f := s.editFactors(a); {
@@ -277,9 +277,9 @@ func (c ResetFactors) appendTo(b []byte) []byte { return appendText(b, c.Name) }
 func (ResetFactors) decode(r *reader) Command { return ResetFactors{r.text()} }
 
 func (c ResetFactors) apply(s *State, x execution) {
-	switch a := s.target(x.by(), c.Name, x.out); {
+	switch a := s.targetAccount(x.by(), c.Name, x.out); {
 	case a == nil:
-	case x.device != nil && s.refuseUnproved(x) != OK:
+	case x.device != nil && s.requireRecentAuth(x) != OK:
 		x.out.Result = Result{Code: ProofNeeded}
 	case a.hasFactors():
 		x.out.Name = a.name

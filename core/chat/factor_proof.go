@@ -132,7 +132,7 @@ func (f factors) refusePasskey(at Stamp, p *Proof) Code {
 		return p.Refusal
 	case k == nil:
 		return BadProof
-	case f.hasSpent(at, p.Challenge):
+	case f.isChallengeSpent(at, p.Challenge):
 		return ProofSpent
 	case p.Counter != 0 && p.Counter <= k.counter: // the passkey was cloned. Synced passkeys always report 0
 		return BadProof
@@ -140,11 +140,11 @@ func (f factors) refusePasskey(at Stamp, p *Proof) Code {
 	return OK
 }
 
-// hasSpent reports whether a passkey challenge that was issued at a log index is no longer valid. Challenges are never
-// stored, so unauthenticated clients can request any number of them. An index in the future belongs to a history that
-// was rolled back.
-func (f factors) hasSpent(at Stamp, issued uint64) bool {
-	return issued < f.challenged || issued >= at.Index
+// isChallengeSpent reports whether a passkey challenge that was issued at a log index is no longer valid. Challenges
+// are never stored, so unauthenticated clients can request any number of them. An index in the future belongs to a
+// history that was rolled back.
+func (f factors) isChallengeSpent(at Stamp, issued uint64) bool {
+	return issued < f.lastChallengeIndex || issued >= at.Index
 }
 
 // findRecovery returns the offset of a hash in f.recovery, or -1.
@@ -174,7 +174,7 @@ func (s *State) spendFactorProof(at Stamp, a *account, p *Proof) {
 		k := f.passkey(p.Version)
 		k.counter = max(k.counter, p.Counter)
 		k.used = at.Date
-		f.challenged = at.Index
+		f.lastChallengeIndex = at.Index
 		s.touchRow(passkeyTable, rowKey{uint64(a.uid), k.id})
 	case ByNewFactor:
 		s.enrol(at, a, p)

@@ -39,7 +39,7 @@ func (f *storedFactors) columns(c *columns) {
 	numberColumn(c, "step", &f.app.counter)
 	numberColumn(c, "failures", &f.failures)
 	numberColumn(c, "locked_until", &f.lockedUntil)
-	numberColumn(c, "challenged", &f.challenged)
+	numberColumn(c, "challenged", &f.lastChallengeIndex)
 	c.blob("seed", &f.app.seed)
 	c.blob("recovery", &f.recovery)
 }

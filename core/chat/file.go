@@ -157,12 +157,12 @@ type file struct {
 	place        uint64 // position among the message's files
 }
 
-// fileUse is what a file is attached to. It can change from waits to any other value, and from isScheduled to
+// fileUse is what a file is attached to. It can change from unattached to any other value, and from isScheduled to
 // inMessage.
 type fileUse uint8
 
 const (
-	waits fileUse = iota
+	unattached fileUse = iota
 	inMessage
 	isPhoto
 	isEmoji     // see custom_emoji.go
@@ -231,7 +231,7 @@ func (fs *files) index(f *file) {
 		fs.byUpload[key] = insert(fs.byUpload[key], f, f.ID, compareFileID)
 	}
 	switch f.use {
-	case waits:
+	case unattached:
 		fs.waiting = insert(fs.waiting, f, f, compareExpiry)
 	case inMessage:
 		fs.byMessage[f.message] = insert(fs.byMessage[f.message], f, f, comparePlace)
@@ -251,7 +251,7 @@ func (fs *files) unindex(f *file) {
 		}
 	}
 	switch {
-	case f.use == waits:
+	case f.use == unattached:
 		fs.waiting = without(fs.waiting, f, compareExpiry)
 	case f.use == isPhoto:
 		delete(fs.photos, f.owner)
@@ -312,7 +312,7 @@ func (s *State) File(id FileID) *FileRow {
 // FilesAfter iterates over the files with IDs above id, in order.
 func (s *State) FilesAfter(id FileID) func(yield func(*FileRow) bool) {
 	return func(yield func(*FileRow) bool) {
-		for _, f := range following(s.files.all, id, compareFileID) {
+		for _, f := range sortedAfter(s.files.all, id, compareFileID) {
 			if !yield(&f.FileRow) {
 				return
 			}

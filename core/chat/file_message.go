@@ -16,8 +16,8 @@ const MaxFiles = 10
 // Attachments are the files of a message, in the sender's order.
 type Attachments struct{ List []File }
 
-// inFileLine escapes a file name so that it cannot mention a user, or close a code block that hides a mention.
-var inFileLine = strings.NewReplacer("@", "＠", "`", "'")
+// fileNameEscaper escapes a file name so that it cannot mention a user, or close a code block that hides a mention.
+var fileNameEscaper = strings.NewReplacer("@", "＠", "`", "'")
 
 // WithFiles returns a message body that consists of text, which may be empty, and one line for each file name.
 func WithFiles(text string, names ...string) string {
@@ -25,7 +25,7 @@ func WithFiles(text string, names ...string) string {
 		if text != "" {
 			text += "\n"
 		}
-		text += "[file: " + inFileLine.Replace(name) + "]"
+		text += "[file: " + fileNameEscaper.Replace(name) + "]"
 	}
 	return text
 }
@@ -69,9 +69,9 @@ func (s *State) Attachments(message uint64) *Attachments {
 	return a
 }
 
-// ready returns a stored, unattached file that belongs to a, or nil.
-func (s *State) ready(a *account, id FileID) *file {
-	if f := s.files.byID(id); f != nil && f.owner == a.uid && f.use == waits && f.State == FileStored {
+// attachableFile returns a stored, unattached file that belongs to a, or nil.
+func (s *State) attachableFile(a *account, id FileID) *file {
+	if f := s.files.byID(id); f != nil && f.owner == a.uid && f.use == unattached && f.State == FileStored {
 		return f
 	}
 	return nil
@@ -115,7 +115,7 @@ func (s *State) attachFiles(list []*file, msg *Message, out *Outcome) {
 }
 
 func (s *State) filesOfSend(from *account, c *Send) ([]*file, Code) {
-	return namedFiles(c.Body, c.Files, func(id FileID) *file { return s.ready(from, id) })
+	return namedFiles(c.Body, c.Files, func(id FileID) *file { return s.attachableFile(from, id) })
 }
 
 // namedFiles resolves file IDs and checks that body ends with the lines that name those files. usable returns nil for a
@@ -165,7 +165,7 @@ func (SetPhoto) decode(r *reader) Command { return SetPhoto{FileID(r.number())} 
 
 func (c SetPhoto) apply(s *State, x execution) {
 	old := s.files.photos[x.caller().uid]
-	f := s.ready(x.caller(), c.File)
+	f := s.attachableFile(x.caller(), c.File)
 	switch {
 	case c.File != 0 && f == nil:
 		x.out.Result.Code = NoSuchFile
@@ -185,7 +185,7 @@ func (c SetPhoto) apply(s *State, x execution) {
 	}
 }
 
-// MaxPixels is the size of the largest picture that SetPhoto takes. Parley's own clients shrink a photo
+// MaxPixels is the maximum number of pixels in a profile photo. Parley's own clients shrink a photo
 // before they upload it.
 const MaxPixels = 50_000_000
 
@@ -212,7 +212,7 @@ func (s *State) MayReadFile(uid UID, id FileID) bool {
 		return false
 	case f.use == isEmoji:
 		return true
-	case f.use == waits, f.use == isScheduled:
+	case f.use == unattached, f.use == isScheduled:
 		return f.owner == uid
 	case f.use == isPhoto:
 		return s.Sees(uid, f.owner)

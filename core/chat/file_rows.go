@@ -65,8 +65,8 @@ func fileOf(v []row.Value) (*file, error) {
 	f := new(file)
 	sumFits := readRow(v, f)
 	validState := FileReserved <= f.State && f.State <= FileLost
-	validUse := f.use <= isScheduled && (f.use == waits || f.State != FileReserved)
-	validFile := f.wellFormed() && (f.use != isEmoji || f.fitsEmoji())
+	validUse := f.use <= isScheduled && (f.use == unattached || f.State != FileReserved)
+	validFile := f.wellFormed() && (f.use != isEmoji || f.isValidEmoji())
 	if !sumFits || !validFile || !validState || !validUse {
 		return nil, fmt.Errorf("file %d has a bad size, name, sum or state", f.ID)
 	}
@@ -80,33 +80,33 @@ func (s *State) loadFile(v []row.Value) error {
 	}
 	hasTwin := (f.use == isPhoto && s.files.photos[f.owner] != nil) ||
 		(f.use == isEmoji && s.files.emoji.named(f.Name) != nil)
-	if s.files.byID(f.ID) != nil || hasTwin || !s.keeps(f) {
+	if s.files.byID(f.ID) != nil || hasTwin || !s.hasFileOwner(f) {
 		return fmt.Errorf("file %d is there twice, or belongs to no message or living account", f.ID)
 	}
 	s.files.add(f)
 	return nil
 }
 
-// keeps reports whether the message or account that a file belongs to exists. Emoji and operators' pending uploads need
-// neither.
-func (s *State) keeps(f *file) bool {
+// hasFileOwner reports whether the message or account that a file belongs to exists. Emoji and operators' pending
+// uploads need neither.
+func (s *State) hasFileOwner(f *file) bool {
 	if f.use == inMessage {
 		t := s.threadOf(f.conversation)
 		return t != nil && f.seq >= 1 && f.seq <= t.last
 	}
 	a := s.byUID(f.owner)
-	return a.isLiving() || (f.owner == 0 && f.use == waits) || f.use == isEmoji
+	return a.isLiving() || (f.owner == 0 && f.use == unattached) || f.use == isEmoji
 }
 
 func (s *State) checkFiles() error {
 	var all FileCount
 	waiting := 0
 	for _, f := range s.files.all {
-		if !s.keeps(f) {
+		if !s.hasFileOwner(f) {
 			return fmt.Errorf("file %d belongs to no message or living account", f.ID)
 		}
 		all.add(1, f.Size)
-		waiting += int(bit(f.use == waits))
+		waiting += int(bit(f.use == unattached))
 	}
 	if all != s.files.totals.All || waiting != len(s.files.waiting) {
 		return fmt.Errorf("files come to %v with %d waiting, counted were %v with %d",
@@ -145,7 +145,7 @@ func FilesOf(rows []row.Row) (list []FileRow, err error) {
 func (m *mender) learnFile(r row.Row) {
 	f, err := fileOf(r.Values)
 	if err == nil && f.use == inMessage {
-		m.note(m.thread(f.conversation), f.seq, f.message)
+		m.noteMessage(m.thread(f.conversation), f.seq, f.message)
 	}
 	if err == nil {
 		m.lastFile = max(m.lastFile, f.Changed)

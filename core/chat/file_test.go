@@ -240,7 +240,7 @@ func FuzzFileName(f *testing.F) {
 		if FileName(name) != name || !isShortLine || strings.ContainsAny(name, `/\`) {
 			t.Fatalf("%q becomes %q, and then %q", raw, name, FileName(name))
 		}
-		for who := range mentioned(WithFiles("", name), Teams) {
+		for who := range mentionedNames(WithFiles("", name), Teams) {
 			t.Fatalf("%q mentions %q", name, who)
 		}
 		msg := Message{Body: WithFiles(raw, name), Files: &Attachments{List: []File{{Name: name}}}}

@@ -269,7 +269,7 @@ func (c DropFile) appendTo(b []byte) []byte { return appendNumber(b, uint64(c.Fi
 func (DropFile) decode(r *reader) Command { return DropFile{FileID(r.number())} }
 
 func (c DropFile) apply(s *State, x execution) {
-	if f := s.files.byID(c.File); f != nil && f.owner == x.caller().uid && f.use == waits {
+	if f := s.files.byID(c.File); f != nil && f.owner == x.caller().uid && f.use == unattached {
 		s.removeFile(f, x.out)
 	} else {
 		x.out.Result.Code = NoSuchFile

@@ -259,7 +259,7 @@ func (g *generator) nextOfImport() Command {
 
 // nextOfUpdate opens an update, or takes a step.
 func (g *generator) nextOfUpdate(to *imported) Command {
-	if g.s.updated(to.id) == nil {
+	if g.s.updatableImport(to.id) == nil {
 		g.give(DeviceID{}, UpdateImport{})
 	}
 	u := g.s.imports.update

@@ -6,7 +6,7 @@ import (
 )
 
 // This file contains the safeguards for guest accounts: rooms show their number of guests, a guest's inviter can remove
-// the guest, and guest uploads have a daily limit. people.go defines what a guest can see.
+// the guest, and guest uploads have a daily limit. profile.go defines what a guest can see.
 
 // setProfile sets an account's profile and updates the guest counts of its rooms.
 func (a *account) setProfile(p profile) {
@@ -35,9 +35,9 @@ func (m *membership) isGuestOf(a *account, level uint8) bool {
 	return m.account.isGuest() && !m.owner && m.inviter() == a.uid
 }
 
-// showGuests pushes the room's summary to its members when the number of guests has changed. Public rooms post no
-// notice for that, and users need to know before they write.
-func (r *room) showGuests(at Stamp, before int, out *Outcome) {
+// publishGuestCount pushes the room's summary to its members when the number of guests has changed. Public rooms post
+// no notice for that, and users need to know before they write.
+func (r *room) publishGuestCount(at Stamp, before int, out *Outcome) {
 	if at.Level < Upkeep || r.guests == before || out.Message != nil {
 		return
 	}
@@ -48,8 +48,8 @@ func (r *room) showGuests(at Stamp, before int, out *Outcome) {
 	}
 }
 
-// dayOfUploads is ORed into a guest's UID to form the key of the guest's daily upload usage. See writingDay.
-const dayOfUploads UID = 1 << 61
+// uploadUsageBit is ORed into a guest's UID to form the key of the guest's daily upload usage. See writingDay.
+const uploadUsageBit UID = 1 << 61
 
 // maxGuestUploads is roughly the maximum number of uploads per guest and day, however small they are. Each file has a
 // row in every server's memory.
@@ -62,7 +62,7 @@ func (s *State) uploadDay(at Stamp, owner UID, size int64) (writingDay, Result) 
 	if at.Level < Upkeep || most == 0 || owner == 0 || !s.IsGuest(owner) {
 		return writingDay{}, Result{}
 	}
-	day := s.presentDay(owner|dayOfUploads, at.Time)
+	day := s.currentDailyUsage(owner|uploadUsageBit, at.Time)
 	if day.bytes += max(size, most/maxGuestUploads); day.bytes > most {
 		return writingDay{}, Result{Code: Quota, Label: "guest-daily-files=" + formatSize(most)}
 	}
@@ -73,8 +73,8 @@ func (s *State) uploadDay(at Stamp, owner UID, size int64) (writingDay, Result) 
 func (s *State) countUpload(at Stamp, owner UID, size int64) Result {
 	day, refusal := s.uploadDay(at, owner, size)
 	if day.bytes > 0 {
-		s.days[owner|dayOfUploads] = day
-		s.touchRow(writingDayTable, rowKey{uint64(owner | dayOfUploads)})
+		s.days[owner|uploadUsageBit] = day
+		s.touchRow(writingDayTable, rowKey{uint64(owner | uploadUsageBit)})
 	}
 	return refusal
 }

@@ -54,7 +54,7 @@ type imported struct {
 	messages uint64        // messages imported while the conversation was hidden; see also FinishRestore.Origin
 	mark     string        // Mark of the last message that was not part of an update
 	threads  []*openThread // by root
-	continued
+	importUpdates
 }
 
 func compareImported(c *imported, id ConversationID) int { return cmp.Compare(c.id, id) }
@@ -119,7 +119,7 @@ func (c BeginImport) apply(s *State, x execution) {
 		x.out.Result.Code = BadImport
 	case !validRoomName(c.Name, Teams):
 		x.out.Result.Code = BadName
-	case direct && !s.canTalk(c.Pair[:]...):
+	case direct && !s.canBeMembers(c.Pair[:]...):
 		x.out.Result.Code = NoSuchUser
 	default:
 		name := strings.Clone(c.Name)
@@ -133,9 +133,9 @@ func (c BeginImport) apply(s *State, x execution) {
 	}
 }
 
-// canTalk reports whether all of these accounts exist and are not labels, so that they can be current or former members
-// of a conversation.
-func (s *State) canTalk(uids ...UID) bool {
+// canBeMembers reports whether all of these accounts exist and are not labels, so that they can be current or former
+// members of a conversation.
+func (s *State) canBeMembers(uids ...UID) bool {
 	return !slices.ContainsFunc(uids, func(uid UID) bool { return s.byUID(uid) == nil || s.byUID(uid).isLabel() })
 }
 
@@ -163,7 +163,7 @@ func (s *State) forgetImport(r *room) {
 }
 
 func (s *State) endImport(r *room, c *imported) {
-	s.outdateUpdate(c.id, 0)
+	s.invalidateUpdate(c.id, 0)
 	s.dropOpenThreads(c)
 	r.importing = false
 	c.done = true
@@ -216,7 +216,7 @@ func (s *State) loadImported(v []row.Value) error {
 	readRow(v, c)
 	r := s.roomByID(c.id)
 	isClosedRoom := r != nil && r.archived && len(r.members) == 0
-	validPair := c.pair == [2]UID{} || s.canTalk(c.pair[:]...)
+	validPair := c.pair == [2]UID{} || s.canBeMembers(c.pair[:]...)
 	hidden := isClosedRoom && r.thread.last == c.messages && validPair
 	if s.threadOf(c.id) == nil || (!c.done && !hidden) || s.imports.conversationOf[c.source] != nil {
 		return fmt.Errorf("no conversation %d with %d imported messages, or its source %q has another",

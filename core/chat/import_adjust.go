@@ -77,7 +77,7 @@ func (s *State) adjustMember(x execution, r *room, c AdjustImport) Result {
 	switch m := r.member(a); {
 	case (m == nil) == (c.Op == AdjustRemoveMember):
 	case m != nil:
-		s.tellLeft(x.at, m, true, x.out)
+		s.emitLeft(x.at, m, true, x.out)
 		s.leave(x.at, m, x.out)
 		x.out.Name = fmt.Sprintf("removed %s from %s", a.name, r.name)
 	case s.reached(limitMembers, len(r.members)):
@@ -87,7 +87,7 @@ func (s *State) adjustMember(x execution, r *room, c AdjustImport) Result {
 	default:
 		m = s.join(r, a)
 		m.owner = c.Op == AdjustAddOwner
-		s.tellJoined(x.at, m, x.out)
+		s.emitJoined(x.at, m, x.out)
 		x.out.Name = fmt.Sprintf("added %s to %s", a.name, r.name)
 	}
 	return Result{}
@@ -128,7 +128,7 @@ func (s *State) makePrivate(r *room) {
 		s.putRoomOption(r, AutoJoin, false)
 	}
 	for _, m := range r.members { // in a private room, a read mark cannot precede the member's join
-		if m.readMark.pass(m.joined, r.thread.last) {
+		if m.readMark.advanceTo(m.joined, r.thread.last) {
 			s.touchMark(m.account, id)
 			s.dropReadAlerts(m.account.uid, id)
 		}

@@ -42,7 +42,7 @@ func (c FinishImport) apply(s *State, x execution) {
 	case from == nil:
 		out.Result.Code = NoSuchRoom
 	case from.done:
-	case !s.canTalk(c.Members...):
+	case !s.canBeMembers(c.Members...):
 		out.Result.Code = NoSuchUser
 	case c.Name != "":
 		out.Result = s.finishRoom(x.at, r, c, out)
@@ -73,7 +73,7 @@ func (s *State) finishRoom(at Stamp, r *room, c FinishImport, out *Outcome) Resu
 	for i := 0; replaces && i < len(old.members); i++ {
 		c.Members = append(slices.Clip(c.Members), old.members[i].account.uid)
 	}
-	members := s.living(c.Members)
+	members := s.liveAccounts(c.Members)
 	c.Archived = c.Archived || (r.private && len(members) == 0) // nobody could join it
 	if old != nil && !c.Archived && !replaces {
 		return Result{Code: NameTaken}
@@ -89,7 +89,7 @@ func (s *State) finishRoom(at Stamp, r *room, c FinishImport, out *Outcome) Resu
 		s.deleteRoom(at, old, out)
 	}
 	r.topic = strings.Clone(c.Topic)
-	s.showRoom(r, strings.Clone(c.Name), c.Archived, members, out)
+	s.publishImportedRoom(r, strings.Clone(c.Name), c.Archived, members, out)
 	for _, m := range r.members {
 		m.owner = slices.Contains(c.Owners, m.account.uid)
 	}
@@ -105,7 +105,7 @@ func (s *State) finishGroup(r *room, c FinishImport, out *Outcome) Result {
 		}
 		people = insert(people, a, a.key, compareKey)
 	}
-	members := s.living(c.Members)
+	members := s.liveAccounts(c.Members)
 	archived := c.Archived || len(members) < len(people)
 	switch {
 	case len(people) < MinGroup || !r.private:
@@ -116,13 +116,13 @@ func (s *State) finishGroup(r *room, c FinishImport, out *Outcome) Result {
 	refusal := s.limitImported(members)
 	if refusal.Code == OK {
 		s.putRetention(r, 0)
-		s.showRoom(r, groupName(people), archived, members, out)
+		s.publishImportedRoom(r, groupName(people), archived, members, out)
 	}
 	return refusal
 }
 
-// living returns the live accounts among uids, without duplicates.
-func (s *State) living(uids []UID) (list []*account) {
+// liveAccounts returns the live accounts among uids, without duplicates.
+func (s *State) liveAccounts(uids []UID) (list []*account) {
 	for _, uid := range slices.Compact(slices.Sorted(slices.Values(uids))) {
 		if a := s.byUID(uid); a.ended == 0 {
 			list = append(list, a)
@@ -144,7 +144,7 @@ func (s *State) limitImported(members []*account) Result {
 	return Result{}
 }
 
-func (s *State) showRoom(r *room, name string, archived bool, members []*account, out *Outcome) {
+func (s *State) publishImportedRoom(r *room, name string, archived bool, members []*account, out *Outcome) {
 	r.name = name
 	r.key = fold(name)
 	r.archived = archived
@@ -181,7 +181,7 @@ func (s *State) finishDirect(r *room, pair [2]UID, out *Outcome) Code {
 	}
 	s.addConversation(c)
 	s.touchConversation(c)
-	for _, a := range s.living(pair[:]) {
+	for _, a := range s.liveAccounts(pair[:]) {
 		out.Joined = append(out.Joined, a.uid)
 	}
 	return OK

@@ -61,7 +61,7 @@ type ImportedReaction struct {
 const (
 	// MaxImportedEmoji and MaxImportedReactions bound the reactions to one message.
 	MaxImportedEmoji     = 200
-	MaxImportedReactions = mostReactions
+	MaxImportedReactions = maxTotalReactions
 
 	maxOpenThreads = 100_000 // per conversation
 )
@@ -175,7 +175,7 @@ func (c ImportMessage) apply(s *State, x execution) {
 		x.out.Result.Code = NoSuchRoom
 	case s.HasApplied(&c):
 	case c.Late.Update != 0:
-		code := s.takeStep(x, to, s.WithoutErased(c))
+		code := s.applyUpdateStep(x, to, s.WithoutErased(c))
 		x.out.Result.Code = code
 		x.out.Message = nil
 	case to.done:
@@ -200,7 +200,7 @@ func (s *State) importMessage(x execution, to *imported, c ImportMessage) Code {
 	if code := cmp.Or(s.refuseImported(to, &c, root != nil), refusedActivity, refusedFiles); code != OK {
 		return code
 	}
-	s.outdateUpdate(to.id, 0)
+	s.invalidateUpdate(to.id, 0)
 	x.at.Time = c.timeAt(x.at.Time)
 	v := view{viewer: cmp.Or(s.byUID(c.Author), &account{}), thread: &s.roomByID(to.id).thread}
 	s.post(x.at, s.roomByID(to.id), v.viewer,
@@ -226,7 +226,7 @@ func (s *State) importMessage(x execution, to *imported, c ImportMessage) Code {
 func (s *State) completeImported(x execution, v view, c *ImportMessage, files []*file, attached activity) {
 	msg := x.out.Message
 	if c.Note != "" {
-		keepMessageNote(msg, msg.Index, c.Note, x.out)
+		saveMessageNote(msg, msg.Index, c.Note, x.out)
 	}
 	// The message's row has the same text, so the search index needs no edit log row.
 	if c.Edited || (c.Body == "" && !s.IsErased(c.Author)) {
@@ -235,9 +235,9 @@ func (s *State) completeImported(x execution, v view, c *ImportMessage, files []
 	}
 	s.attachFiles(files, msg, x.out)
 
-	own := s.subjectIn(v, Evidence{Message: msg})
+	own := s.targetFromEvidence(v, Evidence{Message: msg})
 	own.activity = attached
-	s.keepActivity(x, own)
+	s.saveActivity(x, own)
 }
 
 func (s *State) refuseImported(to *imported, c *ImportMessage, hasRoot bool) Code {
@@ -281,14 +281,14 @@ func (s *State) importedActivity(c *ImportMessage) (a activity, code Code) {
 		return a, NoSuchUser
 	}
 	a.pinnedBy = c.PinnedBy
-	return s.pruned(a, c.Author), OK
+	return s.prunedActivity(a, c.Author), OK
 }
 
 // importReply adds the message that was just imported to its thread. After the last reply, the root's author and the
 // recent repliers follow the thread, which is marked as read for them.
 func (s *State) importReply(x execution, v view, t *openThread, last bool) {
 	msg := x.out.Message
-	root := s.subjectIn(v, Evidence{Message: &t.root, Activity: t.activity})
+	root := s.targetFromEvidence(v, Evidence{Message: &t.root, Activity: t.activity})
 	if last {
 		for _, r := range append([]reply{{author: t.root.Author}, {author: msg.Author}}, root.recent...) {
 			if a := s.byUID(r.author); a != nil && a.ended == 0 {
@@ -298,7 +298,7 @@ func (s *State) importReply(x execution, v view, t *openThread, last bool) {
 		to := s.imported(msg.Conversation)
 		to.threads = without(to.threads, t.root.Seq, compareOpenThread)
 	}
-	s.keepReply(x, root, msg)
+	s.saveReply(x, root, msg)
 	t.activity = bytesOf(x.out.Activity)
 	s.touchOpenThread(t)
 }
@@ -312,7 +312,7 @@ func bytesOf(a *StoredActivity) string {
 }
 
 // openThread is a thread whose replies are not all imported yet. It caches the evidence that a reply needs, so that
-// replies do not wait for store reads. An update caches other activities in the same way (see holdActivity).
+// replies do not wait for store reads. An update caches other activities in the same way (see cacheActivity).
 type openThread struct {
 	root     Message // only Index, Conversation, Seq and Author are set
 	activity string  // as in the root's row
@@ -325,7 +325,7 @@ func (s *State) pruneOpenThreads() {
 	for _, c := range s.imports.conversations {
 		for _, t := range c.threads {
 			if a, _ := decodeActivity(t.activity); t.activity != "" {
-				a = s.pruned(a, t.root.Author)
+				a = s.prunedActivity(a, t.root.Author)
 				t.activity = string(a.appendTo(nil))
 				s.touchOpenThread(t)
 			}

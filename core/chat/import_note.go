@@ -120,14 +120,14 @@ var messageNoteTable = &row.Table{
 var messageNoteState = &table{
 	Table: messageNoteTable, forget: outlivesAccounts,
 	salvage: func(m *mender, rows []row.Row) {
-		m.keepStanding(rows, 2)
+		m.keepWithMessage(rows, 2)
 		if len(rows) > 0 {
 			m.s.level = max(m.s.level, Upkeep)
 		}
 	},
 }
 
-func keepMessageNote(msg *Message, written uint64, note string, out *Outcome) {
+func saveMessageNote(msg *Message, written uint64, note string, out *Outcome) {
 	r := numberRow(messageNoteTable, uint64(msg.Conversation), msg.Seq, msg.Index, written)
 	r.Values[4].Str = note
 	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: r})

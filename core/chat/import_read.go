@@ -11,7 +11,7 @@ import (
 // This file lets an importer read back imported messages from a server that keeps applying entries. It returns no text
 // that users have written in Parley.
 
-// ImportedMessage is an imported message as it is now.
+// ImportedMessage is the current state of an imported message.
 type ImportedMessage struct {
 	Ordinal uint64 // see LateImport
 	Basis   ImportBasis
@@ -38,7 +38,7 @@ func ReadImported(
 	if err := r.read(fetch); err != nil {
 		return nil, fmt.Errorf("read the imported messages of conversation %d: %w", id, err)
 	}
-	return r.list, look(r.present)
+	return r.list, look(r.applyCurrentState)
 }
 
 type importReader struct {
@@ -61,7 +61,7 @@ func (r *importReader) plan(s *State, ordinals []uint64) {
 	r.places = s.Places(r.id, 1, t.last)
 	r.list = make([]ImportedMessage, 0, len(ordinals))
 	for _, ordinal := range ordinals {
-		switch seq, n := c.numberOf(ordinal), len(r.spans); {
+		switch seq, n := c.seqOfOrdinal(ordinal), len(r.spans); {
 		case seq <= t.erasedPart().through, n > 0 && seq <= r.spans[n-1].last:
 			continue
 		case n > 0 && seq == r.spans[n-1].last+1:
@@ -161,8 +161,8 @@ func (r *importReader) takeChanges(bySeq map[uint64]*ImportedMessage, rows []row
 	return err
 }
 
-// present adds the attachments, and removes content that is erased but not yet swept.
-func (r *importReader) present(s *State) {
+// applyCurrentState adds the attachments, and removes content that is erased but not yet swept.
+func (r *importReader) applyCurrentState(s *State) {
 	for i := range r.list {
 		m := &r.list[i]
 		if msg := &m.Basis.Message; s.IsErased(msg.Author) || msg.Seq <= s.ErasedThrough(r.id) {

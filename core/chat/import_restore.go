@@ -17,7 +17,7 @@ import (
 type FinishRestore struct {
 	Finish FinishImport
 	Former ConversationID // the deleted room
-	Backup uint64         // the backup's position
+	Backup uint64         // the backup's log index
 
 	// First contains the first sequence number that each of Finish.Members may read. If it is empty, a private room
 	// shares its history with all members.
@@ -101,9 +101,9 @@ func (c FinishRestore) refuse(s *State, r *room) Code {
 		return BadImport
 	case former.private && !r.private:
 		return NotAllowed
-	case !s.canTalk(c.Finish.Members...):
+	case !s.canBeMembers(c.Finish.Members...):
 		return NoSuchUser
-	case slices.ContainsFunc(s.living(c.Finish.Members), func(a *account) bool { return a.suspended }):
+	case slices.ContainsFunc(s.liveAccounts(c.Finish.Members), func(a *account) bool { return a.suspended }):
 		return Suspended
 	}
 	return OK

@@ -66,25 +66,25 @@ func (s *State) endUpdate() {
 	s.putUpdate(update{})
 }
 
-// updated returns a conversation that the open update may change, or nil.
-func (s *State) updated(id ConversationID) *imported {
+// updatableImport returns a conversation that the open update may change, or nil.
+func (s *State) updatableImport(id ConversationID) *imported {
 	if uint64(id) >= s.imports.update.since {
 		return nil
 	}
 	return s.imported(id)
 }
 
-// outdateUpdate closes the open update if message seq was imported, so that the importer reads it again. A seq of 0
+// invalidateUpdate closes the open update if message seq was imported, so that the importer reads it again. A seq of 0
 // means that the whole conversation has changed.
-func (s *State) outdateUpdate(id ConversationID, seq uint64) {
-	if c := s.updated(id); c != nil && (seq == 0 || c.has(seq)) {
+func (s *State) invalidateUpdate(id ConversationID, seq uint64) {
+	if c := s.updatableImport(id); c != nil && (seq == 0 || c.has(seq)) {
 		s.endUpdate()
 	}
 }
 
-// holdActivity caches the current activity of an imported message for the later steps of the open update.
-func (s *State) holdActivity(msg *Message, activity string) {
-	c := s.updated(msg.Conversation)
+// cacheActivity caches the current activity of an imported message for the later steps of the open update.
+func (s *State) cacheActivity(msg *Message, activity string) {
+	c := s.updatableImport(msg.Conversation)
 	if c == nil || !c.has(msg.Seq) {
 		return
 	}
@@ -179,7 +179,7 @@ func (s *State) stepWithoutErased(c ImportMessage) ImportMessage {
 	if a, err := decodeActivity(basis.Activity); outdated {
 		basis.Activity = ""
 	} else if err == nil && basis.Activity != "" {
-		a = s.pruned(a, basis.Message.Author)
+		a = s.prunedActivity(a, basis.Message.Author)
 		basis.Activity = string(a.appendTo(nil))
 	}
 	author := c.Author
@@ -202,10 +202,10 @@ func (s *State) stepWithoutErased(c ImportMessage) ImportMessage {
 	return c
 }
 
-// takeStep applies the next step of an update.
-func (s *State) takeStep(x execution, to *imported, c ImportMessage) (code Code) {
+// applyUpdateStep applies the next step of an update.
+func (s *State) applyUpdateStep(x execution, to *imported, c ImportMessage) (code Code) {
 	switch u := s.imports.update; {
-	case c.Late.Update != u.since || c.Late.Step != u.steps+1 || s.updated(to.id) == nil || s.ImportWaits():
+	case c.Late.Update != u.since || c.Late.Step != u.steps+1 || s.updatableImport(to.id) == nil || s.ImportWaits():
 		return Retry
 	case len(c.Note) > maxMessageNote:
 		return BadImport
@@ -223,27 +223,27 @@ func (s *State) takeStep(x execution, to *imported, c ImportMessage) (code Code)
 	return code
 }
 
-// lateSubject returns an imported message with its current activity, or nil if it does not exist or retention has
-// erased it.
-func (s *State) lateSubject(to *imported, seq uint64, basis *ImportBasis) *subject {
+// findImportedTarget returns an imported message with its current activity, or nil if it does not exist or retention
+// has erased it.
+func (s *State) findImportedTarget(to *imported, seq uint64, basis *ImportBasis) *activityTarget {
 	v := view{viewer: &account{}, thread: s.threadOf(to.id)}
 	ev := Evidence{Message: &basis.Message, Activity: basis.Activity}
 	if held := lookup(to.threads, seq, compareOpenThread); held != nil {
 		ev.Activity = held.activity
-		if !ev.isOf(v.thread, seq) {
+		if !ev.hasMessage(v.thread, seq) {
 			ev.Message = &held.root
 		}
 	}
-	if seq <= v.thread.erasedPart().through || !ev.isOf(v.thread, seq) {
+	if seq <= v.thread.erasedPart().through || !ev.hasMessage(v.thread, seq) {
 		return nil
 	}
-	return s.subjectIn(v, ev)
+	return s.targetFromEvidence(v, ev)
 }
 
 // addLate appends a message from an update to the end of the conversation.
 func (s *State) addLate(x execution, to *imported, c ImportMessage) Code {
 	t := s.threadOf(to.id)
-	root := s.lateSubject(to, to.numberOf(c.Root), &c.Late.Basis)
+	root := s.findImportedTarget(to, to.seqOfOrdinal(c.Root), &c.Late.Basis)
 	if c.Seq != to.total()+1 {
 		return Retry
 	}
@@ -254,7 +254,7 @@ func (s *State) addLate(x execution, to *imported, c ImportMessage) Code {
 		return code
 	}
 	v := view{viewer: cmp.Or(s.byUID(c.Author), &account{}), thread: t, room: s.roomByID(to.id)}
-	s.writeQuietly(x, v, Message{Notice: c.Notice, Body: c.Body, ReplyTo: to.numberOf(c.Root + c.Quote),
+	s.writeQuietly(x, v, Message{Notice: c.Notice, Body: c.Body, ReplyTo: to.seqOfOrdinal(c.Root + c.Quote),
 		Placement: c.Placement})
 	msg := x.out.Message
 	s.countLate(to, msg)
@@ -262,12 +262,12 @@ func (s *State) addLate(x execution, to *imported, c ImportMessage) Code {
 	s.completeImported(x, v, &c, files, attached)
 	s.releaseActivity(to, msg.Seq)
 	if c.OpensThread {
-		s.holdActivity(msg, bytesOf(x.out.Activity))
+		s.cacheActivity(msg, bytesOf(x.out.Activity))
 	}
 	x.out.Activity = nil
 	if c.Root != 0 {
 		s.followLate(root, msg, !to.done)
-		s.keepReply(x, root, msg)
+		s.saveReply(x, root, msg)
 		if c.EndsThread {
 			s.releaseActivity(to, msg.ReplyTo)
 		}
@@ -285,11 +285,11 @@ func (s *State) writeQuietly(x execution, v view, msg Message) {
 		}
 		s.touchMark(a, t.id)
 		if a == v.viewer {
-			m.wrote(s.sizes.KeptNumbers, t.last)
+			m.recordOwn(s.sizes.KeptNumbers, t.last)
 		}
 	}
 	if v.room == nil {
-		s.settleMarks(t)
+		s.flushAuthorBits(t)
 	}
 	s.write(x.at, t, v.viewer, msg, x.out)
 	if v.room != nil {
@@ -313,7 +313,7 @@ func (s *State) writeQuietly(x execution, v view, msg Message) {
 // followLate makes the author of a reply from an update follow the thread. The root's author follows from the first
 // reply on, and in a hidden room so do all recent repliers. Users who have unfollowed stay unfollowed. The reply counts
 // as read for followers who had read all other replies.
-func (s *State) followLate(root *subject, msg *Message, hidden bool) {
+func (s *State) followLate(root *activityTarget, msg *Message, hidden bool) {
 	authors := []reply{{author: msg.Author}}
 	if hidden || root.replies == 0 {
 		authors = append(append(authors, reply{author: root.message.Author}), root.recent...)
@@ -333,7 +333,7 @@ func (s *State) followLate(root *subject, msg *Message, hidden bool) {
 // amend applies a step that changes an existing message.
 func (s *State) amend(x execution, to *imported, c ImportMessage) Code {
 	basis := &c.Late.Basis
-	sub := s.lateSubject(to, to.numberOf(c.Seq), basis)
+	sub := s.findImportedTarget(to, to.seqOfOrdinal(c.Seq), basis)
 	if sub == nil || sub.message != &basis.Message {
 		return NoSuchMessage
 	}
@@ -356,8 +356,8 @@ func (s *State) amend(x execution, to *imported, c ImportMessage) Code {
 	}
 	s.attachFiles(files, &msg, x.out)
 	sub.amend(&added, &c.Late)
-	s.keepActivity(x, sub)
-	keepMessageNote(&msg, basis.Written, c.Note, x.out)
+	s.saveActivity(x, sub)
+	saveMessageNote(&msg, basis.Written, c.Note, x.out)
 	if !c.OpensThread {
 		s.releaseActivity(to, msg.Seq)
 	}
@@ -376,7 +376,7 @@ func (a *activity) amend(added *activity, step *LateImport) {
 	}
 	for _, r := range added.reactions {
 		for _, uid := range r.by {
-			if total++; total <= mostReactions {
+			if total++; total <= maxTotalReactions {
 				a.addReaction(r.emoji, uid)
 			}
 		}
@@ -393,7 +393,7 @@ func (s *State) amendedFiles(msg *Message, ids FileIDs) (list []*file, code Code
 	has := s.files.byMessage[msg.Index]
 	for _, id := range ids.List() {
 		f := s.files.byID(id)
-		if (!slices.Contains(has, f) && s.ready(&account{}, id) == nil) || slices.Contains(list, f) {
+		if (!slices.Contains(has, f) && s.attachableFile(&account{}, id) == nil) || slices.Contains(list, f) {
 			return nil, NoSuchFile
 		}
 		list = append(list, f)
@@ -420,8 +420,8 @@ func (s *State) rewriteQuietly(x execution, t *conversation, msg *Message) {
 	}
 }
 
-// continued records the changes that updates have made to an imported conversation.
-type continued struct {
+// importUpdates records the changes that updates have made to an imported conversation.
+type importUpdates struct {
 	late      []run // sequence numbers of the messages imported after it became visible
 	newest    int64 // the latest date among the messages of all steps
 	wasPublic bool  // search indexes may still treat the room as public
@@ -460,8 +460,8 @@ func (c *imported) countThrough(seq uint64) uint64 {
 	return n
 }
 
-// numberOf returns the sequence number of the imported message with this ordinal, or 0.
-func (c *imported) numberOf(ordinal uint64) uint64 {
+// seqOfOrdinal returns the sequence number of the imported message with this ordinal, or 0.
+func (c *imported) seqOfOrdinal(ordinal uint64) uint64 {
 	if ordinal <= c.messages {
 		return ordinal
 	}
@@ -508,7 +508,7 @@ func (c *imported) continuedRow() (row.Row, bool) {
 
 func (s *State) loadContinued(v []row.Value) error {
 	c := s.imported(ConversationID(v[0].Int))
-	loaded := continued{newest: v[1].Int, wasPublic: v[2].Int != 0}
+	loaded := importUpdates{newest: v[1].Int, wasPublic: v[2].Int != 0}
 	if c == nil || (loaded.wasPublic && s.roomByID(c.id) == nil) {
 		return fmt.Errorf("no imported conversation %d", v[0].Int)
 	}
@@ -520,7 +520,7 @@ func (s *State) loadContinued(v []row.Value) error {
 		loaded.late = append(loaded.late, late)
 		before = late.last
 	}
-	c.continued = loaded
+	c.importUpdates = loaded
 	return nil
 }
 

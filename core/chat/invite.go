@@ -119,7 +119,7 @@ func (s *State) createInvite(at Stamp, by UID, c CreateInvite) Code {
 		return BadInvite
 	case i >= 0:
 		return OK
-	case at.Level >= Teams && s.hasAllInvites(by):
+	case at.Level >= Teams && s.reachedInviteLimit(by):
 		return TooManyOwnInvites
 	case len(s.invites) >= s.sizes.Invites:
 		return TooManyInvites
@@ -133,9 +133,9 @@ func (s *State) createInvite(at Stamp, by UID, c CreateInvite) Code {
 	return OK
 }
 
-// hasAllInvites reports whether an account has reached max-invites. The limit does not apply to operators, or if the
-// send rate is unlimited.
-func (s *State) hasAllInvites(by UID) bool {
+// reachedInviteLimit reports whether an account has reached max-invites. The limit does not apply to operators, or if
+// the send rate is unlimited.
+func (s *State) reachedInviteLimit(by UID) bool {
 	return by != 0 && s.reached(limitInvites, count(s.invites, func(v invite) bool { return v.by == by }))
 }
 
@@ -152,8 +152,8 @@ func (s *State) adminUses(v *invite, level uint8) uint64 {
 	return v.admins
 }
 
-// useInvite counts the signup that has made a. The founding invite's administrator use is spent even if a becomes a
-// member, so that a widely shared invite cannot create an administrator later.
+// useInvite consumes one use for the new account a. The founding invite's administrator use is spent even if a becomes
+// a member, so that a widely shared invite cannot create an administrator later.
 func (s *State) useInvite(at Stamp, hash InviteHash, a *account) {
 	i := s.findInvite(hash)
 	v := &s.invites[i]

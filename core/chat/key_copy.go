@@ -36,7 +36,7 @@ func (c keyCopy) salvage(m *mender, keys []row.Row) {
 			salvaged[keyOf(r)] = true
 		}
 	}
-	m.keepStanding(slices.DeleteFunc(slices.Clone(keys), func(r row.Row) bool { return !salvaged[keyOf(r)] }), 2)
+	m.keepWithMessage(slices.DeleteFunc(slices.Clone(keys), func(r row.Row) bool { return !salvaged[keyOf(r)] }), 2)
 	if len(keys) > 0 {
 		m.s.level = max(m.s.level, Safeguards)
 	}

@@ -104,7 +104,7 @@ func (s *State) raise(at Stamp, level uint8) {
 	}
 	// Edited and deleted text is still in the servers' files, and must now be erased.
 	if level >= Teams && s.level < Teams && s.anyEdited() {
-		s.beginWalk(at)
+		s.startBlankingWalk(at)
 	}
 	if level >= Safeguards && s.level < Safeguards {
 		s.ThreadIndex().startBacklog()

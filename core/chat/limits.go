@@ -51,9 +51,9 @@ var limitRules = [limitCount]struct {
 		"invitations to rooms that one account has made, while those people are members"},
 	limitAddedPerson: {"max-added-person", MaxRoomsEach, 100_000, false,
 		"rooms to which one account has invited the same person"},
-	limitAddedRoom: {"max-added-room", MaxMembers / 2, mostMembers, true,
+	limitAddedRoom: {"max-added-room", MaxMembers / 2, maxMembersBound, true,
 		"people whom a member who is no owner has invited to one room"},
-	limitMembers:      {"max-members", MaxMembers, mostMembers, false, "members of a room"},
+	limitMembers:      {"max-members", MaxMembers, maxMembersBound, false, "members of a room"},
 	limitClusterRooms: {"cluster-rooms", MaxRooms, 10_000_000, false, "active rooms in the whole cluster"},
 	limitClusterMemberships: {"cluster-memberships", MaxMemberships, 100_000_000, false,
 		"members of all rooms, added up"},
@@ -76,8 +76,8 @@ func (l limit) level() uint8 {
 	return Teams
 }
 
-// mostMembers is the upper bound of max-members, and therefore of the events per message.
-const mostMembers = 10_000
+// maxMembersBound is the upper bound of max-members, and therefore of the events per message.
+const maxMembersBound = 10_000
 
 // limits holds the configured values. 0 means the default.
 type limits [limitCount]int64

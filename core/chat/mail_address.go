@@ -57,7 +57,7 @@ func (c SetEmail) refusal(s *State, x execution) Code {
 	case x.caller().email() != nil && !x.caller().email().confirm.mayIssue(x.at.Time, confirmBurst):
 		return TooManyEmails
 	}
-	return s.refuseUnproved(x)
+	return s.requireRecentAuth(x)
 }
 
 // ConfirmEmail makes the caller's pending address the account's address. The link only works for a signed-in device

@@ -100,7 +100,7 @@ func (m Mail) isMissed(e *emailAccount, alert *Alert, now int64) bool {
 	if !isMember || v.viewer.suspended || link.removed {
 		return false
 	}
-	return !m.isRead(v, alert) && m.s.wants(v.viewer, alert)
+	return !m.isRead(v, alert) && m.s.wantsAlert(v.viewer, alert)
 }
 
 // isRead reports whether the conversation's read mark covers an alert. A followed thread has its own mark (see

@@ -74,7 +74,7 @@ func operating(commands ...Command) func(*world) { return func(w *world) { w.ope
 // Changing an address needs a fresh proof and a confirmation from the same account, and notifies the old address.
 func TestChangeOfEmail(t *testing.T) {
 	w := withEmail(t)
-	w.at.Time += freshNs
+	w.at.Time += recentAuthNs
 	change := SetEmail{"ada@work.example", w.newLink()}
 	w.shows("ada", change, Evidence{}, ProofNeeded)
 	w.provePassword("ada")

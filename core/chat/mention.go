@@ -13,7 +13,7 @@ import (
 func Mentions(body, name string) bool { return mentionsAt(NewestLevel, body, name) }
 
 func mentionsAt(level uint8, body, name string) bool {
-	for other := range mentioned(body, level) {
+	for other := range mentionedNames(body, level) {
 		if fold(other) == fold(name) {
 			return true
 		}
@@ -21,21 +21,21 @@ func mentionsAt(level uint8, body, name string) bool {
 	return false
 }
 
-// mentioned iterates over the names that follow '@' in a body. Trailing punctuation may belong to the name or to the
-// sentence, so it yields both forms. From level Teams on it skips code and links, and from Continuity on it skips a
+// mentionedNames iterates over the names that follow '@' in a body. Trailing punctuation may belong to the name or to
+// the sentence, so it yields both forms. From level Teams on it skips code and links, and from Continuity on it skips a
 // name that is the prefix of a longer word.
-func mentioned(body string, level uint8) func(yield func(string) bool) {
+func mentionedNames(body string, level uint8) func(yield func(string) bool) {
 	return func(yield func(string) bool) {
-		mentionedAt(body, level)(func(_ int, name string) bool { return yield(name) })
+		mentionOffsets(body, level)(func(_ int, name string) bool { return yield(name) })
 	}
 }
 
-// mentionedAt is mentioned with the offset of each name.
-func mentionedAt(body string, level uint8) func(yield func(int, string) bool) {
+// mentionOffsets is like mentionedNames, but also yields the offset of each name.
+func mentionOffsets(body string, level uint8) func(yield func(int, string) bool) {
 	return func(yield func(int, string) bool) {
 		for at, last := 0, strings.LastIndexByte(body, '@'); at <= last; {
 			if body[at] != '@' || (at > 0 && alphanumeric(body[at-1])) {
-				at += max(unmentioning(body, at, level), 1)
+				at += max(codeOrLinkLength(body, at, level), 1)
 				continue
 			}
 			end := at + 1
@@ -60,9 +60,9 @@ func ContinuesWord(text string) bool {
 	return (r < utf8.RuneSelf && alphanumeric(byte(r))) || latin.has(r)
 }
 
-// unmentioning returns the length of the code span or link that starts at body[at], or 0. Mentions inside it are
+// codeOrLinkLength returns the length of the code span or link that starts at body[at], or 0. Mentions inside it are
 // ignored.
-func unmentioning(body string, at int, level uint8) int {
+func codeOrLinkLength(body string, at int, level uint8) int {
 	rest := body[at:]
 	before := byte(' ')
 	if at > 0 {

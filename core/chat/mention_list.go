@@ -27,7 +27,7 @@ func reachOf(body string, level uint8) (reach Reach) {
 	if level < Teams {
 		return ReachesNamed
 	}
-	for name := range mentioned(body, level) {
+	for name := range mentionedNames(body, level) {
 		switch fold(name) {
 		case "here":
 			reach = ReachesOnline
@@ -38,10 +38,10 @@ func reachOf(body string, level uint8) (reach Reach) {
 	return reach
 }
 
-// addressed returns the members other than from that a body mentions by name, by user group or collectively, sorted by
-// UID. groups are the user groups in the body.
-func (s *State) addressed(at Stamp, r *room, from *account, body string, groups groupMentions) []*membership {
-	named := groups.addTo(s.named(at, r, from, body), r)
+// mentionedMembers returns the members other than from that a body mentions by name, by user group or collectively,
+// sorted by UID. groups are the user groups in the body.
+func (s *State) mentionedMembers(at Stamp, r *room, from *account, body string, groups groupMentions) []*membership {
+	named := groups.addTo(s.namedMembers(at, r, from, body), r)
 	reach := reachOf(body, at.Level)
 	if reach == ReachesNamed {
 		return named
@@ -105,14 +105,14 @@ func writeMention(at Stamp, m *membership, msg *Message, mentions bool, out *Out
 // mentionChange records whether a new text mentions a member, and whether that is a change.
 type mentionChange struct {
 	*membership
-	mentioned, isNews bool
+	mentioned, changed bool
 }
 
 // listMentions updates the mention lists for a new text. changes contains all members whom the message mentions now or
 // mentioned before, sorted by UID. Apply cannot read whether the message is in the individual lists or the shared list,
 // so a removed mention is deleted from both.
 func (s *State) listMentions(at Stamp, msg *Message, changes []mentionChange, out *Outcome) {
-	if !slices.ContainsFunc(changes, func(c mentionChange) bool { return c.isNews }) {
+	if !slices.ContainsFunc(changes, func(c mentionChange) bool { return c.changed }) {
 		return
 	}
 	var mentioned []*membership
@@ -131,7 +131,7 @@ func (s *State) listMentions(at Stamp, msg *Message, changes []mentionChange, ou
 		s.deleteRow(sharedMentionTable, rowKey{uint64(msg.Conversation), msg.Index}, out)
 	}
 	for _, c := range changes {
-		if !c.mentioned || (!shares && (c.isNews || unshares)) {
+		if !c.mentioned || (!shares && (c.changed || unshares)) {
 			writeMention(at, c.membership, msg, c.mentioned, out)
 		}
 	}
@@ -145,4 +145,4 @@ var (
 // MentionList selects an account's own mention list, newest first. State.MentionLists also includes the shared lists.
 func MentionList(uid UID) row.Range { return listRange(mentionTable, uint64(uid), 0) }
 
-func (m *mender) mentions(rows []row.Row) { m.keepStanding(rows, 1) }
+func (m *mender) mentions(rows []row.Row) { m.keepWithMessage(rows, 1) }

@@ -98,7 +98,7 @@ var sharedMentionTable = &row.Table{
 var sharedMentionState = &table{
 	Table: sharedMentionTable, forget: outlivesAccounts,
 	salvage: func(m *mender, rows []row.Row) {
-		m.keepStanding(rows, 1)
+		m.keepWithMessage(rows, 1)
 		if len(rows) > 0 {
 			m.s.level = max(m.s.level, Upkeep)
 		}

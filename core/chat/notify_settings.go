@@ -175,7 +175,7 @@ func (s *State) putNotifySettings(a *account, n NotifySettings) {
 
 func (o *Outcome) notifyChanged(a *account) { o.NotifyChanged = append(o.NotifyChanged, a.uid) }
 
-// NotifyLevel says which messages of a conversation notify an account.
+// NotifyLevel determines which messages of a conversation notify an account.
 type NotifyLevel uint8
 
 // The levels.

@@ -76,12 +76,12 @@ func (c Offboard) apply(s *State, x execution) {
 		Suspend{a.name}.apply(s, x)
 	}
 	for _, m := range a.rooms {
-		if to != nil && s.isLeftBy(a, m.room) && m.room.member(to) != nil {
+		if to != nil && s.isOrphanedBy(a, m.room) && m.room.member(to) != nil {
 			s.appoint(x.at, m.room.member(to), x.out)
 		}
 	}
 	if c.ArchiveRooms {
-		s.archiveWhere(uint64(len(a.rooms)), func(r *room) bool { return s.isLeftBy(a, r) && !r.isClusters() })
+		s.archiveWhere(uint64(len(a.rooms)), func(r *room) bool { return s.isOrphanedBy(a, r) && !r.isSystemRoom() })
 	}
 	for _, p := range s.programs.all {
 		switch {
@@ -119,8 +119,8 @@ func (s *State) refuseOffboard(by UID, a, to *account, c Offboard) Code {
 // mayTakeOver reports whether an account can be a departing user's successor. a may be nil.
 func (a *account) mayTakeOver() bool { return a != nil && !a.suspended && !a.program && !a.isGuest() }
 
-// isLeftBy reports whether the suspended account a is the only owner of the active room r.
-func (s *State) isLeftBy(a *account, r *room) bool {
+// isOrphanedBy reports whether the suspended account a is the only owner of the active room r.
+func (s *State) isOrphanedBy(a *account, r *room) bool {
 	return !r.archived && r.ownedBy(a) && !s.hasOwner(r)
 }
 

@@ -21,7 +21,7 @@ func (c Pin) appendTo(b []byte) []byte {
 func (Pin) decode(r *reader) Command { return Pin{In: r.where(), Seq: r.number(), Remove: r.flag()} }
 
 func (c Pin) apply(s *State, x execution) {
-	sub, code := s.publicSubject(x, c.In, c.Seq)
+	sub, code := s.findWritableTarget(x, c.In, c.Seq)
 	x.out.Result.Code = code
 	if code != OK {
 		return
@@ -31,7 +31,7 @@ func (c Pin) apply(s *State, x execution) {
 	} else if sub.pinnedBy == 0 {
 		sub.pinnedBy = x.caller().uid
 	}
-	s.keepActivity(x, sub)
+	s.saveActivity(x, sub)
 	x.out.Result = Result{Conversation: sub.thread.id, Seq: c.Seq}
 }
 

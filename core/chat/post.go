@@ -134,31 +134,31 @@ func (c Post) apply(s *State, x execution) {
 	}
 	p := s.programs.byHash[c.Hash]
 	x.at.Date = c.Date
-	switch answerable := s.byUID(p.payer() &^ dayOfHooks); {
-	case c.Since < p.forgotten:
+	switch answerable := s.byUID(p.quotaKey() &^ hookUsageBit); {
+	case c.Since < p.lastEvicted:
 		x.out.Result = Result{Code: Retry}
 	case answerable.suspended:
 		x.out.Result = Result{Code: Suspended}
 	case c.Command != "":
-		s.applyCarried(x, p, &c)
+		s.applyBotCommand(x, p, &c)
 	case s.settings.SendPerSec == 0:
 		s.sendPost(x, p, &c)
 	default:
-		if day, ok := s.dayWith(x, p.payer(), int64(len(c.Body))+rowBytes); ok {
+		if day, ok := s.dailyUsageWith(x, p.quotaKey(), int64(len(c.Body))+rowBytes); ok {
 			s.sendPost(x, p, &c)
-			s.keepDay(p.payer(), day, x.out)
+			s.saveDailyUsage(p.quotaKey(), day, x.out)
 		}
 	}
 }
 
-// payer returns the key of the daily limit that a post is charged to. All webhooks of one creator share a limit that is
-// separate from the creator's own, so creating more webhooks gains nothing, and a flooding webhook does not silence its
-// creator.
-func (p *program) payer() UID {
+// quotaKey returns the key of the daily limit that a post is charged to. All webhooks of one creator share a limit that
+// is separate from the creator's own, so creating more webhooks gains nothing, and a flooding webhook does not silence
+// its creator.
+func (p *program) quotaKey() UID {
 	if p.room == 0 {
 		return p.account.uid
 	}
-	return p.maker | dayOfHooks
+	return p.responsible | hookUsageBit
 }
 
 // PostReach returns the key that a post is charged to, and the number of room members who receive it.
@@ -178,7 +178,7 @@ func (s *State) PostReach(c *Post) (payer UID, members int) {
 	if r := s.room(to); r != nil {
 		members = len(r.members)
 	}
-	return p.payer(), members
+	return p.quotaKey(), members
 }
 
 func (s *State) sendPost(x execution, p *program, c *Post) {
@@ -194,15 +194,15 @@ func (s *State) sendPost(x execution, p *program, c *Post) {
 	if out.Result.Code != OK {
 		return
 	}
-	s.keepPost(x, p, c)
+	s.savePost(x, p, c)
 	out.Result = Result{UID: p.account.uid, Conversation: out.Result.Conversation, Members: out.Result.Members,
 		Seq: out.Result.Seq}
 }
 
-// keepPost completes a successful post and stores its key. A post that concerns no message is stored with sequence
+// savePost completes a successful post and stores its key. A post that concerns no message is stored with sequence
 // number 1.
-func (s *State) keepPost(x execution, p *program, c *Post) {
-	keepLayout(x, c.AttachmentsLine)
+func (s *State) savePost(x execution, p *program, c *Post) {
+	saveLayout(x, c.AttachmentsLine)
 	noteReferences(x.at, x.out)
 	s.Schedules().checkPost(x.at, p, x.out)
 	p.posts = append(p.posts, post{x.at.Index, x.out.Result.Conversation, max(x.out.Result.Seq, 1), c.Key})
@@ -214,7 +214,7 @@ func (s *State) keepPost(x execution, p *program, c *Post) {
 // forgetPosts drops the n oldest keys.
 func (s *State) forgetPosts(p *program, n int) {
 	for _, old := range p.posts[:n] {
-		p.forgotten = old.index
+		p.lastEvicted = old.index
 		s.touchRow(postTable, rowKey{uint64(p.account.uid), old.index})
 	}
 	p.posts = p.posts[n:]

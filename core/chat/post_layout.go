@@ -10,7 +10,7 @@ import (
 // so each text that it posts gets a row that records the boundary. The row contains no text, and is deleted with the
 // message.
 
-// Layout says where the attachments begin in the text of a bot's message.
+// Layout records where the attachments begin in the text of a bot's message.
 type Layout struct {
 	Author          UID
 	Written         uint64 // log index of the text that it describes. An edit from a device makes it stale
@@ -25,15 +25,15 @@ var layoutTable = &row.Table{
 var layoutState = &table{
 	Table: layoutTable, forget: outlivesAccounts,
 	salvage: func(m *mender, rows []row.Row) {
-		m.keepStanding(rows, 2)
+		m.keepWithMessage(rows, 2)
 		if len(rows) > 0 {
 			m.s.level = max(m.s.level, Continuity)
 		}
 	},
 }
 
-// keepLayout writes the layout row for the text that a post has just written, if any.
-func keepLayout(x execution, attachmentsLine uint64) {
+// saveLayout writes the layout row for the text that a post has just written, if any.
+func saveLayout(x execution, attachmentsLine uint64) {
 	msg := cmp.Or(x.out.Message, x.out.Edited)
 	if attachmentsLine == 0 || msg == nil || msg.Unsent() || msg.Notice {
 		return

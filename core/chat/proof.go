@@ -37,8 +37,9 @@ const (
 	ProofNeeded Code = "E_PROOF_NEEDED"
 )
 
-// freshNs is how long an authentication counts as recent, and how long an approval or single-use password is valid.
-const freshNs = 600 * second
+// recentAuthNs is how long an authentication counts as recent, and how long an approval or single-use password is
+// valid.
+const recentAuthNs = 600 * second
 
 // proof returns the evidence's proof, or the zero value if only a password was used.
 func (ev Evidence) proof() Proof {
@@ -48,8 +49,8 @@ func (ev Evidence) proof() Proof {
 	return *ev.Proof
 }
 
-// refuseProof returns an error code if the caller's proof is invalid for an account. refuseWay decides whether the
-// method is strong enough.
+// refuseProof returns an error code if the caller's proof is invalid for an account. checkAuthMethod decides whether
+// the method is strong enough.
 func (s *State) refuseProof(x execution, a *account) Code {
 	switch p := x.evidence.proof(); p.Way {
 	case ByPassword, ByApproval, ByRescue: // approvals and rescue links were checked when they identified the account
@@ -79,8 +80,8 @@ func (s *State) spendProof(x execution, a *account) {
 	}
 }
 
-// origin is the original authentication that a device or grant derives from.
-type origin struct {
+// authOrigin is the original authentication that a device or grant derives from.
+type authOrigin struct {
 	way        Way
 	session    string // the identity provider's session ID, if any
 	issuedAt   int64  // Unix seconds, by the provider's clock for SSO and otherwise by the leader's
@@ -89,25 +90,25 @@ type origin struct {
 
 // originOf returns the origin of the caller's proof. For an approval or single-use password, that is the origin of the
 // device that created it.
-func (s *State) originOf(x execution, a *account) origin {
+func (s *State) originOf(x execution, a *account) authOrigin {
 	switch p := x.evidence.proof(); p.Way {
 	case ByApproval, BySinglePassword:
 		g, _ := s.grantOf(a, p.Way, x.at.Time)
-		return g.origin
+		return g.authOrigin
 	case ByProvider:
-		o := origin{p.Way, strings.Clone(p.Claims.Session), p.Claims.IssuedAt, x.at.Time + freshNs}
+		o := authOrigin{p.Way, strings.Clone(p.Claims.Session), p.Claims.IssuedAt, x.at.Time + recentAuthNs}
 		if p.Claims.OldSession {
 			o.freshUntil = 0
 		}
 		return o
 	default:
-		return origin{way: p.Way, issuedAt: x.at.Date / 1000, freshUntil: x.at.Time + freshNs}
+		return authOrigin{way: p.Way, issuedAt: x.at.Date / 1000, freshUntil: x.at.Time + recentAuthNs}
 	}
 }
 
-// Prove reauthenticates the user of the calling device. The device then counts as recently authenticated for freshNs,
-// and its session age restarts. If SSO is required, an unlinked account can use the proof only for LinkProvider. An
-// account that is missing required 2FA can also use it for AddFactor.
+// Prove reauthenticates the user of the calling device. The device then counts as recently authenticated for
+// recentAuthNs, and its session age restarts. If SSO is required, an unlinked account can use the proof only for
+// LinkProvider. An account that is missing required 2FA can also use it for AddFactor.
 type Prove struct{}
 
 func (Prove) info() Info {
@@ -128,7 +129,8 @@ func (Prove) apply(s *State, x execution) {
 		x.out.Result.Code = Retry
 		return
 	}
-	if x.out.Result = a.refusal(x.at, cmp.Or(s.refuseProof(x, a), s.refuseLinking(a, way))); x.out.Result.Code != OK {
+	if x.out.Result = a.refusal(x.at,
+		cmp.Or(s.refuseProof(x, a), s.checkAuthBeforeLinking(a, way))); x.out.Result.Code != OK {
 		return
 	}
 	if x.evidence.proof().Claims.OldSession {
@@ -136,19 +138,19 @@ func (Prove) apply(s *State, x execution) {
 		return
 	}
 	in, hasAge := s.signInOf(x.device)
-	in.origin = s.originOf(x, a)
-	if !hasAge || s.refuseWay(a, way) == OK {
+	in.authOrigin = s.originOf(x, a)
+	if !hasAge || s.checkAuthMethod(a, way) == OK {
 		in.since = x.at.Time
 	}
 	s.signIns.put(s, in)
 	s.spendProof(x, a)
 }
 
-// refuseUnproved returns an error code unless the calling device has authenticated recently, with a method that is
+// requireRecentAuth returns an error code unless the calling device has authenticated recently, with a method that is
 // still strong enough for its account.
-func (s *State) refuseUnproved(x execution) Code {
+func (s *State) requireRecentAuth(x execution) Code {
 	in, _ := s.signInOf(x.device)
-	switch code := s.refuseWay(x.caller(), in.way); {
+	switch code := s.checkAuthMethod(x.caller(), in.way); {
 	case code == LinkNeeded:
 		return code
 	case code != OK || x.at.Time >= in.freshUntil:
@@ -161,7 +163,7 @@ func (s *State) refuseUnproved(x execution) Code {
 func (s *State) refuseHolder(at Stamp, d *device, ev Evidence) Code {
 	switch {
 	case ev.proof().Way == ByFreshProof:
-		return s.refuseUnproved(execution{at: at, device: d})
+		return s.requireRecentAuth(execution{at: at, device: d})
 	case s.stale(d.owner, ev):
 		return Retry
 	}

@@ -210,7 +210,7 @@ func (s *State) setProvider(x execution, next Provider, linksMove bool) {
 		for _, l := range s.links {
 			s.dropToken(l.account)
 			if l.issuer == next.Issuer {
-				s.restartAges(x.at, s.byUID(l.account))
+				s.resetSessionAges(x.at, s.byUID(l.account))
 			}
 		}
 	}
@@ -223,7 +223,7 @@ func (s *State) setProvider(x execution, next Provider, linksMove bool) {
 	}
 	s.provider = (&reader{rest: next.appendTo(nil)}).provider() // a copy that shares no memory with the entry
 	s.touchRow(providerTable, rowKey{})
-	s.beginAges(x.at)
+	s.initSessionAges(x.at)
 	x.out.Name = cmp.Or(next.Issuer, was.Issuer)
 }
 

@@ -88,14 +88,14 @@ func (s *State) announceAdmission(x execution, a *account, who admission) {
 		x.out.Name = "joined with company sign-in"
 	}
 	// An entry writes at most one message, and it may already have repeated the open warnings for a new administrator.
-	if why := s.concernAbout(a, who, x.evidence.Proof.Claims); why != "" && x.out.Message == nil {
-		s.tellAdministrators(x.at, fmt.Sprintf("%[1]s has joined with company sign-in. %[2]s "+
+	if why := s.reviewReason(a, who, x.evidence.Proof.Claims); why != "" && x.out.Message == nil {
+		s.notifyAdmins(x.at, fmt.Sprintf("%[1]s has joined with company sign-in. %[2]s "+
 			"If %[1]s should not be here: `parley user offboard %[1]s`.", a.name, why), x.out)
 	}
 }
 
-// concernAbout returns the reason why administrators should review an admission, or "".
-func (s *State) concernAbout(a *account, who admission, c Claims) string {
+// reviewReason returns the reason why administrators should review an admission, or "".
+func (s *State) reviewReason(a *account, who admission, c Claims) string {
 	var leavers []string
 	for _, other := range s.byKey {
 		if other.suspended && !other.program && !s.isLinked(other) {

@@ -66,7 +66,7 @@ func (s *State) link(at Stamp, a *account, subject string) {
 	s.removeCredentials(at, a)
 	s.standings.removeAll(s, a)
 	s.links.put(s, providerLink{account: a.uid, issuer: s.provider.Issuer, subject: strings.Clone(subject)})
-	s.restartAges(at, a)
+	s.resetSessionAges(at, a)
 }
 
 // renewLink records that the provider has just accepted the user. Claims without a subject only update the token.
@@ -111,7 +111,7 @@ func (LinkProvider) apply(s *State, x execution) {
 	switch in, _ := s.signInOf(x.device); {
 	case a.program:
 		x.out.Result.Code = IsBot
-	case x.at.Time >= in.freshUntil || s.refuseLinking(a, in.way) != OK:
+	case x.at.Time >= in.freshUntil || s.checkAuthBeforeLinking(a, in.way) != OK:
 		x.out.Result.Code = ProofNeeded
 	case s.refuseClaims(p) != OK:
 		x.out.Result.Code = s.refuseClaims(p)
@@ -147,13 +147,13 @@ func (c Unlink) appendTo(b []byte) []byte { return appendText(b, c.Name) }
 func (Unlink) decode(r *reader) Command { return Unlink{r.text()} }
 
 func (c Unlink) apply(s *State, x execution) {
-	switch a := s.target(x.by(), c.Name, x.out); {
+	switch a := s.targetAccount(x.by(), c.Name, x.out); {
 	case a == nil:
-	case x.device != nil && s.refuseUnproved(x) != OK:
+	case x.device != nil && s.requireRecentAuth(x) != OK:
 		x.out.Result = Result{Code: ProofNeeded}
 	case len(s.links.of(a)) > 0:
 		s.setPassword(x.at, a, noPassword)
-		s.endAllDevices(x.at, a, x.ender(a), x.out)
+		s.endAllDevices(x.at, a, x.signOutActor(a), x.out)
 		x.out.Name = a.name
 		s.Mail().removeAddress(a, x.out)
 	}

@@ -47,7 +47,7 @@ func (c MoveProvider) apply(s *State, x execution) {
 		default:
 			l.issuer = s.provider.Issuer
 			s.links.put(s, l)
-			s.restartAges(x.at, s.byUID(l.account))
+			s.resetSessionAges(x.at, s.byUID(l.account))
 			x.out.Result.Seq++
 		}
 	}

@@ -9,13 +9,13 @@ import (
 // The identity provider can sign users out in two ways: by rejecting the leader's token refresh, or by sending a
 // back-channel logout.
 
-const byProvider = "your company's sign-in"
+const signedOutByProvider = "your company's sign-in"
 
 // The reasons that administrators are given for a sign-out.
 const (
-	removedThere  = "was removed there, or the session there has ended"
-	knownToBeGone = "was disabled or deleted there"
-	outsideRules  = "is no longer in an allowed domain or group"
+	reasonRemoved      = "was removed there, or the session there has ended"
+	reasonDisabled     = "was disabled or deleted there"
+	reasonOutsideRules = "is no longer in an allowed domain or group"
 )
 
 // RefreshNs returns the time between the refreshes of one account.
@@ -62,7 +62,7 @@ func (c Refreshed) apply(s *State, x execution) {
 		RefreshFailed{Account: c.Account, TokenVersion: c.TokenVersion, Failure: TokenInvalid, Final: true}.apply(s, x)
 	default:
 		c.applyToSession(s, x)
-		s.judgeLosses(x, c.Claims.Subject != "") // a witness that returns no claims would be refreshed endlessly
+		s.reportRuleLosses(x, c.Claims.Subject != "") // a witness that returns no claims would be refreshed endlessly
 	}
 }
 
@@ -74,9 +74,9 @@ func (c Refreshed) applyToLink(s *State, x execution) {
 	}
 	switch a := s.byUID(l.account); {
 	case c.Revoked:
-		s.removeByProvider(x, a, removedThere)
+		s.removeByProvider(x, a, reasonRemoved)
 	case !c.admits(s, a):
-		s.removeByProvider(x, a, outsideRules)
+		s.removeByProvider(x, a, reasonOutsideRules)
 	default:
 		c.Claims.RefreshToken = cmp.Or(c.Claims.RefreshToken, l.token)
 		s.renewLink(x.at, l, c.Claims)
@@ -84,7 +84,7 @@ func (c Refreshed) applyToLink(s *State, x execution) {
 }
 
 func (c Refreshed) applyToSession(s *State, x execution) {
-	t, found := s.answeredToken(c.Account, c.TokenVersion)
+	t, found := s.tokenForResponse(c.Account, c.TokenVersion)
 	switch a := s.byUID(c.Account); {
 	case !found:
 	case c.admits(s, a):
@@ -94,14 +94,14 @@ func (c Refreshed) applyToSession(s *State, x execution) {
 		c.Claims.RefreshToken = ""
 		s.renewLink(x.at, l, c.Claims)
 		if c.Claims.Subject != "" && t.place == s.newestToken(a).place {
-			s.notePassing(a, c.Claims, c.TokenVersion)
+			s.recordAdmittingRules(a, c.Claims, c.TokenVersion)
 		}
 	case t.place != s.newestToken(a).place: // an older token may have outdated scopes or claims
 		s.retireToken(x.at, a, t)
 	case s.level >= Everyday:
 		s.loseRules(x, a, c.Claims)
 	default:
-		s.removeByProvider(x, a, outsideRules)
+		s.removeByProvider(x, a, reasonOutsideRules)
 	}
 }
 
@@ -122,13 +122,13 @@ func (Refreshed) audit(out *Outcome) string {
 func (s *State) removeByProvider(x execution, a *account, why string) {
 	s.signOutByProvider(x, a)
 	s.markRemoved(a)
-	s.tellAdministrators(x.at, removalNotice(a, why), x.out)
+	s.notifyAdmins(x.at, removalNotice(a, why), x.out)
 }
 
 // signOutByProvider revokes an account's tokens, devices and grants.
 func (s *State) signOutByProvider(x execution, a *account) {
 	s.dropToken(a.uid)
-	s.endAllDevices(x.at, a, byProvider, x.out)
+	s.endAllDevices(x.at, a, signedOutByProvider, x.out)
 	s.endGrants(a)
 	l, _ := s.linkOf(a)
 	l.removed = true
@@ -188,7 +188,9 @@ func (c EndProviderSession) apply(s *State, x execution) {
 }
 
 func (c EndProviderSession) endFor(s *State, x execution, a *account) {
-	ends := func(o origin) bool { return o.issuedAt <= c.IssuedAt && (c.Session == "" || c.Session == o.session) }
+	ends := func(o authOrigin) bool {
+		return o.issuedAt <= c.IssuedAt && (c.Session == "" || c.Session == o.session)
+	}
 	// A logout of all sessions may mean that the user was removed. The tokens are kept, because refreshing them will
 	// show that.
 	if s.level >= Continuity && c.Session != "" {
@@ -198,16 +200,16 @@ func (c EndProviderSession) endFor(s *State, x execution, a *account) {
 }
 
 // endSignIns revokes an account's devices and grants whose origin matches ends.
-func (s *State) endSignIns(x execution, a *account, ends func(origin) bool) {
+func (s *State) endSignIns(x execution, a *account, ends func(authOrigin) bool) {
 	for _, d := range slices.Clone(a.devices) {
-		if in, _ := s.signInOf(d); ends(in.origin) {
+		if in, _ := s.signInOf(d); ends(in.authOrigin) {
 			x.out.Result.Discarded += bit(!s.fenced(d))
-			s.endDevice(x.at, d, byProvider, x.out)
+			s.endDevice(x.at, d, signedOutByProvider, x.out)
 			x.out.Name = a.name
 		}
 	}
 	for _, g := range slices.Clone(s.grants.of(a)) {
-		if g.kind != ByRescue && ends(g.origin) {
+		if g.kind != ByRescue && ends(g.authOrigin) {
 			s.grants.remove(s, g.key())
 		}
 	}

@@ -154,7 +154,7 @@ func TestLinkingAnAccount(t *testing.T) {
 	w.provePassword("ada")
 	link(employee("bob"), OtherIdentity)
 	link(Claims{Subject: "private", Domain: "gmail.com"}, NotAdmitted)
-	w.at.Time += freshNs
+	w.at.Time += recentAuthNs
 	link(employee("ada"), ProofNeeded)
 	checkedBefore := w.evidence(dev("thief"), Login{Name: "ada"})
 	w.linkOwn("ada")
@@ -341,10 +341,10 @@ func TestApprovalsDoNotChain(t *testing.T) {
 	w.shows("shell", SignIn{Token: Token{1}}, approval, OK)
 	w.refused(dev("shell"), ApproveDevice{Approval{1}}, ProofNeeded)
 	w.must(dev("page"), ApproveDevice{Approval{1}})
-	w.at.Time += freshNs / 2
+	w.at.Time += recentAuthNs / 2
 	w.shows("shell", SignIn{Token: Token{1}}, approval, OK)
 	w.must(dev("shell"), ApproveDevice{Approval{1}})
-	w.at.Time += freshNs / 2
+	w.at.Time += recentAuthNs / 2
 	w.shows("shell", SignIn{Token: Token{1}}, approval, OK)
 	w.refused(dev("shell"), ApproveDevice{Approval{1}}, ProofNeeded)
 }
@@ -355,7 +355,7 @@ func TestDeletionForgetsTheIdentity(t *testing.T) {
 	fresh := Evidence{Proof: &Proof{Way: ByFreshProof}}
 	w.operated(EraseUser{"ivy", w.imported("ivy", "ivy@example.org")}, OK)
 	w.signIn("ada", employee("ada"), OK)
-	w.at.Time += freshNs
+	w.at.Time += recentAuthNs
 	w.shows("ada", DeleteAccount{}, fresh, ProofNeeded)
 	w.shows("ada", Prove{}, w.vouched(employee("bob"), InviteHash{}), OtherIdentity)
 	w.shows("ada", Prove{}, w.vouched(employee("ada"), InviteHash{}), OK)

@@ -26,7 +26,7 @@ type sessionToken struct {
 	renewBy int64 // refresh deadline, if earlier than the normal interval
 	expires int64 // expiry announced by the provider
 
-	doubtSince   int64 // time of the first failed refresh since checked
+	failingSince int64 // time of the first failed refresh since checked
 	refusedSince int64 // time of the first rejected refresh since checked
 }
 
@@ -69,7 +69,7 @@ func (s *State) RefreshTokens(yield func(RefreshToken) bool) {
 			if !yield(RefreshToken{
 				Account: l.account, Subject: l.subject, Token: t.text, Version: t.version, Due: due, Name: a.name,
 				Place: t.place, Spare: i < len(list)-1, LoggedOut: t.loggedOut,
-				Expires: t.expires, DoubtSince: t.doubtSince, RefusedSince: t.refusedSince,
+				Expires: t.expires, DoubtSince: t.failingSince, RefusedSince: t.refusedSince,
 			}) {
 				return
 			}
@@ -101,7 +101,7 @@ func (t *sessionToken) accept(at Stamp, c Claims) {
 	t.checked = at.Time
 	t.renewBy = 0
 	t.loggedOut = false
-	t.doubtSince = 0
+	t.failingSince = 0
 	t.refusedSince = 0
 	if c.TokenLifeSec != 0 {
 		t.renewBy = at.Time + c.RenewWithinNs()
@@ -113,12 +113,12 @@ func (t *sessionToken) accept(at Stamp, c Claims) {
 
 // covers reports whether a sign-in belongs to the token's session. If the provider sends no session ID, each sign-in is
 // its own session.
-func (t sessionToken) covers(o origin) bool {
+func (t sessionToken) covers(o authOrigin) bool {
 	return o.way == ByProvider && o.session == t.session && (t.session != "" || o.issuedAt == t.issuedAt)
 }
 
-func (t sessionToken) origin() origin {
-	return origin{way: ByProvider, session: t.session, issuedAt: t.issuedAt}
+func (t sessionToken) origin() authOrigin {
+	return authOrigin{way: ByProvider, session: t.session, issuedAt: t.issuedAt}
 }
 
 func (l providerLink) sessionToken() sessionToken {
@@ -143,8 +143,8 @@ func (s *State) adoptTokens(a *account) []sessionToken {
 	return slices.Clone(s.tokens.of(a))
 }
 
-// answeredToken returns the token that a provider's response refers to, unless the token has changed since.
-func (s *State) answeredToken(uid UID, version uint64) (sessionToken, bool) {
+// tokenForResponse returns the token that a provider's response refers to, unless the token has changed since.
+func (s *State) tokenForResponse(uid UID, version uint64) (sessionToken, bool) {
 	if a := s.byUID(uid); a != nil && s.level >= Continuity && s.isLinked(a) {
 		for _, t := range s.adoptTokens(a) {
 			if t.version == version {
@@ -170,11 +170,11 @@ func (s *State) signedInAtProvider(at Stamp, a *account, c Claims) {
 		next := sessionToken{account: a.uid, place: at.Index, session: strings.Clone(c.Session), issuedAt: c.IssuedAt}
 		next.accept(at, c)
 		for _, t := range s.adoptTokens(a) {
-			inUse := slices.ContainsFunc(s.signIns.of(a), func(in deviceSignIn) bool { return t.covers(in.origin) })
+			inUse := slices.ContainsFunc(s.signIns.of(a), func(in deviceSignIn) bool { return t.covers(in.authOrigin) })
 			if next.text != "" && (!inUse || t.covers(next.origin()) || t.text == next.text) {
 				s.tokens.remove(s, t.key())
-			} else if t.doubtSince != 0 {
-				t.doubtSince = 0
+			} else if t.failingSince != 0 {
+				t.failingSince = 0
 				t.refusedSince = 0
 				s.tokens.put(s, t)
 			}
@@ -186,7 +186,7 @@ func (s *State) signedInAtProvider(at Stamp, a *account, c Claims) {
 	}
 	l, _ := s.linkOf(a)
 	s.renewLink(at, l, c)
-	s.notePassing(a, c, 0)
+	s.recordAdmittingRules(a, c, 0)
 }
 
 // retireToken drops one of several tokens. The user may have left, so the newest remaining token is refreshed
@@ -199,7 +199,7 @@ func (s *State) retireToken(at Stamp, a *account, t sessionToken) {
 }
 
 // logOutToken handles the logout of one session. An account's only token is kept, because it may outlive its session.
-func (s *State) logOutToken(at Stamp, a *account, ends func(origin) bool) {
+func (s *State) logOutToken(at Stamp, a *account, ends func(authOrigin) bool) {
 	list := s.adoptTokens(a)
 	switch i := slices.IndexFunc(list, func(t sessionToken) bool { return ends(t.origin()) }); {
 	case i < 0:
@@ -238,7 +238,7 @@ func (t *sessionToken) columns(c *columns) {
 	numberColumn(c, "checked", &t.checked)
 	numberColumn(c, "renew_by", &t.renewBy)
 	numberColumn(c, "expires", &t.expires)
-	numberColumn(c, "doubt_since", &t.doubtSince)
+	numberColumn(c, "doubt_since", &t.failingSince)
 	numberColumn(c, "refused_since", &t.refusedSince)
 	c.blob("session", &t.session)
 	c.blob("token", &t.text)

@@ -18,7 +18,7 @@ type React struct {
 func (c React) info() Info {
 	info := Info{Kind: 23, Name: "react", Level: Teams, From: FromAccounts, Rate: Writing, In: c.In, Seq: c.Seq,
 		NeedsMessage: true, NeedsActivity: true}
-	if !c.Remove { // an account at its daily limit can still take reactions away
+	if !c.Remove { // an account at its daily limit can still remove reactions
 		info.Bytes = len(c.Emoji)
 	}
 	return info
@@ -33,7 +33,7 @@ func (React) decode(r *reader) Command {
 }
 
 func (c React) apply(s *State, x execution) {
-	sub, code := s.publicSubject(x, c.In, c.Seq)
+	sub, code := s.findWritableTarget(x, c.In, c.Seq)
 	isKnown := validEmoji(c.Emoji) || s.files.emoji.hasReaction(c.Emoji)
 	// An emoji already on the message is allowed, even if it was imported or has been removed.
 	if code == OK && !isKnown && sub.findReaction(c.Emoji) < 0 {
@@ -48,7 +48,7 @@ func (c React) apply(s *State, x execution) {
 	} else if x.out.Result = s.addReaction(&sub.activity, c.Emoji, x.caller().uid); x.out.Result.Code != OK {
 		return
 	}
-	s.keepActivity(x, sub)
+	s.saveActivity(x, sub)
 	x.out.Result = Result{Conversation: sub.thread.id, Seq: c.Seq}
 }
 
@@ -66,9 +66,9 @@ const (
 const (
 	// MaxShownReactors bounds Reaction.Names.
 	MaxShownReactors = 20
-	// mostReactions bounds the size of an activity row, regardless of the limits on emoji and members.
-	mostReactions = 5000
-	maxEmoji      = 64 // bytes
+	// maxTotalReactions bounds the size of an activity row, regardless of the limits on emoji and members.
+	maxTotalReactions = 5000
+	maxEmoji          = 64 // bytes
 )
 
 // Reaction is one emoji on a message, as an account sees it.
@@ -100,8 +100,8 @@ func (s *State) addReaction(a *activity, emoji string, by UID) Result {
 	case i >= 0 && slices.Contains(a.reactions[i].by, by):
 	case i < 0 && s.reached(limitReactions, len(a.reactions)):
 		return s.refusedBy(limitReactions, TooManyReactions)
-	case total >= mostReactions:
-		return Result{Code: TooManyReactions, Label: fmt.Sprintf("reactions-in-all=%d", mostReactions)}
+	case total >= maxTotalReactions:
+		return Result{Code: TooManyReactions, Label: fmt.Sprintf("reactions-in-all=%d", maxTotalReactions)}
 	}
 	a.addReaction(emoji, by)
 	return Result{}
@@ -170,15 +170,15 @@ func validEmoji(emoji string) bool {
 		return emojiKey(emoji[1:]) == string(keycap)
 	}
 	for part := range strings.SplitSeq(emoji, string(joiner)) {
-		if !onePicture([]rune(part)) {
+		if !isSingleEmoji([]rune(part)) {
 			return false
 		}
 	}
 	return true
 }
 
-// onePicture accepts a flag, or a symbol with its style, skin tone and tags.
-func onePicture(runes []rune) bool {
+// isSingleEmoji accepts a flag, or a symbol with its style, skin tone and tags.
+func isSingleEmoji(runes []rune) bool {
 	flagLetter := func(r rune) bool { return 0x1f1e6 <= r && r <= 0x1f1ff }
 	if len(runes) == 2 && flagLetter(runes[0]) && flagLetter(runes[1]) {
 		return true

@@ -16,7 +16,7 @@ import (
 // The root's activity counts the replies and lists the followers. reply_runs.go finds the messages that are not
 // replies. In older names, such as those in thread.go, "thread" means a whole conversation.
 
-// Placement says where a message is shown.
+// Placement determines where a message is shown.
 type Placement uint8
 
 // The placements. With the last two, ReplyTo is the thread's root.
@@ -97,9 +97,9 @@ func (t *threadOfReplies) count(msg *Message, kept int) {
 	t.recent = append(t.recent[max(len(t.recent)+1-kept, 0):], reply{msg.Seq, msg.Author})
 }
 
-// root is like subject, but fails with IsReply if the message is a reply and so cannot be a thread's root.
-func (s *State) root(x execution, in Where, seq uint64) (*subject, Result) {
-	sub, code := s.subject(x, in, seq)
+// root is like findTarget, but fails with IsReply if the message is a reply and so cannot be a thread's root.
+func (s *State) root(x execution, in Where, seq uint64) (*activityTarget, Result) {
+	sub, code := s.findTarget(x, in, seq)
 	if code == OK && sub.message.Placement != InConversation {
 		return nil, Result{Code: IsReply, Seq: sub.message.ReplyTo}
 	}
@@ -119,15 +119,15 @@ func (s *State) sendReply(x execution, c *Send) {
 	s.send(x.at, x.device, c, x.out)
 	if x.out.Result.Code == OK {
 		s.updateFollowers(x, root, x.out.Message)
-		s.keepReply(x, root, x.out.Message)
+		s.saveReply(x, root, x.out.Message)
 	}
 }
 
-// keepReply adds msg, which must be the conversation's last message, to its thread.
-func (s *State) keepReply(x execution, root *subject, msg *Message) {
+// saveReply adds msg, which must be the conversation's last message, to its thread.
+func (s *State) saveReply(x execution, root *activityTarget, msg *Message) {
 	root.threadOfReplies.count(msg, s.sizes.KeptNumbers)
 	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put, Row: replyRow(msg, root.replies)})
-	s.keepActivity(x, root)
+	s.saveActivity(x, root)
 	if msg.Placement == InThread {
 		s.extendRun(root.thread, x.out)
 	}
@@ -135,7 +135,7 @@ func (s *State) keepReply(x execution, root *subject, msg *Message) {
 
 // updateFollowers adds the users whom a reply subscribes to the thread, and removes followers who can no longer read
 // the root.
-func (s *State) updateFollowers(x execution, root *subject, msg *Message) {
+func (s *State) updateFollowers(x execution, root *activityTarget, msg *Message) {
 	if root.replies == 0 {
 		for _, uid := range s.firstFollowers(x, root) {
 			if root.follower(uid) == nil {
@@ -145,7 +145,8 @@ func (s *State) updateFollowers(x execution, root *subject, msg *Message) {
 	}
 	root.follow(msg.Author, msg.Seq)
 	if root.room != nil {
-		for _, m := range x.out.Mentions.userGroups().addTo(s.named(x.at, root.room, x.caller(), msg.Body), root.room) {
+		for _, m := range x.out.Mentions.userGroups().addTo(
+			s.namedMembers(x.at, root.room, x.caller(), msg.Body), root.room) {
 			if !m.account.blocks(x.caller()) {
 				root.follow(m.account.uid, msg.Seq-1)
 			}
@@ -163,7 +164,7 @@ func (s *State) updateFollowers(x execution, root *subject, msg *Message) {
 
 // firstFollowers returns the users whom the first reply subscribes. In a direct conversation those are both members. In
 // a room they are the root's author and the users whom the root mentions by name or user group.
-func (s *State) firstFollowers(x execution, root *subject) []UID {
+func (s *State) firstFollowers(x execution, root *activityTarget) []UID {
 	if root.room == nil {
 		return []UID{root.thread.members[0].uid, root.thread.members[1].uid}
 	}
@@ -171,7 +172,7 @@ func (s *State) firstFollowers(x execution, root *subject) []UID {
 	if s.IsErased(root.message.Author) { // the root's row may still contain the erased text
 		return list
 	}
-	for _, m := range x.evidence.userGroups().addTo(s.named(x.at, root.room, nil, x.evidence.Named), root.room) {
+	for _, m := range x.evidence.userGroups().addTo(s.namedMembers(x.at, root.room, nil, x.evidence.Named), root.room) {
 		if !s.Blocks(m.account.uid, root.message.Author) {
 			list = append(list, m.account.uid)
 		}
@@ -188,7 +189,7 @@ func (s *State) NamedIn(body string) string { return namedIn(body, max(s.level, 
 func namedIn(body string, level uint8) string {
 	const most = 2000 // bytes
 	var names strings.Builder
-	for name := range mentioned(body, level) {
+	for name := range mentionedNames(body, level) {
 		if len(name) <= maxName && names.Len() < most {
 			names.WriteString(" @" + name)
 		}
@@ -237,7 +238,7 @@ func (c Follow) apply(s *State, x execution) {
 	if c.Stop {
 		s.dropThreadAlerts(root, root.lastReply())
 	}
-	s.keepActivity(x, root)
+	s.saveActivity(x, root)
 	x.out.Result = Result{Conversation: root.thread.id, Seq: c.Seq}
 	x.out.Unseen = true
 }
@@ -292,12 +293,12 @@ func (c MarkThread) apply(s *State, x execution) {
 		f.read = max(f.read, min(c.Seq, root.lastReply()))
 		x.out.Result.Seq = f.read
 		x.out.Unseen = true
-		s.keepActivity(x, root)
+		s.saveActivity(x, root)
 	}
 }
 
 // markThreadUnread makes the replies after seq unread for the caller. They do not notify again.
-func (s *State) markThreadUnread(x execution, root *subject, seq uint64) {
+func (s *State) markThreadUnread(x execution, root *activityTarget, seq uint64) {
 	uid := x.caller().uid
 	read := max(min(seq, root.lastReply()), root.message.Seq)
 	root.follow(uid, read)
@@ -305,7 +306,7 @@ func (s *State) markThreadUnread(x execution, root *subject, seq uint64) {
 	f.read = min(f.read, read)
 	x.out.Result.Seq = f.read
 	x.out.Unseen = true
-	s.keepActivity(x, root)
+	s.saveActivity(x, root)
 }
 
 func (s *State) showThread(viewer UID, t *threadOfReplies, shown *Activity) {

@@ -21,8 +21,8 @@ type active struct {
 	runs []run // the last keptRuns, in order
 }
 
-// HasActivity reports whether any message of a conversation has an activity. If none has, readers need no ActivityRanges
-// or RunRanges.
+// HasActivity reports whether any message of a conversation has an activity. If none has, readers need no
+// ActivityRanges or RunRanges.
 func (s *State) HasActivity(id ConversationID) bool {
 	c := s.threadOf(id)
 	return c != nil && c.active != nil
@@ -51,7 +51,7 @@ func (a *active) add(seq uint64, kept int) run {
 	return a.runs[len(a.runs)-1]
 }
 
-// unreadReplies counts those of a mark's unread messages that are shown only in threads.
+// unreadReplies counts the unread messages that are shown only in threads.
 func (c *conversation) unreadReplies(m readMark) (n uint64) {
 	if c.active == nil {
 		return 0

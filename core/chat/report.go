@@ -70,7 +70,7 @@ func (c ReportMessage) apply(s *State, x execution) {
 		return
 	default:
 		if s.reportOn(msg.Conversation, msg.Seq) == nil {
-			s.tellAdministrators(x.at, reportedText, x.out)
+			s.notifyAdmins(x.at, reportedText, x.out)
 		}
 		s.reports = append(s.reports, &report{x.at.Index, msg.Conversation, msg.Seq, msg.Index, msg.Author, by,
 			x.at.Date, strings.Clone(c.Reason)})
@@ -175,7 +175,7 @@ type Report struct {
 
 // Reports returns up to limit open reports with IDs above after, oldest first, and whether there are more.
 func (s *State) Reports(after uint64, limit int) (list []Report, more bool) {
-	rest := following(s.reports, after, compareReport)
+	rest := sortedAfter(s.reports, after, compareReport)
 	for _, r := range rest[:min(len(rest), limit)] {
 		list = append(list, Report{r.index, r.message, s.ShownName(r.by), r.date, r.reason})
 	}
@@ -229,6 +229,6 @@ func (s *State) loadReport(v []row.Value) error {
 
 // reports salvages the reports whose message was salvaged.
 func (m *mender) reports(rows []row.Row) {
-	standing := rowsWhere(rows, func(r report) bool { return m.standing(r.message) != nil })
+	standing := rowsWhere(rows, func(r report) bool { return m.salvagedMessage(r.message) != nil })
 	salvagedAtTeams((*State).loadReport)(m, standing)
 }

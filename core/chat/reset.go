@@ -66,7 +66,7 @@ func (c CreateReset) apply(s *State, x execution) {
 
 // linkTarget returns the account for a new reset link or rescue link, or sets an error result and returns nil.
 func (s *State) linkTarget(x execution, c CreateReset, maxLifeNs int64) *account {
-	switch a := s.target(x.by(), c.Name, x.out); {
+	switch a := s.targetAccount(x.by(), c.Name, x.out); {
 	case a == nil:
 	case s.settings.OpenAuth:
 		x.out.Result = Result{Code: NoPasswords}
@@ -230,7 +230,7 @@ func (s *State) checkResets() error {
 // reads their rows.
 func (m *mender) resets(rows []row.Row) {
 	is := func(prefix string, uid UID) bool {
-		return slices.ContainsFunc(m.by[settingTable], func(r row.Row) bool {
+		return slices.ContainsFunc(m.rowsByTable[settingTable], func(r row.Row) bool {
 			return compareSettings(r, flagRow(prefix, uid, true)) == 0
 		})
 	}

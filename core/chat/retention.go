@@ -267,6 +267,6 @@ func (s *State) loadRetention(v []row.Value) error {
 func (m *mender) retentions(rows []row.Row) {
 	salvagedAtTeams((*State).loadRetention)(m, rows)
 	if m.s.putRetention(nil, 0) {
-		m.lose(Lost{What: LostRetention})
+		m.reportLoss(Lost{What: LostRetention})
 	}
 }

@@ -10,7 +10,7 @@ import (
 // instead. The operator then supplies the current date once, and cluster time advances it from there, so a wrong server
 // clock cannot erase anything early.
 
-// AgeImports says how retention counts the age of imported messages, also of those that are imported later.
+// AgeImports sets how retention measures the age of imported messages, including future imports.
 type AgeImports struct {
 	DateMs int64 // the current Unix time, to use original dates; 0 to use the time of import
 }

@@ -177,7 +177,8 @@ func (c ChangeRoom) apply(s *State, x execution) { s.changeRoom(x.at, x.caller()
 // RoomOp is what a ChangeRoom does.
 type RoomOp uint8
 
-// The room operations. The first three post a notice in the room. The others change its members (see announce).
+// The room operations. The first three post a notice in the room. The others change its members (see
+// postMembershipNotice).
 const (
 	CreateRoom RoomOp = iota + 1
 	SetTopic
@@ -235,20 +236,20 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 		if m == nil && !user.blocks(caller) { // ignore it silently, because an error would reveal the block
 			m = s.join(r, user)
 			s.noteMaker(at, m, caller)
-			s.tellJoined(at, m, out)
+			s.emitJoined(at, m, out)
 		}
 	case LeaveRoom, RemoveMember:
-		s.tellLeft(at, m, user != caller, out)
+		s.emitLeft(at, m, user != caller, out)
 		s.leave(at, m, out)
 	case SetMemberRole:
 		if m.owner != c.Owner {
 			m.owner = c.Owner
 			s.touchMembership(m)
-			s.tellRole(at, m, out)
+			s.emitRoleChange(at, m, out)
 		}
 	}
-	s.announce(at, r, caller, user, wasMember, out)
-	r.showGuests(at, guests, out)
+	s.postMembershipNotice(at, r, caller, user, wasMember, out)
+	r.publishGuestCount(at, guests, out)
 }
 
 const (

@@ -6,10 +6,10 @@ import "slices"
 // to know who can read their messages. An entry writes at most one message, so commands that remove memberships in many
 // rooms post no notices.
 
-// announce posts the notice for a membership change, if the command made one. It runs after the change, so a new member
-// sees the notice and a former member does not. The command's result is unchanged, except that it gets the notice's
-// date.
-func (s *State) announce(at Stamp, r *room, caller, user *account, wasMember bool, out *Outcome) {
+// postMembershipNotice posts the notice for a membership change, if the command made one. It runs after the change, so
+// a new member sees the notice and a former member does not. The command's result is unchanged, except that it gets the
+// notice's date.
+func (s *State) postMembershipNotice(at Stamp, r *room, caller, user *account, wasMember bool, out *Outcome) {
 	if at.Level < Teams || !r.private || r.archived || wasMember == (r.member(user) != nil) {
 		return
 	}

@@ -60,7 +60,7 @@ func (c CleanRooms) apply(s *State, x execution) {
 		})
 		return
 	}
-	bearers := s.bearers(c.Name)
+	bearers := s.accountsNamed(c.Name)
 	if a := s.recipient(c.Name); a != nil && c.Deleted {
 		bearers = slices.DeleteFunc(bearers, func(b *account) bool { return b == a })
 	} else if a != nil {
@@ -86,7 +86,7 @@ func (c CleanRooms) apply(s *State, x execution) {
 		}
 	}
 	x.out.Result = Result{Seq: archived, Queued: spared,
-		Discarded: s.dismiss(x, unwanted, s.sizes.Cleaned-int(archived), true)}
+		Discarded: s.removeMemberships(x, unwanted, s.sizes.Cleaned-int(archived), true)}
 }
 
 // hasPrivateHistory reports whether a member who leaves the room permanently loses access to messages. The creation
@@ -118,7 +118,7 @@ func (c LeaveRooms) apply(s *State, x execution) {
 		unwanted = slices.DeleteFunc(slices.Clone(mine), func(m *membership) bool {
 			return !m.room.archived || m.hasWritten()
 		})
-	} else if bearers := s.bearers(c.InvitedBy); len(bearers) > 0 || x.caller().isGuest() {
+	} else if bearers := s.accountsNamed(c.InvitedBy); len(bearers) > 0 || x.caller().isGuest() {
 		// A guest must not learn which names exist.
 		unwanted = appendUnwanted(nil, mine, bearers)
 	} else {
@@ -128,11 +128,11 @@ func (c LeaveRooms) apply(s *State, x execution) {
 		unwanted = slices.DeleteFunc(unwanted, func(m *membership) bool { return m.room.isOpenGroup() })
 		x.out.Result.Queued = uint64(all - len(unwanted))
 	}
-	x.out.Result.Discarded = s.dismiss(x, unwanted, s.sizes.Cleaned, false)
+	x.out.Result.Discarded = s.removeMemberships(x, unwanted, s.sizes.Cleaned, false)
 }
 
-// bearers returns the live and deleted accounts with this name, by UID. It omits accounts that were never live.
-func (s *State) bearers(name string) (list []*account) {
+// accountsNamed returns the live and deleted accounts with this name, by UID. It omits accounts that were never live.
+func (s *State) accountsNamed(name string) (list []*account) {
 	key := fold(name)
 	for _, a := range s.accounts {
 		if a.key == key && !a.neverLived() {
@@ -148,7 +148,7 @@ func (s *State) bearers(name string) (list []*account) {
 func (r *room) createdBy(bearers []*account) bool {
 	t := &r.thread
 	i, _ := slices.BinarySearchFunc(bearers, UID(t.id), compareUID)
-	if i == 0 || r.isClusters() {
+	if i == 0 || r.isSystemRoom() {
 		return false
 	}
 	uid := bearers[i-1].uid // the last account with the name before the room was created
@@ -171,11 +171,11 @@ func appendUnwanted(list, from []*membership, bearers []*account) []*membership 
 	return list
 }
 
-// dismiss removes the first memberships in list, no more than most, and returns their number.
-func (s *State) dismiss(x execution, list []*membership, most int, removed bool) uint64 {
+// removeMemberships removes the first memberships in list, no more than most, and returns their number.
+func (s *State) removeMemberships(x execution, list []*membership, most int, removed bool) uint64 {
 	list = list[:min(len(list), most)]
 	for _, m := range list {
-		s.tellLeft(x.at, m, removed, x.out)
+		s.emitLeft(x.at, m, removed, x.out)
 		s.leave(x.at, m, x.out)
 	}
 	return uint64(len(list))

@@ -76,7 +76,7 @@ func (s *State) deleteRoom(at Stamp, r *room, out *Outcome) {
 	}
 	for len(r.members) > 0 {
 		m := r.members[len(r.members)-1]
-		s.tellLeft(at, m, true, out)
+		s.emitLeft(at, m, true, out)
 		s.leave(at, m, out)
 	}
 	r.topic = ""

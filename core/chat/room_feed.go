@@ -60,13 +60,13 @@ func (s *State) post(at Stamp, r *room, from *account, msg Message, out *Outcome
 	s.touchRoom(r)
 	out.Result = Result{Conversation: t.id, Seq: t.last, Date: at.Date, Chain: t.chain, Sent: true}
 	if m := r.member(from); m != nil { // an administrator or webhook can post without being a member
-		m.wrote(s.sizes.KeptNumbers, t.last)
+		m.recordOwn(s.sizes.KeptNumbers, t.last)
 		s.touchMark(from, t.id)
 	}
 	e := r.event(at, MessageEvent, t.last, t.last)
 	for _, m := range r.members {
 		switch {
-		case s.follows(m):
+		case s.receivesLiveEvents(m):
 			s.tell(m.account, e, out)
 		case m.deferred == 0:
 			m.deferFrom(t.last)
@@ -79,14 +79,17 @@ func (r *room) event(at Stamp, kind EventKind, from, to uint64) Event {
 	return Event{Kind: kind, Index: at.Index, Conversation: r.thread.id, From: from, To: to}
 }
 
-// feedOpen reports whether a's feed has space for room and edit events. Those may use at most half of the queue, which
-// leaves the rest for direct messages.
-func (s *State) feedOpen(a *account) bool {
+// feedHasSpace reports whether a's feed has space for room and edit events. Those may use at most half of the queue,
+// which leaves the rest for direct messages.
+func (s *State) feedHasSpace(a *account) bool {
 	return a.queued() < min(uint64(s.sizes.RoomQueue), (s.queueLimit()+1)/2)
 }
 
-// follows reports whether a member receives the room's next event immediately, instead of in a later catch-up.
-func (s *State) follows(m *membership) bool { return m.deferred == 0 && s.feedOpen(m.account) }
+// receivesLiveEvents reports whether a member receives the room's next event immediately, instead of in a later
+// catch-up.
+func (s *State) receivesLiveEvents(m *membership) bool {
+	return m.deferred == 0 && s.feedHasSpace(m.account)
+}
 
 // deferFrom sets m.deferred and updates the account's count of deferred rooms.
 func (m *membership) deferFrom(seq uint64) {
@@ -99,22 +102,22 @@ func (m *membership) deferFrom(seq uint64) {
 	}
 }
 
-func (s *State) tellJoined(at Stamp, m *membership, out *Outcome) {
+func (s *State) emitJoined(at Stamp, m *membership, out *Outcome) {
 	m.unannounced = true
 	m.deferFrom(m.joined + 1)
-	if s.feedOpen(m.account) {
-		s.tellDeferred(at, m, out)
+	if s.feedHasSpace(m.account) {
+		s.emitDeferred(at, m, out)
 	}
 }
 
-// tellLeft adds the event for the end of a membership. It ignores the queue limit, because there will be no membership
+// emitLeft adds the event for the end of a membership. It ignores the queue limit, because there will be no membership
 // to defer the event on. Repeatedly inviting and removing a user still cannot fill the queue, because no event is added
 // if the join was never announced.
-func (s *State) tellLeft(at Stamp, m *membership, removed bool, out *Outcome) {
+func (s *State) emitLeft(at Stamp, m *membership, removed bool, out *Outcome) {
 	if m.unannounced {
 		return
 	}
-	s.tellDeferred(at, m, out)
+	s.emitDeferred(at, m, out)
 	e := m.room.event(at, LeftEvent, m.room.thread.last, m.room.thread.last)
 	if removed {
 		e.Kind = RemovedEvent
@@ -122,17 +125,17 @@ func (s *State) tellLeft(at Stamp, m *membership, removed bool, out *Outcome) {
 	s.tell(m.account, e, out)
 }
 
-func (s *State) tellRole(at Stamp, m *membership, out *Outcome) {
+func (s *State) emitRoleChange(at Stamp, m *membership, out *Outcome) {
 	e := m.room.event(at, MemberEvent, m.room.thread.last, m.room.thread.last)
 	if m.owner {
 		e.Kind = OwnerEvent
 	}
-	if s.follows(m) {
+	if s.receivesLiveEvents(m) {
 		s.tell(m.account, e, out)
 	}
 }
 
-func (s *State) tellDeferred(at Stamp, m *membership, out *Outcome) {
+func (s *State) emitDeferred(at Stamp, m *membership, out *Outcome) {
 	if m.deferred == 0 {
 		return
 	}
@@ -149,7 +152,7 @@ func (s *State) tellDeferred(at Stamp, m *membership, out *Outcome) {
 
 // catchUpRooms adds an account's deferred room events to its feed while there is space.
 func (s *State) catchUpRooms(at Stamp, a *account, out *Outcome) {
-	for i := 0; a.roomsDeferred > 0 && s.feedOpen(a); i++ {
-		s.tellDeferred(at, a.rooms[i], out)
+	for i := 0; a.roomsDeferred > 0 && s.feedHasSpace(a); i++ {
+		s.emitDeferred(at, a.rooms[i], out)
 	}
 }

@@ -52,7 +52,7 @@ func (s *State) limitCreating(at Stamp, caller *account) Result {
 	return s.limitJoining(at, &room{}, caller, caller)
 }
 
-// limitJoining checks the limits for a membership that caller makes for user.
+// limitJoining checks the limits for a membership that caller creates for user.
 func (s *State) limitJoining(at Stamp, r *room, caller, user *account) Result {
 	if at.Level < Teams {
 		switch {
@@ -71,7 +71,7 @@ func (s *State) limitJoining(at Stamp, r *room, caller, user *account) Result {
 	switch invites := caller != user; {
 	case s.reached(limitMembers, len(r.members)):
 		return s.refusedBy(limitMembers, RoomFull)
-	case !invites && full(limitJoined, user.rooms, (*membership).chosen):
+	case !invites && full(limitJoined, user.rooms, (*membership).isSelfJoined):
 		return s.refusedBy(limitJoined, TooManyRooms)
 	case invites && full(limitAddedPerson, user.rooms, byCaller):
 		return s.refusedBy(limitAddedPerson, TooManyRooms)
@@ -95,13 +95,13 @@ func (m *membership) inviter() UID {
 
 func (m *membership) hasWritten() bool { return m.own != "" }
 
-// chosen reports whether a membership counts towards the member's own max-joined limit. If its origin is not recorded,
-// it counts once the member has written in the room, as every creator has.
-func (m *membership) chosen() bool {
+// isSelfJoined reports whether a membership counts towards the member's own max-joined limit. If its origin is not
+// recorded, it counts once the member has written in the room, as every creator has.
+func (m *membership) isSelfJoined() bool {
 	if m.room.archived {
 		return false
 	}
-	return m.by == m.account.uid || (m.by == 0 && !m.room.isClusters() && m.hasWritten())
+	return m.by == m.account.uid || (m.by == 0 && !m.room.isSystemRoom() && m.hasWritten())
 }
 
 // A room's creator is the member who joined before its first message. A room therefore needs a creator row only after
@@ -110,14 +110,14 @@ func (m *membership) chosen() bool {
 
 // findCreator recomputes the creator after a change to the members who joined before the first message.
 func (s *State) findCreator(r *room) {
-	if r.hasCreatorRow || r.isClusters() {
+	if r.hasCreatorRow || r.isSystemRoom() {
 		return
 	}
 	s.setCreator(r, r.firstMember())
 }
 
-// isClusters reports whether the room is #general or #parley, which count towards no account's limits.
-func (r *room) isClusters() bool { return r.key == General || r.key == WarningRoom }
+// isSystemRoom reports whether the room is #general or #parley, which count towards no account's limits.
+func (r *room) isSystemRoom() bool { return r.key == General || r.key == WarningRoom }
 
 func (r *room) firstMember() UID {
 	if i := slices.IndexFunc(r.members, func(m *membership) bool { return m.joined == 0 }); i >= 0 {
@@ -162,7 +162,7 @@ func (s *State) noteLeft(at Stamp, m *membership) {
 func (s *State) checkTallies() error {
 	counted := State{rooms: rooms{tallies: map[UID]tally{}}}
 	for _, r := range s.rooms.all {
-		if !r.hasCreatorRow && !r.isClusters() && r.creator != r.firstMember() {
+		if !r.hasCreatorRow && !r.isSystemRoom() && r.creator != r.firstMember() {
 			return fmt.Errorf("room %d has the creator %d, and the first member %d",
 				r.thread.id, r.creator, r.firstMember())
 		}

@@ -41,7 +41,7 @@ func validRoomName(name string, level uint8) bool {
 // oldName is a former name that still resolves to a room, so that scripts and links keep working.
 type oldName struct {
 	room      *room
-	since     uint64 // the position of the rename
+	since     uint64 // log index of the rename
 	name, key string
 }
 

@@ -159,7 +159,7 @@ func (r *room) check() error {
 		return errors.New("bad name or topic")
 	case (t.last == 0) != (t.chain == Chain{}):
 		return fmt.Errorf("last %d, chain %x", t.last, t.chain)
-	case len(r.members) > mostMembers:
+	case len(r.members) > maxMembersBound:
 		return fmt.Errorf("%d members", len(r.members))
 	}
 	for i, m := range r.members {

@@ -138,7 +138,7 @@ type RoomMember struct {
 	OwnGuest bool // the viewer invited this guest, and may remove the guest
 }
 
-// Span says that an account may read a conversation from message First on.
+// Span is the part of a conversation that an account may read, starting at message First.
 type Span struct {
 	Conversation ConversationID
 	First        uint64

@@ -33,15 +33,15 @@ func (l rowSet[T]) find(key rowKey) (v T, found bool) {
 	return v, found
 }
 
-// under returns the values whose key starts with first. The slice is valid until the next change.
-func (l rowSet[T]) under(first uint64) []T {
+// withPrefix returns the values whose key starts with first. The slice is valid until the next change.
+func (l rowSet[T]) withPrefix(first uint64) []T {
 	from, _ := l.search(rowKey{first})
 	to, _ := l.search(rowKey{first + 1})
 	return l[from:to]
 }
 
 // of returns the values that belong to an account. The slice is valid until the next change.
-func (l rowSet[T]) of(a *account) []T { return l.under(uint64(a.uid)) }
+func (l rowSet[T]) of(a *account) []T { return l.withPrefix(uint64(a.uid)) }
 
 func (l *rowSet[T]) set(v T) {
 	if i, found := l.search(v.key()); found {

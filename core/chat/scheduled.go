@@ -171,7 +171,7 @@ func (c Schedule) fitsKind() bool {
 func (c Schedule) apply(s *State, x execution) {
 	l := s.Schedules()
 	a := x.caller()
-	it := item{account: a.uid, version: x.at.Index, files: FileIDs(strings.Clone(string(c.Files)))}
+	it := scheduledItem{account: a.uid, version: x.at.Index, files: FileIDs(strings.Clone(string(c.Files)))}
 	it.Scheduled = Scheduled{
 		ID: ScheduledID(x.at.Index), Kind: c.Kind, Created: x.at.Date, To: c.To, ToUID: c.ToUID,
 		Body:    strings.Clone(c.Body),
@@ -186,7 +186,7 @@ func (c Schedule) apply(s *State, x execution) {
 		refusal = l.bind(x, &it)
 	}
 	if refusal.Code == OK && (c.Kind != StatusEnd || l.statusEnd(a) == nil) {
-		refusal = cmp.Or(l.refuseAnother(a), l.refuseBytes(a, len(c.Body)))
+		refusal = cmp.Or(l.checkItemLimits(a), l.refuseBytes(a, len(c.Body)))
 	}
 	x.out.Result = refusal
 	if refusal.Code != OK {
@@ -196,13 +196,13 @@ func (c Schedule) apply(s *State, x execution) {
 		l.dropStatusEnd(a, x.out)
 		l.setStatus(a, it.Body)
 	}
-	l.keepFiles(&it, "", x.out)
+	l.retainFiles(&it, "", x.out)
 	l.put(it, x.out)
 	x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}
 }
 
 // setTime validates and sets an item's due time and recurrence.
-func (it *item) setTime(x execution, due int64, repeat Repeat) Result {
+func (it *scheduledItem) setTime(x execution, due int64, repeat Repeat) Result {
 	why := ""
 	switch repeats := repeat != (Repeat{}); {
 	case repeats && (it.Kind != Reminder || !repeat.isValid()):
@@ -220,14 +220,14 @@ func (it *item) setTime(x execution, due int64, repeat Repeat) Result {
 	it.Due = due
 	it.Repeat = repeat
 	it.Repeat.Zone = strings.Clone(repeat.Zone)
-	it.leap = leap{}
+	it.leap = clockJump{}
 	it.setState(Pending)
 	return Result{}
 }
 
 // bind checks the target and text of a new item. It resolves names to IDs, so that a later holder of a name receives
 // nothing.
-func (l Schedules) bind(x execution, it *item) Result {
+func (l Schedules) bind(x execution, it *scheduledItem) Result {
 	if it.Kind == ScheduledMessage || it.To != "" {
 		return l.bindTarget(x, it)
 	}
@@ -242,7 +242,7 @@ func (l Schedules) bind(x execution, it *item) Result {
 }
 
 // bindTarget applies the checks of an immediate Send, except for a full queue, which may have drained by the due time.
-func (l Schedules) bindTarget(x execution, it *item) Result {
+func (l Schedules) bindTarget(x execution, it *scheduledItem) Result {
 	s := l.s
 	from := x.caller()
 	c := it.send()
@@ -270,7 +270,7 @@ func (l Schedules) bindTarget(x execution, it *item) Result {
 	return Result{}
 }
 
-func (l Schedules) bindRoom(from *account, r *room, c *Send, it *item) Result {
+func (l Schedules) bindRoom(from *account, r *room, c *Send, it *scheduledItem) Result {
 	if code := l.s.refuseRoomSend(r, from, c); code != OK {
 		return Result{Code: code}
 	}
@@ -282,7 +282,7 @@ func (l Schedules) bindRoom(from *account, r *room, c *Send, it *item) Result {
 	return Result{}
 }
 
-func (l Schedules) bindGroup(at Stamp, from *account, c *Send, it *item) Result {
+func (l Schedules) bindGroup(at Stamp, from *account, c *Send, it *scheduledItem) Result {
 	people, r, code := l.s.groupOf(from, c.To)
 	switch {
 	case code != OK:
@@ -300,7 +300,7 @@ func (l Schedules) bindGroup(at Stamp, from *account, c *Send, it *item) Result 
 	return l.s.refuseGroup(at, from, people, c)
 }
 
-func (l Schedules) refuseText(it *item) Result {
+func (l Schedules) refuseText(it *scheduledItem) Result {
 	switch {
 	case it.Kind == StatusEnd && it.Body != "":
 		return profile{status: it.Body}.refusal()
@@ -315,7 +315,7 @@ func (l Schedules) refuseText(it *item) Result {
 	return Result{Code: TooLarge, Label: fmt.Sprint("reminder=", maxReminder)}
 }
 
-func (l Schedules) refuseAnother(a *account) Result {
+func (l Schedules) checkItemLimits(a *account) Result {
 	switch {
 	case l.s.reached(limitScheduled, len(l.agenda(a.uid).items)):
 		return l.s.refusedBy(limitScheduled, TooManyScheduled)
@@ -332,9 +332,9 @@ func (l Schedules) refuseBytes(a *account, more int) Result {
 	return Result{}
 }
 
-// keepFiles attaches an item's files to it, so that they do not expire. It removes the files in had that the item no
+// retainFiles attaches an item's files to it, so that they do not expire. It removes the files in had that the item no
 // longer lists.
-func (l Schedules) keepFiles(it *item, had FileIDs, out *Outcome) {
+func (l Schedules) retainFiles(it *scheduledItem, had FileIDs, out *Outcome) {
 	ids := it.files.List()
 	for _, id := range had.List() {
 		if f := l.fileOf(it, id); f != nil && !slices.Contains(ids, id) {
@@ -342,7 +342,7 @@ func (l Schedules) keepFiles(it *item, had FileIDs, out *Outcome) {
 		}
 	}
 	for _, id := range ids {
-		if f := l.s.files.byID(id); f.use == waits {
+		if f := l.s.files.byID(id); f.use == unattached {
 			l.s.changeFile(f, out, func() {
 				f.use = isScheduled
 				f.until = 0
@@ -354,16 +354,16 @@ func (l Schedules) keepFiles(it *item, had FileIDs, out *Outcome) {
 
 // fileOf returns a file that is attached to an item. It returns nil if the file is not attached to it, or a corrupt
 // store has lost the row.
-func (l Schedules) fileOf(it *item, id FileID) *file {
+func (l Schedules) fileOf(it *scheduledItem, id FileID) *file {
 	if f := l.s.files.byID(id); f != nil && f.use == isScheduled && f.message == uint64(it.ID) {
 		return f
 	}
 	return nil
 }
 
-func (l Schedules) statusEnd(a *account) *item {
+func (l Schedules) statusEnd(a *account) *scheduledItem {
 	due := l.agenda(a.uid).due
-	if i := slices.IndexFunc(due, func(it *item) bool { return it.Kind == StatusEnd }); i >= 0 {
+	if i := slices.IndexFunc(due, func(it *scheduledItem) bool { return it.Kind == StatusEnd }); i >= 0 {
 		return due[i]
 	}
 	return nil
@@ -422,7 +422,7 @@ func (ChangeScheduled) decode(r *reader) Command {
 func (c ChangeScheduled) apply(s *State, x execution) {
 	l := s.Schedules()
 	old := l.find(x.caller().uid, c.ID)
-	if old == nil || old.hasGone() {
+	if old == nil || old.isFinished() {
 		x.out.Result.Code = Gone
 		return
 	}
@@ -435,12 +435,12 @@ func (c ChangeScheduled) apply(s *State, x execution) {
 		s.noteErasure(x.at)
 	}
 	if c.Parts&ScheduledText != 0 {
-		l.keepFiles(&it, old.files, x.out)
+		l.retainFiles(&it, old.files, x.out)
 	}
 	l.reschedule(x, it)
 }
 
-func (c ChangeScheduled) change(l Schedules, x execution, it *item) Result {
+func (c ChangeScheduled) change(l Schedules, x execution, it *scheduledItem) Result {
 	changesText := c.Parts&ScheduledText != 0
 	fitsKind := !(changesText && it.Kind == StatusEnd) && (c.Files == "" || it.Kind == ScheduledMessage)
 	if c.Parts == 0 || c.Parts > ScheduledText|ScheduledTime || !fitsKind {
@@ -454,7 +454,7 @@ func (c ChangeScheduled) change(l Schedules, x execution, it *item) Result {
 	if !changesText {
 		return Result{}
 	}
-	usable := func(id FileID) *file { return cmp.Or(l.fileOf(it, id), l.s.ready(x.caller(), id)) }
+	usable := func(id FileID) *file { return cmp.Or(l.fileOf(it, id), l.s.attachableFile(x.caller(), id)) }
 	_, code := namedFiles(c.Body, c.Files, usable)
 	grown := len(c.Body) - len(it.Body)
 	it.Body = strings.Clone(c.Body)
@@ -464,9 +464,9 @@ func (c ChangeScheduled) change(l Schedules, x execution, it *item) Result {
 
 // reschedule stores an item that its author has changed. The new version invalidates leader commands that are in
 // flight.
-func (l Schedules) reschedule(x execution, it item) {
+func (l Schedules) reschedule(x execution, it scheduledItem) {
 	it.version = x.at.Index
-	it.untold = 0
+	it.unreported = 0
 	l.put(it, x.out)
 	x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}
 }

@@ -16,7 +16,7 @@ import (
 const maxMissed = 10
 
 // checkAudience reports the mentions that notified nobody, after a Fire has sent an item.
-func (l Schedules) checkAudience(at Stamp, it *item, out *Outcome) {
+func (l Schedules) checkAudience(at Stamp, it *scheduledItem, out *Outcome) {
 	if at.Level < Safeguards || it.isOwnReminder() {
 		return
 	}
@@ -31,25 +31,25 @@ func (l Schedules) checkAudience(at Stamp, it *item, out *Outcome) {
 		}
 	}
 	if len(missed) > 0 {
-		l.addNews(s.answerableIn(v), heading+"was sent, but did not notify everyone: "+listMissed(missed)+".")
+		l.queueNotice(s.responsibleUsersIn(v), heading+"was sent, but did not notify everyone: "+listMissed(missed)+".")
 	}
 	// A message never alerts its own author, and released clients rely on that, so a notice does it instead.
 	switch writer := []*account{v.viewer}; {
 	case v.viewer.program:
 	case v.room == nil && v.thread.partner(v.viewer) == v.viewer:
-		l.addNews(writer, heading+"has arrived.")
-	case v.viewer.notifyLevel(v.thread.id) != NotifyNothing && it.mentionsWriter(s, v):
-		l.addNews(writer, heading+"was sent and mentions you.")
+		l.queueNotice(writer, heading+"has arrived.")
+	case v.viewer.notifyLevel(v.thread.id) != NotifyNothing && it.mentionsAuthor(s, v):
+		l.queueNotice(writer, heading+"was sent and mentions you.")
 	}
 }
 
-// mentionsWriter reports whether an item mentions its own author. In a scheduled message only the author's name counts,
+// mentionsAuthor reports whether an item mentions its own author. In a scheduled message only the author's name counts,
 // because an announcement with @channel is meant for others.
-func (it *item) mentionsWriter(s *State, v view) bool {
+func (it *scheduledItem) mentionsAuthor(s *State, v view) bool {
 	if it.Kind != Reminder {
 		return Mentions(it.Body, v.viewer.name)
 	}
-	for name := range mentioned(it.Body, Safeguards) {
+	for name := range mentionedNames(it.Body, Safeguards) {
 		g := s.userGroups.named(fold(name))
 		if fold(name) == v.viewer.key || (g != nil && g.members.has(uint64(it.account))) {
 			return true
@@ -64,7 +64,7 @@ func (it *item) mentionsWriter(s *State, v view) bool {
 func missedInGroups(s *State, v view, body string) (reasons []string) {
 	viewer := newUserGroupViewer(s, v.viewer.uid)
 	var seen []*userGroup
-	for name := range mentioned(body, Safeguards) {
+	for name := range mentionedNames(body, Safeguards) {
 		g := s.userGroups.named(fold(name))
 		if g == nil || slices.Contains(seen, g) {
 			continue
@@ -90,7 +90,7 @@ func missedByName(s *State, v view, body string) (reasons []string) {
 	if v.room == nil || v.room.isGroup() {
 		return nil
 	}
-	for name := range mentioned(body, Safeguards) {
+	for name := range mentionedNames(body, Safeguards) {
 		_, wasDeleted := s.deleted[fold(name)]
 		switch a := s.seen(v.viewer, name); {
 		case a != nil && (a.suspended || v.room.member(a) == nil):
@@ -156,47 +156,47 @@ func (l Schedules) checkPost(at Stamp, p *program, out *Outcome) {
 	}
 	text += ", but did not notify everyone: " + missed + "."
 	sum := checksum.Of([]byte(text)).Bytes()
-	told := toldMiss{p.account.uid, at.Time, string(sum[:])}
+	told := missedMentionNotice{p.account.uid, at.Time, string(sum[:])}
 	if last, _ := s.agendas.misses.find(told.key()); last.sum != told.sum || at.Time-last.time >= dayNs {
 		s.agendas.misses.put(s, told)
-		l.addNews(s.answerableIn(v), text)
+		l.queueNotice(s.responsibleUsersIn(v), text)
 	}
 }
 
-// toldMiss records the last notice about a bot's or webhook's missed mentions, to suppress duplicates.
-type toldMiss struct {
+// missedMentionNotice records the last notice about a bot's or webhook's missed mentions, to suppress duplicates.
+type missedMentionNotice struct {
 	program UID
 	time    int64  // cluster time
 	sum     string // checksum of the notice's text
 }
 
-func (v *toldMiss) columns(c *columns) {
+func (v *missedMentionNotice) columns(c *columns) {
 	numberColumn(c, "program", &v.program)
 	numberColumn(c, "time", &v.time)
 	c.blob("news_checksum", &v.sum)
 }
 
-func (v toldMiss) key() rowKey  { return rowKey{uint64(v.program)} }
-func (v toldMiss) row() row.Row { return rowOf(toldMissTable, &v) }
+func (v missedMentionNotice) key() rowKey  { return rowKey{uint64(v.program)} }
+func (v missedMentionNotice) row() row.Row { return rowOf(missedMentionTable, &v) }
 
-var toldMissTable = &row.Table{Name: "missed_mention", Key: 1, Hot: true, Later: true,
-	Columns: columnsOf(new(toldMiss))}
+var missedMentionTable = &row.Table{Name: "missed_mention", Key: 1, Hot: true, Later: true,
+	Columns: columnsOf(new(missedMentionNotice))}
 
-var toldMissState = unownedRowSetTable(toldMissTable, Safeguards,
-	func(s *State) *rowSet[toldMiss] { return &s.agendas.misses },
-	func(s *State, values []row.Value) (v toldMiss, ok bool) {
+var toldMissState = unownedRowSetTable(missedMentionTable, Safeguards,
+	func(s *State) *rowSet[missedMentionNotice] { return &s.agendas.misses },
+	func(s *State, values []row.Value) (v missedMentionNotice, ok bool) {
 		readRow(values, &v)
 		return v, s.IsProgram(v.program)
 	})
 
-// followGroup updates the items that mention a user group that is being renamed, or deleted if name is empty. If an
-// item cannot be updated, its author is notified now, because the old name will not be recognisable as a group when the
-// item is due.
-func (l Schedules) followGroup(at Stamp, g *userGroup, name string, out *Outcome) {
+// renameGroupMentions updates the items that mention a user group that is being renamed, or deleted if name is empty.
+// If an item cannot be updated, its author is notified now, because the old name will not be recognisable as a group
+// when the item is due.
+func (l Schedules) renameGroupMentions(at Stamp, g *userGroup, name string, out *Outcome) {
 	if at.Level < Safeguards || fold(name) == g.key {
 		return
 	}
-	var affected []*item
+	var affected []*scheduledItem
 	for _, agenda := range l.s.agendas.all {
 		for _, it := range agenda.items {
 			if it.To != "" && Mentions(it.Body, g.key) && newUserGroupViewer(l.s, it.account).seesGroup(g) {
@@ -214,24 +214,24 @@ func (l Schedules) followGroup(at Stamp, g *userGroup, name string, out *Outcome
 			l.put(it, out)
 			continue
 		}
-		l.addNews(l.s.answerable(l.s.byUID(it.account)), fmt.Sprintf(
+		l.queueNotice(l.s.responsibleUsers(l.s.byUID(it.account)), fmt.Sprintf(
 			"%smentions @%s, which was %s the mention will notify nobody.", l.heading(old, old.Due), g.name, what))
 	}
 }
 
 // renamed returns the item's body with each mention of key replaced by name. The attachment lines are unchanged.
-func (it *item) renamed(s *State, key, name string) string {
+func (it *scheduledItem) renamed(s *State, key, name string) string {
 	text := it.Body
 	for range it.files.List() {
 		text = text[:max(strings.LastIndexByte(text, '\n'), 0)]
 	}
 	var b strings.Builder
 	copied := 0
-	for at, word := range mentionedAt(text, Safeguards) {
+	for at, word := range mentionOffsets(text, Safeguards) {
 		if fold(word) != key {
 			continue
 		}
-		// "@dev." can mention either "dev." or "dev" (see mentioned).
+		// "@dev." can mention either "dev." or "dev" (see mentionedNames).
 		end := len(text) - len(strings.TrimLeft(text[at+len(word):], ".-_"))
 		whole := text[at:end]
 		switch short := strings.TrimRight(whole, ".-_"); {

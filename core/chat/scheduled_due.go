@@ -48,7 +48,7 @@ func (l Schedules) FirstDue() int64 { return l.NextWriterDue(0) }
 
 // NextWriterDue returns the first date after date at which DueWriters yields another account, or 0.
 func (l Schedules) NextWriterDue(date int64) int64 {
-	if later := following(l.s.agendas.byDue, dueKey{date, maxKey}, compareFirstDue); len(later) > 0 {
+	if later := sortedAfter(l.s.agendas.byDue, dueKey{date, maxKey}, compareFirstDue); len(later) > 0 {
 		return later[0].due[0].Due
 	}
 	return 0
@@ -56,7 +56,7 @@ func (l Schedules) NextWriterDue(date int64) int64 {
 
 // Untold returns the accounts for which a TellWriter has something to report. The slice is valid only until the next
 // entry is applied.
-func (l Schedules) Untold() []UID { return l.s.agendas.untold }
+func (l Schedules) Untold() []UID { return l.s.agendas.accountsToNotify }
 
 // AwaitsConfirmation reports whether a cluster that was restored at log index fork has items that it would hold until a
 // ConfirmRestore.
@@ -96,7 +96,7 @@ type ScheduledTotals struct {
 // Totals counts the items.
 func (l Schedules) Totals() ScheduledTotals { return l.s.agendas.totals }
 
-func (t *ScheduledTotals) count(it *item, sign int) {
+func (t *ScheduledTotals) count(it *scheduledItem, sign int) {
 	t.all += sign
 	t.Waiting += sign * int(bit(it.Due != 0))
 	t.Failed += sign * int(bit(it.State == Failed))

@@ -80,9 +80,9 @@ func (c Fire) apply(s *State, x execution) {
 		x.out.Result = Result{Code: BadTime, Label: "zone"}
 	case l.isHeld(found, c.Fork):
 		it.setState(Held)
-		it.noteUntold(a, Held)
+		it.markUnreported(a, Held)
 		if x.at.Level >= Oversight && a.program {
-			l.addNews(s.answerable(a), l.heading(&it, it.LastDue)+heldAfterRestore)
+			l.queueNotice(s.responsibleUsers(a), l.heading(&it, it.LastDue)+heldAfterRestore)
 		}
 		l.put(it, x.out)
 		return
@@ -93,26 +93,26 @@ func (c Fire) apply(s *State, x execution) {
 	case Retry: // the leader looked up the thread's root before the author could read it, and will retry
 	case OK:
 		if x.at.Date-c.Due > int64(s.sizes.LateAfterMs) {
-			it.noteUntold(a, SentLate)
+			it.markUnreported(a, SentLate)
 		}
 		l.checkAudience(x.at, &it, x.out)
-		l.keepSent(it, x.out)
+		l.recordSent(it, x.out)
 		noteReferences(x.at, x.out)
 	default:
-		l.tellOthers(x.at, &it, result)
-		l.keepFailed(it, result, x.out)
+		l.notifyResponsible(x.at, &it, result)
+		l.recordFailure(it, result, x.out)
 	}
 }
 
-// keepFailed stores an item that was rejected. A recurring item keeps its next due time if the cause is temporary. Its
-// author is then told only about the first consecutive failure, because notices are written even to a full feed.
-func (l Schedules) keepFailed(it item, refusal Result, out *Outcome) {
+// recordFailure stores an item that was rejected. A recurring item keeps its next due time if the cause is temporary.
+// Its author is then told only about the first consecutive failure, because notices are written even to a full feed.
+func (l Schedules) recordFailure(it scheduledItem, refusal Result, out *Outcome) {
 	passes := isTemporary(refusal.Code)
 	if !passes {
 		it.Due = 0
 	}
 	if !passes || it.State != Failed {
-		it.noteUntold(l.s.byUID(it.account), Failed)
+		it.markUnreported(l.s.byUID(it.account), Failed)
 	}
 	it.State = Failed
 	it.Cause = refusal.Code
@@ -122,22 +122,22 @@ func (l Schedules) keepFailed(it item, refusal Result, out *Outcome) {
 
 func isTemporary(cause Code) bool { return cause == QueueFull || cause == DailyLimit }
 
-// tellOthers reports a rejected item to the users responsible for it, if its author may never read a notice.
-func (l Schedules) tellOthers(at Stamp, it *item, refusal Result) {
+// notifyResponsible reports a rejected item to the users responsible for it, if its author may never read a notice.
+func (l Schedules) notifyResponsible(at Stamp, it *scheduledItem, refusal Result) {
 	writer := l.s.byUID(it.account)
 	isOldNews := isTemporary(refusal.Code) && it.State == Failed
 	if at.Level >= Safeguards && writer.program && !isOldNews {
 		cause := strings.TrimSpace(string(refusal.Code) + " " + refusal.Label)
-		l.addNews(l.s.answerable(writer), fmt.Sprintf("%swas not sent (%s).", l.heading(it, it.LastDue), cause))
+		l.queueNotice(l.s.responsibleUsers(writer), fmt.Sprintf("%swas not sent (%s).", l.heading(it, it.LastDue), cause))
 	}
 	if !isTemporary(refusal.Code) {
-		l.tellRoom(at, it, fmt.Sprintf("it can no longer be posted in that name. "+
+		l.notifyRoomManagers(at, it, fmt.Sprintf("it can no longer be posted in that name. "+
 			"To keep it, take it over under Later in the web app, or run `parley later take %d`.", it.ID))
 	}
 }
 
 // deliver sends an item as if one of its author's devices had submitted it, but takes no lease.
-func (c Fire) deliver(l Schedules, x execution, it *item) {
+func (c Fire) deliver(l Schedules, x execution, it *scheduledItem) {
 	a := l.s.byUID(it.account)
 	link, _ := l.s.links.find(rowKey{uint64(a.uid)}) // includes a former provider: replacing it readmits nobody
 	evidence, err := DecodeEvidence([]byte(c.Evidence))
@@ -162,13 +162,13 @@ const EvidenceTooLarge = "\xff"
 
 // isHeld reports whether the original of this restored cluster may have sent the item's current occurrence, or may
 // still send it.
-func (l Schedules) isHeld(it *item, fork uint64) bool {
+func (l Schedules) isHeld(it *scheduledItem, fork uint64) bool {
 	confirmed := l.s.agendas.confirmed
 	return it.version <= fork && (confirmed.index <= fork || it.Due <= confirmed.date)
 }
 
 // deliver sends an item's message as the caller. The result is the same as for Send.
-func (l Schedules) deliver(x execution, it *item) {
+func (l Schedules) deliver(x execution, it *scheduledItem) {
 	s := l.s
 	if it.isOwnReminder() {
 		l.remind(x, l.reminderText(it))
@@ -203,14 +203,14 @@ func (l Schedules) remind(x execution, text string) {
 	case s.settings.SendPerSec == 0: // the daily limit is disabled
 		l.writeToSelf(x.at, a, text, x.out)
 	default:
-		if day, ok := s.dayWith(x, a.uid, int64(len(text))+rowBytes); ok {
+		if day, ok := s.dailyUsageWith(x, a.uid, int64(len(text))+rowBytes); ok {
 			l.writeToSelf(x.at, a, text, x.out)
-			s.keepDay(a.uid, day, x.out)
+			s.saveDailyUsage(a.uid, day, x.out)
 		}
 	}
 }
 
-func (l Schedules) filesOf(it *item) (list []*file, code Code) {
+func (l Schedules) filesOf(it *scheduledItem) (list []*file, code Code) {
 	for _, id := range it.files.List() {
 		switch f := l.fileOf(it, id); {
 		case f == nil:
@@ -225,7 +225,7 @@ func (l Schedules) filesOf(it *item) (list []*file, code Code) {
 }
 
 // send returns an item's Send with the names that it was scheduled with, and without its files.
-func (it *item) send() Send {
+func (it *scheduledItem) send() Send {
 	c := Send{To: it.To, ToUID: it.ToUID, Body: it.Body, ReplyTo: it.ReplyTo, Placement: it.Placement}
 	if it.Kind == Reminder && it.Body != "" {
 		c.Body = "Reminder: " + it.Body
@@ -235,7 +235,7 @@ func (it *item) send() Send {
 
 // sendOf is like send, but uses the target's current name. It fails if the target no longer exists or the author may no
 // longer read it.
-func (l Schedules) sendOf(it *item) (Send, Code) {
+func (l Schedules) sendOf(it *scheduledItem) (Send, Code) {
 	c := it.send()
 	people := it.people.list()
 	if it.namesRoom() {
@@ -254,15 +254,15 @@ func (l Schedules) sendOf(it *item) (Send, Code) {
 }
 
 // roomOf returns the room or group that an item goes to. It is nil if there is none, or it is deleted.
-func (l Schedules) roomOf(it *item) *room {
+func (l Schedules) roomOf(it *scheduledItem) *room {
 	if !it.namesRoom() {
 		return nil
 	}
 	return l.s.room(Where{ID: ConversationID(it.ToUID)})
 }
 
-// keepSent updates or removes an item after the entry has sent its message.
-func (l Schedules) keepSent(it item, out *Outcome) {
+// recordSent updates or removes an item after the entry has sent its message.
+func (l Schedules) recordSent(it scheduledItem, out *Outcome) {
 	it.SentIn = out.Message.Conversation
 	it.SentSeq = out.Message.Seq
 	if !it.repeats() {
@@ -274,7 +274,7 @@ func (l Schedules) keepSent(it item, out *Outcome) {
 	case it.Due != 0:
 		it.setState(Pending)
 	case it.repeats(): // it failed earlier, and stays failed until it is rescheduled
-	case it.untold == SentLate:
+	case it.unreported == SentLate:
 		it.setState(SentLate)
 		it.Body = ""
 		it.files = ""
@@ -287,7 +287,7 @@ func (l Schedules) keepSent(it item, out *Outcome) {
 
 // reminderText returns the text of a personal reminder. It never quotes the referenced message, which may be deleted
 // later.
-func (l Schedules) reminderText(it *item) string {
+func (l Schedules) reminderText(it *scheduledItem) string {
 	text := "Reminder"
 	switch name := l.show(it).About.Name; {
 	case it.AboutSeq == 0:
@@ -317,11 +317,11 @@ func (l Schedules) writeToSelf(at Stamp, a *account, text string, out *Outcome) 
 	out.Result = Result{Conversation: c.id, Members: c.uids(), Seq: c.last, Date: at.Date, Chain: c.chain}
 }
 
-// noteUntold records what the item's author must be told. Bots are not told: they read their list instead, and see
-// tellOthers.
-func (it *item) noteUntold(writer *account, news ScheduledState) {
+// markUnreported records what the item's author must be told. Bots are not told: they read their list instead, and see
+// notifyResponsible.
+func (it *scheduledItem) markUnreported(writer *account, news ScheduledState) {
 	if !writer.program {
-		it.untold = news
+		it.unreported = news
 	}
 }
 
@@ -329,8 +329,8 @@ func (it *item) noteUntold(writer *account, news ScheduledState) {
 // oldest queued notices. It needs its own entry, because an entry writes at most one message.
 type TellWriter struct{ Account UID }
 
-// maxToldItems is the maximum number of items, and of queued notices, in the message of a TellWriter.
-const maxToldItems = 5
+// maxNoticeItems is the maximum number of items, and of queued notices, in the message of a TellWriter.
+const maxNoticeItems = 5
 
 func (TellWriter) info() Info {
 	return Info{Kind: 111, Name: "tellwriter", Level: Everyday, From: FromLeader, Rate: Unlimited}
@@ -340,8 +340,8 @@ func (TellWriter) decode(r *reader) Command   { return TellWriter{UID(r.number()
 
 func (c TellWriter) apply(s *State, x execution) {
 	l := s.Schedules()
-	untold := slices.Clone(l.agenda(c.Account).untold)
-	lines := append(l.notice(untold), l.takeNews(c.Account, maxToldItems)...)
+	untold := slices.Clone(l.agenda(c.Account).unreported)
+	lines := append(l.notice(untold), l.takeNotices(c.Account, maxNoticeItems)...)
 	if len(lines) == 0 {
 		return
 	}
@@ -352,20 +352,20 @@ func (c TellWriter) apply(s *State, x execution) {
 			l.remove(it, x.out)
 		} else {
 			told := *it
-			told.untold = 0
+			told.unreported = 0
 			l.put(told, x.out)
 		}
 	}
 }
 
-func (l Schedules) notice(untold []*item) (lines []string) {
-	for _, it := range untold[:min(len(untold), maxToldItems)] {
+func (l Schedules) notice(untold []*scheduledItem) (lines []string) {
+	for _, it := range untold[:min(len(untold), maxNoticeItems)] {
 		lines = append(lines, l.describe(it))
 	}
 	if more := len(untold) - len(lines); more > 0 {
 		lines = append(lines, fmt.Sprintf("And %d more.", more))
 	}
-	if slices.ContainsFunc(untold, func(it *item) bool { return it.untold != SentLate }) {
+	if slices.ContainsFunc(untold, func(it *scheduledItem) bool { return it.unreported != SentLate }) {
 		lines = append(lines,
 			"What was not sent keeps its text. Find it under Later in the page, or with `parley later`.")
 	}
@@ -373,7 +373,7 @@ func (l Schedules) notice(untold []*item) (lines []string) {
 }
 
 // heading returns the start of a notice about an item's occurrence at due, which may be 0. Clients parse this format.
-func (l Schedules) heading(it *item, due int64) string {
+func (l Schedules) heading(it *scheduledItem, due int64) string {
 	text := fmt.Sprint("Scheduled message ", it.ID)
 	if it.Kind == Reminder {
 		text = fmt.Sprint("Scheduled reminder ", it.ID)
@@ -392,9 +392,9 @@ func (l Schedules) heading(it *item, due int64) string {
 
 const heldAfterRestore = "is held: the servers were restored from a backup, so it may have been sent or cancelled already."
 
-func (l Schedules) describe(it *item) string {
+func (l Schedules) describe(it *scheduledItem) string {
 	text := l.heading(it, it.LastDue)
-	switch it.untold {
+	switch it.unreported {
 	case SentLate:
 		return text + "was sent late."
 	case Held:

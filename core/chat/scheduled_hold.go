@@ -41,7 +41,7 @@ func (c HoldScheduled) apply(s *State, x execution) {
 		x.out.Name = a.name
 	}
 	if held > 0 && a.program {
-		others := slices.DeleteFunc(s.answerable(a), func(holder *account) bool { return holder.uid == x.by() })
+		others := slices.DeleteFunc(s.responsibleUsers(a), func(holder *account) bool { return holder.uid == x.by() })
 		s.Schedules().announceHold(x.at, others, a, "someone else may have had access to the bot")
 	}
 }
@@ -65,7 +65,7 @@ func (l Schedules) holdForReview(a *account, out *Outcome) (held uint64) {
 		it.Label = ReviewLabel
 		it.LastDue = it.Due
 		it.Due = 0
-		it.noteUntold(a, Held)
+		it.markUnreported(a, Held)
 		l.put(it, out)
 		held++
 	}
@@ -88,7 +88,7 @@ func (l Schedules) holdBotItems(x execution, leaver, successor *account) (held u
 }
 
 // wasIssuedTo is isHeldBy, except that the token may have been revoked since.
-func (p *program) wasIssuedTo(a *account) bool { return p.maker == a.uid && p.account != a }
+func (p *program) wasIssuedTo(a *account) bool { return p.responsible == a.uid && p.account != a }
 
 // successorOrAdmins returns who looks after a leaver's bots until they have new tokens. successor may be nil.
 func (s *State) successorOrAdmins(successor *account) (list []*account) {
@@ -96,7 +96,7 @@ func (s *State) successorOrAdmins(successor *account) (list []*account) {
 		return []*account{successor}
 	}
 	for _, a := range s.accounts {
-		if s.administers(a) && len(list) < maxToldManagers {
+		if s.isActiveAdmin(a) && len(list) < maxNotifiedManagers {
 			list = append(list, a)
 		}
 	}
@@ -108,13 +108,13 @@ func (l Schedules) announceHold(at Stamp, to []*account, bot *account, why strin
 	if at.Level < Oversight {
 		return
 	}
-	if held := count(l.agenda(bot.uid).items, (*item).isInReview); held > 0 {
-		l.addNews(to, fmt.Sprintf("Scheduled messages of the bot %s are held for review (%d in total), because %s. "+
+	if held := count(l.agenda(bot.uid).items, (*scheduledItem).isInReview); held > 0 {
+		l.queueNotice(to, fmt.Sprintf("Scheduled messages of the bot %s are held for review (%d in total), because %s. "+
 			"To resume or cancel them, sign in with the bot's token and run `parley later`.", bot.name, held, why))
 	}
 }
 
-func (it *item) isInReview() bool { return it.State == Held && it.Label == ReviewLabel }
+func (it *scheduledItem) isInReview() bool { return it.State == Held && it.Label == ReviewLabel }
 
 // BotItems counts a bot's scheduled messages and reminders that have a due time.
 type BotItems struct {
@@ -124,7 +124,7 @@ type BotItems struct {
 
 // botItemsOf lists what holdBotItems would hold.
 func (l Schedules) botItemsOf(leaver *account) (list []BotItems) {
-	sends := func(it *item) bool { return it.Kind != StatusEnd }
+	sends := func(it *scheduledItem) bool { return it.Kind != StatusEnd }
 	for _, p := range l.s.programs.all {
 		if !p.wasIssuedTo(leaver) {
 			continue

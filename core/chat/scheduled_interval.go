@@ -44,7 +44,7 @@ var intervalState = &table{
 	},
 }
 
-func intervalRow(it *item) (_ row.Row, exists bool) {
+func intervalRow(it *scheduledItem) (_ row.Row, exists bool) {
 	if it == nil || it.Repeat.Interval == 0 {
 		return row.Row{}, false
 	}
@@ -70,7 +70,7 @@ func loadInterval(s *State, values []row.Value) error {
 }
 
 // touchInterval skips items without an interval, so that the table is not created below level Safeguards.
-func (l Schedules) touchInterval(it *item) {
+func (l Schedules) touchInterval(it *scheduledItem) {
 	if it.Repeat.Interval != 0 {
 		l.s.touchRow(intervalTable, rowKey{uint64(it.account), uint64(it.ID)})
 	}

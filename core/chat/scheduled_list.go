@@ -7,7 +7,7 @@ const MaxScheduledPage = 256 << 10
 func (s *State) ScheduledOf(uid UID, after ScheduledID, limit int) (list []Scheduled, more bool) {
 	l := s.Schedules()
 	bytes := 0
-	for _, it := range following(l.agenda(uid).items, after, compareItem) {
+	for _, it := range sortedAfter(l.agenda(uid).items, after, compareItem) {
 		if len(list) == limit || bytes >= MaxScheduledPage {
 			return list, true
 		}
@@ -17,7 +17,7 @@ func (s *State) ScheduledOf(uid UID, after ScheduledID, limit int) (list []Sched
 	return list, false
 }
 
-func (l Schedules) show(it *item) Scheduled {
+func (l Schedules) show(it *scheduledItem) Scheduled {
 	shown := it.Scheduled
 	a := l.s.byUID(it.account)
 	if r := l.roomOf(it); r != nil && r.readableBy(a) {
@@ -50,7 +50,7 @@ func (s *State) RoomReminders(uid UID, in Where, after ScheduledID, limit int) (
 	if in != (Where{}) && (only == nil || (!only.readableBy(a) && !s.manages(a, only))) {
 		return nil, false, NoSuchRoom
 	}
-	for _, it := range following(s.agendas.ofRooms, after, compareItem) {
+	for _, it := range sortedAfter(s.agendas.ofRooms, after, compareItem) {
 		if (only != nil && it.ToUID != UID(only.thread.id)) || !l.isManagedBy(it, a) {
 			continue
 		}
@@ -64,7 +64,7 @@ func (s *State) RoomReminders(uid UID, in Where, after ScheduledID, limit int) (
 
 // showToManager returns a room manager's view of a reminder. It hides why the reminder stopped, because the cause
 // concerns the author's account.
-func (l Schedules) showToManager(it *item, a *account) Scheduled {
+func (l Schedules) showToManager(it *scheduledItem, a *account) Scheduled {
 	r := l.roomOf(it)
 	shown := Scheduled{ID: it.ID, Kind: it.Kind, State: Pending, Due: it.Due, Repeat: it.Repeat, Created: it.Created,
 		To: r.name, ToUID: it.ToUID, LastDue: it.LastDue, Author: l.s.byUID(it.account).name}
@@ -87,8 +87,8 @@ type LeftReminder struct {
 	Room string      // empty for a private room whose members the asker may not know
 }
 
-// leftBy lists an account's reminders for Belongings. asker is nil for an operator.
-func (l Schedules) leftBy(a, asker *account) (list []LeftReminder) {
+// roomRemindersOf lists an account's reminders for Belongings. asker is nil for an operator.
+func (l Schedules) roomRemindersOf(a, asker *account) (list []LeftReminder) {
 	for _, it := range l.agenda(a.uid).items {
 		r := l.roomOf(it)
 		if !it.repeatsInRoom() || r == nil || r.archived {

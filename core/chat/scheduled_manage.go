@@ -42,12 +42,12 @@ func (c ManageScheduled) apply(s *State, x execution) {
 		return
 	}
 	it := *found
-	it.untold = 0
+	it.unreported = 0
 	switch {
 	case c.Op == SendScheduledNow:
 		l.deliver(x, &it)
 		if x.out.Result.Code == OK {
-			l.keepSent(it, x.out)
+			l.recordSent(it, x.out)
 		}
 	case c.Op == PutOffReminder:
 		x.out.Result = it.setTime(x, c.Due, it.Repeat)
@@ -64,14 +64,14 @@ func (c ManageScheduled) apply(s *State, x execution) {
 	}
 }
 
-func (c ManageScheduled) refusal(it *item) Code {
+func (c ManageScheduled) refusal(it *scheduledItem) Code {
 	if it == nil || it.State == SentLate {
 		return Gone
 	}
 	fits := false
 	switch c.Op {
 	case CancelScheduled, SendScheduledNow:
-		if it.hasGone() {
+		if it.isFinished() {
 			return Gone
 		}
 		fits = c.Op == CancelScheduled || it.Kind != StatusEnd
@@ -87,7 +87,7 @@ func (c ManageScheduled) refusal(it *item) Code {
 }
 
 // erase removes an item with its files, and has the servers purge its text.
-func (l Schedules) erase(at Stamp, it *item, out *Outcome) {
+func (l Schedules) erase(at Stamp, it *scheduledItem, out *Outcome) {
 	for _, id := range it.files.List() {
 		if f := l.fileOf(it, id); f != nil {
 			l.s.removeFile(f, out)

@@ -13,35 +13,37 @@ import (
 // The date must also not be earlier than it was before the leap. So clocks that are wrongly far behind, as after a boot
 // without a hardware clock, rewind nothing, and cause no duplicate when they are corrected.
 
-// leapMs is how late an occurrence must be to count as a leap, and how far the date must fall back to undo one. A
+// clockJumpMs is how late an occurrence must be to count as a leap, and how far the date must fall back to undo one. A
 // smaller jump cannot pass over an occurrence, and a smaller step back repeats nothing.
-const leapMs = dayMs / 2
+const clockJumpMs = dayMs / 2
 
-// leap records a suspected clock jump for a recurring reminder. It is zero unless an occurrence was at least leapMs
-// late since the author last set the time.
-type leap struct {
+// clockJump records a suspected clock jump for a recurring reminder. It is zero unless an occurrence was at least
+// clockJumpMs late since the author last set the time.
+type clockJump struct {
 	before int64 // a date that the clocks had reached before the first such occurrence
 	latest int64 // date of the last Fire
 }
 
 // leapAfter returns an item's leap after a Fire.
-func (it *item) leapAfter(at Stamp) leap {
+func (it *scheduledItem) leapAfter(at Stamp) clockJump {
 	switch {
-	case it.leap != leap{}:
-		return leap{it.leap.before, at.Date}
-	case at.Level < Safeguards || !it.repeats() || at.Date-it.Due < leapMs:
-		return leap{}
+	case it.leap != clockJump{}:
+		return clockJump{it.leap.before, at.Date}
+	case at.Level < Safeguards || !it.repeats() || at.Date-it.Due < clockJumpMs:
+		return clockJump{}
 	case it.LastDue < it.Due:
-		return leap{max(it.Created, it.LastDue), at.Date}
+		return clockJump{max(it.Created, it.LastDue), at.Date}
 	}
-	return leap{it.Created, at.Date}
+	return clockJump{it.Created, at.Date}
 }
 
-func (v leap) isUndoneAt(date int64) bool { return v.before-leapMs <= date && date <= v.latest-leapMs }
+func (v clockJump) isUndoneAt(date int64) bool {
+	return v.before-clockJumpMs <= date && date <= v.latest-clockJumpMs
+}
 
-func (it *item) mayRewind() bool         { return it.leap != leap{} && it.Due != 0 }
-func (it *item) leapKey() dueKey         { return dueKey{it.leap.latest, uint64(it.ID)} }
-func compareLeap(it *item, k dueKey) int { return it.leapKey().compare(k) }
+func (it *scheduledItem) mayRewind() bool         { return it.leap != clockJump{} && it.Due != 0 }
+func (it *scheduledItem) leapKey() dueKey         { return dueKey{it.leap.latest, uint64(it.ID)} }
+func compareLeap(it *scheduledItem, k dueKey) int { return it.leapKey().compare(k) }
 
 // Rewind is the leader's command that returns a recurring reminder to its first occurrence after the entry's date. It
 // does nothing unless the item still has that Version and Due, and the date undoes its leap.
@@ -76,7 +78,7 @@ func (c Rewind) apply(s *State, x execution) {
 		return
 	}
 	it := *found
-	it.leap = leap{}
+	it.leap = clockJump{}
 	if c.Next > max(x.at.Date, 0) {
 		it.Due = min(it.Due, c.Next)
 	} else { // a Fire fails for an unknown zone, which notifies the author
@@ -89,7 +91,7 @@ func (c Rewind) apply(s *State, x execution) {
 // has to set Next.
 func (l Schedules) Rewinds(date int64) func(yield func(Rewind, Repeat) bool) {
 	return func(yield func(Rewind, Repeat) bool) {
-		for _, it := range following(l.s.agendas.leapt, dueKey{date + leapMs, 0}, compareLeap) {
+		for _, it := range sortedAfter(l.s.agendas.leapt, dueKey{date + clockJumpMs, 0}, compareLeap) {
 			c := Rewind{Account: it.account, ID: it.ID, Version: it.version, Due: it.Due}
 			if it.leap.isUndoneAt(date) && !yield(c, it.Repeat) {
 				return
@@ -98,21 +100,21 @@ func (l Schedules) Rewinds(date int64) func(yield func(Rewind, Repeat) bool) {
 	}
 }
 
-// storedLeap is a row of leapTable, which extends the released table scheduled.
-type storedLeap struct {
+// storedClockJump is a row of leapTable, which extends the released table scheduled.
+type storedClockJump struct {
 	account UID
 	id      ScheduledID
-	leap
+	clockJump
 }
 
-func (v *storedLeap) columns(c *columns) {
+func (v *storedClockJump) columns(c *columns) {
 	numberColumn(c, "account", &v.account)
 	numberColumn(c, "id", &v.id)
 	numberColumn(c, "earlier", &v.before)
 	numberColumn(c, "latest", &v.latest)
 }
 
-var leapTable = &row.Table{Name: "scheduled_leap", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(storedLeap))}
+var leapTable = &row.Table{Name: "scheduled_leap", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(storedClockJump))}
 
 var leapState = &table{
 	Table: leapTable, check: checkedElsewhere, // validated on load
@@ -132,31 +134,31 @@ var leapState = &table{
 	},
 }
 
-func leapRow(it *item) (_ row.Row, exists bool) {
-	if it == nil || it.leap == (leap{}) {
+func leapRow(it *scheduledItem) (_ row.Row, exists bool) {
+	if it == nil || it.leap == (clockJump{}) {
 		return row.Row{}, false
 	}
-	return rowOf(leapTable, &storedLeap{it.account, it.ID, it.leap}), true
+	return rowOf(leapTable, &storedClockJump{it.account, it.ID, it.leap}), true
 }
 
 // loadLeap completes an item that was just loaded, so only the indexes refer to the item yet.
 func loadLeap(s *State, values []row.Value) error {
-	var v storedLeap
+	var v storedClockJump
 	readRow(values, &v)
 	l := s.Schedules()
 	it := l.find(v.account, v.id)
-	if it == nil || !it.repeats() || v.leap == (leap{}) {
+	if it == nil || !it.repeats() || v.clockJump == (clockJump{}) {
 		return fmt.Errorf("account %d has no recurring reminder %d that can have leapt", v.account, v.id)
 	}
 	l.unindex(it)
-	it.leap = v.leap
+	it.leap = v.clockJump
 	l.index(it)
 	return nil
 }
 
 // touchLeap skips items without a leap, so that the table is not created below level Safeguards.
-func (l Schedules) touchLeap(it *item) {
-	if it.leap != (leap{}) {
+func (l Schedules) touchLeap(it *scheduledItem) {
+	if it.leap != (clockJump{}) {
 		l.s.touchRow(leapTable, rowKey{uint64(it.account), uint64(it.ID)})
 	}
 }

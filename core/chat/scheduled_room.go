@@ -72,12 +72,12 @@ func (c ManageReminder) apply(s *State, x execution) {
 		x.out.Result.Code = BadSchedule
 	}
 	if writer := s.byUID(it.account); x.out.Result.Code == OK && writer != by {
-		l.addNews(s.answerable(writer), l.heading(it, it.Due)+news)
+		l.queueNotice(s.responsibleUsers(writer), l.heading(it, it.Due)+news)
 	}
 }
 
 // target returns the reminder that c names, or nil if the caller may not act on it.
-func (c ManageReminder) target(l Schedules, by *account) *item {
+func (c ManageReminder) target(l Schedules, by *account) *scheduledItem {
 	if own := l.find(by.uid, c.ID); own != nil && c.Op == SkipReminder {
 		return own
 	}
@@ -89,7 +89,7 @@ func (c ManageReminder) target(l Schedules, by *account) *item {
 }
 
 // skip keeps the item's version, so a restored cluster still holds it. The new time invalidates a Fire in flight.
-func (c ManageReminder) skip(l Schedules, x execution, it item) {
+func (c ManageReminder) skip(l Schedules, x execution, it scheduledItem) {
 	switch {
 	case !it.repeats() || it.Due == 0:
 		x.out.Result.Code = BadSchedule
@@ -105,7 +105,7 @@ func (c ManageReminder) skip(l Schedules, x execution, it item) {
 }
 
 // takeOver returns the new reminder the old one's last message, so that it belongs to the room from the start.
-func (c ManageReminder) takeOver(l Schedules, x execution, old *item) {
+func (c ManageReminder) takeOver(l Schedules, x execution, old *scheduledItem) {
 	Schedule{Kind: Reminder, Due: c.Due, Repeat: old.Repeat, To: l.roomOf(old).name, Body: c.Body}.apply(l.s, x)
 	if x.out.Result.Code != OK {
 		return
@@ -117,12 +117,12 @@ func (c ManageReminder) takeOver(l Schedules, x execution, old *item) {
 	l.erase(x.at, old, x.out)
 }
 
-func (it *item) repeatsInRoom() bool { return it.repeats() && IsRoom(it.To) }
-func (it *item) belongsToRoom() bool { return it.repeatsInRoom() && it.SentSeq != 0 }
+func (it *scheduledItem) repeatsInRoom() bool { return it.repeats() && IsRoom(it.To) }
+func (it *scheduledItem) belongsToRoom() bool { return it.repeatsInRoom() && it.SentSeq != 0 }
 
 // isManagedBy reports whether a manages a reminder that belongs to a room. Administrators also manage a suspended
 // author's reminders in the rooms that they can read, so that they can keep those reminders running after offboarding.
-func (l Schedules) isManagedBy(it *item, a *account) bool {
+func (l Schedules) isManagedBy(it *scheduledItem, a *account) bool {
 	r := l.roomOf(it)
 	if r == nil || r.archived {
 		return false
@@ -130,14 +130,14 @@ func (l Schedules) isManagedBy(it *item, a *account) bool {
 	return l.s.manages(a, r) || (a.admin && l.s.byUID(it.account).suspended && r.readableBy(a))
 }
 
-// tellRoom notifies a room's managers that one of its reminders has stopped, because its author may never read the
-// notice.
-func (l Schedules) tellRoom(at Stamp, it *item, why string) {
+// notifyRoomManagers notifies a room's managers that one of its reminders has stopped, because its author may never
+// read the notice.
+func (l Schedules) notifyRoomManagers(at Stamp, it *scheduledItem, why string) {
 	r := l.roomOf(it)
 	if at.Level < Safeguards || !it.belongsToRoom() || r == nil || r.archived {
 		return
 	}
 	writer := l.s.byUID(it.account)
 	text := fmt.Sprintf("Scheduled reminder %d to %s, set by %s, has stopped: %s", it.ID, r.name, writer.name, why)
-	l.addNews(l.s.managersOf(r, writer), text)
+	l.queueNotice(l.s.managersOf(r, writer), text)
 }

@@ -8,26 +8,28 @@ import (
 	"parley/core/row"
 )
 
-// item is the stored form of a scheduled item. It is immutable: commands replace it. Its Files and About.Name are
-// empty.
-type item struct {
+// scheduledItem is the stored form of a scheduled item. It is immutable: commands replace it. Its Files and About.Name
+// are empty.
+type scheduledItem struct {
 	Scheduled
-	account UID
-	version uint64    // see Fire.Version
-	people  numberSet // members of a group DM that did not exist yet
-	files   FileIDs
-	untold  ScheduledState // Failed, Held or SentLate, until the author is notified
-	leap    leap
+	account    UID
+	version    uint64    // see Fire.Version
+	people     numberSet // members of a group DM that did not exist yet
+	files      FileIDs
+	unreported ScheduledState // Failed, Held or SentLate, until the author is notified
+	leap       clockJump
 }
 
-func (it *item) isOwnReminder() bool { return it.Kind == Reminder && it.To == "" }
-func (it *item) repeats() bool       { return it.Repeat != Repeat{} }
-func (it *item) namesRoom() bool     { return it.ToUID != 0 && (IsRoom(it.To) || IsGroup(it.To)) }
+func (it *scheduledItem) isOwnReminder() bool { return it.Kind == Reminder && it.To == "" }
+func (it *scheduledItem) repeats() bool       { return it.Repeat != Repeat{} }
+func (it *scheduledItem) namesRoom() bool     { return it.ToUID != 0 && (IsRoom(it.To) || IsGroup(it.To)) }
 
-// hasGone reports whether an item has sent its last message, so that it can no longer be changed or cancelled.
-func (it *item) hasGone() bool { return it.State == SentLate || (it.State == Reminded && it.Due == 0) }
+// isFinished reports whether an item has sent its last message, so that it can no longer be changed or cancelled.
+func (it *scheduledItem) isFinished() bool {
+	return it.State == SentLate || (it.State == Reminded && it.Due == 0)
+}
 
-func (it *item) setState(state ScheduledState) {
+func (it *scheduledItem) setState(state ScheduledState) {
 	it.State = state
 	it.Cause = OK
 	it.Label = ""
@@ -35,31 +37,31 @@ func (it *item) setState(state ScheduledState) {
 
 // agenda holds the scheduled items of one account.
 type agenda struct {
-	account UID
-	items   []*item // items whose author must be notified, by ID
-	due     []*item // items with a due time, by due time and ID
-	untold  []*item // by ID
-	bytes   int64   // total size of the items' texts
+	account    UID
+	items      []*scheduledItem // items whose author must be notified, by ID
+	due        []*scheduledItem // items with a due time, by due time and ID
+	unreported []*scheduledItem // by ID
+	bytes      int64            // total size of the items' texts
 }
 
 // agendas holds the scheduled items of all accounts in memory, sorted so that finding the due items needs no scan. Only
 // index and unindex change the lists of items.
 type agendas struct {
-	all    []*agenda // by account
-	byDue  []*agenda // agendas with a due time, by earliest due time and account
-	untold []UID     // sorted accounts with pending notices; see listUntold
-	totals ScheduledTotals
+	all              []*agenda // by account
+	byDue            []*agenda // agendas with a due time, by earliest due time and account
+	accountsToNotify []UID     // sorted accounts with pending notices; see updateAccountsToNotify
+	totals           ScheduledTotals
 
-	ofRooms []*item // reminders that belong to a room, by ID
-	leapt   []*item // reminders that may be rewound, by leapKey
+	ofRooms []*scheduledItem // reminders that belong to a room, by ID
+	leapt   []*scheduledItem // reminders that may be rewound, by leapKey
 
-	news   rowSet[newsLine]
-	misses rowSet[toldMiss]
+	news   rowSet[queuedNotice]
+	misses rowSet[missedMentionNotice]
 
 	confirmed confirmation
 }
 
-// dueKey orders items, or agendas, by time. id is that of the item, or of the account.
+// dueKey orders items, or agendas, by time. id is the item's ID or the account's UID.
 type dueKey struct {
 	due int64
 	id  uint64
@@ -69,13 +71,13 @@ func (k dueKey) compare(other dueKey) int {
 	return cmp.Or(cmp.Compare(k.due, other.due), cmp.Compare(k.id, other.id))
 }
 
-func (it *item) dueKey() dueKey  { return dueKey{it.Due, uint64(it.ID)} }
-func (g *agenda) dueKey() dueKey { return dueKey{g.due[0].Due, uint64(g.account)} }
+func (it *scheduledItem) dueKey() dueKey { return dueKey{it.Due, uint64(it.ID)} }
+func (g *agenda) dueKey() dueKey         { return dueKey{g.due[0].Due, uint64(g.account)} }
 
-func compareItem(it *item, id ScheduledID) int { return cmp.Compare(it.ID, id) }
-func compareDue(it *item, key dueKey) int      { return it.dueKey().compare(key) }
-func compareAgenda(g *agenda, uid UID) int     { return cmp.Compare(g.account, uid) }
-func compareFirstDue(g *agenda, k dueKey) int  { return g.dueKey().compare(k) }
+func compareItem(it *scheduledItem, id ScheduledID) int { return cmp.Compare(it.ID, id) }
+func compareDue(it *scheduledItem, key dueKey) int      { return it.dueKey().compare(key) }
+func compareAgenda(g *agenda, uid UID) int              { return cmp.Compare(g.account, uid) }
+func compareFirstDue(g *agenda, k dueKey) int           { return g.dueKey().compare(k) }
 
 // agenda returns an account's agenda, which may be empty.
 func (l Schedules) agenda(uid UID) *agenda {
@@ -85,12 +87,12 @@ func (l Schedules) agenda(uid UID) *agenda {
 	return &agenda{account: uid}
 }
 
-func (l Schedules) find(uid UID, id ScheduledID) *item {
+func (l Schedules) find(uid UID, id ScheduledID) *scheduledItem {
 	return lookup(l.agenda(uid).items, id, compareItem)
 }
 
 // put adds or replaces an item.
-func (l Schedules) put(it item, out *Outcome) {
+func (l Schedules) put(it scheduledItem, out *Outcome) {
 	if old := l.find(it.account, it.ID); old != nil {
 		l.touchLeap(old)
 		l.unindex(old)
@@ -100,12 +102,12 @@ func (l Schedules) put(it item, out *Outcome) {
 	l.touch(&it, out)
 }
 
-func (l Schedules) remove(it *item, out *Outcome) {
+func (l Schedules) remove(it *scheduledItem, out *Outcome) {
 	l.unindex(it)
 	l.touch(it, out)
 }
 
-func (l Schedules) touch(it *item, out *Outcome) {
+func (l Schedules) touch(it *scheduledItem, out *Outcome) {
 	l.touchLeap(it)
 	l.s.touchRow(scheduledTable, rowKey{uint64(it.account), uint64(it.ID)})
 	l.touchInterval(it)
@@ -114,7 +116,7 @@ func (l Schedules) touch(it *item, out *Outcome) {
 	}
 }
 
-func (l Schedules) index(it *item) {
+func (l Schedules) index(it *scheduledItem) {
 	all := &l.s.agendas
 	if it.belongsToRoom() {
 		all.ofRooms = insert(all.ofRooms, it, it.ID, compareItem)
@@ -127,13 +129,13 @@ func (l Schedules) index(it *item) {
 		if it.Due != 0 {
 			g.due = insert(g.due, it, it.dueKey(), compareDue)
 		}
-		if it.untold != 0 {
-			g.untold = insert(g.untold, it, it.ID, compareItem)
+		if it.unreported != 0 {
+			g.unreported = insert(g.unreported, it, it.ID, compareItem)
 		}
 	})
 }
 
-func (l Schedules) unindex(it *item) {
+func (l Schedules) unindex(it *scheduledItem) {
 	all := &l.s.agendas
 	if it.belongsToRoom() {
 		all.ofRooms = without(all.ofRooms, it.ID, compareItem)
@@ -146,15 +148,15 @@ func (l Schedules) unindex(it *item) {
 		if it.Due != 0 {
 			g.due = without(g.due, it.dueKey(), compareDue)
 		}
-		if it.untold != 0 {
-			g.untold = without(g.untold, it.ID, compareItem)
+		if it.unreported != 0 {
+			g.unreported = without(g.unreported, it.ID, compareItem)
 		}
 	})
 }
 
 // changeAgenda calls change to add an item to its account's agenda (sign 1) or remove it (sign -1), and updates the
 // other indexes and the totals.
-func (l Schedules) changeAgenda(it *item, sign int, change func(*agenda)) {
+func (l Schedules) changeAgenda(it *scheduledItem, sign int, change func(*agenda)) {
 	all := &l.s.agendas
 	g := l.agenda(it.account)
 	if len(g.items) == 0 {
@@ -172,10 +174,10 @@ func (l Schedules) changeAgenda(it *item, sign int, change func(*agenda)) {
 	if len(g.due) > 0 {
 		all.byDue = insert(all.byDue, g, g.dueKey(), compareFirstDue)
 	}
-	l.listUntold(g.account)
+	l.updateAccountsToNotify(g.account)
 }
 
-var scheduledTable = &row.Table{Name: "scheduled", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(item))}
+var scheduledTable = &row.Table{Name: "scheduled", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(scheduledItem))}
 
 var scheduledState = &table{
 	Table:   scheduledTable,
@@ -197,13 +199,13 @@ var scheduledState = &table{
 	},
 }
 
-func (it *item) columns(c *columns) {
+func (it *scheduledItem) columns(c *columns) {
 	numberColumn(c, "account", &it.account)
 	numberColumn(c, "id", &it.ID)
 	numberColumn(c, "version", &it.version)
 	numberColumn(c, "kind", &it.Kind)
 	numberColumn(c, "state", &it.State)
-	numberColumn(c, "untold", &it.untold)
+	numberColumn(c, "untold", &it.unreported)
 	numberColumn(c, "created", &it.Created)
 	numberColumn(c, "due", &it.Due)
 	numberColumn(c, "minute", &it.Repeat.Minute)
@@ -227,7 +229,7 @@ func (it *item) columns(c *columns) {
 }
 
 func loadItem(s *State, v []row.Value) error {
-	it := new(item)
+	it := new(scheduledItem)
 	readRow(v, it)
 	l := s.Schedules()
 	if !s.byUID(it.account).isLiving() || l.find(it.account, it.ID) != nil || !it.wellFormed() {
@@ -237,19 +239,20 @@ func loadItem(s *State, v []row.Value) error {
 	return nil
 }
 
-func (it *item) wellFormed() bool {
+func (it *scheduledItem) wellFormed() bool {
 	made := Schedule{
 		Kind: it.Kind, To: it.To, ToUID: it.ToUID, ReplyTo: it.ReplyTo, Placement: it.Placement, Files: it.files,
 		About: it.About, AboutSeq: it.AboutSeq,
 	}
-	validState := Pending <= it.State && it.State <= SentLate && it.untold <= SentLate && it.version >= uint64(it.ID)
+	validState := Pending <= it.State && it.State <= SentLate && it.unreported <= SentLate && it.version >= uint64(it.ID)
 	validTime := it.Due >= 0 && (!it.repeats() || (it.Kind == Reminder && it.Repeat.isValid()))
 	validTexts := validText(it.Body) && validText(it.To) && validText(it.Label) &&
 		FileIDsOf(it.files.List()...) == it.files
 	return made.fitsKind() && validState && validTime && validTexts
 }
 
-// salvageItems also removes the files whose item is lost. An item that has lost a file stays, and fails when it is due.
+// salvageItems salvages the scheduled items, and removes the files whose item is lost. An item that has lost a file
+// stays, and fails when it is due.
 func salvageItems(m *mender, rows []row.Row) {
 	salvagedAt(Everyday, loadItem)(m, rows)
 	for _, f := range slices.Clone(m.s.files.all) {
@@ -299,7 +302,7 @@ func (l Schedules) forget(d deletion) {
 	}
 	told := len(d.out.NotifyChanged)
 	for _, it := range slices.Backward(items) {
-		l.tellRoom(d.at, it, "that account was deleted. To keep the reminder, set a new one.")
+		l.notifyRoomManagers(d.at, it, "that account was deleted. To keep the reminder, set a new one.")
 		l.erase(d.at, it, d.out)
 	}
 	d.out.NotifyChanged = d.out.NotifyChanged[:told] // the account's feeds are ending, so do not notify it

@@ -296,7 +296,7 @@ func TestRepeatingReminderAfterAnOutage(t *testing.T) {
 	daily := w.schedule(Schedule{Kind: Reminder, To: "#ops", Body: "stand-up",
 		Repeat: Repeat{Zone: "UTC", Minute: 540, Days: EveryDay}})
 	var once []ScheduledID
-	for range maxToldItems + 1 {
+	for range maxNoticeItems + 1 {
 		once = append(once, w.schedule(Schedule{To: "bob", Body: "private"}))
 	}
 	w.at.Date += 5 * dayMs
@@ -528,8 +528,8 @@ func TestSalvageKeepsTheOwnerOfReminders(t *testing.T) {
 	rows, _ := Sound(Remains{Rows: left, Applied: w.at.Index, Level: w.at.Level, Settings: w.s.settings})
 	s := New(Settings{})
 	equal(t, "load", s.Load(stands(t, rows).hot()), nil)
-	equal(t, "the owner of the reminder", s.ownerOf(&reminder), w.uid("ada"))
-	equal(t, "the owner of the warning", s.ownerOf(&warning), 0)
+	equal(t, "the owner of the reminder", s.erasureOwner(&reminder), w.uid("ada"))
+	equal(t, "the owner of the warning", s.erasureOwner(&warning), 0)
 }
 
 // A damaged store keeps an item that has lost its file, and drops a file that has lost its item.
@@ -561,7 +561,7 @@ func TestReachedCountsTheChangeOfAnItem(t *testing.T) {
 func TestOlderLevelErasesNoMessageOfTheServers(t *testing.T) {
 	w := withLeaver(t, Continuity)
 	note := Message{Conversation: w.send("bob", "bob", "hi").Conversation}
-	equal(t, "the owner", w.s.ownerOf(&note), 0)
+	equal(t, "the owner", w.s.erasureOwner(&note), 0)
 }
 
 // A bot knows its file by the key of the upload, also after a scheduled message has taken it.

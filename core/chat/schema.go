@@ -62,7 +62,7 @@ var mailboxState = &table{
 	fast: &fastPath{
 		flush: (*State).flushMailboxes, clone: (*State).cloneMailboxes,
 		load:       func(l *loader, rows []row.Row) error { return loadAll(rows, mailboxTable, l.mailbox) },
-		finishLoad: (*loader).settle, finishSalvage: (*mender).announce,
+		finishLoad: (*loader).settle, finishSalvage: (*mender).announceUndelivered,
 	},
 }
 

@@ -72,47 +72,47 @@ func (s *State) HiddenRooms() (list []ConversationID) {
 }
 
 // AuthorsMeant returns the accounts that match an author name in a search, among those that the viewer may see. The
-// first is the result of lastCalled. Unless that is a live user, it is followed by all never-live accounts with the
-// name, because several webhooks often share a name.
+// first is the result of lastAccountNamed. Unless that is a live user, it is followed by all never-live accounts with
+// the name, because several webhooks often share a name.
 func (s *State) AuthorsMeant(viewer UID, name string) (list []UID) {
-	last, known := s.lastCalled(name)
+	last, known := s.lastAccountNamed(name)
 	if !known {
 		return nil
 	}
 	list = []UID{last}
 	if a := s.byUID(last); a.ended != 0 || a.program {
-		for _, other := range s.authorsCalled(name) {
+		for _, other := range s.authorsNamed(name) {
 			if other != a && other.neverLived() {
 				list = append(list, other.uid)
 			}
 		}
 	}
-	return slices.DeleteFunc(list, func(uid UID) bool { return !s.Sees(viewer, uid) && !s.isHookBeside(viewer, uid) })
+	return slices.DeleteFunc(list, func(uid UID) bool { return !s.Sees(viewer, uid) && !s.isHookInRoomsOf(viewer, uid) })
 }
 
-// isHookBeside reports whether an account is the label of a hook in one of a member's rooms.
-func (s *State) isHookBeside(member, label UID) bool {
+// isHookInRoomsOf reports whether an account is the label of a hook in one of a member's rooms.
+func (s *State) isHookInRoomsOf(member, label UID) bool {
 	p := s.program(label)
 	return p != nil && slices.ContainsFunc(s.byUID(member).rooms, func(m *membership) bool {
 		return m.room.thread.id == p.room
 	})
 }
 
-// lastCalled returns the live account with a name, or else the last account that had it, whose messages may still
+// lastAccountNamed returns the live account with a name, or else the last account that had it, whose messages may still
 // exist.
-func (s *State) lastCalled(name string) (UID, bool) {
+func (s *State) lastAccountNamed(name string) (UID, bool) {
 	if uid, lives := s.Lookup(name); lives {
 		return uid, true
 	}
-	if list := s.authorsCalled(name); len(list) > 0 {
+	if list := s.authorsNamed(name); len(list) > 0 {
 		return list[len(list)-1].uid, true
 	}
 	return 0, false
 }
 
-// authorsCalled returns all accounts with a name: labels, then other never-live accounts, then real accounts. Callers
+// authorsNamed returns all accounts with a name: labels, then other never-live accounts, then real accounts. Callers
 // pick the last, so a webhook cannot displace a user.
-func (s *State) authorsCalled(name string) (list []*account) {
+func (s *State) authorsNamed(name string) (list []*account) {
 	key := fold(name)
 	for _, labels := range [...]bool{true, false} {
 		for _, a := range s.accounts {
@@ -121,7 +121,7 @@ func (s *State) authorsCalled(name string) (list []*account) {
 			}
 		}
 	}
-	return append(list, s.bearers(name)...)
+	return append(list, s.accountsNamed(name)...)
 }
 
 // Blocks reports whether one account blocks another.

@@ -62,7 +62,7 @@ func (c Set) apply(s *State, x execution) {
 		x.out.Result.Code = s.setWebPush(x, c)
 		return
 	}
-	// Below the setting's level, it does not exist, and the result is BadSetting instead.
+	// Below its feature level the setting does not exist, so the result must be BadSetting.
 	if (c.Name == takeBackName || c.Name == editName) && x.device != nil && x.at.Level >= teamSettingLevel(c.Name) {
 		x.out.Result.Code = NotAllowed
 		return
@@ -214,7 +214,7 @@ func (s *State) set(at Stamp, c Set, out *Outcome) {
 		return
 	}
 	if id, ok := teamSettingNamed(c.Name); ok {
-		out.Result.Code = s.setForTeam(at, id, c)
+		out.Result.Code = s.setTeamSetting(at, id, c)
 		return
 	}
 	if t := textSettingNamed(c.Name); t != nil {
@@ -241,7 +241,7 @@ func (s *State) set(at Stamp, c Set, out *Outcome) {
 	for _, a := range s.byKey {
 		switch {
 		case next.MultiLogin && !was.MultiLogin:
-			s.allowSeveral(a, out)
+			s.switchToMultiLogin(a, out)
 		case was.MultiLogin && !next.MultiLogin && len(a.devices) > 1:
 			s.fenceAll(a, out)
 		case next.MaxQueue > was.MaxQueue:
@@ -254,9 +254,9 @@ func (s *State) set(at Stamp, c Set, out *Outcome) {
 	}
 }
 
-// allowSeveral migrates an account to the login policy multi, where each device has its own cursor and none is fenced.
-// It signs out fenced devices, because a device that was taken over must not return without the password.
-func (s *State) allowSeveral(a *account, out *Outcome) {
+// switchToMultiLogin migrates an account to the login policy multi, where each device has its own cursor and none is
+// fenced. It signs out fenced devices, because a device that was taken over must not return without the password.
+func (s *State) switchToMultiLogin(a *account, out *Outcome) {
 	for _, d := range slices.Clone(a.devices) {
 		if d.epoch != a.epoch {
 			s.remove(d, out)

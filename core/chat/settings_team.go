@@ -113,8 +113,8 @@ func teamSettingLevel(name string) uint8 {
 	return 0
 }
 
-// setForTeam applies a Set of a team setting.
-func (s *State) setForTeam(at Stamp, id int, c Set) Code {
+// setTeamSetting applies a Set of a team setting.
+func (s *State) setTeamSetting(at Stamp, id int, c Set) Code {
 	next, err := s.settings.With(c.Name, c.Value)
 	if err != nil || at.Level < teamSettingLevel(c.Name) {
 		return BadSetting
@@ -122,7 +122,7 @@ func (s *State) setForTeam(at Stamp, id int, c Set) Code {
 	if code := s.refuseRequirement(next); code != OK {
 		return code
 	}
-	s.sharpenLastUses(at, next)
+	s.advanceLastUses(at, next)
 	wasRequired := s.settings.RequireProvider
 	s.settings = next
 	if next.RequireProvider && !wasRequired {
@@ -130,7 +130,7 @@ func (s *State) setForTeam(at Stamp, id int, c Set) Code {
 			s.giveTimeToLink(at, a)
 		}
 	}
-	s.beginAges(at)
+	s.initSessionAges(at)
 	s.touchRow(teamSettingTable, rowKey{uint64(id)})
 	return OK
 }
@@ -186,7 +186,7 @@ var teamSettingState = &table{
 		value := s.settings.teamList()[key[0]].value()
 		return numberRow(teamSettingTable, key[0], uint64(value)), value != 0
 	},
-	loadRow: func(s *State, v []row.Value) error { return s.settings.takeForTeam(v) },
+	loadRow: func(s *State, v []row.Value) error { return s.settings.loadTeamSetting(v) },
 }
 
 func teamRows(settings Settings) (rows []row.Row) {
@@ -198,7 +198,7 @@ func teamRows(settings Settings) (rows []row.Row) {
 	return rows
 }
 
-func (s *Settings) takeForTeam(v []row.Value) error {
+func (s *Settings) loadTeamSetting(v []row.Value) error {
 	list := s.teamList()
 	id := v[0].Int
 	value := v[1].Int

@@ -50,7 +50,7 @@ func (c SignIn) apply(s *State, x execution) {
 	x.out.Result.Label = a.name
 	x.out.Result.Sent = who.account == nil
 	if x.evidence.proof().Way == ByRescue {
-		s.rescued(x, a)
+		s.recordRescue(x, a)
 	}
 }
 
@@ -77,9 +77,9 @@ func (s *State) identify(c SignIn, ev Evidence, now int64) (admission, Result) {
 		a = s.byUID(p.Account)
 		refusal = cmp.Or(p.Refusal, BadProof)
 	case ByApproval:
-		a = s.grantor(c.Name, p.Way, ApprovalOf(c.Token).hash(), now)
+		a = s.accountWithGrant(c.Name, p.Way, ApprovalOf(c.Token).hash(), now)
 	case ByRescue:
-		a = s.grantor(c.Name, p.Way, ev.Invite, now)
+		a = s.accountWithGrant(c.Name, p.Way, ev.Invite, now)
 		refusal = NoSuchReset
 	}
 	if a == nil || a.ended != 0 {
@@ -114,7 +114,7 @@ func (s *State) admissionOf(c Claims, code InviteHash, now int64) (admission, Re
 	}
 	if i := slices.IndexFunc(s.resets, func(l *resetLink) bool { return l.hash == code && now < l.expires }); i >= 0 {
 		a := s.byUID(s.resets[i].account) // a reset link is only as strong as a password
-		return admission{account: a, links: true}, Result{Code: s.refuseLinking(a, ByPassword)}
+		return admission{account: a, links: true}, Result{Code: s.checkAuthBeforeLinking(a, ByPassword)}
 	}
 	invited := code != InviteHash{}
 	switch a := s.claimedBy(c.Address); {
@@ -171,7 +171,7 @@ func (s *State) admit(x execution, c SignIn, who admission) *account {
 	claims := x.evidence.Proof.Claims
 	if a != nil {
 		s.setPassword(x.at, a, noPassword)
-		s.endAllDevices(x.at, a, byProvider, x.out)
+		s.endAllDevices(x.at, a, signedOutByProvider, x.out)
 		x.out.Name = "claimed the account with company sign-in"
 		if who.invited {
 			s.countInvite(s.findInvite(x.evidence.Invite))

@@ -17,7 +17,7 @@ type signInGrant struct {
 	entry   uint64 // log index of the entry that created the grant
 	expires int64  // cluster time
 	hash    InviteHash
-	origin
+	authOrigin
 }
 
 func grantKey(uid UID, kind Way) rowKey { return rowKey{uint64(uid), uint64(kind)} }
@@ -27,9 +27,9 @@ func (s *State) grantOf(a *account, kind Way, now int64) (signInGrant, bool) {
 	return g, found && now < g.expires
 }
 
-// grantor returns the account that has a valid grant with this hash, or nil. If name is not empty, the account must
-// have that name.
-func (s *State) grantor(name string, kind Way, hash InviteHash, now int64) *account {
+// accountWithGrant returns the account that has a valid grant with this hash, or nil. If name is not empty, the account
+// must have that name.
+func (s *State) accountWithGrant(name string, kind Way, hash InviteHash, now int64) *account {
 	for _, g := range s.grants {
 		isValid := g.kind == kind && g.hash == hash && now < g.expires
 		if isValid && (name == "" || s.byUID(g.account).key == fold(name)) {
@@ -45,20 +45,20 @@ func (s *State) endGrants(a *account) {
 	s.grants.remove(s, grantKey(a.uid, BySinglePassword))
 }
 
-// delegate creates a grant that passes the calling device's recent authentication to one other device.
-func (s *State) delegate(x execution, kind Way, hash InviteHash) Code {
-	switch code := s.refuseUnproved(x); {
+// createGrant creates a grant that passes the calling device's recent authentication to one other device.
+func (s *State) createGrant(x execution, kind Way, hash InviteHash) Code {
+	switch code := s.requireRecentAuth(x); {
 	case x.caller().program:
 		return IsBot
 	case code != OK:
 		return code
-	case s.isInDoubt(x.caller()): // a new SSO sign-in confirms the account again
+	case s.isUnconfirmed(x.caller()): // a new SSO sign-in confirms the account again
 		return ProofNeeded
 	case hash == InviteHash{}:
 		return BadProof
 	}
 	in, _ := s.signInOf(x.device)
-	s.grants.put(s, signInGrant{x.by(), kind, x.at.Index, x.at.Time + freshNs, hash, in.origin})
+	s.grants.put(s, signInGrant{x.by(), kind, x.at.Index, x.at.Time + recentAuthNs, hash, in.authOrigin})
 	return OK
 }
 
@@ -91,8 +91,8 @@ func (c Approval) hash() (h InviteHash) {
 	return h
 }
 
-// ApproveDevice lets the device with this code sign in to the caller's account within freshNs. The caller must have
-// authenticated recently.
+// ApproveDevice lets the device with this code sign in to the caller's account within recentAuthNs. The caller must
+// have authenticated recently.
 type ApproveDevice struct{ Code Approval }
 
 func (ApproveDevice) info() Info {
@@ -108,11 +108,11 @@ func (ApproveDevice) decode(r *reader) Command {
 }
 
 func (c ApproveDevice) apply(s *State, x execution) {
-	x.out.Result.Code = s.delegate(x, ByApproval, c.Code.hash())
+	x.out.Result.Code = s.createGrant(x, ByApproval, c.Code.hash())
 }
 
-// CreateSinglePassword makes the password with this SHA-256 valid for one Login within freshNs. It is for clients that
-// support only passwords. The caller must have authenticated recently.
+// CreateSinglePassword makes the password with this SHA-256 valid for one Login within recentAuthNs. It is for clients
+// that support only passwords. The caller must have authenticated recently.
 type CreateSinglePassword struct{ Hash InviteHash }
 
 func (CreateSinglePassword) info() Info {
@@ -126,7 +126,7 @@ func (CreateSinglePassword) decode(r *reader) Command {
 }
 
 func (c CreateSinglePassword) apply(s *State, x execution) {
-	x.out.Result.Code = s.delegate(x, BySinglePassword, c.Hash)
+	x.out.Result.Code = s.createGrant(x, BySinglePassword, c.Hash)
 }
 
 // SinglePassword is like Credential, for an account's single-use password that is valid at cluster time now.
@@ -172,9 +172,9 @@ func (c CreateRescue) audit(*Outcome) string {
 	return fmt.Sprintf("made a rescue link for %s, good for %v", c.Name, time.Duration(c.LifeNs))
 }
 
-// rescued records the use of a rescue link in the audit log. The account now counts as claimed, so it can no longer be
-// claimed by address.
-func (s *State) rescued(x execution, a *account) {
+// recordRescue records the use of a rescue link in the audit log. The account now counts as claimed, so it can no
+// longer be claimed by address.
+func (s *State) recordRescue(x execution, a *account) {
 	if s.isUnclaimed(a) {
 		s.setCredential(x.at, a, noPassword)
 	}
@@ -191,7 +191,7 @@ var signInGrantState = rowSetTable(signInGrantTable, func(s *State) *rowSet[sign
 	}))
 
 // originColumns lists the columns that signInGrantTable and deviceSignInTable share.
-func (o *origin) originColumns(c *columns) {
+func (o *authOrigin) originColumns(c *columns) {
 	numberColumn(c, "fresh_until", &o.freshUntil)
 	numberColumn(c, "way", &o.way)
 	numberColumn(c, "issued_at", &o.issuedAt)

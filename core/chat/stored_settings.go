@@ -10,7 +10,7 @@ import (
 // the zero value yields the store's settings.
 func (s *Settings) Take(r row.Row) {
 	if r.Table == teamSettingTable {
-		_ = s.takeForTeam(r.Values) // Load rejects a bad row
+		_ = s.loadTeamSetting(r.Values) // Load rejects a bad row
 	}
 	if r.Table != settingTable {
 		return

@@ -164,7 +164,7 @@ func (s *State) unsubscribe(d *device, out *Outcome) {
 	s.endSubscriptions(d.owner, out, func(sub *Subscription) bool { return sub.Device == d.id })
 }
 
-// Unsubscribe ends the subscription of the calling device, if it has one.
+// Unsubscribe removes the subscription of the calling device, if it has one.
 type Unsubscribe struct{}
 
 func (Unsubscribe) info() Info {

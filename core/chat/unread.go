@@ -14,8 +14,8 @@ import (
 type readMark struct {
 	read          uint64
 	own, mentions numberSet
-	// older is the number of own messages after the mark that are not in own (see own_count.go). Invariant: older = 0,
-	// or all of own is after the mark.
+	// older is the number of own messages after the mark that are not in own (see unread_own_count.go). Invariant:
+	// older = 0, or all of own is after the mark.
 	older uint64
 }
 
@@ -28,9 +28,10 @@ func (m *readMark) unread(last uint64) uint64 {
 	return last - m.read - m.own.countAfter(m.read) - m.older
 }
 
-// wrote records the user's own messages. The mark advances past those that are evicted from own, which would otherwise
-// count as unread. If the mark already counts older own messages, it counts the evicted ones too and does not move.
-func (m *readMark) wrote(kept int, seqs ...uint64) {
+// recordOwn records the user's own messages. The mark advances past those that are evicted from own, which would
+// otherwise count as unread. If the mark already counts older own messages, it counts the evicted ones too and does not
+// move.
+func (m *readMark) recordOwn(kept int, seqs ...uint64) {
 	list := append(m.own.list(), seqs...)
 	switch dropped := len(list) - kept; {
 	case dropped > 0 && m.older > 0:
@@ -49,7 +50,7 @@ const maxAuthors = 62
 func (s *State) noteAuthor(c *conversation, from *account) {
 	c.authors = max(c.authors, 1)<<1 | uint64(c.sideOf(from))
 	if c.notedAuthors() == uint64(s.sizes.NotedAuthors) {
-		s.settleMarks(c)
+		s.flushAuthorBits(c)
 	}
 }
 
@@ -76,11 +77,11 @@ func (c *conversation) markOf(side, kept int) readMark {
 			own = append(own, seq)
 		}
 	}
-	m.wrote(kept, own...)
+	m.recordOwn(kept, own...)
 	return m
 }
 
-func (s *State) settleMarks(c *conversation) {
+func (s *State) flushAuthorBits(c *conversation) {
 	c.marks = &[2]readMark{c.markOf(0, s.sizes.KeptNumbers), c.markOf(1, s.sizes.KeptNumbers)}
 	c.authors = 0
 	s.touchConversation(c)
@@ -123,7 +124,7 @@ func (s *State) markRead(at Stamp, a *account, c MarkRead, own OwnCount, out *Ou
 	if v.room != nil {
 		m = &v.member.readMark
 	} else {
-		s.settleMarks(v.thread)
+		s.flushAuthorBits(v.thread)
 		m = &v.thread.marks[v.thread.sideOf(a)]
 	}
 	if seq := v.clamp(c.Seq); c.Back == (seq < m.read) {
@@ -146,20 +147,20 @@ func (s *State) mention(at Stamp, r *room, from *account, out *Outcome) {
 	}
 	groups := s.userGroups.mentionedIn(s, at, r.view(from), out.Message.Body, nil, &out.Result)
 	var changes []mentionChange
-	for _, m := range s.addressed(at, r, from, out.Message.Body, groups) {
+	for _, m := range s.mentionedMembers(at, r, from, out.Message.Body, groups) {
 		if !m.account.blocks(from) {
 			changes = append(changes, mentionChange{m, true, s.setMention(at, m, out.Message.Seq, true)})
 		}
 	}
 	s.listMentions(at, out.Message, changes, out)
-	keepRoomMentions(at, out.Message, changes, groups, out)
+	saveRoomMentions(at, out.Message, changes, groups, out)
 }
 
 // reviseMentions updates the mentions of an edited or deleted message. earlier contains the user groups of the previous
 // text.
 func (s *State) reviseMentions(at Stamp, r *room, from *account, msg *Message, earlier groupMentions, out *Outcome) {
 	groups := s.userGroups.mentionedIn(s, at, r.view(from), msg.Body, earlier, &out.Result)
-	named := s.addressed(at, r, from, msg.Body, groups)
+	named := s.mentionedMembers(at, r, from, msg.Body, groups)
 	keeps := keepsMentions(msg, at.Level)
 	var changes []mentionChange
 	for _, m := range r.members {
@@ -172,12 +173,12 @@ func (s *State) reviseMentions(at Stamp, r *room, from *account, msg *Message, e
 		}
 	}
 	s.listMentions(at, msg, changes, out)
-	keepRoomMentions(at, msg, changes, groups, out)
+	saveRoomMentions(at, msg, changes, groups, out)
 }
 
-// named returns the members other than from that a body mentions by name, sorted by UID.
-func (s *State) named(at Stamp, r *room, from *account, body string) (list []*membership) {
-	for name := range mentioned(body, at.Level) {
+// namedMembers returns the members other than from that a body mentions by name, sorted by UID.
+func (s *State) namedMembers(at Stamp, r *room, from *account, body string) (list []*membership) {
+	for name := range mentionedNames(body, at.Level) {
 		if a := s.recipient(name); a != nil && a != from && r.member(a) != nil &&
 			lookup(list, a.uid, compareMember) == nil {
 			list = insert(list, r.member(a), a.uid, compareMember)

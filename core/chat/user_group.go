@@ -10,7 +10,7 @@ import (
 // A user group is a name for several accounts, such as @oncall. User groups and accounts share one namespace, so an
 // @name is unambiguous. user_group_mention.go handles mentions, and user_group_rows.go storage and reads.
 
-// UserGroupID is the log index of the entry that made a user group.
+// UserGroupID is the log index of the entry that created a user group.
 type UserGroupID uint64
 
 // The limits of user groups.
@@ -48,7 +48,7 @@ type ChangeUserGroup struct {
 	MembersManage bool   // SetUserGroupManagers: the members may change the members too
 }
 
-// UserGroupOp says what a ChangeUserGroup does.
+// UserGroupOp is what a ChangeUserGroup does.
 type UserGroupOp uint8
 
 // The operations. Only administrators and operators may use the first five. The group's managers may
@@ -103,13 +103,13 @@ func (c ChangeUserGroup) apply(s *State, x execution) {
 	x.out.Result = Result{Seq: uint64(g.id), Label: g.name}
 	switch {
 	case c.Op == DeleteUserGroup:
-		s.Schedules().followGroup(x.at, old, "", x.out)
+		s.Schedules().renameGroupMentions(x.at, old, "", x.out)
 		s.userGroups.remove(s, old, x.out)
 	case g == *old:
 		return
 	default:
 		if c.Op == RenameUserGroup {
-			s.Schedules().followGroup(x.at, old, g.name, x.out)
+			s.Schedules().renameGroupMentions(x.at, old, g.name, x.out)
 		}
 		s.userGroups.put(s, x.at, g, x.out)
 	}

@@ -46,7 +46,7 @@ func (u userGroups) mentionedIn(
 		return nil
 	}
 	var unreached []uint64
-	for word := range mentioned(body, at.Level) {
+	for word := range mentionedNames(body, at.Level) {
 		name := fold(word)
 		switch kept, g := earlier.index(name), u.named(name); {
 		case len(list) == maxMentionedUserGroups || list.index(name) >= 0:

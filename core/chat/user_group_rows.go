@@ -63,12 +63,12 @@ func (u userGroups) of(a *account) []*userGroup {
 // dismiss removes a departing account from all groups.
 func (u *userGroups) dismiss(s *State, at Stamp, a *account, out *Outcome) {
 	for _, g := range u.of(a) {
-		u.put(s, at, g.keeping(func(uid UID) bool { return uid != a.uid }), out)
+		u.put(s, at, g.filtered(func(uid UID) bool { return uid != a.uid }), out)
 	}
 }
 
-// keeping returns a copy of g with only the members and managers for which keeps is true.
-func (g userGroup) keeping(keeps func(UID) bool) userGroup {
+// filtered returns a copy of g with only the members and managers for which keeps is true.
+func (g userGroup) filtered(keeps func(UID) bool) userGroup {
 	for _, set := range []*numberSet{&g.members, &g.managers} {
 		left := slices.DeleteFunc(sortedSet(set.list()), func(uid uint64) bool { return !keeps(UID(uid)) })
 		*set = setOf(left, len(left))
@@ -105,7 +105,7 @@ type UserGroupMember struct {
 func (s *State) UserGroupsAfter(viewer UID, after string) func(yield func(UserGroup) bool) {
 	return func(yield func(UserGroup) bool) {
 		v := newUserGroupViewer(s, viewer)
-		for _, g := range following(s.userGroups, fold(after), compareUserGroup) {
+		for _, g := range sortedAfter(s.userGroups, fold(after), compareUserGroup) {
 			if v.seesGroup(g) && !yield(v.show(g)) {
 				return
 			}
@@ -113,7 +113,7 @@ func (s *State) UserGroupsAfter(viewer UID, after string) func(yield func(UserGr
 	}
 }
 
-// FindUserGroup returns the user group with this id, or if that is 0 with this name, if the viewer sees it.
+// FindUserGroup returns the user group with this ID, or with this name if id is 0, if the viewer may see it.
 func (s *State) FindUserGroup(viewer UID, id UserGroupID, name string) (UserGroup, bool) {
 	v := newUserGroupViewer(s, viewer)
 	if g := s.userGroups.find(id, name); g != nil && v.seesGroup(g) {
@@ -228,7 +228,7 @@ func loadUserGroup(s *State, values []row.Value) error {
 	var g userGroup
 	readRow(values, &g)
 	g.key = fold(g.name)
-	g = g.keeping(func(uid UID) bool { return s.byUID(uid).isLiving() })
+	g = g.filtered(func(uid UID) bool { return s.byUID(uid).isLiving() })
 	if values[0].Int < 1 || s.isTaken(g.name) || g.refuseName(s) != OK || g.refuseDescription().Code != OK {
 		return fmt.Errorf("user group %d cannot have the name %q, or its description", values[0].Int, g.name)
 	}
@@ -241,7 +241,7 @@ func checkUserGroups(s *State) error {
 		if s.names[g.key] != nil {
 			return fmt.Errorf("user group %d has the name of an account, %s", g.id, g.name)
 		}
-		if *g != g.keeping(func(uid UID) bool { return s.byUID(uid).isLiving() }) {
+		if *g != g.filtered(func(uid UID) bool { return s.byUID(uid).isLiving() }) {
 			return fmt.Errorf("user group %d has somebody without a living account", g.id)
 		}
 	}

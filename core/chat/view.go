@@ -105,7 +105,7 @@ func (s *State) summary(v view) Summary {
 		if v.member != nil {
 			sum.Owner = v.member.owner
 			sum.count(t, s.mark(v))
-			// A private room also has a notice about the join (see announce).
+			// A private room also has a notice about the join (see postMembershipNotice).
 			sum.Added = !sum.Group && v.member.inviter() != 0 && sum.Read <= v.member.joined+bit(r.private)
 		}
 		return sum
@@ -185,8 +185,8 @@ func (s *State) Conversations(uid UID, after ConversationID, limit int) (list []
 // ListConversations is like Conversations, but includes group DMs if groups is set.
 func (s *State) ListConversations(uid UID, after ConversationID, limit int, groups bool) (list []Summary, more bool) {
 	a := s.byUID(uid)
-	direct := following(a.conversations, after, compareConversation)
-	rooms := following(a.rooms, after, compareJoined)
+	direct := sortedAfter(a.conversations, after, compareConversation)
+	rooms := sortedAfter(a.rooms, after, compareJoined)
 	for len(direct)+len(rooms) > 0 {
 		v := view{viewer: a}
 		if len(direct) == 0 || (len(rooms) > 0 && rooms[0].room.thread.id < direct[0].id) {
@@ -212,12 +212,12 @@ func (s *State) ListConversations(uid UID, after ConversationID, limit int, grou
 
 // ListRooms returns a page of the rooms that an account may read and that are not archived, by name.
 func (s *State) ListRooms(uid UID, after string, limit int) (list []Summary, more bool) {
-	return s.listRooms(s.byUID(uid), following(s.rooms.live, fold(after), compareRoomKey), limit)
+	return s.listRooms(s.byUID(uid), sortedAfter(s.rooms.live, fold(after), compareRoomKey), limit)
 }
 
 // ListArchivedRooms is ListRooms for the archived ones, by ID.
 func (s *State) ListArchivedRooms(uid UID, after ConversationID, limit int) (list []Summary, more bool) {
-	rooms := slices.Clone(following(s.rooms.all, after, compareRoomID))
+	rooms := slices.Clone(sortedAfter(s.rooms.all, after, compareRoomID))
 	return s.listRooms(s.byUID(uid), slices.DeleteFunc(rooms, func(r *room) bool {
 		return !r.archived || r.isDeleted()
 	}), limit)
@@ -236,8 +236,8 @@ func (s *State) listRooms(a *account, rooms []*room, limit int) (list []Summary,
 	return list, false
 }
 
-// following returns the part of a sorted list after a key.
-func following[T, K any](list []T, key K, compare func(T, K) int) []T {
+// sortedAfter returns the part of a sorted list after a key.
+func sortedAfter[T, K any](list []T, key K, compare func(T, K) int) []T {
 	i, found := slices.BinarySearchFunc(list, key, compare)
 	if found {
 		i++

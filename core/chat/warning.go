@@ -98,7 +98,7 @@ func (s *State) beginWarning(at Stamp, w warning, out *Outcome) {
 	if out.Result.Code = s.refuseWarning(w); out.Result.Code != OK {
 		return
 	}
-	if !s.tellAdministrators(at, "Warning: "+w.text, out) {
+	if !s.notifyAdmins(at, "Warning: "+w.text, out) {
 		out.Result.Code = NoSuchUser
 		return
 	}
@@ -113,13 +113,13 @@ func (s *State) endWarning(at Stamp, i int, out *Outcome) {
 	if w.topic == RuleWarningTopic {
 		w.text += s.closeRuleWarning()
 	}
-	s.tellAdministrators(at, "Resolved: "+w.text, out)
+	s.notifyAdmins(at, "Resolved: "+w.text, out)
 }
 
 // repeatWarnings posts the open warnings again if a has just become an active administrator, because the room hides its
 // history from new members. An entry writes at most one message, so warnings that do not fit are only counted.
 func (s *State) repeatWarnings(x execution, a *account) {
-	if x.at.Level < Upkeep || !a.isWarned() || len(s.warnings) == 0 {
+	if x.at.Level < Upkeep || !a.receivesWarnings() || len(s.warnings) == 0 {
 		return
 	}
 	text := "Still open, repeated for a new administrator:"
@@ -133,17 +133,17 @@ func (s *State) repeatWarnings(x execution, a *account) {
 		text += line
 	}
 	result := x.out.Result
-	s.tellAdministrators(x.at, text, x.out)
+	s.notifyAdmins(x.at, text, x.out)
 	x.out.Result = result
 }
 
-func (a *account) isWarned() bool { return a.admin && !a.suspended }
+func (a *account) receivesWarnings() bool { return a.admin && !a.suspended }
 
-// tellAdministrators posts to WarningRoom, and reports whether there is an administrator to read it. It first makes the
+// notifyAdmins posts to WarningRoom, and reports whether there is an administrator to read it. It first makes the
 // active administrators the room's only members, which removes users who were invited, or demoted below level
 // Continuity.
-func (s *State) tellAdministrators(at Stamp, text string, out *Outcome) bool {
-	if !slices.ContainsFunc(s.byKey, (*account).isWarned) {
+func (s *State) notifyAdmins(at Stamp, text string, out *Outcome) bool {
+	if !slices.ContainsFunc(s.byKey, (*account).receivesWarnings) {
 		return false
 	}
 	r := s.room(Where{Name: WarningRoom})
@@ -153,18 +153,18 @@ func (s *State) tellAdministrators(at Stamp, text string, out *Outcome) bool {
 		r.topic = warningRoomTopic
 	}
 	for _, a := range s.byKey { // add members first, because a private room is archived when it becomes empty
-		if a.isWarned() && r.member(a) == nil && len(r.members) < mostMembers {
-			s.tellJoined(at, s.join(r, a), out)
+		if a.receivesWarnings() && r.member(a) == nil && len(r.members) < maxMembersBound {
+			s.emitJoined(at, s.join(r, a), out)
 		}
 	}
 	for _, m := range slices.Clone(r.members) {
-		if !m.account.isWarned() {
-			s.tellLeft(at, m, true, out)
+		if !m.account.receivesWarnings() {
+			s.emitLeft(at, m, true, out)
 			s.leave(at, m, out)
 		}
 	}
 	if r.archived { // the room was full of non-administrators, and was archived when they left
-		return s.tellAdministrators(at, text, out)
+		return s.notifyAdmins(at, text, out)
 	}
 	s.post(at, r, &account{}, Message{Body: text}, out) // UID 0 is shown as "system"
 	return true
@@ -182,7 +182,7 @@ func (s *State) dismissFromWarningRooms(x execution) {
 		}
 		for _, m := range slices.Clone(r.members) {
 			if !m.account.admin {
-				s.tellLeft(x.at, m, true, x.out)
+				s.emitLeft(x.at, m, true, x.out)
 				s.leave(x.at, m, x.out)
 			}
 		}

@@ -15,17 +15,17 @@ import (
 type WarningWatch struct {
 	After time.Duration
 
-	watching  bool
-	looked    time.Duration
-	sightings []sighting
-	outage    time.Duration // how long the latest calls to Look have seen no majority
+	watching bool
+	lastLook time.Duration
+	problems []observedProblem
+	outage   time.Duration // how long the latest calls to Look have seen no majority
 }
 
-// longestBlindness is the longest gap between calls to Look across which a problem counts as continuous.
-const longestBlindness = time.Minute
+// maxLookGap is the longest gap between calls to Look across which a problem counts as continuous.
+const maxLookGap = time.Minute
 
-// sighting records when a problem that may still exist was first and last observed.
-type sighting struct {
+// observedProblem records when a problem that may still exist was first and last observed.
+type observedProblem struct {
 	topic       string
 	since, last time.Duration
 }
@@ -45,34 +45,34 @@ type WarningLook struct {
 }
 
 // Interval is how often to call Look.
-func (w *WarningWatch) Interval() time.Duration { return min(w.After/40, longestBlindness/4) }
+func (w *WarningWatch) Interval() time.Duration { return min(w.After/40, maxLookGap/4) }
 
 // Look returns the commands that are due. A command that has no effect is returned again: a warning after another
 // period of After, and a resolution at the next call.
 func (w *WarningWatch) Look(l WarningLook) (due []Warn) {
-	if !w.watching || l.Now-w.looked > longestBlindness { // earlier observations are missing or too old
-		w.sightings = nil
-		w.looked = l.Now
+	if !w.watching || l.Now-w.lastLook > maxLookGap { // earlier observations are missing or too old
+		w.problems = nil
+		w.lastLook = l.Now
 		for _, topic := range l.Told {
-			w.sight(topic, l.Now)
+			w.observe(topic, l.Now)
 		}
 	}
-	due = w.followOutage(l)
+	due = w.reportOutage(l)
 	w.watching = true
-	w.looked = l.Now
+	w.lastLook = l.Now
 	for _, topic := range l.Told {
 		if server, _, _ := strings.Cut(topic, " "); slices.Contains(l.Silent, server) {
-			w.sight(topic, l.Now)
+			w.observe(topic, l.Now)
 		}
 	}
 	for _, seen := range l.Seen {
-		if s := w.sight(seen.Topic, l.Now); l.Leads && l.Now-s.since >= w.After &&
+		if s := w.observe(seen.Topic, l.Now); l.Leads && l.Now-s.since >= w.After &&
 			!slices.Contains(l.Told, seen.Topic) {
 			due = append(due, seen)
 			s.since = l.Now
 		}
 	}
-	w.sightings = slices.DeleteFunc(w.sightings, func(s sighting) bool { return l.Now-s.last >= w.After/10 })
+	w.problems = slices.DeleteFunc(w.problems, func(s observedProblem) bool { return l.Now-s.last >= w.After/10 })
 	for _, topic := range l.Told {
 		if l.Leads && w.find(topic) == nil {
 			due = append(due, Warn{Topic: topic})
@@ -81,20 +81,20 @@ func (w *WarningWatch) Look(l WarningLook) (due []Warn) {
 	return due
 }
 
-// shortestOutage is the minimum outage that is reported. It is longer than an election takes.
-const shortestOutage = 10 * time.Second
+// minReportedOutage is the minimum outage that is reported. It is longer than an election takes.
+const minReportedOutage = 10 * time.Second
 
-// followOutage reports a period without a majority after it has ended, because no warning could be committed during it.
+// reportOutage reports a period without a majority after it has ended, because no warning could be committed during it.
 // Any server may report it, because the new leader may have been down. If the leader has led for more than half of that
 // period, only this server was disconnected, and nothing is reported.
-func (w *WarningWatch) followOutage(l WarningLook) []Warn {
+func (w *WarningWatch) reportOutage(l WarningLook) []Warn {
 	lasted := w.outage
 	if l.NoMajority {
-		w.outage += l.Now - w.looked
+		w.outage += l.Now - w.lastLook
 		return nil
 	}
 	w.outage = 0
-	if lasted < max(w.After, shortestOutage) || l.LeaderFor > lasted/2 {
+	if lasted < max(w.After, minReportedOutage) || l.LeaderFor > lasted/2 {
 		return nil
 	}
 	return []Warn{{Topic: "cluster outage",
@@ -102,16 +102,16 @@ func (w *WarningWatch) followOutage(l WarningLook) []Warn {
 			", so nobody could send, and the posts of webhooks were refused. The logs of the servers say why"}}
 }
 
-func (w *WarningWatch) find(topic string) *sighting {
-	if i := slices.IndexFunc(w.sightings, func(s sighting) bool { return s.topic == topic }); i >= 0 {
-		return &w.sightings[i]
+func (w *WarningWatch) find(topic string) *observedProblem {
+	if i := slices.IndexFunc(w.problems, func(s observedProblem) bool { return s.topic == topic }); i >= 0 {
+		return &w.problems[i]
 	}
 	return nil
 }
 
-func (w *WarningWatch) sight(topic string, now time.Duration) *sighting {
+func (w *WarningWatch) observe(topic string, now time.Duration) *observedProblem {
 	if w.find(topic) == nil {
-		w.sightings = append(w.sightings, sighting{topic: topic, since: now})
+		w.problems = append(w.problems, observedProblem{topic: topic, since: now})
 	}
 	s := w.find(topic)
 	s.last = now

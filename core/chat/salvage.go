@@ -100,9 +100,9 @@ const lostBody = "[This message was lost: the server's disk was damaged.]"
 // of what was lost. Valid rows are kept unchanged. Missing accounts, conversations and messages that other rows refer
 // to are replaced by placeholders, so that sequence numbers have no gaps. A feed is kept only if it is complete.
 func Sound(left Remains) ([]row.Row, []Lost) {
-	m := gathered(left)
+	m := newMender(left)
 	for _, t := range tables {
-		t.keepSound(m, m.by[t.Table])
+		t.keepSound(m, m.rowsByTable[t.Table])
 	}
 	for t := range hotTables {
 		if t.fast != nil && t.fast.finishSalvage != nil {
@@ -116,9 +116,9 @@ func Sound(left Remains) ([]row.Row, []Lost) {
 // Reached returns a lower bound on the log index up to which rows were applied, for a store that has lost its applied
 // index. It relies on each message and each account having its own entry.
 func Reached(rows []row.Row) (at uint64) {
-	m := gathered(Remains{Rows: rows})
-	by := m.by
-	for _, index := range slices.Sorted(maps.Keys(m.made)) {
+	m := newMender(Remains{Rows: rows})
+	by := m.rowsByTable
+	for _, index := range slices.Sorted(maps.Keys(m.messageIndexes)) {
 		at = max(at, index)
 	}
 	messages := uint64(0)
@@ -148,16 +148,16 @@ func Reached(rows []row.Row) (at uint64) {
 	return at
 }
 
-// gathered returns a salvager that has sorted the remains by table and collected what they show about conversations.
-func gathered(left Remains) *mender {
-	m := &mender{s: New(left.Settings), left: left, threads: map[ConversationID]*remainder{},
-		messages: map[uint64]*Message{}, made: map[uint64]bool{}, guessed: map[uint64]bool{},
-		feeds: map[UID]map[uint64]row.Row{}, by: map[*row.Table][]row.Row{}}
+// newMender returns a mender that has sorted the remains by table and collected what they show about conversations.
+func newMender(left Remains) *mender {
+	m := &mender{s: New(left.Settings), remains: left, threads: map[ConversationID]*salvagedConversation{},
+		messages: map[uint64]*Message{}, messageIndexes: map[uint64]bool{}, guessed: map[uint64]bool{},
+		feeds: map[UID]map[uint64]row.Row{}, rowsByTable: map[*row.Table][]row.Row{}}
 	for _, r := range left.Rows {
-		m.by[r.Table] = append(m.by[r.Table], r)
+		m.rowsByTable[r.Table] = append(m.rowsByTable[r.Table], r)
 	}
 	for _, t := range tables {
-		rows := m.by[t.Table]
+		rows := m.rowsByTable[t.Table]
 		slices.SortFunc(rows, func(a, b row.Row) int { return row.CompareKeys(t.Table, a.Key(), b.Key()) })
 		for i := 0; i < len(rows) && t.learn != nil; i++ {
 			t.learn(m, rows[i])
@@ -169,25 +169,25 @@ func gathered(left Remains) *mender {
 
 // mender rebuilds a valid state from the remains of a corrupt store.
 type mender struct {
-	s        *State
-	left     Remains
-	by       map[*row.Table][]row.Row // the surviving rows of each table, sorted by key
-	lost     []Lost
-	threads  map[ConversationID]*remainder
-	order    []ConversationID    // sorted keys of threads
-	messages map[uint64]*Message // by log index
-	feeds    map[UID]map[uint64]row.Row
-	leases   []leasesOf
-	broken   []*account // accounts whose feeds are incomplete
-	cold     []row.Row
-	made     map[uint64]bool // log indexes that are known to have created messages
-	guessed  map[uint64]bool // log indexes that were guessed for messages whose real index is lost
-	lastFile uint64          // log index of the last change to a file
-	remade   bool            // at least one message had to be rebuilt
+	s              *State
+	remains        Remains
+	rowsByTable    map[*row.Table][]row.Row // the surviving rows of each table, sorted by key
+	lost           []Lost
+	threads        map[ConversationID]*salvagedConversation
+	order          []ConversationID    // sorted keys of threads
+	messages       map[uint64]*Message // by log index
+	feeds          map[UID]map[uint64]row.Row
+	leases         []leasesOf
+	brokenFeeds    []*account // accounts whose feeds are incomplete
+	cold           []row.Row
+	messageIndexes map[uint64]bool // log indexes that are known to have created messages
+	guessed        map[uint64]bool // log indexes that were guessed for messages whose real index is lost
+	lastFile       uint64          // log index of the last change to a file
+	rebuiltMessage bool            // at least one message had to be rebuilt
 }
 
-// remainder is what the surviving rows show about one conversation.
-type remainder struct {
+// salvagedConversation is what the surviving rows show about one conversation.
+type salvagedConversation struct {
 	row     []row.Value // the conversation's row; nil if lost
 	last    uint64
 	places  map[uint64]uint64 // log index of each message, by sequence number
@@ -203,21 +203,21 @@ type remainder struct {
 	mayHaveReminder bool
 }
 
-func (m *mender) lose(l Lost) { m.lost = append(m.lost, l) }
+func (m *mender) reportLoss(l Lost) { m.lost = append(m.lost, l) }
 
-func (m *mender) thread(id ConversationID) *remainder {
+func (m *mender) thread(id ConversationID) *salvagedConversation {
 	if m.threads[id] == nil {
-		m.threads[id] = &remainder{places: map[uint64]uint64{}}
+		m.threads[id] = &salvagedConversation{places: map[uint64]uint64{}}
 	}
 	return m.threads[id]
 }
 
-// note records that a conversation has message seq, created at this log index. An index of 0 means unknown.
-func (m *mender) note(t *remainder, seq, index uint64) {
+// noteMessage records that a conversation has message seq, created at this log index. An index of 0 means unknown.
+func (m *mender) noteMessage(t *salvagedConversation, seq, index uint64) {
 	t.last = max(t.last, seq)
 	if index != 0 {
 		t.places[seq] = index
-		m.made[index] = true
+		m.messageIndexes[index] = true
 	}
 }
 
@@ -227,7 +227,7 @@ func (m *mender) learnConversation(r row.Row) {
 	t := m.thread(id)
 	last := uint64(v[3].Int)
 	t.row = v
-	m.note(t, last, 0)
+	m.noteMessage(t, last, 0)
 	start := placesStart(last)
 	c := conversation{id: id, last: last}
 	if c.loadPlaces(v[9].Str) == nil {
@@ -236,7 +236,7 @@ func (m *mender) learnConversation(r row.Row) {
 	}
 	places, err := c.decodePlaces()
 	for i := 0; i < len(places) && err == nil; i++ {
-		m.note(t, start+uint64(i)+1, places[i])
+		m.noteMessage(t, start+uint64(i)+1, places[i])
 	}
 }
 
@@ -244,7 +244,7 @@ func (m *mender) learnPlaces(r row.Row) {
 	id := ConversationID(r.Values[0].Int)
 	places, err := decodePlaces(id, threadBlock, []byte(r.Values[2].Str))
 	for i := 0; i < len(places) && err == nil; i++ {
-		m.note(m.thread(id), uint64(r.Values[1].Int)*threadBlock+uint64(i)+1, places[i])
+		m.noteMessage(m.thread(id), uint64(r.Values[1].Int)*threadBlock+uint64(i)+1, places[i])
 	}
 }
 
@@ -255,7 +255,7 @@ func (m *mender) learnMessage(r row.Row) {
 	}
 	m.messages[msg.Index] = &msg
 	t := m.thread(msg.Conversation)
-	m.note(t, msg.Seq, msg.Index)
+	m.noteMessage(t, msg.Seq, msg.Index)
 	t.isRoom = t.isRoom || msg.Notice
 	if msg.Author != 0 {
 		t.members = append(t.members, msg.Author)
@@ -281,7 +281,7 @@ func (m *mender) learnEvents(r row.Row) {
 		t := m.thread(e.Conversation)
 		t.members = append(t.members, uid)
 		t.isRoom = t.isRoom || e.Kind >= JoinedEvent
-		m.note(t, e.To, e.MessageIndex())
+		m.noteMessage(t, e.To, e.MessageIndex())
 	}
 }
 
@@ -291,21 +291,21 @@ func (m *mender) settings(rows []row.Row) {
 	_, rows = splitAdmin(rows)
 	rows, err := m.s.loadLevel(rows)
 	if err != nil || len(rows) == 0 || m.s.loadSettings(rows) != nil {
-		m.lose(Lost{What: LostSettings})
+		m.reportLoss(Lost{What: LostSettings})
 	}
-	if m.left.Level > m.s.Level() {
-		m.s.level = m.left.Level
+	if m.remains.Level > m.s.Level() {
+		m.s.level = m.remains.Level
 	}
 }
 
 func (m *mender) blocksAndRoles() {
-	blocks, rest := splitBlocks(m.by[settingTable])
+	blocks, rest := splitBlocks(m.rowsByTable[settingTable])
 	admin, _ := splitAdmin(rest)
 	for _, r := range blocks {
 		_ = m.s.loadBlocks([]row.Row{r}) // a block that involves a lost account is dropped
 	}
 	// A lost row must not open registration.
-	m.s.settings.InviteOnly = m.left.Settings.InviteOnly && !m.s.settings.ClosedRegistration
+	m.s.settings.InviteOnly = m.remains.Settings.InviteOnly && !m.s.settings.ClosedRegistration
 	// The roles and invites of lost accounts are dropped.
 	_ = m.s.loadAdmin(admin)
 	if len(admin) > 0 {
@@ -322,7 +322,7 @@ func (m *mender) conversations([]row.Row) {
 }
 
 // conversation rebuilds one conversation and its messages.
-func (m *mender) conversation(id ConversationID, t *remainder) {
+func (m *mender) conversation(id ConversationID, t *salvagedConversation) {
 	if m.isRoom(id, t) {
 		m.room(id, t)
 		return
@@ -333,7 +333,7 @@ func (m *mender) conversation(id ConversationID, t *remainder) {
 	if len(t.members) > 1 && m.s.pairs[pairOf(t.members[0], t.members[1])] != nil {
 		t.members = t.members[:1]
 	}
-	if me := t.members[0]; len(t.members) == 1 && t.mayHaveReminder && !m.writesToSelf(me) {
+	if me := t.members[0]; len(t.members) == 1 && t.mayHaveReminder && !m.hasSelfConversation(me) {
 		t.members = append(t.members, me)
 	}
 	if len(t.members) == 1 { // the other member is unknown, so use a placeholder
@@ -342,7 +342,7 @@ func (m *mender) conversation(id ConversationID, t *remainder) {
 		}
 		t.members = append(t.members, uid)
 		slices.Sort(t.members)
-		m.pointed(uid)
+		m.accountOrPlaceholder(uid)
 	}
 	c := &conversation{id: id, members: [2]*account{m.s.byUID(t.members[0]), m.s.byUID(t.members[1])}, last: t.last}
 	if v := t.row; v != nil {
@@ -351,19 +351,19 @@ func (m *mender) conversation(id ConversationID, t *remainder) {
 		c.edited = t.edited
 		c.sides = [2]side{{uint64(v[5].Int), uint64(v[7].Int)}, {uint64(v[6].Int), uint64(v[8].Int)}}
 		for i, a := range c.members {
-			if a.ended != 0 || slices.Contains(m.broken, a) {
+			if a.ended != 0 || slices.Contains(m.brokenFeeds, a) {
 				c.sides[i].deferred = 0
 			}
 		}
 	} else {
-		m.lose(Lost{What: LostConversation, Conversation: id, Members: c.names()})
+		m.reportLoss(Lost{What: LostConversation, Conversation: id, Members: c.names()})
 	}
-	m.fill(c, t)
+	m.rebuildMessages(c, t)
 	m.s.addConversation(c)
 }
 
-// writesToSelf reports whether an account's conversation with itself was already rebuilt or has a surviving row.
-func (m *mender) writesToSelf(uid UID) bool {
+// hasSelfConversation reports whether an account's conversation with itself was already rebuilt or has a surviving row.
+func (m *mender) hasSelfConversation(uid UID) bool {
 	return m.s.pairs[pairOf(uid, uid)] != nil || m.hasRowFor([]UID{uid, uid})
 }
 
@@ -376,8 +376,8 @@ func (m *mender) hasRowFor(members []UID) bool {
 
 func (c *conversation) names() [2]string { return [2]string{c.members[0].name, c.members[1].name} }
 
-// fill rebuilds a conversation's messages and their log indexes.
-func (m *mender) fill(c *conversation, t *remainder) {
+// rebuildMessages rebuilds a conversation's messages and their log indexes.
+func (m *mender) rebuildMessages(c *conversation, t *salvagedConversation) {
 	end := c.chain // known only if the row survived and is up to date
 	if t.row == nil || uint64(t.row[3].Int) != t.last {
 		end = Chain{}
@@ -395,9 +395,9 @@ func (m *mender) fill(c *conversation, t *remainder) {
 	for seq := swept + 1; seq <= t.last; seq++ {
 		index := t.places[seq]
 		if index == 0 {
-			index = m.free(max(before.Index, uint64(c.id)))
+			index = m.unusedIndex(max(before.Index, uint64(c.id)))
 			m.guessed[index] = true
-			m.note(t, seq, index)
+			m.noteMessage(t, seq, index)
 		}
 		msg := m.messages[index]
 		if msg == nil {
@@ -405,7 +405,8 @@ func (m *mender) fill(c *conversation, t *remainder) {
 			if seq < t.last {
 				next = m.messages[t.places[seq+1]]
 			}
-			msg = m.again(c, Message{Index: index, Conversation: c.id, Seq: seq, Time: before.Time, Date: before.Date},
+			msg = m.rebuildMessage(c,
+				Message{Index: index, Conversation: c.id, Seq: seq, Time: before.Time, Date: before.Date},
 				before.Chain, next, end)
 			m.messages[index] = msg
 		}
@@ -423,13 +424,13 @@ func (m *mender) fill(c *conversation, t *remainder) {
 	}
 }
 
-// free returns a log index that created no known message, preferring the first at or after index. Each missing message
-// has left such a gap. It never returns an index that the cluster has yet to write.
-func (m *mender) free(index uint64) uint64 {
-	for from := index; m.made[index]; {
-		if index++; index > m.left.Applied {
+// unusedIndex returns a log index that created no known message, preferring the first at or after index. Each missing
+// message has left such a gap. It never returns an index that the cluster has yet to write.
+func (m *mender) unusedIndex(index uint64) uint64 {
+	for from := index; m.messageIndexes[index]; {
+		if index++; index > m.remains.Applied {
 			index = from - 1
-			for index > 0 && m.made[index] {
+			for index > 0 && m.messageIndexes[index] {
 				index--
 			}
 		}
@@ -437,18 +438,18 @@ func (m *mender) free(index uint64) uint64 {
 	return index
 }
 
-// again rebuilds a lost message from the log, or else as a placeholder. The hash chain or the sending device identifies
-// its author.
+// rebuildMessage rebuilds a lost message from the log, or else as a placeholder. The hash chain or the sending device
+// identifies its author.
 //
 // If the index is a guess, that entry may have been rejected or sent to another conversation, so only its text is used,
 // and only if the chain confirms it.
-func (m *mender) again(c *conversation, msg Message, before Chain, next *Message, end Chain) *Message {
-	m.remade = true
+func (m *mender) rebuildMessage(c *conversation, msg Message, before Chain, next *Message, end Chain) *Message {
+	m.rebuiltMessage = true
 	if msg.Seq <= m.threads[c.id].erased.through { // only the sweep will read it
 		msg.Chain = before.Next(msg.Seq, 0, "")
 		return &msg
 	}
-	said, known := m.left.Said[msg.Index]
+	said, known := m.remains.Said[msg.Index]
 	isGuess := m.guessed[msg.Index]
 	if known && !isGuess {
 		msg.ReplyTo = said.Send.ReplyTo
@@ -474,7 +475,7 @@ func (m *mender) again(c *conversation, msg Message, before Chain, next *Message
 			}
 		}
 	}
-	m.lose(Lost{What: LostMessage, Conversation: c.id, Members: c.names(), Seq: msg.Seq, Date: msg.Date})
+	m.reportLoss(Lost{What: LostMessage, Conversation: c.id, Members: c.names(), Seq: msg.Seq, Date: msg.Date})
 	msg.Author = c.members[0].uid
 	msg.Body = lostBody
 	msg.ReplyTo = 0
@@ -484,13 +485,13 @@ func (m *mender) again(c *conversation, msg Message, before Chain, next *Message
 }
 
 // announce adds catch-up events for the possibly undelivered messages of accounts whose feeds were restarted.
-func (m *mender) announce() {
+func (m *mender) announceUndelivered() {
 	var out Outcome
-	for _, a := range m.broken {
+	for _, a := range m.brokenFeeds {
 		m.announceRooms(a, &out)
 		for _, c := range a.conversations {
 			if had := c.side(a).delivered; had < c.last {
-				m.s.tell(a, Event{Kind: CatchUpEvent, Index: m.left.Applied, Conversation: c.id,
+				m.s.tell(a, Event{Kind: CatchUpEvent, Index: m.remains.Applied, Conversation: c.id,
 					From: had + 1, To: c.last}, &out)
 			}
 		}
@@ -500,15 +501,15 @@ func (m *mender) announce() {
 	}
 }
 
-// withStanding returns the rows whose message was salvaged. The given column contains the message's log index.
-func (m *mender) withStanding(rows []row.Row, column int) []row.Row {
+// withSalvagedMessage returns the rows whose message was salvaged. The given column contains the message's log index.
+func (m *mender) withSalvagedMessage(rows []row.Row, column int) []row.Row {
 	return slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
-		return m.standing(uint64(r.Values[column].Int)) == nil
+		return m.salvagedMessage(uint64(r.Values[column].Int)) == nil
 	})
 }
 
-func (m *mender) keepStanding(rows []row.Row, column int) {
-	m.keepAtTeams(m.withStanding(rows, column))
+func (m *mender) keepWithMessage(rows []row.Row, column int) {
+	m.keepAtTeams(m.withSalvagedMessage(rows, column))
 }
 
 // keepAtTeams keeps rows of a cold table of level Teams. Any such row proves that the cluster had reached that level.

@@ -32,7 +32,7 @@ func (s Settings) UnconfirmedNs() int64 {
 	return int64(cmp.Or(s.UnconfirmedMaxSec, defaultUnconfirmedSec)) * second
 }
 
-func (s *State) isInDoubt(a *account) bool { return s.newestToken(a).doubtSince != 0 }
+func (s *State) isUnconfirmed(a *account) bool { return s.newestToken(a).failingSince != 0 }
 
 // RefreshFailed is the leader command that records a token refresh that did not confirm the user. It does nothing if
 // the token has changed since.
@@ -62,7 +62,7 @@ func (RefreshFailed) decode(r *reader) Command {
 }
 
 func (c RefreshFailed) apply(s *State, x execution) {
-	t, found := s.answeredToken(c.Account, c.TokenVersion)
+	t, found := s.tokenForResponse(c.Account, c.TokenVersion)
 	if !found {
 		return
 	}
@@ -71,12 +71,12 @@ func (c RefreshFailed) apply(s *State, x execution) {
 	x.at.Date = cmp.Or(c.Date, x.at.Date)
 	t.version = x.at.Index
 	t.text = cmp.Or(strings.Clone(c.Token), t.text)
-	t.doubtSince = cmp.Or(t.doubtSince, now)
+	t.failingSince = cmp.Or(t.failingSince, now)
 	if c.Failure.IsRefusal() {
 		t.refusedSince = cmp.Or(t.refusedSince, now)
 	}
 	s.tokens.put(s, t)
-	switch overdue := now-t.doubtSince >= s.settings.UnconfirmedNs(); {
+	switch overdue := now-t.failingSince >= s.settings.UnconfirmedNs(); {
 	case t.place != s.newestToken(a).place:
 		if c.Final || overdue { // sign out no devices, because some providers keep only a user's newest token
 			s.retireToken(x.at, a, t)
@@ -84,11 +84,11 @@ func (c RefreshFailed) apply(s *State, x execution) {
 	case c.Final:
 		c.endToken(s, x, a, t)
 	case overdue:
-		c.endDoubt(s, x, a, t)
+		c.expireUnconfirmed(s, x, a, t)
 	default:
 		s.endGrants(a)
 	}
-	s.judgeLosses(x, true)
+	s.reportRuleLosses(x, true)
 }
 
 // endToken handles the final rejection of an account's newest token.
@@ -99,17 +99,17 @@ func (c RefreshFailed) endToken(s *State, x execution, a *account, t sessionToke
 		s.endSignIns(x, a, t.covers)
 	case t.loggedOut: // the session's devices are signed out. Any others now have no token, so they expire in a day
 		s.dropToken(a.uid)
-		s.restartAges(x.at, a)
+		s.resetSessionAges(x.at, a)
 	case s.isDeparture(c.Failure):
-		s.removeByProvider(x, a, knownToBeGone+quoteReason(c.Reason))
+		s.removeByProvider(x, a, reasonDisabled+quoteReason(c.Reason))
 	case c.isExpiry(t, x.at.Time):
 		s.askForSignIn(x, a)
 	case s.level < Everyday:
-		s.removeByProvider(x, a, removedThere+quoteReason(c.Reason))
+		s.removeByProvider(x, a, reasonRemoved+quoteReason(c.Reason))
 	default:
 		s.signOutByProvider(x, a)
 		s.markUnexplained(a)
-		s.tellAdministrators(x.at, fmt.Sprintf("The identity provider has signed %[1]s out on all devices, "+
+		s.notifyAdmins(x.at, fmt.Sprintf("The identity provider has signed %[1]s out on all devices, "+
 			"and does not renew the sign-in%[2]s. "+
 			"That can follow a new password, a new policy or the end of a session, so %[1]s may only need to sign in again. "+
 			"Invites by %[1]s have ended. If %[1]s does not come back, look at the account at the provider.",
@@ -126,13 +126,13 @@ func (s *State) isDeparture(f TokenFailure) bool { return s.level >= Everyday &&
 func (s *State) markUnexplained(a *account) {
 	s.markRemoved(a)
 	if l, _ := s.linkOf(a); s.level >= Everyday {
-		s.setSignOutState(s.standingOf(l), unexplained)
+		s.setSignOutState(s.ruleStatusOf(l), unexplained)
 	}
 }
 
-// endDoubt signs out an account that has been unconfirmed for too long. Administrators were already warned once for all
-// such accounts. A user whom the provider rejected may have left, so that user's invites are revoked too.
-func (c RefreshFailed) endDoubt(s *State, x execution, a *account, t sessionToken) {
+// expireUnconfirmed signs out an account that has been unconfirmed for too long. Administrators were already warned
+// once for all such accounts. A user whom the provider rejected may have left, so that user's invites are revoked too.
+func (c RefreshFailed) expireUnconfirmed(s *State, x execution, a *account, t sessionToken) {
 	s.askForSignIn(x, a)
 	if s.isDeparture(c.Failure) {
 		s.markRemoved(a)
@@ -149,8 +149,8 @@ func (c RefreshFailed) isExpiry(t sessionToken, refusedAt int64) bool {
 // those links are meant for outages.
 func (s *State) askForSignIn(x execution, a *account) {
 	s.dropToken(a.uid)
-	s.endSignIns(x, a, func(o origin) bool { return o.way != ByRescue })
-	s.watchAges(a)
+	s.endSignIns(x, a, func(o authOrigin) bool { return o.way != ByRescue })
+	s.scheduleExpiryCheck(a)
 }
 
 // quoteReason formats the provider's error description as inline code, so that it cannot contain links or mentions.

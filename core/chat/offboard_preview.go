@@ -46,7 +46,7 @@ const maxBelongings = 1000
 // administrator, or 0 for an operator.
 func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code) {
 	by := s.byUID(asker)
-	bearers := s.bearers(name)
+	bearers := s.accountsNamed(name)
 	seesAll := by == nil || by.admin
 	switch {
 	case !seesAll && by.key != fold(name):
@@ -58,7 +58,7 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 	b := &Belongings{
 		UID: a.uid, Name: a.name, Admin: a.admin, Suspended: a.suspended, Deleted: a.ended != 0,
 		LastAdmin: s.isHumanAdmin(a) && !slices.ContainsFunc(s.byKey, func(o *account) bool {
-			return o != a && s.administers(o)
+			return o != a && s.isActiveAdmin(o)
 		}),
 		ResetLinks: count(s.resets, func(l *resetLink) bool { return l.by == a.uid && now < l.expires }),
 		Groups:     count(a.rooms, func(m *membership) bool { return m.room.isOpenGroup() }),
@@ -77,7 +77,7 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 			b.Bots = appendBelonging(b, b.Bots, p.account.name)
 		case p.isHeldBy(a) && (seesAll || s.roomByID(p.room).ownedBy(a)):
 			b.Hooks = appendBelonging(b, b.Hooks, s.describeHook(p))
-		case p.hasToken() && p.maker == 0 && seesAll:
+		case p.hasToken() && p.responsible == 0 && seesAll:
 			b.OtherBots = appendBelonging(b, b.OtherBots, p.account.name)
 		}
 	}
@@ -90,7 +90,7 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 			b.EmptiedGroups = appendBelonging(b, b.EmptiedGroups, g.name)
 		}
 	}
-	for _, left := range s.Schedules().leftBy(a, by) {
+	for _, left := range s.Schedules().roomRemindersOf(a, by) {
 		b.Reminders = appendBelonging(b, b.Reminders, left)
 	}
 	if seesAll && s.Level() >= Safeguards {
@@ -128,8 +128,8 @@ func appendBelonging[T any](b *Belongings, list []T, item T) []T {
 	return append(list, item)
 }
 
-// administers reports whether a is an administrator who can sign in, and can therefore read warnings and reports.
-func (s *State) administers(a *account) bool {
+// isActiveAdmin reports whether a is an administrator who can sign in, and can therefore read warnings and reports.
+func (s *State) isActiveAdmin(a *account) bool {
 	if !s.isHumanAdmin(a) {
 		return false
 	}
@@ -148,4 +148,4 @@ func (s *State) LacksAdministrator() bool {
 	return len(s.byKey) > 0 && !s.hasAdministrator()
 }
 
-func (s *State) hasAdministrator() bool { return slices.ContainsFunc(s.byKey, s.administers) }
+func (s *State) hasAdministrator() bool { return slices.ContainsFunc(s.byKey, s.isActiveAdmin) }

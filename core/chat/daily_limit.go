@@ -23,14 +23,14 @@ const (
 	eventBytes = 10
 )
 
-// dayOfHooks is ORed into an account's UID to form the key of the daily usage that its webhooks share. Like the
+// hookUsageBit is ORed into an account's UID to form the key of the daily usage that its webhooks share. Like the
 // webhooks, that usage outlives the account.
-const dayOfHooks UID = 1 << 62
+const hookUsageBit UID = 1 << 62
 
 // writingDay is an account's usage in a 24-hour window. A window starts with the first write after the previous one
 // ended.
 type writingDay struct {
-	since int64 // cluster time
+	start int64 // cluster time
 	bytes int64
 }
 
@@ -50,23 +50,23 @@ func (s *State) dailyCost(at Stamp, d *device, cmd Command, info *Info) int64 {
 // applyWithinDay applies a command and charges cost bytes, or rejects it if that would exceed the caller's daily limit.
 func (s *State) applyWithinDay(cmd Command, x execution, cost int64) {
 	uid := x.caller().uid
-	if day, ok := s.dayWith(x, uid, cost); ok {
+	if day, ok := s.dailyUsageWith(x, uid, cost); ok {
 		cmd.apply(s, x)
-		s.keepDay(uid, day, x.out)
+		s.saveDailyUsage(uid, day, x.out)
 	}
 }
 
-func (s *State) presentDay(key UID, now int64) writingDay {
-	if day, begun := s.days[key]; begun && now-day.since < dayNs {
+func (s *State) currentDailyUsage(key UID, now int64) writingDay {
+	if day, begun := s.days[key]; begun && now-day.start < dayNs {
 		return day
 	}
-	return writingDay{since: now}
+	return writingDay{start: now}
 }
 
-// dayWith returns an account's daily usage plus cost. If that exceeds the limit, it sets the error result and returns
-// false.
-func (s *State) dayWith(x execution, uid UID, cost int64) (day writingDay, ok bool) {
-	day = s.presentDay(uid, x.at.Time)
+// dailyUsageWith returns an account's daily usage plus cost. If that exceeds the limit, it sets the error result and
+// returns false.
+func (s *State) dailyUsageWith(x execution, uid UID, cost int64) (day writingDay, ok bool) {
+	day = s.currentDailyUsage(uid, x.at.Time)
 	if day.bytes += cost; day.bytes > s.limit(limitDailyBytes) {
 		x.out.Result = s.refusedBy(limitDailyBytes, DailyLimit)
 		return day, false
@@ -74,8 +74,8 @@ func (s *State) dayWith(x execution, uid UID, cost int64) (day writingDay, ok bo
 	return day, true
 }
 
-// keepDay stores the daily usage if the command succeeded.
-func (s *State) keepDay(uid UID, day writingDay, out *Outcome) {
+// saveDailyUsage stores the daily usage if the command succeeded.
+func (s *State) saveDailyUsage(uid UID, day writingDay, out *Outcome) {
 	if out.Result.Code == OK {
 		// The fan-out is known only now, so the last message of a day may exceed the limit.
 		day.bytes += eventBytes * int64(len(out.Events)+s.reachedMembers(out))
@@ -91,7 +91,7 @@ var writingDayState = &table{
 	Table: writingDayTable, rowAt: (*State).dayAt, check: checkedElsewhere, // validated on load
 	loadRow: (*State).loadDay, salvage: salvagedAtTeams((*State).loadDay),
 	rows: func(s *State, each func(row.Row)) {
-		for _, kind := range [...]UID{0, dayOfUploads, dayOfHooks} {
+		for _, kind := range [...]UID{0, uploadUsageBit, hookUsageBit} {
 			for _, a := range s.accounts {
 				if r, ok := s.dayAt(rowKey{uint64(a.uid | kind)}); ok {
 					each(r)
@@ -100,7 +100,7 @@ var writingDayState = &table{
 		}
 	},
 	forget: func(s *State, d deletion) {
-		for _, key := range [...]UID{d.account.uid, d.account.uid | dayOfUploads} {
+		for _, key := range [...]UID{d.account.uid, d.account.uid | uploadUsageBit} {
 			if _, begun := s.days[key]; begun {
 				delete(s.days, key)
 				s.touchRow(writingDayTable, rowKey{uint64(key)})
@@ -114,13 +114,13 @@ func (s *State) dayAt(key rowKey) (row.Row, bool) {
 	if !begun {
 		return row.Row{}, false
 	}
-	return numberRow(writingDayTable, key[0], uint64(day.since), uint64(day.bytes)), true
+	return numberRow(writingDayTable, key[0], uint64(day.start), uint64(day.bytes)), true
 }
 
 func (s *State) loadDay(v []row.Value) error {
 	uid := UID(v[0].Int)
-	kind := cmp.Or(uid&dayOfHooks, uid&dayOfUploads)
-	if a := s.byUID(uid &^ kind); a == nil || (a.ended != 0 && kind != dayOfHooks) || v[2].Int < 1 {
+	kind := cmp.Or(uid&hookUsageBit, uid&uploadUsageBit)
+	if a := s.byUID(uid &^ kind); a == nil || (a.ended != 0 && kind != hookUsageBit) || v[2].Int < 1 {
 		return fmt.Errorf("no living account %d that can have written %d bytes", v[0].Int, v[2].Int)
 	}
 	s.days[uid] = writingDay{v[1].Int, v[2].Int}

@@ -20,7 +20,7 @@ func (m *mender) accounts(rows []row.Row) {
 			v[3] = row.I(0)
 			v[4] = row.I(0)
 			v[5] = row.S("")
-			v[6] = row.I(int64(m.left.Applied))
+			v[6] = row.I(int64(m.remains.Applied))
 			_ = l.account(v) // loading a deleted account never fails
 		}
 	}
@@ -35,26 +35,26 @@ func (m *mender) accounts(rows []row.Row) {
 			t.members = slices.Compact(t.members)
 		}
 		for _, uid := range t.members {
-			m.pointed(uid)
+			m.accountOrPlaceholder(uid)
 		}
 	}
-	for _, r := range m.by[mailboxTable] {
-		m.pointed(UID(r.Values[0].Int))
+	for _, r := range m.rowsByTable[mailboxTable] {
+		m.accountOrPlaceholder(UID(r.Values[0].Int))
 	}
-	for _, r := range m.by[deviceTable] {
-		m.pointed(UID(r.Values[1].Int))
+	for _, r := range m.rowsByTable[deviceTable] {
+		m.accountOrPlaceholder(UID(r.Values[1].Int))
 	}
 }
 
-// pointed returns the account with this UID. If its row is lost, it creates a deleted placeholder account.
-func (m *mender) pointed(uid UID) *account {
+// accountOrPlaceholder returns the account with this UID. If its row is lost, it creates a deleted placeholder account.
+func (m *mender) accountOrPlaceholder(uid UID) *account {
 	if a := m.s.byUID(uid); a != nil {
 		return a
 	}
-	a := &account{uid: uid, name: fmt.Sprintf("lost-%d", uid), ended: max(m.left.Applied, uint64(uid)+1)}
+	a := &account{uid: uid, name: fmt.Sprintf("lost-%d", uid), ended: max(m.remains.Applied, uint64(uid)+1)}
 	a.key = fold(a.name)
 	m.s.accounts = insert(m.s.accounts, a, uid, compareUID)
-	m.lose(Lost{What: LostAccount, Account: a.name})
+	m.reportLoss(Lost{What: LostAccount, Account: a.name})
 	return a
 }
 
@@ -77,7 +77,7 @@ func (m *mender) mailboxes(rows []row.Row) {
 			whole = whole && there
 		}
 		if !whole {
-			m.renumber(a, blocks)
+			m.restartFeed(a, blocks)
 			continue
 		}
 		for b := a.floor / blockEvents; b < a.length/blockEvents; b++ {
@@ -86,7 +86,7 @@ func (m *mender) mailboxes(rows []row.Row) {
 	}
 }
 
-func (m *mender) renumber(a *account, blocks map[uint64]row.Row) {
+func (m *mender) restartFeed(a *account, blocks map[uint64]row.Row) {
 	n := a.length
 	for _, b := range slices.Sorted(maps.Keys(blocks)) {
 		n = max(n, (b+1)*blockEvents)
@@ -97,15 +97,15 @@ func (m *mender) renumber(a *account, blocks map[uint64]row.Row) {
 		}
 	}
 	if m.s.level >= Rooms { // joins and edits also produce events
-		n += m.left.Applied
+		n += m.remains.Applied
 	}
 	n = (n/feedBlock + 1) * feedBlock
 	a.length = n
 	a.cursor = n
 	a.floor = n
 	a.tail = nil
-	m.broken = append(m.broken, a)
-	m.lose(Lost{What: LostFeed, Account: a.name})
+	m.brokenFeeds = append(m.brokenFeeds, a)
+	m.reportLoss(Lost{What: LostFeed, Account: a.name})
 }
 
 // devices salvages the devices of live accounts, and their leases.

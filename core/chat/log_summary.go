@@ -51,7 +51,7 @@ func (s *State) Pass(at Stamp, term, sum uint64) {
 	}
 	if n := len(s.stretches); n > 0 {
 		// A stretch that ends after this entry comes from a corrupt store.
-		if newest := &s.stretches[n-1]; newest.goesOnWith(next) || newest.last >= at.Index {
+		if newest := &s.stretches[n-1]; newest.continuesWith(next) || newest.last >= at.Index {
 			newest.last = max(newest.last, at.Index)
 			s.touchRow(stretchTable, rowKey{newest.first})
 			return
@@ -65,7 +65,7 @@ func (s *State) Pass(at Stamp, term, sum uint64) {
 	s.touchRow(stretchTable, rowKey{next.first})
 }
 
-func (a stretch) goesOnWith(b stretch) bool {
+func (a stretch) continuesWith(b stretch) bool {
 	return a.term == b.term &&
 		(b.offset == 0 || (a.offset != 0 && max(a.offset-b.offset, b.offset-a.offset) < dateJumpMs))
 }

@@ -55,7 +55,7 @@ func (c CreateHook) apply(s *State, x execution) {
 	}
 	p := s.markProgram(s.addAuthor(x.at, strings.Clone(c.Name)))
 	p.room = r.thread.id
-	p.maker = caller.uid
+	p.responsible = caller.uid
 	p.date = x.at.Date
 	s.setToken(p, c.Hash)
 	s.post(x.at, r, caller, Message{Notice: true, Body: hookNotice + c.Name}, x.out)
@@ -77,8 +77,8 @@ func tooManyHooks(limit string, most int) Result {
 	return Result{Code: TooManyHooks, Label: fmt.Sprintf("%s=%d", limit, most)}
 }
 
-func (s *State) hasAllHooks(a *account) bool {
-	return count(s.programs.all, func(p *program) bool { return p.room != 0 && p.maker == a.uid }) >= s.sizes.OwnHooks
+func (s *State) reachedHookLimit(a *account) bool {
+	return count(s.programs.all, func(p *program) bool { return p.room != 0 && p.responsible == a.uid }) >= s.sizes.OwnHooks
 }
 
 func (s *State) refuseHook(r *room, caller *account, c CreateHook) Result {
@@ -95,7 +95,7 @@ func (s *State) refuseHook(r *room, caller *account, c CreateHook) Result {
 		return Result{Code: BadToken}
 	case count(s.programs.all, r.hasHook) >= s.sizes.RoomHooks:
 		return tooManyHooks("room-hooks", s.sizes.RoomHooks)
-	case s.hasAllHooks(caller):
+	case s.reachedHookLimit(caller):
 		return tooManyHooks("own-hooks", s.sizes.OwnHooks)
 	}
 	return Result{}
@@ -176,7 +176,7 @@ func (c TakeHook) apply(s *State, x execution) {
 		x.out.Result.Code = NotAllowed
 	case renews && c.Hash != p.hash && !s.isFreeToken(c.Hash):
 		x.out.Result.Code = BadToken
-	case p.maker != caller.uid && s.hasAllHooks(caller):
+	case p.responsible != caller.uid && s.reachedHookLimit(caller):
 		x.out.Result = tooManyHooks("own-hooks", s.sizes.OwnHooks)
 	default:
 		s.setMaker(p, caller.uid)
@@ -274,7 +274,7 @@ type Hook struct {
 
 func (s *State) describeHook(p *program) Hook {
 	r := s.roomByID(p.room)
-	maker := s.byUID(p.maker)
+	maker := s.byUID(p.responsible)
 	return Hook{
 		ID: p.account.uid, Name: p.account.name, Room: p.room, RoomName: r.name, Maker: maker.shownName(),
 		Date: p.date, LastDate: p.lastDate, MakerSuspended: maker.suspended, RoomArchived: r.archived,

@@ -10,7 +10,7 @@ import (
 //
 //   - A bot is a live account that signs in with its token (bot.go).
 //   - A label only appears as the author of messages. It is never live, so it reserves no name and cannot receive
-//     messages. Each webhook (hook.go) and each imported integration has one.
+//     messages. Each webhook (webhook.go) and each imported integration has one.
 //
 // Both can post with only a token (post.go). As with invites, only a token's hash enters the state machine.
 
@@ -23,17 +23,17 @@ type program struct {
 	account *account
 	hash    InviteHash // hash of the token; zero if there is none
 
-	// maker is the account responsible for the token: the user who created or took over the webhook, or received the
-	// bot's token. It is the bot itself if an operator received the token, and 0 if unknown.
-	maker UID
+	// responsible is the account responsible for the token: the user who created or took over the webhook, or received
+	// the bot's token. It is the bot itself if an operator received the token, and 0 if unknown.
+	responsible UID
 
 	// These fields are for webhooks.
 	room ConversationID
 	date int64
 
-	lastDate  int64  // date of the last post
-	posts     []post // the last KeptPosts, in order
-	forgotten uint64 // log index of the newest post that was evicted from posts
+	lastDate    int64  // date of the last post
+	posts       []post // the last KeptPosts, in order
+	lastEvicted uint64 // log index of the newest post that was evicted from posts
 }
 
 // programs holds all bots and labels, including revoked and deleted ones.
@@ -89,11 +89,11 @@ func (p *program) hasToken() bool { return p.hash != InviteHash{} }
 
 // isHeldBy reports whether the program has a token for which a, a different account, is responsible.
 func (p *program) isHeldBy(a *account) bool {
-	return p.hasToken() && p.maker == a.uid && p.account != a
+	return p.hasToken() && p.responsible == a.uid && p.account != a
 }
 
 func (s *State) setMaker(p *program, maker UID) {
-	p.maker = maker
+	p.responsible = maker
 	s.touchProgram(p)
 }
 
@@ -146,10 +146,10 @@ type storedProgram struct {
 func (p *storedProgram) columns(c *columns) {
 	numberColumn(c, "account", &p.uid)
 	numberColumn(c, "room", &p.room)
-	numberColumn(c, "maker", &p.maker)
+	numberColumn(c, "maker", &p.responsible)
 	numberColumn(c, "date", &p.date)
 	numberColumn(c, "last_date", &p.lastDate)
-	numberColumn(c, "forgotten", &p.forgotten)
+	numberColumn(c, "forgotten", &p.lastEvicted)
 	c.array("hash", p.hash[:])
 }
 
@@ -172,7 +172,7 @@ func (s *State) mayHaveToken(p *program) bool {
 		return s.isFreeToken(p.hash) && p.account.hash == TokenCredential(p.hash)
 	}
 	return s.isFreeToken(p.hash) && p.account.neverLived() && s.room(Where{ID: p.room}) != nil &&
-		s.byUID(p.maker) != nil
+		s.byUID(p.responsible) != nil
 }
 
 // programs salvages the program rows. If a token is invalid, it drops the token but keeps the account marked as a

@@ -18,7 +18,8 @@ import (
 // From level Everyday on, the report therefore waits for witnesses, which are other accounts that the same rules
 // admitted. Apply makes their tokens due, so that the leader refreshes them, and evaluates the losses again after each
 // result. If enough witnesses still pass, the users have left. If several users lost the rule and the witnesses that
-// pass are too few, administrators receive a single warning about the rule instead. See weighLosses for the thresholds.
+// pass are too few, administrators receive a single warning about the rule instead. See classifyLosses for the
+// thresholds.
 //
 // A witness counts only if its refresh was requested after the latest loss, because an earlier response may predate the
 // change at the provider. All of this state is replicated, so a new leader continues the inquiry. The verdict is a
@@ -43,13 +44,13 @@ const (
 type signOutState uint8
 
 const (
-	notInQuestion   signOutState = iota // not signed out, or known to be removed
-	awaitsWitnesses                     // no rule admits the user any more, and administrators have not been told
-	lostWithOthers                      // reported as part of a rule change, and no affected user has signed in since
-	unexplained                         // signed out without evidence that the user has left
-	// notBack follows lostWithOthers once another affected user has signed in. The warning's resolution lists these
-	// accounts.
-	notBack
+	noPendingSignOut signOutState = iota // not signed out, or known to be removed
+	awaitsWitnesses                      // no rule admits the user any more, and administrators have not been told
+	lostWithOthers                       // reported as part of a rule change, and no affected user has signed in since
+	unexplained                          // signed out without evidence that the user has left
+	// notSignedInAgain follows lostWithOthers once another affected user has signed in. The warning's resolution lists
+	// these accounts.
+	notSignedInAgain
 )
 
 // standing is a linked account's status with respect to the SSO admission rules.
@@ -98,9 +99,9 @@ func (p *Provider) allRules() (rules []string) {
 	return rules
 }
 
-// standingOf returns the rule status of a linked account. An account that was last confirmed below level Everyday may
+// ruleStatusOf returns the rule status of a linked account. An account that was last confirmed below level Everyday may
 // have matched any rule.
-func (s *State) standingOf(l providerLink) standing {
+func (s *State) ruleStatusOf(l providerLink) standing {
 	if st, found := s.standings.find(l.key()); found {
 		return st
 	}
@@ -121,8 +122,8 @@ func (st standing) sharesRule(other standing) bool {
 	return false
 }
 
-// standingsIn returns the linked accounts that are in a state, which must not be notInQuestion.
-func (s *State) standingsIn(state signOutState) (list []standing) {
+// ruleStatusesIn returns the linked accounts that are in a state, which must not be noPendingSignOut.
+func (s *State) ruleStatusesIn(state signOutState) (list []standing) {
 	for _, st := range s.standings {
 		if st.state == state && s.isLinked(s.byUID(st.account)) {
 			list = append(list, st)
@@ -131,16 +132,16 @@ func (s *State) standingsIn(state signOutState) (list []standing) {
 	return list
 }
 
-// notePassing stores the rules that admit a user. askedAfter is a log index that precedes the refresh request. It is 0
-// for a sign-in, whose claims may be minutes old.
-func (s *State) notePassing(a *account, c Claims, askedAfter uint64) {
+// recordAdmittingRules stores the rules that admit a user. askedAfter is a log index that precedes the refresh request.
+// It is 0 for a sign-in, whose claims may be minutes old.
+func (s *State) recordAdmittingRules(a *account, c Claims, askedAfter uint64) {
 	if s.level < Everyday {
 		return
 	}
 	if was, _ := s.standings.find(rowKey{uint64(a.uid)}); was.state == lostWithOthers {
-		for _, other := range s.standingsIn(lostWithOthers) {
+		for _, other := range s.ruleStatusesIn(lostWithOthers) {
 			if other.sharesRule(was) {
-				s.setSignOutState(other, notBack)
+				s.setSignOutState(other, notSignedInAgain)
 			}
 		}
 	}
@@ -157,14 +158,14 @@ func (s *State) setSignOutState(st standing, state signOutState) {
 // isKnownRemoved reports whether administrators are to see an account as removed at the provider.
 func (s *State) isKnownRemoved(l providerLink) bool {
 	st, _ := s.standings.find(l.key())
-	return l.removed && st.state == notInQuestion
+	return l.removed && st.state == noPendingSignOut
 }
 
 // loseRules immediately signs out a user whose claims no longer match a rule. Revoking the user's invites is left to
-// judgeLosses.
+// reportRuleLosses.
 func (s *State) loseRules(x execution, a *account, c Claims) {
 	l, _ := s.linkOf(a)
-	st := s.standingOf(l)
+	st := s.ruleStatusOf(l)
 	st.after = x.at.Index
 	st.cause = s.likelyCause(l, st, c)
 	s.setSignOutState(st, awaitsWitnesses)
@@ -204,33 +205,33 @@ func quoteName(name string) string {
 	return fmt.Sprintf("`%.60s`", strings.Map(safe, name))
 }
 
-// witnesses summarises the accounts that have a refresh token and were last admitted by one of a set of rules.
-type witnesses struct {
-	passed  int        // passed a refresh that was requested after the last loss
-	inDoubt int        // have not passed, and their last refresh failed
-	open    []*account // still have to be refreshed
+// groupPeers summarises the accounts that have a refresh token and were last admitted by one of a set of rules.
+type groupPeers struct {
+	passed    int        // passed a refresh that was requested after the last loss
+	inDoubt   int        // have not passed, and their last refresh failed
+	unchecked []*account // still have to be refreshed
 }
 
-func (s *State) witnessesFor(of standing, lastLoss uint64) (w witnesses) {
+func (s *State) witnessesFor(of standing, lastLoss uint64) (w groupPeers) {
 	for _, l := range s.links {
 		a := s.byUID(l.account)
 		hasToken := l.token != "" || len(s.tokens.of(a)) > 0
-		switch st := s.standingOf(l); {
+		switch st := s.ruleStatusOf(l); {
 		case l.issuer != s.provider.Issuer || !hasToken || !st.sharesRule(of):
 		case st.after >= lastLoss:
 			w.passed++
-		case s.isInDoubt(a):
+		case s.isUnconfirmed(a):
 			w.inDoubt++
 		default:
-			w.open = append(w.open, a)
+			w.unchecked = append(w.unchecked, a)
 		}
 	}
 	return w
 }
 
-// missing returns the accounts to refresh next, so that wanted witnesses can pass.
-func (w witnesses) missing(wanted int) []*account {
-	return w.open[:max(0, min(wanted-w.passed, witnessesAtOnce, len(w.open)))]
+// nextToRefresh returns the accounts to refresh next, so that wanted witnesses can pass.
+func (w groupPeers) nextToRefresh(wanted int) []*account {
+	return w.unchecked[:max(0, min(wanted-w.passed, witnessesAtOnce, len(w.unchecked)))]
 }
 
 // lossVerdict classifies the losses that are waiting for witnesses. It is final only if ask is empty.
@@ -241,16 +242,16 @@ type lossVerdict struct {
 	late     []standing // part of a rule change that was already reported
 }
 
-func (s *State) weighLosses(rest []standing) (v lossVerdict) {
+func (s *State) classifyLosses(rest []standing) (v lossVerdict) {
 	lastLoss := slices.MaxFunc(rest, func(a, b standing) int { return cmp.Compare(a.after, b.after) }).after
-	warned := s.standingsIn(lostWithOthers)
+	warned := s.ruleStatusesIn(lostWithOthers)
 	inDoubt := 0
 	for len(rest) > 0 {
 		first := rest[0]
 		lost := slices.DeleteFunc(slices.Clone(rest), func(st standing) bool { return !st.sharesRule(first) })
 		rest = slices.DeleteFunc(rest, first.sharesRule)
 		w := s.witnessesFor(first, lastLoss)
-		v.ask = append(v.ask, w.missing(max(fewestWitnesses, len(lost)))...)
+		v.ask = append(v.ask, w.nextToRefresh(max(fewestWitnesses, len(lost)))...)
 		switch outnumbered := len(lost) > w.passed && len(lost) >= fewestOutnumbering; {
 		case w.passed == 0 && slices.ContainsFunc(warned, first.sharesRule):
 			v.late = append(v.late, lost...)
@@ -265,7 +266,7 @@ func (s *State) weighLosses(rest []standing) (v lossVerdict) {
 		return v
 	}
 	for _, rule := range s.provider.allRules() { // a dropped claim breaks several rules, and should produce one warning
-		v.ask = append(v.ask, s.witnessesFor(standing{rules: rule}, lastLoss).missing(1)...)
+		v.ask = append(v.ask, s.witnessesFor(standing{rules: rule}, lastLoss).nextToRefresh(1)...)
 	}
 	if len(v.together) == 1 { // a single loss is a departure, once no unconfirmed witness can contradict that
 		if inDoubt == 0 {
@@ -276,15 +277,15 @@ func (s *State) weighLosses(rest []standing) (v lossVerdict) {
 	return v
 }
 
-// judgeLosses runs after each response from the provider, and reports the losses once their witnesses have been
+// reportRuleLosses runs after each response from the provider, and reports the losses once their witnesses have been
 // refreshed. If mayAsk is set, it schedules refreshes for more witnesses. An entry writes at most one message, so if it
 // already has one, the report waits for the next response.
-func (s *State) judgeLosses(x execution, mayAsk bool) {
-	lost := s.standingsIn(awaitsWitnesses)
+func (s *State) reportRuleLosses(x execution, mayAsk bool) {
+	lost := s.ruleStatusesIn(awaitsWitnesses)
 	if lost == nil {
 		return
 	}
-	v := s.weighLosses(lost)
+	v := s.classifyLosses(lost)
 	if mayAsk {
 		s.makeDue(x.at, v.ask)
 	}
@@ -299,7 +300,7 @@ func (s *State) judgeLosses(x execution, mayAsk bool) {
 		reports = append(reports, s.openRuleWarning(x.at, v.together))
 	}
 	if reports != nil {
-		s.tellAdministrators(x.at, strings.Join(reports, "\n\n"), x.out)
+		s.notifyAdmins(x.at, strings.Join(reports, "\n\n"), x.out)
 	}
 }
 
@@ -331,7 +332,7 @@ func (s *State) reportLeavers(lost []standing) (reports []string) {
 		leavers = append(leavers, st)
 	}
 	for _, st := range leavers[:min(len(leavers), maxNamedAccounts)] {
-		reports = append(reports, removalNotice(s.byUID(st.account), outsideRules))
+		reports = append(reports, removalNotice(s.byUID(st.account), reasonOutsideRules))
 	}
 	if more := len(leavers) - maxNamedAccounts; more > 0 {
 		reports = append(reports,
@@ -344,7 +345,7 @@ func (s *State) reportLeavers(lost []standing) (reports []string) {
 // only its resolution.
 func (s *State) openRuleWarning(at Stamp, lost []standing) string {
 	w := warning{at.Index, RuleWarningTopic, s.describeLoss(lost)}
-	if s.findWarning(w.topic) < 0 && s.refuseWarning(w) == OK && slices.ContainsFunc(s.byKey, (*account).isWarned) {
+	if s.findWarning(w.topic) < 0 && s.refuseWarning(w) == OK && slices.ContainsFunc(s.byKey, (*account).receivesWarnings) {
 		s.warnings = append(s.warnings, w)
 		s.touchRow(warningTable, rowKey{w.index})
 	}
@@ -354,7 +355,7 @@ func (s *State) openRuleWarning(at Stamp, lost []standing) string {
 // RuleWarning returns the text for RuleWarningTopic, or "". The warning lasts until one of the listed users signs in
 // again, or all of them are suspended.
 func (s *State) RuleWarning() string {
-	lost := slices.DeleteFunc(s.standingsIn(lostWithOthers), func(st standing) bool {
+	lost := slices.DeleteFunc(s.ruleStatusesIn(lostWithOthers), func(st standing) bool {
 		return s.byUID(st.account).suspended
 	})
 	if len(lost) == 0 {
@@ -367,7 +368,7 @@ func (s *State) RuleWarning() string {
 // again, because one user's return does not show that the others still belong to the team.
 func (s *State) closeRuleWarning() string {
 	var absent []standing
-	for _, st := range s.standingsIn(notBack) {
+	for _, st := range s.ruleStatusesIn(notSignedInAgain) {
 		s.setSignOutState(st, unexplained)
 		if !s.byUID(st.account).suspended {
 			absent = append(absent, st)
@@ -397,13 +398,13 @@ func (s *State) describeLoss(lost []standing) string {
 		"If they are to stay out, suspend them", s.listNames(lost), lost[0].cause)
 }
 
-var standingTable = &row.Table{
+var ruleStatusTable = &row.Table{
 	Name: "provider_standing", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(standing)),
 }
 
 var standingState = func() *table {
-	t := rowSetTable(standingTable, func(s *State) *rowSet[standing] { return &s.standings },
-		readIf(func(_ *State, st standing) bool { return st.state <= notBack && st.rules != "" }))
+	t := rowSetTable(ruleStatusTable, func(s *State) *rowSet[standing] { return &s.standings },
+		readIf(func(_ *State, st standing) bool { return st.state <= notSignedInAgain && st.rules != "" }))
 	t.salvage = salvagedAt(Everyday, t.loadRow)
 	return t
 }()
@@ -418,4 +419,4 @@ func (st *standing) columns(c *columns) {
 	c.blob("cause", &st.cause)
 }
 
-func (st standing) row() row.Row { return rowOf(standingTable, &st) }
+func (st standing) row() row.Row { return rowOf(ruleStatusTable, &st) }

@@ -12,14 +12,14 @@ import (
 
 func (m *mender) learnActivity(r row.Row) {
 	if a, err := activityOf(r); err == nil {
-		m.note(m.thread(a.Conversation), a.Seq, a.Message)
+		m.noteMessage(m.thread(a.Conversation), a.Seq, a.Message)
 	}
 }
 
 func (m *mender) activities(rows []row.Row) {
 	byMessage := map[uint64]*activity{}
 	for _, r := range rows {
-		if a, err := activityOf(r); err == nil && m.standing(a.Message) != nil {
+		if a, err := activityOf(r); err == nil && m.salvagedMessage(a.Message) != nil {
 			a.activity.threadOfReplies = threadOfReplies{followers: a.activity.followers}
 			byMessage[a.Message] = &a.activity
 		}
@@ -36,9 +36,9 @@ func (m *mender) activities(rows []row.Row) {
 	}
 }
 
-// standing returns the message at a log index, or nil if the message or its conversation was not salvaged. It ignores
-// guessed indexes, because a row that refers to such an entry may belong to a message in another conversation.
-func (m *mender) standing(index uint64) *Message {
+// salvagedMessage returns the message at a log index, or nil if the message or its conversation was not salvaged. It
+// ignores guessed indexes, because a row that refers to such an entry may belong to a message in another conversation.
+func (m *mender) salvagedMessage(index uint64) *Message {
 	if msg := m.messages[index]; msg != nil && !m.guessed[index] && m.s.threadOf(msg.Conversation) != nil {
 		return msg
 	}

@@ -8,7 +8,7 @@ package chat
 // further than that.
 const maxCounted = 10_000
 
-// OwnCount is the evidence of a MarkRead: its caller wrote Own of the messages After+1…To of a conversation.
+// OwnCount is the evidence for a MarkRead. The caller wrote Own of the messages After+1…To of a conversation.
 type OwnCount struct {
 	Conversation ConversationID
 	After, To    uint64

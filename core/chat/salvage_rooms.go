@@ -18,7 +18,7 @@ func (m *mender) learnRoom(stored row.Row) {
 	t.room = r
 	places, _ := r.thread.decodePlaces() // already validated by check
 	for i, index := range places {
-		m.note(t, placesStart(r.thread.last)+uint64(i)+1, index)
+		m.noteMessage(t, placesStart(r.thread.last)+uint64(i)+1, index)
 	}
 }
 
@@ -28,11 +28,11 @@ func (m *mender) learnMembership(r row.Row) {
 	t.isRoom = true
 	t.members = append(t.members, UID(v[1].Int))
 	// For an unannounced join, deferred is a message that may not exist yet.
-	m.note(t, uint64(max(v[2].Int, v[3].Int-v[4].Int)), 0)
+	m.noteMessage(t, uint64(max(v[2].Int, v[3].Int-v[4].Int)), 0)
 }
 
 // isRoom reports whether a conversation is known to be a room, or cannot be a valid direct conversation.
-func (m *mender) isRoom(id ConversationID, t *remainder) bool {
+func (m *mender) isRoom(id ConversationID, t *salvagedConversation) bool {
 	switch n := len(t.members); {
 	case t.row != nil || t.isRoom:
 		return t.row == nil
@@ -45,16 +45,16 @@ func (m *mender) isRoom(id ConversationID, t *remainder) bool {
 }
 
 // room rebuilds a room. If its row is lost, it becomes private, because it may have been private.
-func (m *mender) room(id ConversationID, t *remainder) {
+func (m *mender) room(id ConversationID, t *salvagedConversation) {
 	r := t.room
 	if r == nil {
 		name := fmt.Sprintf("#lost-%d", id)
 		r = &room{name: name, key: name, private: true}
-		m.lose(Lost{What: LostRoom, Conversation: id, Members: [2]string{name}})
+		m.reportLoss(Lost{What: LostRoom, Conversation: id, Members: [2]string{name}})
 	}
 	nobody := &account{name: r.name} // placeholder author for lost messages
 	c := conversation{id: id, last: t.last, members: [2]*account{nobody, nobody}}
-	m.fill(&c, t)
+	m.rebuildMessages(&c, t)
 	if r.thread.last == c.last { // the stored chain covers lost messages, too
 		c.chain = r.thread.chain
 	}
@@ -72,6 +72,6 @@ func (m *mender) announceRooms(a *account, out *Outcome) {
 		if !member.unannounced {
 			member.deferFrom(max(member.read, member.joined) + 1)
 		}
-		m.s.tellDeferred(Stamp{Index: m.left.Applied}, member, out)
+		m.s.emitDeferred(Stamp{Index: m.remains.Applied}, member, out)
 	}
 }

@@ -26,7 +26,7 @@ func (RemoveMessage) decode(r *reader) Command   { return RemoveMessage{In: r.wh
 
 func (c RemoveMessage) apply(s *State, x execution) {
 	caller := x.caller()
-	v, code := s.moderated(caller, c.In, c.Seq)
+	v, code := s.viewForModeration(caller, c.In, c.Seq)
 	if code == OK {
 		code = s.refuseEvidence(x, v.thread, c.Seq)
 	}
@@ -56,8 +56,8 @@ func (RemoveMessage) audit(out *Outcome) string {
 	return "removed " + out.Name
 }
 
-// moderated returns the conversation of a message if the account may remove that message.
-func (s *State) moderated(a *account, in Where, seq uint64) (view, Code) {
+// viewForModeration returns the conversation of a message if the account may remove that message.
+func (s *State) viewForModeration(a *account, in Where, seq uint64) (view, Code) {
 	v, code := s.view(a, in)
 	if code == OK {
 		in.ID = v.thread.id
@@ -86,7 +86,7 @@ func (s *State) Locate(uid UID, in Where, seq uint64) ConversationID {
 	if code == OK && v.has(seq) {
 		return v.thread.id
 	}
-	if v, code = s.moderated(a, in, seq); code == OK {
+	if v, code = s.viewForModeration(a, in, seq); code == OK {
 		return v.thread.id
 	}
 	return 0
@@ -112,7 +112,7 @@ var removalTable = &row.Table{Name: "removal", Key: 2, Later: true,
 
 var removalState = &table{
 	Table: removalTable, forget: outlivesAccounts,
-	salvage: func(m *mender, rows []row.Row) { m.keepStanding(rows, 2) },
+	salvage: func(m *mender, rows []row.Row) { m.keepWithMessage(rows, 2) },
 }
 
 // RemovalRange selects the removals of the messages in an EditRange. RevisionsOf decodes its rows too.

@@ -60,7 +60,7 @@ type ImportedConversation struct {
 	Public   bool   // the room is public, or is being imported as public
 }
 
-// ImportedState is an imported conversation as it is now.
+// ImportedState is the current state of an imported conversation.
 type ImportedState struct {
 	Total    uint64 // number of imported messages, including those from updates
 	Expired  uint64 // how many of Total retention has erased

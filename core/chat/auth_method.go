@@ -1,7 +1,7 @@
 package chat
 
-// Every command that signs in a device calls refuseWay to check that its authentication method is strong enough for the
-// account. TestNoWayInIsWeaker covers all of them.
+// Every command that signs in a device calls checkAuthMethod to check that its authentication method is strong enough
+// for the account. TestNoWayInIsWeaker covers all of them.
 
 // Way is an authentication method.
 type Way uint8
@@ -47,9 +47,9 @@ const (
 	LinkNeeded Code = "E_LINK_NEEDED"
 )
 
-// refuseWay returns an error code unless an authentication method is strong enough for an account. For a sign-up, the
-// account is empty except for its role.
-func (s *State) refuseWay(a *account, way Way) Code {
+// checkAuthMethod returns an error code unless an authentication method is strong enough for an account. For a sign-up,
+// the account is empty except for its role.
+func (s *State) checkAuthMethod(a *account, way Way) Code {
 	switch {
 	case a.program, way == ByRescue:
 		return OK
@@ -69,10 +69,10 @@ func (s *State) refuseWay(a *account, way Way) Code {
 	return OK
 }
 
-// refuseLinking is refuseWay for the last authentication before an account is linked or gets its first factor. It does
-// not require the link or factor that is about to be added.
-func (s *State) refuseLinking(a *account, way Way) Code {
-	if code := s.refuseWay(a, way); code != LinkNeeded && code != FactorNeeded {
+// checkAuthBeforeLinking is checkAuthMethod for the last authentication before an account is linked or gets its first
+// factor. It does not require the link or factor that is about to be added.
+func (s *State) checkAuthBeforeLinking(a *account, way Way) Code {
+	if code := s.checkAuthMethod(a, way); code != LinkNeeded && code != FactorNeeded {
 		return code
 	}
 	return OK
@@ -84,7 +84,7 @@ func (s *State) refuseEntry(x execution, a *account) Code {
 	if code := s.refuseProof(x, a); code != OK {
 		return code
 	}
-	return s.refuseWay(a, s.originOf(x, a).way)
+	return s.checkAuthMethod(a, s.originOf(x, a).way)
 }
 
 // refuseNewcomer is refuseEntry for a Signup.
@@ -132,8 +132,8 @@ func (s *State) setCredential(at Stamp, a *account, hash string) {
 	s.Mail().cancelLinks(a)
 }
 
-// hasLocalWay reports whether an account has a credential that works without SSO.
-func (s *State) hasLocalWay(a *account) bool {
+// hasLocalCredential reports whether an account has a credential that works without SSO.
+func (s *State) hasLocalCredential(a *account) bool {
 	return a.hash != noPassword || len(a.factors().passkeys) > 0
 }
 
@@ -141,7 +141,7 @@ func (s *State) hasLocalWay(a *account) bool {
 // were signed out by the provider, because they should not be offered another method.
 func (s *State) LockedOut() (names []string) {
 	for _, a := range s.byKey {
-		if l, _ := s.links.find(rowKey{uint64(a.uid)}); !s.hasLocalWay(a) && !a.suspended && !l.removed {
+		if l, _ := s.links.find(rowKey{uint64(a.uid)}); !s.hasLocalCredential(a) && !a.suspended && !l.removed {
 			names = append(names, a.name)
 		}
 	}

@@ -185,7 +185,7 @@ func (s *State) person(a *account) Person {
 // People returns a page of the people whom an account sees, by name.
 func (s *State) People(viewer UID, after string, limit int) (list []Person, more bool) {
 	a := s.byUID(viewer)
-	for _, other := range following(s.byKey, fold(after), compareKey) {
+	for _, other := range sortedAfter(s.byKey, fold(after), compareKey) {
 		if !s.sees(a, other) {
 			continue
 		}

@@ -14,7 +14,7 @@ import (
 // therefore gets a row that lists the mentioned accounts, even if there are none. Without a row, clients fall back to
 // parsing the text.
 
-// Mention reports whether a message mentions its reader.
+// Mention indicates whether a message mentions its reader.
 type Mention uint8
 
 // The values of Message.Mention.
@@ -42,7 +42,7 @@ func hasName(body string) bool {
 	if strings.IndexByte(body, '@') < 0 { // much faster than parsing the text
 		return false
 	}
-	for range mentioned(body, NewestLevel) {
+	for range mentionedNames(body, NewestLevel) {
 		return true
 	}
 	return false
@@ -102,8 +102,8 @@ func (t *StoredMentions) userGroups() groupMentions {
 // UserGroups encodes the user groups in the text, and whom they have reached, for Evidence.UserGroups.
 func (t *StoredMentions) UserGroups() string { return t.userGroups().encode() }
 
-// keepMentions writes the row for a new text, which mentions these accounts. They are sorted.
-func keepMentions(at Stamp, msg *Message, accounts []uint64, groups groupMentions, out *Outcome) {
+// saveMentions writes the row for a new text, which mentions these accounts. They are sorted.
+func saveMentions(at Stamp, msg *Message, accounts []uint64, groups groupMentions, out *Outcome) {
 	t := &StoredMentions{Message: msg.Index, conversation: msg.Conversation, seq: msg.Seq, written: at.Index,
 		accounts: accounts}
 	for _, g := range groups {
@@ -119,8 +119,8 @@ func keepMentions(at Stamp, msg *Message, accounts []uint64, groups groupMention
 	}
 }
 
-// keepRoomMentions is keepMentions for a room, if the text needs a row. changes are sorted by UID.
-func keepRoomMentions(at Stamp, msg *Message, changes []mentionChange, groups groupMentions, out *Outcome) {
+// saveRoomMentions is saveMentions for a room, if the text needs a row. changes are sorted by UID.
+func saveRoomMentions(at Stamp, msg *Message, changes []mentionChange, groups groupMentions, out *Outcome) {
 	if at.Level < Everyday || !msg.MayMention() {
 		return
 	}
@@ -130,7 +130,7 @@ func keepRoomMentions(at Stamp, msg *Message, changes []mentionChange, groups gr
 			accounts = append(accounts, uint64(c.account.uid))
 		}
 	}
-	keepMentions(at, msg, accounts, groups, out)
+	saveMentions(at, msg, accounts, groups, out)
 }
 
 // mentionPartner records the mentions in a text that the viewer writes in a direct conversation. Such a mention is
@@ -146,7 +146,7 @@ func mentionPartner(s *State, at Stamp, v view, msg *Message, earlier groupMenti
 	if isMeant && p != v.viewer && p.isLiving() && !p.blocks(v.viewer) {
 		accounts = []uint64{uint64(p.uid)}
 	}
-	keepMentions(at, msg, accounts, groups, out)
+	saveMentions(at, msg, accounts, groups, out)
 }
 
 // add adds an account to the row that the entry has written. t is nil if it has written none.
@@ -166,7 +166,7 @@ func dropMentions(s *State, msg *Message, out *Outcome) {
 	}
 }
 
-// mentionedRow is StoredMentions as it is stored.
+// mentionedRow is the stored form of StoredMentions.
 type mentionedRow struct {
 	StoredMentions
 	accountSet, groupBytes string
@@ -186,7 +186,7 @@ var mentionedTable = &row.Table{Name: "mentioned", Key: 2, Later: true, Columns:
 var mentionedState = &table{
 	Table: mentionedTable, forget: outlivesAccounts,
 	salvage: func(m *mender, rows []row.Row) {
-		m.keepStanding(slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
+		m.keepWithMessage(slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
 			_, err := storedMentionsOf(r)
 			return err != nil
 		}), 2)

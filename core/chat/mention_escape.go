@@ -10,16 +10,16 @@ import "strings"
 // would mention someone. mentions reports whether a name after an @ would notify anyone.
 func Disarm(text string, literals []int, most int, mentions func(name string) bool) string {
 	for { // ＠ is longer than @, and each truncation may shorten a name or cut off the end of a code span or link
-		text, literals = disarmOnce(CutText(text, most), literals, mentions)
+		text, literals = escapeMentionsOnce(CutText(text, most), literals, mentions)
 		if len(text) <= most {
 			return text
 		}
 	}
 }
 
-// disarmOnce makes one escaping pass, parsing text like mentioned. It also returns the new offsets of the literals that
-// it did not escape. It ignores what follows a name, because @adaé mentions ada below level Continuity.
-func disarmOnce(text string, literals []int, mentions func(string) bool) (_ string, kept []int) {
+// escapeMentionsOnce makes one escaping pass, parsing text like mentionedNames. It also returns the new offsets of the
+// literals that it did not escape. It ignores what follows a name, because @adaé mentions ada below level Continuity.
+func escapeMentionsOnce(text string, literals []int, mentions func(string) bool) (_ string, kept []int) {
 	var out strings.Builder
 	at := 0
 	done := 0
@@ -28,11 +28,11 @@ func disarmOnce(text string, literals []int, mentions func(string) bool) (_ stri
 			break
 		}
 		for at < literal {
-			at += max(mentionLength(text, at), unmentioning(text, at, NewestLevel), 1)
+			at += max(mentionLength(text, at), codeOrLinkLength(text, at, NewestLevel), 1)
 		}
 		reaches := false
 		if at == literal {
-			for name := range mentioned(text[at:at+mentionLength(text, at)], NewestLevel) {
+			for name := range mentionedNames(text[at:at+mentionLength(text, at)], NewestLevel) {
 				reaches = reaches || mentions(name)
 			}
 		}

@@ -22,7 +22,7 @@ type deviceSignIn struct {
 	place   uint64 // an arbitrary number that is unique among the account's devices
 	device  DeviceID
 	since   int64 // cluster time from which the session's age is measured
-	origin
+	authOrigin
 }
 
 // signInOf returns a device's sign-in. If none is stored, it returns a blank one with a free key.
@@ -44,16 +44,16 @@ func (s *State) signInOf(d *device) (in deviceSignIn, found bool) {
 // second approval makes it only as recent as the approving device, so grants cannot renew each other indefinitely.
 func (s *State) entered(x execution, a *account) {
 	way := x.evidence.proof().Way
-	if in, found := s.signInOf(s.devices[x.id]); found || way != ByPassword || s.limitsAges() {
+	if in, found := s.signInOf(s.devices[x.id]); found || way != ByPassword || s.limitsSessionAge() {
 		in.since = x.at.Time
-		in.origin = s.originOf(x, a)
+		in.authOrigin = s.originOf(x, a)
 		if way == ByPassword || way == BySinglePassword || (way == ByApproval && x.device == nil) {
 			in.freshUntil = 0
 		}
 		s.signIns.put(s, in)
 	}
 	s.spendProof(x, a)
-	s.watchAges(a)
+	s.scheduleExpiryCheck(a)
 }
 
 // endOtherProofs clears the recent authentication of an account's other devices, which may have used the old
@@ -73,14 +73,14 @@ func (s *State) forgetSignIn(d *device) {
 	}
 }
 
-func (s *State) limitsAges() bool {
+func (s *State) limitsSessionAge() bool {
 	return s.level >= Upkeep && (s.settings.SessionMaxSec != 0 || s.provider.isOn())
 }
 
-// beginAges runs after the session limits have changed. Devices whose age is unknown start ageing now.
-func (s *State) beginAges(at Stamp) {
+// initSessionAges runs after the session limits have changed. Devices whose age is unknown start ageing now.
+func (s *State) initSessionAges(at Stamp) {
 	s.idleFrom = 0
-	if !s.limitsAges() {
+	if !s.limitsSessionAge() {
 		return
 	}
 	for _, a := range s.accounts {
@@ -93,22 +93,22 @@ func (s *State) beginAges(at Stamp) {
 	}
 }
 
-// restartAges resets the session ages of an account whose limit has become shorter as a side effect. Its devices could
-// otherwise expire immediately.
-func (s *State) restartAges(at Stamp, a *account) {
+// resetSessionAges resets the session ages of an account whose limit has become shorter as a side effect. Its devices
+// could otherwise expire immediately.
+func (s *State) resetSessionAges(at Stamp, a *account) {
 	for _, d := range a.devices {
 		in, _ := s.signInOf(d)
 		in.since = at.Time
 		s.signIns.put(s, in)
 	}
-	s.watchAges(a)
+	s.scheduleExpiryCheck(a)
 }
 
 // giveTimeToLink resets the session ages of an account that must now link to SSO, because linking needs a signed-in
 // device.
 func (s *State) giveTimeToLink(at Stamp, a *account) {
 	if s.mustLink(a) && s.settings.SessionMaxSec == 0 {
-		s.restartAges(at, a)
+		s.resetSessionAges(at, a)
 	}
 }
 
@@ -120,9 +120,9 @@ func (s *Settings) seenEveryNs() int64 {
 	return min(seenNs, int64(s.SessionIdleSec)*second/4)
 }
 
-// sharpenLastUses prepares for a shorter session-idle. A device's stored last use may lag by up to seenEveryNs, so it
+// advanceLastUses prepares for a shorter session-idle. A device's stored last use may lag by up to seenEveryNs, so it
 // advances each by that amount. An active device could otherwise expire immediately.
-func (s *State) sharpenLastUses(at Stamp, next Settings) {
+func (s *State) advanceLastUses(at Stamp, next Settings) {
 	was := s.settings.seenEveryNs()
 	if next.seenEveryNs() >= was {
 		return
@@ -164,8 +164,9 @@ func (s *State) sessionEnd(d *device) int64 {
 	return end
 }
 
-// watchAges brings the next Idle scan forward after a change that may make an account's sessions expire sooner.
-func (s *State) watchAges(a *account) {
+// scheduleExpiryCheck brings the next Idle scan forward after a change that may make an account's sessions expire
+// sooner.
+func (s *State) scheduleExpiryCheck(a *account) {
 	for _, d := range a.devices {
 		s.idleFrom = min(s.idleFrom, s.sessionEnd(d))
 	}
@@ -173,7 +174,7 @@ func (s *State) watchAges(a *account) {
 
 // NextSessionEnd returns a cluster time before which no session expires. Idle advances it.
 func (s *State) NextSessionEnd() int64 {
-	if !s.limitsAges() && s.settings.SessionIdleSec == 0 {
+	if !s.limitsSessionAge() && s.settings.SessionIdleSec == 0 {
 		return Never
 	}
 	return s.idleFrom

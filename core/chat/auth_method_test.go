@@ -209,7 +209,7 @@ func TestGrantsEnd(t *testing.T) {
 		left int
 	}{
 		"nothing":       {func(*world) {}, 3},
-		"ten minutes":   {func(w *world) { w.at.Time += freshNs }, 1},
+		"ten minutes":   {func(w *world) { w.at.Time += recentAuthNs }, 1},
 		"a day":         {func(w *world) { w.at.Time += dayNs }, 0},
 		"an ended page": {func(w *world) { w.operateAll(EndDevices{Name: "ada", Device: dev("ada")}) }, 1},
 		"a password":    {func(w *world) { w.must(dev("ada"), Passwd{}) }, 0},

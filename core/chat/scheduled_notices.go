@@ -1,0 +1,134 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"parley/core/row"
+)
+
+// From level Safeguards on, a TellWriter also delivers queued notices ("news") to the user responsible for an
+// unattended action that did not go as planned. Unlike scheduledItem.unreported, these notices do not depend on an item
+// in the recipient's list.
+
+// maxNotifiedManagers bounds how many of a room's managers receive the same notice.
+const maxNotifiedManagers = 10
+
+// queuedNotice is a notice that is queued for its account's next TellWriter. It contains names, but no message text.
+type queuedNotice struct {
+	account UID
+	n       uint64 // orders the lines of an account
+	text    string
+}
+
+func (l Schedules) queueNotice(to []*account, text string) {
+	all := &l.s.agendas.news
+	for _, a := range to {
+		line := queuedNotice{a.uid, 1, text}
+		if earlier := all.of(a); len(earlier) > 0 {
+			line.n = earlier[len(earlier)-1].n + 1
+		}
+		all.put(l.s, line)
+		l.updateAccountsToNotify(a.uid)
+	}
+}
+
+// takeNotices removes an account's oldest lines, and returns their texts.
+func (l Schedules) takeNotices(uid UID, most int) (texts []string) {
+	all := &l.s.agendas.news
+	lines := all.withPrefix(uint64(uid))
+	for _, line := range slices.Clone(lines[:min(len(lines), most)]) {
+		texts = append(texts, line.text)
+		all.remove(l.s, line.key())
+	}
+	l.updateAccountsToNotify(uid)
+	return texts
+}
+
+// updateAccountsToNotify updates agendas.accountsToNotify for one account.
+func (l Schedules) updateAccountsToNotify(uid UID) {
+	all := &l.s.agendas
+	waits := len(l.agenda(uid).unreported)+len(all.news.withPrefix(uint64(uid))) > 0
+	switch _, isListed := slices.BinarySearch(all.accountsToNotify, uid); {
+	case waits && !isListed:
+		all.accountsToNotify = insert(all.accountsToNotify, uid, uid, cmp.Compare[UID])
+	case !waits && isListed:
+		all.accountsToNotify = without(all.accountsToNotify, uid, cmp.Compare[UID])
+	}
+}
+
+// responsibleUsers returns the users to notify about what an account has scheduled or posted: the user, or the token
+// holder of a bot or webhook. The list is empty if no active user holds the token.
+func (s *State) responsibleUsers(a *account) []*account {
+	if !a.program {
+		return []*account{a}
+	}
+	p := s.program(a.uid)
+	if p == nil {
+		return nil
+	}
+	holder := s.byUID(p.responsible)
+	if !holder.isLiving() || !holder.mayTakeOver() || (p.isHook() && !s.roomByID(p.room).readableBy(holder)) {
+		return nil
+	}
+	return []*account{holder}
+}
+
+// responsibleUsersIn is like responsibleUsers, for a message that was posted. If there is no token holder, it returns
+// the room's managers.
+func (s *State) responsibleUsersIn(v view) []*account {
+	if list := s.responsibleUsers(v.viewer); list != nil || v.room == nil {
+		return list
+	}
+	return s.managersOf(v.room, nil)
+}
+
+// managersOf returns the people who own a room, or else the administrators if it has no owner. except may be nil.
+func (s *State) managersOf(r *room, except *account) (list []*account) {
+	hasOwner := s.hasOwner(r)
+	for _, a := range s.accounts {
+		manages := r.ownedBy(a) || (a.admin && !hasOwner && !r.isGroup())
+		if manages && a != except && a.mayTakeOver() && len(list) < maxNotifiedManagers {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+func (v *queuedNotice) columns(c *columns) {
+	numberColumn(c, "account", &v.account)
+	numberColumn(c, "n", &v.n)
+	c.blob("line", &v.text)
+}
+
+func (v queuedNotice) key() rowKey  { return rowKey{uint64(v.account), v.n} }
+func (v queuedNotice) row() row.Row { return rowOf(newsTable, &v) }
+
+var newsTable = &row.Table{Name: "scheduled_news", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(queuedNotice))}
+
+var newsState = &table{
+	Table: newsTable, check: checkedElsewhere, // validated on load
+	loadRow: loadNews, salvage: salvagedAt(Safeguards, loadNews),
+	forget: func(s *State, d deletion) { s.Schedules().takeNotices(d.account.uid, len(s.agendas.news)) },
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		line, found := s.agendas.news.find(key)
+		return line.row(), found
+	},
+	rows: func(s *State, each func(row.Row)) {
+		for _, line := range s.agendas.news {
+			each(line.row())
+		}
+	},
+}
+
+func loadNews(s *State, values []row.Value) error {
+	var line queuedNotice
+	readRow(values, &line)
+	if !s.byUID(line.account).isLiving() || line.text == "" || !validText(line.text) {
+		return fmt.Errorf("account %d cannot wait for the news %q", line.account, line.text)
+	}
+	s.agendas.news.set(line)
+	s.Schedules().updateAccountsToNotify(line.account)
+	return nil
+}
