@@ -49,7 +49,7 @@ type Account struct {
 
 	dailyUsage, hookUsage dailyBytes
 	uploads               versioned[dailyBytes] // daily upload usage as a guest
-	program               *Program              // nil unless this is a bot or webhook
+	program               *Program              // nil unless this is a bot, webhook or imported integration
 	unclaimed             versioned[bool]       // imported, and has no password yet
 
 	noPassword versioned[bool] // claimed, but has no password

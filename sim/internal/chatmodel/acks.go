@@ -56,8 +56,8 @@ func (all Acknowledgements) Exceeded(item *chat.HeardItem) string {
 	return ""
 }
 
-// recordAck records an Ack. A server must ignore acknowledgements of events that it has not sent, and of conversations
-// that it doesn't know.
+// recordAck records an Ack. A server must ignore acknowledgements of events that it has not sent. It is required to log
+// a mark only for a direct conversation that it knows the account may read.
 func (s *Server) recordAck(in *replica.Ack) {
 	f := s.feed(in.Conn, in.Sub, true)
 	if f == nil {
@@ -72,7 +72,7 @@ func (s *Server) recordAck(in *replica.Ack) {
 	}
 }
 
-// feedWindow is a lower bound on the number of unacknowledged events that a server sends.
+// feedWindow is a lower bound on a server's send window: it must keep pushing while fewer events are unacknowledged.
 const feedWindow = 32
 
 // Owed describes work that the server has yet to do for a feed, or returns "" if there is none.

@@ -13,8 +13,9 @@ import (
 // This file models which messages notify which users, as specified in core/chat/rules/notifications.md. The
 // "notifications" checker compares what servers send with this model.
 
-// Alert is a pending notification of a message for an account. It ends when the message is read or deleted, or when
-// newer alerts evict it.
+// Alert is a pending notification of a message for an account. It ends when the message is read, deleted or erased,
+// when the account leaves the conversation or unfollows the thread, when push is turned off, or when newer alerts evict
+// it. The email model also uses this type for missed messages, which have their own rules for ending.
 type Alert struct {
 	*Message
 	Member *Membership

@@ -222,7 +222,8 @@ func (m *Model) history(a *Account, q replica.History, pos uint64, lost []uint64
 	case code != chat.OK && code != chat.NoSuchMessage && q.Conversation == 0:
 		return response{code: code}
 	case code != chat.OK:
-		// The catch-up came too late, or the group DM has no messages yet.
+		// The page is empty if the account may not read the conversation with that ID, as when a catch-up comes after
+		// it has left, or if the group DM has no messages yet.
 		return m.page(&replica.Thread{Conversation: q.Conversation}, nil, q, pos, nil)
 	case v.IsDirect():
 		q.Members = v.pair()
@@ -362,7 +363,8 @@ func (m *Model) openInvites(pos uint64, time int64) (list []chat.OpenInvite) {
 	return list
 }
 
-// searchScope returns the conversations that the search index must look in.
+// searchScope returns where the search index must look. everywhere means all public rooms and the account's direct
+// conversations, and spans lists the conversations to search in addition.
 func (m *Model) searchScope(
 	a *Account, q replica.Search, pos uint64,
 ) (everywhere bool, spans []chat.Span, code chat.Code) {

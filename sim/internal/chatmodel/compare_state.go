@@ -6,8 +6,9 @@ import (
 	"parley/core/chat"
 )
 
-// CompareState checks each account's summaries and alerts in a state at the latest position. Responses would reveal a
-// wrong count only if a client asked in time, and notifications would reveal a wrong alert only if it were the newest.
+// CompareState checks the summaries, alerts and bot delivery state of each account that has an open device, in a state
+// at the latest position. Responses would reveal a wrong count only if a client asked in time, and notifications would
+// reveal a wrong alert only if it were the newest.
 func (m *Model) CompareState(s *chat.State) {
 	for _, a := range filter(m.accounts, func(a *Account) bool { return len(a.Devices) > 0 }) {
 		if diff := cmp.Or(

@@ -28,7 +28,8 @@ type Conversation struct {
 	oldNames      []*oldName
 	archived      versioned[bool]
 	sharedHistory versioned[bool] // members may read messages from before they joined
-	// configuredAt is the index of the last entry that renamed or reopened the room, or shared or hid its history.
+	// configuredAt is the index of the last entry that renamed or reopened the room, shared or hid its history, or
+	// changed one of its properties with an AdjustImport.
 	configuredAt  uint64
 	firstActivity uint64 // index of the first entry that gave a message an activity
 	firstEdit     uint64 // index of the first entry that edited a message
@@ -59,9 +60,11 @@ type Membership struct {
 	readsFrom uint64
 
 	span
-	owner   versioned[bool]
-	level   versioned[chat.NotifyLevel]
-	addedBy *Account // who joined or invited; recorded from level Teams on
+	owner versioned[bool]
+	level versioned[chat.NotifyLevel]
+	// addedBy is the account that added the member, or the member's own account if they joined unaided. It is nil if
+	// not recorded, as below level Teams.
+	addedBy *Account
 
 	announced bool // the feed has the join event, or needs none
 	// fedThrough is the last sequence number that was added to the member's feed or permanently skipped.

@@ -58,7 +58,8 @@ func (m *Model) Device(id chat.DeviceID) *Device {
 	return nil
 }
 
-// MayRead reports whether the device is open and not fenced at a log position. d may be nil.
+// MayRead reports whether the device is open and not fenced at a log position. If it represents a bot's token, the
+// token must be valid and the bot not suspended. d may be nil.
 func (d *Device) MayRead(pos uint64) bool {
 	if d != nil && d.token != (chat.InviteHash{}) {
 		return d.Account.program.token.at(pos) == d.token && !d.Account.suspended.at(pos)

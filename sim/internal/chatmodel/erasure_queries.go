@@ -36,8 +36,8 @@ func (m *Model) unsendAlways(pos uint64) bool {
 	return m.settings.texts["take-back"].at(pos) == "always"
 }
 
-// checkErasurePushes checks that a feed is notified of each entry in the current step that erases messages or changes a
-// retention period.
+// checkErasurePushes checks that a feed is notified of each entry in the current step that erases messages in bulk, or
+// changes a retention period or the take-back setting.
 func (s *Server) checkErasurePushes(f *watchedFeed) {
 	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
 		tells := func(p *replica.Push) bool { return p.Erased && uint64(p.Pos.Index) == pos }

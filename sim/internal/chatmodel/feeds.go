@@ -79,8 +79,9 @@ func (m *Model) addDirectEvents(v *Conversation, by, to *Account) {
 	}
 }
 
-// addEditEvents adds an edit event for each member who may read the message, unless their backlog is long or they block
-// the author in a direct conversation. A moderator's removal is reported despite a block.
+// addEditEvents adds an edit event for each member who may read the message. It skips members whose backlog is long,
+// room members who have deferred events, and a direct conversation's member who blocks the author. A moderator's
+// removal is reported despite a block.
 func (m *Model) addEditEvents(v *Conversation, by *Account, msg *Message) {
 	for _, member := range v.Members {
 		a := member.Account
@@ -128,8 +129,8 @@ func (m *Model) catchUp(a *Account) {
 	}
 }
 
-// applyAcks applies acknowledgements. It ignores devices that have since been fenced or signed in again, and events or
-// messages that don't exist.
+// applyAcks applies acknowledgements, capped at the last event or message that exists. It ignores devices that have
+// since been closed, fenced or signed in again.
 func (m *Model) applyAcks(c chat.Heard) {
 	for _, item := range c.Items {
 		d := m.Device(item.Device)

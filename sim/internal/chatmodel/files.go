@@ -412,8 +412,9 @@ type fileResponse struct {
 	file   chat.File
 }
 
-// checkFileQuery checks the response to a query about one file, and returns false for any other query. Upload responses
-// and reports of a lost file are sent after a wait, during which the device may have been closed.
+// checkFileQuery checks the response to a query about one file. It returns false, leaving the check to the caller, for
+// any other query or if the device itself must be rejected. Upload responses and reports of a lost file are sent after
+// a wait, during which the device may have been closed.
 func (s *Server) checkFileQuery(c Call, r *replica.Reply) bool {
 	m := s.model
 	d := s.model.devices[chat.DeviceID(c.Device)]

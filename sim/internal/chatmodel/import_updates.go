@@ -310,8 +310,8 @@ func (m *Model) rematchImport(c chat.RematchImport) chat.Result {
 	return chat.Result{}
 }
 
-// isPlaceholder reports whether an account merely represents an imported author: it is unclaimed, or was never a real
-// account.
+// isPlaceholder reports whether an account merely represents an imported user: it is unclaimed, or it is an author-only
+// account that is neither erased nor the label of a webhook or integration.
 func (m *Model) isPlaceholder(a *Account) bool {
 	if a.Lives() && m.Unclaimed(a, Now) {
 		return true

@@ -31,7 +31,7 @@ type origin struct {
 	marks          []string          // the importer's mark for each imported message
 	threads        []uint64          // roots of the threads that may get more replies
 	finishedAt     uint64            // index of the entry that finished the import
-	restoredOrigin chat.ImportOrigin // set by that entry if it restored the room
+	restoredOrigin chat.ImportOrigin // set when the import finishes, if it restored the room
 	continuation
 }
 
@@ -407,7 +407,8 @@ func (m *Model) finishGroup(v *Conversation, people []*Account, archived bool) c
 	return r
 }
 
-// checkImportLimits checks only cluster-wide limits, because an imported room counts against no account.
+// checkImportLimits checks max-members and the cluster-wide limits. No per-account limit applies, because an imported
+// room counts against no account.
 func (m *Model) checkImportLimits(members []*Account) chat.Result {
 	s := &m.settings
 	return cmp.Or(when(s.reached("max-members", len(members)-1), s.limitError("max-members", chat.RoomFull)),

@@ -10,8 +10,8 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file checks the pushes that are not feed events: activity changes and typing indicators. Each must go to exactly
-// the feeds that requested them and whose accounts may see them.
+// This file checks two kinds of push that are not feed events: activity changes and typing indicators. Each must go to
+// exactly the feeds that requested them and whose accounts may see them.
 
 // typingBurst is how many of an account's Typing requests a server forwards before it rate-limits them.
 const typingBurst = 3

@@ -24,7 +24,8 @@ const Now = 1<<64 - 1
 
 // Model holds the expected chat state at every position of one log.
 type Model struct {
-	NoLegacy chat.LegacySet // the configuration of all servers
+	// NoLegacy holds the legacy bot settings that every server's configuration turns off.
+	NoLegacy chat.LegacySet
 
 	observer Observer
 
@@ -55,7 +56,7 @@ type Model struct {
 	calendar     versioned[dateAnchor]
 	reports      []*report // including closed reports
 	actions      []chat.Action
-	programs     []*Program // bots and webhooks, sorted by UID
+	programs     []*Program // bots, webhooks and imported integrations, sorted by UID
 	tokens       []chat.InviteHash
 	sourceLinks  []*sourceLink
 	updates      []*importUpdate
@@ -118,18 +119,21 @@ type Entry struct {
 
 // entry is the model's record of an applied Entry.
 type entry struct {
-	command       chat.Command
-	caller        *Account // nil for the leader or an unauthenticated client
+	command chat.Command
+	// caller is the account that the command runs for, such as the author of a scheduled message that the leader sends.
+	// It is nil for an operator, an unauthenticated client and the leader's own commands.
+	caller        *Account
 	result        chat.Result
 	message       *Message // the message that the entry created
 	changedCounts []unreadKey
 	term          uint64
 	time          int64
 	level         uint8
-	erases        bool     // erases in bulk, or changes how long messages are kept
-	actor         *Account // the account to which an activity change is attributed
-	activityOf    *Message // the message whose activity changed
-	private       bool     // only the caller can see the activity change
+	// erases is set if the entry erases in bulk, or changes a retention period or the take-back setting.
+	erases     bool
+	actor      *Account // the account to which an activity change is attributed
+	activityOf *Message // the message whose activity changed
+	private    bool     // only the caller can see the activity change
 	// knowableAt is set if the entry is missing evidence. A leader that had applied the log up to this index could have
 	// supplied it.
 	knowableAt uint64
@@ -204,7 +208,8 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	m.compareAction(e, got)
 }
 
-// fromDevice runs a device's command, with the checks that precede every command (steps 5 to 7 of the preamble).
+// fromDevice runs a device's command. It covers steps 5 to 7 of "Checks before a command runs" in
+// docs/reference/protocol.md.
 func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 	d := m.Device(e.Device)
 	_, login := e.Command.(chat.Login)

@@ -17,7 +17,8 @@ func (m *Model) owners(v *Conversation, pos uint64) []*Account {
 	return filter(m.accounts, func(a *Account) bool { return v.ownedBy(a, pos) && !a.ownsNothing.at(pos) })
 }
 
-// tokensHeldBy returns the webhooks and other bots whose tokens an account is responsible for at a log position.
+// tokensHeldBy returns the webhooks and bots whose tokens an account is responsible for at a log position, excluding
+// the account itself.
 func (m *Model) tokensHeldBy(a *Account, pos uint64) []*Program {
 	return filter(m.programs, func(p *Program) bool {
 		return p.hasToken(pos) && p.maker.at(pos) == a && p.Account != a

@@ -41,8 +41,8 @@ func (s *Server) Replied(c Call, r *replica.Reply) {
 	}
 }
 
-// checkResult checks that a reply has the result of the entry that it names. The session checker verifies that it names
-// the right entry.
+// checkResult checks that a reply has the result of the entry that it names. Package check verifies that it names the
+// right entry.
 func (s *Server) checkResult(c Call, r *replica.Reply) {
 	m := s.model
 	index := uint64(r.Pos.Index)
@@ -373,7 +373,7 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 }
 
 // activitiesDifference checks that a page has the activities at pos, and that its reader may still see them there. A
-// page may have no activities if its conversation had none at the response's own position.
+// page may have no activities if its messages had none at the response's own position.
 func (s *Server) activitiesDifference(d *Device, r *replica.Reply, texts []chat.Message, pos uint64) *difference {
 	m := s.model
 	got := r.Thread.Messages

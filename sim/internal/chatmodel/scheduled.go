@@ -144,7 +144,7 @@ func (m *Model) dropStatusEnd(a *Account) {
 	}
 }
 
-// scheduleCommand runs a command about scheduled items. by is nil for the leader.
+// scheduleCommand runs a command about scheduled items. by is nil for the leader or an operator.
 func (m *Model) scheduleCommand(e *Entry, by *Account, cmd chat.Command, got *chat.Outcome) chat.Result {
 	m.want.checker = ofLater
 	switch c := cmd.(type) {

@@ -210,8 +210,8 @@ func (it *Item) title() string {
 	return fmt.Sprintf("Scheduled %s %d ", cmp.Or(when(it.Kind == chat.Reminder, "reminder"), "message"), it.ID)
 }
 
-// checkPost applies the audience rule to a bot's or webhook's successful post. Only user group mentions count, and the
-// same notice is sent at most once a day.
+// checkPost applies the audience rule to a bot's or webhook's successful post. Only user group mentions count. A notice
+// is suppressed if it repeats the last one about that bot or webhook within a day.
 func (m *Model) checkPost(p *Program, got *chat.Outcome) {
 	msg := m.want.message
 	if m.at.Level < chat.Safeguards || msg == nil || msg.Notice {

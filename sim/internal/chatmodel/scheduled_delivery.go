@@ -25,7 +25,8 @@ const (
 	isInReview itemStatus = "is held for review"
 )
 
-// linesInNotice is the maximum number of items that one notice lists.
+// linesInNotice is the maximum number of its reader's own items that one notice lists. The same limit applies
+// separately to its dueNotice lines.
 const linesInNotice = 5
 
 // Awaiting returns the first item that the leader must act on at a date, or nil. The item is either due or has a
@@ -350,8 +351,8 @@ func (m *Model) writeToSelf(a *Account, text string) chat.Result {
 	return r
 }
 
-// ownerOf returns the account whose erasure also erases a message: its author, or the recipient of a personal reminder.
-// It returns nil for a server warning.
+// ownerOf returns the account whose erasure also erases a message: its author, or the recipient of a personal reminder
+// or of a notice about scheduled items. It returns nil for a server warning.
 func (m *Model) ownerOf(msg *Message) *Account {
 	if v := m.Conversation(msg.Conversation); msg.Author == 0 && v.IsDirect() {
 		return v.Members[0].Account

@@ -30,8 +30,8 @@ func (it *Item) isManagedBy(a *Account, pos uint64) bool {
 	return isLeftBehind || it.Room.ManagedBy(a, pos)
 }
 
-// listRoomReminders returns a room's reminders without their texts. It identifies the last message only to users who
-// may read it.
+// listRoomReminders returns the reminders that an account manages, in one room or in all, without their texts. It
+// identifies a reminder's last message only to users who may read it.
 func (m *Model) listRoomReminders(a *Account, q replica.ListRoomReminders, pos uint64) response {
 	only := m.room(q.Room, pos)
 	if q.Room != (chat.Where{}) && (only == nil || (!only.readableBy(a, pos) && !only.ManagedBy(a, pos))) {

@@ -419,8 +419,9 @@ func (s *Server) expectedPush(f *watchedFeed, e *chat.Event, at readMoment) visi
 }
 
 // textInFeed implements "Which text is shown" in docs/reference/protocol.md. A feed normally has the current text. A
-// text that is newer than the event is withheld from a user who may no longer read the message, who blocks its author,
-// or who can no longer block the author because the account is deleted. A deletion is always shown.
+// text that is newer than the event is withheld from a user who may no longer read the message. In a direct
+// conversation, it is also withheld if the user blocks the author, or can no longer do so because the author's account
+// is deleted. A deletion is always shown.
 func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at readMoment) chat.Message {
 	said := v.Messages[e.From-1]
 	pos := at.pos

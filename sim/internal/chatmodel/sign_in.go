@@ -165,8 +165,8 @@ func (m *Model) refuseSignIn(e *Entry, a *Account) chat.Result {
 	return r
 }
 
-// recordSignIn updates a device after a successful sign-in. A password alone never counts as a fresh proof, and an
-// approval counts only for a device that was already open.
+// recordSignIn updates a device after a successful sign-in. Signing in with only a password or a single-use password
+// doesn't count as a fresh proof, and an approval counts only for a device that was already open.
 func (m *Model) recordSignIn(e *Entry, d *Device) {
 	p := e.proof()
 	if d.hasAge = d.hasAge || p.Way != chat.ByPassword || m.limitsAges(); d.hasAge {

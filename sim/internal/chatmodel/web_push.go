@@ -17,7 +17,8 @@ import (
 
 // webPush is the cluster's notification state, apart from its settings.
 type webPush struct {
-	// used is set once a notification command has run. Until then there is nothing to check.
+	// used is set once a command about notifications, push settings, preferences or the sidebar has run. Until then
+	// checkNotifyPushes has nothing to check.
 	used          bool
 	key           versioned[chat.PushKey]
 	epoch         versioned[uint64] // epoch of the cluster that may send notifications
