@@ -78,8 +78,8 @@ func (s *Server) watchLinks(ctx context.Context) {
 	}
 }
 
-// checkLinks updates the reachability warnings. It returns the time at which each link became one-way, which the caller
-// passes back as before in the next call.
+// checkLinks updates the reachability warnings. It returns the time at which each link became one-way. The before
+// argument is the result of the previous call.
 func (s *Server) checkLinks(before map[*peer]time.Duration, now time.Duration) map[*peer]time.Duration {
 	since := map[*peer]time.Duration{}
 	reached := false

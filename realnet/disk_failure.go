@@ -17,7 +17,8 @@ import (
 )
 
 // A server whose disk fails closes its store and waits before it retries. Without a store it can't report its status,
-// so it would look as if it had never been started. It therefore keeps its port open for a single query.
+// so it would look as if it had never been started. It therefore keeps its port open, but responds to only one kind of
+// query.
 //
 // The query is a TLS handshake that offers every DiskFailure as an application protocol (ALPN), and the server selects
 // one. All other connections are closed without a response, as a port forwarder with no server behind it would do.
@@ -38,9 +39,9 @@ const (
 	maxDiskQueries   = 16 // concurrent
 )
 
-// ReportDiskFailure responds to AskDiskFailure on the cluster port until ctx is done. err is the error that stopped the
-// server. It returns immediately if err is a shortage of something other than disk space, or if the port is
-// unavailable.
+// ReportDiskFailure responds to AskDiskFailure on the cluster port until ctx is done. err is the transient error that
+// stopped the server: see Judged. It returns immediately if err is a Shortage of something other than disk space, or if
+// the port is unavailable. Any error that isn't a Shortage is reported as DiskHasErrors, whatever its cause.
 func ReportDiskFailure(ctx context.Context, listen string, err error) {
 	failure := DiskHasErrors
 	if DiskFull(err) {

@@ -18,8 +18,9 @@ import (
 	"parley/realnet/wire"
 )
 
-// Servers exchange their newest supported feature level in the link handshake: see core/replica/feature_levels.go. The
-// witness persists each peer's level, so it is still known while that peer is down and after this server restarts.
+// Servers exchange their newest supported feature level in the link handshake: see core/replica/feature_levels.go. Each
+// peer's level is saved on disk (see witness), so it is still known while that peer is down and after this server
+// restarts.
 //
 // This file also has the functions with which other goroutines call the replica, and the conversion of admin socket
 // errors.

@@ -45,9 +45,9 @@ func (a *admin) SurveyFiles(ctx context.Context, w *wire.SurveyFilesRequest) (*w
 	return wire.EncodeFileSurvey(r.Survey), nil
 }
 
-// CheckFiles asks the server running in dir to verify the hashes of all its attachments now, and calls each with every
-// result. A missing attachment is reported as damaged. The server fetches damaged attachments again, and adopts any
-// that were placed in its directory since it started. No majority is needed.
+// CheckFiles asks the server running in dir to verify the hashes of all its attachments now, and passes every result to
+// the callback. A missing attachment is reported as damaged. The server fetches damaged attachments again, and adopts
+// any that were placed in its directory since it started. No majority is needed.
 func CheckFiles(ctx context.Context, dir string, each func(key chat.FileKey, size int64, damaged bool)) error {
 	return checkFiles(ctx, dir, &wire.CheckFilesRequest{}, each)
 }

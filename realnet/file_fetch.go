@@ -127,8 +127,8 @@ func (s *Server) fetchFrom(ctx context.Context, id raft.ID, key chat.FileKey, si
 	return r, err
 }
 
-// dialMember returns a lazily established connection to the member with the given key. It authenticates with own,
-// another member's certificate.
+// dialMember returns a lazily established connection to the member with the given key. own is the certificate of the
+// member on whose behalf the caller connects.
 func dialMember(from host.Host, address string, key trust.Key, own tls.Certificate) (*grpc.ClientConn, error) {
 	to := memberTarget{address, key}
 	return transport.DialPeer(address, func(ctx context.Context, _ string) (net.Conn, error) {

@@ -186,7 +186,8 @@ func (s *GatewaySession) Serve(deliver func(*wire.ServerFrame) error) error {
 	defer s.conn.Spill(false)
 	s.deliver = func(f *wire.ServerFrame) error {
 		if f.Hello == nil && f.Beat == nil && len(f.Attached)+len(f.Pushes)+len(f.Replies)+len(f.Closings) == 0 {
-			return nil // its only reply was a redirect, and the command has been forwarded
+			// The frame's only reply was a redirect, and that command has been forwarded.
+			return nil
 		}
 		return deliver(f)
 	}

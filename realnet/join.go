@@ -231,7 +231,7 @@ func (t JoinToken) requestJoin(
 		}
 		again = rest(ctx, askAgain)
 	}
-	// The network isn't the cause, so don't wrap its errors.
+	// If a server was reached, the network isn't the cause, so the network errors aren't wrapped.
 	if reached {
 		return nil, fmt.Errorf("%w\n%v", ErrNoMember, errors.Join(troubles...))
 	}

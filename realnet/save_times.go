@@ -167,8 +167,8 @@ func (t *diskTest) end() {
 	close(t.done)
 }
 
-// isOverdue reports whether the running test or the last completed test is overdue. It stays true until a test is fast,
-// or a polling caller could see a healthy disk just after a slow sync.
+// isOverdue reports whether the running test or the last completed test is overdue. It stays true until a test is fast.
+// Otherwise a polling caller could see a healthy disk just after a slow sync.
 func (t *diskTest) isOverdue() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

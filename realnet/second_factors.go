@@ -32,8 +32,8 @@ func (s *Server) relyingParty() passkey.Party {
 	return passkey.Party{Secret: s.home.Secret, Cluster: s.home.Cluster[:]}
 }
 
-// factorChecker verifies 2FA codes and passkeys one at a time, outside the loop. It has its own goroutine because
-// password hashing and SSO requests take far longer.
+// factorChecker verifies 2FA codes and passkeys one at a time, outside the loop. It has its own goroutine so that these
+// quick checks don't queue behind password hashing or SSO requests.
 type factorChecker struct {
 	jobs chan factorJob
 	done sync.WaitGroup

@@ -55,8 +55,8 @@ func (s *Server) Session(stream grpc.BidiStreamingServer[wire.ClientFrame, wire.
 	return c.write()
 }
 
-// reject tells a client that the server is at its session limit, and returns why. It waits briefly for the client's
-// first frame in order to respond to it.
+// reject tells a client that the server is at its session limit, and returns the given error. It waits briefly for the
+// client's first frame in order to respond to it.
 func (c *streamSession) reject(why error) error {
 	first := make(chan *wire.ClientFrame, 1)
 	c.server.streams.Go(func() {
