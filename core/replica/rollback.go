@@ -18,7 +18,7 @@ import (
 //
 // Devices therefore keep the evidence. Responses include a check, which is a short checksum of the log up to their
 // position. A device sends its newest position and check, called its anchor, with each request. The replica compares
-// the check with the entry's hash chain or, if the entry is compacted, with its stretch (core/chat/stretch.go). It
+// the check with the entry's hash chain or, if the entry is compacted, with its stretch (core/chat/log_summary.go). It
 // rejects a mismatch with E_OTHER_HISTORY, and the device recovers as described in core/session/epoch.go.
 //
 // A replica that is merely lagging must not report a rollback. It therefore treats a checksum as a mismatch only at a

@@ -9,7 +9,7 @@ import "parley/core/raft"
 // and installing the sender's snapshot would replace all rows.
 //
 // Before it stages a snapshot, the replica therefore sends the position and checksum of its latest stretch (see
-// core/chat/stretch.go). The sender responds once it has applied that position. If the sender's history differs there,
+// core/chat/log_summary.go). The sender responds once it has applied that position. If the sender's history differs there,
 // the replica stops and keeps its data for the operator. Applied entries are committed, so the histories cannot differ
 // unless commits were lost, and the check never stops a replica in a healthy cluster.
 //
