@@ -9,9 +9,9 @@ import "parley/core/raft"
 // and installing the sender's snapshot would replace all rows.
 //
 // Before it stages a snapshot, the replica therefore sends the position and checksum of its latest stretch (see
-// core/chat/log_summary.go). The sender responds once it has applied that position. If the sender's history differs there,
-// the replica stops and keeps its data for the operator. Applied entries are committed, so the histories cannot differ
-// unless commits were lost, and the check never stops a replica in a healthy cluster.
+// core/chat/log_summary.go). The sender responds once it has applied that position. If the sender's history differs
+// there, the replica stops and keeps its data for the operator. Applied entries are committed, so the histories cannot
+// differ unless commits were lost, and the check never stops a replica in a healthy cluster.
 //
 // The check is skipped if the replica has no stretch, if it is being repaired, or if the sender's version cannot
 // respond. It also passes if the sender has already dropped stretches that old.
