@@ -128,7 +128,7 @@ func (c *conn) open(uri string) error {
 	return c.fault(rc)
 }
 
-var errNoMemory = errors.New("no memory for SQLite")
+var errNoMemory error = &fault{code: lib.SQLITE_NOMEM, text: "no memory for SQLite"}
 
 func (c *conn) configure(mode string) error {
 	// Closing does nothing to the data that a crash would not do: a checkpoint there hides its errors. A database that is

@@ -24,7 +24,10 @@ type fault struct {
 func (f *fault) Error() string { return f.text }
 
 func (f *fault) Unwrap() error {
-	if f.errno == 0 {
+	switch {
+	case f.code&0xff == lib.SQLITE_NOMEM || f.code == lib.SQLITE_IOERR_NOMEM: // SQLite reports no errno for these
+		return syscall.ENOMEM
+	case f.errno == 0:
 		return nil
 	}
 	return f.errno
@@ -73,7 +76,7 @@ var transientCodes = []int32{lib.SQLITE_IOERR, lib.SQLITE_CORRUPT, lib.SQLITE_NO
 	lib.SQLITE_LOCKED, lib.SQLITE_PROTOCOL, lib.SQLITE_READONLY}
 
 // exhaustionErrors are the system errors that indicate an exhausted resource.
-var exhaustionErrors = []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, errNoMemory}
+var exhaustionErrors = []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM}
 
 // isResourceExhausted reports whether err indicates a lack of disk space, file descriptors or memory.
 func isResourceExhausted(err error) bool {
@@ -84,13 +87,10 @@ func isResourceExhausted(err error) bool {
 	if !errors.As(err, &theirs) {
 		return false
 	}
-	switch theirs.code {
-	case lib.SQLITE_IOERR_NOMEM:
-		return true
-	case lib.SQLITE_IOERR_SHMSIZE: // the WAL index could not grow
+	if theirs.code == lib.SQLITE_IOERR_SHMSIZE { // the WAL index could not grow
 		return theirs.errno == 0
 	}
-	return theirs.code&0xff == lib.SQLITE_FULL || theirs.code&0xff == lib.SQLITE_NOMEM
+	return theirs.code&0xff == lib.SQLITE_FULL
 }
 
 // isDamage reports whether err indicates corrupt data.

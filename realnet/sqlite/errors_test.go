@@ -51,3 +51,16 @@ func TestEndings(t *testing.T) {
 		t.Errorf("damage met in use: %v", err)
 	}
 }
+
+// SQLite reports a lack of memory without a system error. Callers recognise it by ENOMEM, and would otherwise blame
+// the disk.
+func TestOutOfMemoryIsENOMEM(t *testing.T) {
+	for _, err := range []error{&fault{code: lib.SQLITE_NOMEM}, &fault{code: lib.SQLITE_IOERR_NOMEM}, errNoMemory} {
+		if !errors.Is(ending(err), syscall.ENOMEM) {
+			t.Errorf("%#v does not match ENOMEM", err)
+		}
+	}
+	if errors.Is(ending(&fault{code: lib.SQLITE_FULL}), syscall.ENOMEM) {
+		t.Error("a full disk matches ENOMEM")
+	}
+}
