@@ -11,21 +11,22 @@ import (
 	"parley/realnet/wire"
 )
 
-// Answer says whether a server may stop.
+// Answer says whether a server can be stopped safely, and why.
 type Answer struct {
 	Yes    bool
-	Reason string // a sentence without the server's name in front, and without a full stop
-	// SlowDisks explains a no: the cluster would keep working, but it would depend on disks that are slow.
+	Reason string // a sentence with no leading server name and no full stop
+	// SlowDisks qualifies a negative answer: the cluster would keep working, but would depend on slow disks.
 	SlowDisks bool
 }
 
 func no(format string, args ...any) Answer { return Answer{Reason: fmt.Sprintf(format, args...)} }
 
-// CanStop says yes if the other voters are a majority that is caught up and linked both ways, or if there are no
-// others. It is stricter than Spare, because a planned stop can wait until users won't notice it.
+// CanStop reports whether server id can be stopped safely. It can if the other voters form a majority that is caught up
+// and linked in both directions, or if there are no other voters. This is stricter than Spare, because a planned stop
+// can wait until users won't notice it.
 //
-// Servers answer at different moments. So "caught up" means to have the entries up to commit, which the caller has
-// taken from earlier reports.
+// Servers respond at different times, so "caught up" means having all entries up to commit, which the caller takes from
+// earlier reports.
 func (v *Verdict) CanStop(id raft.ID, commit uint64) Answer {
 	c := v.cluster
 	rs := c.Reports
@@ -71,7 +72,7 @@ func (v *Verdict) CanStop(id raft.ID, commit uint64) Answer {
 	return Answer{Yes: true, Reason: JoinIDs(majority) + " are a majority that is caught up and linked both ways"}
 }
 
-// CanStopAny is CanStop for whichever voter is the hardest to do without.
+// CanStopAny reports whether CanStop is true for every voter.
 func (v *Verdict) CanStopAny(commit uint64) Answer {
 	answer := no("no server answers")
 	for _, id := range v.cluster.Reports.voters() {
@@ -83,19 +84,20 @@ func (v *Verdict) CanStopAny(commit uint64) Answer {
 	return answer
 }
 
-// membersChange says that a majority of the listed voters may not be enough, because one of the earlier
-// voters is needed too.
+// isChangingMembers reports whether a membership change is in progress. A majority of the listed voters may then be
+// insufficient, because a majority of the previous voters is needed too.
 func (rs Reports) membersChange() bool {
 	return rs.Newest().GetMembersIndex() > rs.Commit() ||
 		slices.ContainsFunc(rs.Members(), (*wire.MemberStatus).GetLeaving)
 }
 
-// unreadiness says why a voter cannot take over from the stopping server right now. It is empty if it can.
+// whyNotReady returns the reason why voter id can't take over from the stopping server right now, or "" if it can.
 func (c *cluster) unreadiness(id, stopping raft.ID, commit uint64) string {
 	r := c.Reports.Of(id)
 	leader := c.Reports.leader()
 	unfitness := c.unfitness(id, Leadership{ID: raft.ID(leader.GetId()), Term: leader.GetTerm()})
-	// A server that serves no browsers may stop regardless. Otherwise a wrong flag on all servers could never be fixed.
+	// A server that isn't serving the web app may stop even if the others aren't either. Otherwise, a wrong flag on all
+	// servers could never be fixed.
 	stops := c.Reports.Of(stopping)
 	servesBrowsers := stops.GetPage() != "" && !stops.GetWebPending()
 	switch {
@@ -111,7 +113,8 @@ func (c *cluster) unreadiness(id, stopping raft.ID, commit uint64) string {
 	return ""
 }
 
-// hasSteadilySlowDisk tells a disk that is always too slow for the test from a disk that has just stalled.
+// hasSteadilySlowDisk reports whether a server's disk is consistently too slow for the disk test, as opposed to having
+// just stalled.
 func (c *cluster) hasSteadilySlowDisk(id raft.ID) bool {
 	r := c.Reports.Of(id)
 	return r.GetDiskTestOverdue() && time.Duration(r.GetMedianSyncUs())*time.Microsecond >= latency.SlowSync
@@ -137,11 +140,12 @@ const (
 	turnOpenMs = 4000
 )
 
-// HasTurn reports whether a server that may stop can do so now without colliding with another server's stop.
+// HasTurn reports whether it is currently the turn of server id to stop, so that it can't collide with another server's
+// stop.
 func (v *Verdict) HasTurn(id raft.ID) bool {
 	voters := v.cluster.Reports.voters()
 	place := slices.Index(voters, id)
-	date := v.cluster.Reports.leader().GetDateMs() // 0 before version 0.3
+	date := v.cluster.Reports.leader().GetDateMs() // 0 on servers older than version 0.3
 	if place < 0 || len(voters) == 1 || date == 0 {
 		return true
 	}

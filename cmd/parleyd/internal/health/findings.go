@@ -14,7 +14,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// Finding is one thing that is wrong.
+// Finding is one problem with the cluster.
 type Finding struct {
 	Cause   Cause
 	Servers []raft.ID // empty if it affects no particular server, or if the server's name is unknown
@@ -26,7 +26,7 @@ type Finding struct {
 // Cause is the kind of a Finding. Its values appear in JSON and in metrics.
 type Cause string
 
-// The causes.
+// These are the possible causes of a Finding.
 const (
 	Diverged     Cause = "diverged"
 	DiskErrors   Cause = "disk-errors"
@@ -56,10 +56,10 @@ var Causes = []Cause{Diverged, DiskErrors, DiskStalled, DiskFull, CrashLoop, Lea
 	Other}
 
 const (
-	// A server is in a crash loop after leastCrashes, until it has stayed up for stableAfterMs.
+	// A server is in a crash loop once it has crashed crashLoopThreshold times, until it stays up for stableAfterMs.
 	leastCrashes  = 3
 	stableAfterMs = 5 * 60_000
-	// mostBehindMs is how long a follower may take to save a committed entry.
+	// maxBehindMs is how long a follower may take to save a committed entry before it counts as catching up.
 	mostBehindMs = 10_000
 )
 
@@ -107,7 +107,7 @@ func (c *cluster) findings() (list []Finding) {
 	return list
 }
 
-// addressFindings is for a cluster in which no server has responded, so that their names are unknown.
+// addressFindings reports servers by address, for when none has responded and their names are therefore unknown.
 func (c *cluster) addressFindings() (list []Finding) {
 	for _, address := range slices.Sorted(maps.Keys(c.Failures)) {
 		list = append(list, absence("the server at "+address, c.Failures[address]))
@@ -157,9 +157,10 @@ func (c *cluster) checkData(id raft.ID, add addFinding) {
 		add(CatchingUp, "%v is new and is still copying the data", id)
 	case r.GetMending()+r.GetQuarantine() != "":
 		add(Repairing, "%v is repairing its data from the other servers", id)
-	case !c.isCatchingUp(id) || !c.follows(id, c.leader) || r.GetFull(): // those have another cause
+	case !c.isCatchingUp(id) || !c.follows(id, c.leader) || r.GetFull(): // these cases are reported under another cause
 	case member(c.Reports.Of(c.leader.ID), id).GetSnapshot():
-		add(CatchingUp, "%v is catching up from a snapshot", id) // its entries don't increase meanwhile
+		// Don't show entry counts, which don't increase during a snapshot transfer.
+		add(CatchingUp, "%v is catching up from a snapshot", id)
 	default:
 		add(CatchingUp, "%v is catching up, and has %d of %d entries", id, c.saved(id), c.Reports.Commit())
 	}
@@ -170,7 +171,7 @@ func (c *cluster) isCatchingUp(id raft.ID) bool {
 	return progress.GetSnapshot() || progress.GetBehindMs() > mostBehindMs
 }
 
-// isCrashLooping relies on the other servers while a server is between two crashes.
+// isCrashLooping reports whether a server keeps crashing. While the server is down, it relies on its peers' reports.
 func (c *cluster) isCrashLooping(id raft.ID) bool {
 	if r := c.Reports.Of(id); r != nil {
 		return r.GetCrashes() >= leastCrashes && r.GetUptimeMs() < stableAfterMs
@@ -183,7 +184,8 @@ func (c *cluster) isCrashLooping(id raft.ID) bool {
 	return false
 }
 
-// dnsFindings ignores the names of servers that are not running, because Kubernetes removes the record of a stopped pod.
+// dnsFindings reports failing DNS lookups. It ignores servers that are not running, because Kubernetes removes the DNS
+// record of a stopped pod.
 func (c *cluster) dnsFindings() []Finding {
 	var hosts, machines []string
 	note := func(machine, address string) {

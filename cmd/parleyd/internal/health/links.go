@@ -10,10 +10,11 @@ import (
 )
 
 const (
-	// heardLatelyMs is less than parleyd status waits for a response, so a server that hung when it was asked was not
-	// heard lately.
+	// heardLatelyMs is how recently a peer must have been heard from to count as running. It is shorter than the
+	// response timeout of parleyd status, so that a server that hung when it was queried doesn't count.
 	heardLatelyMs = 1000
-	// A server that has just started links within linkWithinMs, plus the time of a few syncs.
+	// A server that has just started connects to its peers within linkWithinMs, plus the time for syncsBeforeLink
+	// syncs.
 	linkWithinMs    = 5000
 	syncsBeforeLink = 4
 	longestSyncMs   = 5000 // a longer sync is a stall, which must not hide a broken link
@@ -23,7 +24,8 @@ const (
 	slowRoundTripMs  = 250
 )
 
-// TimeToLinkMs is how long after its start a server may take to link, if a sync at either end takes syncUs.
+// TimeToLinkMs returns how long after starting a server may take to connect to a peer, if a sync at either end takes
+// syncUs.
 func TimeToLinkMs(syncUs uint64) int64 {
 	return linkWithinMs + syncsBeforeLink*int64(min(syncUs/1000, longestSyncMs))
 }
@@ -39,12 +41,14 @@ func hears(r *wire.StatusReply, peer raft.ID) bool {
 	return isConnected(m) && WasHeardLately(m)
 }
 
-// WasHeardLately reports whether a peer has just sent something. It allows for retransmissions on a slow link.
+// WasHeardLately reports whether a message from a peer has arrived recently. It allows for retransmissions on a slow
+// link.
 func WasHeardLately(m *wire.MemberStatus) bool {
 	return m.GetHeardMs() >= 0 && m.GetHeardMs() < heardLatelyMs+3*m.GetRoundTripMs()
 }
 
-// NamesAsTooOld reports whether a link's error is replica.OlderProgram for this server. Only its text crosses the wire.
+// NamesAsTooOld reports whether a link's error is replica.OlderProgram for the given server. It matches the message,
+// because only the error's text is sent over the wire.
 func NamesAsTooOld(linkError, server string) bool {
 	return strings.Contains(linkError, "the program on "+server+" knows only level")
 }
@@ -132,7 +136,8 @@ func (c *cluster) checkLink(l link) (Cause, string) {
 	return "", ""
 }
 
-// hiddenFindings reports running servers that this machine cannot reach, unless DNS or a slow link explains that.
+// locallyUnreachableFindings reports running servers that this machine cannot reach, unless DNS or a slow link explains
+// that.
 func (c *cluster) hiddenFindings(running, slow []raft.ID) []Finding {
 	hidden := filter(running, func(id raft.ID) bool {
 		isUnresolved := slices.Contains(c.DNSFailing, member(c.Reports.Newest(), id).GetAddress())

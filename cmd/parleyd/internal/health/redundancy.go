@@ -7,9 +7,10 @@ import (
 	"parley/core/raft"
 )
 
-// A cluster can lose some voters if the rest contains a majority of fit servers with direct links to each other.
+// A cluster can lose some voters if the remaining ones include a majority of healthy ("fit") servers that all have
+// direct links to each other.
 
-// redundancy returns how many arbitrary voters the cluster can lose, and which single ones.
+// redundancy returns how many arbitrary voters the cluster can lose, and the voters that it could lose individually.
 func (c *cluster) redundancy() (canLose int, spare []raft.ID) {
 	fit := filter(c.voters, func(id raft.ID) bool { return c.unfitness(id, c.leader) == "" })
 	for canLose < len(c.voters) && c.survivesAny(fit, canLose+1) {
@@ -18,7 +19,7 @@ func (c *cluster) redundancy() (canLose int, spare []raft.ID) {
 	return canLose, filter(c.voters, func(id raft.ID) bool { return c.survivesAny(without(fit, id), 0) })
 }
 
-// survivesAny reports whether a majority remains of the fit servers after any losses of them have failed.
+// survivesAny reports whether the fit servers still include a working majority after any losses of them have failed.
 func (c *cluster) survivesAny(fit []raft.ID, losses int) bool {
 	if c.Reports.linkedGroup(nil, fit, c.quorum()) == nil || c.allShort(fit) {
 		return false
@@ -34,7 +35,7 @@ func without(ids []raft.ID, id raft.ID) []raft.ID {
 // provenAfterMs is how long a server in a crash loop must stay up before it counts again.
 const provenAfterMs = 60_000
 
-// unfitness says why the cluster cannot rely on a voter. It is empty if the cluster can.
+// whyUnfit returns the reason why the cluster can't rely on a voter, or "" if it can.
 func (c *cluster) unfitness(id raft.ID, l Leadership) string {
 	r := c.Reports.Of(id)
 	switch {
@@ -64,7 +65,7 @@ func behind(has, commit uint64) string {
 	return fmt.Sprintf("is behind, at entry %d of %d", has, commit)
 }
 
-// saved returns the last entry that a server has both applied and saved.
+// savedIndex returns the index of the last entry that a server has both applied and saved.
 func (c *cluster) saved(id raft.ID) uint64 {
 	has := c.Reports.Of(id).GetApplied()
 	if leader := c.Reports.leader(); raft.ID(leader.GetId()) != id {
@@ -79,8 +80,8 @@ func (rs Reports) hasLink(from, to raft.ID) bool {
 	return member(rs.Of(to), from).GetLinked() && member(rs.Of(from), to).GetLinkError() == ""
 }
 
-// linkedGroup adds candidates to a group, so that all are linked with each other. It returns nil if it
-// cannot reach that size.
+// linkedGroup extends group with candidates until it has size servers that are all linked to each other. It returns nil
+// if that is impossible.
 func (rs Reports) linkedGroup(group, candidates []raft.ID, size int) []raft.ID {
 	if len(group) == size {
 		return group

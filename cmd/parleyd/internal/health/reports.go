@@ -11,7 +11,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// Reports has the status of each server that has answered, all of one cluster.
+// Reports holds the status of each server that responded. All belong to the same cluster.
 type Reports []*wire.StatusReply
 
 // Of returns the status of a server, or nil.
@@ -55,7 +55,7 @@ func (rs Reports) voters() (ids []raft.ID) {
 	return ids
 }
 
-// member returns what a server says about another, or nil.
+// member returns what the server that sent r reports about member id, or nil.
 func member(r *wire.StatusReply, id raft.ID) *wire.MemberStatus {
 	for _, m := range r.GetMembers() {
 		if raft.ID(m.GetId()) == id {

@@ -7,7 +7,8 @@ import (
 	"parley/core/raft"
 )
 
-// restartFindings explains a missing leader by the servers that refuse to vote until they have compared logs.
+// restartFindings explains a missing leader when restarted servers are refusing to vote until they have compared logs
+// with their peers.
 func (c *cluster) restartFindings() (list []Finding) {
 	if c.leader.ID != 0 {
 		return nil

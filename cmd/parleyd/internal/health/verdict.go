@@ -23,39 +23,39 @@ type Evidence struct {
 // Failure is why a server has sent no report.
 type Failure uint8
 
-// The failures.
+// These are the possible values of Failure.
 const (
-	Refused       Failure = iota // its machine responded, but the server is not running there
-	NoResponse                   // that says nothing about the server, because the network may be at fault
-	HasDiskErrors                // the process is running, but cannot open its store
-	HasNoSpace                   // likewise
-	Unverified                   // something responded without the expected key, which says nothing about the server
+	Refused       Failure = iota // the machine responded, but the server is not running on it
+	NoResponse                   // inconclusive, because the network may be at fault
+	HasDiskErrors                // the process is running, but I/O errors prevent opening its store
+	HasNoSpace                   // the process is running, but a full disk prevents opening its store
+	Unverified                   // inconclusive: something responded without the expected key
 )
 
-// isInconclusive reports whether the server may be working nevertheless.
+// isInconclusive reports whether the server may be working despite the failure.
 func (f Failure) isInconclusive() bool { return f == NoResponse || f == Unverified }
 
 // State is the verdict in one word.
 type State string
 
-// The states.
+// These are the possible values of State.
 const (
 	Healthy     State = "healthy"
-	Degraded    State = "degraded" // it accepts messages, but something needs attention
+	Degraded    State = "degraded" // the cluster accepts messages, but something needs attention
 	Unavailable State = "unavailable"
-	Unknown     State = "unknown" // the servers that this machine cannot reach may be working without it
+	Unknown     State = "unknown" // servers that this machine cannot reach may still form a working cluster
 )
 
 // Verdict is the health of a cluster.
 type Verdict struct {
 	State    State
-	CanLose  int       // any so many voters can fail
-	Spare    []raft.ID // each of these voters can fail on its own
+	CanLose  int       // how many arbitrary voters can fail
+	Spare    []raft.ID // voters that could each fail individually without an outage
 	Findings []Finding // the most serious first
 
 	Leader Leadership // zero unless a majority confirms it
-	// MajorityStopped means that the machines of too many voters refuse connections for any leader to be elected. A
-	// firewall that rejects connections has the same effect.
+	// MajorityStopped means that so many voters' machines refuse connections that no leader can be elected. A firewall
+	// that rejects connections has the same effect.
 	MajorityStopped bool
 
 	cluster *cluster
@@ -71,7 +71,7 @@ type Leadership struct {
 // cluster is the evidence with what Judge has derived from it so far.
 type cluster struct {
 	Evidence
-	voters []raft.ID // without those that are being removed
+	voters []raft.ID // excluding voters that are being removed
 	leader Leadership
 }
 
@@ -155,7 +155,7 @@ func (c *cluster) isRunning(id raft.ID) bool {
 	if c.Reports.Of(id) != nil {
 		return true
 	}
-	if leader := c.Reports.leader(); leader != nil { // it exchanges heartbeats with every server
+	if leader := c.Reports.leader(); leader != nil { // the leader exchanges heartbeats with every server
 		return hears(leader, id)
 	}
 	return slices.ContainsFunc(c.Reports, func(r *wire.StatusReply) bool {
@@ -165,14 +165,14 @@ func (c *cluster) isRunning(id raft.ID) bool {
 	})
 }
 
-// failure is for a server that has sent no report.
+// failure returns the reason why server id sent no report.
 func (c *cluster) failure(id raft.ID) Failure {
 	return c.Failures[member(c.Reports.Newest(), id).GetAddress()]
 }
 
 func (c *cluster) mayBeRunning(id raft.ID) bool { return c.isRunning(id) || c.failure(id) != Refused }
 
-// mayWorkUnseen reports whether there may be a leader that this machine cannot confirm.
+// mayHaveUnseenLeader reports whether there may be a leader that this machine cannot confirm.
 func (c *cluster) mayWorkUnseen() bool {
 	if len(c.Reports) == 0 {
 		for _, failure := range c.Failures {
@@ -189,8 +189,8 @@ func (c *cluster) mayWorkUnseen() bool {
 	})
 }
 
-// commits reports whether the leader and a majority can store a new message. A leader that is short of space hands over
-// to a voter that is not.
+// canCommit reports whether the leader and a majority can store a new message. It is enough that one of them has space,
+// because a leader that is short of space hands over to a voter that is not.
 func (c *cluster) commits() bool {
 	if c.leader.ID == 0 || c.Reports.Of(c.leader.ID).GetDiverged() {
 		return false
@@ -203,7 +203,8 @@ func (c *cluster) commits() bool {
 	return len(storing) >= c.quorum() && !c.allShort(storing)
 }
 
-// allShort reports whether each of these servers would reject messages as the leader.
+// allShortOfSpace reports whether all of these servers are so short of disk space that they would reject messages as
+// leader.
 func (c *cluster) allShort(ids []raft.ID) bool {
 	return !slices.ContainsFunc(ids, func(id raft.ID) bool { return !c.Reports.Of(id).GetShortOfSpace() })
 }
