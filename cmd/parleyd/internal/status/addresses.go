@@ -14,9 +14,9 @@ func AddressesOf(h *realnet.Home) (addresses []string) {
 	return append(addresses, LocalAddresses(h)...)
 }
 
-// LocalAddresses has the address at which a server's own machine reaches it, if that is not the advertised one: many
-// routers do not turn a connection back to where it came from. A server that is alone has none, because only others can
-// show that they reach it.
+// LocalAddresses returns the address at which a server can be reached from its own machine, if that differs from the
+// advertised one. It is needed because many routers don't support hairpin NAT. For a single-server cluster it returns
+// nil, because only peers can confirm that the advertised address works.
 func LocalAddresses(h *realnet.Home) []string {
 	advertised := h.Address(h.ID)
 	listen := h.ListenFor(advertised)
@@ -26,7 +26,7 @@ func LocalAddresses(h *realnet.Home) []string {
 	return []string{fromOwnMachine(listen)}
 }
 
-// fromOwnMachine is the address at which a machine reaches its own port.
+// localDialAddress returns the address to dial for a listening address on this machine.
 func fromOwnMachine(listen string) string {
 	if host, port, _ := net.SplitHostPort(listen); host == "" || net.ParseIP(host).IsUnspecified() {
 		return net.JoinHostPort("127.0.0.1", port)

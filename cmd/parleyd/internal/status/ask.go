@@ -13,20 +13,20 @@ import (
 )
 
 const (
-	answerWithin = 1500 * time.Millisecond // four round trips
-	// AnswerSlowlyWithin is how long a slow server may take. It also covers a name server that does not answer.
+	answerWithin = 1500 * time.Millisecond // allows for four round trips
+	// AnswerSlowlyWithin is the timeout for a slow server. It also allows for a DNS server that doesn't respond.
 	AnswerSlowlyWithin = 12 * time.Second
 )
 
-// membersTold is the part of a server's status that says whom it hears.
+// memberReporter is the part of a server's status that describes its connections to other members.
 type membersTold interface{ GetMembers() []*wire.MemberStatus }
 
-// statusAsker asks one server how it is.
+// statusAsker requests the status of one server.
 type statusAsker[R membersTold] func(ctx context.Context, address string) (R, error)
 
-// askPatiently asks all addresses at once. A server that is slow to reach looks like one that hangs, and only the first
-// is worth waiting for. So after answerWithin it goes on only while nobody has answered, or while those who have
-// answered still hear one of the rest. before are addresses that were asked earlier.
+// askWithAdaptiveTimeout queries all addresses concurrently. A slow server looks like a hung one, but only the slow one
+// is worth waiting for. After quickTimeout, it therefore keeps waiting only if no server has responded, or if one that
+// has responded still hears from one that hasn't. before lists addresses that were queried earlier.
 func askPatiently[R membersTold](ctx context.Context, ask statusAsker[R], addresses, before []string) ([]R, []error) {
 	var asking sync.WaitGroup
 	ctx, stop := context.WithTimeout(ctx, AnswerSlowlyWithin)
@@ -41,7 +41,7 @@ func askPatiently[R membersTold](ctx context.Context, ask statusAsker[R], addres
 			ended <- i
 		})
 	}
-	latest := map[string]membersTold{} // nil: not known yet
+	latest := map[string]membersTold{} // by address; nil until the server has responded
 	for _, address := range before {
 		latest[address] = nil
 	}
@@ -63,7 +63,7 @@ func askPatiently[R membersTold](ctx context.Context, ask statusAsker[R], addres
 	return replies, errs
 }
 
-// askAgain renews the replies of those who answer quickly.
+// refreshReplies updates latest with the status of the servers that respond within quickTimeout.
 func askAgain[R membersTold](ctx context.Context, ask statusAsker[R], latest map[string]membersTold) {
 	ctx, stop := context.WithTimeout(ctx, answerWithin)
 	defer stop()
@@ -97,8 +97,8 @@ func worthWaiting(latest map[string]membersTold, open []string) bool {
 	return !answered
 }
 
-// FirstAnswer asks all servers for their status, and gives the first text that pick finds in one. The status of a
-// server that does not answer in time is nil.
+// FirstAnswer queries all servers concurrently, and returns the first text that pick extracts from a status. pick
+// receives nil for a server that doesn't respond in time.
 func FirstAnswer(
 	ctx context.Context, keys realnet.ClusterKeys, servers []string, within time.Duration,
 	pick func(*wire.StatusReply) (string, bool),
@@ -107,7 +107,7 @@ func FirstAnswer(
 	defer cancel()
 	answers := make(chan *wire.StatusReply, len(servers))
 	for _, address := range servers {
-		go func() { // ends with ctx
+		go func() { // exits when ctx ends
 			status, _ := keys.AskStatus(ctx, address)
 			answers <- status
 		}()
@@ -120,16 +120,16 @@ func FirstAnswer(
 	return ""
 }
 
-// AskCluster is AskOwn for all servers of the cluster. The view is empty if none answers soon.
+// AskCluster returns the status of all servers in the cluster. The view is empty if none responds within five seconds.
 func AskCluster(ctx context.Context, data string, home *realnet.Home) *View {
-	keys, _ := realnet.ReadKeys(data) // without them the details are missing
+	keys, _ := realnet.ReadKeys(data) // without keys, servers report fewer details
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	return AskWithKeys(ctx, AddressesOf(home), keys)
 }
 
-// AskOwn returns the status of the server in data, or nil if none comes soon. It is for advice that a
-// command can do without.
+// AskOwn returns the status of the server in data, or nil if it doesn't respond within five seconds. Use it only for
+// optional advice.
 func AskOwn(ctx context.Context, data string) *wire.StatusReply {
 	home, err := realnet.LoadHome(data)
 	if err != nil {

@@ -13,10 +13,10 @@ import (
 // BackupLimit is how long a server may take to send a backup.
 const BackupLimit = 10 * time.Minute
 
-// backupView is what parleyd status has of a schedule.
+// backupView is the status of one server's backup schedule.
 type backupView struct {
 	EveryMs int64    `json:"every_ms"`
-	AgeMs   int64    `json:"age_ms"` // of the last good backup; -1: there is none
+	AgeMs   int64    `json:"age_ms"` // age of the last good backup; -1 if there is none
 	Error   string   `json:"error,omitempty"`
 	Notes   []string `json:"notes,omitempty"`
 }
@@ -26,13 +26,15 @@ func (m *MemberView) backupProblems() []string {
 	case b == nil:
 	case b.Error != "":
 		return []string{"backups of " + m.ID + ": " + b.Error}
-	case min(b.AgeMs, m.UptimeMs) > 2*b.EveryMs+BackupLimit.Milliseconds(): // as in the alert ParleyBackupMissing
+	case min(b.AgeMs, m.UptimeMs) > 2*b.EveryMs+BackupLimit.Milliseconds():
+		// This is the same threshold as in the ParleyBackupMissing alert.
 		return []string{"the backup of " + m.ID + " is overdue: does its disk hang?"}
 	}
 	return nil
 }
 
-// printBackups also tells when the only server with a schedule was replaced, or the cluster was restored.
+// printBackups prints the state of each server's backups. It warns if no server makes backups, which can happen after a
+// restore or after replacing the only server with a schedule.
 func (v *View) printBackups(w io.Writer) {
 	if v.onScreen {
 		v.printBackupsBriefly(w)
@@ -47,7 +49,7 @@ func (v *View) printBackups(w io.Writer) {
 	}
 }
 
-// printBackupsBriefly has one line for the ages, and one for each note, however many servers have it.
+// printBackupsBriefly prints one line for all backup ages, and one line per distinct note.
 func (v *View) printBackupsBriefly(w io.Writer) {
 	var ages []string
 	var notes sharedTexts

@@ -62,21 +62,21 @@ func (f *canStopFlags) check(fl *pflag.FlagSet) error {
 	return nil
 }
 
-// stopAnswer is the answer in JSON.
+// stopAnswer is the JSON result of parleyd status --can-stop.
 type stopAnswer struct {
 	Version int    `json:"v"`
 	Server  string `json:"server"`
 	CanStop bool   `json:"can_stop"`
 	Reason  string `json:"reason"`
 
-	nobody     bool // no server has answered
+	nobody     bool // no server responded
 	othersTurn bool // see health.Verdict.HasTurn
 	slowDisks  bool // see health.Answer
 }
 
-// stopQuestion asks a cluster about one server.
+// stopCheck queries a cluster to decide whether one server can be stopped.
 type stopQuestion struct {
-	server    string // its name or its address
+	server    string // name or address of the server to stop
 	addresses []string
 	keys      realnet.ClusterKeys
 	public    map[string]string // see cli.PublicAddresses
@@ -84,11 +84,12 @@ type stopQuestion struct {
 
 const (
 	askStopEvery = 250 * time.Millisecond
-	// settleWithin is waited even without --wait, because a busy follower or an election needs a moment.
+	// minStopWait is how long the check keeps retrying even without --wait, because a busy follower or an election
+	// needs a moment to settle.
 	settleWithin = time.Second
 )
 
-// runCanStop is parleyd status --can-stop. hint says what to do if no server answers.
+// runCanStop implements parleyd status --can-stop. hint is shown if no server responds.
 func (f *statusFlags) runCanStop(ctx context.Context, io cli.Stdio, q stopQuestion, hint string) (err error) {
 	if q.server, err = f.serverInQuestion(q.addresses); err != nil {
 		return err
@@ -126,7 +127,8 @@ const (
 		"restart the servers one at a time, and wait each time until parleyd status says that the cluster can lose a server"
 )
 
-// serverInQuestion comes after whom, which may have found the directory.
+// serverToStop returns the name or address of the server to check. Call it after whom, which may have located the data
+// directory.
 func (f *statusFlags) serverInQuestion(addresses []string) (string, error) {
 	switch {
 	case f.canStop.of != "":
@@ -143,8 +145,8 @@ func (f *statusFlags) serverInQuestion(addresses []string) (string, error) {
 	return "", cli.Usage("--can-stop asks about one server: name it with --data DIR or --of SERVER")
 }
 
-// await asks until a yes has lasted, or there is a no after the time is over. It tells of each new reason
-// for which it waits. Waiting for the server's turn doesn't count against the time.
+// await polls until stopping has been safe for the --for duration, or until it is unsafe after --wait has expired. It
+// prints each new reason for waiting. Time spent waiting for the server's turn doesn't count against --wait.
 func (f *canStopFlags) await(ctx context.Context, io cli.Stdio, q *stopQuestion) (stopAnswer, error) {
 	until := time.Now().Add(max(f.wait, settleWithin))
 	told := map[string]bool{}
@@ -153,7 +155,7 @@ func (f *canStopFlags) await(ctx context.Context, io cli.Stdio, q *stopQuestion)
 	for {
 		began := time.Now()
 		reports := q.ask(ctx)
-		if len(before) == 0 { // then nothing says how far the servers must be
+		if len(before) == 0 { // no earlier commit index is available to compare with
 			before = reports
 		}
 		answer, err := q.judge(ctx, reports, before.Commit())
@@ -191,17 +193,17 @@ func (f *canStopFlags) await(ctx context.Context, io cli.Stdio, q *stopQuestion)
 
 const waitingForTurn = "waiting: it is not the turn of %s yet. Each server's turn lasts %v\n"
 
-// withoutNumbers drops the numbers of entries from a reason, because they change all the time.
+// withoutNumbers removes log indexes from a reason, so that it stays the same while a server catches up.
 func withoutNumbers(reason string) string { return entryNumbers.ReplaceAllString(reason, "") }
 
 var entryNumbers = regexp.MustCompile(`\b\d+\b`)
 
-// ask asks the known addresses, and then the members that have not answered at any of them.
+// ask queries the known addresses, and then any members that didn't respond at one of them.
 func (q *stopQuestion) ask(ctx context.Context) (reports health.Reports) {
 	asked := map[string]bool{}
 	var answers []Answer
 	for addresses := q.addresses; len(addresses) > 0; {
-		// a server that cannot be asked counts as down
+		// Errors are ignored, because a server that can't be queried counts as down.
 		more, _ := askEach(ctx, addresses, asked, q.keys.AskStatusAfterDiskTest)
 		answers = append(answers, more...)
 		cluster := commonCluster(answers)
@@ -223,7 +225,8 @@ func (q *stopQuestion) ask(ctx context.Context) (reports health.Reports) {
 	return reports
 }
 
-// isAt says that a member advertises an address. A status without details names it as clients reach it.
+// hasAddress reports whether member m advertises address. A status without details lists the member's public address
+// instead.
 func (q *stopQuestion) isAt(m *wire.MemberStatus, address string) bool {
 	return m.GetAddress() == address || m.GetAddress() == q.public[address]
 }
@@ -242,13 +245,13 @@ func (q *stopQuestion) judge(ctx context.Context, reports health.Reports, commit
 		return stopAnswer{}, cli.Fail(cli.ExitNo, fmt.Errorf("%s is no member of the cluster", q.server),
 			"to see the members: parleyd members")
 	}
-	// The address may be mistyped, or that of a server that has yet to join.
+	// The address may be mistyped or belong to a server that hasn't joined yet, so check that any voter could stop.
 	answer := verdict.CanStopAny(commit)
 	return stopAnswer{Version: 1, Server: q.server, CanStop: answer.Yes,
 		Reason: "no member has that address, and " + answer.Reason}, nil
 }
 
-// find returns the member that is in question, or 0.
+// find returns the ID of the member that q.server identifies, or 0.
 func (q *stopQuestion) find(ctx context.Context, reports health.Reports) raft.ID {
 	for _, m := range reports.Members() {
 		id := raft.ID(m.GetId())
@@ -259,7 +262,8 @@ func (q *stopQuestion) find(ctx context.Context, reports health.Reports) raft.ID
 	if realnet.CheckAdvertised(q.server) != nil {
 		return 0
 	}
-	answers, _ := AskEach(ctx, []string{q.server}, map[string]bool{}, q.keys) // it may be another name of a member
+	// Query the address directly, because it may be an alias of a member.
+	answers, _ := AskEach(ctx, []string{q.server}, map[string]bool{}, q.keys)
 	if len(answers) == 0 || string(answers[0].GetCluster()) != string(reports[0].GetCluster()) {
 		return 0
 	}

@@ -13,16 +13,17 @@ import (
 	"parley/realnet"
 )
 
-// The order of messages does not depend on clocks. Their dates do, as does the end of a server's token.
+// This file detects clock skew. Message order doesn't depend on clocks, but message dates and the expiry of server
+// tokens do.
 const (
-	clockShownMs = 1000   // status tells of a difference from here on
-	clockWrongMs = 10_000 // and from here on, between servers, it is a problem
+	clockShownMs = 1000   // skew from this machine at which status mentions it
+	clockWrongMs = 10_000 // skew between servers at which it counts as a problem
 )
 
-// clockOffset is how far a server's clock is ahead of this machine's. The server has read it at some moment of a round
-// trip, so only bounds are known. They are not Durations: a wrong clock may be centuries off.
+// clockOffset is how far a server's clock is ahead of this machine's. The server read its clock at an unknown point in
+// the round trip, so only bounds are known. They aren't Durations, because a wrong clock may be centuries off.
 type clockOffset struct {
-	known           bool // servers of 0.1 and 0.2 do not tell their clock
+	known           bool // false for versions 0.1 and 0.2, which don't report their clock
 	leastMs, mostMs int64
 }
 
@@ -31,8 +32,8 @@ func offsetOf(dateMs int64, sent time.Time, roundTrip time.Duration) clockOffset
 	return clockOffset{dateMs != 0, most - roundTrip.Milliseconds() - 1, most + 1}
 }
 
-// aheadOf is the part of the difference between two clocks that the round trips cannot explain. It is
-// negative if c is behind.
+// aheadOf returns the part of the difference between two clocks that round-trip times can't explain. It is negative if
+// c is behind.
 func (c clockOffset) aheadOf(other clockOffset) (ms int64) {
 	if !c.known || !other.known {
 		return 0
@@ -40,13 +41,13 @@ func (c clockOffset) aheadOf(other clockOffset) (ms int64) {
 	return max(c.leastMs-other.mostMs, 0) + min(c.mostMs-other.leastMs, 0)
 }
 
-// ownClock is that of the machine on which status runs.
+// ownClock is the clock of the machine that runs parleyd status.
 var ownClock = clockOffset{known: true}
 
 func magnitude(n int64) int64 { return max(n, -n) }
 
-// clockProblems names the servers whose clocks differ from that of the server which agrees with most others. This
-// machine's clock only breaks ties: it may be a laptop's.
+// clockProblems describes the servers whose clocks are skewed relative to the server that agrees with the most others.
+// This machine's clock only breaks ties, because it may be an inaccurate laptop's.
 func clockProblems(clocks map[uint64]clockOffset) (problems []string) {
 	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(clocks)), func(id uint64) bool { return !clocks[id].known })
 	if len(ids) == 0 {
@@ -95,7 +96,7 @@ func (m *MemberView) printClock(w io.Writer) {
 	}
 }
 
-// clockText is "2m5s behind" or "365 days ahead of".
+// clockText formats an offset, such as "2m5s behind" or "365 days ahead of".
 func clockText(aheadMs int64) string {
 	const dayMs = 24 * 3600 * 1000
 	ms := magnitude(aheadMs)

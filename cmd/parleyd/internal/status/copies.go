@@ -9,16 +9,16 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 )
 
-// copyTopic and a server's name are the topic of a warning about a copy of that server: see realnet/twin.go.
+// copyTopic, followed by a server's name, is the topic of a warning that a clone of that server has been started.
 const copyTopic = "cluster copy of "
 
-// copyView is a copy of a server's directory that was started beside the original.
+// copyView describes a clone of a server's data directory that was started alongside the original.
 type copyView struct {
 	Of   string `json:"of"`
 	Text string `json:"text"`
 }
 
-// separateCopies takes what a server says about copies out of its warnings.
+// separateCopies moves the warnings about cloned servers from m.Warnings to m.copies.
 func (m *MemberView) separateCopies() {
 	m.Warnings = slices.Clone(m.Warnings)
 	m.warningTopics = slices.Clone(m.warningTopics)
@@ -31,7 +31,7 @@ func (m *MemberView) separateCopies() {
 	}
 }
 
-// findCopies lists each copy once, however many servers have refused it.
+// findCopies lists each clone once, no matter how many servers have rejected it.
 func (v *View) findCopies() {
 	for _, m := range v.Members {
 		v.Copies = append(v.Copies, m.copies...)

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A stalled disk is a problem, because its server does not serve. A slow one is not, but administrators
-// are warned of it too.
+// A stalled disk counts as a problem, because its server can't serve requests. A slow disk doesn't, but administrators
+// are still warned about it.
 
 func (m *MemberView) isStalled() bool { return m.StalledMs > 0 }
 

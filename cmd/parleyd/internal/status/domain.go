@@ -16,7 +16,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// siteView is the part of a status about HTTPS.
+// siteView is the part of the status that describes the domain and its HTTPS certificates.
 type siteView struct {
 	Domain       *domainView       `json:"domain,omitempty"`
 	Certificates []certificateView `json:"certificates,omitempty"`
@@ -24,34 +24,37 @@ type siteView struct {
 	OpenAccess string `json:"open_access,omitempty"` // not a health problem, because it may be intended
 }
 
-// domainView is the cluster's domain. What is wrong with it is also among the servers' warnings.
+// domainView describes the cluster's domain. Any problems with it also appear in the servers' warnings.
 type domainView struct {
 	Name      string       `json:"name"`
-	Directory string       `json:"acme_directory"` // empty: the cluster has not taken the domain yet
+	Directory string       `json:"acme_directory"` // empty until the cluster has applied the domain
 	Records   []recordView `json:"records"`
-	PageOff   []string     `json:"page_off,omitempty"` // servers that do not serve it, because they have no page
+	// Servers that don't serve the domain because their web app is off.
+	PageOff []string `json:"page_off,omitempty"`
 
-	OldNames []oldNameView     `json:"old_names,omitempty"`
-	Flags    map[string]string `json:"outdated_flags,omitempty"` // by server: a --domain that is not Name
+	OldNames []oldNameView `json:"old_names,omitempty"`
+	// By server: its --domain flag, if that differs from Name.
+	Flags map[string]string `json:"outdated_flags,omitempty"`
 }
 
 type recordView struct {
 	Name   string `json:"name"`
 	Type   string `json:"type"`
 	Value  string `json:"value"`
-	Server string `json:"server"` // empty: it leads to none
-	State  string `json:"state"`  // ok, missing, wrong, unknown
+	Server string `json:"server"` // the server that the record points to; empty if none
+	State  string `json:"state"`  // ok, missing, wrong or unknown
 }
 
-// certificateView is a certificate that some servers serve. Dates are Unix milliseconds, and 0 if there is none yet.
+// certificateView describes a certificate and the servers that use it. Dates are Unix milliseconds, and are 0 if the
+// certificate hasn't been issued yet.
 type certificateView struct {
 	Name      string   `json:"name"`
 	Servers   []string `json:"servers"`
 	NotBefore int64    `json:"not_before_ms"`
 	NotAfter  int64    `json:"not_after_ms"`
-	RenewAt   int64    `json:"renew_at_ms"` // 0: it is from --web-cert, and somebody else renews it
+	RenewAt   int64    `json:"renew_at_ms"` // 0 for a --web-cert certificate, which is renewed externally
 	Ordering  bool     `json:"ordering"`
-	Error     string   `json:"error,omitempty"` // of the last order
+	Error     string   `json:"error,omitempty"` // error from the last ACME order
 	RetryInMs int64    `json:"retry_in_ms,omitempty"`
 }
 
@@ -62,7 +65,7 @@ func (v *View) findDomain(replies map[uint64]*wire.StatusReply) {
 	}
 }
 
-// addSite takes what one server says. What several say alike is listed once.
+// addSite merges one server's report into the view, without duplicating identical records and certificates.
 func (v *siteView) addSite(server string, r *wire.StatusReply) {
 	v.OpenAccess = cmp.Or(v.OpenAccess, exposureOf(r))
 	for _, c := range r.GetCertificates() {
@@ -103,7 +106,7 @@ func (v *siteView) addCertificate(server string, c *wire.CertificateStatus) {
 	known.RetryInMs = min(known.RetryInMs, c.GetRetryInMs())
 }
 
-// printDomain leaves out the records that are right, unless all are asked for.
+// printDomain prints the domain, DNS records and certificates. It omits correct records unless all is set.
 func (v *siteView) printDomain(w io.Writer, all bool) {
 	if d := v.Domain; d != nil {
 		fmt.Fprintf(w, "domain %s, %s\n", d.Name,
@@ -141,7 +144,7 @@ func (c certificateView) describe(now time.Time) string {
 	return text
 }
 
-// ErrNoDomain says that the cluster has no domain.
+// ErrNoDomain means that the cluster has no domain.
 var ErrNoDomain = cli.Fail(cli.ExitNo, errors.New("the cluster has no domain"),
 	"parleyd domain set NAME enables automatic certificates. You don't need that with your own certificate or a proxy")
 

@@ -10,17 +10,17 @@ import (
 	"parley/realnet/wire"
 )
 
-// erasedWithin is when an erasure becomes a problem. Until then a server is only waiting or working, as
-// it does after each edit.
+// erasureOverdueAfter is how long an erasure may take before it counts as a problem. Shorter delays are normal, and
+// occur after every edit.
 const erasedWithin = 10 * time.Minute
 
-// erasureView is what parleyd status has of the cluster's erasures.
+// erasureView is the cluster-wide status of data erasure.
 type erasureView struct {
-	Last         uint64    `json:"last"` // position of the last erasure, or step of a sweep; 0: there never was one
-	Done         bool      `json:"done"` // MayHold is empty
+	Last         uint64    `json:"last"` // log index of the last erasure or sweep step; 0 if there was none
+	Done         bool      `json:"done"` // true if MayHold is empty
 	MayHold      []Holding `json:"may_hold"`
-	ToDelete     uint64    `json:"to_delete"` // erased messages whose rows wait for the sweep
-	Blanking     bool      `json:"blanking"`  // the sweep for erased accounts and replaced texts is under way
+	ToDelete     uint64    `json:"to_delete"` // erased messages whose rows the sweep has yet to delete
+	Blanking     bool      `json:"blanking"`  // a sweep for erased accounts and replaced texts is running
 	RetentionSec int64     `json:"retention_sec"`
 	Reports      uint32    `json:"open_reports"`
 }
@@ -28,25 +28,25 @@ type erasureView struct {
 // Holding is a reason why a server may still hold erased data. A server can have several.
 type Holding struct {
 	Server string `json:"server"`
-	Reason string `json:"reason"` // one of the words in docs/reference/administration.md
+	Reason string `json:"reason"` // one of the codes in docs/reference/administration.md
 	Text   string `json:"text"`
 }
 
-// memberErasure is how far one server is.
+// memberErasure is one server's progress with erasing data.
 type memberErasure struct {
-	Last          uint64 `json:"last"`   // as far as it has applied
-	Purged        uint64 `json:"purged"` // its store and its search index are clean up to this erasure
+	Last          uint64 `json:"last"`   // log index of the last erasure that the server has applied
+	Purged        uint64 `json:"purged"` // its store and search index are clean up to this erasure
 	WaitingMs     int64  `json:"waiting_ms"`
-	Why           string `json:"why,omitempty"` // what holds the purge up
+	Why           string `json:"why,omitempty"` // what is delaying the purge
 	SweepingMs    int64  `json:"sweeping_ms"`
-	Files         int64  `json:"files"` // whose bytes it has yet to delete
+	Files         int64  `json:"files"` // number of files that it has yet to delete
 	InputLog      bool   `json:"input_log"`
-	BeforeRecover bool   `json:"before_recover"` // its directory has the old files of a recover
+	BeforeRecover bool   `json:"before_recover"` // its directory still has the old files from parleyd recover
 
 	told *wire.ErasureStatus
 }
 
-// memberErasureOf is nil if the server does not tell.
+// memberErasureOf returns a server's erasure progress, or nil if the server doesn't report it.
 func memberErasureOf(r *wire.StatusReply) *memberErasure {
 	e := r.GetErasure()
 	if e == nil {
@@ -67,7 +67,8 @@ func (e *memberErasure) sweeping() time.Duration {
 
 func (e *memberErasure) because() string { return cli.Either(e.Why == "", "", ": "+e.Why) }
 
-// erasureOf takes the cluster's numbers from the member that has applied most. It is nil if none tells.
+// erasureOf builds the cluster's erasure status, taking the totals from the member with the highest applied index. It
+// returns nil if no member reports erasure progress.
 func erasureOf(members ...MemberView) *erasureView {
 	var newest *MemberView
 	for i, m := range members {
@@ -82,7 +83,8 @@ func erasureOf(members ...MemberView) *erasureView {
 	v := &erasureView{Last: e.GetLast(), MayHold: []Holding{}, ToDelete: e.GetToDelete(), Blanking: e.GetBlanking(),
 		RetentionSec: e.GetRetentionSec(), Reports: e.GetReports()}
 	for _, m := range members {
-		if v.Last > 0 || newest.repairs() { // one that has discarded its data does not know what was erased
+		// A server that has discarded its data for a repair doesn't know what was erased.
+		if v.Last > 0 || newest.repairs() {
 			m.holdings(v.Last, func(reason, text string) { v.MayHold = append(v.MayHold, Holding{m.ID, reason, text}) })
 		}
 	}
@@ -92,7 +94,7 @@ func erasureOf(members ...MemberView) *erasureView {
 
 func (m *MemberView) repairs() bool { return m.State == "quarantined" || m.State == "mending" }
 
-// holdings tells why a server may still hold what was erased up to last.
+// listHoldings calls add for each reason why the server may still hold data that was erased up to log index last.
 func (m *MemberView) holdings(last uint64, add func(reason, text string)) {
 	e := m.Erasure
 	switch {
@@ -134,7 +136,8 @@ func (m *MemberView) holdings(last uint64, add func(reason, text string)) {
 	}
 }
 
-// erasureProblems has only what is overdue. A server that is down or is being repaired is a problem already.
+// erasureProblems returns only overdue erasures. A server that is down or being repaired is already reported as a
+// problem.
 func (m *MemberView) erasureProblems(leads bool) (list []problem) {
 	e := m.Erasure
 	if e == nil || m.repairs() {
@@ -153,8 +156,8 @@ func (m *MemberView) erasureProblems(leads bool) (list []problem) {
 	return list
 }
 
-// print says nothing of a cluster that has erased nothing and has no retention. where names the servers
-// that were asked.
+// print prints the retention period and erasure progress, or nothing if the cluster has neither. where names the
+// servers that were queried.
 func (v *erasureView) print(w io.Writer, where string) {
 	if v == nil {
 		return

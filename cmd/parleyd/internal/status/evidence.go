@@ -12,12 +12,14 @@ import (
 	"parley/realnet"
 )
 
-// Besides the servers' reports, the verdict needs to know why the other servers sent none.
+// This file collects the health.Evidence for a verdict: the servers' reports, and the reasons why other servers sent
+// none.
 
-// hungUp matches the errors of a connection that was accepted and then closed. gRPC keeps only an error's text.
+// connClosedPattern matches the errors of a connection that was accepted and then closed. It matches text, because gRPC
+// doesn't preserve error values.
 var hungUp = regexp.MustCompile(`EOF|connection reset|broken pipe|forcibly closed|server preface|tls:`)
 
-// noteFailures adds the results of asking these addresses to the evidence.
+// addFailures classifies the errors from querying addresses and adds them to the evidence.
 func noteFailures(ctx context.Context, e *health.Evidence, addresses []string, errs []error) {
 	failures := make([]health.Failure, len(errs))
 	var asking sync.WaitGroup
@@ -39,7 +41,8 @@ func noteFailures(ctx context.Context, e *health.Evidence, addresses []string, e
 
 func failureAt(ctx context.Context, address string, err error) health.Failure {
 	switch text := err.Error(); {
-	case strings.Contains(text, "lookup "): // it may quote the name server's "connection refused"
+	case strings.Contains(text, "lookup "):
+		// Check DNS errors first, because they may quote the name server's "connection refused".
 		return health.NoResponse
 	case errors.As(err, new(*realnet.TLSError)):
 		return health.Unverified
@@ -57,7 +60,7 @@ func failureAt(ctx context.Context, address string, err error) health.Failure {
 	return health.Refused
 }
 
-// addReport replaces an earlier report of the same server.
+// addReport adds a server's report to the evidence, replacing any earlier report from the same server.
 func addReport(e *health.Evidence, a Answer) {
 	for i, r := range e.Reports {
 		if r.GetId() == a.GetId() {
@@ -68,13 +71,13 @@ func addReport(e *health.Evidence, a Answer) {
 	e.Reports = append(e.Reports, a.StatusReply)
 }
 
-// hasHiddenServer reports whether the view relies on one server's word that another is running.
+// hasHiddenServer reports whether a server didn't respond to this machine, but is running according to its peers.
 func (v *View) hasHiddenServer() bool {
 	return slices.ContainsFunc(v.Members, func(m MemberView) bool { return m.isDown() && m.runs })
 }
 
-// refresh asks the servers that have responded again. Their first reports may predate the failure of a server that
-// never responded.
+// refreshReports queries the responding servers again, because their first reports may predate the failure of a server
+// that never responded.
 func refresh(ctx context.Context, e *health.Evidence, addresses []string, keys realnet.ClusterKeys) {
 	answers, _ := AskEach(ctx, addresses, map[string]bool{}, keys)
 	for _, a := range answers {

@@ -13,37 +13,39 @@ import (
 	"parley/realnet/wire"
 )
 
-// filesView is what parleyd status has of the cluster's files.
+// filesView is the cluster-wide status of attachments.
 type filesView struct {
 	Stored        int64  `json:"stored"`
 	StoredBytes   int64  `json:"stored_bytes"`
-	InBucket      int64  `json:"in_bucket"` // of those that are stored
+	InBucket      int64  `json:"in_bucket"` // the subset of Stored that is in the bucket
 	InBucketBytes int64  `json:"in_bucket_bytes"`
 	Lost          int64  `json:"lost"`
-	GivenUp       int64  `json:"given_up"` // of those that are lost
+	GivenUp       int64  `json:"given_up"` // the subset of Lost that the operator has written off
 	Bucket        string `json:"bucket,omitempty"`
-	ReadOnly      bool   `json:"bucket_read_only,omitempty"` // it belongs to the cluster that this one was made from
-	ChangeWaits   string `json:"change_waits,omitempty"`     // why a change of members waits for files
+	// The bucket belongs to the cluster that this one was restored from.
+	ReadOnly    bool   `json:"bucket_read_only,omitempty"`
+	ChangeWaits string `json:"change_waits,omitempty"` // why a membership change is waiting for files
 }
 
-// memberFiles is what it has of one server's.
+// memberFiles is the status of one server's attachments.
 type memberFiles struct {
 	Held         int64  `json:"held"`
 	HeldBytes    int64  `json:"held_bytes"`
 	Lacking      int64  `json:"lacking"`
 	LackingBytes int64  `json:"lacking_bytes"`
-	Damaged      int64  `json:"damaged"`    // of those that it lacks
-	StalledMs    int64  `json:"stalled_ms"` // since it has lacked files without getting one
-	Scanning     bool   `json:"scanning"`   // it has not listed its disk yet, so the numbers above are 0
+	Damaged      int64  `json:"damaged"`    // the subset of Lacking whose local copy is corrupt
+	StalledMs    int64  `json:"stalled_ms"` // how long it has been missing files without fetching any
+	Scanning     bool   `json:"scanning"`   // it hasn't scanned its disk yet, so the counts above are 0
 	NoRoom       bool   `json:"no_room"`
 	BucketError  string `json:"bucket_error,omitempty"`
 
-	DiskFree     int64 `json:"disk_free_bytes,omitempty"` // if its files have a disk of their own
-	DiskAway     bool  `json:"disk_away,omitempty"`       // that disk is not mounted
+	DiskFree     int64 `json:"disk_free_bytes,omitempty"` // set if attachments are on a separate disk
+	DiskAway     bool  `json:"disk_away,omitempty"`       // the attachment disk is not mounted
 	KeepsDeleted bool  `json:"bucket_keeps_deleted,omitempty"`
 }
 
-// fileStatusOf is nil if the cluster can have no files, or the server does not tell.
+// fileStatusOf returns a server's attachment status, or nil if the feature level has no attachments or the server
+// doesn't report it.
 func fileStatusOf(r *wire.StatusReply) *wire.FileStatus {
 	if r.GetLevel() < uint32(chat.Teams) {
 		return nil
@@ -66,7 +68,8 @@ func memberFilesOf(r *wire.StatusReply) *memberFiles {
 	}
 }
 
-// findFiles takes the cluster's numbers from the server that has applied most. It follows findLeader.
+// findFiles takes the cluster's attachment totals from the server with the highest applied index. v.Leader must already
+// be set.
 func (v *View) findFiles(replies map[uint64]*wire.StatusReply) {
 	var newest *wire.StatusReply
 	var waits string
@@ -101,8 +104,8 @@ func (v *View) findFiles(replies map[uint64]*wire.StatusReply) {
 	}
 }
 
-// stalledAfter is when lacking files become a problem. Until then the server is only fetching them, as it
-// does after each upload.
+// fileFetchOverdueAfter is how long a server may be missing files without progress before that counts as a problem.
+// Short delays are normal after every upload.
 const stalledAfter = time.Minute
 
 func (m *MemberView) fileProblems(add func(topic, text string)) {
@@ -110,7 +113,7 @@ func (m *MemberView) fileProblems(add func(topic, text string)) {
 	if f == nil {
 		return
 	}
-	if f.NoRoom && m.Space == "ok" { // else its disk is a problem already
+	if f.NoRoom && m.Space == "ok" { // otherwise its disk is already reported as a problem
 		add("disk", m.ID+" has no room for files. Make room there, or move the files to a bucket")
 	}
 	if stalled := time.Duration(f.StalledMs) * time.Millisecond; stalled > stalledAfter && !f.NoRoom {
@@ -122,7 +125,7 @@ func (m *MemberView) fileProblems(add func(topic, text string)) {
 	}
 }
 
-// printFiles says nothing of a cluster that has no files and no bucket.
+// printFiles prints the attachment status, or nothing if the cluster has no files and no bucket.
 func (v *View) printFiles(w io.Writer) {
 	f := v.Files
 	if f == nil || (f.Stored+f.Lost == 0 && f.Bucket == "") {
@@ -164,9 +167,9 @@ func (v *View) printFiles(w io.Writer) {
 }
 
 const (
-	// KeptVersionsRemedy is for a bucket that keeps what is deleted.
+	// KeptVersionsRemedy is the hint for a bucket that keeps deleted objects as old versions.
 	KeptVersionsRemedy = "At the service, turn versioning off, or make sure that a lifecycle rule deletes old versions"
-	// KeptFilesWarning is for such a bucket of files.
+	// KeptFilesWarning is the warning for an attachment bucket that keeps deleted objects.
 	KeptFilesWarning = "the bucket keeps deleted objects as old versions, so erased files stay there. " +
 		KeptVersionsRemedy
 )
@@ -196,11 +199,11 @@ func (m *MemberView) printFiles(w io.Writer) {
 	}
 }
 
-// ChangeWaitsRemedy is for a change of members that waits for files.
+// ChangeWaitsRemedy is the hint for a membership change that is waiting for attachments to be replicated.
 const ChangeWaitsRemedy = "start the servers that hold the files, and make room on those that lack them. If the copies are gone for good, " +
 	"parleyd files import SOURCE takes them from a backup, and parleyd files lost ID gives them up"
 
-// changeWaits has lines for a change of members that waits for files, or none.
+// changeWaitsText explains a membership change that is waiting for attachments. It returns "" if there is none.
 func (v *View) changeWaits() string {
 	if v.Files == nil || v.Files.ChangeWaits == "" {
 		return ""
@@ -209,7 +212,7 @@ func (v *View) changeWaits() string {
 		v.Files.ChangeWaits, ChangeWaitsRemedy)
 }
 
-// PrintBucket reports whether the bucket works for all servers that answer.
+// PrintBucket prints the bucket's status, and reports whether every responding server can use it.
 func (v *View) PrintBucket(w io.Writer) (works bool) {
 	if f := v.Files; f != nil {
 		fmt.Fprintf(w, "in the bucket: %s\n", cli.AmountOfFiles(f.InBucket, f.InBucketBytes))

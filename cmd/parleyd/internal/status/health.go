@@ -9,7 +9,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 )
 
-// HealthCommand returns parleyd health.
+// HealthCommand returns the parleyd health command.
 func HealthCommand(io cli.Stdio) *cobra.Command {
 	var data string
 	cmd := &cobra.Command{
@@ -23,9 +23,9 @@ Unlike parleyd status, it ignores problems on other servers.`,
 			if data == "" {
 				return cli.Fail(cli.ExitNo, errors.New("there is no server here"), "name its directory with --data DIR")
 			}
-			_, err := cli.ReadSettings(cmd.Context(), data) // a read that needs a majority
+			_, err := cli.ReadSettings(cmd.Context(), data) // a linearizable read, so it needs a majority
 			if exit, ok := errors.AsType[*cli.Error](err); ok {
-				exit.Code = cli.ExitNo // engines know only 0 and 1
+				exit.Code = cli.ExitNo // container engines accept only exit codes 0 and 1
 			} else if err == nil {
 				fmt.Fprintln(io.Out, "healthy")
 			}

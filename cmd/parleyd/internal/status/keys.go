@@ -11,7 +11,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// findKeys notes each server's key, who uses clear text, and what is wrong with encryption between the servers.
+// findKeys records each server's key, the clients that connect without TLS, and TLS errors between servers.
 func (v *View) findKeys(replies map[uint64]*wire.StatusReply) {
 	for i := range v.Members {
 		m := &v.Members[i]

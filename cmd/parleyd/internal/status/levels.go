@@ -11,16 +11,17 @@ import (
 	"parley/core/chat"
 )
 
-// How far an upgrade has come: which servers know the newest feature level, and which lack the level in force.
+// This file reports the progress of an upgrade: which servers support the newest feature level, and which don't support
+// the active one.
 
 func (m *MemberView) isDown() bool      { return m.State == "down" }
 func (m *MemberView) isLockedOut() bool { return m.lockedOut }
 func (m *MemberView) isHidden() bool    { return m.DetailsHidden }
 
-// tellsDetails is false for a server whose version and flags are not known.
+// hasDetails reports whether the server's version and flags are known.
 func (m *MemberView) tellsDetails() bool { return !m.isDown() && !m.DetailsHidden }
 
-// names lists the chosen servers, with commas.
+// namesWhere returns the comma-separated names of the servers for which chosen is true.
 func (v *View) names(chosen func(*MemberView) bool) string {
 	var list []string
 	for _, m := range v.Members {
@@ -31,7 +32,7 @@ func (v *View) names(chosen func(*MemberView) bool) string {
 	return strings.Join(list, ", ")
 }
 
-// newestLevel is the highest that this program or a server knows.
+// newestLevel returns the highest feature level that this program or any server supports.
 func (v *View) newestLevel() uint32 {
 	level := uint32(chat.NewestLevel)
 	for _, m := range v.Members {
@@ -40,8 +41,9 @@ func (v *View) newestLevel() uint32 {
 	return level
 }
 
-// MissedByUpgrade names the servers that are down, if parleyd upgrade on the server self may raise the level without
-// them. The cluster goes by the version that they ran last, although the operator may be putting an older one back.
+// MissedByUpgrade returns the names of the servers that are down, if running parleyd upgrade on server self could raise
+// the feature level without them. The cluster relies on the version that they last ran, although the operator may be
+// downgrading them.
 func (v *View) MissedByUpgrade(self string) string {
 	target := uint32(chat.NewestLevel)
 	for _, m := range v.Members {
@@ -55,7 +57,8 @@ func (v *View) MissedByUpgrade(self string) string {
 	return v.names(func(m *MemberView) bool { return m.isDown() && m.ID != self })
 }
 
-// LegacyConflict describes servers whose --no-legacy flags differ while that flag has an effect. Otherwise it is empty.
+// LegacyConflict describes how the servers' --no-legacy flags differ. It returns "" if they agree or the flag no longer
+// has an effect.
 func (v *View) LegacyConflict() string {
 	var values, described []string
 	for _, m := range v.Members {
@@ -70,7 +73,7 @@ func (v *View) LegacyConflict() string {
 	return "--no-legacy differs between servers (" + strings.Join(described, "; ") + ")"
 }
 
-// upgradeAdvice names the next step of an upgrade. It is empty if none is left.
+// upgradeAdvice describes the next step of an upgrade, or returns "" if none is left.
 func (v *View) upgradeAdvice() string {
 	newest := v.newestLevel()
 	old := v.names(func(m *MemberView) bool { return m.tellsDetails() && m.newestLevel < newest })
@@ -92,10 +95,11 @@ func (v *View) upgradeAdvice() string {
 		newest, v.dir.Command("parleyd upgrade"))
 }
 
-// printLevel gives a terminal the level and the next step. A pipe gets the lines that scripts know.
+// printLevel prints the feature level. At a terminal it adds the next upgrade step, whereas piped output keeps the
+// lines that scripts expect.
 func (v *View) printLevel(w io.Writer) (err error) {
 	switch {
-	case v.onScreen && v.Leader != "" && v.upgradeAdvice() == "": // printMargin has said it
+	case v.onScreen && v.Leader != "" && v.upgradeAdvice() == "": // printMargin has already printed the level
 	case v.onScreen:
 		text := fmt.Sprintf("feature level %d is in force. %s", v.Level, v.upgradeAdvice())
 		_, err = fmt.Fprintln(w, strings.TrimSuffix(text, ". "))
@@ -109,7 +113,8 @@ func (v *View) printLevel(w io.Writer) (err error) {
 	return err
 }
 
-// printUpgradeNotes is for standard error. The next step is only a remark, unless a server is locked out.
+// printUpgradeNotes prints upgrade advice and flag conflicts for standard error. The next step goes to remarks, unless
+// a server is locked out.
 func (v *View) printUpgradeNotes(warnings, remarks io.Writer) {
 	switch advice := v.upgradeAdvice(); {
 	case advice == "" || v.onScreen:
@@ -131,7 +136,7 @@ func (v *View) printUpgradeNotes(warnings, remarks io.Writer) {
 	}
 }
 
-// shortProblems is Wrong, with one sentence for a server that is locked out in place of one for each of its links.
+// shortProblems returns v.Wrong, with the link errors of each locked-out server replaced by a single sentence.
 func (v *View) shortProblems() []string {
 	list := slices.Clone(v.Wrong)
 	for _, m := range v.Members {

@@ -35,7 +35,7 @@ func ShowMembers(ctx context.Context, io cli.Stdio, data string, asJSON bool) er
 	if err := realnet.MayServe(data); errors.Is(err, realnet.ErrSuperseded) {
 		return cli.ExplainDataError(data, err)
 	}
-	_ = realnet.LoadDNSCache(ctx, data) // the server logs the error
+	_ = realnet.LoadDNSCache(ctx, data) // the running server logs any error
 	v := AskWithKeys(ctx, AddressesOf(home), keys)
 	switch {
 	case v.Size == 0 && adminsocket.IsOpen(ctx, data):
@@ -67,14 +67,14 @@ func ShowMembers(ctx context.Context, io cli.Stdio, data string, asJSON bool) er
 // QuorumText returns a text such as "2 of 3 needed".
 func QuorumText(voters int) string { return fmt.Sprintf("%d of %d needed", voters/2+1, voters) }
 
-// AdviseOdd advises one more server if the number of voters is even.
+// AdviseOdd recommends adding a server if the number of voters is even.
 func AdviseOdd(w io.Writer, voters int) {
 	if voters%2 == 0 {
 		fmt.Fprintf(w, "%d voters survive no more failures than %d: parleyd invite server adds one\n", voters, voters-1)
 	}
 }
 
-// remark says what a member lacks, and whom it replaces.
+// stateSuffix returns extra text for a member's state, such as how far behind it is and which server it replaces.
 func (v *View) remark(m *MemberView) (text string) {
 	switch {
 	case m.NeverHeard:
@@ -105,8 +105,8 @@ func (v *View) voters() (n int) {
 	return n
 }
 
-// findLinks notes what the servers say of each other: when one that is down was heard, and who cannot
-// reach one that runs.
+// findLinks records what the servers report about each other: when a server that is down was last heard from, and which
+// running servers can't be reached.
 func (v *View) findLinks(replies map[uint64]*wire.StatusReply) {
 	for i := range v.Members {
 		m := &v.Members[i]

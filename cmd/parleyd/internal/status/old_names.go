@@ -12,8 +12,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// oldNameView is a name of an earlier domain. Dates are Unix milliseconds. Those of the last uses are 0 if no server
-// has seen one since it started.
+// oldNameView describes the host name of a previous domain. Dates are Unix milliseconds. A last-use date is 0 if no
+// server has seen such a use since it started.
 type oldNameView struct {
 	Name      string `json:"name"`
 	NotAfter  int64  `json:"not_after_ms"`
@@ -22,7 +22,7 @@ type oldNameView struct {
 	OtherMs   int64  `json:"other_ms"`
 }
 
-// addOldNames takes what one server knows of earlier domains.
+// addOldNames merges one server's report on previous domains into d.
 func (d *domainView) addOldNames(server string, told *wire.DomainStatus) {
 	if told.GetFlag() != "" {
 		d.Flags[server] = told.GetFlag()
@@ -40,7 +40,8 @@ func (d *domainView) addOldNames(server string, told *wire.DomainStatus) {
 	}
 }
 
-// PrintOldNames says what is left of the domains before the present one.
+// PrintOldNames prints the previous domains, when they stop working and who still uses them. present is the current
+// domain.
 func (v *siteView) PrintOldNames(w io.Writer, present string) {
 	if v.Domain == nil {
 		return

@@ -15,18 +15,18 @@ import (
 	"parley/realnet/wire"
 )
 
-// ServerView is what one server says of itself: status --only.
+// ServerView is one server's own status, as shown by parleyd status --only.
 type ServerView struct {
 	Version int        `json:"v"`
 	Cluster string     `json:"cluster"`
-	Leader  string     `json:"leader"` // whom it follows; empty: nobody
-	Health  string     `json:"health"` // ok, degraded, no leader, down
+	Leader  string     `json:"leader"` // the leader that it follows; empty if none
+	Health  string     `json:"health"` // "ok", "degraded", "no leader" or "down"
 	Server  MemberView `json:"server"`
 	Wrong   []string   `json:"problems"`
 
 	WebPush *pushView `json:"web_push,omitempty"`
 
-	Erasure *erasureView `json:"erasure,omitempty"` // as far as this server has heard
+	Erasure *erasureView `json:"erasure,omitempty"` // the cluster's erasure status as this server knows it
 
 	Scheduled *scheduledView `json:"scheduled,omitempty"`
 
@@ -34,11 +34,11 @@ type ServerView struct {
 
 	siteView
 
-	ifDown   string // what to do if it does not answer; empty: nothing is known
-	onScreen bool   // as in View
+	ifDown   string // hint to show if it doesn't respond; may be empty
+	onScreen bool   // see View.onScreen
 }
 
-// AskOne asks one server about itself.
+// AskOne returns the status of the server at address.
 func AskOne(ctx context.Context, address string, keys realnet.ClusterKeys) *ServerView {
 	replies, errs := AskEach(ctx, []string{address}, map[string]bool{}, keys)
 	if len(replies) == 0 {

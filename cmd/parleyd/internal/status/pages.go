@@ -13,11 +13,11 @@ import (
 	"parley/realnet/wire"
 )
 
-// pageView says where a server's page is.
+// pageView describes where a server serves the web app.
 type pageView struct {
 	Server  string `json:"server"`
 	URL     string `json:"url"`
-	Address string `json:"own_address,omitempty"` // at which pages reach this server alone
+	Address string `json:"own_address,omitempty"` // the address at which browsers reach only this server
 	Taken   string `json:"usual_in_use,omitempty"`
 }
 
@@ -30,7 +30,8 @@ func (v *View) findPages(replies map[uint64]*wire.StatusReply) {
 	}
 }
 
-// printPages counts another port as no problem: the page works there.
+// printPages prints each server's web app URL. A fallback port is mentioned, but isn't a problem because the web app
+// works there.
 func (v *View) printPages(w io.Writer) {
 	if v.onScreen {
 		defer v.printMissingHTTPS(w)
@@ -53,7 +54,7 @@ func (v *View) printPages(w io.Writer) {
 	}
 }
 
-// printPagesBriefly has one line for the URLs, and one for the servers' own addresses if they have any.
+// printPagesBriefly prints one line for the URLs, and one for the servers' own addresses if they have any.
 func (v *View) printPagesBriefly(w io.Writer) {
 	var urls sharedTexts
 	var own []string
@@ -89,8 +90,8 @@ func (v *View) printMissingHTTPS(w io.Writer) {
 	}
 }
 
-// AnyPage is the URL of a page that begins with scheme, from the first server that names one. It is empty
-// if none does in time.
+// AnyPage returns the web app's URL from the first server that reports one starting with scheme. It returns "" if none
+// does in time.
 func AnyPage(
 	ctx context.Context, keys realnet.ClusterKeys, servers []string, scheme string, within time.Duration,
 ) string {

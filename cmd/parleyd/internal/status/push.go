@@ -10,18 +10,18 @@ import (
 	"parley/realnet/wire"
 )
 
-// pushView is what one server says of Web Push. The leader sends the notifications, so its view stands for the cluster.
-// A service that fails for long is also among the leader's warnings.
+// pushView is one server's Web Push status. The leader sends all notifications, so its view represents the cluster. A
+// push service that keeps failing also appears in the leader's warnings.
 type pushView struct {
 	Server        string `json:"server"`
 	Off           bool   `json:"off"`
-	Unconfirmed   bool   `json:"unconfirmed"` // a restored cluster waits for confirm-restore
+	Unconfirmed   bool   `json:"unconfirmed"` // a restored cluster sends nothing until confirm-restore
 	Subscriptions int64  `json:"subscriptions"`
-	// unread messages, once for each account whose devices do not all have them
+	// Waiting counts unread messages, once for each account that hasn't been notified on all its devices.
 	Waiting  int64             `json:"waiting"`
 	Services []pushServiceView `json:"services"`
 
-	hidden bool // the numbers are not told
+	hidden bool // the server withheld the counts
 }
 
 // pushServiceView counts the requests to one push service since the server started.
@@ -32,10 +32,11 @@ type pushServiceView struct {
 	Gone          uint64 `json:"gone"`
 	Failed        uint64 `json:"failed"`
 	FailingMs     int64  `json:"failing_for_ms"`
-	Failure       string `json:"failure,omitempty"` // the last one, while the service fails
+	Failure       string `json:"failure,omitempty"` // the latest error, while the service is failing
 }
 
-// pushViewOf is nil if the cluster cannot have Web Push, or the server does not tell.
+// pushViewOf returns a server's Web Push status, or nil if the feature level has no Web Push or the server doesn't
+// report it.
 func pushViewOf(server string, r *wire.StatusReply) *pushView {
 	p := r.GetWebPush()
 	if p == nil || r.GetLevel() < uint32(chat.Teams) {
@@ -53,8 +54,8 @@ func pushViewOf(server string, r *wire.StatusReply) *pushView {
 	return v
 }
 
-// findPushAndScheduled takes the leader's view, or else that of the server that has applied most. It
-// follows findLeader.
+// findLeaderStats takes the status of Web Push, scheduled messages and email from the leader, or else from the server
+// with the highest applied index. v.Leader must already be set.
 func (v *View) findPushAndScheduled() {
 	var applied uint64
 	for _, m := range v.Members {
@@ -67,10 +68,12 @@ func (v *View) findPushAndScheduled() {
 	}
 }
 
-// pushRemedy follows a failure, which has its own advice where its cause is known.
+// pushRemedy is the general hint printed after a push failure. The failure's own text has specific advice if the cause
+// is known.
 const pushRemedy = "the leader tries again by itself. Each server must be able to reach that host, directly or through HTTPS_PROXY: see docs/operating/web-push.md"
 
-// print says nothing of a cluster in which nobody has subscribed, unless Web Push is held back.
+// print prints the Web Push status. It prints nothing if nobody has subscribed, unless Web Push is off or waiting for a
+// restore to be confirmed.
 func (v *pushView) print(w io.Writer) {
 	switch {
 	case v == nil:

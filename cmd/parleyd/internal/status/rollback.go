@@ -11,13 +11,13 @@ import (
 	"parley/realnet/wire"
 )
 
-// rollbackView says that a device of an account has seen a history that the cluster lacks.
+// rollbackView reports that one of an account's devices has seen history that the cluster no longer has.
 type rollbackView struct {
 	Account string `json:"account"`
 	AgeMs   int64  `json:"age_ms"`
 }
 
-// findRollbacks gathers the reports that the servers have, the latest of each account.
+// findRollbacks collects the servers' rollback reports, keeping the latest for each account.
 func (v *View) findRollbacks(replies map[uint64]*wire.StatusReply) {
 	ages := map[string]int64{}
 	for _, r := range replies {

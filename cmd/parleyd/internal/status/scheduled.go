@@ -7,17 +7,17 @@ import (
 	"parley/realnet/wire"
 )
 
-// scheduledView counts the scheduled messages, reminders and ends of statuses. What needs an operator is among the
-// leader's warnings.
+// scheduledView counts scheduled messages, reminders and status expiries. Anything that needs an operator also appears
+// in the leader's warnings.
 type scheduledView struct {
 	Waiting     int64 `json:"waiting"`
 	Failed      int64 `json:"failed"`
 	Held        int64 `json:"held"`
-	Unconfirmed bool  `json:"unconfirmed"` // a restored cluster holds what it has inherited until confirm-restore
-	OverdueMs   int64 `json:"overdue_ms"`  // of the first one, by the leader's clock
+	Unconfirmed bool  `json:"unconfirmed"` // a restored cluster holds inherited items until confirm-restore
+	OverdueMs   int64 `json:"overdue_ms"`  // how overdue the earliest item is, by the leader's clock
 }
 
-// scheduledViewOf is nil if nothing is scheduled, or the server does not tell.
+// scheduledViewOf returns nil if nothing is scheduled or the server doesn't report it.
 func scheduledViewOf(r *wire.StatusReply) *scheduledView {
 	s := r.GetScheduled()
 	if s == nil {

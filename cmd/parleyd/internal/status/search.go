@@ -10,9 +10,9 @@ import (
 
 // indexBuild is the progress of a server that is building its search index.
 type indexBuild struct {
-	Done   uint64 `json:"done"` // log entries
+	Done   uint64 `json:"done"` // log entries indexed so far
 	Total  uint64 `json:"total"`
-	LeftMs int64  `json:"left_ms,omitempty"` // estimated
+	LeftMs int64  `json:"left_ms,omitempty"` // estimated time remaining
 }
 
 func indexBuildOf(r *wire.StatusReply) *indexBuild {

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// sharedTexts has each text once, with the servers that it is true of. A terminal gets these in place of
-// a line for each server.
+// sharedTexts groups servers by a text that applies to them, so that terminal output shows each text once instead of
+// once per server.
 type sharedTexts []sharedText
 
 type sharedText struct {
@@ -25,7 +25,7 @@ func (list *sharedTexts) add(server, text string) {
 	(*list)[i].servers = append((*list)[i].servers, server)
 }
 
-// print gives format the servers, and then the text.
+// print prints one line per text. format receives the server names, followed by the text.
 func (list sharedTexts) print(w io.Writer, format string) {
 	for _, t := range list {
 		fmt.Fprintf(w, format, strings.Join(t.servers, ", "), t.text)

@@ -14,8 +14,8 @@ import (
 type taskView struct {
 	Name   string `json:"name"`
 	Done   int64  `json:"done"`
-	Total  int64  `json:"total"`             // 0: unknown
-	LeftMs int64  `json:"left_ms,omitempty"` // an estimate
+	Total  int64  `json:"total"`             // 0 if unknown
+	LeftMs int64  `json:"left_ms,omitempty"` // estimated time remaining
 }
 
 func tasksOf(r *wire.StatusReply) (tasks []taskView) {

@@ -13,9 +13,9 @@ import (
 	"parley/realnet"
 )
 
-// This file puts a health.Verdict into words, and adds the next step for each cause.
+// This file formats a health.Verdict as text, and adds the next step for each cause.
 
-// verdictView is a health.Verdict in JSON.
+// verdictView is the JSON form of a health.Verdict.
 type verdictView struct {
 	State    health.State  `json:"state"`
 	Summary  string        `json:"summary"`
@@ -77,11 +77,11 @@ func (v *View) summary() string {
 	return "Unknown: this machine reaches too few servers to tell whether the cluster accepts messages"
 }
 
-// isInProblems is false for the findings that do not affect the exit code.
+// isInProblems reports whether a finding also appears in v.Wrong, and therefore affects the exit code.
 func (v *View) isInProblems(f health.Finding) bool {
 	switch f.Cause {
 	case health.CrashLoop, health.DNS, health.SlowDisk, health.FlappingLink, health.PacketLoss, health.SlowLink,
-		health.DiskErrors: // the problems only say that its server does not respond
+		health.DiskErrors: // for DiskErrors, v.Wrong says only that the server doesn't respond
 		return false
 	case health.CatchingUp, health.DiskStalled:
 		return slices.ContainsFunc(v.Members, func(m MemberView) bool {
@@ -95,7 +95,7 @@ func (v *View) hasCause(cause health.Cause) bool {
 	return slices.ContainsFunc(v.judged.Findings, func(f health.Finding) bool { return f.Cause == cause })
 }
 
-// findingsOf returns the texts of all findings with one cause, and the servers that those name.
+// findingsOf returns the joined texts of all findings with the given cause, and the servers that they affect.
 func (v *View) findingsOf(cause health.Cause) (texts string, servers []raft.ID) {
 	var list []string
 	for _, f := range v.judged.Findings {
@@ -149,7 +149,8 @@ func (v *View) nextStep(cause health.Cause) string {
 	return ""
 }
 
-// brokenLinkSteps keeps the links between servers apart from this machine's own connections.
+// brokenLinkSteps returns one step per broken-link finding, so that links between servers are described separately from
+// this machine's own connections.
 func (v *View) brokenLinkSteps() string {
 	var steps []string
 	for _, f := range v.judged.Findings {
@@ -165,7 +166,7 @@ func brokenLinkStep(f health.Finding) string {
 		health.JoinIDs(f.Servers) + ", and that no firewall is in the way"
 }
 
-// remedy is the next step for the most serious finding. Without a leader, it covers the stopped servers too.
+// remedy returns the next step for the most serious finding. If there is no leader, it also covers the stopped servers.
 func (v *View) remedy() string {
 	if len(v.judged.Findings) == 0 {
 		return ""
@@ -186,14 +187,15 @@ func (v *View) remedy() string {
 	if v.judged.IsAvailable() && (cause == health.Down || cause == health.Unreachable) {
 		steps = append(steps, v.replacementStep(cause))
 	}
-	if v.judged.MajorityStopped { // they may be working behind a firewall, so this must not suggest parleyd recover
+	// The servers may be working behind a firewall, so don't suggest parleyd recover.
+	if v.judged.MajorityStopped {
 		steps = append(steps, "A firewall can make a running server look stopped, so check on its own machine",
 			cli.UnknownMajorityRemedy)
 	}
 	return strings.Join(steps, ". ")
 }
 
-// replacementStep is for servers that are missing from a cluster that still works.
+// replacementStep returns the next step for servers that are missing from a cluster that still works.
 func (v *View) replacementStep(cause health.Cause) string {
 	_, ids := v.findingsOf(cause)
 	for _, m := range v.Members {
@@ -204,7 +206,8 @@ func (v *View) replacementStep(cause health.Cause) string {
 	return "To replace a server that is permanently lost, see docs/operating/servers.md"
 }
 
-// remedyIfRunning is for a view without any report. It is empty unless starting the servers is known not to help.
+// remedyIfRunning returns the hint for a view without any reports, if the servers are running but have disk problems,
+// so that starting them wouldn't help. Otherwise it returns "".
 func (v *View) remedyIfRunning() string {
 	for _, cause := range []health.Cause{health.DiskErrors, health.DiskFull} {
 		if texts, _ := v.findingsOf(cause); texts != "" {
@@ -222,7 +225,7 @@ func (v *View) remedyIfNobody() string {
 	return remedy
 }
 
-// printVerdict prints the first lines at a terminal.
+// printVerdict prints the summary, causes and next step that begin the output at a terminal.
 func (v *View) printVerdict(w io.Writer) {
 	fmt.Fprintf(w, "%s.\n", v.Verdict.Summary)
 	var causes []health.Cause
@@ -233,7 +236,8 @@ func (v *View) printVerdict(w io.Writer) {
 		texts, _ := v.findingsOf(cause)
 		fmt.Fprintf(w, "%s %s\n", cli.Either(i == 0, "Cause:", "Also: "), texts)
 	}
-	if remedy := v.remedy(); remedy != "" && v.Size > 0 { // otherwise the error's hint follows immediately
+	// If no server responded, the error's hint is printed right after this instead.
+	if remedy := v.remedy(); remedy != "" && v.Size > 0 {
 		fmt.Fprintln(w, "Next: ", v.dir.Complete(remedy))
 	}
 	fmt.Fprintln(w)

@@ -21,32 +21,33 @@ import (
 	"parley/realnet/wire"
 )
 
-// View is the cluster as it looks from here.
+// View is the cluster's status as seen from this machine.
 type View struct {
 	Version int          `json:"v"`
 	Cluster string       `json:"cluster"`
 	ID      string       `json:"cluster_id"`
 	Up      int          `json:"up"`
 	Size    int          `json:"size"`
-	Leader  string       `json:"leader"` // empty: none that a majority follows
+	Leader  string       `json:"leader"` // empty unless a majority follows a leader
 	Term    uint64       `json:"term"`
 	LeadsMs int64        `json:"leader_for_ms"`
 	Index   uint64       `json:"index"`
 	Auth    string       `json:"auth"`
 	Login   string       `json:"login_policy"`
-	Health  string       `json:"health"` // ok, degraded, no majority
+	Health  string       `json:"health"` // "ok", "degraded" or "no majority"
 	Members []MemberView `json:"members"`
 	Wrong   []string     `json:"problems"`
-	Level   uint32       `json:"feature_level"` // in force
-	// servers that do not know the newest level that another knows, or did not say so yet
+	Level   uint32       `json:"feature_level"` // the active feature level
+	// Older lists the servers that don't support the newest feature level that another server supports, or haven't
+	// reported their level yet.
 	Older []string `json:"older"`
 
-	// from this machine; its followers confirm that it leads
+	// LeaderUnreachable means that this machine can't reach the leader, but its followers confirm that it leads.
 	LeaderUnreachable bool `json:"leader_unreachable,omitempty"`
 
 	Verdict verdictView `json:"verdict"`
 
-	TLSErrors []string `json:"tls_errors,omitempty"` // those of the problems that are about encryption
+	TLSErrors []string `json:"tls_errors,omitempty"` // the subset of Wrong that concerns encryption
 
 	Files *filesView `json:"files,omitempty"`
 
@@ -60,23 +61,25 @@ type View struct {
 
 	Pages []pageView `json:"pages,omitempty"`
 
-	// not among the problems: a cluster may be meant to have none
+	// NoAdministrator doesn't count as a problem, because a cluster may intentionally have no administrator.
 	NoAdministrator bool `json:"no_administrator,omitempty"`
 
-	// not among them either: only their owners can replace them
+	// StrandedPasskeys doesn't count as a problem, because only the passkeys' owners can replace them.
 	StrandedPasskeys string `json:"stranded_passkeys,omitempty"`
 
 	siteView
 
-	Copies []copyView `json:"copies,omitempty"` // no problems: the cluster is well, and the copy may have ended
+	// Copies don't count as problems, because the cluster is healthy and the clone may have been stopped.
+	Copies []copyView `json:"copies,omitempty"`
 
-	Rollbacks []rollbackView    `json:"rollback_reports,omitempty"` // no problems: a device may lie
-	topics    map[string]string // of the members' problems, by text
+	// Rollbacks don't count as problems, because a device's report may be false.
+	Rollbacks []rollbackView    `json:"rollback_reports,omitempty"`
+	topics    map[string]string // maps the text of each member's problem to its topic
 	judged    health.Verdict
-	ifNobody  string // what to do if no server answers; empty: nothing is known
+	ifNobody  string // hint to show if no server responds; may be empty
 
-	dir      cli.ServerDir // for the commands that it names
-	onScreen bool          // it is printed to a terminal, where words may differ from those that scripts know
+	dir      cli.ServerDir // used to complete the commands in hints
+	onScreen bool          // output goes to a terminal, so its wording needn't be stable for scripts
 }
 
 // MemberView is one server in a View.
@@ -92,29 +95,29 @@ type MemberView struct {
 	Behind   uint64 `json:"behind"`
 	FsyncUs  uint64 `json:"fsync_p99_us"`
 	Digest   string `json:"digest"`
-	Agrees   string `json:"digest_state"` // ok, differs, or empty: nobody else is at this index
+	Agrees   string `json:"digest_state"` // "ok", "differs", or empty if no other server is at this index
 	Build    string `json:"version"`
 	Boot     uint64 `json:"boot"`
 	UptimeMs int64  `json:"uptime_ms"`
 	Feeds    uint64 `json:"feeds"`
 	Accounts uint64 `json:"accounts"`
 	Sessions uint64 `json:"sessions"`
-	Free     int64  `json:"free_bytes"` // on its disk, beyond the ballast; 0: not known
-	Space    string `json:"space"`      // ok; short: commands are refused; full: nothing is taken
+	Free     int64  `json:"free_bytes"` // free disk space, excluding the ballast file; 0 if unknown
+	Space    string `json:"space"`      // "ok", "short" (commands are rejected) or "full" (nothing is stored)
 
-	Quarantine string `json:"quarantine,omitempty"`    // why its data is being fetched again
-	Mending    string `json:"mending,omitempty"`       // why parts of its log are
+	Quarantine string `json:"quarantine,omitempty"`    // why it is fetching all its data again
+	Mending    string `json:"mending,omitempty"`       // why it is fetching parts of its log again
 	Aside      bool   `json:"before_repair,omitempty"` // its directory has a copy from before a repair
 
 	Key          string   `json:"key,omitempty"`
-	ClearClients []string `json:"clear_clients,omitempty"` // other machines that speak clear text to it
+	ClearClients []string `json:"clear_clients,omitempty"` // remote clients that connect to it without TLS
 
-	InsteadOf  string `json:"instead_of,omitempty"`  // a learner replaces this voter
-	NeverHeard bool   `json:"never_heard,omitempty"` // by any server that answers
-	HeardMs    int64  `json:"heard_ms,omitempty"`    // one that is down: since it was last heard
+	InsteadOf  string `json:"instead_of,omitempty"`  // the voter that this learner replaces
+	NeverHeard bool   `json:"never_heard,omitempty"` // no responding server has ever heard from it
+	HeardMs    int64  `json:"heard_ms,omitempty"`    // for a server that is down, the time since it was last heard from
 
 	Backups         *backupView  `json:"backups,omitempty"`
-	LeftoverBackups []string     `json:"leftover_backups,omitempty"` // in folders that it no longer uses
+	LeftoverBackups []string     `json:"leftover_backups,omitempty"` // backups in folders that it no longer uses
 	Files           *memberFiles `json:"files,omitempty"`
 
 	Tasks      []taskView  `json:"tasks,omitempty"`
@@ -122,21 +125,22 @@ type MemberView struct {
 
 	Erasure *memberErasure `json:"erasure,omitempty"`
 
-	Warnings []string `json:"warnings,omitempty"` // the server's own sentences; each is also among the problems
+	Warnings []string `json:"warnings,omitempty"` // the server's own warnings; each also appears in View.Wrong
 
-	ClockAheadMs int64 `json:"clock_ahead_ms,omitempty"` // of this machine's, beyond what the round trip explains
-	// version, feeds, accounts, sessions and free_bytes are not told
+	// Clock offset from this machine, beyond round-trip uncertainty.
+	ClockAheadMs int64 `json:"clock_ahead_ms,omitempty"`
+	// DetailsHidden means that the server withheld version, feeds, accounts, sessions and free_bytes.
 	DetailsHidden bool `json:"details_hidden,omitempty"`
 
 	PaceLargeRooms bool   `json:"pace_large_rooms,omitempty"`
 	NoLegacy       string `json:"no_legacy,omitempty"`
 
-	StalledMs int64 `json:"stalled_ms,omitempty"` // how long its disk has not answered; meanwhile it does not serve
-	// its syncs take over a second. Not among the problems: it still serves
+	StalledMs int64 `json:"stalled_ms,omitempty"` // how long its disk has been unresponsive; it can't serve meanwhile
+	// SlowDisk means that its syncs take over a second. That doesn't count as a problem, because it still serves.
 	SlowDisk bool `json:"slow_disk,omitempty"`
 
-	newestLevel uint32 // that it knows; 0: one below chat.Continuity, or not told
-	lockedOut   bool   // it runs, and the others refuse it because it does not know the level in force
+	newestLevel uint32 // newest level that it supports; 0 if below chat.Continuity or not reported
+	lockedOut   bool   // it is running, but peers reject it because it lacks the active level
 
 	warningTopics, toldWarnings []string
 
@@ -149,10 +153,10 @@ type MemberView struct {
 	runs bool // it responds to this machine, or another server has just heard from it
 
 	digest row.Digest
-	differ bool // it leads, and knows that nobody is known to be right
+	differ bool // as leader, it found diverged data and no copy known to be correct
 }
 
-// judge makes one picture of what the members said.
+// judge combines the members' reports into a View.
 func judge(evidence health.Evidence, problems ...string) *View {
 	v := &View{Version: 1, Members: []MemberView{}, Wrong: append([]string{}, problems...), Older: []string{},
 		judged: health.Judge(evidence)}
@@ -278,8 +282,8 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	return d
 }
 
-// findOlder asks the leader who is behind. One of the first version does not know; then those are that do
-// not speak of levels.
+// findOlder determines the active feature level and which servers run an older version, according to the leader. A
+// leader of version 0.1 doesn't track that, so servers that report no level count as older too.
 func (v *View) findOlder(replies map[uint64]*wire.StatusReply) {
 	var lead *wire.StatusReply
 	for id, r := range replies {
@@ -297,7 +301,8 @@ func (v *View) findOlder(replies map[uint64]*wire.StatusReply) {
 	}
 }
 
-// compare holds the digests of members that stand at one index against each other.
+// compareDigests computes how far behind each member is, and compares the state digests of members that are at the same
+// index.
 func (v *View) compare() {
 	for i := range v.Members {
 		m := &v.Members[i]
@@ -319,7 +324,7 @@ func (v *View) compare() {
 	}
 }
 
-// problems lists what is wrong with one server.
+// problems returns the problems of one server. leads reports whether it is the leader.
 func (m *MemberView) problems(leads bool) (list []problem) {
 	add := func(topic, text string) { list = append(list, problem{m.ID + " " + topic, text}) }
 	if m.State == "down" {
@@ -358,7 +363,7 @@ func (m *MemberView) problems(leads bool) (list []problem) {
 		case i >= len(m.warningTopics):
 			add(subject(warning), text)
 		case strings.HasPrefix(m.warningTopics[i], "cluster "):
-			// one server reports it for all, and another may take over
+			// This warning concerns the whole cluster, so its topic omits the server, which may change.
 			list = append(list, problem{m.warningTopics[i], text})
 		default:
 			add(m.warningTopics[i], text)
@@ -371,7 +376,7 @@ func (m *MemberView) problems(leads bool) (list []problem) {
 	return append(list, m.erasureProblems(leads)...)
 }
 
-// margin says how many more servers may fail.
+// margin describes how many more servers can fail.
 func (v *View) margin() string {
 	if !v.judged.IsAvailable() {
 		return "takes no new messages: too few servers can store them"
@@ -420,7 +425,7 @@ func (v *View) verdict() error {
 	return nil
 }
 
-// diskRemedy is empty unless a server refuses messages for lack of space.
+// diskRemedy returns the hint for a server that rejects messages for lack of space, or "" if there is none.
 func (v *View) diskRemedy() string {
 	short := false
 	fullVoters := 0
@@ -502,7 +507,8 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 
 func (v *View) leading() time.Duration { return time.Duration(v.LeadsMs) * time.Millisecond }
 
-// printMargin gives a terminal the feature level in the same line, unless there is more to say about that.
+// printMargin prints how many more servers can fail. At a terminal it adds the feature level to the same line, unless
+// there is upgrade advice.
 func (v *View) printMargin(w io.Writer) {
 	switch {
 	case v.Leader == "":
@@ -534,7 +540,8 @@ func digestText(m MemberView, onScreen bool) string {
 	case "differs":
 		return fmt.Sprintf("DIFFERS at %d", m.Durable)
 	}
-	if onScreen { // checksums of different entries would look like a mismatch
+	// Digests at different indexes would look like a mismatch.
+	if onScreen {
 		return "not compared"
 	}
 	return fmt.Sprintf("%.4s at %d", m.Digest, m.Durable)

@@ -16,21 +16,23 @@ import (
 	"parley/realnet"
 )
 
-// A problem of parleyd status that lasts reaches administrators as a message. chat.WarningWatch decides when.
+// This file sends persistent problems from parleyd status to administrators as chat messages. chat.WarningWatch decides
+// when.
 
 // problem is something that is wrong with one server.
 type problem struct {
-	topic string // stays the same while the problem lasts, also if its text changes
+	topic string // stable for as long as the problem lasts, even if its text changes
 	text  string
 }
 
-const warnWithin = 10 * time.Second // for one command; the next look repeats it
+const warnWithin = 10 * time.Second // per warning command; the next check retries
 
-// judgeEvery is the interval of Watch if administrators get no warnings.
+// judgeEvery is the polling interval of Watch when warnings to administrators are turned off.
 const judgeEvery = 15 * time.Second
 
-// Watch judges the cluster of the server in data, which listens at listen, until ctx ends. It passes each verdict to
-// publish, or nil if there is none. Unless after is 0, it warns administrators of problems that last that long.
+// Watch periodically evaluates the health of the cluster until ctx ends. data is the local server's directory, and
+// listen is its listening address. Watch passes each verdict to publish, or nil if there is none. Unless after is 0, it
+// warns administrators of problems that last that long.
 func Watch(
 	ctx context.Context, data, listen string, after time.Duration, publish func(*health.Verdict), logger *slog.Logger,
 ) {
@@ -64,8 +66,9 @@ func Watch(
 	}
 }
 
-// askFromServer asks what parleyd status asks, and also returns the name of the server in data. That server is also
-// asked where it listens, because behind NAT it may not reach its advertised address.
+// askFromServer collects the same view as parleyd status, and also returns the name of the server in data. It also
+// queries that server at its listening address, because behind NAT a server may be unable to reach its own advertised
+// address.
 func askFromServer(ctx context.Context, data, listen string) (v *View, self string) {
 	home, err := realnet.LoadHome(data)
 	if err != nil {
@@ -82,7 +85,8 @@ func askFromServer(ctx context.Context, data, listen string) (v *View, self stri
 	return AskWithKeys(ctx, addresses, keys), realnet.NodeName(home.ID)
 }
 
-// warningLook is the view as the server with that name takes it. It fails if that server has not responded.
+// warningLook converts the view into the input of chat.WarningWatch for the server named self. ok is false if that
+// server didn't respond.
 func (v *View) warningLook(self string) (l chat.WarningLook, ok bool) {
 	l.Leads = v.Leader == self && v.Level >= uint32(chat.Teams)
 	l.NoMajority = v.Leader == "" && v.Level >= uint32(chat.Teams)
@@ -125,7 +129,7 @@ func (f *findingView) topic() string {
 		subject = f.Servers[0]
 	}
 	if f.Cause == health.DiskStalled {
-		return subject + " stalled" // as when a write hangs
+		return subject + " stalled" // the same topic as for a hung write
 	}
 	return subject + " " + strings.ReplaceAll(string(f.Cause), "-", " ")
 }
@@ -135,8 +139,8 @@ var (
 	reasonMark = regexp.MustCompile(`: | \(|\. `)
 )
 
-// subject is the topic of a problem between servers: the first server that the text names, and its first
-// clause without numbers.
+// topicFromText derives a stable topic for a problem that has none, from the first server that its text names and its
+// first clause without numbers.
 func subject(text string) string {
 	words := slices.DeleteFunc(strings.Fields(reasonMark.Split(text, 2)[0]), func(word string) bool {
 		return strings.ContainsAny(word, "0123456789") && !serverName.MatchString(word)
@@ -144,7 +148,7 @@ func subject(text string) string {
 	return cmp.Or(serverName.FindString(text), "cluster") + " " + strings.Join(words, " ")
 }
 
-// fitWarning shortens a text that the cluster would refuse.
+// truncateWarning converts text to a single line that is short enough for the cluster to accept.
 func fitWarning(text string) string {
 	const more = "…"
 	if text = cli.OneLine(cli.ForPod(text)); len(text) > chat.MaxWarning {
