@@ -57,39 +57,40 @@ import (
 	"parley/realnet/wire"
 )
 
-// Config is what the Web API needs from the site that serves it. Only PageURL may be left out.
+// Config holds what the Web API needs from the site that serves it. All fields except PageURL are required.
 type Config struct {
 	Gateway *realnet.Gateway
-	PageURL string // under which people open the page; empty: the same as BaseURL
+	PageURL string // the web app's public URL; defaults to BaseURL
 
-	// BaseURL returns where the sender of a request reaches the cluster.
+	// BaseURL returns the URL at which the sender of a request reaches the cluster.
 	BaseURL func(*http.Request) string
-	// ClientAddr returns the address for which a request counts, also behind a proxy.
+	// ClientAddr returns the client IP address of a request, taking trusted proxies into account.
 	ClientAddr func(*http.Request) netip.Addr
-	// Decide repeats a device's call until the cluster answers it, or its time is up.
+	// Decide sends a device's call and retries until the cluster responds or a timeout expires.
 	Decide func(*http.Request, *wire.Call) *wire.Reply
-	// Download answers with the file that the path value "key" names, or returns why it does not.
+	// Download serves the attachment that the path value "key" names, or returns an error without writing a response.
 	Download func(http.ResponseWriter, *http.Request, transfer.Caller) error
-	// RefuseTransfer answers an upload or a download that has failed.
+	// RefuseTransfer writes the error response for a failed upload or download.
 	RefuseTransfer func(http.ResponseWriter, *http.Request, error)
 }
 
-// API is what all calls and webhooks at one server share. Its requests must have passed httpbase.WithConn.
+// API holds the state that all Web API calls and webhooks on one server share. Requests must come from a server that
+// uses httpbase.WithConn.
 type API struct {
 	cfg Config
-	// ids are those of the cluster before any restore, so that configurations stay valid. Exports have those of
-	// the present one.
+	// ids generates Slack-style IDs from the cluster's original ID, so that bot configurations stay valid after a
+	// restore. exportIDs uses the current cluster ID, as exports do.
 	ids, exportIDs slackid.Cluster
-	// Large requests are parsed one at a time. Those without a token in their header have their own queue, so
-	// strangers delay no bot that sends one.
+	// These semaphores ensure that large requests are parsed one at a time. Requests without a token in their header
+	// use a separate one, so that unauthenticated clients can't delay bots that send the header.
 	parsing, parsingUnchecked chan struct{}
-	// converting has room for one large payload, so that this work takes one processor, and the memory of one request.
+	// convertSlot admits one large payload at a time, which limits conversion to one CPU and one request's memory.
 	converting chan struct{}
 	dates      dateCache
 	detached   detachedEnvelopes
 }
 
-// New returns the API of a running server.
+// New returns the Web API for a running server.
 func New(cfg Config) *API {
 	hello := cfg.Gateway.Hello()
 	cluster := hex.EncodeToString(hello.GetCluster())
@@ -105,14 +106,15 @@ func New(cfg Config) *API {
 
 type object = map[string]any
 
-// CallsMethod says whether a request is for the Web API. No route of the page has a dot there.
+// CallsMethod reports whether r is a Web API call. Method names contain a dot, which none of the web app's /api/ routes
+// does.
 func CallsMethod(r *http.Request) bool {
 	name, ok := strings.CutPrefix(r.URL.Path, "/api/")
 	namesMethod := ok && strings.Contains(name, ".") && !strings.Contains(name, "/")
 	return namesMethod && (r.Method == http.MethodGet || r.Method == http.MethodPost)
 }
 
-// apiCall is one request of a bot.
+// apiCall is the state of one Web API request from a bot.
 type apiCall struct {
 	*API
 	r      *http.Request
@@ -124,26 +126,26 @@ type apiCall struct {
 	hash   chat.InviteHash
 
 	warnings   []warning
-	sendsLater bool // its message is scheduled, so nobody knows yet whom a name would reach
+	sendsLater bool // the message is scheduled, so its mentions can't be resolved yet
 
-	// look sets these.
+	// withView sets the remaining fields.
 	bot     chat.UID
 	botName string
 	level   uint8
 	maxBody int
-	maxPage int // the setting page-messages
+	maxPage int // the page-messages setting
 	options chat.BotOptions
-	current bool // this server has applied all that was acknowledged before the request
+	current bool // this server has applied everything acknowledged before the request
 }
 
-// newCall begins a call, which waits for the cluster as long as a webhook does.
+// newCall starts a call with the same timeout as a webhook post. The caller must call end.
 func (a *API) newCall(r *http.Request, hash chat.InviteHash) (c *apiCall, end func()) {
 	ctx, cancel := a.cfg.Gateway.WithClusterTimeout(r.Context(), postWithin)
 	c = &apiCall{API: a, r: r, ctx: ctx, held: httpbase.HeldBytes{Conn: httpbase.ConnOf(r)}, hash: hash}
 	return c, func() { cancel(); c.held.Release() }
 }
 
-// ServeMethod answers a request for which CallsMethod is true.
+// ServeMethod handles a request for which CallsMethod is true.
 func (a *API) ServeMethod(w http.ResponseWriter, r *http.Request) {
 	held := &httpbase.HeldBytes{Conn: httpbase.ConnOf(r)}
 	defer held.Release()
@@ -203,7 +205,8 @@ func (c *apiCall) run(method string, body []byte) (object, error) {
 	}
 	c.method = method
 	c.hash = trust.TokenHash(c.token)
-	if method != "chat.postMessage" { // a post usually needs no current state, because Apply checks it
+	// A post usually needs no linearizable read first, because Apply validates it.
+	if method != "chat.postMessage" {
 		if err := c.catchUp(); err != nil {
 			return nil, err
 		}
@@ -216,7 +219,8 @@ func (c *apiCall) run(method string, body []byte) (object, error) {
 	return answer, err
 }
 
-// apiTest echoes the arguments. The error that a caller asks for is part of the answer, so it is noted as no refusal.
+// apiTest implements api.test, which echoes its arguments. A requested error is returned as part of the response, so
+// that it isn't recorded as a rejected call.
 func (c *apiCall) apiTest() (object, error) {
 	echoed := map[string]string{}
 	for name, value := range c.args {
@@ -229,7 +233,8 @@ func (c *apiCall) apiTest() (object, error) {
 	return object{"args": echoed}, nil
 }
 
-// inTurn does work on so many bytes. If they are many, it first waits for room in turns.
+// serializeIfLarge runs work on an input of the given size. If the input is larger than LargePayload, it first acquires
+// the semaphore turns.
 func (c *apiCall) inTurn(turns chan struct{}, bytes int, work func() error) error {
 	if bytes > LargePayload {
 		select {
@@ -243,7 +248,7 @@ func (c *apiCall) inTurn(turns chan struct{}, bytes int, work func() error) erro
 }
 
 func encodeAnswer(header http.Header, answer object, err error) (status int, text string) {
-	header["x-oauth-scopes"] = []string{scopes} // Errbot finds it only in small letters
+	header["x-oauth-scopes"] = []string{scopes} // Errbot recognises this header only in lower case
 	status = http.StatusOK
 	if e, failed := errors.AsType[*apiError](err); failed {
 		status = e.status
@@ -256,11 +261,12 @@ func encodeAnswer(header http.Header, answer object, err error) (status int, tex
 		}
 	}
 	answer["ok"] = err == nil && answer["error"] == nil
-	encoded, _ := json.Marshal(answer) // texts, numbers and lists cannot fail
+	encoded, _ := json.Marshal(answer) // strings, numbers and lists can't fail to marshal
 	return status, string(encoded) + "\n"
 }
 
-// catchUp waits until this server has applied all that was acknowledged before the request, and checks the token.
+// catchUp waits until this server has applied everything that was acknowledged before the request, and checks the
+// token.
 func (c *apiCall) catchUp() error {
 	if c.current {
 		return nil
@@ -268,7 +274,8 @@ func (c *apiCall) catchUp() error {
 	return c.lookAt(true, func(botView) {})
 }
 
-// look checks the token, and has the server's loop call read.
+// withView checks the token, then runs read on the server's event loop. The state may be stale unless catchUp was
+// called.
 func (c *apiCall) look(read func(botView)) error { return c.lookAt(false, read) }
 
 func (c *apiCall) lookAt(current bool, read func(botView)) error {
@@ -292,5 +299,5 @@ func (c *apiCall) ask(q replica.Query) (replica.Reply, error) {
 	return r, errorOfReply(r)
 }
 
-// pageURL is where people reach the cluster.
+// pageURL returns the web app's URL, with a trailing slash.
 func (c *apiCall) pageURL() string { return cmp.Or(c.cfg.PageURL, c.cfg.BaseURL(c.r)) + "/" }

@@ -14,7 +14,7 @@ import (
 	"parley/realnet/slack"
 )
 
-// apiArguments are those of a call as a form has them: a list or an object is its JSON.
+// apiArguments holds a call's arguments as strings, as in a form. Lists and objects are stored as JSON.
 type apiArguments map[string]string
 
 const (
@@ -22,13 +22,13 @@ const (
 	maxNesting   = 64
 )
 
-// readArguments reads a query string, and a body with a JSON object or a form. As for a webhook, the body
-// decides which it is.
+// readArguments parses the query string and a body that contains a JSON object or a form. As with webhooks, the format
+// is detected from the body.
 func readArguments(query, contentType string, body []byte) (apiArguments, error) {
 	args := apiArguments{}
 	if query != "" {
 		args.addForm(formValues("", []byte(query)))
-		delete(args, "token") // URLs end up in logs
+		delete(args, "token") // never accept a token in the URL, since URLs end up in logs
 	}
 	if text := bytes.TrimSpace(toUTF8(contentType, body)); bytes.HasPrefix(text, []byte("{")) {
 		if err := args.addJSON(text); err != nil {
@@ -67,7 +67,7 @@ func (args apiArguments) addJSON(text []byte) error {
 			continue
 		}
 		var value slack.String
-		_ = value.UnmarshalJSON(raw) // it takes all valid JSON
+		_ = value.UnmarshalJSON(raw) // accepts any valid JSON
 		if raw[0] == '[' || raw[0] == '{' {
 			value = slack.String(raw)
 		}
@@ -95,7 +95,8 @@ func nestsTooDeeply(text []byte) bool {
 	return depth > maxNesting
 }
 
-// botToken prefers the header to the body. Some programs insist on one of Slack's prefixes.
+// botToken returns the bot's token from the Authorization header, or else from the body. It strips Slack's xoxb- and
+// xapp- prefixes, which some programs require.
 func botToken(r *http.Request, inBody string) string {
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !strings.EqualFold(scheme, "Bearer") {
@@ -110,12 +111,12 @@ func (args apiArguments) flag(name string) bool {
 	return on
 }
 
-// hasList says whether a call gives a list, even an empty one.
+// hasList reports whether the named argument is a JSON list, even an empty one.
 func (args apiArguments) hasList(name string) bool {
 	return strings.HasPrefix(strings.TrimSpace(args[name]), "[")
 }
 
-// content returns what a message says.
+// content returns the message content: its text, blocks and attachments.
 func (args apiArguments) content() (slack.Content, error) {
 	for _, name := range []string{"blocks", "attachments"} {
 		list := []byte(strings.TrimSpace(args[name]))
@@ -131,15 +132,16 @@ func (args apiArguments) content() (slack.Content, error) {
 	content := slack.Content{Body: slack.String(args["text"]), Blocks: []byte(args["blocks"]),
 		Attachments: []byte(args["attachments"])}
 	if markdown := args["markdown_text"]; markdown != "" {
-		content.Blocks, _ = json.Marshal([]object{{"type": "markdown", "text": markdown}}) // texts cannot fail
+		// Strings can't fail to marshal.
+		content.Blocks, _ = json.Marshal([]object{{"type": "markdown", "text": markdown}})
 	}
 	return content, nil
 }
 
-// apiPage is the part of a list that a call asks for.
+// apiPage is the page of a paginated list that a call requests.
 type apiPage struct {
-	list  string // a cursor is good only for the list that has given it
-	after string // empty: from the beginning
+	list  string // identifies the list; a cursor is valid only for the list that issued it
+	after string // position decoded from the cursor; empty for the first page
 	limit int
 }
 
@@ -157,7 +159,8 @@ func (args apiArguments) page(list string, usualLimit int) (apiPage, error) {
 	return apiPage{list, after, min(cmp.Or(int(limit), usualLimit), 1000)}, nil
 }
 
-// answer has the items under a name. The next page begins after next, unless that is empty.
+// response builds a paginated response with items under name. next is the position after which the next page starts, or
+// "" on the last page.
 func (p apiPage) answer(name string, items any, next string) object {
 	if next != "" {
 		next = base64.RawURLEncoding.EncodeToString([]byte(p.list + ":" + next))

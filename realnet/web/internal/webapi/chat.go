@@ -14,25 +14,26 @@ import (
 	"parley/realnet/slack"
 )
 
-// callersKey is the same in the caller's repeats of a request, or empty. Few of Slack's libraries can set
-// a header for one call.
+// idempotencyKey returns the key that the caller supplied, or "". It also accepts client_msg_id, because few Slack
+// libraries can set a header for a single call.
 func (c *apiCall) callersKey() string {
 	return cmp.Or(strings.Trim(c.r.Header.Get("Idempotency-Key"), `"`), c.args["client_msg_id"])
 }
 
-// give applies a command once for each key. If the caller has found a refusal, give returns that, unless a call with
-// this key has succeeded. That call may have caused the refusal: a repeated reactions.add finds its own reaction.
+// submit applies a command at most once per idempotency key. If refusal is not nil, submit returns that error instead,
+// unless an earlier call with the same key succeeded. The earlier call may be the cause of the error: for example, a
+// retried reactions.add finds its own reaction.
 func (c *apiCall) give(key string, cmd chat.Command, refusal error) (replica.Reply, error) {
 	return c.givePost(key, replica.Post{Command: cmd}, refusal)
 }
 
-// givePost is give for a post with more than its command.
+// submitPost is like submit, but takes a complete replica.Post.
 func (c *apiCall) givePost(key string, post replica.Post, refusal error) (replica.Reply, error) {
 	post.Hash = c.hash
 	if send, sends := c.args.asRepeated(post.Command); sends && key == "" {
 		post.Key = derivedKey(c.token, send)
 	} else if key == "" {
-		rand.Read(post.Key[:]) // never fails
+		rand.Read(post.Key[:]) // rand.Read never fails
 	} else {
 		sum := sha256.Sum256([]byte(c.method + "\x00" + key))
 		copy(post.Key[:], sum[:])
@@ -61,14 +62,14 @@ type apiDraft struct {
 	send            chat.Send
 	attachmentsLine int
 	in              apiChannel
-	root            chat.Message // of its thread, if it has one
+	root            chat.Message // the thread's first message, if this is a reply
 }
 
 func (d apiDraft) post() replica.Post {
 	return replica.Post{Command: d.send, AttachmentsLine: uint64(d.attachmentsLine)}
 }
 
-// draft makes a new message, in the thread of the message with the ts thread, unless that is empty.
+// draft prepares a new message. If thread is not empty, it is the ts of a message in the thread to reply to.
 func (c *apiCall) draft(in apiChannel, thread string, text slack.Post, files []chat.File) (apiDraft, error) {
 	d := apiDraft{in: in}
 	names := (&chat.Attachments{List: files}).Names()
@@ -98,13 +99,13 @@ func (c *apiCall) draft(in apiChannel, thread string, text slack.Post, files []c
 	return d, err
 }
 
-// roomBeside returns how many bytes the text of a message with these files may have.
+// maxTextBytes returns how many bytes of text fit in a message that has the named attachments.
 func (c *apiCall) roomBeside(fileNames []string) int {
 	return max(c.maxBody-len(chat.WithFiles(" ", fileNames...))+1, 0)
 }
 
-// draftOfCall is draft for the call's own content, below a heading if there is one. It attaches the files that the
-// content links to.
+// draftOfCall prepares a message from the call's own content, preceded by heading if that is not empty. It attaches the
+// files that the content links to.
 func (c *apiCall) draftOfCall(channel, thread, heading string) (apiDraft, error) {
 	if thread != "" {
 		if err := c.catchUp(); err != nil {
@@ -148,7 +149,8 @@ func (c *apiCall) postMessage() (object, error) {
 	return object{"channel": c.channelID(d.in), "ts": ts, "message": message}, nil
 }
 
-// postEphemeral sends a direct message that names its room, so it needs no rule of its own for who may read it.
+// postEphemeral implements chat.postEphemeral as a direct message that names the room, so no special visibility rule is
+// needed.
 func (c *apiCall) postEphemeral() (object, error) {
 	var d apiDraft
 	to, heading, err := c.ephemeralRecipient()
@@ -191,7 +193,8 @@ func (c *apiCall) writableChannel(text string) (apiChannel, error) {
 	return in, unlessArchived(in, err)
 }
 
-// storedMessage answers for a message that this server has applied, and so needs no majority.
+// storedMessageResponse builds the response for a stored message. This server has already applied it, so no majority is
+// needed.
 func (c *apiCall) storedMessage(stored chat.Result) (object, error) {
 	in, _, shown, err := c.showStored(stored.Conversation, stored.Seq)
 	shown.Text = c.asSent(shown.Text)
@@ -214,7 +217,7 @@ func (c *apiCall) showStored(
 	return in, m, shown[0], nil
 }
 
-// target finds the message that channel and another argument name.
+// targetMessage finds the message identified by the "channel" argument and the ts in the named argument.
 func (c *apiCall) target(argument string) (in apiChannel, m chat.Message, err error) {
 	if in, err = c.channel(c.args["channel"]); err == nil {
 		m, err = c.message(in, c.args[argument])
@@ -225,7 +228,7 @@ func (c *apiCall) target(argument string) (in apiChannel, m chat.Message, err er
 	return in, m, err
 }
 
-// unlessArchived adds the refusal for a room that takes no changes.
+// rejectIfArchived returns err if it is not nil, and otherwise errArchived if the conversation is archived.
 func unlessArchived(in apiChannel, err error) error {
 	if err == nil && in.Archived {
 		return errArchived
@@ -262,7 +265,8 @@ func (c *apiCall) draftUpdate() (none replica.Post, _ error) {
 	if err != nil {
 		return none, err
 	}
-	if _, err := c.linkedFiles(in, 0); err != nil { // only for its warnings: an edit adds no file
+	// An edit can't add files, so this is called only for its warnings.
+	if _, err := c.linkedFiles(in, 0); err != nil {
 		return none, err
 	}
 	parts, err := c.keepUnnamedParts(m, splitText(body, text.AttachmentsLine))
@@ -272,7 +276,7 @@ func (c *apiCall) draftUpdate() (none replica.Post, _ error) {
 	body = parts.text()
 	if most := c.roomBeside(m.Files.Names()); len(body) > most && len(parts.own) < most &&
 		!c.args.hasList("attachments") {
-		// only what is kept is cut
+		// Truncate only the attachment lines kept from the old message, never the new text.
 		body, err = c.fit(withLiteralLines(slack.Post{Text: parts.own}, parts.attachments), in, most)
 	}
 	edit := chat.Edit{In: in.where(), Seq: m.Seq, Body: chat.WithFiles(body, m.Files.Names()...)}
@@ -289,7 +293,7 @@ func (c *apiCall) deleteMessage() (object, error) {
 	return object{"channel": c.channelID(in), "ts": c.args["ts"]}, err
 }
 
-// item is target for reactions and pins.
+// targetItem is targetMessage for the reaction and pin methods, which use other argument and error names.
 func (c *apiCall) item() (apiChannel, chat.Message, error) {
 	in, m, err := c.target("timestamp")
 	if _, _, wellFormed := parseTS(c.args["timestamp"]); !wellFormed {
@@ -302,7 +306,8 @@ func (c *apiCall) react(remove bool) (object, error) {
 	in, m, err := c.item()
 	name := chat.CutText(c.args["name"], maxNameBytes)
 	emoji, known := slack.Emoji(name)
-	if !known && name != "" && name[0] >= 0x80 { // an emoji without a name is listed as it is
+	// Accept a literal emoji, because that is how emoji without a name are listed.
+	if !known && name != "" && name[0] >= 0x80 {
 		emoji = name
 	}
 	has := m.Activity != nil && slices.ContainsFunc(m.Activity.Reactions, func(r chat.Reaction) bool {

@@ -13,16 +13,16 @@ import (
 	"parley/realnet/slack"
 )
 
-// The warnings that webhooks get too.
+// These warning codes are used by both the Web API and webhooks.
 const (
-	partsLeftOut     = "parts_left_out" // buttons and the like
+	partsLeftOut     = "parts_left_out" // unsupported elements, such as buttons, were dropped
 	messageTruncated = "message_truncated"
-	noSuchSubteam    = "no_such_subteam" // <!subteam^ID> names no user group
+	noSuchSubteam    = "no_such_subteam" // <!subteam^ID> matches no user group
 	mentionMissed    = "mention_missed"  // a user group is empty, or a member is suspended or not in the conversation
 )
 
-// turnsMentionsOff reads a message's arguments link_names and parse. A bare @name mentions, unless they turn that off.
-// As in Slack, parse=full and link_names=true each turn it on, whatever the other says.
+// turnsMentionsOff reports whether the link_names and parse arguments disable bare @name mentions, which are enabled by
+// default. As in Slack, either parse=full or link_names=true enables them regardless of the other argument.
 func turnsMentionsOff(linkNames, parse string) bool {
 	linkNames = keyword(linkNames)
 	parse = keyword(parse)
@@ -42,11 +42,11 @@ func postOf(content slack.Content, mentionsOff bool, names slack.Names) slack.Po
 	return content.Post(names)
 }
 
-// someMention matches a mention, and what chat.Disarm makes of it.
+// mentionPattern matches a mention, including the inert form with a full-width ＠ that chat.Disarm produces.
 var someMention = regexp.MustCompile(`[@＠][A-Za-z0-9][A-Za-z0-9._-]*`)
 
-// asSent undoes chat.Disarm in the answer to a call that has turned mentions off. Later readers get ＠: they may
-// pass the text on without these arguments.
+// restoreMentions undoes chat.Disarm in the response to a call that disabled mentions, so that the caller sees the text
+// it sent. Later readers still get ＠, because they might repost the text with mentions enabled.
 func (c *apiCall) asSent(stored string) string {
 	if !c.hasMentionsOff() || !strings.Contains(stored, "＠") {
 		return stored
@@ -65,10 +65,11 @@ func (c *apiCall) asSent(stored string) string {
 	})
 }
 
-// convertContent converts what the arguments of a message say into Parley's text. The call's own say who is mentioned.
+// convertContent converts the message content in args to Parley's text format. Whether mentions are enabled is taken
+// from the call's own arguments.
 func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error) {
 	if turnsMentionsOff(c.args["link_names"], c.args["parse"]) {
-		if err := c.catchUp(); err != nil { // legacy-mentions may just have changed
+		if err := c.catchUp(); err != nil { // the legacy-mentions setting may have just changed
 			return text, err
 		}
 	}
@@ -106,7 +107,8 @@ func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error)
 	return text, err
 }
 
-// fit returns a text for a conversation. It is cut to most bytes, as in Slack.
+// finalText returns the text to store in a conversation. It neutralises literal @ signs that would act as mentions and,
+// like Slack, truncates the text to most bytes.
 func (c *apiCall) fit(text slack.Post, in apiChannel, most int) (string, error) {
 	mentions := func(string) bool { return true }
 	if len(text.Literals) > 0 && !c.sendsLater {
@@ -124,7 +126,7 @@ func (c *apiCall) fit(text slack.Post, in apiChannel, most int) (string, error) 
 	return chat.Disarm(text.Text, text.Literals, most, mentions), nil
 }
 
-// withHeading puts lines above a text.
+// withHeading prepends heading to text and adjusts its offsets.
 func withHeading(heading string, text slack.Post) slack.Post {
 	text.Text = heading + "\n" + text.Text
 	text.AttachmentsLine += 1 + strings.Count(heading, "\n")
@@ -134,7 +136,7 @@ func withHeading(heading string, text slack.Post) slack.Post {
 	return text
 }
 
-// withLiteralLines adds lines that mention nobody to a text's attachments.
+// withLiteralLines appends lines to the attachments part of text, marking any @ in them as not a mention.
 func withLiteralLines(text slack.Post, lines string) slack.Post {
 	from := len(text.Text)
 	text.Text = textParts{text.Text, lines}.text()
@@ -146,7 +148,7 @@ func withLiteralLines(text slack.Post, lines string) slack.Post {
 	return text
 }
 
-// textParts are the two parts of a text that chat.update replaces separately.
+// textParts are the two parts of a message that chat.update replaces independently: its own text and its attachments.
 type textParts struct{ own, attachments string }
 
 func splitText(text string, attachmentsLine int) textParts {
@@ -171,8 +173,8 @@ func (p textParts) attachmentsLine() int {
 
 var errOvertaken = busy("other calls keep changing this message")
 
-// keepUnnamedParts completes the parts of an update with the one that its arguments do not name. A bot with
-// legacy-api keeps none.
+// mergeUnchangedParts fills in the part of a message that an update doesn't specify from the existing message. For a
+// bot with the legacy-api setting, nothing is kept.
 func (c *apiCall) keepUnnamedParts(m chat.Message, parts textParts) (textParts, error) {
 	_, namesText := c.args["text"]
 	namesOwn := namesText || parts.own != ""

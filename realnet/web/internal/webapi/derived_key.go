@@ -13,9 +13,10 @@ import (
 	"parley/core/chat"
 )
 
-// derivedKey is the key of a message that has none from its sender. See chat.DerivedKey.
+// derivedKey returns the idempotency key for a message whose sender supplied none. See chat.DerivedKey.
 func derivedKey(token string, send chat.Send) chat.PostKey {
-	names := strings.Split(chat.Key(send.To), ",") // a group's are in order only once it has a message
+	// Sort the names, because a group's names are in canonical order only after its first message.
+	names := strings.Split(chat.Key(send.To), ",")
 	slices.Sort(names)
 	send.To = strings.Join(names, ",")
 	send.ToUID = 0
@@ -24,8 +25,8 @@ func derivedKey(token string, send chat.Send) chat.PostKey {
 	return chat.DerivedKey(binary.LittleEndian.Uint64(mac.Sum(nil)), rand.Uint64(), time.Now().UnixMilli())
 }
 
-// asRepeated returns what a command that sends a message, now or later, has in common with its repeats. Only the
-// first attaches the files that it links to.
+// retryFingerprint returns the parts of a Send or Schedule command that stay the same when the call is retried. Linked
+// files are left out, because only the first attempt attaches them. sends is false for other commands.
 func (args apiArguments) asRepeated(cmd chat.Command) (send chat.Send, sends bool) {
 	send, sends = cmd.(chat.Send)
 	later, schedules := cmd.(chat.Schedule)

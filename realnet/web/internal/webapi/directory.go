@@ -35,7 +35,8 @@ func (c *apiCall) conversationInfo() (object, error) {
 	return object{"channel": c.showChannel(in)}, err
 }
 
-// openConversation changes nothing: the first message makes a conversation.
+// openConversation implements conversations.open. It changes nothing, because a conversation is created by its first
+// message.
 func (c *apiCall) openConversation() (object, error) {
 	users := listArgument(c.args["users"])
 	if len(users) == 0 && c.args["channel"] != "" {
@@ -50,14 +51,14 @@ func (c *apiCall) openConversation() (object, error) {
 		cmp.Or(err, reword(refusal, "channel_not_found", "user_not_found"))
 }
 
-// listArgument reads words with commas between them, or a JSON list of such words.
+// listArgument splits a comma-separated list or a JSON list of strings.
 func listArgument(text string) []string {
 	return strings.FieldsFunc(chat.CutText(text, 16*maxNameBytes), isListSeparator)
 }
 
 func isListSeparator(r rune) bool { return strings.ContainsRune("[\", \r\n\t]", r) }
 
-// conversations.list goes through three lists. A cursor begins with the letter of one.
+// conversations.list iterates over three lists in turn. The first letter of a cursor identifies the list.
 const (
 	activeRooms = 'a' + iota
 	archivedRooms
@@ -66,7 +67,7 @@ const (
 
 func (c *apiCall) listConversations() (object, error) { return c.listConversationsOf(0) }
 
-// userConversations lists those of the bot, or those of somebody else that the bot sees.
+// userConversations lists the bot's conversations, or those of another user that the bot can see.
 func (c *apiCall) userConversations() (object, error) {
 	p, err := c.account(cmp.Or(c.args["user"], c.userID(c.bot)))
 	if err != nil {
@@ -75,7 +76,7 @@ func (c *apiCall) userConversations() (object, error) {
 	return c.listConversationsOf(p.UID)
 }
 
-// listConversationsOf lists the conversations that have a member, or with 0 all.
+// listConversationsOf lists the conversations that member belongs to, or all conversations if member is 0.
 func (c *apiCall) listConversationsOf(member chat.UID) (object, error) {
 	page, err := c.args.page(c.method, 100)
 	if err != nil {
@@ -102,7 +103,7 @@ func (c *apiCall) listConversationsOf(member chat.UID) (object, error) {
 			if lacks[i] || !filter.keeps(list, sum) {
 				continue
 			}
-			// A full page ends only when one more is found, so that its cursor does not lead to an empty page.
+			// Return a full page only after finding one more item, so that its cursor never leads to an empty page.
 			if len(shown) == page.limit {
 				return page.answer("channels", shown, lastShown), nil
 			}
@@ -116,7 +117,8 @@ func (c *apiCall) listConversationsOf(member chat.UID) (object, error) {
 	return page.answer("channels", shown, ""), nil
 }
 
-// lackMember says for each conversation whether member is not in it. With 0, all are false.
+// nonMemberships reports, for each conversation, whether member is absent from it. If member is 0, all results are
+// false.
 func (c *apiCall) lackMember(list []chat.Summary, member chat.UID) ([]bool, error) {
 	lacks := make([]bool, len(list))
 	if member == 0 {
@@ -129,7 +131,7 @@ func (c *apiCall) lackMember(list []chat.Summary, member chat.UID) ([]bool, erro
 	})
 }
 
-// conversationFilter says which conversations a call of conversations.list asks for.
+// conversationFilter selects the conversations that a conversations.list call requests.
 type conversationFilter struct {
 	types           []string
 	excludeArchived bool
@@ -149,11 +151,12 @@ func (f conversationFilter) keeps(list byte, sum chat.Summary) bool {
 	kind, _ := apiChannel{Summary: sum}.kind()
 	wantedType := slices.Contains(f.types, kind)
 	excluded := sum.Archived && f.excludeArchived
-	listedBefore := list == directAndGroups && chat.IsRoom(sum.Name) // the last list also has the bot's own rooms
+	listedBefore := list == directAndGroups && chat.IsRoom(sum.Name) // the last list repeats the bot's own rooms
 	return wantedType && !excluded && !listedBefore
 }
 
-// cursorAfter returns the place behind a conversation. Active rooms are sorted by name, and the other lists by id.
+// cursorAfter returns the cursor position after a conversation. Active rooms are sorted by name, and the other lists by
+// ID.
 func cursorAfter(list byte, sum chat.Summary) string {
 	if list == activeRooms {
 		return string(list) + sum.Name
@@ -161,7 +164,7 @@ func cursorAfter(list byte, sum chat.Summary) string {
 	return fmt.Sprintf("%c%d", list, sum.ID)
 }
 
-// startOfNextList returns the cursor at which the following list begins, or nothing after the last list.
+// startOfNextList returns the cursor for the start of the following list, or "" after the last list.
 func startOfNextList(list byte) string {
 	if list == directAndGroups {
 		return ""

@@ -9,11 +9,11 @@ import (
 	"parley/core/replica"
 )
 
-// apiError is the only type of error that a method returns. A final one has the status 200, because Slack's client for
-// Node repeats any other for half an hour.
+// apiError is the only error type that a method returns. Permanent errors use HTTP status 200, because Slack's Node
+// client retries any other status for half an hour.
 type apiError struct {
 	status  int
-	word    string // Slack's
+	word    string // Slack's error code
 	detail  string
 	afterMs int64
 }
@@ -31,7 +31,7 @@ func isFinal(err error) bool {
 
 func hasWord(err error, word string) bool { return err != nil && err.Error() == word }
 
-// reword is for a method in which Slack has another word for a refusal.
+// remapError replaces the error code usual with word, for methods in which Slack uses a different code.
 func reword(err error, usual, word string) error {
 	if e, ok := errors.AsType[*apiError](err); ok && e.word == usual {
 		return refusedAs(word, e.detail)
@@ -77,10 +77,11 @@ var slackWords = map[chat.Code]string{
 
 func wordFor(code chat.Code) string { return cmp.Or(slackWords[code], "restricted_action") }
 
-// busy is for a call that may succeed if it is repeated.
+// busyError returns a temporary error, for a call that may succeed if it is retried.
 func busy(why string) error { return errorOfReply(replica.Reply{Code: string(replica.Busy), Why: why}) }
 
-// errorOfReply translates what the cluster has answered. The detail has Parley's own code.
+// errorOfReply translates the cluster's reply into a Slack error, or nil on success. The detail contains Parley's own
+// code.
 func errorOfReply(r replica.Reply) error {
 	switch replica.Code(r.Code) {
 	case "":

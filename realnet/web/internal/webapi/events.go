@@ -7,20 +7,20 @@ import (
 	"parley/core/chat"
 )
 
-// apiEvent is what one envelope brings.
+// apiEvent is the event that one Socket Mode envelope carries.
 type apiEvent struct {
 	body   any
-	kind   string // tells the events of one entry apart
+	kind   string // distinguishes events from the same log entry
 	dateMs int64
-	toBot  bool // as in redelivery.Offer
+	toBot  bool // see redelivery.Offer.ToBot
 }
 
 const mentionEvent = "app_mention"
 
 func (e apiEvent) isMention() bool { return e.kind == mentionEvent }
 
-// subscriptionFor returns the event that a bot must have chosen, in order to hear of a mention, or else
-// of a message or its edit.
+// subscriptionFor returns the event type that a bot must subscribe to in order to receive a mention or, if mention is
+// false, a message or edit in the conversation.
 func subscriptionFor(in apiChannel, mention bool) chat.EventSet {
 	switch {
 	case mention:
@@ -35,7 +35,8 @@ func subscriptionFor(in apiChannel, mention bool) chat.EventSet {
 	return chat.ChannelMessages
 }
 
-// findForEvent takes a room that the bot has lost since for a private one without a name.
+// findForEvent looks up a conversation for an event. If the bot has since lost access, it returns an unnamed private
+// room.
 func (v botView) findForEvent(id chat.ConversationID) apiChannel {
 	in, lost := v.find(chat.Where{ID: id})
 	if lost != nil {
@@ -44,20 +45,21 @@ func (v botView) findForEvent(id chat.ConversationID) apiChannel {
 	return in
 }
 
-// opening is when a socket has begun to follow its feed. What happened until then is its backlog.
+// backlogCutoff records when a socket started following its feed. Earlier events are its backlog.
 type opening struct {
 	dateMs   int64
 	position uint64
 }
 
-// skips says whether a bot's setting leaves out an event. An edit has no date, so it is as old as its message.
+// excludes reports whether the bot's settings filter out an event. An edit has no date, so it counts as being as old as
+// its message.
 func (o opening) skips(options chat.BotOptions, m *chat.Message, edit uint64) bool {
 	tooOld := options.BacklogSec != 0 && o.dateMs-m.Date > int64(options.BacklogSec)*1000
 	return (tooOld && cmp.Or(edit, m.Index) <= o.position) || (edit != 0 && !options.EditEvents)
 }
 
-// events returns what a bot hears of a new message, or of its edit at a position: nothing of its own, and two events
-// of a mention, as far as it has chosen them.
+// events returns the events that the bot subscribes to for a new message or, if edit is not 0, for the edit at that log
+// position. The bot's own messages produce no events, and a mention can produce two.
 func (c *apiCall) events(m chat.Message, edit uint64, opened opening) ([]apiEvent, error) {
 	var options chat.BotOptions
 	var in apiChannel
@@ -65,7 +67,8 @@ func (c *apiCall) events(m chat.Message, edit uint64, opened opening) ([]apiEven
 		options = v.options
 		in = v.findForEvent(m.Conversation)
 	})
-	namesBot := chat.Mentions(m.Body, c.botName) || m.MentionedAs != "" // as in Slack, @channel is no app_mention
+	// As in Slack, @channel doesn't trigger app_mention.
+	namesBot := chat.Mentions(m.Body, c.botName) || m.MentionedAs != ""
 	chosen := chooseEvents(options.Events, in, edit == 0 && namesBot)
 	wasUnsentLater := m.Unsent() && (edit == 0 || edit != m.Edited)
 	textIsGone := wasUnsentLater || (edit != 0 && m.Body == chat.ReplacedBody)
@@ -73,7 +76,8 @@ func (c *apiCall) events(m chat.Message, edit uint64, opened opening) ([]apiEven
 	if err != nil || !isForBot || textIsGone || opened.skips(options, &m, edit) {
 		return nil, err
 	}
-	m.Activity = nil // so that an event is the same from the feed and from the history
+	// Drop reactions and replies, so that an event is identical whether it comes from the feed or from history.
+	m.Activity = nil
 	shown, err := c.show(in, m)
 	if err != nil {
 		return nil, err
@@ -93,7 +97,7 @@ func (c *apiCall) events(m chat.Message, edit uint64, opened opening) ([]apiEven
 	return chosen, nil
 }
 
-// chooseEvents returns the events of a message that a bot has chosen, without their bodies and dates.
+// chooseEvents returns the events for a message that the bot subscribes to, without bodies or dates.
 func chooseEvents(set chat.EventSet, in apiChannel, namesBot bool) (chosen []apiEvent) {
 	isDirect := in.Partner != 0
 	if set.Has(subscriptionFor(in, false)) {
@@ -105,7 +109,8 @@ func chooseEvents(set chat.EventSet, in apiChannel, namesBot bool) (chosen []api
 	return chosen
 }
 
-// editEvent has a previous_message without a text, because Parley erases that.
+// editEvent builds a message_changed or message_deleted event. Its previous_message has no text, because Parley erases
+// replaced text.
 func (c *apiCall) editEvent(in apiChannel, m apiMessage, deleted bool, position uint64) apiEvent {
 	now := time.Now().UnixMilli()
 	_, channelType := in.kind()

@@ -11,12 +11,12 @@ import (
 	"parley/core/chat"
 )
 
-// upload finds a file of the bot by the key of its upload.
+// upload finds one of the bot's files by its upload key.
 func (v botView) upload(key uint64) (chat.PlacedFile, bool) {
 	return v.state.FindFile(v.bot, v.state.FileOfUpload(v.bot, key))
 }
 
-// file reads the id of a file or of its upload, or the key in a link to it.
+// file finds a file by its file ID, its upload ID, or the key in a link to it.
 func (v botView) file(text string) (chat.PlacedFile, bool) {
 	if key, ok := chat.ParseFileKey(text); ok {
 		f, found := v.state.FindFile(v.bot, key.ID)
@@ -29,7 +29,8 @@ func (v botView) file(text string) (chat.PlacedFile, bool) {
 	return v.state.FindFile(v.bot, chat.FileID(number))
 }
 
-// showFile has the page's own address of a file as its permalink, which opens for those who may read it.
+// showFile returns Slack's file object for f. The permalink is the web app's URL for the file, which works for users
+// who may read it.
 func (c *apiCall) showFile(f chat.File, owner chat.UID, title string) object {
 	url := c.cfg.BaseURL(c.r) + FilesPath + f.Key().String()
 	mediaType, fileType := typesOf(f)
@@ -61,7 +62,7 @@ func (c *apiCall) fileInfo() (object, error) {
 	return object{"file": shown, "comments": []object{}, "response_metadata": object{"next_cursor": ""}}, err
 }
 
-// addShare describes the message that has a file.
+// addShare adds details of the message that the file is attached to.
 func (c *apiCall) addShare(shown object, f chat.PlacedFile) error {
 	in, m, message, err := c.showStored(f.Conversation, f.Seq)
 	if err != nil {
@@ -89,9 +90,10 @@ func (c *apiCall) addShare(shown object, f chat.PlacedFile) error {
 	return nil
 }
 
-// A file has only a name. So its title is a line of its message, where people read it and a search finds it.
+// Parley's files have a name but no title. A title is therefore stored as a line of the message, where users can read
+// it and search can find it.
 
-// titleLines has such a line for each file whose title says more than its name.
+// titleLines returns a title line for each file whose title differs from its name.
 func titleLines(named []namedFile, files []chat.File) string {
 	var lines []string
 	for i, f := range files {
@@ -104,7 +106,7 @@ func titleLines(named []namedFile, files []chat.File) string {
 
 func endOfTitle(f chat.File) string { return "* (" + f.Name + ")" }
 
-// titleIn returns the title of a message's file, or nothing.
+// titleIn returns the title of a file from its message's title lines, or "".
 func titleIn(m *chat.Message, f chat.File) string {
 	for line := range strings.SplitSeq(m.Body, "\n") {
 		if title, ok := strings.CutSuffix(line, endOfTitle(f)); ok && m.Program && strings.HasPrefix(title, "*") {
@@ -114,14 +116,14 @@ func titleIn(m *chat.Message, f chat.File) string {
 	return ""
 }
 
-// The beginnings are plain texts, which makes a search through a large request quick.
+// These patterns start with literal text, which makes searching a large request fast.
 var (
 	fileLink  = regexp.MustCompile(`/files\\?/(\d{1,20}-[0-9a-f]{64})`)
 	fileBlock = regexp.MustCompile(`"slack_file"\s*:\s*\{\s*"id"\s*:\s*"(\w{1,40})"`)
 )
 
-// fileReferences returns what botView.file reads, for the files that a message names. It searches the arguments
-// themselves, because some programs put the link into a text that blocks replace.
+// fileReferences returns the file references in a message's content, in a form that botView.file accepts. It searches
+// the raw arguments, because some programs put the link in text that is overridden by blocks.
 func (args apiArguments) fileReferences() (list []string) {
 	for name := range strings.FieldsSeq(ofContent) {
 		for _, pattern := range []*regexp.Regexp{fileLink, fileBlock} {
@@ -133,8 +135,8 @@ func (args apiArguments) fileReferences() (list []string) {
 	return list
 }
 
-// linkedFiles returns up to most waiting files that a message links to. It warns of links that its
-// readers may not open.
+// linkedFiles returns up to most uploaded but unattached files that the message links to. It adds a warning for links
+// that the message's readers may be unable to open.
 func (c *apiCall) linkedFiles(in apiChannel, most int) (files []chat.File, _ error) {
 	references := c.args.fileReferences()
 	if len(references) == 0 {
@@ -158,8 +160,8 @@ func (c *apiCall) linkedFiles(in apiChannel, most int) (files []chat.File, _ err
 
 const unknownType = "application/octet-stream"
 
-// typesOf returns Slack's mimetype and filetype. Servers read only pictures, audio and video from the bytes, so any
-// other file goes by its extension. A download keeps its own, safe type.
+// typesOf returns Slack's mimetype and filetype for a file. Servers detect only images, audio and video from the
+// content, so other files are classified by extension. Downloads still use the stored type, which is safe to serve.
 func typesOf(f chat.File) (mediaType, fileType string) {
 	extension := strings.ToLower(strings.TrimPrefix(path.Ext(f.Name), "."))
 	mediaType = f.Type
@@ -178,7 +180,7 @@ var fileTypes = map[string]string{"txt": "text", "log": "text", "md": "markdown"
 var plainExtensions = strings.Fields(`txt text log out err conf cfg ini toml env properties diff patch rst tex
 	sh ps1 bat sql go py rb rs c h cpp cs java kt swift php pl lua r ts tf`)
 
-// mediaTypes does not come from package mime, whose answers differ from machine to machine.
+// mediaTypes maps extensions to media types. Package mime isn't used, because its results vary between machines.
 var mediaTypes = map[string]string{
 	"csv": "text/csv", "tsv": "text/tab-separated-values", "md": "text/markdown", "html": "text/html",
 	"htm": "text/html",

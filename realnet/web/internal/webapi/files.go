@@ -1,7 +1,7 @@
 package webapi
 
-// An upload has three steps, and each may go to another server. The file's id in these steps is the key
-// of its chat.Upload.
+// An upload takes three requests, each of which may reach a different server. They identify the file by the key of its
+// chat.Upload.
 
 import (
 	"cmp"
@@ -27,13 +27,15 @@ import (
 )
 
 const (
-	uploadPath = "/api/files" // as for the page, because proxies let large bodies pass only there
+	// uploadPath is the path that the web app uses too, because proxies allow large bodies only there.
+	uploadPath = "/api/files"
 
-	// FilesPath is where a bot downloads a file. Its key follows.
+	// FilesPath is the URL prefix from which bots download files. It is followed by the file's key.
 	FilesPath = "/api/bot/files/"
 )
 
-// UploadsWithTicket tells the upload of a bot from that of a page, which has the same path.
+// UploadsWithTicket reports whether r is a bot's upload, as opposed to an upload from the web app, which uses the same
+// path.
 func UploadsWithTicket(r *http.Request) bool {
 	return r.Method == http.MethodPost && r.URL.Path == uploadPath && r.URL.Query().Has("ticket")
 }
@@ -67,14 +69,14 @@ func errorOfTransfer(err error) error {
 	return reword(err, "msg_too_long", "file_upload_size_restricted")
 }
 
-// ServeUpload takes the bytes of a file, from a request for which UploadsWithTicket is true.
+// ServeUpload receives a file's content, from a request for which UploadsWithTicket is true.
 func (a *API) ServeUpload(w http.ResponseWriter, r *http.Request) {
 	t, ok := a.ticketOf(w, r)
 	if !ok {
 		return
 	}
 	control := http.NewResponseController(w)
-	_ = control.SetWriteDeadline(time.Time{}) // a transfer's deadlines move with its bytes
+	_ = control.SetWriteDeadline(time.Time{}) // a transfer extends its own deadlines as it progresses
 	body, err := uploadedBytes(r, t.Size)
 	if err == nil {
 		_, err = a.cfg.Gateway.Upload(r.Context(), httpbase.ConnOf(r), botCaller(t.hash()),
@@ -87,8 +89,8 @@ func (a *API) ServeUpload(w http.ResponseWriter, r *http.Request) {
 	httpbase.WriteWhole(w, http.StatusOK, httpbase.PlainText, fmt.Sprint("OK - ", t.Size))
 }
 
-// uploadedBytes finds the file in a multipart form, whose field each library names differently. Any other
-// body is the file itself.
+// uploadedBytes returns a reader for the uploaded content. In a multipart form, it accepts any of the field names that
+// libraries use. Any other body is the content itself.
 func uploadedBytes(r *http.Request, size int64) (io.Reader, error) {
 	parts, err := r.MultipartReader()
 	if err != nil && r.ContentLength >= 0 && r.ContentLength != size {
@@ -109,7 +111,7 @@ func uploadedBytes(r *http.Request, size int64) (io.Reader, error) {
 	return nil, &transfer.Refusal{Code: string(chat.BadFile), Why: "the form has no file"}
 }
 
-// namedFile is an item of the argument files.
+// namedFile is one element of the "files" argument.
 type namedFile struct {
 	ID    string `json:"id"`
 	Title string `json:"title"`
@@ -125,7 +127,8 @@ func (args apiArguments) files() (list []namedFile, _ error) {
 	return list, nil
 }
 
-// completeUpload sends files. Without a channel they go on waiting, for a post that links to them.
+// completeUpload implements files.completeUploadExternal, which posts uploaded files. Without a channel, the files stay
+// unattached until a message links to them.
 func (c *apiCall) completeUpload() (object, error) {
 	named, err := c.args.files()
 	if err != nil {
@@ -144,7 +147,8 @@ func (c *apiCall) completeUpload() (object, error) {
 	shown := make([]object, len(named))
 	for i := range named {
 		shown[i] = object{}
-		if files != nil { // a repeat succeeds even if they are gone
+		// A retry succeeds even if the files can no longer be found.
+		if files != nil {
 			shown[i] = c.showFile(files[i], c.bot, "")
 		}
 		shown[i]["id"] = named[i].ID
@@ -153,14 +157,14 @@ func (c *apiCall) completeUpload() (object, error) {
 	return object{"files": shown}, err
 }
 
-// describesMessage says whether an upload has an argument that only a message can use.
+// describesMessage reports whether an upload has an argument that is meaningful only if it posts a message.
 func (args apiArguments) describesMessage() bool {
 	asks := func(name string) bool { return !isHarmless(name, args[name]) }
 	return args["initial_comment"]+args["markdown_text"] != "" || asks("blocks") ||
 		asks("attachments") || asks("thread_ts")
 }
 
-// uploads finds all files that a call names, or none.
+// findUploads returns the named uploads, or an error if any is missing.
 func (c *apiCall) uploads(named []namedFile) (files []chat.File, _ error) {
 	err := c.look(func(v botView) {
 		for _, n := range named {
@@ -175,8 +179,9 @@ func (c *apiCall) uploads(named []namedFile) (files []chat.File, _ error) {
 	return files, nil
 }
 
-// share sends a message to each channel. A file belongs to one message, so all but the first channel get copies. The
-// first comes last, so that a repeat finds the originals. It needs no key from its caller: a file is sent only once.
+// shareFiles posts the files to each channel. A file belongs to one message, so every channel except the first gets
+// copies. The first channel is posted last, so that a retry still finds the originals unattached. The caller needn't
+// supply an idempotency key, because a file can be posted only once.
 func (c *apiCall) share(channels string, named []namedFile, files []chat.File, refusal error) error {
 	key := cmp.Or(c.callersKey(), fmt.Sprint(channels, named))
 	list, badChannel := c.channelsOfUpload(channels)
@@ -205,11 +210,12 @@ func (c *apiCall) share(channels string, named []namedFile, files []chat.File, r
 	return send(key, list[0], files)
 }
 
-// maxShares is to how many channels one upload can go.
+// maxShares is the maximum number of channels that one upload can be posted to.
 const maxShares = 10
 
 func (c *apiCall) channelsOfUpload(text string) (list []apiChannel, _ error) {
-	if in, err := c.writableChannel(text); err != errNoChannel { // ada,bob is one group
+	// Try the whole text first, because "ada,bob" names a single group.
+	if in, err := c.writableChannel(text); err != errNoChannel {
 		return []apiChannel{in}, err
 	}
 	names := listArgument(text)
@@ -234,7 +240,8 @@ func (c *apiCall) channelsOfUpload(text string) (list []apiChannel, _ error) {
 	return list, nil
 }
 
-// commentOfUpload has the titles as an attachment, so that an update keeps them.
+// commentOfUpload converts an upload's comment. The file titles go in the attachments part, so that chat.update keeps
+// them.
 func (c *apiCall) commentOfUpload(titles string) (slack.Post, error) {
 	content := apiArguments{"text": c.args["initial_comment"], "blocks": c.args["blocks"],
 		"markdown_text": c.args["markdown_text"], "attachments": c.args["attachments"]}
@@ -246,8 +253,8 @@ func (c *apiCall) commentOfUpload(titles string) (slack.Post, error) {
 	return withLiteralLines(text, titles), err
 }
 
-// commentAboveBlocks shows both, although Slack shows only the comment. Programs rely on either of them. Broken blocks
-// cost only themselves, since Slack does not read them here.
+// commentAboveBlocks combines an upload's comment and blocks. Slack shows only the comment, but different programs rely
+// on one or the other. Invalid blocks are skipped with a warning, because Slack doesn't parse them here.
 func (c *apiCall) commentAboveBlocks(content apiArguments) (slack.Post, error) {
 	comment, err := c.convertContent(apiArguments{"text": content["text"]})
 	if err != nil {
@@ -276,7 +283,8 @@ func (c *apiCall) commentAboveBlocks(content apiArguments) (slack.Post, error) {
 	return rest, nil
 }
 
-// copyFiles uploads files again that still wait. The same purpose gives the same copies, so a repeat goes on with them.
+// copyFiles re-uploads files that are still unattached. The upload keys are derived from purpose, so a retry reuses the
+// copies that already exist.
 func (c *apiCall) copyFiles(files []chat.File, purpose string) (copies []chat.File, _ error) {
 	for _, f := range files {
 		sum := sha256.Sum256(fmt.Append(nil, f.ID, purpose))
@@ -300,7 +308,8 @@ func (c *apiCall) copyFiles(files []chat.File, purpose string) (copies []chat.Fi
 	return copies, nil
 }
 
-// copyFile may outlast the call's own time, or a large file could never be copied.
+// copyFile uploads a copy of f under key. It ignores the call's timeout, because a large file could otherwise never be
+// copied.
 func (c *apiCall) copyFile(f chat.File, key uint64) (chat.File, error) {
 	ctx := c.r.Context()
 	conn := httpbase.ConnOf(c.r)
@@ -315,9 +324,10 @@ func (c *apiCall) copyFile(f chat.File, key uint64) (chat.File, error) {
 	return f, errorOfTransfer(err)
 }
 
-// ServeDownload gives a bot the file that the path value "key" names.
+// ServeDownload serves a bot the file that the path value "key" names.
 func (a *API) ServeDownload(w http.ResponseWriter, r *http.Request) {
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // a transfer's deadlines move with its bytes
+	// A transfer extends its own deadlines as it progresses.
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
 	if err := a.cfg.Download(w, r, botCaller(trust.TokenHash(botToken(r, "")))); err != nil {
 		a.cfg.RefuseTransfer(w, r, err)
 	}

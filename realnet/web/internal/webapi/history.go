@@ -14,28 +14,29 @@ import (
 	"parley/realnet/wire"
 )
 
-// A ts has the second of a message's date, and then the last six digits of its number. So it never changes, and leads
-// back to the message without an index. The ts of an export would not do, because it may change with later messages.
-// Calls may still give one.
+// tsNumbers is the range of the fractional part of a ts, Slack's message ID. A ts consists of the message's date in
+// seconds and the last six digits of its sequence number, so it never changes and can be resolved without an index.
+// Exports use a date-based ts, which isn't suitable here because later messages can change it, but calls may still pass
+// one.
 const tsNumbers = 1_000_000
 
 func tsOf(dateMs int64, seq uint64) string {
 	return fmt.Sprintf("%010d.%06d", max(dateMs, 0)/1000, seq%tsNumbers)
 }
 
-// parseTS reads a ts or a time in seconds. Zeros at the end may be missing, because some programs keep a
-// ts as a number.
+// parseTS parses a ts or a time in seconds. Trailing zeros may be missing, because some programs store a ts as a
+// number.
 func parseTS(text string) (seconds, millionths uint64, ok bool) {
 	whole, fraction, _ := strings.Cut(text, ".")
 	seconds, err := strconv.ParseUint(whole, 10, 40)
 	if err != nil || strings.Trim(fraction, "0123456789") != "" {
 		return 0, 0, false
 	}
-	millionths, _ = strconv.ParseUint((fraction + "000000")[:6], 10, 64) // they are digits
+	millionths, _ = strconv.ParseUint((fraction + "000000")[:6], 10, 64) // already checked to be digits
 	return seconds, millionths, true
 }
 
-// read asks for messages of a conversation.
+// readHistory reads messages from a conversation, and charges their size to the connection.
 func (c *apiCall) read(in apiChannel, q replica.History) (*replica.Thread, error) {
 	q.Conversation = in.ID
 	if in.ID == 0 {
@@ -56,7 +57,8 @@ func (c *apiCall) messageAt(in apiChannel, seq uint64) (chat.Message, error) {
 	return t.Messages[0], nil
 }
 
-// message finds the message with a ts: one of this API, or else a date, as Slack and exports write it.
+// message finds a message by ts. It accepts this API's format, and falls back to the date-based format of Slack and of
+// exports.
 func (c *apiCall) message(in apiChannel, ts string) (chat.Message, error) {
 	seconds, millionths, ok := parseTS(ts)
 	if !ok {
@@ -75,8 +77,8 @@ func (c *apiCall) message(in apiChannel, ts string) (chat.Message, error) {
 
 func dateOfTS(seconds, millionths uint64) int64 { return int64(seconds*1000 + millionths/1000) }
 
-// numbered reads a ts as this API writes it. The second must fit too, so a ts from before a restore does
-// not name a new message.
+// messageBySeqTS resolves a ts in this API's format. The seconds must match too, so that a ts from before a restore
+// can't resolve to a new message.
 func (c *apiCall) numbered(in apiChannel, seconds, millionths uint64) (chat.Message, error) {
 	for millions := int64(in.Last / tsNumbers); millions >= 0 && millionths < tsNumbers; millions-- {
 		seq := uint64(millions)*tsNumbers + millionths
@@ -91,8 +93,8 @@ func (c *apiCall) numbered(in apiChannel, seconds, millionths uint64) (chat.Mess
 	return chat.Message{}, errNoMessage
 }
 
-// onlyOneAt returns message seq if it has a date, and no message around it can be meant. An export gives each message a
-// millisecond of its own, so it moves those of a burst to later ones.
+// unambiguousMessageAt returns message seq if it has the date dateMs and that date can't refer to a neighbouring
+// message. An export gives each message a unique millisecond, so it shifts the messages in a burst to later dates.
 func onlyOneAt(dateMs int64, seq uint64, around []chat.Message) (chat.Message, error) {
 	i := slices.IndexFunc(around, func(m chat.Message) bool { return m.Seq == seq && m.Date == dateMs })
 	mayBeMeant := func(m chat.Message) bool {
@@ -113,7 +115,8 @@ func (c *apiCall) threadRoot(in apiChannel, ts string) (chat.Message, error) {
 	return m, reword(err, "message_not_found", "thread_not_found")
 }
 
-// boundary reads oldest or latest. If it names a message, side says where the cut is.
+// boundary resolves the "oldest" or "latest" argument to a cut. If the argument identifies a message, side says which
+// side of it the cut is on.
 func (c *apiCall) boundary(t timeline, argument string, side side, unset cut) (cut, error) {
 	seconds, millionths, ok := parseTS(cmp.Or(c.args[argument], "0"))
 	if !ok {
@@ -122,9 +125,10 @@ func (c *apiCall) boundary(t timeline, argument string, side side, unset cut) (c
 		return unset, nil
 	}
 	if _, fraction, _ := strings.Cut(c.args[argument], "."); side == before && len(fraction) > 6 && fraction[6] >= '5' {
-		millionths++ // a sum of floats has fallen just short of it
+		millionths++ // round up, to correct floating-point error in the caller
 	}
-	// Programs add or subtract 0.000001 to pass a message. As a date, that would be the beginning of its second.
+	// Programs add or subtract 0.000001 to skip a message, so also try the neighbouring ts values. Read as a date, such
+	// a value would mean the start of its second.
 	readings := []reading{{millionths, side}}
 	if c.args["oldest"] != c.args["latest"] {
 		readings = append(readings, reading{millionths - 1, after}, reading{millionths + 1, before})
@@ -145,20 +149,20 @@ func (c *apiCall) boundary(t timeline, argument string, side side, unset cut) (c
 	return at, nil
 }
 
-// reading is a message that a boundary may mean.
+// boundaryCandidate is one interpretation of a boundary: a message's ts fraction, and the side on which to cut.
 type reading struct {
 	millionths uint64
 	side       side
 }
 
-// apiSpan is the messages that a call asks for.
+// historyRange is the range of messages that a call requests.
 type apiSpan struct {
 	apiPage
 	window
-	cursor uint64 // the last number of the page before, or 0
+	cursor uint64 // sequence number at the end of the previous page, or 0
 }
 
-// forwardMark begins the cursors of a history that is read forward.
+// forwardMark is the cursor prefix for a history that is read from oldest to newest.
 const forwardMark = "+"
 
 func (c *apiCall) span() (s apiSpan, err error) {
@@ -189,8 +193,8 @@ func (c *apiCall) span() (s apiSpan, err error) {
 	return s, err
 }
 
-// history lists the newest first. With only oldest, its pages begin there and go forward, except for a
-// bot with legacy-api.
+// history implements conversations.history. Each page lists the newest message first. If only "oldest" is given,
+// pagination starts there and moves forward, unless the bot has the legacy-api setting.
 func (c *apiCall) history() (object, error) {
 	s, err := c.span()
 	if err != nil {
@@ -221,7 +225,8 @@ func (c *apiCall) history() (object, error) {
 	return c.answerSpan(s, list, next)
 }
 
-// replies lists them in the thread's order. The first page begins with the thread's first message.
+// replies implements conversations.replies. It lists replies in thread order, and the first page starts with the
+// thread's root.
 func (c *apiCall) replies() (object, error) {
 	s, err := c.span()
 	if err != nil {
@@ -271,7 +276,8 @@ func (s apiSpan) repliesTo(root uint64) (list []chat.Message, next string, _ err
 	return list, fmt.Sprint(done), nil
 }
 
-// leavesNothing says that a message was taken back and has no replies, so a history has no tombstone for it.
+// isDeletedWithoutReplies reports whether m was deleted and has no replies, in which case history shows no tombstone
+// for it.
 func leavesNothing(m *chat.Message) bool {
 	return m.Unsent() && (m.Activity == nil || m.Activity.Replies == 0)
 }
@@ -294,7 +300,7 @@ func (c *apiCall) linkTo(m *chat.Message) string {
 	return fmt.Sprintf("%s#/c/%d%s/%d", c.pageURL(), m.Conversation, thread, m.Seq)
 }
 
-// apiMessage is a message in an answer or an event.
+// apiMessage is Slack's JSON form of a message, used in responses and events.
 type apiMessage struct {
 	Type        string   `json:"type"`
 	Subtype     string   `json:"subtype,omitempty"`
@@ -310,21 +316,22 @@ type apiMessage struct {
 	Reactions   []object `json:"reactions,omitempty"`
 	Files       []object `json:"files,omitempty"`
 	PinnedTo    []string `json:"pinned_to,omitempty"`
-	Permalink   string   `json:"permalink,omitempty"` // only in an item
+	Permalink   string   `json:"permalink,omitempty"` // set only for pins and reactions
 
 	Channel     string `json:"channel,omitempty"`
 	ChannelType string `json:"channel_type,omitempty"`
 	EventTS     string `json:"event_ts,omitempty"`
 }
 
-// show converts messages. A first pass finds the names in them, so that the server's loop only looks these up.
+// formatMessages converts messages to Slack's format. A first pass collects the names in them, so that the server's
+// event loop has to do only the lookups.
 func (c *apiCall) show(in apiChannel, list ...chat.Message) ([]apiMessage, error) {
 	ids := map[string]string{}
 	dates := map[uint64]int64{}
 	for i := range list {
 		dates[list[i].Seq] = list[i].Date
 		c.showMessage(&list[i], func(name string) string {
-			if len(ids) < 20*namesAtOnce { // which is more than one message can have
+			if len(ids) < 20*namesAtOnce { // more than a single message can contain
 				ids[name] = ""
 			}
 			return ""
@@ -353,7 +360,7 @@ func (c *apiCall) show(in apiChannel, list ...chat.Message) ([]apiMessage, error
 		if _, known := dates[m.ReplyTo]; !known {
 			root, err := c.messageAt(in, m.ReplyTo)
 			dates[m.ReplyTo] = root.Date
-			if err != nil && !isFinal(err) { // a root that the bot may not read has no date
+			if err != nil && !isFinal(err) { // if the bot may not read the root, its date is 0
 				return nil, err
 			}
 		}
@@ -375,7 +382,8 @@ func (c *apiCall) showMessage(m *chat.Message, idOf func(name string) string) ap
 		shown.BotID = shown.User
 	}
 	if m.Edited != 0 && !m.Unsent() {
-		shown.Edited = object{"user": shown.User, "ts": shown.TS} // libraries demand a ts, and an edit has no date
+		// Libraries require a ts here, but an edit has no date, so use the message's own.
+		shown.Edited = object{"user": shown.User, "ts": shown.TS}
 	}
 	for _, f := range cmp.Or(m.Files, &chat.Attachments{}).List {
 		shown.Files = append(shown.Files, c.showFile(f, m.Author, titleIn(m, f)))

@@ -1,7 +1,7 @@
 package webapi
 
-// What senders post to a webhook. The body decides how it is read, because the content type is often wrong: curl -d
-// calls JSON a form.
+// This file parses webhook payloads. The format is detected from the body, because the content type is often wrong: for
+// example, curl -d labels JSON as a form.
 
 import (
 	"bytes"
@@ -27,7 +27,8 @@ import (
 
 var errInvalidPayload = errors.New("the payload is neither a JSON object nor a form with one")
 
-// payload leaves out username and icons: a message shows the program's own name.
+// payload is the JSON body of a webhook post. It omits username and icons, because a message always shows the name of
+// the bot or webhook.
 type payload struct {
 	slack.Content
 	Channel   slack.String `json:"channel"`
@@ -35,16 +36,16 @@ type payload struct {
 	Parse     slack.String `json:"parse"`
 }
 
-// hookMessage is a converted payload.
+// hookMessage is a payload after conversion to Parley's text format.
 type hookMessage struct {
-	to          string // the conversation that it names, if any. Only a bot's post goes there
+	to          string // the conversation that the payload names, if any; used only for bots
 	text        slack.Post
 	mentionsOff bool
 }
 
 func readPayload(contentType string, body []byte, names slack.Names, sender chat.BotOptions) (hookMessage, error) {
 	p, ok := decodeJSON(toUTF8(contentType, body))
-	if !ok { // the charset may be wrong, too
+	if !ok { // the declared charset may be wrong too
 		p, ok = decodeJSON(body)
 	}
 	if !ok {
@@ -63,9 +64,9 @@ func readPayload(contentType string, body []byte, names slack.Names, sender chat
 	return hookMessage{conversationOf(channel), postOf(p.Content, mentionsOff, names), mentionsOff}, nil
 }
 
-// toUTF8 reads the charset that a content type declares. Without one, what is not UTF-8 is taken for Windows-1252, as
-// PowerShell 5 sends it. Some libraries declare Latin-1 whatever they send, so valid UTF-8 counts before that, and
-// UTF-16's byte-order mark before all.
+// toUTF8 decodes data from the charset that contentType declares. Without a charset, data that isn't UTF-8 is treated
+// as Windows-1252, which PowerShell 5 sends. Some libraries always declare Latin-1, so valid UTF-8 overrides that
+// declaration. A UTF-16 byte-order mark overrides everything.
 func toUTF8(contentType string, data []byte) []byte {
 	data = bytes.TrimPrefix(data, []byte("\ufeff"))
 	if marked := withoutByteOrderMark(data); !bytes.Equal(marked, data) {
@@ -76,7 +77,7 @@ func toUTF8(contentType string, data []byte) []byte {
 	if err != nil {
 		charset = charmap.Windows1252
 	}
-	// it may be cut within a character
+	// UTF-8 text may have been truncated in the middle of a character, so also look for any valid multi-byte character.
 	hasUTF8 := bytes.ContainsFunc(data, func(r rune) bool { return r >= utf8.RuneSelf && r != utf8.RuneError })
 	if charset == charmap.Windows1252 && (utf8.Valid(data) || (err != nil && hasUTF8)) {
 		return data
@@ -87,7 +88,8 @@ func toUTF8(contentType string, data []byte) []byte {
 	return data
 }
 
-// conversationOf reads a channel as Slack and Mattermost do: @ada is a person, and both #ops and ops are a room.
+// conversationOf interprets a channel name as Slack and Mattermost do: @ada is a user, and both #ops and ops are a
+// room.
 func conversationOf(channel string) string {
 	channel = strings.TrimSpace(strings.ReplaceAll(strings.ToValidUTF8(channel, "\ufffd"), "\x00", ""))
 	if person, ok := strings.CutPrefix(channel, "@"); ok || channel == "" || chat.IsGroup(channel) {
@@ -107,7 +109,8 @@ func decodeJSON(data []byte) (p payload, ok bool) {
 	return p, ok
 }
 
-// withoutByteOrderMark gives UTF-8. Windows PowerShell writes its files as UTF-16.
+// withoutByteOrderMark strips a byte-order mark and converts UTF-16 to UTF-8. Windows PowerShell writes files as
+// UTF-16.
 func withoutByteOrderMark(data []byte) []byte {
 	var order binary.ByteOrder
 	switch {
@@ -125,7 +128,8 @@ func withoutByteOrderMark(data []byte) []byte {
 	return []byte(string(utf16.Decode(units)))
 }
 
-// escapeControls repairs the strings of JSON into which a shell script has pasted lines and tabs.
+// escapeControls escapes control characters inside JSON strings, to repair JSON into which a shell script has pasted
+// newlines or tabs.
 func escapeControls(data []byte) (repaired []byte) {
 	inString := false
 	escaped := false
@@ -141,13 +145,13 @@ func escapeControls(data []byte) (repaired []byte) {
 	return repaired
 }
 
-// decodeForm reads payload=JSON, or else the payload's fields as those of the form.
+// decodeForm parses a form that contains either payload=JSON or the payload's individual fields.
 func decodeForm(contentType string, body []byte) (payload, bool) {
-	// broken JSON, whatever its text holds
+	// A body that starts with a brace is invalid JSON, even if it would parse as a form.
 	if body = bytes.TrimSpace(withoutByteOrderMark(body)); bytes.HasPrefix(body, []byte("{")) {
 		return payload{}, false
 	}
-	// curl -d does not encode it, so + and & stand for themselves
+	// curl -d doesn't URL-encode its data, so first try the payload as is, with + and & taken literally.
 	if typed, ok := bytes.CutPrefix(body, []byte("payload=")); ok {
 		if p, ok := decodeJSON(toUTF8(contentType, typed)); ok && bytes.Contains(typed, []byte(`"`)) {
 			return p, true
@@ -164,7 +168,8 @@ func decodeForm(contentType string, body []byte) (payload, bool) {
 	return p, form.Has("text") || form.Has("attachments") || form.Has("blocks")
 }
 
-// escapeStrays repairs what curl -d leaves as it is, and Go refuses: a semicolon, and a % that begins no escape.
+// escapeStrayChars escapes the characters that curl -d leaves unencoded and package url rejects: semicolons, and any %
+// that doesn't start an escape.
 func escapeStrays(form []byte) string {
 	isHex := func(i int) bool { return i < len(form) && strings.IndexByte("0123456789abcdefABCDEF", form[i]) >= 0 }
 	var repaired strings.Builder
@@ -182,7 +187,7 @@ func escapeStrays(form []byte) string {
 	return repaired.String()
 }
 
-// formValues leaves out the fields that cannot be read, and files.
+// formValues parses a URL-encoded or multipart form. It skips unreadable fields, and file parts other than "payload".
 func formValues(contentType string, body []byte) url.Values {
 	kind, parameters, _ := mime.ParseMediaType(contentType)
 	if kind != "multipart/form-data" {

@@ -1,7 +1,8 @@
 package webapi
 
-// Incoming webhooks, as Slack and Mattermost take them. The token in the path is the only credential, so no cookie and
-// no origin counts, and the path must reach no log and no answer. docs/programming/webhooks.md is the manual.
+// This file implements incoming webhooks that are compatible with Slack and Mattermost (see
+// docs/programming/webhooks.md). The token in the path is the only credential, so cookies and origins are ignored, and
+// the path must never appear in a log or a response.
 
 import (
 	"cmp"
@@ -23,28 +24,29 @@ import (
 )
 
 const (
-	// HooksPath is where webhooks take posts. The token follows.
+	// HooksPath is the URL prefix of webhooks. It is followed by the token.
 	HooksPath = "/hooks/"
 
-	// MaxPayload is how many bytes the body of a post or a call may have.
+	// MaxPayload is the maximum body size, in bytes, of a webhook post or Web API call.
 	MaxPayload = 2 << 20
-	// LargePayload is the size above which payloads are converted one at a time: decoded JSON takes many
-	// times its bytes.
+	// LargePayload is the size above which payloads are converted one at a time, because decoded JSON takes many times
+	// its encoded size in memory.
 	LargePayload = 64 << 10
 
-	// postWithin is how long a post waits for a leader, or for its turn under send-rate. The server repeats it with one
-	// key, so it is stored once. A sender's own repeat may have no key. Many senders give up after ten seconds.
+	// postTimeout is how long a post waits for a leader or for the send-rate limit. The server retries with a single
+	// idempotency key, so the message is stored once, whereas the sender's own retry may have no key. Many senders give
+	// up after ten seconds.
 	postWithin = 8 * time.Second
 )
 
-// hookAnswer is a status with its body. The words are Slack's, where it has one.
+// hookResponse is the HTTP response to a webhook post. The body uses Slack's error code where there is one.
 type hookAnswer struct {
 	status int
 	text   string
-	after  time.Duration // with 503: when to repeat the request
-	to     string        // the conversation that the post has named
+	after  time.Duration // Retry-After delay for status 503
+	to     string        // the conversation that the post named
 
-	warning string // goes into a header, because senders compare the body with "ok"
+	warning string // sent in a header, because senders compare the body with "ok"
 }
 
 var (
@@ -55,7 +57,8 @@ var (
 		text: fmt.Sprintf("payload_too_large: at most %d MiB", MaxPayload>>20)}
 )
 
-// tryAgain is never 429, because Alertmanager drops an alert after that.
+// tryAgain returns a 503 response that asks the sender to retry. It never uses 429, because Alertmanager drops an alert
+// after that status.
 func tryAgain(why string, after time.Duration) hookAnswer {
 	return hookAnswer{status: http.StatusServiceUnavailable, text: "try_again: " + why, after: max(after, time.Second)}
 }
@@ -74,15 +77,14 @@ func (a hookAnswer) write(w http.ResponseWriter, r *http.Request, bodyRead bool)
 	}
 }
 
-// ExplainHook answers somebody who has opened a webhook's URL in a browser. It does not tell whether the
-// webhook exists.
+// ExplainHook responds to a user who opens a webhook's URL in a browser. It doesn't reveal whether the webhook exists.
 func ExplainHook(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Allow", http.MethodPost)
 	httpbase.WriteWhole(w, http.StatusMethodNotAllowed, httpbase.PlainText,
 		`A webhook takes POST. Try: curl -d '{"text": "Hello"}' URL`+"\n")
 }
 
-// ServeHook takes a post for the webhook or bot whose token is the path value "token".
+// ServeHook handles a post to the webhook or bot whose token is the path value "token".
 func (a *API) ServeHook(w http.ResponseWriter, r *http.Request) {
 	held := &httpbase.HeldBytes{Conn: httpbase.ConnOf(r)}
 	defer held.Release()
@@ -97,7 +99,7 @@ func (a *API) ServeHook(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// readBoundedBody reads the request of a webhook or a bot, if that fits into MaxPayload.
+// readBoundedBody reads a request body. fits is false if the body is larger than MaxPayload.
 func readBoundedBody(r *http.Request, held *httpbase.HeldBytes) (body []byte, fits bool, err error) {
 	if r.ContentLength > MaxPayload {
 		return nil, false, nil
@@ -108,7 +110,8 @@ func readBoundedBody(r *http.Request, held *httpbase.HeldBytes) (body []byte, fi
 
 func hookToken(r *http.Request) string { return strings.TrimSuffix(r.PathValue("token"), "/") }
 
-// post returns when the message is committed or refused, or has waited for a leader or for its turn for postWithin.
+// post converts and submits a webhook payload. It returns when the message is committed or rejected, or after
+// postTimeout.
 func (a *API) post(r *http.Request, body []byte) hookAnswer {
 	token := hookToken(r)
 	if token == "" || strings.Contains(token, "/") {
@@ -126,7 +129,8 @@ func (a *API) post(r *http.Request, body []byte) hookAnswer {
 		postedIn = reply.Result.Conversation
 		return answerOf(reply, q.To)
 	}
-	if len(body) > LargePayload { // a stranger must not take the turn of those who have a token
+	// Check the token first, so that unauthenticated clients can't occupy the conversion slot.
+	if len(body) > LargePayload {
 		if checked := send(replica.Post{CheckOnly: true}); checked.status != http.StatusOK {
 			return checked
 		}
@@ -182,7 +186,7 @@ func (a *API) post(r *http.Request, body []byte) hookAnswer {
 	return answer
 }
 
-// lookUpForHook fills ids.known.
+// lookUpForHook resolves the Slack IDs in a webhook's text and stores their names in ids.known.
 func (a *API) lookUpForHook(ctx context.Context, ids *slackIDs) error {
 	return a.cfg.Gateway.Look(ctx, func(s *chat.State) {
 		ids.known = s.ImportedNames(ids.wanted)
@@ -190,8 +194,8 @@ func (a *API) lookUpForHook(ctx context.Context, ids *slackIDs) error {
 	})
 }
 
-// warningFor says what the message of a post lacks, in the words of the Web API. body is the text after Disarm,
-// which may cut one that did fit, because ＠ is longer than @.
+// warningFor returns the comma-separated Web API warning codes for a post. body is the text after Disarm, which can
+// truncate a text that did fit, because ＠ takes more bytes than @.
 func (a *API) warningFor(text slack.Post, body string, ids slackIDs) string {
 	var words []string
 	wasCut := strings.ReplaceAll(body, "＠", "@") != strings.ReplaceAll(text.Text, "＠", "@")
@@ -234,11 +238,11 @@ func describePassing(r replica.Reply) string {
 	return strings.TrimSuffix(r.Code+": "+cmp.Or(r.Why, r.Result.Label), ": ")
 }
 
-// answerOf translates what the chat has decided.
+// hookResponseFor translates the cluster's result for a post into an HTTP response.
 func answerOf(r replica.Reply, to string) hookAnswer {
 	switch chat.Code(r.Code) {
 	case chat.OK:
-		return hookAnswer{status: http.StatusOK, text: "ok"} // Alertmanager takes "ok\n" for an error
+		return hookAnswer{status: http.StatusOK, text: "ok"} // no newline: Alertmanager treats "ok\n" as an error
 	case chat.NoSuchHook:
 		return noService
 	case chat.Empty:
@@ -261,19 +265,21 @@ func answerOf(r replica.Reply, to string) hookAnswer {
 	return hookAnswer{status: http.StatusForbidden, text: "action_prohibited"}
 }
 
-// deliveryHeaders name a request, and are the same in its repeats. The first that a request has counts.
+// deliveryHeaders lists the headers that carry a delivery ID, which stays the same across retries. The first one
+// present is used.
 var deliveryHeaders = []string{"Idempotency-Key", "X-Gitea-Delivery", "X-GitHub-Delivery",
 	"X-Gogs-Delivery", "Webhook-Id"}
 
-// postKey is zero if the sender has given no id. Equal texts may then be two true alerts, unless a bot is
-// set otherwise.
+// postKey returns the idempotency key for a post, or zero if the sender supplied no delivery ID. In that case,
+// identical texts may be two distinct alerts, so both are stored unless the bot is configured otherwise.
 func postKey(header http.Header, text string) chat.PostKey {
 	id := ""
 	for _, name := range deliveryHeaders {
 		id = cmp.Or(id, strings.Trim(header.Get(name), `"`))
 	}
 	if event := header.Get("X-Gitlab-Event-UUID"); id == "" && event != "" {
-		id = event + "\n" + text // GitLab gives the same id to the events that a webhook has caused
+		// Include the text, because GitLab reuses the ID for further events that a webhook triggers.
+		id = event + "\n" + text
 	}
 	if id == "" {
 		return chat.PostKey{}

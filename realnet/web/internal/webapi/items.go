@@ -1,6 +1,6 @@
 package webapi
 
-// The methods that read pins and reactions. Slack calls what has them an item.
+// This file implements the methods that read pins and reactions. Slack calls a message that has them an item.
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 	"parley/core/replica"
 )
 
-// maxListedPins bounds the answer of pins.list, which has no pages.
+// maxListedPins limits the response of pins.list, which is not paginated.
 const maxListedPins = 1000
 
 func (c *apiCall) reactionsOf() (object, error) {
@@ -48,7 +48,7 @@ func (c *apiCall) listPins() (object, error) {
 	}
 	err = c.look(func(v botView) {
 		for i, m := range pinned {
-			items[i]["created"] = 0 // a pin has no date
+			items[i]["created"] = 0 // Parley doesn't record when a message was pinned
 			items[i]["created_by"] = v.idOf(m.Activity.PinnedBy)
 		}
 	})
@@ -68,7 +68,7 @@ func (c *apiCall) pinnedIn(in apiChannel) (pinned []chat.Message, _ error) {
 			return nil, err
 		}
 		for _, hit := range r.Found.Hits {
-			if m := hit.Message; m.Activity != nil && m.Activity.PinnedBy != "" { // it may have lost its pin just now
+			if m := hit.Message; m.Activity != nil && m.Activity.PinnedBy != "" { // it may have just been unpinned
 				c.held.Add(len(m.Body))
 				pinned = append(pinned, m)
 			}

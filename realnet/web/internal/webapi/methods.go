@@ -12,7 +12,7 @@ import (
 // apiMethod is a method of the Web API.
 type apiMethod struct {
 	run   handler
-	takes string // the arguments that work. Any other gets a warning, unless it is harmless
+	takes string // space-separated; any other argument causes a warning unless it is harmless
 }
 
 type handler func(*apiCall) (object, error)
@@ -88,13 +88,13 @@ var apiMethods = map[string]apiMethod{
 // MethodNames lists the methods of the Web API.
 var MethodNames = slices.Sorted(maps.Keys(apiMethods))
 
-// scopes are those that Slack would demand for the main methods and events. Parley checks none, but
-// frameworks read them.
+// scopes lists the OAuth scopes that Slack would require for the main methods and events. Parley doesn't check scopes,
+// but frameworks read them.
 const scopes = "app_mentions:read,channels:history,channels:join,channels:manage,channels:read,chat:write," +
 	"files:read,files:write,groups:history,groups:read,groups:write,im:history,im:read,im:write," +
 	"mpim:history,mpim:read,mpim:write,pins:write,reactions:write,team:read,users.profile:read,users:read"
 
-// fromLevel is for the methods whose commands a post can carry only from a feature level on.
+// requireLevel wraps a method whose command is allowed in a post only at the given feature level or later.
 func fromLevel(level uint8, run handler) handler {
 	return func(c *apiCall) (object, error) {
 		if c.level < level {
@@ -105,15 +105,15 @@ func fromLevel(level uint8, run handler) handler {
 	}
 }
 
-// keyword returns an argument's value in the form in which it is compared with words such as true.
+// keyword trims and lower-cases an argument, for comparison with words such as "true".
 func keyword(value string) string { return strings.ToLower(chat.CutText(strings.TrimSpace(value), 16)) }
 
-// isHarmless says whether an argument that a method does not take asks for nothing that its caller would miss.
-// TestEveryArgumentOfSlack has the reasons.
+// isHarmless reports whether an unsupported argument can be ignored without a warning, because the caller wouldn't miss
+// its effect. TestEveryArgumentOfSlack gives the reason for each.
 func isHarmless(name, value string) bool {
 	value = keyword(value)
 	switch name {
-	case "token", "client_msg_id": // every method takes these
+	case "token", "client_msg_id": // accepted by every method
 		return true
 	case "team_id", "as_user", "unfurl_links", "unfurl_media", "current_draft_last_updated_ts", "snippet_type",
 		"include_all_metadata", "include_labels", "include_num_members", "return_im", "prevent_creation",
@@ -125,14 +125,15 @@ func isHarmless(name, value string) bool {
 	case "parse":
 		return value != "full"
 	}
-	isRestOfText := strings.Trim(name, "abcdefghijklmnopqrstuvwxyz_") != "" // behind an & that was not encoded
+	// An odd name is probably the rest of a text that contained an unencoded &.
+	isRestOfText := strings.Trim(name, "abcdefghijklmnopqrstuvwxyz_") != ""
 	return !isRestOfText && slices.Contains([]string{"", "false", "0", "null", "[]", "{}"}, value)
 }
 
 func (c *apiCall) warnOfIgnoredArguments(m apiMethod) {
 	takes := strings.Fields(m.takes)
 	for _, name := range slices.Sorted(maps.Keys(c.args)) {
-		wantsPlainText := name == "parse" && keyword(c.args[name]) == "full" // Parley always reads the markup
+		wantsPlainText := name == "parse" && keyword(c.args[name]) == "full" // Parley always interprets markup
 		works := m.takes == anyArgument || (slices.Contains(takes, name) && !wantsPlainText)
 		if !works && !isHarmless(name, c.args[name]) {
 			c.warn("argument_ignored", fmt.Sprintf("Parley ignores the argument %.40q here", name))
@@ -140,7 +141,7 @@ func (c *apiCall) warnOfIgnoredArguments(m apiMethod) {
 	}
 }
 
-// warning tells a caller that a call has succeeded, but has not done all that it asked for.
+// warning tells the caller that a call succeeded but didn't do everything that was requested.
 type warning struct{ word, detail string }
 
 func (c *apiCall) warn(word, detail string) {
@@ -149,7 +150,7 @@ func (c *apiCall) warn(word, detail string) {
 	}
 }
 
-// addWarnings puts them into the three places where Slack has them.
+// addWarnings adds the call's warnings to the three response fields in which Slack reports them.
 func (c *apiCall) addWarnings(answer object) {
 	if len(c.warnings) == 0 {
 		return

@@ -31,7 +31,8 @@ func (c *apiCall) teamInfo() (object, error) {
 		"email_domain": "", "icon": object{"image_default": true}}}, nil
 }
 
-// showProfile and showUser have constants for the fields that libraries demand, and Parley does not keep.
+// showProfile returns Slack's profile object. Like showUser, it uses constants for fields that libraries require but
+// Parley doesn't store.
 func (c *apiCall) showProfile(p chat.Person) object {
 	name := cmp.Or(p.DisplayName, p.Name)
 	profile := object{"real_name": name, "real_name_normalized": name, "display_name": p.Name,
@@ -72,7 +73,8 @@ func (c *apiCall) listUsers() (object, error) {
 	return page.answer("members", shown, next), nil
 }
 
-// account also knows the authors that no list has: webhooks, and deleted accounts. A guest gets none of these.
+// account finds an account by ID. It also finds authors that aren't listed anywhere, namely webhooks and deleted
+// accounts, unless the bot is a guest.
 func (c *apiCall) account(id string) (p chat.Person, _ error) {
 	var found bool
 	err := c.look(func(v botView) {

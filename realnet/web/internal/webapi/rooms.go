@@ -1,6 +1,7 @@
 package webapi
 
-// The methods that change rooms. Apply checks the bot's rights, as for a device. These only find Slack's words.
+// This file implements the methods that change rooms. Apply checks the bot's permissions, as it does for any device.
+// The checks here only choose the right Slack error code.
 
 import (
 	"cmp"
@@ -12,13 +13,13 @@ import (
 	"parley/realnet/wire"
 )
 
-// Slack's limits.
+// These limits match Slack's.
 const (
 	maxRoomName = 80 // characters
 	maxInvited  = 100
 )
 
-// room finds the room that a call names.
+// room finds the room that the "channel" argument names.
 func (c *apiCall) room() (apiChannel, error) {
 	in, err := c.channel(c.args["channel"])
 	if err == nil && !chat.IsRoom(in.Name) {
@@ -27,7 +28,7 @@ func (c *apiCall) room() (apiChannel, error) {
 	return in, err
 }
 
-// changeRoom is give for a method that answers with the room.
+// changeRoom submits a room change and returns the updated room as the response.
 func (c *apiCall) changeRoom(change chat.ChangeRoom, refusal error) (object, error) {
 	r, err := c.give(c.callersKey(), change, refusal)
 	if err != nil {
@@ -53,7 +54,8 @@ func (c *apiCall) createRoom() (object, error) {
 		return nil, refusedAs("invalid_name_required", "")
 	case utf8.RuneCountInString(name) > maxRoomName:
 		return nil, refusedAs("invalid_name_maxlength", "")
-	case !c.args.flag("is_private") && !isHarmless("is_private", c.args["is_private"]): // a guess could make it public
+	case !c.args.flag("is_private") && !isHarmless("is_private", c.args["is_private"]):
+		// Reject an unrecognised value, because guessing could make the room public.
 		return nil, refusedAs("invalid_arguments", "is_private must be true or false")
 	}
 	room := chat.Where{Name: wire.NormalRoomName("#" + name)}
@@ -88,7 +90,7 @@ func (c *apiCall) archive() (object, error) {
 	return object{}, reword(err, "is_archived", "already_archived")
 }
 
-// invitee is an item of the argument users.
+// invitee is one element of the "users" argument.
 type invitee struct {
 	id, name string
 	refusal  error
@@ -96,8 +98,8 @@ type invitee struct {
 
 var errInChannel = refusedAs("already_in_channel", "")
 
-// invite gives a command for each person. It passes over members, so the repeat of a call that has failed halfway
-// invites the others.
+// invite submits one command per user. It skips existing members, so retrying a call that failed halfway invites the
+// remaining users.
 func (c *apiCall) invite() (object, error) {
 	in, people, err := c.invitees()
 	if err != nil {
@@ -123,7 +125,7 @@ func (c *apiCall) invite() (object, error) {
 	return c.conversationInfo()
 }
 
-// invitees fails if an id is wrong, unless the call has force.
+// invitees resolves the users to invite. It fails if an ID is invalid, unless the "force" argument is set.
 func (c *apiCall) invitees() (in apiChannel, people []invitee, err error) {
 	in, err = c.room()
 	ids := listArgument(c.args["users"])

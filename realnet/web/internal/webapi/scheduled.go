@@ -1,6 +1,6 @@
 package webapi
 
-// The methods for messages that are sent later.
+// This file implements the methods for scheduled messages.
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 
 func (a *API) scheduledID(id chat.ScheduledID) string { return a.ids.ID('Q', uint64(id)) }
 
-// dateArgument reads seconds since 1970, which may have a fraction, and returns milliseconds.
+// dateArgument parses a Unix time in seconds, which may have a fraction, and returns it in milliseconds.
 func dateArgument(text string) (dateMs int64, ok bool) {
 	seconds, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
 	if err != nil || !(seconds >= 0 && seconds < 1e15) {
@@ -47,7 +47,8 @@ func (c *apiCall) scheduleMessage() (object, error) {
 		"post_at": due / 1000, "message": message}, nil
 }
 
-// deleteScheduledMessage goes by the id alone, so that a bot can delete what waits for a room that it has lost.
+// deleteScheduledMessage uses only the message's ID, so that a bot can cancel a message for a room that it can no
+// longer access.
 func (c *apiCall) deleteScheduledMessage() (object, error) {
 	var refusal error
 	text := chat.CutText(c.args["scheduled_message_id"], maxNameBytes)
@@ -59,9 +60,9 @@ func (c *apiCall) deleteScheduledMessage() (object, error) {
 	return object{}, err
 }
 
-// scheduledFilter says which messages a call of chat.scheduledMessages.list asks for.
+// scheduledFilter selects the messages that a chat.scheduledMessages.list call requests.
 type scheduledFilter struct {
-	channel        string // its id; empty: any
+	channel        string // conversation ID; empty matches all
 	oldest, latest int64
 }
 
@@ -80,13 +81,13 @@ func (c *apiCall) scheduledFilter() (scheduledFilter, error) {
 	return f, reword(err, "channel_not_found", "invalid_channel")
 }
 
-// listedMessage is a scheduled message with the id of its conversation.
+// listedMessage is a scheduled message with the Slack-style ID of its conversation.
 type listedMessage struct {
 	chat.Scheduled
 	channel string
 }
 
-// date is when the message is to be sent, or when it should have been.
+// date returns when the message is due, or was due if it couldn't be sent.
 func (m listedMessage) date() int64 { return cmp.Or(m.Due, m.LastDue) }
 
 func (f scheduledFilter) keeps(m listedMessage) bool {
@@ -117,7 +118,8 @@ func (c *apiCall) listScheduledMessages() (object, error) {
 	return page.answer("scheduled_messages", shown, next), err
 }
 
-// findScheduled reads in small steps until it has enough, so that it never holds up the server's loop for long.
+// findScheduled collects matching messages until it has enough. It reads in small batches, so that it never blocks the
+// server's event loop for long.
 func (c *apiCall) findScheduled(
 	filter scheduledFilter, after chat.ScheduledID, enough int,
 ) (list []listedMessage, err error) {
@@ -138,7 +140,7 @@ func (c *apiCall) findScheduled(
 	return list, err
 }
 
-// channelOfScheduled also has an id for a conversation that the bot has lost.
+// channelOfScheduled returns the ID of a scheduled message's conversation, even if the bot can no longer access it.
 func (v botView) channelOfScheduled(item chat.Scheduled) string {
 	in, err := v.numbered(uint64(item.ToUID))
 	if item.ToUID == 0 {

@@ -9,11 +9,11 @@ import (
 	"parley/realnet/slack"
 )
 
-// slackIDs are the ids that a text has. A first conversion collects them, the server's loop looks them up, and a
-// second conversion uses their names.
+// slackIDs resolves the Slack IDs in a text. A first conversion collects them, the server's event loop looks them up,
+// and a second conversion substitutes their names.
 type slackIDs struct {
-	wanted map[string]bool // of people and channels
-	groups map[string]bool // the ids of user groups, and behind an @ the labels of people that might name one
+	wanted map[string]bool // IDs of users and channels to look up
+	groups map[string]bool // user group IDs, and @-prefixed user labels that might name a group
 	known  map[string]string
 }
 
@@ -52,12 +52,13 @@ func (ids *slackIDs) group(text string) string {
 	return ids.known[text]
 }
 
-// mayBeGroup is also true for a name that was not looked up, because the text has too many.
+// mayBeGroup reports whether name may be a user group. It is also true for a name that wasn't looked up because the
+// text has too many.
 func (ids *slackIDs) mayBeGroup(name string) bool {
 	return ids.group("@"+name) != "" || !ids.groups["@"+name]
 }
 
-// unreached returns an id that names no user group, or nothing.
+// unknownGroupID returns an ID in the text that matches no user group, or "".
 func (ids *slackIDs) unreached() string {
 	for _, text := range slices.Sorted(maps.Keys(ids.groups)) {
 		if ids.known[text] == "" && !strings.HasPrefix(text, "@") {

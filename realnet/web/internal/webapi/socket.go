@@ -1,7 +1,8 @@
 package webapi
 
-// Socket Mode. Only a device has a place in a feed, so all sockets of a token share one, which every server derives
-// from the token. Package redelivery decides when that place moves, and what comes again.
+// This file implements Slack's Socket Mode. Only a device has a feed cursor, so all sockets of a token share one
+// device, which every server derives from the token. Package redelivery decides when the cursor advances and which
+// events are redelivered.
 
 import (
 	"cmp"
@@ -27,7 +28,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// SocketPath is where a bot opens its socket.
+// SocketPath is the URL path at which a bot opens its Socket Mode WebSocket.
 const SocketPath = "/api/bot/socket"
 
 func (c *apiCall) openConnection() (object, error) {
@@ -50,8 +51,9 @@ func (c *apiCall) openConnection() (object, error) {
 	return object{"url": "ws" + strings.TrimPrefix(url, "http")}, err
 }
 
-// socketSignIn returns the device for sockets, with the command that it needs in order to hold a lease, if any. Two
-// servers that ask at once get the same command under the same number, so it runs once.
+// socketSignIn returns a call that identifies the bot's Socket Mode device. If the device doesn't hold a lease, the
+// call includes the command that obtains one. Two servers that do this concurrently build the same command with the
+// same sequence number, so it is applied once.
 func (v botView) socketSignIn(token session.Token) (call replica.Call, _ error) {
 	name, devices, _ := v.state.Devices(nil, v.state.ShownName(v.bot), 0)
 	for _, d := range devices {
@@ -63,7 +65,7 @@ func (v botView) socketSignIn(token session.Token) (call replica.Call, _ error) 
 			}
 			return call, nil
 		}
-		// the log would say the same, and keep a tombstone for each attempt
+		// Reject the sign-in here, because Apply would reject it too and keep a tombstone for each attempt.
 		if d.Online && !v.state.Settings().MultiLogin {
 			return call, refusedAs("restricted_action",
 				fmt.Sprintf("%s: the bot is in use on the device %q, and login-policy is exclusive",
@@ -81,36 +83,36 @@ func (v botView) socketSignIn(token session.Token) (call replica.Call, _ error) 
 	return call, nil
 }
 
-// botSocket joins a program's WebSocket to the bot's feed.
+// botSocket connects a Socket Mode WebSocket to the bot's feed.
 type botSocket struct {
 	api     *API
-	r       *http.Request // its context ends with the socket
+	r       *http.Request // its context is cancelled when the socket closes
 	ws      *websocket.Conn
 	session *realnet.GatewaySession
 	hash    chat.InviteHash
 	device  session.DeviceID
-	secret  [wire.SecretLen]byte // of the device
+	secret  [wire.SecretLen]byte // the device's secret
 	bot     chat.UID
 	botID   string
-	began   time.Time // the machine's time 0
+	began   time.Time // the origin of the redelivery machine's clock
 
-	// These are follow's. opened does not change once there are envelopes.
+	// followFeed owns these fields. opened doesn't change once envelopes have been sent.
 	opened   opening
-	attached bool   // the feed has begun
-	taken    uint64 // the last event that is turned into envelopes
+	attached bool   // the first subscription has started
+	taken    uint64 // number of the last feed event turned into envelopes
 
 	running sync.WaitGroup
 	end     context.CancelCauseFunc
 
-	pingNow, ponged, noteSooner signal      // for ping, repeat and keepNotes
-	silence                     *time.Timer // ends the socket. Each pong and each acknowledgement resets it
+	pingNow, ponged, noteSooner signal      // wake ping, redeliverLoop and syncNotes, respectively
+	silence                     *time.Timer // closes the socket; reset by every pong and acknowledgement
 
-	mu      sync.Mutex // also for session.Send
+	mu      sync.Mutex // guards the fields below and session.Send
 	machine redelivery.Machine
-	stepped chan struct{} // closed at the machine's next step; nil: nobody waits for that
+	stepped chan struct{} // closed at the machine's next step; nil if nobody is waiting
 	sub     uint64
-	acked   uint64     // the feed is acknowledged up to here
-	marks   []heldMark // of the events after that
+	acked   uint64     // last feed event acknowledged to the cluster
+	marks   []heldMark // delivery marks for the events after acked
 }
 
 var (
@@ -120,10 +122,10 @@ var (
 	errFellBehind = errors.New("another socket of the bot has got further, so this one must begin anew")
 )
 
-// silentFor is how long a socket lasts without a sign of life.
+// silenceTimeout is how long a socket stays open without a pong or an acknowledgement.
 const silentFor = httpbase.PingEvery + 2*httpbase.PongWithin
 
-// ServeSocket serves a WebSocket of Socket Mode until it ends.
+// ServeSocket serves a Socket Mode WebSocket until it closes.
 func (a *API) ServeSocket(w http.ResponseWriter, r *http.Request) {
 	t, ok := a.ticketOf(w, r)
 	if !ok || len(t.Device) != wire.IDLen+wire.SecretLen {
@@ -141,9 +143,9 @@ func (a *API) ServeSocket(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	// Any origin will do, because the ticket is the credential. slack-go names Slack's.
+	// Accept any origin, because the ticket is the credential and slack-go sends Slack's origin.
 	if s.ws, _ = websocket.Accept(w, r, &websocket.AcceptOptions{InsecureSkipVerify: true}); s.ws == nil {
-		return // Accept has answered
+		return // Accept has written the error response
 	}
 	s.session = a.cfg.Gateway.Open(ctx, httpbase.ConnOf(r), a.cfg.ClientAddr(r))
 	defer s.session.Close()
@@ -152,7 +154,8 @@ func (a *API) ServeSocket(w http.ResponseWriter, r *http.Request) {
 	s.start(s.readAcks)
 	s.start(s.ping)
 	end(s.follow())
-	s.writeLastNote() // before the program hears of the end, and connects again
+	// Save the delivery state before the bot learns of the disconnect and reconnects.
+	s.writeLastNote()
 	s.disconnect(context.Cause(ctx))
 	s.running.Wait()
 	a.detached.put(s.bot, inspect(s, (*redelivery.Machine).Detached))
@@ -166,7 +169,7 @@ func (s *botSocket) identify(c *apiCall) error {
 	return err
 }
 
-// start runs a part of the socket, which ends with it.
+// start runs part in a goroutine, and closes the socket when it returns.
 func (s *botSocket) start(part func() error) {
 	s.running.Go(func() { s.end(part()) })
 }
@@ -178,7 +181,7 @@ func (s *botSocket) call(do func(*apiCall) error) error {
 }
 
 func (s *botSocket) write(ctx context.Context, frame object) error {
-	text, _ := json.Marshal(frame) // texts, numbers and lists cannot fail
+	text, _ := json.Marshal(frame) // strings, numbers and lists can't fail to marshal
 	held := &httpbase.HeldBytes{Conn: httpbase.ConnOf(s.r)}
 	defer held.Release()
 	held.Add(len(text))
@@ -193,11 +196,12 @@ func (s *botSocket) disconnect(why error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	info := object{"host": s.r.Host, "why": why.Error()}
-	_ = s.write(ctx, object{"type": "disconnect", "reason": reason, "debug_info": info}) // or the program has gone
+	// This fails only if the bot has already disconnected.
+	_ = s.write(ctx, object{"type": "disconnect", "reason": reason, "debug_info": info})
 	_ = s.ws.CloseNow()
 }
 
-// ping pings even a busy program, because libraries take a server without pings for dead.
+// ping sends pings even when the socket is busy, because libraries treat a server that doesn't ping as dead.
 func (s *botSocket) ping() error {
 	for ctx := s.r.Context(); ; {
 		select {
@@ -207,7 +211,7 @@ func (s *botSocket) ping() error {
 			return nil
 		}
 		pinged := s.now()
-		if !httpbase.PingAnswered(ctx, s.ws.Ping, redelivery.Never) { // silence sets the limit
+		if !httpbase.PingAnswered(ctx, s.ws.Ping, redelivery.Never) { // silenceTimer enforces the timeout
 			return nil
 		}
 		s.silence.Reset(silentFor)
@@ -223,7 +227,8 @@ func (s *botSocket) pingPause() time.Duration {
 	return httpbase.PingEvery
 }
 
-// follow sends the feed. An election ends a subscription, and the socket then goes on with a new one.
+// followFeed sends the hello frame and then the bot's feed. An election ends a subscription, in which case it
+// subscribes again.
 func (s *botSocket) follow() error {
 	s.opened.dateMs = time.Now().UnixMilli()
 	err := s.write(s.r.Context(), object{"type": "hello", "num_connections": 1,
@@ -239,13 +244,13 @@ func (s *botSocket) follow() error {
 	return cmp.Or(err, errNoFeed)
 }
 
-// awaitsFeed reports whether a socket that has had no subscription for so long stays open.
+// keepsWaitingForFeed reports whether a socket should stay open after having no subscription for the given time.
 func (s *botSocket) awaitsFeed(waited time.Duration) bool {
 	return waited < postWithin || (waited < time.Minute && s.api.cfg.Gateway.WaitedForRestart(postWithin))
 }
 
-// subscribe returns when its subscription ends: without an error if another may succeed. It begins behind what is
-// acknowledged, and not behind what is sent, because the cluster takes the beginning for acknowledged.
+// subscribe runs one feed subscription, and returns a nil error if it is worth subscribing again. It starts after the
+// last acknowledged event rather than the last one sent, because the cluster treats the starting point as acknowledged.
 func (s *botSocket) subscribe() (attached bool, err error) {
 	s.mu.Lock()
 	s.sub++
@@ -268,7 +273,7 @@ func (s *botSocket) subscribe() (attached bool, err error) {
 		for i := 0; err == nil && i < len(f.GetPushes()); i++ {
 			err = s.take(f.Pushes[i])
 		}
-		if slices.ContainsFunc(f.GetClosings(), (*wire.Closing).GetMoved) { // this server grants no more feeds
+		if slices.ContainsFunc(f.GetClosings(), (*wire.Closing).GetMoved) { // this server no longer grants feeds
 			return attached, cmp.Or(err, errNoFeed)
 		}
 		if len(f.GetClosings()) > 0 {
@@ -278,11 +283,12 @@ func (s *botSocket) subscribe() (attached bool, err error) {
 	return attached, err
 }
 
-// beginAt takes the beginning of a subscription. With the first one, the envelopes that earlier sockets have left open
-// come again. Their note is read only now, so it is at least as new as the cursor.
+// handleAttached handles the start of a subscription. On the first one, it redelivers the envelopes that earlier
+// sockets left unacknowledged. Their stored delivery note is read only now, so that it is at least as recent as the
+// cursor.
 //
-// A later one begins beyond what this socket has taken if another socket has moved the cursor. This socket then ends,
-// because its next note would say that the envelopes in between are done.
+// A later subscription can start beyond lastProcessed if another socket has advanced the cursor. This socket then
+// closes, because its next note would wrongly mark the envelopes in between as done.
 func (s *botSocket) beginAt(a *wire.Attached) error {
 	if s.attached && a.GetAfter() > s.taken {
 		return errFellBehind
@@ -299,7 +305,8 @@ func (s *botSocket) beginAt(a *wire.Attached) error {
 	if err := s.sendDue(); err != nil {
 		return err
 	}
-	s.start(s.repeat) // only now, or two would send them out of order
+	// Start this only now, because two concurrent senders would reorder the envelopes.
+	s.start(s.repeat)
 	return nil
 }
 
@@ -334,12 +341,13 @@ func (s *botSocket) take(push *wire.Push) error {
 	return nil
 }
 
-// sendDeferred sends the messages that came while the feed was full, as far as the bot may still read them.
+// sendDeferred sends the messages that arrived while the feed was full, if the bot may still read them.
 func (s *botSocket) sendDeferred(e chat.Event) error {
 	after := e.From - 1
 	if through := inspect(s, (*redelivery.Machine).Through); through.After >= e.N {
 		return nil
-	} else if through.After == e.N-1 && through.Seq > e.From { // an earlier socket has ended among them
+	} else if through.After == e.N-1 && through.Seq > e.From {
+		// An earlier socket closed partway through these messages, so resume where it stopped.
 		after = through.Seq - 1
 	}
 	for after < e.To {

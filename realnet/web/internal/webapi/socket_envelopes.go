@@ -1,6 +1,7 @@
 package webapi
 
-// The shell of a socket's redelivery.Machine: it sends envelopes, and passes on what the bot and the cluster answer.
+// This file performs the I/O for a socket's redelivery.Machine. It sends envelopes, and feeds the responses of the bot
+// and the cluster back into the machine.
 
 import (
 	"cmp"
@@ -21,16 +22,17 @@ import (
 
 const (
 	messagesPerRead = 32
-	lastNoteWithin  = time.Second // a server that stops waits for it
+	lastNoteWithin  = time.Second // a stopping server waits up to this long
 )
 
-// heldMark is a direct message's mark of delivery. It goes to the cluster when the cursor passes its event.
+// heldMark is the delivery mark of a direct message. It is sent to the cluster when the cursor passes its event.
 type heldMark struct {
 	event uint64
 	chat.Mark
 }
 
-// detachedEnvelopes keeps the detached envelopes of a bot's closed sockets until another socket inherits them.
+// detachedEnvelopes holds the envelopes that a bot's closed sockets left behind (see redelivery.Machine.Detached),
+// until another socket inherits them.
 type detachedEnvelopes struct {
 	mu    sync.Mutex
 	byBot map[chat.UID][]chat.Envelope
@@ -53,7 +55,7 @@ func (d *detachedEnvelopes) take(bot chat.UID) []chat.Envelope {
 	return list
 }
 
-// signal wakes one goroutine. Signals that come while that is busy count as one.
+// signal wakes one goroutine. Signals that arrive while it is busy are coalesced.
 type signal chan struct{}
 
 func newSignal() signal { return make(signal, 1) }
@@ -65,7 +67,7 @@ func (s signal) send() {
 	}
 }
 
-// wait returns false if ctx has ended.
+// wait blocks until the signal is sent. It returns false if ctx ends first.
 func (s signal) wait(ctx context.Context) bool {
 	select {
 	case <-s:
@@ -77,7 +79,8 @@ func (s signal) wait(ctx context.Context) bool {
 
 func (s *botSocket) now() time.Duration { return time.Since(s.began) }
 
-// step moves the feed's cursor, and leaves the rest of the output to the caller.
+// step feeds one input to the machine. It advances the feed's cursor and wakes other goroutines, and leaves the rest of
+// the output to the caller.
 func (s *botSocket) step(in redelivery.Input) (out redelivery.Output) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -109,7 +112,7 @@ func (s *botSocket) nextStep() <-chan struct{} {
 	return s.stepped
 }
 
-// stepWhenReady repeats an offer while the machine is full. It returns Full only if the socket has ended.
+// stepWhenReady retries an offer while the machine is full. It returns Full only if the socket has closed.
 func (s *botSocket) stepWhenReady(offer redelivery.Offer) redelivery.Output {
 	for {
 		stepped := s.nextStep()
@@ -125,14 +128,14 @@ func (s *botSocket) stepWhenReady(offer redelivery.Offer) redelivery.Output {
 	}
 }
 
-// inspect lets read ask the machine.
+// inspect calls read on the machine while holding the lock.
 func inspect[T any](s *botSocket, read func(*redelivery.Machine) T) T {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return read(&s.machine)
 }
 
-// acknowledgeFeed needs the lock.
+// acknowledgeFeed acknowledges the feed up to cursor. The caller holds mu.
 func (s *botSocket) acknowledgeFeed(cursor uint64, hurry bool) {
 	ack := replica.Ack{Sub: s.sub, N: cursor, Now: hurry}
 	for len(s.marks) > 0 && s.marks[0].event <= cursor {
@@ -142,10 +145,11 @@ func (s *botSocket) acknowledgeFeed(cursor uint64, hurry bool) {
 		ack.Marks = append(ack.Marks, mark)
 	}
 	s.acked = cursor
-	_ = s.session.Send(&wire.ClientFrame{Acks: []*wire.Ack{wire.EncodeAck(&ack)}}) // Receive tells of an end
+	// If the session has closed, Receive reports it.
+	_ = s.session.Send(&wire.ClientFrame{Acks: []*wire.Ack{wire.EncodeAck(&ack)}})
 }
 
-// sendNew offers the envelopes of a message of a feed's event, or of its edit at a position.
+// sendNew offers the envelopes for a feed event: a new message or, if edit is not 0, the edit at that log position.
 func (s *botSocket) sendNew(event uint64, m chat.Message, edit uint64) error {
 	events, err := s.eventsOf(m, edit)
 	for i := 0; err == nil && i < len(events); i++ {
@@ -163,9 +167,10 @@ func (s *botSocket) eventsOf(m chat.Message, edit uint64) (events []apiEvent, er
 	return events, err
 }
 
-// offer writes an envelope if the machine wants it. It waits while too many are open or unread.
+// offer writes an envelope if the machine decides to send it. It blocks while too many envelopes are unacknowledged or
+// unread.
 func (s *botSocket) offer(envelope chat.Envelope, m chat.Message, e apiEvent) error {
-	// After a restore, an index has another time.
+	// Include the time in the event ID, because log indexes are reused after a restore.
 	id := fmt.Sprintf("Ev%.12X",
 		sha256.Sum256(fmt.Appendln(nil, s.botID, e.kind, cmp.Or(envelope.Edit, m.Index), m.Time)))
 	out := s.stepWhenReady(redelivery.Offer{Envelope: envelope, ID: id, ToBot: e.toBot})
@@ -204,7 +209,8 @@ func (s *botSocket) readMessages(in chat.ConversationID, after uint64) (messages
 	return messages, err
 }
 
-// repeat sends what each answered ping has made due, beside the new envelopes.
+// redeliverLoop sends the redeliveries that become due after each pong. It runs concurrently with the sending of new
+// envelopes.
 func (s *botSocket) repeat() error {
 	for s.ponged.wait(s.r.Context()) {
 		if err := s.sendDue(); err != nil {
@@ -214,7 +220,8 @@ func (s *botSocket) repeat() error {
 	return nil
 }
 
-// sendDue reads the messages again, so an open envelope holds no text, and brings none that is erased since.
+// sendDue redelivers the envelopes that are due. It reads their messages again, so that pending envelopes store no text
+// and erased text is never redelivered.
 func (s *botSocket) sendDue() (err error) {
 	if list := s.api.detached.take(s.bot); len(list) > 0 {
 		s.step(redelivery.Inherited{Envelopes: list})
@@ -253,14 +260,14 @@ func (s *botSocket) sendAgain(envelope chat.Envelope, m chat.Message) error {
 
 func (s *botSocket) readAcks() error {
 	for {
-		_, text, err := s.ws.Read(context.Background()) // disconnect ends it
+		_, text, err := s.ws.Read(context.Background()) // disconnect interrupts this read
 		if err != nil {
 			return err
 		}
 		var ack struct {
 			Envelope string `json:"envelope_id"`
 		}
-		_ = json.Unmarshal(text, &ack) // anything else acknowledges nothing
+		_ = json.Unmarshal(text, &ack) // invalid frames acknowledge nothing
 		if ack.Envelope != "" {
 			s.silence.Reset(silentFor)
 		}
@@ -268,11 +275,11 @@ func (s *botSocket) readAcks() error {
 	}
 }
 
-// readStored tells the machine what the cluster has. That also checks the token.
+// readStored passes the bot's stored delivery state to the machine. It also checks the token.
 func (s *botSocket) readStored(ctx context.Context) error {
 	var stored redelivery.Stored
 	err := s.lookWithin(ctx, func(v botView) {
-		// zero if the device has ended, and then the feed ends too
+		// The result is zero if the device was signed out, in which case the feed closes too.
 		attachment, _ := v.state.Attach(chat.DeviceID(s.device))
 		stored = redelivery.Stored{
 			Delivery: v.state.BotDelivery(v.bot), Cursor: attachment.Cursor,
@@ -292,8 +299,8 @@ func (s *botSocket) lookWithin(ctx context.Context, read func(botView)) error {
 	return c.look(read)
 }
 
-// keepNotes writes the machine's notes. Between them it looks for those of the bot's other sockets, for changed
-// settings, and for the end of the token, of which follow does not hear while the program lags.
+// syncNotes stores the machine's delivery notes in the cluster. In between, it polls for the notes of the bot's other
+// sockets, for changed settings and for a revoked token, which followFeed doesn't notice while the bot is lagging.
 func (s *botSocket) keepNotes() error {
 	ctx := s.r.Context()
 	for readAt := s.now(); ctx.Err() == nil; {
@@ -305,7 +312,7 @@ func (s *botSocket) keepNotes() error {
 		case <-ctx.Done():
 			return nil
 		}
-		if s.writeNote(ctx, s.step(redelivery.Tick{})) != nil { // the machine asks again
+		if s.writeNote(ctx, s.step(redelivery.Tick{})) != nil { // on failure, the machine requests the note again
 			httpbase.Pause(ctx, time.Second)
 		}
 		if err := s.readStored(ctx); err != nil {
@@ -316,13 +323,15 @@ func (s *botSocket) keepNotes() error {
 	return nil
 }
 
-// writeLastNote spares the next socket the repeat of what the bot has just acknowledged.
+// writeLastNote stores the final delivery state, so that the next socket doesn't redeliver what the bot has just
+// acknowledged.
 func (s *botSocket) writeLastNote() {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.r.Context()), lastNoteWithin)
 	defer cancel()
 	out := s.step(redelivery.Close{})
 	if out.Note != nil && s.writeNote(ctx, out) == nil {
-		_ = s.readStored(ctx) // or another Close writes the note again
+		// If this fails, the next Close writes the note again.
+		_ = s.readStored(ctx)
 	}
 }
 

@@ -10,15 +10,16 @@ import (
 	"parley/realnet/web/internal/httpbase"
 )
 
-// apiTicket is the credential in the URL of an upload or a socket, because libraries send no token there. It is sealed
-// for one path with a key of the cluster, so every server takes it. It is worth nothing once its token is revoked.
+// apiTicket is the credential in an upload or socket URL, which is needed because libraries don't send the token there.
+// It is encrypted with a cluster-wide key for one path, so any server accepts it. It becomes invalid when its token is
+// revoked.
 type apiTicket struct {
-	Hash  []byte // of the token
-	Until int64  // Unix seconds
+	Hash  []byte // hash of the bot's token
+	Until int64  // expiry time in Unix seconds
 
-	Device []byte `json:",omitempty"` // of a socket, with its secret
+	Device []byte `json:",omitempty"` // for a socket: the device ID and secret
 
-	Key  uint64 `json:",omitempty"` // of an upload
+	Key  uint64 `json:",omitempty"` // for an upload: its key
 	Size int64  `json:",omitempty"`
 	Name string `json:",omitempty"`
 }
@@ -26,12 +27,12 @@ type apiTicket struct {
 func (t apiTicket) hash() chat.InviteHash { return chat.InviteHash(t.Hash) }
 
 func (t apiTicket) seal(key []byte) string {
-	plain, _ := json.Marshal(t) // texts and numbers cannot fail
+	plain, _ := json.Marshal(t) // strings and numbers can't fail to marshal
 	return base64.RawURLEncoding.EncodeToString(httpbase.Sealer(key).Seal(nil, nil, plain, nil))
 }
 
 func openAPITicket(key []byte, text string, now time.Time) (t apiTicket, ok bool) {
-	sealed, _ := base64.RawURLEncoding.DecodeString(text) // Open refuses what is left of a bad text
+	sealed, _ := base64.RawURLEncoding.DecodeString(text) // Open rejects a partially decoded ticket
 	plain, err := httpbase.Sealer(key).Open(nil, nil, sealed, nil)
 	ok = err == nil && json.Unmarshal(plain, &t) == nil && len(t.Hash) == len(chat.InviteHash{}) &&
 		now.Unix() <= t.Until
@@ -44,7 +45,8 @@ func (c *apiCall) ticketURL(path string, t apiTicket, life time.Duration) string
 	return c.cfg.BaseURL(c.r) + path + "?ticket=" + t.seal(c.cfg.Gateway.ClusterSecret(path))
 }
 
-// ticketOf returns the ticket of a request. If there is no valid one, it answers with 403.
+// ticketOf returns the ticket in a request's URL. If there is no valid ticket, it responds with status 403 and returns
+// false.
 func (a *API) ticketOf(w http.ResponseWriter, r *http.Request) (apiTicket, bool) {
 	t, ok := openAPITicket(a.cfg.Gateway.ClusterSecret(r.URL.Path), r.URL.Query().Get("ticket"), time.Now())
 	if !ok {

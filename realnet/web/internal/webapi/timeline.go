@@ -1,8 +1,11 @@
 package webapi
 
-// Slack orders a history by dates, and Parley by numbers. The two agree, except in the runs of messages that a later
-// export or a backup has brought. So a page is merged from two sources. The ordered messages are found by bisection.
-// The runs are read in chunks, whose ranges of dates the server remembers, so that later calls read only a few.
+// This file lists a conversation's messages in date order.
+//
+// Slack orders history by date, whereas Parley orders it by sequence number. The two agree except in runs of older
+// messages that a later import or a restore from backup appended. A page is therefore merged from two sources. The
+// ordered messages are found by binary search. The runs are read in chunks, whose date ranges the server caches so that
+// later calls read only a few chunks.
 
 import (
 	"cmp"
@@ -14,11 +17,11 @@ import (
 	"parley/core/replica"
 )
 
-// timeline is a conversation in the order of its dates.
+// timeline is a view of a conversation in date order.
 type timeline struct {
 	c      *apiCall
 	in     apiChannel
-	runs   [][2]uint64 // see chat.State.OutOfOrder
+	runs   [][2]uint64 // sequence number ranges; see chat.State.OutOfOrder
 	newest int64
 }
 
@@ -28,7 +31,7 @@ func (c *apiCall) timeline(in apiChannel) (timeline, error) {
 	return t, err
 }
 
-// orderedFrom returns the first number from seq on that is in no run.
+// orderedFrom returns the first sequence number at or after seq that is not in an unordered run.
 func (t timeline) orderedFrom(seq uint64) uint64 {
 	for _, run := range t.runs {
 		if run[0] <= seq && seq <= run[1] {
@@ -38,7 +41,7 @@ func (t timeline) orderedFrom(seq uint64) uint64 {
 	return seq
 }
 
-// orderedUpTo returns the last number up to seq that is in no run.
+// orderedUpTo returns the last sequence number at or before seq that is not in an unordered run.
 func (t timeline) orderedUpTo(seq uint64) uint64 {
 	for _, run := range slices.Backward(t.runs) {
 		if run[0] <= seq && seq <= run[1] {
@@ -50,7 +53,7 @@ func (t timeline) orderedUpTo(seq uint64) uint64 {
 
 func (t timeline) inRun(seq uint64) bool { return t.orderedFrom(seq) != seq }
 
-// moment orders messages by their dates, and then by their numbers.
+// sortKey orders messages by date, and then by sequence number.
 type moment struct {
 	dateMs int64
 	seq    uint64
@@ -62,17 +65,17 @@ func (a moment) compare(b moment) int {
 	return cmp.Or(cmp.Compare(a.dateMs, b.dateMs), cmp.Compare(a.seq, b.seq))
 }
 
-// cut is a place between messages. Ordered ones go by their numbers, so a server's wrong clock hides none from a bot
-// that goes on from its last ts.
+// cut is a position between two messages of a timeline. Ordered messages are compared by sequence number, so that a
+// server's wrong clock can't hide messages from a bot that resumes from its last ts.
 type cut struct {
-	next uint64 // the ordered messages from this number on are behind it
-	at   moment // and those in runs from this moment on
+	next uint64 // the first ordered message after the cut
+	at   moment // messages in unordered runs are after the cut from this key on
 }
 
 func (t timeline) start() cut { return cut{max(t.in.First, 1), moment{dateMs: math.MinInt64}} }
 func (t timeline) end() cut   { return cut{t.in.Last + 1, moment{dateMs: math.MaxInt64}} }
 
-// side says whether a cut is before or after a message.
+// side says whether a cut is before or after a given message.
 type side uint64
 
 const (
@@ -97,7 +100,8 @@ func (t timeline) cutAt(at moment) (cut, error) {
 			to = middle
 		} else if m, err := t.c.messageAt(t.in, seq); err != nil && err != errNoMessage {
 			return cut{}, err
-		} else if momentOf(m).compare(at) < 0 { // one that was erased just now counts as old
+		} else if momentOf(m).compare(at) < 0 {
+			// A message that was just erased has a zero date, so it counts as old.
 			from = seq + 1
 		} else {
 			to = middle
@@ -106,7 +110,8 @@ func (t timeline) cutAt(at moment) (cut, error) {
 	return cut{from, at}, nil
 }
 
-// dated finds the only message that a date can mean, and the cut before that date.
+// findByDate returns the single message that a date identifies, and the cut before that date. It returns errNoMessage
+// if there is no match or the date is ambiguous.
 func (t timeline) dated(dateMs int64) (m chat.Message, at cut, err error) {
 	if at, err = t.cutAt(moment{dateMs: dateMs}); err != nil {
 		return m, at, err
@@ -134,12 +139,12 @@ func (t timeline) dated(dateMs int64) (m chat.Message, at cut, err error) {
 	return found[0], at, nil
 }
 
-// window is the part of a timeline between two cuts, and the end from which it is read.
+// window is the part of a timeline between two cuts, together with the direction in which it is read.
 type window struct {
 	timeline
 	from, to   cut
 	forward    bool
-	withHidden bool // runs also give their replies, and what was taken back
+	withHidden bool // also return thread replies and deleted messages from runs
 }
 
 func (w window) has(m chat.Message) bool {
@@ -149,7 +154,7 @@ func (w window) has(m chat.Message) bool {
 	return w.from.next <= m.Seq && m.Seq < w.to.next
 }
 
-// order is negative if a is read before b.
+// order compares a and b in reading order, and is negative if a comes first.
 func (w window) order(a, b moment) int {
 	if w.forward {
 		return a.compare(b)
@@ -157,10 +162,10 @@ func (w window) order(a, b moment) int {
 	return b.compare(a)
 }
 
-// pass leaves out all that is read up to message seq.
+// skipThrough shrinks the window to exclude message seq and everything before it in reading order.
 func (w *window) pass(seq uint64) (err error) {
 	var m chat.Message
-	if len(w.runs) > 0 { // else its date does not matter
+	if len(w.runs) > 0 { // the date matters only if there are unordered runs
 		if m, err = w.c.messageAt(w.in, seq); err != nil && err != errNoMessage {
 			return err
 		}
@@ -174,7 +179,7 @@ func (w *window) pass(seq uint64) (err error) {
 	return err
 }
 
-// nearest returns the first n messages, in the order of reading.
+// firstN returns the window's first n messages in reading order.
 func (w window) nearest(n int) ([]chat.Message, error) {
 	list, err := w.ordered(n)
 	if err != nil {
@@ -183,13 +188,14 @@ func (w window) nearest(n int) ([]chat.Message, error) {
 	return w.mergeRuns(list, n)
 }
 
-// maxReads is for how many pages a call reads on past messages that it does not show.
+// maxReads limits how many pages a call reads while skipping messages that it doesn't show.
 const maxReads = 20
 
-// pageSize returns how many messages to ask for. It grows if the reads so far have given too few.
+// pageSize returns how many messages to request. It grows with each read that returned too few.
 func pageSize(missing, reads int) int { return missing + 10*reads }
 
-// ordered is nearest without the runs. After maxReads it counts messages that were taken back, so that it ends.
+// firstOrdered is like firstN, but ignores the unordered runs. After maxReads reads it also counts deleted messages, so
+// that it terminates.
 func (w window) ordered(n int) (list []chat.Message, _ error) {
 	first := w.orderedFrom(w.from.next)
 	last := w.orderedUpTo(w.to.next - 1)
@@ -223,7 +229,7 @@ func (w window) ordered(n int) (list []chat.Message, _ error) {
 	return list[:min(len(list), n)], nil
 }
 
-// mergeRuns adds the messages of the runs to a list in the order of reading, and keeps its first n.
+// mergeRuns merges the messages of the unordered runs into list, which is in reading order, and keeps the first n.
 func (w window) mergeRuns(list []chat.Message, n int) ([]chat.Message, error) {
 	for _, ch := range w.chunks() {
 		if len(list) == n && w.order(momentOf(list[n-1]), ch.nearest) < 0 {
@@ -246,7 +252,7 @@ func (w window) mergeRuns(list []chat.Message, n int) ([]chat.Message, error) {
 	return list, nil
 }
 
-// chunk is up to chunkSize messages of a run.
+// chunk is a range of up to chunkSize messages in an unordered run.
 type chunk struct {
 	conversation chat.ConversationID
 	first, last  uint64
@@ -254,7 +260,7 @@ type chunk struct {
 
 const chunkSize = 128
 
-// candidate is a chunk that may have messages of a window, none of which is read before nearest.
+// candidateChunk is a chunk that may contain messages of a window. None of them comes before nearest in reading order.
 type candidate struct {
 	chunk
 	nearest moment
@@ -282,7 +288,7 @@ func (w window) chunks() (list []candidate) {
 	return list
 }
 
-// readChunk remembers the chunk's dates. So if a call runs out of time, its repeat gets further.
+// readChunk reads a chunk and caches its date range, so that if a call times out, its retry gets further.
 func (c *apiCall) readChunk(ch chunk) (list []chat.Message, _ error) {
 	if c.ctx.Err() != nil {
 		return nil, busy("the server is still reading the dates of imported messages")
@@ -290,7 +296,7 @@ func (c *apiCall) readChunk(ch chunk) (list []chat.Message, _ error) {
 	dates := dateRange{math.MaxInt64, math.MinInt64}
 	for next := ch.last + 1; next > ch.first; {
 		r, err := c.ask(replica.History{Conversation: ch.conversation, Before: next, Limit: int(next - ch.first)})
-		if err != nil || len(r.Thread.Messages) == 0 { // the bot may not read the rest any more
+		if err != nil || len(r.Thread.Messages) == 0 { // the bot may no longer read the rest
 			return list, err
 		}
 		list = append(list, r.Thread.Messages...)
@@ -305,13 +311,13 @@ func (c *apiCall) readChunk(ch chunk) (list []chat.Message, _ error) {
 
 type dateRange struct{ oldest, newest int64 }
 
-// dateCache is never out of date, because a message keeps its date.
+// dateCache caches the date range of each chunk. Entries never become stale, because a message's date doesn't change.
 type dateCache struct {
 	mu     sync.Mutex
 	ranges map[chunk]dateRange
 }
 
-// maxChunks bounds a dateCache to a few megabytes, which cover twelve million messages.
+// maxChunks limits a dateCache to a few megabytes, which is enough for twelve million messages.
 const maxChunks = 100_000
 
 func (d *dateCache) get(ch chunk) (dateRange, bool) {

@@ -1,6 +1,6 @@
 package webapi
 
-// The methods for user groups and custom emoji, and the user groups in a text.
+// This file implements the methods for user groups and custom emoji, and resolves user groups in message text.
 
 import (
 	"cmp"
@@ -14,7 +14,8 @@ import (
 
 func (a *API) userGroupID(id chat.UserGroupID) string { return a.ids.ID('S', uint64(id)) }
 
-// userGroupNumbers reads ids of the cluster, of its export, or of an import. An unknown id has 0.
+// userGroupNumbers converts user group IDs from this cluster, its exports or an import to internal numbers. An unknown
+// ID yields 0.
 func (a *API) userGroupNumbers(s *chat.State, ids ...string) map[string]uint64 {
 	numbers := map[string]uint64{}
 	foreign := map[string]bool{}
@@ -27,13 +28,14 @@ func (a *API) userGroupNumbers(s *chat.State, ids ...string) map[string]uint64 {
 			foreign[id] = true
 		}
 	}
-	if len(foreign) > 0 { // it goes through all that was imported, so once must do
+	// ImportedNumbers scans everything that was imported, so call it only once.
+	if len(foreign) > 0 {
 		maps.Copy(numbers, s.ImportedNumbers(foreign))
 	}
 	return numbers
 }
 
-// addUserGroups looks up ids.groups, and adds their names to ids.known. The viewer 0 sees all.
+// addUserGroups looks up ids.groups and adds their names to ids.known. If viewer is 0, all groups are visible.
 func (a *API) addUserGroups(s *chat.State, viewer chat.UID, ids *slackIDs) {
 	numbers := a.userGroupNumbers(s, slices.Collect(maps.Keys(ids.groups))...)
 	for text := range ids.groups {
@@ -47,7 +49,7 @@ func (a *API) addUserGroups(s *chat.State, viewer chat.UID, ids *slackIDs) {
 	}
 }
 
-// userGroup finds the one that the argument usergroup names, by its id or its handle.
+// userGroup finds the user group that the "usergroup" argument names by ID or handle.
 func (c *apiCall) userGroup() (g chat.UserGroup, _ error) {
 	text := chat.CutText(strings.TrimSpace(c.args["usergroup"]), maxNameBytes)
 	var found bool
@@ -123,8 +125,8 @@ func (c *apiCall) setUserGroupMembers() (object, error) {
 	return object{"usergroup": c.showUserGroup(g, true)}, err
 }
 
-// namesOfUsers reads a list of ids. It refuses an empty one, as Slack does: a broken schedule must not
-// leave nobody on call.
+// namesOfUsers converts a list of user IDs to names. Like Slack, it rejects an empty list, so that a broken on-call
+// schedule can't leave nobody on call.
 func (c *apiCall) namesOfUsers(list string) (names []string, refusal error) {
 	ids := strings.FieldsFunc(list, isListSeparator)
 	switch {
@@ -146,7 +148,7 @@ func (c *apiCall) namesOfUsers(list string) (names []string, refusal error) {
 	return names, cmp.Or(err, refusal)
 }
 
-// listEmoji gives addresses that need the bot's token, as those of files do.
+// listEmoji implements emoji.list. Like file URLs, the returned URLs require the bot's token.
 func (c *apiCall) listEmoji() (object, error) {
 	urls := map[string]string{}
 	for q, more := (replica.ListEmoji{}), true; more; {
