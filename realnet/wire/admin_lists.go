@@ -7,7 +7,8 @@ import (
 	"parley/core/replica"
 )
 
-// The lists of devices, accounts, rooms and settings, for clients and for operators. The encoders give nil for nil.
+// This file converts the lists of devices, accounts, rooms and settings, for clients and operators. The encoders return
+// nil for a nil list.
 
 func decodeLists(w *Reply, r *replica.Reply) (err error) {
 	switch {
@@ -49,7 +50,7 @@ func decodeLists(w *Reply, r *replica.Reply) (err error) {
 	return err
 }
 
-// decodeEach reads the lines of a list.
+// decodeEach decodes every element of a list, and rejects a list with more than MaxPage elements.
 func decodeEach[W, T any](what string, lines []W, decode func(W) (T, error)) (list []T, err error) {
 	if err := atMost(what, len(lines), MaxPage); err != nil {
 		return nil, err
@@ -86,7 +87,7 @@ func decodeDevices(w *DeviceList) (*replica.DeviceList, error) {
 	return &replica.DeviceList{Name: w.GetName(), Devices: list}, errors.Join(err, text("name", w.GetName()))
 }
 
-// EncodeAccounts gives a page of accounts its form on the wire.
+// EncodeAccounts converts a page of accounts to its wire form.
 func EncodeAccounts(l *replica.AccountList) *AccountsReply {
 	if l == nil {
 		return nil
@@ -109,7 +110,7 @@ func EncodeAccounts(l *replica.AccountList) *AccountsReply {
 	return w
 }
 
-// DecodeAccounts reads a page of accounts.
+// DecodeAccounts decodes and validates a page of accounts.
 func DecodeAccounts(w *AccountsReply) (*replica.AccountList, error) {
 	list, err := decodeEach("accounts", w.GetAccounts(), func(a *Account) (chat.Account, error) {
 		refusal, err := decodeBotRefusal(a.GetLastRefusal())
@@ -138,7 +139,7 @@ func DecodeAccounts(w *AccountsReply) (*replica.AccountList, error) {
 	return &replica.AccountList{Accounts: list, Next: w.GetNext()}, errors.Join(err, text("name", w.GetNext()))
 }
 
-// EncodeRooms gives a page of all rooms its form on the wire.
+// EncodeRooms converts a page of the list of all rooms to its wire form.
 func EncodeRooms(l *replica.RoomList) *RoomList {
 	if l == nil {
 		return nil
@@ -152,7 +153,7 @@ func EncodeRooms(l *replica.RoomList) *RoomList {
 	return w
 }
 
-// DecodeRooms reads a page of all rooms.
+// DecodeRooms decodes and validates a page of the list of all rooms.
 func DecodeRooms(w *RoomList) (*replica.RoomList, error) {
 	list, err := decodeEach("rooms", w.GetRooms(), func(r *RoomOverview) (chat.RoomOverview, error) {
 		owners, err := decodeEach("owners", r.GetOwners(), func(name string) (string, error) {
@@ -167,7 +168,7 @@ func DecodeRooms(w *RoomList) (*replica.RoomList, error) {
 	return &replica.RoomList{Rooms: list, More: w.GetMore()}, err
 }
 
-// EncodeSettings gives the settings their form on the wire.
+// EncodeSettings converts the cluster's settings to their wire form.
 func EncodeSettings(l *replica.SettingList) *SettingsReply {
 	if l == nil {
 		return nil
@@ -179,7 +180,7 @@ func EncodeSettings(l *replica.SettingList) *SettingsReply {
 	return w
 }
 
-// DecodeSettings reads the settings.
+// DecodeSettings decodes and validates the cluster's settings.
 func DecodeSettings(w *SettingsReply) (*replica.SettingList, error) {
 	list, err := decodeEach("settings", w.GetSettings(), func(m *Setting) (chat.Setting, error) {
 		s := chat.Setting{Name: m.GetName(), Value: m.GetValue(), Allowed: m.GetAllowed(), Meaning: m.GetMeaning()}

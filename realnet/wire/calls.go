@@ -10,17 +10,18 @@ import (
 	"parley/core/replica"
 )
 
-// A callRow says how one type of command or query travels in a Call.
+// A callRow describes how one type of command or query is encoded in a Call, decoded and validated.
 type callRow struct {
-	core   reflect.Type   // chat.Send, for example …
-	wire   []reflect.Type // … and *Call_Send
+	core   reflect.Type   // the command or query type, such as chat.Send
+	wire   []reflect.Type // the matching oneof types, such as *Call_Send
 	encode func(any) isCall_What
 	decode func(*Call) (any, error)
 	check  func(any) error
-	level  func(any) uint8 // see since; may be nil
+	level  func(any) uint8 // feature level that a server must support; may be nil
 }
 
-// call makes the row of the command or query C. check refuses texts that no honest client sends: see Check.
+// call builds the row for the command or query type C. check rejects strings that no well-behaved client sends (see
+// Check).
 func call[C any, W isCall_What](encode func(C) W, decode func(*Call) (C, error), check func(C) error) *callRow {
 	return &callRow{
 		core: reflect.TypeFor[C](), wire: []reflect.Type{reflect.TypeFor[W]()},
@@ -30,24 +31,25 @@ func call[C any, W isCall_What](encode func(C) W, decode func(*Call) (C, error),
 	}
 }
 
-// as names the fields of a command that travels in one of several.
+// withWireTypes lists the oneof types of a command that can be encoded as any of several.
 func (r *callRow) as(fields ...reflect.Type) *callRow {
 	r.wire = fields
 	return r
 }
 
-// since names the level that brought a query which is answered whatever level is in force.
+// sinceLevel sets the feature level that introduced a query. A server that supports the level serves the query even if
+// the level isn't active yet.
 func (r *callRow) since(level uint8) *callRow {
 	return r.sinceBy(func(any) uint8 { return level })
 }
 
-// sinceBy is since for a query that has gained fields.
+// sinceLevelFunc is like sinceLevel, for a query whose level depends on which of its fields are set.
 func (r *callRow) sinceBy(level func(query any) uint8) *callRow {
 	r.level = level
 	return r
 }
 
-// callRows has a row for each command and query of clients.
+// callRows has one row for each command and query that clients can send.
 var callRows = slices.Concat([]*callRow{
 	// Accounts.
 	call(
@@ -445,7 +447,7 @@ var callRows = slices.Concat([]*callRow{
 	signInRows, factorRows,
 	scheduledRows, userGroupRows, emailRows)
 
-// rowsByType finds a row by any of its types.
+// rowsByType maps both the core type and the wire types of each row to that row.
 var rowsByType = func() map[reflect.Type]*callRow {
 	rows := map[reflect.Type]*callRow{}
 	for _, row := range callRows {
@@ -457,7 +459,8 @@ var rowsByType = func() map[reflect.Type]*callRow {
 	return rows
 }()
 
-// rowOf gives the command, or else the query, and its row. The row is nil if clients cannot send that.
+// rowOf returns the row for cmd, or for q if cmd is nil, together with that value. The row is nil if clients can't send
+// the type.
 func rowOf(cmd chat.Command, q replica.Query) (*callRow, any) {
 	var what any = q
 	if cmd != nil {
@@ -466,7 +469,7 @@ func rowOf(cmd chat.Command, q replica.Query) (*callRow, any) {
 	return rowsByType[reflect.TypeOf(what)], what
 }
 
-// decodeWhat reads the command or the query of a call.
+// decodeWhat decodes the command or query in a call.
 func decodeWhat(w *Call) (chat.Command, replica.Query, error) {
 	row := rowsByType[reflect.TypeOf(w.GetWhat())]
 	if row == nil {
@@ -479,8 +482,8 @@ func decodeWhat(w *Call) (chat.Command, replica.Query, error) {
 	return nil, what.(replica.Query), err
 }
 
-// LevelOf is the feature level that a server must know to read a call. The servers of versions 0.1 and 0.2 end the
-// stream at a call that they cannot read, so a client compares this with ServerHello.Level first.
+// LevelOf returns the feature level that a server must support to decode a call. Servers of versions 0.1 and 0.2 close
+// the stream when they can't decode a call, so a client first compares this with ServerHello.Level.
 func LevelOf(w *Call) uint8 {
 	cmd, q, _ := decodeWhat(w)
 	level := replica.LevelOf(cmd, q)
@@ -495,14 +498,15 @@ func LevelOf(w *Call) uint8 {
 
 func noTexts[C any](C) error { return nil }
 
-// callersToken is the token of the device that calls. DecodeCall checks the length of its secret.
+// callersToken returns the token of the calling device. DecodeCall checks the length of its secret.
 func callersToken(w *Call) chat.Token {
 	var secret [SecretLen]byte
 	copy(secret[:], w.GetSecret())
 	return chat.Token(TokenOf(secret))
 }
 
-// enumByte gives the value of an enum as the core has it. No enum of the core knows 255.
+// enumByte converts a protobuf enum to the core's one-byte form. Out-of-range values become 255, which no core enum
+// uses.
 func enumByte[E ~int32 | ~uint32](e E) uint8 { return uint8(min(uint32(e), 255)) }
 
 func encodeLimit(n int) uint32 { return uint32(max(n, 0)) }

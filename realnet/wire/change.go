@@ -8,7 +8,7 @@ import (
 	"parley/core/session"
 )
 
-// EncodeChange makes a change of members ready to be sent.
+// EncodeChange converts a membership change request to its wire form.
 func EncodeChange(r *replica.ChangeRequest) *ChangeRequest {
 	c := &r.Change
 	w := &ChangeRequest{
@@ -23,7 +23,7 @@ func EncodeChange(r *replica.ChangeRequest) *ChangeRequest {
 	return w
 }
 
-// DecodeChange reads a change of members.
+// DecodeChange decodes and validates a membership change request.
 func DecodeChange(w *ChangeRequest) (*replica.ChangeRequest, error) {
 	c := replica.Change{
 		Kind: replica.ChangeKind(min(w.GetKind(), 255)), Level: Level(w.GetLevel()), Ready: w.GetReady(),

@@ -8,9 +8,9 @@ import (
 	"parley/core/replica"
 )
 
-// Reactions, pins, threads, people and typing on the wire.
+// This file encodes and decodes reactions, pins, threads, profiles and typing indicators.
 
-// conversationRows is their part of callRows.
+// conversationRows is the part of callRows for reactions, pins, threads, profiles, room options and typing.
 var conversationRows = []*callRow{
 	call(
 		func(c chat.React) *Call_React {
@@ -136,7 +136,8 @@ var conversationRows = []*callRow{
 	).since(chat.Teams),
 }
 
-// historyLevel keeps a History from an older server that would ignore its Root, or tell no More.
+// historyLevel returns the feature level that a History query needs. An older server would ignore Root, or wouldn't set
+// More in its response.
 func historyLevel(query any) uint8 {
 	if q := query.(replica.History); q.Root != 0 || q.WithoutReplies {
 		return chat.Teams
@@ -193,7 +194,7 @@ func encodePeople(p *replica.People) *People {
 
 func decodePeople(w *People) (*replica.People, error) {
 	list, err := decodeEach("people", w.GetList(), func(p *Person) (chat.Person, error) {
-		photo, _ := chat.ParseFileKey(p.GetPhoto()) // or there is none
+		photo, _ := chat.ParseFileKey(p.GetPhoto()) // an invalid or empty key means no photo
 		return chat.Person{
 			UID: chat.UID(p.GetUid()), Name: p.GetName(), DisplayName: p.GetDisplayName(), Title: p.GetTitle(),
 			Status: p.GetStatus(),
@@ -214,7 +215,7 @@ func decodeTypist(w *Typist) (*replica.Typist, error) {
 		text("who is typing", w.GetName())
 }
 
-// encodeLivePush encodes a push that is no event.
+// encodeLivePush encodes a push that is not a feed event, such as a typing indicator.
 func encodeLivePush(p *replica.Push) *Push {
 	w := &Push{Sub: p.Sub, Epoch: p.Pos.Epoch, Index: uint64(p.Pos.Index), NotifyChanged: p.NotifyChanged,
 		Erased: p.Erased}

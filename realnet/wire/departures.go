@@ -7,7 +7,7 @@ import (
 	"parley/core/replica"
 )
 
-// departureRows is the part of callRows for what somebody leaves behind.
+// offboardingRows is the part of callRows for offboarding a user and transferring what they own.
 var departureRows = []*callRow{
 	call(
 		func(c chat.Offboard) *Call_Offboard {

@@ -9,9 +9,9 @@ import (
 	"parley/core/replica"
 )
 
-// Erasure, moderation and retention on the wire. The encoders of answers give nil for nil.
+// This file encodes and decodes erasure, moderation and retention. The response encoders return nil for nil.
 
-// erasureRows is their part of callRows.
+// erasureRows is the part of callRows for erasure, moderation and retention.
 var erasureRows = []*callRow{
 	call(
 		func(c chat.RemoveMessage) *Call_RemoveMessage {
@@ -116,13 +116,13 @@ var erasureRows = []*callRow{
 	),
 }
 
-// EncodePreviewErasure makes the question of a client or an operator ready to be sent.
+// EncodePreviewErasure converts a PreviewErasure query from a client or an operator to its wire form.
 func EncodePreviewErasure(q replica.PreviewErasure) *PreviewErasure {
 	return &PreviewErasure{Kind: PreviewKind(q.Kind), Name: q.Name, Seconds: q.Seconds, Deleted: q.Deleted,
 		DateMs: q.DateMs, Pins: q.Pins}
 }
 
-// DecodePreviewErasure reads that question. Check judges it.
+// DecodePreviewErasure decodes a PreviewErasure query without validating it. Use Check for that.
 func DecodePreviewErasure(w *PreviewErasure) replica.PreviewErasure {
 	return replica.PreviewErasure{
 		Kind: replica.PreviewKind(enumByte(w.GetKind())), Name: NormalRoomName(w.GetName()), Seconds: w.GetSeconds(),
@@ -144,8 +144,8 @@ func encodeErased(l *replica.ErasedList) *ErasedList {
 	return w
 }
 
-// decodeErased takes more than MaxPage lines: the list has no pages, and a device that cannot read it
-// would keep its copies.
+// decodeErased decodes the list of erased data. It accepts more than MaxPage elements, because the list isn't paginated
+// and a device that rejected it would keep its cached copies.
 func decodeErased(w *ErasedList) *replica.ErasedList {
 	l := &replica.ErasedList{RetentionSec: w.GetRetentionSec(), UnsendAlways: w.GetUnsendAlways()}
 	l.Rooms = numbers[chat.ConversationID](w.GetRooms())
@@ -220,7 +220,7 @@ func decodeActions(w *ActionList) (*replica.ActionList, error) {
 	return &replica.ActionList{Actions: list, Next: w.GetNext()}, err
 }
 
-// EncodeErasureStatus makes a server's progress with erasures ready to be sent.
+// EncodeErasureStatus converts a server's erasure progress to its wire form.
 func EncodeErasureStatus(s *replica.ErasureStatus) *ErasureStatus {
 	return &ErasureStatus{
 		Last: uint64(s.Last), Purged: uint64(s.Purged), WaitingMs: s.Waiting.Milliseconds(), Why: s.Why,

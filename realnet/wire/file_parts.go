@@ -12,15 +12,17 @@ import (
 	"parley/core/session"
 )
 
-// The streams of files. Nearly all of their messages hold only data, and Codec handles those without allocating twice.
+// This file handles the messages of file transfer streams. Nearly all of them contain only data, and Codec processes
+// those without a second allocation.
 
-// PartSize is how many bytes of a file are best sent in one message.
+// PartSize is the recommended number of file bytes per message.
 const PartSize = 64 << 10
 
-// partBuffer has room for a message with PartSize bytes of data.
+// partBuffer is the buffer size needed for a message with PartSize bytes of data.
 const partBuffer = PartSize + 16
 
-// dataOf finds the data of a part of a file, and the number of that field; nil: m is no such part.
+// dataOf returns a pointer to the data field of a file stream message, and that field's number. It returns nil for
+// other messages.
 func dataOf(m proto.Message) (*[]byte, protowire.Number) {
 	switch p := m.(type) {
 	case *FilePart:
@@ -33,7 +35,7 @@ func dataOf(m proto.Message) (*[]byte, protowire.Number) {
 	return nil, 0
 }
 
-// readPart reads a part that has only data, without a copy, and reports whether b was one.
+// readPart decodes a message that contains only data without copying it, and reports whether b was such a message.
 func readPart(b []byte, m proto.Message) bool {
 	data, want := dataOf(m)
 	field, kind, tag := protowire.ConsumeTag(b)
@@ -49,14 +51,14 @@ func readPart(b []byte, m proto.Message) bool {
 	return true
 }
 
-// Part is a message of a file's stream on its way through RecvMsg, which anybody may have sent. Its memory is used
-// again, so the data of Frame lasts until the next RecvMsg.
+// Part wraps an untrusted file stream message for RecvMsg and enforces a size limit. Its buffer is reused, so the data
+// in Frame is valid only until the next RecvMsg.
 type Part struct {
 	Frame proto.Message
-	Most  int // bytes that it may have
+	Most  int // maximum size in bytes
 
-	Bytes int   // that it has
-	Err   error // it is too large, and is not decoded
+	Bytes int   // actual size in bytes
+	Err   error // set if the message was too large to decode
 
 	buffer []byte
 }
@@ -73,12 +75,12 @@ func (p *Part) read(data mem.BufferSlice) error {
 	return readFrame(p.buffer, p.Frame)
 }
 
-// DecodeDevice reads who asks for an upload or a download.
+// DecodeDevice decodes the device credentials in an upload or download request.
 func DecodeDevice(device, secret []byte) (id session.DeviceID, token session.Token, err error) {
 	var clear [SecretLen]byte
 	err = errors.Join(fillAll("device", id[:], device), fillAll("device secret", clear[:], secret))
 	return id, TokenOf(clear), err
 }
 
-// Size is how many bytes the request has on the wire.
+// Size returns the encoded size of the request in bytes.
 func (r *DownloadRequest) Size() int { return proto.Size(r) }

@@ -10,9 +10,9 @@ import (
 	"parley/core/replica"
 )
 
-// Files on the wire.
+// This file encodes and decodes attachments and their replication status.
 
-// fileRows is their part of callRows.
+// fileRows is the part of callRows for attachments and profile photos.
 var fileRows = []*callRow{
 	call(
 		func(c chat.DropFile) *Call_DropFile { return &Call_DropFile{&DropFile{File: uint64(c.File)}} },
@@ -30,7 +30,7 @@ var fileRows = []*callRow{
 	),
 }
 
-// numbers converts a list of ids.
+// convertNumbers converts a list of IDs from one integer type to another.
 func numbers[To, From ~uint64](list []From) (converted []To) {
 	for _, n := range list {
 		converted = append(converted, To(n))
@@ -45,13 +45,13 @@ func encodeFileKey(key chat.FileKey) string {
 	return key.String()
 }
 
-// EncodeFile describes a file that is stored or lost.
+// EncodeFile converts the metadata of a stored or lost file to its wire form.
 func EncodeFile(f *chat.File) *File {
 	return &File{Key: f.Key().String(), Size: f.Size, Name: f.Name, Type: f.Type, Width: f.Width, Height: f.Height,
 		Lost: f.State == chat.FileLost}
 }
 
-// DecodeFile reads the description of a file. Its name is as the server has sent it.
+// DecodeFile decodes a file's metadata. The name is returned as the server sent it, without being sanitised.
 func DecodeFile(w *File) (chat.File, error) {
 	key, ok := chat.ParseFileKey(w.GetKey())
 	if !ok || w.GetSize() <= 0 {
@@ -110,7 +110,7 @@ func decodeReservation(b []byte) (*chat.ReserveFile, error) {
 	return &c, nil
 }
 
-// EncodeFileStatus makes what a replica knows of files ready to be sent.
+// EncodeFileStatus converts a replica's attachment status to its wire form.
 func EncodeFileStatus(s *replica.FileStatus) *FileStatus {
 	count := func(c chat.FileCount) *FileCount { return &FileCount{Files: c.Files, Bytes: c.Bytes} }
 	return &FileStatus{
@@ -122,7 +122,7 @@ func EncodeFileStatus(s *replica.FileStatus) *FileStatus {
 	}
 }
 
-// EncodeFileSurvey makes a survey of files ready to be sent.
+// EncodeFileSurvey converts a list of files, with the servers that hold or lack each, to its wire form.
 func EncodeFileSurvey(s *replica.FileSurvey) *FileSurvey {
 	w := &FileSurvey{More: s.More}
 	for _, f := range s.List {
@@ -132,7 +132,7 @@ func EncodeFileSurvey(s *replica.FileSurvey) *FileSurvey {
 	return w
 }
 
-// DecodeFileSurvey reads a survey of files.
+// DecodeFileSurvey is the inverse of EncodeFileSurvey.
 func DecodeFileSurvey(w *FileSurvey) (*replica.FileSurvey, error) {
 	s := &replica.FileSurvey{More: w.GetMore()}
 	for _, f := range w.GetList() {

@@ -6,7 +6,7 @@ import (
 	"parley/core/chat"
 )
 
-// EncodeInvites gives a list of invites its form on the wire.
+// EncodeInvites converts a list of invites to its wire form.
 func EncodeInvites(list []chat.OpenInvite) *InviteList {
 	w := &InviteList{}
 	for _, v := range list {
@@ -16,7 +16,7 @@ func EncodeInvites(list []chat.OpenInvite) *InviteList {
 	return w
 }
 
-// DecodeInvites reads a list of invites.
+// DecodeInvites decodes and validates a list of invites.
 func DecodeInvites(w *InviteList) (list []chat.OpenInvite, err error) {
 	if err := atMost("invites", len(w.GetOpen()), MaxPage); err != nil {
 		return nil, err

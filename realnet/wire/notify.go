@@ -8,9 +8,9 @@ import (
 	"parley/core/replica"
 )
 
-// Notifications on the wire.
+// This file encodes and decodes notification settings and Web Push subscriptions.
 
-// notifyRows is their part of callRows.
+// notifyRows is the part of callRows for notifications.
 var notifyRows = []*callRow{
 	call(
 		func(c chat.SetNotify) *Call_SetNotify {
@@ -90,7 +90,7 @@ func decodeNotifySettings(w *NotifySettings) chat.NotifySettings {
 	}
 }
 
-// minutes fits a number into 32 bits. One that is out of range stays so, and the chat refuses it.
+// clampMinutes clamps a number of minutes to 32 bits. An invalid value stays invalid, so that Apply rejects it.
 func minutes[N int | int64 | uint32](n N) int {
 	return int(min(max(int64(n), math.MinInt32), math.MaxInt32))
 }
@@ -115,7 +115,8 @@ func decodeNotifyState(w *NotifyState) (*replica.NotifyState, error) {
 		Settings: decodeNotifySettings(w.Settings), ServerKey: w.ServerKey, Endpoint: w.Endpoint, Off: w.Off,
 		Unconfirmed: w.Unconfirmed, DelayMs: w.DelayMs,
 	}
-	for _, l := range w.Levels { // no page: an account may have a level for each of its conversations
+	// MaxPage doesn't apply, because an account may have a level for each of its conversations.
+	for _, l := range w.Levels {
 		s.Levels = append(s.Levels, chat.ConversationLevel{Conversation: chat.ConversationID(l.GetConversation()),
 			Level: chat.NotifyLevel(enumByte(l.GetLevel()))})
 	}
@@ -123,7 +124,7 @@ func decodeNotifyState(w *NotifyState) (*replica.NotifyState, error) {
 		longText("endpoint", s.Endpoint))
 }
 
-// EncodeWebPushStatus makes what a replica knows of Web Push ready to be sent.
+// EncodeWebPushStatus converts a replica's Web Push status to its wire form.
 func EncodeWebPushStatus(s *replica.WebPushStatus) *WebPushStatus {
 	w := &WebPushStatus{Off: s.Off, Unconfirmed: s.Unconfirmed, Waiting: int64(s.Waiting)}
 	for _, one := range s.Services {

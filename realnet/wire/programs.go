@@ -8,9 +8,9 @@ import (
 	"parley/core/replica"
 )
 
-// Webhooks, bots and imports on the wire.
+// This file encodes and decodes webhooks, bots and imports.
 
-// programRows is their part of callRows.
+// botAndHookRows is the part of callRows for bots and webhooks.
 var programRows = []*callRow{
 	call(
 		func(c chat.CreateHook) *Call_CreateHook {
@@ -162,12 +162,12 @@ func decodeRelay(w *Relay) (*replica.Relay, error) {
 	return &replica.Relay{Post: &posts[0]}, nil
 }
 
-// EncodeImportBatch makes imported messages ready to be sent.
+// EncodeImportBatch converts a batch of imported messages to its wire form.
 func EncodeImportBatch(list []chat.ImportMessage) *ImportBatch {
 	return &ImportBatch{Messages: encodeCommands(list)}
 }
 
-// DecodeImportBatch reads imported messages.
+// DecodeImportBatch decodes a batch of imported messages.
 func DecodeImportBatch(w *ImportBatch) ([]chat.ImportMessage, error) {
 	return decodeCommands[chat.ImportMessage](w.GetMessages())
 }

@@ -10,9 +10,9 @@ import (
 	"parley/core/chat"
 )
 
-// NormalRoomName gives the name of a room the one form in which the chat compares it: composed (NFC), with its letters
-// beyond ASCII in lower case. The chat folds ASCII itself, and may not depend on Unicode's tables. Other names, and bad
-// texts, stay as they are.
+// NormalRoomName returns the canonical form of a room name: NFC, with non-ASCII letters in lower case. This is done
+// here because package chat must not depend on Unicode tables, and folds only ASCII itself. Names that aren't rooms,
+// and invalid strings, are returned unchanged.
 func NormalRoomName(name string) string {
 	if !chat.IsRoom(name) || !strings.ContainsFunc(name, beyondASCII) || text("room", name) != nil {
 		return name
@@ -22,7 +22,8 @@ func NormalRoomName(name string) string {
 		if beyondASCII(r) {
 			letters[i] = unicode.ToLower(r)
 		}
-		if letters[i] == 'σ' || letters[i] == 'ς' { // Greek writes the same letter differently at the end of a word
+		// Greek sigma has a different form at the end of a word.
+		if letters[i] == 'σ' || letters[i] == 'ς' {
 			letters[i] = 'ς'
 			if i+1 < len(letters) && unicode.In(letters[i+1], unicode.Letter, unicode.Mark) {
 				letters[i] = 'σ'
@@ -32,7 +33,7 @@ func NormalRoomName(name string) string {
 	if normal := norm.NFC.String(string(letters)); len(normal) <= MaxText {
 		return normal
 	}
-	return name // far too long for a room
+	return name // far too long to be a valid room name anyway
 }
 
 func beyondASCII(r rune) bool { return r >= utf8.RuneSelf }

@@ -8,10 +8,11 @@ import (
 	"parley/core/replica"
 )
 
-// NeedsRooms is replica.NeedsRooms for a call that is ready to be sent.
+// NeedsRooms is replica.NeedsRooms for an encoded call.
 func NeedsRooms(w *Call) bool {
 	cmd, q, _ := decodeWhat(w)
-	return replica.NeedsRooms(cmd, q) || w.GetSearch() != nil || w.GetSet() != nil // they came with the same version
+	// Search and Set were introduced in the same version as rooms.
+	return replica.NeedsRooms(cmd, q) || w.GetSearch() != nil || w.GetSet() != nil
 }
 
 func encodeWhere(w chat.Where) *Where { return &Where{Name: w.Name, Id: uint64(w.ID)} }
@@ -83,10 +84,10 @@ func decodeListing(w *Listing) (*replica.Listing, error) {
 	return l, nil
 }
 
-// upgradeName is what a client that knows no rooms shows as the author in a room's history.
+// upgradeName is the author name that clients without room support display in a room's history.
 const upgradeName = "upgrade parley to see who"
 
-// checkAuthors demands a name for each message of a room.
+// checkAuthors validates the author names of a thread. In a room, there must be one for each message.
 func checkAuthors(w *Thread) error {
 	if w.GetRoom() != "" && len(w.GetAuthors()) != len(w.GetMessages()) {
 		return fmt.Errorf("%d authors for %d messages", len(w.GetAuthors()), len(w.GetMessages()))

@@ -8,8 +8,8 @@ import (
 	"parley/core/replica"
 )
 
-// scheduledRows is the part of callRows for scheduled messages, reminders and the ends of statuses. Apply refuses a
-// kind, a placement or an operation that it does not know.
+// scheduledRows is the part of callRows for scheduled messages, reminders and status expiries. Unknown kinds,
+// placements and operations are left for Apply to reject.
 var scheduledRows = []*callRow{
 	call(
 		func(c chat.Schedule) *Call_Schedule {
@@ -127,7 +127,7 @@ func encodeAbout(w chat.Where) *Where {
 	return encodeWhere(w)
 }
 
-// encodeRepeat turns a number that does not fit into one that is not valid either.
+// encodeRepeat encodes a recurrence. Out-of-range numbers are clamped to values that are still invalid.
 func encodeRepeat(r chat.Repeat) *Repeat {
 	if r == (chat.Repeat{}) {
 		return nil

@@ -6,7 +6,7 @@ import (
 	"parley/core/chat"
 )
 
-// maxProof is how many bytes Secrets.Proof may have.
+// maxProof is the maximum size of Secrets.Proof in bytes.
 const maxProof = 16 << 10
 
 // signInRows is the part of callRows for signing in without a password.
@@ -42,7 +42,8 @@ var signInRows = []*callRow{
 			return &Call_ApproveDevice{&ApproveDevice{Code: c.Code.String()}}
 		},
 		func(w *Call) (chat.ApproveDevice, error) {
-			// a person has typed it, so the chat refuses it
+			// A user typed the code, so an invalid one is passed on for Apply to reject rather than treated as a
+			// protocol error.
 			code, _ := chat.ParseApproval(w.GetApproveDevice().GetCode())
 			return chat.ApproveDevice{Code: code}, nil
 		},

@@ -7,21 +7,23 @@ import (
 	"parley/core/replica"
 )
 
-// Everybody who reaches a server learns where the servers are, who leads, how far the log is, and whether something is
-// wrong. All else is a detail, and needs a proof that the caller can read a server's directory: see
-// docs/reference/security.md.
+// This file separates a server's public status from its details. Anyone who can reach a server learns the servers'
+// addresses, the leader, the log position and whether something is wrong. Everything else requires proof that the
+// caller can read a server's data directory (see docs/reference/security.md).
 
-// Hidden stands for a version that is not told. Released programs leave an empty one out of their JSON.
+// Hidden replaces the version in a public status. It isn't empty, because older releases omit an empty version from
+// their JSON.
 const Hidden = "hidden"
 
-// hiddenReason stands for a reason that is not told. Released programs take an empty one to mean that all is well.
+// hiddenReason replaces a reason in a public status. It isn't empty, because older releases treat an empty reason as
+// healthy.
 const hiddenReason = "parleyd status --data DIR on a server says why"
 
-// StatusKey derives from a cluster's secret the key for ProveStatus. The key is good for nothing else.
+// StatusKey derives the key for ProveStatus from a cluster's secret. The key can't be used for anything else.
 func StatusKey(secret []byte) []byte { return statusMAC(secret, nil) }
 
-// ProveStatus gives StatusRequest.Proof for the server that has shown serverKey in TLS; in clear text that is empty.
-// So an impostor cannot pass the proof on to a real server.
+// ProveStatus computes StatusRequest.Proof for the server that presented serverKey in TLS. Without TLS, serverKey is
+// empty. Binding the proof to the key prevents an impostor from replaying it to a real server.
 func ProveStatus(statusKey, serverKey []byte) []byte { return statusMAC(statusKey, serverKey) }
 
 func statusMAC(key, data []byte) []byte {
@@ -31,7 +33,8 @@ func statusMAC(key, data []byte) []byte {
 	return mac.Sum(nil)
 }
 
-// PublicStatus is r without its details. It lists what is told, so a new field is a detail until it is added here.
+// PublicStatus returns a copy of r without its details. It uses an allowlist, so a new field stays private until it is
+// added here.
 func PublicStatus(r *StatusReply) *StatusReply {
 	public := &StatusReply{
 		DetailsHidden: true, Version: Hidden,
@@ -61,7 +64,7 @@ func PublicStatus(r *StatusReply) *StatusReply {
 	return public
 }
 
-// hideReason keeps only that there is a reason: its text may hold paths and names.
+// hideReason reveals only that there is a reason, because the text may contain paths and names.
 func hideReason(why string) string {
 	if why == "" || why == replica.Joining {
 		return why

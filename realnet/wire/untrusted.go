@@ -8,20 +8,20 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Untrusted is a frame on its way through RecvMsg that anybody may have sent. Its parts are counted before they are
-// decoded: two bytes on the wire can become hundreds in memory.
+// Untrusted wraps a frame from an untrusted sender for RecvMsg. It counts the frame's parts before decoding them,
+// because two bytes on the wire can take hundreds in memory.
 type Untrusted struct {
 	Frame proto.Message
-	Most  int // bytes that it may have
+	Most  int // maximum size in bytes
 
-	Bytes  int   // that it has
-	Memory int   // bytes that it takes when it is decoded, about
-	Err    error // it is too large, and is not decoded
+	Bytes  int   // actual size in bytes
+	Memory int   // estimated size in bytes after decoding
+	Err    error // set if the frame was too large to decode
 }
 
 const (
-	mostParts = 4*MaxItems + 1 // of a ClientFrame: its four lists, and a hello
-	mostMarks = 16 * MaxMarks  // in all its acks
+	mostParts = 4*MaxItems + 1 // a ClientFrame's four lists, plus a hello
+	mostMarks = 16 * MaxMarks  // total across all acks in a frame
 
 	partMemory = 512
 	markMemory = 80
@@ -48,7 +48,8 @@ func (u *Untrusted) read(data mem.BufferSlice) error {
 	return readFrame(b, u.Frame)
 }
 
-// countFields counts and visits the fields of a message that have a length. It stops at a fault, as decoding will.
+// countFields visits and counts the length-delimited fields of an encoded message. It stops at malformed input, as
+// decoding will.
 func countFields(b []byte, visit func(protowire.Number, []byte)) (count int) {
 	for {
 		field, kind, n := protowire.ConsumeField(b)

@@ -7,7 +7,8 @@ import (
 	"parley/core/replica"
 )
 
-// maxPeople bounds the names in a ChangeUserGroup, in bytes. A full group of the longest names has about half of that.
+// maxPeople limits the list of names in a ChangeUserGroup, in bytes. A full group with the longest possible names needs
+// about half of it.
 const maxPeople = 64 << 10
 
 // userGroupRows is the part of callRows for user groups.
