@@ -19,7 +19,7 @@ type Answer struct {
 	SlowDisks bool
 }
 
-func no(format string, args ...any) Answer { return Answer{Reason: fmt.Sprintf(format, args...)} }
+func denyStop(format string, args ...any) Answer { return Answer{Reason: fmt.Sprintf(format, args...)} }
 
 // CanStop reports whether server id can be stopped safely. It can if the other voters form a majority that is caught up
 // and linked in both directions, or if there are no other voters. This is stricter than Spare, because a planned stop
@@ -36,20 +36,20 @@ func (v *Verdict) CanStop(id raft.ID, commit uint64) Answer {
 	leader := rs.leader()
 	switch {
 	case len(rs) == 0:
-		return no("no server answers")
+		return denyStop("no server answers")
 	case len(others) == 0:
 		return Answer{Yes: true, Reason: "it is the only voter, so nobody can send until it is back"}
 	case len(others) < need:
-		return no("the cluster has only two voters, and needs both")
+		return denyStop("the cluster has only two voters, and needs both")
 	case leader.GetDiverged():
-		return no("the servers hold different data, and a restart would make them forget that")
-	case leader != nil && rs.membersChange():
-		return no("the members are being changed")
+		return denyStop("the servers hold different data, and a restart would make them forget that")
+	case leader != nil && rs.isChangingMembers():
+		return denyStop("the members are being changed")
 	}
 	var able []raft.ID
 	var troubles []string
 	for _, other := range others {
-		if trouble := c.unreadiness(other, id, commit); trouble != "" {
+		if trouble := c.whyNotReady(other, id, commit); trouble != "" {
 			troubles = append(troubles, fmt.Sprintf("%v %s", other, trouble))
 		} else {
 			able = append(able, other)
@@ -60,11 +60,11 @@ func (v *Verdict) CanStop(id raft.ID, commit uint64) Answer {
 	switch {
 	case majority == nil:
 		troubles = append(troubles, rs.missingLinks(able)...)
-		answer := no("the others are no majority without it: %s", strings.Join(troubles, "; "))
+		answer := denyStop("the others are no majority without it: %s", strings.Join(troubles, "; "))
 		answer.SlowDisks = slices.Contains(v.Spare, id) && slices.ContainsFunc(others, c.hasSteadilySlowDisk)
 		return answer
-	case c.allShort(able) && !c.allShort(responding):
-		return no("the others would refuse messages, because their disks are filling up")
+	case c.allShortOfSpace(able) && !c.allShortOfSpace(responding):
+		return denyStop("the others would refuse messages, because their disks are filling up")
 	}
 	if len(majority) == 1 {
 		return Answer{Yes: true, Reason: JoinIDs(majority) + " is a majority by itself"}
@@ -74,10 +74,10 @@ func (v *Verdict) CanStop(id raft.ID, commit uint64) Answer {
 
 // CanStopAny reports whether CanStop is true for every voter.
 func (v *Verdict) CanStopAny(commit uint64) Answer {
-	answer := no("no server answers")
+	answer := denyStop("no server answers")
 	for _, id := range v.cluster.Reports.voters() {
 		if answer = v.CanStop(id, commit); !answer.Yes {
-			return no("%v may not stop: %s", id, answer.Reason)
+			return denyStop("%v may not stop: %s", id, answer.Reason)
 		}
 		answer.Reason = "any one server may stop"
 	}
@@ -86,16 +86,16 @@ func (v *Verdict) CanStopAny(commit uint64) Answer {
 
 // isChangingMembers reports whether a membership change is in progress. A majority of the listed voters may then be
 // insufficient, because a majority of the previous voters is needed too.
-func (rs Reports) membersChange() bool {
+func (rs Reports) isChangingMembers() bool {
 	return rs.Newest().GetMembersIndex() > rs.Commit() ||
 		slices.ContainsFunc(rs.Members(), (*wire.MemberStatus).GetLeaving)
 }
 
 // whyNotReady returns the reason why voter id can't take over from the stopping server right now, or "" if it can.
-func (c *cluster) unreadiness(id, stopping raft.ID, commit uint64) string {
+func (c *cluster) whyNotReady(id, stopping raft.ID, commit uint64) string {
 	r := c.Reports.Of(id)
 	leader := c.Reports.leader()
-	unfitness := c.unfitness(id, Leadership{ID: raft.ID(leader.GetId()), Term: leader.GetTerm()})
+	unfitness := c.whyUnfit(id, Leadership{ID: raft.ID(leader.GetId()), Term: leader.GetTerm()})
 	// A server that isn't serving the web app may stop even if the others aren't either. Otherwise, a wrong flag on all
 	// servers could never be fixed.
 	stops := c.Reports.Of(stopping)
@@ -105,8 +105,8 @@ func (c *cluster) unreadiness(id, stopping raft.ID, commit uint64) string {
 		return waitsForDisk
 	case unfitness != "":
 		return unfitness
-	case c.saved(id) < commit:
-		return behind(c.saved(id), commit)
+	case c.savedIndex(id) < commit:
+		return behindText(c.savedIndex(id), commit)
 	case r.GetWebPending() && servesBrowsers:
 		return "is not serving the web app yet"
 	}

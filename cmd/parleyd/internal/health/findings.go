@@ -57,10 +57,10 @@ var Causes = []Cause{Diverged, DiskErrors, DiskStalled, DiskFull, CrashLoop, Lea
 
 const (
 	// A server is in a crash loop once it has crashed crashLoopThreshold times, until it stays up for stableAfterMs.
-	leastCrashes  = 3
-	stableAfterMs = 5 * 60_000
+	crashLoopThreshold = 3
+	stableAfterMs      = 5 * 60_000
 	// maxBehindMs is how long a follower may take to save a committed entry before it counts as catching up.
-	mostBehindMs = 10_000
+	maxBehindMs = 10_000
 )
 
 func (c *cluster) findings() (list []Finding) {
@@ -83,7 +83,7 @@ func (c *cluster) findings() (list []Finding) {
 			c.checkDisk(id, add)
 			c.checkData(id, add)
 		} else if !c.isRunning(id) {
-			f := absence(id.String(), c.failure(id))
+			f := noResponseFinding(id.String(), c.failure(id))
 			if slices.Contains(c.DNSFailing, m.GetAddress()) {
 				f.Text += ", and its host name does not resolve"
 			}
@@ -110,12 +110,12 @@ func (c *cluster) findings() (list []Finding) {
 // addressFindings reports servers by address, for when none has responded and their names are therefore unknown.
 func (c *cluster) addressFindings() (list []Finding) {
 	for _, address := range slices.Sorted(maps.Keys(c.Failures)) {
-		list = append(list, absence("the server at "+address, c.Failures[address]))
+		list = append(list, noResponseFinding("the server at "+address, c.Failures[address]))
 	}
 	return list
 }
 
-func absence(server string, why Failure) Finding {
+func noResponseFinding(server string, why Failure) Finding {
 	switch why {
 	case NoResponse:
 		return Finding{Cause: Unreachable, Text: server + " does not respond"}
@@ -162,22 +162,22 @@ func (c *cluster) checkData(id raft.ID, add addFinding) {
 		// Don't show entry counts, which don't increase during a snapshot transfer.
 		add(CatchingUp, "%v is catching up from a snapshot", id)
 	default:
-		add(CatchingUp, "%v is catching up, and has %d of %d entries", id, c.saved(id), c.Reports.Commit())
+		add(CatchingUp, "%v is catching up, and has %d of %d entries", id, c.savedIndex(id), c.Reports.Commit())
 	}
 }
 
 func (c *cluster) isCatchingUp(id raft.ID) bool {
 	progress := member(c.Reports.Of(c.leader.ID), id)
-	return progress.GetSnapshot() || progress.GetBehindMs() > mostBehindMs
+	return progress.GetSnapshot() || progress.GetBehindMs() > maxBehindMs
 }
 
 // isCrashLooping reports whether a server keeps crashing. While the server is down, it relies on its peers' reports.
 func (c *cluster) isCrashLooping(id raft.ID) bool {
 	if r := c.Reports.Of(id); r != nil {
-		return r.GetCrashes() >= leastCrashes && r.GetUptimeMs() < stableAfterMs
+		return r.GetCrashes() >= crashLoopThreshold && r.GetUptimeMs() < stableAfterMs
 	}
 	for _, r := range c.Reports {
-		if m := member(r, id); m.GetRestarts() >= leastCrashes && m.GetHeardMs() < provenAfterMs {
+		if m := member(r, id); m.GetRestarts() >= crashLoopThreshold && m.GetHeardMs() < provenAfterMs {
 			return !c.isRunning(id) && c.failure(id) == Refused
 		}
 	}

@@ -19,9 +19,9 @@ const (
 	syncsBeforeLink = 4
 	longestSyncMs   = 5000 // a longer sync is a stall, which must not hide a broken link
 
-	leastReconnects  = 3
-	leastLossPercent = 5
-	slowRoundTripMs  = 250
+	flappingReconnects = 3
+	lossyLinkPercent   = 5
+	slowRoundTripMs    = 250
 )
 
 // TimeToLinkMs returns how long after starting a server may take to connect to a peer, if a sync at either end takes
@@ -80,14 +80,14 @@ func (c *cluster) linkFindings() (list []Finding) {
 	}
 	for _, cause := range Causes {
 		if affected := links[cause]; len(affected) > 0 {
-			list = append(list, Finding{Cause: cause, Servers: endsOf(affected),
-				Text: first[cause] + likewise(affected[1:])})
+			list = append(list, Finding{Cause: cause, Servers: endpointsOf(affected),
+				Text: first[cause] + otherLinksText(affected[1:])})
 		}
 	}
-	return append(list, c.hiddenFindings(running, endsOf(slices.Concat(links[PacketLoss], links[SlowLink])))...)
+	return append(list, c.locallyUnreachableFindings(running, endpointsOf(slices.Concat(links[PacketLoss], links[SlowLink])))...)
 }
 
-func endsOf(links []link) (ids []raft.ID) {
+func endpointsOf(links []link) (ids []raft.ID) {
 	for _, l := range links {
 		ids = append(ids, l[:]...)
 	}
@@ -95,7 +95,7 @@ func endsOf(links []link) (ids []raft.ID) {
 	return slices.Compact(ids)
 }
 
-func likewise(links []link) string {
+func otherLinksText(links []link) string {
 	switch len(links) {
 	case 0:
 		return ""
@@ -126,9 +126,9 @@ func (c *cluster) checkLink(l link) (Cause, string) {
 	loss := max(ab.GetLossPercent(), ba.GetLossPercent())
 	roundTripMs := max(ab.GetRoundTripMs(), ba.GetRoundTripMs())
 	switch {
-	case reconnects >= leastReconnects:
+	case reconnects >= flappingReconnects:
 		return FlappingLink, fmt.Sprintf("the link between %v has broken %d times in five minutes", l, reconnects)
-	case loss >= leastLossPercent:
+	case loss >= lossyLinkPercent:
 		return PacketLoss, fmt.Sprintf("the link between %v is losing about %d%% of its traffic", l, loss)
 	case roundTripMs >= slowRoundTripMs:
 		return SlowLink, fmt.Sprintf("the link between %v is slow: a round trip takes %d ms", l, roundTripMs)
@@ -138,7 +138,7 @@ func (c *cluster) checkLink(l link) (Cause, string) {
 
 // locallyUnreachableFindings reports running servers that this machine cannot reach, unless DNS or a slow link explains
 // that.
-func (c *cluster) hiddenFindings(running, slow []raft.ID) []Finding {
+func (c *cluster) locallyUnreachableFindings(running, slow []raft.ID) []Finding {
 	hidden := filter(running, func(id raft.ID) bool {
 		isUnresolved := slices.Contains(c.DNSFailing, member(c.Reports.Newest(), id).GetAddress())
 		return c.Reports.Of(id) == nil && !isUnresolved && !slices.Contains(slow, id)

@@ -12,7 +12,7 @@ import (
 
 // redundancy returns how many arbitrary voters the cluster can lose, and the voters that it could lose individually.
 func (c *cluster) redundancy() (canLose int, spare []raft.ID) {
-	fit := filter(c.voters, func(id raft.ID) bool { return c.unfitness(id, c.leader) == "" })
+	fit := filter(c.voters, func(id raft.ID) bool { return c.whyUnfit(id, c.leader) == "" })
 	for canLose < len(c.voters) && c.survivesAny(fit, canLose+1) {
 		canLose++
 	}
@@ -21,7 +21,7 @@ func (c *cluster) redundancy() (canLose int, spare []raft.ID) {
 
 // survivesAny reports whether the fit servers still include a working majority after any losses of them have failed.
 func (c *cluster) survivesAny(fit []raft.ID, losses int) bool {
-	if c.Reports.linkedGroup(nil, fit, c.quorum()) == nil || c.allShort(fit) {
+	if c.Reports.linkedGroup(nil, fit, c.quorum()) == nil || c.allShortOfSpace(fit) {
 		return false
 	}
 	return losses == 0 ||
@@ -36,7 +36,7 @@ func without(ids []raft.ID, id raft.ID) []raft.ID {
 const provenAfterMs = 60_000
 
 // whyUnfit returns the reason why the cluster can't rely on a voter, or "" if it can.
-func (c *cluster) unfitness(id raft.ID, l Leadership) string {
+func (c *cluster) whyUnfit(id raft.ID, l Leadership) string {
 	r := c.Reports.Of(id)
 	switch {
 	case r == nil:
@@ -52,7 +52,7 @@ func (c *cluster) unfitness(id raft.ID, l Leadership) string {
 	case l.ID == 0 || !c.follows(id, l):
 		return "follows no leader that answers"
 	case c.isCatchingUp(id):
-		return behind(c.saved(id), c.Reports.Commit())
+		return behindText(c.savedIndex(id), c.Reports.Commit())
 	case c.isCrashLooping(id) && r.GetUptimeMs() < provenAfterMs:
 		return "keeps crashing"
 	}
@@ -61,12 +61,12 @@ func (c *cluster) unfitness(id raft.ID, l Leadership) string {
 
 const waitsForDisk = "waits for its disk"
 
-func behind(has, commit uint64) string {
+func behindText(has, commit uint64) string {
 	return fmt.Sprintf("is behind, at entry %d of %d", has, commit)
 }
 
 // savedIndex returns the index of the last entry that a server has both applied and saved.
-func (c *cluster) saved(id raft.ID) uint64 {
+func (c *cluster) savedIndex(id raft.ID) uint64 {
 	has := c.Reports.Of(id).GetApplied()
 	if leader := c.Reports.leader(); raft.ID(leader.GetId()) != id {
 		has = min(has, member(leader, id).GetMatch())

@@ -86,9 +86,9 @@ func Judge(e Evidence) Verdict {
 	c.leader = c.confirmedLeader()
 	v := Verdict{Leader: c.leader, Findings: c.findings(), cluster: c}
 	switch {
-	case c.leader.ID == 0 && c.mayWorkUnseen():
+	case c.leader.ID == 0 && c.mayHaveUnseenLeader():
 		v.State = Unknown
-	case !c.commits():
+	case !c.canCommit():
 		v.State = Unavailable
 		v.MajorityStopped = c.leader.ID == 0 && len(c.voters) > 0 && !c.isMajority(c.mayBeRunning)
 	default:
@@ -173,7 +173,7 @@ func (c *cluster) failure(id raft.ID) Failure {
 func (c *cluster) mayBeRunning(id raft.ID) bool { return c.isRunning(id) || c.failure(id) != Refused }
 
 // mayHaveUnseenLeader reports whether there may be a leader that this machine cannot confirm.
-func (c *cluster) mayWorkUnseen() bool {
+func (c *cluster) mayHaveUnseenLeader() bool {
 	if len(c.Reports) == 0 {
 		for _, failure := range c.Failures {
 			if failure.isInconclusive() {
@@ -191,7 +191,7 @@ func (c *cluster) mayWorkUnseen() bool {
 
 // canCommit reports whether the leader and a majority can store a new message. It is enough that one of them has space,
 // because a leader that is short of space hands over to a voter that is not.
-func (c *cluster) commits() bool {
+func (c *cluster) canCommit() bool {
 	if c.leader.ID == 0 || c.Reports.Of(c.leader.ID).GetDiverged() {
 		return false
 	}
@@ -200,11 +200,11 @@ func (c *cluster) commits() bool {
 		hasWorkingStore := !r.GetFull() && r.GetProbeStalledMs() == 0 && r.GetMending() == ""
 		return c.follows(id, c.leader) && hasWorkingStore && !c.isCatchingUp(id)
 	})
-	return len(storing) >= c.quorum() && !c.allShort(storing)
+	return len(storing) >= c.quorum() && !c.allShortOfSpace(storing)
 }
 
 // allShortOfSpace reports whether all of these servers are so short of disk space that they would reject messages as
 // leader.
-func (c *cluster) allShort(ids []raft.ID) bool {
+func (c *cluster) allShortOfSpace(ids []raft.ID) bool {
 	return !slices.ContainsFunc(ids, func(id raft.ID) bool { return !c.Reports.Of(id).GetShortOfSpace() })
 }
