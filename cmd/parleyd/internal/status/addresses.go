@@ -23,11 +23,11 @@ func LocalAddresses(h *realnet.Home) []string {
 	if _, _, err := net.SplitHostPort(listen); err != nil || listen == advertised || len(h.Servers()) == 1 {
 		return nil
 	}
-	return []string{fromOwnMachine(listen)}
+	return []string{localDialAddress(listen)}
 }
 
 // localDialAddress returns the address to dial for a listening address on this machine.
-func fromOwnMachine(listen string) string {
+func localDialAddress(listen string) string {
 	if host, port, _ := net.SplitHostPort(listen); host == "" || net.ParseIP(host).IsUnspecified() {
 		return net.JoinHostPort("127.0.0.1", port)
 	}

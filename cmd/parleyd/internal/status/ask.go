@@ -13,21 +13,21 @@ import (
 )
 
 const (
-	answerWithin = 1500 * time.Millisecond // allows for four round trips
+	quickTimeout = 1500 * time.Millisecond // allows for four round trips
 	// AnswerSlowlyWithin is the timeout for a slow server. It also allows for a DNS server that doesn't respond.
 	AnswerSlowlyWithin = 12 * time.Second
 )
 
 // memberReporter is the part of a server's status that describes its connections to other members.
-type membersTold interface{ GetMembers() []*wire.MemberStatus }
+type memberReporter interface{ GetMembers() []*wire.MemberStatus }
 
 // statusAsker requests the status of one server.
-type statusAsker[R membersTold] func(ctx context.Context, address string) (R, error)
+type statusAsker[R memberReporter] func(ctx context.Context, address string) (R, error)
 
-// askWithAdaptiveTimeout queries all addresses concurrently. A slow server looks like a hung one, but only the slow one
+// askPatiently queries all addresses concurrently. A slow server looks like a hung one, but only the slow one
 // is worth waiting for. After quickTimeout, it therefore keeps waiting only if no server has responded, or if one that
 // has responded still hears from one that hasn't. before lists addresses that were queried earlier.
-func askPatiently[R membersTold](ctx context.Context, ask statusAsker[R], addresses, before []string) ([]R, []error) {
+func askPatiently[R memberReporter](ctx context.Context, ask statusAsker[R], addresses, before []string) ([]R, []error) {
 	var asking sync.WaitGroup
 	ctx, stop := context.WithTimeout(ctx, AnswerSlowlyWithin)
 	defer stop()
@@ -41,11 +41,11 @@ func askPatiently[R membersTold](ctx context.Context, ask statusAsker[R], addres
 			ended <- i
 		})
 	}
-	latest := map[string]membersTold{} // by address; nil until the server has responded
+	latest := map[string]memberReporter{} // by address; nil until the server has responded
 	for _, address := range before {
 		latest[address] = nil
 	}
-	for again := time.Tick(answerWithin); len(open) > 0; {
+	for again := time.Tick(quickTimeout); len(open) > 0; {
 		select {
 		case i := <-ended:
 			open = slices.DeleteFunc(open, func(a string) bool { return a == addresses[i] })
@@ -53,7 +53,7 @@ func askPatiently[R membersTold](ctx context.Context, ask statusAsker[R], addres
 				latest[addresses[i]] = replies[i]
 			}
 		case <-again:
-			askAgain(ctx, ask, latest)
+			refreshReplies(ctx, ask, latest)
 			if !worthWaiting(latest, open) {
 				stop()
 			}
@@ -64,8 +64,8 @@ func askPatiently[R membersTold](ctx context.Context, ask statusAsker[R], addres
 }
 
 // refreshReplies updates latest with the status of the servers that respond within quickTimeout.
-func askAgain[R membersTold](ctx context.Context, ask statusAsker[R], latest map[string]membersTold) {
-	ctx, stop := context.WithTimeout(ctx, answerWithin)
+func refreshReplies[R memberReporter](ctx context.Context, ask statusAsker[R], latest map[string]memberReporter) {
+	ctx, stop := context.WithTimeout(ctx, quickTimeout)
 	defer stop()
 	var mu sync.Mutex
 	var asking sync.WaitGroup
@@ -81,7 +81,7 @@ func askAgain[R membersTold](ctx context.Context, ask statusAsker[R], latest map
 	asking.Wait()
 }
 
-func worthWaiting(latest map[string]membersTold, open []string) bool {
+func worthWaiting(latest map[string]memberReporter, open []string) bool {
 	answered := false
 	for _, r := range latest {
 		if r == nil {

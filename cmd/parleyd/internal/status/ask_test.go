@@ -28,8 +28,8 @@ func TestStatusWaitsForSlowServers(t *testing.T) {
 		{"all are slow", slow, slow, []string{"a", "b"}, 2, slow},
 		{"one is slow", 0, slow, []string{"a", "b"}, 2, slow},
 		{"one is slow, and was named by the other", 0, slow, []string{"b"}, 1, slow},
-		{"one hangs", 0, hangs, []string{"a", "b"}, 1, answerWithin},
-		{"one hangs, and was named by the other", 0, hangs, []string{"b"}, 0, answerWithin},
+		{"one hangs", 0, hangs, []string{"a", "b"}, 1, quickTimeout},
+		{"one hangs, and was named by the other", 0, hangs, []string{"b"}, 0, quickTimeout},
 		{"all hang", hangs, hangs, []string{"a", "b"}, 0, AnswerSlowlyWithin},
 	} {
 		synctest.Test(t, func(t *testing.T) {

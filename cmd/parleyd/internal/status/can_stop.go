@@ -22,16 +22,16 @@ import (
 type canStopFlags struct {
 	asked, insist, mayBeNew bool
 	takeTurn                bool
-	of                      string
-	wait, lasting           time.Duration
+	server                  string
+	wait, safeFor           time.Duration
 }
 
 func (f *canStopFlags) add(fl *pflag.FlagSet) {
 	fl.BoolVar(&f.asked, "can-stop", false, "check whether it is safe to stop one server now")
-	fl.StringVar(&f.of, "of", "",
+	fl.StringVar(&f.server, "of", "",
 		"with --can-stop: the `SERVER` to check, as n2 or HOST:PORT (default: the server in --data)")
 	cli.DurationFlag(fl, &f.wait, "wait", 0, "with --can-stop: how long to wait until stopping is safe")
-	cli.DurationFlag(fl, &f.lasting, "for", 0,
+	cli.DurationFlag(fl, &f.safeFor, "for", 0,
 		"with --can-stop: how long stopping must remain safe, in case someone else is stopping servers")
 	fl.BoolVar(&f.takeTurn, "take-turn", false,
 		"with --can-stop: also wait for this server's turn, so that servers that ask at the same time stop one by one")
@@ -52,12 +52,12 @@ func (f *canStopFlags) check(fl *pflag.FlagSet) error {
 			return cli.Usage("--can-stop does not go with --%s", name)
 		}
 	}
-	_, nameErr := realnet.ParseNode(f.of)
+	_, nameErr := realnet.ParseNode(f.server)
 	switch {
-	case min(f.wait, f.lasting) < 0:
-		return cli.Usage("--wait is %v and --for %v: want times of 0 or more", f.wait, f.lasting)
-	case fl.Changed("of") && nameErr != nil && realnet.CheckAdvertised(f.of) != nil:
-		return cli.Usage("--of is %q: want a server's name, such as n2, or its HOST:PORT", f.of)
+	case min(f.wait, f.safeFor) < 0:
+		return cli.Usage("--wait is %v and --for %v: want times of 0 or more", f.wait, f.safeFor)
+	case fl.Changed("of") && nameErr != nil && realnet.CheckAdvertised(f.server) != nil:
+		return cli.Usage("--of is %q: want a server's name, such as n2, or its HOST:PORT", f.server)
 	}
 	return nil
 }
@@ -69,12 +69,12 @@ type stopAnswer struct {
 	CanStop bool   `json:"can_stop"`
 	Reason  string `json:"reason"`
 
-	nobody     bool // no server responded
+	noResponse bool // no server responded
 	othersTurn bool // see health.Verdict.HasTurn
 	slowDisks  bool // see health.Answer
 }
 
-// stopCheck queries a cluster to decide whether one server can be stopped.
+// stopQuestion queries a cluster to decide whether one server can be stopped.
 type stopQuestion struct {
 	server    string // name or address of the server to stop
 	addresses []string
@@ -86,12 +86,12 @@ const (
 	askStopEvery = 250 * time.Millisecond
 	// minStopWait is how long the check keeps retrying even without --wait, because a busy follower or an election
 	// needs a moment to settle.
-	settleWithin = time.Second
+	minStopWait = time.Second
 )
 
 // runCanStop implements parleyd status --can-stop. hint is shown if no server responds.
 func (f *statusFlags) runCanStop(ctx context.Context, io cli.Stdio, q stopQuestion, hint string) (err error) {
-	if q.server, err = f.serverInQuestion(q.addresses); err != nil {
+	if q.server, err = f.serverToStop(q.addresses); err != nil {
 		return err
 	}
 	if q.public, err = cli.PublicAddresses(); err != nil {
@@ -114,7 +114,7 @@ func (f *statusFlags) runCanStop(ctx context.Context, io cli.Stdio, q stopQuesti
 	switch {
 	case err != nil || answer.CanStop || f.canStop.insist:
 		return err
-	case answer.nobody:
+	case answer.noResponse:
 		return cli.Fail(cli.ExitNobody, errors.New("no server answers"), hint)
 	}
 	return cli.Fail(cli.ExitNo, errors.New(text), cli.Either(answer.slowDisks, slowDisksHint, cannotStopHint))
@@ -129,10 +129,10 @@ const (
 
 // serverToStop returns the name or address of the server to check. Call it after whom, which may have located the data
 // directory.
-func (f *statusFlags) serverInQuestion(addresses []string) (string, error) {
+func (f *statusFlags) serverToStop(addresses []string) (string, error) {
 	switch {
-	case f.canStop.of != "":
-		return f.canStop.of, nil
+	case f.canStop.server != "":
+		return f.canStop.server, nil
 	case f.data != "":
 		home, err := realnet.LoadHome(f.data)
 		if err != nil {
@@ -148,7 +148,7 @@ func (f *statusFlags) serverInQuestion(addresses []string) (string, error) {
 // await polls until stopping has been safe for the --for duration, or until it is unsafe after --wait has expired. It
 // prints each new reason for waiting. Time spent waiting for the server's turn doesn't count against --wait.
 func (f *canStopFlags) await(ctx context.Context, io cli.Stdio, q *stopQuestion) (stopAnswer, error) {
-	until := time.Now().Add(max(f.wait, settleWithin))
+	until := time.Now().Add(max(f.wait, minStopWait))
 	told := map[string]bool{}
 	before := q.ask(ctx)
 	lastNo := time.Now()
@@ -167,10 +167,10 @@ func (f *canStopFlags) await(ctx context.Context, io cli.Stdio, q *stopQuestion)
 				told[waitingForTurn] = true
 				fmt.Fprintf(io.Err, waitingForTurn, answer.Server, health.TurnLasts)
 			}
-		case err != nil, answer.CanStop && time.Since(lastNo) >= f.lasting:
+		case err != nil, answer.CanStop && time.Since(lastNo) >= f.safeFor:
 			return answer, err
 		case answer.CanStop:
-		case answer.nobody && f.mayBeNew:
+		case answer.noResponse && f.mayBeNew:
 			answer.CanStop = true
 			return answer, nil
 		case isLate:
@@ -216,7 +216,7 @@ func (q *stopQuestion) ask(ctx context.Context) (reports health.Reports) {
 		addresses = nil
 		for _, m := range reports.Members() {
 			wasAsked := asked[m.GetAddress()] ||
-				slices.ContainsFunc(q.addresses, func(a string) bool { return q.isAt(m, a) })
+				slices.ContainsFunc(q.addresses, func(a string) bool { return q.hasAddress(m, a) })
 			if !wasAsked && reports.Of(raft.ID(m.GetId())) == nil {
 				addresses = append(addresses, m.GetAddress())
 			}
@@ -227,13 +227,13 @@ func (q *stopQuestion) ask(ctx context.Context) (reports health.Reports) {
 
 // hasAddress reports whether member m advertises address. A status without details lists the member's public address
 // instead.
-func (q *stopQuestion) isAt(m *wire.MemberStatus, address string) bool {
+func (q *stopQuestion) hasAddress(m *wire.MemberStatus, address string) bool {
 	return m.GetAddress() == address || m.GetAddress() == q.public[address]
 }
 
 func (q *stopQuestion) judge(ctx context.Context, reports health.Reports, commit uint64) (stopAnswer, error) {
 	if len(reports) == 0 {
-		return stopAnswer{Version: 1, Server: q.server, Reason: "no server answers", nobody: true}, nil
+		return stopAnswer{Version: 1, Server: q.server, Reason: "no server answers", noResponse: true}, nil
 	}
 	verdict := health.Judge(health.Evidence{Reports: reports})
 	if id := q.find(ctx, reports); id != 0 {
@@ -255,7 +255,7 @@ func (q *stopQuestion) judge(ctx context.Context, reports health.Reports, commit
 func (q *stopQuestion) find(ctx context.Context, reports health.Reports) raft.ID {
 	for _, m := range reports.Members() {
 		id := raft.ID(m.GetId())
-		if realnet.NodeName(id) == q.server || q.isAt(m, q.server) || reports.Of(id).GetAddress() == q.server {
+		if realnet.NodeName(id) == q.server || q.hasAddress(m, q.server) || reports.Of(id).GetAddress() == q.server {
 			return id
 		}
 	}

@@ -16,15 +16,15 @@ import (
 // This file detects clock skew. Message order doesn't depend on clocks, but message dates and the expiry of server
 // tokens do.
 const (
-	clockShownMs = 1000   // skew from this machine at which status mentions it
-	clockWrongMs = 10_000 // skew between servers at which it counts as a problem
+	clockNoticeMs  = 1000   // skew from this machine at which status mentions it
+	clockProblemMs = 10_000 // skew between servers at which it counts as a problem
 )
 
 // clockOffset is how far a server's clock is ahead of this machine's. The server read its clock at an unknown point in
 // the round trip, so only bounds are known. They aren't Durations, because a wrong clock may be centuries off.
 type clockOffset struct {
-	known           bool // false for versions 0.1 and 0.2, which don't report their clock
-	leastMs, mostMs int64
+	known        bool // false for versions 0.1 and 0.2, which don't report their clock
+	minMs, maxMs int64
 }
 
 func offsetOf(dateMs int64, sent time.Time, roundTrip time.Duration) clockOffset {
@@ -38,13 +38,13 @@ func (c clockOffset) aheadOf(other clockOffset) (ms int64) {
 	if !c.known || !other.known {
 		return 0
 	}
-	return max(c.leastMs-other.mostMs, 0) + min(c.mostMs-other.leastMs, 0)
+	return max(c.minMs-other.maxMs, 0) + min(c.maxMs-other.minMs, 0)
 }
 
 // ownClock is the clock of the machine that runs parleyd status.
 var ownClock = clockOffset{known: true}
 
-func magnitude(n int64) int64 { return max(n, -n) }
+func abs(n int64) int64 { return max(n, -n) }
 
 // clockProblems describes the servers whose clocks are skewed relative to the server that agrees with the most others.
 // This machine's clock only breaks ties, because it may be an inaccurate laptop's.
@@ -55,12 +55,12 @@ func clockProblems(clocks map[uint64]clockOffset) (problems []string) {
 	}
 	differing := func(from uint64) []uint64 {
 		return slices.DeleteFunc(slices.Clone(ids), func(id uint64) bool {
-			return magnitude(clocks[id].aheadOf(clocks[from])) < clockWrongMs
+			return abs(clocks[id].aheadOf(clocks[from])) < clockProblemMs
 		})
 	}
 	best := slices.MinFunc(ids, func(a, b uint64) int {
 		return cmp.Or(len(differing(a))-len(differing(b)),
-			cmp.Compare(magnitude(clocks[a].aheadOf(ownClock)), magnitude(clocks[b].aheadOf(ownClock))))
+			cmp.Compare(abs(clocks[a].aheadOf(ownClock)), abs(clocks[b].aheadOf(ownClock))))
 	})
 	for _, id := range differing(best) {
 		problems = append(problems,
@@ -83,7 +83,7 @@ func (v *View) printClocks(w io.Writer) {
 	for _, m := range v.Members {
 		if !v.onScreen {
 			m.printClock(w)
-		} else if magnitude(m.ClockAheadMs) >= clockShownMs {
+		} else if abs(m.ClockAheadMs) >= clockNoticeMs {
 			clocks.add(m.ID, clockText(m.ClockAheadMs))
 		}
 	}
@@ -91,7 +91,7 @@ func (v *View) printClocks(w io.Writer) {
 }
 
 func (m *MemberView) printClock(w io.Writer) {
-	if magnitude(m.ClockAheadMs) >= clockShownMs {
+	if abs(m.ClockAheadMs) >= clockNoticeMs {
 		fmt.Fprintf(w, "the clock of %s is %s this machine's\n", m.ID, clockText(m.ClockAheadMs))
 	}
 }
@@ -99,7 +99,7 @@ func (m *MemberView) printClock(w io.Writer) {
 // clockText formats an offset, such as "2m5s behind" or "365 days ahead of".
 func clockText(aheadMs int64) string {
 	const dayMs = 24 * 3600 * 1000
-	ms := magnitude(aheadMs)
+	ms := abs(aheadMs)
 	direction := cli.Either(aheadMs > 0, "ahead of", "behind")
 	if ms >= 2*dayMs {
 		return fmt.Sprintf("%d days %s", (ms+dayMs/2)/dayMs, direction)

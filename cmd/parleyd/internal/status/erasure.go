@@ -12,7 +12,7 @@ import (
 
 // erasureOverdueAfter is how long an erasure may take before it counts as a problem. Shorter delays are normal, and
 // occur after every edit.
-const erasedWithin = 10 * time.Minute
+const erasureOverdueAfter = 10 * time.Minute
 
 // erasureView is the cluster-wide status of data erasure.
 type erasureView struct {
@@ -43,7 +43,7 @@ type memberErasure struct {
 	InputLog      bool   `json:"input_log"`
 	BeforeRecover bool   `json:"before_recover"` // its directory still has the old files from parleyd recover
 
-	told *wire.ErasureStatus
+	reported *wire.ErasureStatus
 }
 
 // memberErasureOf returns a server's erasure progress, or nil if the server doesn't report it.
@@ -65,7 +65,7 @@ func (e *memberErasure) sweeping() time.Duration {
 	return (time.Duration(e.SweepingMs) * time.Millisecond).Round(time.Second)
 }
 
-func (e *memberErasure) because() string { return cli.Either(e.Why == "", "", ": "+e.Why) }
+func (e *memberErasure) reasonSuffix() string { return cli.Either(e.Why == "", "", ": "+e.Why) }
 
 // erasureOf builds the cluster's erasure status, taking the totals from the member with the highest applied index. It
 // returns nil if no member reports erasure progress.
@@ -79,23 +79,23 @@ func erasureOf(members ...MemberView) *erasureView {
 	if newest == nil {
 		return nil
 	}
-	e := newest.Erasure.told
+	e := newest.Erasure.reported
 	v := &erasureView{Last: e.GetLast(), MayHold: []Holding{}, ToDelete: e.GetToDelete(), Blanking: e.GetBlanking(),
 		RetentionSec: e.GetRetentionSec(), Reports: e.GetReports()}
 	for _, m := range members {
 		// A server that has discarded its data for a repair doesn't know what was erased.
-		if v.Last > 0 || newest.repairs() {
-			m.holdings(v.Last, func(reason, text string) { v.MayHold = append(v.MayHold, Holding{m.ID, reason, text}) })
+		if v.Last > 0 || newest.isRepairing() {
+			m.listHoldings(v.Last, func(reason, text string) { v.MayHold = append(v.MayHold, Holding{m.ID, reason, text}) })
 		}
 	}
 	v.Done = len(v.MayHold) == 0
 	return v
 }
 
-func (m *MemberView) repairs() bool { return m.State == "quarantined" || m.State == "mending" }
+func (m *MemberView) isRepairing() bool { return m.State == "quarantined" || m.State == "mending" }
 
 // listHoldings calls add for each reason why the server may still hold data that was erased up to log index last.
-func (m *MemberView) holdings(last uint64, add func(reason, text string)) {
+func (m *MemberView) listHoldings(last uint64, add func(reason, text string)) {
 	e := m.Erasure
 	switch {
 	case m.State == "down":
@@ -104,19 +104,19 @@ func (m *MemberView) holdings(last uint64, add func(reason, text string)) {
 	case e == nil:
 		add("unknown", "does not tell how far it is")
 		return
-	case m.repairs():
+	case m.isRepairing():
 		add("quarantined", "is being repaired, and erases afterwards")
-	case e.waiting() > erasedWithin:
-		add("overdue", fmt.Sprintf("is overdue, after %v%s", e.waiting(), e.because()))
+	case e.waiting() > erasureOverdueAfter:
+		add("overdue", fmt.Sprintf("is overdue, after %v%s", e.waiting(), e.reasonSuffix()))
 	case e.Last < last:
 		add("behind", "is behind, and erases when it has caught up")
-	case e.told.GetToDelete() > 0:
+	case e.reported.GetToDelete() > 0:
 		add("sweeping", fmt.Sprintf("has yet to delete the rows of %s",
-			overview.Count(e.told.GetToDelete(), "message")))
-	case e.told.GetBlanking():
+			overview.Count(e.reported.GetToDelete(), "message")))
+	case e.reported.GetBlanking():
 		add("sweeping", "is looking through all messages for erased texts")
 	case e.Purged < e.Last:
-		add("purging", fmt.Sprintf("purges within minutes; it has waited for %v%s", e.waiting(), e.because()))
+		add("purging", fmt.Sprintf("purges within minutes; it has waited for %v%s", e.waiting(), e.reasonSuffix()))
 	}
 	if e.Files > 0 {
 		add("files", "has yet to delete the bytes of "+overview.Count(e.Files, "file"))
@@ -140,15 +140,15 @@ func (m *MemberView) holdings(last uint64, add func(reason, text string)) {
 // problem.
 func (m *MemberView) erasureProblems(leads bool) (list []problem) {
 	e := m.Erasure
-	if e == nil || m.repairs() {
+	if e == nil || m.isRepairing() {
 		return nil
 	}
-	if e.waiting() > erasedWithin {
+	if e.waiting() > erasureOverdueAfter {
 		list = append(list, problem{m.ID + " erasure",
 			fmt.Sprintf("%s still holds data that was erased %v ago%s. See docs/operating/erasure.md",
-				m.ID, e.waiting().Round(time.Minute), e.because())})
+				m.ID, e.waiting().Round(time.Minute), e.reasonSuffix())})
 	}
-	if leads && e.sweeping() > erasedWithin {
+	if leads && e.sweeping() > erasureOverdueAfter {
 		list = append(list, problem{"cluster erasure",
 			fmt.Sprintf("the servers have been deleting erased messages for %v, and are not done. See docs/operating/erasure.md",
 				e.sweeping().Round(time.Minute))})

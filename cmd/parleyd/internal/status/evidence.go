@@ -17,15 +17,15 @@ import (
 
 // connClosedPattern matches the errors of a connection that was accepted and then closed. It matches text, because gRPC
 // doesn't preserve error values.
-var hungUp = regexp.MustCompile(`EOF|connection reset|broken pipe|forcibly closed|server preface|tls:`)
+var connClosedPattern = regexp.MustCompile(`EOF|connection reset|broken pipe|forcibly closed|server preface|tls:`)
 
-// addFailures classifies the errors from querying addresses and adds them to the evidence.
+// noteFailures classifies the errors from querying addresses and adds them to the evidence.
 func noteFailures(ctx context.Context, e *health.Evidence, addresses []string, errs []error) {
 	failures := make([]health.Failure, len(errs))
 	var asking sync.WaitGroup
 	for i, err := range errs {
 		if err != nil {
-			asking.Go(func() { failures[i] = failureAt(ctx, addresses[i], err) })
+			asking.Go(func() { failures[i] = classifyFailure(ctx, addresses[i], err) })
 		}
 	}
 	asking.Wait()
@@ -39,7 +39,7 @@ func noteFailures(ctx context.Context, e *health.Evidence, addresses []string, e
 	}
 }
 
-func failureAt(ctx context.Context, address string, err error) health.Failure {
+func classifyFailure(ctx context.Context, address string, err error) health.Failure {
 	switch text := err.Error(); {
 	case strings.Contains(text, "lookup "):
 		// Check DNS errors first, because they may quote the name server's "connection refused".
@@ -48,7 +48,7 @@ func failureAt(ctx context.Context, address string, err error) health.Failure {
 		return health.Unverified
 	case strings.Contains(text, "refused"):
 		return health.Refused
-	case !hungUp.MatchString(text):
+	case !connClosedPattern.MatchString(text):
 		return health.NoResponse
 	}
 	switch realnet.AskDiskFailure(ctx, address) {
@@ -73,10 +73,10 @@ func addReport(e *health.Evidence, a Answer) {
 
 // hasHiddenServer reports whether a server didn't respond to this machine, but is running according to its peers.
 func (v *View) hasHiddenServer() bool {
-	return slices.ContainsFunc(v.Members, func(m MemberView) bool { return m.isDown() && m.runs })
+	return slices.ContainsFunc(v.Members, func(m MemberView) bool { return m.isDown() && m.isRunning })
 }
 
-// refreshReports queries the responding servers again, because their first reports may predate the failure of a server
+// refresh queries the responding servers again, because their first reports may predate the failure of a server
 // that never responded.
 func refresh(ctx context.Context, e *health.Evidence, addresses []string, keys realnet.ClusterKeys) {
 	answers, _ := AskEach(ctx, addresses, map[string]bool{}, keys)

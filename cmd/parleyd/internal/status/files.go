@@ -106,7 +106,7 @@ func (v *View) findFiles(replies map[uint64]*wire.StatusReply) {
 
 // fileFetchOverdueAfter is how long a server may be missing files without progress before that counts as a problem.
 // Short delays are normal after every upload.
-const stalledAfter = time.Minute
+const fileFetchOverdueAfter = time.Minute
 
 func (m *MemberView) fileProblems(add func(topic, text string)) {
 	f := m.Files
@@ -116,7 +116,7 @@ func (m *MemberView) fileProblems(add func(topic, text string)) {
 	if f.NoRoom && m.Space == "ok" { // otherwise its disk is already reported as a problem
 		add("disk", m.ID+" has no room for files. Make room there, or move the files to a bucket")
 	}
-	if stalled := time.Duration(f.StalledMs) * time.Millisecond; stalled > stalledAfter && !f.NoRoom {
+	if stalled := time.Duration(f.StalledMs) * time.Millisecond; stalled > fileFetchOverdueAfter && !f.NoRoom {
 		add("files", fmt.Sprintf("%s lacks %s, and has got none for %v. parleyd files shows who has them",
 			m.ID, cli.AmountOfFiles(f.Lacking, f.LackingBytes), stalled.Round(time.Minute)))
 	}
@@ -163,7 +163,7 @@ func (v *View) printFiles(w io.Writer) {
 		fmt.Fprintln(w, "free on the disks for files:", strings.Join(free, "   "))
 	}
 	v.printKeptVersions(w)
-	fmt.Fprint(w, v.changeWaits())
+	fmt.Fprint(w, v.changeWaitsText())
 }
 
 const (
@@ -204,7 +204,7 @@ const ChangeWaitsRemedy = "start the servers that hold the files, and make room 
 	"parleyd files import SOURCE takes them from a backup, and parleyd files lost ID gives them up"
 
 // changeWaitsText explains a membership change that is waiting for attachments. It returns "" if there is none.
-func (v *View) changeWaits() string {
+func (v *View) changeWaitsText() string {
 	if v.Files == nil || v.Files.ChangeWaits == "" {
 		return ""
 	}

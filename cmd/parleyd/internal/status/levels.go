@@ -19,10 +19,10 @@ func (m *MemberView) isLockedOut() bool { return m.lockedOut }
 func (m *MemberView) isHidden() bool    { return m.DetailsHidden }
 
 // hasDetails reports whether the server's version and flags are known.
-func (m *MemberView) tellsDetails() bool { return !m.isDown() && !m.DetailsHidden }
+func (m *MemberView) hasDetails() bool { return !m.isDown() && !m.DetailsHidden }
 
 // namesWhere returns the comma-separated names of the servers for which chosen is true.
-func (v *View) names(chosen func(*MemberView) bool) string {
+func (v *View) namesWhere(chosen func(*MemberView) bool) string {
 	var list []string
 	for _, m := range v.Members {
 		if chosen(&m) {
@@ -47,14 +47,14 @@ func (v *View) newestLevel() uint32 {
 func (v *View) MissedByUpgrade(self string) string {
 	target := uint32(chat.NewestLevel)
 	for _, m := range v.Members {
-		if m.ID == self && m.tellsDetails() {
+		if m.ID == self && m.hasDetails() {
 			target = cmp.Or(m.newestLevel, uint32(chat.Upkeep))
 		}
 	}
 	if v.Level >= target || len(v.Older) > 0 {
 		return ""
 	}
-	return v.names(func(m *MemberView) bool { return m.isDown() && m.ID != self })
+	return v.namesWhere(func(m *MemberView) bool { return m.isDown() && m.ID != self })
 }
 
 // LegacyConflict describes how the servers' --no-legacy flags differ. It returns "" if they agree or the flag no longer
@@ -62,7 +62,7 @@ func (v *View) MissedByUpgrade(self string) string {
 func (v *View) LegacyConflict() string {
 	var values, described []string
 	for _, m := range v.Members {
-		if m.tellsDetails() && m.newestLevel >= uint32(chat.Safeguards) {
+		if m.hasDetails() && m.newestLevel >= uint32(chat.Safeguards) {
 			values = append(values, m.NoLegacy)
 			described = append(described, m.ID+": "+cmp.Or(m.NoLegacy, "not set"))
 		}
@@ -76,15 +76,15 @@ func (v *View) LegacyConflict() string {
 // upgradeAdvice describes the next step of an upgrade, or returns "" if none is left.
 func (v *View) upgradeAdvice() string {
 	newest := v.newestLevel()
-	old := v.names(func(m *MemberView) bool { return m.tellsDetails() && m.newestLevel < newest })
-	lockedOut := v.names((*MemberView).isLockedOut)
-	down := v.names((*MemberView).isDown)
+	old := v.namesWhere(func(m *MemberView) bool { return m.hasDetails() && m.newestLevel < newest })
+	lockedOut := v.namesWhere((*MemberView).isLockedOut)
+	down := v.namesWhere((*MemberView).isDown)
 	switch {
 	case lockedOut != "":
 		return "Start the new version on " + lockedOut + ": the older one cannot take part any more"
 	case v.Level >= newest || v.Leader == "":
 		return ""
-	case v.names((*MemberView).isHidden) != "":
+	case v.namesWhere((*MemberView).isHidden) != "":
 		return fmt.Sprintf("Level %d needs the new version on all servers, and then parleyd upgrade", newest)
 	case old != "":
 		return fmt.Sprintf("Still on a version without level %d: %s", newest, old)
@@ -118,7 +118,7 @@ func (v *View) printLevel(w io.Writer) (err error) {
 func (v *View) printUpgradeNotes(warnings, remarks io.Writer) {
 	switch advice := v.upgradeAdvice(); {
 	case advice == "" || v.onScreen:
-	case v.names((*MemberView).isLockedOut) != "":
+	case v.namesWhere((*MemberView).isLockedOut) != "":
 		fmt.Fprintln(warnings, advice)
 	default:
 		fmt.Fprintln(remarks, advice)
@@ -126,8 +126,8 @@ func (v *View) printUpgradeNotes(warnings, remarks io.Writer) {
 	if conflict := v.LegacyConflict(); conflict != "" {
 		fmt.Fprintln(warnings, "warning:", conflict)
 	}
-	with := v.names(func(m *MemberView) bool { return m.PaceLargeRooms })
-	without := v.names(func(m *MemberView) bool {
+	with := v.namesWhere(func(m *MemberView) bool { return m.PaceLargeRooms })
+	without := v.namesWhere(func(m *MemberView) bool {
 		return !m.PaceLargeRooms && m.newestLevel >= uint32(chat.Continuity)
 	})
 	if with != "" && without != "" {

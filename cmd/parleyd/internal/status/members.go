@@ -56,11 +56,11 @@ func ShowMembers(ctx context.Context, io cli.Stdio, data string, asJSON bool) er
 	t := tabwriter.NewWriter(io.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "ID\tADDRESS\tROLE\tSTATE")
 	for _, m := range v.Members {
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", m.ID, m.Address, m.Role, m.State+v.remark(&m))
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", m.ID, m.Address, m.Role, m.State+v.stateSuffix(&m))
 	}
 	fmt.Fprintln(t, QuorumText(v.voters()))
 	AdviseOdd(t, v.voters())
-	fmt.Fprint(t, cli.DirOf(data).Complete(v.changeWaits()))
+	fmt.Fprint(t, cli.DirOf(data).Complete(v.changeWaitsText()))
 	return t.Flush()
 }
 
@@ -75,7 +75,7 @@ func AdviseOdd(w io.Writer, voters int) {
 }
 
 // stateSuffix returns extra text for a member's state, such as how far behind it is and which server it replaces.
-func (v *View) remark(m *MemberView) (text string) {
+func (v *View) stateSuffix(m *MemberView) (text string) {
 	switch {
 	case m.NeverHeard:
 		text = ", never heard"
@@ -139,7 +139,7 @@ func (v *View) noteLink(m, by *MemberView, said *wire.MemberStatus) {
 		v.Wrong = append(v.Wrong,
 			fmt.Sprintf("%s has a link from %s, but cannot reach it at %s (%s). If %[2]s runs, its log says what to do",
 				by.ID, m.ID, m.Address, why))
-	case by.UptimeMs > graceMs && (m.UptimeMs > graceMs || (m.isDown() && m.runs)):
+	case by.UptimeMs > graceMs && (m.UptimeMs > graceMs || (m.isDown() && m.isRunning)):
 		v.Wrong = append(v.Wrong, fmt.Sprintf("%s has no link to %s: %s", by.ID, m.ID, why))
 	}
 }

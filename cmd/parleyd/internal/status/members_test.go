@@ -35,7 +35,7 @@ func TestMembersShowsReplacement(t *testing.T) {
 	} {
 		m.Role = "learner"
 		m.InsteadOf = "n3"
-		if got := new(View).remark(&m); !strings.Contains(got, "replaces n3") ||
+		if got := new(View).stateSuffix(&m); !strings.Contains(got, "replaces n3") ||
 			(m.State == "down" && !strings.Contains(got, "heard")) {
 			t.Errorf("%+v: %q", m, got)
 		}

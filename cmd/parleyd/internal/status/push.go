@@ -56,7 +56,7 @@ func pushViewOf(server string, r *wire.StatusReply) *pushView {
 
 // findLeaderStats takes the status of Web Push, scheduled messages and email from the leader, or else from the server
 // with the highest applied index. v.Leader must already be set.
-func (v *View) findPushAndScheduled() {
+func (v *View) findLeaderStats() {
 	var applied uint64
 	for _, m := range v.Members {
 		if m.ID == v.Leader || (v.Leader == "" && m.Applied > applied) {

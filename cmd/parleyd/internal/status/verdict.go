@@ -217,7 +217,7 @@ func (v *View) remedyIfRunning() string {
 	return ""
 }
 
-func (v *View) remedyIfNobody() string {
+func (v *View) remedyIfNoResponse() string {
 	remedy := cmp.Or(v.remedyIfRunning(), v.ifNobody, "parleyd dev starts three on this machine; --server names others")
 	if dns, _ := v.findingsOf(health.DNS); dns != "" {
 		return dns + ", so check the names and the name servers. Otherwise: " + remedy

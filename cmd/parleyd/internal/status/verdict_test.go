@@ -144,7 +144,7 @@ func TestFailureOfLookupIsNoRefusal(t *testing.T) {
 		"dial tcp 127.0.0.1:2056: connect: connection refused":               health.Refused,
 		"context deadline exceeded":                                          health.NoResponse,
 	} {
-		if got := failureAt(t.Context(), "", errors.New(text)); got != want {
+		if got := classifyFailure(t.Context(), "", errors.New(text)); got != want {
 			t.Errorf("%s: got %d, want %d", text, got, want)
 		}
 	}
@@ -152,7 +152,7 @@ func TestFailureOfLookupIsNoRefusal(t *testing.T) {
 
 // An unexpected key does not show that a server has stopped, because a proxy or a wrong DNS record may be in the way.
 func TestUnexpectedKeyIsNoRefusal(t *testing.T) {
-	if got := failureAt(t.Context(), "", &realnet.TLSError{Server: "b:1"}); got != health.Unverified {
+	if got := classifyFailure(t.Context(), "", &realnet.TLSError{Server: "b:1"}); got != health.Unverified {
 		t.Errorf("got failure %d", got)
 	}
 }

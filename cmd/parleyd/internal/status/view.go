@@ -150,10 +150,10 @@ type MemberView struct {
 	scheduled *scheduledView
 	mail      *mailView
 
-	runs bool // it responds to this machine, or another server has just heard from it
+	isRunning bool // it responds to this machine, or another server has just heard from it
 
-	digest row.Digest
-	differ bool // as leader, it found diverged data and no copy known to be correct
+	digest   row.Digest
+	diverged bool // as leader, it found diverged data and no copy known to be correct
 }
 
 // judge combines the members' reports into a View.
@@ -166,7 +166,7 @@ func judge(evidence health.Evidence, problems ...string) *View {
 	}
 	first := evidence.Reports.Newest()
 	if first == nil {
-		v.weigh()
+		v.computeHealth()
 		return v
 	}
 	v.Cluster = first.GetClusterName()
@@ -177,7 +177,7 @@ func judge(evidence health.Evidence, problems ...string) *View {
 	for _, m := range first.GetMembers() {
 		r := replies[m.GetId()]
 		member := describe(m, r)
-		member.runs = v.judged.IsRunning(raft.ID(m.GetId()))
+		member.isRunning = v.judged.IsRunning(raft.ID(m.GetId()))
 		v.Members = append(v.Members, member)
 		if r != nil {
 			v.Up++
@@ -199,11 +199,11 @@ func judge(evidence health.Evidence, problems ...string) *View {
 	v.findPages(replies)
 	v.findDomain(replies)
 	v.findFiles(replies)
-	v.findPushAndScheduled()
+	v.findLeaderStats()
 	v.findCopies()
 	v.Erasure = erasureOf(v.Members...)
-	v.compare()
-	v.weigh()
+	v.compareDigests()
+	v.computeHealth()
 	return v
 }
 
@@ -223,7 +223,7 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 		d.State = "leaving"
 	}
 	d.Quarantine = r.GetQuarantine()
-	d.differ = r.GetDiverged()
+	d.diverged = r.GetDiverged()
 	if d.Quarantine != "" {
 		d.State = "quarantined"
 	}
@@ -303,7 +303,7 @@ func (v *View) findOlder(replies map[uint64]*wire.StatusReply) {
 
 // compareDigests computes how far behind each member is, and compares the state digests of members that are at the same
 // index.
-func (v *View) compare() {
+func (v *View) compareDigests() {
 	for i := range v.Members {
 		m := &v.Members[i]
 		if m.State == "down" {
@@ -352,7 +352,7 @@ func (m *MemberView) problems(leads bool) (list []problem) {
 		add("repair", m.ID+
 			" repaired its database, and keeps the damaged one in store/before-repair until a majority is known to hold everything")
 	}
-	if m.differ && leads {
+	if m.diverged && leads {
 		add("data", "no writes: the servers hold different data, and none is known to be right. Start those that are down; if all are up, parleyd condemn --help")
 	}
 	if m.Agrees == "differs" {
@@ -361,7 +361,7 @@ func (m *MemberView) problems(leads bool) (list []problem) {
 	for i, warning := range m.Warnings {
 		switch text := cli.Either(strings.HasPrefix(warning, m.ID+" "), "", m.ID+": ") + warning; {
 		case i >= len(m.warningTopics):
-			add(subject(warning), text)
+			add(topicFromText(warning), text)
 		case strings.HasPrefix(m.warningTopics[i], "cluster "):
 			// This warning concerns the whole cluster, so its topic omits the server, which may change.
 			list = append(list, problem{m.warningTopics[i], text})
@@ -384,7 +384,7 @@ func (v *View) margin() string {
 	return fmt.Sprintf("can lose %d more", v.judged.CanLose)
 }
 
-func (v *View) weigh() {
+func (v *View) computeHealth() {
 	v.topics = map[string]string{}
 	for _, m := range v.Members {
 		for _, p := range m.problems(m.ID == v.Leader) {
@@ -413,7 +413,7 @@ func (v *View) verdict() error {
 			"check the addresses, and that each server runs in its own directory")
 	case v.Size == 0:
 		return cli.Fail(cli.ExitNoQuorum, errors.New("no server answers"),
-			v.remedyIfNobody())
+			v.remedyIfNoResponse())
 	case v.Health == "no majority":
 		problems := append([]string{"no leader that a majority follows: nothing is acknowledged until there is one"},
 			v.shortProblems()...)
@@ -453,13 +453,13 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 	}
 	leader := "no leader"
 	if v.Leader != "" {
-		leader = fmt.Sprintf("leader %s, term %d, for %s", v.Leader, v.Term, v.leading().Round(time.Second))
+		leader = fmt.Sprintf("leader %s, term %d, for %s", v.Leader, v.Term, v.leaderDuration().Round(time.Second))
 	}
 	up := fmt.Sprintf("%d of %d up", v.Up, v.Size)
-	if names := v.names((*MemberView).isLockedOut); names != "" && v.onScreen {
+	if names := v.namesWhere((*MemberView).isLockedOut); names != "" && v.onScreen {
 		up += ", but " + names + " locked out"
 	}
-	if names := v.names((*MemberView).isStalled); names != "" && v.onScreen {
+	if names := v.namesWhere((*MemberView).isStalled); names != "" && v.onScreen {
 		up += ", " + names + " stalled"
 	}
 	fmt.Fprintf(w, "cluster %s %.4s   %s   %s   index %d   auth %s   login %s\n",
@@ -469,7 +469,7 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 	for _, m := range v.Members {
 		if m.State == "down" {
 			fmt.Fprintf(t, "%s\t%s\t%s\t%s\t-\t-\t-\t-\t-\t-\n", m.ID, m.Address, m.Role,
-				cli.Either(v.onScreen && m.runs, "unreachable", m.State))
+				cli.Either(v.onScreen && m.isRunning, "unreachable", m.State))
 			continue
 		}
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%.1f ms\t%s\t%s\t%s\n", m.ID, m.Address, m.Role, m.State,
@@ -505,7 +505,7 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 	return v.printLevel(w)
 }
 
-func (v *View) leading() time.Duration { return time.Duration(v.LeadsMs) * time.Millisecond }
+func (v *View) leaderDuration() time.Duration { return time.Duration(v.LeadsMs) * time.Millisecond }
 
 // printMargin prints how many more servers can fail. At a terminal it adds the feature level to the same line, unless
 // there is upgrade advice.

@@ -60,7 +60,7 @@ func TestStatusWithoutMajorityNamesBackups(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	v := View{Size: 1, Members: []MemberView{{ID: "n1", Backups: &backupView{AgeMs: -1, Error: "it has failed"}}}}
-	v.weigh()
+	v.computeHealth()
 	v.printBackups(&out)
 	if err := v.verdict(); out.String() != "n1 has no good backup\n" ||
 		!strings.HasSuffix(err.Error(), "; backups of n1: it has failed") {

@@ -25,7 +25,7 @@ type problem struct {
 	text  string
 }
 
-const warnWithin = 10 * time.Second // per warning command; the next check retries
+const warnTimeout = 10 * time.Second // per warning command; the next check retries
 
 // judgeEvery is the polling interval of Watch when warnings to administrators are turned off.
 const judgeEvery = 15 * time.Second
@@ -59,7 +59,7 @@ func Watch(
 			continue
 		}
 		for _, warn := range watch.Look(look) {
-			if err := tellWarning(ctx, data, warn); err != nil && ctx.Err() == nil {
+			if err := sendWarning(ctx, data, warn); err != nil && ctx.Err() == nil {
 				logger.Warn("the administrators were not told of a problem", "topic", warn.Topic, "err", err)
 			}
 		}
@@ -79,7 +79,7 @@ func askFromServer(ctx context.Context, data, listen string) (v *View, self stri
 		return new(View), ""
 	}
 	addresses := AddressesOf(home)
-	if own := fromOwnMachine(listen); !slices.Contains(addresses, own) {
+	if own := localDialAddress(listen); !slices.Contains(addresses, own) {
 		addresses = append(addresses, own)
 	}
 	return AskWithKeys(ctx, addresses, keys), realnet.NodeName(home.ID)
@@ -90,7 +90,7 @@ func askFromServer(ctx context.Context, data, listen string) (v *View, self stri
 func (v *View) warningLook(self string) (l chat.WarningLook, ok bool) {
 	l.Leads = v.Leader == self && v.Level >= uint32(chat.Teams)
 	l.NoMajority = v.Leader == "" && v.Level >= uint32(chat.Teams)
-	l.LeaderFor = v.leading()
+	l.LeaderFor = v.leaderDuration()
 	for _, m := range v.Members {
 		if m.State == "down" {
 			l.Silent = append(l.Silent, m.ID)
@@ -104,7 +104,7 @@ func (v *View) warningLook(self string) (l chat.WarningLook, ok bool) {
 	}
 	for _, text := range v.Wrong {
 		l.Seen = append(l.Seen,
-			chat.Warn{Topic: fitWarning(cmp.Or(v.topics[text], subject(text))), Text: fitWarning(text)})
+			chat.Warn{Topic: truncateWarning(cmp.Or(v.topics[text], topicFromText(text))), Text: truncateWarning(text)})
 	}
 	for _, f := range v.Verdict.Findings {
 		if f.Cause == health.CatchingUp || f.Cause == health.CrashLoop {
@@ -113,11 +113,11 @@ func (v *View) warningLook(self string) (l chat.WarningLook, ok bool) {
 		}
 		isNew := !slices.ContainsFunc(l.Seen, func(w chat.Warn) bool { return w.Topic == f.topic() })
 		if !f.InProblems && isNew {
-			l.Seen = append(l.Seen, chat.Warn{Topic: f.topic(), Text: fitWarning(f.Text + ". Next step: " + f.Next)})
+			l.Seen = append(l.Seen, chat.Warn{Topic: f.topic(), Text: truncateWarning(f.Text + ". Next step: " + f.Next)})
 		}
 	}
 	for _, c := range v.Copies {
-		l.Seen = append(l.Seen, chat.Warn{Topic: copyTopic + c.Of, Text: fitWarning(c.Text)})
+		l.Seen = append(l.Seen, chat.Warn{Topic: copyTopic + c.Of, Text: truncateWarning(c.Text)})
 	}
 	return l, ok
 }
@@ -141,7 +141,7 @@ var (
 
 // topicFromText derives a stable topic for a problem that has none, from the first server that its text names and its
 // first clause without numbers.
-func subject(text string) string {
+func topicFromText(text string) string {
 	words := slices.DeleteFunc(strings.Fields(reasonMark.Split(text, 2)[0]), func(word string) bool {
 		return strings.ContainsAny(word, "0123456789") && !serverName.MatchString(word)
 	})
@@ -149,7 +149,7 @@ func subject(text string) string {
 }
 
 // truncateWarning converts text to a single line that is short enough for the cluster to accept.
-func fitWarning(text string) string {
+func truncateWarning(text string) string {
 	const more = "…"
 	if text = cli.OneLine(cli.ForPod(text)); len(text) > chat.MaxWarning {
 		return strings.ToValidUTF8(text[:chat.MaxWarning-len(more)], "") + more
@@ -157,8 +157,8 @@ func fitWarning(text string) string {
 	return text
 }
 
-func tellWarning(ctx context.Context, data string, warn chat.Warn) error {
-	ctx, stop := context.WithTimeout(ctx, warnWithin)
+func sendWarning(ctx context.Context, data string, warn chat.Warn) error {
+	ctx, stop := context.WithTimeout(ctx, warnTimeout)
 	defer stop()
 	warn.Date = time.Now().UnixMilli()
 	_, err := realnet.Operate(ctx, data, warn)
