@@ -9,7 +9,7 @@
 //	methods.go           the method table and warnings
 //	arguments.go         request parsing
 //	errors.go            Slack's error codes
-//	refusals.go          a bot's last rejected call
+//	rejected_calls.go    a bot's last rejected call
 //	names.go             IDs and names
 //	slack_ids.go         IDs within message text
 //	tickets.go           credentials in URLs
@@ -22,8 +22,8 @@
 //	timeline.go          ordering messages by date
 //	items.go             reading pins and reactions
 //	rooms.go             methods that change rooms
-//	directory.go         conversations
-//	people.go            users, bots and the team
+//	conversations.go     listing conversations and their members
+//	users.go             users, bots and the team
 //	user_groups.go       user groups and emoji
 //	files.go             uploads and downloads
 //	file_info.go         files in responses and links
@@ -83,11 +83,11 @@ type API struct {
 	ids, exportIDs slackid.Cluster
 	// These semaphores ensure that large requests are parsed one at a time. Requests without a token in their header
 	// use a separate one, so that unauthenticated clients can't delay bots that send the header.
-	parsing, parsingUnchecked chan struct{}
+	parseSlot, anonymousParseSlot chan struct{}
 	// convertSlot admits one large payload at a time, which limits conversion to one CPU and one request's memory.
-	converting chan struct{}
-	dates      dateCache
-	detached   detachedEnvelopes
+	convertSlot chan struct{}
+	dates       dateCache
+	detached    detachedEnvelopes
 }
 
 // New returns the Web API for a running server.
@@ -95,12 +95,12 @@ func New(cfg Config) *API {
 	hello := cfg.Gateway.Hello()
 	cluster := hex.EncodeToString(hello.GetCluster())
 	return &API{
-		cfg:              cfg,
-		ids:              slackid.Of(cmp.Or(hex.EncodeToString(hello.GetOrigin()), cluster)),
-		exportIDs:        slackid.Of(cluster),
-		parsing:          make(chan struct{}, 1),
-		parsingUnchecked: make(chan struct{}, 1),
-		converting:       make(chan struct{}, 1),
+		cfg:                cfg,
+		ids:                slackid.Of(cmp.Or(hex.EncodeToString(hello.GetOrigin()), cluster)),
+		exportIDs:          slackid.Of(cluster),
+		parseSlot:          make(chan struct{}, 1),
+		anonymousParseSlot: make(chan struct{}, 1),
+		convertSlot:        make(chan struct{}, 1),
 	}
 }
 
@@ -125,22 +125,22 @@ type apiCall struct {
 	token  string
 	hash   chat.InviteHash
 
-	warnings   []warning
-	sendsLater bool // the message is scheduled, so its mentions can't be resolved yet
+	warnings    []warning
+	isScheduled bool // the message is scheduled, so its mentions can't be resolved yet
 
 	// withView sets the remaining fields.
-	bot     chat.UID
-	botName string
-	level   uint8
-	maxBody int
-	maxPage int // the page-messages setting
-	options chat.BotOptions
-	current bool // this server has applied everything acknowledged before the request
+	bot      chat.UID
+	botName  string
+	level    uint8
+	maxBody  int
+	maxPage  int // the page-messages setting
+	options  chat.BotOptions
+	caughtUp bool // this server has applied everything acknowledged before the request
 }
 
 // newCall starts a call with the same timeout as a webhook post. The caller must call end.
 func (a *API) newCall(r *http.Request, hash chat.InviteHash) (c *apiCall, end func()) {
-	ctx, cancel := a.cfg.Gateway.WithClusterTimeout(r.Context(), postWithin)
+	ctx, cancel := a.cfg.Gateway.WithClusterTimeout(r.Context(), postTimeout)
 	c = &apiCall{API: a, r: r, ctx: ctx, held: httpbase.HeldBytes{Conn: httpbase.ConnOf(r)}, hash: hash}
 	return c, func() { cancel(); c.held.Release() }
 }
@@ -152,45 +152,45 @@ func (a *API) ServeMethod(w http.ResponseWriter, r *http.Request) {
 	method := strings.TrimPrefix(r.URL.Path, "/api/")
 	body, err := readCall(r, method, held)
 	if err != nil {
-		a.noteEarlyRefusal(r, method, err)
-		status, text := encodeAnswer(w.Header(), nil, err)
+		a.recordEarlyRejection(r, method, err)
+		status, text := encodeResponse(w.Header(), nil, err)
 		httpbase.AnswerEarly(w, r, status, "application/json", text)
 		return
 	}
 	c, end := a.newCall(r, chat.InviteHash{})
 	defer end()
 	answer, err := c.run(method, body)
-	c.noteRefusal(method, err)
-	status, text := encodeAnswer(w.Header(), answer, err)
+	c.recordRejection(method, err)
+	status, text := encodeResponse(w.Header(), answer, err)
 	held.Add(len(text))
 	httpbase.WriteWhole(w, status, "application/json", text)
 }
 
 func readCall(r *http.Request, method string, held *httpbase.HeldBytes) (body []byte, err error) {
 	if apiMethods[method].run == nil {
-		return nil, refusedAs("unknown_method", "Parley has only the core of Slack's Web API")
+		return nil, slackError("unknown_method", "Parley has only the core of Slack's Web API")
 	}
 	body, fits, err := readBoundedBody(r, held)
 	switch {
 	case !fits:
-		return nil, refusedAs("msg_too_long", fmt.Sprintf("a request has at most %d MiB", MaxPayload>>20))
+		return nil, slackError("msg_too_long", fmt.Sprintf("a request has at most %d MiB", MaxPayload>>20))
 	case err != nil:
-		return nil, refusedAs("request_timeout",
+		return nil, slackError("request_timeout",
 			fmt.Sprintf("the request has not arrived whole within %v", httpbase.RequestWithin))
 	}
 	return body, nil
 }
 
 func (c *apiCall) run(method string, body []byte) (object, error) {
-	turns := c.parsingUnchecked
+	turns := c.anonymousParseSlot
 	if token := botToken(c.r, ""); token != "" && len(body) > LargePayload {
 		c.hash = trust.TokenHash(token)
-		turns = c.parsing
-		if err := c.look(func(botView) {}); err != nil {
+		turns = c.parseSlot
+		if err := c.withView(func(botView) {}); err != nil {
 			return nil, err
 		}
 	}
-	err := c.inTurn(turns, len(body), func() (err error) {
+	err := c.serializeIfLarge(turns, len(body), func() (err error) {
 		c.args, err = readArguments(c.r.URL.RawQuery, c.r.Header.Get("Content-Type"), body)
 		return err
 	})
@@ -201,7 +201,7 @@ func (c *apiCall) run(method string, body []byte) (object, error) {
 	if c.token == "" && method == "api.test" {
 		return c.apiTest()
 	} else if c.token == "" {
-		return nil, refusedAs("not_authed", "send the header Authorization: Bearer TOKEN")
+		return nil, slackError("not_authed", "send the header Authorization: Bearer TOKEN")
 	}
 	c.method = method
 	c.hash = trust.TokenHash(c.token)
@@ -235,24 +235,24 @@ func (c *apiCall) apiTest() (object, error) {
 
 // serializeIfLarge runs work on an input of the given size. If the input is larger than LargePayload, it first acquires
 // the semaphore turns.
-func (c *apiCall) inTurn(turns chan struct{}, bytes int, work func() error) error {
+func (c *apiCall) serializeIfLarge(turns chan struct{}, bytes int, work func() error) error {
 	if bytes > LargePayload {
 		select {
 		case turns <- struct{}{}:
 			defer func() { <-turns }()
 		case <-c.ctx.Done():
-			return busy("the server is reading other large requests")
+			return busyError("the server is reading other large requests")
 		}
 	}
 	return work()
 }
 
-func encodeAnswer(header http.Header, answer object, err error) (status int, text string) {
+func encodeResponse(header http.Header, answer object, err error) (status int, text string) {
 	header["x-oauth-scopes"] = []string{scopes} // Errbot recognises this header only in lower case
 	status = http.StatusOK
 	if e, failed := errors.AsType[*apiError](err); failed {
 		status = e.status
-		answer = object{"error": e.word}
+		answer = object{"error": e.code}
 		if e.detail != "" {
 			answer["response_metadata"] = object{"messages": []string{"[ERROR] " + e.detail}}
 		}
@@ -268,24 +268,24 @@ func encodeAnswer(header http.Header, answer object, err error) (status int, tex
 // catchUp waits until this server has applied everything that was acknowledged before the request, and checks the
 // token.
 func (c *apiCall) catchUp() error {
-	if c.current {
+	if c.caughtUp {
 		return nil
 	}
-	return c.lookAt(true, func(botView) {})
+	return c.withViewAt(true, func(botView) {})
 }
 
 // withView checks the token, then runs read on the server's event loop. The state may be stale unless catchUp was
 // called.
-func (c *apiCall) look(read func(botView)) error { return c.lookAt(false, read) }
+func (c *apiCall) withView(read func(botView)) error { return c.withViewAt(false, read) }
 
-func (c *apiCall) lookAt(current bool, read func(botView)) error {
+func (c *apiCall) withViewAt(current bool, read func(botView)) error {
 	code := c.cfg.Gateway.LookAsBot(c.ctx, httpbase.ConnOf(c.r), c.hash, current, func(
 		m *replica.Machine, bot chat.UID,
 	) {
 		c.bot = bot
 		c.botName = m.Chat().ShownName(bot)
 		c.maxBody = m.Settings().MaxBody
-		c.current = c.current || current
+		c.caughtUp = c.caughtUp || current
 		c.level = m.Chat().Level()
 		c.maxPage = m.Settings().PageMessages
 		c.options = m.BotOptions(bot)

@@ -38,12 +38,12 @@ func readArguments(query, contentType string, body []byte) (apiArguments, error)
 		(len(form) > 0 && bytes.Contains(text, []byte("="))) {
 		args.addForm(form)
 	} else if strings.Contains(contentType, "json") {
-		return nil, refusedAs("json_not_object", "")
+		return nil, slackError("json_not_object", "")
 	} else {
-		return nil, refusedAs("invalid_form_data", "the body is neither a JSON object nor a form")
+		return nil, slackError("invalid_form_data", "the body is neither a JSON object nor a form")
 	}
 	if len(args) > maxArguments {
-		return nil, refusedAs("invalid_arguments", fmt.Sprintf("a call has at most %d arguments", maxArguments))
+		return nil, slackError("invalid_arguments", fmt.Sprintf("a call has at most %d arguments", maxArguments))
 	}
 	return args, nil
 }
@@ -56,11 +56,11 @@ func (args apiArguments) addForm(form url.Values) {
 
 func (args apiArguments) addJSON(text []byte) error {
 	if nestsTooDeeply(text) {
-		return refusedAs("invalid_json", fmt.Sprintf("it is nested more than %d deep", maxNesting))
+		return slackError("invalid_json", fmt.Sprintf("it is nested more than %d deep", maxNesting))
 	}
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(text, &fields); err != nil && json.Unmarshal(escapeControls(text), &fields) != nil {
-		return refusedAs("invalid_json", err.Error())
+		return slackError("invalid_json", err.Error())
 	}
 	for name, raw := range fields {
 		if string(raw) == "null" {
@@ -126,7 +126,7 @@ func (args apiArguments) content() (slack.Content, error) {
 		mayBeListOrNull := list[0] == '[' || list[0] == 'n'
 		if !mayBeListOrNull || nestsTooDeeply(list) || !json.Valid(list) {
 			return slack.Content{},
-				refusedAs("invalid_"+name, fmt.Sprintf("want a JSON list that is nested at most %d deep", maxNesting))
+				slackError("invalid_"+name, fmt.Sprintf("want a JSON list that is nested at most %d deep", maxNesting))
 		}
 	}
 	content := slack.Content{Body: slack.String(args["text"]), Blocks: []byte(args["blocks"]),
@@ -148,7 +148,7 @@ type apiPage struct {
 func (args apiArguments) page(list string, usualLimit int) (apiPage, error) {
 	limit, err := strconv.ParseUint(cmp.Or(args["limit"], "0"), 10, 31)
 	if err != nil {
-		return apiPage{}, refusedAs("invalid_limit", "")
+		return apiPage{}, slackError("invalid_limit", "")
 	}
 	cursor, err := base64.RawURLEncoding.DecodeString(args["cursor"])
 	after, ok := strings.CutPrefix(string(cursor), list+":")
@@ -161,7 +161,7 @@ func (args apiArguments) page(list string, usualLimit int) (apiPage, error) {
 
 // response builds a paginated response with items under name. next is the position after which the next page starts, or
 // "" on the last page.
-func (p apiPage) answer(name string, items any, next string) object {
+func (p apiPage) response(name string, items any, next string) object {
 	if next != "" {
 		next = base64.RawURLEncoding.EncodeToString([]byte(p.list + ":" + next))
 	}

@@ -47,7 +47,7 @@ func FuzzAPIRequest(f *testing.F) {
 		page, badPage := args.page("l", 100)
 		_, badFiles := args.files()
 		for _, err := range []error{badBody, badContent, badPage, badFiles} {
-			if err != nil && !isFinal(err) {
+			if err != nil && !isPermanent(err) {
 				t.Errorf("no word of Slack for %v", err)
 			}
 		}

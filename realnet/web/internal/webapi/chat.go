@@ -16,21 +16,21 @@ import (
 
 // idempotencyKey returns the key that the caller supplied, or "". It also accepts client_msg_id, because few Slack
 // libraries can set a header for a single call.
-func (c *apiCall) callersKey() string {
+func (c *apiCall) idempotencyKey() string {
 	return cmp.Or(strings.Trim(c.r.Header.Get("Idempotency-Key"), `"`), c.args["client_msg_id"])
 }
 
 // submit applies a command at most once per idempotency key. If refusal is not nil, submit returns that error instead,
 // unless an earlier call with the same key succeeded. The earlier call may be the cause of the error: for example, a
 // retried reactions.add finds its own reaction.
-func (c *apiCall) give(key string, cmd chat.Command, refusal error) (replica.Reply, error) {
-	return c.givePost(key, replica.Post{Command: cmd}, refusal)
+func (c *apiCall) submit(key string, cmd chat.Command, refusal error) (replica.Reply, error) {
+	return c.submitPost(key, replica.Post{Command: cmd}, refusal)
 }
 
 // submitPost is like submit, but takes a complete replica.Post.
-func (c *apiCall) givePost(key string, post replica.Post, refusal error) (replica.Reply, error) {
+func (c *apiCall) submitPost(key string, post replica.Post, refusal error) (replica.Reply, error) {
 	post.Hash = c.hash
-	if send, sends := c.args.asRepeated(post.Command); sends && key == "" {
+	if send, sends := c.args.retryFingerprint(post.Command); sends && key == "" {
 		post.Key = derivedKey(c.token, send)
 	} else if key == "" {
 		rand.Read(post.Key[:]) // rand.Read never fails
@@ -49,7 +49,7 @@ func (c *apiCall) givePost(key string, post replica.Post, refusal error) (replic
 	}
 	post.Command = nil
 	post.CheckOnly = true
-	if key != "" && c.bot != 0 && isFinal(refusal) {
+	if key != "" && c.bot != 0 && isPermanent(refusal) {
 		if r, err := c.ask(post); err != nil || r.Replayed {
 			return r, err
 		}
@@ -73,14 +73,14 @@ func (d apiDraft) post() replica.Post {
 func (c *apiCall) draft(in apiChannel, thread string, text slack.Post, files []chat.File) (apiDraft, error) {
 	d := apiDraft{in: in}
 	names := (&chat.Attachments{List: files}).Names()
-	body, err := c.fit(text, d.in, c.roomBeside(names))
+	body, err := c.finalText(text, d.in, c.maxTextBytes(names))
 	if err != nil {
 		return d, err
 	}
 	d.send = chat.Send{To: d.in.Name, Body: chat.WithFiles(body, names...)}
 	d.attachmentsLine = text.AttachmentsLine
 	if d.send.Body == "" {
-		return d, refusedAs("no_text", "")
+		return d, slackError("no_text", "")
 	}
 	for _, f := range files {
 		d.send.Files += chat.FileIDsOf(f.ID)
@@ -100,7 +100,7 @@ func (c *apiCall) draft(in apiChannel, thread string, text slack.Post, files []c
 }
 
 // maxTextBytes returns how many bytes of text fit in a message that has the named attachments.
-func (c *apiCall) roomBeside(fileNames []string) int {
+func (c *apiCall) maxTextBytes(fileNames []string) int {
 	return max(c.maxBody-len(chat.WithFiles(" ", fileNames...))+1, 0)
 }
 
@@ -132,12 +132,12 @@ func (c *apiCall) draftOfCall(channel, thread, heading string) (apiDraft, error)
 
 func (c *apiCall) postMessage() (object, error) {
 	d, err := c.draftOfCall(c.args["channel"], c.args["thread_ts"], "")
-	r, err := c.givePost(c.callersKey(), d.post(), err)
+	r, err := c.submitPost(c.idempotencyKey(), d.post(), err)
 	if err != nil {
 		return nil, err
 	}
 	if r.Replayed || r.Result.Conversation != d.in.ID || d.send.Files != "" {
-		return c.storedMessage(r.Result)
+		return c.storedMessageResponse(r.Result)
 	}
 	ts := tsOf(r.Result.Date, r.Result.Seq)
 	id := c.userID(c.bot)
@@ -157,11 +157,11 @@ func (c *apiCall) postEphemeral() (object, error) {
 	if err == nil {
 		d, err = c.draftOfCall(c.userID(to.UID), "", heading)
 	}
-	r, err := c.givePost(c.callersKey(), d.post(), err)
+	r, err := c.submitPost(c.idempotencyKey(), d.post(), err)
 	if err != nil {
 		return nil, err
 	}
-	stored, err := c.storedMessage(r.Result)
+	stored, err := c.storedMessageResponse(r.Result)
 	return object{"message_ts": stored["ts"]}, err
 }
 
@@ -171,12 +171,12 @@ func (c *apiCall) ephemeralRecipient() (to chat.Person, heading string, err erro
 		return to, "", err
 	}
 	var found bool
-	err = c.look(func(v botView) {
-		to, found = v.person(v.numbers(c.args["user"])[0])
+	err = c.withView(func(v botView) {
+		to, found = v.person(v.resolveIDs(c.args["user"])[0])
 		found = found && v.isMember(to.UID, in)
 	})
 	if !found {
-		return to, "", cmp.Or(err, refusedAs("user_not_in_channel", ""))
+		return to, "", cmp.Or(err, slackError("user_not_in_channel", ""))
 	}
 	if in.Partner == 0 {
 		heading = fmt.Sprintf("Only for you, from %s:", in.Name)
@@ -190,14 +190,14 @@ func (c *apiCall) writableChannel(text string) (apiChannel, error) {
 	if err == nil && !in.Archived && !in.Member {
 		return in, errNotMember
 	}
-	return in, unlessArchived(in, err)
+	return in, rejectIfArchived(in, err)
 }
 
 // storedMessageResponse builds the response for a stored message. This server has already applied it, so no majority is
 // needed.
-func (c *apiCall) storedMessage(stored chat.Result) (object, error) {
+func (c *apiCall) storedMessageResponse(stored chat.Result) (object, error) {
 	in, _, shown, err := c.showStored(stored.Conversation, stored.Seq)
-	shown.Text = c.asSent(shown.Text)
+	shown.Text = c.restoreMentions(shown.Text)
 	return object{"channel": c.channelID(in), "ts": shown.TS, "message": shown}, err
 }
 
@@ -210,7 +210,7 @@ func (c *apiCall) showStored(
 	if err != nil {
 		return in, m, apiMessage{}, err
 	}
-	shown, err := c.show(in, m)
+	shown, err := c.formatMessages(in, m)
 	if err != nil {
 		return in, m, apiMessage{}, err
 	}
@@ -218,7 +218,7 @@ func (c *apiCall) showStored(
 }
 
 // targetMessage finds the message identified by the "channel" argument and the ts in the named argument.
-func (c *apiCall) target(argument string) (in apiChannel, m chat.Message, err error) {
+func (c *apiCall) targetMessage(argument string) (in apiChannel, m chat.Message, err error) {
 	if in, err = c.channel(c.args["channel"]); err == nil {
 		m, err = c.message(in, c.args[argument])
 	}
@@ -229,7 +229,7 @@ func (c *apiCall) target(argument string) (in apiChannel, m chat.Message, err er
 }
 
 // rejectIfArchived returns err if it is not nil, and otherwise errArchived if the conversation is archived.
-func unlessArchived(in apiChannel, err error) error {
+func rejectIfArchived(in apiChannel, err error) error {
 	if err == nil && in.Archived {
 		return errArchived
 	}
@@ -238,14 +238,14 @@ func unlessArchived(in apiChannel, err error) error {
 
 func (c *apiCall) updateMessage() (object, error) {
 	post, err := c.draftUpdate()
-	for tries := 1; err == errOvertaken && tries < 5; tries++ {
+	for tries := 1; err == errConcurrentEdit && tries < 5; tries++ {
 		post, err = c.draftUpdate()
 	}
-	r, err := c.givePost(c.callersKey(), post, err)
+	r, err := c.submitPost(c.idempotencyKey(), post, err)
 	if err != nil {
-		return nil, reword(err, "restricted_action", "cant_update_message")
+		return nil, remapError(err, "restricted_action", "cant_update_message")
 	}
-	answer, err := c.storedMessage(r.Result)
+	answer, err := c.storedMessageResponse(r.Result)
 	if err == nil {
 		answer["text"] = answer["message"].(apiMessage).Text
 	}
@@ -253,7 +253,7 @@ func (c *apiCall) updateMessage() (object, error) {
 }
 
 func (c *apiCall) draftUpdate() (none replica.Post, _ error) {
-	in, m, err := c.target("ts")
+	in, m, err := c.targetMessage("ts")
 	if err != nil || in.Archived {
 		return none, cmp.Or(err, errArchived)
 	}
@@ -261,7 +261,7 @@ func (c *apiCall) draftUpdate() (none replica.Post, _ error) {
 	if err != nil {
 		return none, err
 	}
-	body, err := c.fit(text, in, math.MaxInt)
+	body, err := c.finalText(text, in, math.MaxInt)
 	if err != nil {
 		return none, err
 	}
@@ -269,41 +269,41 @@ func (c *apiCall) draftUpdate() (none replica.Post, _ error) {
 	if _, err := c.linkedFiles(in, 0); err != nil {
 		return none, err
 	}
-	parts, err := c.keepUnnamedParts(m, splitText(body, text.AttachmentsLine))
+	parts, err := c.mergeUnchangedParts(m, splitText(body, text.AttachmentsLine))
 	if err != nil {
 		return none, err
 	}
 	body = parts.text()
-	if most := c.roomBeside(m.Files.Names()); len(body) > most && len(parts.own) < most &&
+	if most := c.maxTextBytes(m.Files.Names()); len(body) > most && len(parts.own) < most &&
 		!c.args.hasList("attachments") {
 		// Truncate only the attachment lines kept from the old message, never the new text.
-		body, err = c.fit(withLiteralLines(slack.Post{Text: parts.own}, parts.attachments), in, most)
+		body, err = c.finalText(withLiteralLines(slack.Post{Text: parts.own}, parts.attachments), in, most)
 	}
 	edit := chat.Edit{In: in.where(), Seq: m.Seq, Body: chat.WithFiles(body, m.Files.Names()...)}
 	if err == nil && len(edit.Body) > c.maxBody {
-		err = refusedAs("msg_too_long", "the text is above the setting max-body")
+		err = slackError("msg_too_long", "the text is above the setting max-body")
 	}
 	return replica.Post{Command: edit, AttachmentsLine: uint64(parts.attachmentsLine())}, err
 }
 
 func (c *apiCall) deleteMessage() (object, error) {
-	in, m, err := c.target("ts")
-	_, err = c.give(c.callersKey(), chat.Unsend{In: in.where(), Seq: m.Seq}, err)
-	err = reword(reword(err, "restricted_action", "cant_delete_message"), "edit_window_closed", "cant_delete_message")
+	in, m, err := c.targetMessage("ts")
+	_, err = c.submit(c.idempotencyKey(), chat.Unsend{In: in.where(), Seq: m.Seq}, err)
+	err = remapError(remapError(err, "restricted_action", "cant_delete_message"), "edit_window_closed", "cant_delete_message")
 	return object{"channel": c.channelID(in), "ts": c.args["ts"]}, err
 }
 
 // targetItem is targetMessage for the reaction and pin methods, which use other argument and error names.
-func (c *apiCall) item() (apiChannel, chat.Message, error) {
-	in, m, err := c.target("timestamp")
+func (c *apiCall) targetItem() (apiChannel, chat.Message, error) {
+	in, m, err := c.targetMessage("timestamp")
 	if _, _, wellFormed := parseTS(c.args["timestamp"]); !wellFormed {
-		err = reword(err, "message_not_found", "bad_timestamp")
+		err = remapError(err, "message_not_found", "bad_timestamp")
 	}
 	return in, m, err
 }
 
 func (c *apiCall) react(remove bool) (object, error) {
-	in, m, err := c.item()
+	in, m, err := c.targetItem()
 	name := chat.CutText(c.args["name"], maxNameBytes)
 	emoji, known := slack.Emoji(name)
 	// Accept a literal emoji, because that is how emoji without a name are listed.
@@ -316,26 +316,26 @@ func (c *apiCall) react(remove bool) (object, error) {
 	switch {
 	case err != nil:
 	case has && !remove:
-		err = refusedAs("already_reacted", "")
+		err = slackError("already_reacted", "")
 	case !has && remove:
-		err = refusedAs("no_reaction", "")
+		err = slackError("no_reaction", "")
 	}
-	_, err = c.give(c.callersKey(), chat.React{In: in.where(), Seq: m.Seq, Emoji: emoji, Remove: remove},
-		unlessArchived(in, err))
+	_, err = c.submit(c.idempotencyKey(), chat.React{In: in.where(), Seq: m.Seq, Emoji: emoji, Remove: remove},
+		rejectIfArchived(in, err))
 	return object{}, err
 }
 
 func (c *apiCall) pin(remove bool) (object, error) {
-	in, m, err := c.item()
+	in, m, err := c.targetItem()
 	switch pinned := m.Activity != nil && m.Activity.PinnedBy != ""; {
 	case c.args["timestamp"] == "":
-		err = reword(err, "bad_timestamp", "no_item_specified")
+		err = remapError(err, "bad_timestamp", "no_item_specified")
 	case err != nil:
 	case pinned && !remove:
-		err = refusedAs("already_pinned", "")
+		err = slackError("already_pinned", "")
 	case !pinned && remove:
-		err = refusedAs("no_pin", "")
+		err = slackError("no_pin", "")
 	}
-	_, err = c.give(c.callersKey(), chat.Pin{In: in.where(), Seq: m.Seq, Remove: remove}, unlessArchived(in, err))
+	_, err = c.submit(c.idempotencyKey(), chat.Pin{In: in.where(), Seq: m.Seq, Remove: remove}, rejectIfArchived(in, err))
 	return object{}, err
 }

@@ -43,21 +43,21 @@ func postOf(content slack.Content, mentionsOff bool, names slack.Names) slack.Po
 }
 
 // mentionPattern matches a mention, including the inert form with a full-width ＠ that chat.Disarm produces.
-var someMention = regexp.MustCompile(`[@＠][A-Za-z0-9][A-Za-z0-9._-]*`)
+var mentionPattern = regexp.MustCompile(`[@＠][A-Za-z0-9][A-Za-z0-9._-]*`)
 
 // restoreMentions undoes chat.Disarm in the response to a call that disabled mentions, so that the caller sees the text
 // it sent. Later readers still get ＠, because they might repost the text with mentions enabled.
-func (c *apiCall) asSent(stored string) string {
+func (c *apiCall) restoreMentions(stored string) string {
 	if !c.hasMentionsOff() || !strings.Contains(stored, "＠") {
 		return stored
 	}
 	wasSent := map[string]bool{}
-	for argument := range strings.FieldsSeq(ofContent) {
-		for _, mention := range someMention.FindAllString(c.args[argument], namesAtOnce) {
+	for argument := range strings.FieldsSeq(contentArgs) {
+		for _, mention := range mentionPattern.FindAllString(c.args[argument], maxLookupBatch) {
 			wasSent[mention] = true
 		}
 	}
-	return someMention.ReplaceAllStringFunc(stored, func(mention string) string {
+	return mentionPattern.ReplaceAllStringFunc(stored, func(mention string) string {
 		if narrow := strings.Replace(mention, "＠", "@", 1); wasSent[narrow] {
 			return narrow
 		}
@@ -80,7 +80,7 @@ func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error)
 		text = postOf(content, c.hasMentionsOff(), ids.names())
 		return err
 	}
-	err = c.inTurn(c.converting, size, convert)
+	err = c.serializeIfLarge(c.convertSlot, size, convert)
 	if len(text.LeftOut) > 0 {
 		c.warn(partsLeftOut, "Parley cannot show: "+strings.Join(text.LeftOut, ", "))
 	}
@@ -91,16 +91,16 @@ func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error)
 		return text, err
 	}
 	wanted := slices.Sorted(maps.Keys(ids.wanted))
-	err = c.lookAt(!c.current, func(v botView) {
-		for i, number := range v.numbers(wanted[:min(len(wanted), namesAtOnce)]...) {
+	err = c.withViewAt(!c.caughtUp, func(v botView) {
+		for i, number := range v.resolveIDs(wanted[:min(len(wanted), maxLookupBatch)]...) {
 			ids.known[wanted[i]] = v.nameOf(number)
 		}
 		c.addUserGroups(v.state, v.bot, &ids)
 	})
 	if err == nil {
-		err = c.inTurn(c.converting, size, convert)
+		err = c.serializeIfLarge(c.convertSlot, size, convert)
 	}
-	if id := ids.unreached(); id != "" {
+	if id := ids.unknownGroupID(); id != "" {
 		c.warn(noSuchSubteam,
 			fmt.Sprintf("no user group has the id %.40s, so only a label beside it can mention one", id))
 	}
@@ -109,10 +109,10 @@ func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error)
 
 // finalText returns the text to store in a conversation. It neutralises literal @ signs that would act as mentions and,
 // like Slack, truncates the text to most bytes.
-func (c *apiCall) fit(text slack.Post, in apiChannel, most int) (string, error) {
+func (c *apiCall) finalText(text slack.Post, in apiChannel, most int) (string, error) {
 	mentions := func(string) bool { return true }
-	if len(text.Literals) > 0 && !c.sendsLater {
-		err := c.lookAt(!c.current, func(v botView) { mentions = v.state.Mentionable(c.hash, in.Name) })
+	if len(text.Literals) > 0 && !c.isScheduled {
+		err := c.withViewAt(!c.caughtUp, func(v botView) { mentions = v.state.Mentionable(c.hash, in.Name) })
 		if err != nil {
 			return "", err
 		}
@@ -171,11 +171,11 @@ func (p textParts) attachmentsLine() int {
 	return strings.Count(p.own, "\n") + 2
 }
 
-var errOvertaken = busy("other calls keep changing this message")
+var errConcurrentEdit = busyError("other calls keep changing this message")
 
 // mergeUnchangedParts fills in the part of a message that an update doesn't specify from the existing message. For a
 // bot with the legacy-api setting, nothing is kept.
-func (c *apiCall) keepUnnamedParts(m chat.Message, parts textParts) (textParts, error) {
+func (c *apiCall) mergeUnchangedParts(m chat.Message, parts textParts) (textParts, error) {
 	_, namesText := c.args["text"]
 	namesOwn := namesText || parts.own != ""
 	if c.options.LegacyAPI || namesOwn == c.args.hasList("attachments") {
@@ -184,7 +184,7 @@ func (c *apiCall) keepUnnamedParts(m chat.Message, parts textParts) (textParts, 
 	r, err := c.ask(replica.FindAttachments{Conversation: m.Conversation, Seq: m.Seq, Written: max(m.Index, m.Edited)})
 	switch old := splitText(m.Text(), int(r.Result.Seq)); {
 	case r.Result.Code == chat.Retry:
-		return parts, errOvertaken
+		return parts, errConcurrentEdit
 	case r.Result.Seq == 0:
 		c.warn("whole_text_replaced",
 			"the text was scheduled, or is from a device or from before feature level 9, so no part of it is kept")

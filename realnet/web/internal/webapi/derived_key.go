@@ -27,7 +27,7 @@ func derivedKey(token string, send chat.Send) chat.PostKey {
 
 // retryFingerprint returns the parts of a Send or Schedule command that stay the same when the call is retried. Linked
 // files are left out, because only the first attempt attaches them. sends is false for other commands.
-func (args apiArguments) asRepeated(cmd chat.Command) (send chat.Send, sends bool) {
+func (args apiArguments) retryFingerprint(cmd chat.Command) (send chat.Send, sends bool) {
 	send, sends = cmd.(chat.Send)
 	later, schedules := cmd.(chat.Schedule)
 	if !sends && !schedules {
@@ -39,7 +39,7 @@ func (args apiArguments) asRepeated(cmd chat.Command) (send chat.Send, sends boo
 	if len(args.fileReferences()) > 0 {
 		send.Files = ""
 		send.Body = ""
-		for name := range strings.FieldsSeq(ofContent) {
+		for name := range strings.FieldsSeq(contentArgs) {
 			send.Body += args[name] + "\x00"
 		}
 	}

@@ -13,42 +13,42 @@ import (
 // client retries any other status for half an hour.
 type apiError struct {
 	status  int
-	word    string // Slack's error code
+	code    string // Slack's error code
 	detail  string
 	afterMs int64
 }
 
-func (e *apiError) Error() string { return e.word }
+func (e *apiError) Error() string { return e.code }
 
-func refusedAs(word, detail string) error {
-	return &apiError{status: http.StatusOK, word: word, detail: detail}
+func slackError(word, detail string) error {
+	return &apiError{status: http.StatusOK, code: word, detail: detail}
 }
 
-func isFinal(err error) bool {
+func isPermanent(err error) bool {
 	e, ok := errors.AsType[*apiError](err)
 	return ok && e.status == http.StatusOK
 }
 
-func hasWord(err error, word string) bool { return err != nil && err.Error() == word }
+func hasErrorCode(err error, word string) bool { return err != nil && err.Error() == word }
 
 // remapError replaces the error code usual with word, for methods in which Slack uses a different code.
-func reword(err error, usual, word string) error {
-	if e, ok := errors.AsType[*apiError](err); ok && e.word == usual {
-		return refusedAs(word, e.detail)
+func remapError(err error, usual, word string) error {
+	if e, ok := errors.AsType[*apiError](err); ok && e.code == usual {
+		return slackError(word, e.detail)
 	}
 	return err
 }
 
 var (
-	errNoChannel = refusedAs("channel_not_found", "")
-	errNoMessage = refusedAs("message_not_found", "")
-	errNoUser    = refusedAs("user_not_found", "")
-	errArchived  = refusedAs("is_archived", "")
-	errNotMember = refusedAs("not_in_channel", "")
-	errBadCursor = refusedAs("invalid_cursor", "")
+	errNoChannel = slackError("channel_not_found", "")
+	errNoMessage = slackError("message_not_found", "")
+	errNoUser    = slackError("user_not_found", "")
+	errArchived  = slackError("is_archived", "")
+	errNotMember = slackError("not_in_channel", "")
+	errBadCursor = slackError("invalid_cursor", "")
 )
 
-var slackWords = map[chat.Code]string{
+var slackErrorCodes = map[chat.Code]string{
 	chat.Suspended:        "account_inactive",
 	chat.NoSuchRoom:       "channel_not_found",
 	chat.NoSuchUser:       "channel_not_found",
@@ -75,10 +75,12 @@ var slackWords = map[chat.Code]string{
 	chat.UserGroupFull:    "subteam_max_users_exceeded",
 }
 
-func wordFor(code chat.Code) string { return cmp.Or(slackWords[code], "restricted_action") }
+func slackCodeFor(code chat.Code) string { return cmp.Or(slackErrorCodes[code], "restricted_action") }
 
 // busyError returns a temporary error, for a call that may succeed if it is retried.
-func busy(why string) error { return errorOfReply(replica.Reply{Code: string(replica.Busy), Why: why}) }
+func busyError(why string) error {
+	return errorOfReply(replica.Reply{Code: string(replica.Busy), Why: why})
+}
 
 // errorOfReply translates the cluster's reply into a Slack error, or nil on success. The detail contains Parley's own
 // code.
@@ -87,14 +89,14 @@ func errorOfReply(r replica.Reply) error {
 	case "":
 		return nil
 	case replica.Code(chat.NoSuchHook), replica.BadPassword:
-		return refusedAs("invalid_auth", "no bot has this token; parley bot token NAME makes a new one")
+		return slackError("invalid_auth", "no bot has this token; parley bot token NAME makes a new one")
 	case replica.OlderServer:
-		return refusedAs("access_denied",
+		return slackError("access_denied",
 			r.Code+": the Web API needs feature level 8; an operator runs parleyd upgrade")
 	case replica.Rate, replica.Guesses:
-		return &apiError{http.StatusTooManyRequests, "ratelimited", cmp.Or(r.Why, describePassing(r)), r.AfterMs}
+		return &apiError{http.StatusTooManyRequests, "ratelimited", cmp.Or(r.Why, describeReplyError(r)), r.AfterMs}
 	case replica.Unavailable, replica.NotLeader, replica.Busy, replica.NoSpace, replica.Differ:
-		return &apiError{http.StatusServiceUnavailable, "service_unavailable", describePassing(r), r.AfterMs}
+		return &apiError{http.StatusServiceUnavailable, "service_unavailable", describeReplyError(r), r.AfterMs}
 	}
-	return refusedAs(wordFor(chat.Code(r.Code)), describePassing(r))
+	return slackError(slackCodeFor(chat.Code(r.Code)), describeReplyError(r))
 }

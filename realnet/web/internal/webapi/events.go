@@ -46,24 +46,24 @@ func (v botView) findForEvent(id chat.ConversationID) apiChannel {
 }
 
 // backlogCutoff records when a socket started following its feed. Earlier events are its backlog.
-type opening struct {
+type backlogCutoff struct {
 	dateMs   int64
 	position uint64
 }
 
 // excludes reports whether the bot's settings filter out an event. An edit has no date, so it counts as being as old as
 // its message.
-func (o opening) skips(options chat.BotOptions, m *chat.Message, edit uint64) bool {
+func (o backlogCutoff) excludes(options chat.BotOptions, m *chat.Message, edit uint64) bool {
 	tooOld := options.BacklogSec != 0 && o.dateMs-m.Date > int64(options.BacklogSec)*1000
 	return (tooOld && cmp.Or(edit, m.Index) <= o.position) || (edit != 0 && !options.EditEvents)
 }
 
 // events returns the events that the bot subscribes to for a new message or, if edit is not 0, for the edit at that log
 // position. The bot's own messages produce no events, and a mention can produce two.
-func (c *apiCall) events(m chat.Message, edit uint64, opened opening) ([]apiEvent, error) {
+func (c *apiCall) events(m chat.Message, edit uint64, opened backlogCutoff) ([]apiEvent, error) {
 	var options chat.BotOptions
 	var in apiChannel
-	err := c.look(func(v botView) {
+	err := c.withView(func(v botView) {
 		options = v.options
 		in = v.findForEvent(m.Conversation)
 	})
@@ -73,12 +73,12 @@ func (c *apiCall) events(m chat.Message, edit uint64, opened opening) ([]apiEven
 	wasUnsentLater := m.Unsent() && (edit == 0 || edit != m.Edited)
 	textIsGone := wasUnsentLater || (edit != 0 && m.Body == chat.ReplacedBody)
 	isForBot := m.Author != c.bot && !m.Notice && chosen != nil
-	if err != nil || !isForBot || textIsGone || opened.skips(options, &m, edit) {
+	if err != nil || !isForBot || textIsGone || opened.excludes(options, &m, edit) {
 		return nil, err
 	}
 	// Drop reactions and replies, so that an event is identical whether it comes from the feed or from history.
 	m.Activity = nil
-	shown, err := c.show(in, m)
+	shown, err := c.formatMessages(in, m)
 	if err != nil {
 		return nil, err
 	}

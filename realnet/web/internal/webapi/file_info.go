@@ -43,9 +43,9 @@ func (c *apiCall) showFile(f chat.File, owner chat.UID, title string) object {
 func (c *apiCall) fileInfo() (object, error) {
 	var f chat.PlacedFile
 	var found bool
-	err := c.look(func(v botView) { f, found = v.file(c.args["file"]) })
+	err := c.withView(func(v botView) { f, found = v.file(c.args["file"]) })
 	if !found {
-		return nil, cmp.Or(err, refusedAs("file_not_found", ""))
+		return nil, cmp.Or(err, slackError("file_not_found", ""))
 	}
 	shown := c.showFile(f.File, f.Owner, "")
 	shown["id"] = c.args["file"]
@@ -58,7 +58,7 @@ func (c *apiCall) fileInfo() (object, error) {
 	if f.Conversation != 0 {
 		err = c.addShare(shown, f)
 	}
-	err = reword(reword(err, "channel_not_found", "file_not_found"), "message_not_found", "file_not_found")
+	err = remapError(remapError(err, "channel_not_found", "file_not_found"), "message_not_found", "file_not_found")
 	return object{"file": shown, "comments": []object{}, "response_metadata": object{"next_cursor": ""}}, err
 }
 
@@ -125,7 +125,7 @@ var (
 // fileReferences returns the file references in a message's content, in a form that botView.file accepts. It searches
 // the raw arguments, because some programs put the link in text that is overridden by blocks.
 func (args apiArguments) fileReferences() (list []string) {
-	for name := range strings.FieldsSeq(ofContent) {
+	for name := range strings.FieldsSeq(contentArgs) {
 		for _, pattern := range []*regexp.Regexp{fileLink, fileBlock} {
 			for _, match := range pattern.FindAllStringSubmatch(args[name], 10*chat.MaxFiles) {
 				list = append(list, match[1])
@@ -142,7 +142,7 @@ func (c *apiCall) linkedFiles(in apiChannel, most int) (files []chat.File, _ err
 	if len(references) == 0 {
 		return nil, nil
 	}
-	err := c.lookAt(!c.current, func(v botView) {
+	err := c.withViewAt(!c.caughtUp, func(v botView) {
 		for _, text := range references {
 			switch f, found := v.file(text); {
 			case found && (slices.Contains(files, f.File) || (f.Conversation != 0 && f.Conversation == in.ID)):

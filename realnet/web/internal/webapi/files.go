@@ -47,7 +47,7 @@ func botCaller(hash chat.InviteHash) transfer.Caller {
 func (c *apiCall) beginUpload() (object, error) {
 	size, err := strconv.ParseInt(c.args["length"], 10, 64)
 	if err != nil || size < 1 || c.args["filename"] == "" {
-		return nil, refusedAs("invalid_arguments", "want a filename, and a length above 0")
+		return nil, slackError("invalid_arguments", "want a filename, and a length above 0")
 	}
 	t := apiTicket{Key: rand.Uint64() | 1, Size: size, Name: chat.FileName(c.args["filename"])}
 	err = c.cfg.Gateway.MayUpload(c.ctx, httpbase.ConnOf(c.r), botCaller(c.hash), t.Key, size)
@@ -60,13 +60,13 @@ func errorOfTransfer(err error) error {
 	if err == nil {
 		return nil
 	} else if !refused {
-		return busy(err.Error())
+		return busyError(err.Error())
 	}
 	err = errorOfReply(replica.Reply{Code: no.Code, Why: cmp.Or(no.Why, no.Label)})
-	if no.Again && isFinal(err) {
-		return busy(no.Error())
+	if no.Again && isPermanent(err) {
+		return busyError(no.Error())
 	}
-	return reword(err, "msg_too_long", "file_upload_size_restricted")
+	return remapError(err, "msg_too_long", "file_upload_size_restricted")
 }
 
 // ServeUpload receives a file's content, from a request for which UploadsWithTicket is true.
@@ -121,7 +121,7 @@ func (args apiArguments) files() (list []namedFile, _ error) {
 	text := args["files"]
 	if len(text) > LargePayload || json.Unmarshal([]byte(text), &list) != nil || len(list) == 0 ||
 		len(list) > chat.MaxFiles {
-		return nil, refusedAs("invalid_arguments",
+		return nil, slackError("invalid_arguments",
 			fmt.Sprintf(`files must list 1 to %d, as in [{"id": "F…"}]`, chat.MaxFiles))
 	}
 	return list, nil
@@ -138,9 +138,9 @@ func (c *apiCall) completeUpload() (object, error) {
 		!isHarmless("channels", list) {
 		c.warn("argument_ignored", "channels is ignored beside channel_id")
 	}
-	files, err := c.uploads(named)
+	files, err := c.findUploads(named)
 	if channels := cmp.Or(c.args["channel_id"], c.args["channels"]); channels != "" {
-		err = c.share(channels, named, files, err)
+		err = c.shareFiles(channels, named, files, err)
 	} else if c.args.describesMessage() || titleLines(named, files) != "" {
 		c.warn("argument_ignored", "without a channel there is no message for a title, a comment or a thread")
 	}
@@ -165,8 +165,8 @@ func (args apiArguments) describesMessage() bool {
 }
 
 // findUploads returns the named uploads, or an error if any is missing.
-func (c *apiCall) uploads(named []namedFile) (files []chat.File, _ error) {
-	err := c.look(func(v botView) {
+func (c *apiCall) findUploads(named []namedFile) (files []chat.File, _ error) {
+	err := c.withView(func(v botView) {
 		for _, n := range named {
 			if f, ok := v.upload(c.ids.Number(n.ID)); ok {
 				files = append(files, f.File)
@@ -174,7 +174,7 @@ func (c *apiCall) uploads(named []namedFile) (files []chat.File, _ error) {
 		}
 	})
 	if len(files) < len(named) {
-		return nil, cmp.Or(err, refusedAs("file_not_found", "its bytes have not arrived, or it has been sent already"))
+		return nil, cmp.Or(err, slackError("file_not_found", "its bytes have not arrived, or it has been sent already"))
 	}
 	return files, nil
 }
@@ -182,17 +182,17 @@ func (c *apiCall) uploads(named []namedFile) (files []chat.File, _ error) {
 // shareFiles posts the files to each channel. A file belongs to one message, so every channel except the first gets
 // copies. The first channel is posted last, so that a retry still finds the originals unattached. The caller needn't
 // supply an idempotency key, because a file can be posted only once.
-func (c *apiCall) share(channels string, named []namedFile, files []chat.File, refusal error) error {
-	key := cmp.Or(c.callersKey(), fmt.Sprint(channels, named))
+func (c *apiCall) shareFiles(channels string, named []namedFile, files []chat.File, refusal error) error {
+	key := cmp.Or(c.idempotencyKey(), fmt.Sprint(channels, named))
 	list, badChannel := c.channelsOfUpload(channels)
 	text, badText := c.commentOfUpload(titleLines(named, files))
 	if err := cmp.Or(refusal, badChannel, badText); err != nil {
-		_, err = c.give(key, nil, err)
+		_, err = c.submit(key, nil, err)
 		return err
 	}
 	send := func(key string, in apiChannel, files []chat.File) error {
 		d, err := c.draft(in, c.args["thread_ts"], text, files)
-		_, err = c.givePost(key, d.post(), err)
+		_, err = c.submitPost(key, d.post(), err)
 		return err
 	}
 	for i, in := range list[1:] {
@@ -201,7 +201,7 @@ func (c *apiCall) share(channels string, named []namedFile, files []chat.File, r
 		if err == nil {
 			err = send(keyOfCopies, in, copies)
 		} else {
-			_, err = c.give(keyOfCopies, nil, err)
+			_, err = c.submit(keyOfCopies, nil, err)
 		}
 		if err != nil {
 			return err
@@ -223,10 +223,10 @@ func (c *apiCall) channelsOfUpload(text string) (list []apiChannel, _ error) {
 	case len(names) == 0:
 		return nil, errNoChannel
 	case len(names) > maxShares:
-		return nil, refusedAs("channels_limit_exceeded",
+		return nil, slackError("channels_limit_exceeded",
 			fmt.Sprintf("an upload goes to at most %d channels", maxShares))
 	case len(names) > 1 && c.args["thread_ts"] != "":
-		return nil, refusedAs("invalid_arguments", "with thread_ts, give only one channel")
+		return nil, slackError("invalid_arguments", "with thread_ts, give only one channel")
 	}
 	for _, name := range names {
 		in, err := c.writableChannel(name)
@@ -262,7 +262,7 @@ func (c *apiCall) commentAboveBlocks(content apiArguments) (slack.Post, error) {
 	}
 	delete(content, "text")
 	rest, err := c.convertContent(content)
-	if hasWord(err, "invalid_blocks") {
+	if hasErrorCode(err, "invalid_blocks") {
 		c.warn("argument_ignored", "blocks is ignored, because its JSON is broken or nested too deeply")
 		delete(content, "blocks")
 		rest, err = c.convertContent(content)
@@ -290,12 +290,12 @@ func (c *apiCall) copyFiles(files []chat.File, purpose string) (copies []chat.Fi
 		sum := sha256.Sum256(fmt.Append(nil, f.ID, purpose))
 		key := binary.BigEndian.Uint64(sum[:]) | 1
 		var original, copied chat.PlacedFile
-		err := c.look(func(v botView) {
+		err := c.withView(func(v botView) {
 			original, _ = v.state.FindFile(v.bot, f.ID)
 			copied, _ = v.upload(key)
 		})
 		if original.Conversation != 0 {
-			err = refusedAs("file_not_found", "it has been sent already")
+			err = slackError("file_not_found", "it has been sent already")
 		}
 		if err == nil && copied.ID == 0 {
 			copied.File, err = c.copyFile(f, key)

@@ -37,7 +37,7 @@ func parseTS(text string) (seconds, millionths uint64, ok bool) {
 }
 
 // readHistory reads messages from a conversation, and charges their size to the connection.
-func (c *apiCall) read(in apiChannel, q replica.History) (*replica.Thread, error) {
+func (c *apiCall) readHistory(in apiChannel, q replica.History) (*replica.Thread, error) {
 	q.Conversation = in.ID
 	if in.ID == 0 {
 		return &replica.Thread{}, nil
@@ -50,7 +50,7 @@ func (c *apiCall) read(in apiChannel, q replica.History) (*replica.Thread, error
 }
 
 func (c *apiCall) messageAt(in apiChannel, seq uint64) (chat.Message, error) {
-	t, err := c.read(in, replica.History{After: seq - 1, Limit: 1})
+	t, err := c.readHistory(in, replica.History{After: seq - 1, Limit: 1})
 	if err != nil || len(t.Messages) == 0 || t.Messages[0].Seq != seq {
 		return chat.Message{}, cmp.Or(err, errNoMessage)
 	}
@@ -64,14 +64,14 @@ func (c *apiCall) message(in apiChannel, ts string) (chat.Message, error) {
 	if !ok {
 		return chat.Message{}, errNoMessage
 	}
-	if m, err := c.numbered(in, seconds, millionths); err != errNoMessage {
+	if m, err := c.messageBySeqTS(in, seconds, millionths); err != errNoMessage {
 		return m, err
 	}
 	t, err := c.timeline(in)
 	if err != nil {
 		return chat.Message{}, err
 	}
-	m, _, err := t.dated(dateOfTS(seconds, millionths))
+	m, _, err := t.findByDate(dateOfTS(seconds, millionths))
 	return m, err
 }
 
@@ -79,7 +79,7 @@ func dateOfTS(seconds, millionths uint64) int64 { return int64(seconds*1000 + mi
 
 // messageBySeqTS resolves a ts in this API's format. The seconds must match too, so that a ts from before a restore
 // can't resolve to a new message.
-func (c *apiCall) numbered(in apiChannel, seconds, millionths uint64) (chat.Message, error) {
+func (c *apiCall) messageBySeqTS(in apiChannel, seconds, millionths uint64) (chat.Message, error) {
 	for millions := int64(in.Last / tsNumbers); millions >= 0 && millionths < tsNumbers; millions-- {
 		seq := uint64(millions)*tsNumbers + millionths
 		if seq < in.First || seq > in.Last {
@@ -95,7 +95,7 @@ func (c *apiCall) numbered(in apiChannel, seconds, millionths uint64) (chat.Mess
 
 // unambiguousMessageAt returns message seq if it has the date dateMs and that date can't refer to a neighbouring
 // message. An export gives each message a unique millisecond, so it shifts the messages in a burst to later dates.
-func onlyOneAt(dateMs int64, seq uint64, around []chat.Message) (chat.Message, error) {
+func unambiguousMessageAt(dateMs int64, seq uint64, around []chat.Message) (chat.Message, error) {
 	i := slices.IndexFunc(around, func(m chat.Message) bool { return m.Seq == seq && m.Date == dateMs })
 	mayBeMeant := func(m chat.Message) bool {
 		return (m.Seq > seq && m.Date == dateMs) || (m.Seq < seq && m.Date+int64(seq-m.Seq) > dateMs)
@@ -112,7 +112,7 @@ func (c *apiCall) threadRoot(in apiChannel, ts string) (chat.Message, error) {
 	if err == nil && m.Placement != chat.InConversation {
 		m, err = c.messageAt(in, m.ReplyTo)
 	}
-	return m, reword(err, "message_not_found", "thread_not_found")
+	return m, remapError(err, "message_not_found", "thread_not_found")
 }
 
 // boundary resolves the "oldest" or "latest" argument to a cut. If the argument identifies a message, side says which
@@ -120,7 +120,7 @@ func (c *apiCall) threadRoot(in apiChannel, ts string) (chat.Message, error) {
 func (c *apiCall) boundary(t timeline, argument string, side side, unset cut) (cut, error) {
 	seconds, millionths, ok := parseTS(cmp.Or(c.args[argument], "0"))
 	if !ok {
-		return unset, refusedAs("invalid_ts_"+argument, "")
+		return unset, slackError("invalid_ts_"+argument, "")
 	} else if seconds+millionths == 0 {
 		return unset, nil
 	}
@@ -129,18 +129,18 @@ func (c *apiCall) boundary(t timeline, argument string, side side, unset cut) (c
 	}
 	// Programs add or subtract 0.000001 to skip a message, so also try the neighbouring ts values. Read as a date, such
 	// a value would mean the start of its second.
-	readings := []reading{{millionths, side}}
+	readings := []boundaryCandidate{{millionths, side}}
 	if c.args["oldest"] != c.args["latest"] {
-		readings = append(readings, reading{millionths - 1, after}, reading{millionths + 1, before})
+		readings = append(readings, boundaryCandidate{millionths - 1, after}, boundaryCandidate{millionths + 1, before})
 	}
 	for _, r := range readings {
-		if m, err := c.numbered(t.in, seconds, r.millionths); err == nil {
+		if m, err := c.messageBySeqTS(t.in, seconds, r.millionths); err == nil {
 			return t.cutBeside(m, r.side)
 		} else if err != errNoMessage {
 			return unset, err
 		}
 	}
-	m, at, err := t.dated(dateOfTS(seconds, millionths))
+	m, at, err := t.findByDate(dateOfTS(seconds, millionths))
 	if err == nil {
 		return t.cutBeside(m, side)
 	} else if err != errNoMessage {
@@ -150,13 +150,13 @@ func (c *apiCall) boundary(t timeline, argument string, side side, unset cut) (c
 }
 
 // boundaryCandidate is one interpretation of a boundary: a message's ts fraction, and the side on which to cut.
-type reading struct {
+type boundaryCandidate struct {
 	millionths uint64
 	side       side
 }
 
 // historyRange is the range of messages that a call requests.
-type apiSpan struct {
+type historyRange struct {
 	apiPage
 	window
 	cursor uint64 // sequence number at the end of the previous page, or 0
@@ -165,7 +165,7 @@ type apiSpan struct {
 // forwardMark is the cursor prefix for a history that is read from oldest to newest.
 const forwardMark = "+"
 
-func (c *apiCall) span() (s apiSpan, err error) {
+func (c *apiCall) parseRange() (s historyRange, err error) {
 	in, err := c.channel(c.args["channel"])
 	if err != nil {
 		return s, err
@@ -196,18 +196,18 @@ func (c *apiCall) span() (s apiSpan, err error) {
 // history implements conversations.history. Each page lists the newest message first. If only "oldest" is given,
 // pagination starts there and moves forward, unless the bot has the legacy-api setting.
 func (c *apiCall) history() (object, error) {
-	s, err := c.span()
+	s, err := c.parseRange()
 	if err != nil {
 		return nil, err
 	}
 	s.forward = s.from != s.start() && s.to == s.end() && !c.options.LegacyAPI
 	if s.cursor != 0 {
 		s.forward = strings.HasPrefix(s.after, forwardMark)
-		if err := s.pass(s.cursor); err != nil {
+		if err := s.skipThrough(s.cursor); err != nil {
 			return nil, err
 		}
 	}
-	list, err := s.nearest(s.limit + 1)
+	list, err := s.firstN(s.limit + 1)
 	if err != nil {
 		return nil, err
 	}
@@ -222,13 +222,13 @@ func (c *apiCall) history() (object, error) {
 			next = forwardMark + next
 		}
 	}
-	return c.answerSpan(s, list, next)
+	return c.rangeResponse(s, list, next)
 }
 
 // replies implements conversations.replies. It lists replies in thread order, and the first page starts with the
 // thread's root.
 func (c *apiCall) replies() (object, error) {
-	s, err := c.span()
+	s, err := c.parseRange()
 	if err != nil {
 		return nil, err
 	}
@@ -243,23 +243,23 @@ func (c *apiCall) replies() (object, error) {
 	if s.cursor == 0 {
 		list = slices.Insert(list, 0, root)
 	}
-	return c.answerSpan(s, list, next)
+	return c.rangeResponse(s, list, next)
 }
 
-func (s apiSpan) repliesTo(root uint64) (list []chat.Message, next string, _ error) {
+func (s historyRange) repliesTo(root uint64) (list []chat.Message, next string, _ error) {
 	done := s.cursor
 	end := s.in.Last + 1
-	if len(s.runs) == 0 {
+	if len(s.unorderedRuns) == 0 {
 		done = max(done, s.from.next-1)
 		end = s.to.next
 	}
 	for reads := range maxReads {
-		page, err := s.c.read(s.in, replica.History{Root: root, After: done, Limit: pageSize(s.limit, reads)})
+		page, err := s.c.readHistory(s.in, replica.History{Root: root, After: done, Limit: pageSize(s.limit, reads)})
 		if err != nil {
 			return nil, "", err
 		}
 		for _, m := range page.Messages {
-			if m.Seq != root && s.has(m) && !leavesNothing(&m) {
+			if m.Seq != root && s.has(m) && !isDeletedWithoutReplies(&m) {
 				if len(list) == s.limit {
 					return list, fmt.Sprint(done), nil
 				}
@@ -278,17 +278,18 @@ func (s apiSpan) repliesTo(root uint64) (list []chat.Message, next string, _ err
 
 // isDeletedWithoutReplies reports whether m was deleted and has no replies, in which case history shows no tombstone
 // for it.
-func leavesNothing(m *chat.Message) bool {
+func isDeletedWithoutReplies(m *chat.Message) bool {
 	return m.Unsent() && (m.Activity == nil || m.Activity.Replies == 0)
 }
 
-func (c *apiCall) answerSpan(s apiSpan, list []chat.Message, next string) (object, error) {
-	shown, err := c.show(s.in, slices.DeleteFunc(list, func(m chat.Message) bool { return leavesNothing(&m) })...)
-	return s.answer("messages", shown, next), err
+func (c *apiCall) rangeResponse(s historyRange, list []chat.Message, next string) (object, error) {
+	shown, err := c.formatMessages(s.in,
+		slices.DeleteFunc(list, func(m chat.Message) bool { return isDeletedWithoutReplies(&m) })...)
+	return s.response("messages", shown, next), err
 }
 
 func (c *apiCall) permalink() (object, error) {
-	in, m, err := c.target("message_ts")
+	in, m, err := c.targetMessage("message_ts")
 	return object{"channel": c.channelID(in), "permalink": c.linkTo(&m)}, err
 }
 
@@ -325,20 +326,20 @@ type apiMessage struct {
 
 // formatMessages converts messages to Slack's format. A first pass collects the names in them, so that the server's
 // event loop has to do only the lookups.
-func (c *apiCall) show(in apiChannel, list ...chat.Message) ([]apiMessage, error) {
+func (c *apiCall) formatMessages(in apiChannel, list ...chat.Message) ([]apiMessage, error) {
 	ids := map[string]string{}
 	dates := map[uint64]int64{}
 	for i := range list {
 		dates[list[i].Seq] = list[i].Date
-		c.showMessage(&list[i], func(name string) string {
-			if len(ids) < 20*namesAtOnce { // more than a single message can contain
+		c.formatMessage(&list[i], func(name string) string {
+			if len(ids) < 20*maxLookupBatch { // more than a single message can contain
 				ids[name] = ""
 			}
 			return ""
 		})
 	}
-	for names := range slices.Chunk(slices.Collect(maps.Keys(ids)), namesAtOnce) {
-		err := c.look(func(v botView) {
+	for names := range slices.Chunk(slices.Collect(maps.Keys(ids)), maxLookupBatch) {
+		err := c.withView(func(v botView) {
 			for _, name := range names {
 				ids[name] = v.idOf(name)
 			}
@@ -350,7 +351,7 @@ func (c *apiCall) show(in apiChannel, list ...chat.Message) ([]apiMessage, error
 	shown := make([]apiMessage, len(list))
 	for i := range list {
 		m := &list[i]
-		shown[i] = c.showMessage(m, func(name string) string { return ids[name] })
+		shown[i] = c.formatMessage(m, func(name string) string { return ids[name] })
 		if m.Activity != nil && m.Activity.PinnedBy != "" {
 			shown[i].PinnedTo = []string{c.channelID(in)}
 		}
@@ -360,7 +361,7 @@ func (c *apiCall) show(in apiChannel, list ...chat.Message) ([]apiMessage, error
 		if _, known := dates[m.ReplyTo]; !known {
 			root, err := c.messageAt(in, m.ReplyTo)
 			dates[m.ReplyTo] = root.Date
-			if err != nil && !isFinal(err) { // if the bot may not read the root, its date is 0
+			if err != nil && !isPermanent(err) { // if the bot may not read the root, its date is 0
 				return nil, err
 			}
 		}
@@ -369,7 +370,7 @@ func (c *apiCall) show(in apiChannel, list ...chat.Message) ([]apiMessage, error
 	return shown, nil
 }
 
-func (c *apiCall) showMessage(m *chat.Message, idOf func(name string) string) apiMessage {
+func (c *apiCall) formatMessage(m *chat.Message, idOf func(name string) string) apiMessage {
 	ids := slack.IDs{
 		User:    idOf,
 		Channel: func(room string) string { return idOf(wire.NormalRoomName("#" + room)) },

@@ -170,7 +170,7 @@ func decodeForm(contentType string, body []byte) (payload, bool) {
 
 // escapeStrayChars escapes the characters that curl -d leaves unencoded and package url rejects: semicolons, and any %
 // that doesn't start an escape.
-func escapeStrays(form []byte) string {
+func escapeStrayChars(form []byte) string {
 	isHex := func(i int) bool { return i < len(form) && strings.IndexByte("0123456789abcdefABCDEF", form[i]) >= 0 }
 	var repaired strings.Builder
 	repaired.Grow(len(form))
@@ -191,7 +191,7 @@ func escapeStrays(form []byte) string {
 func formValues(contentType string, body []byte) url.Values {
 	kind, parameters, _ := mime.ParseMediaType(contentType)
 	if kind != "multipart/form-data" {
-		values, _ := url.ParseQuery(escapeStrays(body))
+		values, _ := url.ParseQuery(escapeStrayChars(body))
 		for _, list := range values {
 			list[0] = string(toUTF8(contentType, []byte(list[0])))
 		}

@@ -36,36 +36,36 @@ const (
 	// postTimeout is how long a post waits for a leader or for the send-rate limit. The server retries with a single
 	// idempotency key, so the message is stored once, whereas the sender's own retry may have no key. Many senders give
 	// up after ten seconds.
-	postWithin = 8 * time.Second
+	postTimeout = 8 * time.Second
 )
 
 // hookResponse is the HTTP response to a webhook post. The body uses Slack's error code where there is one.
-type hookAnswer struct {
-	status int
-	text   string
-	after  time.Duration // Retry-After delay for status 503
-	to     string        // the conversation that the post named
+type hookResponse struct {
+	status     int
+	text       string
+	retryAfter time.Duration // Retry-After delay for status 503
+	to         string        // the conversation that the post named
 
 	warning string // sent in a header, because senders compare the body with "ok"
 }
 
 var (
-	noService      = hookAnswer{status: http.StatusNotFound, text: "no_service"}
-	noText         = hookAnswer{status: http.StatusBadRequest, text: "no_text"}
-	invalidPayload = hookAnswer{status: http.StatusBadRequest, text: "invalid_payload"}
-	tooLarge       = hookAnswer{status: http.StatusRequestEntityTooLarge,
+	noService      = hookResponse{status: http.StatusNotFound, text: "no_service"}
+	noText         = hookResponse{status: http.StatusBadRequest, text: "no_text"}
+	invalidPayload = hookResponse{status: http.StatusBadRequest, text: "invalid_payload"}
+	tooLarge       = hookResponse{status: http.StatusRequestEntityTooLarge,
 		text: fmt.Sprintf("payload_too_large: at most %d MiB", MaxPayload>>20)}
 )
 
 // tryAgain returns a 503 response that asks the sender to retry. It never uses 429, because Alertmanager drops an alert
 // after that status.
-func tryAgain(why string, after time.Duration) hookAnswer {
-	return hookAnswer{status: http.StatusServiceUnavailable, text: "try_again: " + why, after: max(after, time.Second)}
+func tryAgain(why string, after time.Duration) hookResponse {
+	return hookResponse{status: http.StatusServiceUnavailable, text: "try_again: " + why, retryAfter: max(after, time.Second)}
 }
 
-func (a hookAnswer) write(w http.ResponseWriter, r *http.Request, bodyRead bool) {
-	if a.after > 0 {
-		w.Header().Set("Retry-After", strconv.Itoa(int((a.after+time.Second-1)/time.Second)))
+func (a hookResponse) write(w http.ResponseWriter, r *http.Request, bodyRead bool) {
+	if a.retryAfter > 0 {
+		w.Header().Set("Retry-After", strconv.Itoa(int((a.retryAfter+time.Second-1)/time.Second)))
 	}
 	if a.warning != "" {
 		w.Header().Set("Parley-Warning", a.warning)
@@ -90,12 +90,12 @@ func (a *API) ServeHook(w http.ResponseWriter, r *http.Request) {
 	defer held.Release()
 	switch data, fits, err := readBoundedBody(r, held); {
 	case !fits:
-		a.noted(r, tooLarge).write(w, r, false)
+		a.recordHookRejection(r, tooLarge).write(w, r, false)
 	case err != nil:
 		tryAgain(fmt.Sprintf("the request has not arrived whole within %v", httpbase.RequestWithin), 0).write(w,
 			r, false)
 	default:
-		a.noted(r, a.post(r, data)).write(w, r, true)
+		a.recordHookRejection(r, a.post(r, data)).write(w, r, true)
 	}
 }
 
@@ -112,22 +112,22 @@ func hookToken(r *http.Request) string { return strings.TrimSuffix(r.PathValue("
 
 // post converts and submits a webhook payload. It returns when the message is committed or rejected, or after
 // postTimeout.
-func (a *API) post(r *http.Request, body []byte) hookAnswer {
+func (a *API) post(r *http.Request, body []byte) hookResponse {
 	token := hookToken(r)
 	if token == "" || strings.Contains(token, "/") {
 		return noService
 	}
-	ctx, cancel := a.cfg.Gateway.WithClusterTimeout(r.Context(), postWithin)
+	ctx, cancel := a.cfg.Gateway.WithClusterTimeout(r.Context(), postTimeout)
 	defer cancel()
 	var postedIn chat.ConversationID
-	send := func(q replica.Post) hookAnswer {
+	send := func(q replica.Post) hookResponse {
 		q.Hash = trust.TokenHash(token)
 		reply, err := a.cfg.Gateway.Post(ctx, httpbase.ConnOf(r), a.cfg.ClientAddr(r), q)
 		if err != nil {
-			return undecided(reply)
+			return retryResponse(reply)
 		}
 		postedIn = reply.Result.Conversation
-		return answerOf(reply, q.To)
+		return hookResponseFor(reply, q.To)
 	}
 	// Check the token first, so that unauthenticated clients can't occupy the conversion slot.
 	if len(body) > LargePayload {
@@ -202,7 +202,7 @@ func (a *API) warningFor(text slack.Post, body string, ids slackIDs) string {
 	if wasCut || uint64(len(body)) > a.cfg.Gateway.Hello().GetPolicy().GetMaxBody() {
 		words = append(words, messageTruncated)
 	}
-	if ids.unreached() != "" {
+	if ids.unknownGroupID() != "" {
 		words = append(words, noSuchSubteam)
 	}
 	if len(text.LeftOut) > 0 {
@@ -214,8 +214,8 @@ func (a *API) warningFor(text slack.Post, body string, ids slackIDs) string {
 func (a *API) convert(ctx context.Context, size int, read func() (hookMessage, error)) (hookMessage, error) {
 	if size > LargePayload {
 		select {
-		case a.converting <- struct{}{}:
-			defer func() { <-a.converting }()
+		case a.convertSlot <- struct{}{}:
+			defer func() { <-a.convertSlot }()
 		case <-ctx.Done():
 			return hookMessage{}, ctx.Err()
 		}
@@ -223,11 +223,11 @@ func (a *API) convert(ctx context.Context, size int, read func() (hookMessage, e
 	return read()
 }
 
-func undecided(r replica.Reply) hookAnswer {
-	return tryAgain(describePassing(r), time.Duration(r.AfterMs)*time.Millisecond)
+func retryResponse(r replica.Reply) hookResponse {
+	return tryAgain(describeReplyError(r), time.Duration(r.AfterMs)*time.Millisecond)
 }
 
-func describePassing(r replica.Reply) string {
+func describeReplyError(r replica.Reply) string {
 	if replica.Code(r.Code) == replica.Rate {
 		return r.Code + ": this sender is above the setting send-rate"
 	}
@@ -239,10 +239,10 @@ func describePassing(r replica.Reply) string {
 }
 
 // hookResponseFor translates the cluster's result for a post into an HTTP response.
-func answerOf(r replica.Reply, to string) hookAnswer {
+func hookResponseFor(r replica.Reply, to string) hookResponse {
 	switch chat.Code(r.Code) {
 	case chat.OK:
-		return hookAnswer{status: http.StatusOK, text: "ok"} // no newline: Alertmanager treats "ok\n" as an error
+		return hookResponse{status: http.StatusOK, text: "ok"} // no newline: Alertmanager treats "ok\n" as an error
 	case chat.NoSuchHook:
 		return noService
 	case chat.Empty:
@@ -250,19 +250,19 @@ func answerOf(r replica.Reply, to string) hookAnswer {
 	case chat.BadText:
 		return invalidPayload
 	case chat.DailyLimit, chat.QueueFull:
-		return tryAgain(describePassing(r), time.Minute)
+		return tryAgain(describeReplyError(r), time.Minute)
 	case chat.NotMember:
-		return hookAnswer{status: http.StatusForbidden, text: "not_in_channel"}
+		return hookResponse{status: http.StatusForbidden, text: "not_in_channel"}
 	case chat.NoSuchRoom, chat.NoSuchUser:
 		if r.Result.Label == "archived" {
-			return hookAnswer{status: http.StatusGone, text: "channel_is_archived"}
+			return hookResponse{status: http.StatusGone, text: "channel_is_archived"}
 		}
 		if chat.Code(r.Code) == chat.NoSuchUser && to != "" {
-			return hookAnswer{status: http.StatusNotFound, text: "user_not_found"}
+			return hookResponse{status: http.StatusNotFound, text: "user_not_found"}
 		}
-		return hookAnswer{status: http.StatusNotFound, text: "channel_not_found"}
+		return hookResponse{status: http.StatusNotFound, text: "channel_not_found"}
 	}
-	return hookAnswer{status: http.StatusForbidden, text: "action_prohibited"}
+	return hookResponse{status: http.StatusForbidden, text: "action_prohibited"}
 }
 
 // deliveryHeaders lists the headers that carry a delivery ID, which stays the same across retries. The first one

@@ -14,12 +14,12 @@ import (
 
 // A limit that will pass is a 503 with Retry-After, and names its setting.
 func TestPassingRefusalsAre503(t *testing.T) {
-	for want, answer := range map[string]hookAnswer{
-		"60 E_DAILY_LIMIT: daily-bytes=1MiB": answerOf(replica.Reply{Code: string(chat.DailyLimit),
+	for want, answer := range map[string]hookResponse{
+		"60 E_DAILY_LIMIT: daily-bytes=1MiB": hookResponseFor(replica.Reply{Code: string(chat.DailyLimit),
 			Result: chat.Result{Label: "daily-bytes=1MiB"}}, ""),
-		"60 E_QUEUE_FULL": answerOf(replica.Reply{Code: string(chat.QueueFull)}, "ada"),
-		"1 E_UNAVAILABLE": undecided(replica.Reply{Code: string(replica.Unavailable)}),
-		"10 E_RATE: this sender is above the setting send-rate": undecided(replica.Reply{Code: string(replica.Rate),
+		"60 E_QUEUE_FULL": hookResponseFor(replica.Reply{Code: string(chat.QueueFull)}, "ada"),
+		"1 E_UNAVAILABLE": retryResponse(replica.Reply{Code: string(replica.Unavailable)}),
+		"10 E_RATE: this sender is above the setting send-rate": retryResponse(replica.Reply{Code: string(replica.Rate),
 			AfterMs: 9001}),
 	} {
 		w := httptest.NewRecorder()

@@ -14,9 +14,9 @@ import (
 const maxListedPins = 1000
 
 func (c *apiCall) reactionsOf() (object, error) {
-	in, m, err := c.item()
+	in, m, err := c.targetItem()
 	if c.args["timestamp"] == "" {
-		err = reword(err, "bad_timestamp", "no_item_specified")
+		err = remapError(err, "bad_timestamp", "no_item_specified")
 	}
 	if err != nil {
 		return nil, err
@@ -46,7 +46,7 @@ func (c *apiCall) listPins() (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = c.look(func(v botView) {
+	err = c.withView(func(v botView) {
 		for i, m := range pinned {
 			items[i]["created"] = 0 // Parley doesn't record when a message was pinned
 			items[i]["created_by"] = v.idOf(m.Activity.PinnedBy)
@@ -79,7 +79,7 @@ func (c *apiCall) pinnedIn(in apiChannel) (pinned []chat.Message, _ error) {
 }
 
 func (c *apiCall) showItems(in apiChannel, list ...chat.Message) ([]object, error) {
-	shown, err := c.show(in, list...)
+	shown, err := c.formatMessages(in, list...)
 	items := make([]object, len(shown))
 	for i, message := range shown {
 		message.Permalink = c.linkTo(&list[i])

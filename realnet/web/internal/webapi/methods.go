@@ -11,17 +11,17 @@ import (
 
 // apiMethod is a method of the Web API.
 type apiMethod struct {
-	run   handler
-	takes string // space-separated; any other argument causes a warning unless it is harmless
+	run           handler
+	supportedArgs string // space-separated; any other argument causes a warning unless it is harmless
 }
 
 type handler func(*apiCall) (object, error)
 
 const (
-	ofContent = " text markdown_text blocks attachments"
-	ofParsing = " link_names parse"
-	ofPages   = " limit cursor"
-	ofSpans   = " channel oldest latest inclusive" + ofPages
+	contentArgs = " text markdown_text blocks attachments"
+	parsingArgs = " link_names parse"
+	pagingArgs  = " limit cursor"
+	rangeArgs   = " channel oldest latest inclusive" + pagingArgs
 
 	anyArgument = "*"
 )
@@ -33,44 +33,44 @@ var apiMethods = map[string]apiMethod{
 	"bots.info":             {(*apiCall).botInfo, "bot"},
 	"apps.connections.open": {(*apiCall).openConnection, ""},
 
-	"chat.postMessage":   {(*apiCall).postMessage, "channel thread_ts reply_broadcast" + ofContent + ofParsing},
-	"chat.postEphemeral": {(*apiCall).postEphemeral, "channel user" + ofContent + ofParsing},
-	"chat.update":        {(*apiCall).updateMessage, "channel ts" + ofContent + ofParsing},
+	"chat.postMessage":   {(*apiCall).postMessage, "channel thread_ts reply_broadcast" + contentArgs + parsingArgs},
+	"chat.postEphemeral": {(*apiCall).postEphemeral, "channel user" + contentArgs + parsingArgs},
+	"chat.update":        {(*apiCall).updateMessage, "channel ts" + contentArgs + parsingArgs},
 	"chat.delete":        {(*apiCall).deleteMessage, "channel ts"},
 	"chat.getPermalink":  {(*apiCall).permalink, "channel message_ts"},
 
-	"chat.scheduleMessage": {fromLevel(chat.Everyday, (*apiCall).scheduleMessage),
-		"channel post_at thread_ts reply_broadcast" + ofContent + ofParsing},
-	"chat.deleteScheduledMessage": {fromLevel(chat.Everyday, (*apiCall).deleteScheduledMessage),
+	"chat.scheduleMessage": {requireLevel(chat.Everyday, (*apiCall).scheduleMessage),
+		"channel post_at thread_ts reply_broadcast" + contentArgs + parsingArgs},
+	"chat.deleteScheduledMessage": {requireLevel(chat.Everyday, (*apiCall).deleteScheduledMessage),
 		"channel scheduled_message_id"},
-	"chat.scheduledMessages.list": {(*apiCall).listScheduledMessages, "channel oldest latest" + ofPages},
+	"chat.scheduledMessages.list": {(*apiCall).listScheduledMessages, "channel oldest latest" + pagingArgs},
 
 	"reactions.add":    {func(c *apiCall) (object, error) { return c.react(false) }, "channel timestamp name"},
 	"reactions.remove": {func(c *apiCall) (object, error) { return c.react(true) }, "channel timestamp name"},
 	"reactions.get":    {(*apiCall).reactionsOf, "channel timestamp full"},
 	"pins.list":        {(*apiCall).listPins, "channel"},
-	"pins.add": {fromLevel(chat.Continuity, func(c *apiCall) (object, error) { return c.pin(false) }),
+	"pins.add": {requireLevel(chat.Continuity, func(c *apiCall) (object, error) { return c.pin(false) }),
 		"channel timestamp"},
-	"pins.remove": {fromLevel(chat.Continuity, func(c *apiCall) (object, error) { return c.pin(true) }),
+	"pins.remove": {requireLevel(chat.Continuity, func(c *apiCall) (object, error) { return c.pin(true) }),
 		"channel timestamp"},
 
-	"conversations.list":     {(*apiCall).listConversations, "types exclude_archived" + ofPages},
+	"conversations.list":     {(*apiCall).listConversations, "types exclude_archived" + pagingArgs},
 	"conversations.info":     {(*apiCall).conversationInfo, "channel"},
-	"conversations.history":  {(*apiCall).history, ofSpans},
-	"conversations.replies":  {(*apiCall).replies, "ts" + ofSpans},
-	"conversations.members":  {(*apiCall).members, "channel" + ofPages},
+	"conversations.history":  {(*apiCall).history, rangeArgs},
+	"conversations.replies":  {(*apiCall).replies, "ts" + rangeArgs},
+	"conversations.members":  {(*apiCall).members, "channel" + pagingArgs},
 	"conversations.open":     {(*apiCall).openConversation, "users channel"},
 	"conversations.join":     {(*apiCall).join, "channel"},
-	"conversations.create":   {fromLevel(chat.Continuity, (*apiCall).createRoom), "name is_private"},
-	"conversations.setTopic": {fromLevel(chat.Continuity, (*apiCall).setTopic), "channel topic"},
-	"conversations.invite":   {fromLevel(chat.Continuity, (*apiCall).invite), "channel users force"},
-	"conversations.leave":    {fromLevel(chat.Continuity, (*apiCall).leave), "channel"},
-	"conversations.archive":  {fromLevel(chat.Continuity, (*apiCall).archive), "channel"},
+	"conversations.create":   {requireLevel(chat.Continuity, (*apiCall).createRoom), "name is_private"},
+	"conversations.setTopic": {requireLevel(chat.Continuity, (*apiCall).setTopic), "channel topic"},
+	"conversations.invite":   {requireLevel(chat.Continuity, (*apiCall).invite), "channel users force"},
+	"conversations.leave":    {requireLevel(chat.Continuity, (*apiCall).leave), "channel"},
+	"conversations.archive":  {requireLevel(chat.Continuity, (*apiCall).archive), "channel"},
 
-	"users.list":          {(*apiCall).listUsers, ofPages},
+	"users.list":          {(*apiCall).listUsers, pagingArgs},
 	"users.info":          {(*apiCall).userInfo, "user"},
 	"users.profile.get":   {(*apiCall).userProfile, "user"},
-	"users.conversations": {(*apiCall).userConversations, "user types exclude_archived" + ofPages},
+	"users.conversations": {(*apiCall).userConversations, "user types exclude_archived" + pagingArgs},
 	"users.lookupByEmail": {(*apiCall).lookUpByEmail, "email"},
 
 	"usergroups.list":         {(*apiCall).listUserGroups, "include_users"},
@@ -82,7 +82,7 @@ var apiMethods = map[string]apiMethod{
 	"files.getUploadURLExternal": {(*apiCall).beginUpload, "filename length"},
 	"files.completeUploadExternal": {(*apiCall).completeUpload,
 		"files channel_id channels thread_ts reply_broadcast initial_comment markdown_text blocks attachments" +
-			ofParsing},
+			parsingArgs},
 }
 
 // MethodNames lists the methods of the Web API.
@@ -95,10 +95,10 @@ const scopes = "app_mentions:read,channels:history,channels:join,channels:manage
 	"mpim:history,mpim:read,mpim:write,pins:write,reactions:write,team:read,users.profile:read,users:read"
 
 // requireLevel wraps a method whose command is allowed in a post only at the given feature level or later.
-func fromLevel(level uint8, run handler) handler {
+func requireLevel(level uint8, run handler) handler {
 	return func(c *apiCall) (object, error) {
 		if c.level < level {
-			return nil, refusedAs("access_denied",
+			return nil, slackError("access_denied",
 				fmt.Sprintf("this method needs feature level %d; an operator runs parleyd upgrade", level))
 		}
 		return run(c)
@@ -131,10 +131,10 @@ func isHarmless(name, value string) bool {
 }
 
 func (c *apiCall) warnOfIgnoredArguments(m apiMethod) {
-	takes := strings.Fields(m.takes)
+	takes := strings.Fields(m.supportedArgs)
 	for _, name := range slices.Sorted(maps.Keys(c.args)) {
 		wantsPlainText := name == "parse" && keyword(c.args[name]) == "full" // Parley always interprets markup
-		works := m.takes == anyArgument || (slices.Contains(takes, name) && !wantsPlainText)
+		works := m.supportedArgs == anyArgument || (slices.Contains(takes, name) && !wantsPlainText)
 		if !works && !isHarmless(name, c.args[name]) {
 			c.warn("argument_ignored", fmt.Sprintf("Parley ignores the argument %.40q here", name))
 		}
@@ -142,7 +142,7 @@ func (c *apiCall) warnOfIgnoredArguments(m apiMethod) {
 }
 
 // warning tells the caller that a call succeeded but didn't do everything that was requested.
-type warning struct{ word, detail string }
+type warning struct{ code, detail string }
 
 func (c *apiCall) warn(word, detail string) {
 	if w := (warning{word, chat.CutText(detail, maxNameBytes)}); !slices.Contains(c.warnings, w) {
@@ -157,7 +157,7 @@ func (c *apiCall) addWarnings(answer object) {
 	}
 	var words, details []string
 	for _, w := range c.warnings {
-		words = append(words, w.word)
+		words = append(words, w.code)
 		details = append(details, "[WARN] "+w.detail)
 	}
 	slices.Sort(words)

@@ -101,7 +101,7 @@ func TestEveryArgumentOfSlack(t *testing.T) {
 		if !listed {
 			t.Errorf("list the arguments of %s", name)
 		}
-		if method.takes == anyArgument {
+		if method.supportedArgs == anyArgument {
 			continue
 		}
 		for marked := range strings.FieldsSeq(arguments + " !of_next_year") {
@@ -111,7 +111,7 @@ func TestEveryArgumentOfSlack(t *testing.T) {
 			c.warnOfIgnoredArguments(method)
 			c.addWarnings(answer)
 			warned := answer["warning"] != nil
-			ignored := !warned && !slices.Contains(strings.Fields(method.takes), argument)
+			ignored := !warned && !slices.Contains(strings.Fields(method.supportedArgs), argument)
 			if warned != (marked[0] == '!') || ignored != (marked[0] == '?') ||
 				(ignored && whyHarmless[argument] == "") {
 				t.Errorf("%s, %s: warned %t, ignored %t because %q",
@@ -124,7 +124,7 @@ func TestEveryArgumentOfSlack(t *testing.T) {
 // The header with the scopes is written in small letters.
 func TestScopesHeader(t *testing.T) {
 	header := http.Header{}
-	encodeAnswer(header, object{}, nil)
+	encodeResponse(header, object{}, nil)
 	var written strings.Builder
 	if err := header.Write(&written); err != nil || !strings.HasPrefix(written.String(), "x-oauth-scopes: ") {
 		t.Errorf("the header is %q, %v", &written, err)

@@ -23,14 +23,14 @@ const (
 func (c *apiCall) room() (apiChannel, error) {
 	in, err := c.channel(c.args["channel"])
 	if err == nil && !chat.IsRoom(in.Name) {
-		err = refusedAs("method_not_supported_for_channel_type", "")
+		err = slackError("method_not_supported_for_channel_type", "")
 	}
 	return in, err
 }
 
 // changeRoom submits a room change and returns the updated room as the response.
 func (c *apiCall) changeRoom(change chat.ChangeRoom, refusal error) (object, error) {
-	r, err := c.give(c.callersKey(), change, refusal)
+	r, err := c.submit(c.idempotencyKey(), change, refusal)
 	if err != nil {
 		return nil, err
 	}
@@ -44,19 +44,19 @@ func (c *apiCall) join() (object, error) {
 		c.warn("already_in_channel", "the bot is a member already")
 		return object{"channel": c.showChannel(in)}, nil
 	}
-	return c.changeRoom(chat.ChangeRoom{Op: chat.JoinRoom, Room: in.where()}, unlessArchived(in, err))
+	return c.changeRoom(chat.ChangeRoom{Op: chat.JoinRoom, Room: in.where()}, rejectIfArchived(in, err))
 }
 
 func (c *apiCall) createRoom() (object, error) {
 	name := strings.TrimPrefix(strings.TrimSpace(c.args["name"]), "#")
 	switch {
 	case name == "":
-		return nil, refusedAs("invalid_name_required", "")
+		return nil, slackError("invalid_name_required", "")
 	case utf8.RuneCountInString(name) > maxRoomName:
-		return nil, refusedAs("invalid_name_maxlength", "")
+		return nil, slackError("invalid_name_maxlength", "")
 	case !c.args.flag("is_private") && !isHarmless("is_private", c.args["is_private"]):
 		// Reject an unrecognised value, because guessing could make the room public.
-		return nil, refusedAs("invalid_arguments", "is_private must be true or false")
+		return nil, slackError("invalid_arguments", "is_private must be true or false")
 	}
 	room := chat.Where{Name: wire.NormalRoomName("#" + name)}
 	return c.changeRoom(chat.ChangeRoom{Op: chat.CreateRoom, Room: room, Private: c.args.flag("is_private")}, nil)
@@ -67,18 +67,18 @@ func (c *apiCall) setTopic() (object, error) {
 	given, ok := c.args["topic"]
 	topic, badTopic := c.convertContent(apiArguments{"text": given})
 	if !ok {
-		badTopic = refusedAs("invalid_arguments", "want a topic, which may be empty")
+		badTopic = slackError("invalid_arguments", "want a topic, which may be empty")
 	} else if len(topic.Text) > chat.MaxTopic {
-		badTopic = refusedAs("too_long", fmt.Sprintf("a topic has at most %d bytes", chat.MaxTopic))
+		badTopic = slackError("too_long", fmt.Sprintf("a topic has at most %d bytes", chat.MaxTopic))
 	}
 	change := chat.ChangeRoom{Op: chat.SetTopic, Room: in.where(), Topic: topic.Text}
-	return c.changeRoom(change, cmp.Or(unlessArchived(in, err), badTopic))
+	return c.changeRoom(change, cmp.Or(rejectIfArchived(in, err), badTopic))
 }
 
 func (c *apiCall) leave() (object, error) {
 	in, err := c.room()
-	_, err = c.give(c.callersKey(), chat.ChangeRoom{Op: chat.LeaveRoom, Room: in.where()}, err)
-	if hasWord(err, "not_in_channel") {
+	_, err = c.submit(c.idempotencyKey(), chat.ChangeRoom{Op: chat.LeaveRoom, Room: in.where()}, err)
+	if hasErrorCode(err, "not_in_channel") {
 		return object{"not_in_channel": true}, nil
 	}
 	return object{}, err
@@ -86,8 +86,8 @@ func (c *apiCall) leave() (object, error) {
 
 func (c *apiCall) archive() (object, error) {
 	in, err := c.room()
-	_, err = c.give(c.callersKey(), chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in.where()}, unlessArchived(in, err))
-	return object{}, reword(err, "is_archived", "already_archived")
+	_, err = c.submit(c.idempotencyKey(), chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in.where()}, rejectIfArchived(in, err))
+	return object{}, remapError(err, "is_archived", "already_archived")
 }
 
 // invitee is one element of the "users" argument.
@@ -96,7 +96,7 @@ type invitee struct {
 	refusal  error
 }
 
-var errInChannel = refusedAs("already_in_channel", "")
+var errInChannel = slackError("already_in_channel", "")
 
 // invite submits one command per user. It skips existing members, so retrying a call that failed halfway invites the
 // remaining users.
@@ -107,11 +107,11 @@ func (c *apiCall) invite() (object, error) {
 	}
 	var refusals []error
 	for _, p := range people {
-		key := c.callersKey()
+		key := c.idempotencyKey()
 		if key != "" {
 			key += "\x00" + p.id
 		}
-		_, err := c.give(key, chat.ChangeRoom{Op: chat.InviteMember, Room: in.where(), User: p.name}, p.refusal)
+		_, err := c.submit(key, chat.ChangeRoom{Op: chat.InviteMember, Room: in.where(), User: p.name}, p.refusal)
 		if err != nil && err != p.refusal {
 			return nil, err
 		} else if err != nil {
@@ -133,12 +133,12 @@ func (c *apiCall) invitees() (in apiChannel, people []invitee, err error) {
 	case err != nil || in.Archived:
 		return in, nil, cmp.Or(err, errArchived)
 	case len(ids) == 0:
-		return in, nil, refusedAs("no_user", "")
+		return in, nil, slackError("no_user", "")
 	case len(ids) > maxInvited:
-		return in, nil, refusedAs("too_many_users", fmt.Sprintf("a call invites at most %d people", maxInvited))
+		return in, nil, slackError("too_many_users", fmt.Sprintf("a call invites at most %d people", maxInvited))
 	}
-	err = c.look(func(v botView) {
-		for i, number := range v.numbers(ids...) {
+	err = c.withView(func(v botView) {
+		for i, number := range v.resolveIDs(ids...) {
 			people = append(people, v.invitee(ids[i], number, in))
 		}
 	})
@@ -155,9 +155,9 @@ func (v botView) invitee(id string, number uint64, in apiChannel) invitee {
 	who := invitee{id: id, name: p.Name}
 	switch {
 	case !found:
-		who.refusal = refusedAs("user_not_found", fmt.Sprintf("nobody has the id %.40q", id))
+		who.refusal = slackError("user_not_found", fmt.Sprintf("nobody has the id %.40q", id))
 	case p.UID == v.bot:
-		who.refusal = refusedAs("cant_invite_self", "")
+		who.refusal = slackError("cant_invite_self", "")
 	case v.isMember(p.UID, in):
 		who.refusal = errInChannel
 	}

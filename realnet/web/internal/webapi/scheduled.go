@@ -24,18 +24,18 @@ func dateArgument(text string) (dateMs int64, ok bool) {
 }
 
 func (c *apiCall) scheduleMessage() (object, error) {
-	c.sendsLater = true
+	c.isScheduled = true
 	d, err := c.draftOfCall(c.args["channel"], c.args["thread_ts"], "")
 	due, wellFormed := dateArgument(c.args["post_at"])
 	if err == nil && !wellFormed {
-		err = refusedAs("invalid_time", "post_at takes seconds since 1970")
+		err = slackError("invalid_time", "post_at takes seconds since 1970")
 	}
 	send := d.send
-	r, err := c.give(c.callersKey(),
+	r, err := c.submit(c.idempotencyKey(),
 		chat.Schedule{Kind: chat.ScheduledMessage, Due: due, To: send.To, ToUID: send.ToUID,
 			Body: send.Body, ReplyTo: send.ReplyTo, Placement: send.Placement, Files: send.Files}, err)
 	if r.Result.Label != "past" {
-		err = reword(err, "time_in_past", "time_too_far")
+		err = remapError(err, "time_in_past", "time_too_far")
 	}
 	if err != nil {
 		return nil, err
@@ -54,9 +54,9 @@ func (c *apiCall) deleteScheduledMessage() (object, error) {
 	text := chat.CutText(c.args["scheduled_message_id"], maxNameBytes)
 	id := chat.ScheduledID(c.ids.Number(text))
 	if text != c.scheduledID(id) {
-		refusal = refusedAs("invalid_scheduled_message_id", "")
+		refusal = slackError("invalid_scheduled_message_id", "")
 	}
-	_, err := c.give(c.callersKey(), chat.ManageScheduled{ID: id, Op: chat.CancelScheduled}, refusal)
+	_, err := c.submit(c.idempotencyKey(), chat.ManageScheduled{ID: id, Op: chat.CancelScheduled}, refusal)
 	return object{}, err
 }
 
@@ -70,7 +70,7 @@ func (c *apiCall) scheduledFilter() (scheduledFilter, error) {
 	oldest, oldestOK := dateArgument(cmp.Or(c.args["oldest"], "0"))
 	latest, latestOK := dateArgument(cmp.Or(c.args["latest"], "0"))
 	if !oldestOK || !latestOK {
-		return scheduledFilter{}, refusedAs("invalid_arguments", "oldest and latest take seconds since 1970")
+		return scheduledFilter{}, slackError("invalid_arguments", "oldest and latest take seconds since 1970")
 	}
 	f := scheduledFilter{oldest: oldest, latest: cmp.Or(latest, math.MaxInt64)}
 	if c.args["channel"] == "" {
@@ -78,7 +78,7 @@ func (c *apiCall) scheduledFilter() (scheduledFilter, error) {
 	}
 	in, err := c.channel(c.args["channel"])
 	f.channel = c.channelID(in)
-	return f, reword(err, "channel_not_found", "invalid_channel")
+	return f, remapError(err, "channel_not_found", "invalid_channel")
 }
 
 // listedMessage is a scheduled message with the Slack-style ID of its conversation.
@@ -115,7 +115,7 @@ func (c *apiCall) listScheduledMessages() (object, error) {
 		next = fmt.Sprint(uint64(list[page.limit-1].ID))
 	}
 	shown, err := c.showScheduled(list)
-	return page.answer("scheduled_messages", shown, next), err
+	return page.response("scheduled_messages", shown, next), err
 }
 
 // findScheduled collects matching messages until it has enough. It reads in small batches, so that it never blocks the
@@ -125,7 +125,7 @@ func (c *apiCall) findScheduled(
 ) (list []listedMessage, err error) {
 	const step = 200
 	for more := true; more && len(list) < enough && err == nil; {
-		err = c.look(func(v botView) {
+		err = c.withView(func(v botView) {
 			var items []chat.Scheduled
 			items, more = v.state.ScheduledOf(v.bot, after, step)
 			for _, item := range items {
@@ -142,7 +142,7 @@ func (c *apiCall) findScheduled(
 
 // channelOfScheduled returns the ID of a scheduled message's conversation, even if the bot can no longer access it.
 func (v botView) channelOfScheduled(item chat.Scheduled) string {
-	in, err := v.numbered(uint64(item.ToUID))
+	in, err := v.channelByNumber(uint64(item.ToUID))
 	if item.ToUID == 0 {
 		in, err = v.channel(item.To)
 	}
@@ -157,14 +157,14 @@ func (c *apiCall) showScheduled(list []listedMessage) ([]object, error) {
 	for i, m := range list {
 		drafts[i] = chat.Message{Author: c.bot, Body: m.Body, Files: m.Files}
 	}
-	converted, err := c.show(apiChannel{}, drafts...)
+	converted, err := c.formatMessages(apiChannel{}, drafts...)
 	shown := make([]object, len(converted))
 	for i, m := range list[:len(converted)] {
 		shown[i] = object{"id": c.scheduledID(m.ID), "channel_id": m.channel, "post_at": m.date() / 1000,
 			"date_created": m.Created / 1000, "text": converted[i].Text}
 		switch m.State {
 		case chat.Failed:
-			shown[i]["error"] = wordFor(m.Cause)
+			shown[i]["error"] = slackCodeFor(m.Cause)
 		case chat.Held:
 			shown[i]["error"] = "held_after_restore"
 			if m.Label == chat.ReviewLabel {

@@ -46,7 +46,7 @@ func (ids *slackIDs) find(id string, room bool) string {
 }
 
 func (ids *slackIDs) group(text string) string {
-	if len(ids.groups) < namesAtOnce && len(text) <= maxNameBytes {
+	if len(ids.groups) < maxLookupBatch && len(text) <= maxNameBytes {
 		ids.groups[text] = true
 	}
 	return ids.known[text]
@@ -59,7 +59,7 @@ func (ids *slackIDs) mayBeGroup(name string) bool {
 }
 
 // unknownGroupID returns an ID in the text that matches no user group, or "".
-func (ids *slackIDs) unreached() string {
+func (ids *slackIDs) unknownGroupID() string {
 	for _, text := range slices.Sorted(maps.Keys(ids.groups)) {
 		if ids.known[text] == "" && !strings.HasPrefix(text, "@") {
 			return text

@@ -35,14 +35,14 @@ func (c *apiCall) openConnection() (object, error) {
 	secrets := wire.Secrets{Device: sha256.Sum256([]byte("socket mode " + c.token))}
 	var call replica.Call
 	var refusal error
-	err := c.look(func(v botView) { call, refusal = v.socketSignIn(wire.TokenOf(secrets.Device)) })
+	err := c.withView(func(v botView) { call, refusal = v.socketSignIn(wire.TokenOf(secrets.Device)) })
 	if err = cmp.Or(err, refusal); err == nil && call.Command != nil {
 		if call.Secret {
 			secrets.Password = c.token
 		}
 		encoded, tooLong := wire.EncodeCall(&call, &secrets)
 		if tooLong != nil {
-			return nil, refusedAs("invalid_auth", tooLong.Error())
+			return nil, slackError("invalid_auth", tooLong.Error())
 		}
 		r := c.cfg.Decide(c.r.WithContext(c.ctx), encoded)
 		err = errorOfReply(replica.Reply{Code: r.GetCode(), Why: r.GetWhy(), AfterMs: r.GetAfterMs()})
@@ -67,7 +67,7 @@ func (v botView) socketSignIn(token session.Token) (call replica.Call, _ error) 
 		}
 		// Reject the sign-in here, because Apply would reject it too and keep a tombstone for each attempt.
 		if d.Online && !v.state.Settings().MultiLogin {
-			return call, refusedAs("restricted_action",
+			return call, slackError("restricted_action",
 				fmt.Sprintf("%s: the bot is in use on the device %q, and login-policy is exclusive",
 					chat.LoggedInElsewhere, d.Label))
 		}
@@ -97,15 +97,15 @@ type botSocket struct {
 	began   time.Time // the origin of the redelivery machine's clock
 
 	// followFeed owns these fields. opened doesn't change once envelopes have been sent.
-	opened   opening
-	attached bool   // the first subscription has started
-	taken    uint64 // number of the last feed event turned into envelopes
+	opened        backlogCutoff
+	attached      bool   // the first subscription has started
+	lastProcessed uint64 // number of the last feed event turned into envelopes
 
 	running sync.WaitGroup
 	end     context.CancelCauseFunc
 
 	pingNow, ponged, noteSooner signal      // wake ping, redeliverLoop and syncNotes, respectively
-	silence                     *time.Timer // closes the socket; reset by every pong and acknowledgement
+	silenceTimer                *time.Timer // closes the socket; reset by every pong and acknowledgement
 
 	mu      sync.Mutex // guards the fields below and session.Send
 	machine redelivery.Machine
@@ -123,7 +123,7 @@ var (
 )
 
 // silenceTimeout is how long a socket stays open without a pong or an acknowledgement.
-const silentFor = httpbase.PingEvery + 2*httpbase.PongWithin
+const silenceTimeout = httpbase.PingEvery + 2*httpbase.PongWithin
 
 // ServeSocket serves a Socket Mode WebSocket until it closes.
 func (a *API) ServeSocket(w http.ResponseWriter, r *http.Request) {
@@ -136,7 +136,7 @@ func (a *API) ServeSocket(w http.ResponseWriter, r *http.Request) {
 	s := &botSocket{api: a, r: r.WithContext(ctx), hash: t.hash(), began: time.Now(), end: end,
 		pingNow: newSignal(), ponged: newSignal(), noteSooner: newSignal(),
 		device: session.DeviceID(t.Device[:wire.IDLen]), secret: [wire.SecretLen]byte(t.Device[wire.IDLen:])}
-	if err := s.call(s.identify); isFinal(err) {
+	if err := s.call(s.identify); isPermanent(err) {
 		http.Error(w, err.Error(), http.StatusForbidden)
 		return
 	} else if err != nil {
@@ -149,11 +149,11 @@ func (a *API) ServeSocket(w http.ResponseWriter, r *http.Request) {
 	}
 	s.session = a.cfg.Gateway.Open(ctx, httpbase.ConnOf(r), a.cfg.ClientAddr(r))
 	defer s.session.Close()
-	s.silence = time.AfterFunc(silentFor, func() { end(errSilent) })
-	defer s.silence.Stop()
+	s.silenceTimer = time.AfterFunc(silenceTimeout, func() { end(errSilent) })
+	defer s.silenceTimer.Stop()
 	s.start(s.readAcks)
 	s.start(s.ping)
-	end(s.follow())
+	end(s.followFeed())
 	// Save the delivery state before the bot learns of the disconnect and reconnects.
 	s.writeLastNote()
 	s.disconnect(context.Cause(ctx))
@@ -190,7 +190,7 @@ func (s *botSocket) write(ctx context.Context, frame object) error {
 
 func (s *botSocket) disconnect(why error) {
 	reason := "refresh_requested"
-	if why == errSignedOut || isFinal(why) {
+	if why == errSignedOut || isPermanent(why) {
 		reason = "link_disabled"
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
@@ -214,7 +214,7 @@ func (s *botSocket) ping() error {
 		if !httpbase.PingAnswered(ctx, s.ws.Ping, redelivery.Never) { // silenceTimer enforces the timeout
 			return nil
 		}
-		s.silence.Reset(silentFor)
+		s.silenceTimer.Reset(silenceTimeout)
 		s.step(redelivery.Pong{Pinged: pinged})
 		s.ponged.send()
 	}
@@ -229,11 +229,11 @@ func (s *botSocket) pingPause() time.Duration {
 
 // followFeed sends the hello frame and then the bot's feed. An election ends a subscription, in which case it
 // subscribes again.
-func (s *botSocket) follow() error {
+func (s *botSocket) followFeed() error {
 	s.opened.dateMs = time.Now().UnixMilli()
 	err := s.write(s.r.Context(), object{"type": "hello", "num_connections": 1,
 		"connection_info": object{"app_id": s.api.appID()}, "debug_info": object{"host": s.r.Host}})
-	for served := time.Now(); err == nil && s.awaitsFeed(time.Since(served)); {
+	for served := time.Now(); err == nil && s.keepsWaitingForFeed(time.Since(served)); {
 		var attached bool
 		if attached, err = s.subscribe(); attached {
 			served = time.Now()
@@ -245,8 +245,8 @@ func (s *botSocket) follow() error {
 }
 
 // keepsWaitingForFeed reports whether a socket should stay open after having no subscription for the given time.
-func (s *botSocket) awaitsFeed(waited time.Duration) bool {
-	return waited < postWithin || (waited < time.Minute && s.api.cfg.Gateway.WaitedForRestart(postWithin))
+func (s *botSocket) keepsWaitingForFeed(waited time.Duration) bool {
+	return waited < postTimeout || (waited < time.Minute && s.api.cfg.Gateway.WaitedForRestart(postTimeout))
 }
 
 // subscribe runs one feed subscription, and returns a nil error if it is worth subscribing again. It starts after the
@@ -263,7 +263,7 @@ func (s *botSocket) subscribe() (attached bool, err error) {
 		err = s.session.Receive(func(next *wire.ServerFrame) error { f = next; return nil })
 		for _, a := range f.GetAttached() {
 			attached = true
-			err = s.beginAt(a)
+			err = s.handleAttached(a)
 		}
 		if slices.ContainsFunc(f.GetClosings(), func(c *wire.Closing) bool {
 			return c.GetWhy() != wire.Why_WHY_RESUME
@@ -271,7 +271,7 @@ func (s *botSocket) subscribe() (attached bool, err error) {
 			return attached, errSignedOut
 		}
 		for i := 0; err == nil && i < len(f.GetPushes()); i++ {
-			err = s.take(f.Pushes[i])
+			err = s.handlePush(f.Pushes[i])
 		}
 		if slices.ContainsFunc(f.GetClosings(), (*wire.Closing).GetMoved) { // this server no longer grants feeds
 			return attached, cmp.Or(err, errNoFeed)
@@ -289,8 +289,8 @@ func (s *botSocket) subscribe() (attached bool, err error) {
 //
 // A later subscription can start beyond lastProcessed if another socket has advanced the cursor. This socket then
 // closes, because its next note would wrongly mark the envelopes in between as done.
-func (s *botSocket) beginAt(a *wire.Attached) error {
-	if s.attached && a.GetAfter() > s.taken {
+func (s *botSocket) handleAttached(a *wire.Attached) error {
+	if s.attached && a.GetAfter() > s.lastProcessed {
 		return errFellBehind
 	} else if s.attached {
 		return nil
@@ -300,24 +300,24 @@ func (s *botSocket) beginAt(a *wire.Attached) error {
 	if err := s.readStored(s.r.Context()); err != nil {
 		return err
 	}
-	s.start(s.keepNotes)
-	s.pass(a.GetAfter())
+	s.start(s.syncNotes)
+	s.markProcessed(a.GetAfter())
 	if err := s.sendDue(); err != nil {
 		return err
 	}
 	// Start this only now, because two concurrent senders would reorder the envelopes.
-	s.start(s.repeat)
+	s.start(s.redeliverLoop)
 	return nil
 }
 
-func (s *botSocket) pass(event uint64) {
-	s.taken = max(s.taken, event)
+func (s *botSocket) markProcessed(event uint64) {
+	s.lastProcessed = max(s.lastProcessed, event)
 	s.step(redelivery.Passed{Event: event})
 }
 
-func (s *botSocket) take(push *wire.Push) error {
+func (s *botSocket) handlePush(push *wire.Push) error {
 	p, err := wire.DecodePush(push)
-	if err != nil || !p.IsEvent() || p.Event.N <= s.taken {
+	if err != nil || !p.IsEvent() || p.Event.N <= s.lastProcessed {
 		return err
 	}
 	e := p.Event
@@ -337,7 +337,7 @@ func (s *botSocket) take(push *wire.Push) error {
 		s.marks = append(s.marks, heldMark{e.N, chat.Mark{Conversation: e.Conversation, Seq: e.To}})
 		s.mu.Unlock()
 	}
-	s.pass(e.N)
+	s.markProcessed(e.N)
 	return nil
 }
 

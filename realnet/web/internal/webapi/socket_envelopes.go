@@ -22,7 +22,7 @@ import (
 
 const (
 	messagesPerRead = 32
-	lastNoteWithin  = time.Second // a stopping server waits up to this long
+	lastNoteTimeout = time.Second // a stopping server waits up to this long
 )
 
 // heldMark is the delivery mark of a direct message. It is sent to the cluster when the cursor passes its event.
@@ -196,14 +196,14 @@ func (s *botSocket) offer(envelope chat.Envelope, m chat.Message, e apiEvent) er
 // readMessages returns the next few messages of a conversation, or none if the bot may not read it.
 func (s *botSocket) readMessages(in chat.ConversationID, after uint64) (messages []chat.Message, _ error) {
 	err := s.call(func(c *apiCall) error {
-		page, err := c.read(apiChannel{Summary: chat.Summary{ID: in}},
+		page, err := c.readHistory(apiChannel{Summary: chat.Summary{ID: in}},
 			replica.History{After: after, Limit: messagesPerRead})
 		if err == nil {
 			messages = page.Messages
 		}
 		return err
 	})
-	if hasWord(err, "channel_not_found") {
+	if hasErrorCode(err, "channel_not_found") {
 		return nil, nil
 	}
 	return messages, err
@@ -211,7 +211,7 @@ func (s *botSocket) readMessages(in chat.ConversationID, after uint64) (messages
 
 // redeliverLoop sends the redeliveries that become due after each pong. It runs concurrently with the sending of new
 // envelopes.
-func (s *botSocket) repeat() error {
+func (s *botSocket) redeliverLoop() error {
 	for s.ponged.wait(s.r.Context()) {
 		if err := s.sendDue(); err != nil {
 			return err
@@ -237,14 +237,14 @@ func (s *botSocket) sendDue() (err error) {
 		}
 		if i := slices.IndexFunc(page, isWanted); i < 0 {
 			s.step(redelivery.Gone{Place: e.Place})
-		} else if err := s.sendAgain(e, page[i]); err != nil {
+		} else if err := s.redeliver(e, page[i]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *botSocket) sendAgain(envelope chat.Envelope, m chat.Message) error {
+func (s *botSocket) redeliver(envelope chat.Envelope, m chat.Message) error {
 	events, err := s.eventsOf(m, envelope.Edit)
 	if err != nil {
 		return err
@@ -269,7 +269,7 @@ func (s *botSocket) readAcks() error {
 		}
 		_ = json.Unmarshal(text, &ack) // invalid frames acknowledge nothing
 		if ack.Envelope != "" {
-			s.silence.Reset(silentFor)
+			s.silenceTimer.Reset(silenceTimeout)
 		}
 		s.step(redelivery.Ack{ID: chat.CutText(ack.Envelope, 64)})
 	}
@@ -278,7 +278,7 @@ func (s *botSocket) readAcks() error {
 // readStored passes the bot's stored delivery state to the machine. It also checks the token.
 func (s *botSocket) readStored(ctx context.Context) error {
 	var stored redelivery.Stored
-	err := s.lookWithin(ctx, func(v botView) {
+	err := s.withView(ctx, func(v botView) {
 		// The result is zero if the device was signed out, in which case the feed closes too.
 		attachment, _ := v.state.Attach(chat.DeviceID(s.device))
 		stored = redelivery.Stored{
@@ -293,15 +293,15 @@ func (s *botSocket) readStored(ctx context.Context) error {
 	return err
 }
 
-func (s *botSocket) lookWithin(ctx context.Context, read func(botView)) error {
+func (s *botSocket) withView(ctx context.Context, read func(botView)) error {
 	c, end := s.api.newCall(s.r.WithContext(ctx), s.hash)
 	defer end()
-	return c.look(read)
+	return c.withView(read)
 }
 
 // syncNotes stores the machine's delivery notes in the cluster. In between, it polls for the notes of the bot's other
 // sockets, for changed settings and for a revoked token, which followFeed doesn't notice while the bot is lagging.
-func (s *botSocket) keepNotes() error {
+func (s *botSocket) syncNotes() error {
 	ctx := s.r.Context()
 	for readAt := s.now(); ctx.Err() == nil; {
 		next := min(readAt+httpbase.PingEvery, inspect(s, (*redelivery.Machine).Deadline))
@@ -326,7 +326,7 @@ func (s *botSocket) keepNotes() error {
 // writeLastNote stores the final delivery state, so that the next socket doesn't redeliver what the bot has just
 // acknowledged.
 func (s *botSocket) writeLastNote() {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.r.Context()), lastNoteWithin)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.r.Context()), lastNoteTimeout)
 	defer cancel()
 	out := s.step(redelivery.Close{})
 	if out.Note != nil && s.writeNote(ctx, out) == nil {
@@ -343,14 +343,14 @@ func (s *botSocket) writeNote(ctx context.Context, out redelivery.Output) error 
 	note.Device = chat.DeviceID(s.device)
 	if last := out.LastGivenUp; len(note.GivenUp) > 0 {
 		var in apiChannel
-		if err := s.lookWithin(ctx, func(v botView) { in = v.findForEvent(last.Conversation) }); err != nil {
+		if err := s.withView(ctx, func(v botView) { in = v.findForEvent(last.Conversation) }); err != nil {
 			return err
 		}
 		note.Event = subscriptionFor(in, last.Place.Mention).String()
 		note.Channel = chat.CleanLine(in.Name, chat.MaxRefusalText)
 		note.Date = time.Now().UnixMilli()
 	}
-	ctx, cancel := s.api.cfg.Gateway.WithClusterTimeout(ctx, postWithin)
+	ctx, cancel := s.api.cfg.Gateway.WithClusterTimeout(ctx, postTimeout)
 	defer cancel()
 	return s.api.cfg.Gateway.NoteDelivery(ctx, note)
 }

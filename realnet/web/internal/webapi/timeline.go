@@ -19,21 +19,21 @@ import (
 
 // timeline is a view of a conversation in date order.
 type timeline struct {
-	c      *apiCall
-	in     apiChannel
-	runs   [][2]uint64 // sequence number ranges; see chat.State.OutOfOrder
-	newest int64
+	c             *apiCall
+	in            apiChannel
+	unorderedRuns [][2]uint64 // sequence number ranges; see chat.State.OutOfOrder
+	newest        int64
 }
 
 func (c *apiCall) timeline(in apiChannel) (timeline, error) {
 	t := timeline{c: c, in: in}
-	err := c.look(func(v botView) { t.runs, t.newest = v.state.OutOfOrder(in.ID) })
+	err := c.withView(func(v botView) { t.unorderedRuns, t.newest = v.state.OutOfOrder(in.ID) })
 	return t, err
 }
 
 // orderedFrom returns the first sequence number at or after seq that is not in an unordered run.
 func (t timeline) orderedFrom(seq uint64) uint64 {
-	for _, run := range t.runs {
+	for _, run := range t.unorderedRuns {
 		if run[0] <= seq && seq <= run[1] {
 			seq = run[1] + 1
 		}
@@ -43,7 +43,7 @@ func (t timeline) orderedFrom(seq uint64) uint64 {
 
 // orderedUpTo returns the last sequence number at or before seq that is not in an unordered run.
 func (t timeline) orderedUpTo(seq uint64) uint64 {
-	for _, run := range slices.Backward(t.runs) {
+	for _, run := range slices.Backward(t.unorderedRuns) {
 		if run[0] <= seq && seq <= run[1] {
 			seq = run[0] - 1
 		}
@@ -54,26 +54,26 @@ func (t timeline) orderedUpTo(seq uint64) uint64 {
 func (t timeline) inRun(seq uint64) bool { return t.orderedFrom(seq) != seq }
 
 // sortKey orders messages by date, and then by sequence number.
-type moment struct {
+type sortKey struct {
 	dateMs int64
 	seq    uint64
 }
 
-func momentOf(m chat.Message) moment { return moment{m.Date, m.Seq} }
+func sortKeyOf(m chat.Message) sortKey { return sortKey{m.Date, m.Seq} }
 
-func (a moment) compare(b moment) int {
+func (a sortKey) compare(b sortKey) int {
 	return cmp.Or(cmp.Compare(a.dateMs, b.dateMs), cmp.Compare(a.seq, b.seq))
 }
 
 // cut is a position between two messages of a timeline. Ordered messages are compared by sequence number, so that a
 // server's wrong clock can't hide messages from a bot that resumes from its last ts.
 type cut struct {
-	next uint64 // the first ordered message after the cut
-	at   moment // messages in unordered runs are after the cut from this key on
+	next uint64  // the first ordered message after the cut
+	at   sortKey // messages in unordered runs are after the cut from this key on
 }
 
-func (t timeline) start() cut { return cut{max(t.in.First, 1), moment{dateMs: math.MinInt64}} }
-func (t timeline) end() cut   { return cut{t.in.Last + 1, moment{dateMs: math.MaxInt64}} }
+func (t timeline) start() cut { return cut{max(t.in.First, 1), sortKey{dateMs: math.MinInt64}} }
+func (t timeline) end() cut   { return cut{t.in.Last + 1, sortKey{dateMs: math.MaxInt64}} }
 
 // side says whether a cut is before or after a given message.
 type side uint64
@@ -84,14 +84,14 @@ const (
 )
 
 func (t timeline) cutBeside(m chat.Message, s side) (cut, error) {
-	at := moment{m.Date, m.Seq + uint64(s)}
+	at := sortKey{m.Date, m.Seq + uint64(s)}
 	if t.inRun(m.Seq) {
 		return t.cutAt(at)
 	}
 	return cut{at.seq, at}, nil
 }
 
-func (t timeline) cutAt(at moment) (cut, error) {
+func (t timeline) cutAt(at sortKey) (cut, error) {
 	from, to := t.start().next, t.end().next
 	for from < to {
 		middle := (from + to) / 2
@@ -100,7 +100,7 @@ func (t timeline) cutAt(at moment) (cut, error) {
 			to = middle
 		} else if m, err := t.c.messageAt(t.in, seq); err != nil && err != errNoMessage {
 			return cut{}, err
-		} else if momentOf(m).compare(at) < 0 {
+		} else if sortKeyOf(m).compare(at) < 0 {
 			// A message that was just erased has a zero date, so it counts as old.
 			from = seq + 1
 		} else {
@@ -112,23 +112,23 @@ func (t timeline) cutAt(at moment) (cut, error) {
 
 // findByDate returns the single message that a date identifies, and the cut before that date. It returns errNoMessage
 // if there is no match or the date is ambiguous.
-func (t timeline) dated(dateMs int64) (m chat.Message, at cut, err error) {
-	if at, err = t.cutAt(moment{dateMs: dateMs}); err != nil {
+func (t timeline) findByDate(dateMs int64) (m chat.Message, at cut, err error) {
+	if at, err = t.cutAt(sortKey{dateMs: dateMs}); err != nil {
 		return m, at, err
 	}
-	w := window{timeline: t, from: at, to: cut{at: moment{dateMs: dateMs + 1}}, forward: true, withHidden: true}
+	w := window{timeline: t, from: at, to: cut{at: sortKey{dateMs: dateMs + 1}}, forward: true, withHidden: true}
 	found, err := w.mergeRuns(nil, 2)
 	if err != nil {
 		return m, at, err
 	}
 	if seq := t.orderedFrom(at.next); seq <= t.in.Last {
-		page, err := t.c.read(t.in, replica.History{Before: seq + 2, Limit: 32})
+		page, err := t.c.readHistory(t.in, replica.History{Before: seq + 2, Limit: 32})
 		if err != nil {
 			return m, at, err
 		}
 		around := slices.DeleteFunc(page.Messages, func(m chat.Message) bool { return t.inRun(m.Seq) })
 		if len(found) == 0 {
-			m, err = onlyOneAt(dateMs, seq, around)
+			m, err = unambiguousMessageAt(dateMs, seq, around)
 			return m, at, err
 		}
 		found = append(found, slices.DeleteFunc(around, func(m chat.Message) bool { return m.Date != dateMs })...)
@@ -149,13 +149,13 @@ type window struct {
 
 func (w window) has(m chat.Message) bool {
 	if w.inRun(m.Seq) {
-		return w.from.at.compare(momentOf(m)) <= 0 && momentOf(m).compare(w.to.at) < 0
+		return w.from.at.compare(sortKeyOf(m)) <= 0 && sortKeyOf(m).compare(w.to.at) < 0
 	}
 	return w.from.next <= m.Seq && m.Seq < w.to.next
 }
 
 // order compares a and b in reading order, and is negative if a comes first.
-func (w window) order(a, b moment) int {
+func (w window) order(a, b sortKey) int {
 	if w.forward {
 		return a.compare(b)
 	}
@@ -163,9 +163,9 @@ func (w window) order(a, b moment) int {
 }
 
 // skipThrough shrinks the window to exclude message seq and everything before it in reading order.
-func (w *window) pass(seq uint64) (err error) {
+func (w *window) skipThrough(seq uint64) (err error) {
 	var m chat.Message
-	if len(w.runs) > 0 { // the date matters only if there are unordered runs
+	if len(w.unorderedRuns) > 0 { // the date matters only if there are unordered runs
 		if m, err = w.c.messageAt(w.in, seq); err != nil && err != errNoMessage {
 			return err
 		}
@@ -180,8 +180,8 @@ func (w *window) pass(seq uint64) (err error) {
 }
 
 // firstN returns the window's first n messages in reading order.
-func (w window) nearest(n int) ([]chat.Message, error) {
-	list, err := w.ordered(n)
+func (w window) firstN(n int) ([]chat.Message, error) {
+	list, err := w.firstOrdered(n)
 	if err != nil {
 		return nil, err
 	}
@@ -196,7 +196,7 @@ func pageSize(missing, reads int) int { return missing + 10*reads }
 
 // firstOrdered is like firstN, but ignores the unordered runs. After maxReads reads it also counts deleted messages, so
 // that it terminates.
-func (w window) ordered(n int) (list []chat.Message, _ error) {
+func (w window) firstOrdered(n int) (list []chat.Message, _ error) {
 	first := w.orderedFrom(w.from.next)
 	last := w.orderedUpTo(w.to.next - 1)
 	for reads := 0; first <= last && len(list) < n; reads++ {
@@ -205,7 +205,7 @@ func (w window) ordered(n int) (list []chat.Message, _ error) {
 			q.After = first - 1
 			q.Before = 0
 		}
-		page, err := w.c.read(w.in, q)
+		page, err := w.c.readHistory(w.in, q)
 		if err != nil {
 			return nil, err
 		}
@@ -213,7 +213,7 @@ func (w window) ordered(n int) (list []chat.Message, _ error) {
 			slices.Reverse(page.Messages)
 		}
 		for _, m := range page.Messages {
-			if !w.inRun(m.Seq) && w.has(m) && (!leavesNothing(&m) || reads >= maxReads) {
+			if !w.inRun(m.Seq) && w.has(m) && (!isDeletedWithoutReplies(&m) || reads >= maxReads) {
 				list = append(list, m)
 			}
 		}
@@ -232,7 +232,7 @@ func (w window) ordered(n int) (list []chat.Message, _ error) {
 // mergeRuns merges the messages of the unordered runs into list, which is in reading order, and keeps the first n.
 func (w window) mergeRuns(list []chat.Message, n int) ([]chat.Message, error) {
 	for _, ch := range w.chunks() {
-		if len(list) == n && w.order(momentOf(list[n-1]), ch.nearest) < 0 {
+		if len(list) == n && w.order(sortKeyOf(list[n-1]), ch.nearest) < 0 {
 			break
 		}
 		messages, err := w.c.readChunk(ch.chunk)
@@ -240,11 +240,11 @@ func (w window) mergeRuns(list []chat.Message, n int) ([]chat.Message, error) {
 			return nil, err
 		}
 		for _, m := range messages {
-			if hidden := m.Placement == chat.InThread || leavesNothing(&m); !w.has(m) || (hidden && !w.withHidden) {
+			if hidden := m.Placement == chat.InThread || isDeletedWithoutReplies(&m); !w.has(m) || (hidden && !w.withHidden) {
 				continue
 			}
 			i, _ := slices.BinarySearchFunc(list, m, func(a, b chat.Message) int {
-				return w.order(momentOf(a), momentOf(b))
+				return w.order(sortKeyOf(a), sortKeyOf(b))
 			})
 			list = slices.Insert(list, i, m)[:min(len(list)+1, n)]
 		}
@@ -261,13 +261,13 @@ type chunk struct {
 const chunkSize = 128
 
 // candidateChunk is a chunk that may contain messages of a window. None of them comes before nearest in reading order.
-type candidate struct {
+type candidateChunk struct {
 	chunk
-	nearest moment
+	nearest sortKey
 }
 
-func (w window) chunks() (list []candidate) {
-	for _, run := range w.runs {
+func (w window) chunks() (list []candidateChunk) {
+	for _, run := range w.unorderedRuns {
 		for first, end := max(run[0], w.in.First), min(run[1], w.in.Last); first <= end; {
 			ch := chunk{w.in.ID, first, min(first/chunkSize*chunkSize+chunkSize-1, end)}
 			first = ch.last + 1
@@ -278,20 +278,20 @@ func (w window) chunks() (list []candidate) {
 			switch {
 			case dates.newest < w.from.at.dateMs || dates.oldest > w.to.at.dateMs:
 			case w.forward:
-				list = append(list, candidate{ch, moment{dates.oldest, ch.first}})
+				list = append(list, candidateChunk{ch, sortKey{dates.oldest, ch.first}})
 			default:
-				list = append(list, candidate{ch, moment{dates.newest, ch.last}})
+				list = append(list, candidateChunk{ch, sortKey{dates.newest, ch.last}})
 			}
 		}
 	}
-	slices.SortFunc(list, func(a, b candidate) int { return w.order(a.nearest, b.nearest) })
+	slices.SortFunc(list, func(a, b candidateChunk) int { return w.order(a.nearest, b.nearest) })
 	return list
 }
 
 // readChunk reads a chunk and caches its date range, so that if a call times out, its retry gets further.
 func (c *apiCall) readChunk(ch chunk) (list []chat.Message, _ error) {
 	if c.ctx.Err() != nil {
-		return nil, busy("the server is still reading the dates of imported messages")
+		return nil, busyError("the server is still reading the dates of imported messages")
 	}
 	dates := dateRange{math.MaxInt64, math.MinInt64}
 	for next := ch.last + 1; next > ch.first; {

@@ -53,12 +53,12 @@ func (a *API) addUserGroups(s *chat.State, viewer chat.UID, ids *slackIDs) {
 func (c *apiCall) userGroup() (g chat.UserGroup, _ error) {
 	text := chat.CutText(strings.TrimSpace(c.args["usergroup"]), maxNameBytes)
 	var found bool
-	err := c.look(func(v botView) {
+	err := c.withView(func(v botView) {
 		id := chat.UserGroupID(c.userGroupNumbers(v.state, text)[text])
 		g, found = v.state.FindUserGroup(v.bot, id, strings.TrimPrefix(text, "@"))
 	})
 	if !found {
-		return g, cmp.Or(err, refusedAs("no_such_subteam", ""))
+		return g, cmp.Or(err, slackError("no_such_subteam", ""))
 	}
 	return g, nil
 }
@@ -114,12 +114,12 @@ func (c *apiCall) setUserGroupMembers() (object, error) {
 		names, err = c.namesOfUsers(c.args["users"])
 	}
 	change := chat.ChangeUserGroup{Op: chat.SetUserGroupMembers, ID: g.ID, People: strings.Join(names, ",")}
-	r, err := c.give(c.callersKey(), change, err)
+	r, err := c.submit(c.idempotencyKey(), change, err)
 	if chat.Code(r.Code) == chat.NoSuchUser {
-		return nil, refusedAs("invalid_users", describePassing(r))
+		return nil, slackError("invalid_users", describeReplyError(r))
 	}
 	if err != nil {
-		return nil, reword(err, "restricted_action", "permission_denied")
+		return nil, remapError(err, "restricted_action", "permission_denied")
 	}
 	g, err = c.userGroup()
 	return object{"usergroup": c.showUserGroup(g, true)}, err
@@ -131,15 +131,15 @@ func (c *apiCall) namesOfUsers(list string) (names []string, refusal error) {
 	ids := strings.FieldsFunc(list, isListSeparator)
 	switch {
 	case len(ids) == 0:
-		return nil, refusedAs("no_users_provided", "")
+		return nil, slackError("no_users_provided", "")
 	case len(ids) > chat.MaxUserGroupMembers:
-		return nil, refusedAs("subteam_max_users_exceeded", "")
+		return nil, slackError("subteam_max_users_exceeded", "")
 	}
-	err := c.look(func(v botView) {
-		for i, number := range v.numbers(ids...) {
+	err := c.withView(func(v botView) {
+		for i, number := range v.resolveIDs(ids...) {
 			p, found := v.person(number)
 			if !found {
-				refusal = refusedAs("invalid_users", "nobody has the id "+chat.CutText(ids[i], 40))
+				refusal = slackError("invalid_users", "nobody has the id "+chat.CutText(ids[i], 40))
 			}
 			names = append(names, p.Name)
 		}

@@ -42,13 +42,13 @@ func (c *apiCall) openConversation() (object, error) {
 	if len(users) == 0 && c.args["channel"] != "" {
 		return c.conversationInfo()
 	} else if len(users) == 0 {
-		return nil, refusedAs("users_list_not_supplied", "")
+		return nil, slackError("users_list_not_supplied", "")
 	}
 	var in apiChannel
 	var refusal error
-	err := c.look(func(v botView) { in, refusal = v.among(v.numbers(users...)) })
+	err := c.withView(func(v botView) { in, refusal = v.conversationWith(v.resolveIDs(users...)) })
 	return object{"channel": c.showChannel(in), "already_open": in.ID != 0},
-		cmp.Or(err, reword(refusal, "channel_not_found", "user_not_found"))
+		cmp.Or(err, remapError(refusal, "channel_not_found", "user_not_found"))
 }
 
 // listArgument splits a comma-separated list or a JSON list of strings.
@@ -94,7 +94,7 @@ func (c *apiCall) listConversationsOf(member chat.UID) (object, error) {
 		if err != nil {
 			return nil, err
 		}
-		lacks, err := c.lackMember(part.Conversations, member)
+		lacks, err := c.nonMemberships(part.Conversations, member)
 		if err != nil {
 			return nil, err
 		}
@@ -105,7 +105,7 @@ func (c *apiCall) listConversationsOf(member chat.UID) (object, error) {
 			}
 			// Return a full page only after finding one more item, so that its cursor never leads to an empty page.
 			if len(shown) == page.limit {
-				return page.answer("channels", shown, lastShown), nil
+				return page.response("channels", shown, lastShown), nil
 			}
 			shown = append(shown, c.showChannel(apiChannel{Summary: sum}))
 			lastShown = cursor
@@ -114,17 +114,17 @@ func (c *apiCall) listConversationsOf(member chat.UID) (object, error) {
 			cursor = startOfNextList(list)
 		}
 	}
-	return page.answer("channels", shown, ""), nil
+	return page.response("channels", shown, ""), nil
 }
 
 // nonMemberships reports, for each conversation, whether member is absent from it. If member is 0, all results are
 // false.
-func (c *apiCall) lackMember(list []chat.Summary, member chat.UID) ([]bool, error) {
+func (c *apiCall) nonMemberships(list []chat.Summary, member chat.UID) ([]bool, error) {
 	lacks := make([]bool, len(list))
 	if member == 0 {
 		return lacks, nil
 	}
-	return lacks, c.look(func(v botView) {
+	return lacks, c.withView(func(v botView) {
 		for i, sum := range list {
 			lacks[i] = !v.isMember(member, apiChannel{Summary: sum})
 		}
@@ -141,7 +141,7 @@ func (args apiArguments) conversationFilter() (conversationFilter, error) {
 	types := listArgument(cmp.Or(args["types"], "public_channel"))
 	for _, kind := range types {
 		if !slices.Contains([]string{"public_channel", "private_channel", "mpim", "im"}, kind) {
-			return conversationFilter{}, refusedAs("invalid_types", "")
+			return conversationFilter{}, slackError("invalid_types", "")
 		}
 	}
 	return conversationFilter{types: types, excludeArchived: args.flag("exclude_archived")}, nil
@@ -210,7 +210,7 @@ func (c *apiCall) members() (object, error) {
 	if ids = slices.DeleteFunc(
 		slices.Compact(ids), func(id string) bool { return id <= page.after },
 	); len(ids) > page.limit {
-		return page.answer("members", ids[:page.limit], ids[page.limit-1]), nil
+		return page.response("members", ids[:page.limit], ids[page.limit-1]), nil
 	}
-	return page.answer("members", ids, ""), nil
+	return page.response("members", ids, ""), nil
 }

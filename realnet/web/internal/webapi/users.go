@@ -25,7 +25,7 @@ func (c *apiCall) teamInfo() (object, error) {
 		domain = page.Hostname()
 	}
 	if cmp.Or(c.args["team"], c.teamID()) != c.teamID() || cmp.Or(c.args["domain"], domain) != domain {
-		return nil, refusedAs("team_not_found", "")
+		return nil, slackError("team_not_found", "")
 	}
 	return object{"team": object{"id": c.teamID(), "name": c.teamName(), "domain": domain, "url": c.pageURL(),
 		"email_domain": "", "icon": object{"image_default": true}}}, nil
@@ -70,15 +70,15 @@ func (c *apiCall) listUsers() (object, error) {
 			next = p.Name
 		}
 	}
-	return page.answer("members", shown, next), nil
+	return page.response("members", shown, next), nil
 }
 
 // account finds an account by ID. It also finds authors that aren't listed anywhere, namely webhooks and deleted
 // accounts, unless the bot is a guest.
 func (c *apiCall) account(id string) (p chat.Person, _ error) {
 	var found bool
-	err := c.look(func(v botView) {
-		uid := chat.UID(v.numbers(id)[0])
+	err := c.withView(func(v botView) {
+		uid := chat.UID(v.resolveIDs(id)[0])
 		p, found = v.person(uint64(uid))
 		if !found && v.state.Sees(v.bot, uid) && !v.state.IsGuest(v.bot) && !v.state.IsErased(uid) {
 			name, _ := v.state.Name(uid)
@@ -103,13 +103,13 @@ func (c *apiCall) userProfile() (object, error) {
 }
 
 func (c *apiCall) lookUpByEmail() (object, error) {
-	return nil, refusedAs("users_not_found", "Parley keeps no mail addresses")
+	return nil, slackError("users_not_found", "Parley keeps no mail addresses")
 }
 
 func (c *apiCall) botInfo() (object, error) {
 	p, err := c.account(cmp.Or(c.args["bot"], c.userID(c.bot)))
 	if err != nil || !p.Bot {
-		return nil, reword(cmp.Or(err, errNoUser), "user_not_found", "bot_not_found")
+		return nil, remapError(cmp.Or(err, errNoUser), "user_not_found", "bot_not_found")
 	}
 	id := c.userID(p.UID)
 	return object{"bot": object{"id": id, "user_id": id, "name": p.Name, "app_id": c.appID(), "deleted": p.Suspended,

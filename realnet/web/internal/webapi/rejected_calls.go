@@ -29,7 +29,7 @@ func isOptional(method string) bool {
 
 // recordRejection records why a call failed, for administrators to see. An unavailable cluster doesn't count as a
 // rejection.
-func (c *apiCall) noteRefusal(method string, err error) {
+func (c *apiCall) recordRejection(method string, err error) {
 	e, failed := errors.AsType[*apiError](err)
 	token := botToken(c.r, c.args["token"])
 	if !failed || e.status == http.StatusServiceUnavailable || token == "" || isOptional(method) {
@@ -37,22 +37,22 @@ func (c *apiCall) noteRefusal(method string, err error) {
 	}
 	channel := cmp.Or(c.args["channel"], c.args["channel_id"], c.args["channels"])
 	if c.bot != 0 && channel != "" {
-		_ = c.look(func(v botView) { // if this fails, the channel's ID is shown instead
+		_ = c.withView(func(v botView) { // if this fails, the channel's ID is shown instead
 			in, _ := v.channel(channel)
 			channel = cmp.Or(in.Name, channel)
 		})
 	}
-	c.cfg.Gateway.NoteRefusal(trust.TokenHash(token), e.word, method, channel)
+	c.cfg.Gateway.NoteRefusal(trust.TokenHash(token), e.code, method, channel)
 }
 
 // recordEarlyRejection is recordRejection for a call whose body was not read, so the token can come only from the
 // header.
-func (a *API) noteEarlyRefusal(r *http.Request, method string, err error) {
-	(&apiCall{API: a, r: r}).noteRefusal(method, err)
+func (a *API) recordEarlyRejection(r *http.Request, method string, err error) {
+	(&apiCall{API: a, r: r}).recordRejection(method, err)
 }
 
 // recordHookRejection records a rejected webhook post if its token belongs to a bot. It returns answer unchanged.
-func (a *API) noted(r *http.Request, answer hookAnswer) hookAnswer {
+func (a *API) recordHookRejection(r *http.Request, answer hookResponse) hookResponse {
 	if answer.status/100 == 4 && answer.text != noService.text {
 		word, _, _ := strings.Cut(answer.text, ":")
 		a.cfg.Gateway.NoteRefusal(trust.TokenHash(hookToken(r)), word, "webhook", answer.to)
