@@ -12,19 +12,19 @@ import (
 
 // A callRow describes how one type of command or query is encoded in a Call, decoded and validated.
 type callRow struct {
-	core   reflect.Type   // the command or query type, such as chat.Send
-	wire   []reflect.Type // the matching oneof types, such as *Call_Send
-	encode func(any) isCall_What
-	decode func(*Call) (any, error)
-	check  func(any) error
-	level  func(any) uint8 // feature level that a server must support; may be nil
+	coreType  reflect.Type   // the command or query type, such as chat.Send
+	wireTypes []reflect.Type // the matching oneof types, such as *Call_Send
+	encode    func(any) isCall_What
+	decode    func(*Call) (any, error)
+	check     func(any) error
+	level     func(any) uint8 // feature level that a server must support; may be nil
 }
 
 // call builds the row for the command or query type C. check rejects strings that no well-behaved client sends (see
 // Check).
 func call[C any, W isCall_What](encode func(C) W, decode func(*Call) (C, error), check func(C) error) *callRow {
 	return &callRow{
-		core: reflect.TypeFor[C](), wire: []reflect.Type{reflect.TypeFor[W]()},
+		coreType: reflect.TypeFor[C](), wireTypes: []reflect.Type{reflect.TypeFor[W]()},
 		encode: func(c any) isCall_What { return encode(c.(C)) },
 		decode: func(w *Call) (any, error) { return decode(w) },
 		check:  func(c any) error { return check(c.(C)) },
@@ -32,19 +32,19 @@ func call[C any, W isCall_What](encode func(C) W, decode func(*Call) (C, error),
 }
 
 // withWireTypes lists the oneof types of a command that can be encoded as any of several.
-func (r *callRow) as(fields ...reflect.Type) *callRow {
-	r.wire = fields
+func (r *callRow) withWireTypes(fields ...reflect.Type) *callRow {
+	r.wireTypes = fields
 	return r
 }
 
 // sinceLevel sets the feature level that introduced a query. A server that supports the level serves the query even if
 // the level isn't active yet.
-func (r *callRow) since(level uint8) *callRow {
-	return r.sinceBy(func(any) uint8 { return level })
+func (r *callRow) sinceLevel(level uint8) *callRow {
+	return r.sinceLevelFunc(func(any) uint8 { return level })
 }
 
 // sinceLevelFunc is like sinceLevel, for a query whose level depends on which of its fields are set.
-func (r *callRow) sinceBy(level func(query any) uint8) *callRow {
+func (r *callRow) sinceLevelFunc(level func(query any) uint8) *callRow {
 	r.level = level
 	return r
 }
@@ -74,14 +74,14 @@ var callRows = slices.Concat([]*callRow{
 	call(
 		func(chat.Logout) *Call_Logout { return &Call_Logout{&Logout{}} },
 		func(*Call) (chat.Logout, error) { return chat.Logout{}, nil },
-		noTexts[chat.Logout],
+		noTextToCheck[chat.Logout],
 	),
 	call(
 		func(c chat.Passwd) *Call_Passwd { return &Call_Passwd{&Passwd{CloseOthers: c.CloseOthers}} },
 		func(w *Call) (chat.Passwd, error) {
 			return chat.Passwd{CloseOthers: w.GetPasswd().GetCloseOthers()}, nil
 		},
-		noTexts[chat.Passwd],
+		noTextToCheck[chat.Passwd],
 	),
 	call(
 		func(c chat.DeleteAccount) isCall_What {
@@ -94,12 +94,12 @@ var callRows = slices.Concat([]*callRow{
 			_, erase := w.GetWhat().(*Call_EraseAccount)
 			return chat.DeleteAccount{Erase: erase}, nil
 		},
-		noTexts[chat.DeleteAccount],
-	).as(reflect.TypeFor[*Call_DeleteAccount](), reflect.TypeFor[*Call_EraseAccount]()),
+		noTextToCheck[chat.DeleteAccount],
+	).withWireTypes(reflect.TypeFor[*Call_DeleteAccount](), reflect.TypeFor[*Call_EraseAccount]()),
 	call(
 		func(replica.Whoami) *Call_Whoami { return &Call_Whoami{&Whoami{}} },
 		func(*Call) (replica.Whoami, error) { return replica.Whoami{}, nil },
-		noTexts[replica.Whoami],
+		noTextToCheck[replica.Whoami],
 	),
 	call(
 		func(q replica.List) *Call_List {
@@ -119,7 +119,7 @@ var callRows = slices.Concat([]*callRow{
 			return replica.ListDevices{Name: w.GetListDevices().GetName()}, nil
 		},
 		func(q replica.ListDevices) error { return text("name", q.Name) },
-	).since(chat.Teams),
+	).sinceLevel(chat.Teams),
 	call(
 		func(c chat.EndDevices) *Call_EndDevices {
 			return &Call_EndDevices{&EndDevices{Name: c.Name, Device: short(chat.Chain(c.Device)), All: c.All}}
@@ -159,7 +159,7 @@ var callRows = slices.Concat([]*callRow{
 			return &Call_Send{&Send{
 				To: c.To, ToUid: uint64(c.ToUID), Body: []byte(c.Body), ReplyTo: c.ReplyTo,
 				Placement: Placement(c.Placement),
-				Files:     numbers[uint64](c.Files.List()),
+				Files:     convertNumbers[uint64](c.Files.List()),
 			}}
 		},
 		func(w *Call) (chat.Send, error) {
@@ -168,7 +168,7 @@ var callRows = slices.Concat([]*callRow{
 				To: NormalRoomName(m.GetTo()), ToUID: chat.UID(m.GetToUid()), Body: string(m.GetBody()),
 				ReplyTo:   m.GetReplyTo(),
 				Placement: chat.Placement(enumByte(m.GetPlacement())),
-				Files:     chat.FileIDsOf(numbers[chat.FileID](m.GetFiles())...),
+				Files:     chat.FileIDsOf(convertNumbers[chat.FileID](m.GetFiles())...),
 			}, nil
 		},
 		func(c chat.Send) error {
@@ -184,7 +184,7 @@ var callRows = slices.Concat([]*callRow{
 	call(
 		func(chat.Void) *Call_Void { return &Call_Void{&Void{}} },
 		func(*Call) (chat.Void, error) { return chat.Void{}, nil },
-		noTexts[chat.Void],
+		noTextToCheck[chat.Void],
 	),
 	call(
 		func(c chat.Edit) *Call_Edit {
@@ -235,7 +235,7 @@ var callRows = slices.Concat([]*callRow{
 			}, nil
 		},
 		func(q replica.History) error { return text("with", q.With) },
-	).sinceBy(historyLevel),
+	).sinceLevelFunc(historyLevel),
 	call(
 		func(q replica.Search) *Call_Search {
 			return &Call_Search{&Search{
@@ -259,7 +259,7 @@ var callRows = slices.Concat([]*callRow{
 			return errors.Join(text("words", q.Words), text("in", q.In), text("from", q.From),
 				text("not_from", q.NotFrom), text("not_in", q.NotIn), text("aliases", q.Aliases))
 		},
-	).sinceBy(searchLevel),
+	).sinceLevelFunc(searchLevel),
 
 	// Blocking.
 	call(
@@ -275,8 +275,8 @@ var callRows = slices.Concat([]*callRow{
 	call(
 		func(replica.ListBlocked) *Call_ListBlocked { return &Call_ListBlocked{&ListBlocked{}} },
 		func(*Call) (replica.ListBlocked, error) { return replica.ListBlocked{}, nil },
-		noTexts[replica.ListBlocked],
-	).since(chat.InboxIsKept),
+		noTextToCheck[replica.ListBlocked],
+	).sinceLevel(chat.InboxIsKept),
 
 	// Rooms.
 	call(
@@ -345,7 +345,7 @@ var callRows = slices.Concat([]*callRow{
 			return replica.ListAccounts{From: w.GetListAccounts().GetFrom()}, nil
 		},
 		func(q replica.ListAccounts) error { return text("from", q.From) },
-	).since(chat.Teams),
+	).sinceLevel(chat.Teams),
 	call(
 		func(q replica.ListAllRooms) *Call_ListAllRooms {
 			return &Call_ListAllRooms{&ListAllRooms{After: uint64(q.After)}}
@@ -353,13 +353,13 @@ var callRows = slices.Concat([]*callRow{
 		func(w *Call) (replica.ListAllRooms, error) {
 			return replica.ListAllRooms{After: chat.ConversationID(w.GetListAllRooms().GetAfter())}, nil
 		},
-		noTexts[replica.ListAllRooms],
-	).since(chat.Teams),
+		noTextToCheck[replica.ListAllRooms],
+	).sinceLevel(chat.Teams),
 	call(
 		func(replica.ListSettings) *Call_ListSettings { return &Call_ListSettings{&SettingsRequest{}} },
 		func(*Call) (replica.ListSettings, error) { return replica.ListSettings{}, nil },
-		noTexts[replica.ListSettings],
-	).since(chat.Teams),
+		noTextToCheck[replica.ListSettings],
+	).sinceLevel(chat.Teams),
 	call(
 		func(c chat.CreateInvite) *Call_CreateInvite {
 			return &Call_CreateInvite{
@@ -372,7 +372,7 @@ var callRows = slices.Concat([]*callRow{
 			err := fillAll("invite hash", c.Hash[:], m.GetHash())
 			return c, err
 		},
-		noTexts[chat.CreateInvite],
+		noTextToCheck[chat.CreateInvite],
 	),
 	call(
 		func(c chat.RevokeInvite) *Call_RevokeInvite {
@@ -382,13 +382,13 @@ var callRows = slices.Concat([]*callRow{
 			err = fillAll("invite hash", c.Hash[:], w.GetRevokeInvite().GetHash())
 			return c, err
 		},
-		noTexts[chat.RevokeInvite],
+		noTextToCheck[chat.RevokeInvite],
 	),
 	call(
 		func(replica.ListInvites) *Call_ListInvites { return &Call_ListInvites{&ListInvites{}} },
 		func(*Call) (replica.ListInvites, error) { return replica.ListInvites{}, nil },
-		noTexts[replica.ListInvites],
-	).since(chat.Teams),
+		noTextToCheck[replica.ListInvites],
+	).sinceLevel(chat.Teams),
 	call(
 		func(c chat.SetRole) *Call_SetRole {
 			return &Call_SetRole{&SetRole{Name: c.Name, Admin: c.Admin, Guest: c.Guest}}
@@ -443,7 +443,7 @@ var callRows = slices.Concat([]*callRow{
 		},
 		func(c chat.Set) error { return errors.Join(text("name", c.Name), text("value", c.Value)) },
 	),
-}, conversationRows, choiceRows, fileRows, emojiRows, notifyRows, erasureRows, programRows, departureRows,
+}, conversationRows, choiceRows, fileRows, emojiRows, notifyRows, erasureRows, botAndHookRows, offboardingRows,
 	signInRows, factorRows,
 	scheduledRows, userGroupRows, emailRows)
 
@@ -451,8 +451,8 @@ var callRows = slices.Concat([]*callRow{
 var rowsByType = func() map[reflect.Type]*callRow {
 	rows := map[reflect.Type]*callRow{}
 	for _, row := range callRows {
-		rows[row.core] = row
-		for _, field := range row.wire {
+		rows[row.coreType] = row
+		for _, field := range row.wireTypes {
 			rows[field] = row
 		}
 	}
@@ -496,7 +496,7 @@ func LevelOf(w *Call) uint8 {
 	return level
 }
 
-func noTexts[C any](C) error { return nil }
+func noTextToCheck[C any](C) error { return nil }
 
 // callersToken returns the token of the calling device. DecodeCall checks the length of its secret.
 func callersToken(w *Call) chat.Token {

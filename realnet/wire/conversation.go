@@ -116,7 +116,7 @@ var conversationRows = []*callRow{
 			}
 			return text("conversation", q.In.Name)
 		},
-	).since(chat.Teams),
+	).sinceLevel(chat.Teams),
 	call(
 		func(q replica.ListPeople) *Call_ListPeople {
 			return &Call_ListPeople{&ListPeople{After: q.After, Only: q.Only, Limit: encodeLimit(q.Limit)}}
@@ -126,14 +126,14 @@ var conversationRows = []*callRow{
 			return replica.ListPeople{After: m.GetAfter(), Only: m.GetOnly(), Limit: limit(m.GetLimit())}, nil
 		},
 		func(q replica.ListPeople) error { return errors.Join(text("after", q.After), text("names", q.Only)) },
-	).since(chat.Teams),
+	).sinceLevel(chat.Teams),
 	call(
 		func(q replica.Typing) *Call_Typing { return &Call_Typing{&Typing{In: encodeWhere(q.In), Root: q.Root}} },
 		func(w *Call) (replica.Typing, error) {
 			return replica.Typing{In: decodeWhere(w.GetTyping().GetIn()), Root: w.GetTyping().GetRoot()}, nil
 		},
 		func(q replica.Typing) error { return text("conversation", q.In.Name) },
-	).since(chat.Teams),
+	).sinceLevel(chat.Teams),
 }
 
 // historyLevel returns the feature level that a History query needs. An older server would ignore Root, or wouldn't set

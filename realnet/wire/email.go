@@ -23,7 +23,7 @@ var emailRows = []*callRow{
 			err = fillAll("confirmation hash", c.Hash[:], w.GetConfirmEmail().GetHash())
 			return c, err
 		},
-		noTexts[chat.ConfirmEmail],
+		noTextToCheck[chat.ConfirmEmail],
 	),
 	call(
 		func(c chat.RemoveEmail) *Call_RemoveEmail { return &Call_RemoveEmail{&RemoveEmail{Name: c.Name}} },
@@ -39,7 +39,7 @@ var emailRows = []*callRow{
 		func(w *Call) (chat.SetEmailNotify, error) {
 			return chat.SetEmailNotify{On: w.GetSetEmailNotify().GetOn()}, nil
 		},
-		noTexts[chat.SetEmailNotify],
+		noTextToCheck[chat.SetEmailNotify],
 	),
 	call(
 		func(c chat.MailInvite) *Call_MailInvite {
@@ -59,7 +59,7 @@ var emailRows = []*callRow{
 	call(
 		func(replica.ShowEmail) *Call_ShowEmail { return &Call_ShowEmail{&ShowEmail{}} },
 		func(*Call) (replica.ShowEmail, error) { return replica.ShowEmail{}, nil },
-		noTexts[replica.ShowEmail],
+		noTextToCheck[replica.ShowEmail],
 	),
 }
 

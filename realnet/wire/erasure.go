@@ -74,7 +74,7 @@ var erasureRows = []*callRow{
 			return chat.SetRetention{Cluster: m.GetCluster(), Room: chat.ConversationID(m.GetRoom()),
 				Seconds: m.GetSeconds()}, nil
 		},
-		noTexts[chat.SetRetention],
+		noTextToCheck[chat.SetRetention],
 	),
 	call(
 		func(q replica.ListErased) *Call_ListErased {
@@ -83,8 +83,8 @@ var erasureRows = []*callRow{
 		func(w *Call) (replica.ListErased, error) {
 			return replica.ListErased{After: raft.Index(w.GetListErased().GetAfter())}, nil
 		},
-		noTexts[replica.ListErased],
-	).since(chat.Teams),
+		noTextToCheck[replica.ListErased],
+	).sinceLevel(chat.Teams),
 	call(
 		func(q replica.PreviewErasure) *Call_PreviewErasure {
 			return &Call_PreviewErasure{EncodePreviewErasure(q)}
@@ -102,7 +102,7 @@ var erasureRows = []*callRow{
 		func(w *Call) (replica.ListReports, error) {
 			return replica.ListReports{After: w.GetListReports().GetAfter()}, nil
 		},
-		noTexts[replica.ListReports],
+		noTextToCheck[replica.ListReports],
 	),
 	call(
 		func(q replica.ListActions) *Call_ListActions {
@@ -112,7 +112,7 @@ var erasureRows = []*callRow{
 			m := w.GetListActions()
 			return replica.ListActions{Before: m.GetBefore(), Limit: limit(m.GetLimit())}, nil
 		},
-		noTexts[replica.ListActions],
+		noTextToCheck[replica.ListActions],
 	),
 }
 
@@ -135,7 +135,7 @@ func encodeErased(l *replica.ErasedList) *ErasedList {
 	if l == nil {
 		return nil
 	}
-	w := &ErasedList{Rooms: numbers[uint64](l.Rooms), Accounts: numbers[uint64](l.Accounts),
+	w := &ErasedList{Rooms: convertNumbers[uint64](l.Rooms), Accounts: convertNumbers[uint64](l.Accounts),
 		RetentionSec: l.RetentionSec, UnsendAlways: l.UnsendAlways}
 	for _, span := range l.Conversations {
 		w.Conversations = append(w.Conversations,
@@ -148,8 +148,8 @@ func encodeErased(l *replica.ErasedList) *ErasedList {
 // and a device that rejected it would keep its cached copies.
 func decodeErased(w *ErasedList) *replica.ErasedList {
 	l := &replica.ErasedList{RetentionSec: w.GetRetentionSec(), UnsendAlways: w.GetUnsendAlways()}
-	l.Rooms = numbers[chat.ConversationID](w.GetRooms())
-	l.Accounts = numbers[chat.UID](w.GetAccounts())
+	l.Rooms = convertNumbers[chat.ConversationID](w.GetRooms())
+	l.Accounts = convertNumbers[chat.UID](w.GetAccounts())
 	for _, span := range w.GetConversations() {
 		l.Conversations = append(l.Conversations,
 			chat.ErasedSpan{Conversation: chat.ConversationID(span.GetConversation()), Through: span.GetThrough()})

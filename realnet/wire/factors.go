@@ -12,14 +12,14 @@ var factorRows = []*callRow{
 	call(
 		func(chat.AddFactor) *Call_AddFactor { return &Call_AddFactor{&AddFactor{}} },
 		func(*Call) (chat.AddFactor, error) { return chat.AddFactor{}, nil },
-		noTexts[chat.AddFactor],
+		noTextToCheck[chat.AddFactor],
 	),
 	call(
 		func(c chat.RemoveFactor) *Call_RemoveFactor { return &Call_RemoveFactor{&RemoveFactor{Id: c.ID}} },
 		func(w *Call) (chat.RemoveFactor, error) {
 			return chat.RemoveFactor{ID: w.GetRemoveFactor().GetId()}, nil
 		},
-		noTexts[chat.RemoveFactor],
+		noTextToCheck[chat.RemoveFactor],
 	),
 	call(
 		func(c chat.ResetFactors) *Call_ResetFactors { return &Call_ResetFactors{&ResetFactors{Name: c.Name}} },
@@ -31,7 +31,7 @@ var factorRows = []*callRow{
 	call(
 		func(replica.ListFactors) *Call_ListFactors { return &Call_ListFactors{&ListFactors{}} },
 		func(*Call) (replica.ListFactors, error) { return replica.ListFactors{}, nil },
-		noTexts[replica.ListFactors],
+		noTextToCheck[replica.ListFactors],
 	),
 }
 

@@ -19,19 +19,19 @@ var fileRows = []*callRow{
 		func(w *Call) (chat.DropFile, error) {
 			return chat.DropFile{File: chat.FileID(w.GetDropFile().GetFile())}, nil
 		},
-		noTexts[chat.DropFile],
+		noTextToCheck[chat.DropFile],
 	),
 	call(
 		func(c chat.SetPhoto) *Call_SetPhoto { return &Call_SetPhoto{&SetPhoto{File: uint64(c.File)}} },
 		func(w *Call) (chat.SetPhoto, error) {
 			return chat.SetPhoto{File: chat.FileID(w.GetSetPhoto().GetFile())}, nil
 		},
-		noTexts[chat.SetPhoto],
+		noTextToCheck[chat.SetPhoto],
 	),
 }
 
 // convertNumbers converts a list of IDs from one integer type to another.
-func numbers[To, From ~uint64](list []From) (converted []To) {
+func convertNumbers[To, From ~uint64](list []From) (converted []To) {
 	for _, n := range list {
 		converted = append(converted, To(n))
 	}
@@ -83,7 +83,7 @@ func decodeAttachments(w []*File) (*chat.Attachments, error) {
 func encodeFileReport(r *replica.FileReport) *FileReport {
 	return &FileReport{
 		Boot: r.Boot, Seq: r.Seq, Applied: uint64(r.Applied), Through: uint64(r.Through),
-		Lacks: numbers[uint64](r.Lacks), Holds: numbers[uint64](r.Holds), Put: numbers[uint64](r.Put),
+		Lacks: convertNumbers[uint64](r.Lacks), Holds: convertNumbers[uint64](r.Holds), Put: convertNumbers[uint64](r.Put),
 		Lacking: r.Lacking, Room: r.Room,
 		Short: r.Short,
 	}
@@ -95,8 +95,8 @@ func decodeFileReport(w *FileReport) (*replica.FileReport, error) {
 	}
 	return &replica.FileReport{
 		Boot: w.GetBoot(), Seq: w.GetSeq(), Applied: raft.Index(w.GetApplied()), Through: chat.FileID(w.GetThrough()),
-		Lacks: numbers[chat.FileID](w.GetLacks()), Holds: numbers[chat.FileID](w.GetHolds()),
-		Put:     numbers[chat.FileID](w.GetPut()),
+		Lacks: convertNumbers[chat.FileID](w.GetLacks()), Holds: convertNumbers[chat.FileID](w.GetHolds()),
+		Put:     convertNumbers[chat.FileID](w.GetPut()),
 		Lacking: w.GetLacking(), Room: w.GetRoom(), Short: w.GetShort(),
 	}, nil
 }
@@ -126,8 +126,8 @@ func EncodeFileStatus(s *replica.FileStatus) *FileStatus {
 func EncodeFileSurvey(s *replica.FileSurvey) *FileSurvey {
 	w := &FileSurvey{More: s.More}
 	for _, f := range s.List {
-		w.List = append(w.List, &SurveyedFile{File: EncodeFile(&f.File), Holders: numbers[uint64](f.Holders),
-			Lackers: numbers[uint64](f.Lackers)})
+		w.List = append(w.List, &SurveyedFile{File: EncodeFile(&f.File), Holders: convertNumbers[uint64](f.Holders),
+			Lackers: convertNumbers[uint64](f.Lackers)})
 	}
 	return w
 }
@@ -140,8 +140,8 @@ func DecodeFileSurvey(w *FileSurvey) (*replica.FileSurvey, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.List = append(s.List, replica.SurveyedFile{File: file, Holders: numbers[raft.ID](f.GetHolders()),
-			Lackers: numbers[raft.ID](f.GetLackers())})
+		s.List = append(s.List, replica.SurveyedFile{File: file, Holders: convertNumbers[raft.ID](f.GetHolders()),
+			Lackers: convertNumbers[raft.ID](f.GetLackers())})
 	}
 	return s, nil
 }

@@ -36,7 +36,7 @@ var notifyRows = []*callRow{
 	call(
 		func(chat.AskPushKey) *Call_AskPushKey { return &Call_AskPushKey{&AskPushKey{}} },
 		func(*Call) (chat.AskPushKey, error) { return chat.AskPushKey{}, nil },
-		noTexts[chat.AskPushKey],
+		noTextToCheck[chat.AskPushKey],
 	),
 	call(
 		func(c chat.Subscribe) *Call_Subscribe {
@@ -61,37 +61,37 @@ var notifyRows = []*callRow{
 	call(
 		func(chat.Unsubscribe) *Call_Unsubscribe { return &Call_Unsubscribe{&Unsubscribe{}} },
 		func(*Call) (chat.Unsubscribe, error) { return chat.Unsubscribe{}, nil },
-		noTexts[chat.Unsubscribe],
+		noTextToCheck[chat.Unsubscribe],
 	),
 	call(
 		func(replica.ShowNotify) *Call_ShowNotify { return &Call_ShowNotify{&ShowNotify{}} },
 		func(*Call) (replica.ShowNotify, error) { return replica.ShowNotify{}, nil },
-		noTexts[replica.ShowNotify],
-	).since(chat.Teams),
+		noTextToCheck[replica.ShowNotify],
+	).sinceLevel(chat.Teams),
 	call(
 		func(replica.TryNotify) *Call_TryNotify { return &Call_TryNotify{&TryNotify{}} },
 		func(*Call) (replica.TryNotify, error) { return replica.TryNotify{}, nil },
-		noTexts[replica.TryNotify],
-	).since(chat.Teams),
+		noTextToCheck[replica.TryNotify],
+	).sinceLevel(chat.Teams),
 }
 
 func encodeNotifySettings(s chat.NotifySettings) *NotifySettings {
 	return &NotifySettings{
-		PausedUntil: s.PausedUntil, QuietFrom: uint32(minutes(s.QuietFrom)), QuietTo: uint32(minutes(s.QuietTo)),
+		PausedUntil: s.PausedUntil, QuietFrom: uint32(clampMinutes(s.QuietFrom)), QuietTo: uint32(clampMinutes(s.QuietTo)),
 		Zone: s.Zone, OffsetMin: int64(s.OffsetMin), HideText: s.HideText, QuietDays: uint32(s.QuietDays),
 	}
 }
 
 func decodeNotifySettings(w *NotifySettings) chat.NotifySettings {
 	return chat.NotifySettings{
-		PausedUntil: w.GetPausedUntil(), QuietFrom: minutes(w.GetQuietFrom()), QuietTo: minutes(w.GetQuietTo()),
-		Zone: w.GetZone(), OffsetMin: minutes(w.GetOffsetMin()), HideText: w.GetHideText(),
+		PausedUntil: w.GetPausedUntil(), QuietFrom: clampMinutes(w.GetQuietFrom()), QuietTo: clampMinutes(w.GetQuietTo()),
+		Zone: w.GetZone(), OffsetMin: clampMinutes(w.GetOffsetMin()), HideText: w.GetHideText(),
 		QuietDays: enumByte(w.GetQuietDays()),
 	}
 }
 
 // clampMinutes clamps a number of minutes to 32 bits. An invalid value stays invalid, so that Apply rejects it.
-func minutes[N int | int64 | uint32](n N) int {
+func clampMinutes[N int | int64 | uint32](n N) int {
 	return int(min(max(int64(n), math.MinInt32), math.MaxInt32))
 }
 

@@ -17,7 +17,7 @@ var scheduledRows = []*callRow{
 				Kind: ScheduledKind(c.Kind), Due: c.Due, Repeat: encodeRepeat(c.Repeat), To: c.To,
 				ToUid: uint64(c.ToUID),
 				Body:  []byte(c.Body), ReplyTo: c.ReplyTo, Placement: Placement(c.Placement),
-				Files: numbers[uint64](c.Files.List()),
+				Files: convertNumbers[uint64](c.Files.List()),
 				About: encodeAbout(c.About), AboutSeq: c.AboutSeq,
 			}}
 		},
@@ -28,7 +28,7 @@ var scheduledRows = []*callRow{
 				To: NormalRoomName(m.GetTo()), ToUID: chat.UID(m.GetToUid()), Body: string(m.GetBody()),
 				ReplyTo:   m.GetReplyTo(),
 				Placement: chat.Placement(enumByte(m.GetPlacement())),
-				Files:     chat.FileIDsOf(numbers[chat.FileID](m.GetFiles())...),
+				Files:     chat.FileIDsOf(convertNumbers[chat.FileID](m.GetFiles())...),
 				About:     decodeWhere(m.GetAbout()), AboutSeq: m.GetAboutSeq(),
 			}, nil
 		},
@@ -40,7 +40,7 @@ var scheduledRows = []*callRow{
 	call(
 		func(c chat.ChangeScheduled) *Call_ChangeScheduled {
 			return &Call_ChangeScheduled{&ChangeScheduled{
-				Id: uint64(c.ID), Parts: uint32(c.Parts), Body: []byte(c.Body), Files: numbers[uint64](c.Files.List()),
+				Id: uint64(c.ID), Parts: uint32(c.Parts), Body: []byte(c.Body), Files: convertNumbers[uint64](c.Files.List()),
 				Due: c.Due, Repeat: encodeRepeat(c.Repeat),
 			}}
 		},
@@ -49,7 +49,7 @@ var scheduledRows = []*callRow{
 			return chat.ChangeScheduled{
 				ID: chat.ScheduledID(m.GetId()), Parts: chat.ScheduledParts(enumByte(m.GetParts())),
 				Body:  string(m.GetBody()),
-				Files: chat.FileIDsOf(numbers[chat.FileID](m.GetFiles())...), Due: m.GetDue(),
+				Files: chat.FileIDsOf(convertNumbers[chat.FileID](m.GetFiles())...), Due: m.GetDue(),
 				Repeat: decodeRepeat(m.GetRepeat()),
 			}, nil
 		},
@@ -64,7 +64,7 @@ var scheduledRows = []*callRow{
 			return chat.ManageScheduled{ID: chat.ScheduledID(m.GetId()), Op: chat.ScheduledOp(enumByte(m.GetOp())),
 				Due: m.GetDue()}, nil
 		},
-		noTexts[chat.ManageScheduled],
+		noTextToCheck[chat.ManageScheduled],
 	),
 	call(
 		func(c chat.HoldScheduled) *Call_HoldScheduled {
@@ -83,7 +83,7 @@ var scheduledRows = []*callRow{
 			m := w.GetListScheduled()
 			return replica.ListScheduled{After: chat.ScheduledID(m.GetAfter()), Limit: limit(m.GetLimit())}, nil
 		},
-		noTexts[replica.ListScheduled],
+		noTextToCheck[replica.ListScheduled],
 	),
 	call(
 		func(c chat.ManageReminder) *Call_ManageReminder {

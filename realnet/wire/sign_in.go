@@ -25,12 +25,12 @@ var signInRows = []*callRow{
 	call(
 		func(chat.Prove) *Call_Prove { return &Call_Prove{&FreshProof{}} },
 		func(*Call) (chat.Prove, error) { return chat.Prove{}, nil },
-		noTexts[chat.Prove],
+		noTextToCheck[chat.Prove],
 	),
 	call(
 		func(chat.LinkProvider) *Call_LinkProvider { return &Call_LinkProvider{&LinkProvider{}} },
 		func(*Call) (chat.LinkProvider, error) { return chat.LinkProvider{}, nil },
-		noTexts[chat.LinkProvider],
+		noTextToCheck[chat.LinkProvider],
 	),
 	call(
 		func(c chat.Unlink) *Call_Unlink { return &Call_Unlink{&Unlink{Name: c.Name}} },
@@ -47,7 +47,7 @@ var signInRows = []*callRow{
 			code, _ := chat.ParseApproval(w.GetApproveDevice().GetCode())
 			return chat.ApproveDevice{Code: code}, nil
 		},
-		noTexts[chat.ApproveDevice],
+		noTextToCheck[chat.ApproveDevice],
 	),
 	call(
 		func(c chat.CreateSinglePassword) *Call_CreateSinglePassword {
@@ -57,6 +57,6 @@ var signInRows = []*callRow{
 			err = fillAll("hash of a password", c.Hash[:], w.GetCreateSinglePassword().GetHash())
 			return c, err
 		},
-		noTexts[chat.CreateSinglePassword],
+		noTextToCheck[chat.CreateSinglePassword],
 	),
 }

@@ -20,8 +20,8 @@ type Untrusted struct {
 }
 
 const (
-	mostParts = 4*MaxItems + 1 // a ClientFrame's four lists, plus a hello
-	mostMarks = 16 * MaxMarks  // total across all acks in a frame
+	maxFrameParts = 4*MaxItems + 1 // a ClientFrame's four lists, plus a hello
+	maxFrameMarks = 16 * MaxMarks  // total across all acks in a frame
 
 	partMemory = 512
 	markMemory = 80
@@ -40,8 +40,8 @@ func (u *Untrusted) read(data mem.BufferSlice) error {
 			marks += countFields(value, func(protowire.Number, []byte) {})
 		}
 	})
-	if parts > mostParts || marks > mostMarks {
-		u.Err = fmt.Errorf("a frame of %d parts with %d marks, at most %d and %d", parts, marks, mostParts, mostMarks)
+	if parts > maxFrameParts || marks > maxFrameMarks {
+		u.Err = fmt.Errorf("a frame of %d parts with %d marks, at most %d and %d", parts, marks, maxFrameParts, maxFrameMarks)
 		return nil
 	}
 	u.Memory = u.Bytes + parts*partMemory + marks*markMemory

@@ -19,7 +19,7 @@ var choiceRows = []*callRow{
 	call(
 		func(replica.ListChoices) *Call_ListChoices { return &Call_ListChoices{&ListChoices{}} },
 		func(*Call) (replica.ListChoices, error) { return replica.ListChoices{}, nil },
-		noTexts[replica.ListChoices],
+		noTextToCheck[replica.ListChoices],
 	),
 	call(
 		func(c chat.ChangeSidebar) *Call_ChangeSidebar {

@@ -11,7 +11,7 @@ import (
 // This file encodes and decodes webhooks, bots and imports.
 
 // botAndHookRows is the part of callRows for bots and webhooks.
-var programRows = []*callRow{
+var botAndHookRows = []*callRow{
 	call(
 		func(c chat.CreateHook) *Call_CreateHook {
 			return &Call_CreateHook{&CreateHook{Room: encodeWhere(c.Room), Name: c.Name, Hash: clone(c.Hash[:])}}
@@ -29,7 +29,7 @@ var programRows = []*callRow{
 		func(w *Call) (chat.RevokeHook, error) {
 			return chat.RevokeHook{ID: chat.UID(w.GetRevokeHook().GetId())}, nil
 		},
-		noTexts[chat.RevokeHook],
+		noTextToCheck[chat.RevokeHook],
 	),
 	call(
 		func(c chat.SetHookOption) *Call_SetHookOption {
@@ -40,7 +40,7 @@ var programRows = []*callRow{
 			option := chat.BotOption(enumByte(c.GetOption()))
 			return chat.SetHookOption{ID: chat.UID(c.GetId()), Option: option, Value: c.GetValue()}, nil
 		},
-		noTexts[chat.SetHookOption],
+		noTextToCheck[chat.SetHookOption],
 	),
 	call(
 		func(q replica.ListHooks) *Call_ListHooks {
@@ -50,7 +50,7 @@ var programRows = []*callRow{
 			return replica.ListHooks{Room: decodeWhere(w.GetListHooks().GetRoom())}, nil
 		},
 		func(q replica.ListHooks) error { return text("room", q.Room.Name) },
-	).since(chat.Teams),
+	).sinceLevel(chat.Teams),
 	call(
 		func(c chat.CreateBot) *Call_CreateBot {
 			return &Call_CreateBot{&CreateBot{Name: c.Name, Hash: clone(c.Hash[:])}}

@@ -8,7 +8,7 @@ import (
 )
 
 // offboardingRows is the part of callRows for offboarding a user and transferring what they own.
-var departureRows = []*callRow{
+var offboardingRows = []*callRow{
 	call(
 		func(c chat.Offboard) *Call_Offboard {
 			return &Call_Offboard{&Offboard{
@@ -35,7 +35,7 @@ var departureRows = []*callRow{
 			err := fill("hash of a token", c.Hash[:], w.GetTakeHook().GetHash())
 			return c, err
 		},
-		noTexts[chat.TakeHook],
+		noTextToCheck[chat.TakeHook],
 	),
 	call(
 		func(q replica.ListBelongings) *Call_ListBelongings {
@@ -45,7 +45,7 @@ var departureRows = []*callRow{
 			return replica.ListBelongings{Name: w.GetListBelongings().GetName(), To: w.GetListBelongings().GetTo()}, nil
 		},
 		func(q replica.ListBelongings) error { return errors.Join(text("name", q.Name), text("name", q.To)) },
-	).since(chat.Upkeep),
+	).sinceLevel(chat.Upkeep),
 }
 
 func encodeBelongings(b *chat.Belongings) *Belongings {
