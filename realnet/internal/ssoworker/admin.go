@@ -64,7 +64,7 @@ func checkProvider(ctx context.Context, command []byte, secret string) error {
 }
 
 // trySignIn exchanges a test sign-in's code and then refreshes its token once. Some providers return fewer claims on a
-// refresh, which would sign out every user each hour.
+// refresh, which would sign out every user at each refresh.
 func (w *Worker) trySignIn(
 	ctx context.Context, client *openid.Client, proof string, reply *wire.ProviderReply,
 ) error {

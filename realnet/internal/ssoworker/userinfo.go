@@ -12,8 +12,8 @@ import (
 // never allow that request, so the failure is an error only if the missing claims could change the decision about the
 // user.
 
-// checkMissingClaims returns the UserInfo error if the admission rules need the missing claims for this user, or if the
-// rules can't be read.
+// checkMissingClaims returns the UserInfo error if the decision about this user depends on the missing claims, or if
+// the replicated state can't be read.
 func (w *Worker) checkMissingClaims(ctx context.Context, person openid.Person) error {
 	return w.checkMissingClaimsAtSignIn(ctx, person, false)
 }

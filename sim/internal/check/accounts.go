@@ -103,7 +103,7 @@ func (k *Checks) checkPasswordRejection(s *view.Server, c *OpenCall) {
 }
 
 // IdleDevice describes a device that is still signed in although it has been unused for too long, or returns "".
-// Devices may have had an open feed until the entry deserted, so that counts as use.
+// deserted is the last entry at which devices may have had an open feed, which counts as use.
 func (k *Checks) IdleDevice(deserted raft.Index) string {
 	for _, d := range k.Ledger.Open(0) {
 		if idle := k.clusterTimeBetween(max(d.lastUsed, deserted), raft.Index(len(k.Log))); idle > deviceIdleLimit+Day {

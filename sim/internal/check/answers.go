@@ -64,7 +64,7 @@ func commandOf(req *replica.Request) commandID {
 
 // attempts tracks the attempts of one command.
 type attempts struct {
-	// Unrejected counts, for each server, the attempts that arrived there and were not reported as not applied.
+	// unrejected counts, for each server, the attempts that arrived there and were not reported as not applied.
 	unrejected [plan.MaxMachines + 1]int
 	passwords  []string // the passwords that the attempts carried
 }

@@ -127,7 +127,7 @@ func intentOfCommand(cmd chat.Command) (intent, bool) {
 	case chat.ByOperator:
 		return operatorIntent(c.Command, c.Date), true
 	case chat.Raise:
-		return upgradeIntent(c.Level), c.Level > chat.Rooms // lower levels are also raised automatically
+		return upgradeIntent(c.Level), c.Level > chat.Rooms // levels up to Rooms are raised automatically
 	case chat.ReserveFile:
 		return uploadIntent(c.Key, c.Sum), true
 	}

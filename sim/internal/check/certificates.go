@@ -73,8 +73,8 @@ func (m *domainModel) findOrAdd(name string) *nameModel {
 	return m.names[len(m.names)-1]
 }
 
-// apply updates the model with a command, and describes the violation if the command should not have succeeded or
-// failed. mine is false for commands that are unrelated to certificates.
+// apply updates the model with a command, and describes the violation if the command's success or failure contradicts
+// the rules. mine is false for commands that are unrelated to certificates.
 func (m *domainModel) apply(cmd chat.Command, now time.Duration, succeeded bool) (fault string, mine bool) {
 	switch c := cmd.(type) {
 	case chat.SetDomain:

@@ -10,8 +10,8 @@ import (
 )
 
 // The "levels" checker verifies that every replica, at every index, uses the feature level that the committed log
-// specifies. An upgrade is rejected only if a member runs an older version, and has taken effect by the end of the run.
-// A level above Rooms is activated only at an operator's request.
+// specifies. An upgrade is rejected only if a member is not known to support it, and has taken effect by the end of the
+// run. A level above Rooms is activated only at an operator's request.
 
 const ofLevels = "levels"
 

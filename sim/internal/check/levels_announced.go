@@ -16,7 +16,7 @@ import (
 //   - A leader proposes a level only when every member, including learners, has most recently announced support for it.
 //   - A level above Rooms needs an operator's request after those announcements. A rejected request does not take
 //     effect later.
-//   - A rejection names only servers that run an older version, and at least one.
+//   - A rejection names at least one server, and only servers that have not announced support for the level.
 //   - A server neither opens nor applies data of a level that it doesn't support.
 
 // levelFacts is what one incarnation of a replica has learned about feature levels.

@@ -22,7 +22,7 @@ type comparison struct {
 	index   raft.Index
 	digests []replica.VoterDigest
 	differ  bool
-	// Ambiguous is true if a server has reported two different digests. The checker doesn't track which replica
+	// ambiguous is true if a server has reported two different digests. The checker doesn't track which replica
 	// received which.
 	ambiguous bool
 	heard     [plan.MaxMachines + 1]Group // for each receiver, the servers whose digests it has received

@@ -168,9 +168,9 @@ func (s *signInCheck) interval() int64 {
 	return cmp.Or(s.provider.RefreshSec*int64(time.Second), defaultRefreshInterval)
 }
 
-// checkOutageWaitedOut checks the decision to give up a valid token. Only invalid_grant may be trusted before it has
-// persisted for a refresh interval, and not by a leader that has just seen all accounts rejected. A token that is about
-// to expire is exempt.
+// checkOutageWaitedOut checks the decision to give up a valid token. An unspecific error (chat.TokenRefused) may be
+// trusted only after it has persisted for a refresh interval. The same applies to any error if the leader has just seen
+// all accounts rejected. A token that is about to expire is exempt.
 func (s *signInCheck) checkOutageWaitedOut(t *heldToken, failure chat.TokenFailure) {
 	now := int64(s.entry.Time)
 	if t.expires != 0 && t.expires-now <= 2*maxRetryPause {

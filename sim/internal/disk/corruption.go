@@ -24,7 +24,7 @@ type Scar struct {
 	Gone  bool
 }
 
-// corruptionError is a store's report that data differs from what was written. It requires an operator's attention.
+// corruptionError is a store's report that data differs from what was written.
 type corruptionError struct{ text string }
 
 func (d corruptionError) Error() string { return d.text }
@@ -151,7 +151,7 @@ func (d *Disk) Readable() []raft.Entry {
 	return list
 }
 
-// forget removes the scars for which which returns true, because their data no longer exists.
+// forget removes the scars that match a predicate, because their data no longer exists.
 func (d *Disk) forget(which func(*Scar) bool) {
 	if !slices.ContainsFunc(d.Scars, func(s Scar) bool { return which(&s) }) {
 		return

@@ -46,7 +46,7 @@ type openRequest struct {
 	stale      bool
 	command    bool
 	committed  int       // length of the history's log when the request arrived
-	role       raft.Role // the server's role when the request arrived
+	role       raft.Role // the server's role when the request arrived; set only for a feed
 }
 
 func (v *server) call(by *device, c replica.Call) {

@@ -13,7 +13,7 @@ import (
 type ruleState struct {
 	facts     [maxCommands]commandFlags
 	boundTo   session.Anchor // the client's anchor when the command Scope.bound was submitted
-	follows   uint8          // origin.losses of the history that the client has switched to since it started
+	follows   uint8          // historyOrigin.losses of the history that the client has switched to since it started
 	crossings uint8          // history switches since the client started
 	stops     uint8          // stops with E_OTHER_HISTORY since the client started
 	waits     uint8
@@ -29,8 +29,8 @@ const (
 	stored                                 // it has been saved in the outbox
 	voided                                 // the user has voided it
 	ranOnce                                // it has run in some history
-	applied                                // the user was told that it was not applied
-	notApplied                             // the user was told that it was applied
+	applied                                // the user was told that it was applied
+	notApplied                             // the user was told that it was not applied
 )
 
 func (p *ruleState) hash() hash {

@@ -43,7 +43,7 @@ type serverKey struct {
 
 // A request is a client's attempt without its attempt ID.
 type request struct {
-	what          byte // a command's letter, or void, read or attach
+	what          byte // a command's letter, or void, read, attach or signUp
 	dseq, through uint64
 	pos           session.Pos
 	anchor        session.Anchor
@@ -110,8 +110,8 @@ func (all *serverCache) newCluster() *server {
 
 func foundingChain(epoch uint64) raft.Chain { return raft.Chain{byte(epoch)} }
 
-// findOrAdd returns the first server that had the same log as v. A request that adds no entry therefore leaves its
-// server unchanged.
+// findOrAdd returns the first server that had the same log and historyOrigin as v. A request that adds no entry
+// therefore leaves its server unchanged.
 func (all *serverCache) findOrAdd(v *server) *server {
 	key := serverKey{historyOrigin: v.historyOrigin}
 	for _, chain := range v.log {

@@ -18,8 +18,8 @@ type state struct {
 	late              []packet // each may arrive at any time, or never
 	losesRequests     bool     // the network drops all requests, and the client doesn't know yet
 
-	// links holds, for the connection to each address, 1 + origin.losses of the history that has responded on it, or 0
-	// if none has.
+	// links holds, for the connection to each address, 1 + historyOrigin.losses of the history that has responded on
+	// it, or 0 if none has.
 	links [addresses]uint8
 
 	movesLeft moveBounds
