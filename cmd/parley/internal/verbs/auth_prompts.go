@@ -15,7 +15,8 @@ import (
 	"parley/core/chat"
 )
 
-// This file prompts one-shot commands for 2FA codes and browser authentication. Line mode has its own prompts.
+// This file implements the prompts for 2FA codes and browser authentication in one-shot commands. Line mode has its own
+// prompts.
 
 // codeFlag declares --code. A 2FA code is safe on a command line, because it works only once and only with the
 // password.

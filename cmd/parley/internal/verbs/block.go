@@ -93,8 +93,8 @@ func listBlocked(ctx context.Context, s *cluster.Session) error {
 	return nil
 }
 
-// requireBlockSupport returns an error if any server predates blocking. Such a server can't decode the request and
-// would just close the connection.
+// requireBlockSupport returns an error if any reachable server is too old to support blocking users. Such a server
+// can't decode the request and would just close the connection.
 func requireBlockSupport(ctx context.Context, s *cluster.Session) error {
 	for _, server := range s.Link.Status(ctx) {
 		if server.Err == nil && server.Level == 0 {

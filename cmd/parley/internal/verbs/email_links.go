@@ -126,8 +126,8 @@ func requestResetEmail(ctx context.Context, a *app.App, who string) error {
 		Hint: "try the web app, or " + otherwise}
 }
 
-// hasReachableWebApp reports whether this machine can reach the server's web app. Plain HTTP is served only on
-// loopback, so it is unreachable on another machine.
+// hasReachableWebApp reports whether this machine can expect to reach the server's web app, judging by its URL. Plain
+// HTTP is served only on loopback, so it is unreachable from another machine.
 func hasReachableWebApp(server client.ServerStatus) bool {
 	isLocal := func(hostPort string) bool {
 		host := (&url.URL{Host: hostPort}).Hostname()

@@ -164,8 +164,8 @@ func notifications(words []string) (cluster.Job, error) {
 	return chooseLevel(words[0], func(chat.NotifyLevel) chat.NotifyLevel { return level }), nil
 }
 
-// verbUsageError returns a usage error for a verb's arguments. Line mode doesn't show hints, so the text itself must
-// say what is valid.
+// verbUsageError returns a usage error for a verb's arguments. Line mode doesn't show the --help hint, so the text
+// itself must say what is valid.
 func verbUsageError(verb, format string, args ...any) error {
 	return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf(format, args...), Hint: "parley " + verb + " --help"}
 }

@@ -179,7 +179,7 @@ var mainVerbs = []verb{
 		line:    `\set [NAME [VALUE]]`, help: "show or change cluster settings", section: linemode.ForAdministrators,
 		typed: typedSet},
 
-	// The remaining verbs are available only as one-shot commands.
+	// The remaining entries define only one-shot commands.
 	{use: "tui [CONV]", short: "Open the full-screen terminal UI", group: groupMessages,
 		arguments: []argument{argConversation}, command: tuiCommand},
 	{use: "read [CONV]", short: "Show new messages", group: groupMessages, arguments: []argument{argConversation},

@@ -276,7 +276,8 @@ func showUnread(ctx context.Context, s *cluster.Session, name string) error {
 		}
 		shown, err := s.Messages(ctx, replica.History{Conversation: c.ID, After: c.Read,
 			WithoutReplies: people && c.Mentions == 0}, int(c.Last-c.Read))
-		// Keep the thread mentions that aren't printed below, because moving the conversation's mark also clears them.
+		// Omit thread replies, except for mentions that showUnreadThreads won't print. Moving the conversation's read
+		// mark also clears those mentions.
 		if people {
 			shown = slices.DeleteFunc(shown, func(e event.Event) bool {
 				return e.Placement == chat.InThread && (!e.IsMention() || threads.Unread(&e))

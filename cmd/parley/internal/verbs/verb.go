@@ -20,7 +20,8 @@ type verb struct {
 	use   string
 	short string // summary in --help
 	group group  // heading in --help; empty for a subcommand
-	// arguments drives completion and --room. Nothing is completed after the last argument.
+	// arguments drives completion and --room. Nothing is completed after the last argument, unless its kind allows any
+	// number of values.
 	arguments []argument
 	words     []string // completions for argWord and for line mode
 	// command creates the cobra command with its flags, long help, argument validation and handler.
@@ -58,7 +59,7 @@ const (
 	argText argument = iota + 1 // any number of words
 	argPerson
 	argConversation  // alice, @alice, #ops or ada,bob
-	argConversations // any number of users
+	argConversations // any number of conversations
 	argRoom
 	argNewRoom
 	argRole   // a role in a room
@@ -70,7 +71,7 @@ const (
 	argHistories // any number of recorded history files
 	argScheduled // the ID of a scheduled message or a reminder
 	argUserGroup
-	argPeople // any number of conversations
+	argPeople // any number of users
 )
 
 // commandWords matches a verb's use up to its arguments.
