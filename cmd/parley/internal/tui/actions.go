@@ -257,7 +257,8 @@ func (m *model) canComplete() bool {
 	return m.hasTyped()
 }
 
-// isAtEndOfField reports whether End would have no effect in the draft, or the draft doesn't have focus.
+// isAtEndOfField reports whether End should scroll the pane instead of moving the cursor: a message is selected, the
+// draft is empty, or the cursor is already at the end while the pane is scrolled up.
 func (m *model) isAtEndOfField() bool {
 	d := m.draft()
 	atEnd := d.Pos() == len(d.Text())

@@ -251,7 +251,7 @@ func (m *model) outgoingIn(p *pane) (list []*outgoingMessage) {
 func (m *model) answered(a linemode.Answered) {
 	i := slices.IndexFunc(m.outgoing, func(o *outgoingMessage) bool { return o.id == a.ID })
 	o := m.outgoing[i]
-	if a.Err != nil { // the shell prints the error and the text
+	if a.Err != nil { // line mode prints the error and the text
 		m.outgoing = slices.Delete(m.outgoing, i, i+1)
 		returns := problem.From(a.Err).Class == "rejected" && !o.withdrawn
 		if d := m.drafts[o.from]; returns && d != nil && d.Text() == "" && d.target == nil {

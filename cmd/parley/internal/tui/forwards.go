@@ -44,8 +44,9 @@ type forwards struct {
 type original struct {
 	event.Event      // zero if inaccessible or not yet fetched
 	fetched     bool // a server has responded
-	needsFetch  bool // stale, as is any response in flight
-	drawn       bool // drawn since the last redrawOriginals
+	// needsFetch is set if the message must be fetched again. While it is set, a response in flight is ignored.
+	needsFetch bool
+	drawn      bool // drawn since the last redrawOriginals
 }
 
 // site holds what is needed to recognise links to this cluster.

@@ -84,7 +84,8 @@ func (m *model) noteShown(p *pane) {
 	m.acceptRoom(p.in)
 }
 
-// advanceRead moves p.read to the last fully visible message.
+// advanceRead moves p.read past every message that ends in or above the view, and reports those that end in it as
+// shown.
 func (m *model) advanceRead(p *pane) {
 	leftOut := false
 	i, _ := p.index(p.read + 1)

@@ -23,11 +23,11 @@ type hits struct {
 
 	typed  string         // the search text; empty for other lists
 	query  replica.Search // the query sent for typed
-	advice string         // see Found.Building
+	advice string         // see Found.Advice
 
 	placeWidth int    // width of the conversation column
 	stoppedAt  uint64 // see Found.StoppedAt
-	building   bool   // see Found.Advice
+	building   bool   // see Found.Building
 }
 
 func (m *model) hasHits() bool { return m.hits != nil && m.hits.restoreEpoch == m.restoreEpoch }

@@ -84,7 +84,7 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 	}
 	in, _, _ := s.Terminal() // Check has verified that there is a terminal
 	t := newTerminal(m, ended, tea.WithInput(newPasteInput(in)), tea.WithOutput(s.Stdout), tea.WithColorProfile(colours))
-	context.AfterFunc(ctx, t.quit) // the shell may be blocked on a server
+	context.AfterFunc(ctx, t.quit) // line mode may be blocked on a server
 	_, _ = io.WriteString(s.Stdout, saveTitle)
 	err = screen.Run(t)
 	_, _ = io.WriteString(s.Stdout, restoreTitle)
