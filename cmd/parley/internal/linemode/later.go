@@ -43,7 +43,8 @@ func (d *Dialogue) reminderHint(e *event.Event) []Action {
 		return nil
 	case strings.HasPrefix(e.Body, "Reminder"):
 		return d.hint(`\later done last, or \later put-off last TIME`)
-	case strings.Contains(e.Body, "parley later"): // a notice of late delivery needs no action
+	case strings.Contains(e.Body, "parley later"):
+		// This excludes notices that only report a late delivery, which need no action.
 		return d.hint(`\later shows what is not sent, with its text`)
 	}
 	return nil

@@ -32,7 +32,8 @@ func (d *Dialogue) noteActivity(id event.MessageID, a chat.Activity) (before cha
 	return before, known
 }
 
-// noteActivities calls noteActivity for each event. Newly sent messages are cached with an empty activity.
+// noteActivities calls noteActivity for each event. An event without an activity, such as a new message, is cached with
+// an empty one.
 func (d *Dialogue) noteActivities(events ...event.Event) {
 	for _, e := range events {
 		d.noteActivity(event.MessageID{Conversation: e.Conversation, Seq: e.Seq}, *cmp.Or(e.Activity, &chat.Activity{}))

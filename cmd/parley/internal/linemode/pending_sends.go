@@ -249,7 +249,9 @@ func (d *Dialogue) came(e event.Event) []Action {
 	if d.terminal && e.Kind == event.KindMessage {
 		d.noteActivities(e)
 	}
-	if d.isShownFromHistory(&e) { // the earlier replies have arrived too
+	// If recall printed this reply, it can now count as seen in its thread, because the feed has delivered the earlier
+	// replies too.
+	if d.isShownFromHistory(&e) {
 		d.reading.ShowInThread(e)
 	}
 	if d.isAlreadyReported(&e) {

@@ -137,7 +137,8 @@ func (d *Dialogue) showThread(t cluster.Thread) []Action {
 			root.Peer(), t.Root))...)
 	}
 	whole := hasAllUnread(root.Activity, replies)
-	// In a script, the read mark would skip the unread replies that weren't printed.
+	// A script marks the replies as read only if every unread one is printed, because its read mark would skip the
+	// others.
 	if whole || d.terminal {
 		d.reading.ShowInThread(replies...)
 	}

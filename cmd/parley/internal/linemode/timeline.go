@@ -199,7 +199,8 @@ func (d *Dialogue) pastWith(p *past) []Action {
 	default:
 		acts = d.hint("the last %d messages with %s", len(p.events), with)
 	}
-	// Repeat the unread hint if these are too few.
+	// Allow the "stays unread" hint to be printed again, because these messages may not reach back to the first unread
+	// one.
 	delete(d.stops, attention.Place{Conversation: p.events[0].Conversation})
 	return append(acts, d.conversationLines(p.events)...)
 }

@@ -8,8 +8,8 @@ import (
 
 // The legacy grammar is that of release 0.6. It has a smaller vocabulary, so it treats "EOD report" as text where Cut
 // treats "EOD" as part of the time. Scripts rely on it, so neither its words nor their meaning may change, which
-// TestScriptsKeepTheirTimes in realnet/released checks. These patterns therefore avoid any entries of terms that might
-// be extended.
+// TestScriptsKeepTheirTimes in realnet/released checks. These patterns therefore don't use the macros in the terms map
+// that might gain new words.
 
 var (
 	legacyOpeners = strings.Fields("at on the of and in a an every next this around @")

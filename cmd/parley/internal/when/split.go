@@ -72,8 +72,8 @@ func Split(line string, now time.Time) (at, text string, _ error) {
 
 func mentionsDay(text string) bool { return dayMentionPattern().MatchString(patternText(text)) }
 
-// cutTrailingTime finds the longest time at the end of a line. If none is valid, it returns one for which Parse reports
-// a specific error, or else "".
+// cutTrailingTime finds the longest valid time at the end of a line. If the text before it may contain part of that
+// time, or if the time is recognised but invalid, doubt explains why. at is "" if the line doesn't end with a time.
 func cutTrailingTime(line string, now time.Time) (at, text string, doubt error) {
 	line = line[len(leadPattern.FindString(line)):]
 	if m := quotedPattern.FindStringSubmatch(line); m != nil && LooksLikeTime(m[2], now) {
