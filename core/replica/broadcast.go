@@ -13,8 +13,8 @@ import (
 // Config.BroadcastBytes delivered to members, the account pauses for the time that send-rate allows for one message.
 //
 // A sender that doesn't retry, or gives up too early, loses the commands that are rejected during a pause. With
-// Config.TakeBursts, only send-rate rejects commands. The pauses are still tracked, because push notifications are
-// deferred during them.
+// Config.TakeBursts, only send-rate rejects commands. The pauses are still tracked, because push notifications are sent
+// more slowly during them.
 
 const (
 	deliveryOverheadBytes = 4096 // the cost of one delivery, in addition to its text
@@ -23,12 +23,12 @@ const (
 	// An account waits only once its pauses add up to more than this.
 	broadcastSlack    = 100 * time.Millisecond
 	maxBroadcastPause = 2 * time.Second
-	// This caps the pauses that accumulate while a replica catches up with the log.
+	// This caps the pauses that an account can accumulate, for example while a replica catches up with the log.
 	maxBroadcastDebt = 3 * maxBroadcastPause
 )
 
-// broadcastPause returns the pause that must follow delivering bytes to each of members, or 0 if the delivery is too
-// small to count as a broadcast.
+// broadcastPause returns the pause that must follow delivering bytes to each of members. It returns 0 if pacing is off
+// or the delivery is too small to count as a broadcast.
 func (m *Machine) broadcastPause(members, bytes int) time.Duration {
 	work := time.Duration(members) * time.Duration(deliveryOverheadBytes+bytes)
 	unit := time.Duration(m.cfg.BroadcastBytes)
@@ -39,8 +39,9 @@ func (m *Machine) broadcastPause(members, bytes int) time.Duration {
 	return min(work*1e6/unit/rate*time.Microsecond, maxBroadcastPause)
 }
 
-// pace returns how long a command must wait, first for the account's earlier pauses and then for the rate limit. If it
-// returns 0, the command is admitted and its own pause begins. A command that has to wait is not charged for either.
+// pace returns how long a command must wait. A broadcast (pause > 0) waits first for the account's earlier pauses and
+// then for the rate limit, and any other command waits only for the rate limit. If pace returns 0, the command is
+// admitted and its own pause begins. A command that has to wait is not charged for either.
 func (d *door) pace(now time.Duration, uid chat.UID, pause time.Duration, rate func() time.Duration) time.Duration {
 	if pause == 0 {
 		return rate()

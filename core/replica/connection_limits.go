@@ -11,7 +11,8 @@ import (
 
 // Crowd limits the number of connections or sessions on a server, in total and per source address. Authenticated
 // clients are never evicted. When a limit is exceeded, the oldest unauthenticated client is evicted, so that nobody can
-// lock others out by holding connections open.
+// lock others out by holding connections open. If an address is over its limit, the evicted client is from that
+// address.
 type Crowd[T any] struct {
 	Most          int // the limit in total
 	MostOfOne     int // the limit per source address

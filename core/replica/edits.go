@@ -8,9 +8,9 @@ import (
 	"parley/core/row"
 )
 
-// This file reads the mutable parts of messages. A message's row holds its original text, and its edits, activity
-// (reactions, pin and thread) and mentions are in other tables. After the message rows, a fetch reads all of these in
-// one further request to the store.
+// This file reads the mutable parts of messages. A message's edits, activity (reactions, pin and thread) and mentions
+// are stored apart from its row, in other tables. After the message rows, a fetch reads all of these in one further
+// request to the store.
 
 // fetchEdits starts the third step of a fetch, which reads the edits, activities and mentions of the messages in f.got.
 // It returns false and does nothing if none of the messages can have such rows.

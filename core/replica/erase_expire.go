@@ -185,7 +185,7 @@ func (v survey) withResults(m *Machine, answer view) survey {
 		if !ok {
 			continue
 		}
-		// The overlay can be skipped, because a message's log index and time never change.
+		// A message's log index and time never change, so the overlay is needed only if the row is not stored yet.
 		rows := own.stored(0)
 		if len(rows) == 0 {
 			rows = own.current()

@@ -76,8 +76,8 @@ func (w *sweeper) sweep(m *Machine, out *Output) {
 // lastWithoutIndex returns the sequence number of the piece's last message whose log index is not known yet.
 func (w *sweeper) lastWithoutIndex() uint64 { return w.piece.To - uint64(len(w.places)) }
 
-// pause delays the next piece by as long as the last one took. It waits even if the clock has not advanced, because a
-// piece that must be reread would otherwise be retried in a busy loop.
+// pause delays the next piece by as long as the last one took, up to maxSweepPause. It waits even if the clock has not
+// advanced, because a piece that must be reread would otherwise be retried in a busy loop.
 func (w *sweeper) pause(now time.Duration) {
 	w.entry = 0
 	w.nextAt = now + min(cmp.Or(now-w.startedAt, time.Millisecond), maxSweepPause)
@@ -104,8 +104,8 @@ func (w *sweeper) needs() need {
 	return need{conversation: w.piece.Conversation, from: w.piece.From, allowErased: true}
 }
 
-// overtaken is called if an earlier step was still in progress during the read. The next piece is read once that step
-// is stored.
+// overtaken is called if an earlier step has deleted rows that the read needed. The next piece is read once that step
+// is stored or, if step is 0, after a pause.
 func (w *sweeper) overtaken(m *Machine, step raft.Index) {
 	w.entry = step
 	if step == 0 {

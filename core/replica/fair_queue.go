@@ -67,7 +67,7 @@ type key struct {
 // openCall is the accounting record of a call that has no response yet.
 type openCall struct {
 	place      int
-	bytes      int  // the size of the command, if the call has one
+	bytes      int  // the size of the call's command, if any, including its fanOut
 	proposed   bool // the command is counted in userQueue.uncommittedBytes
 	hashQueued bool // the password is counted in userQueue.pendingHashes
 }

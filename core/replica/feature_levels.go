@@ -74,8 +74,8 @@ func (o *OlderProgram) Error() string {
 func (m *Machine) knows() uint8 { return chat.NewestLevel - m.cfg.Older }
 
 // modern reports whether the shell reports the members' feature levels. It is false only when replaying the input log
-// of a version that predates them. A replay must produce the original outputs, so any behaviour that has changed since
-// then checks modern first.
+// of a version that predates them. A replay must produce the original outputs, so changed behaviour is guarded by
+// modern or, for later changes, by knowsTeams, a similar method or a Config field.
 func (m *Machine) modern() bool { return m.levels.known != nil }
 
 // knowsTeams reports whether the running version supports level Teams, regardless of the level in effect. It is false

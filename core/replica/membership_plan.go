@@ -27,7 +27,7 @@ type Change struct {
 	Ticket raft.Ticket // for Invite, all fields except UsedBy; for Join, only Hash
 	Server raft.Server // for Join and Announce, the server's Address and Key
 	Level  uint8       // for Join, the highest feature level that the new server supports
-	Ready  bool        // for Announce, whether this learner has all committed entries
+	Ready  bool        // for Announce, whether the sender is a learner that is not quarantined
 }
 
 func (Change) fromShell()                           {}

@@ -34,8 +34,8 @@ func (p *Push) level() uint8 {
 // client would treat the missing event number as a gap. Clients of versions 0.1 and 0.2 also close their stream when
 // they see an unknown kind of event.
 func (m *Machine) forClient(p Push, knows uint8) Push {
-	// Use the room's former name. Such a client watches a room by name, and would otherwise silently stop showing its
-	// messages.
+	// Deliver a rename notice under the room's former name. Such a client watches a room by name, and would otherwise
+	// stop showing its messages without explanation.
 	if knows == chat.Rooms && p.Message != nil {
 		p.Room = cmp.Or(p.Message.RenamedFrom(), p.Room)
 	}

@@ -16,8 +16,8 @@ type Query interface {
 	// price estimates how many messages the query's next read loads from the store, and the maximum size of its
 	// response in bytes.
 	price(m *Machine) (messages, bytes int)
-	// answer responds to the query, or starts fetching the rows that the response needs. Unless the call is a stale
-	// read, the state is at least as recent as the call.
+	// answer responds to the query, or starts fetching the rows that the response needs. The state is at least as
+	// recent as the call, except for stale reads and the few queries that skip the read index (see Machine.query).
 	answer(m *Machine, a asking)
 }
 

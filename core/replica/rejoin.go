@@ -59,9 +59,11 @@ type rejoining struct {
 	active           bool
 	survey           logsurvey.Survey
 	roundAt          time.Duration
-	roundsWithLeader int  // consecutive rounds with a leader
-	mayFollow        bool // true once no reachable peer can be in a later term
-	abstaining       bool // the value last passed to Raft in raft.Abstain
+	roundsWithLeader int // consecutive rounds with a leader
+	// mayFollow is false while Raft must not see appends or vote requests. It is true if this replica has a leader, is
+	// a learner, or has enough reports to know the highest term.
+	mayFollow  bool
+	abstaining bool // the value last passed to Raft in raft.Abstain
 }
 
 func newRejoining(cfg *Config) rejoining {

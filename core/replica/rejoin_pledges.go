@@ -61,8 +61,9 @@ func newPledging(cfg *Config, now time.Duration) pledging {
 // once a second, and responds with AbsentStored.
 func (m *Machine) AbsentToStore() []raft.ID { return m.pledging.pledges.ToStore() }
 
-// RestartWait returns the servers that this replica is waiting for before it takes part in an election. It is empty
-// unless the replica could otherwise form a quorum with the servers that respond.
+// RestartWait returns the servers that this replica is waiting for before it takes part in an election. These are the
+// peers that keep it from campaigning after a start, provided that the servers that respond could form a quorum with
+// it. Otherwise they are the peers that have yet to release it from a pledge about a voter that has returned.
 func (m *Machine) RestartWait(now time.Duration) RestartWait {
 	if m.mending != nil || m.role.Leader != 0 || now < m.pledging.hadLeaderAt+reportWaitAfter {
 		return RestartWait{}

@@ -51,8 +51,8 @@ type resendBackoff struct {
 	sent int
 }
 
-// nextDelay counts a sent copy and returns the delay before the next. The delay doubles with every second copy, up to
-// two seconds.
+// nextDelay counts a sent copy and returns the delay before the next. With raft.Config.Adaptive, the delay between
+// copies to a remote leader doubles with every second copy, up to two seconds.
 func (r *resendBackoff) nextDelay(m *Machine) time.Duration {
 	if !m.cfg.Raft.Adaptive || m.role.Leader == 0 || m.leads() {
 		*r = resendBackoff{}
@@ -216,8 +216,9 @@ func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 	}
 }
 
-// toPropose returns the commands of a Relay that have not been applied, or nil if the store is too far behind. An
-// import may use only half of the allowed backlog, which leaves the rest for interactive messages.
+// toPropose returns the commands of a Relay that have not been applied, or nil if they have to wait, for example
+// because the store is too far behind. An import may use only half of the allowed backlog, which leaves the rest for
+// interactive messages.
 func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 	if r.Post != nil {
 		if _, stored := m.chat.Posted(r.Post.Hash, r.Post.Key); stored != 0 || m.applied > m.store.durable+maxBehind {
@@ -242,7 +243,8 @@ func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 	return list
 }
 
-// answer responds to and removes each waiter for which decided returns true. decided may modify the other waiters.
+// answer responds to and removes each waiter for which decided returns true. decided may modify a waiter for which it
+// returns false, and the change is kept.
 func (rs *relays) answer(m *Machine, out *Output, decided func(*relayWaiter) (Reply, bool)) {
 	left := rs.waiting[:0]
 	for _, w := range rs.waiting {

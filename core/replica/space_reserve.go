@@ -18,8 +18,8 @@ import "parley/core/chat"
 // votes and for the rows of entries that it has already accepted. All of these decisions are made before a command
 // enters the log, so the result of Apply never depends on free space.
 
-// Config.HardSpace divided by reserveFloorDivisor is the space that always stays free, for votes and for the rows of
-// entries that have already been accepted.
+// The replica stops accepting entries when less than Config.HardSpace divided by reserveFloorDivisor is left. That
+// space is for votes and for the rows of entries that have already been accepted.
 const reserveFloorDivisor = 4
 
 // needsReserve reports whether this replica's disk is full and it is the only voter.

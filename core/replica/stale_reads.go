@@ -24,7 +24,7 @@ import (
 
 // noteContact updates the time of the last contact with a majority after Raft has processed msg. Merely knowing a
 // leader is not enough, because a process that was paused still knows one. On the leader, a single response counts as a
-// majority, because a leader without one steps down within an election timeout.
+// majority, because a leader without a majority steps down within seconds.
 func (m *Machine) noteContact(now time.Duration, msg *raft.Message) {
 	answered := m.leads() && msg.Kind == raft.AppendReply
 	// A follower that has no disk space for entries becomes stale even though it hears from the leader.

@@ -8,8 +8,8 @@ import (
 )
 
 // threadIndexer works through the backlog of chat.ThreadIndex on the leader. It reads a window of rows, proposes an
-// entry that indexes them, and waits until that entry is applied. It then pauses for as long as this took, to leave
-// time for other work.
+// entry that indexes them, and waits until that entry is applied. It then pauses for as long as this took, up to 250
+// ms, to leave time for other work.
 type threadIndexer struct {
 	read      storeRead
 	entry     raft.Index    // the proposed entry that is not applied yet, or 0

@@ -81,7 +81,7 @@ type contact struct {
 	receivedDateMs int64
 }
 
-// These periods are fractions of PledgeConfig.Duration.
+// Each of these constants divides PledgeConfig.Duration to give a period.
 const (
 	roundsPerDuration   = 40
 	suspicionsPerPledge = 4  // see contact.suspectUntil
