@@ -9,19 +9,6 @@
 //
 // The rest of this comment is a guide to the source. Package storagetest contains the tests that every store must pass.
 //
-// # Terms in identifiers
-//
-// Some identifiers use the following words in a specific sense:
-//
-//   - door: admission control, which decides whether a command may be proposed.
-//   - courier: snapshot transfer. To mend is to repair the log from peers.
-//   - unfit: quarantined, because the replica's rows are corrupt.
-//   - modern, knowsTeams and similar: false when an older version's input log is replayed.
-//   - place: a message's log index, or in the fair queue, a user's slot.
-//   - activity: a message's reactions, pin and thread.
-//   - evidence: stored data or a verification result that the leader copies into a log entry for Apply.
-//   - stretch: a log summary whose checksum outlives compaction.
-//
 // # The state machine
 //
 //   - input.go: every input and output. Read this file first.
@@ -46,13 +33,12 @@
 //
 //   - query.go: the list of queries.
 //   - read.go, stale_reads.go: linearizable reads and stale reads.
-//   - fair_queue.go, reply_size.go, time_quota.go, connection_limits.go: fair sharing of the store, CPU time and
-//     connections.
+//   - fair_queue.go, reply_size.go, time_quota.go, connection_limits.go: fair sharing of the store, CPU time and connections.
 //   - fetch.go, edits.go, activity.go, mentions.go: loading messages with their edits, activities and mentions.
 //   - history.go, history_threads.go, message_lists.go, search.go, moderation.go: queries that read the store.
 //   - thread_indexer.go: the duty that indexes unread threads after an upgrade.
-//   - rooms.go, user_directory.go, preferences.go, scheduled.go, user_groups.go, custom_emoji.go, invites.go,
-//     admin_lists.go, account_belongings.go: queries that are served from memory.
+//   - rooms.go, user_directory.go, preferences.go, scheduled.go, user_groups.go, custom_emoji.go, invites.go, admin_lists.go,
+//     account_belongings.go: queries that are served from memory.
 //
 // # Feeds
 //
@@ -85,8 +71,8 @@
 //   - digests.go, scrub.go: detecting corrupt rows.
 //   - quarantine.go, mend.go, log_repair_backoff.go, repair_backup.go, salvage.go: repairing the rows and the log.
 //   - witness.go, rollback.go: detecting that one server or the whole cluster was rolled back to an older copy.
-//   - rejoin.go, rejoin_pledges.go, snapshot_history_check.go: surviving a rollback that no peer can prove, and
-//     preserving the last copy of data that the other servers have lost.
+//   - rejoin.go, rejoin_pledges.go, snapshot_history_check.go: surviving a rollback that no peer can prove, and preserving
+//     the last copy of data that the other servers have lost.
 //
 // # Membership and versions
 //
