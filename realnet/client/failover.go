@@ -222,7 +222,8 @@ func (c *Client) wantTrunk(s place, l *clientLink, now time.Duration) (t *trunk)
 }
 
 // feedServer returns the index of the server that a new feed tries first. It spreads clients across the servers by
-// device ID, but avoids a server that is failing or has not responded to this client's requests.
+// device ID. If that server is failing or has unanswered calls from this client, it returns the server that currently
+// handles requests instead.
 func (c *Client) feedServer() int {
 	i := int(c.cfg.Device[0]) % len(c.servers)
 	if s := c.servers[i]; s.failing || (s.link != nil && len(s.link.sent) > 0) {

@@ -114,7 +114,8 @@ func (h *handler) finishSignOut(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, openid.ReturnPath+"?state=out.&outcome="+outcome, http.StatusSeeOther)
 }
 
-// maxURLLength is roughly the longest request line that web servers accept. A longer token is posted in a form instead.
+// maxURLLength is roughly the longest request line that web servers accept. If the sign-out URL would be longer, its
+// parameters are posted in a form instead.
 const maxURLLength = 8000
 
 var signOutPage = template.Must(template.New("").Parse(`<!doctype html><html lang="en"><meta charset="utf-8">

@@ -9,7 +9,8 @@ import (
 	"parley/core/replica"
 )
 
-// This file encodes and decodes erasure, moderation and retention. The response encoders return nil for nil.
+// This file encodes and decodes erasure, moderation and retention. The encoders of lists and previews return nil for a
+// nil argument.
 
 // erasureRows is the part of callRows for erasure, moderation and retention.
 var erasureRows = []*callRow{

@@ -63,8 +63,8 @@ func FindBackupSource() (string, error) {
 	return FindServer()
 }
 
-// ServerDirs returns the server data directories in the default locations. It returns an error if the user may not read
-// the service's directory.
+// ServerDirs returns the directory that DataVariable names if it is set, and otherwise the server data directories in
+// the default locations. If the user may not read the service's directory, it returns an error along with the others.
 func ServerDirs() (dirs []string, err error) {
 	if dir := os.Getenv(DataVariable); dir != "" {
 		return []string{dir}, nil

@@ -88,7 +88,8 @@ var dataCommand = regexp.MustCompile(`(?:` + AsService +
 // otherTarget matches the flags that make it unnecessary to add --data to a command.
 var otherTarget = regexp.MustCompile(` --(data|server|help)\b`)
 
-// Complete fills in this directory for every command in text that has the placeholder "--data DIR" or no --data at all.
+// Complete fills in this directory for each command in text that matches dataCommand and has the placeholder "--data
+// DIR" or no --data at all. It skips commands that are meant for another server or that match otherTarget.
 func (d ServerDir) Complete(text string) string {
 	if d.inPod() {
 		text = d.pod.rewrite(text)

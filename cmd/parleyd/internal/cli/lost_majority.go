@@ -8,8 +8,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// Running parleyd recover on a working cluster would split it, so hints suggest it only after confirming that a
-// majority has stopped.
+// Running parleyd recover on a working cluster would split it, so hints suggest it only if at least half of the servers
+// refuse connections, which leaves no majority.
 
 // MajorityRemedy is the hint for continuing after a majority has been permanently lost.
 const MajorityRemedy = "If the majority is gone for good, stop the rest: parleyd recover --data BEST_DIR goes on with the directory that has most"

@@ -13,17 +13,19 @@ import (
 
 // Answer says whether a server can be stopped safely, and why.
 type Answer struct {
-	Yes    bool
-	Reason string // a sentence with no leading server name and no full stop
+	Yes bool
+	// Reason is a clause that can follow "n1 may stop: " or "n1 may not stop: ". It has no full stop.
+	Reason string
 	// SlowDisks qualifies a negative answer: the cluster would keep working, but would depend on slow disks.
 	SlowDisks bool
 }
 
 func denyStop(format string, args ...any) Answer { return Answer{Reason: fmt.Sprintf(format, args...)} }
 
-// CanStop reports whether server id can be stopped safely. It can if the other voters form a majority that is caught up
-// and linked in both directions, or if there are no other voters. This is stricter than Spare, because a planned stop
-// can wait until users won't notice it.
+// CanStop reports whether server id can be stopped safely. Unless it is the only voter, the other voters must include a
+// majority that is caught up and linked in both directions. Diverged data, a membership change in progress or a lack of
+// disk space on the others also prevents the stop. This is stricter than Spare, because a planned stop can wait until
+// users won't notice it.
 //
 // Servers respond at different times, so "caught up" means having all entries up to commit, which the caller takes from
 // earlier reports.
@@ -141,7 +143,7 @@ const (
 )
 
 // HasTurn reports whether it is currently the turn of server id to stop, so that it can't collide with another server's
-// stop.
+// stop. It is always true for a non-voter, for the only voter, and if no leader reports its clock.
 func (v *Verdict) HasTurn(id raft.ID) bool {
 	voters := v.cluster.Reports.voters()
 	place := slices.Index(voters, id)

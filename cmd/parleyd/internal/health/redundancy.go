@@ -19,7 +19,8 @@ func (c *cluster) redundancy() (canLose int, spare []raft.ID) {
 	return canLose, filter(c.voters, func(id raft.ID) bool { return c.survivesAny(without(fit, id), 0) })
 }
 
-// survivesAny reports whether the fit servers still include a working majority after any losses of them have failed.
+// survivesAny reports whether the fit servers still include a working majority after the given number of them have
+// failed, no matter which ones.
 func (c *cluster) survivesAny(fit []raft.ID, losses int) bool {
 	if c.Reports.linkedGroup(nil, fit, c.quorum()) == nil || c.allShortOfSpace(fit) {
 		return false

@@ -118,7 +118,7 @@ func (f *foundFlags) wait(ctx context.Context, io cli.Stdio) error {
 	if err != nil {
 		return err
 	}
-	// Serve health checks already, because a server that is waiting for the other founders counts as healthy.
+	// Serve health checks during the wait, because a server that is waiting for the other founders counts as healthy.
 	stop, err := s.monitoring.start(ctx, log)
 	if err != nil {
 		return err

@@ -39,8 +39,8 @@ func (m *monitoring) add(cmd *cobra.Command) {
 		"serve /debug/pprof/ on the --metrics address, even if it is not a loopback address")
 }
 
-// start serves in the background until stop is called. An address that is in use or not yet available is retried
-// indefinitely, and never stops the server.
+// start serves in the background until stop is called. If the default address is unavailable, it uses a free port. An
+// explicit address that is in use or not yet available is retried indefinitely, and never stops the server.
 func (m *monitoring) start(ctx context.Context, log *slog.Logger) (stop func(), err error) {
 	if m.address == "off" {
 		return func() {}, nil

@@ -198,7 +198,8 @@ func withoutNumbers(reason string) string { return entryNumbers.ReplaceAllString
 
 var entryNumbers = regexp.MustCompile(`\b\d+\b`)
 
-// ask queries the known addresses, and then any members that didn't respond at one of them.
+// ask queries the known addresses. It then queries any other address that the replies list for a member that hasn't
+// responded.
 func (q *stopQuestion) ask(ctx context.Context) (reports health.Reports) {
 	asked := map[string]bool{}
 	var answers []Answer

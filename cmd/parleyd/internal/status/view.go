@@ -103,7 +103,8 @@ type MemberView struct {
 	Accounts uint64 `json:"accounts"`
 	Sessions uint64 `json:"sessions"`
 	Free     int64  `json:"free_bytes"` // free disk space, excluding the ballast file; 0 if unknown
-	Space    string `json:"space"`      // "ok", "short" (commands are rejected) or "full" (nothing is stored)
+	// Space is "ok", "short" (as leader, it rejects messages) or "full" (it stores nothing new).
+	Space string `json:"space"`
 
 	Quarantine string `json:"quarantine,omitempty"`    // why it is fetching all its data again
 	Mending    string `json:"mending,omitempty"`       // why it is fetching parts of its log again

@@ -276,7 +276,7 @@ func (c *apiCall) draftUpdate() (none replica.Post, _ error) {
 	body = parts.text()
 	if most := c.maxTextBytes(m.Files.Names()); len(body) > most && len(parts.own) < most &&
 		!c.args.hasList("attachments") {
-		// Truncate only the attachment lines kept from the old message, never the new text.
+		// Shorten the attachment lines kept from the old message, because the new text fits on its own.
 		body, err = c.finalText(withLiteralLines(slack.Post{Text: parts.own}, parts.attachments), in, most)
 	}
 	edit := chat.Edit{In: in.where(), Seq: m.Seq, Body: chat.WithFiles(body, m.Files.Names()...)}
