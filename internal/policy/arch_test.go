@@ -103,7 +103,7 @@ var rooms = []room{
 		std:   coreStd + " crypto/sha256", // of whole snapshots
 		tests: "core/replica/storagetest " + rapid},
 	{name: "core/watch", ours: machines, std: coreStd},
-	{name: "internal/founding", std: coreStd},
+	{name: "internal/bootstrap", std: coreStd},
 	{name: "core/successor", ours: "core/raft core/replica", std: coreStd},
 	// A contract for stores, run by their tests: it needs testing, and goroutines to test with.
 	{name: "core/replica/storagetest", ours: "core/raft core/replica core/row",
@@ -137,7 +137,7 @@ var rooms = []room{
 		// The wire is a codec of packets that tests plug in.
 		tests: "internal/simnames " + inSim("chatmodel crowd describe") + "realnet/wire google.golang.org/protobuf " + rapid},
 	{name: "sim/internal/rollbacks", ours: ofSim("disk"), std: coreStd},
-	{name: "sim/internal/founders", ours: "internal/founding", std: coreStd},
+	{name: "sim/internal/founders", ours: "internal/bootstrap", std: coreStd},
 	{name: "sim/explore", ours: "core/raft sim/internal/rollbacks", std: coreStd},
 	{name: "sim/weboutbox", tests: "core/session internal/pagerules " + goja},
 	// The judge shares no code with what it judges.
@@ -355,7 +355,7 @@ var rooms = []room{
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client realnet/progress"},
 	{name: "cmd/parleyd/internal/founder", ours: inParleyd("cli health") +
-		"internal/founding core/raft internal/durable realnet realnet/wire"},
+		"internal/bootstrap core/raft internal/durable realnet realnet/wire"},
 	{name: "cmd/parleyd/internal/serve", ours: "internal/adminsocket internal/exposure internal/host internal/latency " +
 		"internal/textfile " + inParleyd("cli health status setup storage sample founder") +
 		"cmd/internal/shell core/chat core/raft core/replica realnet realnet/diary realnet/monitor realnet/progress " +
@@ -419,7 +419,7 @@ func below(dir, names string) string { return dir + strings.Join(strings.Fields(
 // The rooms in which the same inputs must give the same outputs for ever.
 func deterministic(name string) bool {
 	return name == "sim" || name == "sim/plan" || strings.HasPrefix(name, "sim/internal/") || name == "sim/explore" ||
-		name == "internal/pagerules" || name == "internal/founding" || name == "internal/simnames" ||
+		name == "internal/pagerules" || name == "internal/bootstrap" || name == "internal/simnames" ||
 		name == "linearizability/transcribe" || strings.HasPrefix(name, "core/") && name != "core/replica/storagetest"
 }
 

@@ -1,5 +1,5 @@
 // Package founders exhaustively explores cluster bootstrap within small bounds. It runs the real state machines from
-// internal/founding with modelled shells, volumes and network, and any number of requests and responses may be lost.
+// internal/bootstrap with modelled shells, volumes and network, and any number of requests and responses may be lost.
 //
 // In every state, it checks that the volumes know of at most one cluster and that no founder's server was created
 // twice. If no volume has been lost, it also checks that all founders become servers once the faults stop. Founders
@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/founding"
+	"parley/internal/bootstrap"
 )
 
 const maxFounders = 5
@@ -87,7 +87,7 @@ func (w *searchState) moves(try tryMove) {
 	}
 	if r := w.late; r.Round != 0 {
 		w.withCrashes(try, r.Place, "gets the late request", func(w *searchState, c crashPoint) {
-			w.late = founding.Request{}
+			w.late = bootstrap.Request{}
 			w.step(r.Place, r, c)
 		})
 	}
@@ -111,15 +111,15 @@ func (w *searchState) moves(try tryMove) {
 }
 
 // requestMoves tries each possible outcome of the first founder's request k.
-func (w *searchState) requestMoves(try tryMove, k int, r founding.Request) {
-	var silence founding.Answer
+func (w *searchState) requestMoves(try tryMove, k int, r bootstrap.Request) {
+	var silence bootstrap.Answer
 	w.withCrashes(try, r.Place, "is asked", func(w *searchState, c crashPoint) { w.completeRequest(0, k, w.step(r.Place, r, c)) })
 	try(r.Place, "cannot be reached", func(w *searchState) { w.completeRequest(0, k, silence) })
 	try(r.Place, "is asked, and its answer is lost", func(w *searchState) {
 		w.step(r.Place, r, noCrash)
 		w.completeRequest(0, k, silence)
 	})
-	if w.left.Delays > 0 && r.Round != founding.Look {
+	if w.left.Delays > 0 && r.Round != bootstrap.Look {
 		try(r.Place, "will get its request late", func(w *searchState) {
 			w.left.Delays--
 			w.late = r

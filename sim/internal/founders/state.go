@@ -3,31 +3,31 @@ package founders
 import (
 	"fmt"
 
-	"parley/internal/founding"
+	"parley/internal/bootstrap"
 )
 
 // searchState is one state of the search. It is a comparable value, so it can be used as a map key.
 type searchState struct {
 	left   Scope
 	places [maxFounders]founderSlot
-	late   founding.Request // a request that its sender has given up, and that is still in flight
-	broken string           // the rule that the last move violated
+	late   bootstrap.Request // a request that its sender has given up, and that is still in flight
+	broken string            // the rule that the last move violated
 }
 
 // founderSlot is a founder's address, with the volume and the process that are currently there.
 type founderSlot struct {
-	disk    founding.State
+	disk    bootstrap.State
 	server  string // the cluster of the server on the volume; empty if it has no server
 	founded string // the last cluster that any volume at this address has founded
-	machine founding.Machine
+	machine bootstrap.Machine
 	round   requestRound
 }
 
 // requestRound is a shell's state until all of its requests have a response or have timed out.
 type requestRound struct {
 	size    int
-	open    [maxFounders - 1]founding.Request
-	answers [maxFounders - 1]founding.Answer
+	open    [maxFounders - 1]bootstrap.Request
+	answers [maxFounders - 1]bootstrap.Answer
 }
 
 // crashPoint specifies whether a process crashes at its next write to its volume.
@@ -42,7 +42,7 @@ const (
 func initialState(scope Scope) searchState {
 	w := searchState{left: scope}
 	for i := range scope.Founders {
-		w.places[i].disk.Volume = founding.Volume(100 * (i + 1))
+		w.places[i].disk.Volume = bootstrap.Volume(100 * (i + 1))
 		w.start(i)
 	}
 	return w
@@ -51,11 +51,11 @@ func initialState(scope Scope) searchState {
 // start starts a new process. Each process of the first founder proposes a different cluster ID.
 func (w *searchState) start(i int) {
 	p := &w.places[i]
-	cfg := founding.Config{Place: i, Founders: w.left.Founders, Cluster: fmt.Sprint(p.disk.Volume)}
+	cfg := bootstrap.Config{Place: i, Founders: w.left.Founders, Cluster: fmt.Sprint(p.disk.Volume)}
 	if i == 0 {
 		cfg.Cluster += fmt.Sprint(".", w.left.Crashes)
 	}
-	p.machine = founding.New(cfg, p.disk)
+	p.machine = bootstrap.New(cfg, p.disk)
 	p.round = requestRound{}
 }
 
@@ -67,19 +67,19 @@ func (w *searchState) kill(i int) {
 func (w *searchState) loseVolume(i int) {
 	w.left.Losses--
 	p := &w.places[i]
-	p.disk = founding.State{Volume: p.disk.Volume + 1}
+	p.disk = bootstrap.State{Volume: p.disk.Volume + 1}
 	p.server = ""
 	w.start(i)
 }
 
 // step acts as the shell. It passes an input to a founder's state machine and carries out the output.
-func (w *searchState) step(i int, in founding.Input, c crashPoint) founding.Answer {
+func (w *searchState) step(i int, in bootstrap.Input, c crashPoint) bootstrap.Answer {
 	p := &w.places[i]
 	if p.server != "" {
-		return founding.Answer{Server: true}
+		return bootstrap.Answer{Server: true}
 	}
-	var out founding.Output
-	if _, isTick := in.(founding.Tick); isTick {
+	var out bootstrap.Output
+	if _, isTick := in.(bootstrap.Tick); isTick {
 		p.machine.Step(p.machine.Deadline(), in, &out)
 	} else {
 		p.machine.Step(0, in, &out) // only the order of events matters
@@ -98,7 +98,7 @@ func (w *searchState) step(i int, in founding.Input, c crashPoint) founding.Answ
 		w.kill(i)
 	default:
 		p.disk = *out.Save
-		return w.step(i, founding.Saved{}, noCrash)
+		return w.step(i, bootstrap.Saved{}, noCrash)
 	}
 	return out.Answer
 }
@@ -113,13 +113,13 @@ func (w *searchState) create(i int, cluster string) {
 
 func (w *searchState) becomeServer(i int, cluster string) {
 	p := &w.places[i]
-	*p = founderSlot{disk: founding.State{Volume: p.disk.Volume}, server: cluster, founded: p.founded}
+	*p = founderSlot{disk: bootstrap.State{Volume: p.disk.Volume}, server: cluster, founded: p.founded}
 }
 
 // completeRequest records the response to request k of founder i.
-func (w *searchState) completeRequest(i, k int, a founding.Answer) {
+func (w *searchState) completeRequest(i, k int, a bootstrap.Answer) {
 	r := &w.places[i].round
-	r.open[k] = founding.Request{}
+	r.open[k] = bootstrap.Request{}
 	r.answers[k] = a
 }
 
@@ -127,10 +127,10 @@ func (w *searchState) completeRequest(i, k int, a founding.Answer) {
 func (w *searchState) advance(i int, c crashPoint) {
 	switch r := w.places[i].round; {
 	case r.size == 0:
-		w.step(i, founding.Tick{}, c)
+		w.step(i, bootstrap.Tick{}, c)
 	case r.open == requestRound{}.open:
 		w.places[i].round = requestRound{}
-		w.step(i, founding.Answers(r.answers[:r.size]), c)
+		w.step(i, bootstrap.Answers(r.answers[:r.size]), c)
 	}
 }
 

@@ -1,4 +1,4 @@
-// Package founder performs the I/O for the cluster bootstrap state machine in internal/founding. It runs in an
+// Package founder performs the I/O for the cluster bootstrap state machine in internal/bootstrap. It runs in an
 // uninitialized data directory until that directory contains a server.
 package founder
 
@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/internal/founding"
+	"parley/internal/bootstrap"
 	"parley/realnet"
 )
 
@@ -32,7 +32,7 @@ type Config struct {
 type shell struct {
 	Config
 	record  founderRecord
-	machine founding.Machine
+	machine bootstrap.Machine
 	started time.Time
 
 	calls   chan incomingCall
@@ -59,8 +59,8 @@ func Wait(ctx context.Context, cfg Config) error {
 	}
 	s := &shell{Config: cfg, record: record, started: time.Now(), calls: make(chan incomingCall),
 		rounds: make(chan []reply, 1)}
-	s.machine = founding.New(
-		founding.Config{Place: s.founderIndex(), Founders: len(cfg.Founders), Cluster: cfg.Birth.Token()}, record.State)
+	s.machine = bootstrap.New(
+		bootstrap.Config{Place: s.founderIndex(), Founders: len(cfg.Founders), Cluster: cfg.Birth.Token()}, record.State)
 	defer s.workers.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -83,7 +83,7 @@ func (s *shell) run(ctx context.Context) (err error) {
 			s.logWaitReason(s.waitReason(replies))
 			_, err = s.step(ctx, answersOf(replies))
 		case c := <-s.calls:
-			var answer founding.Answer
+			var answer bootstrap.Answer
 			answer, err = s.step(ctx, c.request)
 			c.answer <- answer
 		case <-ctx.Done():
@@ -100,22 +100,22 @@ func (s *shell) tick(ctx context.Context) error {
 			return nil
 		}
 	}
-	_, err := s.step(ctx, founding.Tick{})
+	_, err := s.step(ctx, bootstrap.Tick{})
 	return err
 }
 
-func (s *shell) step(ctx context.Context, in founding.Input) (founding.Answer, error) {
-	var out founding.Output
+func (s *shell) step(ctx context.Context, in bootstrap.Input) (bootstrap.Answer, error) {
+	var out bootstrap.Output
 	s.machine.Step(time.Since(s.started), in, &out)
 	switch {
 	case out.Save != nil:
 		s.record.State = *out.Save
 		if err := s.record.write(s.Dir); err != nil {
-			return founding.Answer{}, err
+			return bootstrap.Answer{}, err
 		}
-		return s.step(ctx, founding.Saved{})
+		return s.step(ctx, bootstrap.Saved{})
 	case out.Create != "":
-		return founding.Answer{}, s.create(out.Create)
+		return bootstrap.Answer{}, s.create(out.Create)
 	case len(out.Requests) > 0:
 		s.roundStartedAt = time.Now()
 		within := min(max(callTimeout, 4*s.lastRoundDuration), maxCallTimeout)

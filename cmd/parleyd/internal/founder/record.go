@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/bootstrap"
 	"parley/internal/durable"
-	"parley/internal/founding"
 )
 
 // recordFileName is the founder's state file. realnet.CreateHome treats a directory with only this file as empty.
@@ -21,7 +21,7 @@ const recordFileName = "founding.json"
 // founderRecord is the state that a founder persists until it becomes a server. The first founder's record may contain
 // the cluster's secret.
 type founderRecord struct {
-	founding.State
+	bootstrap.State
 	Founders          []string
 	Advertise, Listen string
 }
@@ -47,7 +47,7 @@ func (r *founderRecord) write(dir string) error {
 func openRecord(cfg Config) (founderRecord, error) {
 	r, err := readRecord(cfg.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		r.Volume = founding.Volume(rand.Uint64() | 1)
+		r.Volume = bootstrap.Volume(rand.Uint64() | 1)
 		err = prepareDirectory(cfg)
 	}
 	if err == nil {

@@ -17,7 +17,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/health"
-	"parley/internal/founding"
+	"parley/internal/bootstrap"
 	"parley/realnet"
 	"parley/realnet/wire"
 )
@@ -36,8 +36,8 @@ const (
 // rejected.
 type message struct {
 	Founders []string
-	Request  founding.Request `json:",omitzero"`
-	Answer   founding.Answer  `json:",omitzero"`
+	Request  bootstrap.Request `json:",omitzero"`
+	Answer   bootstrap.Answer  `json:",omitzero"`
 }
 
 func readMessage(from io.Reader) (m message, err error) {
@@ -55,20 +55,20 @@ func readMessage(from io.Reader) (m message, err error) {
 
 // reply is the outcome of a call to one address.
 type reply struct {
-	founding.Answer
+	bootstrap.Answer
 	address string
 	status  *wire.StatusReply // set if a server, not a founder, is running there
 	err     error             // why there was no response
 }
 
-func answersOf(replies []reply) (answers founding.Answers) {
+func answersOf(replies []reply) (answers bootstrap.Answers) {
 	for _, r := range replies {
 		answers = append(answers, r.Answer)
 	}
 	return answers
 }
 
-func (c *Config) callAll(ctx context.Context, requests []founding.Request, within time.Duration) []reply {
+func (c *Config) callAll(ctx context.Context, requests []bootstrap.Request, within time.Duration) []reply {
 	replies := make([]reply, len(requests))
 	var calls sync.WaitGroup
 	for i, request := range requests {
@@ -88,8 +88,8 @@ func (c *Config) callAll(ctx context.Context, requests []founding.Request, withi
 	return replies
 }
 
-func (c *Config) callPeer(ctx context.Context, address string, r founding.Request,
-	within time.Duration) (silence founding.Answer, err error) {
+func (c *Config) callPeer(ctx context.Context, address string, r bootstrap.Request,
+	within time.Duration) (silence bootstrap.Answer, err error) {
 	config, err := tlsConfig(c.SecretFile)
 	if err != nil {
 		return silence, err
@@ -174,8 +174,8 @@ func joinAdvice(address string, replies []reply) string {
 
 // incomingCall passes a request to the goroutine that owns the state machine.
 type incomingCall struct {
-	request founding.Request
-	answer  chan founding.Answer // capacity 1
+	request bootstrap.Request
+	answer  chan bootstrap.Answer // capacity 1
 }
 
 func (s *shell) accept(ctx context.Context, l net.Listener) {
@@ -207,7 +207,7 @@ func (s *shell) serveConn(ctx context.Context, raw net.Conn) {
 	}
 	answer := message{Founders: s.Founders}
 	if slices.Equal(m.Founders, s.Founders) {
-		c := incomingCall{m.Request, make(chan founding.Answer, 1)}
+		c := incomingCall{m.Request, make(chan bootstrap.Answer, 1)}
 		select {
 		case s.calls <- c:
 			answer.Answer = <-c.answer

@@ -8,7 +8,7 @@ import (
 	"reflect"
 	"testing"
 
-	"parley/internal/founding"
+	"parley/internal/bootstrap"
 )
 
 // A message that is read survives another encoding. No single one makes a server of a founder that has not promised,
@@ -35,10 +35,10 @@ func FuzzFounderMessage(f *testing.F) {
 		if len(text) <= maxMessageBytes && (err != nil || !reflect.DeepEqual(again, m)) {
 			t.Fatalf("%+v comes back as %+v, %v", m, again, err)
 		}
-		for _, promised := range []founding.Volume{0, 3} {
-			machine := founding.New(founding.Config{Place: 1, Founders: 2},
-				founding.State{Volume: 7, Promised: promised})
-			var out founding.Output
+		for _, promised := range []bootstrap.Volume{0, 3} {
+			machine := bootstrap.New(bootstrap.Config{Place: 1, Founders: 2},
+				bootstrap.State{Volume: 7, Promised: promised})
+			var out bootstrap.Output
 			machine.Step(0, m.Request, &out)
 			mayCreate := promised != 0 && m.Request.From == promised
 			if (out.Create != "" && !mayCreate) || (out.Save != nil && promised != 0) {

@@ -1,4 +1,4 @@
-// Package founding is the state machine that bootstraps a cluster from servers that all start with the same command. It
+// Package bootstrap is the state machine that bootstraps a cluster from servers that all start with the same command. It
 // decides when creating the cluster is safe.
 //
 // Each founder has a fixed position in a list, and a volume that may be lost and replaced with an empty one. The first
@@ -14,7 +14,7 @@
 // from a first volume that has since been lost. As a result, no second cluster is created while any volume of the first
 // cluster is still in place. A volume that replaces a lost one never receives the cluster and must join as a new
 // member. Package sim/internal/founders checks both properties.
-package founding
+package bootstrap
 
 import (
 	"fmt"
