@@ -354,7 +354,7 @@ var rooms = []room{
 		"cmd/internal/backupfiles realnet/backup realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client realnet/progress"},
-	{name: "cmd/parleyd/internal/founder", ours: inParleyd("cli health") +
+	{name: "cmd/parleyd/internal/bootstrapio", ours: inParleyd("cli health") +
 		"internal/bootstrap core/raft internal/durable realnet realnet/wire"},
 	{name: "cmd/parleyd/internal/serve", ours: "internal/adminsocket internal/exposure internal/host internal/latency " +
 		"internal/textfile " + inParleyd("cli health status setup storage sample founder") +

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"parley/cmd/parleyd/internal/bootstrapio"
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/founder"
 	"parley/core/raft"
 	"parley/realnet"
 )
@@ -96,10 +96,10 @@ func (f *foundFlags) prepare(ctx context.Context, io cli.Stdio) error {
 			return err
 		}
 	}
-	if err := founder.MakePrivate(dir); err != nil {
+	if err := bootstrapio.MakePrivate(dir); err != nil {
 		return err
 	}
-	return founder.Forget(dir)
+	return bootstrapio.Forget(dir)
 }
 
 func (f *foundFlags) wait(ctx context.Context, io cli.Stdio) error {
@@ -111,7 +111,7 @@ func (f *foundFlags) wait(ctx context.Context, io cli.Stdio) error {
 	if err != nil {
 		return err
 	}
-	if err := founder.CheckSecret(f.secretFile); err != nil {
+	if err := bootstrapio.CheckSecret(f.secretFile); err != nil {
 		return cli.Misconfigured(err, "openssl rand -hex 32 prints a good secret")
 	}
 	log, err := newLogger(s.log, io.Err)
@@ -124,7 +124,7 @@ func (f *foundFlags) wait(ctx context.Context, io cli.Stdio) error {
 		return err
 	}
 	defer stop()
-	err = founder.Wait(ctx, founder.Config{
+	err = bootstrapio.Wait(ctx, bootstrapio.Config{
 		Dir: s.data, Advertise: s.advertise, Listen: cmp.Or(s.listen, s.advertise),
 		Founders: f.founders, SecretFile: f.secretFile, Birth: birth, Log: log,
 	})
@@ -170,7 +170,7 @@ process, which then runs the new server.`,
 			if data == "" {
 				return cli.ErrNoData
 			}
-			advertise, listen, err := founder.Addresses(data)
+			advertise, listen, err := bootstrapio.Addresses(data)
 			if err != nil {
 				return cli.Misconfigured(fmt.Errorf("no founder waits in %s: %w", data, err),
 					"give this command where an empty server waits; parleyd members shows those that have joined")
@@ -209,7 +209,7 @@ this check before it stops pods. It makes no changes and does not need a data di
 					return cli.Usage("%v", err)
 				}
 			}
-			voters, answered := founder.VotersOutside(cmd.Context(), keep, stop)
+			voters, answered := bootstrapio.VotersOutside(cmd.Context(), keep, stop)
 			switch names := strings.Join(voters, " "); {
 			case !answered && !mayBeNew:
 				return cli.Fail(cli.ExitNobody, errors.New("no server answers, so the voters are not known"),

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"parley/cmd/parleyd/internal/bootstrapio"
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/founder"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/internal/textfile"
 )
@@ -132,8 +132,8 @@ func (f *foundFlags) runUnlessHeld(ctx context.Context, io cli.Stdio, run func(c
 // commands reject a directory that Kubernetes has made group-accessible.
 func (f *foundFlags) waitWhileHeld(ctx context.Context, log *slog.Logger) error {
 	file := holdFile(f.holdFile)
-	if founder.HoldsServer(f.serve.data) {
-		if err := founder.MakePrivate(f.serve.data); err != nil {
+	if bootstrapio.HoldsServer(f.serve.data) {
+		if err := bootstrapio.MakePrivate(f.serve.data); err != nil {
 			log.Error("cannot make the directory private", "err", err)
 		}
 	}

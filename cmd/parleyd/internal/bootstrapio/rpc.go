@@ -1,4 +1,4 @@
-package founder
+package bootstrapio
 
 import (
 	"cmp"

@@ -1,6 +1,6 @@
 //go:build slow || nightly
 
-package founder
+package bootstrapio
 
 import (
 	"bytes"

@@ -1,6 +1,6 @@
-// Package founder performs the I/O for the cluster bootstrap state machine in internal/bootstrap. It runs in an
+// Package bootstrapio performs the I/O for the cluster bootstrap state machine in internal/bootstrap. It runs in an
 // uninitialized data directory until that directory contains a server.
-package founder
+package bootstrapio
 
 import (
 	"cmp"
