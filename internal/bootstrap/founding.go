@@ -13,7 +13,7 @@
 // The first two rounds prove that all volumes were empty at the same moment, and the promises reject a delayed Create
 // from a first volume that has since been lost. As a result, no second cluster is created while any volume of the first
 // cluster is still in place. A volume that replaces a lost one never receives the cluster and must join as a new
-// member. Package sim/internal/founders checks both properties.
+// member. Package sim/internal/bootstrapsearch checks both properties.
 package bootstrap
 
 import (

@@ -137,7 +137,7 @@ var rooms = []room{
 		// The wire is a codec of packets that tests plug in.
 		tests: "internal/simnames " + inSim("chatmodel crowd describe") + "realnet/wire google.golang.org/protobuf " + rapid},
 	{name: "sim/internal/rollbacks", ours: ofSim("disk"), std: coreStd},
-	{name: "sim/internal/founders", ours: "internal/bootstrap", std: coreStd},
+	{name: "sim/internal/bootstrapsearch", ours: "internal/bootstrap", std: coreStd},
 	{name: "sim/explore", ours: "core/raft sim/internal/rollbacks", std: coreStd},
 	{name: "sim/weboutbox", tests: "core/session internal/pagerules " + goja},
 	// The judge shares no code with what it judges.

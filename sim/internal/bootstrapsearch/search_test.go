@@ -1,6 +1,6 @@
 //go:build slow || nightly
 
-package founders
+package bootstrapsearch
 
 import (
 	"testing"

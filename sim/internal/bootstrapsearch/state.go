@@ -1,4 +1,4 @@
-package founders
+package bootstrapsearch
 
 import (
 	"fmt"
