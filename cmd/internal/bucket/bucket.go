@@ -20,7 +20,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"parley/cmd/internal/litter"
+	"parley/cmd/internal/junkfiles"
 	"parley/cmd/internal/place"
 )
 
@@ -228,7 +228,7 @@ func (p placeAdapter) List(ctx context.Context, folder string) (entries []place.
 	prefix := strings.TrimPrefix(folder+"/", "/")
 	sizes, err := p.list(ctx, prefix, false)
 	for _, key := range slices.Sorted(maps.Keys(sizes)) {
-		if name, isFolder := strings.CutSuffix(strings.TrimPrefix(key, prefix), "/"); name != "" && !litter.Is(name) {
+		if name, isFolder := strings.CutSuffix(strings.TrimPrefix(key, prefix), "/"); name != "" && !junkfiles.Is(name) {
 			entries = append(entries, place.Entry{Name: name, Size: sizes[key], Folder: isFolder})
 		}
 	}

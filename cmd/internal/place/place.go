@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"parley/cmd/internal/litter"
+	"parley/cmd/internal/junkfiles"
 	"parley/internal/durable"
 )
 
@@ -101,7 +101,7 @@ func (d Dir) List(_ context.Context, folder string) (list []Entry, err error) {
 		return nil, nil
 	}
 	for _, e := range entries {
-		if litter.Is(e.Name()) {
+		if junkfiles.Is(e.Name()) {
 			continue
 		}
 		switch info, err := os.Stat(filepath.Join(d.path(folder), e.Name())); {

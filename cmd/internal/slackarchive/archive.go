@@ -25,7 +25,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"parley/cmd/internal/litter"
+	"parley/cmd/internal/junkfiles"
 	"parley/realnet/slack"
 )
 
@@ -117,7 +117,7 @@ func FromFolder(folder fs.FS) (*Archive, error) {
 	var files []*File
 	err := fs.WalkDir(folder, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
-		case entry != nil && entry.IsDir() && litter.InFolder(name):
+		case entry != nil && entry.IsDir() && junkfiles.InFolder(name):
 			// Skip junk folders before reading them, because some are readable only by root.
 			return fs.SkipDir
 		case err != nil:
@@ -238,10 +238,10 @@ func escapesRoot(name string) bool {
 
 // isIgnorableJunk reports whether a file is junk and can't be an attachment that happens to have a junk name.
 func isIgnorableJunk(name string, mode fs.FileMode) bool {
-	if !litter.Is(name) {
+	if !junkfiles.Is(name) {
 		return false
 	}
-	return !mode.IsRegular() || litter.InFolder(path.Dir(name)) || idOfUpload(strings.Split(name, "/")) == ""
+	return !mode.IsRegular() || junkfiles.InFolder(path.Dir(name)) || idOfUpload(strings.Split(name, "/")) == ""
 }
 
 // Open opens the file for reading. In a zip, the last read fails if the contents are corrupt.

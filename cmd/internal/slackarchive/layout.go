@@ -17,7 +17,7 @@ import (
 	"golang.org/x/text/encoding/traditionalchinese"
 	"golang.org/x/text/unicode/norm"
 
-	"parley/cmd/internal/litter"
+	"parley/cmd/internal/junkfiles"
 )
 
 // This file classifies the files of an export by their paths. A "list" is a top-level file of users or conversations,
@@ -116,7 +116,7 @@ var uploadIDPattern = regexp.MustCompile(`(?:^|/)(F[A-Z0-9]*[0-9][A-Z0-9]*|F[A-Z
 
 func (a *Archive) classify(f *File, parts []string) {
 	switch n := len(parts); {
-	case litter.Is(parts[n-1]):
+	case junkfiles.Is(parts[n-1]):
 		id := idOfUpload(parts)
 		a.junkNamedUploads[id] = append(a.junkNamedUploads[id], f)
 	case n == 1 && path.Ext(parts[0]) == ".json" && !uploadIDPattern.MatchString(parts[0]):
@@ -200,7 +200,7 @@ func (a *Archive) Upload(id string) *File {
 // such as Thumbs.db.
 func (a *Archive) UploadOf(shared *Shared) *File {
 	id := string(shared.ID)
-	if f := a.Upload(id); f != nil || id == "" || !litter.Is(string(shared.Name)) {
+	if f := a.Upload(id); f != nil || id == "" || !junkfiles.Is(string(shared.Name)) {
 		return f
 	}
 	var found *File

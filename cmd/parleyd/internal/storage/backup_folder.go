@@ -16,7 +16,7 @@ import (
 
 	"parley/cmd/internal/backupfiles"
 	"parley/cmd/internal/bucket"
-	"parley/cmd/internal/litter"
+	"parley/cmd/internal/junkfiles"
 	"parley/cmd/internal/place"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
@@ -489,7 +489,7 @@ func (d backupDirectory) entries(context.Context) (list []fs.FileInfo, err error
 	entries, err := os.ReadDir(string(d))
 	for _, e := range entries {
 		if !strings.HasSuffix(strings.TrimSuffix(e.Name(), backupfiles.ManifestSuffix), ".backup") ||
-			litter.Is(e.Name()) {
+			junkfiles.Is(e.Name()) {
 			continue
 		}
 		if info, gone := os.Stat(d.path(e.Name())); gone == nil {

@@ -1,4 +1,4 @@
-package litter
+package junkfiles
 
 import (
 	"path"

@@ -1,7 +1,7 @@
-// Package litter recognises the junk files that operating systems, file servers, editors and version control leave
+// Package junkfiles recognises the junk files that operating systems, file servers, editors and version control leave
 // among a user's files. It uses an explicit list because some hidden files matter: for example, iCloud leaves a
 // .NAME.icloud placeholder for a file that it has offloaded.
-package litter
+package junkfiles
 
 import (
 	"path"
