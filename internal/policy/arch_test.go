@@ -256,7 +256,7 @@ var rooms = []room{
 	{name: "cmd/internal/suggest", modules: "github.com/spf13"},
 	{name: "cmd/internal/exitcode"},
 	{name: "cmd/internal/junkfiles"},
-	{name: "cmd/internal/place", ours: "cmd/internal/junkfiles internal/durable"},
+	{name: "cmd/internal/backupstore", ours: "cmd/internal/junkfiles internal/durable"},
 	{name: "cmd/internal/safename"},
 	{name: "cmd/internal/slackarchive", ours: "cmd/internal/junkfiles realnet/slack",
 		modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json github.com/klauspost/compress golang.org/x/text"},
@@ -266,12 +266,12 @@ var rooms = []room{
 	{name: "cmd/internal/slackexport", ours: "internal/slackid cmd/internal/safename cmd/internal/slackarchive core/chat realnet/slack",
 		modules: "github.com/dustin/go-humanize golang.org/x/text"},
 	{name: "cmd/internal/backupcrypt", ours: "internal/textfile", modules: "filippo.io/age"},
-	{name: "cmd/internal/backupfiles", ours: "cmd/internal/backupcrypt cmd/internal/place core/chat internal/disk realnet/backup realnet/progress", tests: "filippo.io/age"},
+	{name: "cmd/internal/backupfiles", ours: "cmd/internal/backupcrypt cmd/internal/backupstore core/chat internal/disk realnet/backup realnet/progress", tests: "filippo.io/age"},
 	{name: "cmd/internal/slacktest"},
 	{name: "cmd/internal/helppage", ours: "internal/refpage", modules: "github.com/spf13"},
 	{name: "cmd/internal/hinttest", ours: "cmd/internal/suggest internal/tier", modules: "github.com/spf13"},
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
-	{name: "cmd/internal/bucket", ours: "cmd/internal/junkfiles cmd/internal/place internal/host internal/textfile",
+	{name: "cmd/internal/bucket", ours: "cmd/internal/junkfiles cmd/internal/backupstore internal/host internal/textfile",
 		modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
 	{name: "cmd/internal/departure", ours: "cmd/internal/invites cmd/internal/overview core/chat", modules: "github.com/spf13"},
 	{name: "cmd/internal/invites", ours: "core/chat realnet/trust realnet/wire"},
@@ -344,7 +344,7 @@ var rooms = []room{
 		"internal/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/storage", ours: inParleyd("cli status setup") + "internal/adminsocket " +
-		"internal/durable internal/host cmd/internal/backupcrypt cmd/internal/backupfiles cmd/internal/bucket cmd/internal/junkfiles cmd/internal/place " +
+		"internal/durable internal/host cmd/internal/backupcrypt cmd/internal/backupfiles cmd/internal/bucket cmd/internal/junkfiles cmd/internal/backupstore " +
 		"cmd/internal/shell core/chat core/raft core/replica core/row realnet " +
 		"realnet/backup realnet/progress realnet/sqlite realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: inParleyd("servertest")},

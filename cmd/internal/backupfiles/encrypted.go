@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"parley/cmd/internal/backupcrypt"
-	"parley/cmd/internal/place"
+	"parley/cmd/internal/backupstore"
 	"parley/core/chat"
 	"parley/internal/disk"
 )
@@ -176,14 +176,14 @@ func (d Folder) CheckKeys(ctx context.Context, keys backupcrypt.Identities) (err
 
 // EncryptedInFolder is like InFolder, but for encrypted copies. It looks them up by attachment ID, because computing
 // the full name would require knowing all the recipients.
-func EncryptedInFolder(name string, p place.Place, folder string, keys backupcrypt.Identities) Source {
+func EncryptedInFolder(name string, p backupstore.Place, folder string, keys backupcrypt.Identities) Source {
 	s := &encryptedSource{place: p, folder: folder, keys: keys, listed: map[string]bool{},
 		names: map[chat.FileID][]string{}}
 	return Source{name, s.get}
 }
 
 type encryptedSource struct {
-	place  place.Place
+	place  backupstore.Place
 	folder string
 	keys   backupcrypt.Identities
 

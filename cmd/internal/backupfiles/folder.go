@@ -14,7 +14,7 @@ import (
 	"sync"
 
 	"parley/cmd/internal/backupcrypt"
-	"parley/cmd/internal/place"
+	"parley/cmd/internal/backupstore"
 	"parley/core/chat"
 )
 
@@ -44,7 +44,7 @@ const (
 
 // Folder is one server's view of the directory or bucket that holds scheduled backups.
 type Folder struct {
-	Place place.Place
+	Place backupstore.Place
 	Owner string // name prefix of this server's backups
 
 	// Fits reports whether there is currently space for size more bytes. If it is nil, space is unlimited.
@@ -67,7 +67,7 @@ func attachmentPath(folder string, key chat.FileKey) string {
 }
 
 // InFolder returns a Source that reads from a folder of p, which is either FolderName or a server's attachment folder.
-func InFolder(name string, p place.Place, folder string) Source {
+func InFolder(name string, p backupstore.Place, folder string) Source {
 	return Source{name, func(ctx context.Context, f chat.File) (io.ReadCloser, error) {
 		return p.Get(ctx, attachmentPath(folder, f.Key()))
 	}}
@@ -214,7 +214,7 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 		return err
 	}
 	doomed := keySet{}
-	read := map[place.Entry]bool{}
+	read := map[backupstore.Entry]bool{}
 	for key := range have.sizes {
 		doomed[key] = true
 	}
@@ -264,7 +264,7 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 // keepReferenced removes from doomed every attachment that a backup references. It skips the backups in read, and adds
 // the ones it reads to that set. If an encrypted backup has no usable manifest, its name is returned as unread.
 func (d Folder) keepReferenced(
-	ctx context.Context, doomed keySet, have folderListing, read map[place.Entry]bool,
+	ctx context.Context, doomed keySet, have folderListing, read map[backupstore.Entry]bool,
 ) (unread string, err error) {
 	lacking := map[chat.FileID]bool{}
 	for again := true; again; {
@@ -407,7 +407,7 @@ func (l folderListing) has(f chat.File) bool {
 // add records a finished or unfinished copy.
 func (l folderListing) add(folder, name string, size int64) {
 	whole := path.Join(folder, name)
-	if final, isDraft := place.Draft(name); isDraft {
+	if final, isDraft := backupstore.Draft(name); isDraft {
 		if key, ok := chat.ParseFileKey(strings.TrimSuffix(final, encryptedSuffix)); ok {
 			l.drafts[key] = append(l.drafts[key], whole)
 		}

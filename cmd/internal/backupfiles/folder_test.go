@@ -19,7 +19,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"parley/cmd/internal/place"
+	"parley/cmd/internal/backupstore"
 	"parley/core/chat"
 	"parley/realnet/backup"
 )
@@ -87,16 +87,16 @@ func (m memory) Get(_ context.Context, name string) (io.ReadCloser, error) {
 	return io.NopCloser(bytes.NewReader(text)), nil
 }
 
-func (m memory) List(_ context.Context, folder string) (list []place.Entry, err error) {
+func (m memory) List(_ context.Context, folder string) (list []backupstore.Entry, err error) {
 	err = m.do(func() {
 		for _, name := range slices.Sorted(maps.Keys(m.files)) {
 			if rest, in := strings.CutPrefix(name, strings.TrimPrefix(folder+"/", "/")); in {
 				first, _, below := strings.Cut(rest, "/")
-				list = append(list, place.Entry{Name: first, Size: int64(len(m.files[name])), Folder: below})
+				list = append(list, backupstore.Entry{Name: first, Size: int64(len(m.files[name])), Folder: below})
 			}
 		}
 	})
-	return slices.CompactFunc(list, func(a, b place.Entry) bool { return a.Name == b.Name }), err
+	return slices.CompactFunc(list, func(a, b backupstore.Entry) bool { return a.Name == b.Name }), err
 }
 
 func (m memory) Remove(_ context.Context, name string) error {
@@ -227,7 +227,7 @@ type stepper struct {
 	ended       bool
 }
 
-func newStepper(m memory, work func(place.Place)) *stepper {
+func newStepper(m memory, work func(backupstore.Place)) *stepper {
 	s := &stepper{waits: make(chan struct{}), goes: make(chan struct{})}
 	m.step = func() error {
 		s.waits <- struct{}{}
@@ -258,8 +258,8 @@ func TestSweepBesideAnotherServersBackup(t *testing.T) {
 	for turns := range most * most * 3 {
 		m := newMemory()
 		m.files[attachmentPath(FolderName, filesOf(1)[0].Key())] = []byte(contentOf(1))
-		sweep := newStepper(m, func(p place.Place) { _ = Folder{Place: p, Owner: "a-"}.Sweep(t.Context()) })
-		add := newStepper(m, func(p place.Place) {
+		sweep := newStepper(m, func(p backupstore.Place) { _ = Folder{Place: p, Owner: "a-"}.Sweep(t.Context()) })
+		add := newStepper(m, func(p backupstore.Place) {
 			if _, err := backUp(Folder{Place: p, Owner: "b-"}, "1", cluster, 1); err == nil {
 				made++
 			} else {

@@ -20,8 +20,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"parley/cmd/internal/backupstore"
 	"parley/cmd/internal/junkfiles"
-	"parley/cmd/internal/place"
 )
 
 // Bucket is a prefix within an S3 bucket. It implements realnet.Bucket, which documents the methods' guarantees.
@@ -219,17 +219,17 @@ func (b *Bucket) list(ctx context.Context, prefix string, recursive bool) (map[s
 	return sizes, nil
 }
 
-// Place adapts b to place.Place, for storing backups.
-func (b *Bucket) Place() place.Place { return placeAdapter{b} }
+// Place adapts b to backupstore.Place, for storing backups.
+func (b *Bucket) Place() backupstore.Place { return placeAdapter{b} }
 
 type placeAdapter struct{ *Bucket }
 
-func (p placeAdapter) List(ctx context.Context, folder string) (entries []place.Entry, err error) {
+func (p placeAdapter) List(ctx context.Context, folder string) (entries []backupstore.Entry, err error) {
 	prefix := strings.TrimPrefix(folder+"/", "/")
 	sizes, err := p.list(ctx, prefix, false)
 	for _, key := range slices.Sorted(maps.Keys(sizes)) {
 		if name, isFolder := strings.CutSuffix(strings.TrimPrefix(key, prefix), "/"); name != "" && !junkfiles.Is(name) {
-			entries = append(entries, place.Entry{Name: name, Size: sizes[key], Folder: isFolder})
+			entries = append(entries, backupstore.Entry{Name: name, Size: sizes[key], Folder: isFolder})
 		}
 	}
 	return entries, p.wrap("list", err)

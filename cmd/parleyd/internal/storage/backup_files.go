@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"parley/cmd/internal/backupfiles"
-	"parley/cmd/internal/place"
+	"parley/cmd/internal/backupstore"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/adminsocket"
@@ -212,7 +212,7 @@ func (c *creation) sharedDirectory(dir string, home *realnet.Home, b *backup.Bac
 	reserved := reservedSpace(dir, c.data, b.Head.Settings)
 	day := uint64(time.Now().Unix() / (24 * 60 * 60))
 	return backupfiles.Folder{
-		Place: place.Dir(dir), Owner: backupPrefix(home),
+		Place: backupstore.Dir(dir), Owner: backupPrefix(home),
 		Fits: func(size int64) bool {
 			free, known := realnet.FreeSpace(dir)
 			return !known || size <= free-reserved

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"parley/cmd/internal/backupfiles"
+	"parley/cmd/internal/backupstore"
 	"parley/cmd/internal/bucket"
 	"parley/cmd/internal/junkfiles"
-	"parley/cmd/internal/place"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
@@ -54,7 +54,7 @@ type backupStorage interface {
 	entries(ctx context.Context) ([]fs.FileInfo, error) // includes all backups and manifests
 	readHead(ctx context.Context, info fs.FileInfo) (backup.Head, error)
 	rename(ctx context.Context, info fs.FileInfo, to string) error
-	Place() place.Place
+	Place() backupstore.Place
 }
 
 // backupFile is a file whose name identifies it as one of this server's backups.
@@ -362,7 +362,7 @@ func (f *backupFolder) move(ctx context.Context, b *backupFile, to string) error
 	return f.removeManifest(ctx, b.name)
 }
 
-func copyWithin(ctx context.Context, p place.Place, from, to string, size int64) error {
+func copyWithin(ctx context.Context, p backupstore.Place, from, to string, size int64) error {
 	r, err := p.Get(ctx, from)
 	if err != nil {
 		return err
@@ -515,7 +515,7 @@ func (d backupDirectory) rename(_ context.Context, info fs.FileInfo, to string) 
 	return os.Rename(d.path(info.Name()), d.path(to))
 }
 
-func (d backupDirectory) Place() place.Place { return place.Dir(d) }
+func (d backupDirectory) Place() backupstore.Place { return backupstore.Dir(d) }
 
 // mountPoint returns the root of the file system that contains path, or would contain it once created. It returns "" if
 // that can't be determined.

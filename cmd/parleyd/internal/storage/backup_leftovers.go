@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"parley/cmd/internal/backupfiles"
+	"parley/cmd/internal/backupstore"
 	"parley/cmd/internal/bucket"
-	"parley/cmd/internal/place"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/realnet"
 )
@@ -134,7 +134,7 @@ func saveFormerFolder(data, dir string) error {
 		return nil
 	}
 	text := strings.Join(append(dirs, dir), "\n") + "\n"
-	return place.Dir(data).Put(context.Background(), formerFoldersFile, int64(len(text)), strings.NewReader(text))
+	return backupstore.Dir(data).Put(context.Background(), formerFoldersFile, int64(len(text)), strings.NewReader(text))
 }
 
 // formerFolders returns the backup folders that the plan no longer uses, with their leftovers. unlisted has a warning

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"parley/cmd/internal/backupfiles"
+	"parley/cmd/internal/backupstore"
 	"parley/cmd/internal/bucket"
-	"parley/cmd/internal/place"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/realnet"
@@ -174,7 +174,7 @@ func (b backupBucket) rename(ctx context.Context, info fs.FileInfo, to string) e
 }
 
 // objectInfo adapts a bucket object to fs.FileInfo, as a regular file.
-type objectInfo struct{ entry place.Entry }
+type objectInfo struct{ entry backupstore.Entry }
 
 func (o objectInfo) Name() string     { return o.entry.Name }
 func (o objectInfo) Size() int64      { return o.entry.Size }

@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/internal/backupfiles"
+	"parley/cmd/internal/backupstore"
 	"parley/cmd/internal/bucket"
-	"parley/cmd/internal/place"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/realnet"
@@ -106,8 +106,8 @@ func (s *fileSources) addBackup(ctx context.Context, file string, b *backup.Back
 }
 
 func (s *fileSources) addFolder(ctx context.Context, dir string) {
-	s.list = append(s.list, backupfiles.InFolder(dir, place.Dir(dir), ""),
-		backupfiles.EncryptedInFolder(dir, place.Dir(dir), "", accessOf(ctx).identities))
+	s.list = append(s.list, backupfiles.InFolder(dir, backupstore.Dir(dir), ""),
+		backupfiles.EncryptedInFolder(dir, backupstore.Dir(dir), "", accessOf(ctx).identities))
 }
 
 // addBackupBucket adds the attachments of scheduled backups in a bucket. url may name the backup folder, one backup or
@@ -134,7 +134,7 @@ func (s *fileSources) addBackupBucket(ctx context.Context, url, data string) err
 }
 
 // checkHasKey fails early if every backup in p needs a key that was not supplied.
-func checkHasKey(ctx context.Context, name string, p place.Place) error {
+func checkHasKey(ctx context.Context, name string, p backupstore.Place) error {
 	if err := (backupfiles.Folder{Place: p}).CheckKeys(ctx, accessOf(ctx).identities); err != nil {
 		return keyError(name, err)
 	}
@@ -182,7 +182,7 @@ func (s *fileSources) addOneNamed(ctx context.Context, name string) error {
 		if !cli.Exists(name, backupfiles.FolderName) {
 			return nil
 		}
-		return checkHasKey(ctx, name, place.Dir(name))
+		return checkHasKey(ctx, name, backupstore.Dir(name))
 	}
 	b, done, err := openAnyBackup(ctx, name, accessOf(ctx).scratch)
 	if err != nil {

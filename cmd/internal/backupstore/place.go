@@ -1,5 +1,5 @@
-// Package place abstracts the storage for backups and their attachments, which is either a directory or a bucket.
-package place
+// Package backupstore abstracts the storage for backups and their attachments, which is either a directory or a bucket.
+package backupstore
 
 import (
 	"context"
