@@ -10,13 +10,13 @@ import (
 	"slices"
 	"time"
 
-	"parley/internal/pagerules"
+	"parley/internal/webfailover"
 )
 
 // connection performs the I/O for a tab's reconnection state machine (package pagerules): its sockets, HTTP requests
 // and timer. It is guarded by page.mu.
 type connection struct {
-	rules   *pagerules.Page // nil if the tab is closed
+	rules   *webfailover.Page // nil if the tab is closed
 	timer   *time.Timer
 	timerAt time.Duration
 
@@ -51,14 +51,14 @@ type pendingCall struct {
 func (p *page) open(context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	cfg := pagerules.Config{Servers: len(p.day.origins), Home: p.home, Visible: p.visible, Seed: rand.Uint64()}
+	cfg := webfailover.Config{Servers: len(p.day.origins), Home: p.home, Visible: p.visible, Seed: rand.Uint64()}
 	cfg.Old = p.day.o.oldPages
 	p.hadFeed = false
 	p.connection = connection{
-		rules: pagerules.New(cfg), timer: time.AfterFunc(time.Hour, p.tick), timerAt: pagerules.Never,
+		rules: webfailover.New(cfg), timer: time.AfterFunc(time.Hour, p.tick), timerAt: webfailover.Never,
 		browser: &http.Transport{TLSClientConfig: anyKey, MaxConnsPerHost: 6, TLSHandshakeTimeout: 30 * time.Second},
 	}
-	p.step(pagerules.Connect{})
+	p.step(webfailover.Connect{})
 	return nil
 }
 
@@ -79,8 +79,8 @@ func (p *page) quit() {
 
 func (p *page) tick() {
 	p.locked(func() {
-		p.timerAt = pagerules.Never
-		p.step(pagerules.Tick{})
+		p.timerAt = webfailover.Never
+		p.step(webfailover.Tick{})
 	})
 }
 
@@ -99,7 +99,7 @@ func (p *page) lockedUnlessCancelled(ctx context.Context, do func()) {
 func (p *page) run(l *line, server int) {
 	defer p.lockedUnlessCancelled(l.ctx, func() {
 		if l == p.socket {
-			p.step(pagerules.Closed{})
+			p.step(webfailover.Closed{})
 		}
 	})
 	ws, err := p.dial(l.ctx, p.day.origins[server])
@@ -113,7 +113,7 @@ func (p *page) run(l *line, server int) {
 			if f := skimFrame(text); l == p.socket {
 				p.receive(f)
 			} else if f.reportsLost(p.rules.Server()) {
-				p.step(pagerules.Lost{})
+				p.step(webfailover.Lost{})
 			}
 		})
 	}
@@ -122,24 +122,24 @@ func (p *page) run(l *line, server int) {
 }
 
 // askSession probes one server during the search for a usable one.
-func (p *page) askSession(ctx context.Context, browser *http.Transport, origin string) pagerules.Verdict {
+func (p *page) askSession(ctx context.Context, browser *http.Transport, origin string) webfailover.Verdict {
 	request, err := http.NewRequestWithContext(ctx, "GET", origin+"/api/session", nil)
 	if err != nil {
-		return pagerules.NoAnswer
+		return webfailover.NoAnswer
 	}
 	request.Header = p.header(origin)
 	answer, err := browser.RoundTrip(request)
 	if err != nil {
-		return pagerules.NoAnswer
+		return webfailover.NoAnswer
 	}
 	defer answer.Body.Close()
 	switch text, err := io.ReadAll(answer.Body); {
 	case err != nil || !bytes.Contains(text, []byte(`"hello":`)):
-		return pagerules.NoAnswer
+		return webfailover.NoAnswer
 	case bytes.Contains(text, []byte(`"ready":true`)):
-		return pagerules.Ready
+		return webfailover.Ready
 	}
-	return pagerules.NotReady
+	return webfailover.NotReady
 }
 
 // The remaining methods require p.mu to be held.
@@ -147,11 +147,11 @@ func (p *page) askSession(ctx context.Context, browser *http.Transport, origin s
 func (p *page) isOnline() bool { return p.rules != nil && p.rules.Online() }
 
 // step feeds an input to the state machine and carries out its output.
-func (p *page) step(in pagerules.Input) {
+func (p *page) step(in webfailover.Input) {
 	if p.rules == nil {
 		return
 	}
-	var out pagerules.Output
+	var out webfailover.Output
 	now := clock()
 	p.rules.Step(now, in, &out)
 	p.applyOutput(&out)
@@ -163,7 +163,7 @@ func (p *page) step(in pagerules.Input) {
 
 const heartbeatRequestFormat = `{"beats":{"everyMs":%d}}`
 
-func (p *page) applyOutput(out *pagerules.Output) {
+func (p *page) applyOutput(out *webfailover.Output) {
 	if out.EndSearch {
 		p.endSearch()
 	}
@@ -204,10 +204,10 @@ func (p *page) startSocket(server int) *line {
 func (p *page) opened(l *line, ws *pageSocket) {
 	l.ws = ws
 	if l == p.standbySocket {
-		ws.write(textFrame, fmt.Appendf(nil, heartbeatRequestFormat, pagerules.VisibleBeat.Milliseconds()))
+		ws.write(textFrame, fmt.Appendf(nil, heartbeatRequestFormat, webfailover.VisibleBeat.Milliseconds()))
 		return
 	}
-	p.step(pagerules.Opened{})
+	p.step(webfailover.Opened{})
 	p.useSocket()
 }
 
@@ -219,13 +219,13 @@ func (p *page) useSocket() {
 	}
 }
 
-func (p *page) startRequest(r pagerules.Request) {
+func (p *page) startRequest(r webfailover.Request) {
 	ctx, cancel := context.WithCancel(context.Background())
 	browser := p.browser
 	p.searchCancels = append(p.searchCancels, cancel)
 	p.day.clientGoroutines.Go(func() {
 		verdict := p.askSession(ctx, browser, p.day.origins[r.Server])
-		p.lockedUnlessCancelled(ctx, func() { p.step(pagerules.Answered{Request: r, Verdict: verdict}) })
+		p.lockedUnlessCancelled(ctx, func() { p.step(webfailover.Answered{Request: r, Verdict: verdict}) })
 	})
 }
 
@@ -251,11 +251,11 @@ func (p *page) receive(f frame) {
 	}
 	if f.heartbeat != nil {
 		spread := time.Duration(f.heartbeat.number(`"returnMs":`)) * time.Millisecond
-		p.step(pagerules.Beat{Current: f.heartbeat.after(`"current":true`) != nil, Return: spread,
+		p.step(webfailover.Beat{Current: f.heartbeat.after(`"current":true`) != nil, Return: spread,
 			Lost: len(f.lostServers())})
 	}
 	answered := p.takeAnswered(f)
-	p.step(pagerules.Frame{Attached: len(f.attached) > 0, Ended: f.ends, Probe: f.probeVerdict()})
+	p.step(webfailover.Frame{Attached: len(f.attached) > 0, Ended: f.ends, Probe: f.probeVerdict()})
 	if len(f.attached) > 0 && p.isOnline() {
 		p.feed.attached(p.rules.Server(), clock())
 		p.attached(f.attached.number(`"after":`))
@@ -296,7 +296,7 @@ func (p *page) callThen(fields string, then func(reply)) {
 }
 
 func (p *page) reportBusy() {
-	busy := pagerules.Busy{Since: pagerules.Never}
+	busy := webfailover.Busy{Since: webfailover.Never}
 	if len(p.calls) > 0 {
 		busy.Since = p.calls[0].since
 	}

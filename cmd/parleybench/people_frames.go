@@ -6,7 +6,7 @@ import (
 	"iter"
 
 	"parley/core/chat"
-	"parley/internal/pagerules"
+	"parley/internal/webfailover"
 )
 
 // This file extracts fields from WebSocket frames without parsing their JSON. Real browsers parse frames on their own
@@ -105,14 +105,14 @@ func (f frame) classOf(call uint64) string {
 }
 
 // probeVerdict returns the frame's response to a probe, which has call ID 0.
-func (f frame) probeVerdict() pagerules.Verdict {
+func (f frame) probeVerdict() webfailover.Verdict {
 	switch r, ok := f.replyTo(0); {
 	case !ok:
-		return pagerules.NoAnswer
+		return webfailover.NoAnswer
 	case r.code() == "E_UNAVAILABLE", r.code() == "E_NOT_LEADER":
-		return pagerules.NotReady
+		return webfailover.NotReady
 	}
-	return pagerules.Ready
+	return webfailover.Ready
 }
 
 // firstErrorCode returns the first error code among the replies, ignoring probes, or "".

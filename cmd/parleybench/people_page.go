@@ -14,7 +14,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"parley/core/chat"
-	"parley/internal/pagerules"
+	"parley/internal/webfailover"
 )
 
 // A page simulates one browser tab. It sends the same WebSocket frames as realnet/web/page, at the intervals below. It
@@ -130,7 +130,7 @@ func (p *page) startPeriodicCalls(ctx context.Context) {
 func (p *page) identify() {
 	p.callThen(`"whoami":{}`, func(r reply) {
 		if r.code() != "" {
-			p.step(pagerules.Frame{Ended: true})
+			p.step(webfailover.Frame{Ended: true})
 			return
 		}
 		p.send(`{"attaches":[{"sub":1,"fromCursor":true,"index":%d,"rooms":true,"reads":true,"live":true,"level":%d}]}`,

@@ -76,7 +76,7 @@ var rooms = []room{
 	{name: "internal/whentest"},
 	{name: "internal/attentiontest", ours: "core/chat core/replica"},
 	{name: "internal/slackid"},
-	{name: "internal/pagerules", std: coreStd},
+	{name: "internal/webfailover", std: coreStd},
 	{name: "internal/tier"},
 	{name: "internal/tier/choose"},
 	{name: "internal/proctest", ours: "internal/tier"},
@@ -125,7 +125,7 @@ var rooms = []room{
 	{name: "sim/internal/check", ours: ofSim("timing describe disk view coverage tape chatmodel proofs") + judge, std: simStd, tests: inSim("world workload simtest")},
 	{name: "sim/internal/result", ours: ofSim("tape check") + judge, std: simStd},
 	{name: "sim/internal/restores", ours: ofSim("describe disk"), std: simStd},
-	{name: "sim/internal/load", ours: ofSim("disk tape check result") + "internal/pagerules", std: simStd},
+	{name: "sim/internal/load", ours: ofSim("disk tape check result") + "internal/webfailover", std: simStd},
 	{name: "sim/internal/world", ours: ofSim("load restores timing describe disk view coverage tape crowd chatmodel proofs "+
 		"recall check result") + "core/successor core/watch " + judge, std: simStd, tests: inSim("workload simtest")},
 	{name: "sim/internal/workload", ours: ofSim("timing describe coverage chatmodel crowd check world"), std: simStd},
@@ -139,7 +139,7 @@ var rooms = []room{
 	{name: "sim/internal/rollbacks", ours: ofSim("disk"), std: coreStd},
 	{name: "sim/internal/bootstrapsearch", ours: "internal/bootstrap", std: coreStd},
 	{name: "sim/explore", ours: "core/raft sim/internal/rollbacks", std: coreStd},
-	{name: "sim/weboutbox", tests: "core/session internal/pagerules " + goja},
+	{name: "sim/weboutbox", tests: "core/session internal/webfailover " + goja},
 	// The judge shares no code with what it judges.
 	{name: "linearizability", modules: "golang.org/x/text github.com/anishathalye/porcupine golang.org/x/text/transform", tests: goCmp + " " + rapid + " golang.org/x/text"},
 	{name: "linearizability/crosscheck", ours: "linearizability", modules: "github.com/anishathalye/porcupine"},
@@ -384,7 +384,7 @@ var rooms = []room{
 	{name: "cmd/parleybench/internal/delay"},
 	{name: "cmd/parleybench/internal/pushmock"},
 	{name: "cmd/parleybench/internal/day", ours: "cmd/parleybench/gauge"},
-	{name: "cmd/parleybench", ours: "cmd/internal/suggest internal/pagerules internal/oidctest internal/openid internal/textfile cmd/internal/slacktest " +
+	{name: "cmd/parleybench", ours: "cmd/internal/suggest internal/webfailover internal/oidctest internal/openid internal/textfile cmd/internal/slacktest " +
 		"cmd/parleybench/gauge cmd/parleybench/internal/aged cmd/parleybench/internal/day cmd/parleybench/internal/delay " +
 		"cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/web realnet/wire",
@@ -396,7 +396,7 @@ var rooms = []room{
 		tests: "cmd/parleyd/parleydtest cmd/parleystorm/internal/page cmd/parleystorm/internal/virtual internal/disk/platter " +
 			"internal/disk realnet/backup realnet/bot realnet/sqlite google.golang.org/grpc " +
 			"cmd/parleystorm/internal/socketbot filippo.io/age github.com/johannesboyne/gofakes3"},
-	{name: "cmd/parleystorm/internal/page", ours: "core/chat core/replica core/session internal/pagerules realnet/client realnet/wire",
+	{name: "cmd/parleystorm/internal/page", ours: "core/chat core/replica core/session internal/webfailover realnet/client realnet/wire",
 		modules: websocket + " google.golang.org/protobuf"},
 	{name: "cmd/parleystorm/internal/virtual", tests: "golang.org/x/net/nettest"},
 	{name: "cmd/parleystorm/internal/socketbot", modules: websocket},
@@ -419,7 +419,7 @@ func below(dir, names string) string { return dir + strings.Join(strings.Fields(
 // The rooms in which the same inputs must give the same outputs for ever.
 func deterministic(name string) bool {
 	return name == "sim" || name == "sim/plan" || strings.HasPrefix(name, "sim/internal/") || name == "sim/explore" ||
-		name == "internal/pagerules" || name == "internal/bootstrap" || name == "internal/simnames" ||
+		name == "internal/webfailover" || name == "internal/bootstrap" || name == "internal/simnames" ||
 		name == "linearizability/transcribe" || strings.HasPrefix(name, "core/") && name != "core/replica/storagetest"
 }
 

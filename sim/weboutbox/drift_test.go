@@ -14,8 +14,8 @@ import (
 
 	"github.com/dop251/goja"
 
-	"parley/internal/pagerules"
 	"parley/internal/tier"
+	"parley/internal/webfailover"
 )
 
 var (
@@ -44,7 +44,7 @@ const rounding = time.Microsecond
 // twins gives the real page and its model the same random events, and compares what they do.
 type twins struct {
 	vm     *goja.Runtime
-	model  *pagerules.Page
+	model  *webfailover.Page
 	random *rand.Rand
 	now    time.Duration
 	deaf   bool // sockets seldom open, so the page reaches its greatest patience
@@ -58,9 +58,9 @@ type twins struct {
 	sockets         int         // ever made
 	socket, inquiry *twinSocket // nil: there is none
 	lastCall        int
-	requests        []pagerules.Request // ever made
-	unanswered      []int               // their places
-	skewsMs         []float64           // of the page's clock at each request, from rounding
+	requests        []webfailover.Request // ever made
+	unanswered      []int                 // their places
+	skewsMs         []float64             // of the page's clock at each request, from rounding
 }
 
 type twinSocket struct {
@@ -78,11 +78,11 @@ type twinCall struct {
 var browser = compile(string(must(os.ReadFile("testdata/browser.js"))))
 
 func newTwins(script *goja.Program, seed uint64) *twins {
-	cfg := pagerules.Config{Servers: []int{3, 3, 5, 1, 2}[seed%5], Visible: seed%2 == 0, Seed: seed}
+	cfg := webfailover.Config{Servers: []int{3, 3, 5, 1, 2}[seed%5], Visible: seed%2 == 0, Seed: seed}
 	w := &twins{vm: goja.New(), random: rand.New(rand.NewPCG(seed, 0)), deaf: seed%8 == 7}
 	cfg.Home = w.random.IntN(cfg.Servers)
-	w.model = pagerules.New(cfg)
-	w.vm.SetRandSource(func() float64 { return float64(pagerules.Chance(seed, w.now)) / pagerules.Chances })
+	w.model = webfailover.New(cfg)
+	w.vm.SetRandSource(func() float64 { return float64(webfailover.Chance(seed, w.now)) / webfailover.Chances })
 	must(0, w.vm.Set("did", func(what string, atMs float64) {
 		if at := time.Duration(atMs * 1e6); at < w.now-rounding {
 			what += fmt.Sprint(" at ", at)
@@ -109,8 +109,8 @@ func (w *twins) expect(format string, args ...any) {
 }
 
 // step is the model's shell.
-func (w *twins) step(in pagerules.Input) {
-	var out pagerules.Output
+func (w *twins) step(in webfailover.Input) {
+	var out webfailover.Output
 	w.model.Step(w.now, in, &out)
 	if out.EndInquiry {
 		w.expect("close %d", w.inquiry.number)
@@ -154,7 +154,7 @@ func (w *twins) call() (id int) {
 	w.expect("call")
 	w.lastCall++
 	w.socket.calls = append(w.socket.calls, twinCall{w.lastCall, w.now})
-	w.step(pagerules.Busy{Since: w.socket.calls[0].since})
+	w.step(webfailover.Busy{Since: w.socket.calls[0].since})
 	return w.lastCall
 }
 
@@ -162,7 +162,7 @@ func (w *twins) call() (id int) {
 func (w *twins) advance(to time.Duration) error {
 	for {
 		for w.model.Deadline() <= w.now {
-			w.step(pagerules.Tick{})
+			w.step(webfailover.Tick{})
 		}
 		if next := w.model.Deadline(); next <= w.now+rounding { // the page would run that timer now
 			w.now = next
@@ -207,13 +207,13 @@ func (w *twins) happen() {
 	case s == nil, w.deaf && !s.open && !w.oneIn(50):
 	case w.oneIn(20):
 		w.run("sockets[%d].onclose()", s.number)
-		w.step(pagerules.Closed{})
+		w.step(webfailover.Closed{})
 	case !s.open:
 		w.run("sockets[%d].accept()", s.number)
-		w.step(pagerules.Opened{})
+		w.step(webfailover.Opened{})
 		s.open = true
 		s.whoami = w.call()
-		w.step(pagerules.Frame{})
+		w.step(webfailover.Frame{})
 	case w.model.Online() && w.oneIn(6):
 		w.run("modules.call({showNotify: {}})")
 		w.call()
@@ -226,11 +226,11 @@ func (w *twins) happen() {
 func (w *twins) answerRequest() {
 	i := max(0, len(w.unanswered)-1-w.random.IntN(3))
 	request := w.unanswered[i]
-	verdict := min(pagerules.Verdict(w.random.IntN(4)), pagerules.Ready)
+	verdict := min(webfailover.Verdict(w.random.IntN(4)), webfailover.Ready)
 	w.unanswered = slices.Delete(w.unanswered, i, i+1)
 	w.run("clock += %g", w.skewsMs[request]) // patience would multiply an error in the round trip by up to 64
-	w.run("answer(%d, %t, %t)", request, verdict != pagerules.NoAnswer, verdict == pagerules.Ready)
-	w.step(pagerules.Answered{Request: w.requests[request], Verdict: verdict})
+	w.run("answer(%d, %t, %t)", request, verdict != webfailover.NoAnswer, verdict == webfailover.Ready)
+	w.step(webfailover.Answered{Request: w.requests[request], Verdict: verdict})
 }
 
 func (w *twins) answerInquiry() {
@@ -239,19 +239,19 @@ func (w *twins) answerInquiry() {
 	if !s.open {
 		s.open = true
 		w.run("sockets[%d].accept()", s.number)
-		w.expect("beats %d", pagerules.VisibleBeat.Milliseconds())
+		w.expect("beats %d", webfailover.VisibleBeat.Milliseconds())
 	}
 	w.run("sockets[%d].deliver({beat: {lost: [%d]}})", s.number, lost+1)
 	if lost == w.model.Server() {
-		w.step(pagerules.Lost{})
+		w.step(webfailover.Lost{})
 	}
 }
 
 func (w *twins) deliverFrame(s *twinSocket) {
-	var f pagerules.Frame
+	var f webfailover.Frame
 	var fields string
 	if w.oneIn(2) {
-		b := pagerules.Beat{Current: !w.oneIn(4), Return: time.Duration(w.random.IntN(4)) * time.Second}
+		b := webfailover.Beat{Current: !w.oneIn(4), Return: time.Duration(w.random.IntN(4)) * time.Second}
 		b.Lost = w.random.IntN(5) / 3
 		fields = fmt.Sprintf("beat: {current: %t, lost: Array(%d), returnMs: %d}, ",
 			b.Current, b.Lost, b.Return.Milliseconds())
@@ -267,10 +267,10 @@ func (w *twins) deliverFrame(s *twinSocket) {
 	case s.probed && !w.oneIn(3):
 		code := "E_NO_SESSION"
 		s.probed = false
-		f.Probe = pagerules.Ready
+		f.Probe = webfailover.Ready
 		if w.oneIn(8) {
 			code = "E_UNAVAILABLE"
-			f.Probe = pagerules.NotReady
+			f.Probe = webfailover.NotReady
 		}
 		fields += fmt.Sprintf("replies: [{id: 0, code: %q}]", code)
 	case len(s.calls) > 0 && !w.oneIn(4):
@@ -288,7 +288,7 @@ func (w *twins) deliverFrame(s *twinSocket) {
 func (w *twins) finishCall(s *twinSocket) (id int) {
 	id = s.calls[0].id
 	s.calls = s.calls[1:]
-	busy := pagerules.Busy{Since: pagerules.Never}
+	busy := webfailover.Busy{Since: webfailover.Never}
 	if len(s.calls) > 0 {
 		busy.Since = s.calls[0].since
 	}
@@ -302,7 +302,7 @@ func firstDrift(source string, worlds uint64) error {
 	for seed := range worlds {
 		w := newTwins(script, seed)
 		w.run("modules.connect()")
-		w.step(pagerules.Connect{})
+		w.step(webfailover.Connect{})
 		for range 200 {
 			longest := []time.Duration{50, 50, 50, 300, 300, 300, 1000, 1000, 3000, 3000, 9000,
 				40000}[w.random.IntN(12)]
@@ -321,7 +321,7 @@ func TestModelFollowsThePage(t *testing.T) {
 	tier.Again(t, "sweeps")
 	t.Parallel()
 	if err := firstDrift(connectionSource(), max(*seeds/12, 1)); err != nil {
-		t.Errorf("%v\nChange internal/pagerules together with the page, or benchmarks and worlds run other rules.", err)
+		t.Errorf("%v\nChange internal/webfailover together with the page, or benchmarks and worlds run other rules.", err)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/pagerules"
+	"parley/internal/webfailover"
 )
 
 // gateway models the server side of the tabs' connections, as implemented in realnet's web gateway.
@@ -29,8 +29,8 @@ const ownConn replica.Conn = 0
 type connection struct {
 	id          replica.Conn
 	page        *browserTab
-	process     *process           // nil if the server is down
-	request     *pagerules.Request // nil for a WebSocket
+	process     *process             // nil if the server is down
+	request     *webfailover.Request // nil for a WebSocket
 	up, down    stream
 	closedByTab bool
 
@@ -50,7 +50,7 @@ type frame struct {
 	attached *replica.Attached
 	events   []chat.Event
 	replies  []reply
-	probe    pagerules.Verdict
+	probe    webfailover.Verdict
 	beat     *heartbeat
 	ended    bool // the frame closes the feed, with a reason
 	last     bool // the socket closes after this frame

@@ -6,7 +6,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/pagerules"
+	"parley/internal/webfailover"
 )
 
 // heartbeatState models the heartbeats with which a server tells browser tabs that it is usable. It mirrors realnet's
@@ -20,7 +20,7 @@ type heartbeatState struct {
 }
 
 type heartbeat struct {
-	pagerules.Beat
+	webfailover.Beat
 	lost []raft.ID
 }
 
@@ -99,7 +99,7 @@ func (p *process) announceLosses() {
 
 func (p *process) newHeartbeat(current bool) *heartbeat {
 	lost := p.machine.Lost(p.now())
-	return &heartbeat{pagerules.Beat{Current: current, Return: replica.ReturnWindow(len(p.byID)), Lost: len(lost)}, lost}
+	return &heartbeat{webfailover.Beat{Current: current, Return: replica.ReturnWindow(len(p.byID)), Lost: len(lost)}, lost}
 }
 
 func (p *process) sendHeartbeat(c *connection, beat *heartbeat) {
@@ -109,9 +109,9 @@ func (p *process) sendHeartbeat(c *connection, beat *heartbeat) {
 	}
 }
 
-func verdict(ready bool) pagerules.Verdict {
+func verdict(ready bool) webfailover.Verdict {
 	if ready {
-		return pagerules.Ready
+		return webfailover.Ready
 	}
-	return pagerules.NotReady
+	return webfailover.NotReady
 }

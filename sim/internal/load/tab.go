@@ -8,7 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/pagerules"
+	"parley/internal/webfailover"
 	"parley/sim/plan"
 )
 
@@ -26,7 +26,7 @@ type browserTab struct {
 	uid     chat.UID
 	rooms   [len(roomKinds)]*room
 
-	rules    *pagerules.Page
+	rules    *webfailover.Page
 	timer    alarm
 	socket   *connection
 	inquiry  *connection // asks another server whether the server of socket is down
@@ -55,7 +55,7 @@ func newTab(c *Cluster, number int) *browserTab {
 	binary.BigEndian.PutUint64(p.device[:], r.Next())
 	binary.BigEndian.PutUint64(p.token[:], r.Next())
 	servers := len(c.servers)
-	p.rules = pagerules.New(pagerules.Config{
+	p.rules = webfailover.New(webfailover.Config{
 		Servers: servers, Home: (number + number/(visibleEvery*servers)) % servers, Visible: p.visible, Old: p.older,
 		Seed: r.Next(),
 	})
@@ -65,21 +65,21 @@ func newTab(c *Cluster, number int) *browserTab {
 
 func (p *browserTab) after(d time.Duration, do func()) { p.host.After(d, "page", uint64(p.number), do) }
 
-func (p *browserTab) step(in pagerules.Input) {
-	var out pagerules.Output
+func (p *browserTab) step(in webfailover.Input) {
+	var out webfailover.Output
 	p.rules.Step(p.now(), in, &out)
 	p.closeConnections(&out)
 	p.useConnections(&out)
 	if due := max(p.rules.Deadline(), p.now()); p.timer.set(p.now(), due) {
 		p.after(due-p.now(), func() {
 			if p.timer.fires(due) {
-				p.step(pagerules.Tick{})
+				p.step(webfailover.Tick{})
 			}
 		})
 	}
 }
 
-func (p *browserTab) closeConnections(out *pagerules.Output) {
+func (p *browserTab) closeConnections(out *webfailover.Output) {
 	if out.EndSearch {
 		for _, c := range p.requests {
 			c.leave()
@@ -101,7 +101,7 @@ func (p *browserTab) closeConnections(out *pagerules.Output) {
 	}
 }
 
-func (p *browserTab) useConnections(out *pagerules.Output) {
+func (p *browserTab) useConnections(out *webfailover.Output) {
 	if out.Dial {
 		p.socket = p.dial(p.rules.Server(), nil)
 	}
@@ -125,7 +125,7 @@ func (p *browserTab) useConnections(out *pagerules.Output) {
 	}
 }
 
-func (p *browserTab) dial(place int, request *pagerules.Request) *connection {
+func (p *browserTab) dial(place int, request *webfailover.Request) *connection {
 	c := &connection{id: replica.Conn(p.newID()), page: p, process: p.servers[place].process, request: request}
 	p.absence.connections++
 	if c.process == nil {
@@ -138,10 +138,10 @@ func (p *browserTab) dial(place int, request *pagerules.Request) *connection {
 
 func (p *browserTab) opened(c *connection) {
 	if c == p.inquiry {
-		p.requestHeartbeats(c, pagerules.VisibleBeat)
+		p.requestHeartbeats(c, webfailover.VisibleBeat)
 		return
 	}
-	p.step(pagerules.Opened{})
+	p.step(webfailover.Opened{})
 	p.identify()
 }
 
@@ -153,9 +153,9 @@ func (p *browserTab) closed(c *connection) {
 	c.leave()
 	switch {
 	case c.request != nil:
-		p.step(pagerules.Answered{Request: *c.request})
+		p.step(webfailover.Answered{Request: *c.request})
 	case c == p.socket:
-		p.step(pagerules.Closed{})
+		p.step(webfailover.Closed{})
 	}
 }
 
@@ -163,10 +163,10 @@ func (p *browserTab) receive(c *connection, f *frame) {
 	switch {
 	case c.request != nil:
 		c.leave()
-		p.step(pagerules.Answered{Request: *c.request, Verdict: verdict(f.replies[0].code == "")})
+		p.step(webfailover.Answered{Request: *c.request, Verdict: verdict(f.replies[0].code == "")})
 	case c == p.inquiry:
 		if slices.Contains(f.beat.lost, p.servers[p.rules.Server()].id) {
-			p.step(pagerules.Lost{})
+			p.step(webfailover.Lost{})
 		}
 	default:
 		refused := slices.ContainsFunc(f.replies, func(r reply) bool { return r.id == p.whoami && r.code != "" })
@@ -174,6 +174,6 @@ func (p *browserTab) receive(c *connection, f *frame) {
 			p.step(f.beat.Beat)
 		}
 		p.read(f)
-		p.step(pagerules.Frame{Attached: f.attached != nil, Ended: f.ended || refused, Probe: f.probe})
+		p.step(webfailover.Frame{Attached: f.attached != nil, Ended: f.ended || refused, Probe: f.probe})
 	}
 }

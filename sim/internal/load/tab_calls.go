@@ -7,7 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/pagerules"
+	"parley/internal/webfailover"
 )
 
 // chatState is a tab's state for the calls and the feed on its socket. The intervals in this file are those of the real
@@ -60,11 +60,11 @@ func (p *browserTab) call(call replica.Call) (id uint64) {
 }
 
 func (p *browserTab) noteBusy() {
-	since := pagerules.Never
+	since := webfailover.Never
 	if len(p.calls) > 0 {
 		since = p.calls[0].since
 	}
-	p.step(pagerules.Busy{Since: since})
+	p.step(webfailover.Busy{Since: since})
 }
 
 func (p *browserTab) tell(in replica.Input) {

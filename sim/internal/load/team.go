@@ -8,7 +8,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/pagerules"
+	"parley/internal/webfailover"
 	"parley/sim/plan"
 )
 
@@ -43,7 +43,7 @@ func (c *Cluster) setUp() bool {
 	}
 	c.waitUntil(plan.LoadBegins / 2)
 	for _, p := range c.pages {
-		p.step(pagerules.Connect{})
+		p.step(webfailover.Connect{})
 	}
 	c.waitUntil(plan.LoadBegins)
 	return !slices.ContainsFunc(c.pages, func(p *browserTab) bool { return p.feedAt == nil })

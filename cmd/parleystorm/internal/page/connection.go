@@ -13,12 +13,12 @@ import (
 
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/pagerules"
+	"parley/internal/webfailover"
 	"parley/realnet/wire"
 )
 
 type connection struct {
-	rules   *pagerules.Page
+	rules   *webfailover.Page
 	servers []string // addresses, in the order that rules indexes them
 	began   time.Time
 	timer   *time.Timer // fires at rules.Deadline
@@ -63,7 +63,7 @@ func (p *Page) now() time.Duration { return time.Since(p.began) }
 
 func (p *Page) resetRules(servers []string, home int) {
 	p.servers = servers
-	p.rules = pagerules.New(pagerules.Config{Servers: len(servers), Home: home,
+	p.rules = webfailover.New(webfailover.Config{Servers: len(servers), Home: home,
 		Visible: p.cfg.Visible, Seed: p.cfg.Seed})
 }
 
@@ -77,17 +77,17 @@ func (p *Page) learnServers(servers []string, own string) {
 		return
 	}
 	p.resetRules(servers, slices.Index(servers, own))
-	var done pagerules.Output
-	p.rules.Step(p.now(), pagerules.Connect{}, &done)
-	p.rules.Step(p.now(), pagerules.Opened{}, &done)
+	var done webfailover.Output
+	p.rules.Step(p.now(), webfailover.Connect{}, &done)
+	p.rules.Step(p.now(), webfailover.Opened{}, &done)
 	p.reportBusy()
-	p.step(pagerules.Frame{Attached: true})
+	p.step(webfailover.Frame{Attached: true})
 	p.updateCookies()
 }
 
 // step passes an input to the state machine and performs the actions that it outputs.
-func (p *Page) step(in pagerules.Input) {
-	var out pagerules.Output
+func (p *Page) step(in webfailover.Input) {
+	var out webfailover.Output
 	p.rules.Step(p.now(), in, &out)
 	p.timer.Reset(p.rules.Deadline() - p.now())
 	searched := len(p.search) > 0
@@ -112,7 +112,7 @@ func (p *Page) step(in pagerules.Input) {
 		}
 	case out.Inquire:
 		p.inquiry = p.dial(p.servers[p.rules.Standby()])
-		p.requestHeartbeats(p.inquiry, pagerules.VisibleBeat)
+		p.requestHeartbeats(p.inquiry, webfailover.VisibleBeat)
 	case out.Adopt:
 		p.socket = p.inquiry
 		p.inquiry = nil
@@ -137,13 +137,13 @@ func (p *Page) requestHeartbeats(s *socket, every time.Duration) {
 	p.send(s, &wire.ClientFrame{Beats: &wire.Beats{EveryMs: uint32(every.Milliseconds())}})
 }
 
-func (p *Page) startRequest(r pagerules.Request) {
+func (p *Page) startRequest(r webfailover.Request) {
 	ctx, cancel := context.WithCancel(p.ctx)
 	p.search = append(p.search, cancel)
 	address := p.servers[r.Server]
 	p.workers.Go(func() {
 		verdict := p.probeSession(ctx, address)
-		p.post(ctx, func() { p.step(pagerules.Answered{Request: r, Verdict: verdict}) })
+		p.post(ctx, func() { p.step(webfailover.Answered{Request: r, Verdict: verdict}) })
 	})
 }
 
@@ -154,7 +154,7 @@ func (p *Page) dial(address string) *socket {
 		p.serve(s)
 		p.post(s.ctx, func() {
 			if s == p.socket {
-				p.step(pagerules.Closed{})
+				p.step(webfailover.Closed{})
 			}
 		})
 	})
@@ -173,7 +173,7 @@ func (p *Page) serve(s *socket) {
 	p.workers.Go(func() { s.writeAll(ws) })
 	p.post(s.ctx, func() {
 		if s == p.socket {
-			p.step(pagerules.Opened{})
+			p.step(webfailover.Opened{})
 			p.identify()
 		}
 	})
@@ -223,7 +223,7 @@ func (p *Page) identify() {
 		switch {
 		case s != p.socket:
 		case who.Code != "":
-			p.step(pagerules.Frame{Ended: true}) // the server search will find the cause
+			p.step(webfailover.Frame{Ended: true}) // the server search will find the cause
 		default:
 			p.subscribe(who.Pos)
 		}
@@ -252,7 +252,7 @@ func (p *Page) call(c replica.Call, then func(*replica.Reply)) {
 }
 
 func (p *Page) reportBusy() {
-	busy := pagerules.Busy{Since: pagerules.Never}
+	busy := webfailover.Busy{Since: webfailover.Never}
 	if calls := p.socket.calls; len(calls) > 0 {
 		busy.Since = calls[0].since
 	}
@@ -271,15 +271,15 @@ func (p *Page) receive(s *socket, text []byte) {
 	}
 	if s != p.socket {
 		if slices.Contains(f.Beat.GetLost(), p.socket.serverID) {
-			p.step(pagerules.Lost{})
+			p.step(webfailover.Lost{})
 		}
 		return
 	}
 	if b := f.Beat; b != nil {
-		p.step(pagerules.Beat{Current: b.GetCurrent(), Return: time.Duration(b.GetReturnMs()) * time.Millisecond,
+		p.step(webfailover.Beat{Current: b.GetCurrent(), Return: time.Duration(b.GetReturnMs()) * time.Millisecond,
 			Lost: len(b.GetLost())})
 	}
-	p.step(pagerules.Frame{Attached: len(f.Attached) > 0})
+	p.step(webfailover.Frame{Attached: len(f.Attached) > 0})
 	if f.address != "" {
 		p.learnServers(f.servers, f.address)
 	}
@@ -300,7 +300,7 @@ func (p *Page) receive(s *socket, text []byte) {
 		}
 	}
 	if s == p.socket && (f.failure != "" || len(f.Closings) > 0) {
-		p.step(pagerules.Frame{Ended: true})
+		p.step(webfailover.Frame{Ended: true})
 	}
 }
 
@@ -324,11 +324,11 @@ func (p *Page) handleReply(w *wire.Reply) {
 	}
 	p.notePosition(w.GetIndex(), w.GetCheck())
 	if r.ID == probeID {
-		verdict := pagerules.Ready
+		verdict := webfailover.Ready
 		if code := replica.Code(r.Code); code == replica.Unavailable || code == replica.NotLeader {
-			verdict = pagerules.NotReady
+			verdict = webfailover.NotReady
 		}
-		p.step(pagerules.Frame{Probe: verdict})
+		p.step(webfailover.Frame{Probe: verdict})
 		return
 	}
 	i := slices.IndexFunc(s.calls, func(c pendingCall) bool { return c.id == r.ID })

@@ -5,7 +5,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/pagerules"
+	"parley/internal/webfailover"
 	"parley/realnet/client"
 	"parley/realnet/wire"
 )
@@ -98,7 +98,7 @@ func (p *Page) handlePushes(pushes []*wire.Push) {
 	if p.lastEvent-p.acked > mayWait {
 		p.acknowledge(marks)
 	} else if settled && p.lastEvent > p.acked {
-		spread := ackAfter * time.Duration(pagerules.Chance(p.cfg.Seed, p.now())) / pagerules.Chances
+		spread := ackAfter * time.Duration(webfailover.Chance(p.cfg.Seed, p.now())) / webfailover.Chances
 		p.after(p.socket.ctx, ackAfter+spread, func() { p.acknowledge(nil) })
 	}
 }

@@ -1,5 +1,5 @@
 // Package page emulates the web app without a browser. It signs in over HTTP, maintains a WebSocket according to
-// internal/pagerules, and numbers and retries commands like realnet/web/page/net/outbox.js. Callers use it like a
+// internal/webfailover, and numbers and retries commands like realnet/web/page/net/outbox.js. Callers use it like a
 // client.Client.
 //
 // It also acts as a checker: Run fails wherever the real web app would sign out, reload or report that something was
@@ -17,7 +17,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/session"
-	"parley/internal/pagerules"
+	"parley/internal/webfailover"
 	"parley/realnet/client"
 )
 
@@ -72,16 +72,16 @@ func (p *Page) Run() error {
 	defer p.cfg.Transport.CloseIdleConnections()
 	defer p.workers.Wait()
 	p.began = time.Now()
-	p.timer = time.NewTimer(pagerules.Never)
+	p.timer = time.NewTimer(webfailover.Never)
 	defer p.timer.Stop()
 	p.resetRules([]string{p.cfg.URL}, 0) // the servers' own addresses arrive on the socket
-	p.step(pagerules.Connect{})
+	p.step(webfailover.Connect{})
 	for {
 		var do func()
 		select {
 		case do = <-p.steps:
 		case <-p.timer.C:
-			do = func() { p.step(pagerules.Tick{}) }
+			do = func() { p.step(webfailover.Tick{}) }
 		case <-p.ctx.Done():
 			p.closeFeed("client")
 			return context.Cause(p.ctx)

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"parley/internal/pagerules"
+	"parley/internal/webfailover"
 )
 
 // ReloadAfterRestore does what the web app does when it finds a restored cluster: it reloads under the shared name and
@@ -26,7 +26,7 @@ func (p *Page) ReloadAfterRestore(epoch uint64) {
 		if p.socket != nil {
 			p.dropSocket()
 		}
-		p.step(pagerules.Connect{})
+		p.step(webfailover.Connect{})
 	})
 }
 

@@ -19,7 +19,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/pagerules"
+	"parley/internal/webfailover"
 	"parley/realnet/client"
 	"parley/realnet/wire"
 )
@@ -178,7 +178,7 @@ func (p *Page) SignIn(command chat.Command) error {
 
 // probeSession sends one request of a server search. The state machine assumes that every server has a cookie, so a
 // server without one counts as unresponsive.
-func (p *Page) probeSession(ctx context.Context, address string) pagerules.Verdict {
+func (p *Page) probeSession(ctx context.Context, address string) webfailover.Verdict {
 	host, _ := url.Parse(address) // an invalid URL also fails the request
 	hasCookie := host != nil && len(p.browser.Jar.Cookies(host)) > 0
 	a, err := p.doRequest(ctx, address, Request{Method: http.MethodGet, Path: "/api/session"}, requestTimeout)
@@ -188,7 +188,7 @@ func (p *Page) probeSession(ctx context.Context, address string) pagerules.Verdi
 		Ready        bool
 	}
 	if err != nil || json.Unmarshal(a.Body, &told) != nil || told.Hello == nil {
-		return pagerules.NoAnswer
+		return webfailover.NoAnswer
 	}
 	signedOut := told.Code == string(session.NoSession) || told.Code == string(chat.Fenced)
 	switch {
@@ -198,11 +198,11 @@ func (p *Page) probeSession(ctx context.Context, address string) pagerules.Verdi
 	case signedOut:
 		p.failf("%s signs the page out with %s", address, told.Code)
 	case told.Ready && told.Code == "":
-		return pagerules.Ready
+		return webfailover.Ready
 	default:
-		return pagerules.NotReady
+		return webfailover.NotReady
 	}
-	return pagerules.NoAnswer
+	return webfailover.NoAnswer
 }
 
 // updateCookies sets the device's cookie for every other host name, using tickets issued by the current server. It

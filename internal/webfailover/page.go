@@ -1,10 +1,10 @@
-// Package pagerules models how the web app maintains its WebSocket: when it probes its server, when it looks for
+// Package webfailover models how the web app maintains its WebSocket: when it probes its server, when it looks for
 // another server, and when it reconnects. Benchmarks and simulations use it to run thousands of browser tabs.
 //
 // The real implementation is in realnet/web/page/net, and the functions here have the same names.
 // TestModelFollowsThePage in sim/weboutbox runs the two side by side. The model assumes that the tab stays signed in,
 // knows all servers and has a valid cookie for each. Like core, it does no I/O and reads no clock.
-package pagerules
+package webfailover
 
 import "time"
 

@@ -1,4 +1,4 @@
-package pagerules
+package webfailover
 
 import (
 	"slices"
