@@ -18,13 +18,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"parley/cmd/parleystorm/internal/page"
+	"parley/cmd/parleystorm/internal/webclient"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet/client"
 )
 
-// Two more people chat in a browser. Their commands, reads and files go through a page.Page, and everything else is as
+// Two more people chat in a browser. Their commands, reads and files go through a webclient.Page, and everything else is as
 // for the others: the operations, the history, the promise, and the reading at the end.
 
 // pagePush counts the events that pages get.
@@ -106,7 +106,7 @@ func (all *pages) join(c *machines) error {
 }
 
 // signIn makes the account. The hidden page is a second browser, which takes it over.
-func (u *pageUser) signIn(c *machines, visible bool) (*page.Page, error) {
+func (u *pageUser) signIn(c *machines, visible bool) (*webclient.Page, error) {
 	first := u.newBrowser(c, 1, visible)
 	if err := first.SignIn(chat.Signup{Name: u.name}); err != nil || visible {
 		return first, err
@@ -115,8 +115,8 @@ func (u *pageUser) signIn(c *machines, visible bool) (*page.Page, error) {
 	return second, second.SignIn(chat.Login{Name: u.name, Takeover: true})
 }
 
-func (u *pageUser) newBrowser(c *machines, number int, visible bool) *page.Page {
-	cfg := page.Config{URL: "https://" + domain, Transport: c.transport(u.name), Visible: visible,
+func (u *pageUser) newBrowser(c *machines, number int, visible bool) *webclient.Page {
+	cfg := webclient.Config{URL: "https://" + domain, Transport: c.transport(u.name), Visible: visible,
 		Seed: u.random.Uint64()}
 	cfg.Transport.TLSHandshakeTimeout = 30 * time.Second // as in Chromium. A handshake outlives its request
 	copy(cfg.Alias[:], fmt.Sprint(u.name, number))
@@ -132,7 +132,7 @@ func (u *pageUser) newBrowser(c *machines, number int, visible bool) *page.Page 
 		for u.availability.exempts(u.name) && u.think(10*time.Millisecond) { // its browser is stuck, like its machine
 		}
 	}
-	return page.New(u.ctx, cfg)
+	return webclient.New(u.ctx, cfg)
 }
 
 func (all *pages) progress() func() error {
@@ -202,7 +202,7 @@ func (u *pageUser) isDrained() bool {
 }
 
 // browser returns the page of a person who has one.
-func (p *person) browser() *page.Page { return p.page.(*page.Page) }
+func (p *person) browser() *webclient.Page { return p.page.(*webclient.Page) }
 
 // openConversation reads the newest messages, and puts them on the screen.
 func (p *person) openConversation() bool {
@@ -217,7 +217,7 @@ func (p *person) openConversation() bool {
 }
 
 // fetch repeats a request until a server decides it, and demands a status. false: the storm is over.
-func (p *person) fetch(r page.Request, status int) (a page.Answer, ok bool) {
+func (p *person) fetch(r webclient.Request, status int) (a webclient.Answer, ok bool) {
 	err := p.retryTransfer(func() (err error) {
 		a, err = p.browser().Fetch(p.ctx, r)
 		return err
@@ -232,7 +232,7 @@ func (p *person) fetch(r page.Request, status int) (a page.Answer, ok bool) {
 // wantJSON posts to a route that needs no state, and compares its answer.
 func (p *person) wantJSON(path string, body map[string]any, want string) bool {
 	text, _ := json.Marshal(body) // strings and numbers cannot fail
-	a, ok := p.fetch(page.Request{Method: http.MethodPost, Path: path, Body: text}, http.StatusOK)
+	a, ok := p.fetch(webclient.Request{Method: http.MethodPost, Path: path, Body: text}, http.StatusOK)
 	if got := strings.TrimSpace(string(a.Body)); ok && got != want {
 		p.failf("%s answers %s with %s, want %s", path, text, got, want)
 	}
@@ -284,7 +284,7 @@ func (p *person) uploadPicture(content []byte, size image.Point) (f chat.File, o
 }
 
 func (p *person) wantBytes(path string, header http.Header, status int, want []byte) bool {
-	a, ok := p.fetch(page.Request{Method: http.MethodGet, Path: path, Header: header}, status)
+	a, ok := p.fetch(webclient.Request{Method: http.MethodGet, Path: path, Header: header}, status)
 	if ok && !bytes.Equal(a.Body, want) {
 		p.failf("%s with the header %v has other bytes than were uploaded", path, header)
 	}
@@ -292,7 +292,7 @@ func (p *person) wantBytes(path string, header http.Header, status int, want []b
 }
 
 func (p *person) wantPreview(path string, size image.Point) bool {
-	a, ok := p.fetch(page.Request{Method: http.MethodGet, Path: path}, http.StatusOK)
+	a, ok := p.fetch(webclient.Request{Method: http.MethodGet, Path: path}, http.StatusOK)
 	if !ok {
 		return false
 	}

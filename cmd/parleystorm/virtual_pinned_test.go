@@ -9,7 +9,7 @@ import (
 	"net"
 	"syscall"
 
-	"parley/cmd/parleystorm/internal/page"
+	"parley/cmd/parleystorm/internal/webclient"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet/client"
@@ -74,7 +74,7 @@ func (c *machines) visitServer(m *machine) {
 	}
 }
 
-func (c *machines) newPinnedBrowser(ctx context.Context, m *machine) *page.Page {
+func (c *machines) newPinnedBrowser(ctx context.Context, m *machine) *webclient.Page {
 	transport := c.transport(pinnedName)
 	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address != domain+webPort && address != m.Name+webPort {
@@ -82,6 +82,6 @@ func (c *machines) newPinnedBrowser(ctx context.Context, m *machine) *page.Page 
 		}
 		return c.device(pinnedName).DialContext(ctx, network, m.Name+webPort)
 	}
-	return page.New(ctx, page.Config{URL: "https://" + domain, Transport: transport, Visible: true,
+	return webclient.New(ctx, webclient.Config{URL: "https://" + domain, Transport: transport, Visible: true,
 		Record: func(client.Observation) {}, Suspend: func() {}})
 }

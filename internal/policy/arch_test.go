@@ -393,10 +393,10 @@ var rooms = []room{
 		machines + " linearizability/crosscheck linearizability linearizability/transcribe " +
 		"realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/trust realnet/wire",
-		tests: "cmd/parleyd/parleydtest cmd/parleystorm/internal/page cmd/parleystorm/internal/virtual internal/disk/platter " +
+		tests: "cmd/parleyd/parleydtest cmd/parleystorm/internal/webclient cmd/parleystorm/internal/virtual internal/disk/platter " +
 			"internal/disk realnet/backup realnet/bot realnet/sqlite google.golang.org/grpc " +
 			"cmd/parleystorm/internal/socketbot filippo.io/age github.com/johannesboyne/gofakes3"},
-	{name: "cmd/parleystorm/internal/page", ours: "core/chat core/replica core/session internal/webfailover realnet/client realnet/wire",
+	{name: "cmd/parleystorm/internal/webclient", ours: "core/chat core/replica core/session internal/webfailover realnet/client realnet/wire",
 		modules: websocket + " google.golang.org/protobuf"},
 	{name: "cmd/parleystorm/internal/virtual", tests: "golang.org/x/net/nettest"},
 	{name: "cmd/parleystorm/internal/socketbot", modules: websocket},
@@ -426,7 +426,7 @@ func deterministic(name string) bool {
 // Nothing that a binary contains may reach these.
 var testOnly = strings.Fields("testing internal/whentest internal/mailtest " +
 	"internal/attentiontest internal/mentiontest internal/refpage internal/proctest internal/tier " +
-	"cmd/parleyd/parleydtest cmd/parleystorm/internal/page cmd/parleystorm/internal/socketbot cmd/parleystorm/internal/virtual " +
+	"cmd/parleyd/parleydtest cmd/parleystorm/internal/webclient cmd/parleystorm/internal/socketbot cmd/parleystorm/internal/virtual " +
 	"cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest core/replica/storagetest " +
 	"realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest internal/disk/platter " +
 	examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)

@@ -1,4 +1,4 @@
-package page
+package webclient
 
 // The web app's JSON differs from protojson: 64-bit numbers are not quoted, and servers write a message body as text
 // instead of base64.

@@ -1,4 +1,4 @@
-package page
+package webclient
 
 // This file mirrors the web app's connection.js. It manages the sockets, HTTP requests and timer that the connection
 // state machine (pagerules) asks for.

@@ -1,10 +1,10 @@
-// Package page emulates the web app without a browser. It signs in over HTTP, maintains a WebSocket according to
+// Package webclient emulates the web app without a browser. It signs in over HTTP, maintains a WebSocket according to
 // internal/webfailover, and numbers and retries commands like realnet/web/page/net/outbox.js. Callers use it like a
 // client.Client.
 //
 // It also acts as a checker: Run fails wherever the real web app would sign out, reload or report that something was
 // lost.
-package page
+package webclient
 
 import (
 	"context"

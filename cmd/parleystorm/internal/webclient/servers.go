@@ -1,4 +1,4 @@
-package page
+package webclient
 
 // This file mirrors the web app's servers.js: HTTP requests, sign-in, and a cookie for each server's host name.
 

@@ -1,4 +1,4 @@
-package page
+package webclient
 
 // Commands are handled as in outbox.js: only the first has a device sequence number, and it is retried until it has a
 // definite outcome. Queries are handled like ask in connection.js.
