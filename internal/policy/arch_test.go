@@ -190,7 +190,7 @@ var rooms = []room{
 		modules: "github.com/wneessen/go-mail"},
 	{name: "realnet/internal/webpush", ours: "core/chat core/replica internal/markup realnet/emoji", tests: inRealnet("webpush/pushtest")},
 	{name: "realnet/internal/webpush/pushtest"},
-	{name: "realnet/internal/words", ours: "core/replica realnet/emoji", modules: "golang.org/x/text github.com/blevesearch/snowballstem"},
+	{name: "realnet/internal/searchtext", ours: "core/replica realnet/emoji", modules: "golang.org/x/text github.com/blevesearch/snowballstem"},
 	{name: "realnet/internal/password", modules: "golang.org/x/text"},
 	{name: "realnet/internal/pages", ours: inRealnet("datadir") + "internal/disk realnet/wire"},
 	{name: "realnet/internal/certs", ours: inRealnet("buildinfo datadir") + "internal/durable core/chat realnet/wire",

@@ -20,7 +20,7 @@ func serverParts(t *testing.T, pkg string) []string {
 		t.Fatal(err)
 	}
 	allowed := strings.Fields(`/client /emoji /recording /trust /wire
-		/internal/filelock /internal/fingerprint /internal/hostport /internal/pasted /internal/socket /internal/transport /internal/words`)
+		/internal/filelock /internal/fingerprint /internal/hostport /internal/pasted /internal/socket /internal/transport /internal/searchtext`)
 	return slices.DeleteFunc(strings.Fields(string(out)), func(path string) bool {
 		if below, ok := strings.CutPrefix(path, "parley/realnet"); ok {
 			return slices.Contains(allowed, below)

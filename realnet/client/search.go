@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"parley/core/replica"
-	"parley/realnet/internal/words"
+	"parley/realnet/internal/searchtext"
 )
 
 // ParseSearch parses a search that a user typed, such as "deploy from:@ada in:#ops after:yesterday". me is the user
@@ -24,7 +24,7 @@ func ParseForgivingSearch(text, me string, now time.Time) (replica.Search, error
 }
 
 func parseSearch(text, me string, now time.Time, forgiving bool) (replica.Search, error) {
-	f, err := words.CutFilters(text, me, now, forgiving)
+	f, err := searchtext.CutFilters(text, me, now, forgiving)
 	return replica.Search{
 		Words: f.Words, In: f.In, From: f.From, Since: f.Since, Until: f.Until,
 		Forgiving: forgiving, With: f.With, Without: f.Without, NotFrom: f.NotFrom, NotIn: f.NotIn,

@@ -2,13 +2,13 @@ package client
 
 import (
 	"parley/core/replica"
-	"parley/realnet/internal/words"
+	"parley/realnet/internal/searchtext"
 )
 
 // SearchMatches returns the byte ranges of text that match the words of a search, for highlighting. Each match is
 // text[part[0]:part[1]]. The ranges are sorted, and neither overlap nor touch. An invalid search has no matches.
 func SearchMatches(q replica.Search, text string) (parts [][2]int) {
-	query, err := words.ParseQuery(q.Words, q.Forgiving)
+	query, err := searchtext.ParseQuery(q.Words, q.Forgiving)
 	if err != nil {
 		return nil
 	}

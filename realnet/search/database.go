@@ -22,15 +22,15 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/realnet/internal/searchtext"
 	"parley/realnet/internal/shmguard"
-	"parley/realnet/internal/words"
 )
 
 const (
 	fileName = "index.db"
 	// indexFormat identifies the schema and the tokenisation rules. Release 0.2 used "1". A file with any other format
 	// is rebuilt.
-	indexFormat = "4/" + words.Version
+	indexFormat = "4/" + searchtext.Version
 )
 
 var errOtherFormat = errors.New("it is of another version")
@@ -203,7 +203,7 @@ func (f indexDB) write(b *batch, partBytes int) error {
 			if u.err != nil {
 				return
 			}
-			terms := words.Terms(d.body)
+			terms := searchtext.Terms(d.body)
 			f.vocabulary.add(terms)
 			u.insert(partOf(parts, d.entry), &d, terms, b.audiences[d.conversation])
 		}
@@ -299,7 +299,7 @@ func (f indexDB) scopeOf(ctx context.Context, q *replica.Match) (searchScope, er
 
 // find returns the entries of the newest messages that match query and q's filter, and that the searching user may
 // read. The empty query matches every message. The entries are also valid when the error is a partialResultError.
-func (f indexDB) find(ctx context.Context, query words.Query, q *replica.Match) (entries []uint64, err error) {
+func (f indexDB) find(ctx context.Context, query searchtext.Query, q *replica.Match) (entries []uint64, err error) {
 	within, err := f.scopeOf(ctx, q)
 	if err != nil {
 		return nil, err

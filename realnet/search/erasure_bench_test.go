@@ -16,7 +16,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet/internal/words"
+	"parley/realnet/internal/searchtext"
 )
 
 var indexed = flag.Int("indexed", 20_000, "how many messages BenchmarkForget indexes")
@@ -118,7 +118,7 @@ func benchSecureDelete(b *testing.B) {
 				for _, d := range next.documents {
 					u.exec("INSERT INTO origin VALUES (?, ?, 0, 1, ?, false)", d.entry, d.author, d.seq)
 					u.exec("INSERT INTO message(rowid, terms) VALUES (?, ?)",
-						d.entry, authorTerm(d.author)+" _c1 _public "+words.Terms(d.body))
+						d.entry, authorTerm(d.author)+" _c1 _public "+searchtext.Terms(d.body))
 				}
 			}))
 		})

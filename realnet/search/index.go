@@ -21,7 +21,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/internal/disk"
-	"parley/realnet/internal/words"
+	"parley/realnet/internal/searchtext"
 )
 
 // Config configures an Index. It can't change after New.
@@ -362,15 +362,15 @@ func (x *Index) Find(ctx context.Context, q *replica.Match, asked time.Time) rep
 }
 
 // queryOf validates q and parses its words.
-func queryOf(q *replica.Match) (words.Query, error) {
+func queryOf(q *replica.Match) (searchtext.Query, error) {
 	isNarrowed := q.Account == 0 || q.Filter != (replica.Filter{}) || len(q.NotFrom)+len(q.NotIn) > 0
 	switch {
 	case (q.Filter.With|q.Filter.Without)&^knownTraits != 0:
-		return words.Query{}, errors.New("the search has a filter that this server does not know")
+		return searchtext.Query{}, errors.New("the search has a filter that this server does not know")
 	case q.Words == "" && isNarrowed:
-		return words.Query{}, nil
+		return searchtext.Query{}, nil
 	}
-	query, err := words.ParseQuery(q.Words, q.Forgiving)
+	query, err := searchtext.ParseQuery(q.Words, q.Forgiving)
 	if q.ExcludeForms {
 		query = query.ExcludingForms()
 	}
@@ -406,7 +406,7 @@ func (x *Index) awaitProgress(ctx context.Context, enough func(*indexState) bool
 	return true
 }
 
-func (x *Index) find(ctx context.Context, query words.Query, q *replica.Match) ([]uint64, *indexState, error) {
+func (x *Index) find(ctx context.Context, query searchtext.Query, q *replica.Match) ([]uint64, *indexState, error) {
 	ctx, stop := context.WithTimeout(ctx, searchTimeout)
 	defer stop()
 	x.mu.RLock()

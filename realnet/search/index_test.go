@@ -15,7 +15,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/realnet/internal/words"
+	"parley/realnet/internal/searchtext"
 )
 
 // fixture is a chat whose rows are in memory, and an index that the test steps itself.
@@ -117,9 +117,9 @@ func (f *fixture) query(who string) *replica.Match {
 		NotFrom: f.notFrom, NotIn: f.notIn}
 }
 
-func (f *fixture) parse(query string) words.Query {
+func (f *fixture) parse(query string) searchtext.Query {
 	f.Helper()
-	parsed, err := words.ParseQuery(query, f.forgiving)
+	parsed, err := searchtext.ParseQuery(query, f.forgiving)
 	if err != nil && query != "" {
 		f.Fatal(err)
 	}
@@ -165,7 +165,7 @@ func TestWords(t *testing.T) {
 	for _, bad := range []string{
 		"", `" * ?`, "a*", strings.Repeat("a ", 17), strings.Repeat("a.", 65), strings.Repeat("a", 257),
 	} {
-		if parsed, err := words.ParseQuery(bad, false); err == nil {
+		if parsed, err := searchtext.ParseQuery(bad, false); err == nil {
 			t.Errorf("%q is taken as %v", bad, parsed)
 		}
 	}
@@ -321,7 +321,7 @@ func FuzzQuery(f *testing.F) {
 	f.Add(`-x -"y) OR (secret" -_u3`)
 	f.Add("secret* \x00\xff ＂ ＿public")
 	f.Fuzz(func(t *testing.T, query string) {
-		if _, err := words.ParseQuery(query, true); err == nil {
+		if _, err := searchtext.ParseQuery(query, true); err == nil {
 			x := newFixture(t, "ada", "eve")
 			x.say("ada", "ada", "secret _public _u3")
 			for _, x.forgiving = range []bool{false, true} {

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"parley/realnet/internal/words"
+	"parley/realnet/internal/searchtext"
 )
 
 // parseSearchFilters parses the filters of a search for the web app, so that the rules aren't duplicated in JavaScript.
@@ -22,10 +22,10 @@ func (h *handler) parseSearchFilters(w http.ResponseWriter, r *http.Request) {
 		Now       int64
 		Forgiving bool
 	}
-	var f words.Filters
+	var f searchtext.Filters
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4<<10)).Decode(&asked)
 	if err == nil {
-		f, err = words.CutFilters(asked.Words, who.GetIdentity().GetName(),
+		f, err = searchtext.CutFilters(asked.Words, who.GetIdentity().GetName(),
 			time.UnixMilli(asked.Now).UTC(), asked.Forgiving)
 	}
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"unicode/utf16"
 
-	"parley/realnet/internal/words"
+	"parley/realnet/internal/searchtext"
 	"parley/realnet/web/internal/httpbase"
 )
 
@@ -56,7 +56,7 @@ func (h *handler) findMatches(ctx context.Context, request []byte) ([]byte, erro
 	if err := json.Unmarshal(request, &asked); err != nil {
 		return nil, err
 	}
-	query, err := words.ParseQuery(asked.Words, asked.Forgiving)
+	query, err := searchtext.ParseQuery(asked.Words, asked.Forgiving)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func (h *handler) findMatches(ctx context.Context, request []byte) ([]byte, erro
 	return json.Marshal(object{"matches": matches})
 }
 
-func utf16Offsets(text string, spans []words.Span) [][2]int {
+func utf16Offsets(text string, spans []searchtext.Span) [][2]int {
 	pairs := [][2]int{}
 	offset := 0
 	units := 0

@@ -9,7 +9,7 @@ import { everybody, personOf } from '../../chat/people.js';
 import { listed } from '../../chat/text.js';
 import { directoryOf, typedNames, withAccount } from '../../chat/typed_names.js';
 
-// These patterns detect filters, so that most searches need no request to parse them. realnet/internal/words has the
+// These patterns detect filters, so that most searches need no request to parse them. realnet/internal/searchtext has the
 // exact rules.
 const BASIC_FILTER = /(from|in|before|after)[:：]/i;
 const NEWER_FILTER = /(^|\s)[-−－]?(on|during|has|is|hasmy|to|with|creator|type)[:：]/i;

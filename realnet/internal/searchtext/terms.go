@@ -1,7 +1,7 @@
-// Package words implements the text rules for search: how messages and queries are split into terms, and where a query
+// Package searchtext implements the text rules for search: how messages and queries are split into terms, and where a query
 // matches a text. The index, the terminal client and the web app all rely on it. docs/reference/search.md documents the
 // rules.
-package words
+package searchtext
 
 import (
 	"strings"

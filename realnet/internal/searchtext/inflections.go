@@ -1,4 +1,4 @@
-package words
+package searchtext
 
 // A forgiving search also finds the inflected forms of a word. The index stores unstemmed words, so the query is
 // expanded instead: the word's suffix is replaced with every other suffix of a language, and the language's Snowball
