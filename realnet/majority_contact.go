@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"parley/core/replica"
-	"parley/realnet/internal/contact"
+	"parley/realnet/internal/lastcontact"
 )
 
 // The replica stops serving stale reads some time after its last contact with a majority: see
@@ -20,7 +20,7 @@ const defaultStaleFor = 10 * 24 * time.Hour
 // recallContact configures the replica with the stale read limit and with how long it was already cut off before this
 // start.
 func (s *Server) recallContact(cfg *replica.Config) {
-	r, err := contact.Read(s.cfg.disk(), s.cfg.Dir)
+	r, err := lastcontact.Read(s.cfg.disk(), s.cfg.Dir)
 	if err != nil {
 		s.log.Warn("the limit on stale reads counts from this start", "err", err)
 	}
@@ -45,8 +45,8 @@ func (s *Server) watchContact(ctx context.Context) {
 		s.warn("stale reads", why)
 		if ended || s.now() >= writeAt {
 			writeAt = s.now() + s.staleFor()/100
-			if err := contact.Write(s.cfg.disk(), s.cfg.Dir, s.cfg.WallDate(), cutOff); err != nil &&
-				s.refusals.IsNews(contact.Name, s.now()) {
+			if err := lastcontact.Write(s.cfg.disk(), s.cfg.Dir, s.cfg.WallDate(), cutOff); err != nil &&
+				s.refusals.IsNews(lastcontact.Name, s.now()) {
 				s.log.Warn("cannot save when this server last had contact with a majority", "err", err)
 			}
 		}

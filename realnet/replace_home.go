@@ -11,9 +11,9 @@ import (
 
 	"parley/internal/adminsocket"
 	"parley/internal/durable"
-	"parley/realnet/internal/contact"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/filelock"
+	"parley/realnet/internal/lastcontact"
 	"parley/realnet/internal/pages"
 	"parley/realnet/internal/succession"
 )
@@ -174,7 +174,7 @@ func remainingMoves(dir string) (kept string, moves []fileMove, err error) {
 // to the operator and stay. Attachments stay too: the new server needs them, and their names contain their hashes.
 var serverFiles = []string{datadir.StoreName, keyName, keysName, livesName, restoredName, rosterName, searchName,
 	ballastName, witnessName,
-	adminsocket.Name, absentName, contact.Name, pages.Name, dnsCacheName, startsName, succession.RecordName}
+	adminsocket.Name, absentName, lastcontact.Name, pages.Name, dnsCacheName, startsName, succession.RecordName}
 
 // appendMoves appends a move for each file in from that chosen selects, except node.json.
 func appendMoves(moves []fileMove, from, to string, chosen func(name string) bool) ([]fileMove, error) {

@@ -21,8 +21,8 @@ import (
 	"parley/core/replica"
 	"parley/core/successor"
 	"parley/internal/disk"
-	"parley/realnet/internal/contact"
 	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/lastcontact"
 	"parley/realnet/internal/socket"
 	"parley/realnet/internal/succession"
 	"parley/realnet/trust"
@@ -94,7 +94,7 @@ func (h *Home) BackupClaim() string { return h.claim(false, &succession.Grant{})
 // its directory. At a different address it requires evidence that the directory is the original, because a false
 // positive would stop a healthy cluster permanently.
 func (h *Home) InPlace(address string) bool {
-	last, _ := contact.Read(disk.System{}, h.dir) // a missing record just means no evidence
+	last, _ := lastcontact.Read(disk.System{}, h.dir) // a missing record just means no evidence
 	return last.Original(h.dir) || (!last.Copied(h.dir) && replica.SameAddress(address, h.Address(h.ID)))
 }
 

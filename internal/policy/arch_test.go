@@ -173,7 +173,7 @@ var rooms = []room{
 	{name: "realnet/internal/blob", ours: inRealnet("datadir filelock") + "internal/disk core/chat",
 		modules: "golang.org/x/sys", tests: "internal/disk/platter"},
 	{name: "realnet/internal/transfer", ours: inRealnet("blob") + "internal/disk core/chat core/session"},
-	{name: "realnet/internal/contact", ours: inRealnet("datadir") + "internal/disk"},
+	{name: "realnet/internal/lastcontact", ours: inRealnet("datadir") + "internal/disk"},
 	{name: "realnet/internal/fdlimit"},
 	{name: "realnet/internal/filelock"},
 	{name: "realnet/internal/fingerprint"},

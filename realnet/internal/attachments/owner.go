@@ -10,8 +10,8 @@ import (
 	"syscall"
 
 	"parley/internal/disk"
-	"parley/realnet/internal/contact"
 	"parley/realnet/internal/datadir"
+	"parley/realnet/internal/lastcontact"
 )
 
 // A server deletes any copy that has no row, so two servers must never share a folder of files. That would happen if
@@ -56,7 +56,7 @@ func MayUseFiles(dir string) error {
 		return fmt.Errorf("read %s: %w. Delete it, if no other server uses %s", record, err, folder)
 	}
 	// The root directories of all file systems of one type have the same inode number, so compare the paths too.
-	if owner.Inode != contact.Inode(dir) ||
+	if owner.Inode != lastcontact.Inode(dir) ||
 		(!sameFile(owner.Dir, dir) && sameFile(datadir.FilesPath(owner.Dir), folder)) {
 		return &ForeignFilesError{folder, owner.Dir, record}
 	}
@@ -81,7 +81,7 @@ func Claim(d disk.Disk, dir string) error {
 		path, err = filepath.EvalSymlinks(path)
 	}
 	record := filepath.Join(datadir.FilesPath(dir), ownerFileName)
-	owner := ownerRecord{path, contact.Inode(dir)}
+	owner := ownerRecord{path, lastcontact.Inode(dir)}
 	if before, _ := readOwnerRecord(d, record); err != nil || before == owner { // a corrupt record is replaced
 		return err
 	}
@@ -119,11 +119,11 @@ func (s *Service) claim() {
 
 // isCopiedDir reports whether a server has run with this data in another directory before.
 func isCopiedDir(d disk.Disk, dir string) bool {
-	last, _ := contact.Read(d, dir) // without the record, assume that dir is not a copy
+	last, _ := lastcontact.Read(d, dir) // without the record, assume that dir is not a copy
 	return last.Copied(dir)
 }
 
 // copiedDirWarning explains why a server whose directory may be a copy deletes nothing from the bucket. The original
 // server may still be running, and may have newer files in the same bucket folder.
 const copiedDirWarning = "it deletes nothing in the bucket, because its directory is a copy or came from another disk. " +
-	"If the original never runs again, stop this server, delete " + contact.Name + " in its directory, and start it"
+	"If the original never runs again, stop this server, delete " + lastcontact.Name + " in its directory, and start it"

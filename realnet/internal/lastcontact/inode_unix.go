@@ -1,6 +1,6 @@
 //go:build unix
 
-package contact
+package lastcontact
 
 import "syscall"
 

@@ -1,6 +1,6 @@
 //go:build !unix
 
-package contact
+package lastcontact
 
 func inode(string) uint64 { return 0 }
 

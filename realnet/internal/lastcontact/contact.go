@@ -1,6 +1,6 @@
-// Package contact persists when a server last had contact with a majority. It also records the data directory's inode,
+// Package lastcontact persists when a server last had contact with a majority. It also records the data directory's inode,
 // which reveals whether the directory is a copy.
-package contact
+package lastcontact
 
 import (
 	"cmp"
