@@ -13,7 +13,7 @@ import (
 	"parley/internal/webfailover"
 )
 
-// connection performs the I/O for a tab's reconnection state machine (package pagerules): its sockets, HTTP requests
+// connection performs the I/O for a tab's reconnection state machine (package webfailover): its sockets, HTTP requests
 // and timer. It is guarded by page.mu.
 type connection struct {
 	rules   *webfailover.Page // nil if the tab is closed

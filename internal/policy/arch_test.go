@@ -164,7 +164,7 @@ var rooms = []room{
 	{name: "realnet/sqlite", ours: "core/raft core/replica core/row internal/disk internal/longtask realnet/internal/shmguard realnet/progress",
 		modules: "modernc.org/sqlite modernc.org/libc",
 		tests:   "core/chat core/replica/storagetest internal/disk/platter " + rapid},
-	{name: "realnet/search", ours: "internal/disk " + machines + " internal/markup " + inRealnet("shmguard words"),
+	{name: "realnet/search", ours: "internal/disk " + machines + " internal/markup " + inRealnet("shmguard searchtext"),
 		modules: "modernc.org/sqlite",
 		tests:   "realnet realnet/client realnet/realnettest"},
 	{name: "realnet/internal/shmguard", modules: "golang.org/x/sys modernc.org/sqlite modernc.org/libc"},
@@ -209,15 +209,15 @@ var rooms = []room{
 		"core/chat core/raft core/replica internal/mailconfig realnet/wire", modules: "google.golang.org/grpc"},
 	{name: "realnet/internal/ssoworker", ours: inRealnet("logfilter pages worker") +
 		"core/chat core/replica internal/openid realnet/wire"},
-	{name: "realnet/internal/attachments", ours: inRealnet("blob contact datadir logfilter media socket transfer worker") +
+	{name: "realnet/internal/attachments", ours: inRealnet("blob lastcontact datadir logfilter media socket transfer worker") +
 		"core/chat core/raft core/replica core/session internal/disk internal/emojiname realnet/emoji realnet/wire",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc"},
-	{name: "realnet/client", ours: "internal/host " + inRealnet("filelock fingerprint hostport socket transport words") + machines +
+	{name: "realnet/client", ours: "internal/host " + inRealnet("filelock fingerprint hostport socket transport searchtext") + machines +
 		" internal/durable internal/onpanic core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
 	{name: "realnet", ours: "internal/adminsocket internal/disk internal/host internal/latency internal/mailconfig " +
-		inRealnet("blob transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
+		inRealnet("blob transfer buildinfo certs lastcontact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		inRealnet("attachments worker mailworker pushworker ssoworker timezone") +
 		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
 		"realnet/search realnet/sqlite realnet/wire realnet/progress internal/exposure internal/longtask",
@@ -234,7 +234,7 @@ var rooms = []room{
 	{name: "realnet/web/internal/webapi", ours: inRealnet("transfer") + "core/chat core/replica core/session " +
 		"internal/slackid realnet realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
 		modules: websocket + " golang.org/x/text"},
-	{name: "realnet/web", ours: "internal/disk internal/host " + inRealnet("certs media pages transfer words") + "core/chat core/replica core/session " +
+	{name: "realnet/web", ours: "internal/disk internal/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/session " +
 		"internal/onetime internal/openid realnet realnet/emoji realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
 		modules: websocket + " github.com/evanw/esbuild github.com/go-json-experiment/json google.golang.org/grpc/mem google.golang.org/protobuf",
@@ -357,7 +357,7 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/bootstrapio", ours: inParleyd("cli health") +
 		"internal/bootstrap core/raft internal/durable realnet realnet/wire"},
 	{name: "cmd/parleyd/internal/serve", ours: "internal/adminsocket internal/exposure internal/host internal/latency " +
-		"internal/textfile " + inParleyd("cli health status setup storage sample founder") +
+		"internal/textfile " + inParleyd("cli health status setup storage sample bootstrapio") +
 		"cmd/internal/shell core/chat core/raft core/replica realnet realnet/diary realnet/monitor realnet/progress " +
 		"realnet/sqlite realnet/web realnet/wire",
 		modules: "github.com/spf13", tests: inParleyd("servertest") + "realnet/realnettest"},

@@ -7,5 +7,5 @@
 //
 // failover_test.go runs realnet/web/page/net/failover.js in the same way, against servers that crash, freeze or lose
 // their majority. drift_test.go runs failover.js, connection.js and servers.js side by side with their Go model,
-// package pagerules. outage_test.go runs outage.js, which decides how long a query waits for the next server.
+// package webfailover. outage_test.go runs outage.js, which decides how long a query waits for the next server.
 package weboutbox

@@ -316,7 +316,7 @@ func firstDrift(source string, worlds uint64) error {
 	return nil
 }
 
-// Package pagerules opens, probes, asks and closes exactly when the page's own scripts do.
+// Package webfailover opens, probes, asks and closes exactly when the page's own scripts do.
 func TestModelFollowsThePage(t *testing.T) {
 	tier.Again(t, "sweeps")
 	t.Parallel()

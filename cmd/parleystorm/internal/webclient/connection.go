@@ -1,7 +1,7 @@
 package webclient
 
 // This file mirrors the web app's connection.js. It manages the sockets, HTTP requests and timer that the connection
-// state machine (pagerules) asks for.
+// state machine (webfailover) asks for.
 
 import (
 	"context"
