@@ -19,17 +19,17 @@ type Activity struct {
 	// Changed is the log index of the last change. Of two Activities of one message, the higher value is newer.
 	Changed uint64
 
-	Reactions []Reaction // in the order of their first use
-	PinnedBy  string     // empty: the message is not pinned
+	Reactions []Reaction // ordered by each emoji's first use
+	PinnedBy  string     // name of the user who pinned the message; empty if it is not pinned
 
 	Replies       uint64 // number of replies in the message's thread
 	LastReply     uint64 // sequence number of the last reply
 	LastReplyDate int64
 	Repliers      []string // most recent repliers, newest first, up to MaxShownRepliers
 
-	// These are zero unless the account follows the thread.
+	// These fields are zero unless the account follows the thread.
 	Following bool
-	Read      uint64 // the thread's read mark
+	Read      uint64 // the account's read mark in the thread
 	Unread    uint64 // others' replies after Read, among the last KeptNumbers replies
 }
 
@@ -46,7 +46,7 @@ type StoredActivity struct {
 	Conversation ConversationID
 	Seq          uint64
 	Message      uint64 // log index of the message
-	Bytes        string // for Evidence.Activity
+	Bytes        string // the encoded activity, as passed in Evidence.Activity
 
 	activity activity
 }
@@ -63,7 +63,7 @@ func (s *State) Activity(viewer UID, stored *StoredActivity) *Activity {
 	return shown
 }
 
-// A subject is the message whose activity a command changes.
+// activityTarget is the message whose activity a command changes, with the caller's view of its conversation.
 type activityTarget struct {
 	view
 	message  *Message
@@ -94,7 +94,7 @@ func (ev Evidence) hasMessage(c *conversation, seq uint64) bool {
 	return ev.Message != nil && ev.Message.Conversation == c.id && ev.Message.Seq == seq && err == nil
 }
 
-// targetFromEvidence builds a subject from evidence that has passed hasMessage.
+// targetFromEvidence builds an activityTarget from evidence that has passed hasMessage.
 func (s *State) targetFromEvidence(v view, ev Evidence) *activityTarget {
 	a, _ := decodeActivity(ev.Activity)
 	a = s.prunedActivity(a, s.erasureOwner(ev.Message))
@@ -111,7 +111,7 @@ func (s *State) findWritableTarget(x execution, in Where, seq uint64) (*activity
 	return sub, cmp.Or(sub.refuseWriting(), s.refuseUnsent(x.evidence))
 }
 
-// saveActivity writes the subject's rows, if the command has changed anything.
+// saveActivity writes the target's rows, if the command has changed its activity.
 func (s *State) saveActivity(x execution, sub *activityTarget) {
 	if string(sub.activity.appendTo(nil)) == sub.original {
 		return
@@ -162,8 +162,9 @@ func appendDifference(effects []row.Effect, before, after []row.Row) []row.Effec
 	return effects
 }
 
-// Readers returns the members of a conversation who may read message seq and should be told about an action by the
-// account of. In a direct conversation, a member who blocks that account is omitted.
+// Readers returns the members of a conversation who may read message seq, and so should be told about a change to it.
+// The parameter of is the account that made the change. In a direct conversation, a member who blocks that account is
+// omitted.
 func (s *State) Readers(id ConversationID, seq uint64, of UID) (list []UID) {
 	if r := s.roomByID(id); r != nil {
 		for _, m := range r.members {

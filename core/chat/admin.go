@@ -14,7 +14,7 @@ type audited interface {
 }
 
 // Audit describes what an administrator's or operator's command did, such as "suspended eve". It returns "" for other
-// commands, and for a command that was rejected or had no effect.
+// commands and for rejected ones. Some commands also return "" if they had no effect.
 func Audit(cmd Command, out *Outcome) string {
 	if c, ok := cmd.(audited); ok && out.Result.Code == OK {
 		return c.audit(out)
@@ -117,7 +117,7 @@ func (c Suspend) apply(s *State, x execution) {
 
 func (c Suspend) audit(*Outcome) string { return "suspended " + c.Name }
 
-// Resume lets a suspended account log in again.
+// Resume lifts an account's suspension, so that it can sign in again.
 type Resume struct{ Name string }
 
 func (Resume) info() Info {
@@ -275,7 +275,7 @@ func (s *State) setSuspended(a *account, suspended bool) {
 	s.endResets(a, true)
 }
 
-// Account is what operators and administrators see of an account.
+// Account describes an account to operators and administrators.
 type Account struct {
 	Name      string `json:"name"`
 	UID       UID    `json:"uid"`
@@ -290,8 +290,8 @@ type Account struct {
 	HasToken  bool   `json:"has_token,omitempty"` // a bot with a valid token
 	Unclaimed bool   `json:"unclaimed,omitempty"` // a user account that has no password yet
 
-	// TokenHolder is the display name of the user who received a bot's token, or "an operator". It is empty for a token
-	// that was issued below level Upkeep.
+	// TokenHolder is the name of the user who received a bot's token, as returned by ShownName, or "an operator". It is
+	// empty if there is no token, or the token was issued below level Upkeep.
 	TokenHolder string `json:"token_holder,omitempty"`
 	FileBytes   int64  `json:"file_bytes,omitempty"` // bytes charged to file-quota
 
@@ -306,12 +306,12 @@ type Account struct {
 
 	InDoubt bool `json:"in_doubt,omitempty"` // the last SSO token refresh failed
 
-	// These are for bots.
+	// These fields are for bots.
 	Options     BotOptions `json:"settings,omitzero"`
 	LastRefusal BotRefusal `json:"last_refusal,omitzero"`
 	GivenUp     GivenUp    `json:"given_up,omitzero"`
 
-	Email string `json:"email,omitempty"` // see Email.Address
+	Email string `json:"email,omitempty"` // confirmed or SSO-verified address
 }
 
 func (s *State) isUnclaimed(a *account) bool {

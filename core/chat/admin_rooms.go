@@ -17,10 +17,11 @@ type RoomOverview struct {
 	Importing    bool  `json:"importing,omitempty"`     // hidden until its import finishes
 }
 
-// MaxShownOwners bounds RoomOverview.Owners.
+// MaxShownOwners is the maximum length of RoomOverview.Owners.
 const MaxShownOwners = 5
 
-// AllRooms returns a page of all rooms with IDs above after, in ID order. It omits group DMs and direct conversations.
+// AllRooms returns a page of all rooms with IDs above after, in ID order. It omits deleted rooms, group DMs and direct
+// conversations.
 func (s *State) AllRooms(after ConversationID, limit int) (list []RoomOverview, more bool) {
 	for _, r := range sortedAfter(s.rooms.all, after, compareRoomID) {
 		if r.isGroup() || r.isDeleted() {
@@ -34,7 +35,7 @@ func (s *State) AllRooms(after ConversationID, limit int) (list []RoomOverview, 
 	return list, false
 }
 
-// overview describes a room, omitting the account but, which may be nil, from its owners.
+// overview describes a room. If the parameter but is not nil, that account is omitted from the owners.
 func (s *State) overview(r *room, but *account) RoomOverview {
 	shown := RoomOverview{ID: r.thread.id, Name: r.name, Members: len(r.members), Private: r.private,
 		Archived: r.archived, RetentionSec: r.retention}
@@ -51,7 +52,7 @@ func (s *State) overview(r *room, but *account) RoomOverview {
 // posts no notice, because an operator has no account. It is idempotent.
 type ManageRoom struct {
 	Room  ConversationID
-	Owner string // empty: archive the room
+	Owner string // the member to appoint; if empty, the room is archived
 }
 
 func (ManageRoom) info() Info {
@@ -91,7 +92,7 @@ func (s *State) manageRoom(at Stamp, c ManageRoom, out *Outcome) Code {
 	return OK
 }
 
-// appoint makes a plain member an owner.
+// appoint promotes a member to owner.
 func (s *State) appoint(at Stamp, m *membership, out *Outcome) {
 	m.owner = true
 	s.touchMembership(m)

@@ -28,7 +28,7 @@ const (
 	MaxAlertsInPlace = 16
 )
 
-// AlertLifeNs is how long an alert may wait for a push service, or for the end of a pause.
+// AlertLifeNs is how long an alert may wait for a push service to accept it, or for paused notifications to resume.
 const AlertLifeNs = 7 * dayNs
 
 // Alerts returns an account's alerts, oldest first. The slice is valid only until the next entry is applied.

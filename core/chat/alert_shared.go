@@ -7,8 +7,8 @@ import (
 	"parley/core/row"
 )
 
-// From level Upkeep on, the alerts of a message that notifies several accounts are stored as one row. In memory each
-// account has its own.
+// From level Upkeep on, the alerts of a message that notifies several accounts are stored as one row. In memory, each
+// account still has its own Alert.
 
 // sharedAlert lists the accounts that still have an alert for one message. It is removed with the last of those alerts.
 type sharedAlert struct {

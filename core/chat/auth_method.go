@@ -8,14 +8,14 @@ type Way uint8
 
 // The authentication methods. The leader's shell verifies the first five and the last, and Apply verifies the others.
 const (
-	ByPassword       Way = iota // also a bot's token, a signup and a reset link
+	ByPassword       Way = iota // also used for a bot's token, a sign-up and a reset link
 	ByProvider                  // SSO
 	ByCode                      // a one-time code, with a password or a reset link
 	ByRecoveryCode              // a recovery code, with a password or a reset link
-	ByPasskey                   // with user verification
-	ByApproval                  // see ApproveDevice
-	ByRescue                    // see CreateRescue
-	ByFreshProof                // see Prove
+	ByPasskey                   // a passkey, with WebAuthn user verification
+	ByApproval                  // approval from a signed-in device; see ApproveDevice
+	ByRescue                    // an operator's rescue link; see CreateRescue
+	ByFreshProof                // the device's recent authentication; see Prove
 	BySinglePassword            // see CreateSinglePassword. Clients send an ordinary Login instead of naming it
 	// ByNewFactor is the first code of a new app, or a new passkey (see AddFactor). An account without 2FA can sign in
 	// with it and its password.
@@ -87,7 +87,7 @@ func (s *State) refuseEntry(x execution, a *account) Code {
 	return s.checkAuthMethod(a, s.originOf(x, a).way)
 }
 
-// refuseNewcomer is refuseEntry for a Signup.
+// refuseNewcomer is like refuseEntry, for a Signup, whose account does not exist yet.
 func (s *State) refuseNewcomer(x execution) Code {
 	blank := &account{}
 	if i := s.findInvite(x.evidence.Invite); i >= 0 {

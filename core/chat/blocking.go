@@ -9,14 +9,17 @@ import (
 	"parley/core/row"
 )
 
-// A user who blocks an account receives no feed events for that account's messages. The messages are still stored and
-// appear in the history, and their author gets the usual response. docs/reference/protocol.md lists what can still
-// reveal a block. The blocking user cannot send to the blocked account either, because no reply could arrive.
+// A user who blocks an account receives no feed events for that account's direct messages. The messages are still
+// stored and appear in the history, and their author gets the usual response. docs/reference/protocol.md lists what can
+// still reveal a block. The blocking user cannot send direct messages to the blocked account either, because no reply
+// could arrive.
+//
+// The blocked account's messages in rooms are still delivered, but do not mention or notify the blocking user.
 
 // maxBlocked is the default of the max-blocked limit.
 const maxBlocked = 1000
 
-// Block keeps an account's future messages out of the caller's feed until Unblock.
+// Block keeps an account's future direct messages out of the caller's feed until Unblock.
 type Block struct{ Name string }
 
 func (Block) info() Info {

@@ -32,7 +32,7 @@ type program struct {
 	date int64
 
 	lastDate    int64  // date of the last post
-	posts       []post // the last KeptPosts, in order
+	posts       []post // idempotency records of the last KeptPosts posts, oldest first
 	lastEvicted uint64 // log index of the newest post that was evicted from posts
 }
 

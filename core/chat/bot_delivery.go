@@ -50,7 +50,7 @@ type Envelope struct {
 // BotDelivery is a bot's delivery progress. Up to Through, only the envelopes in Open need redelivery.
 type BotDelivery struct {
 	Through EnvelopePlace
-	Open    []Envelope // by place
+	Open    []Envelope // unacknowledged envelopes, sorted by place
 }
 
 // Find returns the open envelope at a place.
@@ -113,7 +113,7 @@ func arePlacesUpTo(last EnvelopePlace, places []EnvelopePlace) bool {
 // except Count describe the most recent one.
 type GivenUp struct {
 	Count   uint64 `json:"count"`
-	Event   string `json:"event"`             // Slack's name, such as message.channels
+	Event   string `json:"event"`             // Slack's event name, such as message.channels
 	Channel string `json:"channel,omitempty"` // empty if the bot can no longer see the conversation
 	Seq     uint64 `json:"seq"`               // sequence number of the message
 	Date    int64  `json:"date_ms"`           // when the envelope was abandoned
@@ -128,7 +128,7 @@ type NoteDelivery struct {
 	Delivery BotDelivery
 	GivenUp  []EnvelopePlace // abandoned envelopes, ascending; none is in Delivery.Open
 
-	// These describe the last of GivenUp.
+	// These fields describe the last envelope in GivenUp.
 	Event, Channel string
 	Date           int64
 }
@@ -209,7 +209,7 @@ func (c NoteDelivery) apply(s *State, x execution) {
 // BotDelivery returns a copy of the merged delivery progress of a bot's sockets.
 func (s *State) BotDelivery(bot UID) BotDelivery {
 	r := reader{rest: []byte(s.deliveryRecord(bot).delivery)}
-	return r.botDelivery() // zero without a row
+	return r.botDelivery() // the zero value if the bot has no row
 }
 
 // deliveryRecord is the row of a bot's delivery progress. The first NoteDelivery creates it.

@@ -21,7 +21,7 @@ const (
 	allEvents   = allMessages | AppMentions
 )
 
-// eventNames returns Slack's names, in the order of the bits.
+// eventNames returns Slack's names for the event types, in bit order.
 func eventNames() []string {
 	return []string{"message.channels", "message.groups", "message.im", "message.mpim", "app_mention"}
 }
@@ -43,7 +43,7 @@ func (s EventSet) String() string {
 	return strings.Join(names, ",")
 }
 
-// MarshalText returns what String does.
+// MarshalText returns the same text as String.
 func (s EventSet) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
 // UnmarshalText parses the output of String. It also accepts spaces between the names, and "message" for all messages.

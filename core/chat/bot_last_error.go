@@ -13,12 +13,12 @@ import (
 // BotRefusal describes a rejected HTTP call. Each string is one line of at most MaxRefusalText characters.
 type BotRefusal struct {
 	Error   string `json:"error"`             // Slack's error name, such as not_in_channel
-	Method  string `json:"method"`            // such as chat.postMessage
-	Channel string `json:"channel,omitempty"` // the conversation that the call has named
+	Method  string `json:"method"`            // API method, such as chat.postMessage
+	Channel string `json:"channel,omitempty"` // the conversation named in the call
 	Date    int64  `json:"date_ms"`
 }
 
-// MaxRefusalText bounds the texts of a BotRefusal.
+// MaxRefusalText is the maximum number of characters in each string of a BotRefusal.
 const MaxRefusalText = 100
 
 func (r BotRefusal) isValid() bool {

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// The legacy settings keep integrations working that were written for an older release. A cluster below level Everyday
-// cannot store them, so there they follow from the level, minus those that a server's configuration turns off. The
-// upgrade then stores them for each bot and webhook.
+// The legacy settings preserve the behaviour that integrations written for an older release rely on. A cluster below
+// level Everyday cannot store them, so it derives them from its feature level, omitting those that a server's
+// configuration turns off. The Raise to level Everyday or higher then stores them for each bot and webhook.
 
 // LegacySet is a set of the legacy settings in BotOptions.
 type LegacySet uint8
@@ -70,10 +70,10 @@ func (l *laterBotOptions) legacy(s *State, uid UID) (set LegacySet) {
 	return set
 }
 
-// defaultLegacy returns the settings of a program, which may be nil, at a level below Everyday.
+// defaultLegacy returns the legacy settings of a bot or webhook at a level below Everyday. p may be nil.
 //
-// LegacyAPI is for bots that predate level Continuity. No row says when the cluster reached that level, so from then on
-// only a token without a holder shows a bot's age: holders are recorded since level Upkeep.
+// LegacyAPI is for bots that predate level Continuity. No row records when the cluster reached that level, so from then
+// on a bot counts as old only if its token has no recorded holder. Holders are recorded from level Upkeep on.
 func defaultLegacy(p *program, level uint8) LegacySet {
 	switch {
 	case p == nil:
@@ -88,7 +88,8 @@ func defaultLegacy(p *program, level uint8) LegacySet {
 	return LegacyMentions | LegacyRetries
 }
 
-// storeLegacy records each integration's current behaviour, as far as the new level has a setting for it.
+// storeLegacy stores each integration's current legacy settings during a Raise. It skips the settings that the new
+// level does not support, and those in c.NoLegacy.
 func (l *laterBotOptions) storeLegacy(s *State, c Raise) {
 	for _, p := range s.programs.all {
 		kept := defaultLegacy(p, s.level) &^ c.NoLegacy

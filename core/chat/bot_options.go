@@ -8,7 +8,7 @@ import (
 
 // BotOptions are the settings of one bot. They affect its HTTP calls and its sockets.
 type BotOptions struct {
-	RepeatSec  uint64 `json:"repeat_window_sec,omitempty"` // see DerivedKey; 0: off
+	RepeatSec  uint64 `json:"repeat_window_sec,omitempty"` // deduplication window (see DerivedKey); 0: off
 	BacklogSec uint64 `json:"backlog_sec,omitempty"`       // a new socket skips older events; 0: no limit
 	EditEvents bool   `json:"edit_events,omitempty"`       // sockets report edits and deletions
 
@@ -16,19 +16,19 @@ type BotOptions struct {
 	// message, and an update replaces the whole text. Setting it requires level Everyday.
 	LegacyAPI bool `json:"legacy_api,omitempty"`
 
-	// Setting these needs level Everyday too.
+	// Setting these options also requires level Everyday.
 	Events       EventSet `json:"events,omitempty"`        // event types that sockets deliver
 	RetryForever bool     `json:"retry_forever,omitempty"` // sockets never abandon an envelope
 
-	// These two restore the behaviour of release 0.5. Setting them needs level Safeguards.
-	LegacyMentions bool `json:"legacy_mentions,omitempty"` // parse and link_names do not turn mentions off
-	LegacyRetries  bool `json:"legacy_retries,omitempty"`  // envelopes are only given up to make room for new ones
+	// These two options restore the behaviour of release 0.5. Setting them requires level Safeguards.
+	LegacyMentions bool `json:"legacy_mentions,omitempty"` // the parse and link_names arguments do not disable mentions
+	LegacyRetries  bool `json:"legacy_retries,omitempty"`  // envelopes are abandoned only to make room for new ones
 }
 
-// BotOption names a field of BotOptions.
+// BotOption identifies a field of BotOptions.
 type BotOption uint8
 
-// The options.
+// The bot options.
 const (
 	BotRepeatWindow BotOption = iota + 1
 	BotBacklog

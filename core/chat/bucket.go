@@ -12,12 +12,12 @@ import (
 // Bucket is an object storage location for attachments. Its credentials are not replicated: each server has its own.
 type Bucket struct {
 	Since  uint64 // log index of the SetBucket; 0 if no bucket was ever set
-	URL    string // empty: files are kept on the servers' disks
+	URL    string // empty if files are stored on the servers' disks
 	Folder string // path in the bucket, which separates clusters that use the same URL
 	Epoch  uint64 // epoch of the cluster that may write; a restore changes the epoch
 }
 
-// Place returns the URL of the folder, or empty.
+// Place returns the URL of the folder, or "" if files are stored on the servers' disks.
 func (b Bucket) Place() string {
 	if b.URL == "" {
 		return ""
@@ -34,7 +34,7 @@ type SetBucket struct {
 	Epoch  uint64
 }
 
-const maxBucketURL = 1000 // bytes, with the folder
+const maxBucketURL = 1000 // maximum bytes of the URL and folder together
 
 func (SetBucket) info() Info {
 	return Info{Kind: 52, Name: "setbucket", Level: Teams, From: FromOperators, Rate: Unlimited}
@@ -88,7 +88,7 @@ func (s *State) BucketSince(since uint64) Bucket {
 	return Bucket{}
 }
 
-// bucketTable keeps earlier buckets too, because files are read from there until they have moved.
+// bucketTable also stores former buckets, because a file is read from its old bucket until it has been moved.
 var bucketTable = &row.Table{
 	Name: "bucket", Key: 1, Hot: true, Later: true,
 	Columns: append(numberColumns("since", "epoch"), row.Column{Name: "url", Kind: row.Text},

@@ -7,7 +7,7 @@ import (
 	"parley/core/row"
 )
 
-// The setting call-url is the pattern from which clients create meeting links. Servers never contact that address.
+// The call-url setting is the pattern from which clients create meeting links. Servers never contact that address.
 
 // callID is the placeholder that a client replaces with a random name.
 const callID = "{id}"

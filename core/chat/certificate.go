@@ -31,16 +31,16 @@ import (
 type Certificate struct {
 	Name string
 
-	Chain, Key              string // PEM; empty: there is none yet
-	NotBeforeMs, NotAfterMs int64  // Unix time
+	Chain, Key              string // PEM; empty until a certificate is issued
+	NotBeforeMs, NotAfterMs int64  // validity period, in Unix milliseconds
 	Directory               string // directory URL of the issuing CA
-	Proven                  string // the Addresses of the last order that the CA has validated
+	Proven                  string // Addresses of the last order that the CA validated
 	Wanted                  bool   // an operator has requested renewal
 
 	// The remaining fields describe the last order.
 
 	Order, Server, Up uint64 // Up is the number of reachable servers when the order began
-	Addresses         string // as in BeginOrder
+	Addresses         string // see BeginOrder.Addresses
 	Open              bool
 	Token             string // the challenge token, while the order is open
 	Time              int64  // cluster time at which the order began or ended
@@ -49,7 +49,7 @@ type Certificate struct {
 	Failures          uint64 // consecutive failures with the same value of Away
 	HoldNs            int64  // retry delay requested by the CA
 
-	id          uint64 // the key of its row
+	id          uint64 // row key
 	validations validations
 }
 
@@ -74,7 +74,7 @@ func (d *Domain) find(name string) int {
 	return slices.IndexFunc(d.Certificates, func(c Certificate) bool { return c.Name == name })
 }
 
-// RenewAtMs is when two thirds of the certificate's life have passed.
+// RenewAtMs returns the Unix time in milliseconds at which two thirds of the certificate's lifetime have passed.
 func (c Certificate) RenewAtMs() int64 { return c.NotBeforeMs + (c.NotAfterMs-c.NotBeforeMs)/3*2 }
 
 // The errors for orders.
@@ -88,7 +88,7 @@ const (
 	OrderEnded Code = "E_ORDER_ENDED"
 )
 
-// BeginOrder lets a server order the certificate for a name, if Domain.Wait allows it.
+// BeginOrder opens a server's order for a name's certificate, if an order is due according to Domain.Wait.
 type BeginOrder struct {
 	Name      string
 	Server    uint64
@@ -217,7 +217,7 @@ func (c Certificate) retryWait(next BeginOrder, now int64) time.Duration {
 	case c.Away:
 		pause = min(5*time.Second<<min(c.Failures-1, 6), 5*time.Minute)
 		if again {
-			pause += 2 * time.Second // another server may have a route to the CA
+			pause += 2 * time.Second // lets another server, which may reach the CA, try first
 		}
 	case changed:
 		pause = 2 * time.Second

@@ -9,7 +9,7 @@ import (
 // This file defines the characters that names may contain. Apply must give the same results in every version, so it
 // uses fixed ranges instead of the Unicode tables, which grow.
 
-// runeRanges lists the first and the last character of each range.
+// runeRanges is a list of inclusive character ranges.
 type runeRanges [][2]rune
 
 func (list runeRanges) has(r rune) bool {
@@ -47,7 +47,7 @@ func validLine(text string) bool {
 	return text == "" || (utf8.ValidString(text) && visible(first) && !strings.ContainsFunc(text, hidden.has))
 }
 
-// printableASCII reports whether a text has only ASCII's letters, digits and punctuation, and so no space.
+// printableASCII reports whether text contains only ASCII letters, digits and punctuation. Spaces are not allowed.
 func printableASCII(text string) bool {
 	return !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' })
 }

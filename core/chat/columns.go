@@ -7,10 +7,10 @@ import (
 	"parley/core/row"
 )
 
-// columns is one pass over the fields of a stored value, in the order of its table's columns. The same pass describes
-// the table, writes a row and reads one, so the three cannot disagree.
+// columns is a visitor for the fields of a stored value, in the order of its table's columns. The same method describes
+// the table, writes a row and reads a row, so the three cannot disagree.
 //
-// To store a type, give it a method that names each column once, the key first:
+// To store a type, add a method that lists each column once, starting with the key:
 //
 //	func (r *report) columns(c *columns) {
 //		numberColumn(c, "entry", &r.index)
@@ -18,13 +18,14 @@ import (
 //	}
 //
 // Then declare the table with Columns: columnsOf(new(report)), write a row with rowOf(reportTable, r), and read one
-// with readRow(values, r). A rowSet reads with readIf, and a salvage picks rows with rowsWhere.
+// with readRow(values, r). Use readIf to decode the rows of a rowSet, and rowsWhere to filter rows during salvage.
 //
-// The method only lists columns: it has no conditions, and computes and checks nothing. If a row holds more than the
-// value, such as its owner, wrap both in a struct: see storedAlert. Once a table is released, its list never changes.
+// The method must only list columns, without conditions, computation or validation. If a row contains more than the
+// value, such as its owner, wrap both in a struct like storedAlert. Once a table has been released, its columns must
+// never change.
 type columns struct {
 	pass        columnPass
-	list        []row.Column // the columns that were described so far
+	list        []row.Column // the columns collected by the describing pass
 	values      []row.Value  // the values that remain to be written or read
 	wrongLength bool         // a stored value had the wrong length for its array
 }
@@ -37,7 +38,7 @@ const (
 	readingColumns
 )
 
-// storedValue is a pointer to a value that is kept as one row.
+// storedValue is a pointer to a value that is stored as one row.
 type storedValue interface{ columns(*columns) }
 
 // storedPointer is a storedValue that points at a T.
@@ -77,7 +78,7 @@ func readIf[T any, P storedPointer[T]](canStand func(*State, T) bool) func(*Stat
 	}
 }
 
-// rowsWhere returns the rows whose values keep accepts.
+// rowsWhere decodes each row, and returns the rows for which keep returns true.
 func rowsWhere[T any, P storedPointer[T]](rows []row.Row, keep func(T) bool) []row.Row {
 	return slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
 		var v T
@@ -97,7 +98,7 @@ func (c *columns) next(name string, kind row.Kind) *row.Value {
 	return v
 }
 
-// numberColumn is a column for an integer. It is a function, because a method cannot have a type parameter.
+// numberColumn visits an integer column. It is a function because a method cannot have a type parameter.
 func numberColumn[N ~int | ~int64 | ~uint8 | ~uint32 | ~uint64](c *columns, name string, field *N) {
 	if v := c.next(name, row.Int); c.pass == readingColumns {
 		*field = N(v.Int)
@@ -106,7 +107,7 @@ func numberColumn[N ~int | ~int64 | ~uint8 | ~uint32 | ~uint64](c *columns, name
 	}
 }
 
-// flag is a column that holds 0 or 1.
+// flag visits a boolean column, which is stored as 0 or 1.
 func (c *columns) flag(name string, field *bool) {
 	if v := c.next(name, row.Int); c.pass == readingColumns {
 		*field = v.Int != 0
@@ -115,10 +116,10 @@ func (c *columns) flag(name string, field *bool) {
 	}
 }
 
-// text is a column for valid UTF-8.
+// text visits a column that contains valid UTF-8.
 func (c *columns) text(name string, field *string) { c.stringColumn(name, row.Text, field) }
 
-// blob is a column for any bytes.
+// blob visits a column that contains arbitrary bytes.
 func (c *columns) blob(name string, field *string) { c.stringColumn(name, row.Blob, field) }
 
 func (c *columns) stringColumn(name string, kind row.Kind, field *string) {
@@ -129,7 +130,7 @@ func (c *columns) stringColumn(name string, kind row.Kind, field *string) {
 	}
 }
 
-// bytes is a blob that is kept in a slice.
+// bytes is like blob, for a field that is a byte slice.
 func (c *columns) bytes(name string, field *[]byte) {
 	if v := c.next(name, row.Blob); c.pass == readingColumns {
 		*field = []byte(v.Str)
@@ -138,7 +139,7 @@ func (c *columns) bytes(name string, field *[]byte) {
 	}
 }
 
-// array is a blob of a fixed length, such as a hash. Pass all of the array: f.Sum[:].
+// array visits a fixed-length blob column, such as a hash. field must be a slice of the whole array, such as f.Sum[:].
 func (c *columns) array(name string, field []byte) {
 	if v := c.next(name, row.Blob); c.pass == readingColumns {
 		copy(field, v.Str)

@@ -15,11 +15,11 @@ type Command interface {
 	// formats.
 	appendTo(b []byte) []byte
 	decode(r *reader) Command
-	// apply changes the state. It is called only for a sender that Info.From allows.
+	// apply executes the command. It is called only for a sender that Info.From allows.
 	apply(s *State, x execution)
 }
 
-// commands has one value of each type of command.
+// commands contains the zero value of each command type.
 var commands = []Command{
 	Signup{}, Login{}, Logout{}, Passwd{}, DeleteAccount{},
 	Send{}, Void{}, Block{}, Unblock{},
@@ -72,7 +72,7 @@ var byKind = func() (list [256]Command) {
 // the first five fields, whose zero values are invalid.
 type Info struct {
 	Kind byte   // first byte of the encoding. Kinds 64 to 127 are leader commands. Kinds are never reused
-	Name string // one word in lower case, for logs
+	Name string // one lower-case word, for logs
 	// Level is the lowest feature level whose log entries may contain the command. A new command or field requires the
 	// level that introduced it.
 	Level uint8
@@ -83,7 +83,7 @@ type Info struct {
 	// limit while the command is pending.
 	Bytes int
 	// In is the conversation that the command targets. In a room, the command is charged one event per member unless it
-	// is Quiet.
+	// is Quiet. From level Teams on, a ChangeRoom in a private room is charged even then, because it may post a notice.
 	In    Where
 	Quiet bool
 	// If NeedsMessage is set, the leader reads message Seq of In and passes it to Apply as Evidence.Message.
@@ -111,7 +111,7 @@ type Info struct {
 	Ways Ways // authentication methods accepted in addition to or instead of a password
 }
 
-// InfoOf describes a command. The Info of nil is zero.
+// InfoOf describes a command. It returns the zero value for nil.
 func InfoOf(cmd Command) Info {
 	if cmd == nil {
 		return Info{}
@@ -126,7 +126,7 @@ type Senders uint8
 const (
 	FromAccounts  Senders = 1 << iota // a device of any account
 	FromAdmins                        // a device of an administrator
-	FromOperators                     // inside a ByOperator: see OperatorMay
+	FromOperators                     // an operator, through a ByOperator; see OperatorMay
 	FromLeader
 
 	// FromClients covers the commands that arrive over the wire with a command number.
@@ -139,7 +139,7 @@ func (s Senders) Any(of Senders) bool { return s&of != 0 }
 // Rate identifies the per-account rate limit that applies to a command.
 type Rate uint8
 
-// The rates.
+// The rate limits.
 const (
 	Unlimited Rate = iota + 1
 	Writing        // limited by Settings.SendPerSec, which all such commands share

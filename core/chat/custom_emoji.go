@@ -19,7 +19,7 @@ const (
 	MaxEmojiName   = 100 // bytes, without the colons
 	MaxEmojiBytes  = 256 << 10
 	MaxEmojiSide   = 1024   // pixels
-	MaxCustomEmoji = 10_000 // in the cluster
+	MaxCustomEmoji = 10_000 // per cluster
 )
 
 // The errors for custom emoji.
@@ -138,7 +138,7 @@ func (c RemoveEmoji) apply(s *State, x execution) {
 
 func (c RemoveEmoji) audit(*Outcome) string { return "removed the emoji :" + c.Name + ":" }
 
-// emojiIndex finds the files that are custom emoji. Only files.index and files.unindex change it.
+// emojiIndex indexes the custom emoji files by name. Only files.index and files.unindex change it.
 type emojiIndex struct {
 	byName  []*file
 	version uint64 // see EmojiSet.Version
@@ -173,12 +173,13 @@ func (e *emojiIndex) hasReaction(emoji string) bool {
 	return emoji == ":"+name+":" && e.named(name) != nil
 }
 
-// CustomEmoji is one of the team's own emoji, as an account sees it.
+// CustomEmoji describes a custom emoji to a viewer.
 type CustomEmoji struct {
-	Name      string // without colons
-	File      File   // its Type is the plain media type
-	By        string // who added the emoji; empty for operators, erased accounts and guest viewers
-	MayRemove bool   // the account that reads the list may remove it
+	Name string // without colons
+	File File   // File.Type is the media type without the suffix that EmojiType adds
+	// Who added the emoji; empty if that was an operator or an erased account, or if the viewer is a guest.
+	By        string
+	MayRemove bool // the viewer may remove the emoji
 }
 
 // EmojiSet provides read access to the custom emoji. An account passed to its methods must exist, or be 0 for an
@@ -192,7 +193,7 @@ func (s *State) Emoji() EmojiSet { return EmojiSet{s} }
 // even after a restore.
 func (e EmojiSet) Version() uint64 { return e.s.files.emoji.version }
 
-// After lists up to limit emoji whose names come after a name, in order.
+// After returns up to limit emoji whose names sort after name, in name order, and whether more follow.
 func (e EmojiSet) After(viewer UID, name string, limit int) (list []CustomEmoji, more bool) {
 	rest := sortedAfter(e.s.files.emoji.byName, name, compareFileName)
 	for _, f := range rest[:min(limit, len(rest))] {
@@ -201,7 +202,7 @@ func (e EmojiSet) After(viewer UID, name string, limit int) (list []CustomEmoji,
 	return list, len(rest) > limit
 }
 
-// Named finds an emoji by its name, which has no colons.
+// Named looks up an emoji by its name, without colons.
 func (e EmojiSet) Named(viewer UID, name string) (CustomEmoji, bool) {
 	if f := e.s.files.emoji.named(name); f != nil {
 		return e.show(viewer, f), true

@@ -30,18 +30,18 @@ const hookUsageBit UID = 1 << 62
 // writingDay is an account's usage in a 24-hour window. A window starts with the first write after the previous one
 // ended.
 type writingDay struct {
-	start int64 // cluster time
+	start int64 // cluster time at which the window started
 	bytes int64
 }
 
 // dailyCost returns the bytes charged to the daily limit if a command succeeds. Commands that add no text are free, so
 // an account at its limit can still delete messages, leave rooms and archive them. Other limits bound what those
-// commands store.
+// commands store. The exception is an invitation to a private room (see announcementCost).
 func (s *State) dailyCost(at Stamp, d *device, cmd Command, info *Info) int64 {
 	if at.Level < Teams || info.Rate != Writing || s.settings.SendPerSec == 0 {
 		return 0
 	}
-	if c, ok := cmd.(ChangeRoom); info.Bytes == 0 && !(ok && c.Op == SetTopic) { // removing a topic leaves a notice
+	if c, ok := cmd.(ChangeRoom); info.Bytes == 0 && !(ok && c.Op == SetTopic) { // removing a topic posts a notice
 		return s.announcementCost(d, cmd)
 	}
 	return int64(info.Bytes) + rowBytes

@@ -60,7 +60,8 @@ func (s *State) deviceOwner(caller *device, name string) (*account, Code) {
 // EndDevices signs out one device of an account, or all except the caller. Result.Discarded counts the unfenced devices
 // among them. An unknown device is not an error, so the command is idempotent. A device signs itself out with Logout.
 type EndDevices struct {
-	Name   string   // empty: the caller's own account. Only administrators and operators may name another
+	// Name is empty for the caller's own account. Only administrators and operators may name another account.
+	Name   string
 	Device DeviceID // ignored if All is set
 	All    bool
 }

@@ -13,7 +13,7 @@ import (
 // goroutines may read it.
 type Domain struct {
 	Name       string // shared by all servers. Each also has a subdomain; see ServerName
-	Directory  string // the URL of the CA's directory
+	Directory  string // URL of the CA's ACME directory
 	Root       string // PEM roots for the CA's own TLS certificate, in addition to the system roots
 	AccountKey string
 
@@ -50,7 +50,8 @@ const (
 )
 
 // SetDomain sets or changes the cluster's domain. An empty Name removes the domain and all its keys. An empty Directory
-// keeps the current CA. AccountKey is used only if the CA changes.
+// keeps the current CA, or selects Let's Encrypt if there is no domain yet. AccountKey is required with a Name, but is
+// stored only if there is no domain yet or the CA changes.
 type SetDomain struct{ Name, Directory, Root, AccountKey string }
 
 func (c SetDomain) info() Info {
@@ -167,7 +168,7 @@ func (s *State) putDomain(next *Domain) {
 	s.domain = next
 }
 
-// domainTable has one row, or none.
+// domainTable has one row while the cluster has a domain.
 var domainTable = &row.Table{
 	Name: "domain", Key: 1, Hot: true, Later: true,
 	Columns: slices.Concat(numberColumns("id"), blobColumns("name", "directory", "root", "account_key"),

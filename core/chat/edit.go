@@ -369,7 +369,7 @@ type Revision struct {
 	Seq          uint64
 	Body         string // empty if the message was deleted
 
-	RemovedBy    UID // as in Message
+	RemovedBy    UID // the account that removed the message with RemoveMessage, or 0
 	AuthorErased bool
 }
 
@@ -447,7 +447,7 @@ func (s *State) Revised(msg Message, revisions []Revision) Message {
 	return msg
 }
 
-// EditLogRange selects the revisions at the positions from…to, without their bodies.
+// EditLogRange selects the revisions at the log indexes from…to, without their bodies.
 func EditLogRange(from, to uint64) row.Range {
 	return row.Range{Table: editLogTable, From: int64(from), To: int64(to)}
 }

@@ -69,7 +69,7 @@ func (s *State) changeErasedPart(at Stamp, c *conversation, p erasedPart) {
 	s.noteErasure(at)
 }
 
-// eraseThrough erases the messages of a conversation up to a number.
+// eraseThrough erases the messages of a conversation up to and including sequence number through.
 func (s *State) eraseThrough(at Stamp, c *conversation, through uint64, out *Outcome) {
 	s.invalidateUpdate(c.id, 0)
 	p := c.erasedPart()
@@ -104,8 +104,8 @@ func (s *State) markErasedRead(c *conversation, through uint64) {
 	}
 }
 
-// advanceTo advances the mark to at least seq, and reports whether it moved. The positions of the messages counted in
-// m.older are unknown, so the mark moves past all of them.
+// advanceTo advances the mark to at least seq, and reports whether it moved. The sequence numbers of the messages
+// counted in m.older are unknown, so the mark moves past all of them.
 func (m *readMark) advanceTo(seq, last uint64) bool {
 	if m.read >= seq {
 		return false
@@ -127,7 +127,8 @@ func (s *State) noteErasure(at Stamp) {
 // LastErasure returns the log index of the last entry that erased or swept data, or 0.
 func (s *State) LastErasure() uint64 { return s.erasure.last }
 
-// ErasedThrough returns the number up to which the messages of a conversation are erased. Their rows may be missing.
+// ErasedThrough returns the sequence number up to which a conversation's messages are erased. Their rows may be
+// missing.
 func (s *State) ErasedThrough(id ConversationID) uint64 {
 	if c := lookup(s.erasure.conversations, id, compareConversation); c != nil {
 		return c.erased.through
@@ -183,7 +184,7 @@ func (s *State) Erasures(uid UID, after uint64) (list Erasures) {
 	return list
 }
 
-// ErasureRanges selects all that ErasuresOf reads.
+// ErasureRanges selects the rows that ErasuresOf decodes.
 func ErasureRanges() []row.Range {
 	return []row.Range{{Table: erasedTable, To: maxKey}, {Table: erasedAccountTable, To: maxKey}}
 }
@@ -205,7 +206,7 @@ func ErasuresOf(rows []row.Row) (list Erasures, err error) {
 // LastErasureRange selects the row that LastErasureOf reads.
 func LastErasureRange() row.Range { return row.Range{Table: erasureTable} }
 
-// LastErasureOf is State.LastErasure, from the rows of LastErasureRange.
+// LastErasureOf returns the same value as State.LastErasure, but reads it from the rows of LastErasureRange.
 func LastErasureOf(rows []row.Row) uint64 {
 	if len(rows) == 0 {
 		return 0
@@ -296,7 +297,7 @@ func (m *mender) erasedParts(rows []row.Row) {
 	salvagedAtTeams((*State).loadErased)(m, rows)
 }
 
-// erasureTable has one row, once anything was erased.
+// erasureTable has a single row, which the first erasure creates.
 var erasureTable = &row.Table{
 	Name: "erasure", Key: 1, Hot: true, Later: true,
 	Columns: numberColumns("zero", "last_entry", "walk", "conversation", "seq", "again"),

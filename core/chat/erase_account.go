@@ -75,7 +75,7 @@ type erasedAccount struct {
 
 func compareErased(e erasedAccount, uid UID) int { return cmp.Compare(e.uid, uid) }
 
-// erasedAt returns the position at which an account was erased, or 0.
+// erasedAt returns the log index at which an account was erased, or 0.
 func (s *State) erasedAt(uid UID) uint64 {
 	if i, found := slices.BinarySearchFunc(s.erasure.accounts, uid, compareErased); found {
 		return s.erasure.accounts[i].index

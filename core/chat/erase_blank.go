@@ -93,16 +93,16 @@ func (s *State) mayNeedBlanking(c *conversation) bool {
 // BlankErased is the leader command for one step of a walk. It contains the rows that the leader read, because Apply
 // cannot read them.
 type BlankErased struct {
-	Walk     uint64    // as in Piece
-	Done     Cursor    // zero: the walk ends
+	Walk     uint64    // log index at which the walk began
+	Done     Cursor    // the cursor after this step; zero ends the walk
 	Messages []Blanked // only the messages that need blanking
 }
 
-// Blanked is a message whose text or activity a walk changes.
+// Blanked is a message whose text or activity a walk must erase.
 type Blanked struct {
-	Message Message // as in Evidence
+	Message Message // without its text, like Evidence.Message
 	Text    bool    // the message's row contains text that must be erased
-	// Activity is as in Evidence, or empty if it needs no pruning. No earlier unapplied entry may change it.
+	// Activity is the encoded activity, or empty if it needs no pruning. No earlier unapplied entry may change it.
 	Activity string
 }
 

@@ -23,8 +23,10 @@ type Piece struct {
 	Walk         uint64 // log index at which the blanking walk began; 0 for a deleting sweep
 	Done         Cursor // the walk's cursor after this piece
 
-	referencesFrom uint64 // references from earlier entries all concern later messages
-	rows           int    // Sizes.SweptRows; 0: maxSweepStepRows
+	// referencesFrom is the log index from which to read referenceTable. The references before it all belong to
+	// messages after the piece (see SkipReferences).
+	referencesFrom uint64
+	rows           int // Sizes.SweptRows; 0: maxSweepStepRows
 }
 
 func (p Piece) maxRows() int { return cmp.Or(p.rows, maxSweepStepRows) }
@@ -90,7 +92,7 @@ type DeleteErased struct {
 	Rows         []RowKey
 }
 
-// RowKey names a row that a sweep can delete.
+// RowKey identifies a row that a sweep can delete.
 type RowKey struct {
 	Table uint8 // index into sweptTables
 	Key   [2]uint64
@@ -171,7 +173,8 @@ func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error)
 	c := DeleteErased{Conversation: p.Conversation, From: p.From, To: p.From - 1}
 	d := deletionBatch{messages: messages}
 	references := 0
-	_, _, err := ActivitiesOf(rows) // only the activity shows which lists contain its message
+	// A missing activity row is an error, because only the activity shows which lists contain its message.
+	_, _, err := ActivitiesOf(rows)
 	for _, r := range rows {
 		if r.Table != referenceTable {
 			err = cmp.Or(err, d.addRelated(r))
@@ -204,7 +207,7 @@ func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error)
 // references returns the maximum number of reference rows to read with a piece.
 func (p Piece) references() int {
 	if p.referencesFrom != 0 {
-		return 8 * p.maxRows() // most are only skipped
+		return 8 * p.maxRows() // read more while skipping, because most rows are not deleted
 	}
 	return int(max(p.To+1-p.From, uint64(min(threadBlock, p.maxRows()))))
 }
@@ -293,7 +296,7 @@ func (d *deletionBatch) addRelated(r row.Row) error {
 		for _, t := range []*row.Table{editTable, editedTable, removalTable} {
 			d.add(rev.Message, t, key)
 		}
-		d.add(rev.Message, editLogTable, rowKey{rev.Index}) // an edit below level Teams has no reference
+		d.add(rev.Message, editLogTable, rowKey{rev.Index}) // an edit below level Teams has no reference row
 	case activityTable:
 		a, err := activityOf(r)
 		if err != nil {

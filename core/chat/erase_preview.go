@@ -11,7 +11,7 @@ type Preview struct {
 	Room          ConversationID // 0 for the whole cluster or an account
 	UID           UID
 	Name          string // canonical name of the room or account
-	Deleted       bool   // the account is deleted already
+	Deleted       bool   // the account is already deleted
 	Messages      uint64 // 0 for an account, because only the sweep finds its messages
 	Conversations uint64 // number of conversations that would lose messages
 	Files         FileCount

@@ -54,7 +54,7 @@ type ExportedAccount struct {
 	Suspended   bool
 }
 
-// ExportedConversation is a room, a group or a direct conversation.
+// ExportedConversation is a room, a group DM or a direct conversation.
 type ExportedConversation struct {
 	ID          ConversationID
 	Name        string // name of the room or group DM; empty for a direct conversation
@@ -64,10 +64,10 @@ type ExportedConversation struct {
 	Archived    bool
 	Members     []UID // includes a group DM's deleted members; a conversation with oneself has one
 	Owners      []UID
-	First, Last uint64 // the messages that are not erased
+	First, Last uint64 // sequence numbers of the messages after the erased prefix
 }
 
-// Exportable describes the state.
+// Exportable returns the accounts and conversations that an export can include.
 func (s *State) Exportable() (e Exportable) {
 	for _, a := range s.accounts {
 		p := a.profile()

@@ -31,9 +31,9 @@ const (
 // Passkey is the public part of a WebAuthn credential.
 type Passkey struct {
 	Credential string // credential ID, unique in the cluster
-	Key        string // in COSE form
-	Host       string // the RP ID: browsers use the passkey only at this name
-	Name       string // chosen by its owner
+	Key        string // public key in COSE format
+	Host       string // relying party ID: the host name at which browsers offer the passkey
+	Name       string // label chosen by the owner
 }
 
 func (k Passkey) wellFormed() bool {
@@ -80,19 +80,20 @@ func (r *reader) newFactor() NewFactor {
 // factors holds the 2FA methods of one account. An account that has this value cannot sign in with only its password.
 // It has an app or a passkey, unless they were lost in a salvage.
 type factors struct {
-	app      authenticator // zero: there is none
+	app      authenticator // zero if there is no app
 	passkeys []*storedPasskey
-	recovery string // the hashes of the unused codes
+	recovery string // concatenated hashes of the unused recovery codes
 
-	failures           uint64 // wrong codes since the last accepted factor
-	lockedUntil        int64  // cluster time until which the app's codes are rejected
-	lastChallengeIndex uint64 // log index of the last passkey use, which invalidates all challenges issued before it
+	failures    uint64 // wrong codes since the last accepted factor
+	lockedUntil int64  // cluster time until which the app's codes are rejected
+	// Log index at which a passkey was last used or added; challenges issued before it are invalid.
+	lastChallengeIndex uint64
 }
 
 // factorUse holds the fields that apps and passkeys share.
 type factorUse struct {
 	id          uint64 // log index of the entry that added the factor
-	added, used int64  // dates
+	added, used int64  // dates of creation and last use
 	counter     uint64 // the last accepted time step of an app, or the signature counter of a passkey
 }
 
@@ -110,7 +111,7 @@ func comparePasskey(k *storedPasskey, id uint64) int { return cmp.Compare(k.id, 
 
 func (a *account) hasFactors() bool { return a.extra != nil && a.extra.factors != nil }
 
-// factors returns a copy for reading. It is zero if the account has none.
+// factors returns a read-only copy of the account's 2FA state, or the zero value if it has none.
 func (a *account) factors() factors {
 	if !a.hasFactors() {
 		return factors{}

@@ -39,8 +39,9 @@ const (
 	CodesLocked Code = "E_CODES_LOCKED"
 )
 
-// From the fifth wrong code on, each failure doubles the lockout. An attacker who knows the password gets fewer than
-// 400 guesses in a year in which the owner does not sign in, and each guess has a chance of 3 in a million.
+// The fifth wrong code locks the app's codes, and each further failure doubles the lockout, up to a day. An attacker
+// who knows the password gets fewer than 400 guesses in a year in which the owner does not sign in, and each guess has
+// a chance of 3 in a million.
 const (
 	failuresBeforeLock = 5
 	firstLockNs        = 30 * second
@@ -134,7 +135,8 @@ func (f factors) refusePasskey(at Stamp, p *Proof) Code {
 		return BadProof
 	case f.isChallengeSpent(at, p.Challenge):
 		return ProofSpent
-	case p.Counter != 0 && p.Counter <= k.counter: // the passkey was cloned. Synced passkeys always report 0
+	case p.Counter != 0 && p.Counter <= k.counter:
+		// A counter that has not increased suggests a cloned passkey. Synced passkeys report 0.
 		return BadProof
 	}
 	return OK

@@ -6,7 +6,7 @@ import (
 	"parley/core/row"
 )
 
-// factorTable has a row for each account with second factors.
+// factorTable has a row for each account that uses 2FA.
 var factorTable = &row.Table{
 	Name: "second_factor", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(storedFactors)),
 }
@@ -83,7 +83,7 @@ var passkeyState = &table{
 	},
 }
 
-// ownedPasskey is a passkey with its account.
+// ownedPasskey is the row of a passkey, which includes its owner.
 type ownedPasskey struct {
 	account UID
 	storedPasskey

@@ -54,7 +54,7 @@ func ParseFileKey(text string) (key FileKey, ok bool) {
 	return key, true
 }
 
-// File describes a file. Only its State changes.
+// File is the metadata of a file. Only State ever changes.
 type File struct {
 	ID   FileID
 	Sum  [32]byte
@@ -165,7 +165,7 @@ const (
 	unattached fileUse = iota
 	inMessage
 	isPhoto
-	isEmoji     // see custom_emoji.go
+	isEmoji     // a custom emoji; see custom_emoji.go
 	isScheduled // attached to a scheduled message; file.message is the ScheduledID
 )
 
@@ -187,16 +187,16 @@ type uploadKey struct {
 	key   uint64
 }
 
-// FileTotals counts the rows of files.
+// FileTotals contains the number and size of the cluster's files, by state.
 type FileTotals struct {
-	All      FileCount // in any state: the quotas count these
+	All      FileCount // files in any state, all of which count towards the quotas
 	Reserved FileCount
 	Lost     FileCount
 	GivenUp  FileCount // lost files that an operator has declared lost
 	InBucket FileCount // stored in the current bucket
 }
 
-// FileCount is a number of files and their size.
+// FileCount is a number of files and their total size.
 type FileCount struct{ Files, Bytes int64 }
 
 func (c *FileCount) add(sign, size int64) {
@@ -320,5 +320,5 @@ func (s *State) FilesAfter(id FileID) func(yield func(*FileRow) bool) {
 	}
 }
 
-// FileTotals counts all files.
+// FileTotals returns the totals for all files in the cluster.
 func (s *State) FileTotals() FileTotals { return s.files.totals }

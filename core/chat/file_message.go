@@ -30,7 +30,7 @@ func WithFiles(text string, names ...string) string {
 	return text
 }
 
-// Names lists the names of the files. a may be nil.
+// Names returns the file names. a may be nil.
 func (a *Attachments) Names() (names []string) {
 	for i := 0; a != nil && i < len(a.List); i++ {
 		names = append(names, a.List[i].Name)
@@ -140,7 +140,7 @@ func namedFiles(body string, files FileIDs, usable func(FileID) *file) (list []*
 	return list, OK
 }
 
-// removeFilesOf removes the files of a message that is erased.
+// removeFilesOf removes the attachments of a deleted or erased message, which is identified by its log index.
 func (s *State) removeFilesOf(message uint64, out *Outcome) {
 	for i, f := range slices.Clone(s.files.byMessage[message]) {
 		if i == 0 {

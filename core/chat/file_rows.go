@@ -9,7 +9,7 @@ import (
 
 var (
 	fileTable = &row.Table{Name: "file", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(file))}
-	// sharedFileTable lists the messages of a conversation that have files.
+	// sharedFileTable lists each conversation's messages that have attachments.
 	sharedFileTable = &row.Table{Name: "shared_file", Key: 2, Later: true,
 		Columns: numberColumns("conversation", "seq", "message")}
 

@@ -49,7 +49,7 @@ type ReserveFile struct {
 
 // Upload identifies an upload. It stays the same when the client retries at another server.
 type Upload struct {
-	Owner UID    // 0: an operator, for an import
+	Owner UID    // 0 if an operator uploads the file
 	Key   uint64 // random key chosen by the client
 	Size  int64
 	Sum   [32]byte

@@ -129,7 +129,8 @@ func (s *State) refuseGroup(at Stamp, from *account, people []*account, c *Send)
 func (s *State) openGroup(at Stamp, from *account, people []*account) *room {
 	r := s.openRoom(at, groupName(people))
 	r.private = true
-	r.hasCreatorRow = true // all members join before the first message, so only a row can say who the creator is
+	// All members join before the first message, so the creator cannot be inferred and must be stored in a row.
+	r.hasCreatorRow = true
 	s.setCreator(r, from.uid)
 	s.touchRow(roomCreatorTable, rowKey{uint64(r.thread.id)})
 	for _, a := range people {

@@ -79,7 +79,7 @@ func (s *State) countUpload(at Stamp, owner UID, size int64) Result {
 	return refusal
 }
 
-// RefuseUploadAt is RefuseUpload with the daily limit of guests, at a cluster time.
+// RefuseUploadAt is like RefuseUpload, but also checks a guest's daily limit at cluster time now.
 func (s *State) RefuseUploadAt(now int64, owner UID, key uint64, size int64) Result {
 	refusal := s.RefuseUpload(owner, key, size)
 	if refusal.Code == OK && !slices.ContainsFunc(s.files.waiting, isAttemptOf(owner, key, size)) {

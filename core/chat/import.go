@@ -32,13 +32,13 @@ const maxSource = 200 // maximum bytes of a source ID or a mark
 
 // imports is the replicated state of all imports.
 type imports struct {
-	accounts      []importedAccount // by entry
+	accounts      []importedAccount // by log index
 	conversations []*imported       // by ID
 
 	accountOf      map[string]UID // by source; this map and the next are never iterated
 	conversationOf map[string]*imported
 
-	notes  []*importNote          // by entry
+	notes  []*importNote          // by log index
 	noteOf map[string]*importNote // by key; never iterated
 	update update
 
@@ -53,7 +53,7 @@ type imported struct {
 	done     bool
 	messages uint64        // messages imported while the conversation was hidden; see also FinishRestore.Origin
 	mark     string        // Mark of the last message that was not part of an update
-	threads  []*openThread // by root
+	threads  []*openThread // by the root's sequence number
 	importUpdates
 }
 

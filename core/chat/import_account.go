@@ -27,7 +27,7 @@ type ImportRole uint8
 const (
 	AsMember ImportRole = iota + 1
 	AsGuest
-	AsBot     // without a token
+	AsBot     // a bot that has no token yet
 	AsDeleted // a user who has left
 	AsLabel   // an integration that had no account
 )

@@ -10,11 +10,11 @@ import (
 type AdjustImport struct {
 	Op   AdjustOp
 	Room ConversationID
-	User UID    // the member who is added or removed
+	User UID    // the member to add or remove
 	Text string // the name, the topic, or a description of the backup
 }
 
-// AdjustOp is what an AdjustImport does.
+// AdjustOp is the kind of change that an AdjustImport makes.
 type AdjustOp uint8
 
 // The adjustments.

@@ -17,7 +17,7 @@ type ImportSite struct {
 	RoomNames    []string // current and former names of the rooms that are not archived
 	Pairs        [][2]UID // sorted members of each direct conversation
 	Groups       [][]UID  // sorted members of each group DM that is not archived
-	EmptyGeneral bool     // #general has no message, so an imported one can take its place
+	EmptyGeneral bool     // #general has no messages, so an imported #general can replace it
 
 	Level      uint8 // the feature level in effect
 	OpenAuth   bool
@@ -26,9 +26,9 @@ type ImportSite struct {
 	MaxMembers int64
 
 	// The fields needed to update conversations. Servers of release 0.3 leave them empty.
-	States  []ImportedState // one for each of Conversations
+	States  []ImportedState // one per element of Conversations
 	Notes   []NoteImport
-	Deleted []string // the sources of imported rooms that were deleted at level Upkeep
+	Deleted []string // sources of the imported rooms that were deleted, from level Upkeep on
 
 	UserGroups []UserGroup // only IDs and names; accounts cannot use these names
 	Emoji      []string    // sorted names of the custom emoji
@@ -41,10 +41,10 @@ type ImportedAccount struct {
 	Name      string
 	Role      ImportRole
 	Existing  bool // the import did not create the account
-	Unclaimed bool // as in Account
+	Unclaimed bool // see Account.Unclaimed
 
 	Erased     bool
-	MayRematch bool   // see RematchImport
+	MayRematch bool   // a RematchImport may map the source to another account
 	Former     UID    // the account that the import created, before a RematchImport
 	FormerName string // name of Former
 }
@@ -55,8 +55,8 @@ type ImportedConversation struct {
 	ID       ConversationID
 	Name     string // current name of the room or group DM; empty for a direct conversation
 	Done     bool
-	Messages uint64 // number of imported messages
-	Mark     string // Mark of the last imported message
+	Messages uint64 // number of messages imported before the conversation became visible
+	Mark     string // Mark of the last message that was not part of an update
 	Public   bool   // the room is public, or is being imported as public
 }
 
@@ -66,7 +66,7 @@ type ImportedState struct {
 	Expired  uint64 // how many of Total retention has erased
 	Newest   int64  // latest date of the messages added by updates
 	Used     bool   // the conversation has messages or notices that were not imported
-	Pair     [2]UID // as in BeginImport
+	Pair     [2]UID // see BeginImport.Pair
 	Topic    string
 	Archived bool
 	Members  []ImportedMember
@@ -79,7 +79,7 @@ type ImportedMember struct {
 	Added bool // the member joined or was invited in Parley
 }
 
-// ImportSite describes the cluster.
+// ImportSite returns the description of the cluster that an importer needs.
 func (s *State) ImportSite() ImportSite {
 	general := s.room(Where{Name: General})
 	site := ImportSite{
@@ -105,7 +105,7 @@ func (s *State) ImportSite() ImportSite {
 		}
 	}
 	for _, c := range s.imports.conversations {
-		r := s.roomByID(c.id) // nil if it has become a direct conversation
+		r := s.roomByID(c.id) // nil if the hidden room has become a direct conversation
 		site.Conversations = append(site.Conversations,
 			ImportedConversation{c.source, c.id, s.RoomName(c.id), c.done, c.messages, c.mark, r != nil && !r.private})
 		site.States = append(site.States, s.importedState(c))

@@ -10,8 +10,8 @@ import (
 // The command is idempotent.
 //
 // If Name is set, the conversation becomes a room. Otherwise it becomes the direct conversation of its pair, or the
-// group DM of Members. If the name or conversation already exists, the result is E_NAME_TAKEN. Only an empty #general
-// is replaced.
+// group DM of Members. If the name or conversation already exists, the result is E_NAME_TAKEN. There are two
+// exceptions: an archived room or group DM needs no unique name, and a public #general replaces an empty one.
 type FinishImport struct {
 	Conversation ConversationID
 	Name         string

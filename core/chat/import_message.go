@@ -19,7 +19,7 @@ type ImportMessage struct {
 	// export.
 	Mark string
 
-	Author UID // 0: the system
+	Author UID // 0 for a system message
 	Date   int64
 	Body   string // empty for a deleted message
 	Notice bool
@@ -37,7 +37,7 @@ type ImportMessage struct {
 	PinnedBy  UID
 	Files     FileIDs // stored files that an operator uploaded. Body must name them; see WithFiles
 
-	// These need level Upkeep.
+	// The remaining fields require level Upkeep.
 	Note string // opaque importer data; see import_note.go
 	// Time is set for a message from a backup. It is the cluster time from which the message's age is measured, and
 	// must not decrease within a conversation.
@@ -59,7 +59,7 @@ type ImportedReaction struct {
 }
 
 const (
-	// MaxImportedEmoji and MaxImportedReactions bound the reactions to one message.
+	// MaxImportedEmoji and MaxImportedReactions limit the distinct emoji and the total reactions on one message.
 	MaxImportedEmoji     = 200
 	MaxImportedReactions = maxTotalReactions
 
@@ -142,7 +142,8 @@ func importedReactions(reactions []reaction) (list []ImportedReaction) {
 	return list
 }
 
-// HasImported reports whether message seq of a conversation is imported.
+// HasImported reports whether message seq was imported while its conversation was hidden. It does not cover messages
+// that updates have added since.
 func (s *State) HasImported(id ConversationID, seq uint64) bool {
 	c := s.imported(id)
 	return c != nil && 1 <= seq && seq <= c.messages
@@ -315,7 +316,7 @@ func bytesOf(a *StoredActivity) string {
 // replies do not wait for store reads. An update caches other activities in the same way (see cacheActivity).
 type openThread struct {
 	root     Message // only Index, Conversation, Seq and Author are set
-	activity string  // as in the root's row
+	activity string  // the root's encoded activity, as stored in its row
 }
 
 func compareOpenThread(t *openThread, seq uint64) int { return cmp.Compare(t.root.Seq, seq) }

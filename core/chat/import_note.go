@@ -21,8 +21,8 @@ const (
 	deletedRoomNote = "deleted "
 )
 
-// UserGroupNote, followed by the source of an imported user group, is the key of a NoteImport. The note is the group's
-// UserGroupID in decimal digits, and ImportedNumbers finds the group by it.
+// UserGroupNote is the key prefix of the note for an imported user group. The group's source follows it. The note
+// contains the group's UserGroupID in decimal, which ImportedNumbers reads.
 const UserGroupNote = "usergroup "
 
 // NoteImport stores a note under a key, replacing any previous note.
@@ -111,7 +111,7 @@ func (s *State) loadImportNote(v []row.Value) error {
 	return nil
 }
 
-// messageNoteTable has ImportMessage.Note and ImportBasis.Written. Most messages need no row.
+// messageNoteTable stores ImportMessage.Note and ImportBasis.Written. Most messages need no row.
 var messageNoteTable = &row.Table{
 	Name: "imported_message", Key: 2, Later: true,
 	Columns: append(numberColumns("conversation", "seq", "message", "written"), blobColumns("note")...),

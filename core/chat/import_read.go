@@ -13,7 +13,7 @@ import (
 
 // ImportedMessage is the current state of an imported message.
 type ImportedMessage struct {
-	Ordinal uint64 // see LateImport
+	Ordinal uint64 // position among the conversation's imported messages; see LateImport
 	Basis   ImportBasis
 	Note    string
 

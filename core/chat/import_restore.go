@@ -12,8 +12,8 @@ import (
 // A deleted room is restored as an import: its messages are copied from a backup into a hidden room with a new ID.
 // FinishRestore then makes the copy replace the old room for members, bots and later exports.
 
-// FinishRestore is FinishImport for the copy of a deleted room. A private room cannot return as a public one, and no
-// member may be suspended.
+// FinishRestore is like FinishImport, for the copy of a deleted room. A private room cannot be restored as a public
+// one, and no member may be suspended.
 type FinishRestore struct {
 	Finish FinishImport
 	Former ConversationID // the deleted room
@@ -28,10 +28,10 @@ type FinishRestore struct {
 
 // ImportOrigin identifies the messages of a room that came from an export, as opposed to being written in Parley.
 type ImportOrigin struct {
-	Source, Mark string   // as in ImportedConversation
+	Source, Mark string   // see ImportedConversation
 	Messages     uint64   // number of imported messages at the start of the room
 	Late         []uint64 // first and last sequence number of each later imported run
-	Newest       int64    // as in ImportedState
+	Newest       int64    // see ImportedState.Newest
 }
 
 // RestoredRoom links a restored room to the deleted room that it is a copy of. It remains after the copy is deleted.
@@ -166,7 +166,7 @@ func (s *State) ImportOrigin(id ConversationID, skipped uint64) ImportOrigin {
 	return o
 }
 
-// ImportedThrough counts a conversation's imported messages up to a number.
+// ImportedThrough returns the number of imported messages in a conversation up to sequence number seq.
 func (s *State) ImportedThrough(id ConversationID, seq uint64) uint64 {
 	return cmp.Or(s.imported(id), &imported{}).countThrough(seq)
 }

@@ -132,8 +132,8 @@ func (l *LateImport) isZero() bool {
 // ImportBasis is the stored state of a message that a step depends on. It must have been read after the update was
 // opened.
 type ImportBasis struct {
-	Message  Message // as in Evidence
-	Activity string  // as in Evidence
+	Message  Message // without its text, like Evidence.Message
+	Activity string  // the encoded activity, like Evidence.Activity
 	Written  uint64  // log index at which an import last set the text
 	Revised  bool    // the text was edited or deleted since Written
 	Unsent   bool    // the message has no text
@@ -405,7 +405,7 @@ func (s *State) amendedFiles(msg *Message, ids FileIDs) (list []*file, code Code
 	return list, OK
 }
 
-// rewriteQuietly is an edit without events or mentions.
+// rewriteQuietly replaces a message's text without creating feed events or mentions.
 func (s *State) rewriteQuietly(x execution, t *conversation, msg *Message) {
 	x.out.Effects = append(appendEdit(x.out.Effects, x.at, msg),
 		row.Effect{Op: row.Insert, Row: numberRow(editLogTable, x.at.Index, msg.Index, uint64(t.id), msg.Seq)},
@@ -423,7 +423,7 @@ func (s *State) rewriteQuietly(x execution, t *conversation, msg *Message) {
 // importUpdates records the changes that updates have made to an imported conversation.
 type importUpdates struct {
 	late      []run // sequence numbers of the messages imported after it became visible
-	newest    int64 // the latest date among the messages of all steps
+	newest    int64 // latest date of the messages that updates have added
 	wasPublic bool  // search indexes may still treat the room as public
 }
 
@@ -449,7 +449,7 @@ func (c *imported) has(seq uint64) bool {
 // total returns how many messages are imported.
 func (c *imported) total() uint64 { return c.countThrough(maxKey) }
 
-// countThrough counts the imported messages up to a number.
+// countThrough returns the number of imported messages up to sequence number seq.
 func (c *imported) countThrough(seq uint64) uint64 {
 	n := min(c.messages, seq)
 	for _, r := range c.late {

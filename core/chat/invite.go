@@ -75,7 +75,7 @@ const TooManyOwnInvites Code = "E_TOO_MANY_OWN_INVITES"
 
 // The limits on invites, and the terms of a cluster's founding invite.
 const (
-	MaxInvites      = 1000 // at a time, in the whole cluster
+	MaxInvites      = 1000 // open invites per cluster
 	MaxInviteUses   = 10_000
 	MaxInviteLifeNs = 365 * 24 * 3600 * second
 
@@ -86,12 +86,12 @@ const (
 // invite is an invite that can still be used.
 type invite struct {
 	hash    InviteHash
-	by      UID   // an administrator who is not suspended; 0: an operator
+	by      UID   // creator: an administrator who is not suspended, or 0 for an operator
 	expires int64 // cluster time
 	uses    uint64
 	// Number of upcoming uses that create an administrator, but see adminUses. Invariant: admins ≤ uses, 0 < uses.
 	admins uint64
-	guests bool // all uses make a guest
+	guests bool // every use creates a guest
 }
 
 func compareInvites(a, b invite) int {
@@ -198,17 +198,17 @@ func (s *State) endInvitesOf(a *account) {
 	}
 }
 
-// OpenInvite is what administrators and operators see of an invite that can still be used.
+// OpenInvite describes a usable invite to administrators and operators.
 type OpenInvite struct {
 	Hash   InviteHash
-	By     string // the administrator who made it; empty: an operator
+	By     string // the administrator who created it; empty for an operator
 	Uses   uint64 // remaining uses
 	Admins uint64 // number of upcoming uses that create an administrator
-	LeftNs int64  // cluster time until it expires
-	Guests bool   // all uses make a guest
+	LeftNs int64  // remaining lifetime, in cluster time
+	Guests bool   // every use creates a guest
 }
 
-// Invites lists the invites that are open at a cluster time, in the order in which they expire.
+// Invites returns the invites that are usable at cluster time now, in order of expiry.
 func (s *State) Invites(now int64) (list []OpenInvite) {
 	for _, v := range s.invites {
 		if v.expires <= now {

@@ -7,11 +7,12 @@ import (
 	"parley/core/row"
 )
 
-// Most messages have no layout and mention no user group, so a missing row looks normal. From level Safeguards on, a
-// second table repeats the keys of those rows. A key without its row is corruption. A row without its key is valid,
-// because it may have been written at an earlier level.
+// Most messages have no layout and mention no user group, so a reader could not tell that such a row was lost. From
+// level Safeguards on, a second table therefore duplicates the keys of those rows. A key without its row indicates
+// corruption. A row without its key is valid, because it may have been written at an earlier level.
 
-// keyCopy is a table that repeats the first three columns of another: conversation, seq and message.
+// keyCopy pairs a table (of) with the table that duplicates its first three columns (keys): conversation, seq and
+// message.
 type keyCopy struct{ keys, of *row.Table }
 
 var (
@@ -28,7 +29,8 @@ func (c keyCopy) state() *table {
 	return &table{Table: c.keys, forget: outlivesAccounts, salvage: c.salvage}
 }
 
-// salvage keeps the keys of the salvaged rows. Any other key would stop the recovered cluster.
+// salvage keeps only the keys whose rows were salvaged. The recovered cluster would treat any other key as corruption
+// and stop.
 func (c keyCopy) salvage(m *mender, keys []row.Row) {
 	salvaged := map[rowKey]bool{}
 	for _, r := range m.cold {
@@ -55,7 +57,8 @@ func (c keyCopy) drop(s *State, msg *Message, out *Outcome) {
 	}
 }
 
-// sweepCounterpart deletes the key of a swept row, or the row of a swept key, in case the leader has lost it.
+// sweepCounterpart deletes the key that belongs to a swept row, or the row that belongs to a swept key. The step does
+// not list that counterpart if the leader's store has lost it.
 func sweepCounterpart(s *State, swept RowKey, out *Outcome) {
 	if s.level < Safeguards {
 		return
@@ -70,7 +73,8 @@ func sweepCounterpart(s *State, swept RowKey, out *Outcome) {
 	}
 }
 
-// WithKeyCopies returns a LayoutRange or MentionRange, followed by the range of its keys if the feature level has them.
+// WithKeyCopies returns r, which is a LayoutRange or MentionRange. From level Safeguards on, it also returns the range
+// of the duplicated keys.
 func WithKeyCopies(r row.Range, level uint8) []row.Range {
 	for _, c := range keyCopies {
 		if level >= Safeguards && c.of == r.Table {
@@ -82,7 +86,8 @@ func WithKeyCopies(r row.Range, level uint8) []row.Range {
 	return []row.Range{r}
 }
 
-// CheckKeyCopy returns an error if the rows that WithKeyCopies selects for one message are a key without its row.
+// CheckKeyCopy returns an error if rows contains a key without its row. rows must be what WithKeyCopies selects for one
+// message.
 func CheckKeyCopy(rows []row.Row) error {
 	for _, c := range keyCopies {
 		if len(rows) == 1 && rows[0].Table == c.keys {

@@ -61,8 +61,8 @@ func LevelOf(cmd Command) uint8 {
 // Raise is the leader command that enables a feature level, starting with the next entry. The level never decreases.
 type Raise struct {
 	Level uint8
-	// NoLegacy lists the legacy settings that existing bots and webhooks do not keep. It needs level Safeguards, and
-	// only affects a cluster below level Everyday.
+	// NoLegacy lists the legacy settings to turn off for existing bots and webhooks. It requires level Safeguards, and
+	// affects only a cluster that is still below level Everyday.
 	NoLegacy LegacySet
 }
 
@@ -90,7 +90,8 @@ func (c Raise) apply(s *State, x execution) {
 		s.botOptions.storeLegacy(s, c)
 	}
 	s.raise(x.at, c.Level)
-	if before < Continuity { // remove the users who were demoted before this level
+	// Administrators who were demoted below level Continuity may still be members of WarningRoom.
+	if before < Continuity {
 		s.dismissFromWarningRooms(x)
 	}
 }

@@ -134,8 +134,9 @@ func (s *State) setLimit(l limit, value string) Code {
 	return OK
 }
 
-// DescribeSettings lists the current settings for display: those of Settings.Describe, then the limits. Settings
-// introduced after level Teams come last, so released settings keep their positions.
+// DescribeSettings lists the current settings for display: those of Settings.Describe, then the text and push settings,
+// then the limits. Settings introduced after level Teams are moved to the end, so released settings keep their
+// positions.
 func (s *State) DescribeSettings() []Setting {
 	var list []Setting
 	for l := range limitCount {

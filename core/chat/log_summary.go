@@ -83,8 +83,9 @@ func (s *State) StretchAt(index uint64) (entry, sum uint64) {
 	return min(index, s.stretches[i].last), s.stretches[i].sum
 }
 
-// LacksStretch reports whether it is certain that an entry does not lie in a stretch with this checksum. An entry
-// before the oldest stretch lies in none, unless the list is full: then its stretch may have been dropped.
+// LacksStretch reports whether the entry at index is certainly not in a stretch with this checksum. For an entry before
+// the oldest stretch, that is certain only if the list is not full, because its stretch may otherwise have been
+// dropped.
 func (s *State) LacksStretch(index, sum uint64) bool {
 	entry, have := s.StretchAt(index)
 	if entry == 0 {

@@ -9,10 +9,10 @@ import (
 	"parley/core/row"
 )
 
-// Email is specified in rules/email.md. This package decides which emails are owed to whom, and
-// core/replica/internal/mailer sends them.
+// This package decides which emails must be sent to whom, and core/replica/internal/mailer sends them. rules/email.md
+// specifies the rules.
 
-// Mail is the part of a State that concerns email.
+// Mail provides access to the email state of a State.
 type Mail struct{ s *State }
 
 // Mail returns the email state.
@@ -20,7 +20,7 @@ func (s *State) Mail() Mail { return Mail{s} }
 
 type mailState struct {
 	config   mailConfig
-	accounts []*emailAccount // by account
+	accounts []*emailAccount // by UID
 	queue    rowSet[queuedLetter]
 	unsent   int // total number of missed messages and open batches
 }
@@ -32,14 +32,15 @@ type mailConfig struct {
 	epoch uint64 // epoch of the cluster that may send; see restore.go
 }
 
-// MailRelay is the cluster's SMTP configuration. Without a Server, email is off, and only NoResets may be set.
+// MailRelay is the cluster's SMTP configuration. If Server is empty, email is off and no field except NoResets may be
+// set.
 type MailRelay struct {
 	Server    string // host:port
 	From      string // the sender's address
-	PublicURL string // the base of all links
-	Options   string // settings that only the shell interprets. It never contains the password
+	PublicURL string // base URL of all emailed links
+	Options   string // settings that only the shell interprets; never includes the password
 	NoResets  bool   // password resets by email are turned off
-	DelayNs   int64  // how long a message must stay unread before it is reported; 0: 15 minutes
+	DelayNs   int64  // how long a message must stay unread before it is emailed; 0: 15 minutes
 }
 
 const (
@@ -60,7 +61,7 @@ func (r MailRelay) delayNs() int64 { return cmp.Or(r.DelayNs, hourNs/4) }
 // intervalNs returns the minimum time between two missed-message emails to one account.
 func (r MailRelay) intervalNs() int64 { return 4 * r.delayNs() }
 
-// Check returns the reason why a cluster would reject the configuration, or nil.
+// Check returns an error if the cluster would reject the configuration.
 func (r MailRelay) Check() error {
 	isWord := func(text string) bool {
 		return text != "" && len(text) <= maxMailURL && validLine(text) && !strings.Contains(text, " ")
@@ -93,7 +94,9 @@ func (m Mail) IsUnconfirmed(epoch uint64) bool {
 // SetMailRelay configures email. Turning it off discards unsent emails, but keeps the accounts' addresses.
 type SetMailRelay struct {
 	Relay MailRelay
-	Epoch uint64 // of the cluster. Only the first is recorded, so reconfiguring does not confirm a restore
+	// Epoch is the cluster's epoch. Only that of the first SetMailRelay is recorded, so reconfiguring email does not
+	// confirm a restore.
+	Epoch uint64
 }
 
 func (SetMailRelay) info() Info {
@@ -154,7 +157,8 @@ func (c SetMailRelay) audit(*Outcome) string {
 	return "set the mail relay to " + c.Relay.Server
 }
 
-// confirmRestore also cancels emailed reset links, which may have been used since the backup.
+// confirmRestore lets the cluster with this epoch send email. It also cancels emailed reset links, which may have been
+// used since the backup.
 func (m Mail) confirmRestore(epoch uint64) {
 	if config := &m.s.mail.config; config.since != 0 && config.epoch != epoch {
 		config.epoch = epoch

@@ -11,7 +11,7 @@ import (
 type Email struct {
 	Address string
 	Pending string // an address that is waiting for confirmation
-	FromSSO bool   // the identity provider verified Address, so it only receives notifications
+	FromSSO bool   // the identity provider verified Address; it receives no reset links
 	Off     bool   // the user has turned off missed-message emails
 	Bounced bool   // the relay permanently rejected Address, which stops missed-message emails
 	Version uint64 // log index of the entry that set Address
@@ -29,7 +29,7 @@ type emailAccount struct {
 	nextAt int64   // cluster time before which no batch is opened
 }
 
-// Email returns the email status of an account, or zero if there is no such account.
+// Email returns an account's email status, or the zero value if the account does not exist or has never used email.
 func (m Mail) Email(uid UID) Email {
 	if e := m.find(uid); e != nil {
 		return e.Email
@@ -41,7 +41,7 @@ func compareEmailAccount(e *emailAccount, uid UID) int { return cmp.Compare(e.ac
 
 func (m Mail) find(uid UID) *emailAccount { return lookup(m.s.mail.accounts, uid, compareEmailAccount) }
 
-// email returns nil for an account that has never used email.
+// email returns the account's email state, or nil if it has never used email.
 func (a *account) email() *emailAccount {
 	if a.extra == nil {
 		return nil
@@ -114,7 +114,7 @@ func loadEmail(s *State, v []row.Value) error {
 	return nil
 }
 
-// forgetEmail also deletes the account's missed messages and queued emails.
+// forgetEmail deletes a deleted account's email state, missed messages and queued emails.
 func forgetEmail(s *State, d deletion) {
 	m := s.Mail()
 	m.dropLetters(func(l *queuedLetter) bool { return l.account == d.account.uid })

@@ -4,7 +4,7 @@ import "strings"
 
 // The commands in this file manage an account's email address.
 
-// The errors of email addresses.
+// The errors for email addresses.
 const (
 	// TooManyEmails means that the account has requested too many confirmation emails, or the cluster's mail queue is
 	// full.
@@ -21,7 +21,8 @@ const (
 )
 
 // SetEmail sends a confirmation link to an address. The account keeps its current address until ConfirmEmail. The
-// device needs a fresh proof, because otherwise a stolen device could take over the account with a password reset.
+// device must have authenticated recently, because a stolen device could otherwise take over the account with a
+// password reset.
 type SetEmail struct {
 	Address string
 	Link    MailLink
@@ -60,10 +61,10 @@ func (c SetEmail) refusal(s *State, x execution) Code {
 	return s.requireRecentAuth(x)
 }
 
-// ConfirmEmail makes the caller's pending address the account's address. The link only works for a signed-in device
-// of that account, so a stranger who receives it because of a typo cannot confirm it and then reset the password.
+// ConfirmEmail makes the caller's pending address the account's address. The link works only on a device that is signed
+// in to that account, so someone who receives it because of a typo cannot confirm it and then reset the password.
 type ConfirmEmail struct {
-	Hash InviteHash // of the link's code
+	Hash InviteHash // hash of the link's code
 }
 
 func (ConfirmEmail) info() Info {
@@ -91,7 +92,8 @@ func (c ConfirmEmail) apply(s *State, x execution) {
 
 // RemoveEmail removes an account's address and any pending address.
 type RemoveEmail struct {
-	Name string // empty: the caller's own account. Only administrators and operators may name another
+	// Name is empty for the caller's own account. Only administrators and operators may name another account.
+	Name string
 }
 
 func (RemoveEmail) info() Info {
@@ -115,7 +117,7 @@ func (c RemoveEmail) apply(s *State, x execution) {
 	s.Mail().revokeAddress(x, a)
 }
 
-// The audit log never contains an address, because erasure does not reach it.
+// audit omits the address, because the audit log is never erased.
 func (RemoveEmail) audit(out *Outcome) string {
 	if out.Name == "" {
 		return ""
@@ -123,7 +125,7 @@ func (RemoveEmail) audit(out *Outcome) string {
 	return "removed the email address of " + out.Name
 }
 
-// revokeAddress removes an account's address and sends a last email to say so.
+// revokeAddress removes an account's address, and notifies that address by email.
 func (m Mail) revokeAddress(x execution, a *account) {
 	m.notifyOldAddress(x, a)
 	m.removeAddress(a, x.out)
@@ -140,7 +142,8 @@ func (m Mail) removeAddress(a *account, out *Outcome) {
 		return
 	}
 	e := m.edit(a)
-	e.Email = Email{Off: e.Off || e.FromSSO} // the next sign-in restores an SSO address, but must not resume the emails
+	// The next sign-in restores an SSO address, but must not resume the missed-message emails.
+	e.Email = Email{Off: e.Off || e.FromSSO}
 	m.cancelLinks(a)
 	m.dropMissed(e, everyAlert)
 	out.notifyChanged(a)
@@ -191,8 +194,9 @@ func (m Mail) subscribe(a *account, on bool, out *Outcome) {
 	out.notifyChanged(a)
 }
 
-// StopMail is a one-click unsubscription whose token a server has verified. It does nothing if the account's address
-// has changed since the email was sent. Result.Sent reports whether it applied.
+// StopMail turns off an account's missed-message emails after a server has verified a one-click unsubscribe token. It
+// does nothing if the account's address has changed since the email was sent. Result.Sent reports whether it took
+// effect.
 type StopMail struct {
 	Account UID
 	Version uint64 // see Email.Version

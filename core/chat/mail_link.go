@@ -2,7 +2,7 @@ package chat
 
 // MailLink identifies the secret code in an emailed link without revealing it. Servers derive the code from Seed, the
 // recipient and the cluster secret, so any leader can send the email, but a reader of the log or a backup cannot use
-// the link. Only servers fill it in: the client protocol has no such field.
+// the link. Only servers set it, because the client protocol has no such field.
 type MailLink struct {
 	Seed [32]byte
 	Hash InviteHash // hash of the code
@@ -12,10 +12,10 @@ func (l MailLink) appendTo(b []byte) []byte { return append(append(b, l.Seed[:].
 
 func (r *reader) mailLink() MailLink { return MailLink{r.token(), InviteHash(r.token())} }
 
-// emailedLink is an account's newest link of one kind, with a token bucket that gains one token per hour.
+// emailedLink is an account's newest link of one kind. A token bucket that gains one token per hour limits new links.
 type emailedLink struct {
 	hash     InviteHash // kept after cancellation, so that a retried request cannot revive the link
-	expires  int64      // cluster time; 0: cancelled
+	expires  int64      // cluster time of expiry; 0 if cancelled
 	refilled int64      // cluster time at which the bucket is full again
 }
 
@@ -30,18 +30,18 @@ func (l *emailedLink) issue(link MailLink, now, lifeNs int64) {
 }
 
 const (
-	// A reset link lasts until the next one may be requested. Someone who exhausts another user's requests therefore
-	// always leaves a working link in that user's mailbox.
+	// A reset link is valid for as long as the bucket takes to gain a token. An attacker who exhausts a user's requests
+	// therefore always leaves a working link in that user's mailbox.
 	mailResetLifeNs = hourNs
 	mailResetBurst  = 3
 
-	// maxMailResets limits the open links in the whole cluster. It exceeds what one client address can request from
-	// nine servers in an hour, so that one stranger cannot block everyone's resets.
+	// maxMailResets limits the open reset links in the whole cluster. It exceeds what one client address can request
+	// from nine servers in an hour, so that one unauthenticated client cannot block everyone's resets.
 	maxMailResets = 600
 )
 
-// RequestReset emails a reset link for UseReset. Anyone can trigger it, so it changes nothing except the account's
-// previous emailed link. It always succeeds, and Result.Sent reports whether an email was queued.
+// RequestReset emails a reset link for UseReset. Anyone can trigger it, so it invalidates nothing except the account's
+// previous emailed reset link. It always succeeds, and Result.Sent reports whether an email was queued.
 type RequestReset struct {
 	Account UID
 	Address string // the address for which Link was derived
@@ -82,8 +82,9 @@ func (m Mail) OffersResets() bool {
 	return m.Relay().IsOn() && !m.Relay().NoResets && !m.s.settings.OpenAuth
 }
 
-// mayReset is checked when a link is requested, sent and used. A link can only replace a password that would itself be
-// accepted. Accounts that use SSO have no password, even after the provider is turned off.
+// mayReset reports whether an account may use an emailed reset link. It is checked when a link is requested, sent and
+// used. A link can only replace a password that would itself be accepted. Accounts that use SSO have no password, even
+// after SSO is turned off.
 func (m Mail) mayReset(e *emailAccount) bool {
 	if e == nil || e.Address == "" || e.FromSSO || !m.OffersResets() {
 		return false
@@ -110,7 +111,8 @@ func (m Mail) cancelResets() {
 const maxResetRequests = 5
 
 // ResetRequests returns a command, without its Link, for each eligible account with this name or address. Servers
-// resolve the text first because it may be a mistyped password, which must not enter the log.
+// resolve the input before proposing, because it may be a password typed into the wrong field, which must not enter the
+// log.
 func (m Mail) ResetRequests(nameOrAddress string) (list []RequestReset) {
 	uid, _ := m.s.Lookup(nameOrAddress)
 	address := fold(nameOrAddress)
@@ -123,15 +125,17 @@ func (m Mail) ResetRequests(nameOrAddress string) (list []RequestReset) {
 	return list
 }
 
-// MailInvite creates a single-use invitation and emails it. The address is forgotten once the email is sent.
+// MailInvite creates a single-use invitation and emails it. The address is discarded once the email is sent.
 // Result.Sent reports whether an email was queued.
 type MailInvite struct {
 	Address string
-	Name    string // an unclaimed imported account, as in CreateReset; empty: a new user, as in CreateInvite
-	LifeNs  int64
+	// Name is an unclaimed imported account to invite, as with CreateReset. If it is empty, a new user is invited, as
+	// with CreateInvite.
+	Name   string
+	LifeNs int64
 
 	Admin, Guest bool // the role of a new user
-	KeepOpen     bool // do nothing if the imported account was already emailed a link that is still open
+	KeepOpen     bool // do nothing if the imported account was already emailed a link that is still valid
 
 	Link MailLink
 }
@@ -168,14 +172,15 @@ func (c MailInvite) apply(s *State, x execution) {
 		return
 	}
 	if a != nil {
-		s.Mail().edit(a).reset = emailedLink{hash: c.Link.Hash} // only a record for KeepOpen, so it is not open
+		// This only records the hash for KeepOpen. It has no expiry time, so accepts rejects it.
+		s.Mail().edit(a).reset = emailedLink{hash: c.Link.Hash}
 	}
 	letter := queuedLetter{kind: InviteMail, account: result.UID, by: x.by(), to: c.Address, link: c.Link}
 	s.Mail().enqueue(x, letter, c.LifeNs)
 	result.Sent = true
 }
 
-// isRedundant reports whether the command is a retry, or KeepOpen applies. a is the account that it names, or nil.
+// isRedundant reports whether the command is a retry, or KeepOpen applies. a is the account named by c.Name, or nil.
 func (c MailInvite) isRedundant(s *State, a *account, now int64) bool {
 	if a == nil {
 		return s.findInvite(c.Link.Hash) >= 0

@@ -14,14 +14,14 @@ import (
 // The batch is committed before the first attempt because mailboxes discard emails whose Message-ID they have already
 // seen. If a retry could include newer messages, those would be discarded with it.
 
-// Missed describes the unread messages of one conversation or thread. It has no message text, because erasure cannot
-// reach a mailbox.
+// Missed describes the unread messages of one conversation or thread. It contains no message text, because an email
+// cannot be erased.
 type Missed struct {
 	Conversation ConversationID
 	Seq          uint64   // sequence number of the first message
-	Root         uint64   // 0 unless they are shown only in a thread
-	Room         string   // the name of the room or group; empty in a direct conversation
-	Authors      []string // see State.AuthorLabel
+	Root         uint64   // root of the thread, if the messages appear only there; otherwise 0
+	Room         string   // name of the room or group DM; empty for a direct conversation
+	Authors      []string // as returned by State.AuthorLabel
 	Mentioned    bool
 }
 
@@ -32,7 +32,7 @@ func (m Mail) update(out *Outcome) {
 	}
 	if msg := out.Message; msg != nil {
 		m.recordMissed(msg, out)
-		m.dropRead(msg.Author, msg.Conversation) // writing can move the read position
+		m.dropRead(msg.Author, msg.Conversation) // sending many messages can advance the author's read mark
 	}
 	if out.Edited != nil {
 		m.revise(out.Edited, out.Mentions)
@@ -49,7 +49,7 @@ func (m Mail) isErased(alert *Alert) bool {
 	return alert.Seq <= m.s.threadOf(alert.Conversation).erasedPart().through || m.s.IsErased(alert.Author)
 }
 
-// eachMember visits the members of a conversation who use email.
+// eachMember calls visit for each member of a conversation who has email state.
 func (m Mail) eachMember(id ConversationID, visit func(view, *emailAccount)) {
 	if r := m.s.roomByID(id); r != nil {
 		for _, member := range r.members {
@@ -88,7 +88,8 @@ func (m Mail) recordMissed(msg *Message, out *Outcome) {
 	})
 }
 
-// isMissed reports whether an email may report a message at a cluster time. It is checked again for every attempt.
+// isMissed reports whether a message may be included in an email at cluster time now. It is checked again before every
+// delivery attempt.
 func (m Mail) isMissed(e *emailAccount, alert *Alert, now int64) bool {
 	isPersonal := alert.Reasons.Mentioned || !alert.Reasons.InRoom
 	isSubscribed := e.Address != "" && !e.Off && !e.Bounced
@@ -109,8 +110,8 @@ func (m Mail) isRead(v view, alert *Alert) bool {
 	return alert.Seq <= m.s.mark(v).read && !(alert.Reasons.InThread && alert.Reasons.Followed)
 }
 
-// addMissed applies the same limits as push alerts. A full list keeps its oldest records, which determine when the
-// email is due, and the new record, which is the last to be read.
+// addMissed adds a record, subject to the same limits as push alerts. A full list keeps its oldest records, which
+// determine when the email is due, and the new record, which will stay unread the longest.
 func (m Mail) addMissed(e *emailAccount, alert Alert) {
 	isNeighbour := func(other Alert) bool {
 		return other.Conversation == alert.Conversation && other.Root == alert.Root
@@ -157,7 +158,7 @@ func (m Mail) revise(msg *Message, mentions *StoredMentions) {
 
 func everyAlert(*Alert) bool { return true }
 
-// dropMissed removes some records of an account. e may be nil.
+// dropMissed removes the records for which drops returns true. e may be nil.
 func (m Mail) dropMissed(e *emailAccount, drops func(*Alert) bool) {
 	if e == nil {
 		return
@@ -200,9 +201,11 @@ func (m Mail) openBatch(x execution, e *emailAccount) {
 	}
 }
 
-// closeBatch starts the interval even for an obsolete batch, because an earlier attempt may have been delivered.
+// closeBatch closes the open batch and starts the minimum interval until the next one. It does so even for an obsolete
+// batch, because an earlier attempt may have been delivered.
 func (m Mail) closeBatch(x execution, e *emailAccount, bounced bool) {
-	if bounced && e.Address != "" && e.Version < e.batch { // otherwise it may have gone to a previous address
+	// If the address is newer than the batch, the bounce may have come from the previous address.
+	if bounced && e.Address != "" && e.Version < e.batch {
 		e.Bounced = true
 		x.out.notifyChanged(m.s.byUID(e.account))
 	}
@@ -217,7 +220,7 @@ func (m Mail) setBatch(e *emailAccount, batch uint64) {
 	m.touch(e)
 }
 
-// batchOwner returns nil unless id is an open batch.
+// batchOwner returns the account whose open batch has this ID, or nil.
 func (m Mail) batchOwner(id LetterID) *emailAccount {
 	if e := m.find(id.Account); e != nil && e.batch != 0 && e.batch == id.Entry {
 		return e

@@ -13,26 +13,26 @@ type MailKind uint8
 // The kinds of email.
 const (
 	ConfirmMail MailKind = iota + 1 // the link that confirms a new address
-	ChangedMail                     // tells an old address that it was replaced or removed
+	ChangedMail                     // notifies an old address that it was replaced or removed
 	InviteMail                      // an invitation
 	ResetMail                       // a password reset link
 	MissedMail                      // lists unread mentions and direct messages
 )
 
-// Letter contains what is needed to write one email. Entry and Account identify it across retries and leaders.
+// Letter contains the data needed to compose one email. Entry and Account identify it across retries and leaders.
 type Letter struct {
 	Kind    MailKind
 	Entry   uint64 // log index of the entry that queued it
 	Account UID    // the recipient; 0 for an invitation to a new user
 	Name    string // name of Account
 	To      string
-	By      string // InviteMail: the administrator who sent it; empty: an operator
+	By      string // for InviteMail: the administrator who sent it; empty for an operator
 
 	Link   MailLink
-	LeftNs int64 // how long Link still works
+	LeftNs int64 // remaining lifetime of Link
 
-	Version uint64   // MissedMail: see StopMail
-	Missed  []Missed // MissedMail
+	Version uint64   // for MissedMail: the Email.Version for its unsubscribe link
+	Missed  []Missed // for MissedMail: the unread messages
 }
 
 // LetterID identifies a Letter.
@@ -53,7 +53,7 @@ type queuedLetter struct {
 
 const maxQueuedLetters = 10_000
 
-// refuseLetter returns the reason why a link cannot be emailed to an address.
+// refuseLetter returns an error code if a link cannot be emailed to an address.
 func (m Mail) refuseLetter(address string, link MailLink) Code {
 	switch {
 	case !m.Relay().IsOn():
@@ -87,7 +87,7 @@ func (m Mail) dropLetters(drops func(*queuedLetter) bool) {
 // IsIdle reports whether no email is queued and none can become due without another entry.
 func (m Mail) IsIdle() bool { return len(m.s.mail.queue)+m.s.mail.unsent == 0 }
 
-// Queued lists the unsent emails. Those that a user is waiting for come first.
+// Queued lists the unsent emails. Invitations and missed-message emails come last, because no user is waiting for them.
 func (m Mail) Queued() []LetterID {
 	var urgent, bulk []LetterID
 	for i := range m.s.mail.queue {
@@ -133,7 +133,7 @@ func (m Mail) Letter(id LetterID, now int64) (Letter, bool) {
 	return letter, true
 }
 
-// isCurrent reports whether a letter's link still works. name is that of its account.
+// isCurrent reports whether a letter's link, if it has one, is still valid. name is the name of the letter's account.
 func (m Mail) isCurrent(l *queuedLetter, name string, now int64) bool {
 	switch e := m.find(l.account); {
 	case l.kind == ChangedMail:
@@ -146,13 +146,14 @@ func (m Mail) isCurrent(l *queuedLetter, name string, now int64) bool {
 	return m.s.HasReset(name, l.link.Hash, now)
 }
 
-// Mailed records the leader's progress. Every item is checked again, so a late or repeated entry is harmless.
+// Mailed is the leader command that records finished emails and opens batches of missed messages. Apply checks every
+// item again, so a late or duplicate entry is harmless.
 type Mailed struct {
 	Done []MailedItem // emails that need no further attempt
 	Due  []UID        // accounts for which to open a batch of missed messages: see Mail.Due
 }
 
-// MailedItem is an email that was accepted, was permanently rejected or has become obsolete.
+// MailedItem is an email that the relay accepted or permanently rejected, or that has become obsolete.
 type MailedItem struct {
 	Letter  LetterID
 	Bounced bool // the relay rejected the recipient's address, or an invitation was undeliverable
@@ -219,7 +220,7 @@ var mailQueueTable = &row.Table{
 	Name: "mail_queue", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(queuedLetter)),
 }
 
-// forgetEmail deletes the letters of a deleted account.
+// mailQueueState leaves the letters of a deleted account to forgetEmail, which deletes them.
 var mailQueueState = unownedRowSetTable(mailQueueTable, Safeguards,
 	func(s *State) *rowSet[queuedLetter] { return &s.mail.queue },
 	readIf(func(s *State, l queuedLetter) bool {

@@ -9,8 +9,8 @@ import (
 // Rejected: enter a single ASCII address without a display name, such as `ada@example.com`.
 const BadEmail Code = "E_BAD_EMAIL"
 
-// CheckEmail returns the reason why an email address is not accepted, or nil. It accepts a subset of RFC 5321,
-// section 4.1.2, that never needs quoting in a header or an SMTP command.
+// CheckEmail returns an error if an email address is not accepted. It accepts a subset of RFC 5321, section 4.1.2, that
+// never needs quoting in a header or an SMTP command.
 func CheckEmail(address string) error {
 	if problem := emailProblem(address); problem != "" {
 		return fmt.Errorf("invalid email address %.80q: %s", address, problem)
@@ -25,7 +25,7 @@ func emailProblem(address string) string {
 		return "it is too long"
 	case strings.ContainsFunc(address, func(r rune) bool { return r >= 0x80 }):
 		return "only ASCII is supported, so write an international domain in its xn-- form"
-	// Some relays route by % and !, and some decode =?…?= even inside an address.
+	// %, ! and ? are excluded, because some relays route by % and !, and some decode =?…?= even inside an address.
 	case !isDotted(local, "#$&'*+-/=^_`{|}~"), !isDotted(domain, "-"), local[0] == '-':
 		return "expected one address like ada@example.com, without a name or spaces"
 	}
@@ -40,8 +40,8 @@ func emailProblem(address string) string {
 	return ""
 }
 
-// isDotted reports whether an ASCII text consists of words that are separated by single dots, and contain only letters,
-// digits and the given symbols.
+// isDotted reports whether an ASCII string consists of words separated by single dots. The words may contain only
+// letters, digits and the given symbols.
 func isDotted(text, symbols string) bool {
 	isInvalid := func(r rune) bool { return !alphanumeric(byte(r)) && !strings.ContainsRune(symbols, r) }
 	for word := range strings.SplitSeq(text, ".") {

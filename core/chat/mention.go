@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// Mentions reports whether a body mentions the account of that name, by the rule of the newest feature level.
+// Mentions reports whether a body mentions an account name, under the rules of the newest feature level.
 func Mentions(body, name string) bool { return mentionsAt(NewestLevel, body, name) }
 
 func mentionsAt(level uint8, body, name string) bool {
@@ -53,8 +53,8 @@ func mentionOffsets(body string, level uint8) func(yield func(int, string) bool)
 	}
 }
 
-// ContinuesWord reports whether a text begins with a Latin letter, an accent or a digit. A name right before such a
-// text mentions nobody: @João is not @Jo. Other scripts end a name, as in @aikoさん.
+// ContinuesWord reports whether text begins with a Latin letter, an accent or a digit. A name directly before such a
+// character is not a mention: @João does not mention Jo. Letters of other scripts end a name, as in @aikoさん.
 func ContinuesWord(text string) bool {
 	r, _ := utf8.DecodeRuneInString(text)
 	return (r < utf8.RuneSelf && alphanumeric(byte(r))) || latin.has(r)
@@ -133,8 +133,8 @@ func addressLength(s string) int {
 	return n
 }
 
-// prefixLength returns the length of the prefix that s starts with, ignoring case, or 0. Each prefix must start with a
-// letter.
+// prefixLength returns the length of the prefix that s starts with, ignoring case, or 0. Each prefix must be in lower
+// case and start with a letter.
 func prefixLength(s string, prefixes ...string) int {
 	for _, prefix := range prefixes {
 		if len(s) >= len(prefix) && s[0]|0x20 == prefix[0] && fold(s[:len(prefix)]) == prefix {

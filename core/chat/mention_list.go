@@ -13,14 +13,14 @@ import (
 // Reach is the part of a room that a text mentions collectively.
 type Reach uint8
 
-// The reaches, from the narrowest.
+// The values of Reach, from narrowest to widest.
 const (
 	ReachesNamed    Reach = iota
-	ReachesOnline         // @here: the members who hold a lease
+	ReachesOnline         // @here: the members who are online, that is, hold a lease
 	ReachesEveryone       // @channel, @everyone
 )
 
-// ReachOf returns the reach of a body, by the rule of the newest feature level.
+// ReachOf returns the reach of a body, under the rules of the newest feature level.
 func ReachOf(body string) Reach { return reachOf(body, NewestLevel) }
 
 func reachOf(body string, level uint8) (reach Reach) {

@@ -99,7 +99,7 @@ func (t *StoredMentions) userGroups() groupMentions {
 	return t.groups
 }
 
-// UserGroups encodes the user groups in the text, and whom they have reached, for Evidence.UserGroups.
+// UserGroups encodes the user groups in the text and the accounts mentioned through them, for Evidence.UserGroups.
 func (t *StoredMentions) UserGroups() string { return t.userGroups().encode() }
 
 // saveMentions writes the row for a new text, which mentions these accounts. They are sorted.
@@ -149,7 +149,8 @@ func mentionPartner(s *State, at Stamp, v view, msg *Message, earlier groupMenti
 	saveMentions(at, msg, accounts, groups, out)
 }
 
-// add adds an account to the row that the entry has written. t is nil if it has written none.
+// add adds an account to the row that the current entry has written. It does nothing if t is nil, which means that the
+// entry wrote no row.
 func (t *StoredMentions) add(uid UID, out *Outcome) {
 	if t != nil {
 		t.accounts = sortedSet(append(t.accounts, uint64(uid)))
@@ -219,7 +220,7 @@ func MentionRange(id ConversationID, from, to uint64) row.Range {
 	return row.Range{Table: mentionedTable, Eq: int64(id), From: int64(from), To: int64(to)}
 }
 
-// MentionsOf takes the rows of MentionRanges out of a list, and sorts them by message.
+// MentionsOf extracts the rows of MentionRanges from a list, decodes them and sorts them by message.
 func MentionsOf(rows []row.Row) (list []StoredMentions, others []row.Row, err error) {
 	for _, r := range rows {
 		if r.Table != mentionedTable {

@@ -77,7 +77,7 @@ func (s *State) MentionLists(uid UID) []row.Range {
 	return lists
 }
 
-// ListedFor is Listed, and also reads the rows of MentionLists. For a row that mentions only other
+// ListedFor is like Listed, but also decodes the shared rows of MentionLists. For a row that mentions only other
 // accounts, message is 0.
 func ListedFor(uid UID, r row.Row) (place, message uint64) {
 	if r.Table != sharedMentionTable {

@@ -7,8 +7,8 @@ import (
 )
 
 // RemoveMessage deletes any user's message, regardless of its age, and shows readers who removed it. Room owners and
-// administrators may remove messages that they can read in the room. An administrator may also remove a reported
-// message, whose conversation In.ID must then identify.
+// administrators may remove messages that they can read in a room, but not in a group DM. An administrator may also
+// remove any reported message. If the administrator cannot read its conversation, In.ID must be set.
 type RemoveMessage struct {
 	In  Where
 	Seq uint64
@@ -76,7 +76,7 @@ func (s *State) viewForModeration(a *account, in Where, seq uint64) (view, Code)
 }
 
 // Locate returns the conversation from which the leader must read message seq as evidence for an account's command. It
-// returns 0 if Apply will reject the command.
+// returns 0 if the account may neither read nor remove that message, in which case Apply rejects the command.
 func (s *State) Locate(uid UID, in Where, seq uint64) ConversationID {
 	a := s.byUID(uid)
 	if a == nil {
