@@ -19,9 +19,9 @@ import (
 // notifying is an account's notification state.
 type notifying struct {
 	settings      NotifySettings
-	levels        []ConversationLevel // by conversation; NotifyDefault is never stored
-	subscriptions []Subscription      // by ID
-	alerts        []Alert             // by message
+	levels        []ConversationLevel // sorted by conversation; NotifyDefault is never stored
+	subscriptions []Subscription      // sorted by ID
+	alerts        []Alert             // sorted by the message's log index
 }
 
 // notifying returns the account's notification state for reading.
@@ -42,7 +42,7 @@ func (a *account) editNotifying() *notifying {
 
 // NotifySettings apply to all of an account's conversations and devices.
 type NotifySettings struct {
-	PausedUntil int64 // Unix milliseconds; 0: there is no pause
+	PausedUntil int64 // Unix milliseconds; 0 if not paused
 
 	// QuietFrom and QuietTo are the bounds of the quiet hours, in minutes after midnight in Zone. Equal values mean no
 	// quiet hours.
@@ -99,16 +99,16 @@ type SetNotify struct {
 	Settings NotifySettings
 }
 
-// NotifyParts is a set of the parts of NotifySettings.
+// NotifyParts is a bit mask that selects fields of NotifySettings.
 type NotifyParts uint8
 
-// The parts.
+// The bits of NotifyParts.
 const (
-	NotifyPause NotifyParts = 1 << iota // PausedUntil
+	NotifyPause NotifyParts = 1 << iota // selects PausedUntil
 	// NotifyQuiet selects QuietFrom, QuietTo, QuietDays, Zone and OffsetMin. Setting hours without days keeps the
 	// current days (see NoQuietDays).
 	NotifyQuiet
-	NotifyText // HideText
+	NotifyText // selects HideText
 )
 
 func (c SetNotify) info() Info {
@@ -178,9 +178,9 @@ func (o *Outcome) notifyChanged(a *account) { o.NotifyChanged = append(o.NotifyC
 // NotifyLevel determines which messages of a conversation notify an account.
 type NotifyLevel uint8
 
-// The levels.
+// The notification levels.
 const (
-	NotifyDefault    NotifyLevel = iota // NotifyMentions in rooms, NotifyEverything in direct conversations and groups
+	NotifyDefault    NotifyLevel = iota // NotifyMentions in rooms; NotifyEverything in direct and group DMs
 	NotifyEverything                    // all messages, except replies in threads that the account does not follow
 	NotifyMentions                      // mentions, and replies in followed threads
 	NotifyNothing
@@ -191,7 +191,7 @@ func (l NotifyLevel) Known() bool { return l <= NotifyNothing }
 
 // Reasons holds the facts about a message and its reader that determine whether it notifies.
 type Reasons struct {
-	InRoom    bool // false in a group DM
+	InRoom    bool // false in a direct conversation or group DM
 	Mentioned bool // a server warning counts as a mention
 	Followed  bool // the message is a reply in a thread that the reader follows
 	InThread  bool // the message is shown only in its thread
@@ -273,19 +273,19 @@ func (s *State) putNotifyLevel(a *account, id ConversationID, level NotifyLevel)
 // NotifySettings returns the settings of an account.
 func (s *State) NotifySettings(uid UID) NotifySettings { return s.byUID(uid).notifying().settings }
 
-// NotifyLevels lists the conversations for which an account has chosen a level, by ID.
+// NotifyLevels returns an account's non-default notification levels, sorted by conversation ID.
 func (s *State) NotifyLevels(uid UID) []ConversationLevel {
 	return slices.Clone(s.byUID(uid).notifying().levels)
 }
 
-// Badge returns the count for an account's app icon. It counts all unread messages in conversations where every message
-// notifies, nothing in muted conversations, and unread mentions in the others.
+// Badge returns the count for an account's app icon. It counts the unread top-level messages in conversations where all
+// of those notify, nothing in muted conversations, and the unread mentions in the others.
 func (s *State) Badge(uid UID) (n uint64) {
 	a := s.byUID(uid)
 	add := func(v view) {
 		switch level, mark := a.notifyLevel(v.thread.id), s.mark(v); {
 		case level.Notifies(Reasons{InRoom: v.inRoom()}):
-			// mentions in threads count too
+			// The first count omits thread replies, so use the number of mentions if that is higher.
 			n += max(mark.unread(v.thread.last)-v.thread.unreadReplies(mark), mark.mentions.countAfter(mark.read))
 		case level != NotifyNothing:
 			n += mark.mentions.countAfter(mark.read)
@@ -323,7 +323,7 @@ var notifySettingState = &table{
 	},
 }
 
-// storedNotifySettings is an account with its settings.
+// storedNotifySettings is a row of notifySettingTable.
 type storedNotifySettings struct {
 	account UID
 	NotifySettings

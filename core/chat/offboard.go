@@ -18,7 +18,7 @@ type Offboard struct {
 	To string
 
 	EndHooks     bool // revoke the webhooks instead
-	KeepTokens   bool // the bots keep their tokens
+	KeepTokens   bool // do not revoke the bots' tokens
 	ArchiveRooms bool // archive rooms that are left without an owner, instead of leaving them to administrators
 
 	// Refuse is a comma-separated list of the user's addresses at the identity provider. No identity with one of these
@@ -106,7 +106,7 @@ func (s *State) refuseOffboard(by UID, a, to *account, c Offboard) Code {
 	switch bot := s.program(by); {
 	case a == nil || a.key != fold(c.Name) || a.neverLived():
 		return NoSuchUser
-	case a.uid == by, bot != nil && bot.isHeldBy(a): // the departing user could be acting as that bot
+	case a.uid == by, bot != nil && bot.isHeldBy(a): // the departing user could be acting through that bot
 		return Yourself
 	case c.To != "" && (to == a || !to.mayTakeOver()):
 		return BadHandover

@@ -8,7 +8,7 @@ type Belongings struct {
 	UID       UID
 	Name      string
 	Admin     bool
-	LastAdmin bool // no other user can sign in as an administrator
+	LastAdmin bool // an administrator, and no other user can sign in as one
 	Suspended bool
 	Deleted   bool
 
@@ -24,22 +24,25 @@ type Belongings struct {
 
 	ResetLinks int // unexpired reset links that the account created
 	Groups     int // open group DMs, which deleting the account would close
-	Reports    int // open reports by or about the account, which erasing it would close
+	// Reports counts the open reports by or about the account, which erasing it would close. It is set only for
+	// administrators and operators.
+	Reports int
 
 	// WithTo lists the Rooms in which the successor is a member, and WithoutTo the others. See CheckHandover.
 	WithTo, WithoutTo []string
 
 	UserGroups []string // user groups that the account belongs to or manages
-	// EmptiedGroups are those UserGroups that have no other member. Only for administrators and operators.
+	// EmptiedGroups lists the user groups in which the account is the only member. It is set only for administrators
+	// and operators.
 	EmptiedGroups []string
 	Reminders     []LeftReminder
 
-	// BotItems are the scheduled items that an Offboard without KeepTokens would hold for review. They include those of
-	// bots whose token is already revoked. Only for administrators and operators.
+	// BotItems counts the scheduled items that an Offboard without KeepTokens would hold for review, including the
+	// items of bots whose token is already revoked. It is set only for administrators and operators.
 	BotItems []BotItems
 }
 
-// maxBelongings bounds each list of Belongings.
+// maxBelongings is the maximum length of a list that appendBelonging builds.
 const maxBelongings = 1000
 
 // Belongings describes the most recent account with this name at cluster time now. The asker must be that account, an
@@ -137,8 +140,8 @@ func (s *State) isActiveAdmin(a *account) bool {
 	return !link.removed || !s.isLinked(a)
 }
 
-// isHumanAdmin reports whether a is an administrator that is claimed, not suspended and not a bot. Unlike administers,
-// it includes users whom the identity provider has removed.
+// isHumanAdmin reports whether a is an administrator that is claimed, not suspended and not a bot. Unlike
+// isActiveAdmin, it includes users whom the identity provider has removed.
 func (s *State) isHumanAdmin(a *account) bool {
 	return a.admin && !a.suspended && !a.program && !s.isUnclaimed(a)
 }

@@ -15,7 +15,7 @@ type ByOperator struct {
 func (c ByOperator) info() Info {
 	level := max(Administrators, LevelOf(c.Command))
 	switch c.Command.(type) {
-	case Suspend, Resume: // operators gained these commands one level after administrators
+	case Suspend, Resume: // operators may submit these only from level Members on
 		level = Members
 	}
 	if c.Date != 0 {
@@ -27,7 +27,7 @@ func (c ByOperator) info() Info {
 func (c ByOperator) appendTo(b []byte) []byte {
 	b = appendNumber(b, c.Seq)
 	if c.Date != 0 {
-		b = appendNumber(append(b, 0), zigzag(c.Date)) // no command has the kind 0
+		b = appendNumber(append(b, 0), zigzag(c.Date)) // 0 marks the date, because no command has kind 0
 	}
 	return AppendCommand(b, c.Command)
 }
@@ -66,8 +66,8 @@ func (c ByOperator) apply(s *State, x execution) {
 }
 
 // OperatorMay reports whether a command may be wrapped in a ByOperator. Such a command must be safe to apply twice in a
-// row, because an operator retries it if there is no response. If it signs out devices, the linearizability checker
-// must also be taught about it.
+// row, because an operator retries it if there is no response. If it signs out devices, it must also be added to the
+// linearizability checker's model.
 func OperatorMay(cmd Command) bool { return InfoOf(cmd).From.Any(FromOperators) }
 
 // OperatorSeq returns the number of the last operator command, or 0.

@@ -161,7 +161,8 @@ func (p *program) quotaKey() UID {
 	return p.responsible | hookUsageBit
 }
 
-// PostReach returns the key that a post is charged to, and the number of room members who receive it.
+// PostReach returns the key of the daily limit that a post is charged to, and the number of room members who receive
+// the post.
 func (s *State) PostReach(c *Post) (payer UID, members int) {
 	p := s.programs.byHash[c.Hash]
 	to := Where{Name: c.To}
@@ -211,7 +212,7 @@ func (s *State) savePost(x execution, p *program, c *Post) {
 	s.forgetPosts(p, max(len(p.posts)-s.sizes.KeptPosts, 0))
 }
 
-// forgetPosts drops the n oldest keys.
+// forgetPosts evicts a program's n oldest idempotency keys.
 func (s *State) forgetPosts(p *program, n int) {
 	for _, old := range p.posts[:n] {
 		p.lastEvicted = old.index
@@ -244,7 +245,7 @@ var postTable = &row.Table{
 
 var postState = &table{
 	Table: postTable, check: checkedElsewhere, // validated on load
-	forget:  outlivesAccounts, // the rows are deleted when the bot or webhook is
+	forget:  outlivesAccounts, // endProgram deletes the rows
 	loadRow: (*State).loadPost, salvage: salvagedAtTeams((*State).loadPost),
 	rows: func(s *State, each func(row.Row)) {
 		for _, p := range s.programs.all {

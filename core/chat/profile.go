@@ -52,10 +52,10 @@ type SetProfile struct {
 	Status      string
 }
 
-// ProfileParts is a set of the parts of a profile.
+// ProfileParts is a bit mask that selects profile fields.
 type ProfileParts uint8
 
-// The parts of a profile.
+// The bits of ProfileParts.
 const (
 	ProfileName ProfileParts = 1 << iota
 	ProfileTitle
@@ -167,13 +167,13 @@ type Person struct {
 	DisplayName string // may be empty, and need not be unique
 	Title       string
 	Status      string
-	Online      bool // one of its devices holds a lease
+	Online      bool // at least one of the user's devices holds a lease
 	Admin       bool
 	Guest       bool
-	Photo       FileKey // zero: there is none
+	Photo       FileKey // zero if there is no photo
 	Bot         bool
 	Suspended   bool
-	Unclaimed   bool // it was imported, and its owner has not signed in yet
+	Unclaimed   bool // an imported account whose owner has not signed in yet
 }
 
 func (s *State) person(a *account) Person {
@@ -182,7 +182,7 @@ func (s *State) person(a *account) Person {
 		a.program, a.suspended, s.isUnclaimed(a)}
 }
 
-// People returns a page of the people whom an account sees, by name.
+// People returns a page of the accounts that the viewer may see, sorted by name.
 func (s *State) People(viewer UID, after string, limit int) (list []Person, more bool) {
 	a := s.byUID(viewer)
 	for _, other := range sortedAfter(s.byKey, fold(after), compareKey) {
@@ -197,7 +197,7 @@ func (s *State) People(viewer UID, after string, limit int) (list []Person, more
 	return list, false
 }
 
-// Person describes the account now called name, if the viewer sees it.
+// Person returns the directory entry of the live account with this name, if the viewer may see it.
 func (s *State) Person(viewer UID, name string) (Person, bool) {
 	if other := s.seen(s.byUID(viewer), name); other != nil {
 		return s.person(other), true
@@ -227,7 +227,7 @@ var profileTable = &row.Table{
 }
 
 var profileState = &table{
-	Table: profileTable, check: (*State).checkGuests, // the texts are checked when they are set or loaded
+	Table: profileTable, check: (*State).checkGuests, // the text fields are validated when set or loaded
 	forget:  func(s *State, d deletion) { s.putProfile(d.account, profile{}) },
 	loadRow: (*State).loadProfile, salvage: salvagedAtTeams((*State).loadProfile),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.byUID(UID(key[0])).profileRow() },

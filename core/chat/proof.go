@@ -11,14 +11,14 @@ type Proof struct {
 	Way     Way
 	Refusal Code   // why the leader's shell rejected the credential
 	Version uint64 // version of the state that it was checked against, such as Provider.Version
-	Claims  Claims // ByProvider
+	Claims  Claims // only with ByProvider
 
-	// These are for second factors.
+	// The following fields are for 2FA.
 	Account   UID       // the passkey's owner
 	Counter   uint64    // the time step of a code, or the signature counter of a passkey
 	Data      string    // the SHA-256 of a recovery code
 	Challenge uint64    // log index at which a passkey's challenge was issued
-	Factor    NewFactor // ByNewFactor
+	Factor    NewFactor // only with ByNewFactor
 }
 
 // The errors for proofs.
@@ -106,9 +106,11 @@ func (s *State) originOf(x execution, a *account) authOrigin {
 	}
 }
 
-// Prove reauthenticates the user of the calling device. The device then counts as recently authenticated for
-// recentAuthNs, and its session age restarts. If SSO is required, an unlinked account can use the proof only for
-// LinkProvider. An account that is missing required 2FA can also use it for AddFactor.
+// Prove reauthenticates the user of the calling device, which then counts as recently authenticated for recentAuthNs.
+// If the method is strong enough for the account, the device's session age also restarts.
+//
+// Two weaker proofs are accepted, but have limited use. If SSO is required, an unlinked account can use its proof for
+// LinkProvider. An account that is missing required 2FA can use its proof for LinkProvider or AddFactor.
 type Prove struct{}
 
 func (Prove) info() Info {

@@ -27,7 +27,7 @@ type Provider struct {
 	RefreshSec int64  // interval between token refreshes for one account; 0: an hour
 
 	Epoch   uint64 // epoch of the cluster that may refresh tokens; see ConfirmRestore
-	Version uint64 // index of the entry that set it
+	Version uint64 // log index of the entry that set this configuration
 }
 
 // Claims is the identity provider's information about a user, as verified by the leader's shell.
@@ -36,7 +36,7 @@ type Claims struct {
 	Address       string // empty unless the provider has verified it
 	Domain        string // empty unless the provider has verified it
 	Groups        []string
-	GroupsOmitted bool // the provider has left them out, because there are too many
+	GroupsOmitted bool // the provider omitted Groups because there are too many
 
 	// These are suggestions for a new account.
 	Username    string
@@ -44,10 +44,12 @@ type Claims struct {
 
 	Session      string // the provider's session ID, used for back-channel logout
 	IssuedAt     int64  // Unix seconds
-	RefreshToken string // empty: the provider gave none
+	RefreshToken string // empty if the provider issued none
 	OldSession   bool   // the provider reused a browser session without recent authentication
 
-	TokenLifeSec uint64 // how long the refresh token lasts; 0: the provider does not say. It needs level Continuity
+	// TokenLifeSec is the refresh token's lifetime, or 0 if the provider does not state it. It requires level
+	// Continuity.
+	TokenLifeSec uint64
 
 	// Aliases are additional, unverified usernames and addresses. They can block a departed user, but never admit
 	// anyone. They require level Continuity.
@@ -80,7 +82,7 @@ const (
 
 func (p *Provider) isOn() bool { return p.Issuer != "" }
 
-// Check returns an error if the cluster would reject the provider.
+// Check returns an error if the cluster would reject the configuration.
 func (p Provider) Check() error {
 	badDomain := func(d string) bool {
 		return d == "" || len(d) > maxClaim || strings.Trim(fold(d), "abcdefghijklmnopqrstuvwxyz0123456789.-") != ""
@@ -108,7 +110,7 @@ func (p Provider) Check() error {
 	return nil
 }
 
-// matches reports whether a rule admits a person.
+// matches reports whether an admission rule matches the claims.
 func (p *Provider) matches(c Claims) bool {
 	return p.Everybody ||
 		slices.ContainsFunc(p.Domains, func(d string) bool { return fold(d) == fold(c.Domain) }) ||
@@ -193,7 +195,8 @@ func (s *State) setProvider(x execution, next Provider, linksMove bool) {
 	was := s.provider
 	sameClient := next.Issuer == was.Issuer && next.ClientID == was.ClientID
 	next.Version = was.Version
-	if sameClient { // otherwise changing a rule in a test restore would start rotating the live cluster's tokens
+	// Keep the epoch. Otherwise, changing a rule in a test restore would start rotating the live cluster's tokens.
+	if sameClient {
 		next.Epoch = was.Epoch
 	}
 	switch {
@@ -221,7 +224,7 @@ func (s *State) setProvider(x execution, next Provider, linksMove bool) {
 	if !next.isOn() {
 		next = Provider{}
 	}
-	s.provider = (&reader{rest: next.appendTo(nil)}).provider() // a copy that shares no memory with the entry
+	s.provider = (&reader{rest: next.appendTo(nil)}).provider() // copy it, so that it shares no memory with the entry
 	s.touchRow(providerTable, rowKey{})
 	s.initSessionAges(x.at)
 	x.out.Name = cmp.Or(next.Issuer, was.Issuer)
@@ -237,7 +240,7 @@ func (c SetProvider) audit(out *Outcome) string {
 	return "set company sign-in to " + out.Name
 }
 
-// confirmProvider lets a restored cluster use the refresh tokens that it has inherited.
+// confirmProvider allows a restored cluster to use the refresh tokens that it inherited.
 func (s *State) confirmProvider(epoch uint64) {
 	if s.provider.isOn() {
 		s.provider.Epoch = epoch

@@ -29,11 +29,12 @@ import (
 const RuleWarningTopic = "cluster provider rules"
 
 const (
-	// fewestWitnesses is the number of witnesses that Apply waits for before it trusts that a rule still admits users.
-	// If more accounts have lost the rule, it waits for that many.
+	// fewestWitnesses is the number of passing witnesses that Apply seeks before it trusts that a rule still admits
+	// users. If more accounts than that have lost the rule, it seeks one for each. If too few witnesses exist, it
+	// decides with those that it has.
 	fewestWitnesses = 3
-	// fewestOutnumbering is the number of losses from which the rule counts as changed even if some witnesses pass,
-	// provided that the losses outnumber them.
+	// fewestOutnumbering is the minimum number of losses at which the rule counts as changed although some witnesses
+	// pass. The losses must also outnumber those witnesses.
 	fewestOutnumbering = 3
 
 	witnessesAtOnce  = 4 // the number of tokens that the leader refreshes concurrently
@@ -229,7 +230,7 @@ func (s *State) witnessesFor(of standing, lastLoss uint64) (w groupPeers) {
 	return w
 }
 
-// nextToRefresh returns the accounts to refresh next, so that wanted witnesses can pass.
+// nextToRefresh returns the next batch of accounts to refresh in order to reach the wanted number of passing witnesses.
 func (w groupPeers) nextToRefresh(wanted int) []*account {
 	return w.unchecked[:max(0, min(wanted-w.passed, witnessesAtOnce, len(w.unchecked)))]
 }

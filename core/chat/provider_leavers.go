@@ -13,7 +13,7 @@ import (
 // accounts that may belong to a departed user.
 
 const (
-	refusedAddress      = "refused-address" // a Label of NotAdmitted
+	refusedAddress      = "refused-address" // a Result.Label for NotAdmitted
 	maxRefusedAddresses = 10
 )
 

@@ -82,7 +82,7 @@ func (s *State) renewLink(at Stamp, l providerLink, c Claims) {
 	s.Mail().adoptSSOAddress(at, s.byUID(l.account), c.Address)
 }
 
-// dropToken forgets all refresh tokens of an account.
+// dropToken removes all of an account's refresh tokens.
 func (s *State) dropToken(uid UID) {
 	s.tokens.removeAll(s, s.byUID(uid))
 	if l, _ := s.links.find(rowKey{uint64(uid)}); l.token != "" {

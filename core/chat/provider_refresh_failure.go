@@ -15,9 +15,9 @@ type TokenFailure uint8
 
 // The refresh failures. All except the first are rejections by the provider.
 const (
-	TokenUnanswered TokenFailure = iota + 1 // a time-out, no connection, or status 429
-	TokenRefused                            // any other error
-	TokenInvalid                            // invalid_grant
+	TokenUnanswered TokenFailure = iota + 1 // a timeout, a connection failure or HTTP status 429
+	TokenRefused                            // an error that no other value covers
+	TokenInvalid                            // the OAuth error invalid_grant
 	TokenExpired                            // the provider says that the user only needs to sign in again
 	TokenDisowned                           // the provider says that the user's account is disabled or deleted
 )
@@ -25,7 +25,7 @@ const (
 // IsRefusal reports whether the provider rejected the token, so that the failure may concern the user.
 func (f TokenFailure) IsRefusal() bool { return f > TokenUnanswered }
 
-const defaultUnconfirmedSec = 3 * daySec // from Friday evening to Monday evening
+const defaultUnconfirmedSec = 3 * daySec // long enough to cover a weekend
 
 // UnconfirmedNs returns how long an account may stay unconfirmed.
 func (s Settings) UnconfirmedNs() int64 {

@@ -125,7 +125,8 @@ func (s *State) removeByProvider(x execution, a *account, why string) {
 	s.notifyAdmins(x.at, removalNotice(a, why), x.out)
 }
 
-// signOutByProvider revokes an account's tokens, devices and grants.
+// signOutByProvider revokes an account's refresh tokens, devices and grants, except a rescue link. It also sets
+// providerLink.removed.
 func (s *State) signOutByProvider(x execution, a *account) {
 	s.dropToken(a.uid)
 	s.endAllDevices(x.at, a, signedOutByProvider, x.out)

@@ -11,7 +11,8 @@ import (
 // may expire with its session. The newest token determines the user's status. The others are spares that take over if
 // it is rejected.
 
-// sessionToken is the refresh token of one session. Its times are cluster times, and 0 means none.
+// sessionToken is the refresh token of one session at the provider. Except for issuedAt, its times are cluster times,
+// and 0 means unset.
 type sessionToken struct {
 	account UID
 	place   uint64 // log index of the sign-in that issued the token; 0 if from below level Continuity
@@ -22,7 +23,7 @@ type sessionToken struct {
 	issuedAt  int64
 	loggedOut bool // the provider has ended the session, and has not renewed the token since
 
-	checked int64 // when the provider last accepted it
+	checked int64 // time at which the provider last accepted the token
 	renewBy int64 // refresh deadline, if earlier than the normal interval
 	expires int64 // expiry announced by the provider
 
@@ -40,7 +41,7 @@ type RefreshToken struct {
 
 	Name string // account name
 
-	// The rest is zero below level Continuity. Times are cluster times, and 0 means none.
+	// The remaining fields are zero below level Continuity. Times are cluster times, and 0 means unset.
 	Place        uint64 // distinguishes the tokens of one account
 	Spare        bool   // the account has a newer token
 	LoggedOut    bool   // the provider has sent a logout for its session
@@ -49,7 +50,7 @@ type RefreshToken struct {
 	RefusedSince int64 // the provider has rejected the token since this time
 }
 
-// RefreshTokens yields the refresh tokens of the linked accounts, by UID and place.
+// RefreshTokens yields the refresh tokens of the linked accounts, ordered by UID and Place.
 func (s *State) RefreshTokens(yield func(RefreshToken) bool) {
 	every := s.provider.RefreshNs()
 	for _, l := range s.links {
@@ -82,7 +83,8 @@ const (
 	maxTokenLifeSec = 3650 * daySec
 )
 
-// RenewWithinNs returns how soon the refresh token must be renewed: after half its life. It is 0 if that is not known.
+// RenewWithinNs returns how soon the refresh token must be renewed, which is half its lifetime but at least
+// minRenewalNs. It returns 0 if the lifetime is unknown.
 func (c Claims) RenewWithinNs() int64 {
 	if c.TokenLifeSec == 0 {
 		return 0
@@ -92,7 +94,7 @@ func (c Claims) RenewWithinNs() int64 {
 
 func (c Claims) tokenLifeNs() int64 { return int64(min(c.TokenLifeSec, maxTokenLifeSec)) * second }
 
-// accept notes that the provider has just given or renewed the token.
+// accept records that the provider has just issued or renewed the token.
 func (t *sessionToken) accept(at Stamp, c Claims) {
 	if c.RefreshToken != "" {
 		t.text = strings.Clone(c.RefreshToken)
@@ -106,7 +108,8 @@ func (t *sessionToken) accept(at Stamp, c Claims) {
 	if c.TokenLifeSec != 0 {
 		t.renewBy = at.Time + c.RenewWithinNs()
 		t.expires = at.Time + c.tokenLifeNs()
-	} else if t.expires < at.Time-minRenewalNs { // in its last second, a token's life is rounded to nothing
+	} else if t.expires < at.Time-minRenewalNs {
+		// In a token's last second, the provider rounds its remaining lifetime to 0, so clear only an older expiry.
 		t.expires = 0
 	}
 }

@@ -11,7 +11,7 @@ import (
 type React struct {
 	In     Where
 	Seq    uint64
-	Emoji  string // the characters of one emoji, or :name: of a custom one
+	Emoji  string // one Unicode emoji, or the :name: of a custom emoji
 	Remove bool
 }
 
@@ -64,7 +64,7 @@ const (
 )
 
 const (
-	// MaxShownReactors bounds Reaction.Names.
+	// MaxShownReactors is the maximum length of Reaction.Names.
 	MaxShownReactors = 20
 	// maxTotalReactions bounds the size of an activity row, regardless of the limits on emoji and members.
 	maxTotalReactions = 5000
@@ -149,7 +149,7 @@ func (r *reader) reactions() []reaction {
 	})
 }
 
-// The characters that shape an emoji (Unicode Technical Standard 51).
+// The code points that modify or combine emoji (Unicode Technical Standard 51).
 const (
 	emojiStyle = '\ufe0f'
 	joiner     = '\u200d'

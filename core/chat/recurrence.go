@@ -10,24 +10,24 @@ type Repeat struct {
 	Days     Weekdays
 	MonthDay int // used instead of Days. A shorter month uses its last day
 
-	// Interval limits the repetition to every nth week, or with MonthDay to every nth month, so 12 months mean yearly.
-	// It is 0 for every week or month. Otherwise it is at least 2, and needs level Safeguards.
+	// Interval limits the recurrence to every nth week or, with MonthDay, every nth month, so 12 months means yearly.
+	// It is 0 for every week or month. Otherwise it is at least 2, and requires level Safeguards.
 	Interval uint8
-	// Phase says which weeks or months those are: their number modulo Interval. Week 0 begins on Monday, 29 December
-	// 1969, and month 0 is January 1970. Including sets it.
+	// Phase selects the weeks or months whose number modulo Interval equals it. Week 0 begins on Monday, 29 December
+	// 1969, and month 0 is January 1970. Use the method Including to set it.
 	Phase uint8
 }
 
-// The longest intervals. Both are a year, which is how far ahead an item can be scheduled.
+// The maximum values of Repeat.Interval. Both equal a year, which is how far ahead an item can be scheduled.
 const (
 	MaxWeeksApart  = 52
 	MaxMonthsApart = 12
 )
 
-// Weekdays is a set of days. Bit 0 is Sunday, as time.Weekday counts.
+// Weekdays is a bit mask of days. Bit 0 is Sunday, as in time.Weekday.
 type Weekdays uint8
 
-// The usual sets of days.
+// Common sets of days.
 const (
 	EveryDay Weekdays = allDays
 	WorkDays Weekdays = 0b0111110
@@ -47,12 +47,13 @@ func (r Repeat) isValid() bool {
 	return validZone && validTime && (weekly || monthly)
 }
 
-// Including returns r with the Phase that includes the week or month of a day. Only the day's local date counts.
+// Including returns r with Phase set so that the recurrence includes the week or month of day. It uses only the local
+// date of day.
 func (r Repeat) Including(day time.Time) Repeat {
 	year, month, monthDay := day.Date()
 	number := (year-1970)*12 + int(month) - 1
 	if r.MonthDay == 0 {
-		const firstWeekday = 3 // 1 January 1970 is that many days after a Monday
+		const firstWeekday = 3 // 1 January 1970 was 3 days after a Monday
 		number = int(time.Date(year, month, monthDay+firstWeekday, 0, 0, 0, 0, time.UTC).UnixMilli() / (7 * dayMs))
 	}
 	r.Phase = uint8(number % int(max(r.Interval, 1)))
@@ -98,8 +99,8 @@ func (r Repeat) fallsOn(day time.Time) bool {
 	return day.Day() == r.MonthDay || (isLast && day.Day() < r.MonthDay)
 }
 
-// firstDateAt returns the first date at which a zone's clocks show a local time, or a later one. It relies on zones
-// changing at most once within two days.
+// firstDateAt returns the first Unix time, in milliseconds, at which a zone's local time is at least local. It assumes
+// that a zone's offset changes at most once in two days.
 func firstDateAt(local int64, offsetMs func(date int64) int64) int64 {
 	early := local - dayMs // no zone is a day ahead of UTC
 	before := offsetMs(early)
@@ -127,7 +128,8 @@ func (r *reader) repeat() Repeat {
 		MonthDay: int(unzigzag(r.number()))}
 }
 
-// appendInterval ends a command that contains r. Like appendLater, it leaves the bytes of older commands unchanged.
+// appendInterval encodes Interval and Phase at the end of a command that contains r. Like appendLater, it leaves the
+// encoding of older commands unchanged.
 func (r Repeat) appendInterval(b []byte) []byte {
 	if r.level() < Safeguards {
 		return b
@@ -135,7 +137,7 @@ func (r Repeat) appendInterval(b []byte) []byte {
 	return append(b, r.Interval, r.Phase)
 }
 
-// withInterval reads what appendInterval wrote.
+// withInterval decodes the output of appendInterval into a copy of repeat.
 func (r *reader) withInterval(repeat Repeat) Repeat {
 	if len(r.rest) >= 2 && (r.rest[0] != 0 || r.rest[1] != 0) { // reader.end rejects any leftover bytes
 		repeat.Interval = r.byte()
@@ -144,8 +146,8 @@ func (r *reader) withInterval(repeat Repeat) Repeat {
 	return repeat
 }
 
-// ZoneOf returns the time zone in which a command asks for repetitions, or "". The leader's shell checks it: see
-// Evidence.UnknownZone.
+// ZoneOf returns the time zone of a command's recurrence, or "". The leader's shell checks that the zone exists (see
+// Evidence.UnknownZone).
 func ZoneOf(cmd Command) string {
 	switch c := cmd.(type) {
 	case Schedule:

@@ -19,7 +19,7 @@ import (
 // Placement determines where a message is shown.
 type Placement uint8
 
-// The placements. With the last two, ReplyTo is the thread's root.
+// The placements. For InThread and InBoth, ReplyTo is the thread's root.
 const (
 	InConversation Placement = iota
 	InThread
@@ -34,20 +34,20 @@ func (p Placement) Known() bool { return p <= InBoth }
 const IsReply Code = "E_IS_REPLY"
 
 const (
-	// MaxShownRepliers bounds Activity.Repliers.
+	// MaxShownRepliers is the maximum length of Activity.Repliers.
 	MaxShownRepliers = 5
 	// maxReplySeq bounds the sequence numbers of replies and roots, because the key of a reply's row packs both into
 	// one integer.
 	maxReplySeq = 1<<31 - 1
 )
 
-// threadOfReplies is the part of an activity that is about the thread.
+// threadOfReplies is the thread state in the activity of a root.
 type threadOfReplies struct {
 	replies   uint64
 	lastIndex uint64 // the log index of the last reply
 	lastDate  int64
-	recent    []reply    // the last KeptNumbers, in order
-	followers []follower // by UID
+	recent    []reply    // the last KeptNumbers replies, oldest first
+	followers []follower // sorted by UID
 }
 
 type reply struct {
@@ -180,10 +180,10 @@ func (s *State) firstFollowers(x execution, root *activityTarget) []UID {
 	return list
 }
 
-// NamedIn is State.NamedIn below level Continuity.
+// NamedIn is like State.NamedIn, with the rules that applied below level Continuity.
 func NamedIn(body string) string { return namedIn(body, Teams) }
 
-// NamedIn returns Evidence.Named for the text of a root, by the rule of the level in effect.
+// NamedIn returns Evidence.Named for the text of a root, using the rules of the current feature level.
 func (s *State) NamedIn(body string) string { return namedIn(body, max(s.level, Teams)) }
 
 func namedIn(body string, level uint8) string {
@@ -197,7 +197,8 @@ func namedIn(body string, level uint8) string {
 	return names.String()
 }
 
-// Follow makes the caller follow or unfollow the thread that starts at message Seq. Existing replies count as read.
+// Follow makes the caller follow or unfollow the thread that starts at message Seq. For a new follower, existing
+// replies count as read.
 type Follow struct {
 	In   Where
 	Seq  uint64
@@ -249,8 +250,8 @@ type MarkThread struct {
 	In        Where
 	Root, Seq uint64
 
-	// Back moves the mark back to Seq instead: "mark as unread". The caller then follows the thread, because only
-	// followers have a mark. It needs level Continuity.
+	// Back moves the mark back to Seq instead ("mark as unread"). This also makes the caller follow the thread, because
+	// only followers have a mark. It requires level Continuity.
 	Back bool
 }
 

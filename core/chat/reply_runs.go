@@ -9,7 +9,7 @@ import (
 )
 
 // A run is a maximal range of consecutive messages that are shown only in threads. At least one top-level message lies
-// between two runs, so reading n runs yields about n top-level messages, however long the threads are.
+// between two runs, so reading n+1 runs is enough to find n top-level messages, however long the threads are.
 type run struct{ first, last uint64 }
 
 // keptRuns is the number of a conversation's latest runs that are kept in memory for unread counts. More than 200
@@ -18,7 +18,7 @@ const keptRuns = 256
 
 // active is the in-memory state of a conversation in which at least one message has an activity.
 type active struct {
-	runs []run // the last keptRuns, in order
+	runs []run // the last keptRuns runs, oldest first
 }
 
 // HasActivity reports whether any message of a conversation has an activity. If none has, readers need no
@@ -35,7 +35,7 @@ func (s *State) markActive(c *conversation) {
 	}
 }
 
-// extendRun notes that the last message of c is shown only in its thread.
+// extendRun records that the last message of c is shown only in its thread.
 func (s *State) extendRun(c *conversation, out *Outcome) {
 	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: c.active.add(c.last, s.sizes.KeptRuns).row(c.id)})
 	s.touchRow(activeTable, rowKey{uint64(c.id)})

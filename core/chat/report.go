@@ -18,7 +18,7 @@ type ReportMessage struct {
 	Reason string // one line; may be empty
 }
 
-// MaxReason is the length of a report's reason, in bytes.
+// MaxReason is the maximum length of a report's reason, in bytes.
 const MaxReason = 500
 
 // The maximum number of open reports per account and per cluster.

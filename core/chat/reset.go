@@ -139,7 +139,7 @@ func (UseReset) audit(*Outcome) string { return "set a new password with a reset
 // cleanup. Invariant: the account is live and not suspended.
 type resetLink struct {
 	account UID
-	by      UID   // an administrator who is not suspended; 0: an operator
+	by      UID   // the creator: an unsuspended administrator, or 0 for an operator
 	expires int64 // cluster time
 	hash    InviteHash
 }
@@ -203,7 +203,8 @@ func (l *resetLink) row() row.Row {
 	return r
 }
 
-// loadReset leaves roles and suspensions to checkResets: they are loaded after all tables.
+// loadReset loads a reset link. It leaves roles and suspensions for checkResets to validate, because they are loaded
+// after all tables.
 func (s *State) loadReset(v []row.Value) error {
 	l := &resetLink{account: UID(v[0].Int), by: UID(v[1].Int), expires: v[2].Int}
 	copy(l.hash[:], v[3].Str)

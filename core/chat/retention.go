@@ -25,11 +25,13 @@ import (
 type SetRetention struct {
 	Cluster bool // set instead of Room, so that a missing ID is not mistaken for the whole cluster
 	Room    ConversationID
-	Seconds int64 // 0: the cluster keeps everything, or the room follows the cluster. A room can also have KeepForever
+	// Seconds is the retention period. If it is 0, the cluster keeps everything, or the room uses the cluster's period.
+	// A room can also be set to KeepForever.
+	Seconds int64
 }
 
 const (
-	// KeepForever is the retention of a room that keeps everything, whatever the cluster's is.
+	// KeepForever exempts a room from the cluster's retention.
 	KeepForever int64 = -1
 	// MaxRetentionSec is the longest retention: 36,500 days.
 	MaxRetentionSec int64 = 36_500 * daySec
@@ -131,7 +133,7 @@ func (s *State) retentionIn(r *room) int64 {
 	return max(cmp.Or(*s.ownRetention(r), s.erasure.retention), 0)
 }
 
-// RetentionSec returns the cluster's retention; 0: none.
+// RetentionSec returns the cluster's retention period, or 0 if there is none.
 func (s *State) RetentionSec() int64 { return s.erasure.retention }
 
 // ShortestRetentionSec returns the shortest retention of the cluster or any room, or 0 if none is set.
@@ -153,7 +155,8 @@ type Aging struct {
 	ByDate       bool   // the messages up to Last are imported, and Cutoff is a date in Unix milliseconds
 }
 
-// Aging lists the conversations that have a retention and messages, at a cluster time.
+// Aging returns an item for each conversation that has a retention period and unerased messages. The cutoffs are
+// relative to cluster time now.
 func (s *State) Aging(now int64) []Aging { return s.aging(now, s.retentionIn) }
 
 // aging is like Aging, with the retention periods that retention returns. It passes nil for direct conversations.
@@ -228,7 +231,7 @@ func (s *State) FirstExpiries(list []Expiry) []Expiry {
 	return list
 }
 
-// retentionTable has a row for each room with a retention of its own, and one with the key 0 for the cluster's.
+// retentionTable has a row for each room with its own retention period. The cluster's period, if set, has key 0.
 var retentionTable = &row.Table{Name: "retention", Key: 1, Hot: true, Later: true,
 	Columns: numberColumns("room", "seconds")}
 

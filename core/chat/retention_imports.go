@@ -15,7 +15,7 @@ type AgeImports struct {
 	DateMs int64 // the current Unix time, to use original dates; 0 to use the time of import
 }
 
-// maxDateMs is in the year 33658. Sums with cluster time cannot overflow below it.
+// maxDateMs is a date in the year 33658. Adding cluster time to an earlier date cannot overflow.
 const maxDateMs = 1e15
 
 // calendar maps cluster time to a date. It is zero while the age of imported messages is measured from their import.
@@ -50,7 +50,8 @@ func (c AgeImports) apply(s *State, x execution) {
 	x.out.RetentionChanged = true
 }
 
-// ImportsDateMs returns the date that imported messages age by at a cluster time, or 0 if they age from their import.
+// ImportsDateMs returns the date at cluster time now that is used to measure the age of imported messages. It returns 0
+// if their age is measured from their import.
 func (s *State) ImportsDateMs(now int64) int64 {
 	if c := s.erasure.calendar; c.dateMs != 0 {
 		return c.dateMs + (now-c.time)/1e6
@@ -58,7 +59,7 @@ func (s *State) ImportsDateMs(now int64) int64 {
 	return 0
 }
 
-// importedFront returns how many messages at the beginning of a conversation are imported.
+// importedFront returns the number of imported messages at the start of a conversation.
 func (s *State) importedFront(id ConversationID) uint64 {
 	if c := s.imported(id); c != nil {
 		return c.messages
@@ -129,7 +130,7 @@ func (c ExpireImported) apply(s *State, x execution) {
 	}
 }
 
-// calendarTable has one row while imported messages age by their dates.
+// calendarTable has one row while the age of imported messages is measured from their original dates.
 var calendarTable = &row.Table{Name: "import_calendar", Key: 1, Hot: true, Later: true,
 	Columns: numberColumns("id", "date", "time")}
 

@@ -16,19 +16,19 @@ type room struct {
 	topic    string
 	private  bool
 	archived bool
-	members  []*membership // by UID
+	members  []*membership // sorted by UID
 	guests   int           // number of members who are guests
 
-	creator       UID  // 0: none is known. See findCreator
+	creator       UID  // 0 if unknown; see findCreator
 	hasCreatorRow bool // the creator cannot be derived from the members; see roomCreatorTable
 
 	shared   bool       // members of this private room can read its whole history
-	oldNames []*oldName // the oldest first
+	oldNames []*oldName // oldest first
 
 	retention int64 // the room's own setting; see SetRetention
 	importing bool  // hidden, archived and without members during an import; see import.go
 
-	options [AutoJoin + 1]bool // by RoomOption
+	options [AutoJoin + 1]bool // indexed by RoomOption
 }
 
 // membership is an account's state in a room, from joining until leaving.
@@ -42,17 +42,19 @@ type membership struct {
 	deferred    uint64
 	unannounced bool // the JoinedEvent is deferred too
 	owner       bool
-	by          UID // who joined or invited; 0 if created with the room, at sign-up or below level Teams
+	// by is the member, if the member joined, or else the inviter. It is 0 if that is not recorded, for example for a
+	// room's creator, for #general at sign-up, and below level Teams.
+	by UID
 	readMark
 }
 
 // rooms holds all rooms, including archived and deleted ones.
 type rooms struct {
-	all         []*room    // by ID
-	live        []*room    // unarchived rooms, by key
-	oldNames    []*oldName // former names of the unarchived rooms, by key
+	all         []*room    // sorted by ID
+	live        []*room    // unarchived rooms, sorted by key
+	oldNames    []*oldName // former names of the unarchived rooms, sorted by key
 	memberships int
-	tallies     map[UID]tally // never iterated
+	tallies     map[UID]tally // never iterated, so map order cannot affect determinism
 }
 
 func compareRoomKey(r *room, key string) int             { return strings.Compare(r.key, key) }
@@ -128,8 +130,8 @@ func (m *membership) first() uint64 {
 	return max(kept, m.firstUnread()-m.earlier)
 }
 
-// firstUnread returns the first sequence number that can be after the member's read mark. That message stays readable
-// if the history is hidden again.
+// firstUnread returns the lowest sequence number that can count as unread for the member. Messages from there on stay
+// readable if a shared history is hidden again.
 func (m *membership) firstUnread() uint64 {
 	if m.room.private {
 		return m.joined + 1
@@ -141,9 +143,9 @@ func (m *membership) firstUnread() uint64 {
 type ChangeRoom struct {
 	Op      RoomOp
 	Room    Where
-	User    string // InviteMember, RemoveMember, SetMemberRole
-	Topic   string // CreateRoom, SetTopic; may be empty
-	Private bool   // CreateRoom
+	User    string // for InviteMember, RemoveMember and SetMemberRole
+	Topic   string // for CreateRoom and SetTopic; may be empty
+	Private bool   // for CreateRoom
 	Owner   bool   // SetMemberRole: true for an owner, false for a regular member
 }
 
@@ -174,7 +176,7 @@ func (ChangeRoom) decode(r *reader) Command {
 
 func (c ChangeRoom) apply(s *State, x execution) { s.changeRoom(x.at, x.caller(), c, x.out) }
 
-// RoomOp is what a ChangeRoom does.
+// RoomOp is the operation of a ChangeRoom.
 type RoomOp uint8
 
 // The room operations. The first three post a notice in the room. The others change its members (see

@@ -8,18 +8,18 @@ import (
 // This file cleans up after an account that created too many rooms or invitations. It never removes messages.
 
 const (
-	// cleanBatch is how many rooms and memberships one command changes.
+	// cleanBatch is the maximum number of rooms and memberships that one command changes.
 	cleanBatch = 1000
-	// excessBatch is how many rooms the deletion of an account archives.
+	// excessBatch is the maximum number of rooms that are archived when an account is deleted.
 	excessBatch = 10_000
 )
 
 // CleanRooms archives the rooms that an account created, without posting notices. It also removes the members whom that
-// account invited and who never wrote there. Result.Seq counts the rooms, and Result.Discarded the memberships. One
-// command does a bounded amount of work, so repeat it until both are 0.
+// account invited to those rooms and who never wrote there. Result.Seq counts the rooms, and Result.Discarded the
+// memberships. One command does a bounded amount of work, so repeat it until both are 0.
 //
-// From level Upkeep on, it makes no irreversible changes: group DMs are left alone, and a private room with a history
-// keeps its members. Result.Queued counts the group DMs and rooms that were skipped.
+// From level Upkeep on, it makes no irreversible changes unless Spam is set: group DMs are left alone, and a private
+// room with a history keeps its members. Result.Queued counts the group DMs and rooms that were skipped.
 type CleanRooms struct {
 	// Name selects the live account with that name, or else all deleted accounts with it. If it is empty, the command
 	// archives the rooms without members whose creator is deleted or unknown.
@@ -159,8 +159,8 @@ func (r *room) createdBy(bearers []*account) bool {
 	return t.chain == created || (r.archived && t.chain == created.Next(2, uid, archivedNotice))
 }
 
-// appendUnwanted appends the memberships that one of the bearers created and whose member has never written. If a
-// membership's inviter is not recorded, the room's creator is assumed.
+// appendUnwanted appends the memberships in from that one of the accounts in bearers created and whose member has never
+// written. If a membership's inviter is not recorded, the room's creator is assumed.
 func appendUnwanted(list, from []*membership, bearers []*account) []*membership {
 	for _, m := range from {
 		if !m.hasWritten() &&
@@ -171,7 +171,7 @@ func appendUnwanted(list, from []*membership, bearers []*account) []*membership 
 	return list
 }
 
-// removeMemberships removes the first memberships in list, no more than most, and returns their number.
+// removeMemberships removes up to most memberships from the start of list, and returns how many it removed.
 func (s *State) removeMemberships(x execution, list []*membership, most int, removed bool) uint64 {
 	list = list[:min(len(list), most)]
 	for _, m := range list {
@@ -181,8 +181,7 @@ func (s *State) removeMemberships(x execution, list []*membership, most int, rem
 	return uint64(len(list))
 }
 
-// archiveWhere archives active rooms for which due is true, in name order and no more than most, and returns their
-// number.
+// archiveWhere archives up to most active rooms for which due is true, in name order, and returns how many it archived.
 func (s *State) archiveWhere(most uint64, due func(*room) bool) (n uint64) {
 	s.rooms.live = slices.DeleteFunc(s.rooms.live, func(r *room) bool {
 		if n == most || !due(r) {

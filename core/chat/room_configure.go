@@ -6,15 +6,15 @@ import (
 	"parley/core/row"
 )
 
-// ConfigureRoom lets a room's owner rename or reopen it, or change access to its history. It requires level Teams and
-// is idempotent.
+// ConfigureRoom renames or reopens a room, or changes access to its history. The caller must manage the room, as an
+// owner or as an administrator if it has no owner. The command requires level Teams and is idempotent.
 type ConfigureRoom struct {
 	Op   ConfigureOp
 	Room Where
-	Name string // RenameRoom, FreeRoomName: with '#'
+	Name string // for RenameRoom and FreeRoomName; includes the '#'
 }
 
-// ConfigureOp is what a ConfigureRoom does.
+// ConfigureOp is the operation of a ConfigureRoom.
 type ConfigureOp uint8
 
 // The operations. All except FreeRoomName post a notice in the room.

@@ -59,7 +59,7 @@ func refuseDeletion(r *room) Code {
 	switch {
 	case r == nil || r.isGroup():
 		return NoSuchRoom
-	case r.key == General && !r.archived: // new accounts join it
+	case r.key == General && !r.archived: // new accounts must be able to join #general
 		return NotAllowed
 	}
 	return OK

@@ -55,7 +55,7 @@ func (s *State) rename(at Stamp, r *room, name string) (notice string, refusal R
 		return "", Result{}
 	case !validRoomName(name, at.Level):
 		return "", Result{Code: BadName}
-	case r.key == General || key == General: // new accounts join the room of that name
+	case r.key == General || key == General: // new accounts join whichever room is called #general
 		return "", Result{Code: NotAllowed}
 	case bearer != nil && bearer != r:
 		return "", Result{Code: NameTaken}

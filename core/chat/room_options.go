@@ -13,10 +13,10 @@ type SetRoomOption struct {
 	On     bool
 }
 
-// RoomOption is a rule that a room may have.
+// RoomOption is an on/off setting of a room.
 type RoomOption uint8
 
-// The options.
+// The room options.
 const (
 	// OwnersOnly allows top-level messages only from the room's managers and webhooks. Other members can reply in
 	// threads. The room's managers set it, which posts a notice.
@@ -111,13 +111,14 @@ func (s *State) repliesOnly(a *account, r *room) bool {
 	return r.options[OwnersOnly] && !s.manages(a, r)
 }
 
-// joinAsNewcomer puts a new account into #general, and then into the rooms with AutoJoin, by name.
+// joinAsNewcomer adds a new account to #general, and then to the rooms with AutoJoin, in name order.
 func (s *State) joinAsNewcomer(a *account) {
 	s.joinGeneral(a)
 	for _, r := range s.rooms.live {
 		if r.options[AutoJoin] {
 			s.joinIfOpen(r, a)
-			if m := r.member(a); m != nil { // without a maker, it would count as invited by the room's creator
+			// Record a self-join. Otherwise the account would count as invited by the room's creator.
+			if m := r.member(a); m != nil {
 				m.by = a.uid
 				s.touchMaker(m)
 			}

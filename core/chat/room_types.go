@@ -27,15 +27,15 @@ func ParseWhere(name string) Where {
 // General is the room that new accounts join.
 const General = "#general"
 
-// The limits of rooms, edits and read marks. From level Teams on, the first four are the defaults of settings.
+// The limits on rooms, edits and read marks. From level Teams on, the first four are only the defaults of settings.
 const (
 	MaxMembers     = 1000      // per room
-	MaxMemberships = 1_000_000 // in a cluster
-	MaxRooms       = 100_000   // in a cluster, without archived ones
+	MaxMemberships = 1_000_000 // per cluster
+	MaxRooms       = 100_000   // per cluster, excluding archived rooms
 	MaxRoomsEach   = 1000      // memberships per account
 	MaxTopic       = 512       // bytes
 	RoomQueue      = 256       // room events are deferred once a feed has this many queued events
-	KeptNumbers    = 32        // own messages, and mentions, that a read mark stores
+	KeptNumbers    = 32        // a read mark stores this many own messages and mentions
 
 	EditWindowNs int64 = 24 * 3600 * second
 )
@@ -66,13 +66,14 @@ const (
 	Unsent Code = "E_UNSENT"
 )
 
-// The events of rooms and edits. In the last five, From and To are the room's last number.
+// The feed events for rooms and edits. Except in EditEvent, From and To are both the room's last sequence number at the
+// time of the change.
 const (
 	EditEvent EventKind = iota + CatchUpEvent + 1 // message From was edited or deleted
 	// JoinedEvent means that the account became a member. Its feed covers the messages after From.
 	JoinedEvent
 	LeftEvent    // the account left
-	RemovedEvent // another user removed the account
+	RemovedEvent // the account was removed
 	OwnerEvent   // the account became an owner
 	MemberEvent  // the account is no longer an owner
 )
@@ -85,18 +86,18 @@ type Summary struct {
 	ID        ConversationID
 	Name      string // "#room", a group DM such as "ada,bob,cy", or the other user: "alice", "alice (deleted)"
 	Partner   UID    // the other user; 0 for a room
-	First     uint64 // the first number that the account may read
+	First     uint64 // the first sequence number that the account may read
 	Last      uint64
 	LastIndex uint64 // log index of the last message, for sorting; 0 if none is readable
 
-	// These are zero unless the account is a member.
+	// The following fields are zero unless the account is a member.
 	Member   bool
 	Owner    bool
 	Read     uint64 // the read mark
 	Unread   uint64
 	Mentions uint64 // unread mentions; KeptNumbers means that many or more
 
-	// These are for rooms.
+	// The following fields are set only for rooms and group DMs.
 	Topic    string
 	Members  int
 	Private  bool

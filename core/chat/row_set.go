@@ -116,7 +116,7 @@ func unownedRowSetTable[T keyedRow](
 	}
 }
 
-// withTexts fills the last columns of a row.
+// withTexts returns r with its last columns set to texts.
 func withTexts(r row.Row, texts ...string) row.Row {
 	for i, text := range texts {
 		r.Values[len(r.Values)-len(texts)+i].Str = text

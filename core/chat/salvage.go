@@ -192,7 +192,7 @@ type salvagedConversation struct {
 	last    uint64
 	places  map[uint64]uint64 // log index of each message, by sequence number
 	members []UID             // accounts that wrote in it or have feed events for it
-	authors uint64            // as in conversation
+	authors uint64            // see conversation.authors
 	edited  bool
 	erased  erasedPart
 	isRoom  bool
@@ -264,7 +264,7 @@ func (m *mender) learnMessage(r row.Row) {
 	}
 }
 
-// learnEvents reads a block of a feed, or the tail in a mailbox.
+// learnEvents collects what a feed block or a mailbox's tail shows about conversations.
 func (m *mender) learnEvents(r row.Row) {
 	events, err := EventsOf(r)
 	if err != nil {
@@ -445,7 +445,7 @@ func (m *mender) unusedIndex(index uint64) uint64 {
 // and only if the chain confirms it.
 func (m *mender) rebuildMessage(c *conversation, msg Message, before Chain, next *Message, end Chain) *Message {
 	m.rebuiltMessage = true
-	if msg.Seq <= m.threads[c.id].erased.through { // only the sweep will read it
+	if msg.Seq <= m.threads[c.id].erased.through { // the message is erased, so only the sweep will read it
 		msg.Chain = before.Next(msg.Seq, 0, "")
 		return &msg
 	}
@@ -484,7 +484,8 @@ func (m *mender) rebuildMessage(c *conversation, msg Message, before Chain, next
 	return &msg
 }
 
-// announce adds catch-up events for the possibly undelivered messages of accounts whose feeds were restarted.
+// announceUndelivered adds catch-up events for the possibly undelivered messages of accounts whose feeds were
+// restarted.
 func (m *mender) announceUndelivered() {
 	var out Outcome
 	for _, a := range m.brokenFeeds {

@@ -37,7 +37,7 @@ func (m *mender) isRoom(id ConversationID, t *salvagedConversation) bool {
 	case t.row != nil || t.isRoom:
 		return t.row == nil
 	case n == 0:
-		return t.edited // an edit may be the only copy of its text
+		return t.edited // keep it, because an edit may be the only copy of a text
 	case n > 2 || uint64(t.members[n-1]) > uint64(id):
 		return true
 	}
@@ -55,7 +55,7 @@ func (m *mender) room(id ConversationID, t *salvagedConversation) {
 	nobody := &account{name: r.name} // placeholder author for lost messages
 	c := conversation{id: id, last: t.last, members: [2]*account{nobody, nobody}}
 	m.rebuildMessages(&c, t)
-	if r.thread.last == c.last { // the stored chain covers lost messages, too
+	if r.thread.last == c.last { // prefer the stored chain, which also covers the lost messages
 		c.chain = r.thread.chain
 	}
 	r.thread = conversation{id: id, last: c.last, chain: c.chain, places: c.places, edited: r.thread.edited}

@@ -19,7 +19,7 @@ type ScheduledID uint64
 // ScheduledKind is what an item does when it is due.
 type ScheduledKind uint8
 
-// The kinds of items.
+// The kinds of scheduled item.
 const (
 	ScheduledMessage ScheduledKind = iota + 1 // sent like a Send by its author
 	// Reminder without To is a personal reminder, which is delivered as a system message. With To, it is sent in its
@@ -33,11 +33,13 @@ type ScheduledState uint8
 
 // The states of an item.
 const (
-	Pending  ScheduledState = iota + 1
-	Failed                  // rejected when it was due
-	Held                    // due in a restored cluster, so possibly already sent; or see ReviewLabel
-	Reminded                // a personal reminder that was delivered but not marked as done
-	SentLate                // sent, and kept only until its author is told about the delay
+	Pending ScheduledState = iota + 1
+	Failed                 // rejected when it was due
+	// Held means that the item was due in a restored cluster and may already have been sent, or that it is held for
+	// review (see ReviewLabel).
+	Held
+	Reminded // a personal reminder that was delivered but not marked as done
+	SentLate // sent, and kept only until its author is told about the delay
 )
 
 // Scheduled is a scheduled message, reminder or status expiry, as its author sees it. Dates are Unix milliseconds.
@@ -108,7 +110,7 @@ type Schedule struct {
 	Due    int64  // Unix milliseconds of the first occurrence; see Repeat.Next
 	Repeat Repeat // only for a Reminder
 
-	// These are as in Send. A Reminder has only the first three.
+	// The following fields are as in Send. A Reminder uses only To, ToUID and Body.
 	To        string
 	ToUID     UID
 	Body      string
@@ -395,10 +397,10 @@ type ChangeScheduled struct {
 	Repeat Repeat
 }
 
-// ScheduledParts is a set of the parts of an item.
+// ScheduledParts is a bit mask that selects fields of a scheduled item.
 type ScheduledParts uint8
 
-// The parts of an item. Its kind and its target never change.
+// The bits of ScheduledParts. An item's kind and target cannot be changed.
 const (
 	ScheduledText ScheduledParts = 1 << iota // Body and Files
 	ScheduledTime                            // Due and Repeat. A failed or held item becomes pending again

@@ -25,7 +25,8 @@ func (l Schedules) checkAudience(at Stamp, it *scheduledItem, out *Outcome) {
 	heading := l.heading(it, it.LastDue)
 	missed := missedInGroups(s, v, out.Message.Body)
 	missed = append(missed, missedByName(s, v, out.Message.Body)...)
-	for name := range strings.SplitSeq(out.Result.Label, ",") { // see noteSuspended
+	// Label lists the suspended recipients; see noteSuspended.
+	for name := range strings.SplitSeq(out.Result.Label, ",") {
 		if name != "" {
 			missed = append(missed, name+" is suspended")
 		}
@@ -33,7 +34,7 @@ func (l Schedules) checkAudience(at Stamp, it *scheduledItem, out *Outcome) {
 	if len(missed) > 0 {
 		l.queueNotice(s.responsibleUsersIn(v), heading+"was sent, but did not notify everyone: "+listMissed(missed)+".")
 	}
-	// A message never alerts its own author, and released clients rely on that, so a notice does it instead.
+	// A message never notifies its own author, and released clients rely on that, so send the author a notice instead.
 	switch writer := []*account{v.viewer}; {
 	case v.viewer.program:
 	case v.room == nil && v.thread.partner(v.viewer) == v.viewer:
@@ -134,8 +135,9 @@ func (s *State) viewOfPost(program UID, in ConversationID) (_ view, found bool) 
 	return v, v.viewer != nil && v.thread != nil
 }
 
-// checkPost reports the user group mentions that missed members, after a successful Post. An identical notice about one
-// sender is repeated at most once a day.
+// checkPost reports the user group mentions that missed members, after a successful Post. It suppresses a notice that
+// is identical to the sender's previous one, if that is less than a day old. Only the last notice per sender is
+// remembered, so alternating notices are not suppressed.
 func (l Schedules) checkPost(at Stamp, p *program, out *Outcome) {
 	if at.Level < Safeguards || out.Message == nil || len(out.Mentions.userGroups()) == 0 {
 		return

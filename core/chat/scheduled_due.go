@@ -3,8 +3,8 @@ package chat
 // This file lets a replica query which scheduled items are due, and how many there are. Only core/replica/scheduler.go
 // acts on the results.
 
-// Schedules are the scheduled items of a state. Its exported methods are for the leader, which proposes Fire and
-// TellWriter, and for a server's status. A client lists its own items with replica.ListScheduled.
+// Schedules gives access to the scheduled items of a State. Its exported methods are for the leader, which proposes
+// Fire, Rewind and TellWriter, and for a server's status. A client lists its own items with replica.ListScheduled.
 type Schedules struct{ s *State }
 
 // Schedules returns the scheduled messages, reminders and status expiries.
@@ -21,8 +21,8 @@ func (l Schedules) DueWriters(date int64) func(yield func(UID) bool) {
 	}
 }
 
-// DueOf yields a Fire and the recurrence for each of an account's items that are due at a date, ordered by due time and
-// ID, and no more than most. The leader still has to set Next, Fork and Evidence.
+// DueOf yields a Fire and the recurrence for up to most of an account's items that are due at a date, ordered by due
+// time and ID. The leader still has to set Next, Fork and Evidence.
 func (l Schedules) DueOf(uid UID, date int64, most int) func(yield func(Fire, Repeat) bool) {
 	return func(yield func(Fire, Repeat) bool) {
 		for i, it := range l.agenda(uid).due {
@@ -88,12 +88,12 @@ func (l Schedules) SendOf(uid UID, id ScheduledID) Command {
 // ScheduledTotals counts the items of all accounts.
 type ScheduledTotals struct {
 	Waiting      int // items with a due time
-	Failed, Held int // Held only counts items that are held after a restore
+	Failed, Held int // Held excludes items that are held for review
 
 	all int
 }
 
-// Totals counts the items.
+// Totals returns the item counts of all accounts.
 func (l Schedules) Totals() ScheduledTotals { return l.s.agendas.totals }
 
 func (t *ScheduledTotals) count(it *scheduledItem, sign int) {

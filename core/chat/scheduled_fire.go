@@ -139,7 +139,8 @@ func (l Schedules) notifyResponsible(at Stamp, it *scheduledItem, refusal Result
 // deliver sends an item as if one of its author's devices had submitted it, but takes no lease.
 func (c Fire) deliver(l Schedules, x execution, it *scheduledItem) {
 	a := l.s.byUID(it.account)
-	link, _ := l.s.links.find(rowKey{uint64(a.uid)}) // includes a former provider: replacing it readmits nobody
+	// A link to a former provider counts too, so that changing the provider does not readmit a removed user.
+	link, _ := l.s.links.find(rowKey{uint64(a.uid)})
 	evidence, err := DecodeEvidence([]byte(c.Evidence))
 	switch {
 	case a.suspended:
@@ -253,7 +254,7 @@ func (l Schedules) sendOf(it *scheduledItem) (Send, Code) {
 	return c, OK
 }
 
-// roomOf returns the room or group that an item goes to. It is nil if there is none, or it is deleted.
+// roomOf returns the room or group DM that an item is sent to, or nil if there is none or it is deleted.
 func (l Schedules) roomOf(it *scheduledItem) *room {
 	if !it.namesRoom() {
 		return nil
@@ -273,7 +274,7 @@ func (l Schedules) recordSent(it scheduledItem, out *Outcome) {
 		it.setState(Reminded)
 	case it.Due != 0:
 		it.setState(Pending)
-	case it.repeats(): // it failed earlier, and stays failed until it is rescheduled
+	case it.repeats(): // it failed or was held earlier, and stays so until it is rescheduled
 	case it.unreported == SentLate:
 		it.setState(SentLate)
 		it.Body = ""
@@ -317,8 +318,8 @@ func (l Schedules) writeToSelf(at Stamp, a *account, text string, out *Outcome) 
 	out.Result = Result{Conversation: c.id, Members: c.uids(), Seq: c.last, Date: at.Date, Chain: c.chain}
 }
 
-// markUnreported records what the item's author must be told. Bots are not told: they read their list instead, and see
-// notifyResponsible.
+// markUnreported records what the item's author must be told. It does nothing for a bot, which can read its list of
+// items instead. notifyResponsible reports a bot's failed items to a user.
 func (it *scheduledItem) markUnreported(writer *account, news ScheduledState) {
 	if !writer.program {
 		it.unreported = news
@@ -442,7 +443,7 @@ func causeInWords(cause Code) string {
 	return "it was refused"
 }
 
-// confirmRestore lets a restored cluster send the items that become due from now on.
+// confirmRestore allows a restored cluster to send the inherited items that become due from now on.
 func (l Schedules) confirmRestore(at Stamp, epoch uint64) {
 	all := &l.s.agendas
 	if all.totals.all > 0 && (all.confirmed.index == 0 || all.confirmed.epoch != epoch) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// ReviewLabel is the Scheduled.Label of an item that is Held because somebody's access to the account was revoked. Such
+// ReviewLabel is the Scheduled.Label of an item that is Held because someone's access to the account was revoked. Such
 // an item has no Due, and its LastDue is the time for which it was scheduled.
 const ReviewLabel = "review"
 
@@ -15,7 +15,8 @@ const ReviewLabel = "review"
 // Send it after the command that revokes a password, device or token, when an intruder can no longer schedule anything.
 // It covers the whole account, because an intruder may have used devices or tokens that no longer exist.
 type HoldScheduled struct {
-	Name string // empty: the caller's own account. Only administrators and operators may name another
+	// Name is the account, or empty for the caller's own. Only administrators and operators may name another account.
+	Name string
 }
 
 func (HoldScheduled) info() Info {
@@ -53,8 +54,8 @@ func (HoldScheduled) audit(out *Outcome) string {
 	return "held the scheduled messages of " + out.Name + " for review"
 }
 
-// holdForReview clears the due time of an account's items, which also invalidates any Fire that is in flight. A status
-// still expires, because that sends nothing.
+// holdForReview holds an account's items by clearing their due times, which also invalidates any Fire in flight. It
+// skips a status expiry, because that sends nothing.
 func (l Schedules) holdForReview(a *account, out *Outcome) (held uint64) {
 	for _, waiting := range slices.Clone(l.agenda(a.uid).due) {
 		if waiting.Kind == StatusEnd {
@@ -72,8 +73,8 @@ func (l Schedules) holdForReview(a *account, out *Outcome) (held uint64) {
 	return held
 }
 
-// holdBotItems holds the items of the bots whose latest token went to a leaver, even if that token is already revoked.
-// Otherwise they would be sent once the bot has a new token.
+// holdBotItems holds the items of the bots whose latest token was issued to a departing user, even if that token is
+// already revoked. Otherwise the items would be sent once the bot has a new token.
 func (l Schedules) holdBotItems(x execution, leaver, successor *account) (held uint64) {
 	for _, p := range l.s.programs.all {
 		if !p.wasIssuedTo(leaver) {
@@ -87,10 +88,11 @@ func (l Schedules) holdBotItems(x execution, leaver, successor *account) (held u
 	return held
 }
 
-// wasIssuedTo is isHeldBy, except that the token may have been revoked since.
+// wasIssuedTo is like isHeldBy, except that the token may have been revoked since.
 func (p *program) wasIssuedTo(a *account) bool { return p.responsible == a.uid && p.account != a }
 
-// successorOrAdmins returns who looks after a leaver's bots until they have new tokens. successor may be nil.
+// successorOrAdmins returns the users who are responsible for a departing user's bots until those have new tokens.
+// successor may be nil.
 func (s *State) successorOrAdmins(successor *account) (list []*account) {
 	if successor != nil {
 		return []*account{successor}
@@ -103,7 +105,8 @@ func (s *State) successorOrAdmins(successor *account) (list []*account) {
 	return list
 }
 
-// announceHold notifies people if a bot has items that are held for review, because a bot never reads a notice.
+// announceHold notifies the users in to if a bot has items that are held for review, because the bot itself receives no
+// notices.
 func (l Schedules) announceHold(at Stamp, to []*account, bot *account, why string) {
 	if at.Level < Oversight {
 		return

@@ -6,8 +6,8 @@ import (
 	"parley/core/row"
 )
 
-// The table scheduled was released without columns for Repeat.Interval and Repeat.Phase. An item that has an interval
-// therefore has a second row, which is written and deleted together with the first.
+// scheduledTable was released without columns for Repeat.Interval and Repeat.Phase. An item that has an interval
+// therefore has a second row in intervalTable, which is written and deleted together with the first.
 
 // storedInterval is a row of intervalTable.
 type storedInterval struct {
@@ -51,7 +51,8 @@ func intervalRow(it *scheduledItem) (_ row.Row, exists bool) {
 	return rowOf(intervalTable, &storedInterval{it.account, it.ID, it.Repeat.Interval, it.Repeat.Phase}), true
 }
 
-// loadInterval completes an item that was just loaded, so nothing else refers to the item yet.
+// loadInterval adds the interval to an item that was just loaded. Modifying the item in place is safe, because it is
+// not shared yet.
 func loadInterval(s *State, values []row.Value) error {
 	var v storedInterval
 	readRow(values, &v)
@@ -69,7 +70,8 @@ func loadInterval(s *State, values []row.Value) error {
 	return nil
 }
 
-// touchInterval skips items without an interval, so that the table is not created below level Safeguards.
+// touchInterval marks an item's interval row as changed. It skips items without an interval, so that the table is not
+// created below level Safeguards.
 func (l Schedules) touchInterval(it *scheduledItem) {
 	if it.Repeat.Interval != 0 {
 		l.s.touchRow(intervalTable, rowKey{uint64(it.account), uint64(it.ID)})

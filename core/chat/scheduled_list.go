@@ -3,7 +3,7 @@ package chat
 // MaxScheduledPage is the approximate limit on the bytes of text in a page of items.
 const MaxScheduledPage = 256 << 10
 
-// ScheduledOf returns a page of an account's items, by ID.
+// ScheduledOf returns a page of an account's items, sorted by ID.
 func (s *State) ScheduledOf(uid UID, after ScheduledID, limit int) (list []Scheduled, more bool) {
 	l := s.Schedules()
 	bytes := 0
@@ -40,9 +40,10 @@ func (l Schedules) show(it *scheduledItem) Scheduled {
 	return shown
 }
 
-// RoomReminders returns a page of the room reminders that an account manages, by ID: those of one room, or with a zero
-// Where those of all rooms. The list contains no text. Clients read the message that SentIn and SentSeq name, so they
-// see only what was posted, and follow edits and deletions. Both fields are 0 if the account may not read that message.
+// RoomReminders returns a page of the room reminders that an account manages, sorted by ID. It covers one room, or all
+// rooms if in is zero. The list contains no text. Clients read the message that SentIn and SentSeq identify instead, so
+// they see only what was posted, including later edits and deletions. Both fields are 0 if the account may not read
+// that message.
 func (s *State) RoomReminders(uid UID, in Where, after ScheduledID, limit int) (list []Scheduled, more bool, _ Code) {
 	l := s.Schedules()
 	a := s.byUID(uid)

@@ -8,15 +8,15 @@ type ManageScheduled struct {
 	Due int64 // for PutOffReminder
 }
 
-// ScheduledOp is what a ManageScheduled does.
+// ScheduledOp is the operation of a ManageScheduled.
 type ScheduledOp uint8
 
 // The operations.
 const (
 	CancelScheduled  ScheduledOp = iota + 1 // deletes the item, its files and all future occurrences
 	SendScheduledNow                        // a recurring item keeps its next due time
-	PutOffReminder                          // snoozes a personal reminder until Due, from which it recurs
-	ReminderDone                            // deletes the reminder unless it recurs
+	PutOffReminder                          // snoozes a personal reminder until Due; any recurrence resumes after that
+	ReminderDone                            // deletes the reminder unless it will recur
 )
 
 func (c ManageScheduled) info() Info {
@@ -86,7 +86,7 @@ func (c ManageScheduled) refusal(it *scheduledItem) Code {
 	return OK
 }
 
-// erase removes an item with its files, and has the servers purge its text.
+// erase removes an item and its files, and makes the servers purge its text from disk.
 func (l Schedules) erase(at Stamp, it *scheduledItem, out *Outcome) {
 	for _, id := range it.files.List() {
 		if f := l.fileOf(it, id); f != nil {

@@ -18,7 +18,7 @@ const maxNotifiedManagers = 10
 // queuedNotice is a notice that is queued for its account's next TellWriter. It contains names, but no message text.
 type queuedNotice struct {
 	account UID
-	n       uint64 // orders the lines of an account
+	n       uint64 // orders the notices of one account
 	text    string
 }
 
@@ -34,7 +34,7 @@ func (l Schedules) queueNotice(to []*account, text string) {
 	}
 }
 
-// takeNotices removes an account's oldest lines, and returns their texts.
+// takeNotices removes up to most of an account's oldest notices, and returns their texts.
 func (l Schedules) takeNotices(uid UID, most int) (texts []string) {
 	all := &l.s.agendas.news
 	lines := all.withPrefix(uint64(uid))
@@ -84,7 +84,8 @@ func (s *State) responsibleUsersIn(v view) []*account {
 	return s.managersOf(v.room, nil)
 }
 
-// managersOf returns the people who own a room, or else the administrators if it has no owner. except may be nil.
+// managersOf returns up to maxNotifiedManagers owners of a room, or administrators if it has no owner. It omits
+// suspended users, guests, bots and except, which may be nil.
 func (s *State) managersOf(r *room, except *account) (list []*account) {
 	hasOwner := s.hasOwner(r)
 	for _, a := range s.accounts {

@@ -6,15 +6,16 @@ import (
 	"parley/core/row"
 )
 
-// If most clocks jump ahead, a recurring reminder is sent and moves on to an occurrence in the false future. Nothing
-// can distinguish that from a long outage until the clocks return. From level Safeguards on, a reminder therefore
-// remembers that it has leapt, and the leader proposes a Rewind if the date falls back.
+// If most clocks jump ahead, a recurring reminder is sent and advances to an occurrence that is too far in the future.
+// Until the clocks are corrected, the jump looks like a long outage. From level Safeguards on, a reminder therefore
+// records a suspected jump (scheduledItem.leap), and the leader proposes a Rewind if the date moves back.
 //
-// The date must also not be earlier than it was before the leap. So clocks that are wrongly far behind, as after a boot
-// without a hardware clock, rewind nothing, and cause no duplicate when they are corrected.
+// A Rewind also requires a date that is at most clockJumpMs earlier than the date before the jump. Clocks that are far
+// behind, as after a boot without a hardware clock, therefore rewind nothing, and cause no duplicate when they are
+// corrected.
 
-// clockJumpMs is how late an occurrence must be to count as a leap, and how far the date must fall back to undo one. A
-// smaller jump cannot pass over an occurrence, and a smaller step back repeats nothing.
+// clockJumpMs is how late an occurrence must be to count as a clock jump, and how far the date must move back to undo
+// one. A smaller jump cannot skip an occurrence, and a smaller step back repeats nothing.
 const clockJumpMs = dayMs / 2
 
 // clockJump records a suspected clock jump for a recurring reminder. It is zero unless an occurrence was at least
@@ -24,7 +25,7 @@ type clockJump struct {
 	latest int64 // date of the last Fire
 }
 
-// leapAfter returns an item's leap after a Fire.
+// leapAfter returns the item's clock jump record after a Fire.
 func (it *scheduledItem) leapAfter(at Stamp) clockJump {
 	switch {
 	case it.leap != clockJump{}:
@@ -45,8 +46,8 @@ func (it *scheduledItem) mayRewind() bool         { return it.leap != clockJump{
 func (it *scheduledItem) leapKey() dueKey         { return dueKey{it.leap.latest, uint64(it.ID)} }
 func compareLeap(it *scheduledItem, k dueKey) int { return it.leapKey().compare(k) }
 
-// Rewind is the leader's command that returns a recurring reminder to its first occurrence after the entry's date. It
-// does nothing unless the item still has that Version and Due, and the date undoes its leap.
+// Rewind is the leader command that moves a recurring reminder back to its first occurrence after the entry's date. It
+// does nothing unless the item still has this Version and Due, and the date shows that the clock jump was undone.
 type Rewind struct {
 	Account UID
 	ID      ScheduledID
@@ -87,7 +88,7 @@ func (c Rewind) apply(s *State, x execution) {
 	l.put(it, x.out)
 }
 
-// Rewinds yields a command for each reminder whose leap a date undoes, and how the reminder repeats. The leader still
+// Rewinds yields a Rewind and the recurrence for each reminder whose clock jump is undone at a date. The leader still
 // has to set Next.
 func (l Schedules) Rewinds(date int64) func(yield func(Rewind, Repeat) bool) {
 	return func(yield func(Rewind, Repeat) bool) {
@@ -100,7 +101,8 @@ func (l Schedules) Rewinds(date int64) func(yield func(Rewind, Repeat) bool) {
 	}
 }
 
-// storedClockJump is a row of leapTable, which extends the released table scheduled.
+// storedClockJump is a row of leapTable. It has its own table because scheduledTable was released without these
+// columns.
 type storedClockJump struct {
 	account UID
 	id      ScheduledID
@@ -141,7 +143,8 @@ func leapRow(it *scheduledItem) (_ row.Row, exists bool) {
 	return rowOf(leapTable, &storedClockJump{it.account, it.ID, it.leap}), true
 }
 
-// loadLeap completes an item that was just loaded, so only the indexes refer to the item yet.
+// loadLeap adds the clock jump to an item that was just loaded. Modifying the item in place is safe, because only the
+// indexes refer to it so far.
 func loadLeap(s *State, values []row.Value) error {
 	var v storedClockJump
 	readRow(values, &v)
@@ -156,7 +159,8 @@ func loadLeap(s *State, values []row.Value) error {
 	return nil
 }
 
-// touchLeap skips items without a leap, so that the table is not created below level Safeguards.
+// touchLeap marks an item's clock jump row as changed. It skips items without a jump, so that the table is not created
+// below level Safeguards.
 func (l Schedules) touchLeap(it *scheduledItem) {
 	if it.leap != (clockJump{}) {
 		l.s.touchRow(leapTable, rowKey{uint64(it.account), uint64(it.ID)})

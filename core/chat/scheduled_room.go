@@ -6,7 +6,8 @@ import "fmt"
 // list it, cancel it, skip an occurrence or take it over. They never see its Body, which the author may have changed
 // since.
 
-// maxSkipMs bounds repeated skips. It allows for the occurrence after the next of a yearly reminder.
+// maxSkipMs limits how far ahead repeated skips can move a reminder. It is long enough to skip one occurrence of a
+// yearly reminder.
 const maxSkipMs = 3 * maxAheadMs
 
 // ManageReminder acts on a recurring reminder, and notifies its author unless that is the caller. It is rejected with
@@ -18,20 +19,21 @@ type ManageReminder struct {
 	Op ReminderOp
 	// Room is the name of the reminder's room. It is ignored when authors skip their own reminder.
 	Room string
-	// Due is the next time after a skip or a takeover. The caller calculates it with Repeat.Next.
+	// Due is the next due time after a skip or takeover. The caller calculates it with Repeat.Next.
 	Due int64
-	// Body is the text after a takeover, so nothing is posted in the caller's name that the caller has not seen.
+	// Body is the reminder's text after a takeover. The caller supplies it, so that nothing that the caller has not
+	// seen is posted in the caller's name.
 	Body string
 }
 
-// ReminderOp is what a ManageReminder does.
+// ReminderOp is the operation of a ManageReminder.
 type ReminderOp uint8
 
 // The operations.
 const (
-	SkipReminder     ReminderOp = iota + 1 // it is next due at Due, which must be later than its current time
-	CancelReminder                         // it is deleted
-	TakeOverReminder                       // it is replaced by a reminder of the caller with the same recurrence
+	SkipReminder     ReminderOp = iota + 1 // postpones it to Due, which must be after its current due time
+	CancelReminder                         // deletes it
+	TakeOverReminder                       // replaces it with the caller's own, with the same recurrence
 )
 
 func (c ManageReminder) info() Info {
@@ -88,12 +90,13 @@ func (c ManageReminder) target(l Schedules, by *account) *scheduledItem {
 	return it
 }
 
-// skip keeps the item's version, so a restored cluster still holds it. The new time invalidates a Fire in flight.
+// skip postpones a reminder. It keeps the item's version, so that a restored cluster still holds the item. The new due
+// time invalidates any Fire in flight.
 func (c ManageReminder) skip(l Schedules, x execution, it scheduledItem) {
 	switch {
 	case !it.repeats() || it.Due == 0:
 		x.out.Result.Code = BadSchedule
-	case c.Due <= max(it.Due, x.at.Date): // it has been posted or skipped since the caller saw it
+	case c.Due <= max(it.Due, x.at.Date): // the reminder was posted or skipped since the caller read it
 		x.out.Result = Result{Code: BadTime, Label: "past", Date: x.at.Date}
 	case c.Due-maxSkipMs > x.at.Date:
 		x.out.Result = Result{Code: BadTime, Label: fmt.Sprintf("max-ahead=%dd", maxSkipMs/dayMs), Date: x.at.Date}
@@ -104,7 +107,8 @@ func (c ManageReminder) skip(l Schedules, x execution, it scheduledItem) {
 	}
 }
 
-// takeOver returns the new reminder the old one's last message, so that it belongs to the room from the start.
+// takeOver replaces a reminder with one of the caller's own. The new reminder inherits the old one's SentIn and
+// SentSeq, so that it belongs to the room from the start.
 func (c ManageReminder) takeOver(l Schedules, x execution, old *scheduledItem) {
 	Schedule{Kind: Reminder, Due: c.Due, Repeat: old.Repeat, To: l.roomOf(old).name, Body: c.Body}.apply(l.s, x)
 	if x.out.Result.Code != OK {

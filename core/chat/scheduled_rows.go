@@ -38,16 +38,16 @@ func (it *scheduledItem) setState(state ScheduledState) {
 // agenda holds the scheduled items of one account.
 type agenda struct {
 	account    UID
-	items      []*scheduledItem // items whose author must be notified, by ID
-	due        []*scheduledItem // items with a due time, by due time and ID
-	unreported []*scheduledItem // by ID
+	items      []*scheduledItem // all items, sorted by ID
+	due        []*scheduledItem // items with a due time, sorted by due time and ID
+	unreported []*scheduledItem // items whose author must be notified, sorted by ID
 	bytes      int64            // total size of the items' texts
 }
 
 // agendas holds the scheduled items of all accounts in memory, sorted so that finding the due items needs no scan. Only
 // index and unindex change the lists of items.
 type agendas struct {
-	all              []*agenda // by account
+	all              []*agenda // sorted by account
 	byDue            []*agenda // agendas with a due time, by earliest due time and account
 	accountsToNotify []UID     // sorted accounts with pending notices; see updateAccountsToNotify
 	totals           ScheduledTotals

@@ -18,7 +18,8 @@ func ChangesAfter(index uint64, n int) []row.Range {
 	return []row.Range{messages, edits}
 }
 
-// Audience describes who may permanently read all of a conversation. It is zero for a private room (see PrivateRooms).
+// Audience describes who may read all of a conversation. It never changes. It is zero for a private room (see
+// PrivateRooms).
 type Audience struct {
 	Public bool
 	Pair   [2]UID
@@ -90,7 +91,7 @@ func (s *State) AuthorsMeant(viewer UID, name string) (list []UID) {
 	return slices.DeleteFunc(list, func(uid UID) bool { return !s.Sees(viewer, uid) && !s.isHookInRoomsOf(viewer, uid) })
 }
 
-// isHookInRoomsOf reports whether an account is the label of a hook in one of a member's rooms.
+// isHookInRoomsOf reports whether label is the author account of a webhook in one of member's rooms.
 func (s *State) isHookInRoomsOf(member, label UID) bool {
 	p := s.program(label)
 	return p != nil && slices.ContainsFunc(s.byUID(member).rooms, func(m *membership) bool {

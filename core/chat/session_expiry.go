@@ -15,8 +15,8 @@ const (
 	byTimeLimit = "the time limit for sessions"
 )
 
-// deviceSignIn records how and when a signed-in device last authenticated. A cluster with only passwords and no session
-// age limit stores none.
+// deviceSignIn records how and when a signed-in device last authenticated. A password sign-in stores none unless
+// session ages are limited.
 type deviceSignIn struct {
 	account UID
 	place   uint64 // an arbitrary number that is unique among the account's devices
@@ -25,7 +25,7 @@ type deviceSignIn struct {
 	authOrigin
 }
 
-// signInOf returns a device's sign-in. If none is stored, it returns a blank one with a free key.
+// signInOf returns a device's sign-in record. If none is stored, it returns an empty record with an unused key.
 func (s *State) signInOf(d *device) (in deviceSignIn, found bool) {
 	in = deviceSignIn{account: d.owner.uid, device: d.id}
 	for _, other := range s.signIns.of(d.owner) {
@@ -39,9 +39,12 @@ func (s *State) signInOf(d *device) (in deviceSignIn, found bool) {
 	return in, false
 }
 
-// entered records the authentication with which the calling device signed in, and spends its proof. A device that signs
-// in with a grant does not count as recently authenticated, in case the user was tricked into issuing the grant. A
-// second approval makes it only as recent as the approving device, so grants cannot renew each other indefinitely.
+// entered records the authentication with which the calling device signed in, and spends its proof.
+//
+// A device that signs in with only a password does not count as recently authenticated. Neither does a new device that
+// signs in with an approval or single-use password, in case the user was tricked into issuing it. Approving a device
+// that is already signed in makes its authentication only as recent as the approving device's, so grants cannot renew
+// each other indefinitely.
 func (s *State) entered(x execution, a *account) {
 	way := x.evidence.proof().Way
 	if in, found := s.signInOf(s.devices[x.id]); found || way != ByPassword || s.limitsSessionAge() {

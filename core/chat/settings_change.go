@@ -43,7 +43,7 @@ func (c Set) Check() (err error) {
 	return err
 }
 
-// LimitsWriting reports whether the command changes a limit that is off where Settings.SendPerSec is 0.
+// LimitsWriting reports whether the command changes one of the limits that are disabled while Settings.SendPerSec is 0.
 func (c Set) LimitsWriting() bool {
 	l, ok := limitNamed(c.Name)
 	return ok && limitRules[l].onWriting
@@ -62,7 +62,8 @@ func (c Set) apply(s *State, x execution) {
 		x.out.Result.Code = s.setWebPush(x, c)
 		return
 	}
-	// Below its feature level the setting does not exist, so the result must be BadSetting.
+	// Only operators may change these two settings. Below its feature level a setting does not exist, so the result
+	// must then be BadSetting instead.
 	if (c.Name == takeBackName || c.Name == editName) && x.device != nil && x.at.Level >= teamSettingLevel(c.Name) {
 		x.out.Result.Code = NotAllowed
 		return
@@ -97,11 +98,11 @@ type option struct {
 	number setting
 	unit   int64 // stored value per displayed unit
 	unset  int64 // the value that a stored 0 means
-	period bool  // the number is seconds, and is written as 6h or off
-	size   bool  // the number is bytes, and is written as 100MiB or off
+	period bool  // the number is in seconds, formatted like 6h or off
+	size   bool  // the number is in bytes, formatted like 100MiB or off
 }
 
-// minLeaseNs outlasts two renewals, so a device that is attached keeps its lease.
+// minLeaseNs covers two renewal intervals, so that a connected device keeps its lease.
 const minLeaseNs = 2 * RenewNs
 
 func (s *Settings) options() []option {

@@ -15,7 +15,7 @@ const (
 	maxFileQuota   = 1 << 50
 )
 
-// LargestFile returns how many bytes a file may have.
+// LargestFile returns the maximum size of a file, in bytes.
 func (s Settings) LargestFile() int64 { return cmp.Or(s.MaxFile, defaultMaxFile) }
 
 var sizeUnits = []struct {

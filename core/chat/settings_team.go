@@ -105,7 +105,7 @@ func teamSettingNamed(name string) (id int, ok bool) {
 	return id, id >= 0
 }
 
-// teamSettingLevel returns the feature level that brought one of these settings, and 0 for any other name.
+// teamSettingLevel returns the feature level that introduced a team setting, or 0 for any other name.
 func teamSettingLevel(name string) uint8 {
 	if id, ok := teamSettingNamed(name); ok {
 		return max(Teams, new(Settings).teamList()[id].level)
@@ -171,7 +171,7 @@ func parsePeriod(text string) (seconds int64, err error) {
 	return seconds, nil
 }
 
-// teamSettingTable has a row for each of these settings that is not 0.
+// teamSettingTable has a row for each team setting whose value is not 0.
 var teamSettingTable = &row.Table{Name: "team_setting", Key: 1, Hot: true, Later: true,
 	Columns: numberColumns("id", "value")}
 

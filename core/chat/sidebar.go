@@ -34,7 +34,7 @@ const (
 	maxSectionName          = 80 // characters
 )
 
-// The errors of a ChangeSidebar.
+// The errors for a ChangeSidebar.
 const (
 	// NoSuchSection means that the sidebar section does not exist.
 	// Rejected: list the sections again, because another device may have deleted it.
@@ -49,7 +49,8 @@ type Section struct {
 	ID        SectionID
 	Name      string // empty for a built-in section
 	Collapsed bool
-	// Conversations are those that were moved into a custom section, by ID. The account may have left some of them.
+	// Conversations lists the conversations that were moved into a custom section, sorted by ID. The account may have
+	// left some of them.
 	Conversations []ConversationID
 }
 
@@ -63,16 +64,16 @@ type SidebarOp uint8
 
 // The operations.
 const (
-	CreateSection SidebarOp = iota + 1 // called Name, above Before. It contains Conversation, unless that is 0
-	RenameSection                      // to Name
-	MoveSection                        // above Before
+	CreateSection SidebarOp = iota + 1 // adds the section Name above Before, with Conversation if not 0
+	RenameSection                      // renames Section to Name
+	MoveSection                        // moves Section above Before
 	CollapseSection
 	ExpandSection
-	DeleteSection // its conversations return to the built-in sections
-	MoveToSection // moves Conversation. Any built-in section stands for its default section
+	DeleteSection // deletes Section; its conversations return to the built-in sections
+	MoveToSection // moves Conversation to Section, or to its default if Section is built in
 )
 
-// Known reports whether this version has the operation.
+// Known reports whether op is a valid operation.
 func (op SidebarOp) Known() bool { return CreateSection <= op && op <= MoveToSection }
 
 // ChangeSidebar changes the caller's sidebar. After a CreateSection, Result.Seq is the ID of the new section.
@@ -80,7 +81,7 @@ type ChangeSidebar struct {
 	Op      SidebarOp
 	Section SectionID
 	Name    string
-	Before  SectionID // 0, or a section that does not exist, stands for the end of the sidebar
+	Before  SectionID // 0 or an unknown section means the end of the sidebar
 	// Conversation is not looked up, so the result reveals nothing about conversations that the caller cannot see.
 	Conversation ConversationID
 }
@@ -155,7 +156,8 @@ type sidebar struct {
 	out     *Outcome // nil for a read
 }
 
-// refuse checks a command. sections counts the built-in sections and the one that the command creates.
+// refuse validates a command. sections is the number of sections, including the built-in ones and any that the command
+// creates.
 func (b sidebar) refuse(c ChangeSidebar, exists bool, sections int) Result {
 	setsName := c.Op == CreateSection || c.Op == RenameSection
 	places := c.Op == MoveToSection || (c.Op == CreateSection && c.Conversation != 0)
@@ -321,7 +323,7 @@ var (
 		}))
 )
 
-// sidebarTable is rowSetTable for level Safeguards.
+// sidebarTable is like rowSetTable, for a table of level Safeguards.
 func sidebarTable[T keyedRow](
 	t *row.Table, set func(*State) *rowSet[T], read func(*State, []row.Value) (T, bool),
 ) *table {

@@ -63,7 +63,7 @@ type admission struct {
 	invited bool     // consumes one use of the invite
 }
 
-// identify finds the account of a SignIn, and changes nothing.
+// identify resolves the account that a SignIn is for, without changing the state.
 func (s *State) identify(c SignIn, ev Evidence, now int64) (admission, Result) {
 	var a *account
 	p := ev.proof()
@@ -132,7 +132,7 @@ func (s *State) admissionOf(c Claims, code InviteHash, now int64) (admission, Re
 	return admission{links: true, invited: invited}, Result{}
 }
 
-const suspendedName = "suspended-name" // a Label of NotAdmitted
+const suspendedName = "suspended-name" // a Result.Label for NotAdmitted
 
 // suspendedNamesake returns a suspended, unlinked user whose name matches the claims, or nil. Names prove nothing, so a
 // match never grants access. It only defers the decision to an administrator, who can invite the user.
@@ -220,7 +220,7 @@ type Verdict struct {
 	Code    Code
 	Why     string // the Label of the error
 	Account string // for NotAdmitted: the suspended account whose name or address caused it, if any
-	Linked  bool   // the account is linked already
+	Linked  bool   // the account is already linked
 	New     bool   // the account would be created
 }
 

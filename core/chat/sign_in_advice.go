@@ -8,7 +8,7 @@ import (
 // This file contains read-only queries with which servers advise users about signing in.
 
 // NameToConfirm reports whether a SignIn would create an account with a name other than c.Name. proposal is that name,
-// or "" if neither c.Name nor the claims suggest one.
+// or "" if neither c.Name nor the username in the claims yields one.
 func (s *State) NameToConfirm(c SignIn, ev Evidence, now int64) (proposal string, needed bool) {
 	who, refusal := s.identify(c, ev, now)
 	if refusal.Code != OK || who.account != nil {
@@ -22,8 +22,8 @@ func (s *State) NameToConfirm(c SignIn, ev Evidence, now int64) (proposal string
 	return proposal, proposal != c.Name
 }
 
-// StrandedPasskeys returns the users who have passkeys but none for any of hosts, and the hosts of their newest
-// passkeys.
+// StrandedPasskeys returns the unsuspended users who have passkeys but none for any of hosts, and the hosts of their
+// newest passkeys.
 func (s *State) StrandedPasskeys(hosts []string) (people, madeAt []string) {
 	for _, a := range s.byKey {
 		keys := a.factors().passkeys

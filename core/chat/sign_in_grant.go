@@ -45,7 +45,8 @@ func (s *State) endGrants(a *account) {
 	s.grants.remove(s, grantKey(a.uid, BySinglePassword))
 }
 
-// createGrant creates a grant that passes the calling device's recent authentication to one other device.
+// createGrant creates a grant with which one device can sign in to the caller's account. The calling device must have
+// authenticated recently, and the grant inherits its authOrigin.
 func (s *State) createGrant(x execution, kind Way, hash InviteHash) Code {
 	switch code := s.requireRecentAuth(x); {
 	case x.caller().program:
@@ -66,7 +67,7 @@ func (s *State) createGrant(x execution, kind Way, hash InviteHash) Code {
 // secret, because only that device can use it.
 type Approval [10]byte
 
-// ApprovalOf returns the code of the device that has a token.
+// ApprovalOf returns the approval code of the device with token t.
 func ApprovalOf(t Token) Approval { return Approval(t[:len(Approval{})]) }
 
 // String formats the code as XXXX-XXXX-XXXX-XXXX.
@@ -139,7 +140,7 @@ func (s *State) SinglePassword(name string, now int64) (credential string, versi
 	return "", 0, false
 }
 
-// MaxRescueLifeNs is how long a rescue link may last.
+// MaxRescueLifeNs is the maximum lifetime of a rescue link.
 const MaxRescueLifeNs = dayNs
 
 // CreateRescue creates a rescue link, which signs in one device without SSO or 2FA. Only operators may submit it, and

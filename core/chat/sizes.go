@@ -110,7 +110,8 @@ func (z Sizes) Check() error {
 			return fmt.Errorf("size %s is %d, want 1 to %d, or 0 for the default", f.name, *f.value, f.most)
 		}
 	}
-	if z.Alerts == 1 || z.Alerts == 2 || z.AlertsInPlace == 1 || z.AlertsInPlace == 2 { // two alerts are never evicted
+	// See alertToEvict, which protects two alerts.
+	if z.Alerts == 1 || z.Alerts == 2 || z.AlertsInPlace == 1 || z.AlertsInPlace == 2 {
 		return fmt.Errorf("sizes alerts and alerts_in_place are %d and %d, want at least 3", z.Alerts, z.AlertsInPlace)
 	}
 	return nil

@@ -144,7 +144,8 @@ func (a *account) subscription(id uint64) *Subscription {
 	return nil
 }
 
-// endSubscriptions removes some subscriptions of an account, and the alerts that only they were waiting for.
+// endSubscriptions removes an account's subscriptions for which ends is true, and the alerts that were pending only for
+// them.
 func (s *State) endSubscriptions(a *account, out *Outcome, ends func(*Subscription) bool) {
 	n := a.notifying()
 	for i := len(n.subscriptions) - 1; i >= 0; i-- {
@@ -271,7 +272,7 @@ var subscriptionState = &table{
 	},
 }
 
-// storedSubscription is a subscription with its account.
+// storedSubscription is a row of subscriptionTable.
 type storedSubscription struct {
 	account UID
 	Subscription

@@ -19,7 +19,7 @@ func (s *State) ThreadIndex() ThreadIndex { return ThreadIndex{s} }
 // HasBacklog reports whether threads from before level Safeguards still have to be indexed.
 func (x ThreadIndex) HasBacklog() bool { return len(x.s.threadBacklog) > 0 }
 
-// Candidates returns a part of FollowedList that includes all of an account's unread threads.
+// Candidates selects a subset of FollowedList that includes all of an account's unread threads.
 func (x ThreadIndex) Candidates(uid UID) row.Range {
 	if x.s.level < Safeguards || x.HasBacklog() {
 		return FollowedList(uid)
@@ -43,14 +43,14 @@ func (x ThreadIndex) update(e execution, root *Message, before, after *activity)
 	}
 }
 
-// sweep deletes the index row that repeats a swept row of followedTable.
+// sweep deletes the index row that corresponds to a swept row of followedTable.
 func (x ThreadIndex) sweep(swept RowKey, out *Outcome) {
 	if x.s.level >= Safeguards && sweptTables[swept.Table] == followedTable {
 		x.s.deleteRow(unreadThreadTable, swept.Key, out)
 	}
 }
 
-// startBacklog is called when level Safeguards is enabled.
+// startBacklog adds the conversations that may have threads to the backlog. It runs when level Safeguards is enabled.
 func (x ThreadIndex) startBacklog() {
 	for c := x.s.threadFrom(0); c != nil; c = x.s.threadFrom(c.id + 1) {
 		if x.s.HasActivity(c.id) && c.last > c.erasedPart().through {
@@ -59,7 +59,7 @@ func (x ThreadIndex) startBacklog() {
 	}
 }
 
-// windowStart returns the first message of the backlog's next window.
+// windowStart returns the first sequence number of the backlog's next window.
 func (x ThreadIndex) windowStart(b threadBacklog) uint64 {
 	return b.through - min(b.through, uint64(x.s.sizes.SweptMessages)) + 1
 }
@@ -73,8 +73,8 @@ func (x ThreadIndex) NextWindow() []row.Range {
 	return ActivityRanges(b.conversation, x.windowStart(b), b.through)
 }
 
-// Step builds a command from the current rows of NextWindow. It covers only the end of a window that has many unread
-// threads.
+// Step builds the next IndexThreads from the current rows of NextWindow. If the window has too many unread threads, the
+// command covers only its end.
 func (x ThreadIndex) Step(rows []row.Row) (IndexThreads, error) {
 	b := x.s.threadBacklog[0]
 	c := IndexThreads{Conversation: b.conversation, From: x.windowStart(b), To: b.through, Changed: b.changed}
@@ -93,12 +93,12 @@ func (x ThreadIndex) Step(rows []row.Row) (IndexThreads, error) {
 	return c, err
 }
 
-// IndexThreads is the leader's command that moves the messages From…To from the backlog to the ThreadIndex. It has no
-// effect if it is a duplicate, or if one of their threads has changed since the leader read it.
+// IndexThreads is the leader command that moves the messages From…To from the backlog to the ThreadIndex. It does
+// nothing if it is a duplicate, or if one of their threads has changed since the leader read it.
 type IndexThreads struct {
 	Conversation ConversationID
 	From, To     uint64
-	Changed      uint64 // the backlog's last change when the leader read the threads
+	Changed      uint64 // threadBacklog.changed at the time when the leader read the threads
 	Threads      []UnreadThread
 }
 
@@ -141,7 +141,7 @@ func (c IndexThreads) apply(s *State, x execution) {
 	}
 	erased := s.ErasedThrough(c.Conversation)
 	for _, t := range c.Threads {
-		if t.Seq > erased { // otherwise the sweep may have passed it already
+		if t.Seq > erased { // skip erased roots, whose rows may already have been swept
 			x.out.Effects = appendDifference(x.out.Effects, nil, t.rows())
 		}
 	}
@@ -174,7 +174,7 @@ func (t UnreadThread) rows() (rows []row.Row) {
 type threadBacklog struct {
 	conversation ConversationID
 	through      uint64 // the last message that is not indexed
-	changed      uint64 // the last entry that changed the unread threads in the next window
+	changed      uint64 // log index of the last change to the next window's unread threads
 }
 
 func (b *threadBacklog) columns(c *columns) {
@@ -187,9 +187,9 @@ func (b threadBacklog) key() rowKey  { return rowKey{uint64(b.conversation)} }
 func (b threadBacklog) row() row.Row { return rowOf(threadBacklogTable, &b) }
 
 var (
-	// unreadThreadTable repeats the rows of followedTable whose account has unread replies in the thread.
+	// unreadThreadTable contains a copy of each row of followedTable whose account has unread replies in the thread.
 	unreadThreadTable = &row.Table{Name: "unread_thread", Key: 2, Later: true, Columns: followedTable.Columns}
-	// salvaged by indexThreads
+	// mender.indexThreads rebuilds these rows during salvage.
 	unreadThreadState = &table{Table: unreadThreadTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
 
 	threadBacklogTable = &row.Table{Name: "thread_backlog", Key: 1, Hot: true, Later: true,

@@ -46,7 +46,7 @@ func (m *readMark) recordOwn(kept int, seqs ...uint64) {
 // conversation's row, which is written anyway. After maxAuthors messages, the bits are folded into the read marks.
 const maxAuthors = 62
 
-// noteAuthor notes who wrote the last message of a direct conversation.
+// noteAuthor records the author of the last message of a direct conversation.
 func (s *State) noteAuthor(c *conversation, from *account) {
 	c.authors = max(c.authors, 1)<<1 | uint64(c.sideOf(from))
 	if c.notedAuthors() == uint64(s.sizes.NotedAuthors) {
@@ -90,7 +90,8 @@ func (s *State) flushAuthorBits(c *conversation) {
 	}
 }
 
-// MarkRead moves the account's read mark forward to Seq. With Back it moves it back to Seq: "mark as unread".
+// MarkRead advances the caller's read mark to Seq. If Back is set, it moves the mark back to Seq instead ("mark as
+// unread").
 type MarkRead struct {
 	In   Where
 	Seq  uint64

@@ -4,8 +4,8 @@ package chat
 // user joined. When the mark is moved to before those, the leader counts the user's own messages after it in the store,
 // and the mark keeps that count.
 
-// maxCounted is the maximum number of messages that the leader reads for one MarkRead. A mark cannot be moved back
-// further than that.
+// maxCounted is the maximum number of messages that the leader reads for one MarkRead. A mark that needs this count
+// cannot be moved back further than that from the last message.
 const maxCounted = 10_000
 
 // OwnCount is the evidence for a MarkRead. The caller wrote Own of the messages After+1…To of a conversation.
@@ -67,8 +67,8 @@ func (s *State) keepsOwnAfter(v view, m *readMark, seq uint64) bool {
 	return seq == v.thread.last || keptReachBack || (v.room != nil && s.keptSince(v, m, seq))
 }
 
-// keptSince is keepsOwnAfter for a seq that was the conversation's last message at some time after read marks were
-// introduced.
+// keptSince is like keepsOwnAfter, for a seq that was the conversation's last message at some time after read marks
+// were introduced.
 func (s *State) keptSince(v view, m *readMark, seq uint64) bool {
 	own := m.own.list()
 	return (v.room == nil || seq >= v.member.joined) && (len(own) < s.sizes.KeptNumbers || own[0] <= seq+1)

@@ -42,29 +42,29 @@ type ChangeUserGroup struct {
 	Name string
 	ID   UserGroupID // if not 0, identifies the group instead of Name. CreateUserGroup ignores it
 
-	NewName       string // RenameUserGroup
-	Description   string // CreateUserGroup, DescribeUserGroup
+	NewName       string // for RenameUserGroup
+	Description   string // for CreateUserGroup and DescribeUserGroup
 	People        string // comma-separated account names
-	MembersManage bool   // SetUserGroupManagers: the members may change the members too
+	MembersManage bool   // for SetUserGroupManagers: lets members change the member list
 }
 
-// UserGroupOp is what a ChangeUserGroup does.
+// UserGroupOp is the operation of a ChangeUserGroup.
 type UserGroupOp uint8
 
 // The operations. Only administrators and operators may use the first five. The group's managers may
 // change its members.
 const (
-	CreateUserGroup UserGroupOp = iota + 1 // People are its first members
+	CreateUserGroup UserGroupOp = iota + 1 // People lists the initial members
 	RenameUserGroup
 	DescribeUserGroup
 	DeleteUserGroup
-	SetUserGroupManagers // People replace the managers
+	SetUserGroupManagers // replaces the managers with People
 	AddToUserGroup
 	RemoveFromUserGroup
-	SetUserGroupMembers // People replace the members
+	SetUserGroupMembers // replaces the members with People
 )
 
-// Known reports whether this version has the operation.
+// Known reports whether op is a valid operation.
 func (op UserGroupOp) Known() bool { return CreateUserGroup <= op && op <= SetUserGroupMembers }
 
 func (c ChangeUserGroup) info() Info {

@@ -10,9 +10,10 @@ import (
 // message therefore does not mention the group's current members.
 
 const (
-	// maxMentionedUserGroups is how many different user groups of one text count. It bounds the row of StoredMentions.
+	// maxMentionedUserGroups is the maximum number of different user groups that one text can mention. Further groups
+	// are ignored, which bounds the size of a StoredMentions row.
 	maxMentionedUserGroups = 20
-	// maxUnreached is how many names Result.Unreached has at most.
+	// maxUnreached is the maximum number of names in Result.Unreached.
 	maxUnreached = 20
 )
 
@@ -62,8 +63,9 @@ func (u userGroups) mentionedIn(
 	return list
 }
 
-// reach partitions the members other than the viewer by whether a message in the conversation reaches them. A suspended
-// member of the conversation is in both lists, because the mention is stored for later, like a mention by name.
+// reach returns the members other than the viewer whom a message in the conversation reaches, and those whom it misses.
+// A suspended member of the conversation is in both lists, because the mention is stored for later, like a mention by
+// name.
 func (g *userGroup) reach(s *State, v view) (reached, missed []uint64) {
 	for _, uid := range g.members.list() {
 		a := s.byUID(UID(uid))
@@ -87,7 +89,7 @@ func noteUnreached(people []UserGroupMember, result *Result) {
 	result.UnreachedCount = uint64(len(people))
 }
 
-// addTo adds those whom the groups reach to a list of a room's members, by UID.
+// addTo adds the members of r whom the groups reach to list, which is sorted by UID.
 func (l groupMentions) addTo(list []*membership, r *room) []*membership {
 	for _, uid := range l.reached() {
 		if m := lookup(r.members, UID(uid), compareMember); m != nil && lookup(list, UID(uid), compareMember) == nil {

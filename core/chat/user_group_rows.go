@@ -17,7 +17,7 @@ type userGroup struct {
 	managers      numberSet // UIDs of live accounts
 	membersManage bool
 	changed       uint64 // log index of the last change
-	created       int64  // dates
+	created       int64  // created and updated are Unix milliseconds
 	updated       int64
 }
 
@@ -53,7 +53,7 @@ func (u *userGroups) remove(s *State, g *userGroup, out *Outcome) {
 	out.UserGroupsChanged = true
 }
 
-// of returns the groups that have an account as a member or a manager.
+// of returns the groups in which an account is a member or manager.
 func (u userGroups) of(a *account) []*userGroup {
 	return slices.DeleteFunc(slices.Clone(u), func(g *userGroup) bool {
 		return !g.members.has(uint64(a.uid)) && !g.managers.has(uint64(a.uid))
@@ -81,7 +81,7 @@ type UserGroup struct {
 	ID            UserGroupID
 	Name          string
 	Description   string
-	Members       []UserGroupMember // by name; a guest gets only visible accounts
+	Members       []UserGroupMember // sorted by name; a guest gets only visible accounts
 	Managers      []UserGroupMember // filtered like Members. Managers and administrators may change the members
 	MembersManage bool              // members other than guests may also change the members
 	MayChange     bool              // the viewer may change the members
@@ -122,8 +122,8 @@ func (s *State) FindUserGroup(viewer UID, id UserGroupID, name string) (UserGrou
 	return UserGroup{}, false
 }
 
-// IdentifyUserGroup returns only the ID and the name of what FindUserGroup finds, or zeros. It does not list and sort
-// the people, so a server can afford it for every mention in a page of messages.
+// IdentifyUserGroup is like FindUserGroup, but returns only the ID and name, or zero values. It does not list and sort
+// the members, so it is cheap enough to call for every mention in a page of messages.
 func (s *State) IdentifyUserGroup(viewer UID, id UserGroupID, name string) (UserGroupID, string) {
 	if g := s.userGroups.find(id, name); g != nil && newUserGroupViewer(s, viewer).seesGroup(g) {
 		return g.id, g.name
@@ -131,10 +131,10 @@ func (s *State) IdentifyUserGroup(viewer UID, id UserGroupID, name string) (User
 	return 0, ""
 }
 
-// userGroupViewer shows user groups to one account.
+// userGroupViewer filters user groups to what one account may see.
 type userGroupViewer struct {
 	s       *State
-	account *account        // nil: an operator
+	account *account        // nil for an operator
 	seen    map[uint64]bool // a guest's visibility cache, by UID; nil for other viewers. Never iterated
 }
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// view is a conversation that an account may read.
+// view is a conversation together with an account that may read or manage it.
 type view struct {
 	viewer *account
 	thread *conversation
@@ -61,8 +61,7 @@ func (v view) first() uint64 {
 // has reports whether message seq exists and the viewer may read it.
 func (v view) has(seq uint64) bool { return v.first() <= seq && seq <= v.thread.last }
 
-// firstUnread returns the first sequence number that can ever have been after the viewer's read mark. The viewer must
-// be a member.
+// firstUnread returns the lowest sequence number that can ever count as unread for the viewer, who must be a member.
 func (v view) firstUnread() uint64 {
 	if v.member != nil {
 		return v.member.firstUnread()
@@ -163,7 +162,7 @@ func (s *State) RoomName(id ConversationID) string {
 	return ""
 }
 
-// Find describes a conversation that an account may read.
+// Find returns the summary of a conversation that an account may read.
 func (s *State) Find(uid UID, w Where) (Summary, Code) {
 	a := s.byUID(uid)
 	if a == nil {
@@ -210,12 +209,12 @@ func (s *State) ListConversations(uid UID, after ConversationID, limit int, grou
 	return list, false
 }
 
-// ListRooms returns a page of the rooms that an account may read and that are not archived, by name.
+// ListRooms returns a page of the unarchived rooms that an account may read, sorted by name.
 func (s *State) ListRooms(uid UID, after string, limit int) (list []Summary, more bool) {
 	return s.listRooms(s.byUID(uid), sortedAfter(s.rooms.live, fold(after), compareRoomKey), limit)
 }
 
-// ListArchivedRooms is ListRooms for the archived ones, by ID.
+// ListArchivedRooms is like ListRooms, but returns archived rooms, sorted by ID.
 func (s *State) ListArchivedRooms(uid UID, after ConversationID, limit int) (list []Summary, more bool) {
 	rooms := slices.Clone(sortedAfter(s.rooms.all, after, compareRoomID))
 	return s.listRooms(s.byUID(uid), slices.DeleteFunc(rooms, func(r *room) bool {
@@ -245,7 +244,8 @@ func sortedAfter[T, K any](list []T, key K, compare func(T, K) int) []T {
 	return list[i:]
 }
 
-// RoomMembers describes a room and its members, by name, to an account that may read or manage it.
+// RoomMembers returns a room's summary and its members, sorted by name. The account must be allowed to read or manage
+// the room.
 func (s *State) RoomMembers(uid UID, w Where) (Summary, []RoomMember, Code) {
 	a := s.byUID(uid)
 	r := s.room(w)

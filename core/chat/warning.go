@@ -140,8 +140,8 @@ func (s *State) repeatWarnings(x execution, a *account) {
 func (a *account) receivesWarnings() bool { return a.admin && !a.suspended }
 
 // notifyAdmins posts to WarningRoom, and reports whether there is an administrator to read it. It first makes the
-// active administrators the room's only members, which removes users who were invited, or demoted below level
-// Continuity.
+// unsuspended administrators the room's only members. That removes invited users, and also former administrators, whom
+// a demotion does not remove below level Continuity.
 func (s *State) notifyAdmins(at Stamp, text string, out *Outcome) bool {
 	if !slices.ContainsFunc(s.byKey, (*account).receivesWarnings) {
 		return false

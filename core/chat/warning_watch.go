@@ -32,19 +32,19 @@ type observedProblem struct {
 
 // WarningLook is the cluster's status at one moment.
 type WarningLook struct {
-	Now  time.Duration // by this server's monotonic clock
+	Now  time.Duration // read from this server's monotonic clock
 	Seen []Warn        // current problems. A topic starts with its server's name and a space, if it has a server
-	// Silent lists the servers that did not respond. Their warnings stay open, because a server's crash does not
-	// resolve a problem such as a full disk.
+	// Silent lists the servers that did not respond, or that are still catching up or crashing repeatedly. Their
+	// warnings stay open, because a server's crash does not resolve a problem such as a full disk.
 	Silent []string
-	Told   []string // State.Warnings
+	Told   []string // topics of the open warnings, from State.Warnings
 	Leads  bool     // this server leads, and a majority follows it
 
 	NoMajority bool          // no leader has a majority
 	LeaderFor  time.Duration // how long the current leader has led, unless NoMajority is set
 }
 
-// Interval is how often to call Look.
+// Interval returns how often Look should be called.
 func (w *WarningWatch) Interval() time.Duration { return min(w.After/40, maxLookGap/4) }
 
 // Look returns the commands that are due. A command that has no effect is returned again: a warning after another

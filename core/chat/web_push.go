@@ -16,7 +16,7 @@ type WebPush struct {
 	Epoch uint64  // epoch of the cluster that may send; see ConfirmRestore
 
 	Off      bool
-	delaySec int64  // 0: defaultPushDelaySec
+	delaySec int64  // 0 means defaultPushDelaySec
 	hosts    string // comma-separated hosts that an operator has added
 }
 
@@ -44,7 +44,7 @@ const (
 // WebPush returns the cluster's Web Push state.
 func (s *State) WebPush() WebPush { return s.webPush }
 
-// DelayNs returns how long a message must stay unread before it is sent.
+// DelayNs returns how long a message must stay unread before its notification is sent.
 func (w WebPush) DelayNs() int64 { return cmp.Or(w.delaySec, defaultPushDelaySec) * second }
 
 func (s *State) putWebPush(w WebPush) {
@@ -107,7 +107,7 @@ func (k PushKey) wellFormed() bool {
 	return k.Private != "" && k.Public != "" && len(k.Private+k.Public) <= 200 && printableASCII(k.Private+k.Public)
 }
 
-// confirmWebPush lets a restored cluster use the key and the subscriptions that it has inherited.
+// confirmWebPush allows a restored cluster to use the key and subscriptions that it inherited.
 func (s *State) confirmWebPush(epoch uint64, out *Outcome) {
 	if w := s.webPush; w.Key != (PushKey{}) && w.Epoch != epoch {
 		w.Epoch = epoch
@@ -170,7 +170,8 @@ func pushHostOf(endpoint string) (host string, ok bool) {
 	return host, isHTTP && isUnambiguous && len(endpoint) <= maxEndpoint && validPushHost(host)
 }
 
-// validPushHost reports whether host is a lower-case DNS name or IPv4 address, with an optional port.
+// validPushHost reports whether host is a lower-case DNS name or IPv4 address with an optional port, or loopbackPush
+// followed by a port.
 func validPushHost(host string) bool {
 	if strings.HasPrefix(host, loopbackPush) {
 		host = strings.TrimPrefix(host, "http://")
@@ -265,7 +266,7 @@ func (s *State) setWebPush(x execution, c Set) Code {
 	return OK
 }
 
-// webPushTable has one row, unless all of it is zero.
+// webPushTable has one row, or none if WebPush is the zero value.
 var webPushTable = &row.Table{Name: "web_push", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(storedWebPush))}
 
 var webPushState = &table{

@@ -8,7 +8,7 @@ import (
 // A webhook is a token that can post to one room. It is disabled while its creator is suspended, until another user
 // takes it over.
 
-// The errors for hooks.
+// The errors for webhooks.
 const (
 	// NoSuchHook means that the webhook does not exist, is revoked, or belongs to a room that the caller
 	// does not manage.
@@ -21,7 +21,9 @@ const (
 
 const (
 	maxRoomHooks = 20
-	maxOwnHooks  = 1000 // webhooks ever created per account, because their label accounts are permanent
+	// maxOwnHooks limits the webhooks that one account is responsible for. Revoked webhooks count too, because their
+	// label accounts are permanent.
+	maxOwnHooks = 1000
 )
 
 // CreateHook creates a webhook that posts to a room under Name, using the token with this hash. The caller must manage
@@ -146,9 +148,9 @@ func (s *State) managedHook(a *account, id UID) *program {
 	return nil
 }
 
-// TakeHook makes the caller responsible for a webhook, so that it no longer depends on its previous owner. The caller
-// must be allowed to revoke it and must not be a guest. A new token lets the caller post to the room, so replacing the
-// token in a private room requires membership. The command posts no notice.
+// TakeHook makes the caller responsible for a webhook, so that it no longer depends on the user who was responsible
+// before. The caller must be allowed to revoke it and must not be a guest. A new token lets the caller post to the
+// room, so replacing the token in a private room requires membership. The command posts no notice.
 type TakeHook struct {
 	ID   UID
 	Hash InviteHash // hash of a new token; zero keeps the current token
@@ -238,7 +240,7 @@ func (c SetHookOption) apply(s *State, x execution) {
 	}
 }
 
-// audit only records a change that the caller made as an administrator.
+// audit describes a change that the caller could make only as an administrator.
 func (c SetHookOption) audit(out *Outcome) string {
 	if out.Name == "" {
 		return ""
@@ -269,7 +271,8 @@ type Hook struct {
 	MakerSuspended bool
 	RoomArchived   bool
 
-	LegacyMentions bool // see BotOptions. Only replica.ListHooks sets it, because it can depend on the server
+	// LegacyMentions is as in BotOptions. Only replica.ListHooks sets it, because it can depend on the server.
+	LegacyMentions bool
 }
 
 func (s *State) describeHook(p *program) Hook {
