@@ -10,90 +10,90 @@ import (
 	"parley/sim/plan"
 )
 
-// The types that programs name through this package. Each is described where it is defined.
+// These aliases let other programs use the simulator's types. Each type is documented where it is defined.
 type (
-	// Evaluations counts how often each checker has looked.
+	// Evaluations counts how often each checker was evaluated.
 	Evaluations = check.Evaluations
-	// Accident names what may happen to a packet or a save.
+	// Accident is a kind of scripted fault that affects one packet or save.
 	Accident = plan.Accident
-	// Delays say how long a link takes.
+	// Delays is the latency distribution of a link.
 	Delays = plan.Delays
-	// Deviation is one accident of a still plan.
+	// Deviation is one scripted packet or save fault in a plan that sets Plan.Still.
 	Deviation = plan.Deviation
-	// Dice gives the random values of a seed.
+	// Dice is the source of a seed's random values.
 	Dice = plan.Dice
-	// Exile is a replica outside the core, and what is wrong with it.
+	// Exile is a replica that stays faulty throughout a liveness phase.
 	Exile = plan.Exile
-	// Fault is one thing that goes wrong, at a time, for a time.
+	// Fault is an injected fault, with its start time and duration.
 	Fault = plan.Fault
 	// FaultKind names a kind of fault.
 	FaultKind = plan.FaultKind
-	// Knobs make rare things common, without a hook in production code.
+	// Knobs are settings that make rare conditions common without test hooks in production code.
 	Knobs = plan.Knobs
-	// Liveness is the second phase of a run.
+	// Liveness is the phase of a run in which a healthy majority must make progress.
 	Liveness = plan.Liveness
-	// Mark names something that should happen sometimes.
+	// Mark is a coverage point: a condition that some runs should reach.
 	Mark = plan.Mark
-	// Network is how links behave between faults.
+	// Network describes how links behave while no fault is active.
 	Network = plan.Network
-	// Op is one thing that a client does when it has done the one before.
+	// Op is one operation in a client's script.
 	Op = plan.Op
-	// OpKind names what a client does next.
+	// OpKind names a kind of client operation.
 	OpKind = plan.OpKind
-	// Plan is all that goes into a run.
+	// Plan is the complete input of a simulation run.
 	Plan = plan.Plan
-	// Point is a moment of a run at which a replica or a client may die.
+	// Point is a crash point: a moment at which a replica or a client can be crashed.
 	Point = plan.Point
-	// Profile says how large the worlds of a sweep are.
+	// Profile selects the size of generated runs.
 	Profile = plan.Profile
-	// Remains is what of a save in flight is there after a death.
+	// Remains says how much of an in-flight save survives a crash.
 	Remains = plan.Remains
-	// Saying is what a packet says, as far as it names the packet.
+	// Saying identifies a packet by its contents.
 	Saying = plan.Saying
-	// Shape says how delays spread between the least and the greatest.
+	// Shape is the distribution of delays between their minimum and maximum.
 	Shape = plan.Shape
 	// Span is a length or a point of virtual time, written in a plan as "1.5s".
 	Span = plan.Span
-	// Target says whom a fault strikes.
+	// Target selects the replica or client that a fault affects.
 	Target = plan.Target
-	// Wrong is what can be wrong for good.
+	// Wrong is a kind of failure that lasts throughout a liveness phase.
 	Wrong = plan.Wrong
-	// Case is a failure, ready to be told.
+	// Case holds a run and its recording, from which reports are generated.
 	Case = report.Case
-	// Line is one line of a story.
+	// Line is one line of a report's event narrative.
 	Line = report.Line
-	// Failover is how long a cluster had no leader that commits.
+	// Failover measures how long a cluster had no leader that could commit.
 	Failover = result.Failover
-	// Failure is the first thing that was found wrong.
+	// Failure is the first violation found in a run.
 	Failure = result.Failure
-	// Heat says how near a run has come to each limit, in percent.
+	// Heat says how close a run came to each limit, in percent.
 	Heat = result.Heat
-	// Result is what a run came to.
+	// Result is the outcome of a run.
 	Result = result.Result
-	// Stats say what a run was made of.
+	// Stats holds the counters of a run.
 	Stats = result.Stats
-	// Pass is what one pass of the minimizer did.
+	// Pass describes one pass of the plan minimiser.
 	Pass = shrink.Pass
-	// Shrunk is what became of a plan.
+	// Shrunk is the result of minimising a failing plan.
 	Shrunk = shrink.Shrunk
-	// Fact is something that a step came to.
+	// Fact is one recorded effect of a step.
 	Fact = tape.Fact
-	// FactKind says what a Fact tells.
+	// FactKind is the type of a Fact.
 	FactKind = tape.FactKind
-	// Step is one event of a run, or a stretch of it outside any event.
+	// Step is one event of a run, or a period between events.
 	Step = tape.Step
 	// Tape is a recording of a run.
 	Tape = tape.Tape
-	// Who names somebody on a tape.
+	// Who identifies a participant in a recording.
 	Who = tape.Who
-	// Check is a rule that every world must keep.
+	// Check is a user-supplied invariant that every run must satisfy.
 	Check = world.Check
-	// Codec makes of a message one that shares nothing with it.
+	// Codec makes a deep copy of a message.
 	Codec = world.Codec
-	// Moment is a replica as it stands.
+	// Moment is the current state of a replica, as passed to a Watch.
 	Moment = world.Moment
-	// OwnFault is a kind of fault that is made of others, loses packets of its choice, or does both.
+	// OwnFault is a user-supplied fault that combines existing faults, drops selected packets, or does both.
 	OwnFault = world.OwnFault
-	// Watch looks at replicas and changes nothing in them.
+	// Watch holds callbacks that observe replicas without modifying them.
 	Watch = world.Watch
 )

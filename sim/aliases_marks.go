@@ -5,7 +5,7 @@ import (
 	"parley/sim/internal/workload"
 )
 
-// The marks of limits.
+// Coverage points for limits.
 const (
 	RoomLimitReached  = coverage.RoomLimitReached
 	DailyLimitReached = coverage.DailyLimitReached
@@ -13,7 +13,7 @@ const (
 	InvitationUndone  = coverage.InvitationUndone
 )
 
-// The marks of accounts.
+// Coverage points for accounts.
 const (
 	OperatedOnFollower = coverage.OperatedOnFollower
 	OperatorInDoubt    = coverage.OperatorInDoubt
@@ -28,7 +28,7 @@ const (
 	SearchHit          = coverage.SearchHit
 )
 
-// The marks of clients.
+// Coverage points for clients.
 const (
 	OutboxWriting    = coverage.OutboxWriting
 	OutboxUntold     = coverage.OutboxUntold
@@ -60,7 +60,7 @@ const (
 	ToldOfRestore    = coverage.ToldOfRestore
 )
 
-// The marks of disks.
+// Coverage points for disks.
 const (
 	SaveFailed             = coverage.SaveFailed
 	SaveOverdue            = coverage.SaveOverdue
@@ -97,7 +97,7 @@ const (
 	BeyondExcused          = coverage.BeyondExcused
 )
 
-// The marks of elections.
+// Coverage points for elections.
 const (
 	ElectionWon        = coverage.ElectionWon
 	LeaderUnsaved      = coverage.LeaderUnsaved
@@ -132,7 +132,7 @@ const (
 	ResignIdle         = coverage.ResignIdle
 )
 
-// The marks of feeds.
+// Coverage points for feeds.
 const (
 	FeedOpened      = coverage.FeedOpened
 	FeedWaits       = coverage.FeedWaits
@@ -149,7 +149,7 @@ const (
 	FeedHungUp      = coverage.FeedHungUp
 )
 
-// The marks of crashes, pauses, clocks and levels.
+// Coverage points for crashes, pauses, clocks and feature levels.
 const (
 	DiedSaving       = coverage.DiedSaving
 	DiedUntold       = coverage.DiedUntold
@@ -169,7 +169,7 @@ const (
 	LevelRaised      = coverage.LevelRaised
 )
 
-// The marks of the log.
+// Coverage points for log replication.
 const (
 	AppendRefused      = coverage.AppendRefused
 	AppendGap          = coverage.AppendGap
@@ -195,7 +195,7 @@ const (
 	ReplayedAtStart    = coverage.ReplayedAtStart
 )
 
-// The marks of members.
+// Coverage points for membership changes.
 const (
 	LowestLeads           = coverage.LowestLeads
 	HigherLeads           = coverage.HigherLeads
@@ -215,7 +215,7 @@ const (
 	ChangedWithoutSome    = coverage.ChangedWithoutSome
 )
 
-// The moments that faults wait for.
+// Coverage points that trigger faults.
 const (
 	CampaignBegun      = coverage.CampaignBegun
 	VoteUnsaved        = coverage.VoteUnsaved
@@ -234,7 +234,7 @@ const (
 	DamagedRowRead     = coverage.DamagedRowRead
 )
 
-// The marks of the network.
+// Coverage points for the network.
 const (
 	Overtaken       = coverage.Overtaken
 	LateCopy        = coverage.LateCopy
@@ -253,7 +253,7 @@ const (
 	ClientStranded  = coverage.ClientStranded
 )
 
-// The marks of reads.
+// Coverage points for reads.
 const (
 	ReadIndexAsked  = coverage.ReadIndexAsked
 	ReadIndexGiven  = coverage.ReadIndexGiven
@@ -267,7 +267,7 @@ const (
 	ReadFetches     = coverage.ReadFetches
 )
 
-// The marks of rooms.
+// Coverage points for rooms.
 const (
 	RoomCatchUp       = coverage.RoomCatchUp
 	RoomJoinDeferred  = coverage.RoomJoinDeferred
@@ -285,7 +285,7 @@ const (
 	OlderOwnCounted   = coverage.OlderOwnCounted
 )
 
-// The marks of sessions.
+// Coverage points for sessions.
 const (
 	CallElsewhere   = coverage.CallElsewhere
 	CallLeaderless  = coverage.CallLeaderless
@@ -311,7 +311,7 @@ const (
 	AnswerOwed      = coverage.AnswerOwed
 )
 
-// The marks of snapshots.
+// Coverage points for snapshots.
 const (
 	SnapshotNeeded    = coverage.SnapshotNeeded
 	SnapshotExported  = coverage.SnapshotExported
@@ -324,13 +324,13 @@ const (
 	SnapshotCuts      = coverage.SnapshotCuts
 )
 
-// The marks of messages.
+// Coverage points for messages.
 const (
 	HistoryBackwards = workload.HistoryBackwards
 	HistoryByName    = workload.HistoryByName
 	ListContinued    = workload.ListContinued
 )
 
-// Outdated is never made: no version stops at an entry that it does not know. Programs written against
-// 0423539 may name it.
+// Outdated is a coverage point that is never reached, because no version stops at an entry that it doesn't know. It
+// remains for programs written against commit 0423539.
 const Outdated Mark = "older version stopped at an entry of a newer one"

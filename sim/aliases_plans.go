@@ -6,7 +6,7 @@ import (
 	"parley/sim/plan"
 )
 
-// The kinds of facts on a tape.
+// The kinds of facts in a recording.
 const (
 	FactNote    = tape.FactNote
 	FactTook    = tape.FactTook
@@ -38,7 +38,7 @@ const (
 	FactMembers = tape.FactMembers
 )
 
-// The targets that are found when a fault strikes.
+// Targets that are resolved when a fault is injected.
 const (
 	TheLeader  = plan.TheLeader
 	TheNext    = plan.TheNext
@@ -58,7 +58,7 @@ const (
 	UnderLoad = plan.UnderLoad
 )
 
-// What may be wrong with a server during a liveness phase.
+// The failures that a server can have throughout a liveness phase.
 const (
 	Down          = plan.Down
 	Asleep        = plan.Asleep
@@ -109,7 +109,7 @@ const (
 	DoSearch     = plan.DoSearch
 )
 
-// The shapes of delays.
+// The delay distributions.
 const (
 	Uniform     = plan.Uniform
 	Constant    = plan.Constant
@@ -117,7 +117,7 @@ const (
 	TwoMode     = plan.TwoMode
 )
 
-// The changes of members.
+// The kinds of membership changes.
 const (
 	AddServer       = plan.AddServer
 	ReplaceServer   = plan.ReplaceServer
@@ -202,7 +202,7 @@ const (
 	RotStage        = plan.RotStage
 )
 
-// What may happen to a packet or a save in a still plan.
+// The scripted packet and save faults of a plan that sets Plan.Still.
 const (
 	Lose   = plan.Lose
 	Double = plan.Double
@@ -211,7 +211,7 @@ const (
 	Keep   = plan.Keep
 )
 
-// What a crash may leave of a save.
+// The states in which a crash can leave an in-flight save.
 const (
 	NothingThere = plan.NothingThere
 	AllThere     = plan.AllThere
@@ -219,7 +219,7 @@ const (
 	OnlyVisible  = plan.OnlyVisible
 )
 
-// Certificate is the half of the checker "history" that believes the positions that clients were told. See
+// Certificate names the part of the "history" checker that relies on the log positions returned to clients. See
 // Options.Without.
 const (
 	Certificate = check.Certificate

@@ -9,34 +9,34 @@ import (
 	"parley/sim/plan"
 )
 
-// Generate makes the plan of a seed. Each kind of fault is on or off and intensities differ, so that
-// seeds are unlike each other.
+// Generate returns the plan for a seed. Each seed enables a different subset of fault kinds, at different intensities
+// (swarm testing).
 func Generate(seed uint64, profile Profile) Plan {
 	return Options{}.catalog().Generate(seed, profile)
 }
 
-// Generate is like the function of that name; every plan also has the faults of o.
+// Generate is like the package-level Generate, but also adds the faults in o.Faults to every plan.
 func (o Options) Generate(seed uint64, profile Profile) Plan {
 	p := Generate(seed, profile)
 	world.CatalogOf([]world.Feature{world.OwnFeature(o.Faults)}).AddFaults(&p)
 	return p
 }
 
-// GenerateLong makes a plan whose history has about so many operations, for Record.
+// GenerateLong returns a plan whose history has roughly the given number of operations, for use with Record.
 func GenerateLong(seed uint64, operations int) Plan {
 	return Options{}.catalog().GenerateLong(seed, operations)
 }
 
-// ReadPlan reads one plan, and refuses what would not run as it stands there. What a plan written by hand leaves out is
-// plain: three replicas, two clients, a quiet network, eight seconds.
+// ReadPlan reads and validates one plan. Omitted fields default to three replicas, two clients, a reliable network and
+// eight seconds of faults.
 func ReadPlan(r io.Reader) (Plan, error) { return Options{}.ReadPlan(r) }
 
-// ReadPlan is like the function of that name, and knows the faults of o.
+// ReadPlan is like the package-level ReadPlan, but also accepts the faults in o.Faults.
 func (o Options) ReadPlan(r io.Reader) (Plan, error) { return o.catalog().Read(r) }
 
 func (o Options) catalog() plan.Catalog { return world.CatalogOf(o.features()) }
 
-// SeedOf makes a seed of any text, a commit id for example; a number is itself.
+// SeedOf derives a seed from any text, such as a commit ID. A decimal number is used as it is.
 func SeedOf(text string) uint64 {
 	if n, err := strconv.ParseUint(text, 10, 64); err == nil {
 		return n
@@ -44,18 +44,17 @@ func SeedOf(text string) uint64 {
 	return plan.HashText(text)
 }
 
-// FaultKinds are all faults that the plan of a seed may hold.
+// FaultKinds returns every kind of fault that a generated plan can contain.
 func FaultKinds() []FaultKind { return Options{}.catalog().DrawnFaults() }
 
-// Points are all moments during the chaos of a plan behind which a replica or its disk is not as it was before.
+// Points returns the crash points of a plan: every moment in its fault phase just after a replica or its disk changed.
 func Points(p Plan) []Point { return Options{}.newWorld(p).Points() }
 
-// ClientPoints are the same for clients: the moments behind each step of a client, of its outbox and of its cursor.
+// ClientPoints returns the crash points of clients: the moments after each step of a client, its outbox or its cursor.
 func ClientPoints(p Plan) []Point { return Options{}.newWorld(p).ClientPoints() }
 
-// Canary is a plan that must fail: a sweep that sees it pass is blind. It is the plan of a seed to which
-// the lie of one disk is added, in a world otherwise calm enough
-// that nothing else can be what is found.
+// Canary returns a plan that must fail, to prove that a batch of runs can detect bugs. It takes the seed's plan, makes
+// one disk acknowledge saves that it doesn't keep, and removes other faults so that nothing else can cause the failure.
 func Canary(seed uint64) Plan {
 	p := Generate(seed, Lite)
 	p.Note = "a canary: it must fail"
@@ -71,10 +70,11 @@ func Canary(seed uint64) Plan {
 	p.Liveness = Liveness{}
 	p.Knobs.MaxInflight = 0
 	p.Knobs.MaxUncommitted = 0
-	p.Knobs.DigestEvery = 0 // a comparison writes rows
+	p.Knobs.DigestEvery = 0 // comparing digests would flush rows to disk
 	p.Prefer = false
-	p.Knobs.Effects = Span(3 * time.Second) // rows stay in memory, where nobody misses what the disk has not
-	if p.HasErasure() {                     // a purge would miss it, too
+	// Keep rows in memory, so that the replica doesn't notice that they are missing from the disk.
+	p.Knobs.Effects = Span(3 * time.Second)
+	if p.HasErasure() { // a purge would also notice the missing rows
 		p.Knobs.PurgeAfter = Span(5 * time.Second)
 	}
 	p.Network = Network{DelayMin: p.Network.DelayMin, DelayMax: p.Network.DelayMax}
@@ -82,8 +82,8 @@ func Canary(seed uint64) Plan {
 	return p
 }
 
-// Short is a plan of a seed in which little goes wrong and little is done, but all that a cluster does: elections,
-// commands, reads, feeds, snapshots, a restart. Its crash points are few enough to try them all.
+// Short returns a plan with few faults and operations that still covers elections, commands, reads, feeds, snapshots
+// and a restart. It has few enough crash points to try them all.
 func Short(seed uint64) Plan {
 	p := Generate(seed, Lite)
 	p.Voters = 3

@@ -13,14 +13,14 @@ import (
 	"parley/sim/internal/report"
 )
 
-// lessonFiles has the calm world and the lessons. The first line of a plan's note is its title.
+// lessonFiles contains the playground's fault-free plan and its lessons. The first line of a plan's note is its title.
 //
 //go:embed lessons/*.json
 var lessonFiles embed.FS
 
 const lessonNames = "calm next-leader leader-dies minority-cut-off power-cut slow-disks"
 
-// The largest world that the playground takes. It runs again for each click, and a browser gets all its events.
+// Size limits for playground plans. Each click reruns the whole plan and sends all its events to the browser.
 const (
 	maxPlayTime   = Span(2 * time.Minute)
 	maxPlayItems  = 5000
@@ -29,8 +29,8 @@ const (
 	maxBrowserEvents = 60_000 // WebAssembly would take a minute and a gigabyte for maxPlayEvents
 )
 
-// WritePlayground writes the page of parleysim play. It begins with start, or with a calm world if start is nil.
-// The page posts its requests to the path "run", where Play must answer them.
+// WritePlayground writes the web page for parleysim play. The page initially shows start, or a fault-free plan if start
+// is nil. It posts requests to the path "run", which the caller must serve with Play.
 func WritePlayground(w io.Writer, start *Plan) error {
 	var plans []string
 	if start != nil {
@@ -49,20 +49,20 @@ func WritePlayground(w io.Writer, start *Plan) error {
 	return report.WritePlayground(w, plans)
 }
 
-// playRequest asks for the picture of a plan, after an edit if there is one.
+// playRequest asks for the timeline of a plan, optionally after applying an edit.
 type playRequest struct {
-	Plan  string `json:"plan"` // a text, because JavaScript would round its numbers
+	Plan  string `json:"plan"` // a string, because JavaScript would round the plan's 64-bit numbers
 	Edit  *edit  `json:"edit"`
-	Patch string `json:"patch"` // of a challenge: the file in sim/mutants that this program was built with
+	Patch string `json:"patch"` // in a challenge, the patch in sim/mutants that this program was built with
 
 	InBrowser bool `json:"inBrowser"` // this program runs as WebAssembly
 }
 
 const repeatSavedPlan = `go test ./sim -v -plan="$PWD/plan.json"`
 
-// Play answers one request of the page that WritePlayground writes: it edits a plan, and runs it with all checkers
-// but those named in without. An error tells the page's user why that cannot be done. The formats of request and
-// answer are private to the page.
+// Play handles one request from the page that WritePlayground writes. It edits a plan and runs it with all checkers
+// except those named in without. Errors are meant to be shown to the user. The request and response formats are private
+// to the page.
 func Play(request []byte, without ...string) ([]byte, error) {
 	p, r, err := readPlayRequest(request)
 	if err != nil {
@@ -137,7 +137,8 @@ func checkPlayable(p *Plan) error {
 	return nil
 }
 
-// restartsTooOften is for the faults that queue all their restarts at once, where the limit on events comes too late.
+// restartsTooOften reports whether a fault schedules too many restarts. These faults queue all their restarts up front,
+// before the event limit can stop the run.
 func restartsTooOften(f Fault) bool {
 	return (f.Kind == OldImage || f.Kind == LostSuffix) && f.Arg > maxPlayItems
 }

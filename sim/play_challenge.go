@@ -7,13 +7,13 @@ import (
 	"parley/sim/internal/world"
 )
 
-// challengeWait bounds each wait after the chaos. Servers that find a committed entry gone halt, and then
-// nothing more happens.
+// challengeWait limits each wait after the fault phase. Servers halt when they find that a committed entry is missing,
+// and the run then makes no more progress.
 const challengeWait = 3 * time.Second
 
-// runChallenge runs a plan in a program that has the bug of this patch. Only Porcupine judges, because the other
-// checkers look into the servers, and would end the run before anybody has lost anything.
-// A server that breaks its own invariant ends the run too. That is said, unless somebody has lost something by then.
+// runChallenge runs a plan in a binary that was built with the bug in patch. Only Porcupine checks the run, because the
+// other checkers inspect servers and would stop it before any client lost data. A server's invariant violation also
+// stops the run, and is reported unless a rerun without that check shows a client-visible failure.
 func runChallenge(p Plan, events uint64, patch string) Case {
 	const invariant = "invariant"
 	c := judgeChallenge(p, events, patch, check.Porcupine, invariant)

@@ -11,19 +11,21 @@ import (
 	"parley/sim/internal/report"
 )
 
-// edit is one click in the playground. It appends a fault, a timed send or a timed read to a plan. All ids and switches
-// stay, and no switch depends on these kinds. So the run stays the same up to At. Or it removes one fault.
+// playgroundEdit is one click in the playground. It either removes a fault from a plan or appends a fault, a timed send
+// or a timed read. Appending leaves the run unchanged before At, because existing IDs are preserved and these kinds
+// don't affect how a run is set up.
 type edit struct {
-	Do    string `json:"do"` // "send", "read", "remove", or the kind of a fault
-	At    Span   `json:"at"`
-	For   Span   `json:"for"`
-	On    Target `json:"on"`
-	To    Target `json:"to"` // the other person, or the other end of a link
-	Text  string `json:"text"`
-	When  Mark   `json:"when"`         // the fault waits for this, from At on
-	Fault uint64 `json:"fault,string"` // the id of the fault to remove; a text, because JavaScript would round it
+	Do   string `json:"do"` // "send", "read", "remove", or the kind of a fault
+	At   Span   `json:"at"`
+	For  Span   `json:"for"`
+	On   Target `json:"on"`
+	To   Target `json:"to"` // the other user, or the other end of a link
+	Text string `json:"text"`
+	When Mark   `json:"when"` // the coverage point that triggers the fault, at or after At
+	// The ID of the fault to remove; a JSON string, because JavaScript would round it.
+	Fault uint64 `json:"fault,string"`
 
-	id uint64 // of what apply has added
+	id uint64 // the ID of the fault or operation that apply added
 }
 
 const (
@@ -31,7 +33,7 @@ const (
 	doRemove = "remove"
 )
 
-// isCall says that a person does something, and nothing breaks.
+// isCall reports whether the edit adds a client operation rather than a fault.
 func (e *edit) isCall() bool { return e.Do == string(DoSend) || e.Do == doRead }
 
 func (e *edit) apply(p Plan) (Plan, error) {
@@ -47,7 +49,7 @@ func (e *edit) apply(p Plan) (Plan, error) {
 }
 
 func (e *edit) add(p *Plan) error {
-	// events of one instant come in any order, and an earlier click must stay earlier
+	// Simultaneous events run in random order, so use a later instant to keep earlier clicks first.
 	for e.At < p.Chaos && isTaken(p, e.At) {
 		e.At++
 	}
@@ -97,8 +99,8 @@ func unusedID(p *Plan) uint64 {
 	return id
 }
 
-// unusedText numbers a text that the plan has, or that looks like those of scripts ("m0.1.0"). The checker
-// "exactly-once" would take two messages with one text for a duplicate.
+// unusedText appends a number to text if the plan already uses it or it resembles a scripted message ("m0.1.0"). The
+// "exactly-once" checker would treat two messages with the same text as duplicates.
 func unusedText(p *Plan, text string) string {
 	unused := text
 	if _, err := fmt.Sscanf(text, "%c%d.%d", new(rune), new(uint64), new(uint64)); err == nil {
@@ -130,7 +132,7 @@ func (e *edit) addRead(p *Plan) error {
 	if readerKind != 'c' || otherKind != 'c' {
 		return errors.New("a read needs the two clients of a conversation")
 	}
-	at := max(e.At, 1) // without a time, it would be a part of the script
+	at := max(e.At, 1) // an operation with At 0 would be part of the client's script
 	p.Ops = append(slices.Clip(p.Ops), Op{ID: e.id, Kind: DoHistory, Client: reader, To: other, At: at})
 	return nil
 }
@@ -148,7 +150,7 @@ func (e *edit) addFault(p *Plan) error {
 		}
 	case PowerCut:
 		f.On = ""
-	case Rot: // while the server runs. Damage has no duration
+	case Rot: // corrupts a running server's disk, and has no duration
 		f.For = 0
 		f.Arg = 2 * uint64(slices.IndexFunc(disk.Rots(), func(r disk.Rot) bool { return r.Name == "row changed" }))
 	case CutLink:
@@ -158,7 +160,8 @@ func (e *edit) addFault(p *Plan) error {
 			return errors.New("a link needs two different servers")
 		}
 		n := p.Machines()
-		f.Arg = uint64((to-from-1+n)%n)<<1 | 1 // how many servers lie between the two; both directions
+		// The number of servers between the two; the low bit cuts both directions.
+		f.Arg = uint64((to-from-1+n)%n)<<1 | 1
 	case ClientCut:
 		server := serverOf(p, e.To)
 		if server == 0 {
@@ -175,7 +178,7 @@ func (e *edit) addFault(p *Plan) error {
 	return nil
 }
 
-// serverOf returns the number of the server that a target names, or 0 if the plan has none such.
+// serverOf returns the number of the server that t names, or 0 if the plan has no such server.
 func serverOf(p *Plan, t Target) int {
 	if kind, n := t.Place(); kind == 'n' && n <= p.Machines() {
 		return n
@@ -183,7 +186,7 @@ func serverOf(p *Plan, t Target) int {
 	return 0
 }
 
-// whyNotDone says why the edit has done nothing in the run of its plan, or returns "".
+// whyNoEffect explains why the edit had no effect on the run, or returns "" if it had one.
 func (e *edit) whyNotDone(c *Case) string {
 	struck := slices.ContainsFunc(c.Result.Pinned.Faults, func(f Fault) bool { return f.ID == e.id })
 	switch f := c.Result.Failure; {

@@ -8,27 +8,27 @@ import (
 	"parley/sim/internal/report"
 )
 
-// NewCase runs a plan, once more, with a tape.
+// NewCase runs a plan and records the run for reporting.
 func NewCase(p Plan) Case { return Options{}.Case(p) }
 
-// Case is NewCase under the other conditions of o.
+// Case is like NewCase, but runs the plan with the options in o.
 func (o Options) Case(p Plan) Case {
 	o.Tape = &Tape{}
 	return Case{Tape: o.Tape, Result: RunWith(p, o)}
 }
 
-// afterFailure is for how many events AskPorcupine lets a world go on. With a bug in it, it may never come to rest.
+// maxEventsAfterFailure limits how long AskPorcupine continues a run past its failure. A buggy run may never finish.
 const afterFailure = 500_000
 
-// AskPorcupine adds to a failed case what clients see of its bug, for Card and WriteReport to tell. A checker stops a
-// world at the first wrong step, mostly before any client has noticed. So AskPorcupine runs the plan once more under o,
-// with Porcupine as its only checker. It does nothing for a case that has passed.
+// AskPorcupine adds the client-visible effects of a bug to a failed case, for Card and WriteReport to show. Checkers
+// usually stop a run before any client is affected, so AskPorcupine reruns the plan under o with Porcupine as the only
+// checker. It does nothing if the case passed.
 func (o Options) AskPorcupine(c *Case) {
 	f := c.Result.Failure
 	switch {
 	case f == nil || c.Result.History == nil || c.Result.Plan.Load != nil:
 	case slices.Contains([]string{"history", check.Porcupine, "invariant", "budget"}, f.Checker):
-		// it would get no further
+		// A rerun would stop at the same point.
 		report.SetUnchecked(c, c)
 	default:
 		o.Without = checkersExcept(check.Porcupine)
@@ -39,19 +39,19 @@ func (o Options) AskPorcupine(c *Case) {
 	}
 }
 
-// Summary tells a run that has passed in a few lines for people, and ends with what became of its messages.
-// Its line "picture" has the given text, which should say how to see the run: a command, or the file of WriteReport.
+// Summary describes a successful run in a few lines, ending with the outcome of its messages. The picture argument is
+// printed on the "picture" line and should say how to view the run: a command, or a file from WriteReport.
 func Summary(r *Result, picture string) string { return report.Summary(r, picture) }
 
-// LeftOut says what the plan of a run that has passed asks for in vain, such as a fault after the end of the chaos.
-// Summary includes these lines.
+// LeftOut lists the parts of a successful run's plan that had no effect, such as a fault scheduled after the fault
+// phase. Summary includes these lines.
 func LeftOut(r *Result) []string { return report.LeftOut(r) }
 
-// Card tells a failure in at most forty lines. If the world's log is short, it also lists all its entries.
+// Card returns a failure report of at most forty lines. If the Raft log is short, the report also lists its entries.
 func Card(c *Case) string { return report.Card(c) }
 
-// WriteLog writes all that happened, one event a line and one column a node.
+// WriteLog writes every event of the run, with one line per event and one column per node.
 func WriteLog(w io.Writer, c *Case) error { return report.WriteLog(w, c) }
 
-// WriteReport writes a page that shows a run, failed or not, and needs nothing else: no network, no other file.
+// WriteReport writes a self-contained HTML page that shows a run, whether or not it failed.
 func WriteReport(w io.Writer, c *Case) error { return report.WriteReport(w, c) }
