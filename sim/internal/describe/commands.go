@@ -11,7 +11,7 @@ import (
 	"parley/core/session"
 )
 
-// Command says what a command asks for. One without words of its own is shown with its fields.
+// Command describes a command. A command without a specific description is shown with its fields.
 func Command(c chat.Command) string {
 	switch c := c.(type) {
 	case chat.Signup:
@@ -126,7 +126,7 @@ func Command(c chat.Command) string {
 	return Typed(c)
 }
 
-// roomCommand says what a command about rooms, edits or read marks asks for.
+// roomCommand describes a command about rooms, edits or read marks.
 func roomCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.ChangeRoom:
@@ -153,7 +153,7 @@ func roomCommand(cmd chat.Command) string {
 	return ""
 }
 
-// conversationCommand says what a command about an activity or the settings of a room asks for.
+// conversationCommand describes a command about reactions, pins, threads or room settings.
 func conversationCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.React:
@@ -180,7 +180,7 @@ func conversationCommand(cmd chat.Command) string {
 	return ""
 }
 
-// fileCommand says what a command about files asks for.
+// fileCommand describes a command about attachments.
 func fileCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.ReserveFile:
@@ -200,7 +200,7 @@ func fileCommand(cmd chat.Command) string {
 	return "remove the files that have expired"
 }
 
-// notifyCommand says what a command about notifications asks for. It leaves out keys.
+// notifyCommand describes a command about notifications. It omits keys.
 func notifyCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.SetNotify:
@@ -219,7 +219,7 @@ func notifyCommand(cmd chat.Command) string {
 	return "unsubscribe"
 }
 
-// erasureCommand says what a command about erasure asks for.
+// erasureCommand describes a command about erasure.
 func erasureCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.RemoveMessage:
@@ -251,7 +251,7 @@ func erasureCommand(cmd chat.Command) string {
 	return ""
 }
 
-// programCommand says what a command about a webhook or a bot asks for.
+// programCommand describes a command about a webhook or a bot.
 func programCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.CreateHook:
@@ -279,7 +279,7 @@ func programCommand(cmd chat.Command) string {
 	return ""
 }
 
-// importCommand says what a command of an import asks for.
+// importCommand describes an import command.
 func importCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.ImportAccount:
@@ -326,7 +326,7 @@ func where(w chat.Where) string {
 	return fmt.Sprintf("%q", w.Name)
 }
 
-// Encoded is Command for the bytes of one.
+// Encoded is like Command, for an encoded command.
 func Encoded(command []byte) string {
 	cmd, err := chat.DecodeCommand(command)
 	if err != nil {
@@ -335,7 +335,7 @@ func Encoded(command []byte) string {
 	return Command(cmd)
 }
 
-// Query says what a query asks for.
+// Query describes a query.
 func Query(q replica.Query) string {
 	switch q := q.(type) {
 	case replica.List:
@@ -426,7 +426,7 @@ func call(c *replica.Call) string {
 	return fmt.Sprintf("no. %d: %s", c.DSeq, Command(c.Command))
 }
 
-// Change says what an operator wants of the members.
+// Change describes a membership change.
 func Change(c *replica.Change) string {
 	switch c.Kind {
 	case replica.Invite:
@@ -442,7 +442,7 @@ func Change(c *replica.Change) string {
 	return fmt.Sprintf("let %v lead", c.IDs)
 }
 
-// Entry says what an entry of the log holds.
+// Entry describes a log entry.
 func Entry(e raft.Entry) string {
 	if e.Kind != raft.Command {
 		return e.Kind.String()

@@ -9,7 +9,7 @@ import (
 	"parley/core/replica"
 )
 
-// constantName returns the name of a constant, or else its number.
+// constantName returns the name of a constant, or its number if it has none.
 func constantName(t reflect.Type, n uint64) string {
 	if names := constantNames(t); n < uint64(len(names)) && names[n] != "" {
 		return names[n]
@@ -109,7 +109,8 @@ func constantNames(t reflect.Type) []string {
 	return nil
 }
 
-// combinations names all sets of some bits, which are given from the lowest on.
+// combinations returns a name for every combination of the given flags, indexed by bit mask. The lowest bit comes
+// first.
 func combinations(bits ...string) []string {
 	names := []string{"nothing"}
 	for _, bit := range bits {

@@ -7,7 +7,7 @@ import (
 	"parley/linearizability/transcribe"
 )
 
-// Call is a command in the words of a history. A device that it ends has the name that Device gives it.
+// Call converts a command into a history event. If the command signs out a device, the event names it as Device does.
 func Call(cmd chat.Command) lin.Event {
 	e := transcribe.Command(cmd)
 	if c, ok := cmd.(chat.EndDevices); ok && !c.All {

@@ -8,7 +8,7 @@ import (
 	"parley/sim/internal/timing"
 )
 
-// laterCommand says what a command about a scheduled message, a reminder or the end of a status asks for.
+// scheduledCommand describes a command about a scheduled message, a reminder or a status expiry.
 func laterCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.Schedule:
@@ -73,7 +73,7 @@ func times(first int64, r chat.Repeat) string {
 	return fmt.Sprintf("%s and then at %02d:%02d in %q on %s", date(first), r.Minute/60, r.Minute%60, r.Zone, days)
 }
 
-// date shows Unix milliseconds as the time since a world's wall clocks began.
+// date formats Unix milliseconds as the time since the start of the simulated wall clocks.
 func date(ms int64) string {
 	return (time.Duration(ms-timing.WallClockStart) * time.Millisecond).String()
 }

@@ -8,12 +8,12 @@ import (
 	"parley/core/session"
 )
 
-// Key names a row by its table and its key: account {uid 3}.
+// Key describes a row by its table and primary key, such as account {uid 3}.
 func Key(r row.Row) string {
 	return r.Table.Name + " " + Columns(r, func(i int) bool { return i < r.Table.Key })
 }
 
-// Columns shows some columns of a row with their names: {name "u1", admin 0}.
+// Columns formats the selected columns of a row with their names, such as {name "u1", admin 0}.
 func Columns(r row.Row, shown func(column int) bool) string {
 	var parts []string
 	for i, c := range r.Table.Columns {
@@ -24,7 +24,7 @@ func Columns(r row.Row, shown func(column int) bool) string {
 	return "{" + strings.Join(parts, ", ") + "}"
 }
 
-// value shows text as text, and other bytes in hexadecimal. Both are cut short.
+// value formats a column value: printable text in quotes, and other bytes in hexadecimal. Long values are truncated.
 func value(c row.Column, v row.Value) string {
 	switch {
 	case c.Kind == row.Int:
@@ -38,7 +38,8 @@ func value(c row.Column, v row.Value) string {
 	return cutWithChecksum(Hex([]byte(v.Str)))
 }
 
-// cutWithChecksum shortens a text so that two which differ only behind the cut still look different.
+// cutWithChecksum truncates a long text and appends a checksum, so that texts with the same prefix still look
+// different.
 func cutWithChecksum(text string) string {
 	if short := CutTo(text, 40); short != text {
 		return short + checksum([]byte(text))

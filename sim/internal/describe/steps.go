@@ -12,11 +12,11 @@ import (
 	"parley/core/session"
 )
 
-// Input says what a replica takes; "" for what goes without saying.
+// Input describes a replica's input. It returns "" for ticks and peer messages.
 func Input(in replica.Input) string {
 	switch in := in.(type) {
 	case replica.Tick, replica.Peer:
-		return "" // a packet tells of its arrival itself
+		return "" // a packet's arrival is recorded separately
 	case replica.PeerDown:
 		return fmt.Sprintf("%v is gone", in.Peer)
 	case replica.Dialed:
@@ -96,7 +96,7 @@ func Input(in replica.Input) string {
 	return words(reflect.TypeOf(in).Name())
 }
 
-// Save says what a save writes.
+// Save describes what a save writes.
 func Save(s *replica.Save) string {
 	var parts []string
 	say := func(format string, args ...any) { parts = append(parts, fmt.Sprintf(format, args...)) }
@@ -124,7 +124,7 @@ func Save(s *replica.Save) string {
 	return strings.Join(parts, ", ")
 }
 
-// FileJob says what a replica asks its shell to do with a file.
+// FileJob describes a file job that a replica requests.
 func FileJob(j *replica.FileJob) string {
 	switch id := j.Key.ID; j.Kind {
 	case replica.KeepFile:
@@ -143,7 +143,7 @@ func FileJob(j *replica.FileJob) string {
 	return "list " + j.Bucket
 }
 
-// Notification says what a replica asks its shell to send to a push service.
+// Notification describes a push notification that a replica requests.
 func Notification(n *replica.Notification) string {
 	c := &n.Content
 	what := "a test"
@@ -157,7 +157,7 @@ func Notification(n *replica.Notification) string {
 		n.ID, Device(session.DeviceID(n.Device)), n.Service, what)
 }
 
-// Reply says what a server answers, and at which position.
+// Reply describes a server's response and its log position.
 func Reply(r *replica.Reply) string {
 	text := "done"
 	if r.Code != "" {
@@ -183,7 +183,7 @@ func Reply(r *replica.Reply) string {
 	return fmt.Sprintf("%s at entry %d", text, r.Pos.Index)
 }
 
-// Push says what a feed shows.
+// Push describes an event that is pushed to a feed.
 func Push(p *replica.Push) string {
 	if p.Read != nil {
 		return fmt.Sprintf("%d unread in conversation %d", p.Read.Unread, p.Read.ID)
@@ -209,7 +209,7 @@ func Push(p *replica.Push) string {
 	return fmt.Sprintf("event %d", p.Event.N)
 }
 
-// Note says what a replica notes for its log.
+// Note describes a note that a replica emits for logging.
 func Note(n replica.Note) string {
 	switch n.Kind {
 	case replica.LeaderElected:
@@ -242,18 +242,18 @@ func Note(n replica.Note) string {
 	return "notes: " + Value(n.Kind)
 }
 
-// Closings say why a feed was closed.
+// Closings describes each reason for closing a feed.
 var Closings = [...]string{replica.Resume: "resume", replica.LoggedOut: "logged out", replica.TakenOver: "taken over",
 	replica.AccountDeleted: "account deleted", replica.DeviceClosed: "device closed", replica.NoSession: "no session",
 	replica.Fenced: "fenced", replica.OtherHistory: "other history"}
 
-// Device is the name of a device in histories and failures.
+// Device returns a device's name in histories and failure messages.
 func Device(d session.DeviceID) string { return strconv.FormatUint(binary.BigEndian.Uint64(d[:8]), 16) }
 
-// ShortDevice shows enough of a device to tell two apart.
+// ShortDevice returns a short prefix of a device ID, which is enough to tell devices apart.
 func ShortDevice(d session.DeviceID) string { return Hex(d[:2]) }
 
-// Remark says what a packet means beyond its kind, in brackets, or nothing.
+// Remark returns a parenthesised note on a packet's contents, or "" if its kind says enough.
 func Remark(m *replica.PeerMessage) string {
 	switch a, e := m.ChunkAck, m.Entries; {
 	case a != nil && a.Refused:

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// OneLine makes anything fit to stand in one line of a terminal.
+// OneLine replaces the control, line-breaking and text direction characters in s, so that it prints safely on one
+// terminal line.
 func OneLine(s string) string {
 	return strings.Map(func(r rune) rune {
 		isControl := r < ' ' || (0x7f <= r && r < 0xa0)
@@ -19,12 +20,12 @@ func OneLine(s string) string {
 	}, s)
 }
 
-// Seconds shows a time with microseconds.
+// Seconds formats a duration in seconds, with microsecond precision.
 func Seconds(d time.Duration) string {
 	return fmt.Sprintf("%d.%06d", d/time.Second, d%time.Second/time.Microsecond)
 }
 
-// CutTo shortens a text to so many letters.
+// CutTo truncates s to n runes, including an ellipsis.
 func CutTo(s string, n int) string {
 	letters := []rune(s)
 	if len(letters) <= n {
@@ -33,7 +34,7 @@ func CutTo(s string, n int) string {
 	return string(letters[:n-1]) + "…"
 }
 
-// Count gives a number with its noun: "1 fault", "2 faults".
+// Count formats a number with its noun, such as "1 fault" or "2 faults".
 func Count(n int, what string) string {
 	if n == 1 {
 		return "1 " + what

@@ -12,14 +12,14 @@ import (
 	"parley/core/replica"
 )
 
-// Value shows any value in words: {name "ann", way passkey, admin yes}. It leaves out fields that are zero, and nothing
-// else. So two values of one type have the same text only if their contents are equal.
+// Value formats any value readably, such as {name "ann", way passkey, admin yes}. It omits only zero fields, so two
+// values of one type have the same text only if their contents are equal.
 func Value(v any) string { return valueText(reflect.ValueOf(v)) }
 
-// Typed is Value with the name of the type: list messages {kind pins}.
+// Typed is like Value, but starts with the name of the type, such as list messages {kind pins}.
 func Typed(v any) string { return typedText(reflect.ValueOf(v)) }
 
-// Kind names the type of a command, or else of a query. An operator's query is named after its command.
+// Kind returns the type name of cmd or, if that is nil, of q. An operator's query is named after its command.
 func Kind(cmd chat.Command, q replica.Query) string {
 	if operate, ok := q.(replica.Operate); ok {
 		cmd = operate.Command
@@ -73,7 +73,7 @@ func valueText(v reflect.Value) string {
 
 func isBytes(list reflect.Value) bool { return list.Type().Elem() == reflect.TypeFor[byte]() }
 
-// bytesText is hexadecimal. An array has a known length, so it needs no zeros at its end.
+// bytesText formats bytes in hexadecimal. It omits an array's trailing zeros, because the length is known.
 func bytesText(v reflect.Value) string {
 	b := bytesOf(v)
 	if v.Kind() == reflect.Array {
@@ -82,7 +82,8 @@ func bytesText(v reflect.Value) string {
 	return either(len(b) == 0, "none", Hex(b))
 }
 
-// Hex puts 0x before digits that would be taken for a client, such as c3, and be replaced by a first name.
+// Hex formats bytes in hexadecimal. It adds 0x if the digits look like a client name, such as c3, which reports would
+// replace with a user's name.
 func Hex(b []byte) string {
 	text := fmt.Sprintf("%x", b)
 	if len(b) <= 2 && strings.HasPrefix(text, "c") && strings.Trim(text[1:], "0123456789") == "" {
@@ -91,17 +92,17 @@ func Hex(b []byte) string {
 	return text
 }
 
-// Hash shows the beginning of a hash or a key, and a checksum of all of it, because keys may differ only at their ends.
-// It skips zeros, because those of crowds are counters.
+// Hash formats a prefix of a hash or key, plus a checksum of the whole, because keys may differ only at the end. It
+// skips zero bytes, because simulated keys are often counters.
 func Hash(hash []byte) string {
 	rest := bytes.ReplaceAll(hash, []byte{0}, nil)
 	return either(len(rest) == 0, "0", Hex(rest[:min(3, len(rest))])+"."+checksum(hash))
 }
 
-// checksum has five digits.
+// checksum returns a five-digit checksum of b.
 func checksum(b []byte) string { return fmt.Sprintf("%05d", crc32.ChecksumIEEE(b)%100_000) }
 
-// KeyBytes returns the bytes of a value that is an array of them, such as a hash or a key.
+// KeyBytes returns the contents of value if it is a byte array, such as a hash or a key.
 func KeyBytes(value any) (key []byte, ok bool) {
 	v := reflect.ValueOf(value)
 	if v.Kind() != reflect.Array || !isBytes(v) {
@@ -118,7 +119,7 @@ func bytesOf(v reflect.Value) []byte {
 	return b
 }
 
-// words splits a name of Go: "to uid" for ToUID.
+// splitCamelCase converts a Go name into lower-case words, such as "to uid" for ToUID.
 func words(name string) string {
 	text := make([]byte, 0, len(name)+4)
 	for i := range len(name) {
@@ -134,8 +135,8 @@ func words(name string) string {
 	return string(text)
 }
 
-// Difference names the fields in which two structs differ, with the values of each: "admin yes" and "admin no". Both
-// texts are empty for other types.
+// Difference lists the fields in which two structs differ, with each struct's values, such as "admin yes" and "admin
+// no". Both results are empty for other types.
 func Difference[T any](a, b T) (ofA, ofB string) {
 	var as, bs []string
 	compareFields("", reflect.ValueOf(a), reflect.ValueOf(b), func(path, x, y string) {
@@ -166,8 +167,8 @@ func compareFields(path string, a, b reflect.Value, differs func(path, a, b stri
 	}
 }
 
-// Contrast puts the fields in which two values differ before their whole texts, if these fields are only
-// a small part of them.
+// Contrast prefixes textA and textB with the fields in which a and b differ, if those fields are only a small part of
+// the texts.
 func Contrast[T any](a, b T, textA, textB string) (string, string) {
 	ofA, ofB := Difference(a, b)
 	if ofA == "" || (textA != textB && 3*(len(ofA)+len(ofB)) > 2*(len(textA)+len(textB))) {
@@ -176,13 +177,13 @@ func Contrast[T any](a, b T, textA, textB string) (string, string) {
 	return ofA + "; in full: " + textA, ofB + "; in full: " + textB
 }
 
-// Mismatch is the lines "got" and "expected" of a failure.
+// Mismatch returns the "got" and "expected" lines of a failure message.
 func Mismatch[T any](got, want T) string {
 	a, b := Contrast(got, want, Value(got), Value(want))
 	return "got: " + a + "\nexpected: " + b
 }
 
-// Walk calls a function with a value, and with each exported field and item in it that is not zero.
+// Walk calls visit with value and, recursively, with each of its non-zero exported fields and elements.
 func Walk(value any, visit func(any)) { walk(reflect.ValueOf(value), visit) }
 
 func walk(v reflect.Value, visit func(any)) {
