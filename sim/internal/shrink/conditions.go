@@ -12,12 +12,13 @@ import (
 	"parley/sim/plan"
 )
 
-// The minimizer's passes over conditions and times: what is not the cause of a failure goes back to
-// what is plain.
+// This file contains the passes that simplify a plan's conditions and times. Anything that doesn't cause the failure is
+// reset to its default.
 
-// resetKnobs returns each condition to what is plain, all at once if that does, else one by one.
+// resetKnobs resets the plan's conditions to their defaults: all at once if the failure persists, and otherwise one by
+// one.
 func (s *shrinker) resetKnobs() {
-	if n := len(s.plan().Again); n > 0 { // what fails in a second phase may need none before it
+	if n := len(s.plan().Again); n > 0 { // a failure in the last liveness phase may not need the earlier ones
 		s.reset(func(p *plan.Plan) {
 			p.Liveness = p.Again[n-1]
 			p.Again = nil
@@ -34,7 +35,8 @@ func (s *shrinker) resetKnobs() {
 		s.reset(func(p *plan.Plan) { p.Spares = n })
 	}
 	plain := plan.PlainKnobs()
-	if s.plan().Has(plan.OldImage) { // without a survey, that fault may roll back a majority, which no seed does
+	// Without a survey, that fault could roll back a majority, which generated plans never do.
+	if s.plan().Has(plan.OldImage) {
 		plain.SurveyWait = s.plan().Knobs.SurveyWait
 	}
 	all := *s.plan()
@@ -64,8 +66,8 @@ func (s *shrinker) reset(change func(p *plan.Plan)) {
 
 func samePlan(a, b *plan.Plan) bool { return string(a.Encode()) == string(b.Encode()) }
 
-// resetFields returns the fields of a part of the plan one by one, as they stand in a file: a field that is
-// new some day is returned like the others.
+// resetFields resets the fields of part of the plan one by one. It works on the JSON encoding, so new fields need no
+// code here.
 func resetFields[T any](s *shrinker, of func(p *plan.Plan) *T, plain T) {
 	want := fields(plain)
 	for _, key := range slices.Sorted(maps.Keys(fields(*of(s.plan())))) {
@@ -100,13 +102,14 @@ func encoded(v any) []byte {
 	return text
 }
 
-// fewDeviations is how long the list of accidents may be for a still plan to be plainer than dice.
+// maxDeviations is the most deviations for which a scripted plan is still simpler than a random one.
 const fewDeviations = 12
 
-// stopDice turns the dice of links and disks into a list of accidents: none, those that are accidents by
-// name, or all that took longer than it might. A long list explains nothing: then the dice stay.
+// removeRandomness replaces random link and disk behaviour with a list of deviations. It tries an empty list, then the
+// explicit faults, then every delay above the minimum. A long list explains nothing, so in that case the plan stays
+// random.
 func (s *shrinker) stopDice() {
-	if s.plan().Still || s.out.Now.Failure.Checker == "crash" { // which leaves no tape
+	if s.plan().Still || s.out.Now.Failure.Checker == "crash" { // a panic leaves no recording
 		return
 	}
 	before := s.out.Now
@@ -135,8 +138,8 @@ func (s *shrinker) stopDice() {
 	}
 }
 
-// stilled is the plan without dice. A packet takes the least time or, with delay 1, the middling; a save
-// likewise.
+// withoutRandomness returns p with Still set and the given deviations. Packets take the minimum time if delay is 0, and
+// the midpoint if it is 1. save does the same for saves.
 func stilled(p *plan.Plan, delay, save plan.Span, list []plan.Deviation) plan.Plan {
 	q := *p
 	q.Still = true
@@ -148,10 +151,10 @@ func stilled(p *plan.Plan, delay, save plan.Span, list []plan.Deviation) plan.Pl
 	return q
 }
 
-// roundTimes makes times short and round.
+// roundTimes removes or rounds the plan's times and durations.
 func (s *shrinker) roundTimes() {
 	ms := plan.Span(time.Millisecond)
-	s.reset(func(p *plan.Plan) { // nobody rests
+	s.reset(func(p *plan.Plan) { // first try removing all pauses
 		p.Ops = slices.Clone(p.Ops)
 		for i := range p.Ops {
 			p.Ops[i].Rest = 0
@@ -181,7 +184,8 @@ func (s *shrinker) roundTimes() {
 	s.resetTime(func(p *plan.Plan) *plan.Span { return &p.Liveness.For }, 1000*ms, 100*ms, 10*ms, ms)
 }
 
-// resetTime tries to make a time round: a multiple of each unit, the coarsest first; 0 is nothing at all.
+// resetTime tries to round a time up to a multiple of each unit, starting with the coarsest. A unit of 0 sets the time
+// to zero.
 func (s *shrinker) resetTime(of func(p *plan.Plan) *plan.Span, units ...plan.Span) {
 	probe := *s.plan()
 	now := *of(&probe)
@@ -206,8 +210,8 @@ func (s *shrinker) resetTime(of func(p *plan.Plan) *plan.Span, units ...plan.Spa
 	s.adopt(plans)
 }
 
-// accidents are the deviations that a recorded run of the plan had: those that are accidents by name
-// and, if all are wanted, every packet and save that took longer than the least time.
+// recordedDeviations returns the packet and save faults in a recorded run. If all is set, it also includes every packet
+// and save that took longer than the minimum.
 func accidents(p *plan.Plan, t *tape.Tape, all bool) []plan.Deviation {
 	var list []plan.Deviation
 	add := func(do plan.Accident, f *tape.Fact, by time.Duration) {

@@ -2,7 +2,7 @@ package shrink
 
 import "parley/sim/plan"
 
-// lightenLoad makes a world in which work takes time smaller and plainer. Each change is repeated while it helps.
+// lightenLoad makes a plan's Load smaller and simpler. Each reduction is repeated for as long as the failure persists.
 func (s *shrinker) lightenLoad() {
 	for _, lighten := range []func(*plan.Load){
 		func(l *plan.Load) { l.Messages = 0 },

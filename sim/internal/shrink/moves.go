@@ -6,7 +6,8 @@ import (
 	"parley/sim/plan"
 )
 
-// thinMoves removes what crowds do: first whole turns, then all moves of one kind, then single moves.
+// thinMoves removes actions of the epilogue's simulated users: first whole turns, then all moves of one kind, then
+// single moves.
 func (s *shrinker) thinMoves() {
 	if !s.listMoves() {
 		return
@@ -17,16 +18,16 @@ func (s *shrinker) thinMoves() {
 	s.thinMovesBy(func(m plan.Move) (plan.Move, bool) { return m, !m.IsTurn() })
 }
 
-// listMoves writes the moves that the run makes into the plan, and says that it has some.
+// listMoves records the run's moves in the plan, and reports whether there are any.
 func (s *shrinker) listMoves() bool {
-	if s.over || s.out.Now.Failure.Checker == "crash" { // which leaves no tape
+	if s.over || s.out.Now.Failure.Checker == "crash" { // a panic leaves no recording
 		return false
 	}
 	s.reset(func(p *plan.Plan) { p.Moves = s.o.Record(*p).Moves })
 	return len(s.plan().Moves) > 0
 }
 
-// thinMovesBy removes groups of moves. The first move stays, because a plan without any allows all.
+// thinMovesBy removes groups of moves. It keeps the first move, because an empty list would allow all moves.
 func (s *shrinker) thinMovesBy(groupOf func(plan.Move) (group plan.Move, removable bool)) {
 	places := map[plan.Move]int{}
 	for _, m := range s.plan().Moves {

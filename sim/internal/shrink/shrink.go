@@ -13,24 +13,24 @@ import (
 	"parley/sim/plan"
 )
 
-// Search says what to make small, and how candidates are tried. Package sim documents the fields that its
-// ShrinkOptions have.
+// Search specifies the plan to minimise and how to run candidates. Package sim documents the fields that it shares with
+// ShrinkOptions.
 type Search struct {
 	Plan   plan.Plan
 	Try    func(candidates []Candidate, good func(result.Result) bool) []result.Result
-	Check  func(*plan.Plan) error     // refuses what is no plan
-	Record func(plan.Plan) *tape.Tape // runs a plan with a tape
+	Check  func(*plan.Plan) error     // rejects invalid plans
+	Record func(plan.Plan) *tape.Tape // runs a plan and returns its recording
 	Most   int
 	Told   func(*Shrunk)
 }
 
-// Candidate is a plan to try, and how many events its run may take.
+// Candidate is a plan to try, with a limit on the number of events in its run.
 type Candidate struct {
 	Plan   plan.Plan
 	Events uint64
 }
 
-// Run looks for the smallest plan that fails as the given one does.
+// Run searches for the smallest plan that fails in the same way as the given one.
 func (o Search) Run() Shrunk {
 	s := shrinker{o: o}
 	if s.o.Most == 0 {
@@ -49,17 +49,18 @@ func (o Search) Run() Shrunk {
 	return s.out
 }
 
-// Shrunk is what became of a plan.
+// Shrunk is the result of minimising a failing plan.
 type Shrunk struct {
-	Was, Now  result.Result // the run at first, and the smallest found that fails in the same way
+	Was, Now  result.Result // the original run, and the smallest one found that fails in the same way
 	Signature string
 	Tried     int
-	Others    []result.Result // other failures that came up, one of each signature; nobody looked for them
+	Others    []result.Result // different failures found along the way, one per signature
 	Passes    []Pass
-	Whole     bool // the search came to its end
+	Whole     bool // the search finished within its budget
 }
 
-// Keep is the small plan as a regression: a name for its file, and the plan with a note on what it showed.
+// Keep returns a file name and a plan for saving the minimised plan as a regression test. The plan's note describes the
+// failure.
 func (s *Shrunk) Keep() (string, plan.Plan) {
 	p := s.Now.Plan
 	f := s.Now.Failure
@@ -70,29 +71,29 @@ func (s *Shrunk) Keep() (string, plan.Plan) {
 	return fmt.Sprintf("%s-%04x.json", f.Checker, plan.HashText(string(p.Encode()))&0xffff), p
 }
 
-// Pass is what one pass of the minimizer did.
+// Pass describes one pass of the minimiser.
 type Pass struct {
 	Name          string
-	Before, After int // items of the plan
+	Before, After int // the plan's Items before and after the pass
 	Tried         int
 }
 
-// shrinker is a search that goes on.
+// shrinker is the state of a search in progress.
 type shrinker struct {
 	o    Search
 	out  Shrunk
-	left uint64 // events that trials may still take; 0: any number
-	over bool   // no more trials
+	left uint64 // the remaining event budget for trials; 0 means unlimited
+	over bool   // the budget is exhausted, so no more trials run
 }
 
-// mostEvents is how many events a search may take, all trials together: some 45 seconds of processor time.
+// maxSearchEvents is the default event budget for all trials of a search, about 45 seconds of CPU time.
 const mostEvents = 20_000_000
 
-// batch is how many candidates are handed out at once. It does not depend on who tries them, so that the
-// search is the same everywhere.
+// batchSize is the number of candidates that are passed to Try at once. It doesn't depend on the number of workers, so
+// that the search is deterministic.
 const batch = 8
 
-// rounds is how often the passes begin again, as long as they find something.
+// maxRounds limits how often the passes are repeated while they keep shrinking the plan.
 const rounds = 4
 
 func (s *shrinker) search() {
@@ -108,7 +109,7 @@ func (s *shrinker) search() {
 	s.out.Whole = !s.over
 }
 
-// settle repeats the passes until they change nothing.
+// repeatPasses repeats the passes until they change nothing.
 func (s *shrinker) settle() {
 	for range rounds {
 		was := s.plan().Encode()
@@ -148,7 +149,7 @@ func (s *shrinker) plan() *plan.Plan { return &s.out.Now.Plan }
 
 func (s *shrinker) good(r result.Result) bool { return r.Signature() == s.out.Signature }
 
-// adopt tries plans and takes the first that fails in the same way: it gives its place, or -1.
+// adopt tries plans in order and adopts the first that fails in the same way. It returns that plan's index, or -1.
 func (s *shrinker) adopt(plans []plan.Plan) int {
 	for from := 0; from < len(plans) && !s.over; from += batch {
 		var trials []Candidate
@@ -171,7 +172,7 @@ func (s *shrinker) adopt(plans []plan.Plan) int {
 	return -1
 }
 
-// spend takes events from what is left. The search ends with the last of them, wherever it is.
+// chargeEvents deducts events from the budget, and ends the search when the budget is exhausted.
 func (s *shrinker) spend(events uint64) {
 	switch {
 	case s.left == 0:
@@ -182,7 +183,8 @@ func (s *shrinker) spend(events uint64) {
 	}
 }
 
-// events is a little more than the failing run had: what goes on for longer does not fail as it does.
+// eventLimit returns the event limit for a trial. It is slightly more than the failing run took, because a longer run
+// is unlikely to fail in the same way.
 func (s *shrinker) events() uint64 {
 	if s.out.Now.Failure.Checker == "budget" {
 		return 0
@@ -191,10 +193,10 @@ func (s *shrinker) events() uint64 {
 	return n + n/4 + 2000
 }
 
-// other keeps a failure that nobody looked for.
+// recordOtherFailure keeps a failure that differs from the one being minimised.
 func (s *shrinker) other(r result.Result) {
 	sig := r.Signature()
-	// a crowd may rely on a move that was removed
+	// Ignore plans that list moves, because they may fail only for lack of a removed move.
 	if sig == "" || r.Failure.Checker == "budget" || len(r.Plan.Moves) > 0 {
 		return
 	}
@@ -203,12 +205,12 @@ func (s *shrinker) other(r result.Result) {
 	}
 }
 
-// thin takes away as many of n parts of the plan as it can (after ddmin: Zeller and Hildebrandt, 2002):
-// first large stretches, then ever smaller ones. keep makes a plan of those parts of p that are marked.
+// thin removes as many of the plan's n parts as it can, first in large ranges and then in smaller ones (after ddmin:
+// Zeller and Hildebrandt, 2002). keep returns a plan with only the parts of p that are marked in kept.
 func (s *shrinker) thin(n int, keep func(p plan.Plan, kept []bool) plan.Plan) {
 	base := *s.plan()
 	kept := make([]bool, n)
-	left := make([]int, n) // the parts that are still there
+	left := make([]int, n) // the indexes of the remaining parts
 	for i := range left {
 		kept[i] = true
 		left[i] = i
@@ -221,7 +223,7 @@ func (s *shrinker) thin(n int, keep func(p plan.Plan, kept []bool) plan.Plan) {
 		return k
 	}
 	for size := n; size > 0 && !s.over; size /= 2 {
-		for end := len(left); end > 0; { // from the last one back
+		for end := len(left); end > 0; { // work backwards from the last part
 			var plans []plan.Plan
 			var cuts [][2]int
 			for to := end; to > 0; to -= size {
