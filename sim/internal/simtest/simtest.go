@@ -10,10 +10,10 @@ import (
 	"parley/sim/plan"
 )
 
-// Catalog is that of all features.
+// Catalog returns the catalog of all features.
 func Catalog() plan.Catalog { return world.CatalogOf(workload.Features()) }
 
-// Calm is a plan in which nothing goes wrong by itself.
+// Calm returns a seed's plan with its faults and unusual conditions removed.
 func Calm(seed uint64) plan.Plan {
 	p := Catalog().Generate(seed, plan.Lite)
 	p.Voters = 3
@@ -34,7 +34,7 @@ func Calm(seed uint64) plan.Plan {
 	return p
 }
 
-// RunPlanted runs a plan with a planted bug: once n2 has crashed, its disk reports saves that it does not keep.
+// RunPlanted runs a plan with a planted bug: once n2 has crashed, its disk acknowledges saves without keeping them.
 func RunPlanted(p plan.Plan, c world.Config) result.Result {
 	c.Features = workload.Features()
 	for _, feature := range c.Features {
@@ -54,14 +54,14 @@ func RunPlanted(p plan.Plan, c world.Config) result.Result {
 	return w.Result()
 }
 
-// Planted is a plan that shows the bug of RunPlanted, among much else.
+// Planted returns a large plan that fails because of the bug in RunPlanted.
 func Planted() plan.Plan {
-	catalog := Catalog() // the tests expect a certain story, and notifications would bring faults of their own into it
+	catalog := Catalog() // omit notifications below, because their faults would change the report that tests expect
 	catalog.Mixers = slices.DeleteFunc(catalog.Mixers, func(m plan.Mixer) bool { return m.Name == "notifications" })
 	for seed := range uint64(200) {
 		p := catalog.Generate(seed, plan.Lite)
-		p.Prefer = false                                                 // its elections would crowd the story
-		p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { // the only disk in trouble is the lying one
+		p.Prefer = false                                                 // its extra elections would clutter the report
+		p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { // the planted bug must be the only disk fault
 			return slices.ContainsFunc(world.DiskFaults().Faults, func(d world.FaultType) bool {
 				return d.Spec.Kind == f.Kind
 			})
