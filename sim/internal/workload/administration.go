@@ -24,7 +24,8 @@ func administrationFeature() world.Feature {
 	}
 }
 
-// addAdministration replaces a fifth of the ops, in a fifth of the plans. Half of these also change settings.
+// addAdministration replaces a fifth of the operations in a fifth of the plans. Half of those plans also change
+// settings.
 func addAdministration(p *plan.Plan, r *plan.Roll) {
 	if !r.Ppm(200_000) {
 		return
@@ -41,7 +42,7 @@ func addAdministration(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// operate gives one command, or two at once. Sometimes it asks for the newest feature level first.
+// operate sends one or two concurrent operator commands. It sometimes requests the newest feature level first.
 func operate(c *world.Client, r *plan.Roll, op plan.Op) {
 	if r.UpTo(2) == 0 {
 		askUpgrade(c.World, r)
@@ -55,7 +56,7 @@ func operate(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// askUpgrade is parleyd upgrade on some server: no command brings the levels above Rooms.
+// requestUpgrade simulates parleyd upgrade on a random server. No ordinary command activates the levels above Rooms.
 func askUpgrade(w *world.World, r *plan.Roll) {
 	w.Servers[r.UpTo(len(w.Servers))].Require(r, w.WantedLevel())
 }
@@ -67,7 +68,8 @@ func drawInvite(w *world.World, r *plan.Roll) chat.CreateInvite {
 	return cmd
 }
 
-// inviteOrRevoke mostly makes an invite. Otherwise it revokes one of those that guests try, or one that never was.
+// inviteOrRevoke usually returns a command that creates an invite. Otherwise it revokes a recent invite, or one that
+// never existed.
 func inviteOrRevoke(w *world.World, r *plan.Roll) chat.Command {
 	if r.UpTo(3) > 0 {
 		return drawInvite(w, r)
@@ -84,7 +86,7 @@ func isAdmin(c *world.Client) bool {
 }
 
 func administer(c *world.Client, r *plan.Roll, op plan.Op) {
-	// The judge has no model of E_NOT_ADMIN and E_YOURSELF, so these stay rare.
+	// Keep E_NOT_ADMIN and E_YOURSELF rare, because the linearizability checker doesn't model them.
 	if !isAdmin(c) && r.UpTo(10) > 0 {
 		c.World.AskServer(r, chat.SetRole{Name: world.AccountName(c.Account), Admin: true})
 		return
@@ -100,7 +102,7 @@ func administer(c *world.Client, r *plan.Roll, op plan.Op) {
 	other := world.AccountName(op.To)
 	if open := c.World.Checks.Ledger.Chat.Invites(0); len(open) > 0 && open[0].By != "" &&
 		open[0].By != world.AccountName(c.Account) {
-		other = open[0].By // so that invites end with their creators' rights and passwords
+		other = open[0].By // target an invite's creator, so that invites are revoked with its rights or password
 	}
 	switch r.UpTo(4) {
 	case 0:
@@ -114,8 +116,8 @@ func administer(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// inviteAsThief makes an invite that lasts, while an operator makes one that ends earlier. Then the operator revokes
-// the thief's, or resets the password.
+// inviteFromStolenAccount simulates an attacker who creates a long-lived invite while an operator creates a shorter
+// one. The operator then revokes the attacker's invite or resets the account's password.
 func inviteAsThief(c *world.Client, r *plan.Roll, op plan.Op) {
 	stolen := drawInvite(c.World, r)
 	stolen.LifeNs = int64(time.Minute)
@@ -130,7 +132,7 @@ func inviteAsThief(c *world.Client, r *plan.Roll, op plan.Op) {
 	})
 }
 
-// joinAsGuest begins a visit as a guest. While nobody has made an invite, it sometimes tries a code all the same.
+// joinAsGuest signs up a temporary guest account. If no invite exists yet, it sometimes tries an invalid code.
 func joinAsGuest(c *world.Client, r *plan.Roll, _ plan.Op) {
 	switch hash, made := c.World.Checks.Ledger.Model.RecentInvite(r.UpTo); {
 	case c.Account != c.Number:

@@ -9,8 +9,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Servers order certificates by what each of them has applied, from a CA that often fails, while
-// operators change the domain.
+// doCertify makes each server order certificates, based on its own applied state, from a CA that often fails.
+// Meanwhile, operators change the domain.
 
 const doCertify plan.OpKind = "certify"
 
@@ -19,14 +19,14 @@ func certificatesFeature() world.Feature {
 		Ops: []world.Operation{{Kind: doCertify, Do: certify}}}
 }
 
-// addCertificates replaces the first op, in a tenth of the plans. Later features may replace it in turn.
+// addCertificates replaces the first operation in a tenth of the plans. Later features may replace it again.
 func addCertificates(p *plan.Plan, r *plan.Roll) {
 	if len(p.Ops) > 0 && r.Ppm(100_000) {
 		p.Ops[0].Kind = doCertify
 	}
 }
 
-// certify has some server take a step every 10 ms, until the faults end.
+// certify makes a random server take a certificate step every 10 ms, until the fault phase ends.
 func certify(c *world.Client, r *plan.Roll, _ plan.Op) {
 	w := c.World
 	life := []time.Duration{300 * time.Millisecond, 3 * time.Second, 90 * 24 * time.Hour}[r.UpTo(3)]
@@ -41,7 +41,7 @@ func certify(c *world.Client, r *plan.Roll, _ plan.Op) {
 		case s.Up && s.Machine.Settings() != chat.Settings{}:
 			cmd := nextOfOrder(w, s, r, life)
 			s.Operate(r, cmd)
-			if r.UpTo(8) == 0 { // as after an answer that did not come
+			if r.UpTo(8) == 0 { // resend it, as if the response was lost
 				w.After(r.Between(0, time.Second), "certify again", uint64(s.ID), func() {
 					if !w.Healed() {
 						s.Operate(r, cmd)
@@ -54,7 +54,8 @@ func certify(c *world.Client, r *plan.Roll, _ plan.Op) {
 	step()
 }
 
-// nextOfOrder tries to begin orders also when none is due, as a server does whose state or clock is off.
+// nextCertificateCommand returns a server's next certificate command. It also starts orders that aren't due, as a
+// server with stale state or a wrong clock would.
 func nextOfOrder(w *world.World, s *world.Server, r *plan.Roll, life time.Duration) chat.Command {
 	d := s.Machine.Chat().Domain()
 	self := uint64(s.ID)

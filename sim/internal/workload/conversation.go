@@ -12,14 +12,14 @@ import (
 	"parley/sim/plan"
 )
 
-// Reactions, pins, threads, lists and the settings of rooms. People gather at the same few messages, so that their
-// changes meet at the leader. people.go has guests, groups and profiles.
+// Operations on reactions, pins, threads, lists and room settings. Users concentrate on the same few messages, so that
+// their changes race at the leader. people.go has guests, groups and profiles.
 
 const (
-	doReact      plan.OpKind = "react"       // or pin, several times at once
-	doReply      plan.OpKind = "reply"       // or follow, stop or mark the thread
-	doThreadRead plan.OpKind = "thread-read" // a thread, a page without replies, or a list
-	// rename, free a name, unarchive, share or hide a history, or bring a newcomer
+	doReact      plan.OpKind = "react"       // react to or pin a message, several times concurrently
+	doReply      plan.OpKind = "reply"       // reply to, follow, unfollow or mark a thread
+	doThreadRead plan.OpKind = "thread-read" // read a thread, a history page without replies, or a list
+	// doConfigure renames or unarchives a room, frees a name, shares or hides history, or invites a new member.
 	doConfigure plan.OpKind = "configure"
 )
 
@@ -37,7 +37,8 @@ func conversationFeature() world.Feature {
 	}
 }
 
-// addConversation replaces half of the ops, in three fifths of the plans that have rooms. Half of these have guests.
+// addConversation replaces half of the operations in three fifths of the plans with rooms. Half of those plans have
+// guests.
 func addConversation(p *plan.Plan, r *plan.Roll) {
 	if !p.HasRooms() || !r.Ppm(600_000) {
 		return
@@ -54,9 +55,9 @@ func addConversation(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// atLevelTeams has an operation wait for its feature level, and seldom asks for that. Now and then the command goes out
-// too early, and must be refused. A real client knows from a server's hello that it is of the version before, and sends
-// it no such command.
+// atLevelTeams wraps an operation so that it runs only once level chat.Teams is active, and occasionally requests that
+// level. Sometimes the operation runs early and must be rejected, except in plans with older servers, to which a real
+// client wouldn't send it.
 func atLevelTeams(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Client, *plan.Roll, plan.Op) {
 	return func(c *world.Client, r *plan.Roll, op plan.Op) {
 		switch w := c.World; {
@@ -74,11 +75,11 @@ func model(c *world.Client) *chatmodel.Model { return c.World.Checks.Ledger.Mode
 
 func pick[T any](r *plan.Roll, list ...T) T { return list[r.UpTo(len(list))] }
 
-// burst is how many commands a client gives at once.
+// burstSize returns a random number of commands to send concurrently.
 func burst(c *world.Client, r *plan.Roll) int { return 1 + r.UpTo(min(4, c.World.Plan.Knobs.Window)) }
 
-// meetingPlace is mostly the person's conversation with the most members, or a private room. It also
-// gives a number there.
+// pickHotMessage returns a conversation and a message sequence number on which users are likely to collide. It prefers
+// the user's largest conversation or a private room.
 func meetingPlace(c *world.Client, r *plan.Roll) (*chatmodel.Conversation, uint64) {
 	v := someConversation(c, r, r.UpTo(4) == 0)
 	kind := r.UpTo(5)
@@ -94,7 +95,8 @@ func meetingPlace(c *world.Client, r *plan.Roll) (*chatmodel.Conversation, uint6
 	return v, busyMessage(r, v)
 }
 
-// busyMessage is mostly the newest message with an activity, whoever may read it.
+// pickActiveMessage usually returns the newest message with reactions, replies or other activity, regardless of who may
+// read it.
 func busyMessage(r *plan.Roll, v *chatmodel.Conversation) uint64 {
 	if r.UpTo(12) == 0 {
 		return r.Next() % (v.Last() + 2)
@@ -113,7 +115,7 @@ func busyMessage(r *plan.Roll, v *chatmodel.Conversation) uint64 {
 	return newest
 }
 
-// address is a name that leads to a conversation: for a room it may be an old one.
+// conversationName returns a name that resolves to a conversation. For a room, it may be a former name.
 func address(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) string {
 	if v.IsDirect() {
 		return v.Partner(account(c)).Name
@@ -121,7 +123,7 @@ func address(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) string {
 	return pick(r, append(v.OldNames(chatmodel.Now), v.Name)...)
 }
 
-// whereOrOld is where with old names.
+// whereOrOld is like where, but may use a room's former name.
 func whereOrOld(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) chat.Where {
 	if in := where(c, r, v); in.ID != 0 {
 		return in
@@ -129,7 +131,7 @@ func whereOrOld(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) chat.W
 	return chat.Where{Name: address(c, r, v)}
 }
 
-// text is unique, and often mentions somebody.
+// uniqueText returns a unique message body, often with a mention.
 func text(c *world.Client, r *plan.Roll, op plan.Op, i int) string {
 	other := " @" + world.AccountName(op.To)
 	return fmt.Sprintf("m%d.%d.%d", c.Number, op.ID, i) + pick(r, "", "", "", "", other, other, " @here", " @channel")
@@ -178,7 +180,7 @@ func readThread(c *world.Client, r *plan.Roll, _ plan.Op) {
 	c.Read(threadQuery(c, r, v, root))
 }
 
-// threadQuery is a page of a thread, a page with or without replies, or a list.
+// threadQuery returns a random query for a thread page, a history page with or without replies, or a message list.
 func threadQuery(c *world.Client, r *plan.Roll, v *chatmodel.Conversation, root uint64) replica.Query {
 	in := whereOrOld(c, r, v)
 	kind := r.UpTo(10)
@@ -209,7 +211,7 @@ func threadQuery(c *world.Client, r *plan.Roll, v *chatmodel.Conversation, root 
 	return page
 }
 
-// configure is mostly for a room that the person owns. Who owns none creates one.
+// configure changes the settings of a room, usually one that the user owns. A user who owns none usually creates one.
 func configure(c *world.Client, r *plan.Roll, op plan.Op) {
 	owned := slices.DeleteFunc(slices.Clone(conversations(c)), func(v *chatmodel.Conversation) bool {
 		return member(c, v) == nil || !member(c, v).Owner()
@@ -243,7 +245,7 @@ func configure(c *world.Client, r *plan.Roll, op plan.Op) {
 		cmd.Op = pick(r, chat.ShareHistory, chat.ShareHistory, chat.HideHistory)
 	}
 	c.Send(cmd)
-	if c.World.Plan.Knobs.Window > 1 { // right behind the change
+	if c.World.Plan.Knobs.Window > 1 { // send a message immediately after the change
 		c.Send(chat.Send{To: v.Name, Body: text(c, r, op, 0)})
 	}
 }
@@ -252,7 +254,7 @@ func drawNewName(r *plan.Roll) string {
 	return pick(r, drawRoomName(r), "#e", "#f", "#ärger", "#日本")
 }
 
-// bringNewcomer pins a message, invites somebody, and replies to that message, all without waiting.
+// inviteBetweenPinAndReply pins a message, invites a user and replies to the message, without waiting for responses.
 func bringNewcomer(c *world.Client, r *plan.Roll, op plan.Op, v *chatmodel.Conversation) {
 	in := whereOrOld(c, r, v)
 	root := busyMessage(r, v)
@@ -266,7 +268,7 @@ func bringNewcomer(c *world.Client, r *plan.Roll, op plan.Op, v *chatmodel.Conve
 	}
 }
 
-// everyList lists the reads that show the person's mentions, threads and groups.
+// finalListReads returns the queries that read back the user's mentions, threads and groups.
 func everyList(c *world.Client) []replica.Query {
 	if !slices.ContainsFunc(c.World.Plan.Ops, func(op plan.Op) bool { return op.Kind == doReply }) {
 		return nil

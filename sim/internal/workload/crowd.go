@@ -7,8 +7,8 @@ import (
 	"parley/sim/plan"
 )
 
-// doCrowd has the world end with a crowd: see package crowd. Each such operation gives it crowdCommands more, so
-// shrinking can shorten it.
+// doCrowd ends the run with simulated users who try edge cases; see package crowd. Each such operation adds
+// crowdCommands commands, so that shrinking can reduce the number.
 const doCrowd plan.OpKind = "crowd"
 
 const crowdCommands = 150
@@ -29,8 +29,8 @@ func crowdFeature() world.Feature {
 	}
 }
 
-// addCrowd gives a crowd to a quarter of the larger plans, and to few of the lite ones. It prefers the worlds that may
-// end below the newest level.
+// addCrowd adds this epilogue to about a quarter of the larger plans and a few lite ones. It prefers runs that may end
+// below the newest feature level.
 func addCrowd(p *plan.Plan, r *plan.Roll) {
 	chance := uint32(200_000)
 	if !p.Newest && len(p.Older) == 0 {

@@ -12,8 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// People add custom emoji, use them and remove them, while their rights change. The faults of files reach these files
-// too. The judge has no model of the refusals, so clients seldom aim at one.
+// doEmoji adds, uses and removes custom emoji while users' permissions change. Attachment faults affect these files
+// too. Clients rarely provoke a rejection, because the linearizability checker doesn't model those.
 
 const doEmoji plan.OpKind = "emoji"
 
@@ -21,7 +21,8 @@ func emojiFeature() world.Feature {
 	return world.Feature{Name: "custom emoji", Mix: addEmojiOps, Ops: []world.Operation{{Kind: doEmoji, Do: useEmoji}}}
 }
 
-// addEmojiOps replaces a third of the ops, in most of the plans that have files and the newest level. Uploads stay.
+// addEmojiOps replaces a third of the operations, other than uploads, in most plans that have files and the newest
+// level.
 func addEmojiOps(p *plan.Plan, r *plan.Roll) {
 	hasFiles := slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == world.DoUpload })
 	if !hasFiles || !p.Newest || r.UpTo(4) == 0 {
@@ -34,7 +35,7 @@ func addEmojiOps(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// drawEmojiName is mostly free. One name is that of the reactions which imports bring.
+// drawEmojiName returns an emoji name that is usually free. One candidate is the name that imported reactions use.
 func drawEmojiName(m *chatmodel.Model, r *plan.Roll) string {
 	name := pick(r, strings.Trim(chatmodel.CustomEmoji, ":"), "e1", "+1-ish", "é")
 	isTaken := slices.ContainsFunc(m.CustomEmoji(chatmodel.Now), func(f *chatmodel.File) bool {
@@ -46,7 +47,7 @@ func drawEmojiName(m *chatmodel.Model, r *plan.Roll) string {
 	return name
 }
 
-// drawEmojiUpload is mostly one that a server has checked. Apply must refuse the others.
+// drawEmojiUpload usually returns an upload that a server has validated as an emoji. Apply must reject the others.
 func drawEmojiUpload(m *chatmodel.Model, r *plan.Roll) world.Upload {
 	u := world.Upload{Name: drawEmojiName(m, r), Bytes: fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(9)], Width: 64}
 	u.Type = "image/gif" + chatmodel.ForEmoji
@@ -95,7 +96,8 @@ func useEmoji(c *world.Client, r *plan.Roll, op plan.Op) {
 		replica.ListEmoji{Only: name + ",e1"}))
 }
 
-// addEmoji now and then gives another name than that of the upload, or names a file that anybody has uploaded.
+// addEmoji uploads and adds an emoji. It occasionally uses a different name than the upload's, or any user's pending
+// upload.
 func addEmoji(c *world.Client, r *plan.Roll) {
 	c.Upload(r, []world.Upload{drawEmojiUpload(model(c), r)}, func(files []chat.File) {
 		for _, f := range files {
@@ -119,7 +121,8 @@ func reactWithName(c *world.Client, r *plan.Roll, op plan.Op, name string) {
 	c.Send(chat.React{In: where(c, r, v), Seq: seq, Emoji: ":" + name + ":", Remove: r.UpTo(4) == 0})
 }
 
-// changeEmojiRights has an operator change what decides about the emoji f, remove it, or delete who has added it.
+// changeEmojiRights makes an operator change a setting or role that affects the emoji f, remove the emoji, or delete
+// the user who added it.
 func changeEmojiRights(c *world.Client, r *plan.Roll, f *chatmodel.File) {
 	if f.Owner != nil && f.Owner != account(c) && r.UpTo(4) == 0 {
 		c.World.AskServer(r, chat.DeleteUser{Name: f.Owner.Name, UID: f.Owner.UID, Date: c.World.Date()})

@@ -8,7 +8,7 @@ import (
 	"parley/sim/plan"
 )
 
-// offboard whoever has a webhook or a bot's token, resume them, or take a webhook over
+// doDepart offboards or resumes the owner of a webhook or a bot token, or takes over a webhook.
 const doDepart plan.OpKind = "depart"
 
 func departuresFeature() world.Feature {
@@ -38,7 +38,7 @@ func depart(c *world.Client, r *plan.Roll, op plan.Op) {
 	a := p.Maker()
 	cmd := chat.Offboard{Name: a.Name, UID: a.UID,
 		To: pick(r, world.AccountName(op.To), world.AccountName(c.Account), ""),
-		// the judge knows no levels
+		// Keep tokens at older levels, because the linearizability checker doesn't model feature levels.
 		EndHooks: r.UpTo(4) == 0, ArchiveRooms: r.UpTo(4) == 0, KeepTokens: !m.KnowsHolders() || r.UpTo(4) == 0}
 	switch kind := r.UpTo(4); {
 	case kind == 0 && m.Level() >= chat.Safeguards && r.UpTo(3) == 0:

@@ -11,14 +11,14 @@ import (
 	"parley/sim/plan"
 )
 
-// People list and end devices, and get back into accounts with reset links. Administrators read their lists.
+// Operations that list and sign out devices, recover accounts with reset links, and read administrators' lists.
 
 const (
-	doListAll   plan.OpKind = "list-all"   // devices, accounts, rooms or settings, be it allowed or not
-	doEndDevice plan.OpKind = "end-device" // one or all, of one's own account or another; or an operator does
-	doResetLink plan.OpKind = "reset-link" // have one made for somebody
-	doUseReset  plan.OpKind = "use-reset"  // try a code on somebody's account, and stay for a while
-	doOwnerless plan.OpKind = "ownerless"  // as an operator: give a room an owner, or archive it
+	doListAll   plan.OpKind = "list-all"   // list devices, accounts, rooms or settings, with or without permission
+	doEndDevice plan.OpKind = "end-device" // sign out one or all devices of any account, as a user or an operator
+	doResetLink plan.OpKind = "reset-link" // create a password reset link for a user
+	doUseReset  plan.OpKind = "use-reset"  // try a reset code on an account, and use that account for a while
+	doOwnerless plan.OpKind = "ownerless"  // as an operator, assign an owner to a room or archive it
 )
 
 func devicesFeature() world.Feature {
@@ -37,7 +37,7 @@ func devicesFeature() world.Feature {
 	}
 }
 
-// addDevices replaces a third of the ops, in a tenth of the plans. Most of these get passwords.
+// addDevices replaces a third of the operations in a tenth of the plans. Most of those plans get passwords.
 func addDevices(p *plan.Plan, r *plan.Roll) {
 	if !r.Ppm(100_000) {
 		return
@@ -58,7 +58,7 @@ func addDevices(p *plan.Plan, r *plan.Roll) {
 
 type action = func(*world.Client, *plan.Roll, plan.Op)
 
-// atTeams asks for level Teams instead, until that is in force.
+// upgradeToTeamsFirst wraps an operation so that it requests an upgrade instead, until level chat.Teams is active.
 func atTeams(do action) action {
 	return func(c *world.Client, r *plan.Roll, op plan.Op) {
 		if c.World.Checks.Ledger.Model.Level() < chat.Teams {
@@ -85,19 +85,20 @@ func endDevice(c *world.Client, r *plan.Roll, op plan.Op) {
 	if a := c.World.Checks.Ledger.Model.Named(cmd.Name, chatmodel.Now); a != nil && len(a.Devices) > 0 {
 		cmd.Device = a.Devices[r.UpTo(len(a.Devices))].ID
 	}
-	// The judge has no model of E_NOT_ADMIN and E_YOURSELF, so these stay rare.
+	// Keep E_NOT_ADMIN and E_YOURSELF rare, because the linearizability checker doesn't model them.
 	switch rare := r.UpTo(10) == 0; {
 	case r.UpTo(3) == 0, cmd.Device == chat.DeviceID(own) && !cmd.All && !rare:
 		c.World.AskServer(r, cmd)
 	case isAdmin(c) || rare:
 		c.Send(cmd)
 	default:
-		cmd.Name = "" // so the device is often somebody else's
+		cmd.Name = "" // the caller's own account, so the device often belongs to another
 		c.Send(cmd)
 	}
 }
 
-// drawCode gives one of two codes, so that a link is often replaced by one with the same code, or with another.
+// drawCode returns one of two reset codes, so that a link is often replaced by one with the same code or a different
+// one.
 func drawCode(r *plan.Roll) chat.InviteHash { return chat.InviteHash{byte(1 + min(1, r.UpTo(4)))} }
 
 func makeResetLink(c *world.Client, r *plan.Roll, op plan.Op) {
@@ -110,8 +111,8 @@ func makeResetLink(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// useReset tries a link that core takes for good, if there is one. The judge has no model of the refusal, so other
-// tries stay rare.
+// useReset uses a valid reset link if there is one. Invalid attempts are rare, because the linearizability checker
+// doesn't model the rejection.
 func useReset(c *world.Client, r *plan.Roll, op plan.Op) {
 	if c.Account != c.Number {
 		return

@@ -13,8 +13,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Clients manage their addresses and request links. They do so in runs with notifications, whose workload already
-// sends, reads, mutes and deletes the messages that matter. Package world has the relay.
+// emailFeature makes clients manage their email addresses and request links. It applies to runs with notifications,
+// whose workload already sends, reads, mutes and deletes the relevant messages. Package world simulates the relay.
 
 func emailFeature() world.Feature {
 	return world.Feature{Name: "email", Mix: addEmail, Ops: []world.Operation{{Kind: plan.DoEmail, Do: useEmail}}}
@@ -25,8 +25,8 @@ func emailDrillFeature() world.Feature {
 	return world.Feature{Name: "email drill", Epilogue: world.EmailDrill()}
 }
 
-// addEmail replaces a quarter of the ops in a third of the plans with notifications, and aims faults at the time
-// between an attempt and the commit of its result.
+// addEmail replaces a quarter of the operations in a third of the plans with notifications, and adds faults between a
+// delivery attempt and the commit of its result.
 func addEmail(p *plan.Plan, r *plan.Roll) {
 	if !p.HasNotifications() || r.UpTo(3) != 0 {
 		return

@@ -12,14 +12,16 @@ import (
 	"parley/sim/plan"
 )
 
-// People remove and report messages, and administrators and operators delete rooms, erase accounts and set retentions.
-// Package world has the purges and the faults.
+// Erasure operations. Users remove and report messages, and administrators and operators delete rooms, erase accounts
+// and set retention periods. Package world simulates purges and their faults.
 
 const (
-	doModerate   plan.OpKind = "moderate"    // report a message, remove one, or dismiss a report
-	doErase      plan.OpKind = "erase"       // a room or an account
-	doRetention  plan.OpKind = "retention"   // of the cluster or a room; or how long authors can take back
-	doErasedRead plan.OpKind = "erased-read" // what was erased, the reports, the record, or the feed from its beginning
+	doModerate plan.OpKind = "moderate" // report a message, remove one, or dismiss a report
+	doErase    plan.OpKind = "erase"    // delete a room or erase an account
+	// Set the retention of the cluster or a room, or the time limit for deleting messages.
+	doRetention plan.OpKind = "retention"
+	// Read the erasure list, the reports, the audit log, or the feed from its start.
+	doErasedRead plan.OpKind = "erased-read"
 )
 
 func erasureFeature() world.Feature {
@@ -35,8 +37,8 @@ func erasureFeature() world.Feature {
 	}
 }
 
-// addErasure replaces a quarter of the ops, in two fifths of the plans that have rooms. A third of these erase nothing
-// by age, so that more is left for the other ways. A fifth end with a crowd.
+// addErasure replaces a quarter of the operations in two fifths of the plans with rooms. A third of those plans set no
+// retention, which leaves more for the other kinds of erasure. A fifth end with doCrowd.
 func addErasure(p *plan.Plan, r *plan.Roll) {
 	if !p.HasRooms() || !r.Ppm(400_000) {
 		return
@@ -57,8 +59,8 @@ func addErasure(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// afterEdits is atLevelTeams, but half of the time that it waits it edits: the upgrade has to erase what
-// these edits replace.
+// editUntilTeams is like atLevelTeams, but edits a message half of the time before that level is active. The upgrade
+// must then erase the text that those edits replaced.
 func afterEdits(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Client, *plan.Roll, plan.Op) {
 	return func(c *world.Client, r *plan.Roll, op plan.Op) {
 		if model(c).Level() < chat.Teams && r.UpTo(2) == 0 {
@@ -69,7 +71,8 @@ func afterEdits(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Client,
 	}
 }
 
-// becomesAdmin mostly has an operator make the person an administrator, unless they are one. It says whether it did.
+// maybeRequestAdmin usually asks an operator to make the user an administrator, if it isn't one. It reports whether it
+// asked.
 func becomesAdmin(c *world.Client, r *plan.Roll) bool {
 	if isAdmin(c) || r.UpTo(12) == 0 {
 		return false
@@ -101,7 +104,7 @@ func moderate(c *world.Client, r *plan.Roll, _ plan.Op) {
 	c.AskAside(r, threadQuery(c, r, v, seq))
 }
 
-// previewAndGive asks what a command would erase, and gives it: as an administrator, or else as an operator.
+// previewAndSend previews what a command would erase and then sends it, as an administrator or as an operator.
 func previewAndGive(c *world.Client, r *plan.Roll, q replica.PreviewErasure, cmd chat.Command) {
 	if isAdmin(c) && r.UpTo(3) > 0 {
 		c.AskAside(r, q)
@@ -112,7 +115,8 @@ func previewAndGive(c *world.Client, r *plan.Roll, q replica.PreviewErasure, cmd
 	c.World.AskServer(r, cmd)
 }
 
-// erase mostly takes an account that is deleted, or a room. A living account is then signed up anew.
+// erase erases an account, usually an already deleted one, or deletes a room. If the account was in use, its client
+// signs up again.
 func erase(c *world.Client, r *plan.Roll, _ plan.Op) {
 	accounts := model(c).Accounts()
 	if len(accounts) == 0 {

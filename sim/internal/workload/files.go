@@ -11,7 +11,8 @@ import (
 	"parley/sim/plan"
 )
 
-// People upload files, send them, read them and take them back. Package world moves the bytes, and has the faults.
+// filesFeature makes users upload, send, download and delete attachments. Package world simulates the transfers and
+// their faults.
 
 func filesFeature() world.Feature {
 	return world.Feature{
@@ -25,7 +26,7 @@ func filesFeature() world.Feature {
 	}
 }
 
-// addFiles replaces a third of the ops, in half of the plans that have rooms.
+// addFiles replaces a third of the operations in half of the plans with rooms.
 func addFiles(p *plan.Plan, r *plan.Roll) {
 	if !p.HasRooms() || r.UpTo(2) == 0 {
 		return
@@ -38,7 +39,7 @@ func addFiles(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// drawUpload is now and then empty, or has the same bytes as other files. Its name is unique, unless
+// drawUpload returns a random upload, which is occasionally empty or identical to others. Its name is unique unless
 // identifiers collide.
 func drawUpload(c *world.Client, r *plan.Roll, op plan.Op, i int) world.Upload {
 	name := fmt.Sprintf("f%d.%d.%d", c.Number, op.ID, i)
@@ -89,7 +90,7 @@ func upload(c *world.Client, r *plan.Roll, op plan.Op) {
 	})
 }
 
-// sendOf makes a message with files for a room, a thread, a group or one person.
+// messageWithFiles returns a message with attachments for a room, a thread, a group or one user.
 func sendOf(c *world.Client, r *plan.Roll, op plan.Op, files []chat.File) chat.Send {
 	var ids []chat.FileID
 	var names []string
@@ -115,7 +116,8 @@ func sendOf(c *world.Client, r *plan.Roll, op plan.Op, files []chat.File) chat.S
 	return cmd
 }
 
-// someFile is mostly one that has a row and fits, and more often a new one. It is nil if there are none.
+// someFile returns a random file, or nil. It prefers recent files, and usually picks one that still exists and
+// satisfies fits.
 func someFile(c *world.Client, r *plan.Roll, fits func(*chatmodel.File) bool) *chatmodel.File {
 	list := model(c).Files()
 	if r.UpTo(6) > 0 {
@@ -129,8 +131,8 @@ func someFile(c *world.Client, r *plan.Roll, fits func(*chatmodel.File) bool) *c
 	return list[len(list)-r.LogUpTo(len(list))]
 }
 
-// readFiles asks for a file and for what shows it, whoever may see them. A newcomer to a private room often tries an
-// earlier file.
+// readFiles downloads a file and reads the data that refers to it, with or without permission. A new member of a
+// private room often tries a file from before it joined.
 func readFiles(c *world.Client, r *plan.Roll, op plan.Op) {
 	fits := func(f *chatmodel.File) bool {
 		if f.Message == nil || f.State(chatmodel.Now) == 0 {
@@ -159,7 +161,8 @@ func readFiles(c *world.Client, r *plan.Roll, op plan.Op) {
 		Before: pick(r, 0, 0, f.Message.Seq)})
 }
 
-// unshare mostly takes back or edits an own message with files. Otherwise it names any file, which is seldom allowed.
+// unshare usually deletes or edits one of the user's messages with attachments. Otherwise it tries to drop or reuse a
+// file, which is rarely allowed.
 func unshare(c *world.Client, r *plan.Roll, op plan.Op) {
 	f := someFile(c, r, func(f *chatmodel.File) bool { return f.Owner == account(c) })
 	if f == nil {

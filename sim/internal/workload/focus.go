@@ -6,9 +6,9 @@ import (
 	"parley/sim/internal/world"
 )
 
-// What clients aim at in a world with a focus. The one account is that of the first client.
+// This file selects the targets in a run with a focus. The focused account is the first client's.
 
-// theRoom is the oldest open room that somebody has created and that has members, or nil.
+// focusedRoom returns the oldest active, user-created room that has members and that the user can know of, or nil.
 func theRoom(c *world.Client) *chatmodel.Conversation {
 	for _, v := range conversations(c) {
 		isInUse := chat.IsRoom(v.Name) && !v.IsGeneral() && v.Active(chatmodel.Now) && len(v.Members) > 0
@@ -19,8 +19,8 @@ func theRoom(c *world.Client) *chatmodel.Conversation {
 	return nil
 }
 
-// theMessage is the first of a conversation's last 32 to 64 messages that can have a thread. So people
-// move on after a while.
+// focusedMessage returns the first of a conversation's last 32 to 64 messages that can have a thread. The focus
+// therefore moves as the conversation grows.
 func theMessage(v *chatmodel.Conversation) uint64 {
 	for _, msg := range v.Messages[max(len(v.Messages)/32-1, 0)*32:] {
 		if !msg.Notice && msg.Placement == chat.InConversation {

@@ -11,13 +11,14 @@ import (
 	"parley/sim/plan"
 )
 
-// An operator imports made-up workspaces, and people meet them. Package world has the importer.
+// Import operations. An operator imports generated workspaces, and users interact with them. Package world simulates
+// the importer.
 
 const (
-	doImport plan.OpKind = "import" // begin one, unless the world has had enough; else as the next
-	// look at an imported conversation, finished or not, or get in the importer's way
+	doImport plan.OpKind = "import" // start an import, or act like doImportRead if the run has had enough
+	// doImportRead reads or modifies an imported conversation, even while its import is running.
 	doImportRead plan.OpKind = "import-read"
-	doClaim      plan.OpKind = "claim" // use an imported account for a while, or take its name first
+	doClaim      plan.OpKind = "claim" // use an imported account for a while, or take its name before the import
 )
 
 func importsFeature() world.Feature {
@@ -33,12 +34,12 @@ func importsFeature() world.Feature {
 	}
 }
 
-// addImports replaces a sixth of the ops, in a third of the plans that have rooms.
+// addImports replaces a sixth of the operations in a third of the plans with rooms.
 func addImports(p *plan.Plan, r *plan.Roll) {
 	if !p.HasRooms() || r.UpTo(3) > 0 {
 		return
 	}
-	early := r.UpTo(2) == 0 // before #general has messages, and people have conversations
+	early := r.UpTo(2) == 0 // import before #general has messages and users have conversations
 	for i := range p.Ops {
 		switch {
 		case isScarce(p.Ops[i]):
@@ -51,10 +52,10 @@ func addImports(p *plan.Plan, r *plan.Roll) {
 	world.AimAtImports(p, r)
 }
 
-// isScarce says that few plans have such an operation, so imports and programs do not replace it.
+// isRareOp reports whether few plans have this kind of operation, so that other features shouldn't replace it.
 func isScarce(op plan.Op) bool { return op.Kind == doCrowd || op.Kind == doOwnerless }
 
-// Imported people have the names of clients, or these few.
+// Imported users have the names of clients, or one of these few names.
 const (
 	firstImported = 2000
 	importedNames = 4
@@ -69,8 +70,9 @@ func beginImport(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// drawWorkspace gives all sources and texts a letter of their own. If identifiers collide, two workspaces share people,
-// a conversation may have the source of a person, and all conversations have the same marks.
+// drawWorkspace generates the nth workspace, whose source IDs and texts have their own letter prefix. If identifiers
+// collide, two workspaces share users, a conversation may have the same source ID as a user, and all conversations use
+// the same message marks.
 func drawWorkspace(w *world.World, r *plan.Roll, nth int) *chatmodel.Workspace {
 	d := workspaceDraft{r: r, nth: nth, collides: w.Collides()}
 	for n := range min(3, w.Plan.Clients) {
@@ -79,7 +81,7 @@ func drawWorkspace(w *world.World, r *plan.Roll, nth int) *chatmodel.Workspace {
 	for n := 0; len(d.People) < 4; n++ {
 		d.addPerson(firstImported+n, pick(r, chat.AsMember, chat.AsMember, chat.AsGuest))
 	}
-	d.addPerson(pick(r, 0, firstImported), chat.AsDeleted) // it takes no name, and neither does a label
+	d.addPerson(pick(r, 0, firstImported), chat.AsDeleted) // deleted accounts and labels don't reserve their names
 	if r.UpTo(2) == 0 {
 		d.addPerson(firstBot+r.UpTo(botNames), chat.AsBot)
 	}
@@ -99,7 +101,7 @@ type workspaceDraft struct {
 	nth      int
 	collides bool
 	serial   int
-	talkers  int // so many of the first people can be members
+	talkers  int // how many of the first People can be members of a conversation
 }
 
 func (d *workspaceDraft) unique() string {
@@ -107,7 +109,7 @@ func (d *workspaceDraft) unique() string {
 	return fmt.Sprintf("%c%d", 'i'+rune(d.nth), d.serial)
 }
 
-// source is unique, or if identifiers collide the nth of a pool.
+// source returns a unique source ID or, if identifiers collide, the nth of a shared pool.
 func (d *workspaceDraft) source(nth int) string {
 	if d.collides {
 		return fmt.Sprint("s", nth)
@@ -121,7 +123,7 @@ func (d *workspaceDraft) addPerson(account int, role chat.ImportRole) {
 		DisplayName: pick(d.r, "", "Zoë Müller"), Title: pick(d.r, "", "t")})
 }
 
-// some draws different people, in the order of their places.
+// drawPeople returns the 1-based indexes of n distinct random users, in ascending order.
 func (d *workspaceDraft) some(n int) (places []chat.UID) {
 	for len(places) < min(n, d.talkers) {
 		if place := chat.UID(1 + min(d.r.UpTo(d.talkers), d.r.UpTo(d.talkers+2))); !slices.Contains(places, place) {
@@ -162,7 +164,7 @@ func (d *workspaceDraft) addChannel() {
 	d.Channels = append(d.Channels, ch)
 }
 
-// addLater draws what a later export has more.
+// addLaterExport generates the new and amended messages that a later export contains.
 func (d *workspaceDraft) addLater(ch *chatmodel.Channel, authors []chat.UID) {
 	whole := &chatmodel.Channel{Begin: ch.Begin, Messages: slices.Clone(ch.Messages)}
 	for range d.r.LogUpTo(5) {
@@ -214,7 +216,7 @@ func (d *workspaceDraft) addMessage(ch *chatmodel.Channel, authors []chat.UID) {
 		x.Edited = false
 	}
 	for _, emoji := range []string{chatmodel.Emoji()[0], chatmodel.Emoji()[2], chatmodel.CustomEmoji} {
-		if x.Body != "" && (r.UpTo(6) == 0 || (d.collides && seq < 3)) { // most threads begin there
+		if x.Body != "" && (r.UpTo(6) == 0 || (d.collides && seq < 3)) { // most threads start at the first two messages
 			x.Reactions = append(x.Reactions, chat.ImportedReaction{Emoji: emoji, By: people[r.UpTo(len(people)):]})
 		}
 	}
@@ -231,7 +233,8 @@ func (d *workspaceDraft) addMessage(ch *chatmodel.Channel, authors []chat.UID) {
 	ch.Messages = append(ch.Messages, x)
 }
 
-// meetImport asks about an imported conversation, whoever may see it, and then does something with it.
+// useImportedConversation reads an imported conversation, with or without permission, and then sends a command that
+// affects it.
 func meetImport(c *world.Client, r *plan.Roll, op plan.Op) {
 	list := slices.DeleteFunc(conversations(c), func(v *chatmodel.Conversation) bool { return v.Source == "" })
 	if len(list) == 0 {

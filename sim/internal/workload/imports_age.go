@@ -10,8 +10,8 @@ import (
 	"parley/sim/plan"
 )
 
-// ageImports makes some messages of an imported conversation an hour old by their dates, and sets that retention. Half
-// of the time the operator takes it back, while the leader may be looking for them.
+// ageImports sets a one-hour retention, and ages imports by their original dates so that some of a conversation's
+// messages expire. Half of the time, the operator undoes the ageing while the leader may be scanning for them.
 func ageImports(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) {
 	w := c.World
 	today := pick(r, v.Messages...).Date + time.Hour.Milliseconds()

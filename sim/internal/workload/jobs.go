@@ -10,8 +10,8 @@ import (
 	"parley/sim/plan"
 )
 
-// jobsFeature ends worlds with commands and changes of settings in the middle of jobs: see crowd/jobs.go. It replaces
-// the cluster, so no epilogue may follow it in a plan.
+// jobsFeature ends runs by sending commands and setting changes in the middle of background jobs; see package crowd. It
+// replaces the cluster, so no epilogue may follow it in a plan.
 func jobsFeature() world.Feature {
 	spec := plan.FaultSpec{Kind: world.MeetJob, Aim: func(*plan.Roll, *plan.Plan, *plan.Fault) {},
 		ByHand: true, Mixed: true}
@@ -24,8 +24,8 @@ func jobsFeature() world.Feature {
 	}
 }
 
-// addJobs gives some jobs to most of the larger plans with three machines, and one to few of the lite ones. The first
-// kind needs a new cluster, so it comes first.
+// addJobs adds several jobs to most of the larger plans with at least three machines, and one job to a few lite plans.
+// Job kind 0 needs a new cluster, so it can only come first.
 func addJobs(p *plan.Plan, r *plan.Roll) {
 	chance := uint32(600_000)
 	n := 4
@@ -54,7 +54,7 @@ func runJobs(w *world.World) {
 	w.RunJobs(func(c *world.JobCluster) { crowd.RunJobs(jobCluster{c, w}, w.Checks.Ledger.Model, kinds) })
 }
 
-// jobCluster draws for the crowd what the other workloads draw for clients.
+// jobCluster completes crowd.JobCluster by reusing this package's generators for uploads, imports and other requests.
 type jobCluster struct {
 	*world.JobCluster
 	w *world.World
@@ -73,7 +73,7 @@ func (c jobCluster) Upload(by chat.DeviceID) {
 	caller.Upload(c.Roll(), []world.Upload{u}, func([]chat.File) {})
 }
 
-// Import may have two importers at work, also on one export.
+// Import starts an importer. Two may run concurrently, even on the same export.
 func (c jobCluster) Import(sameAgain bool) {
 	const most = 6
 	switch n, running := c.w.Imports(); {
@@ -85,7 +85,7 @@ func (c jobCluster) Import(sameAgain bool) {
 	}
 }
 
-// OrderCertificate has each server take its next step.
+// OrderCertificate makes each server take its next certificate step.
 func (c jobCluster) OrderCertificate() {
 	for _, s := range c.w.Servers {
 		if s.Up && s.Status.Level >= chat.Teams {

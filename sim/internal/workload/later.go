@@ -12,8 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// People and bots schedule messages and reminders, mostly for the next seconds. They come back to them, and lose the
-// rights that these need. Package world has the faults.
+// scheduledFeature makes users and bots schedule messages and reminders, mostly for the next few seconds. They then
+// modify the items, or lose the permissions that the items need. Package world injects the faults.
 
 func laterFeature() world.Feature {
 	return world.Feature{
@@ -29,7 +29,7 @@ func laterFeature() world.Feature {
 	}
 }
 
-// addLater replaces a third of the ops, in two fifths of the plans that have rooms and no older servers.
+// addScheduledOps replaces a third of the operations in two fifths of the plans that have rooms and no older servers.
 func addLater(p *plan.Plan, r *plan.Roll) {
 	if !p.HasRooms() || len(p.Older) > 0 || !r.Ppm(400_000) {
 		return
@@ -44,8 +44,8 @@ func addLater(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// atLevelEveryday has an operation wait for its feature level. Now and then the command goes out too
-// early, and must be refused.
+// atLevelEveryday wraps an operation so that it runs only once level chat.Everyday is active. Occasionally it runs
+// early, and must be rejected.
 func atLevelEveryday(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Client, *plan.Roll, plan.Op) {
 	return func(c *world.Client, r *plan.Roll, op plan.Op) {
 		switch w := c.World; {
@@ -59,8 +59,9 @@ func atLevelEveryday(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Cl
 	}
 }
 
-// drawDue is mostly within the next seconds, and often at a full second, so that several items are due at once. The
-// judge has no rule for a time that is past, so few may be that when their command arrives.
+// drawDue returns a due time, usually within a few seconds and often on a whole second, so that several items are due
+// together. Few may be in the past when their command arrives, because the linearizability checker doesn't model that
+// rejection.
 func drawDue(c *world.Client, r *plan.Roll) int64 {
 	const day = 24 * time.Hour
 	now := max(c.World.Date(), c.World.Checks.MajorityDate())
@@ -80,7 +81,7 @@ func scheduleOf(c *world.Client, r *plan.Roll, s chat.Send) chat.Schedule {
 		Placement: s.Placement, Files: s.Files}
 }
 
-// drawSend makes a message for a room, a thread, a group or one person. It may quote another.
+// drawSend returns a message for a room, a thread, a group or one user. It may quote another message.
 func drawSend(c *world.Client, r *plan.Roll, op plan.Op, i int) chat.Send {
 	v, root := meetingPlace(c, r)
 	cmd := chat.Send{To: address(c, r, v), Body: text(c, r, op, i) + drawAudience(c, r)}
@@ -114,7 +115,7 @@ func schedule(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// scheduleAsBot has a bot schedule a message with its token, and perhaps come back to an earlier one.
+// scheduleAsBot makes a bot schedule a message with its token, and sometimes modify an earlier one.
 func scheduleAsBot(c *world.Client, r *plan.Roll, op plan.Op) {
 	name := world.AccountName(firstBot)
 	bot := model(c).Named(name, chatmodel.Now)
@@ -128,7 +129,7 @@ func scheduleAsBot(c *world.Client, r *plan.Roll, op plan.Op) {
 	if it := someItem(c, r, bot); it != nil && r.UpTo(2) == 0 {
 		c.Post(r, replica.Post{Hash: token, Command: drawRevision(c, r, it, "e"+send.Body)}, true)
 	}
-	if !c.World.Collides() && !c.World.Recalls() { // as in readByToken
+	if !c.World.Collides() && !c.World.Recalls() { // see readByToken for the reason
 		c.AskByToken(r, token, replica.ListScheduled{})
 	}
 }
@@ -154,8 +155,8 @@ func remind(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.Send(cmd)
 }
 
-// someItem is mostly one of the newest that a writer still has, and now and then anybody's that may have
-// gone. It may be nil.
+// someItem usually returns one of the author's newest existing items, and occasionally any item that ever existed. It
+// may return nil.
 func someItem(c *world.Client, r *plan.Roll, writer *chatmodel.Account) *chatmodel.Item {
 	list := model(c).EverItems()
 	if r.UpTo(10) > 0 {
@@ -167,7 +168,7 @@ func someItem(c *world.Client, r *plan.Roll, writer *chatmodel.Account) *chatmod
 	return list[len(list)-r.LogUpTo(len(list))]
 }
 
-// drawRevision makes a command about an item. A new text keeps the item's first file, or none.
+// drawRevision returns a command that modifies an item. A text change keeps the item's first attachment, or none.
 func drawRevision(c *world.Client, r *plan.Roll, it *chatmodel.Item, text string) chat.Command {
 	t := it.At(chatmodel.Now)
 	change := chat.ChangeScheduled{ID: it.ID,
@@ -196,7 +197,7 @@ func drawRevision(c *world.Client, r *plan.Roll, it *chatmodel.Item, text string
 // longestWaitMs limits how long a client waits for an item's due time.
 const longestWaitMs = 700
 
-// revisit often waits until the item is due, so that the command and the leader's entry meet.
+// revisit modifies an item. It often waits until the item is due, so that the command races with the leader's delivery.
 func revisit(c *world.Client, r *plan.Roll, op plan.Op) {
 	if r.UpTo(3) == 0 && manageReminder(c, r, op) {
 		return
@@ -219,7 +220,7 @@ func revisit(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// loseRight takes from one of the person's items what it needs.
+// revokeItemPermission removes a permission or a recipient that one of the user's items needs.
 func loseRight(c *world.Client, r *plan.Roll, op plan.Op) {
 	w := c.World
 	it := someItem(c, r, account(c))
@@ -257,7 +258,7 @@ func loseRight(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// holdItems has an operator or the client hold the items of a writer. The client races with an item that is due soon.
+// holdItems makes an operator or the client hold an author's items. The client races with an item that is due soon.
 func holdItems(c *world.Client, r *plan.Roll, it *chatmodel.Item) {
 	cmd := chat.HoldScheduled{Name: it.Writer.Name}
 	if due := it.At(chatmodel.Now).Due; due < c.World.Date()+longestWaitMs {
@@ -277,7 +278,8 @@ func suspendBriefly(c *world.Client, r *plan.Roll, a *chatmodel.Account) {
 	})
 }
 
-// everyItem lists the reads that show the person's items, and the reminders and notices that these have made.
+// finalItemReads returns the queries that read back the user's scheduled items, and the reminders and notices that they
+// produced.
 func everyItem(c *world.Client) []replica.Query {
 	if len(model(c).EverItems()) == 0 {
 		return nil

@@ -10,9 +10,11 @@ import (
 	"parley/sim/plan"
 )
 
-// Scheduled items mention user groups, which change while the items wait. People manage the reminders of rooms.
+// This file makes scheduled items mention user groups that change while the items are pending, and makes users manage
+// room reminders.
 
-// drawAudience returns the mention of a user group for a quarter of the texts. It asks for a group if there is none.
+// drawAudience returns a user group mention for a quarter of the texts, and otherwise "". It requests a group if there
+// is none.
 func drawAudience(c *world.Client, r *plan.Roll) string {
 	switch groups := model(c).UserGroups(chatmodel.Now); {
 	case model(c).Level() < chat.Everyday || r.UpTo(4) > 0:

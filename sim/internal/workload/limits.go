@@ -11,24 +11,24 @@ import (
 	"parley/sim/plan"
 )
 
-// Operators set the limits of one account so low that people reach them, and clean up.
+// limitsFeature makes operators set per-account limits so low that users reach them, and then clean up.
 
 func limitsFeature() world.Feature {
 	return world.Feature{
 		Name: "limits",
-		// The Mix of rooms calls addLimits.
+		// addRooms calls addLimits, so this feature needs no Mix.
 		Ops: []world.Operation{
 			{Kind: plan.DoLimit, Do: approachLimits},
 		},
 	}
 }
 
-// addLimits replaces a third of the ops, in a third of the plans that have rooms.
+// addLimits replaces a third of the operations in a third of the plans with rooms.
 func addLimits(p *plan.Plan, r *plan.Roll) {
 	if !r.Ppm(333_000) {
 		return
 	}
-	early := r.UpTo(4) > 0 // so that the level is in force before there are rooms
+	early := r.UpTo(4) > 0 // so that the feature level is active before any room exists
 	for i := range p.Ops {
 		if r.Ppm(333_000) || (early && (i == 0 || p.Ops[i-1].Client != p.Ops[i].Client)) {
 			p.Ops[i].Kind = plan.DoLimit
@@ -44,18 +44,19 @@ func approachLimits(c *world.Client, r *plan.Roll, op plan.Op) {
 		}
 		return
 	}
-	// The judge takes the maker of each room and membership for known, and servers may not know those of
-	// an earlier level.
+	// The linearizability checker assumes that the creator of every room and membership is known, but servers may not
+	// know it for those from an earlier level.
 	known := k.Ledger.Model.KnowsMakers()
 	if len(k.Ledger.Settings) < 4 || r.UpTo(4) == 0 {
 		sets := []chat.Set{drawLimit(r, known), {Name: "send-rate", Value: []string{"0", "1000"}[min(1, r.UpTo(6))]},
 			drawLimit(r, known)}
-		if r.UpTo(3) == 0 { // for a moment: the judge has no model of it
+		if r.UpTo(3) == 0 { // only briefly, because the linearizability checker doesn't model this limit
 			sets = append(sets, chat.Set{Name: "daily-bytes", Value: fmt.Sprint(130 * r.LogUpTo(16))},
 				drawLimit(r, known),
 				chat.Set{Name: "daily-bytes", Value: "100000"})
 		}
-		for i, set := range sets { // of commands that operators give at once, only one takes effect
+		// Space them out, because only one of several concurrent operator commands takes effect.
+		for i, set := range sets {
 			c.World.After(time.Duration(i+1)*50*time.Millisecond, "limit", uint64(c.Number), func() {
 				c.World.AskServer(r, set)
 			})
@@ -80,7 +81,7 @@ func approachLimits(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// drawLimit leaves max-rooms alone unless every room's creator is known.
+// drawLimit returns a command that sets a random limit. It avoids max-rooms unless every room's creator is known.
 func drawLimit(r *plan.Roll, known bool) chat.Set {
 	choices := [][]string{
 		{"max-rooms", "2", "4"}, {"max-rooms", "1"}, {"max-created", "3", "100"}, {"max-joined", "2", "4"},
@@ -95,7 +96,8 @@ func drawLimit(r *plan.Roll, known bool) chat.Set {
 	return chat.Set{Name: choice[0], Value: choice[1+r.UpTo(len(choice)-1)]}
 }
 
-// gather creates a room, invites somebody, and may leave or archive it, all without waiting.
+// createAndPopulateRoom creates a room, usually invites a user, and may leave or archive the room, without waiting for
+// responses.
 func gather(c *world.Client, r *plan.Roll, op plan.Op) {
 	in := chat.Where{Name: fmt.Sprintf("#r%d.%d", c.Number, op.ID)}
 	steps := []chat.ChangeRoom{{Op: chat.CreateRoom, Room: in, Private: r.UpTo(4) == 0}}

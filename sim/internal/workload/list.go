@@ -7,8 +7,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Features returns all features. Faults are drawn, plans are mixed and epilogues run in this order. A new one goes
-// last, so that seeds keep the rest of their plans.
+// Features returns all features, in the order in which their faults are drawn, their mixers are applied and their
+// epilogues run. Add new features at the end, so that existing seeds keep the rest of their plans.
 func Features() []world.Feature {
 	return []world.Feature{
 		world.Crashes(),

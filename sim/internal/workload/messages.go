@@ -9,7 +9,7 @@ import (
 	"parley/sim/plan"
 )
 
-// The marks of reading.
+// Coverage points for reads.
 const (
 	HistoryBackwards plan.Mark = "history read backwards"
 	HistoryByName    plan.Mark = "history read by name"
@@ -64,8 +64,8 @@ func readHistory(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.Read(replica.History{Members: conv, After: after, Limit: limit})
 }
 
-// browse reads a conversation in the ways that the judge has no model for: backwards, or with whoever has a name
-// now. It is kept out of the history, and left to the checker "answers".
+// browse reads a conversation backwards, or by the other user's current name. The linearizability checker doesn't model
+// such reads, so only the "answers" checker verifies them.
 func browse(c *world.Client, r *plan.Roll, op plan.Op) {
 	q := replica.History{With: world.AccountName(op.To), Limit: 1 + r.UpTo(c.World.Plan.Knobs.Page)}
 	if len(c.Conversations) > 0 && r.UpTo(2) == 0 {
@@ -84,14 +84,15 @@ func browse(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 func block(c *world.Client, r *plan.Roll, op plan.Op) {
-	if r.Ppm(300_000) { // the judge has no model of E_BLOCKED
+	if r.Ppm(300_000) { // block rarely, because the linearizability checker doesn't model E_BLOCKED
 		c.Send(chat.Block{Name: world.AccountName(op.To)})
 	} else {
 		c.Send(chat.Unblock{Name: world.AccountName(op.To)})
 	}
 }
 
-// everyConversation lists the reads that show all direct conversations that the person has met, and all accounts.
+// finalConversationReads returns the queries that read back every direct conversation that the user has seen, and the
+// account list.
 func everyConversation(c *world.Client) (list []replica.Query) {
 	for _, conv := range c.Conversations {
 		list = append(list, replica.History{Members: conv, Limit: 500})

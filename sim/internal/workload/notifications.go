@@ -12,15 +12,17 @@ import (
 	"parley/sim/plan"
 )
 
-// People subscribe, choose what notifies them, and write to each other. They aim at the messages that wait to be
-// notified, which they take from the ledger. Package world has the push services.
+// Notification operations. Users subscribe, change their notification preferences and message each other. They target
+// messages with pending notifications, which they look up in the ledger. Package world simulates the push services.
 
 const (
-	// read, block, mute or leave what waits for one's own account, or log out
-	doDismiss       plan.OpKind = "dismiss"
-	doRetract       plan.OpKind = "retract"        // edit or take back what waits for somebody, or lock that person out
-	doNotifySetting plan.OpKind = "notify-setting" // a level, a pause, quiet hours or hidden text; and ask for a test
-	doPushSetting   plan.OpKind = "push-setting"   // as an operator or an administrator
+	// doDismiss cancels one of the user's pending notifications by reading, blocking, muting, leaving or signing out.
+	doDismiss plan.OpKind = "dismiss"
+	// Edit or delete a message with a pending notification, or lock out its recipient.
+	doRetract plan.OpKind = "retract"
+	// Set a level, a pause, quiet hours or hidden text, and request a test.
+	doNotifySetting plan.OpKind = "notify-setting"
+	doPushSetting   plan.OpKind = "push-setting" // change a cluster push setting, as an operator or an administrator
 )
 
 func notificationsFeature() world.Feature {
@@ -38,8 +40,9 @@ func notificationsFeature() world.Feature {
 	}
 }
 
-// addNotifications replaces half of the ops, in a fifth of the plans. A device must live for seconds to be notified, so
-// most ops that end one go, and people take more time. A plan with one client gets a second.
+// addNotifications replaces half of the operations in a fifth of the plans. A device must stay signed in for seconds to
+// be notified, so it replaces most operations that sign out, and lengthens pauses. A plan with one client gets a
+// second.
 func addNotifications(p *plan.Plan, r *plan.Roll) {
 	if r.UpTo(5) != 0 {
 		return
@@ -72,8 +75,8 @@ func subscription(c *world.Client) *chatmodel.Subscription {
 	return model(c).Device(chat.DeviceID(id)).Subscription(chatmodel.Now)
 }
 
-// subscribed has a device without a subscription get one instead. In most worlds an operator shortens the
-// delay meanwhile.
+// subscribeFirst wraps an operation so that a device without a subscription subscribes instead. In most runs, an
+// operator also shortens the push delay.
 func subscribed(do action) action {
 	return func(c *world.Client, r *plan.Roll, op plan.Op) {
 		m := model(c)
@@ -93,7 +96,7 @@ func subscribed(do action) action {
 	}
 }
 
-// drawSubscription is mostly at a host that is allowed.
+// drawSubscription returns a subscription, usually at an allowed host.
 func drawSubscription(c *world.Client, r *plan.Roll, op plan.Op) chat.Subscribe {
 	host := pick(r, world.PushHosts()...)
 	if model(c).Service("https://"+host+"/", chatmodel.Now).Name == "" && r.UpTo(4) > 0 {
@@ -106,7 +109,7 @@ func drawSubscription(c *world.Client, r *plan.Roll, op plan.Op) chat.Subscribe 
 	return c.World.Subscription(host, fmt.Sprint("s", op.ID, pick(r, "", "", "", "", "-small")))
 }
 
-// pooledSubscription has an endpoint and keys that other devices may have, together or apart.
+// pooledSubscription returns a subscription whose endpoint and keys may each be shared with other devices.
 func pooledSubscription(w *world.World, r *plan.Roll) chat.Subscribe {
 	draw := func() chat.Subscribe {
 		return w.Subscription(pick(r, world.PushHosts()[0], world.PushHosts()[4]),
@@ -125,7 +128,7 @@ func resubscribe(c *world.Client, r *plan.Roll, op plan.Op) {
 		return
 	case 1:
 		cmd = subscription(c).Subscribe
-	case 2: // somebody else has signed in with that browser
+	case 2: // another user has signed in with the same browser
 		cmd = pick(r, model(c).Subscriptions()...).Subscribe
 	case 3, 4:
 		cmd.Endpoint = pick(r, "https://unknown.example.com/s", "https://fcm.googleapis.com.example.com/s",
@@ -138,8 +141,7 @@ func resubscribe(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.AskAside(r, replica.ShowNotify{})
 }
 
-// alert writes to somebody who has a subscription: directly, in a group, or in a room or a thread, where
-// it may mention them.
+// sendAlert messages a subscribed user: directly, in a group, or in a room or thread, possibly with a mention.
 func alert(c *world.Client, r *plan.Roll, op plan.Op) {
 	to := pick(r, model(c).Subscriptions()...).Device.Account
 	if to == account(c) {
@@ -164,7 +166,7 @@ func alert(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 func dismiss(c *world.Client, r *plan.Roll, op plan.Op) {
-	// see conversations
+	// Skip the servers' own warnings; see conversations.
 	waiting := slices.DeleteFunc(subscription(c).Device.Account.WaitingAlerts(), func(a *chatmodel.Alert) bool {
 		return a.Author == 0
 	})
@@ -191,8 +193,8 @@ func dismiss(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// retract is for an own message that waits for somebody. Seldom that person's device is taken over, or an operator acts
-// against the account.
+// retract edits or deletes one of the user's messages that has a pending notification. Occasionally it instead takes
+// over the recipient's account, or an operator suspends or deletes it.
 func retract(c *world.Client, r *plan.Roll, op plan.Op) {
 	var own []*chatmodel.Alert
 	for _, sub := range model(c).Subscriptions() {
@@ -245,8 +247,9 @@ func changeNotifySetting(c *world.Client, r *plan.Roll, _ plan.Op) {
 	c.AskAside(r, pick[replica.Query](r, replica.ShowNotify{}, replica.ShowNotify{}, replica.TryNotify{}))
 }
 
-// drawNotifySettings has a pause that mostly ends within seconds, and quiet hours that begin or end with the present
-// minute. The offset is wrong for a zone that servers know, so that it shows which of the two they go by.
+// drawNotifySettings returns settings with a pause that usually ends within seconds, and quiet hours that start or end
+// with the current minute. The offset is deliberately wrong for a zone that servers know, to reveal whether they use
+// the zone or the offset.
 func drawNotifySettings(w *world.World, r *plan.Roll) chat.NotifySettings {
 	n := chat.NotifySettings{Zone: pick(r, "UTC", "Asia/Kathmandu", "America/New_York", "Atlantis/Capital"),
 		OffsetMin: 90, HideText: r.UpTo(2) == 0}

@@ -8,8 +8,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Clients set the options of rooms, their choices, quiet days, and the setting edit. Other operations
-// then meet these rules.
+// doOption sets room options, preferences, quiet days and the "edit" setting, which then affect other operations.
 
 const doOption plan.OpKind = "option"
 
@@ -17,7 +16,7 @@ func optionsFeature() world.Feature {
 	return world.Feature{Name: "options", Mix: addOptions, Ops: []world.Operation{{Kind: doOption, Do: setOption}}}
 }
 
-// addOptions replaces a tenth of the ops, in a quarter of the plans that have rooms.
+// addOptions replaces a tenth of the operations in a quarter of the plans with rooms.
 func addOptions(p *plan.Plan, r *plan.Roll) {
 	if !p.HasRooms() || !r.Ppm(250_000) {
 		return
@@ -48,7 +47,7 @@ func setOption(c *world.Client, r *plan.Roll, _ plan.Op) {
 	}
 }
 
-// setRoomOption mostly takes a room in which the person may set the option.
+// setRoomOption sets an option, usually in a room where the user is allowed to.
 func setRoomOption(c *world.Client, r *plan.Roll) {
 	v := someConversation(c, r, false)
 	option := chat.OwnersOnly

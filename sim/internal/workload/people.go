@@ -14,15 +14,15 @@ import (
 )
 
 const (
-	doGroup    plan.OpKind = "group"    // write to two or three others, or read what they have written
-	doPresence plan.OpKind = "presence" // set the profile, type, and look at the directory
-	doGuest    plan.OpKind = "guest"    // make somebody a guest or become one; a guest tries to see what it may not
+	doGroup    plan.OpKind = "group"    // send to or read a group conversation with two or three other users
+	doPresence plan.OpKind = "presence" // set the profile, send a typing indicator and read the directory
+	doGuest    plan.OpKind = "guest"    // make a user a guest or become one; a guest attempts forbidden actions
 )
 
 func peopleFeature() world.Feature {
 	return world.Feature{
 		Name: "people",
-		// The Mix of conversation draws these.
+		// addConversation draws these operations.
 		Ops: []world.Operation{
 			{Kind: doGroup, Do: atLevelTeams(talkInGroup)},
 			{Kind: doPresence, Do: atLevelTeams(showPresence)},
@@ -37,7 +37,8 @@ func GuestsWithoutDates() world.Operation {
 	return world.Operation{Kind: doGuest, Do: atLevelTeams(guests{}.act)}
 }
 
-// drawGroup names the first three accounts in any order, with or without the caller, and now and then a further one.
+// drawGroup returns a group name made of the first three accounts in varying order, with or without the caller, and
+// occasionally one more.
 func drawGroup(c *world.Client, r *plan.Roll, op plan.Op) string {
 	var names []string
 	for i, start := 0, r.UpTo(3); i < 3; i++ {
@@ -46,7 +47,7 @@ func drawGroup(c *world.Client, r *plan.Roll, op plan.Op) string {
 		}
 	}
 	if r.UpTo(4) == 0 {
-		names = append(names, "U"+world.AccountName(op.To)[1:]) // another spelling
+		names = append(names, "U"+world.AccountName(op.To)[1:]) // the same name in different case
 	}
 	return strings.Join(names, ",")
 }
@@ -72,7 +73,7 @@ func showPresence(c *world.Client, r *plan.Roll, op plan.Op) {
 		Title: fmt.Sprint("t", op.ID), Status: pick(r, "", "🎉 away")})
 }
 
-// guests performs doGuest.
+// guestOps performs doGuest.
 type guests struct{ searchByDate bool }
 
 func (g guests) act(c *world.Client, r *plan.Roll, op plan.Op) {
@@ -97,8 +98,8 @@ func (g guests) act(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// hostGuest adds a guest to a room that the person does not manage, and removes it again. It says false
-// if there is no such pair.
+// inviteAndRemoveGuest adds a guest to a room that the user doesn't manage, and removes it again. It returns false if
+// there is no such room and guest.
 func hostGuest(c *world.Client, r *plan.Roll) bool {
 	for _, v := range conversations(c) {
 		isLiveRoom := !v.IsDirect() && !v.IsGroup() && v.Active(chatmodel.Now)
@@ -116,8 +117,8 @@ func hostGuest(c *world.Client, r *plan.Roll) bool {
 	return false
 }
 
-// probe asks about any conversation and anybody. Then the guest leaves #general, tries what it may not do, or is
-// made a member again.
+// probe makes a guest query arbitrary conversations and users. The guest then leaves #general, attempts a forbidden
+// action, or becomes a member again.
 func (g guests) probe(c *world.Client, r *plan.Roll, op plan.Op) {
 	v := pick(r, conversations(c)...)
 	other := world.AccountName(op.To)

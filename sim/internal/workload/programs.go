@@ -11,15 +11,15 @@ import (
 	"parley/sim/plan"
 )
 
-// People make webhooks and bots, and programs post with their tokens. Package world has the senders.
+// Operations that create webhooks and bots, and post with their tokens. Package world simulates the senders.
 
 const (
-	doHook plan.OpKind = "hook" // make one, revoke one, or list them
-	doBot  plan.OpKind = "bot"  // make one, invite it, replace or revoke its token, or log in as it for a while
-	doPost plan.OpKind = "post" // with any token that ever was; new, or again with an earlier key
+	doHook plan.OpKind = "hook" // create, revoke or list webhooks
+	doBot  plan.OpKind = "bot"  // create or invite a bot, replace or revoke its token, or sign in as it for a while
+	doPost plan.OpKind = "post" // post with any current or former token, or resend a post with its key
 )
 
-// Bots have few names, so that some are taken.
+// There are only a few bot names, so that some collide.
 const (
 	firstBot = 3000
 	botNames = 2
@@ -38,7 +38,7 @@ func programsFeature() world.Feature {
 	}
 }
 
-// addPrograms replaces a quarter of the ops, in a third of the plans that have rooms.
+// addBotOps replaces a quarter of the operations in a third of the plans with rooms.
 func addPrograms(p *plan.Plan, r *plan.Roll) {
 	if !p.HasRooms() || r.UpTo(3) > 0 {
 		return
@@ -51,7 +51,7 @@ func addPrograms(p *plan.Plan, r *plan.Roll) {
 	world.AimAtPosts(p, r)
 }
 
-// drawToken is the hash of a new token, and seldom of none.
+// drawToken returns the hash of a new token, or occasionally the zero hash.
 func drawToken(c *world.Client, r *plan.Roll) (hash chat.InviteHash) {
 	if r.UpTo(16) > 0 {
 		hash = chatmodel.HashOf(c.World.Identifier(r.Next() | 1))
@@ -72,7 +72,7 @@ func manageHook(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.AskAside(r, replica.ListHooks{Room: pick(r, chat.Where{}, where(c, r, h.Room), where(c, r, h.Room))})
 }
 
-// createHook is mostly for a room that the person manages. Who manages none creates one.
+// createHook creates a webhook, usually in a room that the user manages. A user who manages none creates one first.
 func createHook(c *world.Client, r *plan.Roll, op plan.Op) {
 	managed := slices.DeleteFunc(conversations(c), func(v *chatmodel.Conversation) bool {
 		return !v.Active(chatmodel.Now) || member(c, v) == nil || !v.ManagedBy(account(c), chatmodel.Now)
@@ -146,7 +146,8 @@ func post(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// commandByToken has each bot give commands without a device, at the message where people meet.
+// commandByToken makes each bot send commands with its token instead of a device, targeting a message that users also
+// target.
 func commandByToken(c *world.Client, r *plan.Roll, op plan.Op) {
 	v, seq := meetingPlace(c, r)
 	in := chat.Where{ID: v.ID}
@@ -174,7 +175,7 @@ func commandByToken(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// manageByToken has a bot pin a message or change a room, and ask where the attachments of a message begin.
+// manageByToken makes a bot pin a message or change a room, and query where a message's attachments begin.
 func manageByToken(c *world.Client, r *plan.Roll, token chat.InviteHash, v *chatmodel.Conversation, seq uint64) {
 	in := chat.Where{ID: v.ID}
 	own := chat.Where{Name: drawRoomName(r)}
@@ -184,12 +185,12 @@ func manageByToken(c *world.Client, r *plan.Roll, token chat.InviteHash, v *chat
 		chat.ChangeRoom{Op: chat.InviteMember, Room: pick(r, in, own),
 			User: world.AccountName(r.UpTo(c.World.Plan.Clients))},
 		chat.ChangeRoom{Op: pick(r, chat.SetTopic, chat.ArchiveRoom, chat.LeaveRoom), Room: pick(r, in, own)})}, true)
-	if n := len(v.Messages); n > 0 && !c.World.Collides() && !c.World.Recalls() { // as in readByToken
+	if n := len(v.Messages); n > 0 && !c.World.Collides() && !c.World.Recalls() { // see readByToken for the reason
 		c.AskByToken(r, token, v.Messages[n-r.LogUpTo(n)].AttachmentsQuery())
 	}
 }
 
-// postWithinWindow gives a bot a repeat window, and has it post at several servers with keys that they derive.
+// postWithinWindow gives a bot a deduplication window, and makes it post to several servers with derived keys.
 func postWithinWindow(c *world.Client, r *plan.Roll, op plan.Op) {
 	name := world.AccountName(firstBot)
 	token := model(c).TokenOf(model(c).Named(name, chatmodel.Now))
@@ -207,8 +208,8 @@ func postWithinWindow(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// noteDeliveries has servers note the open envelopes of each bot's device. Two notes are under way at once, as those of
-// two sockets are.
+// noteDeliveries makes servers record the unacknowledged envelopes of each bot's device. It sends two records
+// concurrently, as two sockets would.
 func noteDeliveries(c *world.Client, r *plan.Roll) {
 	if c.World.Checks.Level() < chat.Everyday {
 		return
@@ -220,8 +221,8 @@ func noteDeliveries(c *world.Client, r *plan.Roll) {
 	}
 }
 
-// readByToken reads with the newest tokens, which may be revoked or a webhook's. It leaves out the worlds in which a
-// token can go to another bot during a read, because real tokens are random.
+// readByToken reads with the newest tokens, which may be revoked or belong to a webhook. It skips runs in which a token
+// can move to another bot during a read, because real tokens are random.
 func readByToken(c *world.Client, r *plan.Roll, tokens []chat.InviteHash) {
 	if c.World.Collides() || c.World.Recalls() {
 		return

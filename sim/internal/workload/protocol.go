@@ -5,8 +5,8 @@ import (
 	"parley/sim/plan"
 )
 
-// protocolFeature is what a correct client rarely or never does with its connections, and a network, a
-// proxy or an old process may.
+// protocolFeature sends requests that a correct client rarely or never would, but that a network, a proxy or an old
+// process might.
 func protocolFeature() world.Feature {
 	return world.Feature{
 		Name: "protocol",

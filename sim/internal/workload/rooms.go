@@ -12,8 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// What people do in the worlds that have rooms. Mostly they know which rooms they are in and what they have said: they
-// take it from the ledger. Now and then they try what they may not do.
+// roomsFeature defines the room operations. Users mostly act on their real memberships and messages, which they look up
+// in the ledger, but occasionally attempt something forbidden.
 
 func roomsFeature() world.Feature {
 	return world.Feature{
@@ -34,7 +34,7 @@ func roomOpKinds() []plan.OpKind {
 	return []plan.OpKind{plan.DoRoomSend, plan.DoRoom, plan.DoRoomRead, plan.DoEdit, plan.DoMarkRead}
 }
 
-// addRooms replaces half of the ops, in two fifths of the plans.
+// addRooms replaces half of the operations in two fifths of the plans.
 func addRooms(p *plan.Plan, r *plan.Roll) {
 	if !r.Ppm(400_000) {
 		return
@@ -48,15 +48,15 @@ func addRooms(p *plan.Plan, r *plan.Roll) {
 	addLimits(p, r)
 }
 
-// conversations leaves out the room in which servers write to administrators: the judge does not know
-// what is said there.
+// conversations returns all conversations except the room where servers warn administrators, whose messages the
+// linearizability checker doesn't know.
 func conversations(c *world.Client) []*chatmodel.Conversation {
 	return slices.DeleteFunc(slices.Clone(model(c).Conversations()), func(v *chatmodel.Conversation) bool {
 		return v.Name == chat.WarningRoom
 	})
 }
 
-// account is that of the client's device, or nil.
+// account returns the account of the client's device, or nil.
 func account(c *world.Client) *chatmodel.Account { return c.World.Checks.Ledger.Model.Account(c.UID()) }
 
 func member(c *world.Client, v *chatmodel.Conversation) *chatmodel.Membership {
@@ -67,8 +67,8 @@ func drawRoomName(r *plan.Roll) string {
 	return []string{"#a", "#A", "#b", "#c", "#d", chat.General}[r.UpTo(6)]
 }
 
-// someConversation is mostly one of the person's live rooms, or direct conversations if these are wanted. Before the
-// cluster has any, it is made up.
+// someConversation usually returns one of the user's active rooms, or a direct conversation if direct is set. If there
+// is none, it returns a placeholder with a random room name.
 func someConversation(c *world.Client, r *plan.Roll, direct bool) *chatmodel.Conversation {
 	if !direct && c.World.Focused(crowd.OneRoom, r) {
 		if v := theRoom(c); v != nil && (member(c, v) != nil || r.UpTo(4) == 0) {
@@ -86,7 +86,7 @@ func someConversation(c *world.Client, r *plan.Roll, direct bool) *chatmodel.Con
 	return list[max(r.UpTo(len(list)), r.UpTo(len(list)))]
 }
 
-// where names a conversation by its id or by a name.
+// where refers to a conversation by either its ID or its name.
 func where(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) chat.Where {
 	switch {
 	case v.ID != 0 && r.UpTo(3) == 0:
@@ -122,7 +122,7 @@ func changeRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 		chat.SetMemberRole, chat.SetTopic, chat.ArchiveRoom}
 	v := someConversation(c, r, false)
 	cmd := chat.ChangeRoom{Op: ops[r.UpTo(len(ops))], Room: where(c, r, v)}
-	switch guided := r.UpTo(3) > 0; { // even a short world is to see members come and go
+	switch guided := r.UpTo(3) > 0; { // choose useful operations, so that even a short run sees members join and leave
 	case guided && v.Name == chat.General:
 		cmd.Op = chat.CreateRoom
 	case guided && len(v.Members) == 1:
@@ -150,12 +150,13 @@ func changeRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 		}
 	}
 	c.Send(cmd)
-	if cmd.User != "" && c.World.Plan.Knobs.Window > 1 { // right behind the change
+	if cmd.User != "" && c.World.Plan.Knobs.Window > 1 { // send a message immediately after the change
 		c.Send(chat.Send{To: v.Name, Body: fmt.Sprintf("m%d.%d.0", c.Number, op.ID)})
 	}
 }
 
-// edit changes one message once or twice: mostly the person's last one before some number.
+// edit edits or deletes a message up to three times. It usually picks the user's last message before a random sequence
+// number.
 func edit(c *world.Client, r *plan.Roll, op plan.Op) {
 	if aroundLeave(c, r, op) {
 		return
@@ -222,7 +223,7 @@ func readRoom(c *world.Client, r *plan.Roll, _ plan.Op) {
 	}
 }
 
-// everyRoom lists the reads that show all rooms that the person has been in, and all unread counts.
+// finalRoomReads returns the queries that read back every room that the user has been in, and all unread counts.
 func everyRoom(c *world.Client) (list []replica.Query) {
 	if !c.World.Plan.HasRooms() {
 		return nil
@@ -239,9 +240,9 @@ func everyRoom(c *world.Client) (list []replica.Query) {
 	return list
 }
 
-// aroundLeave takes the next step of a story that chance would rarely tell while faults strike: a text changes behind a
-// block or after a member has left, and the reader goes through the feed again. It says false if the operation is still
-// to be done.
+// stepHiddenEditScenario advances a scenario that would rarely occur by chance: a message is edited after a reader has
+// blocked its author or left the room, and that reader then rereads its feed. It returns false if the caller should
+// still perform op.
 func aroundLeave(c *world.Client, r *plan.Roll, op plan.Op) bool {
 	me := account(c)
 	if me == nil || r.UpTo(2) == 0 {
@@ -272,7 +273,7 @@ func aroundLeave(c *world.Client, r *plan.Roll, op plan.Op) bool {
 	return false
 }
 
-// hasLost says that a reader has got a message, and may not see its edits now.
+// hasLostAccess reports whether a reader received a message but may no longer see its edits.
 func hasLost(reader, author *chatmodel.Account, v *chatmodel.Conversation, said *chatmodel.Message) bool {
 	if v.Member(reader, said.Index) == nil || !reader.Lives() {
 		return false
@@ -286,7 +287,8 @@ func hasLostReader(c *world.Client, v *chatmodel.Conversation, said *chatmodel.M
 	})
 }
 
-// markBeforeOwn has somebody mark a conversation as unread before own messages that are not kept, if there is one.
+// markBeforeOwn marks a conversation as unread from before the user's own messages whose numbers the server no longer
+// keeps. It reports whether there is such a conversation.
 func markBeforeOwn(c *world.Client, r *plan.Roll) bool {
 	for _, v := range conversations(c) {
 		m := member(c, v)

@@ -8,12 +8,12 @@ import (
 	"parley/sim/plan"
 )
 
-// The search index is not simulated. In its place stands the worst one: see search_index.go in package world.
+// searchFeature defines the search operation. Package world replaces the real search index with the worst possible one.
 
 func searchFeature() world.Feature {
 	return world.Feature{
 		Name: "search",
-		// The Mix of administration draws it.
+		// addAdministration draws this operation.
 		Ops: []world.Operation{
 			{Kind: plan.DoSearch, Do: search},
 		},

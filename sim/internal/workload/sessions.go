@@ -30,8 +30,8 @@ func sessionsFeature() world.Feature {
 	}
 }
 
-// quit sends messages and logs out without waiting for their answers. Half of the time the connections break while
-// these are under way, so that it has to ask a closed device for them.
+// quit sends messages and signs out without waiting for their responses. Half of the time, the connections break while
+// they are in flight, so that the client has to request the outcomes on a closed device.
 func quit(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.World.Mark(coverage.QuitEarly, c.Name)
 	sendSome(c, r, op)

@@ -14,7 +14,7 @@ import (
 func settingsFeature() world.Feature {
 	return world.Feature{
 		Name: "settings",
-		// The Mix of administration draws these.
+		// addAdministration draws these operations.
 		Ops: []world.Operation{
 			{Kind: plan.DoSet, Do: changeSetting},
 			{Kind: plan.DoManage, Do: manage},
@@ -22,7 +22,8 @@ func settingsFeature() world.Feature {
 	}
 }
 
-// drawSet prefers the login policy, which changes most. It leaves registration mostly open, or nobody would get in.
+// drawSet returns a random setting change. It prefers the login policy, which has the largest effect, and usually
+// leaves registration open so that users can still sign up.
 func drawSet(r *plan.Roll) chat.Set {
 	choices := [][]string{
 		{"login-policy", "multi", "exclusive"},
@@ -57,7 +58,7 @@ func manage(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 	cmd := choices[r.UpTo(len(choices))]
 	c.World.AskServer(r, cmd)
-	if r.UpTo(2) == 0 { // as after an answer that did not come
+	if r.UpTo(2) == 0 { // resend it, as if the response was lost
 		c.Later(r.Between(0, 3*time.Second), "operate again", func() { c.World.AskServer(r, cmd) })
 	}
 }

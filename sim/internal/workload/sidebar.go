@@ -8,7 +8,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Clients arrange their sidebars under faults, often from several devices of one account.
+// doSidebar rearranges a user's sidebar, often from several devices of one account.
 
 const doSidebar plan.OpKind = "sidebar"
 
@@ -16,7 +16,7 @@ func sidebarFeature() world.Feature {
 	return world.Feature{Name: "sidebar", Mix: addSidebars, Ops: []world.Operation{{Kind: doSidebar, Do: changeSidebar}}}
 }
 
-// addSidebars replaces a tenth of the ops, in a fifth of the plans that have rooms.
+// addSidebars replaces a tenth of the operations in a fifth of the plans with rooms.
 func addSidebars(p *plan.Plan, r *plan.Roll) {
 	if !p.HasRooms() || !r.Ppm(200_000) {
 		return

@@ -11,10 +11,10 @@ import (
 	"parley/sim/plan"
 )
 
-// Clients link their accounts or add second factors. From then on each of their sign-ins needs a proof: see usualProof
-// in package world.
+// doSecure links an account to SSO or enables 2FA, after which each sign-in needs a proof. Package world supplies the
+// proofs.
 
-const doSecure plan.OpKind = "secure" // change the ways into an account, or sign in on a new device
+const doSecure plan.OpKind = "secure" // it may also sign in on a new device
 
 func signInFeature() world.Feature {
 	return world.Feature{
@@ -29,8 +29,9 @@ func signInFeature() world.Feature {
 	}
 }
 
-// addSignIns replaces a third of the ops in a ninth of the plans, and gives these a crowd in place of their jobs. It
-// leaves out plans in which days pass, because the judge has no rule for sessions that end by age.
+// addSignIns replaces a third of the operations in about a ninth of the plans, and replaces their jobs epilogue with
+// the sign-in epilogue. It skips plans with DaysPass, because the linearizability checker doesn't model sessions that
+// expire.
 func addSignIns(p *plan.Plan, r *plan.Roll) {
 	if r.UpTo(6) != 0 || len(p.Older) > 0 || slices.ContainsFunc(p.Faults, func(f plan.Fault) bool {
 		return f.Kind == plan.DaysPass
@@ -59,7 +60,7 @@ func secure(c *world.Client, r *plan.Roll, op plan.Op) {
 	switch kind := r.UpTo(12); {
 	case m.Level() < chat.Upkeep:
 		askUpgrade(w, r)
-	case m.Provider().Issuer == "": // without rules, so that no sign-in makes an account
+	case m.Provider().Issuer == "": // configure no admission rules, so that a sign-in never creates an account
 		w.AskServer(r, chat.SetProvider{Provider: chat.Provider{Issuer: "https://id.example", ClientID: "clients",
 			RefreshSec: int64(1 + r.UpTo(3)), Epoch: 1}})
 	case a == nil || a.IsProgram():
@@ -85,7 +86,7 @@ func secure(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// afterProof gives a command that needs a fresh proof, and calls then if it succeeds.
+// afterProof sends a command that needs a fresh proof, and calls then if it succeeds.
 func afterProof(c *world.Client, cmd chat.Command, then func()) {
 	onSuccess := func(do func()) func(*replica.Reply, string) {
 		return func(reply *replica.Reply, code string) {

@@ -8,22 +8,26 @@ import (
 
 func sizesFeature() world.Feature { return world.Feature{Name: "sizes", Mix: addSizes} }
 
-// addSizes makes sizes of the chat tiny in two plans of three, so that the code behind them runs under faults.
+// addSizes makes the chat's size limits tiny in two plans of three, so that the code that handles overflow runs under
+// faults.
 func addSizes(p *plan.Plan, r *plan.Roll) {
 	if r.UpTo(3) == 0 {
 		return
 	}
 	z := TinySizes(r)
-	if p.Has(plan.ClusterRollback) { // a rollback to before the kept stretches need not be noticed
+	if p.Has(plan.ClusterRollback) { // a rollback to before the retained history might go undetected
 		z.KeptStretches = 0
 	}
-	if p.HasRooms() { // the judge needs the answer to know where such a read mark stops, and only crowds always get one
+	// The linearizability checker needs the response to know where a capped read mark stops, and clients may not get
+	// one.
+	if p.HasRooms() {
 		z.Counted = 0
 	}
 	p.Knobs.Sizes = z
 }
 
-// TinySizes draws sizes that a world passes. Those that refuse commands mostly stay, or little else would happen.
+// TinySizes returns size limits that are small enough for a run to exceed. Limits that reject commands usually keep
+// their defaults, because little else would happen otherwise.
 func TinySizes(r *plan.Roll) chat.Sizes {
 	tiny := func(most int) int { return min(r.UpTo(4), 1) * r.LogUpTo(most) }
 	limit := func(most int) int { return r.UpTo(3) / 2 * (1 + r.UpTo(most)) }

@@ -8,7 +8,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Clusters are founded with the settings that servers obey, and administrators and operators change them.
+// doTeamSetting changes the password and backup settings, as an administrator or an operator. Some clusters are also
+// founded with them.
 
 const doTeamSetting plan.OpKind = "team-setting"
 
@@ -17,8 +18,8 @@ func teamSettingsFeature() world.Feature {
 		Ops: []world.Operation{{Kind: doTeamSetting, Do: changeTeamSetting}}}
 }
 
-// addTeamSettings takes half of the plans that change other settings. The version before cannot open a store that
-// begins with these.
+// addTeamSettings affects half of the plans that change other settings. Plans with older servers aren't founded with
+// these settings, because the older version can't open such a store.
 func addTeamSettings(p *plan.Plan, r *plan.Roll) {
 	if r.UpTo(2) == 0 {
 		return
@@ -33,7 +34,8 @@ func addTeamSettings(p *plan.Plan, r *plan.Roll) {
 }
 
 func changeTeamSetting(c *world.Client, r *plan.Roll, _ plan.Op) {
-	if c.World.Checks.Ledger.Chat.Level() < chat.Teams && r.UpTo(4) > 0 { // else the command must be refused
+	// Otherwise send the command early, so that it must be rejected.
+	if c.World.Checks.Ledger.Chat.Level() < chat.Teams && r.UpTo(4) > 0 {
 		for _, s := range c.World.Servers {
 			s.Require(r, chat.Teams)
 		}

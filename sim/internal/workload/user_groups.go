@@ -11,7 +11,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Clients change user groups and mention them. They edit, answer and read those messages after the
+// Operations that change user groups and mention them. Clients then edit, reply to and read those messages after the
 // members have changed.
 
 const (
@@ -29,7 +29,7 @@ func userGroupsFeature() world.Feature {
 	}
 }
 
-// addUserGroups replaces two fifths of the ops, in a third of the plans that have rooms.
+// addUserGroups replaces two fifths of the operations in a third of the plans with rooms.
 func addUserGroups(p *plan.Plan, r *plan.Roll) {
 	if !p.HasRooms() || !r.Ppm(333_000) {
 		return
@@ -42,8 +42,8 @@ func addUserGroups(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// withUserGroup gives an operation one of the groups. Until there is one, it asks for the feature level,
-// and then for a group.
+// withUserGroup wraps an operation and passes it a random group. Until one exists, it requests the feature level and
+// then a group.
 func withUserGroup(
 	do func(*world.Client, *plan.Roll, plan.Op, *chatmodel.UserGroup),
 ) func(*world.Client, *plan.Roll, plan.Op) {
@@ -62,7 +62,7 @@ func withUserGroup(
 
 func drawGroupName(r *plan.Roll) string { return pick(r, "oncall", "OnCall", "dev", "ops") }
 
-// drawPeople names about half of the accounts.
+// drawPeople returns the comma-separated names of about half of the accounts.
 func drawPeople(c *world.Client, r *plan.Roll) string {
 	var names []string
 	for _, a := range model(c).Accounts() {
@@ -73,7 +73,7 @@ func drawPeople(c *world.Client, r *plan.Roll) string {
 	return strings.Join(names, ",")
 }
 
-// changeUserGroup mostly changes the members. Who may not do that mostly asks an operator.
+// changeUserGroup changes a group, usually its members. A user without permission usually asks an operator.
 func changeUserGroup(c *world.Client, r *plan.Roll, _ plan.Op, g *chatmodel.UserGroup) {
 	cmd := chat.ChangeUserGroup{Op: chat.SetUserGroupMembers, Name: g.Name(), People: drawPeople(c, r)}
 	mayGive := account(c) != nil && g.MayChange(account(c), chatmodel.Now)
@@ -101,8 +101,7 @@ func changeUserGroup(c *world.Client, r *plan.Roll, _ plan.Op, g *chatmodel.User
 	c.AskAside(r, replica.ListUserGroups{})
 }
 
-// mentionUserGroup writes a group's name: in a new message, in an edit of one that has such a name, or in
-// a reply to it.
+// mentionUserGroup mentions a group in a new message, or edits or replies to a message that mentions one.
 func mentionUserGroup(c *world.Client, r *plan.Roll, op plan.Op, g *chatmodel.UserGroup) {
 	v, _ := meetingPlace(c, r)
 	cmd := chat.Send{To: address(c, r, v), Body: text(c, r, op, 0) + " @" + g.Name()}
