@@ -9,7 +9,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Clients that claim to have what they have not: events, messages, answers, a position, a device.
+// This file makes clients falsely claim to have events, messages, responses, a log position or a device.
 
 // Overclaim makes one false claim.
 func (c *Client) Overclaim(r *plan.Roll) {
@@ -44,12 +44,12 @@ func (c *Client) Overclaim(r *plan.Roll) {
 }
 
 const (
-	farAhead = 1 << 40        // no feed, log or device gets so far
-	falseSub = secondFrom - 1 // the subscription that must never be granted
+	farAhead = 1 << 40        // a sequence number that no feed, log or device reaches
+	falseSub = secondFrom - 1 // the ID of a subscription that must never be granted
 )
 
-// overacknowledge confirms events and messages that do not exist yet. Of those that are on their way to the client a
-// server cannot know better; so if there are such, the client tells the truth.
+// overacknowledge acknowledges events and messages that don't exist yet. A server can't detect a false acknowledgement
+// of events that are still in flight to the client, so the client doesn't lie while there are any.
 func (c *Client) overacknowledge(by uint64) {
 	if c.feed.sub == 0 {
 		return

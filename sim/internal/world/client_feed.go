@@ -17,34 +17,35 @@ import (
 	"parley/sim/plan"
 )
 
-// The production machine of package watch runs a client's feed. Here are its shell, a reader that stores and
-// acknowledges what it is given, and the checks of both.
+// A client's feed is driven by the production state machine in package watch. This file performs that machine's I/O,
+// simulates a reader that stores and acknowledges events, and checks both.
 
-// mainFeed is the name of that feed in the machine.
+// mainFeed is the ID of the client's main feed in the watch machine.
 const mainFeed = 1
 
-// feedState is what a client knows of its feed, in one life.
+// feedState is the state of a client's feed during one incarnation.
 type feedState struct {
 	watching bool        // the reader has started the feed, or is about to
-	over     bool        // the cluster has ended it, and only a login starts it again
-	marks    []chat.Mark // not acknowledged yet
+	over     bool        // the cluster ended the feed, and only a sign-in restarts it
+	marks    []chat.Mark // delivery marks that have not been acknowledged yet
 	acking   bool        // the reader is about to acknowledge
-	starts   int         // how often the reader has started it
+	starts   int         // the number of times that the reader has started the feed
 
-	outdatedAck bool // the machine is being told of events from before a restore
+	outdatedAck bool // the reader is currently acknowledging events from before a restore
 
-	asked  replica.Attach // the last request …
-	stream *stream        // … and where it went; nil: that subscription has ended
-	sub    uint64         // the history's number of it; 0: it is not granted
+	asked  replica.Attach // the most recent attach request
+	stream *stream        // the connection that carried lastAttach; nil once that subscription has ended
+	sub    uint64         // the subscription's number in the history; 0 until it is granted
 	tickAt time.Duration
 }
 
-// newWatcher makes the machine for a new life.
+// newWatcher creates the watch machine for a new incarnation of the client.
 func (c *Client) newWatcher() {
 	follows := c.follows() || (c.mayFollow() && c.World.Plan.Expects(clientStall))
 	cfg := watch.Config{Servers: len(c.World.Servers), FollowRestore: follows,
 		Session: func() *session.Client { return c.machine }}
-	cfg.Backwards = c.Number%2 == 1 && c.World.Plan.Knobs.DrainEvery != 0 // plans from before drains keep their order
+	// Plans without DrainEvery keep their original server order.
+	cfg.Backwards = c.Number%2 == 1 && c.World.Plan.Knobs.DrainEvery != 0
 	if c.seen.Epoch == c.box.Pos.Epoch {
 		cfg.LastFed = c.feedAnchor
 	}
@@ -57,7 +58,7 @@ func (c *Client) feedRoll() *plan.Roll {
 	return c.Roll("attach", c.draws.attach)
 }
 
-// startFeed has the reader watch from what it has stored, after a moment.
+// startFeed starts the feed from the reader's stored cursor, after a short delay.
 func (c *Client) startFeed() {
 	f := &c.feed
 	if !c.up || f.over || f.watching || !c.member {
@@ -83,8 +84,8 @@ func (c *Client) startFeed() {
 	})
 }
 
-// stepFeed steps the machine and does what it asks for. A world has no server of an older epoch, so none
-// is passed over.
+// stepFeed steps the watch machine and performs its output. It never has to skip a server, because a run has no servers
+// from an older epoch.
 func (c *Client) stepFeed(in watch.Input) {
 	f := &c.feed
 	life := c.life
@@ -96,7 +97,7 @@ func (c *Client) stepFeed(in watch.Input) {
 	for i := range out.Notes {
 		c.feedNote(&out.Notes[i])
 	}
-	if c.life != life { // the reader has given up its device
+	if c.life != life { // the reader abandoned its device during the step
 		return
 	}
 	for _, a := range out.Attaches {
@@ -123,8 +124,8 @@ func (t *stream) detach(sub uint64) {
 	t.toServer(func() replica.Input { return replica.Detach{Conn: t.id, Sub: sub} })
 }
 
-// sendAttach also stands in for the probes of the Go client, which mostly find a silent server before the
-// machine's time is up.
+// sendAttach sends an attach request. It also simulates the Go client's probes, which usually detect an unresponsive
+// server before the watch machine times out.
 func (c *Client) sendAttach(in replica.Attach) {
 	f := &c.feed
 	t := c.stream(int(in.Conn))
@@ -152,14 +153,14 @@ func (c *Client) sendAck(in replica.Ack) {
 
 func (f *feedState) isAt(t *stream, sub uint64) bool { return t == f.stream && sub == f.asked.Sub }
 
-// failOver takes the feed's server for silent, and names any other.
+// failOver treats the feed's server as unresponsive and moves the feed to a random server.
 func (c *Client) failOver() {
 	t := c.feed.stream
 	t.detach(c.feed.asked.Sub)
 	c.stepFeed(watch.Move{From: t.place, To: c.feedRoll().UpTo(len(c.streams))})
 }
 
-// MoveFeed has the feed fail over, or the reader close it and watch again.
+// MoveFeed either makes the feed fail over, or closes and restarts it.
 func (c *Client) MoveFeed() {
 	switch {
 	case c.feed.sub == 0:
@@ -182,7 +183,7 @@ func (c *Client) attached(t *stream, a replica.Attached) {
 	c.stepFeed(watch.Attached(a))
 }
 
-// pushed holds the server to more than the machine does, which drops a repeated event.
+// pushed handles a pushed event. It is stricter than the watch machine, which silently drops duplicate events.
 func (c *Client) pushed(t *stream, p replica.Push) {
 	c.secondPushed(t, p)
 	current := c.feed.isAt(t, p.Sub)
@@ -267,7 +268,8 @@ func (c *Client) storeEvent(p *replica.Push, anchor session.Anchor) {
 	c.steps++
 	c.World.Mark(coverage.EventUnacked, c.Name)
 	c.World.history.push(f.sub, p)
-	c.World.history.ack(f.sub, c.cursor) // attaching again tells the server as much, so it counts from here
+	// Reattaching at this cursor also acknowledges it, so the history records the ack now.
+	c.World.history.ack(f.sub, c.cursor)
 	switch transcribe.PushKind(p) {
 	case lin.PushRoomCatchUp:
 		c.Missed = p.Event
@@ -283,7 +285,7 @@ func (c *Client) storeEvent(p *replica.Push, anchor session.Anchor) {
 	}
 	f.acking = true
 	c.draws.ack++
-	if c.stalled() > 0 { // it may come before the next one, or behind it
+	if c.stalled() > 0 { // this ack may arrive before or after the one below
 		c.acknowledgeAfter(c.stalled() + 200*time.Millisecond)
 	}
 	c.Later(c.Roll("ack", c.draws.ack).Between(0, 400*time.Millisecond)+c.stalled(), "ack", func() {
@@ -293,7 +295,7 @@ func (c *Client) storeEvent(p *replica.Push, anchor session.Anchor) {
 	})
 }
 
-// takeNew is Take for a reader who has one stream: that shows no event again.
+// takeNew is like Reader.Take, but treats a duplicate as an error, because a single stream never repeats an event.
 func takeNew(r *feed.Reader, n uint64) error {
 	fresh, err := r.Take(n)
 	if err == nil && !fresh {
@@ -302,12 +304,12 @@ func takeNew(r *feed.Reader, n uint64) error {
 	return err
 }
 
-// feedHasGap allows one case: while this device was fenced another one read on, and what that had read was dropped. The
-// person then logs in on a new device.
+// feedHasGap handles a gap in the feed. A gap is legitimate in only one case: while this device was fenced, another
+// device read further and the server dropped those events. The user then signs in on a new device.
 func (c *Client) feedHasGap(gap *feed.Gap) {
 	c.endFeed("gap")
 	switch {
-	case c.relogin: // the answer to its login is on the way, and starts the feed again
+	case c.relogin: // a sign-in is pending, and its response restarts the feed
 	case c.again:
 		c.World.Mark(coverage.FeedSkipped, c.Name)
 		c.feed.over = true
@@ -334,7 +336,7 @@ func (c *Client) feedEnded(e *replica.Closing) {
 	}
 }
 
-// forgetCursor has the reader take the cluster's cursor with the next grant.
+// forgetCursor discards the reader's cursor, so that it adopts the cluster's cursor when it next attaches.
 func (c *Client) forgetCursor() {
 	c.stall.marks = nil
 	c.seen = session.Pos{}
@@ -359,9 +361,9 @@ func (c *Client) endSubscription(why string) {
 	f.stream = nil
 }
 
-// secondFeed is another reader of a device's feed, on any server and from any cursor that the device
-// has had. It stores nothing and acknowledges nothing; what it shows must be what the first one showed.
-// It tests servers, so it is a bare subscription, which is never resumed.
+// secondFeed is an additional reader of a device's feed, on any server and from any earlier cursor. It stores and
+// acknowledges nothing, and must receive the same events as the main feed. It tests only the servers, so it is a bare
+// subscription that is never resumed.
 type secondFeed struct {
 	stream *stream
 	sub    uint64
@@ -369,9 +371,9 @@ type secondFeed struct {
 	reader feed.Reader
 }
 
-const secondFrom = 1 << 62 // ids of second subscriptions
+const secondFrom = 1 << 62 // second feeds number their subscriptions from here
 
-// ReadTwice begins a second feed, or ends the one there is.
+// ReadTwice starts a second feed, or ends it if one is running.
 func (c *Client) ReadTwice(r *plan.Roll) {
 	if c.second.stream != nil {
 		c.EndSecondFeed()
@@ -388,8 +390,8 @@ func (c *Client) EndSecondFeed() {
 	}
 }
 
-// BeginSecondFeed reads the feed a second time, at the server of that place and behind an event. It begins at the
-// client's cursor at the latest, because a server takes what a feed skips for acknowledged.
+// BeginSecondFeed starts a second feed on the server with index place, from the event that follows after. The start is
+// capped at the client's cursor, because a server treats skipped events as acknowledged.
 func (c *Client) BeginSecondFeed(place int, after uint64) {
 	after = min(after, c.cursor)
 	c.seconds++

@@ -7,9 +7,9 @@ import (
 	"parley/sim/internal/timing"
 )
 
-// greedy is a connection on which somebody asks for far more than he takes: nothing. It belongs to a device that also
-// talks as it should, and what it asks is not in the history, since nobody waits for it. Others must be answered all
-// the same.
+// greedy is a connection that sends many queries and never reads the responses. Its device also has well-behaved
+// connections. The queries are not recorded in the history, because nothing waits for them. Servers must keep
+// responding to other connections.
 type greedy struct {
 	w     *World
 	who   *Client
@@ -21,12 +21,14 @@ type greedy struct {
 const (
 	greedyAtOnce = 8
 	greedyEvery  = 50 * time.Millisecond
-	// answerMemory is little more than what a server keeps free for one page: whatever is not taken stands in the way.
+	// answerMemory is the servers' memory budget for responses. It is only slightly more than a server reserves for one
+	// history page, so any unread response competes with new ones.
 	answerMemory = 900_000
 	openCalls    = 64
 )
 
-// tempt has a few people be greedy at all servers for a while, or until their connections end.
+// startGreedyClients makes up to two clients open greedy connections to every server. They send queries until the given
+// time, or until the connection breaks.
 func (w *World) tempt(until time.Duration) {
 	w.greedyUntil = until + 2*openCalls*4*timing.LongestRead
 	for _, c := range w.Clients[:min(2, len(w.Clients))] {

@@ -12,7 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// oldValues has people keep all that their calls have named, and show it again from then on: see package recall.
+// oldValues is a pseudo-fault. Once it is injected, users remember every value in their calls and reuse those values in
+// later calls. See package recall.
 const oldValues plan.FaultKind = "old-values"
 
 const (
@@ -20,11 +21,11 @@ const (
 	oldDevice  plan.Mark = "read on a device that was given up"
 )
 
-// people is what clients and operators have in common. It outlasts a restore.
+// sharedUserState is the state that all clients and operators share. It survives a restore.
 type people struct {
 	focus          crowd.Focus
 	focusCommands  int
-	operatorsStall time.Duration // until then
+	operatorsStall time.Duration // operator commands are delayed until this time
 
 	recalls  bool
 	values   recall.Memory
@@ -34,11 +35,11 @@ type people struct {
 }
 
 type givenCommand struct {
-	by *Client // nil: an operator
+	by *Client // the sender, or nil for an operator
 	chat.Command
 }
 
-// OldValues is the feature of people who show old values again. Two plans in three have it.
+// OldValues returns the feature that makes users reuse old values. Two plans in three have it.
 func OldValues() Feature {
 	spec := plan.FaultSpec{Kind: oldValues, Aim: nobody, ByHand: true, Mixed: true}
 	return Feature{Name: "old values", Marks: []plan.Mark{oldCommand, oldDevice},
@@ -50,16 +51,17 @@ func OldValues() Feature {
 		}}
 }
 
-// Recalls says that people show old values again.
+// Recalls reports whether users reuse old values.
 func (w *World) Recalls() bool { return w.people.recalls }
 
 func (c *crowdCluster) Recalls() bool { return c.w.Recalls() }
 
-// recalls leaves out the probe of the liveness phase, which has to get on.
+// reusesValues reports whether this client reuses old values. The liveness probe never does, because it must make
+// progress.
 func (c *Client) recalls() bool { return c.World.Recalls() && c.Number < c.World.Plan.Clients }
 
-// keep leaves out what opens or closes the client's own device, which only its script may do, and plain direct
-// messages, which would crowd out all else.
+// remember stores a command for later reuse. It skips commands that open or close the client's own device, which only
+// the script may send, and plain direct messages, which would outnumber everything else.
 func (p *people) keep(by *Client, cmd chat.Command) {
 	send, isSend := cmd.(chat.Send)
 	isDirect := isSend && !chat.IsRoom(send.To)
@@ -70,7 +72,7 @@ func (p *people) keep(by *Client, cmd chat.Command) {
 	}
 }
 
-// AskServer gives an operator's command to some server. Only the checkers wait for the answer.
+// AskServer sends an operator command to a random server. Only the checkers observe the response.
 func (w *World) AskServer(r *plan.Roll, cmd chat.Command) {
 	if w.Recalls() {
 		w.people.keep(nil, cmd)
@@ -83,7 +85,7 @@ func (w *World) AskServer(r *plan.Roll, cmd chat.Command) {
 	}
 }
 
-// showsOldValues now and then makes an old call in the place of an operation, and says whether it has.
+// maybeReuseOldCall occasionally repeats an old call instead of performing op, and reports whether it did.
 func (c *Client) showsOldValues(op plan.Op) bool {
 	p := &c.World.people
 	r := c.Roll("recall", op.ID)
@@ -101,7 +103,8 @@ func (c *Client) showsOldValues(op plan.Op) bool {
 	return false
 }
 
-// giveAgain mostly takes a command of the client's own, or of an operator.
+// resendOldCommand sends a remembered command again, preferring one from this client or an operator. It reports whether
+// it sent one.
 func (c *Client) giveAgain(r *plan.Roll, text string) bool {
 	w := c.World
 	p := &c.World.people
@@ -125,7 +128,8 @@ func (c *Client) giveAgain(r *plan.Roll, text string) bool {
 	return true
 }
 
-// someCode is the code of an invite or a reset link, or now and then any secret that was ever made.
+// maybeOldCode usually returns code, the code of an invite or a reset link. Occasionally it substitutes a secret that
+// was used earlier in the run.
 func (c *Client) someCode(code chat.InviteHash) chat.InviteHash {
 	p := &c.World.people
 	p.draws++

@@ -20,20 +20,20 @@ import (
 	"parley/sim/plan"
 )
 
-// pending is one thing that the client asked its machine for.
+// pending is a command or read that the client has submitted to its session machine.
 type pending struct {
-	op    *operation // in the history; nil: not recorded
+	op    *operation // its record in the history, or nil if it isn't recorded
 	cmd   chat.Command
 	dseq  uint64
 	bytes []byte
 	after func(r *replica.Reply, code string)
-	told  raft.Index // reads: the latest entry of which anybody had heard when it was asked
-	burns bool       // it is a Void for the number of another
+	told  raft.Index // for reads, the latest entry that any client had seen when the read started
+	burns bool       // a Void that takes another command's sequence number
 
 	withdrawal withdrawal
 }
 
-// errand finds the command without an answer that has a number: in the outbox, where numbers are given.
+// findPending returns the unanswered command with this sequence number and encoding, or nil.
 func (c *Client) errand(dseq uint64, command []byte) *pending {
 	i := slices.IndexFunc(c.ops, func(e *pending) bool { return e.dseq == dseq && string(e.bytes) == string(command) })
 	if i < 0 {
@@ -42,8 +42,9 @@ func (c *Client) errand(dseq uint64, command []byte) *pending {
 	return c.ops[i]
 }
 
-// lineOf finds the command that a line of the outbox is for. What was never sent may get a later number than it
-// had, and what is new has none. Two may say the same, two logins for example: then the later one has the later number.
+// lineOf returns the pending command that matches an outbox line. A command that was never sent may have been given a
+// later sequence number, and a new command has none yet. If two commands are identical, such as two sign-ins, the later
+// one has the higher number.
 func (c *Client) lineOf(l session.Line) *pending {
 	if e := c.errand(l.DSeq, l.Command); e != nil {
 		return e
@@ -67,8 +68,9 @@ func (c *Client) numbered(e *pending, dseq uint64) {
 	}
 }
 
-// renumbered gives a command the number of its answer. Where another that says the same stands under that number,
-// lineOf took them for each other: one that goes ahead gets the number of one that was never sent.
+// renumber gives a command the sequence number in its response. If an identical command has that number, lineOf
+// confused the two and their numbers are swapped. This happens when a command jumps the queue and takes the number of
+// one that was never sent.
 func (c *Client) renumbered(e *pending, dseq uint64) {
 	if twin := c.errand(dseq, e.bytes); twin != nil && twin != e {
 		c.numbered(twin, e.dseq)
@@ -76,12 +78,12 @@ func (c *Client) renumbered(e *pending, dseq uint64) {
 	c.numbered(e, dseq)
 }
 
-// Submit gives a command to the machine, and records it as an operation.
+// Submit passes a command to the session machine and records it in the history.
 func (c *Client) Submit(cmd chat.Command, ahead bool, after func(r *replica.Reply, code string)) {
 	c.submitWithin(0, cmd, ahead, after)
 }
 
-// submitWithin does not wait for ever, if there is a limit.
+// submitWithin is like Submit, but gives up waiting after limit, unless limit is zero.
 func (c *Client) submitWithin(
 	limit time.Duration, cmd chat.Command, ahead bool, after func(r *replica.Reply, code string),
 ) *pending {
@@ -97,7 +99,7 @@ func (c *Client) submitWithin(
 	return e
 }
 
-// ask gives a read to the machine.
+// ask passes a read to the session machine.
 func (c *Client) ask(q replica.Query, after func(r *replica.Reply, code string)) {
 	c.lastID++
 	id := c.lastID
@@ -107,7 +109,7 @@ func (c *Client) ask(q replica.Query, after func(r *replica.Reply, code string))
 	c.take(session.Ask{ID: id, Query: binary.BigEndian.AppendUint64(nil, id)})
 }
 
-// proc is a process of the history: each operation under way has its own.
+// proc allocates a process ID in the history. Each concurrent operation needs its own.
 func (c *Client) proc() uint64 {
 	c.World.history.procs++
 	return c.World.history.procs
@@ -115,7 +117,7 @@ func (c *Client) proc() uint64 {
 
 func (c *Client) record(cmd chat.Command) *operation { return c.called(describe.Call(cmd)) }
 
-// called enters a call into the history. It returns nil for one that a history has no word for.
+// recordCall records a call in the history. It returns nil if the history has no operation for that kind of call.
 func (c *Client) called(e lin.Event) *operation {
 	if e.Op == "" {
 		return nil
@@ -124,7 +126,8 @@ func (c *Client) called(e lin.Event) *operation {
 	return c.World.history.begin(c.proc(), e)
 }
 
-// done takes an Outcome of the machine: the end of an operation, or news of one given up for lost.
+// done handles an Outcome from the session machine: either an operation has finished, or a result has arrived for one
+// that had timed out.
 func (c *Client) done(o *session.Outcome) {
 	e := c.open[o.ID]
 	delete(c.open, o.ID)
@@ -154,7 +157,8 @@ func (c *Client) done(o *session.Outcome) {
 	}
 }
 
-// repeated is the answer to a command that was answered in an earlier life, before the outbox knew.
+// handleReplayedOutcome handles the outcome of a command that an earlier incarnation completed but didn't remove from
+// its outbox.
 func (c *Client) repeated(o *session.Outcome) {
 	if was := c.World.Checks.Ledger.Devices[c.dev.id].Decided(o.DSeq); o.Reply.Code == string(session.Voided) &&
 		was != nil &&
@@ -189,7 +193,7 @@ func (c *Client) settle(e *pending, o *session.Outcome, reply *replica.Reply) {
 		c.burnt(e, o, reply)
 		return
 	}
-	overtaken := false // by the Void of an earlier life
+	overtaken := false // a Void from an earlier incarnation took its sequence number
 	if reply != nil && reply.Code == string(session.SeqReused) {
 		reply = decided(reply)
 		overtaken = !c.voids[o.Reply.ID]
@@ -212,7 +216,7 @@ func (c *Client) settle(e *pending, o *session.Outcome, reply *replica.Reply) {
 	}
 }
 
-// heard takes an answer that the log has decided, and draws the conclusions.
+// heard records a response that the log has decided, and updates the client's state from it.
 func (c *Client) heard(e *pending, reply *replica.Reply) {
 	c.World.stats.Acknowledged++
 	c.World.history.answer(e.op, reply)
@@ -238,13 +242,14 @@ func (c *Client) note(n session.ClientNote) {
 		c.crossed()
 	}
 	if n.Kind == session.Halted {
-		c.entering = false                          // a login that was under way when a crash came waits with the rest
-		c.Later(time.Microsecond, "halted", c.next) // what was answered in the same step is heard first
+		// A sign-in that was pending at a crash is halted with the other commands.
+		c.entering = false
+		c.Later(time.Microsecond, "halted", c.next) // process this step's responses first
 	}
 	if n.Kind != session.NeedsSecret || slices.Contains(c.retried, n.DSeq) {
 		return
 	}
-	if !c.member && c.hasNoPassword() { // an import has made the account since the login began
+	if !c.member && c.hasNoPassword() { // an import created the account after the sign-in began
 		c.Later(guessAgain, "give up", c.giveUpLogin)
 		return
 	}
@@ -257,17 +262,17 @@ func (c *Client) note(n session.ClientNote) {
 	c.Later(wait+c.stalled(), "retry", func() { c.retry(n.DSeq) })
 }
 
-// hasNoPassword says that no login to the client's present account can succeed.
+// hasNoPassword reports whether the client's current account has no credential, so that no sign-in can succeed.
 func (c *Client) hasNoPassword() bool {
 	m := c.World.Checks.Ledger.Model
 	a := m.Named(AccountName(c.Account), chatmodel.Now)
 	return a != nil && !m.HasCredential(a)
 }
 
-// giveUpLogin has a person begin anew, with their own account.
+// giveUpLogin abandons a sign-in, and starts again with the client's own account.
 func (c *Client) giveUpLogin() {
 	if !c.member && (c.Account != c.Number || c.hasNoPassword()) {
-		if c.Account == c.Number { // enter may wait for an invite, and the open login would hold up all else
+		if c.Account == c.Number { // enter may wait for an invite, and the pending sign-in would block other commands
 			c.newDevice()
 		}
 		c.entering = false
@@ -280,14 +285,14 @@ func (c *Client) giveUpLogin() {
 	}
 }
 
-// retry takes up a number again, with the password it needs.
+// retry resumes the command with this sequence number, supplying its password if it needs one.
 func (c *Client) retry(dseq uint64) {
 	c.lastID++
 	c.open[c.lastID] = &pending{}
 	c.take(session.Retry{ID: c.lastID, DSeq: dseq})
 }
 
-// retrySecrets takes up what a fence held back and what cannot go without a password.
+// retrySecrets resumes the commands that need a password and were held back while the device was fenced.
 func (c *Client) retrySecrets() {
 	for _, l := range c.machine.Outbox() {
 		if l.Secret {
@@ -296,10 +301,10 @@ func (c *Client) retrySecrets() {
 	}
 }
 
-// People who do not wait. They give a command so long; if nobody can say what became of it, they take it up
-// again, or have a Void take its number, which settles it either way.
+// The following code simulates impatient users. They submit a command with a timeout. If its outcome is unknown, they
+// either retry it or void its sequence number, and both decide the outcome.
 
-// Hurry sends a message, with little patience.
+// Hurry sends a message with a short timeout.
 func (c *Client) Hurry(r *plan.Roll, op plan.Op) {
 	patience := time.Duration(r.LogUpTo(1500)) * time.Millisecond
 	burn := r.UpTo(3) > 0
@@ -308,8 +313,8 @@ func (c *Client) Hurry(r *plan.Roll, op plan.Op) {
 		chat.Send{To: AccountName(op.To), Body: fmt.Sprintf("m%d.%d.0", c.Number, op.ID)}, false,
 		func(reply *replica.Reply, code string) {
 			switch {
-			case e.dseq == 0 || !slices.Contains(c.ops, e), // it is decided …
-				c.machine.Stopped() != "": // … or waits, with all that is left, for a login
+			case e.dseq == 0 || !slices.Contains(c.ops, e), // the outcome is known
+				c.machine.Stopped() != "": // all remaining commands are waiting for a sign-in
 				c.Answered(reply, code)
 			case burn:
 				c.withdraw(e)
@@ -319,7 +324,7 @@ func (c *Client) Hurry(r *plan.Roll, op plan.Op) {
 		})
 }
 
-// void asks for the number of a command.
+// void submits a Void for a command's sequence number.
 func (c *Client) void(e *pending) {
 	c.lastID++
 	c.open[c.lastID] = &pending{burns: true,
@@ -327,7 +332,8 @@ func (c *Client) void(e *pending) {
 	c.take(session.Void{ID: c.lastID, DSeq: e.dseq, Withdraw: true})
 }
 
-// burnt takes the answer to a Void. If nobody waited for the command any more, it is the answer to that, too.
+// handleVoidOutcome handles the response to a Void. If the voided command is still unresolved, the response decides its
+// outcome too.
 func (c *Client) burnt(v *pending, o *session.Outcome, reply *replica.Reply) {
 	h := &c.World.history
 	stood := o.Reply.Code == string(session.SeqReused)
@@ -362,8 +368,8 @@ func (c *Client) burnt(v *pending, o *session.Outcome, reply *replica.Reply) {
 	c.Later(0, "next", c.next)
 }
 
-// decided is what the log made of a command: the answer to a Void that came too late for it brings the
-// command's own.
+// originalReply returns the result that the log decided for a sequence number. If a Void arrived too late, its response
+// carries the original command's result.
 func decided(reply *replica.Reply) *replica.Reply {
 	if reply.Code != string(session.SeqReused) {
 		return reply
@@ -372,24 +378,24 @@ func decided(reply *replica.Reply) *replica.Reply {
 	return &d
 }
 
-// What a client says beside its machine, on any server: commands once more that were answered long ago
-// or are under way, and reads of whatever a server has. A correct machine does not do all of that; a
-// network, a proxy or an old process may.
+// The following code sends calls to arbitrary servers, bypassing the session machine: duplicates of old or pending
+// commands, and stale reads. A correct client wouldn't send all of these, but a network, a proxy or an old process
+// might.
 
-// settledCall is a command that was answered, for asking once more.
+// settledCall is a completed command, kept so that it can be sent again.
 type settledCall struct {
 	dev  identity
 	dseq uint64
 	cmd  chat.Command
 }
 
-// Where the ids of calls begin that the machine knows nothing of.
+// Calls that bypass the session machine have IDs above repeatsFrom.
 const (
 	repeatsFrom = 1 << 63
-	keepSettled = 200 // more than a window of numbers
+	keepSettled = 200 // more than the server's window of sequence numbers
 )
 
-// settledNow keeps a command for asking once more; of many, any older one goes.
+// rememberSettled stores a completed command for resending, and evicts the oldest if the list is full.
 func (c *Client) settledNow(s settledCall) {
 	if len(c.settled) == keepSettled {
 		c.settled = c.settled[:copy(c.settled, c.settled[1:])]
@@ -397,7 +403,7 @@ func (c *Client) settledNow(s settledCall) {
 	c.settled = append(c.settled, s)
 }
 
-// Repeat asks once more what was answered already, now or much later.
+// Repeat resends a completed command, either immediately or much later.
 func (c *Client) Repeat(r *plan.Roll) {
 	if len(c.settled) == 0 {
 		return
@@ -425,7 +431,8 @@ func (c *Client) Repeat(r *plan.Roll) {
 	})
 }
 
-// Double sends what lies in the outbox to other servers as well, the last first: numbers overtake each other.
+// Double sends the messages in the outbox to random servers as well. It starts with the last one, so that sequence
+// numbers arrive out of order.
 func (c *Client) Double(r *plan.Roll) {
 	for i := len(c.box.Lines) - 1; i >= 0; i-- {
 		l := c.box.Lines[i]
@@ -440,20 +447,20 @@ func (c *Client) Double(r *plan.Roll) {
 	}
 }
 
-// Peek reads whatever a server has, however old.
+// Peek makes a stale read on a random server.
 func (c *Client) Peek(r *plan.Roll) {
 	in := replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: true, Query: replica.Whoami{}}
 	c.aside(r.UpTo(len(c.World.Servers)), in)
 }
 
-// AskAside sends a query to some server, as a stale read or not. Nobody waits for the answer, and the
-// judge does not see it.
+// AskAside sends a query, which may be a stale read, to a random server. Nothing waits for the response, and the
+// linearizability checker doesn't see it.
 func (c *Client) AskAside(r *plan.Roll, q replica.Query) {
 	c.aside(r.UpTo(len(c.World.Servers)),
 		replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: r.UpTo(2) == 0, Query: q})
 }
 
-// aside puts a call on a stream that the machine knows nothing of.
+// sendUnmanaged sends a call directly to the server with index place, bypassing the session machine.
 func (c *Client) aside(place int, in replica.Call) {
 	c.repeats++
 	t := c.stream(place)
@@ -470,7 +477,7 @@ func (c *Client) aside(place int, in replica.Call) {
 	})
 }
 
-// asideAnswered counts the answer to such a call. The checker "answers" has seen to its truth.
+// asideAnswered counts the response to a call from sendUnmanaged. The "answers" checker has already verified it.
 func (c *Client) asideAnswered(r *replica.Reply) {
 	c.World.stats.Replayed += bit(r.Replayed)
 	c.World.MarkIf(r.Replayed, coverage.RepeatAnswered, c.Name)

@@ -13,41 +13,42 @@ import (
 	"parley/sim/plan"
 )
 
-// user is the person behind a client: what it is up to, crash or no crash.
+// user is the state of the simulated user behind a client. It survives client crashes.
 type user struct {
-	Account       int  // whose account it uses; its own, or somebody else's for a while
-	member        bool // logged in, as far as it knows
-	relogin       bool // fenced: logs in again on the same device
-	again         bool // did so
-	signup        bool // believes that the account does not exist
+	Account       int  // the account in use: the client's own, or temporarily another
+	member        bool // the user believes that it is signed in
+	relogin       bool // the device was fenced, and the user will sign in on it again
+	again         bool // the user has signed in again on a fenced device
+	signup        bool // the user believes that the account doesn't exist
 	takeover      bool
-	visit         int  // items left as somebody else
-	entering      bool // a login or signup is under way …
-	entrance      int  // … this one: what comes of an earlier one means nothing any more
+	visit         int  // operations left before the user returns to its own account
+	entering      bool // a sign-in or sign-up is in progress
+	entrance      int  // numbers the sign-in attempts, so that results of earlier ones are ignored
 	asking        bool
-	uploading     bool // it is asking for that
+	uploading     bool // the pending request is an upload
 	resting       bool
 	finished      bool
-	Conversations [][2]chat.UID // conversations it has met
-	inserted      []func()      // steps that a fault has put before the rest of the script
+	Conversations [][2]chat.UID // the direct conversations that the user has seen
+	inserted      []func()      // steps that a fault has inserted before the rest of the script
 	settled       []settledCall
 	repeats       uint64
-	Invite        chat.InviteHash // with which it signs up as a guest
-	resetCode     chat.InviteHash // of the link that it has tried last …
-	resets        bool            // … or tries with its next device
-	Missed        chat.Event      // the last catch-up event of a room, until it reads there
+	Invite        chat.InviteHash // the invite with which the user signs up as a guest
+	resetCode     chat.InviteHash // the code of the most recent password reset link
+	resets        bool            // the next sign-in uses resetCode
+	Missed        chat.Event      // the last catch-up event of a room, until the user reads that room
 
-	Mistypes     bool // its password, until a server has said so
-	outOfGuesses bool // at its own account, since it last got in
-	overconfirms bool // its next command claims that its own answer has come
+	Mistypes     bool // the user sends a wrong password until a server rejects it
+	outOfGuesses bool // the user's own account has hit the guess limit since the last sign-in
+	overconfirms bool // the next command falsely acknowledges its own response
 }
 
 func raftIndex(i uint64) raft.Index { return raft.Index(i) }
 
-// next goes on with whatever is next, unless something is under way.
+// next starts the user's next action, unless one is in progress.
 func (c *Client) next() {
 	c.awake()
-	held := !c.member && c.machine != nil && c.machine.Stopped() != "" // what is left waits for a login
+	// The remaining commands are waiting for a sign-in.
+	held := !c.member && c.machine != nil && c.machine.Stopped() != ""
 	awaitsAnswer := len(c.ops) > 0 && !held
 	switch {
 	case !c.up || c.finished || c.isOccupied() || awaitsAnswer:
@@ -72,10 +73,11 @@ func (c *Client) next() {
 	}
 }
 
-// isOccupied says that the person is asking, resting or signing in.
+// isOccupied reports whether the user is waiting for a read, pausing or signing in.
 func (c *Client) isOccupied() bool { return c.asking || c.resting || c.entering }
 
-// awake notices what the answer to a forgotten command has told the machine.
+// syncSessionState updates the user if the session machine has stopped. The response that stopped it may belong to a
+// command that the user no longer tracks.
 func (c *Client) awake() {
 	if c.machine == nil || !c.member {
 		return
@@ -102,14 +104,14 @@ func (c *Client) rest(d time.Duration, then func()) {
 	})
 }
 
-// pause is a rest for nothing, unless there is one already.
+// pause delays the next action by d, unless the user is already pausing.
 func (c *Client) pause(d time.Duration) {
 	if !c.resting {
 		c.rest(d, c.next)
 	}
 }
 
-// Do carries out an operation, and goes on when nothing of it is under way any more.
+// Do performs an operation. The script continues when all of the operation's requests have finished.
 func (c *Client) Do(op plan.Op) {
 	if c.Number < c.World.Plan.Clients && c.World.Focused(crowd.OneAccount, c.Roll("focus", op.ID)) && c.Account != 0 {
 		op.To = 0
@@ -120,7 +122,7 @@ func (c *Client) Do(op plan.Op) {
 	c.next()
 }
 
-// Send submits a command. The client goes on with its script when all its commands are answered.
+// Send submits a command. The script continues when all the client's commands have responses.
 func (c *Client) Send(cmd chat.Command) {
 	if c.recalls() {
 		c.World.people.keep(c, cmd)
@@ -128,7 +130,7 @@ func (c *Client) Send(cmd chat.Command) {
 	c.afterStall(func() { c.Submit(cmd, false, c.Answered) })
 }
 
-// Visit has the client use another account for its next three operations: it signs up under that name, or else logs in.
+// Visit makes the client use another account for its next three operations. It signs up with that name or signs in.
 func (c *Client) Visit(account int, signup, takeover bool) {
 	c.Account = account
 	c.visit = 3
@@ -139,22 +141,22 @@ func (c *Client) Visit(account int, signup, takeover bool) {
 	c.Invite = c.someCode(c.Invite)
 }
 
-// UseReset is a Visit with a reset link. If that does not work, the client logs in.
+// UseReset is like Visit, but uses a password reset link. If the link fails, the client signs in normally.
 func (c *Client) UseReset(account int, code chat.InviteHash) {
 	c.Visit(account, false, true)
 	c.resetCode = c.someCode(code)
 	c.resets = true
 }
 
-// IsIdle says that the person is signed in, and has not gone on to something else.
+// IsIdle reports whether the user is signed in, has not finished and has nothing in progress.
 func (c *Client) IsIdle() bool {
 	return c.member && !c.finished && !c.isOccupied() && len(c.ops) == 0
 }
 
-// Device returns the id and the token of the client's present device.
+// Device returns the ID and token of the client's current device.
 func (c *Client) Device() (session.DeviceID, session.Token) { return c.dev.id, c.dev.token }
 
-// ReadUnjudged sends a query for which the judge has no model, and gives the reply to a function if there is one.
+// ReadUnjudged sends a query that the linearizability checker doesn't model. If a reply arrives, it is passed to then.
 func (c *Client) ReadUnjudged(q replica.Query, then func(*replica.Reply)) {
 	c.asking = true
 	c.ask(q, func(reply *replica.Reply, code string) {
@@ -166,7 +168,7 @@ func (c *Client) ReadUnjudged(q replica.Query, then func(*replica.Reply)) {
 	})
 }
 
-// Read sends a query, and goes on with the script when it is answered.
+// Read sends a query, and continues the script when the response arrives.
 func (c *Client) Read(q replica.Query) {
 	if c.recalls() {
 		c.World.people.queries = append(c.World.people.queries, q)
@@ -182,7 +184,7 @@ func (c *Client) read(q replica.Query) {
 	})
 }
 
-// everything lists the reads that show all that the person has met.
+// finalReads returns the queries that read back everything that the user has seen.
 func (c *Client) everything() (list []replica.Query) {
 	for _, f := range c.World.features {
 		if f.FinalReads != nil {
@@ -192,7 +194,7 @@ func (c *Client) everything() (list []replica.Query) {
 	return list
 }
 
-// readAll asks one query after the other, and is then finished.
+// readAll sends the queries one at a time, and then marks the client as finished.
 func (c *Client) readAll(list []replica.Query) {
 	c.asking = len(list) > 0
 	c.finished = len(list) == 0
@@ -201,7 +203,7 @@ func (c *Client) readAll(list []replica.Query) {
 	}
 }
 
-// Answered draws the conclusions from an answer.
+// Answered updates the user's state from a response, and continues the script.
 func (c *Client) Answered(r *replica.Reply, code string) {
 	switch code {
 	case string(chat.Fenced):
@@ -232,7 +234,7 @@ func (c *Client) meet(conv [2]chat.UID) {
 	c.Conversations = append(c.Conversations, conv)
 }
 
-// enter signs up or logs in.
+// signInOrSignUp submits the command that authenticates the user: a sign-in, a sign-up or a password reset.
 func (c *Client) enter() {
 	if c.awaitsCredential() {
 		return
@@ -259,7 +261,8 @@ func (c *Client) enter() {
 	nth := c.entrance
 	c.Submit(cmd, c.relogin, func(r *replica.Reply, code string) {
 		if nth != c.entrance {
-			c.entering = c.entering && c.awaitsLogin() // the later one may have died before it was in the outbox
+			// A crash may have lost the later attempt before it reached the outbox.
+			c.entering = c.entering && c.awaitsLogin()
 			c.next()
 			return
 		}
@@ -267,7 +270,7 @@ func (c *Client) enter() {
 	})
 }
 
-// guessAgain is how long a person waits who was told of too many guesses.
+// guessRetryDelay is how long a user waits after hitting the limit on password guesses.
 const guessAgain = time.Second
 
 func (c *Client) entered(code string) {
@@ -306,14 +309,14 @@ func (c *Client) entered(code string) {
 	case string(replica.Guesses):
 		c.outOfGuesses = c.outOfGuesses || c.Account == c.Number
 		c.pause(guessAgain)
-	case string(chat.Fenced): // what the machine held back while it was stopped
+	case string(chat.Fenced): // the session machine held this command back while it was stopped
 		c.relogin = was
 		c.takeover = true
 	case string(chat.Retry), string(session.NoSession), string(replica.BadPassword), string(chat.DeviceInUse),
 		string(chat.NoSuchReset):
 	case string(chat.BadProof), string(chat.ProofSpent), string(chat.ProviderAway), string(chat.NotAdmitted),
 		string(chat.CompanySignIn),
-		string(chat.CodeNeeded), string(chat.BadCode), string(chat.CodeUsed): // the next try has a new proof
+		string(chat.CodeNeeded), string(chat.BadCode), string(chat.CodeUsed): // the next attempt uses a new proof
 	default:
 		c.World.fail("client", "c%d: login answered with %q", c.Number, code)
 		return
@@ -321,7 +324,7 @@ func (c *Client) entered(code string) {
 	c.next()
 }
 
-// leave ends a visit.
+// leave signs out of a visited account and returns to the client's own.
 func (c *Client) leave() {
 	c.Submit(chat.Logout{}, false, func(r *replica.Reply, code string) {
 		c.Account = c.Number
@@ -332,7 +335,7 @@ func (c *Client) leave() {
 	})
 }
 
-// concluded notes what a Logout or DeleteAccount that succeeded means.
+// handleSuccess updates the user's state and the coverage points after a command succeeds.
 func (c *Client) concluded(cmd chat.Command) {
 	switch cmd.(type) {
 	case chat.Passwd:
@@ -349,13 +352,13 @@ func (c *Client) concluded(cmd chat.Command) {
 	}
 }
 
-// AccountName is the name of the account of that number.
+// AccountName returns the name of the account with this index.
 func AccountName(account int) string { return fmt.Sprintf("u%d", account) }
 
-// shutOut has a person try their own account a little later. Each try costs a part of the script: nobody
-// may ever resume it.
+// handleLockout makes a rejected user try its own account a little later. Each attempt skips part of the script, so
+// that the client finishes even if the account stays suspended.
 func (c *Client) shutOut() {
-	if c.Number >= c.World.Plan.Clients { // the probe of the liveness phase has to get in
+	if c.Number >= c.World.Plan.Clients { // the liveness probe must be able to sign in
 		for i, s := range c.World.core() {
 			s.Operate(c.Roll("reopen", uint64(c.entrance<<8|i)), chat.Set{Name: "registration", Value: "open"})
 		}
@@ -364,7 +367,8 @@ func (c *Client) shutOut() {
 	}
 	if c.Account == c.Number {
 		c.item = min(c.item+3, len(c.script))
-		if c.outOfGuesses { // a login to an account that does not exist is a guess, so each further try would take 30 s
+		// Signing in to a missing account counts as a guess, so each further attempt would take 30 s.
+		if c.outOfGuesses {
 			c.item = len(c.script)
 		}
 		c.finished = c.item == len(c.script)
@@ -375,7 +379,7 @@ func (c *Client) shutOut() {
 	c.pause(300 * time.Millisecond)
 }
 
-// inviteFor is the invite that goes with a command.
+// inviteFor returns the invite or reset code to send with a command.
 func (c *Client) inviteFor(cmd chat.Command) chat.InviteHash {
 	if _, signup := cmd.(chat.Signup); signup && c.Account >= FirstGuest {
 		return c.Invite
@@ -386,7 +390,7 @@ func (c *Client) inviteFor(cmd chat.Command) chat.InviteHash {
 	return chat.InviteHash{}
 }
 
-// The accounts of guests are few, so that some find their name taken.
+// There are only a few guest account names, so that some sign-ups collide.
 const (
 	FirstGuest = 1000
 	Guests     = 16

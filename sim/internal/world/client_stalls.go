@@ -11,9 +11,10 @@ import (
 	"parley/sim/plan"
 )
 
-// clientStall stops the program above a client's machines, while these run on. What it has decided meanwhile, it does
-// when the stall ends: commands, reads, acknowledgements, and the next steps of uploads and posts. With an odd Arg
-// operators stall too. The reader of such a client also stalls across a restore or a rollback.
+// clientStall pauses a client's application while its session and watch machines keep running. When the stall ends, the
+// application performs the actions that it had decided on: commands, reads, acknowledgements, and the next steps of
+// uploads and posts. If Arg is odd, operators stall too. The client's feed reader also stalls across a restore or a
+// rollback.
 const clientStall plan.FaultKind = "client-stall"
 
 const (
@@ -23,14 +24,14 @@ const (
 	feedOutlives plan.Mark = "feed runs on while its cluster is replaced"
 )
 
-// stall is the state of a client's program that stalls.
+// stall is the state of a stalled client application.
 type stall struct {
 	until time.Duration
-	calls []func()    // that wait for its end
-	marks []chat.Mark // of the last messages that the reader has stored
+	calls []func()    // calls that are waiting for the stall to end
+	marks []chat.Mark // delivery marks of the last messages that the reader stored
 }
 
-// Stalls is the feature of programs that stall, and then go on with what they knew before.
+// Stalls returns the feature that stalls client applications, which then act on outdated state.
 func Stalls() Feature {
 	spec := plan.FaultSpec{Kind: clientStall, Aim: aClient, ByHand: true, Mixed: true}
 	return Feature{Name: "stalls", Mix: addStalls, Marks: []plan.Mark{lateCall, lateAck, ackOfOldFeed, feedOutlives},
@@ -43,7 +44,7 @@ func Stalls() Feature {
 		}}}}
 }
 
-// addStalls has most clients stall, in half of the plans and in all with a restore or a rollback.
+// addStalls stalls most clients in half of the plans, and in every plan with a restore or a rollback.
 func addStalls(p *plan.Plan, r *plan.Roll) {
 	if r.UpTo(2) == 0 && !p.Has(plan.BackupRestore) && !p.Has(plan.ClusterRollback) {
 		return
@@ -57,10 +58,11 @@ func addStalls(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// stalled is how long the client's program still stalls.
+// stalled returns the remaining duration of the client's stall.
 func (c *Client) stalled() time.Duration { return max(0, c.stall.until-c.World.now) }
 
-// afterStall makes a call now, or when the stall ends. A crash or the end of the device drops it.
+// afterStall makes a call now, or when the stall ends. The call is dropped if the client crashes or is signed out
+// first.
 func (c *Client) afterStall(call func()) {
 	switch {
 	case c.stall.calls != nil:
@@ -86,8 +88,8 @@ func (c *Client) endStall() {
 	c.next()
 }
 
-// acknowledgeAfter has the reader acknowledge later what it has stored by now. Half of the readers do not say of which
-// epoch that is.
+// acknowledgeAfter makes the reader acknowledge its current cursor after a delay. Half of the time, the acknowledgement
+// omits the epoch.
 func (c *Client) acknowledgeAfter(d time.Duration) {
 	ack := watch.Ack{Feed: mainFeed, N: c.cursor, Marks: slices.Clone(c.stall.marks)}
 	epoch := c.seen.Epoch
@@ -98,7 +100,7 @@ func (c *Client) acknowledgeAfter(d time.Duration) {
 	}
 	c.Later(d, "late-ack", func() {
 		outdated := c.Placed && c.seen.Epoch != epoch
-		// only its epoch keeps it from counting for another feed
+		// Once the feed has restarted, only an old epoch keeps the acknowledgement from applying to the new feed.
 		if c.feed.starts != starts && !(outdated && knowsEpoch) {
 			return
 		}
@@ -112,7 +114,7 @@ func (c *Client) acknowledgeAfter(d time.Duration) {
 	})
 }
 
-// judgeAck demands that the cluster is told only of events that the reader has stored.
+// checkAck fails the run if the client acknowledges events that its reader has not stored.
 func (c *Client) judgeAck(in *replica.Ack) {
 	switch {
 	case in.N > c.cursor:
@@ -123,14 +125,14 @@ func (c *Client) judgeAck(in *replica.Ack) {
 	}
 }
 
-// keepsFeed says that the client's feed runs on while the cluster is replaced.
+// keepsFeed reports whether the client's feed keeps running while the cluster is replaced.
 func (c *Client) keepsFeed() bool {
 	sameServers := len(c.streams) == len(c.World.Servers)
 	staysConnected := c.stall.until > 0 && sameServers && c.follows()
 	return staysConnected && c.member && c.Placed && c.watcher.Subscription(mainFeed).Granted
 }
 
-// beginWithFeed is begin for such a client. It takes a while to notice that the feed's connection is dead.
+// beginWithFeed is like begin, but keeps the running feed, which only later notices that its connection is dead.
 func (c *Client) beginWithFeed(away time.Duration) {
 	watcher := c.watcher
 	r := c.feedRoll()

@@ -12,8 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// scheduleSends puts the plan's timed sends and reads into the queue. They stand outside the scripts and draw no random
-// values, so adding one changes nothing before its time.
+// scheduleSends schedules the plan's timed sends and reads. They are independent of the scripts and draw no random
+// values, so adding one doesn't change the run before its time.
 func (w *World) scheduleSends() {
 	for _, op := range w.Plan.Ops {
 		switch {
@@ -28,16 +28,18 @@ func (w *World) scheduleSends() {
 func (c *Client) sendTimed(op plan.Op) {
 	why := c.whyNotSend()
 	if why == "" {
-		// the world must wait for the answer
+		// Make the run wait for the response.
 		c.finished = false
-		c.Submit(chat.Send{To: AccountName(op.To), Body: op.Text}, false, c.Answered) // no stall holds it back
+		// Unlike Send, this ignores stalls.
+		c.Submit(chat.Send{To: AccountName(op.To), Body: op.Text}, false, c.Answered)
 		return
 	}
 	c.World.say(tape.Client(c.Number), "does not send %q: %s", op.Text, why)
 	c.noteSkipped(op, why)
 }
 
-// readTimed reads a whole direct conversation. It names it by its members, because the history has only such reads.
+// readTimed reads a whole direct conversation. It identifies the conversation by its members, because the history
+// records only such reads.
 func (c *Client) readTimed(op plan.Op) {
 	me := c.World.model().Named(AccountName(c.Account), chatmodel.Now)
 	other := c.World.model().Named(AccountName(op.To), chatmodel.Now)
@@ -66,7 +68,7 @@ func (c *Client) noteSkipped(op plan.Op, why string) {
 	}
 }
 
-// whyNotSend says what keeps the person from sending a message or reading now, or returns "".
+// whyNotSend returns the reason why the user can't send or read now, or "" if it can.
 func (c *Client) whyNotSend() string {
 	switch {
 	case c.World.healed:

@@ -10,8 +10,8 @@ import (
 
 // clock is a node's monotonic clock.
 type clock struct {
-	start time.Duration // what it showed …
-	since time.Duration // … at this time of the world
+	start time.Duration // the clock's reading at since
+	since time.Duration // the simulation time at which start was read
 	ppm   int64
 }
 
@@ -20,14 +20,14 @@ func (c clock) local(t time.Duration) time.Duration {
 	return c.start + t + time.Duration(int64(t)/1_000_000*c.ppm)
 }
 
-// run sets another rate; the clock goes on from what it shows.
+// setDrift changes the clock's rate without changing its current reading.
 func (c *clock) run(now time.Duration, ppm int64) {
 	c.start = c.local(now)
 	c.since = now
 	c.ppm = ppm
 }
 
-// when is the world's time at which the clock will show at least local.
+// when returns the simulation time that must pass until the clock reads at least local, up to an hour.
 func (c clock) when(local, now time.Duration) time.Duration {
 	ahead := local - c.local(now)
 	if ahead <= 0 {
@@ -39,13 +39,13 @@ func (c clock) when(local, now time.Duration) time.Duration {
 	return ahead*1_000_000/time.Duration(1_000_000+c.ppm) + 1
 }
 
-// wall is a node's wall clock.
+// wallClock is a node's wall clock.
 type wall struct {
-	ahead  time.Duration // of the world
-	frozen []int64       // readings at which faults hold it
+	ahead  time.Duration // offset from the true time
+	frozen []int64       // the readings at which active faults have frozen the clock
 }
 
-// date is what a server's wall clock shows.
+// date returns the server's wall-clock time in milliseconds.
 func (s *Server) date() int64 {
 	if n := len(s.wall.frozen); n > 0 && !s.w.healed {
 		return s.wall.frozen[n-1]
@@ -53,7 +53,7 @@ func (s *Server) date() int64 {
 	return s.w.Date() + s.wall.ahead.Milliseconds()
 }
 
-// ClockFaults is the feature of clocks that jump, freeze and drift.
+// ClockFaults returns the feature that makes clocks jump, freeze and drift.
 func ClockFaults() Feature {
 	return Feature{Name: "clock faults", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.ClockJump, Aim: aJump}, (*World).jumpClock},
@@ -67,7 +67,8 @@ func ClockFaults() Feature {
 	}}
 }
 
-// aJump draws how far, in milliseconds; the lowest bit of Arg says back, the next that it stays so.
+// aimClockJump draws a server and a jump. In Arg, bit 0 means backwards, bit 1 means permanent, and the remaining bits
+// are the distance in milliseconds.
 func aJump(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	someServer(r, p, f)
 	f.Arg = uint64(9+r.LogUpTo(3_600_000))<<2 | uint64(r.UpTo(4))
@@ -111,7 +112,7 @@ func (w *World) driftClock(f plan.Fault) {
 	})
 }
 
-// setRate also looks anew when the next deadline is.
+// setRate changes the drift of the server's clock and reschedules its next tick.
 func (s *Server) setRate(ppm int64) {
 	if !s.Up || s.frozen != 0 {
 		return

@@ -8,7 +8,7 @@ import (
 	"parley/sim/plan"
 )
 
-// ExactCrashes is the feature of crashes at exact points, which no seed draws.
+// ExactCrashes returns the feature that crashes a replica at an exact crash point. Generated plans never use it.
 func ExactCrashes() Feature {
 	return Feature{Name: "exact crashes", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.Die, Aim: aServerWith(int(plan.RemainsKinds)),
@@ -21,7 +21,7 @@ func ExactCrashes() Feature {
 	}}
 }
 
-// abandon ends the save in flight as it is to be found.
+// abandon leaves the in-flight save in the state r, as a crash would.
 func (s *Server) abandon(r plan.Remains) {
 	d := s.Disk
 	if d.InFlight == nil {
@@ -37,11 +37,11 @@ func (s *Server) abandon(r plan.Remains) {
 	case plan.HalfThere:
 		d.Tear()
 	case plan.OnlyVisible:
-		_ = d.FailSync(true) // the process that would hear of it is gone
+		_ = d.FailSync(true) // the crashed process never sees the error
 	}
 }
 
-// Points are all moments during the chaos of a plan behind which a replica or its disk is not as it was before.
+// Points runs the fault phase and returns every moment just after a replica or its disk changed.
 func (w *World) Points() []plan.Point {
 	seen := make([]pose, len(w.Servers))
 	var all []plan.Point
@@ -51,7 +51,8 @@ func (w *World) Points() []plan.Point {
 			now := pose{s.steps, s.Disk.Seq, s.Disk.InFlight != nil}
 			if s.Up && now != seen[i] {
 				at := plan.Point{On: s.Name, At: plan.Span(w.now + 1), Saving: now.saving}
-				if n := len(all); n > 0 && all[n-1].On == at.On && all[n-1].At == at.At { // one instant is one moment
+				// Keep only one point per instant.
+				if n := len(all); n > 0 && all[n-1].On == at.On && all[n-1].At == at.At {
 					all = all[:n-1]
 				}
 				all = append(all, at)
@@ -62,7 +63,7 @@ func (w *World) Points() []plan.Point {
 	return all
 }
 
-// ClientPoints are the same for clients: the moments behind each step of a client, of its outbox and of its cursor.
+// ClientPoints is like Points, but returns the moments after each step of a client, its outbox or its cursor.
 func (w *World) ClientPoints() (all []plan.Point) {
 	seen := make([]uint64, len(w.Clients))
 	w.runUntil(time.Duration(w.Plan.Chaos), func() bool {
@@ -77,7 +78,7 @@ func (w *World) ClientPoints() (all []plan.Point) {
 	return slices.Compact(all)
 }
 
-// pose tells apart the moments of a replica.
+// stepPosition identifies a replica's progress. Each change is a new crash point.
 type pose struct {
 	steps, saves uint64
 	saving       bool

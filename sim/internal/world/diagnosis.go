@@ -10,10 +10,10 @@ import (
 	"parley/sim/plan"
 )
 
-// When progress is late, the last one to notice is a client. The cause is with the servers, so a failure says of each
-// what it can do and what keeps it from that.
+// A liveness failure is usually noticed at a client, but its cause is in the servers. This file describes for the
+// failure report what each server can do, and what is blocking it.
 
-// diagnosis returns a line for each member, each with a line break before it.
+// diagnosis returns one line per member, each preceded by a newline.
 func (w *World) diagnosis() (text string) {
 	for _, s := range w.Servers {
 		if s.member() || s.Up {
@@ -23,7 +23,7 @@ func (w *World) diagnosis() (text string) {
 	return text
 }
 
-// ability says whether a server can vote and lead, and why not.
+// describeAbility describes whether a server can vote and lead, and if not, why.
 func (w *World) ability(s *Server) string {
 	st := &s.Status
 	if why := w.silenced(s); why != "" {
@@ -46,7 +46,7 @@ func (w *World) ability(s *Server) string {
 	return text + w.handicaps(s)
 }
 
-// silenced says why a server takes no part in elections at all, or nothing.
+// whyInactive returns the reason why a server can't take part in elections, or "" if it can.
 func (w *World) silenced(s *Server) string {
 	switch how := w.exiles.how[s.ID]; {
 	case s.Halted != "":
@@ -64,7 +64,7 @@ func (w *World) silenced(s *Server) string {
 	return ""
 }
 
-// donors says who could give a server the first entry that is damaged in its log.
+// describeRepairSources describes which peers could supply the first corrupt entry in a server's log.
 func (w *World) donors(s *Server) string {
 	first := s.Disk.Compact.Index + 1
 	for first < s.Disk.Last() && s.Disk.ScarAt(first) == nil {
@@ -87,7 +87,7 @@ func (w *World) donors(s *Server) string {
 	return fmt.Sprintf("nobody has entry %d", first)
 }
 
-// leading says how far a leader has got, and who lacks something.
+// describeLeader describes a leader's progress and its lagging followers.
 func (w *World) leading(s *Server) string {
 	st := &s.Status.Raft
 	text := fmt.Sprintf("leads term %d, and has committed %d of its %d entries", st.Role.Term, st.Commit, st.Last.Index)
@@ -112,7 +112,7 @@ func (w *World) leading(s *Server) string {
 	return text
 }
 
-// chances says whether a voter could win an election, by the logs of those who can vote.
+// describeElectability describes whether a voter could win an election, given the logs of the voters that it can reach.
 func (w *World) chances(s *Server) string {
 	var newer []raft.ID
 	c := s.InForce()
@@ -143,7 +143,7 @@ func (w *World) chances(s *Server) string {
 	return fmt.Sprintf("can vote, but cannot win: only %v could vote for it, among %v", backers.IDs(), c)
 }
 
-// handicaps lists what else is wrong with a server that runs.
+// describeImpairments lists any other problems of a running server.
 func (w *World) handicaps(s *Server) (text string) {
 	st := &s.Status
 	for _, h := range []struct {
@@ -168,7 +168,7 @@ func (w *World) handicaps(s *Server) (text string) {
 
 func (s *Server) savesSlowly() bool { return s.Disk.InFlight != nil && s.w.now-s.SaveAt > time.Second }
 
-// state says what a client is doing or waiting for, and what it heard last.
+// state describes what a client is doing or waiting for, and its last response.
 func (c *Client) state() string {
 	text := fmt.Sprintf("c%d ", c.Number)
 	switch {

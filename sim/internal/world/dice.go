@@ -2,8 +2,8 @@ package world
 
 import "parley/sim/plan"
 
-// The purposes of a world's draws. Traces depend on these numbers. A new purpose needs none: see
-// World.Roll and Client.Roll.
+// These purposes separate a run's random streams. Changing the numbers changes every trace. New code doesn't need a
+// constant, because World.Roll and Client.Roll take a string.
 const (
 	tiePurpose    plan.Purpose = 1
 	linkPurpose   plan.Purpose = 3
@@ -15,7 +15,7 @@ const (
 	opPurpose     plan.Purpose = 9
 )
 
-// Roll returns the random values for the nth use of a purpose, which may be any text.
+// Roll returns the random stream for the nth use of a purpose, which can be any string.
 func (w *World) Roll(purpose string, nth uint64) *plan.Roll {
 	return w.dice.Roll(lifePurpose, plan.HashText(purpose)^nth)
 }

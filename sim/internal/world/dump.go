@@ -8,7 +8,7 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// dump is the state of everybody, for people.
+// dump returns a human-readable description of all servers and clients.
 func (w *World) dump() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "after event %d, at %v, %d entries are committed\n", w.stats.Events, w.now, len(w.Checks.Log))
@@ -58,7 +58,7 @@ func (s *Server) dump(b *strings.Builder) {
 	}
 }
 
-// line is the state of a replica in one.
+// line returns a one-line summary of a replica's state.
 func (s *Server) line() string {
 	d := s.Disk
 	disk := fmt.Sprintf("disk: term %d, log to %d, commit %d", d.Hard.Term, d.Last(), d.Hard.Commit)

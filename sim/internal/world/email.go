@@ -15,11 +15,11 @@ import (
 	"parley/sim/plan"
 )
 
-// The simulated SMTP relay, and the deadlines of the checker "email".
+// mailRelay is the simulated SMTP relay. This file also enforces the deadlines of the "email" checker.
 
 type mailRelay struct {
 	attempts uint64
-	down     bool // during a drill
+	down     bool // set during the email epilogue's relay outage
 }
 
 // SetMailRelay returns the command that turns email on for this cluster.
@@ -27,7 +27,7 @@ func (w *World) SetMailRelay() chat.SetMailRelay {
 	return chat.SetMailRelay{Relay: crowd.MailRelay(), Epoch: w.epoch}
 }
 
-// sendMails starts the attempts of a step.
+// sendMails starts the delivery attempts that a step requested.
 func (s *Server) sendMails(out *replica.Output) {
 	w := s.w
 	for i := range out.Mails {
@@ -64,8 +64,8 @@ func (w *World) relayResponse(to string) (replica.MailOutcome, time.Duration) {
 	return replica.MailAccepted, after
 }
 
-// settleEmails demands that everything owed is sent and committed. The limit allows for the interval between two
-// batches, an old reading of the wall clock, and a backoff that is as long as the failures have lasted.
+// settleEmails requires every pending email to be sent and its result committed. The time limit allows for the interval
+// between two batches, a stale wall-clock reading, and a backoff as long as the failures lasted.
 func (w *World) settleEmails() {
 	if !w.model().MailRelay(chatmodel.Now).IsOn() || w.failure != nil {
 		return
@@ -85,7 +85,7 @@ func (w *World) settleEmails() {
 	w.mustConverge("the last email")
 }
 
-// queueBeforeConfirmation gives a restored cluster an email that it must hold back.
+// queueBeforeConfirmation queues an email that a restored cluster must hold until its relay is confirmed.
 func (w *World) queueBeforeConfirmation() {
 	if w.model().MailUnconfirmed(chatmodel.Now, w.epoch) {
 		w.operate(chat.MailInvite{Address: "new@example.org", LifeNs: int64(time.Hour), Link: crowd.MailLink(1 << 41)})
@@ -93,8 +93,8 @@ func (w *World) queueBeforeConfirmation() {
 	}
 }
 
-// EmailDrill is the epilogue of runs with email. The relay fails while a batch is open, its recipient changes
-// something, and the leader dies or oversleeps.
+// EmailDrill returns the epilogue for runs with email. The relay fails while a batch is open, the recipient's state
+// changes, and the leader then crashes or is suspended.
 func EmailDrill() *Epilogue {
 	return &Epilogue{Run: (*World).drillEmail, Due: func(w *World) bool {
 		return slices.ContainsFunc(w.Plan.Ops, func(op plan.Op) bool { return op.Kind == plan.DoEmail })
@@ -119,7 +119,7 @@ func (w *World) drillEmail() {
 		w.writeInCircle(devices)
 		before := w.mail.attempts
 		w.runUntil(7*time.Second, func() bool { return w.mail.attempts > before })
-		w.run(w.now + 100*time.Millisecond) // until the attempt has failed
+		w.run(w.now + 100*time.Millisecond) // wait until the attempt has failed
 		w.changeOpenBatches(devices, r)
 		w.mail.down = false
 		if lead := w.leader(); lead != nil && round == 0 {
@@ -146,7 +146,7 @@ func (w *World) addAddressesForDrill() (devices []*chatmodel.Device) {
 		d := a.Devices[i]
 		link := crowd.MailLink(1<<40 + uint64(a.UID))
 		w.commitForDrill([]crowd.Order{{Device: d.ID, Command: chat.Prove{}}})
-		w.run(w.now + 100*time.Millisecond) // for the password check
+		w.run(w.now + 100*time.Millisecond) // wait for the password check
 		w.commitForDrill([]crowd.Order{
 			{Device: d.ID, Command: chat.SetEmail{Address: "drill@example.org", Link: link}},
 			{Device: d.ID, Command: chat.ConfirmEmail{Hash: link.Hash}},
@@ -158,7 +158,7 @@ func (w *World) addAddressesForDrill() (devices []*chatmodel.Device) {
 	return devices
 }
 
-// writeInCircle sends a direct message from each device to the account of the next.
+// sendMessagesInRing sends a direct message from each device to the account of the next.
 func (w *World) writeInCircle(devices []*chatmodel.Device) {
 	var orders []crowd.Order
 	for i, from := range devices {

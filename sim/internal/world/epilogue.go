@@ -8,8 +8,8 @@ import (
 	"parley/sim/plan"
 )
 
-// epilogue is what a world goes through when its clients are done: a restore, a rollback, and then the epilogues of
-// features. All checkers go on. The judge and Porcupine get further histories: see history_epilogue.go.
+// epilogue runs the last phase, after the clients have finished: a restore, a rollback, and then each feature's own
+// epilogue. All checkers stay active. The linearizability checkers get separate histories; see history_epilogue.go.
 func (w *World) epilogue() {
 	var due []*Epilogue
 	for _, f := range w.features {
@@ -28,7 +28,7 @@ func (w *World) epilogue() {
 	w.history = recorder{}
 	defer func() { w.history = complete }()
 	w.recordEpilogue()
-	w.finishChanges() // a learner that was repaired last may still wait for its vote
+	w.finishChanges() // a learner that was just repaired may still be waiting for promotion
 	if w.backup != nil && w.failure == nil {
 		w.restore()
 		w.dismiss()
@@ -45,25 +45,27 @@ func (w *World) epilogue() {
 	w.endRecording()
 }
 
-// announce tells cards and pages what the epilogue does next. To them it is a fault without an id.
+// announce records the epilogue's next action for failure reports and timelines, which show it as a fault without an
+// ID.
 func (w *World) announce(format string, args ...any) {
 	w.beginStep("epilogue", -1)
 	w.tape.fault(plan.Fault{Kind: plan.FaultKind(fmt.Sprintf(format, args...))})
 }
 
-// canFailOver says that the cluster is whole, could go on without its leader, and has a device to give commands.
+// canFailOver reports whether the cluster is uncorrupted, can survive losing its leader, and has an open device to send
+// commands.
 func (w *World) canFailOver() bool {
 	return w.failure == nil && len(w.Checks.Members().Voters) >= 3 &&
 		!slices.ContainsFunc(w.Servers, w.atlas.damaged) && len(w.Checks.Ledger.Open(0)) > 0
 }
 
-// succeeded says that another leads, and has committed an entry.
+// hasNewLeader reports whether a server other than old is the leader and has committed an entry in its term.
 func (w *World) succeeded(old *Server) bool {
 	s := w.leader()
 	return s != nil && s != old && s.FirstCommit == s.Leads()
 }
 
-// plainReplicas are plain knobs, but for those that are fixed at the cluster's birth.
+// plainReplicaKnobs returns the default knobs, but keeps those of k that must not change during a run.
 func plainReplicas(k *plan.Knobs) plan.Knobs {
 	plain := plan.PlainKnobs()
 	plain.MaxQueue = k.MaxQueue
@@ -79,7 +81,7 @@ func plainReplicas(k *plan.Knobs) plan.Knobs {
 	return plain
 }
 
-// dismiss ends all clients without a word in the history.
+// stopClients stops all clients without recording anything in the history.
 func (w *World) dismiss() {
 	for _, c := range w.Clients {
 		c.up = false
@@ -89,7 +91,8 @@ func (w *World) dismiss() {
 	}
 }
 
-// calm waits until all replicas follow one leader and have applied its whole log, and says that nothing was found.
+// calm runs until all replicas follow one leader and have applied its whole log. It reports whether the run is still
+// passing.
 func (w *World) calm() bool {
 	if !w.runUntil(time.Minute, w.agreed) {
 		w.fail("liveness", "a minute without faults or clients, and there is no leader whose log all have applied")
@@ -105,13 +108,13 @@ func (w *World) agreed() bool {
 	})
 }
 
-// shutDown ends all replicas, and drops what is under way.
+// shutDown crashes all replicas and drops all pending events and packets.
 func (w *World) shutDown() {
 	for _, s := range w.Servers {
 		s.crash()
 	}
 	w.queue = queue{births: w.queue.births}
-	w.operators.open = nil // their next tries were in the queue
+	w.operators.open = nil // their retries were in the event queue
 	w.everyLink(func(l *link) { *l = link{from: l.from, to: l.to, packets: l.packets} })
 }
 

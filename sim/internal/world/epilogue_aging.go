@@ -14,7 +14,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Aging is the feature of days and months of cluster time.
+// Aging returns the feature that advances cluster time by days and months.
 func Aging() Feature {
 	return Feature{
 		Name: "aging",
@@ -34,8 +34,8 @@ func Aging() Feature {
 	}
 }
 
-// leap moves the clock of a server on. A command comes before the next tick, so that an entry has the new time even if
-// the leader then misses its followers and steps down.
+// advanceClock moves a server's monotonic clock forward. It submits a command before the next tick, so that an entry
+// records the new time even if the leader then times out its followers and steps down.
 func (s *Server) leap(by time.Duration) {
 	if open := s.w.Checks.Ledger.Open(0); s.Up && !s.Paused && len(open) > 0 && by > 0 {
 		s.w.say(tape.Node(s.ID), "sees %d hours pass", by/time.Hour)
@@ -47,12 +47,12 @@ func (s *Server) leap(by time.Duration) {
 	}
 }
 
-// growOld lets days and weeks pass. Each time a replica restarts, every device asks for its last answer again, and
-// every other one that is open gives a new command.
+// ageCluster advances cluster time in several steps of days or weeks. After each step, a replica restarts and every
+// device sends a call: half of the open devices send a new command, and the rest repeat their last sequence number.
 func (w *World) growOld() {
 	k := w.Checks
 	r := w.dice.Roll(clockPurpose, plan.HashText("old"))
-	w.restartAll() // no feed is reported any more
+	w.restartAll() // so that no server still reports an attached feed
 	deserted := raft.Index(len(k.Log))
 	for _, by := range []time.Duration{check.AnswersKept - w.aged - time.Hour,
 		r.Between(2*time.Hour, check.AnswersKept), 10 * check.AnswersKept, 3 * check.AnswersKept} {

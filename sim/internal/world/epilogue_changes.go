@@ -14,12 +14,12 @@ import (
 	"parley/sim/plan"
 )
 
-// TimedChanges is the feature that ends a world with a few changes of members, on a plain network and while somebody
-// writes. Nothing else goes wrong, so the checker "liveness" can demand what each may cost:
+// TimedChanges returns the feature that ends a run with a few membership changes, on a reliable network and with
+// concurrent writes. There are no other faults, so the "liveness" checker can bound the cost of each change:
 //
-//   - one election if the leader goes or is to hand over, and none otherwise;
-//   - no write waits for a timer, and neither does the joint state;
-//   - it ends within changeTime.
+//   - It causes one election if the leader is removed or transfers leadership, and otherwise none.
+//   - Neither writes nor the joint configuration wait for a timer.
+//   - It finishes within maxChangeDuration.
 func TimedChanges() Feature {
 	return Feature{
 		Name: "timed changes",
@@ -32,28 +32,29 @@ func TimedChanges() Feature {
 	}
 }
 
-// On the plain network a packet and a save take a millisecond at most, and a save may have to wait for one before it.
+// On the reliable network, a packet or a save takes at most a millisecond, and a save may have to wait for an earlier
+// one.
 const (
 	plainSave   = 2 * (time.Millisecond + timing.SaveReplyDelay)
 	plainCommit = 2*time.Millisecond + plainSave
 	lookEvery   = 2 * time.Millisecond
 
-	// A write may find the leader probing a voter, and a configuration ahead of it.
+	// A write may have to wait for the leader to probe a voter, and for an earlier configuration entry.
 	changePause = 3*plainCommit + lookEvery
-	// The successor is brought level and told to stand. It saves its vote, gets the others', probes, and
-	// commits an entry.
+	// The successor catches up and is told to campaign. It saves its vote, collects the other votes, probes its
+	// followers and commits an entry.
 	handOverPause = plainCommit + time.Millisecond + plainSave + 3*plainCommit + lookEvery
 
-	// An operator's command may find another change under way, and is asked once more to see that it is in force. A
-	// change has up to four commands. A newcomer hears a heartbeat, may have to ask twice for its snapshot, and
-	// announces twice that it is ready. A removed server dials within a second, and hears that it is out.
+	// A change takes up to four operator commands. Each may find another change in progress, and is repeated once to
+	// confirm that it took effect. A new server waits for a heartbeat, may request its snapshot twice, and announces
+	// twice that it is ready. A removed server reconnects within a second and learns of its removal.
 	changeTime = 4*4*askChangeEvery + timing.Heartbeat + time.Second + 2*announceEvery + time.Second
 
 	announceEvery = 250 * time.Millisecond
 	writeEvery    = 20 * time.Millisecond
 )
 
-// timeChanges draws three changes that the cluster allows, one after the other.
+// timeChanges makes three random, valid membership changes in sequence.
 func (w *World) timeChanges() {
 	if !w.operators.active || slices.ContainsFunc(w.Servers, w.atlas.damaged) {
 		return
@@ -67,7 +68,7 @@ func (w *World) timeChanges() {
 	w.Plan.Knobs = plainReplicas(&before.Knobs)
 	w.Plan.Network.Streams = true
 	w.operators.timed = true
-	w.restartAll() // nobody remembers who was slow
+	w.restartAll() // discard the latencies that replicas have observed
 	r := w.dice.Roll(lifePurpose, plan.HashText("timed changes"))
 	w.openDevice()
 	for i := 0; i < 3 && w.calm(); i++ {
@@ -78,7 +79,8 @@ func (w *World) timeChanges() {
 	}
 }
 
-// openDevice has a new client sign up if no device is open, as after months of cluster time. The timed writes need one.
+// openDevice signs up a new client if no device is open, which happens after months of cluster time. The timed writes
+// need a device.
 func (w *World) openDevice() {
 	if len(w.Checks.Ledger.Open(0)) > 0 || !w.calm() {
 		return
@@ -87,7 +89,7 @@ func (w *World) openDevice() {
 	c := &Client{World: w, Number: n, Name: plan.Target(fmt.Sprintf("c%d", n)), user: user{Account: n, signup: true}}
 	c.script = []plan.Op{{ID: uint64(n)<<32 + 1, Client: n, Kind: plan.DoList}}
 	c.up = true
-	c.dev.count = 1 << 16 // before a rollback, a probe may have had the same number and the same device ids
+	c.dev.count = 1 << 16 // a probe from before a rollback may have had the same client number and device IDs
 	w.Clients = append(w.Clients, c)
 	c.next()
 	if !w.runUntil(time.Minute, func() bool { return c.finished }) || len(w.Checks.Ledger.Open(0)) == 0 {
@@ -136,7 +138,7 @@ func (w *World) timeSomeChange(r *plan.Roll, f plan.Fault) {
 	}
 }
 
-// timeChange lets a change happen that may take so many elections.
+// timeChange runs one membership change, and checks its duration, its write pauses and its number of elections.
 func (w *World) timeChange(what string, elections int, begin func()) {
 	k := w.Checks
 	lead := w.leader()
@@ -181,8 +183,8 @@ func (w *World) timeChange(what string, elections int, begin func()) {
 	}
 }
 
-// timeWrite gives the leader a command of one of the devices, again whenever it is refused, and says how long it took
-// until one was committed. It gives up after a limit.
+// timeWrite sends the leader a command from one of the devices, retrying after each rejection, and returns the time
+// until one commits. It gives up after limit.
 func (w *World) timeWrite(writers []*check.Device, limit time.Duration) time.Duration {
 	k := w.Checks
 	began := w.now

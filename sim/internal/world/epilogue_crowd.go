@@ -18,24 +18,25 @@ import (
 
 const crowdConn = 2 * farAhead
 
-// crowdCluster is a world as package crowd sees it. Only a majority of the voters runs, which is cheaper. The others
-// come back by turns.
+// crowdCluster adapts a run for package crowd, whose simulated users try edge cases. To save time, only a majority of
+// the voters runs, and the others rotate in.
 type crowdCluster struct {
 	w         *World
 	r         *plan.Roll
-	slowReads bool // so that commands overtake them
+	slowReads bool // delay reads, so that commands overtake them
 
-	comparesState bool // with the model, after each round
+	comparesState bool // compare the state with the model after each round
 }
 
-// RunCrowd lets a crowd give so many commands to a cluster without clients.
+// RunCrowd makes simulated users send the given number of commands to a cluster that has no other clients.
 func (w *World) RunCrowd(commands int) {
 	w.withCrowd("a crowd tries the rules of the chat", func() {
 		crowd.Run(w.crowd, w.Checks.Ledger.Model, w.crowd.r.UpTo, commands,
 			crowd.Interests{Conversation: w.Roll("conversational crowd", 0).UpTo(2) == 0, Erasure: w.Plan.HasErasure(),
 				All:   w.Plan.AllRules,
 				Later: HasLater(&w.Plan)})
-		// a server with rows from a snapshot deletes no files until enough others confirm these
+		// Start all servers, because one whose rows came from a snapshot deletes no files until enough peers confirm
+		// them.
 		if w.Plan.HasErasure() && w.failure == nil {
 			for _, s := range w.standing() {
 				s.start()
@@ -46,7 +47,7 @@ func (w *World) RunCrowd(commands int) {
 	})
 }
 
-// withCrowd restarts a majority of the voters for a crowd.
+// withCrowd restarts a majority of the voters, and then calls run with w.crowd set.
 func (w *World) withCrowd(deed string, run func()) {
 	if w.atlas.excused() {
 		return
@@ -62,7 +63,7 @@ func (w *World) withCrowd(deed string, run func()) {
 	w.Plan.Knobs.KeepEntries = knobs.KeepEntries
 	w.Plan.Knobs.KeepAway = knobs.KeepAway
 	w.Plan.Knobs.Effects = knobs.Effects
-	if w.Plan.HasErasure() { // a snapshot then takes longer than a round of purges
+	if w.Plan.HasErasure() { // so that a snapshot transfer outlasts a round of purges
 		w.Plan.Knobs.SnapshotChunk = knobs.SnapshotChunk
 	}
 	w.shutDown()
@@ -75,7 +76,7 @@ func (w *World) withCrowd(deed string, run func()) {
 
 func (c *crowdCluster) Over() bool { return c.w.failure != nil }
 
-// running picks one of the servers that are up.
+// runningServer returns the nth running server, wrapping around.
 func (c *crowdCluster) running(nth int) *Server {
 	up := slices.DeleteFunc(c.w.standing(), func(s *Server) bool { return !s.Up })
 	if len(up) == 0 {
@@ -84,7 +85,7 @@ func (c *crowdCluster) running(nth int) *Server {
 	return up[nth%len(up)]
 }
 
-// leader waits for one that has committed an entry. It is nil if the world has failed.
+// leader waits for a leader that has committed an entry in its term. It returns nil if the run has failed.
 func (c *crowdCluster) leader() *Server {
 	w := c.w
 	if !w.runUntil(time.Minute, func() bool { return w.succeeded(nil) }) {
@@ -94,7 +95,8 @@ func (c *crowdCluster) leader() *Server {
 	return w.leader()
 }
 
-// give makes calls of orders. Devices go on with the number that the log expects, and type the password in force.
+// sendOrders converts orders into calls and sends them to s. Each device uses the sequence number that the log expects
+// next, and its account's current password.
 func (c *crowdCluster) give(s *Server, orders []crowd.Order) ([]replica.Call, []passwords) {
 	orders = c.allowed(orders)
 	w := c.w
@@ -140,7 +142,7 @@ func (c *crowdCluster) give(s *Server, orders []crowd.Order) ([]replica.Call, []
 	return calls, typed
 }
 
-// token is that of the device's first contact.
+// token returns the token with which a device was first used.
 func (c *crowdCluster) token(id chat.DeviceID) session.Token {
 	if known := c.w.Checks.Ledger.Devices[session.DeviceID(id)]; known != nil {
 		return known.Token
@@ -159,13 +161,13 @@ func (c *crowdCluster) Commit(orders []crowd.Order, server int, queries []crowd.
 	c.await(lead)
 }
 
-// await waits for the results of a round, and looks at the state.
+// await waits for a round's responses, and then checks the state.
 func (c *crowdCluster) await(lead *Server) {
 	w := c.w
 	w.runUntil(time.Second, func() bool {
 		return !slices.ContainsFunc(w.Checks.Calls[lead.ID], func(open *check.OpenCall) bool { return !open.Stale })
 	})
-	if c.r.UpTo(4) == 0 { // it hashes the whole state
+	if c.r.UpTo(4) == 0 { // this check is expensive, because it hashes the whole state
 		w.Checks.AllFlushed()
 	}
 	if (w.Plan.AllRules || (c.comparesState && w.model().Level() >= chat.Rooms)) && !c.Over() {
@@ -232,7 +234,7 @@ func (c *crowdCluster) Restart(server int) {
 	}
 }
 
-// replace kills a server, and starts it or another.
+// restartOrSwap crashes a server, and then starts either it or a voter that was down.
 func (c *crowdCluster) replace(s *Server) {
 	w := c.w
 	away := slices.DeleteFunc(w.voting(w.standing()), func(s *Server) bool { return s.Up })

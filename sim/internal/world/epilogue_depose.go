@@ -10,7 +10,7 @@ import (
 	"parley/sim/plan"
 )
 
-// DeposedLeaders is the feature of leaders that are cut off with commands under way.
+// DeposedLeaders returns the feature that cuts off a leader with commands in flight.
 func DeposedLeaders() Feature {
 	return Feature{
 		Name: "deposed leaders",
@@ -27,9 +27,9 @@ func DeposedLeaders() Feature {
 	}
 }
 
-// depose leaves a leader with commands that its successor commits, and with more that nobody else gets. It learns which
-// are which from a snapshot or, in one world of three, from a log that stays shorter than its own was. The checkers
-// "answers" and "latency" see what it tells the callers.
+// depose cuts off a leader that has some commands that its successor will commit, and others that no peer received. The
+// old leader learns their outcomes from a snapshot or, in one run of three, from a log that stays shorter than its own.
+// The "answers" and "latency" checkers verify its responses.
 func (w *World) depose() {
 	if !w.canFailOver() {
 		return

@@ -10,11 +10,11 @@ import (
 	"parley/sim/plan"
 )
 
-// How soon a leader is found. The limits of liveness allow for the worst luck, and so let pass a cluster that always
-// takes three times as long. So a world ends with failovers under conditions that are the same in all worlds. One that
-// is slow proves nothing; a fleet compares many with what is usual.
+// This file measures failover time. The liveness deadlines allow for the worst case, so they would miss a cluster that
+// is consistently three times too slow. Some runs therefore end with failovers under standard conditions. A single slow
+// failover proves nothing, but a batch of runs compares many of them with the expected times.
 
-// TimedFailovers is the feature that measures how soon a leader is found.
+// TimedFailovers returns the feature that measures failover time.
 func TimedFailovers() Feature {
 	return Feature{Name: "timed failovers", Epilogue: &Epilogue{
 		Due: func(w *World) bool { return w.Plan.Failovers },
@@ -22,10 +22,10 @@ func TimedFailovers() Feature {
 	}}
 }
 
-// stagger is the time between the turns of two followers to stand: raft.Config.Stagger.
+// stagger is the interval between the campaigns of two followers. It matches raft.Config.Stagger.
 const stagger = 25 * time.Millisecond
 
-// timeFailovers takes the leader away in four ways, one after the other.
+// timeFailovers removes the leader in four different ways, and times each failover.
 func (w *World) timeFailovers() {
 	if !w.canFailOver() {
 		return
@@ -35,10 +35,10 @@ func (w *World) timeFailovers() {
 	w.Plan.Network = plan.PlainNetwork()
 	w.Plan.Knobs = plainReplicas(&saved.Knobs)
 	w.Plan.Network.Streams = true
-	w.restartAll() // nobody remembers who was slow
+	w.restartAll() // discard the latencies that replicas have observed
 
-	// An election takes at most 13 packets and saves of a millisecond, and a hint 5 ms. The first in rank stands within
-	// one stagger, the second within another.
+	// An election takes at most 13 packets and saves of a millisecond each, plus 5 ms for a disconnect hint. The
+	// first-ranked follower campaigns within one stagger, and the second within another.
 	const election = 20 * time.Millisecond
 	w.timeFailover("crash", 2*stagger+election, (*Server).crash)
 	w.timeFailover("hand-over", election, func(s *Server) { s.take(replica.Resign{}) })
@@ -50,8 +50,8 @@ func (w *World) timeFailovers() {
 	w.takeOver()
 }
 
-// takeOver starts all servers at about the same time. Then the leader dies while it writes, and one follower is a
-// little behind.
+// checkPreferredLeader checks that the lowest voter becomes leader in two cases: when all servers start at about the
+// same time, and when the leader crashes under load while one follower lags slightly.
 func (w *World) takeOver() {
 	if !w.calm() {
 		return
@@ -78,7 +78,8 @@ func (w *World) takeOver() {
 	old.start()
 }
 
-// lowestLeads waits for a leader that stays, and demands that no lower voter runs.
+// requireLowestLeads waits for a stable leader. If the plan sets Prefer, it must be the running voter with the lowest
+// ID.
 func (w *World) lowestLeads() {
 	w.Checks.Looked("liveness")
 	if !w.runUntil(time.Minute, func() bool { s := w.leader(); return s != nil && w.now > s.won+timing.PreferWithin }) {
@@ -112,6 +113,6 @@ func (w *World) timeFailover(cause string, usual time.Duration, strike func(*Ser
 	w.stats.Failovers = append(w.stats.Failovers, result.Failover{Cause: cause, Took: w.now - began, Usual: usual})
 	old.crash()
 	old.mendDisk()
-	w.run(w.now + stagger) // until all have heard of that
+	w.run(w.now + stagger) // wait until all peers have noticed the crash
 	old.start()
 }

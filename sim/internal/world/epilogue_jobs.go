@@ -18,10 +18,11 @@ import (
 	"parley/sim/plan"
 )
 
-// The last epilogue: a crowd interferes with the jobs of a cluster (crowd/jobs.go). The cluster is a new and small one,
-// so it has all features whatever the plan has, and costs little. epilogue_stages.go holds the stages back.
+// This file implements the last epilogue, in which simulated users from package crowd interfere with background jobs.
+// It founds a new, small cluster, which is cheap and has every feature regardless of the plan. epilogue_stages.go
+// delays the individual stages of the jobs.
 
-// MeetJob has a job of the kind Arg follow the world.
+// MeetJob is a pseudo-fault that adds a job of kind Arg to this epilogue.
 const MeetJob plan.FaultKind = "meet-job"
 
 const (
@@ -32,29 +33,29 @@ const (
 	catchUpCounted    plan.Mark = "server catches up under load with one snapshot"
 )
 
-// JobMarks returns the marks of this epilogue.
+// JobMarks returns the coverage points of this epilogue.
 func JobMarks() []plan.Mark {
 	return []plan.Mark{stageHeld, stageFailed, snapshotInStage, finishedUnderLoad, catchUpCounted}
 }
 
-// JobCluster is the world's part of a crowd.JobCluster. Package workload adds what callers choose.
+// JobCluster implements most of crowd.JobCluster. Package workload adds the methods that choose requests.
 type JobCluster struct {
 	*crowdCluster
 	stages
-	left []plan.Fault // the jobs that have not begun
+	left []plan.Fault // the jobs that have not started
 
-	behind    *Server // that catches up; nil: none does
-	installed int     // snapshots that it had installed before
+	behind    *Server // the server that is catching up, or nil
+	installed int     // the number of snapshots that laggard had installed beforehand
 }
 
-// JobsDue lists the jobs that are to follow the world.
+// JobsDue returns the jobs that this epilogue will run.
 func (w *World) JobsDue() []plan.Fault {
 	list := slices.DeleteFunc(slices.Clone(w.pinned), func(f plan.Fault) bool { return f.Kind != MeetJob })
 	slices.SortFunc(list, func(a, b plan.Fault) int { return cmp.Compare(a.ID, b.ID) })
 	return list
 }
 
-// RunJobs founds a new cluster, lets a function work on it, and demands that nothing is left over.
+// RunJobs founds a new cluster, calls work, and checks that no background work is left unfinished.
 func (w *World) RunJobs(work func(*JobCluster)) {
 	before := w.Plan
 	defer func() {
@@ -75,8 +76,8 @@ func (w *World) RunJobs(work func(*JobCluster)) {
 	}
 }
 
-// planOfJobs mostly has a log that is cut at once, and snapshots of many pieces. Its operations and faults only turn
-// their features on.
+// planOfJobs returns the plan for the job cluster. It usually compacts the log immediately, and splits snapshots into
+// many chunks. Its operations and faults serve only to enable their features.
 func planOfJobs(old *plan.Plan, r *plan.Roll) plan.Plan {
 	p := plan.Plan{Seed: old.Seed, Voters: min(3, old.Machines()), Clients: 4, Multi: true, Password: true,
 		Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []plan.Op{{Kind: DoUpload}, {Kind: plan.DoAlert}},
@@ -89,13 +90,13 @@ func planOfJobs(old *plan.Plan, r *plan.Roll) plan.Plan {
 	p.Knobs.Effects = plan.Span(time.Duration(1+19*r.UpTo(2)) * time.Millisecond)
 	p.Knobs.CutWithRows = old.Knobs.CutWithRows
 	p.Knobs.Sizes = old.Knobs.Sizes
-	// Jobs sweep rooms that are long enough for many steps.
+	// Use the default sweep sizes, because the jobs' rooms are long enough to need many steps anyway.
 	p.Knobs.Sizes.SweptMessages = 0
 	p.Knobs.Sizes.SweptRows = 0
 	return p
 }
 
-// found starts the servers of another plan on empty disks.
+// foundCluster switches to plan p and starts its servers on empty disks.
 func (w *World) found(p plan.Plan) {
 	w.stats.Committed += uint64(len(w.Checks.Log))
 	w.Servers = w.Servers[:p.Machines()]
@@ -113,7 +114,8 @@ func (w *World) found(p plan.Plan) {
 	w.posts = nil
 	w.install(w.features)
 	w.replaceLog(w.Checks.Founded)
-	w.push.forgotten = []string{w.Subscription(PushHosts()[0], "s1").Endpoint} // one of the pool
+	// An endpoint from the pool of subscriptions.
+	w.push.forgotten = []string{w.Subscription(PushHosts()[0], "s1").Endpoint}
 	for i := range w.own {
 		w.own[i].Watch = w.own[i].Begin()
 	}
@@ -124,7 +126,7 @@ func (w *World) found(p plan.Plan) {
 	}
 }
 
-// Begin gives each job random values of its own, so that shrinking can leave out the others.
+// Begin starts a job. Each job has its own random stream, so that shrinking can remove the others.
 func (c *JobCluster) Begin(name string) func(int) int {
 	c.w.announce("commands meet %s", name)
 	c.r = c.w.Roll("job", c.left[0].ID)
@@ -133,16 +135,16 @@ func (c *JobCluster) Begin(name string) func(int) int {
 	return c.r.UpTo
 }
 
-// Roll returns the random values of the present job.
+// Roll returns the current job's random stream.
 func (c *JobCluster) Roll() *plan.Roll { return c.r }
 
-// Caller returns a client without a script that calls as a device, which may be zero.
+// Caller returns a client without a script that sends calls as the given device, which may be zero.
 func (c *JobCluster) Caller(id chat.DeviceID) *Client {
 	return &Client{World: c.w, Number: firstImporter - 1, Name: "caller", up: true, user: user{finished: true},
 		dev: identity{id: [16]byte(id), token: c.token(id)}}
 }
 
-// Propose waits until the leader has appended an entry, or has answered.
+// Propose sends the orders, and waits until the leader has appended an entry or responded.
 func (c *JobCluster) Propose(orders []crowd.Order, server int, queries []crowd.Order) {
 	if lead := c.leader(); lead != nil {
 		last := lead.Status.Raft.Last.Index
@@ -155,8 +157,8 @@ func (c *JobCluster) Propose(orders []crowd.Order, server int, queries []crowd.O
 	}
 }
 
-// Commit also waits until the server of a stage has applied the commands. It soon gives up, because they
-// may wait for that stage.
+// Commit is like Propose, but also waits until the server with the held stage has applied the commands. It times out
+// quickly, because the commands may be blocked by that stage.
 func (c *JobCluster) Commit(orders []crowd.Order, server int, queries []crowd.Order) {
 	w := c.w
 	calls := c.w.calls
@@ -167,14 +169,14 @@ func (c *JobCluster) Commit(orders []crowd.Order, server int, queries []crowd.Or
 	})
 }
 
-// owes says that a server has not answered all calls of the crowd behind an id.
+// hasOpenCalls reports whether a server has unanswered calls from the simulated users with IDs above after.
 func (c *JobCluster) owes(s *Server, after uint64) bool {
 	return slices.ContainsFunc(c.w.Checks.Calls[s.ID], func(open *check.OpenCall) bool {
 		return open.Conn == crowdConn && open.ID > after
 	})
 }
 
-// Download often finds that a server has lost its copy, so that it has to wait for another.
+// Download downloads a file. It often destroys one server's copy first, so that the server has to fetch another.
 func (c *JobCluster) Download(by chat.DeviceID, id chat.FileID) {
 	key := c.w.model().File(id).Key()
 	if s := c.running(c.r.UpTo(12)); c.w.those(func(o *Server) bool {
@@ -188,7 +190,7 @@ func (c *JobCluster) Download(by chat.DeviceID, id chat.FileID) {
 	}
 }
 
-// Post sends a post with the key that it has.
+// Post sends a post without changing its key.
 func (c *JobCluster) Post(q replica.Post) { c.Caller(chat.DeviceID{}).post(c.r, q, true) }
 
 // ReplaceLeader restarts the leader.
@@ -198,14 +200,14 @@ func (c *JobCluster) ReplaceLeader() {
 	}
 }
 
-// ReplaceServer does nothing once the spare is taken, or while snapshots are counted.
+// ReplaceServer replaces a server with the spare. It does nothing if the spare is used or a catch-up is being measured.
 func (c *JobCluster) ReplaceServer() {
 	if w := c.w; w.operators.spares < w.Plan.Spares && c.behind == nil && c.watched&crowd.Snapshots != 0 {
 		w.replaceServer(plan.Fault{On: c.running(c.r.UpTo(12)).Name})
 	}
 }
 
-// LeaveBehind begins to count the snapshots of a follower.
+// LeaveBehind stops a follower while meanwhile runs, and then counts the snapshots that it needs to catch up.
 func (c *JobCluster) LeaveBehind(meanwhile func()) {
 	w := c.w
 	if !w.calm() || !w.canFailOver() {
@@ -221,8 +223,8 @@ func (c *JobCluster) LeaveBehind(meanwhile func()) {
 	s.start()
 }
 
-// countSnapshots demands that one is enough. The leader keeps the log behind a snapshot up to a number of bytes that no
-// world reaches.
+// countSnapshots checks that one snapshot is enough to catch up. The leader retains the log after a snapshot, up to a
+// size that no run reaches.
 func (c *JobCluster) countSnapshots() {
 	if s := c.behind; s != nil {
 		c.w.Checks.Looked("liveness")
@@ -236,13 +238,14 @@ func (c *JobCluster) countSnapshots() {
 	}
 }
 
-// A job may take jobRounds rounds of load. That outlasts the longest pause after a failure, which is 13 s for a file.
+// A job must finish within jobRounds rounds of load. That exceeds the longest backoff, which is 13 s for a file.
 const (
 	jobRound  = 200 * time.Millisecond
 	jobRounds = 150
 )
 
-// Finish demands only what the entries up to now have begun, so it can end while the load goes on.
+// Finish waits for the work started by the entries committed so far. It ignores later work, so it can return while the
+// load continues.
 func (c *JobCluster) Finish(load func()) {
 	w := c.w
 	goal := uint64(len(c.w.Checks.Log))
@@ -269,7 +272,8 @@ func (c *JobCluster) Finish(load func()) {
 	c.behind = nil
 }
 
-// unfinishedJob says what the entries up to a position have left to do, or nothing, and under which name that fails.
+// unfinishedJob describes any work still pending for the entries up to goal, and names the responsible checker. text is
+// empty if nothing is pending.
 func (w *World) unfinishedJob(goal uint64) (checker, text string) {
 	for _, s := range w.standing() {
 		if s.Status.Applied < raft.Index(goal) {

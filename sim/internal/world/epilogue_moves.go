@@ -9,11 +9,12 @@ import (
 	"parley/sim/plan"
 )
 
-// crowdMoves lets shrinking work on crowds. A tape records their moves, and a plan that lists moves allows only those.
+// crowdMoves makes the actions of package crowd shrinkable. A recording lists the moves that were made, and a plan that
+// lists moves allows only those.
 type crowdMoves struct {
-	listed map[moveName]plan.Move // empty: all are allowed
+	listed map[moveName]plan.Move // if empty, all moves are allowed
 	turn   string
-	made   map[string]int // in this turn, by kind
+	made   map[string]int // the number of moves in this turn, by kind
 }
 
 type moveName struct {
@@ -29,7 +30,7 @@ func newCrowdMoves(list []plan.Move) crowdMoves {
 	return m
 }
 
-// move says whether the crowd may make its next move of a kind, and with which choice.
+// move reports whether the next move of kind do is allowed, and returns the argument to use for it.
 func (c *crowdCluster) move(do string, arg int) (int, bool) {
 	m := &c.w.moves
 	move := plan.Move{Turn: m.turn, Do: do, Nth: m.made[do], Drawn: c.r.Drawn(), Arg: arg}
@@ -61,10 +62,10 @@ func (c *crowdCluster) Turn(name string, left int) (int, bool) {
 
 func (c *crowdCluster) Story(drawn int) (int, bool) { return c.move("story", drawn) }
 
-// allowed returns the orders that the plan has not left out. Checks rely on the feature level that a crowd asks for, so
-// without that request a world could fail in the same way, and have no bug.
+// allowed returns the orders that the plan has not removed. Requests for a feature level are always kept, because the
+// checks rely on that level and could otherwise fail in the same way without a bug.
 func (c *crowdCluster) allowed(orders []crowd.Order) []crowd.Order {
-	isDrill := c.r == nil // it only borrows give: its orders are fixed, and are no moves
+	isDrill := c.r == nil // a fixed scenario that only uses sendOrders; its orders aren't moves
 	if isDrill || (len(c.w.moves.listed) == 0 && c.w.tape.Tape == nil) {
 		return orders
 	}

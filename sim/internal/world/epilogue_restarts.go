@@ -23,12 +23,12 @@ const (
 
 const (
 	absentAfter = 2 * time.Second             // replica.Config.AbsentAfter
-	longSilence = absentAfter + 3*time.Second // stands for the documented minute
+	longSilence = absentAfter + 3*time.Second // replaces the documented minute
 	quickResume = 3 * time.Second
 	slowResume  = replica.DefaultSurveyWait + quickResume
 )
 
-// TimedRestarts is the feature that restarts servers while others are silent.
+// TimedRestarts returns the feature that restarts servers while others are silent.
 func TimedRestarts() Feature {
 	return Feature{
 		Name:  "timed restarts",
@@ -100,7 +100,7 @@ func (w *World) restartDuringSilence(r *plan.Roll) {
 		return
 	}
 	running := voters[minority:]
-	mayHoldCommits := len(voters) == 2*minority+1 // they are a quorum with the restarted server
+	mayHoldCommits := len(voters) == 2*minority+1 // the silent servers form a quorum with the restarted one
 	silence := longSilence
 	if r.UpTo(4) == 0 {
 		silence = time.Second
@@ -207,7 +207,7 @@ func (w *World) requireCommit(limit time.Duration, after string) time.Duration {
 	return took
 }
 
-// awaitCommit gives commands to every running leader until one is committed.
+// awaitCommit sends commands to every running leader until one is committed or limit has passed.
 func (w *World) awaitCommit(limit time.Duration) (took time.Duration, committed bool) {
 	began := w.now
 	before := len(w.Checks.Log)

@@ -15,10 +15,10 @@ import (
 	"parley/sim/plan"
 )
 
-// opsAfterRestore is about how much all clients together do in the new cluster.
+// opsAfterRestore is the approximate total number of client operations in the restored cluster.
 const opsAfterRestore = 40
 
-// Restores is the feature of backups, and a new cluster that begins with one.
+// Restores returns the feature that takes a backup and later founds a new cluster from it.
 func Restores() Feature {
 	return Feature{Name: "restores", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.BackupRestore, Aim: aServer, Chance: 200_000,
@@ -42,7 +42,7 @@ func Restores() Feature {
 	}}
 }
 
-// restore makes the new cluster, and lets it live: one founder comes late, and a leader dies.
+// restore founds a new cluster from the backup and runs it. One founder starts late, and a leader crashes.
 func (w *World) restore() {
 	w.shutDown()
 	w.keepFounders()
@@ -90,7 +90,7 @@ func (w *World) restore() {
 	w.outliveRestore()
 }
 
-// restoredDisk is that of a founder.
+// restoredDisk returns a founder's disk, initialised from the backup.
 func (w *World) restoredDisk() *disk.Disk {
 	d := disk.New(w.chain, nil)
 	begin := replica.Restored(w.backup.Of, w.chain)
@@ -105,7 +105,7 @@ func (w *World) restoredDisk() *disk.Disk {
 	return d
 }
 
-// comeBack starts a client with the files that it had, and more to do. It stays away for a while first.
+// reconnect restarts a client with its existing files and some new operations. It stays offline for away first.
 func (c *Client) comeBack(r *plan.Roll, away time.Duration) {
 	c.script = slices.Clip(c.script[:c.item])
 	for _, op := range plan.DrawOps(r, c.Number, 1+opsAfterRestore/len(c.World.Clients), len(c.World.Clients)) {
@@ -130,7 +130,7 @@ func (c *Client) comeBack(r *plan.Roll, away time.Duration) {
 	})
 }
 
-// startOver is what a person does who is told that the cluster is another one: log in on a new device.
+// startOver makes a user sign in on a new device, after being told that the cluster's history has changed.
 func (c *Client) startOver() {
 	if c.World.epoch == 1 && !c.World.wentBack {
 		c.World.fail("client", "c%d is told that it has seen another history, and nothing was restored", c.Number)
@@ -143,16 +143,16 @@ func (c *Client) startOver() {
 	c.relogin = false
 }
 
-// Most devices go on after a restore, as core/session/epoch.go says. The others stop, as older programs
-// do, and log in anew.
+// Most devices continue after a restore, following the protocol in package session. The rest behave like older clients,
+// which stop and sign in again.
 
-// follows tells whether the client goes on with a restored cluster.
+// follows reports whether the cluster was restored or rolled back and this client continues with it.
 func (c *Client) follows() bool { return (c.World.epoch > 1 || c.World.wentBack) && c.mayFollow() }
 
 func (c *Client) mayFollow() bool { return c.Number%4 != 1 }
 
-// unsettle puts the device's last message in the backup back into the outbox, as if the device had crashed before it
-// saved the answer. The checker "exactly-once" notices if it is sent under another number.
+// requeueLastSend puts the device's last message in the backup back into the outbox, as if the device had crashed
+// before saving the response. The "exactly-once" checker fails if it is resent with another sequence number.
 func (c *Client) unsettle() {
 	d := c.World.Checks.Ledger.Devices[c.dev.id]
 	for _, s := range c.settled {
@@ -167,7 +167,8 @@ func (c *Client) unsettle() {
 	}
 }
 
-// crossed is called when the machine goes on in the new epoch. The client may crash before or after its outbox knows.
+// enteredNewEpoch is called when the session machine moves to the new epoch. It sometimes crashes the client, before or
+// after the outbox has recorded the move.
 func (c *Client) crossed() {
 	c.World.Mark(coverage.FollowedRestore, c.Name)
 	if r := c.Roll("crossed", uint64(c.life)); r.UpTo(3) == 0 {
@@ -178,7 +179,7 @@ func (c *Client) crossed() {
 	}
 }
 
-// feedCrossed is called when a feed is granted in another epoch than that of the reader's cursor.
+// feedEnteredNewEpoch is called when a feed is granted in a different epoch than the reader's cursor.
 func (c *Client) feedCrossed() {
 	c.World.Checks.Looked("restore")
 	if !c.follows() || !c.feed.asked.FromCursor {
@@ -188,7 +189,8 @@ func (c *Client) feedCrossed() {
 	c.forgetCursor()
 }
 
-// crossOutbox looks at the Save that takes an outbox into the new epoch: its numbers must go on where the backup ends.
+// crossOutbox checks the Save that moves an outbox to the new epoch. Its sequence numbers must continue from the end of
+// the backup.
 func (c *Client) crossOutbox(s *session.Save) {
 	if c.box.Pos.Epoch == 0 || (s.Pos.Epoch == c.box.Pos.Epoch && s.History.Crossings == c.box.History.Crossings) {
 		return

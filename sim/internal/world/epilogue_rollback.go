@@ -13,7 +13,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Rollbacks is the feature of a whole cluster that is put back to older copies.
+// Rollbacks returns the feature that rolls the whole cluster back to older disk images.
 func Rollbacks() Feature {
 	return Feature{Name: "rollbacks", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.ClusterRollback, Aim: idleOrBusy, Chance: 100_000, Once: true},
@@ -27,7 +27,7 @@ func idleOrBusy(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	f.Arg = f.ID % 2
 }
 
-// machineImage is what a snapshot has of a server.
+// machineImage is a server's persistent state, as captured by a virtual machine snapshot.
 type machineImage struct {
 	disk  disk.Image
 	boot  uint64
@@ -58,9 +58,9 @@ func (s *Server) putBack(m machineImage) {
 	s.Files = m.files
 }
 
-// rollBackAll makes the copies, lets the future happen that will be lost, and puts the copies back.
+// rollBackAll copies all disks, runs the cluster for a while, and then restores the copies.
 func (w *World) rollBackAll() {
-	w.demand(0) // stretches need the newest level
+	w.demand(0) // rollback detection needs the newest feature level
 	stored := func() bool {
 		return w.lagging() == "" && w.agreed() &&
 			!slices.ContainsFunc(w.standing(), func(s *Server) bool { return int(s.Disk.Last()) != len(w.Checks.Log) })
@@ -137,13 +137,14 @@ func (w *World) rollBackAll() {
 	w.recover()
 }
 
-// lostKnowledge says where a client has something of the lost history, until it is told.
+// lostKnowledge records which of a client's files refer to rolled-back history. It is cleared as the client is
+// notified.
 type lostKnowledge struct {
 	outbox, feed bool
-	any          bool // it may be told, now or after a crash
+	any          bool // the client may legitimately be notified, now or after a crash
 }
 
-// toldOfRollback is called when a server tells a client that the cluster went back in time.
+// checkRollbackNotice checks that a client that is notified of a rollback has actually seen lost history.
 func (c *Client) toldOfRollback(s *Server, shown session.Anchor) {
 	c.World.Checks.Looked("restore")
 	if !c.ofLostHistory.any {
@@ -155,13 +156,13 @@ func (c *Client) toldOfRollback(s *Server, shown session.Anchor) {
 	c.World.MarkIf(s.Status.Raft.Compact.Index > raft.Index(shown.Index), coverage.RollbackWasCompact, c.Name)
 }
 
-// shownHistory is what an attempt has shown.
+// shownHistory is the epoch and log checksum that a request presented to the server.
 type shownHistory struct {
 	epoch  uint64
 	anchor session.Anchor
 }
 
-// judgeReply looks at an answer before the client's machine does.
+// judgeReply checks a response for rollback handling, before the session machine sees it.
 func (c *Client) judgeReply(s *Server, r *replica.Reply) {
 	sent := c.shown[r.ID]
 	switch anchor := sent.anchor; {
@@ -173,8 +174,8 @@ func (c *Client) judgeReply(s *Server, r *replica.Reply) {
 	}
 }
 
-// judgeGrant demands that a feed goes on only if nothing in the client's files would have it refused after a crash.
-// Otherwise the reader would begin again, and see events twice.
+// checkGrant checks that a feed resumes only if nothing in the client's files would get it rejected after a crash.
+// Otherwise the reader would start again and see events twice.
 func (c *Client) judgeGrant(s *Server, a *replica.Attached) {
 	switch saved := c.box.Pos; {
 	case c.ofLostHistory.feed:

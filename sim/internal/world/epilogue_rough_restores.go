@@ -7,15 +7,15 @@ import (
 	"parley/sim/plan"
 )
 
-// roughRestores has a scenario of package restores follow the world. Its Arg is the seed of that.
+// roughRestores is a pseudo-fault that ends the run with a scenario from package restores. Arg is the scenario's seed.
 const roughRestores plan.FaultKind = "rough-restores"
 
-// opsPerRoughRestores keeps the scenarios below a fiftieth of the time of worlds: a plan with so many operations has
-// one for sure.
+// opsPerRoughRestores is the average number of planned operations per scenario. It keeps the scenarios below 2% of
+// total run time.
 const opsPerRoughRestores = 600
 
-// RoughRestores is the feature of devices that live through several restores and rollbacks, while old
-// servers still answer.
+// RoughRestores returns the feature that takes devices through several restores and rollbacks while old servers still
+// respond.
 func RoughRestores() Feature {
 	isRough := func(f plan.Fault) bool { return f.Kind == roughRestores }
 	return Feature{
@@ -49,7 +49,7 @@ func (w *World) playRoughRestores(seed uint64) {
 	}
 	w.announce("devices live through restores and rollbacks, with small clusters of their own")
 	w.fail("restore", "%s", r.Failure)
-	if f := w.failure; f != nil { // the world's own servers have no part in it
+	if f := w.failure; f != nil { // the main run's servers are not involved in the failure
 		f.Entries = nil
 		f.Past = nil
 		f.State = r.Story

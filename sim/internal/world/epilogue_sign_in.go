@@ -13,7 +13,7 @@ import (
 // signInCluster implements crowd.SignInCluster.
 type signInCluster struct{ *crowdCluster }
 
-// RunSignIns lets the sign-in crowd give so many commands.
+// RunSignIns makes simulated users send the given number of commands that exercise authentication.
 func (w *World) RunSignIns(commands int) {
 	w.withCrowd("a crowd tries all ways to sign in", func() {
 		crowd.RunSignIns(signInCluster{w.crowd}, w.model(), w.crowd.r.UpTo, commands,

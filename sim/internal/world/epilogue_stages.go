@@ -13,32 +13,32 @@ import (
 	"parley/sim/plan"
 )
 
-// stages holds back one stage of a job at a time, as a slow disk, service or link would. A stage is something that a
-// shell does for its replica, or the answer to that.
+// stages holds back one stage of a background job at a time, as a slow disk, service or link would. A stage is an I/O
+// operation that a server performs for its replica, or the delivery of its result.
 type stages struct {
 	watched crowd.Work
 	held    *stage
-	times   map[string]int // how often each kind was held in this job; looked up only
+	times   map[string]int // how often each kind was held in this job; never iterated
 }
 
 type stage struct {
 	work   crowd.Work
 	kind   string
-	text   string // for cards
+	text   string // the description for failure reports
 	resume func()
-	fail   func() // another way to end it; may be nil
+	fail   func() // ends the stage with a failure instead; may be nil
 
 	server *Server
 	life   int
 }
 
-// watches says that the next stage of a kind may be held back. The cluster may be nil.
+// mayHold reports whether the next stage of this kind of work may be held back. c may be nil.
 func (c *JobCluster) watches(work crowd.Work) bool {
 	return c != nil && c.held == nil && c.watched&work != 0
 }
 
-// reach holds a stage back, or lets it go on. It prefers the kinds that have had few turns, so frequent ones do not
-// crowd out the others.
+// holdOrResume either holds a stage back or lets it continue. It prefers kinds that have rarely been held, so that
+// frequent kinds don't dominate.
 func (c *JobCluster) reach(s *Server, st stage) {
 	if c.r.UpTo(3+3*c.times[st.kind]) > 1 {
 		st.resume()
@@ -52,7 +52,7 @@ func (c *JobCluster) reach(s *Server, st stage) {
 	c.w.say(tape.Node(s.ID), "%s %s", tape.Delayed, st.text)
 }
 
-// atStage does something for a job now, or when the crowd has interfered.
+// atStage calls do, either now or after the simulated users have interfered with this stage.
 func (s *Server) atStage(work crowd.Work, kind string, do func()) {
 	if s.w.jobs.watches(work) {
 		s.w.jobs.reach(s, stage{work: work, kind: kind, text: kind, resume: do})
@@ -61,7 +61,7 @@ func (s *Server) atStage(work crowd.Work, kind string, do func()) {
 	}
 }
 
-// atStage is the same for the beginning or the end of a job about a file. The answer of a bucket can be lost.
+// atStage is like Server.atStage, for the start or end of a file job. A bucket's response can also be lost.
 func (j *fileJob) atStage(part string, do func()) {
 	if !j.s.w.jobs.watches(crowd.Copies) {
 		do()
@@ -69,13 +69,14 @@ func (j *fileJob) atStage(part string, do func()) {
 	}
 	st := stage{work: crowd.Copies, kind: fmt.Sprint(part, j.Kind),
 		text: "the " + part + " of the job to " + describe.FileJob(&j.FileJob), resume: do}
-	if j.Bucket != "" && (j.Kind != replica.PullFile || part != "end") { // by its end a pull has written the copy
+	// A pull has already written its copy when it ends.
+	if j.Bucket != "" && (j.Kind != replica.PullFile || part != "end") {
 		st.fail = func() { j.end(replica.FileFailed, "the bucket does not answer") }
 	}
 	j.s.w.jobs.reach(j.s, st)
 }
 
-// stageOf describes an input as a stage. One that is none has no work.
+// stageOf returns the stage that an input represents. Its work field is zero if the input isn't a stage.
 func (c *JobCluster) stageOf(s *Server, input replica.Input) (st stage) {
 	switch in := input.(type) {
 	case replica.Fetched, replica.Matched:
@@ -123,9 +124,9 @@ func (c *JobCluster) stageOf(s *Server, input replica.Input) (st stage) {
 	return st
 }
 
-// take gives a server an input, unless that is a stage to hold back.
+// take passes an input to a server, unless it is a stage that gets held back.
 func (c *JobCluster) take(s *Server, in replica.Input) {
-	if c.held != nil { // calls may wait for it, on any server
+	if c.held != nil { // the held stage may delay calls on any server
 		s.trouble(timing.Heartbeat)
 	}
 	st := c.stageOf(s, in)
@@ -139,7 +140,8 @@ func (c *JobCluster) take(s *Server, in replica.Input) {
 	c.reach(s, st)
 }
 
-// Watch ends the stage that is held back, unless its server has died.
+// Watch selects the work whose stages may be held. It releases the currently held stage, unless that server has
+// crashed.
 func (c *JobCluster) Watch(work crowd.Work) {
 	st := c.held
 	c.watched = work
@@ -153,12 +155,12 @@ func (c *JobCluster) Watch(work crowd.Work) {
 	}
 }
 
-// Held waits for a stage.
+// Held waits for a stage to be held back, and reports whether one was.
 func (c *JobCluster) Held(within time.Duration) bool {
 	return c.w.runUntil(within, func() bool { return c.held != nil })
 }
 
-// DelayCommits stalls the disks of the followers, unless snapshots are counted.
+// DelayCommits stalls the followers' disks, unless a catch-up is being measured.
 func (c *JobCluster) DelayCommits(d time.Duration) {
 	if c.behind != nil {
 		return
@@ -172,7 +174,8 @@ func (c *JobCluster) DelayCommits(d time.Duration) {
 	c.w.run(c.w.now + d)
 }
 
-// Disrupt does nothing while snapshots are counted.
+// Disrupt fails the held stage, restarts the leader or isolates the stage's server. It does nothing while a catch-up is
+// being measured.
 func (c *JobCluster) Disrupt(meanwhile func()) {
 	switch st := c.held; {
 	case st == nil || c.behind != nil:
@@ -180,7 +183,7 @@ func (c *JobCluster) Disrupt(meanwhile func()) {
 		c.w.Mark(stageFailed, st.server.Name)
 		st.resume = st.fail
 		st.text += ", which fails instead"
-	case c.w.unfinishedChange() != "" || st.work == crowd.Snapshots: // the others may be no majority
+	case c.w.unfinishedChange() != "" || st.work == crowd.Snapshots: // the remaining servers might not be a majority
 	case c.r.UpTo(3) == 0:
 		c.ReplaceLeader()
 	case c.w.canFailOver() && st.server.member():
@@ -188,7 +191,8 @@ func (c *JobCluster) Disrupt(meanwhile func()) {
 	}
 }
 
-// cutOff has a server miss so much that it needs a snapshot. If it has led, it mostly gets the lead back.
+// cutOff isolates a server until it needs a snapshot. If it was the leader, leadership is usually transferred back to
+// it.
 func (c *JobCluster) cutOff(s *Server, meanwhile func()) {
 	w := c.w
 	led := s.Leads() != 0

@@ -8,16 +8,17 @@ import (
 	"parley/sim/plan"
 )
 
-// Another cluster is made of this one's data, and meets its servers. Each scene knows how that came about, and so
-// whether they must stop for good or must not. Leaders, stores and what peers have seen of them are those of the
-// world's replicas. The other cluster is only its calls and its proof, without signatures.
+// This file runs scenarios in which a second cluster is created from this cluster's data and contacts its servers. Each
+// scenario knows how the second cluster was created, and therefore whether the old servers must stop permanently or
+// keep running. The old servers are the run's real replicas. The second cluster is simulated only by its calls and its
+// unsigned proof.
 
-// Successor is the fault that has such scenes follow the world. Its Arg is the number of the first.
+// Successor is a pseudo-fault that ends the run with these scenarios. Arg selects the first one.
 const Successor plan.FaultKind = "successor"
 
 const scenesPerWorld = 3
 
-// Successors is the feature of old servers that meet a successor or a drill.
+// Successors returns the feature in which old servers encounter a successor cluster or a test restore.
 func Successors() Feature {
 	is := func(f plan.Fault) bool { return f.Kind == Successor }
 	return Feature{
@@ -39,7 +40,7 @@ func Successors() Feature {
 	}
 }
 
-// The marks of scenes.
+// Coverage points for the successor scenarios.
 const (
 	StoppedForGood plan.Mark = "old server stopped for good"
 	OutlivedDrill  plan.Mark = "cluster outlived a drill"
@@ -50,11 +51,11 @@ type successorScene struct {
 	roll    *plan.Roll
 	story   string
 	servers []*oldServer // in a random order
-	signer  *oldServer   // the first
+	signer  *oldServer   // servers[0], whose data the other cluster is created from
 	proof   successor.Proof
-	address *oldServer // whose address the other cluster has taken; nil: nobody's
+	address *oldServer // the server whose address the other cluster has taken, or nil
 
-	replaced bool // the other cluster is a successor by now, so servers may stop, and none may begin
+	replaced bool // the other cluster is now a successor, so old servers may stop and must not start serving
 }
 
 func (w *World) meetSuccessors(first uint64) {
@@ -93,7 +94,8 @@ func (w *World) meetSuccessors(first uint64) {
 	}
 }
 
-// newSuccessorScene gives servers that are down, and have met no other cluster. The proof is that of a backup.
+// newSuccessorScene shuts down all servers and returns a scenario in which they have seen no other cluster. The proof
+// initially describes a restored backup.
 func (w *World) newSuccessorScene(story string, r *plan.Roll) *successorScene {
 	w.shutDown()
 	sc := &successorScene{w: w, roll: r, story: story}
@@ -105,9 +107,10 @@ func (w *World) newSuccessorScene(story string, r *plan.Roll) *successorScene {
 	return sc
 }
 
-// ---- Servers must stop.
+// ---- Scenarios in which the servers must stop.
 
-// recoveryBesideCluster may have the successor reach only one old server, which must tell the others.
+// recoveryBesideCluster recovers a member while the others run. The successor may reach only one old server, which must
+// tell the rest.
 func (sc *successorScene) recoveryBesideCluster() {
 	sc.wait(0, time.Second)
 	sc.lose(sc.signer)
@@ -119,7 +122,7 @@ func (sc *successorScene) recoveryBesideCluster() {
 	sc.appear(sc.coin())
 }
 
-// replacedWhileDown is a restore at an old address, or a recovery anywhere.
+// replacedWhileDown replaces a cluster that is down, by a restore at an old address or a recovery at any address.
 func (sc *successorScene) replacedWhileDown() {
 	lost := 1 + sc.roll.UpTo(len(sc.servers)-1)
 	for _, o := range sc.servers[:lost] {
@@ -133,7 +136,8 @@ func (sc *successorScene) replacedWhileDown() {
 	sc.appear(sc.proof.InPlace == nil || sc.roll.UpTo(4) == 0)
 }
 
-// restoreBesideMinority leaves one server running. For some seconds it cannot tell that from an election.
+// restoreBesideMinority restores a backup while one old server still runs. For a few seconds, that server can't
+// distinguish the lost majority from an election.
 func (sc *successorScene) restoreBesideMinority() {
 	sc.wait(time.Second, 2*time.Second)
 	for _, o := range sc.servers[1].peers() {
@@ -145,9 +149,10 @@ func (sc *successorScene) restoreBesideMinority() {
 	sc.replaced = true
 }
 
-// ---- Servers must not stop.
+// ---- Scenarios in which the servers must not stop.
 
-// drillAtAddress may begin in an election. One server meets the drill only when it starts again, and later all do.
+// drillAtAddress starts a test restore at a member's address, possibly during an election. One server first sees it
+// after restarting, and then all servers restart.
 func (sc *successorScene) drillAtAddress() {
 	sc.wait(time.Second, 2*time.Second)
 	sc.signer.crash()
@@ -161,14 +166,16 @@ func (sc *successorScene) drillAtAddress() {
 	sc.restart(sc.signer.peers())
 }
 
-// cloneOfRunningMember looks like a recovery to all but that member, which may be of a version that cannot object.
+// cloneOfRunningMember recovers a clone of a running member. Only that member can tell that it isn't a real recovery,
+// and its version may be too old to object.
 func (sc *successorScene) cloneOfRunningMember() {
 	sc.proof.InPlace = new(sc.signer.server.kept)
 	sc.signer.older = sc.coin()
 	sc.appear(false)
 }
 
-// outdatedClone looks like a recovery to a server that was away while the original ran again.
+// outdatedClone recovers a clone whose original has run since. It looks like a real recovery to a server that was down
+// during that time.
 func (sc *successorScene) outdatedClone() {
 	sc.proof.InPlace = new(sc.signer.server.kept)
 	sc.servers[1].crash()
@@ -179,7 +186,8 @@ func (sc *successorScene) outdatedClone() {
 	sc.restart(sc.servers[1:2])
 }
 
-// noClaim is a backup that runs elsewhere, one of another cluster, or one that a removed server has signed.
+// noClaim starts a cluster that can't be a successor: a backup at a new address, another cluster's backup, or a backup
+// signed by a removed server.
 func (sc *successorScene) noClaim() {
 	sc.lose(sc.signer)
 	sc.restart(sc.signer.peers())
@@ -195,7 +203,7 @@ func (sc *successorScene) noClaim() {
 	sc.appear(true)
 }
 
-// ---- What scenes are made of.
+// ---- Building blocks of the scenarios.
 
 func (sc *successorScene) coin() bool { return sc.roll.UpTo(2) == 0 }
 
@@ -207,7 +215,7 @@ func (sc *successorScene) wait(least, most time.Duration) {
 	sc.w.run(sc.w.now + sc.roll.Between(least, most))
 }
 
-// awaitLeader waits until all but the signer follow one leader, and have looked around since.
+// awaitLeader waits until all servers except the signer follow one leader, and have had time to observe that.
 func (sc *successorScene) awaitLeader() {
 	w := sc.w
 	running := sc.signer.peers()
@@ -215,10 +223,11 @@ func (sc *successorScene) awaitLeader() {
 	if !w.runUntil(time.Minute, func() bool { return w.leader() != nil && !slices.ContainsFunc(running, lacks) }) {
 		w.fail("restore", "the servers find no leader within a minute: %s", sc.story)
 	}
-	sc.wait(2100*time.Millisecond, 2500*time.Millisecond) // one look may meet a hand-over
+	// Long enough for two observations, because one may fall in a leadership transfer.
+	sc.wait(2100*time.Millisecond, 2500*time.Millisecond)
 }
 
-// lose ends a server for the rest of the scene.
+// loseServer crashes a server for the rest of the scenario.
 func (sc *successorScene) lose(o *oldServer) {
 	o.crash()
 	o.silent = sc.coin()
@@ -233,7 +242,8 @@ func (sc *successorScene) restart(servers []*oldServer) {
 	}
 }
 
-// appear starts the other cluster, at the signer's address or at a new one. It calls all old servers again and again.
+// startOtherCluster starts the other cluster, at the signer's address or a new one. It calls all old servers
+// periodically.
 func (sc *successorScene) appear(atAddress bool) {
 	sc.w.announce("the other cluster starts, made of the data of n%d (at its address: %t)", sc.proof.Signer, atAddress)
 	if atAddress {
@@ -253,7 +263,7 @@ func (sc *successorScene) call(o *oldServer, after time.Duration) {
 	})
 }
 
-// ---- The checks.
+// ---- Checks.
 
 func (sc *successorScene) checkStop(o *oldServer) {
 	sc.w.Mark(StoppedForGood, o.server.Name)
@@ -268,11 +278,11 @@ func (sc *successorScene) checkBegin(o *oldServer) {
 	}
 }
 
-// checkEnd demands that each server that was started has stopped if the cluster is replaced, and else that it serves.
+// checkEnd checks that every started server has stopped if the cluster was replaced, and is serving otherwise.
 func (sc *successorScene) checkEnd() {
 	w := sc.w
 	w.Checks.Looked("restore")
-	// so each has been called, and has had its poll
+	// Wait until every server has been called and has polled its peers.
 	w.run(w.now + restartWithin + time.Second + sc.signer.answerDelay())
 	wrong := func(o *oldServer) bool { return o.machine != nil && (sc.replaced || !o.server.Up) }
 	const limit = 15 * time.Second

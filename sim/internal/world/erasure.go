@@ -12,12 +12,12 @@ import (
 	"parley/sim/plan"
 )
 
-// What a server's shell does for a purge, what goes wrong while things are erased, and the deadline by
-// which they are gone.
+// This file simulates purges, injects faults during erasure, and enforces the deadline by which erased data must be
+// gone.
 
 const (
-	purgesFail plan.FaultKind = "purges-fail" // on one server
-	yearAhead  plan.FaultKind = "year-ahead"  // the leader's wall clock is
+	purgesFail plan.FaultKind = "purges-fail" // purges fail on one server
+	yearAhead  plan.FaultKind = "year-ahead"  // the leader's wall clock is a year ahead
 )
 
 const (
@@ -42,7 +42,7 @@ func erasureFaultTypes() []FaultType {
 	}
 }
 
-// ErasureFaults is the feature of what goes wrong while things are erased. Only plans with erasure get these faults.
+// ErasureFaults returns the feature that injects faults during erasure. Only plans with erasure get these faults.
 func ErasureFaults() Feature {
 	faults := erasureFaultTypes()
 	for i := range faults {
@@ -53,8 +53,8 @@ func ErasureFaults() Feature {
 		Marks: []plan.Mark{purgeBegun, purgeFailed, caughtUpWhileErasing}}
 }
 
-// addErasureFaults also aims crashes at purges and sweeps. An erasure takes many commits in a row, so half of the plans
-// lose most other faults.
+// addErasureFaults adds the erasure faults, and crashes that are triggered by purges and sweeps. An erasure needs many
+// consecutive commits, so half of the plans lose most of their other faults.
 func addErasureFaults(p *plan.Plan, r *plan.Roll) {
 	if !p.HasErasure() {
 		return
@@ -84,7 +84,7 @@ func addErasureFaults(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// dropMostFaults keeps a quarter of the faults, and all restores of a backup, rollbacks, new servers and passing days.
+// dropMostFaults keeps a quarter of the faults, plus all restores, rollbacks, server additions and DaysPass faults.
 func dropMostFaults(p *plan.Plan, r *plan.Roll) {
 	kept := []plan.FaultKind{plan.BackupRestore, plan.ClusterRollback, plan.ReplaceServer,
 		plan.AddServer, plan.DaysPass}
@@ -93,7 +93,8 @@ func dropMostFaults(p *plan.Plan, r *plan.Roll) {
 	})
 }
 
-// purges carries out the purge that a step asks for. It takes as long as some reads, beside everything else.
+// startPurge starts the purge that a step requested, if any. It runs in the background and takes as long as several
+// reads.
 func (s *Server) purges(out *replica.Output) {
 	w := s.w
 	s.Disk.Freed.Kept = w.Plan.HasErasure()
@@ -120,10 +121,10 @@ func (s *Server) purges(out *replica.Output) {
 	})
 }
 
-// erasureLimit outlasts the longest retention that a world waits for, the sweep, and two rounds of purges.
+// erasureLimit exceeds the longest retention period that a run waits for, plus the sweep and two rounds of purges.
 const erasureLimit = 45 * time.Second
 
-// settleErasure waits until all that is due has expired, and all that is erased has left the servers that run.
+// settleErasure waits until all due messages have expired and no running server holds erased data.
 func (w *World) settleErasure() {
 	if !w.Plan.HasErasure() || w.Checks.Level() < chat.Teams {
 		return

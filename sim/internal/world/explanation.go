@@ -16,7 +16,7 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// explanation returns what the world can add to the text of a failure: whole lines, each with a line break before it.
+// explanation returns extra context for a failure message, as lines that are each preceded by a newline.
 func (w *World) explanation(checker, text string) string {
 	who := tape.FirstNamed(text)
 	namesServer := who.Kind == 'n' && who.N >= 1 && who.N <= len(w.Servers)
@@ -31,19 +31,20 @@ func (w *World) explanation(checker, text string) string {
 	return ""
 }
 
-// The lines that a card has for the details of a failure and their past, and the longest log that it shows whole.
+// Limits of a failure report: the lines available for details and earlier entries, and the longest log that is shown in
+// full.
 const (
 	pastLines = 21
 	shortLog  = 60
 )
 
-// addPast tells how the log has come to a failure.
+// addLogContext adds the log entries and snapshots that led to a failure.
 func (w *World) addPast(f *result.Failure) {
 	if judged := f.Checker == "history" || f.Checker == check.Porcupine; judged && w.judgedLogNo != w.logNo {
 		return
 	}
 	var named, related []uint64
-	if f.Checker != "liveness" { // it lists all that servers do
+	if f.Checker != "liveness" { // a liveness failure already describes every server
 		named = w.entriesNamed(f.Text)
 	}
 	for _, n := range named {
@@ -71,13 +72,14 @@ func (w *World) addPast(f *result.Failure) {
 	}
 }
 
-// isAboutChat says that a checker's failures may depend on what commands say, and not only on how they are replicated.
+// isAboutChat reports whether a checker's failures can depend on the contents of commands, rather than only on their
+// replication.
 func isAboutChat(checker string) bool {
 	return !slices.Contains([]string{"order", "raft", "completeness", "configuration", "durable-ack", "disk", "repair",
 		"liveness", "latency", "hung-disk", "stalled-disk", "chatter", "budget", stopped}, checker)
 }
 
-// entriesNamed returns the first three committed entries that a text names as "entry N", the oldest first.
+// entriesNamed returns the first three committed entries that text mentions as "entry N", in log order.
 func (w *World) entriesNamed(text string) (found []uint64) {
 	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" ,;:(){}\n", r) })
 	for i := 1; i < len(words) && len(found) < 3; i++ {
@@ -103,7 +105,8 @@ func inOrderOfTime(list []pastLine) (lines []string) {
 	return lines
 }
 
-// snapshotsInstalled returns the last two snapshots of the first server that a text names, or else of the leader.
+// snapshotsInstalled describes the last two snapshots installed by the first server that text mentions, or by the
+// leader.
 func (w *World) snapshotsInstalled(text string) (list []pastLine) {
 	s := w.leader()
 	if who := tape.FirstNamed(text); who.Kind == 'n' && who.N >= 1 && who.N <= len(w.Servers) {
@@ -131,7 +134,7 @@ func (w *World) wholeLog(starred []uint64) (list []pastLine) {
 	return list
 }
 
-// entryText says what a committed entry holds, who gave the command, and what came of it.
+// entryText describes a committed entry, its sender and its result.
 func (w *World) entryText(index uint64) string {
 	e := w.Checks.Log[index-1]
 	req, ok := w.Checks.RequestAt(e.Index)

@@ -9,7 +9,7 @@ import (
 	"parley/sim/plan"
 )
 
-// schedule puts the plan's faults into the queue.
+// schedule schedules the plan's timed faults and arms its triggered ones.
 func (w *World) schedule() {
 	for _, f := range w.Plan.Faults {
 		if f.When != "" {
@@ -24,7 +24,7 @@ func (w *World) schedule() {
 	}
 }
 
-// strike lets a fault happen to whom it is aimed at, and notes who that was.
+// strike resolves a fault's target, records the resolved fault in the pinned plan, and injects it.
 func (w *World) strike(f plan.Fault) {
 	on, ok := w.resolve(f.On)
 	if kind, n := on.Place(); !ok || (kind == 'n' && (n > len(w.Servers) || w.Servers[n-1].Halted == notJoined)) {
@@ -32,7 +32,7 @@ func (w *World) strike(f plan.Fault) {
 		return
 	}
 	if kind, _ := on.Place(); kind != w.strikes[f.Kind].victim {
-		return // the mark was about somebody of another kind
+		return // the trigger came from the wrong kind of participant (client or server)
 	}
 	f.On = on
 	f.At = plan.Span(w.now)
@@ -42,7 +42,7 @@ func (w *World) strike(f plan.Fault) {
 	w.hit(f)
 }
 
-// unstruckKinds lists the kinds of faults that the plan expects, and of which none has struck.
+// uninjectedKinds returns the fault kinds that the plan expects but that were never injected.
 func (w *World) unstruckKinds() []plan.FaultKind {
 	kinds := slices.Clone(w.Plan.Unstruck)
 	for _, f := range w.Plan.Faults {
@@ -54,7 +54,7 @@ func (w *World) unstruckKinds() []plan.FaultKind {
 	return slices.Compact(slices.Sorted(slices.Values(kinds)))
 }
 
-// hit lets a fault happen to somebody who is known.
+// hit injects a fault whose target has been resolved.
 func (w *World) hit(f plan.Fault) {
 	w.stats.Faults[f.Kind]++
 	w.history.fault(f)
@@ -67,7 +67,7 @@ func (w *World) hit(f plan.Fault) {
 	}
 }
 
-// scars counts the damage on all disks.
+// countCorruptions returns the number of corruptions on all disks.
 func (w *World) scars() (n int) {
 	for _, s := range w.Servers {
 		n += len(s.Disk.Scars)
@@ -113,5 +113,5 @@ func (w *World) heal() {
 	w.history.phase("healed")
 }
 
-// Healed says whether the time of faults is over.
+// Healed reports whether the fault phase is over.
 func (w *World) Healed() bool { return w.healed }

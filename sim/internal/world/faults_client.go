@@ -12,7 +12,7 @@ func clientMoments() []moment {
 		{coverage.AnswerUnsaved, 40}, {coverage.GivenUp, 1}, {coverage.EventUnacked, 20}}
 }
 
-// ClientCrashes is the feature of crashes of clients between two steps.
+// ClientCrashes returns the feature that crashes clients between two steps.
 func ClientCrashes() Feature {
 	return Feature{Name: "client crashes", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.ClientCrashWhen, Times: 4, Longest: 300 * time.Millisecond, Client: true,

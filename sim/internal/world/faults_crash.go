@@ -9,7 +9,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Crashes is the feature of crashes, restarts and pauses of servers and clients.
+// Crashes returns the feature that crashes, restarts and pauses servers and clients.
 func Crashes() Feature {
 	return Feature{Name: "crashes", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.Crash, Aim: someServer}, (*World).strikeCrash},
@@ -34,7 +34,7 @@ func Crashes() Feature {
 			Shortest: 250 * time.Millisecond}, func(w *World, f plan.Fault) {
 			w.pause(w.serverOf(f), time.Duration(f.For))
 		}},
-		// Long enough for a successor.
+		// The suspension lasts long enough to elect a successor.
 		{plan.FaultSpec{Kind: plan.Suspend, Aim: theLeader, Shortest: 250 * time.Millisecond, Times: 2},
 			(*World).suspend},
 		{plan.FaultSpec{Kind: plan.Resign, Aim: someServer}, func(w *World, f plan.Fault) {
@@ -48,15 +48,15 @@ func Crashes() Feature {
 
 func (w *World) strikeCrash(f plan.Fault) { w.kill(w.serverOf(f), time.Duration(f.For)) }
 
-// hunt is after the winners of elections.
+// winnerTargeting is an active KillWinners fault.
 type hunt struct {
 	fault plan.Fault
 	until time.Duration
 	roll  *plan.Roll
 }
 
-// won lets those who hunt have the winner, after a moment: before its first entry is saved, or after
-// it has committed some.
+// won is called when a server wins an election. Each active KillWinners fault crashes it after a short delay, which may
+// end before its first entry is saved or after it has committed some.
 func (w *World) won(s *Server) {
 	s.won = w.now
 	for _, h := range w.hunts {
@@ -112,7 +112,7 @@ func (w *World) suspend(f plan.Fault) {
 	}
 	s.frozen = w.now
 	w.pause(s, time.Duration(f.For))
-	// What is on its way arrives yet, and waits: an old acknowledgement is read after a new request.
+	// Packets in flight still arrive and are queued, so that an old acknowledgement is processed after a new request.
 	cut := f
 	cut.For += plan.Span(w.dice.Roll(linkPurpose, f.ID).Between(0, 400*time.Millisecond))
 	w.After(20*time.Millisecond, "cut", f.ID, func() { w.isolate(s, cut) })
@@ -143,7 +143,7 @@ func (w *World) pause(s *Server, d time.Duration) {
 	s.later(d, "resume", s.resume)
 }
 
-// stop ends a server as an operator does: it hands over, and goes when nothing is owed, or after
+// stop shuts a server down gracefully. It transfers leadership, and exits when it has no pending responses or after
 // five seconds.
 func (w *World) stop(s *Server, down time.Duration) {
 	if !s.Up || s.Paused || s.leaving {

@@ -10,7 +10,7 @@ import (
 	"parley/sim/plan"
 )
 
-// DiskFaults is the feature of disks that are slow, fail or get damaged.
+// DiskFaults returns the feature that makes disks slow, failing or corrupt.
 func DiskFaults() Feature {
 	return Feature{Name: "disk faults", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.SlowDisk, Aim: aServer}, func(w *World, f plan.Fault) {
@@ -84,7 +84,7 @@ func DiskFaults() Feature {
 	}}
 }
 
-// failReads lets reads fail for a while. Arg says what a store is told meanwhile.
+// failReads makes a server's disk reads fail for the duration of f. Arg selects the errors that the store sees.
 func (w *World) failReads(s *Server, f plan.Fault) {
 	t := &s.Disk.Trouble
 	t.Failing++
@@ -92,11 +92,12 @@ func (w *World) failReads(s *Server, f plan.Fault) {
 	w.After(time.Duration(f.For), "relief", f.ID, func() { t.Failing = max(0, t.Failing-1) })
 }
 
-// damageChance is how many seeds in a million have a kind of damage: a replica that halts for it is
-// missing for the rest of the run.
+// damageChance is the share of seeds, per million, that enable each kind of corruption. It is low because a replica
+// that halts is missing for the rest of the run.
 const damageChance = 150_000
 
-// aServerForLong is long enough for a successor, and now and then for the patience with a disk to end.
+// aimLongStall draws a server and a duration that is long enough to elect a successor, and occasionally to exceed the
+// disk timeout.
 func aServerForLong(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	aServer(r, p, f)
 	f.For = plan.Span(r.Between(300*time.Millisecond, 6*time.Second))
@@ -112,8 +113,8 @@ func aServerWith(n int) func(*plan.Roll, *plan.Plan, *plan.Fault) {
 	}
 }
 
-// rot lets something on a disk go bad: Arg says what, and whether while the replica runs (even) or
-// while it is down.
+// corruptDisk corrupts data on a server's disk. Arg selects the kind of corruption, and whether the replica is running
+// (even) or down (odd).
 func (w *World) rot(f plan.Fault) {
 	s := w.serverOf(f)
 	kinds := disk.Rots()
@@ -143,7 +144,7 @@ func (w *World) mayDamage(s *Server) bool {
 	return ok
 }
 
-// LyingDisks is the feature of the fault of canaries, which no seed draws.
+// LyingDisks returns the feature for the fault in canary plans. Generated plans never use it.
 func LyingDisks() Feature {
 	return Feature{Name: "lying disks", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.LyingDisk, ByHand: true, Aim: aServer}, func(w *World, f plan.Fault) {

@@ -8,10 +8,10 @@ import (
 	"parley/sim/plan"
 )
 
-// loadEvery is the time between two commands of a load.
+// loadEvery is the interval between the commands that World.load sends.
 const loadEvery = 5 * time.Millisecond
 
-// StallsUnderLoad is the feature of a leader whose disk hangs while commands keep coming.
+// StallsUnderLoad returns the feature that hangs a leader's disk while commands keep arriving.
 func StallsUnderLoad() Feature {
 	return Feature{Name: "stalls under load", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.StallUnderLoad, Aim: at(coverage.CommandProposed, 4), Chance: 250_000, Once: true,
@@ -24,8 +24,8 @@ func StallsUnderLoad() Feature {
 	}}
 }
 
-// load gives a server commands without a gap, as long as it leads and something holds. Each becomes an entry and
-// changes nothing, for its number is far ahead of its device's.
+// load sends a server a steady stream of commands for as long as it leads and while returns true. Each command becomes
+// a log entry but has no effect, because its sequence number is far ahead of its device's.
 func (w *World) load(s *Server, while func() bool) {
 	open := w.Checks.Ledger.Open(0)
 	if !s.Up || s.Leads() == 0 || len(open) == 0 || !while() {

@@ -9,7 +9,7 @@ import (
 	"parley/sim/plan"
 )
 
-// NetworkFaults is the feature of partitions, and links that lose, repeat or delay packets.
+// NetworkFaults returns the feature that partitions the network and loses, duplicates or delays packets.
 func NetworkFaults() Feature {
 	return Feature{Name: "network faults", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.Partition, Aim: nobody, Lasting: 1}, func(w *World, f plan.Fault) {
@@ -63,32 +63,33 @@ func NetworkFaults() Feature {
 	}}
 }
 
-// theLeaderEarly leaves time for what takes long.
+// aimLeaderEarly targets the leader early in the fault phase, to leave time for a long fault.
 func theLeaderEarly(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	theLeader(r, p, f)
 	f.At = f.At / 2
 	f.For = min(f.For, p.Chaos/4)
 }
 
-// aLink aims at a server and one of its peers; the lowest bit of Arg says whether both ways.
+// aimLink targets a server and one of its peers. The lowest bit of Arg selects both directions.
 func aLink(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	someServer(r, p, f)
 	f.Arg = uint64(r.UpTo(2 * plan.MaxVoters))
 }
 
-// otherEnd is which peer Arg means.
+// otherEnd returns the peer that f.Arg selects.
 func (w *World) otherEnd(f plan.Fault) raft.ID {
 	n := uint64(len(w.Servers))
 	return raft.ID((uint64(w.serverOf(f).ID)-1+1+f.Arg>>1%max(1, n-1))%n + 1)
 }
 
-// someScope aims at links: the lowest two bits of Arg say which, the rest how many packets in a million.
+// aimLinkScope targets a set of links. The lowest two bits of Arg select the links, and the rest is a rate per million
+// packets.
 func someScope(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	someServer(r, p, f)
 	f.Arg = uint64(r.LogUpTo(900_000))<<2 | uint64(r.UpTo(4))
 }
 
-// scope is which links Arg means: to the server, from it, both, or all there are.
+// linkScope returns a filter for the links that f.Arg selects: to the server, from it, both, or all links.
 func (w *World) scope(f plan.Fault) func(l *link) bool {
 	id := w.serverOf(f).ID
 	return func(l *link) bool {
@@ -104,7 +105,7 @@ func (w *World) scope(f plan.Fault) func(l *link) bool {
 	}
 }
 
-// during changes some links, and changes them back when the fault is over.
+// during calls begin on the selected links now, and end on them when the fault ends.
 func (w *World) during(f plan.Fault, which func(l *link) bool, begin, end func(l *link)) {
 	var hit []*link
 	w.everyLink(func(l *link) {
@@ -120,7 +121,7 @@ func (w *World) during(f plan.Fault, which func(l *link) bool, begin, end func(l
 	})
 }
 
-// sever shuts links for a while.
+// cutLinks cuts the selected links for the duration of f.
 func (w *World) sever(f plan.Fault, cut func(from, to raft.ID) bool) {
 	w.during(f, func(l *link) bool { return cut(l.from, l.to) },
 		func(l *link) { w.shutLink(l.from, l.to, 1) }, func(l *link) { w.shutLink(l.from, l.to, -1) })
@@ -131,7 +132,7 @@ func (w *World) isolate(s *Server, f plan.Fault) {
 	w.sever(f, func(a, b raft.ID) bool { return a == s.ID || b == s.ID })
 }
 
-// shuffled are the servers in an order that the fault draws.
+// shuffled returns the servers in a random order that depends on the fault.
 func (w *World) shuffled(f plan.Fault) []*Server {
 	r := w.dice.Roll(linkPurpose, 1<<56|f.ID)
 	all := slices.Clone(w.Servers)
@@ -152,7 +153,7 @@ func (w *World) groups(f plan.Fault) {
 	w.sever(f, func(a, b raft.ID) bool { return group[a] != group[b] })
 }
 
-// bridge: of the others each half sees only itself and the one that the fault is on.
+// bridge splits the other servers into two halves that can reach the fault's target but not each other.
 func (w *World) bridge(f plan.Fault) {
 	middle := w.serverOf(f).ID
 	side := map[raft.ID]int{}
@@ -167,7 +168,7 @@ func (w *World) bridge(f plan.Fault) {
 	w.afterFault(f, coverage.BridgeHealed, w.server(middle))
 }
 
-// ring: in a circle, everybody sees so many neighbours to each side that it is a majority.
+// ring arranges the servers in a circle, in which each reaches just enough neighbours to form a majority.
 func (w *World) ring(f plan.Fault) {
 	n := len(w.Servers)
 	place := map[raft.ID]int{}
@@ -217,7 +218,7 @@ func (w *World) unclog(l *link) {
 	w.reopen(l)
 }
 
-// swizzle clogs a random half of the servers one by one, and lets them go in another order.
+// swizzle clogs the links of a random half of the servers one by one, and unclogs them in a different order.
 func (w *World) swizzle(f plan.Fault) {
 	chosen := w.shuffled(f)
 	chosen = chosen[:(len(chosen)+1)/2]
@@ -234,7 +235,7 @@ func (w *World) swizzle(f plan.Fault) {
 	}
 }
 
-// storm makes one kind of trouble with packets more frequent.
+// packetFaultBurst returns a fault handler that temporarily raises the rate of one kind of packet fault.
 func storm(which func(*weather) *uint32) func(*World, plan.Fault) {
 	return func(w *World, f plan.Fault) {
 		ppm := uint32(f.Arg >> 2 % 1_000_001)
@@ -244,15 +245,15 @@ func storm(which func(*weather) *uint32) func(*World, plan.Fault) {
 	}
 }
 
-// stretch makes each packet take up to some longer time of its own.
+// stretch temporarily adds a long, independent random delay to each packet.
 func (w *World) stretch(f plan.Fault) {
 	most := time.Duration(f.Arg>>2%1_000_001) * 2 * time.Microsecond
 	w.during(f, w.scope(f), func(l *link) { l.weather.stretch += most }, func(l *link) { l.weather.stretch -= most })
 }
 
-// lateAcks lets what a leader hears grow older and older, so slowly that it goes on leading, and then
-// cuts what it says. For a while it hears the acknowledgements of those who have another leader by
-// then. (https://github.com/etcd-io/etcd/issues/20418 is what that can do to a read.)
+// lateAcks increases the delay of packets to the leader so gradually that it stays leader, and then drops its outgoing
+// packets. For a while, it still receives acknowledgements from peers that already follow a new leader. See
+// https://github.com/etcd-io/etcd/issues/20418 for how this can cause stale reads.
 func (w *World) lateAcks(f plan.Fault) {
 	s := w.serverOf(f)
 	lag := time.Duration(f.For)
@@ -275,7 +276,8 @@ func (w *World) lateAcks(f plan.Fault) {
 	})
 }
 
-// resetPeers breaks connections between servers; datagrams have none, but both ends may believe it.
+// resetPeers breaks connections between servers. With datagram links nothing is lost, but both ends may still be told
+// of a disconnect.
 func (w *World) resetPeers(f plan.Fault) {
 	in := w.scope(f)
 	w.everyLink(func(l *link) {
@@ -292,7 +294,7 @@ func (w *World) resetPeers(f plan.Fault) {
 	})
 }
 
-// aClientCut takes the client completely offline in one fault of four.
+// aimClientCut targets a client, and takes it completely offline in one fault of four.
 func aClientCut(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	aClient(r, p, f)
 	if f.ID%4 == 0 {
@@ -318,7 +320,7 @@ func (w *World) cutClient(f plan.Fault) {
 		w.After(time.Duration(f.For), "relief", f.ID, func() {
 			c.cut[place]--
 			if t := c.streams[place]; t != nil && t.gap {
-				t.breakOff() // what was sent meanwhile is missing in it
+				t.breakOff() // the stream has lost data during the fault
 			}
 		})
 	}

@@ -12,7 +12,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Repairs is the feature of damage that makes a repair hard.
+// Repairs returns the feature that injects corruption that is hard to repair.
 func Repairs() Feature {
 	aLog := func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 		if f.Arg = uint64(r.UpTo(8)); f.Arg&1 == 0 {
@@ -54,7 +54,8 @@ func (w *World) rotLog(f plan.Fault) {
 		}
 		w.kill(s, time.Duration(f.For))
 		if lead, until := w.leader(), w.now+timing.ElectionBase; lead != nil && w.Plan.Knobs.KeepEntries <= 16 {
-			w.load(lead, func() bool { return w.now < until }) // so the others compact what it will ask for
+			// So that the peers compact the entries that it will request.
+			w.load(lead, func() bool { return w.now < until })
 		}
 		loseBehind := func(i raft.Index) {
 			if last := s.Disk.Last(); last > i {
@@ -71,11 +72,11 @@ func (w *World) rotLog(f plan.Fault) {
 	})
 }
 
-// repairLimit is how long a repair may take to its end. A replica asks for a comparison every 30 s. The first may come
-// before its rows have reached the end of the log that it has set aside.
+// repairLimit is the time allowed for a repair to finish. A replica requests a digest comparison every 30 s, and the
+// first may come before its rows have caught up with the log that it set aside.
 const repairLimit = 75 * time.Second
 
-// finishRepairs waits for that end.
+// finishRepairs waits for all repairs to finish, and fails the run after repairLimit.
 func (w *World) finishRepairs() {
 	if w.failure != nil || w.unrepaired() == "" {
 		return
@@ -89,8 +90,8 @@ func (w *World) finishRepairs() {
 	w.mustConverge("the last repair")
 }
 
-// unrepaired says what is left to do. A copy may stay aside while a member has halted, or the log is
-// shorter than it once was.
+// unrepaired describes an unfinished repair, or returns "". A server may keep its pre-repair copy while a member is
+// halted, or while the log is shorter than it once was.
 func (w *World) unrepaired() string {
 	k := w.Checks
 	standing := w.standing()

@@ -19,7 +19,7 @@ import (
 // server that knows better is down or unreachable. In that case the run ends without a verdict. The decision uses only
 // the contents of disks and the state of processes and links.
 
-// ServerRollbacks is the feature that combines a disk rollback with lagging and slow peers.
+// ServerRollbacks returns the feature that combines a disk rollback with lagging and slow peers.
 func ServerRollbacks() Feature {
 	return Feature{Name: "server rollbacks", Mix: mixRollback}
 }
@@ -56,7 +56,7 @@ func mixRollback(p *plan.Plan, r *plan.Roll) {
 	add(kind, plan.TheFollower, restored-time.Millisecond, restored+r.Between(0, 3*time.Second))
 }
 
-// anyRollback aims at any server. Half of the time, the server restarts between the snapshot and the rollback.
+// aimRollback targets any server. Half of the time, the server restarts between the snapshot and the rollback.
 func anyRollback(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	someServer(r, p, f)
 	f.Arg = uint64(max(0, r.UpTo(6)-2))
@@ -65,11 +65,11 @@ func anyRollback(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 // rollback records what a server lost in its latest rollback.
 type rollback struct {
 	had              *disk.Image
-	copiedIn, lostIn int // the lives in which the snapshot was taken and restored
+	copiedIn, lostIn int // the incarnations in which the snapshot was taken and restored
 }
 
-// goBack takes a snapshot of a disk now and restores it when the fault ends. The server restarts f.Arg times in
-// between. Unless whole is set, the records of the server's own starts and of its peers are not restored.
+// injectDiskRollback takes a snapshot of a disk now and restores it when the fault ends. The server restarts f.Arg
+// times in between. Unless whole is set, the records of the server's own starts and of its peers are not restored.
 func (w *World) goBack(f plan.Fault, whole bool) {
 	s := w.serverOf(f)
 	rollBack := s.snapshotDisk(whole)
@@ -89,7 +89,7 @@ func (w *World) goBack(f plan.Fault, whole bool) {
 	})
 }
 
-// snapshotDisk returns a function that restarts the server with its present disk.
+// snapshotDisk copies the server's disk, and returns a function that restarts the server with that copy.
 func (s *Server) snapshotDisk(whole bool) (rollBack func()) {
 	w := s.w
 	image := s.Disk.Copy()

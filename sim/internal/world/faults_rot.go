@@ -15,12 +15,12 @@ import (
 	"parley/sim/plan"
 )
 
-// scrubEvery is the pause of the scrubber.
+// scrubEvery returns the interval between scrubber runs.
 func (w *World) scrubEvery() time.Duration {
 	return cmp.Or(time.Duration(w.Plan.Knobs.Scrub), 2*time.Second)
 }
 
-// TimedDamage is the feature of damage at the moments at which it matters.
+// TimedDamage returns the feature that corrupts data at critical moments.
 func TimedDamage() Feature {
 	return Feature{Name: "timed damage", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.RotRead, Aim: aServer, Times: 3, Chance: 250_000}, (*World).rotAndRead},
@@ -49,7 +49,7 @@ func TimedDamage() Feature {
 	}}
 }
 
-// rotAndRead damages a row that a client's conversation or feed needs, and has the client read just there.
+// corruptAndRead corrupts a row that a client's conversation or feed needs, and makes the client read that row.
 func (w *World) rotAndRead(f plan.Fault) {
 	s := w.serverOf(f)
 	r := w.dice.Roll(diskPurpose, 1<<63|f.ID)
@@ -94,7 +94,7 @@ func (w *World) rotAndRead(f plan.Fault) {
 	w.readPageAt(s, c, event.Conversation, event.From+1+r.Next()%2)
 }
 
-// readPageAt has a client read, from the rows of one server, the page of a conversation that ends before a message.
+// readPageAt makes a client read a history page from server s. The page ends just before sequence number before.
 func (w *World) readPageAt(s *Server, c *Client, id chat.ConversationID, before uint64) {
 	members, direct := w.Checks.Ledger.Chat.Members(id)
 	page := replica.History{Members: members, Before: before, Limit: w.Plan.Knobs.Page}
@@ -104,7 +104,8 @@ func (w *World) readPageAt(s *Server, c *Client, id chat.ConversationID, before 
 	c.aside(int(s.ID)-1, replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: true, Query: page})
 }
 
-// rotRevision is rotAndRead for the rows of an edit or a removal. Removals are rare, so they come first.
+// corruptRevision is like corruptAndRead, for the rows of an edit or a deletion. It prefers deletions because they are
+// rare, and reports whether it corrupted a row.
 func (w *World) rotRevision(s *Server, c *Client, id chat.ConversationID, r *plan.Roll) bool {
 	edits := chat.EditRange(id, 1, 1<<62)
 	for _, where := range []row.Range{chat.RemovalRange(edits), edits, chat.EditedRange(edits)} {
@@ -118,8 +119,9 @@ func (w *World) rotRevision(s *Server, c *Client, id chat.ConversationID, r *pla
 	return false
 }
 
-// rotEditedRoot has a client write a message, edit a mention into it, and reply to it after the leader's row of the
-// edit is damaged. What the leader reads for a reply goes into the log, and so reaches all replicas.
+// corruptEditedRoot makes a client send a message, edit a mention into it, and reply to it after the leader's row for
+// the edit is corrupted. The data that the leader reads for a reply goes into the log, so corruption could spread to
+// all replicas.
 func (w *World) rotEditedRoot(c *Client, f plan.Fault) {
 	var root chat.Result
 	body := func(step int) string { return fmt.Sprintf("rot%d.%d.%d;", c.Number, f.ID, step) }
@@ -151,7 +153,8 @@ func (w *World) rotEditedRoot(c *Client, f plan.Fault) {
 	c.inserted = append(c.inserted, write, edit, reply)
 }
 
-// rotActivity is rotAndRead for the rows of an activity, a thread or a list. It says false if it has damaged none.
+// corruptActivity is like corruptAndRead, for the rows of a message's activity, a thread or a list. It reports whether
+// it found a row to corrupt.
 func (w *World) rotActivity(s *Server, c *Client, r *plan.Roll) bool {
 	l := &w.Checks.Ledger
 	active := l.Model.Active()
@@ -187,7 +190,7 @@ func (w *World) rotActivity(s *Server, c *Client, r *plan.Roll) bool {
 	return true
 }
 
-// damageRow loses or changes a row that is about to be read.
+// damageRow deletes or changes a row that is about to be read.
 func (w *World) damageRow(s *Server, victim row.Row, r *plan.Roll) {
 	if s.Disk.CopyIsDamaged(victim) {
 		return
@@ -198,7 +201,8 @@ func (w *World) damageRow(s *Server, victim row.Row, r *plan.Roll) {
 	w.Mark(coverage.DamagedRowRead, s.Name)
 }
 
-// rotMeanwhile loses a row, and has the snapshot that the disk is busy with take until the scrubber comes by.
+// corruptDuringSnapshot deletes a row, and delays the snapshot in progress until the scrubber has run. It reports
+// whether it deleted a row.
 func (w *World) rotMeanwhile(f plan.Fault) bool {
 	s := w.serverOf(f)
 	hasRows := s.Up && s.Status.Quarantine == "" && s.Status.Mending == ""
@@ -211,7 +215,7 @@ func (w *World) rotMeanwhile(f plan.Fault) bool {
 	return true
 }
 
-// afterScrub does something now or, after rotMeanwhile, when the scrubber has come by.
+// afterScrub calls do now or, if corruptDuringSnapshot is active, after the scrubber has run.
 func (s *Server) afterScrub(do func()) {
 	if s.unscrubbed == nil {
 		do()
@@ -220,7 +224,7 @@ func (s *Server) afterScrub(do func()) {
 	s.unscrubbed = append(s.unscrubbed, do)
 }
 
-// scrubbed lets go what has waited. It races with what the scrubber has to say.
+// releaseAfterScrub runs the actions that afterScrub deferred. They race with the scrubber's report.
 func (s *Server) scrubbed() {
 	for _, do := range s.unscrubbed {
 		s.later(2*s.shellDelay(), "snapshot-done", do)

@@ -10,7 +10,7 @@ import (
 	"parley/sim/plan"
 )
 
-// SplitsInChanges is the feature of reads at a leader that is cut off while the members change.
+// SplitsInChanges returns the feature that sends reads to a leader that is partitioned during a membership change.
 func SplitsInChanges() Feature {
 	aim := func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 		betweenSteps(r, p, f)

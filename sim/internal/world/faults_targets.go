@@ -21,7 +21,7 @@ func theNext(_ *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.On = plan.TheNext }
 
 func nobody(*plan.Roll, *plan.Plan, *plan.Fault) {}
 
-// someServer aims at any server, or at one in an interesting place.
+// aimServerOrRole targets either a random server or a random role, such as the leader.
 func someServer(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	if r.Ppm(500_000) {
 		aServer(r, p, f)
@@ -30,7 +30,7 @@ func someServer(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	f.On = plan.RoleTargets()[r.UpTo(len(plan.RoleTargets()))]
 }
 
-// resolve finds whom a target means now.
+// resolve returns the participant that a target currently refers to, and whether there is one.
 func (w *World) resolve(t plan.Target) (plan.Target, bool) {
 	var s *Server
 	switch t {
@@ -70,7 +70,7 @@ func (w *World) resolve(t plan.Target) (plan.Target, bool) {
 	return s.Name, true
 }
 
-// best is the live server with the highest score above nothing, the lowest id of several.
+// best returns the running server with the highest non-zero score, or nil. Ties go to the lowest ID.
 func (w *World) best(score func(*Server) uint64) *Server {
 	var best *Server
 	most := uint64(0)
@@ -85,7 +85,7 @@ func (w *World) best(score func(*Server) uint64) *Server {
 	return best
 }
 
-// next is who leads next if nothing comes in between.
+// next returns the leader's preferred successor, or nil.
 func (w *World) next() *Server {
 	lead := w.leader()
 	if lead == nil {
@@ -114,7 +114,7 @@ func (w *World) connectedFollower() *Server {
 	return nil
 }
 
-// held is how many entries at the end of a server's disk no other disk has.
+// held returns the number of entries at the end of a server's log that are on no other disk.
 func (w *World) held(s *Server) int {
 	n := 0
 	for i := s.Disk.Last(); i > s.Disk.Compact.Index; i-- {

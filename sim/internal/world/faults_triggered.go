@@ -7,9 +7,9 @@ import (
 	"parley/sim/plan"
 )
 
-// Faults that wait for a mark before they strike: random times rarely hit a narrow moment.
+// The faults in this file are triggered by coverage points, because random timing rarely hits a narrow window.
 
-// moment is one to wait for, and of how many in a row one is drawn.
+// trigger is a coverage point that a fault can wait for. The fault fires at one of its first nth occurrences.
 type moment struct {
 	mark plan.Mark
 	nth  int
@@ -28,7 +28,7 @@ func aMoment(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 	f.On = plan.ThatOne
 	f.When = m.mark
 	f.Nth = r.LogUpTo(m.nth)
-	f.At /= 4 // it may have to wait
+	f.At /= 4 // arm it early, to leave time for the trigger
 }
 
 func anInstall(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
@@ -38,7 +38,7 @@ func anInstall(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 	f.At /= 4
 }
 
-// at aims at whom a mark is about, one of the first n times that it is made.
+// at returns an Aim function that targets the participant that reaches m, at one of its first n occurrences.
 func at(m plan.Mark, n int) func(*plan.Roll, *plan.Plan, *plan.Fault) {
 	return func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 		f.On = plan.ThatOne
@@ -48,7 +48,7 @@ func at(m plan.Mark, n int) func(*plan.Roll, *plan.Plan, *plan.Fault) {
 	}
 }
 
-// TriggeredFaults is the feature of faults that wait for a mark.
+// TriggeredFaults returns the feature for faults that wait for a coverage point.
 func TriggeredFaults() Feature {
 	return Feature{Name: "triggered faults", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.CrashWhen, Aim: aMoment, Times: 2}, (*World).strikeCrash},
@@ -73,8 +73,8 @@ func TriggeredFaults() Feature {
 	}}
 }
 
-// dieMidway cuts an output short at a drawn place. What is left may be done in any order, so every
-// subset could have been.
+// dieMidway drops a random part of a step's output if a CrashMidway fault is armed, and reports whether it did. The
+// parts of an output may be performed in any order, so any subset could precede a crash.
 func (s *Server) dieMidway() bool {
 	f := s.midway
 	out := &s.Out

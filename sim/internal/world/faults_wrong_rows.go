@@ -15,11 +15,11 @@ import (
 	"parley/sim/plan"
 )
 
-// A replica may write another row than the log asks for: a bit flips in memory, or two builds of the program
-// disagree. Its store notices nothing, for the sums are right. The fault puts a message into a conversation
-// that nobody has, so that no client sees it and all other checkers go on as strict as ever.
+// A replica may write a different row than the log specifies, because a bit flipped in memory or two builds disagree.
+// Its store doesn't notice, because the checksums are valid. The fault adds a message to a conversation that doesn't
+// exist, so no client sees it and the other checkers need no exemptions.
 
-// goAstray writes a row that the log does not ask for.
+// injectWrongRow writes a row that no log entry produced.
 func (w *World) goAstray(f plan.Fault) {
 	s := w.serverOf(f)
 	if ok := w.atlas.allowsAstray(s); !ok || s.Disk.Unsynced != nil || s.Disk.RowDamage() != "" {
@@ -34,14 +34,15 @@ func (w *World) goAstray(f plan.Fault) {
 	w.Mark(coverage.RowAstray, s.Name)
 }
 
-// digests is which digests were sent and heard. A snapshot may change a replica's rows after it has sent one. The
-// others go by that digest until they hear a newer one.
+// digestTracker records the row digests that replicas sent and received. A snapshot can change a replica's rows after
+// it sent a digest, and its peers rely on that digest until they receive a newer one.
 type digests struct {
-	sent  []sentDigest
-	heard [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Index // by whom, of whom: the newest
+	sent []sentDigest
+	// Index of the newest digest, by receiver and then by sender.
+	heard [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Index
 }
 
-// sentDigest says whether a replica held a row that went astray when it sent its digest at an index.
+// sentDigest records whether a replica held an injected row when it sent its digest for an index.
 type sentDigest struct {
 	by    raft.ID
 	index raft.Index
@@ -70,7 +71,7 @@ func (w *World) watchDigests(s *Server, in replica.Input) {
 	}
 }
 
-// lastHeardDiffered says that by the newest digest that s has heard of o, they differ in a row.
+// lastHeardDiffered reports whether the newest digest that s received from o shows that they differ in row r.
 func (w *World) lastHeardDiffered(s, o *Server, r row.Row) bool {
 	return slices.ContainsFunc(w.digests.sent, func(d sentDigest) bool {
 		return d.by == o.ID && d.index == w.digests.heard[s.ID][o.ID] && d.holds != s.Disk.Holds(r) &&
@@ -78,8 +79,9 @@ func (w *World) lastHeardDiffered(s, o *Server, r row.Row) bool {
 	})
 }
 
-// astray says that a replica has a row that no majority speaks for, or lacks one that a majority has. Voices count, not
-// heads: a wrong row may have been handed on to most, and then the few who have the right ones refill them.
+// hasDiverged reports whether a replica disagrees with the majority about an injected row. Only replicas that computed
+// their own rows count, because snapshots may have spread a wrong row to most replicas, which the few correct ones then
+// repair.
 func (a atlas) astray(s *Server) bool {
 	return slices.ContainsFunc(a.w.astray, func(r row.Row) bool {
 		same, other := a.voices(a.w.voting(a.w.Servers), r)
@@ -90,9 +92,9 @@ func (a atlas) astray(s *Server) bool {
 	})
 }
 
-// lost says who is still astray, or in quarantine.
+// lost describes a replica that is still diverged, quarantined or lagging, or returns "".
 func (w *World) lost() string {
-	if w.atlas.excused() { // those that are left differ, and have just found out
+	if w.atlas.excused() { // the remaining replicas differ, and have only just detected it
 		return ""
 	}
 	for _, s := range w.standing() {
@@ -106,9 +108,9 @@ func (w *World) lost() string {
 	return w.converged()
 }
 
-// outnumbered says that those who are not damaged could decide nothing, by the committed configuration or by one that
-// is on its way. That happens where a wrong row was handed on in snapshots: those who have it from others have no
-// voice, and the fewer who made their rows themselves refill them.
+// outnumbered reports whether the uncorrupted replicas lack a quorum in the committed configuration or a pending one.
+// This happens when snapshots spread a wrong row. Replicas that received their rows don't count in digest comparisons,
+// so the minority that computed its own rows repairs them.
 func (w *World) outnumbered() bool {
 	intact := w.those(func(s *Server) bool { return !w.atlas.damaged(s) })
 	committed := w.Checks.Members()
@@ -118,15 +120,15 @@ func (w *World) outnumbered() bool {
 	return (pending || !intact.Decides(committed)) && !w.atlas.excused()
 }
 
-// contradicted says that a server which has not stopped for good differs from s in a row that went astray. Otherwise no
-// comparison can show anything.
+// hasDifferingPeer reports whether a server that has not halted differs from s in an injected row. Otherwise no
+// comparison can detect the row.
 func (w *World) contradicted(s *Server) bool {
 	return slices.ContainsFunc(w.astray, func(r row.Row) bool {
 		return slices.ContainsFunc(w.standing(), func(o *Server) bool { return o.Disk.Holds(r) != s.Disk.Holds(r) })
 	})
 }
 
-// condemned says whose rows are wrong and not replaced yet.
+// condemned describes a replica whose rows are wrong and not yet replaced, or returns "".
 func (w *World) condemned() string {
 	for _, s := range w.standing() {
 		if (w.atlas.astray(s) || s.Disk.Condemned) && !w.atlas.excused() {
@@ -136,7 +138,8 @@ func (w *World) condemned() string {
 	return ""
 }
 
-// findAll demands that who is astray finds out, within one election, and is refilled, until nobody is lost.
+// findAll forces one election, and requires every diverged replica to detect its state and be repaired. It runs until
+// lost returns "".
 func (w *World) findAll(lost func() string) {
 	if len(w.astray) == 0 || w.failure != nil || w.atlas.excused() {
 		return

@@ -10,40 +10,40 @@ import (
 	"parley/sim/plan"
 )
 
-// Feature is one part of what happens in worlds: operations of clients, faults, or both. Its file declares it, and
-// workload/list.go has a line for it. All fields but Name may be empty.
+// Feature is one part of the simulation: client operations, faults or both. Each is declared in its own file and listed
+// in workload/list.go. Only Name is required.
 type Feature struct {
 	Name   string
 	Ops    []Operation
 	Faults []FaultType
-	Marks  []plan.Mark // that its file declares
-	// Mix puts the feature's operations into some generated plans. Its random values depend on the seed and Name alone.
+	Marks  []plan.Mark // the coverage points that the feature's file declares
+	// Mix adds the feature's operations to some generated plans. Its random values depend only on the seed and Name.
 	Mix func(*plan.Plan, *plan.Roll)
-	// FinalReads lists the reads that show a client all that it has met of the feature, when all has healed.
+	// FinalReads returns the queries with which a client reads back the feature's data after all faults have healed.
 	FinalReads func(*Client) []replica.Query
 	Epilogue   *Epilogue
 }
 
-// Operation is a kind of operation, and what a client does for it. The client goes on when all that Do
-// submits is answered.
+// Operation defines a kind of client operation. The client's script continues when every request that Do submitted has
+// a response.
 type Operation struct {
 	Kind plan.OpKind
 	Do   func(*Client, *plan.Roll, plan.Op)
 }
 
-// FaultType is a kind of fault: how seeds draw it, and what it does.
+// FaultType defines a kind of fault: how the generator draws it, and how it is injected.
 type FaultType struct {
 	Spec   plan.FaultSpec
 	Strike func(*World, plan.Fault)
 }
 
-// Epilogue is a scenario at the end of a world, when the history is complete and the clients are gone.
+// Epilogue is a scenario at the end of a run, after the history is complete and the clients have stopped.
 type Epilogue struct {
 	Due func(*World) bool
 	Run func(*World)
 }
 
-// CatalogOf returns all that the plans of worlds with these features may hold.
+// CatalogOf returns the catalog of everything that plans with these features can contain.
 func CatalogOf(features []Feature) plan.Catalog {
 	c := plan.Catalog{Marks: slices.Concat(coverage.Marks(), check.Marks()), DrawLoad: load.Generate}
 	for _, f := range features {
@@ -61,14 +61,14 @@ func CatalogOf(features []Feature) plan.Catalog {
 	return c
 }
 
-// strike is what a kind of fault does, and to what kind of victim: see Target.Place.
+// faultHandler injects one kind of fault. victim is the kind of its target, as returned by Target.Place.
 type strike struct {
 	do      func(*World, plan.Fault)
 	victim  byte
-	lasting bool // healing does not undo it
+	lasting bool // the effect remains after the fault phase
 }
 
-// install looks up what each kind of operation and of fault does.
+// install registers the features' operations and fault handlers.
 func (w *World) install(features []Feature) {
 	w.features = features
 	w.ops = map[plan.OpKind]func(*Client, *plan.Roll, plan.Op){}

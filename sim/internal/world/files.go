@@ -14,15 +14,15 @@ import (
 	"parley/sim/plan"
 )
 
-// What the shell of a replica does with the bytes of files. Each job takes its time, and a crash may come between a
-// write, its sync and the answer. A world without uploads has none of this: its replicas are never told what their
-// folders hold.
+// This file simulates a server's attachment I/O. Every job takes time, and a crash can occur between a write, its sync
+// and its completion report. Runs without uploads skip all of this, and never send their replicas a directory scan.
 
-// The operations with files. Package workload has what clients do for them.
+// Operations on attachments. Package workload implements them.
 const (
-	DoUpload   plan.OpKind = "upload"   // and send the files, make one the photo, drop them, or leave them
-	DoFileRead plan.OpKind = "download" // or list
-	DoUnshare  plan.OpKind = "unshare"  // take back a message with files, or name files that cannot be named
+	// Upload files, then send them, use one as a profile photo, drop them or leave them unused.
+	DoUpload   plan.OpKind = "upload"
+	DoFileRead plan.OpKind = "download" // download or list files
+	DoUnshare  plan.OpKind = "unshare"  // delete a message with attachments, or try to attach files that aren't allowed
 )
 
 const (
@@ -35,37 +35,37 @@ const (
 	bucketAnswerLost plan.Mark = "bucket does a request, and its answer is lost"
 )
 
-// fileGrace is short, so that worlds see it end.
+// fileGrace is the value of replica.Config.FileGrace. It is short enough to expire during a run.
 const fileGrace = 400 * time.Millisecond
 
-// fileWait is so short that stored files expire, and reservations during their upload; or it gives a
-// reservation a second.
+// fileWait returns replica.Config.FileWait. In half of the runs, it is so short that unused files expire and
+// reservations expire during their upload. In the other half, a reservation lasts a second.
 func (w *World) fileWait() time.Duration {
 	return []time.Duration{5 * time.Second, 144 * time.Second}[w.Plan.Seed%2]
 }
 
-// fileCache is room for no file, for two or three, or for all.
+// fileCache returns the attachment cache size in bytes: enough for no files, for two or three, or for all.
 func (w *World) fileCache() int64 { return []int64{1, 30, 1 << 20}[w.Plan.Seed%3] }
 
 func hasFiles(p *plan.Plan) bool {
 	return slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == DoUpload })
 }
 
-// worldFiles is what a world has of files beside the servers' folders.
+// worldFiles is a run's attachment state, apart from the servers' directories.
 type worldFiles struct {
 	on       bool
 	buckets  []*bucket
-	outages  int         // of all buckets, that are on
-	deaf     int         // likewise: requests are done, and their answers lost
-	backup   disk.Copies // beside World.backup
+	outages  int         // the number of active faults that make all buckets unreachable
+	deaf     int         // the number of active faults in which buckets perform requests but lose the responses
+	backup   disk.Copies // the attachments that accompany World.backup
 	draws    uint64
-	settling bool          // operators have stopped setting buckets
-	refused  []chat.FileID // no bucket takes these
+	settling bool          // the final checks have begun, so operators no longer change the bucket
+	refused  []chat.FileID // files that no bucket accepts
 
-	uploaded map[[32]byte]string // the bytes of all uploads, by their sum; looked up only
+	uploaded map[[32]byte]string // the contents of every upload, by checksum; never iterated
 }
 
-// bucket is one place for objects. What it acknowledges is durable.
+// bucket is a simulated object store. Its acknowledged writes are durable.
 type bucket struct {
 	disk.Folder
 	place   string
@@ -83,13 +83,13 @@ func (f *worldFiles) bucket(place string) *bucket {
 
 func (f *worldFiles) at(place string) *disk.Folder { return &f.bucket(place).Folder }
 
-// transfers is what a shell remembers of uploads and downloads.
+// transfers is a server's in-memory state for uploads and downloads.
 type transfers struct {
-	temps   map[uint64]string                     // the bytes of uploads, synced; looked up only, as the next
-	waiting map[replica.Conn]func(*replica.Reply) // each call has a connection of its own
+	temps   map[uint64]string                     // the synced temporary files of uploads; never iterated
+	waiting map[replica.Conn]func(*replica.Reply) // reply callbacks by connection, one per call; never iterated
 
-	jobs int  // that are out
-	away bool // the replica was told that the disk of its files is not mounted
+	jobs int  // file jobs that have not finished
+	away bool // the replica has been told that its attachment volume is unmounted
 }
 
 func (w *World) fileRoll() *plan.Roll {
@@ -97,7 +97,8 @@ func (w *World) fileRoll() *plan.Roll {
 	return w.Roll("files", w.files.draws)
 }
 
-// fileDelay is mostly short. While faults are on, some files are large.
+// fileDelay returns the latency of a file operation. It is usually short, but in the fault phase some operations are
+// slow, as if the file were large.
 func (w *World) fileDelay(r *plan.Roll) time.Duration {
 	if !w.healed && r.UpTo(8) == 0 {
 		return r.Between(0, 600*time.Millisecond)
@@ -105,7 +106,7 @@ func (w *World) fileDelay(r *plan.Roll) time.Duration {
 	return r.Between(100*time.Microsecond, 3*time.Millisecond)
 }
 
-// onDisk does something to the folder of this life, when the disk gets to it.
+// onDisk calls do after a simulated disk delay, unless the server crashes first.
 func (s *Server) onDisk(r *plan.Roll, name string, do func()) {
 	d := s.w.fileDelay(r)
 	if s.slow > 0 {
@@ -114,7 +115,8 @@ func (s *Server) onDisk(r *plan.Roll, name string, do func()) {
 	s.later(d, name, func() { s.unstalled(do) })
 }
 
-// scanFiles begins a life. The scan syncs the folder, because the last life may have left a change that is not durable.
+// scanFiles schedules the attachment scan at startup. The scan syncs the directory, because the previous incarnation
+// may have left unsynced changes.
 func (s *Server) scanFiles() {
 	if !s.w.files.on {
 		return
@@ -123,7 +125,8 @@ func (s *Server) scanFiles() {
 	s.transfers.jobs = 0
 	s.transfers.away = false
 	r := s.w.fileRoll()
-	if s.Joined != nil && s.Life == 1 && !s.w.operators.timed { // it has much to fetch
+	// Delay a new member's fetches, as if it had many files to copy.
+	if s.Joined != nil && s.Life == 1 && !s.w.operators.timed {
 		s.fetchesFrom = s.w.now + r.Between(0, 3*time.Second)
 	}
 	s.onDisk(r, "scan", s.listFiles)
@@ -147,7 +150,7 @@ func (s *Server) listFiles() {
 	s.take(found)
 }
 
-// fileJobs begins the jobs of a step.
+// startFileJobs starts the file jobs that a step requested.
 func (s *Server) fileJobs(out *replica.Output) {
 	if !s.w.files.on {
 		return
@@ -162,7 +165,7 @@ func (s *Server) fileJobs(out *replica.Output) {
 	}
 }
 
-// answerTransfers gives them the replies of a step.
+// answerTransfers passes a step's replies to the uploads and downloads that are waiting for them.
 func (s *Server) answerTransfers(out *replica.Output) {
 	for i := range out.Replies {
 		if then := s.transfers.waiting[out.Replies[i].Conn]; then != nil {
@@ -173,7 +176,7 @@ func (s *Server) answerTransfers(out *replica.Output) {
 	}
 }
 
-// fileJob is a job that is being done.
+// fileJob is a file job in progress.
 type fileJob struct {
 	replica.FileJob
 	s *Server
@@ -241,7 +244,7 @@ func (j *fileJob) begin() {
 
 func (j *fileJob) succeed() { j.end(0, "") }
 
-// read hashes the copy, and ends the job unless that is good. A wrong one is set aside.
+// read verifies the checksum of the local copy, and fails the job unless the copy is good. A corrupt copy is set aside.
 func (j *fileJob) read() (c disk.Copy, good bool) {
 	s := j.s
 	c, there := s.Files.Seen.Find(j.Key)
@@ -262,7 +265,8 @@ func (j *fileJob) read() (c disk.Copy, good bool) {
 	return c, false
 }
 
-// keep makes bytes the copy. It does not hash an upload again, so it trusts the replica to have chosen the right one.
+// storeCopy writes bytes as the file's local copy. A real server doesn't rehash an upload, so the run fails if the
+// replica chose the wrong one.
 func (j *fileJob) keep(bytes string) {
 	s := j.s
 	if disk.SumOf(bytes) != j.Key.Sum {
@@ -281,7 +285,7 @@ func (j *fileJob) sync() {
 	})
 }
 
-// fetched returns what the job does when the answer of a source with these copies has come.
+// fetched returns the action to take when a source that holds these copies responds.
 func (j *fileJob) fetched(source disk.Copies) func() {
 	c, there := source.Find(j.Key)
 	return func() {
@@ -299,14 +303,14 @@ func (j *fileJob) fetched(source disk.Copies) func() {
 	}
 }
 
-// timeOut ends a job whose request gets no answer.
+// timeOut fails a job whose request gets no response, after a delay.
 func (j *fileJob) timeOut(why string) {
 	j.s.later(j.r.Between(time.Millisecond, 2*timing.ElectionBase), "file-timeout", func() {
 		j.end(replica.FileFailed, why)
 	})
 }
 
-// askPeer fetches a copy on a connection of its own, which meets the faults of the links both ways.
+// fetchFromPeer fetches a copy over a separate connection, which is subject to link faults in both directions.
 func (j *fileJob) askPeer(peer *Server) {
 	s := j.s
 	w := j.s.w
@@ -328,13 +332,13 @@ func (j *fileJob) askPeer(peer *Server) {
 	})
 }
 
-// complain is what a reader does that has found a copy wrong or gone.
+// reportCorruptFile tells the replica that a reader found its copy of a file corrupt or missing.
 func (s *Server) complain(key chat.FileKey) {
 	s.later(0, "file-damaged", func() { s.take(replica.FileDamaged{Key: key}) })
 }
 
-// askBucket sends a request, which the bucket does even if the server has died meanwhile. do returns what
-// follows from the answer.
+// askBucket sends a request to the bucket, which performs it even if the server has crashed since. do performs the
+// request and returns the response handler.
 func (j *fileJob) askBucket(do func(*bucket) func()) {
 	s := j.s
 	w := j.s.w
@@ -355,7 +359,7 @@ func (j *fileJob) askBucket(do func(*bucket) func()) {
 	})
 }
 
-// reachesBucket says whether the bucket does the request now, and whether its answer arrives.
+// reachesBucket reports whether the bucket performs the request now, and whether its response arrives.
 func (j *fileJob) reachesBucket() (done, answered bool) {
 	w := j.s.w
 	refused := j.Kind == replica.PutInBucket && slices.Contains(w.files.refused, j.Key.ID)

@@ -11,41 +11,42 @@ import (
 	"parley/sim/plan"
 )
 
-// Uploads and downloads, as a client and the shell of a server do them together. One that gets no final answer starts
-// again at another server. The checkers hear all answers.
+// This file simulates both the client and the server side of uploads and downloads. A transfer that gets no final
+// response restarts on another server. The checkers see every response.
 
 const uploadMoved plan.Mark = "upload acknowledged after it has moved to another server"
 
-// filesConn is where the connections of uploads and downloads begin.
+// firstTransferConn is the base of the connection IDs that uploads and downloads use.
 const filesConn = 3 * farAhead
 
 const (
-	transferWaits = 2500 * time.Millisecond // for an answer
-	transferTries = 6                       // servers. When all has healed, an upload does not give up
+	transferWaits = 2500 * time.Millisecond // for each response
+	transferTries = 6                       // after the fault phase, uploads retry without limit
 )
 
-// Upload is a file that a person has chosen.
+// Upload is a file that a user has chosen to upload.
 type Upload struct {
 	Name, Bytes, Type string
 	Width             uint32
 }
 
-// transfer is an upload or a download. An importer and the senders of posts also make their calls with one.
+// transfer is an upload or a download that retries on different servers. Importers and webhook senders also use it for
+// their calls.
 type transfer struct {
 	c        *Client
 	r        *plan.Roll
-	call     replica.Call // without a query
-	begin    func()       // at the present server
+	call     replica.Call // a template for its calls, without a query
+	begin    func()       // starts an attempt on the current server
 	end      func(*chat.File)
 	persists bool
-	refusal  chat.Result // that has ended it; zero: none has
+	refusal  chat.Result // the rejection that ended the transfer, or zero
 
 	tries int
 	s     *Server
-	leave func() // what the present server does when the client goes
+	leave func() // the current server's cleanup when the client disconnects
 }
 
-// askAboutFiles gives the server a call on a connection of its own.
+// callOnNewConn sends the server a call on a new connection, and passes the reply to then.
 func (s *Server) askAboutFiles(call replica.Call, then func(*replica.Reply)) replica.Conn {
 	s.w.calls++
 	call.Conn = replica.Conn(filesConn + s.w.calls)
@@ -64,8 +65,7 @@ func (c *Client) newTransfer(r *plan.Roll) *transfer {
 		call: replica.Call{Device: c.dev.id, Token: c.dev.token, Origin: string(c.Name)}}
 }
 
-// Upload uploads files side by side, and gives those that were stored to a function. Then the client goes
-// on with its script.
+// Upload uploads files concurrently, and passes the ones that were stored to then. The client's script then continues.
 func (c *Client) Upload(r *plan.Roll, list []Upload, then func([]chat.File)) {
 	if !c.World.files.on {
 		return
@@ -119,7 +119,7 @@ func (t *transfer) upload(q replica.Upload, bytes string) {
 	})
 }
 
-// Download reads a file. Nobody waits for that.
+// Download downloads a file. The script doesn't wait for it.
 func (c *Client) Download(r *plan.Roll, id chat.FileID) {
 	if !c.World.files.on {
 		return
@@ -138,7 +138,8 @@ func (c *Client) Download(r *plan.Roll, id chat.FileID) {
 	t.move()
 }
 
-// serves reads a copy for somebody, and says whether it was good. A reader verifies each byte before it passes that on.
+// serveCopy reads a local copy for a download, and reports whether it was good. A real server verifies every byte
+// before sending it.
 func (s *Server) serves(key chat.FileKey) bool {
 	good := s.Files.Seen.HasGood(key)
 	if !good {
@@ -159,7 +160,7 @@ func (t *transfer) finish(f *chat.File) {
 	t.end(f)
 }
 
-// move begins anew at some server that the client reaches.
+// tryAnotherServer starts a new attempt on a random server that the client can reach.
 func (t *transfer) move() {
 	c := t.c
 	w := t.c.World
@@ -184,8 +185,8 @@ func (t *transfer) move() {
 	})
 }
 
-// ask goes on with a function if the answer is Applied. Some people are impatient, and leave while the server still
-// works for them.
+// ask sends q to the current server, and calls applied if it succeeds. Some users time out early and disconnect while
+// the server is still working.
 func (t *transfer) ask(q replica.Query, applied func(*replica.Reply)) {
 	c := t.c
 	s := t.s
@@ -234,7 +235,7 @@ func (t *transfer) ask(q replica.Query, applied func(*replica.Reply)) {
 	})
 }
 
-// withFiles turns half of the operations of an epilogue into those with files, in a world that has files.
+// withFiles replaces half of an epilogue's operations with attachment operations, if the run has attachments.
 func (w *World) withFiles(op plan.Op) plan.Op {
 	if w.files.on {
 		op.Kind = []plan.OpKind{DoUpload, DoFileRead, DoUnshare, op.Kind, op.Kind, op.Kind}[w.fileRoll().UpTo(6)]

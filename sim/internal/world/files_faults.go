@@ -14,21 +14,22 @@ import (
 	"parley/sim/plan"
 )
 
-// What goes wrong with files, and what operators do to them. Unlike damage to a store, damage to files has no limit: a
-// file may lose all its copies. The checkers know exactly which ones a fault has destroyed.
+// This file injects attachment faults and related operator actions. Unlike store corruption, attachment loss is
+// unlimited: a file may lose all its copies. The checkers know exactly which copies a fault has destroyed.
 
 const (
-	badCopies  plan.FaultKind = "bad-copies"  // some copies of a server rot or vanish
-	badFile    plan.FaultKind = "bad-file"    // all copies of one file do, or all but one
-	slowCopies plan.FaultKind = "slow-copies" // what a server fetches from a peer arrives only when the fault ends
-	// the disk of a server's files is not mounted; an odd Arg: those of all servers
+	badCopies  plan.FaultKind = "bad-copies"  // some of a server's copies are corrupted or deleted
+	badFile    plan.FaultKind = "bad-file"    // all copies of one file are destroyed, or all but one
+	slowCopies plan.FaultKind = "slow-copies" // a server's fetches from peers are delayed until the fault ends
+	// filesAway unmounts a server's attachment volume, or those of all servers if Arg is odd.
 	filesAway plan.FaultKind = "files-away"
-	// an operator puts the copies that a server has lost back into its folder
-	copyReturns  plan.FaultKind = "copy-returns"
-	declareLost  plan.FaultKind = "declare-lost"  // an operator declares some file lost, whether it is or not
-	setBucket    plan.FaultKind = "set-bucket"    // one of two, or none
-	bucketOutage plan.FaultKind = "bucket-outage" // an odd Arg: it does requests, and the answers are lost
-	badObject    plan.FaultKind = "bad-object"    // an object in the bucket rots or vanishes
+	// copyReturns makes an operator put a server's lost copies back in its directory.
+	copyReturns plan.FaultKind = "copy-returns"
+	declareLost plan.FaultKind = "declare-lost" // an operator declares a random file lost, whether or not it is
+	setBucket   plan.FaultKind = "set-bucket"   // an operator selects one of two buckets, or none
+	// Buckets are unreachable or, if Arg is odd, perform requests but lose the responses.
+	bucketOutage plan.FaultKind = "bucket-outage"
+	badObject    plan.FaultKind = "bad-object" // an object in the bucket is corrupted or deleted
 )
 
 const (
@@ -37,7 +38,7 @@ const (
 )
 
 func fileFaultTypes() []FaultType {
-	// Under the other faults a world may get few files, so most of these wait for some.
+	// Other faults may leave a run with few files, so most of these faults wait for a trigger.
 	after := func(
 		m plan.Mark, aim func(*plan.Roll, *plan.Plan, *plan.Fault),
 	) func(*plan.Roll, *plan.Plan, *plan.Fault) {
@@ -85,7 +86,7 @@ func fileFaultTypes() []FaultType {
 	}
 }
 
-// FileFaults is the feature of what goes wrong with files. Only plans with uploads get these faults.
+// FileFaults returns the feature that injects attachment faults. Only plans with uploads get them.
 func FileFaults() Feature {
 	faults := fileFaultTypes()
 	for i := range faults {
@@ -99,9 +100,9 @@ func FileFaults() Feature {
 		Epilogue: drill}
 }
 
-// addFileFaults also aims a power cut and a full disk at copies that are being made. Some plans restore a cluster with
-// a bucket, and some replace all their founders in turn. An upload takes several commits in a row, so half of the plans
-// lose most other faults.
+// addFileFaults adds the attachment faults, and sometimes a power cut or a full disk while a copy is being written.
+// Some plans restore a cluster that has a bucket, and some replace every founder in turn. An upload needs several
+// consecutive commits, so half of the plans lose most of their other faults.
 func addFileFaults(p *plan.Plan, r *plan.Roll) {
 	if !hasFiles(p) {
 		return
@@ -153,7 +154,7 @@ func (w *World) storedFiles() []*chatmodel.File {
 	})
 }
 
-// someStoredFile may be nil.
+// someStoredFile returns a random stored file, or nil if there is none.
 func (w *World) someStoredFile(f plan.Fault) *chatmodel.File {
 	list := w.storedFiles()
 	if len(list) == 0 {
@@ -162,7 +163,7 @@ func (w *World) someStoredFile(f plan.Fault) *chatmodel.File {
 	return list[w.Roll("some file", f.ID).UpTo(len(list))]
 }
 
-// operate gives an operator's command to some healthy member.
+// operate sends an operator command to a random healthy member.
 func (w *World) operate(cmd chat.Command) {
 	if r, core := w.fileRoll(), w.core(); len(core) > 0 {
 		core[r.UpTo(len(core))].Operate(r, cmd)
@@ -175,7 +176,7 @@ func (s *Server) ruin(key chat.FileKey, vanish bool) {
 	}
 }
 
-// ruinCopies takes all copies of a server, half of them, or a third.
+// destroyCopies destroys all, half or a third of a server's copies.
 func (w *World) ruinCopies(f plan.Fault) {
 	s := w.serverOf(f)
 	r := w.Roll("bad copies", f.ID)
@@ -186,8 +187,8 @@ func (w *World) ruinCopies(f plan.Fault) {
 	}
 }
 
-// ruinFile spares the server with the id in Arg, if there is one. Half of the time an operator has all
-// copies hashed at once.
+// destroyFile destroys a file's copies on all servers except the one whose ID is f.Arg. Half of the time, an operator
+// then verifies all copies immediately.
 func (w *World) ruinFile(f plan.Fault) {
 	file := w.someStoredFile(f)
 	for _, s := range w.Servers {
@@ -200,7 +201,7 @@ func (w *World) ruinFile(f plan.Fault) {
 	}
 }
 
-// verifyFiles is an operator who has all copies hashed now.
+// verifyFiles simulates an operator who verifies the checksums of all the server's copies.
 func (s *Server) verifyFiles() {
 	for _, key := range s.Files.Ruined {
 		if !s.Files.Seen.HasGood(key) {
@@ -233,7 +234,7 @@ func (w *World) returnCopies(f plan.Fault) {
 	s.listFiles()
 }
 
-// chooseBucket repeats its command until it is in force, for ten seconds at most.
+// chooseBucket retries a SetBucket command until it takes effect, for up to ten seconds.
 func (w *World) chooseBucket(f plan.Fault) {
 	cmd := chat.SetBucket{URL: []string{"s3://a", "s3://a", "s3://b", ""}[f.Arg%4],
 		Folder: fmt.Sprint("f", f.ID), Epoch: w.epoch}
@@ -251,14 +252,14 @@ func (w *World) chooseBucket(f plan.Fault) {
 	again()
 }
 
-// Survey asks some server who lacks which file. Only the checkers hear the answer.
+// Survey asks a random server which members lack which files. Only the checkers observe the response.
 func (w *World) Survey(r *plan.Roll) {
 	if w.files.on {
 		w.Servers[r.UpTo(len(w.Servers))].Call(replica.Call{ID: r.Next(), Query: replica.SurveyFiles{}})
 	}
 }
 
-// backUpFiles takes a good copy of most files that have one. A backup lacks the others.
+// backUpFiles backs up most of the files that have a good copy. The others are missing from the backup.
 func (w *World) backUpFiles(f plan.Fault) {
 	r := w.Roll("backup of files", f.ID)
 	w.files.backup = nil
@@ -270,8 +271,8 @@ func (w *World) backUpFiles(f plan.Fault) {
 	}
 }
 
-// restoredFolder is what a founder begins with. The first one runs where the old server did, and still has its copies.
-// They have ids that the new cluster uses again.
+// restoredFolder returns the attachment directory of a restored cluster's founder. The first founder reuses the old
+// server's machine and still has its copies, whose IDs the new cluster will reuse.
 func (w *World) restoredFolder(old *Server) (f disk.Folder) {
 	if old.ID == 1 {
 		f.Seen = old.Files.Seen
@@ -288,8 +289,8 @@ func (w *World) restoredFolder(old *Server) (f disk.Folder) {
 	return f
 }
 
-// forgetHistory is for a restore or a rollback. Buckets do not go back, so what the lost history has
-// deleted there is destroyed.
+// forgetHistory is called on a restore or a rollback. Buckets aren't rolled back, so objects that the lost history
+// deleted count as destroyed.
 func (f *worldFiles) forgetHistory() {
 	for _, b := range f.buckets {
 		b.Ruined = append(b.Ruined, b.deleted...)
@@ -297,8 +298,8 @@ func (f *worldFiles) forgetHistory() {
 	}
 }
 
-// confirmBucket is the operator who says that a restored cluster replaces the old one, or who brings its
-// files to the disks.
+// confirmBucket simulates an operator who either confirms that the restored cluster takes over the bucket, or moves its
+// files to the servers' disks.
 func (w *World) confirmBucket() {
 	b := w.model().Bucket(chatmodel.Now)
 	if b.URL == "" || w.failure != nil || w.atlas.excused() {
@@ -311,7 +312,7 @@ func (w *World) confirmBucket() {
 	w.settleFiles()
 }
 
-// mustSetBucket repeats a command until the bucket has changed.
+// mustSetBucket retries cmd until the bucket has changed, and fails the run after a minute.
 func (w *World) mustSetBucket(cmd chat.SetBucket) {
 	before := w.model().Bucket(chatmodel.Now)
 	ask := w.repeating(func() { w.operate(cmd) })

@@ -14,22 +14,22 @@ import (
 	"parley/sim/plan"
 )
 
-// When all has healed, each file must come to be where it belongs, and nothing else may be left. This fails under the
-// name "files".
+// After all faults have healed, every attachment must end up where it belongs, and no other copies may remain. This
+// file checks that, and reports failures as the "files" checker.
 
-// filesLimit outlasts the longest pause between two tries, and two listings of the bucket.
+// filesSettleLimit exceeds the longest retry backoff plus two listings of the bucket.
 const filesLimit = 90 * time.Second
 
-// scrubbedCopies is how many copies a folder may have if the world is to wait for the scrubber. It hashes
-// about one a second.
+// maxScrubbedCopies is the largest directory for which the run waits for the scrubber, which verifies about one copy
+// per second.
 const scrubbedCopies = 8
 
-// askAgainAfter is no multiple of the second after which a leader looks for old reservations again. Those may last only
-// milliseconds here, so an upload that is repeated in step with the leader would lose its reservation every time (std
-// seed 1150764012).
+// retryInterval is deliberately not a multiple of one second, the interval at which a leader expires old reservations.
+// Reservations may last only milliseconds here, so an upload retried in step with the leader would lose its reservation
+// every time (std seed 1150764012).
 const askAgainAfter = 1300 * time.Millisecond
 
-// repeating gives a function that calls do if it has not done so for askAgainAfter.
+// throttled returns a function that calls do at most once per retryInterval.
 func (w *World) repeating(do func()) func() {
 	next := w.now
 	return func() {
@@ -40,19 +40,19 @@ func (w *World) repeating(do func()) func() {
 	}
 }
 
-// working are the members that can give and take files.
+// healthyMembers returns the members that are neither exiled nor halted, and so can send and receive files.
 func (w *World) working() []*Server {
 	return slices.DeleteFunc(w.core(), func(s *Server) bool { return s.Halted != "" })
 }
 
-// reachable says that a working member or the file's bucket has a good copy.
+// reachable reports whether a healthy member or the file's bucket has a good copy.
 func (w *World) reachable(f *chatmodel.File) bool {
 	return slices.ContainsFunc(w.working(), func(s *Server) bool { return s.Files.Seen.HasGood(f.Key()) }) ||
 		w.files.at(w.model().BucketOf(f, chatmodel.Now).Place()).Seen.HasGood(f.Key())
 }
 
-// giveUpFiles is the operator who declares lost what cannot be reached. If all members work and the file was never in a
-// bucket, the cluster must do that itself.
+// giveUpFiles simulates an operator who declares unreachable files lost. If all members are healthy and a file was
+// never in a bucket, the cluster must do that itself.
 func (w *World) giveUpFiles() {
 	var ids []chat.FileID
 	for _, f := range w.storedFiles() {
@@ -68,7 +68,7 @@ func (w *World) giveUpFiles() {
 	}
 }
 
-// settleFiles waits until all is in its place, and then downloads some files.
+// settleFiles waits until every file is where it belongs, and then checks that uploads and downloads work.
 func (w *World) settleFiles() {
 	if !w.files.on || w.failure != nil {
 		return
@@ -92,8 +92,8 @@ func (w *World) settleFiles() {
 	w.mustConverge("the last upload")
 }
 
-// filesWork demands that healthy members serve some files and take an upload. That is also asked of them while a
-// minority stays broken.
+// filesWork requires healthy members to serve some files and accept an upload. This applies even while a minority stays
+// faulty.
 func (w *World) filesWork() {
 	if !w.files.on || w.Checks.Level() < chat.Teams || w.atlas.excused() {
 		return
@@ -108,7 +108,7 @@ func (w *World) filesWork() {
 	readable := slices.DeleteFunc(w.storedFiles(), func(f *chatmodel.File) bool {
 		return !w.reachable(f) || !m.MayReadFile(m.Account(d.UID), f, chatmodel.Now)
 	})
-	refused := func(a *replica.Reply) bool { // the model judges whether that is right
+	refused := func(a *replica.Reply) bool { // the model checks whether a rejection is correct
 		return (a.Class == session.Rejected && a.Code != string(chat.LostFile)) || a.Code == string(session.NoSession)
 	}
 	for range min(2, len(readable)) {
@@ -129,11 +129,12 @@ func (w *World) filesWork() {
 	})
 }
 
-// leastGain is by how many entries a server's lag must shrink in a minute to count as catching up.
+// minCatchUpEntries is how much a server's lag must shrink in a minute to count as catching up.
 const leastGain = 100
 
-// mustAnswer repeats a call at one healthy member until it has an answer that is final. The member has a minute. A
-// minute in which it catches up does not count: it cannot answer yet, and some worlds send one entry at a time.
+// mustAnswer retries a call on one healthy member until final accepts the response, for up to a minute. A minute in
+// which the member is catching up doesn't count, because it can't respond yet and some runs replicate one entry at a
+// time.
 func (w *World) mustAnswer(r *plan.Roll, call replica.Call, final func(*Server, *replica.Reply) bool) {
 	s := w.working()[r.UpTo(len(w.working()))]
 	over := false
@@ -161,7 +162,7 @@ func (w *World) mustAnswer(r *plan.Roll, call replica.Call, final func(*Server, 
 	}
 }
 
-// misplacedFile names a file up to an id that is not where it belongs, or nothing.
+// misplacedFile describes a file with an ID of at most upTo that isn't where it belongs, or returns "".
 func (w *World) misplacedFile(upTo uint64) string {
 	m := w.model()
 	working := w.working()
@@ -184,7 +185,7 @@ func (w *World) misplacedFile(upTo uint64) string {
 			return fmt.Sprintf("a file has no good copy, and is not declared lost\nit is file %d", key.ID)
 		case usesBucket:
 			return fmt.Sprintf("a file does not move to the bucket\nit is file %d", key.ID)
-		case b.URL != "" && !slices.ContainsFunc(working, has): // it stays in the ancestor's bucket
+		case b.URL != "" && !slices.ContainsFunc(working, has): // it stays in the previous cluster's bucket
 		case b.URL == "" && m.BucketOf(f, chatmodel.Now).URL != "":
 			return fmt.Sprintf("a file does not move out of the bucket\nit is file %d", key.ID)
 		default:
@@ -196,7 +197,7 @@ func (w *World) misplacedFile(upTo uint64) string {
 	return ""
 }
 
-// misplaced says what is not where it belongs or is left over, or nothing.
+// describeMisplaced describes a misplaced file or a leftover copy, or returns "".
 func (w *World) misplaced() string {
 	if text := w.misplacedFile(chatmodel.Now); text != "" {
 		return text
@@ -215,13 +216,14 @@ func (w *World) misplaced() string {
 	return ""
 }
 
-// mayDelete says that nothing casts doubt on the rows of a server.
+// mayDelete reports whether a server's rows are trusted enough for it to delete files.
 func (w *World) mayDelete(s *Server) bool {
 	k := w.Checks
 	return !k.RowsAreCopy(s.ID) && !k.KeepsAside(s.ID) && !k.WritesStopped(s.ID)
 }
 
-// leftOver names a copy that is due to go, or nothing. One with an id that the log has not reached stays.
+// describeLeftover describes a copy that should have been deleted, or returns "". A copy whose ID is beyond the end of
+// the log may stay.
 func (w *World) leftOver(copies disk.Copies, cache bool) string {
 	cached := 0
 	for _, c := range copies {

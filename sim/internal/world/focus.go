@@ -7,8 +7,8 @@ import (
 	"parley/sim/plan"
 )
 
-// These have clients aim most of their commands at one thing, from then on. A crowd ends the world with
-// Arg more of them.
+// These pseudo-faults make clients direct most later commands at one account, room or message. In the epilogue,
+// simulated users send Arg more such commands.
 const (
 	oneAccount plan.FaultKind = "one-account"
 	oneRoom    plan.FaultKind = "one-room"
@@ -19,7 +19,7 @@ func focusFaults() []plan.FaultKind {
 	return []plan.FaultKind{crowd.OneAccount: oneAccount, crowd.OneRoom: oneRoom, crowd.OneMessage: oneMessage}
 }
 
-// Focuses is the feature of worlds that spend most commands on one account, room or message.
+// Focuses returns the feature that concentrates most commands on one account, room or message.
 func Focuses() Feature {
 	feature := Feature{Name: "focus", Mix: addFocus}
 	for focus := crowd.OneAccount; focus <= crowd.OneMessage; focus++ {
@@ -32,8 +32,8 @@ func Focuses() Feature {
 	return feature
 }
 
-// FocusedCrowd is the epilogue of such worlds. It is a feature of its own, because it must come before those that
-// replace the cluster.
+// FocusedCrowd returns the epilogue for runs with a focus. It is a separate feature because it must run before the
+// epilogues that replace the cluster.
 func FocusedCrowd() Feature {
 	return Feature{Name: "focused crowd", Epilogue: &Epilogue{
 		Due: func(w *World) bool { return w.people.focusCommands > 0 },
@@ -47,8 +47,8 @@ func FocusedCrowd() Feature {
 	}}
 }
 
-// addFocus gives two plans in five a focus. The larger ones pay for their crowd with a quarter of the
-// clients' operations.
+// addFocus gives two plans in five a focus. Larger profiles drop a quarter of the client operations to make up for the
+// epilogue's cost.
 func addFocus(p *plan.Plan, r *plan.Roll) {
 	if r.UpTo(5) >= 2 {
 		return
@@ -56,13 +56,14 @@ func addFocus(p *plan.Plan, r *plan.Roll) {
 	f := plan.Fault{ID: 1<<26 + 1, Kind: focusFaults()[1+r.UpTo(3)]}
 	if p.Profile != plan.Lite {
 		f.Arg = 300
-		// those of crowds have no rest
+		// Operations without a pause only configure an epilogue, so keep them.
 		p.Ops = slices.DeleteFunc(p.Ops, func(op plan.Op) bool { return op.Rest > 0 && r.UpTo(4) == 0 })
 	}
 	p.Faults = append(p.Faults, f)
 }
 
-// Focused says whether a command is to be aimed at the one thing of this kind. The one message is in the one room.
+// Focused randomly decides whether a command should target the run's focus of this kind. The focused message is in the
+// focused room.
 func (w *World) Focused(on crowd.Focus, r *plan.Roll) bool {
 	return (w.people.focus == on || (on == crowd.OneRoom && w.people.focus == crowd.OneMessage)) && r.UpTo(5) > 0
 }

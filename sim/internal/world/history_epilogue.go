@@ -16,18 +16,18 @@ import (
 	"parley/sim/internal/result"
 )
 
-// The judge and Porcupine see the epilogue in histories of its own. A restore, a rollback or a new cluster ends one and
-// begins the next. Both need a history that starts with an empty cluster, so each begins with the commands that its log
-// had already.
+// This file records the epilogue in separate histories for Parley's linearizability checker and Porcupine. A restore, a
+// rollback or a new cluster ends one history and starts the next. Both checkers need a history that starts with an
+// empty cluster, so each history begins with the commands already in its log.
 //
-// Most callers of an epilogue have no client. So calls and answers are recorded where they enter and leave the servers.
+// Most epilogue calls have no client, so calls and responses are recorded at the servers.
 
-// epilogueRecorder records the calls to one log. Its times come from a counter.
+// epilogueRecorder records the calls made against one log. Its timestamps come from a logical counter.
 type epilogueRecorder struct {
 	meta        lin.Meta
 	now         uint64
 	base        raft.Index // the length of the log when the recording began
-	committedAt []uint64   // of each entry
+	committedAt []uint64   // the logical commit time of each entry
 	firstCalled map[commandNumber]uint64
 	open        map[serverCall]openCall
 	answered    map[commandNumber]raft.Index
@@ -47,23 +47,23 @@ type serverCall struct {
 type openCall struct {
 	*replica.Call
 	at        uint64
-	committed raft.Index // the length of the log at that time
+	committed raft.Index // the length of the log when the call arrived
 }
 
-// timedCall is a call with its answer. Both have their times in T.
+// timedCall is a call and its response, each with its time in Event.T.
 type timedCall struct{ call, answer *lin.Event }
 
-// epilogueHistory is a history that waits for the end of the world to be judged.
+// epilogueHistory is a finished history, which is checked at the end of the run.
 type epilogueHistory struct {
 	whole    *lin.History
-	judged   *lin.History // the part before the first command that is beyond the judge
-	unjudged int          // calls behind that
-	calls    int          // that servers have answered in it
-	onlyVoid bool         // Porcupine has no use for them
+	judged   *lin.History // the prefix before the first command that Parley's checker can't model
+	unjudged int          // the number of calls after that prefix
+	calls    int          // the number of calls that servers responded to
+	onlyVoid bool         // all calls are Voids, so Porcupine has nothing to check
 	logNo    int          // see World.logNo
 }
 
-// recordEpilogue begins a history with the log as it is now.
+// recordEpilogue starts a new history from the current log.
 func (w *World) recordEpilogue() {
 	w.recording = &epilogueRecorder{meta: w.meta(), base: raft.Index(len(w.Checks.Log)),
 		firstCalled: map[commandNumber]uint64{},
@@ -71,7 +71,8 @@ func (w *World) recordEpilogue() {
 	w.recording.follow(w.Checks)
 }
 
-// replaceLog ends the present history, lets a function cut or empty the checkers' log, and begins the next history.
+// replaceLog ends the current history, calls replace to truncate or empty the checkers' log, and starts the next
+// history.
 func (w *World) replaceLog(replace func()) {
 	w.endRecording()
 	replace()
@@ -79,7 +80,7 @@ func (w *World) replaceLog(replace func()) {
 	w.recordEpilogue()
 }
 
-// tick leaves a gap, in which the call of an entry that nobody was seen to ask for finds its time.
+// tick advances the logical clock by two. The gap holds the invocation time of an entry whose call wasn't observed.
 func (r *epilogueRecorder) tick() uint64 {
 	r.now += 2
 	return r.now
@@ -91,7 +92,7 @@ func (r *epilogueRecorder) follow(k *check.Checks) {
 	}
 }
 
-// stepped records the calls and answers of a server's step. Outside the epilogue r is nil.
+// stepped records the calls and responses of a server's step. Outside the epilogue, r is nil.
 func (r *epilogueRecorder) stepped(s *Server, in replica.Input) {
 	if r == nil {
 		return
@@ -109,7 +110,7 @@ func (r *epilogueRecorder) stepped(s *Server, in replica.Input) {
 		reply := &s.Out.Replies[i]
 		key := serverCall{s.ID, call{reply.Conn, reply.ID}}
 		switch c, known := r.open[key]; {
-		case !known || c.Device == session.DeviceID{}: // the log tells what operators and programs do
+		case !known || c.Device == session.DeviceID{}: // operator and bot commands are taken from the log instead
 		case c.Command != nil:
 			r.commandAnswered(s.w.Checks, c, reply)
 		default:
@@ -119,7 +120,8 @@ func (r *epilogueRecorder) stepped(s *Server, in replica.Input) {
 	}
 }
 
-// commandAnswered records the first answer that claims to come from the log. Other refusals leave no trace.
+// commandAnswered records a command's first response that claims to come from the log. Other rejections aren't
+// recorded.
 func (r *epilogueRecorder) commandAnswered(k *check.Checks, c openCall, reply *replica.Reply) {
 	n := commandNumber{c.Device, c.DSeq}
 	was := k.Ledger.Devices[c.Device].Decided(c.DSeq)
@@ -133,7 +135,7 @@ func (r *epilogueRecorder) commandAnswered(k *check.Checks, c openCall, reply *r
 	r.add(call, answer, r.firstCalled[n], r.tick())
 }
 
-// readAnswered leaves out a stale read that has missed an entry, which it may.
+// readAnswered records a successful read. It skips a stale read that missed an entry, because that is allowed.
 func (r *epilogueRecorder) readAnswered(k *check.Checks, c openCall, reply *replica.Reply) {
 	if reply.Code != "" || (c.Stale && reply.Pos.Index < c.committed) {
 		return
@@ -155,7 +157,7 @@ func (r *epilogueRecorder) add(call, answer lin.Event, from, to uint64) {
 	r.calls = append(r.calls, timedCall{&call, &answer})
 }
 
-// endRecording keeps the present history, if any device was answered in it.
+// endRecording ends the current history, and keeps it if any device got a response.
 func (w *World) endRecording() {
 	r := w.recording
 	k := w.Checks
@@ -179,7 +181,7 @@ func (w *World) endRecording() {
 	w.epilogues = append(w.epilogues, h)
 }
 
-// addFromLog adds the commands to which no answer was recorded. Each takes effect at the moment of its commit.
+// addFromLog adds the committed commands that have no recorded response. Each takes effect at its commit time.
 func (r *epilogueRecorder) addFromLog(k *check.Checks) {
 	for i := range k.Ledger.Executed {
 		e := &k.Ledger.Executed[i]
@@ -196,15 +198,16 @@ func (r *epilogueRecorder) addFromLog(k *check.Checks) {
 			r.add(c.Call, answer, r.committedAt[c.At-1]-1, r.committedAt[c.At-1])
 		}
 	}
-	if slices.ContainsFunc(k.Ledger.Model.Conversations(), isWarningRoom) { // without feeds, nothing else may show it
+	// Without feeds, no other event may reveal that this room exists.
+	if slices.ContainsFunc(k.Ledger.Model.Conversations(), isWarningRoom) {
 		call := otherCommand(chat.WarningRoom)
 		call.Dev = lin.Operator
 		call.Dseq = 1 << 50
-		r.add(call, lin.Event{E: lin.OK, Pos: 1}, 0, 1) // the first entry of a log is no command
+		r.add(call, lin.Event{E: lin.OK, Pos: 1}, 0, 1) // the first entry of a log is never a command
 	}
 }
 
-// history puts calls and answers in the order of time, and adds what only the log knows.
+// history sorts the calls and responses by time, and adds the events that are known only from the log.
 func (r *epilogueRecorder) history(k *check.Checks) *lin.History {
 	events := make([]*lin.Event, 0, 2*len(r.calls))
 	for _, c := range r.calls {
@@ -219,7 +222,7 @@ func (r *epilogueRecorder) history(k *check.Checks) *lin.History {
 	out.entries(k)
 	for i := range k.Ledger.Executed {
 		e := &k.Ledger.Executed[i]
-		for _, id := range closedUnseen(e) { // a claim closes them before it logs in
+		for _, id := range closedUnseen(e) { // a sign-in that claims an account closes its devices first
 			out.put(lin.Event{E: lin.Entry, Op: lin.OpLogout, Pos: uint64(e.At) - bit(e.Claims),
 				Dev: describe.Device(session.DeviceID(id))})
 		}
@@ -228,7 +231,7 @@ func (r *epilogueRecorder) history(k *check.Checks) *lin.History {
 	return &out.h
 }
 
-// before returns the part of the recorder's history that lies before a position.
+// before returns the part of whole that precedes log position end.
 func (r *epilogueRecorder) before(end uint64, whole *lin.History) *lin.History {
 	out := recorder{h: lin.History{Meta: r.meta}, t: uint64(whole.Len())}
 	for _, e := range whole.Events {
@@ -240,7 +243,8 @@ func (r *epilogueRecorder) before(end uint64, whole *lin.History) *lin.History {
 	return &out.h
 }
 
-// judgeEpilogue has the judge and Porcupine check the epilogue's histories. It returns the one that fails, or nil.
+// checkEpilogueHistories runs both linearizability checkers on the epilogue's histories. It returns the first that
+// fails, or nil.
 func (w *World) judgeEpilogue() *lin.History {
 	for _, h := range w.epilogues {
 		if w.failure != nil {
@@ -261,8 +265,8 @@ func (w *World) judgeEpilogue() *lin.History {
 	return nil
 }
 
-// certify has the judge verify the order that the positions claim. Crowds aim at refusals, so it does not matter how
-// many of those the judge has no rule for. It checks the other answers all the same.
+// certify verifies the order that the log positions in h claim. A vacuous verdict passes, because the epilogue
+// deliberately provokes rejections that the checker doesn't model. All other responses are still checked.
 func (w *World) certify(h *lin.History) {
 	if slices.Contains(w.without, "history") || slices.Contains(w.without, check.Certificate) {
 		return

@@ -9,8 +9,8 @@ import (
 	"parley/sim/internal/check"
 )
 
-// askPorcupine has Porcupine check the history of a world that has not failed. What it cannot decide is counted, and
-// fails no world.
+// askPorcupine checks a history with Porcupine, unless the run has already failed. Undecided results are counted, but
+// don't fail the run.
 func (w *World) askPorcupine(h *lin.History) crosscheck.Counts {
 	if w.failure != nil || slices.Contains(w.without, check.Porcupine) {
 		return crosscheck.Counts{}
@@ -19,7 +19,7 @@ func (w *World) askPorcupine(h *lin.History) crosscheck.Counts {
 	report := crosscheck.Check(h, crosscheck.Options{Budget: check.PorcupineBudget, Whole: true})
 	if i := slices.IndexFunc(report.Findings, func(f lin.Finding) bool { return f.Verdict == lin.Illegal }); i >= 0 {
 		f := report.Findings[i]
-		// a card cuts long lines
+		// Split the message, because failure reports truncate long lines.
 		w.fail(check.Porcupine, "%s %s", f.Rule, strings.NewReplacer(": ", "\n", ", but ", "\nbut ").Replace(f.Text))
 		w.failure.Rule = f.Rule
 	}

@@ -12,9 +12,10 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// Crowds do things that no recording client does. This file puts them into the words of a history.
+// The epilogue's simulated users send commands that scripted clients never record. This file translates them into
+// history events.
 
-// transcribeCommand returns the call and the answer of a device's command.
+// transcribeCommand returns the history events for a device's command and its response.
 func transcribeCommand(
 	k *check.Checks, n commandNumber, cmd chat.Command, reply *replica.Reply,
 ) (call, answer lin.Event) {
@@ -23,9 +24,9 @@ func transcribeCommand(
 	switch a := k.Ledger.Model.Account(reply.Result.UID); {
 	case call.Op == "", inWarningRoom(k, &call),
 		call.Kind == lin.AdminLink:
-		// a link can end without a call, so closedUnseen tells which devices an unlinking closes
+		// An SSO link can end without a call, so implicitlyClosedDevices supplies the devices that unlinking closes.
 		call = otherCommand(chat.InfoOf(cmd).Name)
-	case signIn && reply.Code != "": // its proof names the account, and the judge knows no proofs
+	case signIn && reply.Code != "": // the proof identifies the account, and the checker doesn't model proofs
 		reply = &replica.Reply{Code: string(chat.BadProof), Pos: reply.Pos}
 	case signIn && a != nil && uint64(a.UID) == uint64(reply.Pos.Index):
 		call = lin.Event{Op: lin.OpSignup, Name: a.Name}
@@ -38,25 +39,27 @@ func transcribeCommand(
 	if call.Op != lin.OpLogin || reply.Code != "" {
 		return call, answer
 	}
-	// also a device that is long unused
+	// Record a replaced device as a takeover, even if it was only long unused.
 	if e := k.Ledger.ExecutedAt(reply.Pos.Index); e != nil && e.Replaces && !call.CloseOthers {
 		call.Takeover = true
 		call.To = describe.Device(session.DeviceID(e.Closed[0]))
 	}
 	if made := k.Ledger.ExecutedAt(raft.Index(answer.UID)); made != nil && made.Result.Epoch > 1 {
-		answer.Epoch-- // a sign-in has made the account. The judge takes that for a signup, and misses its login
+		// A sign-in created the account; the checker treats that as a sign-up and doesn't count the sign-in.
+		answer.Epoch--
 	}
 	return call, answer
 }
 
-// otherCommand is a call of which the judge checks only the device and the number.
+// otherCommand returns a call for which the checker verifies only the device and sequence number.
 func otherCommand(name string) lin.Event {
 	return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminOther, To: name}
 }
 
 func isWarningRoom(v *chatmodel.Conversation) bool { return v != nil && v.Name == chat.WarningRoom }
 
-// inWarningRoom says that a call is about the room in which servers write without a call, or about one of its webhooks.
+// inWarningRoom reports whether a call concerns the room in which servers post warnings without a call, or one of that
+// room's webhooks.
 func inWarningRoom(k *check.Checks, call *lin.Event) bool {
 	if call.Kind == lin.AdminRevokeHook || call.Kind == lin.AdminTakeHook {
 		return isWarningRoom(k.Ledger.Model.RoomOfHook(chat.UID(call.UID)))
@@ -65,8 +68,8 @@ func inWarningRoom(k *check.Checks, call *lin.Event) bool {
 		isWarningRoom(k.Ledger.Model.Conversation(chat.ConversationID(call.Room)))
 }
 
-// closedUnseen returns the devices that an entry has closed by a rule which the judge lacks: for their age, or for how
-// they signed in.
+// implicitlyClosedDevices returns the devices that an entry closed by a rule that the checker doesn't model: their age
+// or their authentication method.
 func closedUnseen(e *check.Executed) []chat.DeviceID {
 	switch c := e.Command.(type) {
 	case chat.SignIn:

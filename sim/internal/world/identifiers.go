@@ -2,11 +2,11 @@ package world
 
 import "parley/sim/plan"
 
-// fewIdentifiers has callers take most of what they choose from a pool of Arg values, from then on: keys, names and
-// bytes of uploads, tokens, invites, keys of posts, push endpoints, sources of imports and ids of calls.
+// fewIdentifiers is a pseudo-fault that makes callers draw most identifiers from a pool of Arg values. It affects the
+// keys, names and contents of uploads, tokens, invites, post keys, push endpoints, import sources and call IDs.
 const fewIdentifiers plan.FaultKind = "few-identifiers"
 
-// Collisions is the feature of identifiers that collide. A third of the plans have it.
+// Collisions returns the feature that makes identifiers collide. A third of the plans have it.
 func Collisions() Feature {
 	return Feature{
 		Name: "collisions",
@@ -21,14 +21,14 @@ func Collisions() Feature {
 	}
 }
 
-// Collides says that callers share a pool of identifiers.
+// Collides reports whether callers share a pool of identifiers.
 func (w *World) Collides() bool { return w.pool > 0 }
 
-// Identifier returns what a caller chooses in place of a unique value: one of the pool. A quarter stay unique, so that
-// callers get on when the pool is used up.
+// Identifier maps a unique value to one from the shared pool, if there is a pool. A quarter of the values stay unique,
+// so that callers still make progress when the pool is exhausted.
 func (w *World) Identifier(unique uint64) uint64 {
 	if x := plan.Mix(unique); w.Collides() && x%4 > 0 {
-		return (1 + x/4%w.pool) * (1<<56 + 1) // cards show only the first bytes of a hash
+		return (1 + x/4%w.pool) * (1<<56 + 1) // vary the first byte too, because failure reports show only a prefix
 	}
 	return unique
 }

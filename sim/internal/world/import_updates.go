@@ -9,10 +9,11 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// The first importer goes on with a later export. It reads all at the beginning of an update, and then takes its time,
-// so that people change what it has read. Two importers would end each other's updates.
+// After its import, the first importer applies a later export as an update. It reads all state at the start and then
+// proceeds slowly, so that users change what it has read. Only one importer does this, because two would cancel each
+// other's updates.
 
-// hasNews says that a finished conversation lacks messages of the later export.
+// hasUpdates reports whether a finished conversation is missing messages from the later export.
 func (im *importer) hasNews() bool {
 	w := im.c.World
 	return im == w.importers[0] && w.Checks.Level() >= chat.Upkeep &&
@@ -28,7 +29,7 @@ func (im *importer) stepsFor(ch *importedChannel) (steps []chat.ImportMessage) {
 	isErased := func(ordinal uint64) bool {
 		return ordinal-1 < uint64(len(there)) && there[ordinal-1].Seq <= v.Erased(chatmodel.Now)
 	}
-	for _, x := range ch.Later { // amendments come first, so they are done once a message is there
+	for _, x := range ch.Later { // amendments come first, so they are complete once any new message exists
 		switch step := im.message(ch, x); {
 		case x.Late.Amends && len(there) == len(ch.Channel.Messages) && !isErased(x.Seq):
 			step.Late.Basis = v.Basis(x.Seq)

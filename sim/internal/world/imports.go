@@ -16,9 +16,9 @@ import (
 	"parley/sim/plan"
 )
 
-// An importer, as parleyd has one. It keeps no state: each run asks some server how far earlier ones have come. Every
-// call goes to any server. A run ends when it is killed, when no server answers, and when people have changed what it
-// had planned with.
+// This file simulates parleyd's importer. The importer is stateless: each attempt asks a server how far earlier
+// attempts got, and each call goes to a random server. An attempt ends when it is killed, when no server responds, or
+// when users have changed the state that it planned with.
 
 const (
 	importerKilled  plan.Mark = "importer killed"
@@ -26,50 +26,51 @@ const (
 	importRestarted plan.Mark = "importer begins again after a refusal"
 )
 
-// ImportMarks returns the marks of importers.
+// ImportMarks returns the importer's coverage points.
 func ImportMarks() []plan.Mark { return []plan.Mark{importerKilled, importResumed, importRestarted} }
 
-// AimAtImports has leaders die or be cut off in the middle of a batch, and when a conversation appears.
+// AimAtImports adds faults that crash or isolate the leader during a batch of messages, and when an imported
+// conversation appears.
 func AimAtImports(p *plan.Plan, r *plan.Roll) {
 	aimAtLeader(p, r, coverage.MessageImported, coverage.MessageImported, coverage.RoomImported)
 }
 
 const (
-	firstImporter = 1 << 10 // as a client's number
-	importerKills = 5       // at most
+	firstImporter = 1 << 10 // the client number of the first importer
+	importerKills = 5       // per importer
 
-	// importLimit outlasts the sweeps for which an import waits.
+	// importLimit exceeds the duration of the sweeps that an import waits for.
 	importLimit = 2 * time.Minute
 )
 
 type importer struct {
-	c       *Client // it has no device, and each run is a life
+	c       *Client // has no device; each attempt is a new incarnation
 	ws      *chatmodel.Workspace
 	r       *plan.Roll
 	kills   int
 	running bool
 	doing   string
 
-	// Of the present run:
+	// The state of the current attempt.
 	site     chat.ImportSite
 	recorded bool
-	uids     []chat.UID // by place
+	uids     []chat.UID // account IDs, by 1-based index in the workspace
 	channels []*importedChannel
 }
 
 type importedChannel struct {
 	*chatmodel.Channel
 	chat.ImportedConversation
-	files   map[uint64]chat.FileID // by the message's number; 0: it is left out. Looked up only
-	renamed int                    // how often its name was refused
+	files   map[uint64]chat.FileID // by message sequence number, or 0 if the file is skipped; never iterated
+	renamed int                    // how often its name was rejected
 }
 
-// Imports says how many workspaces importers have been given, and whether one of them is at work.
+// Imports returns the number of importers that were started, and whether any is still running.
 func (w *World) Imports() (n int, running bool) {
 	return len(w.importers), slices.ContainsFunc(w.importers, func(im *importer) bool { return im.running })
 }
 
-// LastWorkspace returns what the newest importer was given.
+// LastWorkspace returns the newest importer's workspace.
 func (w *World) LastWorkspace() *chatmodel.Workspace { return w.importers[len(w.importers)-1].ws }
 
 // Import starts an importer.
@@ -81,7 +82,7 @@ func (w *World) Import(ws *chatmodel.Workspace) {
 	im.restart(0)
 }
 
-// settleImports starts each importer again, which brings back what a restore has lost, and demands that it ends.
+// settleImports restarts every importer, which reimports anything that a restore lost, and requires it to finish.
 func (w *World) settleImports() {
 	if len(w.importers) == 0 {
 		return
@@ -100,14 +101,15 @@ func (w *World) settleImports() {
 	}
 }
 
-// restart ends the present run. What that has sent may still take effect.
+// restart abandons the current attempt and starts another after a delay. Calls already sent may still take effect.
 func (im *importer) restart(after time.Duration) {
 	im.c.life++
 	im.running = true
 	im.c.Later(after, "importer", im.readSite)
 }
 
-// ask makes a call until it gets a final answer. A refusal goes to a function, which says whether the run can go on.
+// ask retries a call until it gets a final response. A rejection is passed to refused, which reports whether the
+// attempt can continue.
 func (im *importer) ask(q replica.Query, applied func(*transfer, *replica.Reply), refused func(chat.Result) bool) {
 	t := im.newTransfer(refused)
 	t.begin = func() { t.ask(q, func(r *replica.Reply) { applied(t, r) }) }
@@ -138,7 +140,8 @@ func (im *importer) newTransfer(refused func(chat.Result) bool) *transfer {
 	return t
 }
 
-// readSite begins a run. There is none below the feature level, or while max-body is too small for the texts.
+// readSite starts an attempt by reading the cluster's import state. The importer stops if the feature level is too low,
+// or if max-body is too small for its messages.
 func (im *importer) readSite() {
 	const longestText = 60
 	w := im.c.World
@@ -189,7 +192,7 @@ func (ch *importedChannel) unsent() []chatmodel.Exported {
 	return ch.Channel.Messages[min(ch.sent(), len(ch.Channel.Messages)):]
 }
 
-// next takes the next step of a run.
+// next performs the next step of the current attempt.
 func (im *importer) next() {
 	find := func(due func(*importedChannel) bool) *importedChannel {
 		if i := slices.IndexFunc(im.channels, due); i >= 0 {
@@ -232,7 +235,7 @@ func (im *importer) translate(places ...chat.UID) (uids []chat.UID) {
 	return uids
 }
 
-// importPerson ties a person to the living account of that name, if there is one.
+// importPerson imports a user, linking it to an existing account with the same name if there is one.
 func (im *importer) importPerson(place int) {
 	cmd := im.ws.People[place-1]
 	if i := slices.IndexFunc(
@@ -243,7 +246,7 @@ func (im *importer) importPerson(place int) {
 	im.operate(cmd, func(r chat.Result) { im.uids[place] = r.UID }, nil)
 }
 
-// sendBatch takes the next few messages of each conversation, or first uploads the file of one.
+// sendBatch sends the next few messages of each conversation. If one of them has an attachment, it uploads that first.
 func (im *importer) sendBatch() {
 	var q replica.ImportMessages
 	counts := make([]uint64, len(im.channels))
@@ -283,7 +286,7 @@ func (im *importer) message(ch *importedChannel, x chatmodel.Exported) chat.Impo
 	return msg
 }
 
-// upload leaves out a file that is refused. Its key is the same in every run.
+// upload uploads a message's attachment, and skips it if it is rejected. The upload key is the same in every attempt.
 func (im *importer) upload(ch *importedChannel, x chatmodel.Exported) {
 	q := replica.Upload{Key: plan.HashText(x.Mark), Size: int64(len(x.FileBytes)), Sum: disk.SumOf(x.FileBytes),
 		Name: x.FileName, Type: "text/plain", ByOperator: true}
@@ -303,8 +306,8 @@ func (im *importer) upload(ch *importedChannel, x chatmodel.Exported) {
 	t.move()
 }
 
-// finish makes a private room of what cannot be a group or a direct conversation, and finds a free name. What exceeds a
-// limit of the cluster stays hidden.
+// finish completes a conversation's import. It picks a free name, and falls back to a private room if a group or direct
+// conversation is rejected. A conversation that exceeds a cluster limit stays hidden.
 func (im *importer) finish(ch *importedChannel) {
 	cmd := ch.Finish
 	cmd.Conversation = ch.ID
@@ -323,7 +326,8 @@ func (im *importer) finish(ch *importedChannel) {
 	})
 }
 
-// perhapsAsRestore mostly finishes a private room as the copy of a deleted one, if there is any.
+// maybeAsRestore usually turns cmd into the restore of a deleted room, if cmd finishes a private room and a deleted one
+// exists.
 func (im *importer) perhapsAsRestore(cmd chat.FinishImport, ch *importedChannel) chat.Command {
 	k := im.c.World.Checks
 	all := k.Ledger.Model.Conversations()
@@ -339,8 +343,8 @@ func (im *importer) perhapsAsRestore(cmd chat.FinishImport, ch *importedChannel)
 	return restore
 }
 
-// awaitsCredential keeps a client from logging in to an account that no password opens. It asks an operator for a
-// personal invite, and uses that when the log has it. It says false if the client can try now.
+// awaitsCredential reports whether the client must wait before signing in, because its account has no credential. It
+// asks an operator for a personal invite, and uses the invite once it is committed.
 func (c *Client) awaitsCredential() bool {
 	w := c.World
 	name := AccountName(c.Account)
@@ -361,7 +365,7 @@ func (c *Client) awaitsCredential() bool {
 	default:
 		r := c.Roll("personal invite", uint64(w.now))
 		life := check.Day
-		if m.Unclaimed(a, chatmodel.Now) { // and not just unlinked
+		if m.Unclaimed(a, chatmodel.Now) { // never claimed, as opposed to unlinked from SSO
 			life *= 30
 		}
 		w.Servers[r.UpTo(len(w.Servers))].Operate(r, chat.CreateReset{Name: name, Hash: code, LifeNs: int64(life)})

@@ -12,29 +12,31 @@ import (
 	"parley/sim/plan"
 )
 
-// What the shell of a replica does for scheduled messages and reminders, and the faults that are aimed at them.
-// later_drills.go has the deadlines, and the scenarios at the end of a world.
+// This file simulates a server's I/O for scheduled messages and reminders, and injects the faults that target them.
+// scheduled_scenarios.go has the deadlines and the epilogue.
 
-// The operations of people with scheduled items. Package workload has what they do.
+// Operations on scheduled items. Package workload implements them.
 const (
-	DoSchedule plan.OpKind = "schedule" // a message to any conversation or thread, perhaps with files or by a bot
-	DoRemind   plan.OpKind = "remind"   // oneself or a room, once or repeating; or set a status that ends
-	// change an item, cancel it, send it now, put it off or mark it done, often just when it is due
+	// Schedule a message to any conversation or thread, possibly with files or as a bot.
+	DoSchedule plan.OpKind = "schedule"
+	// Set a one-off or repeating reminder for oneself or a room, or an expiring status.
+	DoRemind plan.OpKind = "remind"
+	// DoRevisit changes, cancels, sends, snoozes or completes an item, often just as it becomes due.
 	DoRevisit   plan.OpKind = "revisit"
-	DoLoseRight plan.OpKind = "lose-right" // take away what an item needs to be sent, or lower a limit
+	DoLoseRight plan.OpKind = "lose-right" // revoke a permission that an item needs, or lower a limit
 )
 
-// longOutage is a power cut during which Arg hours pass. With 0 they pass until just before the next time of a
-// repeating reminder.
+// longOutage is a power cut during which Arg hours pass. If Arg is 0, time advances to just before the next repeating
+// reminder.
 const longOutage plan.FaultKind = "long-outage"
 
-// HasLater says that people schedule messages or reminders in a plan.
+// HasLater reports whether the plan schedules messages or reminders.
 func HasLater(p *plan.Plan) bool {
 	return slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == DoSchedule || op.Kind == DoRemind })
 }
 
-// LaterFaults is the feature of what goes wrong while scheduled items wait. Only plans with such items
-// get these faults.
+// LaterFaults returns the feature that injects faults while scheduled items are pending. Only plans with such items get
+// them.
 func LaterFaults() Feature {
 	return Feature{Name: "later faults", Mix: addLaterFaults,
 		Faults: []FaultType{
@@ -43,8 +45,8 @@ func LaterFaults() Feature {
 		Epilogue: &Epilogue{Due: func(w *World) bool { return HasLater(&w.Plan) }, Run: (*World).drillLater}}
 }
 
-// addLaterFaults aims at the moments of a delivery, and at the clocks. A delivery needs a leader that stays for a
-// moment, so half of the plans lose most other faults.
+// addScheduledFaults adds clock faults, and faults that are triggered at each stage of a delivery. A delivery needs a
+// briefly stable leader, so half of the plans lose most of their other faults.
 func addLaterFaults(p *plan.Plan, r *plan.Roll) {
 	const firstID = 1<<26 + 1<<21
 	if !HasLater(p) {
@@ -66,7 +68,7 @@ func addLaterFaults(p *plan.Plan, r *plan.Roll) {
 		add(2, plan.Fault{Kind: kinds[r.UpTo(len(kinds))], On: plan.TheLeader, When: m})
 	}
 	for _, on := range []plan.Target{plan.TheLeader, plan.TheNext} {
-		jump := uint64(500+r.LogUpTo(3_000_000))<<2 | bit(r.UpTo(4) == 0)<<1 | bit(r.UpTo(3) == 0) // see aJump
+		jump := uint64(500+r.LogUpTo(3_000_000))<<2 | bit(r.UpTo(4) == 0)<<1 | bit(r.UpTo(3) == 0) // see aimClockJump
 		add(2, plan.Fault{Kind: plan.ClockJump, On: on, When: coverage.ItemScheduled, Arg: jump})
 	}
 	add(4, plan.Fault{Kind: plan.PowerCut, When: check.ItemComesDue})
@@ -85,7 +87,7 @@ func (w *World) strikeLongOutage(f plan.Fault) {
 	}
 }
 
-// nextRepeating is the repeating reminder that is due first, or nil.
+// nextRepeating returns the repeating reminder that is due next, or nil.
 func (w *World) nextRepeating() (next *chatmodel.Item) {
 	for _, it := range w.model().Items() {
 		t := it.At(chatmodel.Now)
@@ -96,10 +98,10 @@ func (w *World) nextRepeating() (next *chatmodel.Item) {
 	return next
 }
 
-// skipTo moves all wall clocks on, unless the date is past.
+// advanceWallClocksTo moves all wall clocks forward to date, unless it is in the past.
 func (w *World) skipTo(date int64) { w.skippedMs += max(0, date-w.Date()) }
 
-// fork is the last entry that the cluster has from a backup, or 0.
+// forkIndex returns the last entry that the cluster inherited from a backup, or 0.
 func (w *World) fork() uint64 {
 	if w.epoch == 1 {
 		return 0
@@ -107,7 +109,7 @@ func (w *World) fork() uint64 {
 	return uint64(w.backup.Of.Mark.Index)
 }
 
-// zoneOffsets answers a question about time zones.
+// zoneOffsets returns the offsets of the queried time zones that this server knows.
 func (s *Server) zoneOffsets(q *replica.ClockQuery) (list []replica.ZoneOffset) {
 	for _, zone := range q.Zones {
 		if !chatmodel.KnowsZone(uint64(s.ID), zone) {
@@ -123,7 +125,7 @@ func (s *Server) zoneOffsets(q *replica.ClockQuery) (list []replica.ZoneOffset) 
 	return list
 }
 
-// flagUnknownZones marks the calls that name a time zone which the server lacks.
+// flagUnknownZones flags the calls that name a time zone that this server doesn't know.
 func (s *Server) flagUnknownZones(in replica.Input) {
 	calls, _ := in.(replica.Calls)
 	for i := range calls.List {
@@ -133,7 +135,8 @@ func (s *Server) flagUnknownZones(in replica.Input) {
 	}
 }
 
-// withLater turns a third of the operations of an epilogue into those with scheduled items, in a world that has them.
+// withScheduledItems replaces a third of an epilogue's operations with operations on scheduled items, if the run has
+// any.
 func (w *World) withLater(op plan.Op) plan.Op {
 	if r := w.Roll("with later", op.ID<<8|uint64(op.Client)); HasLater(&w.Plan) && r.UpTo(3) == 0 {
 		op.Kind = []plan.OpKind{DoSchedule, DoRemind, DoRevisit, DoRevisit}[r.UpTo(4)]
@@ -141,7 +144,7 @@ func (w *World) withLater(op plan.Op) plan.Op {
 	return op
 }
 
-// SendAt is Send when a right wall clock shows a date. The client does nothing else until then.
+// SendAt is like Send, but waits until the true time reaches date. The client is idle until then.
 func (c *Client) SendAt(date int64, cmd chat.Command) {
 	c.rest(time.Duration(max(0, date-c.World.Date()))*time.Millisecond, func() {
 		c.Send(cmd)
@@ -149,7 +152,7 @@ func (c *Client) SendAt(date int64, cmd chat.Command) {
 	})
 }
 
-// HasFiles says that people upload files in this world.
+// HasFiles reports whether users upload files in this run.
 func (w *World) HasFiles() bool { return w.files.on }
 
 func (c *crowdCluster) Date() int64 { return c.running(0).date() }
@@ -162,7 +165,7 @@ func (c *crowdCluster) AwaitDate(date int64) {
 	c.slowReads = false
 	if ahead := date - w.Checks.MajorityDate(); ahead > time.Second.Milliseconds() && c.leader() != nil {
 		w.skipTo(w.Date() + ahead)
-		c.replace(c.leader()) // which would sleep for seconds
+		c.replace(c.leader()) // the current leader would sleep for seconds before noticing the new date
 	}
 	w.runUntil(time.Minute, func() bool { return w.Checks.MajorityDate() >= date })
 	w.awaitItems(0, settleLimit, "a crowd has begun to wait for it")

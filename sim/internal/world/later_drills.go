@@ -15,20 +15,20 @@ import (
 	"parley/sim/plan"
 )
 
-// The deadlines of the checker "later" once all has healed, and the scenarios with which a world with
-// scheduled items ends.
+// This file enforces the deadlines of the "later" checker after the fault phase, and runs the epilogue for scheduled
+// items.
 
 const (
-	// settleLimit allows for a clock that has jumped, for the pause after a failure, and for an election.
+	// settleLimit allows for a clock jump, the backoff after a failure, and an election.
 	settleLimit = 30 * time.Second
-	// plainLimit adds a commit on a plain network to the time in which a leader must propose.
+	// deliveryLimit is the time within which a leader must propose a due item, plus a commit on a reliable network.
 	plainLimit = check.ProposedWithin + 20*time.Millisecond
-	// failoverLimit also allows for an election, and a hand-over to a lower voter.
+	// failoverLimit also allows for an election and a leadership transfer to a lower voter.
 	failoverLimit = 2*plainLimit + 3*timing.ElectionBase + timing.PreferWithin
 )
 
-// awaitItems lets the world go on until nothing is due within a time, and all writers are told. Each item has a limit
-// from when it is due and the one before it is done.
+// awaitItems runs until no item is due within the given time and all authors have been notified. Each item must be
+// handled within limit, counted from when it is due and the previous item is done.
 func (w *World) awaitItems(within, limit time.Duration, since string) {
 	const pace = 20 * time.Millisecond
 	m := w.model()
@@ -50,15 +50,15 @@ func (w *World) awaitItems(within, limit time.Duration, since string) {
 	}
 }
 
-// settleItems comes before the final reads, which should see every message.
+// settleItems waits for due items. It runs before the final reads, so that they see every message.
 func (w *World) settleItems() {
 	if w.model().UsesScheduler() {
 		w.awaitItems(3*time.Second, settleLimit, "all has healed")
 	}
 }
 
-// outliveRestore lets the items of a backup come due. In half of the worlds nobody confirms the restore for their sake,
-// as in a drill.
+// runItemsAfterRestore lets the scheduled items in a backup become due. In half of the runs it doesn't confirm the
+// restore, as in a test restore.
 func (w *World) outliveRestore() {
 	r := w.Roll("items of a backup", 0)
 	if len(w.model().Items()) == 0 || !w.isWhole() {
@@ -85,15 +85,14 @@ func (w *World) stayDownUntil(date int64) {
 	w.calm()
 }
 
-// laterDrill has one person schedule items, under conditions that are plain but for one trouble. So its
-// deadlines can be short.
+// scheduledScenarios makes one user schedule items under a single fault at a time, which allows short deadlines.
 type laterDrill struct {
 	*World
 	r      *plan.Roll
 	writer *chatmodel.Device
 }
 
-// drillLater plays two of five scenarios.
+// runScheduledScenarios runs two of the five scenarios.
 func (w *World) drillLater() {
 	d := laterDrill{World: w, r: w.Roll("later drill", 0)}
 	for _, open := range w.Checks.Ledger.Open(0) {
@@ -132,7 +131,7 @@ func (d laterDrill) setClocksRight() {
 	}
 }
 
-// schedule has the writer schedule something for a moment ahead. It gives nil if that is refused.
+// schedule makes the author schedule an item for the near future. It returns nil if the command is rejected.
 func (d laterDrill) schedule(c chat.Schedule) *chatmodel.Item {
 	const ahead = 200 * time.Millisecond
 	d.commitForDrill(nil)
@@ -151,13 +150,14 @@ func (d laterDrill) scheduleNote() *chatmodel.Item {
 	return d.schedule(chat.Schedule{Kind: chat.ScheduledMessage, To: d.writer.Account.Name})
 }
 
-// reach waits for the next mark of a kind, and says whether there is a leader then.
+// awaitMark waits for the next occurrence of m, and reports whether it occurred and there is a leader.
 func (d laterDrill) reach(m plan.Mark) bool {
 	made := d.stats.Marks[m]
 	return d.runUntil(time.Second, func() bool { return d.stats.Marks[m] > made }) && d.leader() != nil
 }
 
-// killWhenDue kills the leader before it proposes, just after that, or when a follower has the entry on its disk.
+// killWhenDue crashes the leader before it proposes a due item, just afterwards, or once a follower has saved the
+// entry.
 func (d laterDrill) killWhenDue() {
 	moment := d.r.UpTo(3)
 	if d.scheduleNote() == nil ||
@@ -177,8 +177,8 @@ func (d laterDrill) isSavedBeside(lead *Server, index raft.Index) bool {
 	return slices.ContainsFunc(d.members(), func(s *Server) bool { return s != lead && s.Disk.Last() >= index })
 }
 
-// passSeasons takes a repeating reminder through some of its times. The cluster is back just before one,
-// or long after it.
+// repeatAcrossOutages takes a repeating reminder through several occurrences. The cluster is down in between, and
+// restarts just before an occurrence or long after it.
 func (d laterDrill) passSeasons() {
 	it := d.schedule(chat.Schedule{Kind: chat.Reminder, Repeat: d.model().DrawRepeat(d.r.UpTo)})
 	for i := 0; i < 3 && it != nil && d.failure == nil; i++ {
@@ -189,8 +189,8 @@ func (d laterDrill) passSeasons() {
 	d.awaitItems(time.Second, failoverLimit, "the cluster is back")
 }
 
-// setMinorityWrong sets as many clocks wrong as a majority can outvote: first with the leader's, and then others. That
-// must delay nothing, and the two minorities must not add up to a majority.
+// skewMinorityClocks skews the clocks of the largest possible minority: first one that includes the leader, then a
+// different one. This must not delay delivery, and the two minorities must not be counted as a majority.
 func (d laterDrill) setMinorityWrong() {
 	voters := d.voting(d.standing())
 	minority := len(voters) - len(d.Checks.Members().Voters)/2 - 1
@@ -210,8 +210,7 @@ func (d laterDrill) setMinorityWrong() {
 	}
 }
 
-// changeWhenDue gives the leader a command about an item while it asks for the clocks, or just after it
-// has proposed the item.
+// changeWhenDue modifies an item while the leader is polling the clocks, or just after it has proposed the item.
 func (d laterDrill) changeWhenDue() {
 	for range 3 {
 		it := d.scheduleNote()

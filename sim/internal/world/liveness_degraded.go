@@ -13,9 +13,9 @@ import (
 	"parley/sim/plan"
 )
 
-// Liveness of a majority that stays slow (plan.Degraded). The other liveness phases heal the majority first. This
-// scenario requires progress during the fault, and derives its limits from the injected delays instead of the servers'
-// timeouts.
+// This file checks the liveness of a majority that stays slow (plan.Degraded). The other liveness phases heal the
+// majority first. This scenario requires progress during the fault, and derives its limits from the injected delays
+// instead of the servers' timeouts.
 
 const (
 	degradedWrites   plan.Mark = "writes acknowledged by a degraded majority"
@@ -34,12 +34,12 @@ const (
 	// healthyFailover is the longest pause that the loss of a leader may cause on healthy hardware.
 	healthyFailover = 500 * time.Millisecond
 
-	steadyWrites    = 4       // in a row show that the cluster has adapted
+	steadyWrites    = 4       // consecutive successes that show that the cluster has adapted
 	scaledSnapshot  = 3 << 20 // bytes
 	productionChunk = 256 << 10
 )
 
-// DegradedMajorities is the feature of disks and links that stay slow on all servers.
+// DegradedMajorities returns the feature that keeps disks and links slow on all servers.
 func DegradedMajorities() Feature {
 	return Feature{
 		Name: "degraded majorities",
@@ -52,14 +52,14 @@ func DegradedMajorities() Feature {
 	}
 }
 
-// degradation is the scenario while it runs.
+// degradedScenario is the state of the running scenario.
 type degradation struct {
 	conditions
 	w       *World
 	r       *plan.Roll
 	client  *Client
 	awaited uint64         // the id of the pending write
-	reply   *replica.Reply // to that write
+	reply   *replica.Reply // the reply to the pending write
 }
 
 func (w *World) degrade() {
@@ -155,7 +155,7 @@ func (d *degradation) begin() {
 	}
 }
 
-// follower draws a running voter that does not lead.
+// follower returns a random running voter other than the leader.
 func (d *degradation) follower() *Server {
 	lead := d.w.leader()
 	others := slices.DeleteFunc(slices.Clone(d.w.voting(d.w.Servers)), func(s *Server) bool {
@@ -233,7 +233,7 @@ func (d *degradation) fillDisks() {
 	}
 }
 
-// mostElections is how many terms the cluster may use to adapt to new conditions or to an incident: one for each
+// maxElections is how many terms the cluster may use to adapt to new conditions or to an incident: one for each
 // doubling that a healthy timeout needs to cover an exchange, and some to spare.
 func (d *degradation) mostElections() raft.Term {
 	return spareElections + raft.Term(bits.Len64(uint64(2*d.exchange()/healthyFailover)))
@@ -302,7 +302,7 @@ func (d *degradation) write() string {
 		s = lead
 	}
 	r := d.ask(s)
-	// shells retry this, and the server's timeout must have grown by then
+	// Real servers retry this error, and the timeout must have grown by the second attempt.
 	if r != nil && r.Class == session.NotApplied {
 		w.run(w.now + 2*d.roundTrip())
 		r = d.ask(s)
@@ -353,7 +353,7 @@ func (d *degradation) end() {
 	}
 	old := w.leader()
 	d.cutOff(old)
-	// allows for one split vote
+	// The limit allows for one split vote.
 	if !w.runUntil(2*healthyFailover, func() bool { return w.succeeded(old) && old.Leads() == 0 }) {
 		w.fail("liveness", "slow failover: a minute after a slow period, replacing n%d takes more than %v",
 			old.ID, 2*healthyFailover)

@@ -11,14 +11,15 @@ import (
 	"parley/sim/plan"
 )
 
-// Servers that lag behind a degraded majority.
+// This file checks that a lagging server catches up with a degraded majority.
 
 const (
-	backlogBytes = 1 << 20  // eight seconds on the thinnest link
+	backlogBytes = 1 << 20  // eight seconds on the slowest link
 	leastWindow  = 64 << 10 // bytes per round trip: TCP without window scaling
 )
 
-// leaveBehind stops a follower. It then writes a backlog, or until the others have compacted the entries that it needs.
+// leaveBehind stops a follower and returns it. It then writes a backlog, or writes until the others have compacted the
+// entries that the follower needs.
 func (d *degradation) leaveBehind() *Server {
 	w := d.w
 	lagging := d.follower()
@@ -38,7 +39,8 @@ func (d *degradation) leaveBehind() *Server {
 	return lagging
 }
 
-// writeBacklog commits large entries that change nothing, because their numbers are far ahead of their device's.
+// writeBacklog commits large entries that have no effect, because their sequence numbers are far ahead of their
+// device's.
 func (d *degradation) writeBacklog() {
 	w := d.w
 	lead := w.leader()

@@ -9,7 +9,8 @@ import (
 	"parley/sim/plan"
 )
 
-// The client of a degraded cluster. It runs the production state machines, with their retries, redirects and feed.
+// This file simulates the client of a degraded cluster. It runs the production state machines, with their retries,
+// redirects and feed.
 
 // addClient signs up a new user.
 func (d *degradation) addClient() {

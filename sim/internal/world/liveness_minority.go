@@ -11,25 +11,25 @@ import (
 	"parley/sim/plan"
 )
 
-// farOff is how much longer packets take to and from who is far off: longer than anybody waits by the slowest
-// clock. Who stands still for less may rightly lead on.
+// farOff is the extra packet delay to and from a plan.FarOff exile. It exceeds the longest timeout on the slowest
+// clock, because with a shorter delay the exile could legitimately remain leader.
 const farOff = timing.LongestTimeout*(1_000_000+timing.MaxDriftPpm)/1_000_000 + 50*time.Millisecond
 
-// exiles is what is wrong for good, while it is.
+// exiles holds the lasting failures of the current liveness phase.
 type exiles struct {
 	how  [plan.MaxMachines + 1]plan.Wrong
-	cut  [plan.MaxMachines + 1][plan.MaxMachines + 1]bool // from, to
+	cut  [plan.MaxMachines + 1][plan.MaxMachines + 1]bool // indexed by sender, then receiver
 	lags [plan.MaxMachines + 1]time.Duration
 }
 
-// holds says that a replica is outside the core.
+// holds reports whether a replica is an exile, and so outside the healthy majority.
 func (x *exiles) holds(id raft.ID) bool { return x.how[id] != "" }
 
-// lag is how much longer a packet takes.
+// lag returns the extra delay of a packet between two replicas.
 func (x *exiles) lag(from, to raft.ID) time.Duration { return max(x.lags[from], x.lags[to]) }
 
-// banish begins what is wrong with the exiles, and gives them as they are: with the leader by its name.
-// Who is damaged is outside already; together they stay a minority.
+// applyExiles starts the exiles' failures, and records them with their targets resolved. Corrupted replicas are exiled
+// first, and planned exiles are skipped if they would leave no healthy majority.
 func (w *World) banish(exiles []plan.Exile) {
 	x := &w.exiles
 	var pinned []plan.Exile
@@ -61,7 +61,7 @@ func (w *World) banish(exiles []plan.Exile) {
 	}
 }
 
-// pinExiles names who was outside the core. Second phases that the run did not come to are left out.
+// pinExiles writes the resolved exiles into p, and removes the liveness phases that the run didn't reach.
 func pinExiles(p *plan.Plan, banished [][]plan.Exile) {
 	p.Again = slices.Clone(p.Again[:min(len(p.Again), max(0, len(banished)-1))])
 	p.Liveness.Exiles = nil
@@ -74,7 +74,7 @@ func pinExiles(p *plan.Plan, banished [][]plan.Exile) {
 	}
 }
 
-// core is the members that nothing is wrong with.
+// core returns the members that are not exiles.
 func (w *World) core() []*Server {
 	core := make([]*Server, 0, len(w.Servers))
 	for _, s := range w.members() {
@@ -115,13 +115,13 @@ func (w *World) afflict(e plan.Exile) {
 	w.history.fault(plan.Fault{Kind: plan.FaultKind(e.How), On: e.On})
 }
 
-// pardon ends what is wrong with the exiles.
+// pardon ends all exile failures and restores their links.
 func (w *World) pardon() { w.exiles = exiles{} }
 
-// Excuses for what the core owes. Each is a fact about the world that anybody can check, and names who
-// holds it; the empty text is none.
+// The following functions are exemptions from the healthy majority's liveness guarantees. Each describes a verifiable
+// fact about the run and the server responsible, or returns "" if it doesn't apply.
 
-// lastCopyOutside: no disk of the core has a committed entry any more, and one outside has it.
+// lastCopyOutside applies if the only remaining copies of committed entry i are on exiles.
 func (w *World) lastCopyOutside(i raft.Index) string {
 	if i == 0 || int(i) > len(w.Checks.Log) {
 		return ""
@@ -139,8 +139,8 @@ func (w *World) lastCopyOutside(i raft.Index) string {
 	return outside
 }
 
-// termFromOutside: a replica outside the core had come to a later term than the core's by itself, and who
-// hears of a later term must follow it.
+// termFromOutside applies if an exile has reached term t by itself, because a replica that sees a higher term must
+// adopt it.
 func (w *World) termFromOutside(t raft.Term) string {
 	for _, s := range w.Servers {
 		if w.exiles.holds(s.ID) && s.Disk.Durable().Hard.Term >= t {
@@ -150,7 +150,7 @@ func (w *World) termFromOutside(t raft.Term) string {
 	return ""
 }
 
-// heirOutside: the leader told one to stand that it can talk to, but others cannot.
+// heirOutside applies if the leader transferred leadership to an exile that it can reach but others can't.
 func (w *World) heirOutside() string {
 	if id := w.living.heir; id != 0 {
 		return fmt.Sprintf("n%d, outside the core, was told to stand", id)

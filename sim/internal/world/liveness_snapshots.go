@@ -8,15 +8,15 @@ import (
 	"parley/sim/internal/timing"
 )
 
-// exportPause is how long a server waits before its next snapshot, because its last ones failed or were refused. The
-// pause doubles with each failure, so one that began during the chaos may outlast the limits of the second phase.
+// exportPause is a server's backoff before its next snapshot export, after earlier ones failed or were rejected. It
+// doubles with each failure, so a backoff from the fault phase may outlast the limits of the liveness phase.
 type exportPause struct {
-	failures int // since a peer last accepted one
+	failures int // failures since a peer last accepted a snapshot
 	until    time.Duration
 }
 
-// followExports updates the server's pause after a step. Only failures up to shortly after the healing
-// extend the limits.
+// updateExportPause updates the server's backoff after a step. Only failures until shortly after the fault phase extend
+// the liveness limits.
 func (s *Server) followExports(in replica.Input) {
 	w := s.w
 	pause := &s.exports
@@ -40,7 +40,7 @@ func (s *Server) exportFailed(in replica.Input) bool {
 	return false
 }
 
-// lastExportPause is the last moment so far at which a server of the core was in such a pause.
+// lastExportPause returns the latest time so far at which a healthy server was in an export backoff.
 func (w *World) lastExportPause() (last time.Duration) {
 	for _, s := range w.Servers {
 		if s.exports.until > last && s.Up && s.member() && !w.exiles.holds(s.ID) {

@@ -10,7 +10,7 @@ import (
 	"parley/sim/plan"
 )
 
-// newLoad makes the cluster of a plan in which work takes time. Such a world has no servers or clients of its own.
+// newLoad creates the cluster for a plan with a Load. Such a run uses no Server or Client from this package.
 func (w *World) newLoad() *load.Cluster {
 	return load.New(&w.Plan, load.Host{
 		Now: func() time.Duration { return w.now }, After: w.After, RunUntil: w.runUntil,
@@ -23,7 +23,7 @@ func (w *World) newLoad() *load.Cluster {
 	})
 }
 
-// loadResult has an empty history: the pages' calls are too many for the judge.
+// loadResult returns the result of a load run. Its history is empty, because there are too many calls to check.
 func (w *World) loadResult() result.Result {
 	r := result.Result{Plan: w.Plan, Pinned: w.Plan, Trace: uint64(w.trace), Stats: w.statistics(), Failure: w.failure}
 	r.Pinned.Faults = w.pinned

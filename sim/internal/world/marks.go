@@ -13,7 +13,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Mark notes that something happened to somebody, and wakes the faults that wait for it.
+// Mark records that a participant reached a coverage point, and triggers the faults that are waiting for it.
 func (w *World) Mark(m plan.Mark, on plan.Target) {
 	w.stats.Marks[m]++
 	if o := w.outliner; o != nil && m == coverage.DamageForbidden {
@@ -29,26 +29,26 @@ func (w *World) Mark(m plan.Mark, on plan.Target) {
 			if f.On == plan.ThatOne {
 				f.On = on
 			}
-			// not in the same instant: a pinned plan could strike first
+			// Inject it a nanosecond later. In the same instant, a replay of the pinned plan could inject it too early.
 			w.After(1, "fault", f.ID, func() { w.strike(f) })
 		}
 	}
 }
 
-// waitingFault is a fault that waits for a mark.
+// waitingFault is a fault that is waiting for its trigger.
 type waitingFault struct {
 	fault plan.Fault
-	left  int // occurrences to come
+	left  int // occurrences of the trigger still needed
 }
 
-// MarkIf makes a mark if something is so.
+// MarkIf calls Mark if the condition is true.
 func (w *World) MarkIf(so bool, m plan.Mark, on plan.Target) {
 	if so {
 		w.Mark(m, on)
 	}
 }
 
-// died marks in what state a server dies.
+// died records coverage points for the state in which a server crashed.
 func (w *World) died(s *Server) {
 	if s.Disk.InFlight != nil {
 		w.Mark(coverage.DiedSaving, s.Name)
@@ -61,7 +61,7 @@ func (w *World) died(s *Server) {
 	}
 }
 
-// returned marks how a server comes back: a majority may have gone on without it.
+// markRestart records a coverage point if a restarted server is behind a majority.
 func (w *World) returned(s *Server) {
 	further := 0
 	for _, o := range w.Servers {
@@ -72,7 +72,7 @@ func (w *World) returned(s *Server) {
 	w.MarkIf(2*further > len(w.members()), coverage.CameBackBehind, s.Name)
 }
 
-// woke marks what a server finds that was paused.
+// markResume records coverage points for the state in which a paused server resumes.
 func (w *World) woke(s *Server, inbox int) {
 	if inbox > 50 {
 		w.Mark(coverage.WokeBusy, s.Name)
@@ -82,7 +82,7 @@ func (w *World) woke(s *Server, inbox int) {
 	}
 }
 
-// arrived marks what is odd about a packet that arrives.
+// markArrival records coverage points for a packet that is reordered, late or from an earlier incarnation.
 func (w *World) arrived(s *Server, l *link, p *packet) {
 	if p.nth < l.latest {
 		w.Mark(coverage.Overtaken, s.Name)
@@ -105,7 +105,7 @@ func (w *World) arrived(s *Server, l *link, p *packet) {
 	}
 }
 
-// moments marks the moments of a step of the client's machine.
+// moments records the coverage points for a step of the client's session machine.
 func (c *Client) moments(out *session.ClientOutput) {
 	w := c.World
 	w.MarkIf(out.Save != nil, coverage.OutboxWriting, c.Name)
@@ -125,7 +125,7 @@ func (c *Client) moments(out *session.ClientOutput) {
 	}
 }
 
-// markStep makes the marks of a step, and wakes what waits for a new leader.
+// markStep records the coverage points for a server's step, and triggers the faults that wait for a new leader.
 func (w *World) markStep(s *Server, step view.Step) {
 	w.watcher.Stepped(step)
 	if save := s.Out.Save; save != nil && save.Install != nil {

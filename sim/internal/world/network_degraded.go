@@ -8,7 +8,7 @@ import (
 	"parley/sim/plan"
 )
 
-// conditions are the links and disks of plan.Degraded, while they apply.
+// conditions simulates the links and disks of plan.Degraded, while they apply.
 type conditions struct {
 	plan.Degraded
 
@@ -22,14 +22,15 @@ type conditions struct {
 	stageStalls time.Duration // the total delay of those writes
 
 	entryBytes   [plan.MaxMachines + 1]int // by receiver, including retransmissions
-	longestQueue time.Duration             // that a packet has waited for its link
+	longestQueue time.Duration             // the longest time that a packet has waited for its link
 
-	busyUntil [plan.MaxMachines + 1][plan.MaxMachines + 1]time.Duration // from, to: when the link's queue is empty
+	// When each link's queue empties, by sender and receiver.
+	busyUntil [plan.MaxMachines + 1][plan.MaxMachines + 1]time.Duration
 }
 
 const (
 	minRetransmit = 200 * time.Millisecond // Linux's TCP adds at least this to the round trip
-	mostLosses    = 2                      // of one packet
+	mostLosses    = 2
 )
 
 // jittered draws a duration from the top fifth of d.

@@ -8,10 +8,11 @@ import (
 	"parley/sim/plan"
 )
 
-// stillness knows what has been said, and the accidents to come.
+// scriptedNetwork applies the Deviations of a plan that sets Still. It numbers packets with the same contents, so that
+// a deviation can match one of them.
 type stillness struct {
 	said map[plan.Saying]int
-	by   map[accident]plan.Span // looked up only
+	by   map[accident]plan.Span // the planned deviations and their delays; never iterated
 }
 
 type accident struct {
@@ -32,7 +33,7 @@ func (s *stillness) has(id tape.PacketID, do plan.Accident) bool {
 	return ok
 }
 
-// name names a packet, if anybody wants to know.
+// packetID returns a packet's ID. It returns zero unless the run is recorded or scripted.
 func (w *World) name(m *replica.PeerMessage) tape.PacketID {
 	if w.tape.Tape == nil && !w.Plan.Still {
 		return tape.PacketID{}
@@ -40,7 +41,7 @@ func (w *World) name(m *replica.PeerMessage) tape.PacketID {
 	return w.nth(sayingOf(m))
 }
 
-// nameSave names a save by its first entry, or by what it says was applied.
+// saveID is like packetID, but identifies a save by its server, term and first entry.
 func (w *World) nameSave(s *Server, save *replica.Save) tape.PacketID {
 	if w.tape.Tape == nil && !w.Plan.Still {
 		return tape.PacketID{}
@@ -57,7 +58,7 @@ func (w *World) nth(id plan.Saying) tape.PacketID {
 	return tape.PacketID{Saying: id, Nth: w.still.said[id]}
 }
 
-// chance is what the dice say or, without them, whether the accident is listed.
+// chance reports whether a packet fault occurs: at random, or in a scripted run if the plan lists it.
 func (w *World) chance(r *plan.Roll, ppm uint32, id tape.PacketID, do plan.Accident) bool {
 	if w.Plan.Still {
 		return w.still.has(id, do)
@@ -65,7 +66,7 @@ func (w *World) chance(r *plan.Roll, ppm uint32, id tape.PacketID, do plan.Accid
 	return r.Ppm(ppm)
 }
 
-// extra is by how much a packet or a save deviates from the least time.
+// extra returns the delay that a scripted deviation adds to a packet or a save.
 func (w *World) extra(id tape.PacketID, do plan.Accident) time.Duration {
 	if !w.Plan.Still || w.healed {
 		return 0
@@ -73,7 +74,7 @@ func (w *World) extra(id tape.PacketID, do plan.Accident) time.Duration {
 	return time.Duration(w.still.by[accident{do, id}])
 }
 
-// later is when a late copy comes.
+// later returns the delay of a late copy: drawn, or the scripted delay if the plan sets Still.
 func (w *World) later(drawn time.Duration, id tape.PacketID) time.Duration {
 	if w.Plan.Still {
 		return time.Duration(w.Plan.Network.DelayMin) + w.extra(id, plan.Late)
@@ -81,7 +82,7 @@ func (w *World) later(drawn time.Duration, id tape.PacketID) time.Duration {
 	return drawn
 }
 
-// slowSave is what a slow disk adds to each save of a still plan.
+// slowSave is the latency that a slow disk adds to each save in a scripted run.
 const slowSave = 300 * time.Millisecond
 
 func (w *World) saveTime(s *Server, drawn time.Duration) time.Duration {

@@ -17,58 +17,61 @@ import (
 	"parley/sim/plan"
 )
 
-// Push services, what goes wrong with them, and what the shell of a replica does for notifications. An endpoint is only
-// a text here. A world without subscriptions has none of this: its replicas get no spare key.
+// This file simulates push services, their faults, and a server's I/O for notifications. An endpoint is just a string
+// here. Runs without subscriptions skip all of this, and give their replicas no spare key.
 
 const (
-	pushOutage  plan.FaultKind = "push-outage"  // a push service misbehaves. Arg chooses which, and how
-	pushForgets plan.FaultKind = "push-forgets" // a push service answers 410 for an endpoint from now on
-	// the leader is paused and cut off for seconds, and its timers are the last to wake
+	pushOutage  plan.FaultKind = "push-outage"  // a push service fails; Arg selects the service and the failure mode
+	pushForgets plan.FaultKind = "push-forgets" // a push service permanently responds with 410 for an endpoint
+	// pushOversleep pauses and isolates the leader for seconds. When it resumes, it handles an input before its timers
+	// fire.
 	pushOversleep plan.FaultKind = "oversleep"
 )
 
-// ailment is how a push service misbehaves.
+// pushFailureMode is the way in which a push service fails.
 type ailment uint64
 
 const (
-	hangs        ailment = iota // it never answers
-	fails                       // at once
-	throttles                   // 429, with a time to wait
-	crawls                      // it accepts after seconds
-	losesAnswers                // it accepts, and the server never learns that
-	refusesSize                 // 413, however short the request is
+	hangs        ailment = iota // never responds
+	fails                       // responds with 500 immediately
+	throttles                   // responds with 429 and a retry delay
+	crawls                      // accepts after a long delay
+	losesAnswers                // accepts, but the response is lost
+	refusesSize                 // responds with 413, however short the request is
 	ailments
 )
 
-// PushHosts are those of the simulated services. The last two need the setting push-hosts to be AddedPushHosts.
+// PushHosts returns the hosts of the simulated push services. The last two are allowed only if the push-hosts setting
+// is AddedPushHosts.
 func PushHosts() []string {
 	return []string{"fcm.googleapis.com", "updates.push.services.mozilla.com", "web.push.apple.com",
 		"db5.notify.windows.com", "push.example.org", "eu.example.net"}
 }
 
-// AddedPushHosts is the setting push-hosts that allows all simulated services.
+// AddedPushHosts is the value of the push-hosts setting that allows all simulated services.
 const AddedPushHosts = "push.example.org,*.example.net"
 
-// notifyDateShift has a minute of the wall clock end during the chaos, so that quiet hours begin and end there.
+// notifyDateShift offsets the wall clock so that a minute boundary falls in the fault phase, where quiet hours can then
+// start and end.
 const notifyDateShift = 55 * time.Second
 
-// pushServices is what a world has of notifications.
+// pushServices is the state of a run's simulated push services.
 type pushServices struct {
 	on        bool
 	outages   []outage
-	forgotten []string // endpoints
+	forgotten []string // endpoints for which services respond with 410
 	draws     uint64
 }
 
 type outage struct {
-	host     string // empty: all
-	endpoint string // likewise
+	host     string // empty means all hosts
+	endpoint string // empty means all endpoints
 	how      ailment
 	until    time.Duration
-	stays    bool // when all has healed
+	stays    bool // the outage continues after the fault phase
 }
 
-// NotificationFaults is the feature of push services. Only plans with subscriptions get these faults.
+// NotificationFaults returns the feature that makes push services fail. Only plans with subscriptions get these faults.
 func NotificationFaults() Feature {
 	faults := notificationFaultTypes()
 	for i := range faults {
@@ -83,7 +86,7 @@ func NotificationFaults() Feature {
 func notificationFaultTypes() []FaultType {
 	anOutage := func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 		f.Arg = uint64(r.UpTo(1000))
-		if r.UpTo(2) == 0 { // under the other faults a world may get few messages
+		if r.UpTo(2) == 0 { // wait for an alert, because other faults may leave a run with few messages
 			f.When = coverage.AlertRaised
 			f.Nth = r.LogUpTo(32)
 			f.At = 0
@@ -115,8 +118,9 @@ func notificationFaultTypes() []FaultType {
 	}
 }
 
-// addNotificationFaults also aims crashes and partitions at the moments between a message, its notification and the new
-// position. A notification needs a leader that stays for a second, so two thirds of the plans lose most other faults.
+// addNotificationFaults adds the push faults, and crashes and partitions between a message, its notification and the
+// commit of its progress. A notification needs a leader that is stable for a second, so two thirds of the plans lose
+// most of their other faults.
 func addNotificationFaults(p *plan.Plan, r *plan.Roll) {
 	if !p.HasNotifications() {
 		return
@@ -150,8 +154,8 @@ func addNotificationFaults(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// oversleep pauses a server. It then takes an input before its timers tell it that its peers are silent,
-// as a real one may.
+// oversleep pauses a server. On resuming, it handles one input before its timers reveal that its peers are silent, as a
+// real server might.
 func (s *Server) oversleep(d time.Duration) {
 	w := s.w
 	healed := s.w.healed
@@ -172,7 +176,7 @@ func (w *World) pushRoll() *plan.Roll {
 	return w.Roll("push", w.push.draws)
 }
 
-// giveSpareKey begins a life.
+// giveSpareKey gives the replica a Web Push key for this incarnation.
 func (s *Server) giveSpareKey() {
 	if s.w.push.on && s.Up {
 		name := fmt.Sprintf("%s.%d", s.Name, s.Life)
@@ -180,7 +184,7 @@ func (s *Server) giveSpareKey() {
 	}
 }
 
-// notifications begins the requests of a step, and reads the wall clock.
+// sendNotifications starts the push requests and wall-clock reads that a step requested.
 func (s *Server) notifications(out *replica.Output) {
 	w := s.w
 	for i := range out.Notifications {
@@ -199,7 +203,8 @@ func (s *Server) notifications(out *replica.Output) {
 	}
 }
 
-// pushAnswer is what a shell makes of a request, and when. An endpoint that ends in "-small" takes only short ones.
+// pushResponse returns the outcome of a push request and its latency. An endpoint that ends in "-small" accepts only
+// short requests.
 func (w *World) pushAnswer(n *replica.Notification) (replica.NotificationDone, time.Duration) {
 	r := w.pushRoll()
 	after := r.Between(time.Millisecond, 60*time.Millisecond)
@@ -232,7 +237,7 @@ func (w *World) pushAnswer(n *replica.Notification) (replica.NotificationDone, t
 	return replica.NotificationDone{Outcome: replica.Accepted}, after
 }
 
-// ailmentOf says whether a push service misbehaves for an endpoint now, and how.
+// pushFailureFor returns the current failure mode for an endpoint, and whether there is one.
 func (w *World) ailmentOf(endpoint string) (ailment, bool) {
 	for _, o := range w.push.outages {
 		hit := strings.HasPrefix(endpoint, "https://"+o.host) && (o.endpoint == "" || o.endpoint == endpoint)
@@ -244,7 +249,7 @@ func (w *World) ailmentOf(endpoint string) (ailment, bool) {
 	return ailment(way), fails
 }
 
-// Subscription is a good one for an endpoint, if the cluster has a key.
+// Subscription returns a subscription for an endpoint. It is valid if the cluster has a Web Push key.
 func (w *World) Subscription(host, path string) chat.Subscribe {
 	secret := fmt.Sprintf("%016x", plan.HashText(path))
 	return chat.Subscribe{Endpoint: "https://" + host + "/" + path,
@@ -252,14 +257,14 @@ func (w *World) Subscription(host, path string) chat.Subscribe {
 		ServerKey: w.model().PushKey(chatmodel.Now).Public, Page: "https://chat.example.org"}
 }
 
-// Date is what a wall clock shows that no fault has touched, in Unix milliseconds.
+// Date returns the true wall-clock time, unaffected by clock faults, in Unix milliseconds.
 func (w *World) Date() int64 {
 	return timing.WallClockStart + w.now.Milliseconds() + int64(bit(w.push.on))*notifyDateShift.Milliseconds() +
 		w.skippedMs
 }
 
-// withNotifications turns a third of the operations of an epilogue into those with notifications, in a
-// world that has them.
+// withNotifications replaces a third of an epilogue's operations with ones that cause notifications, if the run has
+// push services.
 func (w *World) withNotifications(op plan.Op) plan.Op {
 	if w.push.on && w.pushRoll().UpTo(3) == 0 {
 		op.Kind = plan.DoAlert

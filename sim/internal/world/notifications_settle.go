@@ -13,19 +13,20 @@ import (
 	"parley/sim/plan"
 )
 
-// The deadlines of the checker "notifications": when all has healed, what is due and unread must reach
-// its push service.
+// This file enforces the deadlines of the "notifications" checker: after all faults have healed, every due, unread
+// message must reach its push service.
 
-// longestRetryPause is the most that a leader waits for a service that has failed. It never waits longer than the
-// failures have lasted.
+// longestRetryPause is a leader's maximum backoff for a failed service. The backoff also never exceeds the time for
+// which the failures have lasted.
 const longestRetryPause = 5 * time.Minute
 
 const notHanded = "a message is due and unread, and not handed to its push service"
 
-// awaitNotifications demands that within a time nothing is owed any more but to one service or endpoint.
+// awaitNotifications requires all pending notifications to be sent within limit, apart from those for the service or
+// endpoint except.
 func (w *World) awaitNotifications(limit time.Duration, except, since string) {
 	w.Checks.Looked("notifications")
-	began := w.leadersDate() // a silence that ends meanwhile leaves less than the limit
+	began := w.leadersDate() // a quiet period that ends during the wait leaves less than the full limit
 	owed := func() string { return w.Checks.NotificationOwed(chatmodel.Now, except, began, w.leadersDate()) }
 	logged := len(w.Checks.Log)
 	for end := w.now + limit; w.failure == nil && !w.atlas.excused() &&
@@ -56,8 +57,8 @@ func (w *World) leadersDate() int64 {
 	return w.Date()
 }
 
-// settleNotifications allows for the delay, a request that hangs, an old reading of the wall clock, and
-// the pause after failures.
+// settleNotifications waits for pending notifications and emails. The limit allows for the push delay, a hung request,
+// a stale wall-clock reading and the backoff.
 func (w *World) settleNotifications() {
 	if w.push.on && w.failure == nil {
 		w.awaitNotifications(time.Minute+min(w.now, longestRetryPause), "", "all has healed")
@@ -66,8 +67,8 @@ func (w *World) settleNotifications() {
 	}
 }
 
-// confirmNotifications is the operator who says that a restored cluster replaces the old one. What has waited for that
-// is then sent.
+// confirmNotifications simulates an operator who confirms that a restored cluster replaces the old one. Notifications
+// that were held for the confirmation must then be sent.
 func (w *World) confirmNotifications() {
 	unconfirmed := func() bool {
 		return w.model().PushUnconfirmed(chatmodel.Now, w.epoch) || w.model().MailUnconfirmed(chatmodel.Now, w.epoch)
@@ -84,11 +85,12 @@ func (w *World) confirmNotifications() {
 	w.settleNotifications()
 }
 
-// drillLimit is the delay, a second for each of three conversations, one for a failure, and one to spare.
+// notificationLimit allows for the push delay, a second for each of three conversations, a second for a failure, and a
+// second to spare.
 const drillLimit = 6 * time.Second
 
-// drillNotifications ends a world with several troubles in turn, under conditions that are otherwise plain. So its
-// deadlines can be short.
+// runNotificationScenarios is the epilogue for notifications. It injects a single fault at a time, which allows short
+// deadlines.
 func (w *World) drillNotifications() {
 	if w.model().PushKey(chatmodel.Now) == (chat.PushKey{}) || w.atlas.excused() {
 		return
@@ -101,7 +103,7 @@ func (w *World) drillNotifications() {
 	w.Plan.Network = plan.PlainNetwork()
 	w.Plan.Knobs = plainReplicas(&saved.Knobs)
 	w.Plan.Network.Streams = true
-	w.restartAll() // nobody remembers failures
+	w.restartAll() // discard any backoff from earlier failures
 	devices := w.subscribeForDrill()
 	drills := []func([]*chatmodel.Device){
 		w.editAfterFailure, w.hangOneService, w.killBeforeNotifying, w.oversleepBeforeNotifying, w.failOneEndpoint,
@@ -113,7 +115,7 @@ func (w *World) drillNotifications() {
 	}
 }
 
-// editAfterFailure changes messages whose texts the leader has read already.
+// editAfterFailure edits messages after the leader has already read their text for a notification that failed.
 func (w *World) editAfterFailure(devices []*chatmodel.Device) {
 	w.announce("all push services fail for a moment")
 	w.writeToAll(devices[:1], 1)
@@ -134,7 +136,8 @@ func (w *World) editAfterFailure(devices []*chatmodel.Device) {
 	w.awaitNotifications(drillLimit, "", "the push services are back")
 }
 
-// hangOneService has everybody write to everybody. The other services must not wait for the one that never answers.
+// hangOneService makes every user message every other while one push service hangs. The other services must not be
+// delayed.
 func (w *World) hangOneService(devices []*chatmodel.Device) {
 	host := PushHosts()[0]
 	w.announce("one push service never answers")
@@ -144,7 +147,8 @@ func (w *World) hangOneService(devices []*chatmodel.Device) {
 		"it was written, while only another service hangs")
 }
 
-// killBeforeNotifying writes more messages than a conversation keeps, in half of the worlds.
+// killBeforeNotifying crashes the leader with notifications pending. In half of the runs, it sends more messages than a
+// conversation keeps alerts for.
 func (w *World) killBeforeNotifying(devices []*chatmodel.Device) {
 	w.writeToAll(devices[:1], 1+int(w.Plan.Seed%2)*17)
 	if w.failure == nil {
@@ -155,7 +159,8 @@ func (w *World) killBeforeNotifying(devices []*chatmodel.Device) {
 	}
 }
 
-// oversleepBeforeNotifying hides the texts, so that the leader could send without asking its store.
+// oversleepBeforeNotifying pauses the leader with notifications pending. It hides message text first, so that the
+// leader could send without reading its store.
 func (w *World) oversleepBeforeNotifying(devices []*chatmodel.Device) {
 	var orders []crowd.Order
 	for _, d := range devices {
@@ -173,7 +178,8 @@ func (w *World) oversleepBeforeNotifying(devices []*chatmodel.Device) {
 	}
 }
 
-// subscribeForDrill subscribes up to four devices to two services in turn, and ends their pauses.
+// subscribeDevices subscribes up to four devices, alternating between two services, and clears their notification
+// pauses.
 func (w *World) subscribeForDrill() (devices []*chatmodel.Device) {
 	for _, set := range []chat.Set{{Name: "push", Value: "on"}, {Name: "push-delay", Value: "1s"}} {
 		w.commitForDrill([]crowd.Order{{Query: replica.Operate{Command: set}}})
@@ -191,7 +197,7 @@ func (w *World) subscribeForDrill() (devices []*chatmodel.Device) {
 	return devices
 }
 
-// writeToAll has each of some devices send so many messages to the account of each subscription.
+// writeToAll makes each device send the given number of messages to the accounts of the last four subscriptions.
 func (w *World) writeToAll(devices []*chatmodel.Device, messages int) {
 	var orders []crowd.Order
 	for _, from := range devices {
@@ -207,7 +213,7 @@ func (w *World) writeToAll(devices []*chatmodel.Device, messages int) {
 	w.commitForDrill(orders)
 }
 
-// commitForDrill gives orders to a leader that stays, and waits for its answers.
+// commitOrders waits for a stable leader, sends it the orders and waits for its responses.
 func (w *World) commitForDrill(orders []crowd.Order) {
 	w.runUntil(time.Minute, func() bool { s := w.leader(); return s != nil && w.now > s.won+timing.PreferWithin })
 	if w.calm() {

@@ -17,7 +17,7 @@ import (
 	"parley/sim/plan"
 )
 
-// MemberChanges is the feature of what operators do to the members.
+// MemberChanges returns the feature in which operators change the cluster's membership.
 func MemberChanges() Feature {
 	early := func(args ...uint64) func(*plan.Roll, *plan.Plan, *plan.Fault) {
 		return func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
@@ -25,7 +25,7 @@ func MemberChanges() Feature {
 			if r.UpTo(4) == 0 {
 				f.On = plan.TheLeader
 			}
-			if len(p.Older) > 0 && r.UpTo(2) == 0 { // before it is upgraded
+			if len(p.Older) > 0 && r.UpTo(2) == 0 { // target an older server before it is upgraded
 				f.On = plan.Target(fmt.Sprintf("n%d", p.Older[r.UpTo(len(p.Older))]))
 				f.At = f.At / 8
 			}
@@ -54,7 +54,7 @@ func MemberChanges() Feature {
 	}}
 }
 
-// betweenSteps aims at a leader that has just appended a configuration.
+// aimBetweenChangeSteps targets a leader that has just appended a configuration.
 func betweenSteps(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 	f.On = plan.ThatOne
 	f.At = 0
@@ -63,28 +63,28 @@ func betweenSteps(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 		coverage.FinalAppended}[r.UpTo(4)]
 }
 
-// operators is what they have begun.
+// operators tracks the membership changes that operators have requested.
 type operators struct {
-	active    bool // the members of this cluster may change
-	timed     bool // nothing goes wrong, and they ask only members that follow a leader
+	active    bool // this cluster's membership can change
+	timed     bool // a fault-free timed change, sent only to members that know a leader
 	open      []*changeRequest
-	joins     []replica.Change // all that were asked for
-	tokens    uint64           // that were made
-	machines  int              // that have asked to join
-	count     uint64           // of all requests
-	spares    int              // that were given a token
-	removing  []raft.ID        // all whose removal was asked for …
-	replacing []raft.ID        // … or whose replacement
+	joins     []replica.Change // every join that was requested
+	tokens    uint64           // the number of join tokens created
+	machines  int              // the number of machines that have asked to join
+	count     uint64           // the total number of requests
+	spares    int              // the number of spares that were given a token
+	removing  []raft.ID        // servers whose removal was requested
+	replacing []raft.ID        // servers whose replacement was requested
 }
 
-// changeRequest is a command that an operator repeats.
+// changeRequest is a membership command that an operator retries.
 type changeRequest struct {
 	change  replica.Change
-	then    func(*raft.Members) // it is in force; may be nil
-	refused func()              // it is rejected; may be nil
-	dateMs  int64               // what the clock of the server shows when it is asked; 0: as it is
+	then    func(*raft.Members) // called when the change takes effect; may be nil
+	refused func()              // called when the change is rejected; may be nil
+	dateMs  int64               // if non-zero, overrides the server's wall clock during the call
 	calls   []uint64
-	last    replica.Reply // that named an obstacle
+	last    replica.Reply // the last response that gave a reason for failing
 }
 
 const askChangeEvery = 100 * time.Millisecond
@@ -115,7 +115,7 @@ func (w *World) request(f plan.Fault, c replica.Change, then func(*raft.Members)
 			q.calls = append(q.calls, w.calls+1)
 			s := w.server(running.IDs()[r.UpTo(running.Size())])
 			if f.Kind == plan.WrongChange && len(q.calls) == 1 && running&check.GroupOf(w.serverOf(f).ID) != 0 {
-				s = w.serverOf(f) // the fault may be aimed at a moment in its life
+				s = w.serverOf(f) // the fault may target a specific state of that server
 			}
 			s.askAt(q.dateMs, c)
 		}
@@ -124,7 +124,7 @@ func (w *World) request(f plan.Fault, c replica.Change, then func(*raft.Members)
 	return q
 }
 
-// askAt gives a server a change while its wall clock is set to a date, unless that is 0.
+// askAt sends a server a change with its wall clock temporarily set to dateMs, unless that is 0.
 func (s *Server) askAt(dateMs int64, c replica.Change) {
 	by := time.Duration(cmp.Or(dateMs, s.date())-s.date()) * time.Millisecond
 	s.wall.ahead += by
@@ -132,7 +132,8 @@ func (s *Server) askAt(dateMs int64, c replica.Change) {
 	s.wall.ahead -= by
 }
 
-// askDeposed asks each leader that does not know of its successor yet to go on leading. It must not say that it does.
+// askDeposed asks every stale leader to transfer leadership to itself. It must not report success, because it has been
+// replaced.
 func (w *World) askDeposed(successor *Server) {
 	if !w.operators.active || w.healed {
 		return
@@ -150,7 +151,7 @@ func (o *operators) end(q *changeRequest) {
 	o.open = slices.DeleteFunc(o.open, func(other *changeRequest) bool { return other == q })
 }
 
-// answerOperators gives them what a step has answered.
+// answerOperators passes a step's responses to the pending change requests.
 func (w *World) answerOperators(s *Server) {
 	o := &w.operators
 	for i := range s.Out.Replies {
@@ -178,7 +179,7 @@ func (w *World) answerOperators(s *Server) {
 	}
 }
 
-// invite makes a token, and has so many spares join with it.
+// invite creates a join token and makes n spares join with it.
 func (w *World) invite(f plan.Fault, insteadOf raft.ID, n int) {
 	if !w.operators.timed {
 		n = min(n, w.Plan.Spares-w.operators.spares)
@@ -191,7 +192,7 @@ func (w *World) invite(f plan.Fault, insteadOf raft.ID, n int) {
 	w.request(f, token, func(*raft.Members) {
 		for range n {
 			join := w.newMachine(token)
-			// on the same machine
+			// Replace a broken server on the same machine, at the same address.
 			if insteadOf != 0 && w.atlas.broken(w.server(insteadOf)) && !w.sharesAddress(w.server(insteadOf)) {
 				join.Server.Address = w.server(insteadOf).Self.Address
 			}
@@ -200,8 +201,9 @@ func (w *World) invite(f plan.Fault, insteadOf raft.ID, n int) {
 	})
 }
 
-// sharesAddress says that another member has the address of s, too. A cluster cannot refuse a newcomer the address of a
-// founder that has not announced itself yet. It refuses that address to whoever comes instead of either.
+// sharesAddress reports whether another member has the same address as s. That can happen because a cluster doesn't
+// know a founder's address until it is announced. The cluster then rejects that address for a replacement of either
+// server.
 func (w *World) sharesAddress(s *Server) bool {
 	return slices.ContainsFunc(w.members(), func(o *Server) bool {
 		return o != s && replica.SameAddress(o.Self.Address, s.Self.Address)
@@ -252,7 +254,7 @@ func (w *World) remove(f plan.Fault, ids ...raft.ID) {
 	}
 }
 
-// someServersToMove moves several servers together in one fault of three.
+// aimServersToMove targets a server, or several together in one fault of three.
 func someServersToMove(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	someServer(r, p, f)
 	if f.ID%3 == 0 {
@@ -272,10 +274,10 @@ func (w *World) moveServer(f plan.Fault) {
 	}
 }
 
-// changeLimit is how long all changes together may take once a majority works.
+// changeLimit is the time allowed for all pending changes once a majority is healthy.
 const changeLimit = time.Minute
 
-// finishChanges demands that what operators have begun comes to its end.
+// finishChanges requires all requested membership changes to finish.
 func (w *World) finishChanges() {
 	if !w.operators.active || w.failure != nil {
 		return
@@ -291,13 +293,13 @@ func (w *World) finishChanges() {
 		coverage.ChangedWithoutSome, "")
 }
 
-// unfinishedChange says what is still to be done.
+// unfinishedChange describes a membership change that hasn't finished, or returns "".
 func (w *World) unfinishedChange() string {
 	c := w.Checks.Members()
 	working := slices.DeleteFunc(w.core(), func(s *Server) bool { return w.atlas.broken(s) })
 	mayWait := w.Checks.Level() < chat.Members && w.upgrades() && len(working) < len(c.Servers)
 	for _, q := range w.operators.open {
-		// else somebody is away who has not said which version it runs
+		// A change may wait only for an absent member that hasn't reported its version.
 		if !mayWait || q.last.Code != string(replica.OlderServer) {
 			return fmt.Sprintf("an operator still asks to %s, and heard last: %q",
 				describe.Change(&q.change), q.last.Why)
@@ -332,8 +334,8 @@ func (w *World) unfinishedChange() string {
 	return ""
 }
 
-// followConfigs sees to the machines that these configurations concern. The first is the one before. A newcomer that
-// gets its vote, or is removed, asks to join again, as if it had lost its directory and still had token and key.
+// handleNewConfigs reacts to newly committed configurations. configs[0] is the one that preceded them. A new server
+// that is promoted or removed asks to join again, as if it had lost its directory but kept its token and key.
 func (w *World) followConfigs(configs []*raft.Members) {
 	for i, to := range configs[1:] {
 		from := configs[i]

@@ -16,25 +16,25 @@ import (
 	"parley/sim/plan"
 )
 
-// Joins that go wrong. These operators do not know whether the cluster will admit their machine: clocks jump, and
-// others race for the same token. The rules decide (configuration_rules.go in package check). Whoever is admitted runs,
-// as long as the world has a machine left.
+// This file injects joins that may fail. Their operators can't predict whether the cluster will admit the machine,
+// because clocks jump and others race for the same token. Package check verifies each decision. Every admitted machine
+// is started, as long as the run has a server slot left.
 
-// The mistakes of plan.WrongChange.
+// The operator mistakes that plan.WrongChange selects.
 const (
 	tokenOfAnother = iota
 	sameJoinAgain
 	memberWithNewToken
 	addressOfMember
-	addressOfReplaced // no mistake
+	addressOfReplaced // this one is valid
 	unknownToken
-	leadByAnybody  // be it a learner, or a server that is being removed
-	removeStranger // or a server that is gone, together with a member
+	leadByAnybody  // including a learner, or a server that is being removed
+	removeStranger // remove an unknown or already removed server together with a member
 	tooManyTokens
 	mistakes
 )
 
-// WrongJoins is the feature of joins that go wrong, and of other mistakes of operators.
+// WrongJoins returns the feature that injects failed joins and other operator mistakes.
 func WrongJoins() Feature {
 	withArg := func(n int) func(*plan.Roll, *plan.Plan, *plan.Fault) {
 		return func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
@@ -52,7 +52,7 @@ func WrongJoins() Feature {
 			f.Nth = r.LogUpTo(3)
 			f.At = 0
 		}
-		f.Arg = uint64(r.UpTo(2*mistakes-1) % mistakes) // the last one is slow, and half as frequent
+		f.Arg = uint64(r.UpTo(2*mistakes-1) % mistakes) // the last kind is slow, so it is half as frequent
 	}
 	aNewcomer := func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 		f.On = plan.ThatOne
@@ -74,7 +74,7 @@ func WrongJoins() Feature {
 	}}
 }
 
-// token makes one that no other has.
+// newJoinToken returns the change that creates a unique join token.
 func (w *World) token(life time.Duration, insteadOf raft.ID, uses int) replica.Change {
 	w.operators.tokens++
 	t := raft.Ticket{UntilMs: timing.WallClockStart + (w.now + life).Milliseconds(),
@@ -83,14 +83,14 @@ func (w *World) token(life time.Duration, insteadOf raft.ID, uses int) replica.C
 	return replica.Change{Kind: replica.Invite, Ticket: t}
 }
 
-// newMachine is the join of a machine that nobody has seen, with the token of a change.
+// newMachine returns a join request from a new machine that presents the given token.
 func (w *World) newMachine(token replica.Change) replica.Change {
 	w.operators.machines++
 	return replica.Change{Kind: replica.Join, Ticket: raft.Ticket{Hash: token.Ticket.Hash}, Level: chat.NewestLevel,
 		Server: machineNumber(w.Plan.Voters + w.operators.machines)}
 }
 
-// join asks until a machine is admitted or refused, and starts it.
+// join retries a join request until it is accepted or rejected, and starts the machine if it is accepted.
 func (w *World) join(f plan.Fault, join replica.Change) *changeRequest {
 	w.operators.joins = append(w.operators.joins, join)
 	return w.request(f, join, func(c *raft.Members) { w.startNewcomer(c, &join) })
@@ -114,8 +114,8 @@ func (w *World) startNewcomer(c *raft.Members, join *replica.Change) {
 	w.Mark(coverage.NewcomerStarts, s.Name)
 }
 
-// admit is for the configuration that adds a server. Its operator may have given up, or have heard a refusal of a later
-// try. Then the machine is started all the same.
+// admit is called when a configuration adds a server. It starts the machine even if its operator gave up, or saw a
+// later retry rejected.
 func (w *World) admit(c *raft.Members, id raft.ID) {
 	key := c.Server(id).Key
 	w.After(4*askChangeEvery, "admitted", uint64(id), func() {
@@ -135,7 +135,8 @@ func (w *World) admit(c *raft.Members, id raft.ID) {
 	})
 }
 
-// noMachineFor says that an input would have a leader admit one server more than the world has. Its operator gives up.
+// noMachineFor reports whether an input would make a leader admit more servers than the run has slots for. If so, it
+// cancels the operator's request.
 func (w *World) noMachineFor(s *Server, in replica.Input) bool {
 	if !w.operators.active || s.Leads() == 0 || int(s.InForce().Next) <= w.Plan.Voters+w.Plan.Spares ||
 		w.operators.timed {
@@ -151,7 +152,7 @@ func (w *World) noMachineFor(s *Server, in replica.Input) bool {
 	return true
 }
 
-// beforeHealing lets an operator begin something later, unless the chaos is over by then.
+// afterUnlessHealed calls do after d, unless the fault phase is over by then.
 func (w *World) beforeHealing(d time.Duration, f plan.Fault, do func()) {
 	w.After(d, "change", f.ID, func() {
 		if !w.healed {
@@ -178,7 +179,7 @@ func (w *World) joinLate(f plan.Fault) {
 	w.beforeHealing(wait, f, func() { w.join(f, w.newMachine(token)) })
 }
 
-// joinOlder upgrades a newcomer that is refused, and tries again with the same token.
+// joinOlder joins a server with an older version. If it is rejected, it is upgraded and retries with the same token.
 func (w *World) joinOlder(f plan.Fault) {
 	token := w.token(time.Hour, 0, 1)
 	w.request(f, token, func(*raft.Members) {
@@ -244,7 +245,7 @@ func (w *World) askWrongly(f plan.Fault) {
 	}
 }
 
-// replaceWith replaces a server by a machine that has the address of a member, or one of its own if that is 0.
+// replaceWith replaces a server with a machine at the address of member addressOf, or at a new address if that is 0.
 func (w *World) replaceWith(f plan.Fault, old *Server, addressOf raft.ID) {
 	w.operators.replacing = append(w.operators.replacing, old.ID)
 	token := w.token(time.Hour, old.ID, 1)
@@ -257,14 +258,14 @@ func (w *World) replaceWith(f plan.Fault, old *Server, addressOf raft.ID) {
 	})
 }
 
-// inviteMany makes tokens that nobody uses, one after the other.
+// inviteMany creates n unused join tokens in sequence.
 func (w *World) inviteMany(f plan.Fault, n int) {
 	if n > 0 && !w.healed {
 		w.request(f, w.token(time.Hour, 0, 1), func(*raft.Members) { w.inviteMany(f, n-1) })
 	}
 }
 
-// machineNumber gives the first address and the key of a machine. Which id a spare gets is up to the cluster.
+// machineIdentity returns the initial address and the key of machine n. The cluster assigns a spare's ID.
 func machineNumber(n int) raft.Server {
 	s := raft.Server{Address: fmt.Sprintf("host%d:2056", n)}
 	binary.BigEndian.PutUint64(s.Key[:], uint64(n))

@@ -10,32 +10,33 @@ import (
 	"parley/sim/plan"
 )
 
-// outliner writes the outline of a world's tape. A world without a tape has none. It only reads the world.
+// outliner builds the outline of a recording: the summary of states, links and calls that timelines show. It is nil if
+// the run isn't recorded, and it never modifies the run.
 type outliner struct {
 	*tape.Outline
 	w *World
 
-	states     [plan.MaxMachines + 1]tape.StateChange // the last of each server
+	states     [plan.MaxMachines + 1]tape.StateChange // the last recorded state of each server
 	cut        [plan.MaxMachines + 1][plan.MaxMachines + 1]bool
-	committed  int          // so many entries of the log were looked at
-	written    []*tape.Call // those to look for in the log of the next leader
-	leaderTerm raft.Term    // the highest that has had a leader
+	committed  int          // the number of committed entries processed so far
+	written    []*tape.Call // saved calls to look for in the next leader's log
+	leaderTerm raft.Term    // the highest term that has had a leader
 
 	byPending map[*pending]*tape.Call
 	byNumber  map[commandNumber]*tape.Call
-	byEntry   map[uint64]*tape.Call // committed ones
+	byEntry   map[uint64]*tape.Call // committed calls, by log index
 	attempts  map[attemptKey]attemptOfCall
 	logs      logTracker
 }
 
 type attemptKey struct {
-	commandNumber // a read has the number 0
+	commandNumber // reads have sequence number 0
 	id            uint64
 }
 
 type attemptOfCall struct {
 	call *tape.Call
-	sent int // a step
+	sent int // the step that sent the attempt
 }
 
 func newOutliner(w *World) *outliner {
@@ -48,14 +49,14 @@ func newOutliner(w *World) *outliner {
 		logs:     logTracker{places: map[raft.Mark]int{}}}
 }
 
-// phase notes that a phase begins now.
+// phase records the start of a phase.
 func (o *outliner) phase(name string) {
 	if o != nil && o.w.failure == nil {
 		o.Phases = append(o.Phases, tape.Phase{At: o.w.now, Name: name})
 	}
 }
 
-// endStep notes what the present step has changed. It compares states, so a new kind of fault needs no code here.
+// endStep records what the current step changed. It compares states, so a new kind of fault needs no code here.
 func (o *outliner) endStep() {
 	if o == nil {
 		return
@@ -121,7 +122,7 @@ func (o *outliner) add(call *tape.Call, h tape.Hop) {
 	}
 }
 
-// sentBy returns the step of a peer that has caused the present one, or 0 if the cause was somebody else's.
+// sentBy returns the step of peer that caused the current step, or 0 if the cause was another participant.
 func (o *outliner) sentBy(peer tape.Who) int {
 	t := o.w.tape
 	if cause := t.Steps[t.Here()].Cause; cause >= 0 && t.WhoOf(cause) == peer {
@@ -130,7 +131,7 @@ func (o *outliner) sentBy(peer tape.Who) int {
 	return 0
 }
 
-// clientStepped follows calls through one step of a client's machine.
+// clientStepped records the progress of calls in one step of a client's session machine.
 func (o *outliner) clientStepped(c *Client, in session.ClientInput) {
 	switch in := in.(type) {
 	case session.Submit:
@@ -160,7 +161,8 @@ func outcomeOf(r *session.Reply) tape.Outcome {
 	switch {
 	case r.Code == "":
 		return tape.Acknowledged
-	case r.Class == session.Unknown, r.Code == string(session.SeqReused): // the second answers a Void, not the call
+	case r.Class == session.Unknown, r.Code == string(session.SeqReused):
+		// SeqReused responds to a Void, not to the call.
 		return tape.Unanswered
 	}
 	return tape.Refused
@@ -179,7 +181,7 @@ func (o *outliner) beginCall(c *Client, e *pending, text string) {
 	o.Calls = append(o.Calls, call)
 }
 
-// callOf finds a call by the id of its request. A client that has crashed since knows only the command and its number.
+// callOf finds a call by its request ID or, after a client crash, by its command and sequence number.
 func (o *outliner) callOf(c *Client, id, dseq uint64, command []byte) *tape.Call {
 	if e := c.open[id]; o.byPending[e] != nil || (e != nil && e.burns) {
 		return o.byPending[e]
@@ -191,7 +193,7 @@ func (o *outliner) attempt(c *Client, s *session.ClientSend) {
 	call := o.callOf(c, s.For, s.DSeq, s.Command)
 	key := commandNumber{c.dev.id, s.DSeq}
 	if string(s.Command) == string(chat.EncodeCommand(chat.Void{})) {
-		call = nil // it cancels the call
+		call = nil // a Void cancels the call instead of retrying it
 	}
 	o.attempts[attemptKey{key, s.ID}] = attemptOfCall{call, o.w.tape.Here()}
 	if call == nil {
@@ -202,7 +204,7 @@ func (o *outliner) attempt(c *Client, s *session.ClientSend) {
 	o.add(call, tape.Hop{Kind: tape.HopAttempt, On: call.By, Peer: tape.Node(raft.ID(s.Server + 1)), Number: s.DSeq})
 }
 
-// serverStepped notes the attempts and the entries that a server has taken, and its part in elections.
+// serverStepped records the attempts and entries that a server received, and its part in elections.
 func (o *outliner) serverStepped(s *Server, in replica.Input) {
 	if peer, ok := in.(replica.Peer); ok && peer.Message.Raft != nil {
 		o.entriesArrived(tape.Node(s.ID), tape.Node(peer.Message.From), peer.Message.Raft.Entries)

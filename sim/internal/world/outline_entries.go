@@ -10,15 +10,15 @@ import (
 	"parley/sim/plan"
 )
 
-// The part of the outline that says which entries each log holds.
+// This file records in the outline which entries each log holds.
 
-// logTracker remembers what the outline has told of logs.
+// logTracker remembers the log states that the outline already contains.
 type logTracker struct {
-	last   [plan.MaxMachines + 1]tape.LogChange // of each server
-	places map[raft.Mark]int                    // in Logs.Entries
+	last   [plan.MaxMachines + 1]tape.LogChange // the last recorded state of each server's log
+	places map[raft.Mark]int                    // indexes into Logs.Entries
 }
 
-// noteLog notes a server's log, if the present step has changed it.
+// noteLog records a server's log, if the current step changed it.
 func (o *outliner) noteLog(s *Server) {
 	compacted, last := s.logBounds()
 	now := tape.LogState{Last: o.placeOfEntry(s, last), Compacted: compacted, Durable: s.durableThrough()}
@@ -32,7 +32,7 @@ func (o *outliner) noteLog(s *Server) {
 	}
 }
 
-// placeOfEntry returns where the outline has an entry of a server's log. It adds that entry and those before it, if
+// findOrAddEntry returns the outline's index for an entry of a server's log. It adds the entry and its predecessors if
 // they are new.
 func (o *outliner) placeOfEntry(s *Server, index raft.Index) int {
 	compacted, _ := s.logBounds()
@@ -80,7 +80,8 @@ func (s *Server) hasLogInMemory() bool {
 	return s.Up && s.Status.Raft.ID != 0 && s.Machine.Raft() != nil
 }
 
-// logBounds, logMark and logEntry read the log in memory if there is one, and else the log on the disk.
+// logBounds returns the compaction point and last index of the log. Like logMark and logEntry, it reads the log in
+// memory if there is one, and otherwise the log on disk.
 func (s *Server) logBounds() (compacted, last raft.Index) {
 	switch {
 	case s.hasLogInMemory():
@@ -93,7 +94,7 @@ func (s *Server) logBounds() (compacted, last raft.Index) {
 
 func (s *Server) logMark(i raft.Index) raft.Mark {
 	if s.hasLogInMemory() {
-		mark, _ := s.Machine.Raft().Mark(i) // it has all within logBounds
+		mark, _ := s.Machine.Raft().Mark(i) // every index within logBounds is available
 		return mark
 	}
 	return s.Disk.MarkAt(i)
@@ -109,7 +110,7 @@ func (s *Server) logEntry(i raft.Index) (raft.Entry, bool) {
 	return raft.Entry{}, false
 }
 
-// durableThrough returns how far the synced log agrees with the one that the server works with.
+// durableThrough returns the last index at which the synced log matches the log that the server is using.
 func (s *Server) durableThrough() raft.Index {
 	synced := s.Disk.Durable()
 	compacted, last := s.logBounds()
@@ -120,7 +121,7 @@ func (s *Server) durableThrough() raft.Index {
 	return i
 }
 
-// noteOwnEntry adds to the commit of an entry of an earlier term by which entry the leader has committed it.
+// noteOwnEntry annotates the commit of an entry from an earlier term with the current-term entry that committed it.
 func (o *outliner) noteOwnEntry(h *tape.Hop, through *raft.Entry) {
 	if h.On.Kind != 'n' {
 		return
@@ -136,7 +137,7 @@ func (o *outliner) noteOwnEntry(h *tape.Hop, through *raft.Entry) {
 	}
 }
 
-// noteRead notes the messages that the answer to a read shows.
+// noteRead records the messages that a read returned.
 func noteRead(call *tape.Call, reply *replica.Reply) {
 	if reply == nil || reply.Thread == nil {
 		return

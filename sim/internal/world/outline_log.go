@@ -8,11 +8,11 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// The part of the outline that follows a call's entries through logs, disks and elections.
+// This file records in the outline how a call's entries pass through logs, disks and elections.
 
 func positionOf(e *raft.Entry) tape.Position { return tape.Position{Index: e.Index, Term: e.Term} }
 
-// entriesArrived notes only the first arrival of each entry at a server.
+// entriesArrived records the first arrival of each entry at a server.
 func (o *outliner) entriesArrived(on, from tape.Who, entries []raft.Entry) {
 	for i := range entries {
 		call := o.callIn(&entries[i])
@@ -23,7 +23,7 @@ func (o *outliner) entriesArrived(on, from tape.Who, entries []raft.Entry) {
 	}
 }
 
-// hasArrived says that a server has got an entry, and has not lost it since.
+// hasArrived reports whether a server has received an entry and not lost it since.
 func hasArrived(call *tape.Call, on tape.Who, entry tape.Position) bool {
 	for _, h := range slices.Backward(call.Hops) {
 		if h.On == on && h.Entry == entry {
@@ -50,7 +50,7 @@ func (o *outliner) saveBegun(s *Server, save *replica.Save) {
 	}
 }
 
-// saveInterrupted notes what a crash has made of the save in flight.
+// saveInterrupted records whether the in-flight save survived a crash.
 func (o *outliner) saveInterrupted(s *Server, kept bool) {
 	kind := tape.HopLoss
 	if kept {
@@ -72,7 +72,7 @@ func (o *outliner) noteCommits() {
 		o.noteOwnEntry(&hop, &log[len(log)-1])
 		o.add(call, hop)
 	}
-	o.committed = len(log) // after a restore, that is less than before
+	o.committed = len(log) // this can decrease after a restore
 }
 
 func (o *outliner) disksWith(e *raft.Entry) (servers []tape.Who) {
@@ -84,13 +84,13 @@ func (o *outliner) disksWith(e *raft.Entry) (servers []tape.Who) {
 	return servers
 }
 
-// elected notes which calls the log of a new leader has. A call is followed up to the first leader after its commit.
+// elected records which calls a new leader's log contains. A call is tracked until the first election after its commit.
 func (o *outliner) elected(s *Server) {
-	if n := len(o.Phases); n > 0 && o.Phases[n-1].Name == "epilogue" { // it may have replaced the cluster
+	if n := len(o.Phases); n > 0 && o.Phases[n-1].Name == "epilogue" { // the epilogue may have replaced the cluster
 		return
 	}
 	term := s.Status.Raft.Role.Term
-	if term < o.leaderTerm { // late votes have made a leader that is already deposed
+	if term < o.leaderTerm { // late votes elected a leader that has already been replaced
 		return
 	}
 	o.leaderTerm = term
@@ -108,7 +108,8 @@ func (o *outliner) elected(s *Server) {
 	})
 }
 
-// entryOf returns where the server's log has a call, or zero. That is not known if the log is compacted there.
+// entryOf returns the position of a call in the server's log, or zero if it is absent. known is false if that part of
+// the log is compacted.
 func (s *Server) entryOf(call *tape.Call) (entry tape.Position, known bool) {
 	known = true
 	for _, h := range call.Hops {
@@ -124,7 +125,7 @@ func (s *Server) entryOf(call *tape.Call) (entry tape.Position, known bool) {
 	return tape.Position{}, known
 }
 
-// voteAsked notes that a server has refused a candidate whose log is behind its own. It leaves out repeats.
+// voteAsked records that a server rejected a candidate whose log is behind its own. It skips duplicates.
 func (o *outliner) voteAsked(s *Server, from raft.ID, ask *raft.Message) {
 	last := s.Status.Raft.Last
 	isBehind := ask.LogTerm < last.Term || (ask.LogTerm == last.Term && ask.Index < last.Index)

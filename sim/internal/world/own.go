@@ -10,20 +10,20 @@ import (
 	"parley/sim/plan"
 )
 
-// Check is a rule that every world must keep.
+// Check is a user-supplied invariant that every run must satisfy.
 type Check struct {
-	Name  string       // as cards and Options.Without call it
-	Begin func() Watch // makes what looks, anew for each world and after a restore: it may remember
+	Name  string       // used in failure reports and in Options.Without
+	Begin func() Watch // returns a new, possibly stateful Watch for each run and after each restore
 }
 
-// Watch looks at replicas and changes nothing in them. Each of its functions says what is wrong, or
-// nothing; each may be nil.
+// Watch holds callbacks that observe replicas and must not modify them. Each returns a description of a violation, or
+// "". Either may be nil.
 type Watch struct {
-	Stepped func(Moment) string   // after every step of a replica, before its output is carried out
-	Settled func([]Moment) string // at the end, when all has healed and nobody has anything to do; In and Out are nil
+	Stepped func(Moment) string   // called after every step of a replica, before its output is performed
+	Settled func([]Moment) string // called at the end, when the cluster is healed and idle; In and Out are nil
 }
 
-// Moment is a replica as it stands.
+// Moment is the current state of a replica, as passed to a Watch.
 type Moment struct {
 	Now     time.Duration
 	ID      raft.ID
@@ -32,16 +32,17 @@ type Moment struct {
 	Machine *replica.Machine
 }
 
-// OwnFault is a kind of fault that is made of others, loses packets of its choice, or does both.
+// OwnFault is a user-supplied fault that combines existing faults, drops selected packets, or does both.
 type OwnFault struct {
 	Kind plan.FaultKind
-	On   plan.Target // whom Options.Generate aims at; empty: a replica by the dice
-	// what strikes, each At so long after the fault itself; may be nil
+	On   plan.Target // the target that Options.Generate uses; empty means a random replica
+	// Parts returns the faults to inject, each with an At relative to this fault. It may be nil.
 	Parts func(plan.Fault) []plan.Fault
-	Loses func(plan.Fault, *replica.PeerMessage) bool // whether a packet is lost, while the fault lasts; may be nil
+	// Reports whether to drop a packet while the fault is active; may be nil.
+	Loses func(plan.Fault, *replica.PeerMessage) bool
 }
 
-// OwnFeature makes a feature of faults of one's own. Every plan draws them.
+// OwnFeature returns a feature for user-supplied faults. Every generated plan includes them.
 func OwnFeature(faults []OwnFault) Feature {
 	all := Feature{Name: "own"}
 	for _, own := range faults {
@@ -56,7 +57,7 @@ func OwnFeature(faults []OwnFault) Feature {
 	return all
 }
 
-// lossy is an OwnFault that loses packets while it lasts.
+// packetFilter is an active OwnFault that drops packets.
 type lossy struct {
 	fault plan.Fault
 	until time.Duration
@@ -82,14 +83,14 @@ func (w *World) strikeOwn(own *OwnFault, f plan.Fault) {
 	}
 }
 
-// losesOwn says that a fault of one's own wants a packet.
+// losesOwn reports whether a user-supplied fault drops this packet.
 func (w *World) losesOwn(m *replica.PeerMessage) bool {
 	return !w.healed && slices.ContainsFunc(w.lossy, func(l lossy) bool {
 		return w.now < l.until && l.loses(l.fault, m)
 	})
 }
 
-// watching is a Check at work.
+// activeCheck is a Check with its current Watch.
 type watching struct {
 	Check
 	Watch
@@ -101,7 +102,7 @@ func (w *World) watch(checks []Check) {
 	}
 }
 
-// steppedOwn has one's own checks look at a server that has just taken a step.
+// runCustomStepChecks runs the user-supplied checks after a server's step.
 func (w *World) steppedOwn(s *Server, in replica.Input) {
 	for i := range w.own {
 		if look := &w.own[i]; look.Stepped != nil {

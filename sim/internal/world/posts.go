@@ -12,23 +12,24 @@ import (
 	"parley/sim/plan"
 )
 
-// The senders of webhooks and bots. One that gets no final answer, or loses patience, posts again at another server.
+// This file simulates webhook senders and bots. A sender that gets no final response, or times out, retries on another
+// server.
 
 const (
 	postMoved  plan.Mark = "post acknowledged after it has moved to another server"
 	postDouble plan.Mark = "post sent again with its key"
 )
 
-// PostMarks returns the marks of senders.
+// PostMarks returns the coverage points for webhook senders and bots.
 func PostMarks() []plan.Mark { return []plan.Mark{postMoved, postDouble} }
 
-// AimAtPosts has leaders die or be cut off just when a post is committed, and before all servers know that.
+// AimAtPosts adds faults that crash or isolate the leader just after a post commits, before all servers know that.
 func AimAtPosts(p *plan.Plan, r *plan.Roll) {
 	aimAtLeader(p, r, coverage.HookPosted, coverage.HookPosted, coverage.BotPosted, coverage.BotCommanded)
 }
 
-// aimAtLeader adds faults that wait for marks. These take many commits in a row, so half of the plans
-// lose most other faults.
+// addLeaderFaultsAt adds faults that crash or isolate the leader at the given coverage points. Reaching those takes
+// many consecutive commits, so half of the plans lose most of their other faults.
 func aimAtLeader(p *plan.Plan, r *plan.Roll, marks ...plan.Mark) {
 	if r.UpTo(2) == 0 {
 		dropMostFaults(p, r)
@@ -46,7 +47,7 @@ func aimAtLeader(p *plan.Plan, r *plan.Roll, marks ...plan.Mark) {
 	}
 }
 
-// newShellTransfer is one without a device.
+// newDevicelessTransfer returns a transfer whose calls carry no device.
 func (c *Client) newShellTransfer(r *plan.Roll) *transfer {
 	t := c.newTransfer(r)
 	t.call = replica.Call{Origin: string(c.Name)}
@@ -54,8 +55,8 @@ func (c *Client) newShellTransfer(r *plan.Roll) *transfer {
 	return t
 }
 
-// Post sends a post. Nobody waits for that. Without a key of the sender each server draws its own, so each attempt is
-// another post.
+// Post sends a post without waiting for it. If hasKey is false, each server generates its own idempotency key, so every
+// attempt is a separate post.
 func (c *Client) Post(r *plan.Roll, q replica.Post, hasKey bool) {
 	binary.BigEndian.PutUint64(q.Key[:], c.World.Identifier(r.Next()))
 	if q.Command != nil {
@@ -67,10 +68,11 @@ func (c *Client) Post(r *plan.Roll, q replica.Post, hasKey bool) {
 	c.post(r, q, hasKey)
 }
 
-// PostAsItIs is Post for one that has its key already.
+// PostAsItIs is like Post, for a post that already has its key.
 func (c *Client) PostAsItIs(r *plan.Roll, q replica.Post) { c.post(r, q, true) }
 
-// PostAgain repeats a post with a key, mostly a recent one that may still be under way. It says false if there is none.
+// PostAgain resends a post that has a key, preferring recent ones that may still be in flight. It reports whether there
+// was one.
 func (c *Client) PostAgain(r *plan.Roll) bool {
 	posts := c.World.posts
 	if len(posts) > 0 {
@@ -93,7 +95,7 @@ func (c *Client) post(r *plan.Roll, q replica.Post, hasKey bool) {
 	t.move()
 }
 
-// AskByToken is AskAside with a program's token. The read is stale, as in the Web API.
+// AskByToken is like AskAside, but authenticates with a bot token. The read is stale, as in the Web API.
 func (c *Client) AskByToken(r *plan.Roll, hash chat.InviteHash, q replica.Query) {
 	c.aside(r.UpTo(len(c.World.Servers)), replica.Call{Token: session.Token(hash), Bot: true, Stale: true, Query: q})
 }

@@ -16,8 +16,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Live is all four phases of a run: chaos, liveness, convergence and the epilogue.
-// A broken invariant of the product is a verdict like any other. A runtime error is none: its stack is wanted.
+// Live runs all four phases: faults, liveness, convergence and the epilogue. A panic with a string is a violated
+// product invariant, and becomes the run's failure. Other panics propagate, so that their stack is shown.
 func (w *World) Live() {
 	defer func() {
 		switch broken := recover().(type) {
@@ -45,8 +45,8 @@ func (w *World) Live() {
 	w.epilogue()
 }
 
-// Record runs the world without its liveness phases and its epilogue, and writes the history to a file
-// instead of judging it.
+// Record executes the run without its liveness phases and epilogue, and writes the history to file instead of checking
+// it.
 func (w *World) Record(file io.Writer) result.Result {
 	w.history.out = lin.NewEncoder(file, w.meta())
 	w.runUntil(time.Duration(w.Plan.Chaos), func() bool {
@@ -61,7 +61,7 @@ func (w *World) Record(file io.Writer) result.Result {
 	return result.Result{Plan: w.Plan, Trace: uint64(w.trace), Stats: w.statistics(), Failure: w.failure}
 }
 
-// Try runs the world to its result. Even a panic is one.
+// Try executes the run and returns its result. Any panic becomes a failure.
 func (w *World) Try() (r result.Result) {
 	defer func() {
 		if broken := recover(); broken != nil {
@@ -73,7 +73,7 @@ func (w *World) Try() (r result.Result) {
 	return w.Result()
 }
 
-// statistics are those of the run so far.
+// statistics returns the run's statistics so far.
 func (w *World) statistics() result.Stats {
 	s := w.stats
 	c := w.Checks.Counts
@@ -86,7 +86,7 @@ func (w *World) statistics() result.Stats {
 	return s
 }
 
-// Result has the history judged, and returns what the run came to.
+// Result checks the history and returns the outcome of the run.
 func (w *World) Result() result.Result {
 	if w.underLoad != nil {
 		return w.loadResult()
@@ -119,11 +119,11 @@ func (w *World) Result() result.Result {
 	return r
 }
 
-// excuseAfter is how long an excuse must last before the final checks are skipped. It allows for repairs and for two
-// digest comparisons, which may end the excuse.
+// excuseAfter is how long an exemption must persist before the final checks are skipped. It allows for repairs and two
+// digest comparisons, which may end the exemption.
 const excuseAfter = 12 * time.Second
 
-// recover is the phase of convergence: all heals, and everything that was promised must now happen.
+// recover runs the convergence phase: it heals all faults and requires all outstanding work to finish.
 func (w *World) recover() {
 	if w.failure != nil {
 		return
@@ -147,7 +147,7 @@ func (w *World) recover() {
 		w.fail("liveness", "a minute after the last command: %s", w.behind())
 		return
 	}
-	if w.atlas.excused() { // nothing has drained, and that is nobody's fault
+	if w.atlas.excused() { // corruption exceeded what the cluster tolerates, so nothing has to drain
 		w.Mark(coverage.BeyondExcused, "")
 		return
 	}
@@ -167,14 +167,14 @@ func (w *World) recover() {
 	w.settledOwn()
 }
 
-// How long clients may get no further when all has healed: while something else moves that could explain it, and while
-// nothing does.
+// Limits on how long clients may make no progress after all faults have healed. stuckLimit applies while other activity
+// could explain the delay, and idleLimit applies otherwise.
 const (
 	stuckLimit = 2 * time.Minute
 	stillLimit = 30 * time.Second
 )
 
-// awaitClients lets the world go on until all clients are finished. It says false if they are stuck.
+// awaitClients runs until all clients have finished. It returns false if they are stuck.
 func (w *World) awaitClients() bool {
 	healed := raft.Index(len(w.Checks.Log))
 	done := w.done()
@@ -198,7 +198,7 @@ func (w *World) awaitClients() bool {
 			movedAt = w.now
 		}
 		limit := stuckLimit
-		if resting { // a plan that was written by hand may have a long rest
+		if resting { // a handwritten plan may have a long pause
 			limit *= 2
 		}
 		return w.now-doneAt > limit || w.now-max(doneAt, movedAt, w.lastHeldUp) > stillLimit
@@ -206,8 +206,8 @@ func (w *World) awaitClients() bool {
 	return w.runUntil(time.Duration(plan.MaxChaos), func() bool { return w.finished() || stuck() }) && w.finished()
 }
 
-// appliedUpTo adds up how much of the log up to an entry the healthy members have applied. Who applies more of it,
-// however slowly, is catching up. Later entries do not count: leases make new ones for ever.
+// appliedUpTo sums how many entries up to goal the healthy members have applied. Any increase means that a member is
+// catching up. Later entries don't count, because leases keep adding new ones.
 func (w *World) appliedUpTo(goal raft.Index) (n uint64) {
 	for _, s := range w.members() {
 		if !w.exiles.holds(s.ID) {
@@ -217,7 +217,7 @@ func (w *World) appliedUpTo(goal raft.Index) (n uint64) {
 	return n
 }
 
-// finished says that nobody has anything to do any more.
+// finished reports whether all clients have finished, or the run is exempt from finishing.
 func (w *World) finished() bool {
 	if w.atlas.excused() {
 		return true
@@ -230,7 +230,7 @@ func (w *World) finished() bool {
 	return true
 }
 
-// done counts what clients have come to the end of: who does so, however slowly, is alive.
+// done returns a counter of client progress. Any increase shows that clients aren't stuck.
 func (w *World) done() uint64 {
 	n := w.stats.Acknowledged
 	for _, c := range w.Clients {
@@ -239,7 +239,7 @@ func (w *World) done() uint64 {
 	return n
 }
 
-// unfinished says who still has something to do.
+// describeUnfinished describes a client that hasn't finished, or returns "".
 func (w *World) unfinished() string {
 	if w.atlas.excused() {
 		return ""
@@ -256,7 +256,7 @@ func (w *World) unfinished() string {
 	return ""
 }
 
-// behind says which feed or replica lacks something.
+// behind describes a feed or replica that is lagging, or returns "".
 func (w *World) behind() string {
 	if w.atlas.excused() {
 		return ""
@@ -278,7 +278,7 @@ func (w *World) behind() string {
 	return w.converged()
 }
 
-// eventsDue is the length of a client's feed by the model, and whether its device may read it.
+// eventsDue returns the length of a client's feed according to the model, and whether its device may read the feed.
 func (c *Client) eventsDue() (n uint64, reads bool) {
 	d := c.World.Checks.Ledger.Model.Device(chat.DeviceID(c.dev.id))
 	if !d.MayRead(chatmodel.Now) {
@@ -287,7 +287,7 @@ func (c *Client) eventsDue() (n uint64, reads bool) {
 	return d.Account.Length(chatmodel.Now), true
 }
 
-// finalReads lets everybody read everything, so that a loss cannot hide in what nobody looked at.
+// finalReads makes every client read back all its data, so that no loss goes unobserved.
 func (w *World) finalReads() {
 	for _, c := range w.Clients {
 		if !c.member || c.machine.Stopped() != "" {
@@ -300,7 +300,7 @@ func (w *World) finalReads() {
 	}
 }
 
-// meta says under which rules the history is to be read.
+// meta returns the rules under which the history must be checked.
 func (w *World) meta() lin.Meta {
 	login := lin.LoginExclusive
 	if w.Plan.Multi {
@@ -312,7 +312,7 @@ func (w *World) meta() lin.Meta {
 		Counted: uint64(w.Plan.Knobs.Sizes.Counted), OldNames: uint64(w.Plan.Knobs.Sizes.OldNames)}
 }
 
-// close adds to the history what only the log knows, and its end.
+// close ends the history, after adding the events that are known only from the log.
 func (w *World) close() {
 	if w.history.closed {
 		return
@@ -327,11 +327,11 @@ func (w *World) close() {
 	w.history.end()
 }
 
-// secondOpinion is the judge's budget where the search only tests the judge itself, because positions decide the
-// history. The few searches that need more would take a fifth of the time of all worlds.
+// crossCheckBudget is the linearizability search budget when log positions already decide the history, so that the
+// search only cross-checks the checker. The few searches that need more would take a fifth of total run time.
 const secondOpinion = 50_000
 
-// judge closes the history and has it judged.
+// checkHistory closes the history, checks that it is linearizable and returns it.
 func (w *World) judge(r *result.Result) *lin.History {
 	w.close()
 	h := &w.history.h
@@ -362,7 +362,7 @@ func (w *World) mustConverge(after string) {
 	}
 }
 
-// converged says what still keeps the replicas from being equal, or nothing.
+// converged describes a replica that hasn't converged, or returns "".
 func (w *World) converged() string {
 	if w.atlas.excused() {
 		return ""
@@ -379,11 +379,11 @@ func (w *World) converged() string {
 	return ""
 }
 
-// old counts the committed entries whose effects nobody has a reason to keep in memory any longer: leases
-// and acknowledgements make new ones as long as a world lives.
+// old returns the number of committed entries that are old enough that their effects must have been written to disk.
+// Recent entries are excluded, because leases and acknowledgements keep adding new ones.
 //
-// Busy servers keep effects longer, and may never all write at about the same time. So a long wait allows for
-// BusyDelay. By then, all that was committed before the wait is old in either case.
+// Busy servers delay writes longer, and may never all write at about the same time, so a long wait also allows for
+// BusyDelay. By then, every entry committed before the wait is old by either measure.
 func (w *World) old() int {
 	age := time.Duration(w.Plan.Knobs.Effects) + 2*time.Second
 	if w.now-w.waitBegan > 45*time.Second {
@@ -396,10 +396,10 @@ func (w *World) old() int {
 	return n
 }
 
-// A machine that breaks its own rule, or stops itself, says that something is wrong, but often not what. So
-// those who know the rules of the world look first at what it has come to, and the judge at what clients saw.
+// A replica that panics or halts shows that something is wrong, but often not the cause. The checkers therefore inspect
+// its state first, and the linearizability checker inspects what clients saw.
 
-// autopsy looks at the machine that broke down in the middle of a step.
+// checkPanickedServer runs the checkers on a replica that panicked during a step.
 func (w *World) autopsy() {
 	if s := w.acting; s != nil && w.failure == nil {
 		s.Status = s.Machine.Status()
@@ -407,7 +407,8 @@ func (w *World) autopsy() {
 	}
 }
 
-// askFurther asks the judge about a replica that stopped with nothing wrong.
+// checkHistoryAfterHalt checks the history after a replica halted or panicked, and reports a violation there as the
+// primary failure.
 func (w *World) askFurther(h *lin.History) {
 	f := w.failure
 	if f.Checker != "halt" && f.Checker != "invariant" {

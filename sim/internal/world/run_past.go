@@ -15,8 +15,8 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// notePast puts on the tape what a card needs of the log, because a tape cannot ask the world. h is the
-// history of the result.
+// recordFailureContext adds the log details that a failure report needs to the recording, because reports can't query
+// the run. h is the result's history.
 func (w *World) notePast(h *lin.History) {
 	if w.tape.Tape == nil {
 		return
@@ -57,12 +57,12 @@ func (w *World) relatedEntry(index uint64, why string) tape.RelatedEntry {
 	return tape.RelatedEntry{At: w.Checks.CommittedAt[index-1], Index: index, Text: w.entryText(index), Why: why}
 }
 
-// committed is the part of the log whose times are known.
+// committed returns the prefix of the log whose commit times are known.
 func (w *World) committed() []raft.Entry {
 	return w.Checks.Log[:min(len(w.Checks.Log), len(w.Checks.CommittedAt))]
 }
 
-// upgradeEntries returns the last entry that has raised the feature level, if there were accounts before it.
+// upgradeEntries returns the last entry that raised the feature level, if accounts existed before it.
 func (w *World) upgradeEntries() (last []tape.RelatedEntry) {
 	inUse := false
 	level := uint8(0)
@@ -79,12 +79,12 @@ func (w *World) upgradeEntries() (last []tape.RelatedEntry) {
 	return last
 }
 
-// commonValue is in how many entries a value may stand, and still tell something.
+// maxEntriesPerValue is the most entries that a value can appear in and still be distinctive.
 const commonValue = 12
 
-// entriesSharingValues returns the entries that have a value of the failure, such as an address, an endpoint or a key:
-// one that its text quotes, or that an entry has which it names. Entries of the rarest values come first, and of those
-// the newest.
+// entriesSharingValues returns the entries that share a value with the failure, such as an address, an endpoint or a
+// key. The value either appears in text, or in an entry that text mentions. Entries are ordered by the rarity of the
+// value, and then newest first.
 func (w *World) entriesSharingValues(text string) (list []tape.RelatedEntry) {
 	var values []string
 	holders := map[string][]uint64{}
@@ -115,15 +115,14 @@ func (w *World) entriesSharingValues(text string) (list []tape.RelatedEntry) {
 	return list
 }
 
-// valuesOf returns the texts and hashes of an entry's command and evidence, each once, as cards print them. It goes by
-// the types of the fields, so a new command needs no case here. Names of accounts and rooms are left to
-// chatmodel.Model.History.
+// valuesOf returns the distinct strings and hashes in an entry's command and evidence, formatted as in failure reports.
+// It uses reflection, so a new command needs no code here. Account and room names are left to chatmodel.Model.History.
 func (w *World) valuesOf(e raft.Entry) (values []string) {
 	req, ok := w.Checks.RequestAt(e.Index)
 	if !ok {
 		return nil
 	}
-	evidence, _ := replica.EvidenceOf(e.Data) // an entry without any has none
+	evidence, _ := replica.EvidenceOf(e.Data) // on error, the evidence is empty
 	describe.Walk([]any{req.Command, evidence.Invite, evidence.Proof}, func(field any) {
 		if text, ok := field.(string); ok {
 			if !chat.IsRoom(text) && w.model().Named(text, uint64(e.Index)) == nil {
@@ -137,7 +136,7 @@ func (w *World) valuesOf(e raft.Entry) (values []string) {
 	return slices.Compact(values)
 }
 
-// noteVersion tells the tape with which version a server has started.
+// noteVersion records the version with which a server started.
 func (s *Server) noteVersion() {
 	if t := s.w.tape.Tape; t != nil {
 		o := tape.OutlineOf(t)
@@ -145,8 +144,8 @@ func (s *Server) noteVersion() {
 	}
 }
 
-// noteQuestion tells the tape what a server asks a service outside the cluster, so that a card can show
-// who has asked that before.
+// noteServiceRequest records a server's request to an external service, so that a failure report can show earlier
+// identical requests.
 func (s *Server) noteQuestion(format string, args ...any) {
 	s.w.say(tape.Node(s.ID), tape.AsksService+format, args...)
 }

@@ -5,9 +5,9 @@ import (
 	"parley/core/replica"
 )
 
-// searches plays the worst search index. It names the newest messages, whatever they say and whoever may read them, and
-// now and then an entry that is no message. A quarter of its answers lag, and some stop early or report a build. It
-// also takes the long answers of calls without a connection.
+// runSearches simulates the worst possible search index. It returns the newest messages regardless of their text and
+// permissions, and occasionally an entry that isn't a message. A quarter of its results lag, and some stop early or
+// report that the index is being built. It also consumes the long responses of calls that have no connection.
 func (s *Server) searches(out *replica.Output) {
 	for _, m := range out.Matches {
 		answer := replica.Matched{ID: m.ID, Indexed: m.Through}
@@ -26,7 +26,7 @@ func (s *Server) searches(out *replica.Output) {
 		}
 		s.later(s.readDelay(), "match", func() { s.take(answer) })
 	}
-	for i := range out.Replies { // no connection takes these
+	for i := range out.Replies { // no connection would consume these replies
 		if r := &out.Replies[i]; r.Long && (r.Conn == 0 || r.Conn == crowdConn) {
 			taken := replica.Taken{Conn: r.Conn, ID: r.ID}
 			s.later(0, "taken", func() { s.take(taken) })

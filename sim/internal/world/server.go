@@ -20,62 +20,62 @@ import (
 	"parley/sim/plan"
 )
 
-// Server is one replica's place in the world: its disk stays, its lives come and go.
+// Server simulates the machine that runs one replica. Its disk persists across the replica's incarnations.
 type Server struct {
 	w *World
 	view.Server
-	view    *raft.Members // the newest committed configuration that its shell knows; nil: it has not joined
-	was     raft.Status   // before the last step
+	view    *raft.Members // the newest committed configuration that it knows; nil until it has joined
+	was     raft.Status   // the Raft status before the last step
 	contact keptContact
 	exports exportPause
 
-	installed []installation // in all its lives
+	installed []installation // snapshots installed by all incarnations
 
-	frozen    time.Duration   // since when the clock stands still; 0: it does not
-	inbox     []replica.Input // what arrived during a pause
+	frozen    time.Duration   // when the monotonic clock stopped; 0 if it is running
+	inbox     []replica.Input // inputs that arrived during a pause
 	clock     clock
 	wall      wall
-	deadline  time.Duration // of the machine, after its last step
-	tickAt    time.Duration // local time of the deadline event that counts
-	ticks     uint64        // its generation
-	steps     uint64        // in all its lives
-	won       time.Duration // when it last came to lead
+	deadline  time.Duration // the replica's next deadline, as of its last step
+	tickAt    time.Duration // local time of the currently scheduled tick
+	ticks     uint64        // generation of the scheduled tick, which invalidates earlier ones
+	steps     uint64        // steps taken by all incarnations
+	won       time.Duration // when it last won an election
 	born      time.Duration
-	led       raft.Term   // the term that it led when it was paused
-	untold    bool        // a save is durable, and the machine does not know
-	midway    *plan.Fault // it is to die with half of a step done
-	slow      int         // slow-disk faults that are on
-	held      []func()    // what waits for the end of a stall
+	led       raft.Term   // the term that it was leading when it was paused or stopped
+	untold    bool        // a save is durable, but the replica hasn't been told yet
+	midway    *plan.Fault // an armed CrashMidway fault
+	slow      int         // the number of active slow-disk faults
+	held      []func()    // disk operations that are waiting for a stall to end
 	dangers   dangers
 	restarts  replica.Restarts
-	released  int64         // bytes of its ballast, since the disk began to fill
-	looking   bool          // its shell watches the room on the disk …
-	looks     uint64        // … and has looked so often
-	had       []*disk.Image // what its disk held each time before it was rolled back
+	released  int64         // bytes of ballast released since the disk began to fill
+	looking   bool          // the server is polling its free disk space
+	looks     uint64        // the number of free-space polls so far
+	had       []*disk.Image // the disk contents before each rollback
 	regainAt  raft.Index    // the last entry that was committed before its latest rollback
 	rollback  rollback
 	dials     dialResults
 	met       peerContacts
-	absent    []raft.ID // what its shell has saved for replica.Config.Absent
+	absent    []raft.ID // the saved value for replica.Config.Absent
 	downgrade downgrade
-	known     known         // what it has seen of its peers; it survives its own lives
-	kept      replica.Kept  // what they may have seen
-	leaving   bool          // asked to resign …
-	away      time.Duration // … and to stay away so long
+	known     known         // what it has seen of its peers; survives restarts
+	kept      replica.Kept  // the saved state that its peers may have seen
+	leaving   bool          // a graceful shutdown is in progress
+	away      time.Duration // how long it stays down after a graceful shutdown
 	saves     uint64
-	saving    tape.PacketID // the save in flight
-	shell     uint64        // draws for what the shell does
+	saving    tape.PacketID // the ID of the save in flight
+	shell     uint64        // counts the random draws for I/O delays
 	conns     []*stream
 	passwords map[call]passwords
-	spools    map[uint64]*replica.Held // snapshots that it made in this life
-	transfers transfers                // of files, imports and posts, in this life
-	staged    int                      // the life in which it staged one last
+	spools    map[uint64]*replica.Held // snapshots exported by this incarnation
+	transfers transfers                // this incarnation's uploads, downloads, imports and posts
+	staged    int                      // the last incarnation that staged a snapshot chunk
 
-	fetchesFrom time.Duration // no file comes from a peer before
-	mountedFrom time.Duration // the disk of its files is away before
-	purgesFrom  time.Duration // each purge fails before
-	untaken     time.Duration // when a client last took a long answer
-	unscrubbed  []func()      // not nil: snapshots are not done before the scrubber has come by
+	fetchesFrom time.Duration // file fetches from peers are delayed until this time
+	mountedFrom time.Duration // the attachment volume is unmounted until this time
+	purgesFrom  time.Duration // purges fail until this time
+	untaken     time.Duration // when a client last consumed a long response
+	unscrubbed  []func()      // if non-nil, snapshot completions queue here until the scrubber has run
 }
 
 type call struct {
@@ -89,10 +89,10 @@ type passwords struct {
 	proof    *proofs.Proof
 }
 
-// start begins a life.
+// start starts a new incarnation of the replica.
 func (s *Server) start() {
 	w := s.w
-	if s.Up || s.Halted != "" || w.exiles.holds(s.ID) { // who is down for good stays so
+	if s.Up || s.Halted != "" || w.exiles.holds(s.ID) { // an exile stays down
 		return
 	}
 	rec, ok := s.open()
@@ -157,7 +157,7 @@ func (s *Server) start() {
 	if s.looking {
 		s.take(s.space())
 	}
-	if s.Up { // each of its first steps may be its last
+	if s.Up { // any of the first steps may crash the server
 		s.take(replica.Tick{})
 	}
 	if s.Up {
@@ -168,7 +168,7 @@ func (s *Server) start() {
 	}
 }
 
-// config is what a replica runs with in the life that it begins.
+// config returns the configuration for a server's new incarnation.
 func (w *World) config(s *Server) replica.Config {
 	cfg := replica.Config{
 		Raft: raft.Config{
@@ -208,7 +208,7 @@ func (w *World) config(s *Server) replica.Config {
 		cfg.DrainEvery = time.Duration(w.Plan.Knobs.DrainEvery)
 	}
 	s.StallAfter = cfg.StallAfter
-	if w.crowd != nil { // it asks much at once, so it gets the limits of production
+	if w.crowd != nil { // the epilogue sends many calls at once, so use the production limits
 		cfg.OpenCalls = 0
 		cfg.AnswerBytes = 0
 		cfg.Share = 0
@@ -216,7 +216,7 @@ func (w *World) config(s *Server) replica.Config {
 	return cfg
 }
 
-// crash ends a life: memory is gone, the save in flight is whole or not there, connections break.
+// crash ends the incarnation. Memory is lost, the in-flight save is either kept whole or lost, and connections break.
 func (s *Server) crash() {
 	if !s.Up {
 		return
@@ -258,7 +258,7 @@ func (s *Server) crash() {
 	}
 }
 
-// take gives the machine an input, unless that is held back as the stage of a job.
+// take passes an input to the replica, unless the jobs epilogue holds it back.
 func (s *Server) take(in replica.Input) {
 	if jobs := s.w.jobs; jobs != nil {
 		jobs.take(s, in)
@@ -267,7 +267,7 @@ func (s *Server) take(in replica.Input) {
 	}
 }
 
-// step steps the machine and does what it asks for.
+// step steps the replica, runs the checkers and performs its output.
 func (s *Server) step(in replica.Input) {
 	if s.Paused {
 		s.inbox = append(s.inbox, in)
@@ -333,7 +333,7 @@ func (s *Server) step(in replica.Input) {
 	}
 }
 
-// observe has checkers and marks look at a step, and does what follows from the entries that it has committed.
+// observe passes a step to the checkers and coverage points, and reacts to the entries that it committed.
 func (s *Server) observe(step view.Step) {
 	w := s.w
 	known := len(s.w.Checks.Configs)
@@ -349,7 +349,7 @@ func (s *Server) observe(step view.Step) {
 }
 
 func (s *Server) resume() {
-	if s.w.exiles.holds(s.ID) { // who sleeps for good sleeps on
+	if s.w.exiles.holds(s.ID) { // an exile stays paused
 		return
 	}
 	s.Paused = false
@@ -372,7 +372,8 @@ func (s *Server) resume() {
 	}
 }
 
-// drained orders what waited: each connection kept its order, but they are read in any.
+// compareInboxOrder orders the inputs that arrived during a pause. Each connection keeps its own order, but connections
+// are read in random order.
 func (s *Server) drained(a, b replica.Input) int {
 	turn := func(in replica.Input) uint64 {
 		return s.w.dice.Draw(shellPurpose, uint64(s.ID)<<32|uint64(s.Life), s.ticks<<40|connection(in))
@@ -380,7 +381,7 @@ func (s *Server) drained(a, b replica.Input) int {
 	return cmp.Compare(turn(a), turn(b))
 }
 
-// connection tells apart what inputs come through. 0: the shell itself.
+// connKey identifies the connection on which an input arrived. It returns 0 for local inputs.
 func connection(in replica.Input) uint64 {
 	switch in := in.(type) {
 	case replica.Peer:
@@ -403,10 +404,10 @@ func connection(in replica.Input) uint64 {
 	return 0
 }
 
-// ofPeer is below 8 or above all clients.
+// peerConnKey returns a key that is below 8 or above all client keys.
 func ofPeer(id raft.ID) uint64 { return uint64(id%8 | id/8<<32) }
 
-// noTick is no deadline: a machine may well say 0, which is long past and means at once.
+// noTick means that no tick is scheduled. It can't be 0, because a deadline of 0 is valid and means immediately.
 const noTick = time.Duration(-1)
 
 func (s *Server) schedule() {
@@ -426,7 +427,7 @@ func (s *Server) schedule() {
 	})
 }
 
-// later makes something happen to this life of the server.
+// later calls do after d, unless this incarnation of the server has ended.
 func (s *Server) later(d time.Duration, name string, do func()) {
 	life := s.Life
 	s.w.After(d, name, uint64(s.ID), func() {
@@ -436,12 +437,12 @@ func (s *Server) later(d time.Duration, name string, do func()) {
 	})
 }
 
-// perform carries out an Output, as every shell must.
+// perform carries out the last step's Output, as a real server would.
 func (s *Server) perform() {
 	w := s.w
 	out := &s.Out
 	for i := range out.Sends {
-		if int(out.Sends[i].To) <= len(w.Servers) { // else a checker has just failed for that member
+		if int(out.Sends[i].To) <= len(w.Servers) { // otherwise a checker has just failed because of that member
 			w.send(&out.Sends[i])
 		}
 	}
@@ -472,8 +473,8 @@ func (s *Server) shellDelay() time.Duration {
 	return s.w.dice.Roll(shellPurpose, uint64(s.ID)<<48|s.shell).Between(10*time.Microsecond, timing.LongestRead)
 }
 
-// secrets does what the password pool of a real shell does, with a hash that is no hash: salted, so
-// that two of one password differ, and cheap.
+// handlePasswords simulates a real server's password workers. The fake hash is cheap, and is salted so that two hashes
+// of one password differ.
 func (s *Server) secrets(out *replica.Output) {
 	for _, v := range out.Verifies {
 		p := s.passwords[call{v.Conn, v.Call}]
@@ -507,7 +508,7 @@ func verify(hash, password string) bool {
 	return false
 }
 
-// staleFor is the server's limit. The version before has none.
+// staleFor returns replica.Config.StaleFor. The older version has no such limit.
 func (s *Server) staleFor() time.Duration {
 	if s.Older {
 		return 0
@@ -515,7 +516,7 @@ func (s *Server) staleFor() time.Duration {
 	return time.Duration(s.w.Plan.Knobs.StaleFor)
 }
 
-// keepContact is what a shell writes down at the end of a life.
+// saveContact records the time since the last majority contact when an incarnation ends.
 func (s *Server) keepContact() {
 	c := &s.contact
 	c.diedAt = s.clock.local(s.w.now)
@@ -523,10 +524,10 @@ func (s *Server) keepContact() {
 	c.kept = s.Machine.CutOff(c.diedAt)
 }
 
-// trouble notes that a server is not as it should be for so long from now.
+// trouble tells the checkers that the server is impaired for the next d.
 func (s *Server) trouble(d time.Duration) { s.Troubled = max(s.Troubled, s.w.now+d) }
 
-// ask gives a server a call at once. Only the checkers hear the answer.
+// ask passes a call to the server immediately. Only the checkers observe the response.
 func (s *Server) ask(c replica.Call) {
 	s.w.calls++
 	c.Conn = farAhead
@@ -542,19 +543,19 @@ func (s *Server) Call(call replica.Call) {
 	}
 }
 
-// void gives a server a Void of a device under a number.
+// void sends the server a Void from a device, with the given sequence number.
 func (s *Server) void(d *check.Device, dseq uint64) {
 	s.ask(replica.Call{Device: d.ID, Token: d.Token, DSeq: dseq, Command: chat.Void{}})
 }
 
-// keptContact is what a shell remembers of its last contact with a majority.
+// majorityContact is a server's persistent record of its last contact with a majority.
 type keptContact struct {
-	kept      time.Duration // as Config.CutOff for the next life
-	diedAt    time.Duration // the clock when the last life ended …
-	downSince time.Duration // … and the world's time
+	kept      time.Duration // the next incarnation's Config.CutOff
+	diedAt    time.Duration // the server's monotonic clock when the last incarnation ended
+	downSince time.Duration // the simulation time when the last incarnation ended
 }
 
-// recallContact adds the time that the server was down.
+// restoreContact returns Config.CutOff for a new incarnation, including the time that the server was down.
 func (s *Server) recallContact() (cutOff time.Duration) {
 	c := &s.contact
 	down := s.w.now - s.contact.downSince
@@ -565,7 +566,7 @@ func (s *Server) recallContact() (cutOff time.Duration) {
 	return c.kept
 }
 
-// Operate gives the server a command of an operator. Only the checkers hear the answer.
+// Operate sends the server an operator command. Only the checkers observe the response.
 func (s *Server) Operate(r *plan.Roll, cmd chat.Command) {
 	s.Call(replica.Call{ID: r.Next(), Date: s.date(), Query: replica.Operate{Command: cmd}})
 }

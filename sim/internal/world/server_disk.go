@@ -12,13 +12,13 @@ import (
 	"parley/sim/plan"
 )
 
-// What a server has to do with its disk: it saves, reads, waits for it when it stalls, and ends when
-// it fails. What an answer of the disk comes to is for core/replica to say, here as in a real shell.
+// This file simulates a server's disk I/O: saves, reads, stalls and failures. As in a real server, core/replica decides
+// how each disk result is handled.
 
-// dangers are faults that have been aimed at a server and wait for their moment.
+// armedDiskFaults holds the faults that are waiting for a server's next save.
 type dangers struct {
 	sync []plan.Fault // the next save's sync fails
-	tear []plan.Fault // the life ends in the middle of the next save
+	tear []plan.Fault // the server crashes in the middle of the next save
 }
 
 func (s *Server) save(save *replica.Save) {
@@ -62,7 +62,7 @@ func (s *Server) save(save *replica.Save) {
 	}
 }
 
-// overdue ends the life if a save has not come back, as the versions do that know no stalls.
+// exitIfSaveOverdue stops the server if a save is still in flight, as versions without StallAfter do.
 func (s *Server) overdue(save *replica.Save) {
 	if s.Disk.InFlight == save {
 		s.w.Mark(coverage.SaveOverdue, s.Name)
@@ -70,7 +70,7 @@ func (s *Server) overdue(save *replica.Save) {
 	}
 }
 
-// finish is the moment at which the disk has done a save, or has not.
+// finish completes or fails the in-flight save. The replica is told after the delay ear.
 func (s *Server) finish(save *replica.Save, ear time.Duration) {
 	if n := len(s.dangers.sync); n > 0 {
 		f := s.dangers.sync[0]
@@ -97,11 +97,11 @@ func (s *Server) saved(save *replica.Save, saved replica.Saved, err error, ear t
 		s.w.Mark(coverage.SaveUntold, s.Name)
 	}
 	in, stop := replica.SaveAnswer(save, saved, err)
-	// The crash that hits between the disk's word and the machine's ear is a case of its own.
+	// The delay lets a crash occur after the save is durable but before the replica knows it.
 	s.answered(in, stop, ear, "stored")
 }
 
-// answered takes what an answer of the disk came to.
+// answered handles a disk result: it stops the server if stop is set, and otherwise delivers in after d.
 func (s *Server) answered(in replica.Input, stop *replica.Stop, d time.Duration, name string) {
 	if stop != nil {
 		s.die(stop)
@@ -123,7 +123,7 @@ func (s *Server) fetch(f replica.Fetch) {
 	})
 }
 
-// scrub reads again what is there.
+// scrub rereads stored data to detect corruption.
 func (s *Server) scrub(n int) {
 	s.unstalled(func() {
 		found, err := s.Disk.Scrub(n)
@@ -134,7 +134,7 @@ func (s *Server) scrub(n int) {
 	})
 }
 
-// readDelay is how long the disk takes to answer what is not a save.
+// readDelay returns the latency of a disk operation other than a save.
 func (s *Server) readDelay() time.Duration {
 	d := s.shellDelay()
 	if s.slow > 0 {
@@ -147,7 +147,7 @@ func (s *Server) readDelay() time.Duration {
 	return d
 }
 
-// unstalled does something now, or when the disk of this life moves again.
+// whenDiskReady calls do now, or when the disk stall ends. The call is dropped if the server crashes first.
 func (s *Server) unstalled(do func()) {
 	if s.Stalled == 0 {
 		do()
@@ -161,7 +161,7 @@ func (s *Server) unstalled(do func()) {
 	})
 }
 
-// stall lets nothing finish that the disk is asked for, for a while.
+// stall blocks all disk operations for the duration of f.
 func (s *Server) stall(f plan.Fault) {
 	w := s.w
 	led := s.Up && w.leader() == s
@@ -174,7 +174,7 @@ func (s *Server) stall(f plan.Fault) {
 	})
 }
 
-// flow is the end of one stall.
+// endStall ends one stall fault. After the last one, it runs the blocked operations.
 func (s *Server) flow() {
 	if s.Stalled--; s.Stalled > 0 {
 		return
@@ -188,8 +188,8 @@ func (s *Server) flow() {
 	}
 }
 
-// failSync ends the save in flight and this life. Arg says what is left: 0 nothing, 1 and 2 what was
-// written, 3 the same until the power fails, which it does before the next start.
+// failSync fails the in-flight save's fsync, which stops the server. f.Arg selects what survives: nothing (0), the
+// written data (1 or 2), or the written data until a power failure before the next start (3).
 func (s *Server) failSync(save *replica.Save, f plan.Fault) {
 	err := s.Disk.FailSync(f.Arg%4 != 0)
 	s.saved(save, replica.Saved{}, err, 0)
@@ -198,13 +198,13 @@ func (s *Server) failSync(save *replica.Save, f plan.Fault) {
 	}
 }
 
-// losePower takes from the disk what is not durable.
+// losePower discards all unsynced data.
 func (s *Server) losePower() {
 	s.w.MarkIf(s.Disk.LosePower(), coverage.VisibleLost, s.Name)
 	s.w.MarkIf(s.Files.LosePower(), unsyncedCopyLost, s.Name)
 }
 
-// tear ends the life in the middle of the save that is in flight, if one is.
+// tear crashes the server in the middle of its in-flight save, if there is one and a TornSave fault is armed.
 func (s *Server) tear() {
 	if s.Disk.InFlight == nil || len(s.dangers.tear) == 0 {
 		return
@@ -215,7 +215,7 @@ func (s *Server) tear() {
 	s.w.kill(s, time.Duration(f.For))
 }
 
-// die ends a life as the process does whose store has failed. It is started again later.
+// exitOnDiskError stops a server whose store has failed, as the real process would. It is restarted later.
 func (s *Server) die(stop *replica.Stop) {
 	w := s.w
 	w.say(tape.Node(s.ID), "stops: %v", stop)
@@ -232,7 +232,8 @@ func (s *Server) die(stop *replica.Stop) {
 	}
 }
 
-// open opens the store, or says why this is no moment for it.
+// open opens and recovers the store, and reports whether it succeeded. On failure, it halts the server or schedules a
+// retry.
 func (s *Server) open() (replica.Recovered, bool) {
 	w := s.w
 	d := s.Disk
@@ -272,11 +273,10 @@ func (s *Server) open() (replica.Recovered, bool) {
 	return rec, false
 }
 
-// personComes is how long it takes until a person looks at a server that has given up, and starts it again.
+// operatorRestartDelay is how long an operator takes to restart a server that has given up.
 const personComes = 20 * time.Second
 
-// pause is how long a server stays down whose disk has ended a life: core says when the next one is worth trying, here
-// as in a real shell.
+// restartDelay returns how long a server stays down after a disk error. As in a real server, core decides the backoff.
 func (s *Server) pause(err error, took time.Duration) time.Duration {
 	pause, again := s.restarts.Next(err, took)
 	if !again {
@@ -287,8 +287,8 @@ func (s *Server) pause(err error, took time.Duration) time.Duration {
 	return pause
 }
 
-// stopFor ends a life for damage that it came upon. The next start will find it, too, and know what to do,
-// unless it is the head that is damaged.
+// stopForCorruption stops a server that has encountered corruption. The next start detects and repairs it, unless the
+// store's header is corrupt.
 func (s *Server) stopFor(why string) {
 	w := s.w
 	if s.upgradeIfTooOld() {
@@ -304,8 +304,8 @@ func (s *Server) stopFor(why string) {
 	}
 }
 
-// halt ends a replica until a person has looked at it, which nobody does in a run. That is right only
-// where the atlas lists damage.
+// halt stops a replica until an operator intervenes, which never happens in a run. Halting is correct only for known,
+// injected corruption.
 func (s *Server) halt(why string) {
 	w := s.w
 	if !w.Checks.Halting(&s.Server, why) {
@@ -320,7 +320,7 @@ func (s *Server) halt(why string) {
 	s.crash()
 }
 
-// mendDisk ends the troubles of a disk. Damage stays.
+// clearDiskFaults ends a disk's temporary faults. Corruption remains.
 func (s *Server) mendDisk() {
 	s.scrubbed()
 	s.Disk.Trouble = disk.Troubles{}
@@ -333,11 +333,11 @@ func (s *Server) mendDisk() {
 	}
 }
 
-// What a server's shell says of the room on its disk. It looks now and then, so the disk may be full
-// before the machine has heard that it is filling up.
+// The following code simulates free-space monitoring. The server polls periodically, so the disk may be full before the
+// replica learns that it is filling.
 
 const (
-	softSpace = 24 << 10 // bytes, as replica.Config has them: a save takes some hundred
+	softSpace = 24 << 10 // in bytes, as in replica.Config; a save takes a few hundred
 	hardSpace = 8 << 10
 	ballast   = softSpace
 )
@@ -346,8 +346,7 @@ func (s *Server) space() replica.Disk {
 	return replica.Disk{Free: s.Disk.Trouble.Free() - s.released, Ballast: ballast - s.released, Released: s.released}
 }
 
-// releaseBallast gives up half of the ballast if the last step has asked for it. The machine hears of
-// that at the next look.
+// releaseBallast frees half of the ballast if the last step requested it. The replica sees the space at the next poll.
 func (s *Server) releaseBallast() {
 	if s.released < ballast && slices.Contains(s.Out.Notes, replica.Note{Kind: replica.BallastWanted}) {
 		s.released += ballast / 2
@@ -355,7 +354,7 @@ func (s *Server) releaseBallast() {
 	}
 }
 
-// fill leaves a disk with so much room, and those who write to it with no more for a while.
+// fillDisk limits a disk to f.Arg bytes of free space for the duration of f.
 func (w *World) fill(f plan.Fault) {
 	s := w.serverOf(f)
 	t := &s.Disk.Trouble
@@ -382,9 +381,9 @@ func (s *Server) lookLater() {
 	})
 }
 
-// shuts closes the store of a server that ends in order, as a real one does, also after a failure.
+// closeStore closes the store on an orderly exit. Like a real server, it does so even after a failure.
 func (s *Server) shuts() {
 	closed := s.w.Checks.Closing(&s.Server)
-	_ = s.Disk.Close() // says what is known: why it is poisoned
+	_ = s.Disk.Close() // the only possible error is the known one that poisoned the store
 	closed()
 }

@@ -11,17 +11,17 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// What the shell of a replica does about members. It keeps the newest committed configuration that it knows, over all
-// lives. The ends of a new link tell each other theirs, and their own address. Nobody links with a removed server, and
-// one that learns of its removal ends for good.
+// This file simulates a server's handling of membership. Each server persists the newest committed configuration that
+// it knows. The two ends of a new link exchange their configurations and addresses. Servers reject links with a removed
+// server, which stops permanently once it learns of its removal.
 
-// Why a server that is no member does not run.
+// Values of Server.Halted for servers that are not members.
 const (
 	notJoined  = "it has not joined"
 	wasRemoved = "it was removed"
 )
 
-// members are the servers of the committed configuration.
+// members returns the servers in the committed configuration.
 func (w *World) members() []*Server {
 	if !w.operators.active {
 		return w.Servers
@@ -31,12 +31,12 @@ func (w *World) members() []*Server {
 
 func (s *Server) member() bool { return s.w.Checks.Members().Has(s.ID) && s.Halted != notJoined }
 
-// voting are those of a list that vote.
+// voting returns the voters in list.
 func (w *World) voting(list []*Server) []*Server {
 	return slices.DeleteFunc(slices.Clone(list), func(s *Server) bool { return !w.Checks.Members().Votes(s.ID) })
 }
 
-// learn takes a committed configuration, if it is news.
+// adoptMembers adopts a committed configuration if it is newer than the one that the server knows.
 func (s *Server) learn(c *raft.Members) {
 	w := s.w
 	if c.Index <= s.view.Index {
@@ -48,7 +48,7 @@ func (s *Server) learn(c *raft.Members) {
 		return
 	}
 	r := w.dice.Roll(shellPurpose, 1<<61|uint64(c.Index)<<8|uint64(s.ID))
-	// newcomers are dialled, and who has lost its link dials again
+	// Dial any new members, and redial lost links.
 	s.later(r.Between(0, time.Second), "dial", func() { w.greet(s) })
 }
 
@@ -58,7 +58,7 @@ func (s *Server) retire() {
 	s.crash()
 }
 
-// finds says that s knows where to dial another.
+// canDial reports whether s has a way to reach o's current address.
 func (s *Server) finds(o *Server) bool {
 	return s.hasAddressOf(o) || s.findsByDetour(o) || (s.w.healed && s.peerFlag() == o)
 }
@@ -85,7 +85,8 @@ func (s *Server) findsByDetour(o *Server) bool {
 	})
 }
 
-// admitted says whether two servers have a link, as far as members, addresses and versions decide that.
+// admitted reports whether membership, addresses and versions allow a link between two servers. It performs their
+// handshake if one is due.
 func (w *World) admitted(a, b *Server) bool {
 	if !w.operators.active {
 		return true
@@ -110,31 +111,33 @@ func (w *World) admitted(a, b *Server) bool {
 	return !apart()
 }
 
-// takes says that a message gets as far as the replica.
+// takes reports whether a packet is delivered to the replica.
 func (s *Server) takes(p *packet) bool {
 	m := p.msg
 	w := s.w
 	if r := m.Change; r != nil && r.Change.Kind != replica.Announce {
-		// A late copy would begin a change while the second phase counts elections. Streams, which
-		// production has, carry none.
+		// A late copy would start a membership change while the liveness phase is counting elections. Production uses
+		// streams, which never deliver late copies.
 		harmless := w.living == nil && p.which != tape.Late && r.Change.Kind != replica.Lead
 		return !w.healed || w.operators.timed || harmless
 	}
 	if m.Chunk != nil && w.Checks.LevelAt(m.Chunk.Mark.Index) > s.knowsLevel() {
-		return false // a server with that level in force refuses the link
+		return false // a server at that feature level would reject the link
 	}
 	if !w.operators.active || !s.Older {
 		return true
 	}
-	unknown := func(e raft.Entry) bool { return e.Kind == raft.Configuration } // it ends the link of an older version
+	// An older version closes the link on such an entry.
+	unknown := func(e raft.Entry) bool { return e.Kind == raft.Configuration }
 	return (m.Raft == nil || !slices.ContainsFunc(m.Raft.Entries, unknown)) &&
 		(m.Entries == nil || !slices.ContainsFunc(m.Entries.List, unknown))
 }
 
-// beforeMembers is how many feature levels the last version is behind whose members were fixed.
+// levelsBehindFixedMembers is the number of feature levels between the newest and the last one without membership
+// changes.
 const beforeMembers = chat.NewestLevel - chat.Members + 1
 
-// keepFounders leaves the machines that a restored cluster begins with. Its members stay.
+// keepFounders drops the spare machines before a restore. The restored cluster's membership doesn't change.
 func (w *World) keepFounders() {
 	w.Servers = w.Servers[:w.Plan.Voters]
 	w.operators = operators{}

@@ -22,7 +22,8 @@ func (s *Server) surveyWait() time.Duration {
 	return time.Duration(s.w.Plan.Knobs.SurveyWait)
 }
 
-// recallAbsent turns on pledges once a run has reached its timed restarts. They use a wall clock without faults.
+// configureAbsent enables absence pledges once a run has reached its timed restarts. They use a wall clock without
+// faults.
 func (s *Server) recallAbsent(cfg *replica.Config) {
 	if s.w.absentAfter != 0 {
 		cfg.AbsentAfter = s.w.absentAfter
@@ -31,7 +32,7 @@ func (s *Server) recallAbsent(cfg *replica.Config) {
 	}
 }
 
-// keepAbsent saves the replica's list of absent voters once a second.
+// saveAbsentPeriodically saves the replica's list of absent voters once a second.
 func (s *Server) keepAbsent() {
 	s.later(time.Second, "absent", func() {
 		s.keepAbsent()
@@ -50,7 +51,7 @@ type dialResults [plan.MaxMachines + 1]replica.DialResult
 
 // peerContacts records what has reached a server from its peers since its start.
 type peerContacts struct {
-	first time.Duration // when the first message arrived, which starts the documented waits; 0: none has
+	first time.Duration // when the first message arrived, which starts the documented waits; 0 if none has
 
 	accepted check.Group // peers that accepted a connection and can respond to a survey
 	reported check.Group // peers that have described their logs

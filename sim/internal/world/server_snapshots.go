@@ -10,9 +10,9 @@ import (
 	"parley/sim/internal/disk"
 )
 
-// What a server does with the stage of its disk, where snapshots are made and arrive.
+// This file simulates a server's snapshot I/O: exporting, reading and staging snapshots.
 
-// snapshots does what a step asks of the stage.
+// handleSnapshotIO starts the snapshot I/O that a step requested.
 func (s *Server) snapshots(out *replica.Output) {
 	for _, id := range out.Exports {
 		s.later(s.readDelay(), "export", func() { s.atStage(crowd.Snapshots, "an export", func() { s.export(id) }) })
@@ -85,13 +85,13 @@ func (s *Server) stage(st *replica.Stage) {
 	})
 }
 
-// installation is a snapshot that a server has installed.
+// installedSnapshot records a snapshot that a server has installed.
 type installation struct {
-	had, index raft.Index // what it had applied before, and after
+	had, index raft.Index // the applied index before and after the install
 	at         time.Duration
 }
 
-// noteInstalls looks at a step before which the server had applied so many entries.
+// noteInstalls records the snapshots that the last step installed. had is the applied index before that step.
 func (s *Server) noteInstalls(had raft.Index) {
 	for i := range s.Out.Notes {
 		if n := &s.Out.Notes[i]; n.Kind == replica.SnapshotInstalled {

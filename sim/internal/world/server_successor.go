@@ -9,18 +9,18 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// oldServer is the shell of a server's successor.Machine, in a scene of epilogue_successor.go. Its replica starts when
-// the machine lets it make links.
+// oldServer drives a server's successor.Machine in the scenarios of epilogue_successor.go. Its replica starts once the
+// machine allows links.
 type oldServer struct {
 	server    *Server
 	scene     *successorScene
-	machine   *successor.Machine // nil: the server is down
-	asking    map[raft.ID]bool   // the addresses at which a call is open
-	dismissed []string           // outlasts a crash
+	machine   *successor.Machine // nil while the server is down
+	asking    map[raft.ID]bool   // the peers to which a probe is in flight
+	dismissed []string           // clusters recognised as test restores; survives a crash
 
-	silent bool // its machine is gone, so calls time out
-	older  bool // its version answers calls only to say that it does not know them
-	apart  bool // it and the successor do not reach each other
+	silent bool // its host is gone, so calls to it time out
+	older  bool // its version rejects successor calls as unknown
+	apart  bool // it and the successor can't reach each other
 }
 
 const (
@@ -39,7 +39,7 @@ func (o *oldServer) crash() {
 	o.server.crash()
 }
 
-// later makes something happen to this life of the server.
+// later calls do after d, unless this incarnation of the server has ended.
 func (o *oldServer) later(d time.Duration, do func()) {
 	life := o.machine
 	o.scene.w.After(d, "successor", uint64(o.server.ID), func() {
@@ -92,7 +92,7 @@ func (o *oldServer) tick() {
 	o.later(o.machine.Deadline()-s.w.now, o.tick)
 }
 
-// look asks who is at a peer's address.
+// probePeer checks which server is at a peer's address.
 func (o *oldServer) look(p *oldServer) {
 	met := successor.Met{Member: p.server.ID}
 	done := func() {
@@ -126,8 +126,8 @@ func (o *oldServer) proof(atMember bool) successor.Proof {
 	return p
 }
 
-// consider shows the machine the successor's proof, and carries out its poll. then follows, unless the
-// server has stopped.
+// handleProof passes the successor's proof to the machine, and performs the poll of peers that it requests. It calls
+// then unless the server has stopped.
 func (o *oldServer) consider(atMember bool, then func()) {
 	in := successor.Polled{Poll: o.step(successor.Shown(o.proof(atMember))).Poll}
 	if in.Poll == 0 {

@@ -15,18 +15,19 @@ import (
 	"parley/sim/plan"
 )
 
-// What shells do with proofs and refresh tokens, how the provider fails, and which proofs clients show.
+// This file simulates a server's handling of authentication proofs and refresh tokens, the identity provider's
+// failures, and the proofs that clients present.
 
-// providerAway has requests to the provider time out. With an odd Arg it acts on them first, so only its
-// answers are lost.
+// providerAway makes requests to the identity provider time out. If Arg is odd, the provider performs them and only the
+// responses are lost.
 const providerAway plan.FaultKind = "provider-away"
 
-// providerRefuses has the provider refuse every refresh token: with invalid_grant if Arg is odd, or else
-// with another error.
+// providerRefuses makes the identity provider reject every refresh token: with invalid_grant if Arg is odd, and
+// otherwise with another error.
 const providerRefuses plan.FaultKind = "provider-refuses"
 
-// DoSignInCrowd has the world end with the crowd that tries all ways to sign in. Each such operation
-// gives it more commands.
+// DoSignInCrowd ends the run with simulated users who try every authentication method. Each such operation gives them
+// more commands.
 const DoSignInCrowd plan.OpKind = "sign-in-crowd"
 
 const (
@@ -40,14 +41,14 @@ const (
 type signIns struct {
 	provider  proofs.Provider
 	awayUntil time.Duration
-	loses     bool   // answers, and not requests
-	checked   uint64 // proofs and refresh tokens that shells have looked at
+	loses     bool   // the outage loses responses rather than requests
+	checked   uint64 // the number of proofs and refresh tokens that servers have checked
 
 	refusesUntil time.Duration
 	refusal      chat.TokenFailure
 }
 
-// ProviderFaults is the feature of a company's provider that fails.
+// ProviderFaults returns the feature that makes the identity provider fail.
 func ProviderFaults() Feature {
 	marks := []plan.Mark{codeExchanged, codeSpent, tokenRotated, providerSilent, wronglyRefused}
 	return Feature{Name: "provider faults", Marks: marks, Faults: []FaultType{
@@ -60,8 +61,8 @@ func ProviderFaults() Feature {
 	}}
 }
 
-// AimAtSignIns adds outages of the provider, and has leaders die or be cut off between the provider's
-// answer and the commit.
+// AimAtSignIns adds identity provider outages, and faults that crash or isolate the leader between the provider's
+// response and the commit.
 func AimAtSignIns(p *plan.Plan, r *plan.Roll) {
 	for range r.UpTo(3) {
 		p.Faults = append(p.Faults, plan.Fault{Kind: providerAway, At: plan.Span(r.Between(0, time.Duration(p.Chaos))),
@@ -75,7 +76,7 @@ func AimAtSignIns(p *plan.Plan, r *plan.Roll) {
 	aimAtLeader(p, r, codeExchanged, codeExchanged, tokenRotated, wronglyRefused, coverage.FactorUsed)
 }
 
-// Provider returns the company's identity provider.
+// Provider returns the simulated identity provider.
 func (w *World) Provider() *proofs.Provider { return &w.signIns.provider }
 
 func (w *World) cutOffProvider(d time.Duration, loses bool) {
@@ -88,7 +89,7 @@ func (w *World) refuseAllTokens(d time.Duration, with chat.TokenFailure) {
 	w.signIns.refusal = with
 }
 
-// outageFor says how the provider fails for a person now, or 0.
+// outageFor returns the provider's current failure for a user, or 0.
 func (w *World) outageFor(subject string) chat.TokenFailure {
 	if w.now < w.signIns.refusesUntil {
 		return w.signIns.refusal
@@ -100,8 +101,9 @@ func (w *World) outageFor(subject string) chat.TokenFailure {
 	return 0
 }
 
-// askProvider makes a request, and gives the replica the answer, or else the news of a time-out. A request outlives its
-// server. It learns how the provider refuses the person's good tokens for now, or 0.
+// askProvider sends a request to the identity provider, and passes the replica its response or timedOut. The request
+// takes effect even if the server crashes. request receives the outage that currently affects the user's valid tokens,
+// or 0.
 func (s *Server) askProvider(
 	subject string, timedOut replica.Input, request func(outage chat.TokenFailure) replica.Input,
 ) {
@@ -127,8 +129,8 @@ func (s *Server) askProvider(
 	})
 }
 
-// checkProofs checks proofs and refreshes tokens for the replica. It must run before Server.secrets, which forgets what
-// came with a call.
+// checkProofs checks proofs and refreshes tokens for the replica. It must run before Server.handlePasswords, which
+// discards a call's secrets.
 func (s *Server) checkProofs(out *replica.Output) {
 	w := s.w
 	for _, ask := range out.Proofs {
@@ -164,7 +166,7 @@ func (s *Server) checkProofs(out *replica.Output) {
 	}
 }
 
-// show puts a proof into a call, and beside the passwords that go with it.
+// attachProof adds a proof to a call and to the call's secrets.
 func (w *World) show(in *replica.Call, p *proofs.Proof, typed *passwords) {
 	if p == nil || p.Way == chat.ByPassword {
 		return
@@ -184,8 +186,8 @@ func (w *World) show(in *replica.Call, p *proofs.Proof, typed *passwords) {
 	}
 }
 
-// usualProof is what a client shows with a command, or nil. A repeat has the same proof, unless the
-// account has lost that way.
+// usualProof returns the proof that a client presents with a command, or nil. A retry presents the same proof, unless
+// the account has lost that authentication method.
 func (w *World) usualProof(in *replica.Call) *proofs.Proof {
 	m := w.model()
 	unique := plan.HashText(string(in.Device[:]))>>40<<16 + in.DSeq
@@ -199,7 +201,7 @@ func (w *World) usualProof(in *replica.Call) *proofs.Proof {
 	case p != nil && p.Secret == a.Grant(way):
 		return p
 	case p != nil:
-		return &proofs.Proof{Way: chat.ByFreshProof} // the log refuses it, and the client begins again
+		return &proofs.Proof{Way: chat.ByFreshProof} // the cluster rejects this proof, and the client starts again
 	case way == chat.ByProvider:
 		return w.Provider().Authorize(w.PersonOf(a), m.Provider().Issuer)
 	case way == chat.ByNewFactor:
@@ -208,8 +210,8 @@ func (w *World) usualProof(in *replica.Call) *proofs.Proof {
 	return proofs.Next(a, way, pos, 0)
 }
 
-// PersonOf is who a client's account is at the provider. They have one session there, because the judge has no rule
-// for an entry that ends only some devices.
+// PersonOf returns the provider's identity for a client's account. It has a single session there, because the
+// linearizability checker can't model an entry that closes only some devices.
 func (w *World) PersonOf(a *chatmodel.Account) *proofs.Person {
 	who := w.Provider().Person(fmt.Sprint("p", a.UID))
 	who.OneSession = true
@@ -220,15 +222,15 @@ func (w *World) PersonOf(a *chatmodel.Account) *proofs.Person {
 // NextToken returns the token of the client's next device.
 func (c *Client) NextToken() chat.Token { return chat.Token(c.drawDevice(c.dev.count + 1).token) }
 
-// settleSignIns demands that devices end if their person is removed at the provider, or their session is too old. That
-// may take the rest of an outage, a failed refresh, and the next one.
+// settleSignIns requires devices to be signed out if their user was removed at the provider or their session is too
+// old. The limit allows for the rest of an outage, a failed refresh and the next one.
 func (w *World) settleSignIns() {
 	m := w.model()
 	if w.failure != nil || w.atlas.excused() || m.Level() < chat.Upkeep {
 		return
 	}
 	end := int64(w.Checks.Log[len(w.Checks.Log)-1].Time)
-	outage := w.signIns.refusesUntil > w.now+time.Minute // the crowd ends it
+	outage := w.signIns.refusesUntil > w.now+time.Minute // a long outage, which the sign-in epilogue ends itself
 	owed := func() string { return cmp.Or(w.Checks.StillSignedIn(end, outage), m.OverdueSession(end)) }
 	for limit := max(w.now, w.signIns.awayUntil) + time.Minute; w.failure == nil && owed() != "" &&
 		!w.atlas.excused(); w.run(w.now + timing.Heartbeat) {
@@ -238,7 +240,8 @@ func (w *World) settleSignIns() {
 	}
 }
 
-// confirmProvider lets a restored cluster refresh tokens again. The old cluster has spent some of them.
+// confirmProvider confirms a restore, so that the cluster refreshes tokens again. The old cluster has already used some
+// of them.
 func (w *World) confirmProvider() {
 	if w.model().Provider().Issuer != "" && w.failure == nil {
 		w.operate(chat.ConfirmRestore{Epoch: w.epoch})

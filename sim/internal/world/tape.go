@@ -13,10 +13,10 @@ import (
 	"parley/sim/plan"
 )
 
-// taper puts what happens in a world on its tape. Each method does nothing if there is none.
+// tapeRecorder records the events of a run. Its methods do nothing if the run has no tape.
 type taper struct{ *tape.Tape }
 
-// fault returns the place of its fact, or -1.
+// fault records a fault and returns the index of its fact, or -1.
 func (t taper) fault(f plan.Fault) int {
 	if t.Tape == nil {
 		return -1
@@ -101,7 +101,7 @@ func (t taper) died(s *Server, there bool) {
 	t.Tell(f)
 }
 
-// stepped tells what a replica took and what became of it.
+// stepped records a replica's input and the resulting state changes.
 func (t taper) stepped(s *Server, in replica.Input, was *raft.Status, applied raft.Index) {
 	if t.Tape == nil {
 		return
@@ -126,7 +126,7 @@ func (t taper) stepped(s *Server, in replica.Input, was *raft.Status, applied ra
 	s.w.outliner.serverStepped(s, in)
 }
 
-// put tells what a step puts out for clients.
+// recordOutput records a step's replies, pushes, feed closings and notes.
 func (t taper) put(s *Server) {
 	on := tape.Node(s.ID)
 	to := func(id replica.Conn) tape.Who {
@@ -153,7 +153,7 @@ func (t taper) put(s *Server) {
 	}
 }
 
-// took tells what a client's machine took and what it does.
+// took records the input and output of a client's session machine.
 func (t taper) took(c *Client, in session.ClientInput) {
 	if t.Tape == nil {
 		return
@@ -178,7 +178,7 @@ func (t taper) took(c *Client, in session.ClientInput) {
 	}
 }
 
-// device notes whose a device is: the history names devices, people think of clients.
+// device records a readable name for a client's device, because the history identifies only devices.
 func (t taper) device(c *Client) {
 	if t.Tape != nil {
 		name := fmt.Sprintf("c%d.%d", c.Number, c.dev.count)
@@ -206,7 +206,7 @@ func (t taper) attempt(c *Client, s *session.ClientSend) string {
 	return describe.Encoded(s.Command)
 }
 
-// asked says what a reply answers, with a colon behind it.
+// asked describes the call that a reply responds to, followed by a colon.
 func (s *Server) asked(r *replica.Reply) string {
 	for _, c := range s.w.Checks.Calls[s.ID] {
 		switch {

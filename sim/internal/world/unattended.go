@@ -8,8 +8,8 @@ import (
 	"parley/sim/plan"
 )
 
-// The liveness phase begins by upgrading older servers and by stopping corrupt ones. Those restarts would hide a server
-// that is stuck, so some plans first require the cluster to recover as the faults left it.
+// unattended is a pseudo-fault that first requires the cluster to recover without an operator. The liveness phase
+// starts by upgrading older servers and stopping corrupt ones, and those restarts would hide a server that is stuck.
 
 const unattended plan.FaultKind = "unattended"
 
@@ -18,8 +18,8 @@ const (
 	unattendedCorrupt plan.Mark = "corrupt server recovers without an operator's restart"
 )
 
-// UnattendedRecovery is the feature of clusters that must recover without an operator. One plan in four has it, because
-// the liveness phase then begins with a cluster that has already settled.
+// UnattendedRecovery returns the feature that requires recovery without an operator. Only one plan in four has it,
+// because the liveness phase then starts with a cluster that has already settled.
 func UnattendedRecovery() Feature {
 	spec := plan.FaultSpec{Kind: unattended, Aim: nobody, ByHand: true, Mixed: true}
 	return Feature{

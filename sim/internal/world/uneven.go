@@ -8,13 +8,13 @@ import (
 	"parley/sim/plan"
 )
 
-// Real services seldom fail for all or for none. These outages hit half of a service's users, or with an odd Arg all of
-// them. Each user recovers at another time, and the last at For. The rest of Arg chooses how the service fails.
-// uneven_drills.go ends a world with outages that last, to show that the others are served meanwhile.
+// Real services seldom fail for all users or none. These outages affect half of a service's users, or all of them if
+// Arg is odd. Each user recovers at a different time, at the latest after For. The rest of Arg selects the failure
+// mode. partial_outage_scenarios.go adds lasting outages in the epilogue, to check that other users are still served.
 const (
-	providerUneven plan.FaultKind = "provider-uneven" // for some people: time-outs, invalid_grant, or another error
-	pushUneven     plan.FaultKind = "push-uneven"     // for some endpoints, in any of the ways of push-outage
-	bucketUneven   plan.FaultKind = "bucket-uneven"   // for some objects or some servers: requests or answers are lost
+	providerUneven plan.FaultKind = "provider-uneven" // some users get timeouts, invalid_grant or another error
+	pushUneven     plan.FaultKind = "push-uneven"     // some endpoints fail, in any of the push failure modes
+	bucketUneven   plan.FaultKind = "bucket-uneven"   // requests or responses are lost for some objects or some servers
 )
 
 const (
@@ -25,11 +25,12 @@ const (
 )
 
 type unevenOutage struct {
-	plan.Fault               // At is when it struck
-	lastEnd    time.Duration // of the users whom it has failed so far
+	plan.Fault               // At is the time at which it was injected
+	lastEnd    time.Duration // the latest recovery time among the users affected so far
 }
 
-// UnevenOutages is the feature of outside services that fail for some. It comes after the features that use them.
+// UnevenOutages returns the feature that makes external services fail for some users. It must be listed after the
+// features that use those services.
 func UnevenOutages() Feature {
 	feature := Feature{Name: "uneven outages", Mix: addUnevenOutages,
 		Marks: []plan.Mark{providerServesSome, pushServesSome, bucketServesSome, recoveredEarlier,
@@ -44,7 +45,8 @@ func UnevenOutages() Feature {
 	return feature
 }
 
-// addUnevenOutages gives some to three in four of the plans that use a service. Each waits until the service is in use.
+// addPartialOutages adds outages to three quarters of the plans that use a service. Each is triggered once the service
+// is in use.
 func addUnevenOutages(p *plan.Plan, r *plan.Roll) {
 	id := uint64(1<<26 + 2<<20)
 	add := func(used bool, kind plan.FaultKind, when plan.Mark) {
@@ -53,7 +55,7 @@ func addUnevenOutages(p *plan.Plan, r *plan.Roll) {
 		}
 		for range 1 + r.UpTo(3) {
 			id++
-			// addLaterFaults has the same range
+			// addScheduledFaults uses the same range of IDs.
 			for slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.ID == id }) {
 				id++
 			}
@@ -68,8 +70,8 @@ func addUnevenOutages(p *plan.Plan, r *plan.Roll) {
 	add(hasFiles(p), bucketUneven, bucketAsked)
 }
 
-// failsFor says whether an outage of this kind fails a request now, and in which of so many ways. A request has one
-// user, or several of which each outage looks at one.
+// partialOutageFor reports whether an outage of this kind fails a request now, and returns a failure mode below ways.
+// users lists the request's identities, of which each outage considers one.
 func (w *World) failsFor(
 	kind plan.FaultKind, servesSome plan.Mark, ways uint64, users ...string,
 ) (way uint64, fails bool) {

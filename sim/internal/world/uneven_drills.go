@@ -11,21 +11,22 @@ import (
 	"parley/sim/plan"
 )
 
-// A plan with an uneven outage ends with one that lasts. The drill of the provider is in package crowd,
-// with the other sign-ins.
+// A plan with a partial outage ends with a lasting one. The scenario for the identity provider is in package crowd,
+// with the other sign-in scenarios.
 
 const (
 	endpointDrilled plan.Mark = "one endpoint keeps failing while its push service must serve another"
 	bucketDrilled   plan.Mark = "bucket keeps refusing two files while it must take the others"
 )
 
-// failOneEndpoint lets the pause of one subscription grow beyond drillLimit. The others at its service
-// must not wait for it.
+// failOneEndpoint fails one subscription until its backoff exceeds notificationLimit. Other subscriptions at the same
+// service must not be delayed.
 func (w *World) failOneEndpoint(devices []*chatmodel.Device) {
 	const untilLongPause = 8500 * time.Millisecond // it fails after 1, 2, 4 and 8 s
 	const longestPause = 16 * time.Second
 	sub := devices[0].Subscription(chatmodel.Now)
-	if !w.Plan.Expects(pushUneven) || sub == nil || len(devices) < 3 { // the third has the same service as the first
+	// The third device uses the same service as the first.
+	if !w.Plan.Expects(pushUneven) || sub == nil || len(devices) < 3 {
 		return
 	}
 	w.announce("a push service fails for one endpoint")
@@ -40,7 +41,7 @@ func (w *World) failOneEndpoint(devices []*chatmodel.Device) {
 	w.awaitNotifications(longestPause+drillLimit, "", "the endpoint is back")
 }
 
-// testTooOften is a person who misses notifications, and asks for more tests than a server allows.
+// exceedTestNotifications simulates a user who requests more test notifications than a server allows.
 func (w *World) testTooOften(d *chatmodel.Device) {
 	const tests = 4
 	device := w.Checks.Ledger.Devices[session.DeviceID(d.ID)]
@@ -52,10 +53,10 @@ func (w *World) testTooOften(d *chatmodel.Device) {
 	}
 }
 
-// drillBucket moves all files to a new bucket, which refuses the two oldest. The others must get there, and these two
-// once it takes them.
+// runBucketScenario moves all files to a new bucket, which rejects the two oldest. The other files must still be moved,
+// and those two must follow once the bucket accepts them.
 func (w *World) drillBucket() {
-	const refused = 2 // as many as a leader moves at once
+	const refused = 2 // the number of files that a leader moves concurrently
 	files := slices.DeleteFunc(w.storedFiles(), func(f *chatmodel.File) bool { return !w.reachable(f) })
 	if len(files) <= refused || w.atlas.excused() {
 		return

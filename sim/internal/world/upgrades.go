@@ -9,24 +9,24 @@ import (
 	"parley/sim/plan"
 )
 
-// The upgrade that every team goes through. The last release founds the cluster, and people use all its features. In
-// the middle of the chaos an operator restarts each server with the new version, and raises the level. Nothing here
-// names a level or a feature, so a new one needs no change. versions.go has the mechanism, and mixes with much older
-// versions.
+// This file simulates an ordinary upgrade. The last release founds the cluster, and users exercise all its features.
+// During the fault phase, an operator restarts each server with the new version and raises the feature level. The code
+// names no specific level or feature, so a new one needs no change here. versions.go has the mechanism, and also
+// simulates much older versions.
 
 const (
 	serverUpgraded plan.Mark = "server restarted by a rolling upgrade"
 	crowdUpgrades  plan.Mark = "sign-in crowd begins at the level of an old release"
 )
 
-// release is the state of a world with plan.OldRelease.
+// oldRelease is the state of a run with plan.OldRelease.
 type release struct {
-	level     uint8 // 0: the plan has none
-	upgrading bool  // plan.Upgrade has struck
+	level     uint8 // the release's feature level; 0 if the plan has no old release
+	upgrading bool  // plan.Upgrade has been injected
 }
 
-// Upgrades is the feature of clusters that an earlier release has founded. It comes last, because other
-// features decide Plan.Newest.
+// Upgrades returns the feature that founds the cluster with an earlier release. It must be listed last, because other
+// features set Plan.Newest.
 func Upgrades() Feature {
 	return Feature{Name: "upgrades", Mix: addUpgrade, Marks: []plan.Mark{serverUpgraded,
 		crowdUpgrades}, Faults: []FaultType{
@@ -35,9 +35,9 @@ func Upgrades() Feature {
 	}}
 }
 
-// addUpgrade takes three in five of the plans that would begin at the newest level. Some skip a release, and a fifth
-// leave the new level to their crowds. The upgrade comes when a part of the scripts is applied, or else while some
-// chaos is left.
+// addUpgrade adds an upgrade to three in five of the plans that would start at the newest level. Some skip a release,
+// and a fifth raise the level only in the epilogue. The upgrade starts once part of the scripts has been applied, or at
+// the latest around the middle of the fault phase.
 func addUpgrade(p *plan.Plan, r *plan.Roll) {
 	const firstID = 1<<26 + 1<<20
 	if !p.Newest || r.UpTo(5) >= 3 {
@@ -59,14 +59,14 @@ func addUpgrade(p *plan.Plan, r *plan.Roll) {
 		plan.Fault{ID: firstID + 2, Kind: plan.Upgrade, For: down, At: latest})
 }
 
-// foundWithOldRelease is called before any server starts.
+// foundWithOldRelease sets up a cluster of an earlier release. It must be called before any server starts.
 func (w *World) foundWithOldRelease() {
 	w.release.level = check.OldReleaseLevel(&w.Plan)
 	w.mixed = true
 	w.raiseToOldRelease(0)
 }
 
-// raiseToOldRelease is raiseAtBirth for the level of the old release.
+// raiseToOldRelease is like raiseAtBirth, but requests the old release's level.
 func (w *World) raiseToOldRelease(nth uint64) {
 	w.After(100*time.Millisecond, "raise", 0, func() {
 		if !w.healed && w.Checks.Level() < w.release.level {
@@ -77,11 +77,11 @@ func (w *World) raiseToOldRelease(nth uint64) {
 	})
 }
 
-// keepsOldLevel says that nobody has begun to upgrade a cluster of an old release.
+// keepsOldLevel reports whether the cluster runs an old release and no upgrade has started.
 func (w *World) keepsOldLevel() bool { return w.release.level != 0 && !w.release.upgrading }
 
-// WantedLevel is the level that people ask for. Servers of an old release refuse the newest, but after
-// the chaos none is left.
+// WantedLevel returns the feature level that users should request. In the fault phase that is the newest, which old
+// servers reject. Afterwards no old server is left, so a cluster that wasn't upgraded requests only its old level.
 func (w *World) WantedLevel() uint8 {
 	if w.keepsOldLevel() && w.healed {
 		return w.release.level
@@ -96,9 +96,9 @@ func (w *World) beginUpgrade(f plan.Fault) {
 	}
 }
 
-// upgradeNext stops a server of the old version, unless another is still leaving. The operator is hasty, and does not
-// wait for servers that are down for other reasons. When no old server runs, the operator asks for the level until it
-// is in force.
+// upgradeNext stops a server that runs the old version, unless another is still shutting down. It doesn't wait for
+// servers that are down for other reasons. Once no old server is running, it requests the new level until that is
+// active.
 func (w *World) upgradeNext(f plan.Fault) {
 	servers := w.shuffled(f)
 	next := slices.IndexFunc(servers, func(s *Server) bool { return s.Up && s.levelsBehind() > 0 })
@@ -121,8 +121,8 @@ func (w *World) askLevelAtOnce(f plan.Fault) {
 	}
 }
 
-// crowdBeginsOld says that the sign-in crowd finds the level of the old release, and is to raise it in
-// the middle of its work.
+// crowdBeginsOld reports whether the sign-in epilogue starts at the old release's level, which it then raises partway
+// through.
 func (w *World) crowdBeginsOld() bool {
 	old := w.release.level != 0 && w.Checks.Level() == w.release.level
 	w.MarkIf(old, crowdUpgrades, "")

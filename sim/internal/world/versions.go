@@ -12,15 +12,15 @@ import (
 	"parley/sim/plan"
 )
 
-// A rolling upgrade. Some replicas begin as an older version, which knows the levels up to chat.Rooms and says nothing
-// of levels. Half of the starts bring the new version; when all heals, the others have it, too. Meanwhile somebody asks
-// for the newest level again and again, on any server of the new version. No replica ever stops because of an entry
-// that its version does not know.
+// This file simulates a rolling upgrade. Some replicas start on an older version, which supports levels up to
+// chat.Rooms and doesn't report its level. Each restart installs the new version with a probability of one half, and
+// all servers get it when the fault phase ends. Meanwhile, an operator repeatedly requests the newest level on any
+// upgraded server. No replica may stop because of an entry that its version doesn't know.
 
-// upgrades says that versions are mixed in this world.
+// hasMixedVersions reports whether servers run different versions in this run.
 func (w *World) upgrades() bool { return len(w.Plan.Older) > 0 || w.mixed }
 
-// Downgrades is the feature of older versions that say which levels they know.
+// Downgrades returns the feature that installs older versions, which report the levels that they support.
 func Downgrades() Feature {
 	return Feature{Name: "downgrades", Mix: retireOlder, Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.FoundedWithRooms, Once: true, Chance: 400_000, Aim: nobody},
@@ -34,8 +34,8 @@ func Downgrades() Feature {
 	}}
 }
 
-// olderLevel returns a level that is so many steps below chat.Upkeep. With previous, the level before the newest takes
-// the place of chat.Upkeep itself. So a new level changes few of the worlds in which planted bugs are found.
+// olderLevel returns the level that is steps below chat.Upkeep. If steps is 0 and previous is set, it returns the level
+// before the newest instead. Using a fixed base means that a new level changes few of the runs that find planted bugs.
 func olderLevel(steps uint8, previous bool) uint8 {
 	if steps == 0 && previous {
 		return chat.NewestLevel - 1
@@ -43,7 +43,7 @@ func olderLevel(steps uint8, previous bool) uint8 {
 	return chat.Upkeep - steps
 }
 
-// retireOlder has some plans replace or remove their only older server, which needs no upgrade first.
+// retireOlder makes some plans replace or remove their only older server, which must work without upgrading it first.
 func retireOlder(p *plan.Plan, r *plan.Roll) {
 	if len(p.Older) == 0 || p.Spares > 0 || p.Voters < 3 || r.UpTo(5) > 0 {
 		return
@@ -55,7 +55,7 @@ func retireOlder(p *plan.Plan, r *plan.Roll) {
 		On:   plan.Target(fmt.Sprintf("n%d", p.Older[0]))})
 }
 
-// foundedLevel is replica.Config.Level.
+// foundedLevel returns replica.Config.Level.
 func (s *Server) foundedLevel() uint8 {
 	p := &s.w.Plan
 	if len(p.Older) > 0 && !s.Older && p.Expects(plan.FoundedWithRooms) {
@@ -64,14 +64,14 @@ func (s *Server) foundedLevel() uint8 {
 	return 0
 }
 
-// downgrade is how many levels the program of a server is behind, from the life after this one on.
+// downgrade records how many feature levels a server's binary is behind, starting with its next incarnation.
 type downgrade struct {
 	levels uint8
 	after  int
 }
 
-// installOlder has the next life of a server be of an older version, and operators ask for the newest
-// level from then on.
+// installOlder makes a server's next incarnation run an older version. From then on, operators keep requesting the
+// newest level.
 func (w *World) installOlder(s *Server, levels uint8) {
 	s.downgrade = downgrade{levels, s.Life}
 	w.Mark(coverage.OlderInstalled, s.Name)
@@ -81,8 +81,8 @@ func (w *World) installOlder(s *Server, levels uint8) {
 	}
 }
 
-// upgradeIfTooOld restarts a server with the newest version, if it has stopped and a leader has proposed
-// more than it knows.
+// upgradeIfTooOld restarts a stopped server with the newest version if a leader has proposed a level that it doesn't
+// support. It reports whether it did.
 func (s *Server) upgradeIfTooOld() bool {
 	w := s.w
 	if s.downgrade.levels == 0 || max(w.Checks.LevelProposed, w.Checks.Level()) <= s.knowsLevel() {
@@ -95,7 +95,7 @@ func (s *Server) upgradeIfTooOld() bool {
 	return true
 }
 
-// installs decides which version a life is.
+// chooseVersion decides which version a new incarnation runs.
 func (s *Server) installs() {
 	w := s.w
 	getsNew := w.release.upgrading || w.dice.Draw(lifePurpose, uint64(s.ID), 1<<41|uint64(s.Life))&1 == 0
@@ -121,10 +121,10 @@ func (s *Server) levelsBehind() uint8 {
 
 func (s *Server) knowsLevel() uint8 { return chat.NewestLevel - s.levelsBehind() }
 
-// said is between which lives of two replicas the listener heard last what the other knows.
+// said is the pair of incarnations between which two replicas last exchanged information.
 type said struct{ listener, other int }
 
-// hearsLevel has a link tell what the replica on its other end knows, once for each life on either side.
+// hearsLevel tells the replica which level a peer supports, once per pair of incarnations.
 func (s *Server) hearsLevel(from *Server, life int) {
 	k := s.knows(from.ID)
 	now := said{s.Life, life}
@@ -140,7 +140,8 @@ func (s *Server) hearsLevel(from *Server, life int) {
 	})
 }
 
-// recallLevels begins a life with what earlier ones heard. Where all are of one version, they have said so.
+// restoreKnownLevels tells a new incarnation the peer levels that earlier ones learned. If all servers run one version,
+// the founders' levels count as known.
 func (s *Server) recallLevels() {
 	if s.Older {
 		return
@@ -161,7 +162,7 @@ func (s *Server) Require(r *plan.Roll, level uint8) {
 	s.Call(replica.Call{ID: r.Next(), Query: replica.Require{Level: level}})
 }
 
-// demand asks for the newest level, now and then.
+// requestNewestLevel periodically requests the newest feature level.
 func (w *World) demand(nth uint64) {
 	r := w.dice.Roll(lifePurpose, 1<<44|nth)
 	w.After(r.Between(100*time.Millisecond, 2*time.Second), "demand", 0, func() {
@@ -177,14 +178,14 @@ func (w *World) demand(nth uint64) {
 				}
 			}
 		}
-		if !w.healed || w.lagging() != "" { // who could not be heard yet may be: a packet comes late
+		if !w.healed || w.lagging() != "" { // keep trying, because a peer's level may be reported late
 			w.demand(nth + 1)
 		}
 	})
 }
 
-// raiseAtBirth asks for the newest level until it is in force, as the shells of a new cluster do. A fifth of these
-// clusters begin at an older level, so that those rules are tried, and upgrades meet what they have stored.
+// raiseAtBirth requests the newest level until it is active, as the servers of a new cluster do. A fifth of these
+// clusters start at an older level, to test its rules and the upgrade of data stored under it.
 func (w *World) raiseAtBirth(nth uint64) {
 	w.After(200*time.Millisecond, "raise", 0, func() {
 		if w.healed || w.Checks.Ledger.Chat.Level() == chat.NewestLevel {
@@ -201,7 +202,7 @@ func (w *World) raiseAtBirth(nth uint64) {
 	})
 }
 
-// outdated says what keeps the newest level from being in force everywhere.
+// describeOutdated describes a server that should have the newest level active but doesn't, or returns "".
 func (w *World) outdated() string {
 	if !w.upgrades() || w.keepsOldLevel() || w.atlas.excused() {
 		return ""
@@ -210,13 +211,13 @@ func (w *World) outdated() string {
 		if s.Halted != "" && (s.Older || slices.ContainsFunc(w.standing(), func(o *Server) bool {
 			return o.knows(s.ID).Level < chat.NewestLevel
 		})) {
-			return "" // it will never say that it knows it
+			return "" // the halted server will never report support for the newest level
 		}
 	}
 	return w.lagging()
 }
 
-// lagging names a server on which the newest level is not in force.
+// lagging describes a server on which the newest level isn't active, or returns "".
 func (w *World) lagging() string {
 	for _, s := range w.standing() {
 		if s.Status.Level != chat.NewestLevel {

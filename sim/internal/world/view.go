@@ -14,7 +14,7 @@ import (
 	"parley/sim/plan"
 )
 
-// observed is a world as its checkers see it: a view.World.
+// checkerView implements view.World, the read-only view of a run that checkers use.
 type observed struct{ w *World }
 
 func (o observed) server(s *view.Server) *Server { return o.w.server(s.ID) }
@@ -96,7 +96,7 @@ func (o observed) Password(s *view.Server, c *replica.Call) string {
 	return o.server(s).passwords[call{c.Conn, c.ID}].old
 }
 
-// findings takes what checkers find: a check.Findings.
+// findingsSink implements check.Findings, which receives the checkers' results.
 type findings struct{ w *World }
 
 func (f findings) Fail(checker, text string)        { f.w.fail(checker, "%s", text) }

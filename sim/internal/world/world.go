@@ -2,19 +2,19 @@
 // driven by a single event queue.
 //
 //	run.go, queue.go              the phases of a run, and the event queue
-//	run_past.go                   log context for a failure report: names, and entries related to the failure
-//	server*.go                    the shell around a replica, in place of realnet
+//	run_context.go                log context for a failure report: names, and entries related to the failure
+//	server*.go                    a replica's simulated I/O, in place of realnet
 //	client*.go                    a client with its outbox, feed and script
 //	focus.go                      concentrates the clients' commands on one account, room or message
 //	network*.go                   links between servers
 //	files*.go                     attachment directories, the bucket, uploads, downloads and their faults
 //	notifications*.go             push services, their faults, and notification deadlines
 //	sign_in.go                    proof checks and token refreshes, SSO provider outages, and removal deadlines
-//	uneven*.go                    partial outages of those three services, with staggered recovery
+//	partial_outage*.go            partial outages of those three services, with staggered recovery
 //	erasure.go                    purges, their faults, and the erasure deadline
-//	later*.go                     time zones, faults while scheduled items are pending, and their deadlines
+//	scheduled*.go                 time zones, faults while scheduled items are pending, and their deadlines
 //	imports.go, posts.go          an importer that is killed and restarted, and webhook and bot senders
-//	clocks.go, dice.go            time and random values
+//	clocks.go, random.go          time and random values
 //	identifiers.go                a shared pool that makes callers' identifiers collide
 //	faults*.go                    the effect of each fault
 //	damage_atlas.go               limits corruption to what the protocol promises to survive
@@ -22,14 +22,14 @@
 //	versions.go, upgrades.go      mixed versions, and the upgrade from the last release
 //	liveness*.go                  the phases in which a healthy majority must make progress, and their deadlines
 //	epilogue*.go                  final scenarios: restores, rollbacks, timed failovers and membership changes,
-//	                              aging, the crowd workload and background jobs
+//	                              aging, simulated users who try edge cases, and background jobs
 //	history*.go                   the histories for the linearizability checker and Porcupine
-//	trace.go, tape.go, marks.go   the record of a run: its hash, its steps and the coverage marks that it reached
+//	trace.go, tape.go, marks.go   the record of a run: its hash, its steps and the coverage points that it reached
 //	outline*.go                   data for the visualization: server and link states, and the path of each call
 //	explanation.go, diagnosis.go  the details that a failure reports in addition to the violated rule
 //	feature.go, view.go           the interfaces for packages workload and check
 //	load.go                       runs in which work takes time, delegated to package load
-//	own.go                        checks and faults supplied by the caller
+//	custom_checks.go              checks and faults supplied by the caller
 package world
 
 import (
@@ -51,8 +51,8 @@ import (
 	"parley/sim/plan"
 )
 
-// World is everything there is in one run, moved by one queue of events. Nothing in it is shared
-// with another world, and nothing happens but by an event.
+// World is one simulation run, driven by a single event queue. It shares no state with other runs, and changes only
+// when an event is processed.
 type World struct {
 	Plan  plan.Plan
 	dice  plan.Dice
@@ -63,14 +63,14 @@ type World struct {
 	waitBegan time.Duration // when runUntil was last called
 
 	Servers []*Server
-	views   []*view.Server // of the servers
+	views   []*view.Server // the checkers' view of each server
 	Clients []*Client
 	links   links
 	streams streams
 
-	underLoad *load.Cluster // stands in for all of those if the plan has a Load
+	underLoad *load.Cluster // replaces the servers, clients and network if the plan has a Load
 
-	deliveries []*delivery // that are free
+	deliveries []*delivery // a free list
 
 	operators operators
 	files     worldFiles
@@ -81,7 +81,7 @@ type World struct {
 	release   release
 	uneven    []unevenOutage
 	importers []*importer
-	posts     []replica.Post // that have keys, for senders to repeat
+	posts     []replica.Post // posts with keys, which senders can resend
 
 	history recorder
 	Checks  *check.Checks
@@ -92,69 +92,70 @@ type World struct {
 
 	recording   *epilogueRecorder // nil outside the epilogue
 	epilogues   []epilogueHistory
-	logNo       int // how often a restore, a rollback or a new cluster has replaced the log
-	judgedLogNo int // that of the history which is being judged
+	logNo       int // incremented when a restore, a rollback or a new cluster replaces the log
+	judgedLogNo int // the logGeneration of the history that is being checked
 	moves       crowdMoves
 
 	features   []Feature
 	ops        map[plan.OpKind]func(*Client, *plan.Roll, plan.Op)
 	strikes    map[plan.FaultKind]strike
-	codec      Codec             // of packets; nil: a deep copy
-	pinned     []plan.Fault      // that struck, and whom
-	skipped    map[uint64]string // why, by the id of a timed operation
+	codec      Codec             // copies packets; nil means a deep copy
+	pinned     []plan.Fault      // the injected faults, with their resolved targets and times
+	skipped    map[uint64]string // the reason why each timed operation was skipped, by ID
 	lurking    []waitingFault
 	hunts      []hunt
 	healed     bool
 	unattended bool          // the faults have ended, but no operator upgrades or restarts servers yet
-	hasRooms   bool          // the plan has
-	crowd      *crowdCluster // while one is at work
-	jobs       *JobCluster   // while that interferes with jobs
-	pool       uint64        // how many identifiers callers share; 0: theirs are unique
-	astray     []row.Row     // that some replica wrote, and the log did not ask for
-	living     *living       // the second phase, while it lasts
+	hasRooms   bool          // caches Plan.HasRooms
+	crowd      *crowdCluster // non-nil while the epilogue's simulated users are active
+	jobs       *JobCluster   // non-nil during the jobs epilogue
+	pool       uint64        // the number of shared identifiers; 0 means that identifiers are unique
+	astray     []row.Row     // injected rows that no log entry produced
+	living     *living       // non-nil during a liveness phase
 	exiles     exiles
-	exiled     []plan.Exile   // pinned
-	banished   [][]plan.Exile // of each second phase so far
-	even       bool           // Liveness.Even of the phase that is on
-	budget     uint64         // events
+	exiled     []plan.Exile   // the current phase's exiles, with resolved targets
+	banished   [][]plan.Exile // the resolved exiles of each liveness phase so far
+	even       bool           // Liveness.Even of the current phase
+	budget     uint64         // the maximum number of events
 	tape       taper
 	outliner   *outliner
 	still      stillness
-	until      uint64 // stop behind this event; 0: do not
+	until      uint64 // stop after this event; 0 means never
 	without    []string
 	failure    *result.Failure
-	acting     *Server // its machine takes a step
+	acting     *Server // the server whose replica is in the middle of a step
 
 	degradation *degradation // the scenario of Plan.Degraded, while it runs
-	conditions  *conditions  // its slow disks and links, while they apply
+	conditions  *conditions  // that scenario's slow disks and links, while they apply
 
-	longestWait time.Duration // see Config
-	absentAfter time.Duration // for replicas that start from now on; see epilogue_restarts.go
+	longestWait time.Duration // see Config.LongestWait
+	absentAfter time.Duration // replica.Config.AbsentAfter for replicas that start from now on
 
-	own   []watching // checks of the caller's
-	lossy []lossy    // faults of the caller's that lose packets
+	own   []watching // user-supplied checks
+	lossy []lossy    // active user-supplied faults that drop packets
 
 	mixed       bool          // an older version was installed during the run
-	wentBack    bool          // all servers were put back to a copy
-	epoch       uint64        // of the cluster: a restore raises it
-	backup      *replica.Held // the last one; nil: none
-	aged        time.Duration // by DaysPass
-	leapt       time.Duration // all leaps of clocks together
-	skippedMs   int64         // by which long outages have moved all wall clocks on
-	calls       uint64        // made by server.ask
-	greedyUntil time.Duration // so long greedy connections may have reads waiting
+	wentBack    bool          // the whole cluster was rolled back
+	epoch       uint64        // the cluster's epoch, which a restore increments
+	backup      *replica.Held // the latest backup, or nil
+	aged        time.Duration // the total time added by DaysPass faults
+	leapt       time.Duration // the sum of all jumps of monotonic clocks
+	skippedMs   int64         // how far long outages have advanced all wall clocks
+	calls       uint64        // counts the calls that the simulator makes directly, to give them IDs
+	greedyUntil time.Duration // greedy connections may have pending reads until this time
 
-	// when a late copy, a further piece of a snapshot or a refusal for too many guesses last arrived
+	// lastHeldUp is the time of the last event that can legitimately delay clients: the arrival of a late copy, a
+	// further snapshot chunk, or a rejection for too many password guesses.
 	lastHeldUp time.Duration
 
-	damagedDigest bool // a server with a damaged row has told its digest
+	damagedDigest bool // a server with a corrupt row has sent its digest
 	digests       digests
 }
 
-// Codec makes of a message one that shares nothing with it: what came out at the other end.
+// Codec returns a copy of a message as the receiver would see it. The copy must share no memory with the original.
 type Codec func(*replica.PeerMessage) (*replica.PeerMessage, error)
 
-// Config is what a world is made with beside its plan. Package sim documents the fields, as Options.
+// Config holds a run's settings other than its plan. Package sim documents the fields, as Options.
 type Config struct {
 	Features []Feature
 	Tape     *tape.Tape
@@ -164,10 +165,10 @@ type Config struct {
 	Without  []string
 	Checks   []Check
 
-	LongestWait time.Duration // for anything, once all has healed; 0: as long as the checker "liveness" allows
+	LongestWait time.Duration // limits every wait after the fault phase; 0 means the "liveness" checker's limits
 }
 
-// New makes a world in which everybody is about to begin.
+// New creates a run with its servers, clients and faults scheduled to start.
 func New(p plan.Plan, o Config) *World {
 	w := &World{Plan: p, dice: plan.Dice(p.Seed), tape: taper{o.Tape}, until: o.Until, without: o.Without,
 		chain: raft.Chain{'s', 'i', 'm'}, codec: o.Codec, epoch: 1}
@@ -205,17 +206,17 @@ func New(p plan.Plan, o Config) *World {
 	return w
 }
 
-// eventsPerOp is how many events a history has for each op, or a few more: room for them is made at once.
+// eventsPerOp is a generous estimate of the history events per operation, used to preallocate the history.
 const eventsPerOp = 9
 
-// tried counts what clients ask for while faults are on.
+// tried counts a client request made during the fault phase.
 func (w *World) tried() {
 	if !w.healed {
 		w.stats.Tried++
 	}
 }
 
-// birth makes everybody and lets them begin.
+// birth creates the servers and clients, and schedules their starts.
 func (w *World) birth() {
 	for n := 1; n <= w.Plan.Machines(); n++ {
 		s := &Server{w: w, Server: view.Server{ID: raft.ID(n), Name: plan.Target(fmt.Sprintf("n%d", n)),
@@ -249,7 +250,7 @@ func (w *World) birth() {
 	}
 }
 
-// equip gives a machine the disk of a founder or a spare.
+// initDisk gives a server the initial disk of a founder or a spare.
 func (s *Server) equip() {
 	if w := s.w; int(s.ID) <= w.Plan.Voters {
 		s.Disk = disk.New(w.chain, replica.Genesis(w.Plan.Settings()))
@@ -263,7 +264,7 @@ func (s *Server) equip() {
 
 func (w *World) server(id raft.ID) *Server { return w.Servers[id-1] }
 
-// leader is the server that leads the newest term, if any is up.
+// leader returns the running leader with the highest term, or nil.
 func (w *World) leader() *Server {
 	var best *Server
 	var term raft.Term
@@ -279,22 +280,23 @@ func (w *World) leader() *Server {
 	return best
 }
 
-// standing are the members that have not halted for good.
+// standing returns the members that have not halted permanently.
 func (w *World) standing() []*Server {
 	return slices.DeleteFunc(slices.Clone(w.members()), func(s *Server) bool { return s.Halted != "" })
 }
 
-// say notes something for people, if somebody records.
+// say adds a human-readable note to the recording, if there is one.
 func (w *World) say(who tape.Who, format string, args ...any) {
 	if w.tape.Tape != nil {
 		w.tape.Tell(tape.Fact{Kind: tape.FactNote, On: who, Text: fmt.Sprintf(format, args...)})
 	}
 }
 
-// stopped is no checker: it ends a run where the caller asked for it.
+// stopped is a pseudo-checker name that ends a run at the event that the caller requested.
 const stopped = "stopped"
 
-// unpromised ends a run in which something happened that the product does not claim to survive. It is not a failure.
+// unpromised is a pseudo-checker name that ends a run in a situation that the product doesn't claim to survive. It is
+// not a failure.
 const unpromised = "unpromised"
 
 func (w *World) fail(checker, format string, args ...any) {
@@ -313,11 +315,11 @@ func (w *World) fail(checker, format string, args ...any) {
 	}
 }
 
-// roleIn is the role of the replica that a failure names first.
+// roleOfNamedServer returns the Raft role of the first replica that a failure message mentions, or "".
 func (w *World) roleIn(checker, text string) string {
 	switch checker {
 	case "liveness", "history", check.Porcupine, "digest", "budget", stopped:
-		return "" // found at the end, when roles have changed
+		return "" // these failures are detected late, after roles have changed
 	}
 	who := tape.FirstNamed(text)
 	if who.Kind != 'n' || who.N < 1 || who.N > len(w.Servers) {
@@ -330,7 +332,7 @@ func (w *World) roleIn(checker, text string) string {
 	return s.Machine.Status().Raft.Role.Kind.String()
 }
 
-// those are the servers of which something holds.
+// those returns the set of servers that satisfy a predicate.
 func (w *World) those(holds func(*Server) bool) (g check.Group) {
 	for _, s := range w.Servers {
 		if holds(s) {
