@@ -6,32 +6,33 @@ import (
 	"time"
 )
 
-// Catalog is all that a plan may hold. It comes from the simulator's features, and package sim has the one to use.
+// Catalog lists everything that a plan can contain. It is built from the simulator's features, and package sim provides
+// the standard one.
 type Catalog struct {
-	Faults []FaultSpec // a seed draws them in this order
+	Faults []FaultSpec // in the order in which the generator draws them
 	Ops    []OpKind
-	Marks  []Mark // that a fault may wait for
+	Marks  []Mark // the coverage points that can trigger a fault
 	Mixers []Mixer
 
-	DrawLoad func(Plan) Plan // fills an empty plan of the profile UnderLoad
+	DrawLoad func(Plan) Plan // fills in an empty plan for the UnderLoad profile
 }
 
-// FaultSpec says how seeds draw one kind of fault.
+// FaultSpec describes how the generator draws one kind of fault.
 type FaultSpec struct {
 	Kind     FaultKind
-	Shortest time.Duration                    // it lasts at least so long, 20 ms if 0 …
-	Longest  time.Duration                    // … and at most, a second and a half if 0
-	Times    int                              // so many times as often as others
-	Chance   uint32                           // so many seeds in a million have it; 0: one half
-	Damage   bool                             // what it does is there to stay; plans that go beyond always have it
-	ByHand   bool                             // the generator does not draw it, so only plans written by hand have it …
-	Mixed    bool                             // … unless a Mixer adds it to the plans of seeds
-	Lasting  int                              // one in eight lasts until all heals, if not 0
+	Shortest time.Duration                    // minimum duration; 0 means 20 ms
+	Longest  time.Duration                    // maximum duration; 0 means 1.5 s
+	Times    int                              // multiplies the number of faults of this kind in a plan
+	Chance   uint32                           // share of seeds that enable this kind, per million; 0 means half
+	Damage   bool                             // causes permanent corruption; always enabled in plans that set Beyond
+	ByHand   bool                             // not drawn by the generator
+	Mixed    bool                             // added to generated plans by a Mixer, although ByHand is set
+	Lasting  int                              // if non-zero, one fault in eight lasts until the fault phase ends
 	Aim      func(r *Roll, p *Plan, f *Fault) // draws the target and the argument
-	Once     bool                             // a plan has one at most
-	Client   bool                             // it strikes a client, whom a mark names
-	Changes  bool                             // only plans with spares draw it
-	Few      bool                             // a plan has two at most
+	Once     bool                             // at most one per plan
+	Client   bool                             // targets the client that reached the triggering coverage point
+	Changes  bool                             // drawn only for plans with spare servers
+	Few      bool                             // at most two per plan
 }
 
 // Mixer changes a generated plan so that it exercises a feature. Its random values depend on the seed and
@@ -41,16 +42,16 @@ type Mixer struct {
 	Mix  func(*Plan, *Roll)
 }
 
-// registered is the catalog of Plan.Check and Plan.Without, which have no parameter for one.
+// defaultCatalog is used by Plan.Check and Plan.Without, which take no catalog parameter.
 var registered Catalog
 
-// Register sets the catalog that Plan.Check and Plan.Without go by. Importing package sim does that,
-// before any world runs.
+// Register sets the catalog that Plan.Check and Plan.Without use. Package sim calls it during initialisation, before
+// any run starts.
 func Register(c Catalog) {
 	registered = c //arch:allow global: set once, while packages are initialized
 }
 
-// often is how many faults there are where others have n.
+// scaleCount adjusts the default number of faults per kind, n, for this kind.
 func (f *FaultSpec) often(n int) int {
 	if f.Once {
 		return 1
@@ -61,7 +62,7 @@ func (f *FaultSpec) often(n int) int {
 	return n * max(1, f.Times)
 }
 
-// SampleTarget returns some target that a seed would draw for this kind.
+// SampleTarget returns an example of a target that the generator would draw for this kind.
 func (f *FaultSpec) SampleTarget(p *Plan) Target {
 	if f.Client {
 		return "c0"
@@ -71,7 +72,7 @@ func (f *FaultSpec) SampleTarget(p *Plan) Target {
 	return drawn.On
 }
 
-// DrawnFaults are the kinds of faults that the plan of a seed may hold.
+// DrawnFaults returns the kinds of faults that a generated plan can contain.
 func (c Catalog) DrawnFaults() (kinds []FaultKind) {
 	for _, f := range c.Faults {
 		if !f.ByHand || f.Mixed {
@@ -81,8 +82,8 @@ func (c Catalog) DrawnFaults() (kinds []FaultKind) {
 	return kinds
 }
 
-// Without is the plan without some kinds of faults, and without some accidents of its links:
-// "loss", "dup", "slow" and "late". What is left happens as before, but for what those caused.
+// Without returns a copy of the plan without the named kinds of faults. It also accepts the background network faults
+// "loss", "dup", "slow" and "late". The rest of the run changes only as far as the removed faults affected it.
 func (p Plan) Without(kinds ...string) (Plan, error) {
 	known := registered.DrawnFaults()
 	p.Faults = slices.Clone(p.Faults)

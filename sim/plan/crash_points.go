@@ -2,19 +2,19 @@ package plan
 
 import "slices"
 
-// Every crash point: a short plan is run once, and then again for each moment at which a replica had just done
-// something or its disk had, and for each state in which a disk may be found after a death at that moment.
-// What a seed meets by chance is met here without exception.
+// This file supports exhaustive crash testing. A short plan is run once to collect every moment at which a replica or
+// its disk changed. It is then rerun for each of those moments, and for each state in which a crash could leave the
+// disk.
 
-// Point is a moment of a run at which a replica or a client may die.
+// Point is a crash point: a moment at which a replica or a client can be crashed.
 type Point struct {
 	On     Target
-	At     Span // right behind what happened then
+	At     Span // immediately after the event at this time
 	Saving bool // a save is in flight
 }
 
-// Deaths are the plan with a death at the point, one for each state in which the disk may be found: of one
-// replica, and of all at once, as when the power fails. What is not synced does not survive that.
+// Deaths returns variants of p that crash at this point, one for each possible disk state. For a replica, it covers
+// both a single crash and a power failure of all replicas, which loses unsynced data.
 func (at Point) Deaths(p Plan, down Span) []Plan {
 	var all []Plan
 	if kind, _ := at.On.Place(); kind == 'c' {
@@ -52,14 +52,14 @@ func (at Point) death(p Plan, down Span, r Remains, on ...Target) Plan {
 	return p
 }
 
-// Remains is what of a save in flight is there after a death.
+// Remains says how much of an in-flight save survives a crash.
 type Remains uint64
 
-// The legal states. What is durable is there in each of them.
+// The possible states of an in-flight save after a crash. Earlier, durable saves survive in all of them.
 const (
 	NothingThere Remains = iota
 	AllThere
-	HalfThere   // and recovery sees that it is half
+	HalfThere   // a torn write, which recovery detects
 	OnlyVisible // written and not synced: recovery makes it durable
 	RemainsKinds
 )

@@ -9,14 +9,14 @@ import (
 // Degraded describes lasting conditions that affect all servers at the end of a run. The cluster must keep a stable
 // leader and commit while they last. The scenario needs at least three undamaged voters.
 type Degraded struct {
-	// the fsync latency of n1, n2 and so on; the list repeats for further servers
+	// Syncs holds the fsync latency of n1, n2 and so on. The list repeats for further servers.
 	Syncs     []Span `json:"syncs,omitempty"`
 	RoundTrip Span   `json:"round_trip,omitempty"` // between any two servers
-	// bytes per second on each link, behind an unbounded queue; 0: unlimited
+	// Rate is the bandwidth of each link in bytes per second, with an unbounded queue. 0 means unlimited.
 	Rate    int    `json:"rate,omitempty"`
 	LossPpm uint32 `json:"loss_ppm,omitempty"` // a lost packet holds up its stream until it is retransmitted
 
-	// the servers start under these conditions; otherwise they begin suddenly
+	// FromStart means that the servers start under these conditions. Otherwise the conditions begin suddenly.
 	FromStart bool     `json:"from_start,omitempty"`
 	Incident  Incident `json:"incident,omitempty"`
 	Recovery  bool     `json:"recovery,omitempty"` // failover must be fast again a minute after the conditions end
@@ -25,7 +25,7 @@ type Degraded struct {
 // Incident is an additional fault in a degraded cluster.
 type Incident string
 
-// The incidents.
+// The kinds of incidents.
 const (
 	LeaderDies    Incident = "leader-dies"
 	FollowerDies  Incident = "follower-dies"
@@ -40,7 +40,7 @@ func incidents() []Incident {
 	return []Incident{"", LeaderDies, FollowerDies, LinkBreaks, NeedsSnapshot, NeedsLog, Handover, DisksFill}
 }
 
-// The operating envelope.
+// The operating envelope: the worst conditions that a cluster must tolerate.
 const (
 	slowestSync      = 5 * time.Second
 	longestRoundTrip = time.Second

@@ -6,32 +6,31 @@ import (
 	"parley/core/raft"
 )
 
-// In a still plan the dice of links and disks are off: a packet takes the least time that the network
-// allows, a save the least that the knobs allow, and what else happens to them is listed. An accident
-// names its packet by what the packet says, not by its number, so that it still means the same packet
-// when something before it is cut out.
+// A plan that sets Still has no random link or disk behaviour. Packets and saves take the minimum time, and every
+// exception is listed as a Deviation. A deviation identifies its packet by content rather than by sequence number, so
+// it still matches when shrinking removes earlier events.
 
-// Deviation is one accident of a still plan.
+// Deviation is one scripted packet or save fault in a plan that sets Still.
 type Deviation struct {
 	Do Accident `json:"do"`
 	Saying
-	Nth int  `json:"nth"`          // of those that say the same, from 1
-	By  Span `json:"by,omitempty"` // slow: so much longer; double and late: the copy comes so much later
+	Nth int  `json:"nth"`          // which of the matching packets or saves, counting from 1
+	By  Span `json:"by,omitempty"` // the extra delay for Slow, or the delay of the copy for Double and Late
 }
 
-// Accident names what may happen to a packet or a save.
+// Accident is a kind of scripted fault that affects one packet or save.
 type Accident string
 
-// What may happen. Keep and Slow are for saves, too.
+// The kinds of accidents. Keep applies to saves, Slow to both saves and packets, and the others to packets.
 const (
 	Lose   Accident = "lose"
 	Double Accident = "double"
 	Late   Accident = "late" // a copy arrives much later
 	Slow   Accident = "slow"
-	Keep   Accident = "keep" // the save in flight when a replica dies is there afterwards
+	Keep   Accident = "keep" // the in-flight save survives the replica's crash
 )
 
-// SaveKind is what a Saying calls a save.
+// SaveKind is the Saying.Kind that matches a save instead of a packet.
 const SaveKind = "save"
 
 func (d Deviation) String() string {
@@ -45,7 +44,7 @@ func (d Deviation) String() string {
 	return text
 }
 
-// Saying is what a packet says, as far as it names the packet.
+// Saying identifies a packet by its sender, receiver and contents.
 type Saying struct {
 	From  raft.ID    `json:"from"`
 	To    raft.ID    `json:"to,omitempty"`

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// Dice gives the random values of a seed. Each depends only on the seed, its purpose, the actor and a counter. So
-// taking one fault out of a plan leaves every other draw as it was, and changes only what the fault caused.
+// Dice is the source of a seed's random values. Each value is a hash of the seed, a purpose, an actor and a counter, so
+// removing a fault from a plan doesn't change any unrelated value.
 type Dice uint64
 
-// Purpose keeps draws for different purposes apart.
+// Purpose separates independent streams of random values.
 type Purpose uint64
 
-// planPurpose is the purpose of the draws that make a plan.
+// planPurpose identifies the random values that are used to generate a plan.
 const planPurpose Purpose = 2
 
 // Draw is a 64-bit hash of its arguments (the finalizer of splitmix64, chained).
@@ -29,7 +29,7 @@ func Mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// Roll is a row of draws for one purpose.
+// Roll is a stream of random values for one purpose and actor.
 type Roll struct {
 	dice    Dice
 	dom     Purpose
@@ -37,33 +37,33 @@ type Roll struct {
 	ordinal uint64
 }
 
-// Roll returns the series of draws of one actor for one purpose.
+// Roll returns the stream of random values for a purpose and an actor.
 func (d Dice) Roll(dom Purpose, actor uint64) *Roll { return &Roll{dice: d, dom: dom, actor: actor} }
 
-// Next gives 64 random bits.
+// Next returns 64 random bits.
 func (r *Roll) Next() uint64 {
 	r.ordinal++
 	return r.dice.Draw(r.dom, r.actor, r.ordinal)
 }
 
-// UpTo gives 0 … n-1.
+// UpTo returns a random integer in [0, n).
 func (r *Roll) UpTo(n int) int { return int(r.Next() % uint64(n)) }
 
-// Between gives lo … hi.
+// Between returns a random duration in [lo, hi].
 func (r *Roll) Between(lo, hi time.Duration) time.Duration {
 	return lo + time.Duration(r.Next()%uint64(hi-lo+1))
 }
 
-// LogUpTo gives 1 … n; small numbers are as likely as large ones.
+// LogUpTo returns a roughly log-uniform integer in [1, n]: each order of magnitude is equally likely.
 func (r *Roll) LogUpTo(n int) int {
 	top := 1 << r.UpTo(bits.Len(uint(n)))
 	return min(n, top+r.UpTo(top))
 }
 
-// Ppm is true so many times in a million.
+// Ppm returns true with a probability of n per million.
 func (r *Roll) Ppm(n uint32) bool { return r.Next()%1_000_000 < uint64(n) }
 
-// HashText makes 64 bits of any text.
+// HashText returns a 64-bit hash of s.
 func HashText(s string) uint64 {
 	h := uint64(14695981039346656037)
 	for i := 0; i < len(s); i++ {

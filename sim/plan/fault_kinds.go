@@ -1,162 +1,166 @@
 package plan
 
-// The fault model of lives: replicas and clients die at any moment and are started again, stop as an
-// operator stops them, or do nothing for a while and wake in the future.
+// Process faults. Replicas and clients crash and restart at any moment, shut down gracefully, or pause and resume
+// later.
 const (
-	Crash       FaultKind = "crash"        // a replica dies and is started again
-	CrashLeader FaultKind = "crash-leader" // whoever leads when it strikes
-	CrashLoop   FaultKind = "crash-loop"   // a replica dies again soon after each start
-	KillWinners FaultKind = "kill-winners" // for a while whoever wins an election dies soon after
-	Rolling     FaultKind = "rolling"      // one replica after the other is stopped and started, gracefully or not
-	PowerCut    FaultKind = "power-cut"    // all replicas at once
-	Pause       FaultKind = "pause"        // a replica does nothing, then everything
-	PauseLeader FaultKind = "pause-leader" // the leader, long enough for a successor; its links stay
-	// the leader's whole machine stops, clock and all, and comes back before its links do
+	Crash       FaultKind = "crash"        // a replica crashes and restarts
+	CrashLeader FaultKind = "crash-leader" // the current leader crashes and restarts
+	CrashLoop   FaultKind = "crash-loop"   // a replica crashes again soon after each start
+	KillWinners FaultKind = "kill-winners" // for a while, every election winner crashes soon after winning
+	Rolling     FaultKind = "rolling"      // the replicas restart one at a time, gracefully or not
+	PowerCut    FaultKind = "power-cut"    // all replicas crash simultaneously
+	Pause       FaultKind = "pause"        // a replica freezes, then processes its backlog
+	PauseLeader FaultKind = "pause-leader" // the leader freezes long enough to be replaced; its links stay up
+	// Suspend freezes the leader's whole machine, including its clock. The machine resumes before its links do.
 	Suspend     FaultKind = "suspend"
-	Resign      FaultKind = "resign"       // a replica is stopped gracefully and started again
-	ClientCrash FaultKind = "client-crash" // a client dies and comes back with its outbox
+	Resign      FaultKind = "resign"       // a replica shuts down gracefully and restarts
+	ClientCrash FaultKind = "client-crash" // a client crashes and restarts with its outbox
 )
 
-// Faults that look before they strike: random times rarely hit a narrow moment, so these wait for one.
+// Triggered faults. Random timing rarely hits a narrow window, so these faults wait for a coverage point.
 const (
-	CrashWhen   FaultKind = "crash-when"   // a replica dies at a moment
-	PauseWhen   FaultKind = "pause-when"   // … does nothing for a while from then on
-	IsolateWhen FaultKind = "isolate-when" // … is cut off from its peers
-	CrashMidway FaultKind = "crash-midway" // a replica dies having done only part of what a step asked for
-	// while a replica installs a snapshot its disk stands still, and the leader dies
+	CrashWhen   FaultKind = "crash-when"   // a replica crashes at the trigger
+	PauseWhen   FaultKind = "pause-when"   // a replica pauses at the trigger
+	IsolateWhen FaultKind = "isolate-when" // a replica is cut off from its peers at the trigger
+	CrashMidway FaultKind = "crash-midway" // a replica crashes after performing only part of a step's output
+	// Orphan stalls a replica's disk while it installs a snapshot, and crashes the leader.
 	Orphan FaultKind = "orphan"
 )
 
-// The fault model of clocks. Every life of a node has a monotonic clock that starts anywhere and runs
-// a little wrong, now more and now less. Every node has a clock on the wall besides, which outlives
-// its lives: it jumps, back too, and stands still. Its reading goes into entries as a date for people;
-// nothing may depend on it, which TestWallClocksDecideNothing holds.
+// Clock faults. Each incarnation of a node has a monotonic clock with a random origin and a small, varying drift. Each
+// node also has a wall clock that persists across restarts and can freeze or jump in either direction. Wall-clock time
+// is stored in entries only for display, and TestWallClocksDecideNothing checks that no decision depends on it.
 const (
-	// a replica's wall clock is set, by ten milliseconds to an hour; every other time back again
+	// ClockJump moves a replica's wall clock by between 10 ms and an hour. Half of the jumps are later reversed.
 	ClockJump   FaultKind = "clock-jump"
-	ClockFreeze FaultKind = "clock-freeze" // a replica's wall clock stands still
-	ClockDrift  FaultKind = "clock-drift"  // a replica's monotonic clock runs up to 5 % wrong, whatever the knob says
+	ClockFreeze FaultKind = "clock-freeze" // a replica's wall clock stops
+	// A replica's monotonic clock drifts by up to 5%, regardless of Knobs.DriftPpm.
+	ClockDrift FaultKind = "clock-drift"
 )
 
-// What happens to links for a while. Links between servers are shut without a word; a client may reach
-// a server that its peers cannot.
+// Temporary network faults. Links between servers drop packets silently, and a client may still reach a server that its
+// peers can't.
 const (
-	Partition   FaultKind = "partition"    // the servers fall into two groups
-	Groups      FaultKind = "groups"       // … into three or more
-	Bridge      FaultKind = "bridge"       // … into two, and one server sees both
-	Ring        FaultKind = "ring"         // everybody sees a majority, no two the same
-	OneWay      FaultKind = "one-way"      // packets from one server do not arrive
-	Deaf        FaultKind = "deaf"         // packets to one server do not arrive: it can only talk
-	CutLink     FaultKind = "cut-link"     // two servers do not hear each other; or only one the other
-	Flap        FaultKind = "flap"         // a link is shut and opened again and again
-	Isolate     FaultKind = "isolate"      // the leader is cut off from its peers, not from clients
-	IsolateNext FaultKind = "isolate-next" // … who is next in rank
-	Clog        FaultKind = "clog"         // packets of a server wait, then come all at once
-	Swizzle     FaultKind = "swizzle"      // some servers' links clog one by one, and go on in another order
+	Partition   FaultKind = "partition"    // the servers are split into two groups
+	Groups      FaultKind = "groups"       // the servers are split into three or more groups
+	Bridge      FaultKind = "bridge"       // the servers are split into two groups, and one server reaches both
+	Ring        FaultKind = "ring"         // each server reaches a different majority
+	OneWay      FaultKind = "one-way"      // all packets from one server are dropped
+	Deaf        FaultKind = "deaf"         // all packets to one server are dropped, but it can still send
+	CutLink     FaultKind = "cut-link"     // the link between two servers fails in one or both directions
+	Flap        FaultKind = "flap"         // a link repeatedly fails and recovers
+	Isolate     FaultKind = "isolate"      // the leader is cut off from its peers, but not from clients
+	IsolateNext FaultKind = "isolate-next" // the leader's preferred successor is cut off from its peers
+	Clog        FaultKind = "clog"         // a server's packets are held, then delivered in a burst
+	Swizzle     FaultKind = "swizzle"      // several servers' links clog one by one, and recover in a different order
 	LossBurst   FaultKind = "loss-burst"   // many packets are lost
-	DupBurst    FaultKind = "dup-burst"    // … come twice
-	LateBurst   FaultKind = "late-burst"   // … come again much later
-	SlowBurst   FaultKind = "slow-burst"   // … take very long, each its own time
-	LateAcks    FaultKind = "late-acks"    // what the leader hears grows old, then nobody hears it any more
-	PeerReset   FaultKind = "peer-reset"   // connections between servers break, or seem to
+	DupBurst    FaultKind = "dup-burst"    // many packets are duplicated
+	LateBurst   FaultKind = "late-burst"   // many packets are delivered again much later
+	SlowBurst   FaultKind = "slow-burst"   // many packets get long, independent delays
+	LateAcks    FaultKind = "late-acks"    // packets to the leader are delayed, then packets from it are dropped
+	PeerReset   FaultKind = "peer-reset"   // connections between servers break, or appear to
 
 	StreamReset FaultKind = "stream-reset" // a client's connections break
-	ClientCut   FaultKind = "client-cut"   // a client reaches only some servers, or none
-	ClientSlow  FaultKind = "client-slow"  // what a client says and hears takes long
+	ClientCut   FaultKind = "client-cut"   // a client can reach only some servers, or none
+	ClientSlow  FaultKind = "client-slow"  // a client's traffic is delayed in both directions
 )
 
-// Faults that look at what a packet says. Elections are short and few, so accidents that hit any packet
-// alike rarely hit them; and what was said in one matters most in the next.
+// Faults that target election messages. Elections are short and rare, so uniformly random packet faults seldom affect
+// them, and a message from one election is most dangerous during the next.
 const (
-	// the leader dies, and votes take up to three election timeouts, each its own time
+	// LateVotes crashes the leader and delays each vote independently by up to three election timeouts.
 	LateVotes FaultKind = "late-votes"
-	// the leader leaves, and what is said about votes is said again: in a later election, or when all has healed
+	// Echo removes the leader and replays vote messages, either during a later election or after all faults have
+	// healed.
 	Echo FaultKind = "echo"
 )
 
-// What happens to disks. The first ones are over after a while; damage stays.
+// Disk faults. Slowness and I/O errors are temporary, but corruption is permanent.
 const (
-	SlowDisk   FaultKind = "slow-disk"   // a replica's saves take very long
-	Stall      FaultKind = "stall"       // nothing that a disk is asked for finishes, while packets flow
-	TornSave   FaultKind = "torn-save"   // a replica dies in the middle of a save
+	SlowDisk   FaultKind = "slow-disk"   // a replica's saves are very slow
+	Stall      FaultKind = "stall"       // disk operations hang, while the network still works
+	TornSave   FaultKind = "torn-save"   // a replica crashes in the middle of a save
 	FsyncError FaultKind = "fsync-error" // a save fails, with unknown outcome
-	NoSpace    FaultKind = "no-space"    // a disk has only so many bytes left
+	NoSpace    FaultKind = "no-space"    // a disk has little free space left
 	ReadError  FaultKind = "read-error"  // a disk cannot be read
-	Rot        FaultKind = "rot"         // something changes, goes, or lands elsewhere: see rots
-	Wipe       FaultKind = "wipe"        // a directory is empty
-	BadExport  FaultKind = "bad-export"  // a snapshot is not what was read from the disk
-	LostRow    FaultKind = "lost-row"    // a row is gone, and nothing is where it was
-	WrongRow   FaultKind = "wrong-row"   // a replica writes another row than the others, and nothing shows
-	BadStart   FaultKind = "bad-start"   // all replicas die, and disks cannot be read while they start
+	Rot        FaultKind = "rot"         // stored data is changed, lost or misplaced; see disk.Rots
+	Wipe       FaultKind = "wipe"        // a data directory is emptied
+	BadExport  FaultKind = "bad-export"  // an exported snapshot differs from the data on disk
+	LostRow    FaultKind = "lost-row"    // a row disappears without a trace
+	WrongRow   FaultKind = "wrong-row"   // a replica silently writes a different row than its peers
+	BadStart   FaultKind = "bad-start"   // all replicas crash, and disk reads fail while they restart
 	NoFiles    FaultKind = "no-files"    // a replica starts while no file can be opened
-	LostSuffix FaultKind = "lost-suffix" // the last saves, though acknowledged, are gone
-	OldImage   FaultKind = "old-image"   // a directory is what it was some time ago
-	Clone      FaultKind = "clone"       // a directory is a copy of another server's
+	LostSuffix FaultKind = "lost-suffix" // the most recent saves are lost, although they were acknowledged
+	OldImage   FaultKind = "old-image"   // a data directory is rolled back to an earlier state
+	Clone      FaultKind = "clone"       // a data directory is replaced with a copy of another server's
 )
 
-// Damage at the moments at which it matters. Damage at a random time is nearly always found by the scrubber, while
-// nothing else goes on.
+// Corruption at critical moments. Corruption at a random time is almost always found by the scrubber while the replica
+// is otherwise idle.
 const (
-	// an old message, or the row that leads to it, is lost or changed, and somebody reads it at once
+	// RotRead loses or corrupts an old message, or the row that points to it, and then reads it immediately.
 	RotRead FaultKind = "rot-read"
-	// a row is lost while a snapshot is written, and that is found before the snapshot is done
+	// RotExport loses a row during a snapshot export. The loss is detected before the export finishes.
 	RotExport  FaultKind = "rot-export"
-	RotInstall FaultKind = "rot-install" // the same while one is installed; then the receiver restarts
-	// what has arrived of a snapshot changes on the disk; then the receiver restarts
+	RotInstall FaultKind = "rot-install" // like RotExport, but during an install; the receiver then restarts
+	// RotStage corrupts a partly received snapshot on disk, and then restarts the receiver.
 	RotStage FaultKind = "rot-stage"
 
-	// RotLog crashes a server, and damages an entry that it has not applied. The bits of Arg add to that: 1, it is cut
-	// off a moment before, so that a leader has entries that come to nothing; 2, a row is lost as well; 4, so is any
-	// other entry.
+	// RotLog crashes a server and corrupts an entry that it has not applied. Arg is a bit mask. Bit value 1 isolates
+	// the server just before, so that a leader has entries that never commit. 2 also loses a row, and 4 also loses
+	// another entry.
 	RotLog FaultKind = "rot-log"
 
-	ReadCondemned FaultKind = "read-condemned" // a replica is asked to read just when it has gone into quarantine
+	ReadCondemned FaultKind = "read-condemned" // a replica receives a read just after it enters quarantine
 )
 
-// ClientCrashWhen has a client die between two steps of its outbox or its feed.
+// ClientCrashWhen crashes a client between two steps of its outbox or its feed.
 const ClientCrashWhen FaultKind = "client-crash-when"
 
-// StallUnderLoad has the disk of a leader hang, while commands keep coming as long as it leads. People would pause, and
-// wait for their answers.
+// StallUnderLoad hangs the leader's disk and keeps sending it commands for as long as it leads. Ordinary clients would
+// stop and wait for their responses.
 //
-// The checker "hung-disk": a leader whose disk hangs stays no longer than timing.HungDiskLimit, though its followers
-// could carry it.
+// The "hung-disk" checker requires such a leader to step down within timing.HungDiskLimit, even though its followers
+// could commit without it.
 const StallUnderLoad FaultKind = "stall-under-load"
 
-// Depose has a leader hear no peer any more, just when it has proposed a command. Its callers stay. Among other faults
-// it rarely lives until it learns what became of their commands, so a world that had this fault repeats it at its end.
+// Depose drops all peer traffic to a leader just after it proposes a command, while its clients stay connected. Amid
+// other faults, the leader rarely survives long enough to learn the outcome of their commands, so the run repeats this
+// fault in its epilogue.
 const Depose FaultKind = "depose"
 
-// DaysPass has Arg hours pass at once on the monotonic clock of the leader, from which cluster time comes.
+// DaysPass advances the leader's monotonic clock, which drives cluster time, by Arg hours.
 //
-// While clients wait for answers, less than a week passes in all: beyond that nothing is promised to them. But a world
-// that had this fault grows old at its end, by some months, so that tombstones expire and idle devices are closed.
+// Less than a week passes in total while clients have pending requests, because their guarantees last only that long.
+// The epilogue then advances time by several months, so that tombstones expire and idle devices are closed.
 const DaysPass FaultKind = "days-pass"
 
-// BackupRestore has a replica give a backup. At the end of the world all disks are lost, and a new cluster begins with
-// the last backup, in the next epoch. The clients come back with what they have: most have seen more than it holds.
+// BackupRestore takes a backup from a replica. At the end of the run, all disks are lost and a new cluster starts from
+// the last backup, in the next epoch. The clients reconnect with their existing state, and most have seen entries that
+// the backup lacks.
 //
-// The checker "restore": the new cluster holds just what the log had come to at the backup, and tells whoever shows a
-// position of the old one. From there on it is held to all that any cluster is.
+// The "restore" checker verifies that the new cluster has exactly the state at the time of the backup, and that it
+// notifies any client that presents a position from the old cluster. All the usual checks then apply to the new
+// cluster.
 const BackupRestore FaultKind = "backup-restore"
 
-// ClusterRollback has all disks copied at the end of the world, as a snapshot of virtual machines does. The clients go
-// on for a while. Then all servers are put back to their copies, and the clients come back with what they have seen,
-// some of them late.
+// ClusterRollback copies all disks at the end of the run, like a snapshot of virtual machines. The clients continue for
+// a while. All servers are then rolled back to the copies and the clients reconnect, some of them late.
 //
-// The checker "restore" knows which devices have seen a lost entry. Such a device is served nothing until it was told,
-// and its feed never goes on behind a lost event: it would skip the new events that have those numbers. No other device
-// is told.
+// The "restore" checker knows which devices have seen a lost entry. Such a device must not be served until it has been
+// notified, and its feed must not resume after a lost event, because it would skip the new events that reuse those
+// sequence numbers. No other device may be notified.
 //
 // With Arg 1, the disks are copied under load, so their logs can differ and end with uncommitted entries.
 const ClusterRollback FaultKind = "cluster-rollback"
 
-// Die is a death at an exact moment. Its Arg is the Remains of the save in flight. Seeds leave both to the dice.
+// Die crashes a replica at an exact time. Arg is the Remains of the in-flight save. Generated plans use Crash, which
+// chooses both at random.
 const Die FaultKind = "die"
 
-// ClientDie is Die for a client: the save of its outbox is there if Arg is AllThere, and else gone.
+// ClientDie is like Die, but crashes a client. Its in-flight outbox save survives only if Arg is AllThere.
 const ClientDie FaultKind = "client-die"
 
-// LyingDisk makes a replica's disk report saves that it does not keep, until the replica's next
-// life. No protocol survives that, and no seed draws it.
+// LyingDisk makes a replica's disk acknowledge saves without keeping them, until the replica restarts. No protocol can
+// tolerate this, so the generator never draws it.
 const LyingDisk FaultKind = "lying-disk"

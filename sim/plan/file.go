@@ -10,8 +10,8 @@ import (
 	"parley/internal/textfile"
 )
 
-// Read reads one plan, and refuses what would not run as it stands there. What a plan written by hand leaves out is
-// plain: three replicas, two clients, a quiet network, eight seconds.
+// Read reads and validates one plan. Omitted fields default to three replicas, two clients, a reliable network and
+// eight seconds of faults.
 func (c Catalog) Read(r io.Reader) (Plan, error) {
 	p := Plan{Format: planFormat, Profile: Lite, Voters: 3, Clients: 2, Chaos: Span(sizes(Lite).chaos),
 		Knobs: PlainKnobs(), Network: PlainNetwork()}
@@ -29,7 +29,8 @@ func (c Catalog) Read(r io.Reader) (Plan, error) {
 	return p, nil
 }
 
-// number gives faults and operations ids that have none. Each must have its own, for their draws hang on them.
+// assignIDs gives an ID to each fault and operation that has none. IDs must be unique, because they seed the random
+// values of their fault or operation.
 func (p *Plan) number() {
 	last := uint64(0)
 	for _, f := range p.Faults {
@@ -52,7 +53,7 @@ func (p *Plan) number() {
 	}
 }
 
-// Encode writes a plan as JSON, one fault or operation a line.
+// Encode returns the plan as JSON, with one fault or operation per line.
 func (p *Plan) Encode() []byte {
 	head := *p
 	head.Faults = []Fault{}
@@ -64,7 +65,7 @@ func (p *Plan) Encode() []byte {
 	if err != nil {
 		panic(fmt.Sprintf("sim: a plan is plain data, and yet: %v", err))
 	}
-	// The long lists go last, also behind the fields that follow them in Plan.
+	// Write the long lists last, even though other fields follow them in Plan.
 	text = bytes.Replace(text, []byte(",\n \"faults\": [],\n \"ops\": []"), nil, 1)
 	out := bytes.NewBuffer(bytes.TrimSuffix(text, []byte("\n}")))
 	out.WriteString(",\n ")
@@ -101,10 +102,10 @@ func list[T any](out *bytes.Buffer, name string, items []T) {
 // Span is a length or a point of virtual time, written in a plan as "1.5s".
 type Span time.Duration
 
-// MarshalText writes a span as time.Duration does.
+// MarshalText formats a span like a time.Duration.
 func (s Span) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText reads what time.ParseDuration reads; no span is negative.
+// UnmarshalText parses a span with time.ParseDuration, and rejects negative values.
 func (s *Span) UnmarshalText(text []byte) error {
 	d, err := time.ParseDuration(string(text))
 	if err != nil {

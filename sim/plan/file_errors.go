@@ -1,6 +1,7 @@
 package plan
 
-// People write plans by hand, so an error in the JSON names its line and its cause.
+// jsonSpace is the whitespace that this file skips when it locates a JSON error. Plans can be written by hand, so
+// errors include a line number and a likely cause.
 
 import (
 	"encoding/json"
@@ -14,7 +15,7 @@ import (
 
 const jsonSpace = " \t\n"
 
-// decodeOne fills p from a text that has exactly one plan.
+// decodeOne decodes text, which must contain exactly one plan, into p.
 func decodeOne(text string, p *Plan) error {
 	end, err := decodeFirst(text, p)
 	syntax, isSyntax := errors.AsType[*json.SyntaxError](err)
@@ -46,7 +47,7 @@ func decodeFirst(text string, p *Plan) (end int64, err error) {
 	return d.InputOffset(), err
 }
 
-// syntaxCause explains an error that lies between two parts of a text, if it is a usual one.
+// syntaxCause adds a likely cause to a common syntax error. The error occurred between before and rest.
 func syntaxCause(before, rest string, err error) error {
 	beginsWith := func(characters string) bool { return strings.IndexAny(rest, characters) == 0 }
 	endsValue := before != "" && strings.ContainsAny(before[len(before)-1:], `"]}0123456789el`)
@@ -63,12 +64,13 @@ func syntaxCause(before, rest string, err error) error {
 	return err
 }
 
-// offsetOfBadValue finds the value in valid JSON for which decoding has failed: package json tells no place for an
-// unknown field or a bad time. It is the last value of the shortest beginning that fails in the same way.
+// offsetOfBadValue locates the value that made valid JSON fail to decode, because encoding/json reports no offset for
+// an unknown field or an invalid duration. It searches for the shortest prefix that fails with the same error, and
+// returns the offset of that prefix's last value.
 func offsetOfBadValue(text string, failure error) int {
 	type beginning struct {
 		end     int
-		closing string // the brackets that complete it
+		closing string // the brackets that make the prefix valid JSON
 	}
 	var all []beginning
 	closing := ""

@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// People are to chat while the faults strike, also in a lite world, which is short. With half of all kinds of faults
-// its cluster would hardly ever have a leader, and each feature replaces some of its messages with other operations. So
-// faults share a budget of time, and scripts get messages that no feature replaces. Neither depends on the size of the
-// catalog.
+// This file keeps users chatting during the faults of a short lite run. With half of all fault kinds enabled, its
+// cluster would rarely have a leader, and every feature replaces some messages with other operations. Faults therefore
+// share a time budget, and scripts get extra messages that no feature replaces. Neither measure depends on the size of
+// the catalog.
 
-// addMessages puts a message behind every second operation of the first half of each script. It takes half of that
-// operation's rest.
+// addMessages inserts a send after every second operation in the first half of each script. The operation and the send
+// split the original pause between them.
 func addMessages(p *Plan) {
 	const firstID = 1 << 24
 	length := make([]int, p.Clients)
@@ -33,10 +33,12 @@ func addMessages(p *Plan) {
 	p.Ops = ops
 }
 
-// leastCost is about how long an election keeps people waiting, however short the fault was.
+// minFaultCost is the least that a fault is charged against the budget. It is roughly the downtime of an election,
+// which even a brief fault can cause.
 const leastCost = Span(400 * time.Millisecond)
 
-// faultBudget is how long the faults of a lite plan may last together. One plan in five is dense, as std plans are.
+// faultBudget returns the total duration allowed for the faults of a lite plan. One plan in five is as dense as a std
+// plan.
 func faultBudget(p *Plan) Span {
 	if p.Beyond || Dice(p.Seed).Roll(planPurpose, HashText("dense")).UpTo(5) == 0 {
 		return 6 * p.Chaos
@@ -44,8 +46,9 @@ func faultBudget(p *Plan) Span {
 	return p.Chaos
 }
 
-// keepWithinBudget takes the kinds of faults in an order that the seed draws, and keeps the faults that fit. It keeps
-// all that a feature has added, that change members, or that a plan has only once: those are what a world is about.
+// keepWithinBudget visits the fault kinds in a random order and removes the faults that exceed the budget. It always
+// keeps faults that a feature added, that change membership or that occur once per plan, because they define what the
+// run tests.
 func (c Catalog) keepWithinBudget(p *Plan, drawn []Fault) {
 	isOptional := func(f Fault) bool {
 		spec := c.Faults[slices.IndexFunc(c.Faults, func(s FaultSpec) bool { return s.Kind == f.Kind })]
@@ -68,7 +71,7 @@ func (c Catalog) keepWithinBudget(p *Plan, drawn []Fault) {
 	}
 }
 
-// equalsButForID finds a fault again after mixers have renumbered it.
+// equalsButForID reports whether two faults are equal apart from their IDs, which mixers may have changed.
 func (f Fault) equalsButForID(other Fault) bool {
 	other.ID = f.ID
 	return f == other

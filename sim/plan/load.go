@@ -9,21 +9,24 @@ import (
 	"parley/core/raft"
 )
 
-// Load describes a world in which work takes time. It has pages instead of clients, and its servers have production's
-// settings. Of the rest of the plan, only Voters, Chaos, Faults, and the times of saves and packets count.
+// Load describes a run in which processing takes time. It simulates browser tabs instead of scripted clients, and its
+// servers use production settings. The only other plan fields that apply are Voters, Chaos, Faults, and the save and
+// packet latencies.
 type Load struct {
-	Pages      int   `json:"pages"`
-	OlderPages int   `json:"older_pages,omitempty"` // percent of them that are of version 0.4
-	Messages   int   `json:"messages"`              // a second. Each reaches about 100 pages
-	BusyRoom   int   `json:"busy_room,omitempty"`   // further messages a second, in one room of 20
-	Processors int   `json:"processors"`            // of each server
-	Speeds     []int `json:"speeds,omitempty"`      // of each server, in percent of the machine that was measured
+	Pages      int `json:"pages"`
+	OlderPages int `json:"older_pages,omitempty"` // percentage of tabs that run version 0.4
+	Messages   int `json:"messages"`              // per second; each reaches about 100 tabs
+	BusyRoom   int `json:"busy_room,omitempty"`   // additional messages per second, in one room of 20 users
+	Processors int `json:"processors"`            // per server
+	// CPU speed of each server, as a percentage of the reference machine.
+	Speeds []int `json:"speeds,omitempty"`
 }
 
-// LoadBegins is when all pages are online, and work begins to take time. By then the signups' rows are saved.
+// LoadBegins is the time at which all tabs are online and processing starts to take time. The rows of their sign-ups
+// have been saved by then.
 const LoadBegins = 5 * time.Second
 
-// Speed is that of a server, and 100 if Speeds does not list it.
+// Speed returns a server's CPU speed in percent, or 100 if Speeds doesn't list the server.
 func (l *Load) Speed(id raft.ID) int {
 	if int(id) > len(l.Speeds) {
 		return 100

@@ -2,71 +2,77 @@ package plan
 
 import "slices"
 
-// What operators do to the members. A plan lists it among its faults, so it is aimed, triggered and shrunk as they are.
-// Operators do not wait for each other. Each repeats its command on any server until it is in force or rejected, also
-// after all has healed.
+// Membership changes. A plan lists them as faults, so they are targeted, triggered and shrunk in the same way.
+// Operators don't wait for each other. Each retries its command on any server until the command takes effect or is
+// rejected, even after the fault phase.
 const (
-	AddServer FaultKind = "add-server" // one token, with which two spares join; with an odd Arg, one
-	// a spare joins instead of a server, which runs on (Arg 0), is dead (1) or wiped (2)
+	AddServer FaultKind = "add-server" // two spares join with the same token, or one spare if Arg is odd
+	// ReplaceServer replaces a server with a spare. The old server keeps running (Arg 0), is down (1) or is wiped (2).
 	ReplaceServer FaultKind = "replace-server"
-	// the next member goes too (Arg 1), or a minority is cut off (2) or out of space (3)
+	// RemoveServer removes a member. In addition, the next member is removed (Arg 1), or a minority is cut off (2) or
+	// out of disk space (3).
 	RemoveServer FaultKind = "remove-server"
 	MoveServer   FaultKind = "move-server" // a server and the next Arg servers restart at other addresses
-	LeadServer   FaultKind = "lead"        // a server is to lead; the operator gives up when the time is over
+	// An operator transfers leadership to a server, retrying until the fault ends.
+	LeadServer FaultKind = "lead"
 
-	CrashInChange   FaultKind = "crash-in-change"   // a leader dies between two steps of a change
-	IsolateInChange FaultKind = "isolate-in-change" // … or is cut off from its peers
+	CrashInChange FaultKind = "crash-in-change" // the leader crashes between two steps of a change
+	// The leader is cut off from its peers between two steps of a change.
+	IsolateInChange FaultKind = "isolate-in-change"
 
-	// SplitInChange leaves it with as many servers as are just no quorum, and they are asked to read. They are first of
-	// all those who leave, or with Arg 1 those who come.
+	// SplitInChange partitions the leader during a change with just too few servers for a quorum, and sends them reads.
+	// It prefers the departing servers for that group, or the joining servers if Arg is 1.
 	SplitInChange FaultKind = "split-in-change"
 
-	// TimedChanges has a world end with three changes without faults, whose elections and pauses are counted.
+	// TimedChanges ends a run with three fault-free membership changes, and measures their elections and downtime.
 	TimedChanges FaultKind = "timed-changes"
 )
 
-// Joins that go wrong, and other mistakes of operators.
+// Failed joins and other operator mistakes.
 const (
-	// LateJoin uses a token in the millisecond in which it expires, or with Arg 1 some seconds after it was made. From
-	// Arg 2 on it is used at once, by a clock that is within a millisecond of its end.
+	// LateJoin uses a join token in the millisecond in which it expires, or with Arg 1 a few seconds after it was
+	// created. With Arg 2 or more, the token is used immediately, but with a clock that is within a millisecond of the
+	// expiry time.
 	LateJoin FaultKind = "late-join"
 
-	WrongChange FaultKind = "wrong-change" // Arg chooses the mistake: see operators_joins.go in package world
-	// a newcomer knows 1 + Arg%3 feature levels less; from Arg 3 on, the level rises as it asks
+	WrongChange FaultKind = "wrong-change" // Arg selects the operator's mistake
+	// OlderJoin adds a server that is 1 + Arg%3 feature levels behind. With Arg 3 or more, the cluster's level rises
+	// while the server asks to join.
 	OlderJoin    FaultKind = "older-join"
-	LostNewcomer FaultKind = "lost-newcomer" // a newcomer is cut off at once, and replaced
+	LostNewcomer FaultKind = "lost-newcomer" // a joining server is cut off immediately, and then replaced
 )
 
-// Versions, beside those of Plan.Older.
+// Version changes. See also Plan.Older.
 const (
-	// Downgrade puts the version before on a server, whatever level is in force. It may refuse its data, or stop at an
-	// entry because the others raised the level before they heard of it. Then it is upgraded again.
+	// Downgrade installs the previous version on a server, regardless of the active feature level. The server may
+	// reject its data, or stop at an entry because its peers raised the level before they learned of the downgrade. It
+	// is then upgraded again.
 	Downgrade FaultKind = "downgrade"
 
-	// FoundedWithRooms says that a cluster of mixed versions was founded with that level, which comes by
-	// itself once all know it.
+	// FoundedWithRooms means that a mixed-version cluster was founded with the rooms feature level, which activates
+	// automatically once all servers support it.
 	FoundedWithRooms FaultKind = "founded-with-rooms"
 
-	// OldRelease says that an earlier release has founded the cluster, and that all servers run it. Arg is its feature
-	// level. Without an Upgrade, the servers get the new version when all heals, and only a crowd in the epilogue
-	// raises the level. Plan.Older takes precedence over it.
+	// OldRelease means that the cluster was founded by an earlier release, which all servers still run. Arg is that
+	// release's feature level. Without an Upgrade, the servers get the new version when the fault phase ends, and only
+	// the epilogue's simulated users raise the level. Plan.Older takes precedence.
 	OldRelease FaultKind = "old-release"
 
-	// Upgrade restarts the servers with the new version, one after the other, and asks for the newest level. Each is
-	// down for For.
+	// Upgrade restarts the servers one at a time with the new version, and requests the newest feature level. For is
+	// the downtime of each server.
 	Upgrade FaultKind = "upgrade"
 )
 
-// ChangesMembers says that the members may change.
+// ChangesMembers reports whether the cluster's membership can change during the run.
 func (p *Plan) ChangesMembers() bool {
 	return slices.ContainsFunc([]FaultKind{AddServer, ReplaceServer, RemoveServer, MoveServer, LeadServer,
 		LateJoin, WrongChange, OlderJoin, LostNewcomer, TimedChanges}, p.Expects)
 }
 
-// Machines is how many servers a world has room for.
+// Machines returns the number of server slots in the run, including any spares that it needs.
 func (p *Plan) Machines() int {
 	if p.Expects(TimedChanges) {
-		return min(p.Voters+p.Spares+2, MaxMachines) // the spares may be used up by then
+		return min(p.Voters+p.Spares+2, MaxMachines) // earlier changes may have used up the spares
 	}
 	if p.ChangesMembers() {
 		return p.Voters + p.Spares
@@ -74,7 +80,8 @@ func (p *Plan) Machines() int {
 	return p.Voters
 }
 
-// drawSpares gives spares to three plans in ten. Only those draw changes.
+// drawSpares returns a number of spare servers, which is non-zero for three plans in ten. Only those plans get
+// membership changes.
 func drawSpares(r *Roll) int {
 	if !r.Ppm(300_000) {
 		return 0

@@ -1,22 +1,24 @@
 package plan
 
-// Move is one thing that a crowd does at the end of a world. A crowd works in turns, and draws its moves while the
-// world runs, so a generated plan lists none. Shrinking writes down those of a run, and then removes some.
+// Move is one action of the crowd, the simulated users who try edge cases at the end of a run. The crowd works in turns
+// and draws its moves during the run, so a generated plan lists none. Shrinking records a run's moves and then removes
+// some.
 type Move struct {
 	Turn string `json:"turn"`
-	// "turn" for the turn as a whole; else a command, a query, or the like of "restart"
+	// Do is "turn" for a whole turn. Otherwise it names a command, a query or an action such as "restart".
 	Do  string `json:"do"`
-	Nth int    `json:"nth,omitempty"` // how many of this kind came before it in its turn
-	// random values that the crowd had used. It goes on from there, whatever was removed
+	Nth int    `json:"nth,omitempty"` // the number of earlier moves of this kind in the turn
+	// Drawn is the crowd's position in its random stream before this move. A replay resumes from it, so removing other
+	// moves doesn't affect this one.
 	Drawn uint64 `json:"drawn"`
 	Arg   int    `json:"arg,omitempty"` // a choice that would otherwise depend on earlier turns
 }
 
-// IsTurn says that the move stands for a whole turn.
+// IsTurn reports whether the move represents a whole turn.
 func (m Move) IsTurn() bool { return m.Do == "turn" }
 
-// Drawn returns how many values the series has given.
+// Drawn returns the number of values that the stream has produced.
 func (r *Roll) Drawn() uint64 { return r.ordinal }
 
-// Resume makes the series go on as if it had given so many values.
+// Resume repositions the stream as if it had produced drawn values.
 func (r *Roll) Resume(drawn uint64) { r.ordinal = drawn }

@@ -5,30 +5,30 @@ import (
 	"time"
 )
 
-// Network is how links behave between faults.
+// Network describes how links behave while no fault is active.
 type Network struct {
 	DelayMin Span  `json:"delay_min"`
 	DelayMax Span  `json:"delay_max"`
-	Shape    Shape `json:"shape,omitempty"` // of the delays
-	// so many packets take up to a hundred times as long, which reorders them
+	Shape    Shape `json:"shape,omitempty"` // the distribution of delays
+	// SlowPpm is the number of packets per million that take up to a hundred times longer, which reorders them.
 	SlowPpm uint32 `json:"slow_ppm,omitempty"`
 	LossPpm uint32 `json:"loss_ppm,omitempty"`
 	DupPpm  uint32 `json:"dup_ppm,omitempty"`
-	LatePpm uint32 `json:"late_ppm,omitempty"` // so many leave a copy that arrives later …
-	LateMax Span   `json:"late_max,omitempty"` // … by up to so much; nothing: five seconds
+	LatePpm uint32 `json:"late_ppm,omitempty"` // packets per million that are delivered again later
+	LateMax Span   `json:"late_max,omitempty"` // maximum delay of such a late copy; 0 means five seconds
 
-	Rate    int  `json:"rate,omitempty"`     // bytes a second through a link; 0: any number
-	Queue   int  `json:"queue,omitempty"`    // bytes that may wait for it
-	DropAny bool `json:"drop_any,omitempty"` // a full queue drops any packet, else the oldest
+	Rate    int  `json:"rate,omitempty"`     // link bandwidth in bytes per second; 0 means unlimited
+	Queue   int  `json:"queue,omitempty"`    // capacity of a link's send queue, in bytes
+	DropAny bool `json:"drop_any,omitempty"` // a full queue drops a random packet instead of the oldest
 
-	Streams bool    `json:"streams,omitempty"` // connections, not datagrams
-	Clients *Delays `json:"clients,omitempty"` // of clients' streams; nil: the same
+	Streams bool    `json:"streams,omitempty"` // links are ordered connections rather than datagrams
+	Clients *Delays `json:"clients,omitempty"` // delays of client connections; nil means the same as for peers
 }
 
 // PeerDelays returns the delays of links between servers.
 func (n *Network) PeerDelays() Delays { return Delays{n.DelayMin, n.DelayMax, n.Shape} }
 
-// rate is where a network keeps how often an accident happens to a packet.
+// faultRate returns a pointer to the rate of the named packet fault, or nil if the name is unknown.
 func (n *Network) rate(accident string) *uint32 {
 	switch accident {
 	case "loss":
@@ -43,27 +43,27 @@ func (n *Network) rate(accident string) *uint32 {
 	return nil
 }
 
-// Delays say how long a link takes.
+// Delays is the latency distribution of a link.
 type Delays struct {
 	Min   Span  `json:"min"`
 	Max   Span  `json:"max"`
 	Shape Shape `json:"shape,omitempty"`
 }
 
-// Shape says how delays spread between the least and the greatest.
+// Shape is the distribution of delays between their minimum and maximum.
 type Shape string
 
-// The shapes.
+// The delay distributions.
 const (
-	Uniform     Shape = ""            // anything between, which reorders
-	Constant    Shape = "constant"    // always the greatest: nothing is ever overtaken
-	Exponential Shape = "exponential" // half of them within a sixth of the way, one in fifty beyond the greatest
-	TwoMode     Shape = "two-mode"    // mostly near the least; one in sixteen far beyond the greatest
+	Uniform     Shape = ""            // anywhere in the range, which reorders packets
+	Constant    Shape = "constant"    // always the maximum, so packets are never reordered
+	Exponential Shape = "exponential" // half in the lowest sixth of the range, and one in fifty above the maximum
+	TwoMode     Shape = "two-mode"    // mostly near the minimum, but one in sixteen far above the maximum
 )
 
 func shapes() []Shape { return []Shape{Uniform, Constant, Exponential, TwoMode} }
 
-// Draw gives one delay.
+// Draw returns a random delay.
 func (d *Delays) Draw(r *Roll) time.Duration {
 	least := time.Duration(d.Min)
 	most := time.Duration(d.Max)
@@ -81,9 +81,9 @@ func (d *Delays) Draw(r *Roll) time.Duration {
 	return r.Between(least, most)
 }
 
-// exponential turns 64 random bits into an exponentially distributed length of this mean, without a
-// floating point number: leading zeros give -log2 of the bits as a fraction of one, what follows the
-// first one its fraction, on a straight line. 45,426 is ln 2 in parts of 65,536.
+// exponential converts 64 random bits into an exponentially distributed duration with the given mean, without floating
+// point. It treats x as a fraction of one and approximates -log2(x): the leading zeros give the integer part, and the
+// bits after the first one are interpolated linearly. 45,426 is ln 2 in units of 1/65,536.
 func exponential(x uint64, mean time.Duration) time.Duration {
 	zeros := bits.LeadingZeros64(x | 1)
 	fraction := (x << zeros << 1) >> 48

@@ -2,79 +2,80 @@ package plan
 
 import "slices"
 
-// What clients do. Names refer to the accounts of all clients: "u0", "u1", …
+// The basic client operations. The clients' accounts are named "u0", "u1" and so on.
 const (
 	DoSend     OpKind = "send"
 	DoList     OpKind = "list"
 	DoHistory  OpKind = "history"
 	DoWhoami   OpKind = "whoami"
-	DoLogout   OpKind = "logout"   // and log in again on a new device
-	DoDelete   OpKind = "delete"   // and sign up again
-	DoTakeover OpKind = "takeover" // of somebody else's account, for a while
+	DoLogout   OpKind = "logout"   // sign out, then sign in on a new device
+	DoDelete   OpKind = "delete"   // delete the account, then sign up again
+	DoTakeover OpKind = "takeover" // sign in to another client's account for a while
 	DoPasswd   OpKind = "passwd"
-	DoRepeat   OpKind = "repeat" // ask once more what was answered already
+	DoRepeat   OpKind = "repeat" // resend a request that already got a response
 	DoRest     OpKind = "rest"
 
-	DoDouble    OpKind = "double"     // send what is under way to other servers as well
-	DoPeek      OpKind = "peek"       // read an old view on purpose
-	DoBrowse    OpKind = "browse"     // read a conversation backwards, or by the name of the other
-	DoReadTwice OpKind = "read-twice" // read the feed a second time from an earlier cursor, or end that
-	DoMoveFeed  OpKind = "move-feed"  // detach, and attach somewhere
-	DoHurry     OpKind = "hurry"      // send, and do not wait: then take it up again, or burn its number
-	DoBlock     OpKind = "block"      // somebody, or end that
-	DoSquat     OpKind = "squat"      // sign up under somebody else's name, if it is free; else visit
-	DoOverclaim OpKind = "overclaim"  // claim to have events, answers or a device, and not have them
-	DoQuit      OpKind = "quit"       // send, and log out without waiting for the answers
-	DoMistype   OpKind = "mistype"    // log in, change the password or delete the account with a wrong password
+	DoDouble    OpKind = "double"     // also send the pending requests to other servers
+	DoPeek      OpKind = "peek"       // make a deliberately stale read
+	DoBrowse    OpKind = "browse"     // read a conversation backwards, or by the other user's name
+	DoReadTwice OpKind = "read-twice" // start or stop a second feed from an earlier cursor
+	DoMoveFeed  OpKind = "move-feed"  // detach the feed and attach it to a random server
+	DoHurry     OpKind = "hurry"      // send without waiting, then resume the command or void its sequence number
+	DoBlock     OpKind = "block"      // block or unblock a user
+	// Sign up with another client's name if it is free, and otherwise visit that account.
+	DoSquat     OpKind = "squat"
+	DoOverclaim OpKind = "overclaim" // falsely claim to have events, responses or a device
+	DoQuit      OpKind = "quit"      // send, then sign out without waiting for the responses
+	DoMistype   OpKind = "mistype"   // use a wrong password to sign in, change the password or delete the account
 )
 
-// What people do in the worlds that have rooms. Mostly they know which rooms they are in and what they have said: they
-// take it from the ledger. Now and then they try what they may not do.
+// Operations in runs with rooms. Clients mostly act on their real memberships and messages, which they look up in the
+// ledger, but occasionally attempt something forbidden.
 const (
-	DoRoomSend OpKind = "room-send" // some messages, with mentions and replies
-	DoRoom     OpKind = "room"      // create, join, leave, invite, remove, give a role, set a topic or archive
-	DoRoomRead OpKind = "room-read" // a page, an unread count, a list, or what a catch-up event has named
-	DoEdit     OpKind = "edit"      // edit a message or take it back, in a room or a direct conversation
-	DoMarkRead OpKind = "mark-read" // or unread
+	DoRoomSend OpKind = "room-send" // send a few messages, with mentions and replies
+	DoRoom     OpKind = "room"      // create, join, leave, invite, remove, assign a role, set a topic or archive
+	DoRoomRead OpKind = "room-read" // read a history page, an unread count, a list, or the range in a catch-up event
+	DoEdit     OpKind = "edit"      // edit or delete a message in a room or a direct conversation
+	DoMarkRead OpKind = "mark-read" // mark a conversation as read or unread
 )
 
-// DoLimit is to make a room and invite somebody, to clean up after somebody, or to leave many rooms. An operator may
-// set a limit meanwhile.
+// DoLimit creates a room and invites a user, cleans up after a user, or leaves many rooms. An operator may change a
+// limit concurrently.
 const DoLimit OpKind = "limit"
 
-// What people do in the worlds that have administration. Registration begins open, so that the other
-// workloads need no invites.
+// Operations in runs with administration. Registration is initially open, so that other workloads need no invites.
 const (
-	DoOperate OpKind = "operate" // as an operator, on any server: give a role, or make or revoke an invite
-	// invite, revoke, give a role, suspend, resume or reset a password; members mostly ask for the role
+	DoOperate OpKind = "operate" // as an operator on any server, assign a role, or create or revoke an invite
+	// DoAdminister invites, revokes, assigns a role, suspends, resumes or resets a password. An ordinary member usually
+	// requests the administrator role instead.
 	DoAdminister OpKind = "administer"
 	DoJoin       OpKind = "join" // sign up as a guest with a recent invite, for a while
 )
 
-// What administrators and operators do in the worlds that change settings.
+// Operations of administrators and operators in runs that change settings.
 const (
-	DoSet    OpKind = "set"    // change a setting, as an administrator or else as an operator
+	DoSet    OpKind = "set"    // change a setting as an administrator, or failing that as an operator
 	DoManage OpKind = "manage" // as an operator: suspend, resume or delete an account, or set its password
 )
 
 // DoSearch searches on any server.
 const DoSearch OpKind = "search"
 
-// What people do in the worlds that have notifications.
+// Operations in runs with notifications.
 const (
-	DoSubscribe OpKind = "subscribe" // again, at another endpoint or at a bad one; or unsubscribe
-	DoAlert     OpKind = "alert"     // write to somebody who has a subscription
+	DoSubscribe OpKind = "subscribe" // subscribe again, at another endpoint or at an invalid one, or unsubscribe
+	DoAlert     OpKind = "alert"     // send a message to a user who has a push subscription
 	DoEmail     OpKind = "email"     // manage an address, request a link or send a direct message
 )
 
-// HasNotifications says that servers get a key for Web Push, and that there are push services.
+// HasNotifications reports whether the run has push services and gives its servers a Web Push key.
 func (p *Plan) HasNotifications() bool {
 	return p.AllRules || slices.ContainsFunc(p.Ops, func(o Op) bool {
 		return o.Kind == DoSubscribe || o.Kind == DoAlert || o.Kind == DoEmail
 	})
 }
 
-// HasRooms says that some operation is about rooms.
+// HasRooms reports whether any operation involves rooms.
 func (p *Plan) HasRooms() bool {
 	kinds := []OpKind{DoRoomSend, DoRoom, DoRoomRead, DoEdit, DoMarkRead, DoLimit, DoAlert}
 	return slices.ContainsFunc(p.Ops, func(o Op) bool { return slices.Contains(kinds, o.Kind) })

@@ -6,55 +6,56 @@ import (
 	"time"
 )
 
-// Liveness is the second phase of a run: what the chaos did heals, but for a few replicas, the exiles, with
-// whom something is wrong for good. The others, the core, are a majority, and owe all that is promised.
+// Liveness describes the phase that follows the fault phase. All faults heal, except that a few replicas (the exiles)
+// stay faulty throughout. The other replicas (the core) form a majority and must meet every liveness guarantee.
 type Liveness struct {
-	For Span `json:"for"` // how long the core is held to it; 0: there is no such phase
-	// clocks run alike, and every packet takes the same time: nothing but the replicas' own draws tells them apart
+	For Span `json:"for"` // duration of the phase; 0 skips it
+	// Even removes clock drift and gives every packet the same delay, so that only the replicas' own randomness breaks
+	// symmetry.
 	Even   bool    `json:"even,omitempty"`
 	Exiles []Exile `json:"exiles,omitempty"`
 }
 
-// Exile is a replica outside the core, and what is wrong with it.
+// Exile is a replica that stays faulty throughout a liveness phase.
 type Exile struct {
-	On  Target `json:"on"` // a replica, or whoever leads when the phase begins
+	On  Target `json:"on"` // a replica, or the leader at the start of the phase
 	How Wrong  `json:"how"`
-	Arg uint64 `json:"arg,omitempty"` // chooses a member of the core
+	Arg uint64 `json:"arg,omitempty"` // selects a member of the healthy majority
 }
 
-// Wrong is what can be wrong for good. No exile has a link to another: together with a part of the core
-// they could rightly rule the rest of it.
+// Wrong is the kind of failure that an exile has. Exiles never have links to each other, because they could otherwise
+// form a legitimate quorum with part of the healthy majority and exclude the rest.
 type Wrong string
 
-// What is wrong with exiles.
+// The failures that an exile can have.
 const (
 	Down          Wrong = "down"
-	Asleep        Wrong = "asleep"    // paused for ever
-	CutOff        Wrong = "cut-off"   // no packet comes or goes
-	Mute          Wrong = "mute"      // it hears all, and nobody hears it
-	HardOfHearing Wrong = "deaf"      // all hear it, and it hears nobody
-	Bridged       Wrong = "bridged"   // it has one member of the core to talk to
-	Whispers      Wrong = "whispers"  // it hears all, and one member of the core hears it
+	Asleep        Wrong = "asleep"    // paused throughout
+	CutOff        Wrong = "cut-off"   // can neither send nor receive
+	Mute          Wrong = "mute"      // can receive but not send
+	HardOfHearing Wrong = "deaf"      // can send but not receive
+	Bridged       Wrong = "bridged"   // connected to only one healthy replica
+	Whispers      Wrong = "whispers"  // receives from all replicas, but can send to only one healthy replica
 	FarOff        Wrong = "far-off"   // packets take longer than an election timeout
-	WornDisk      Wrong = "worn-disk" // saves take very long
+	WornDisk      Wrong = "worn-disk" // saves are very slow
 )
 
-// Damaged is not drawn: it is what the chaos left behind on a disk. Its replica has halted or may do so
-// at any time, and is kept down.
+// Damaged is never drawn. It describes a replica whose disk was corrupted in the fault phase. Such a replica has halted
+// or may halt at any time, so it is kept down.
 const Damaged Wrong = "damaged"
 
 func wrongs() []Wrong {
 	return []Wrong{Down, Asleep, CutOff, Mute, HardOfHearing, Bridged, Whispers, FarOff, WornDisk}
 }
 
-// HasPartner says that an exile of this kind and one of the core can work together. Where two are a majority
-// they rightly do, and the rest of the core may get nothing.
+// HasPartner reports whether an exile of this kind can exchange messages with one healthy replica. If two replicas are
+// a majority, that pair can legitimately make progress without the other healthy replica.
 func (h Wrong) HasPartner() bool { return h == Bridged || h == Whispers }
 
 // Phases returns the liveness phases, in their order.
 func (p *Plan) Phases() []Liveness { return append([]Liveness{p.Liveness}, p.Again...) }
 
-// drawAgain draws more second phases. In each somebody is outside the core, if that is possible.
+// drawExtraPhases draws n further liveness phases. It tries to give each at least one exile.
 func drawAgain(r *Roll, voters, n int) []Liveness {
 	var all []Liveness
 	for range n {
@@ -68,7 +69,7 @@ func drawAgain(r *Roll, voters, n int) []Liveness {
 	return all
 }
 
-// drawLiveness draws who is outside the core and why.
+// drawLiveness draws a liveness phase: its duration, its exiles and their failures.
 func drawLiveness(r *Roll, voters int) Liveness {
 	l := Liveness{For: Span(r.Between(600*time.Millisecond, 1200*time.Millisecond))}
 	ids := make([]int, voters)

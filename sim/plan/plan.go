@@ -15,155 +15,161 @@ import (
 	"parley/core/raft"
 )
 
-// Plan is all that goes into a run: who takes part, under which conditions, what happens to them
-// and what they do. Generate makes one from a seed; it can be written by hand as well, and parts can
-// be cut out of it: what is left means the same as before.
+// Plan is the complete input of a simulation run: its participants, conditions, faults and operations. A plan can be
+// generated from a seed or written by hand. Removing some of its parts doesn't change the meaning of the rest.
 type Plan struct {
-	Format   int        `json:"format"` // planFormat
-	Seed     uint64     `json:"seed"`   // of the dice
-	Profile  Profile    `json:"profile"`
-	Note     string     `json:"note,omitempty"` // for people
-	Voters   int        `json:"voters"`
-	Clients  int        `json:"clients"`
-	Multi    bool       `json:"multi,omitempty"`    // login policy multi
-	Password bool       `json:"password,omitempty"` // accounts have passwords
-	Search   bool       `json:"search,omitempty"`   // the history is judged without its positions, too
-	Older    []int      `json:"older,omitempty"`    // replicas that begin as the version before: a rolling upgrade
-	Beyond   bool       `json:"beyond,omitempty"`   // damage may exceed what is survived; then who halts is right, too
-	Chaos    Span       `json:"chaos"`              // how long faults happen; then all heals
+	Format   int     `json:"format"` // must equal planFormat
+	Seed     uint64  `json:"seed"`   // seeds the run's random values
+	Profile  Profile `json:"profile"`
+	Note     string  `json:"note,omitempty"` // a free-form description
+	Voters   int     `json:"voters"`
+	Clients  int     `json:"clients"`
+	Multi    bool    `json:"multi,omitempty"`    // an account can be signed in on several devices
+	Password bool    `json:"password,omitempty"` // accounts have passwords
+	Search   bool    `json:"search,omitempty"`   // also check linearizability by search, without using log positions
+	// Replicas that start on the previous version, for a rolling upgrade.
+	Older []int `json:"older,omitempty"`
+	// Corruption may exceed what the cluster tolerates, so halting is also correct.
+	Beyond   bool       `json:"beyond,omitempty"`
+	Chaos    Span       `json:"chaos"` // duration of the fault phase, after which all faults heal
 	Knobs    Knobs      `json:"knobs"`
 	Network  Network    `json:"network"`
-	Liveness Liveness   `json:"liveness,omitzero"` // the second phase …
-	Again    []Liveness `json:"again,omitempty"`   // … and more of them, one after the other
+	Liveness Liveness   `json:"liveness,omitzero"` // the first liveness phase
+	Again    []Liveness `json:"again,omitempty"`   // further liveness phases, in order
 	Faults   []Fault    `json:"faults"`
-	Ops      []Op       `json:"ops"` // of each client in this order
+	Ops      []Op       `json:"ops"` // each client performs its operations in this order
 
-	// Still turns the dice of links and disks off: packets and saves take the least time they may, and
-	// nothing is lost, doubled or late but what Deviations lists.
+	// Still disables random link and disk behaviour. Packets and saves take the minimum time, and only the packets
+	// listed in Deviations are lost, duplicated or delayed.
 	Still      bool        `json:"still,omitempty"`
 	Deviations []Deviation `json:"deviations,omitempty"`
 
-	Moves []Move `json:"moves,omitempty"` // if there are any, crowds make only these
+	Moves []Move `json:"moves,omitempty"` // if not empty, the epilogue's simulated users make only these moves
 
-	Failovers bool `json:"failovers,omitempty"` // at its end the world times some failovers: Stats.Failovers
+	Failovers bool `json:"failovers,omitempty"` // the run ends by timing several failovers; see Stats.Failovers
 	Restarts  bool `json:"restarts,omitempty"`  // the run ends with restarts while other servers are silent
 
-	Degraded *Degraded `json:"degraded,omitempty"` // nil: the run ends without that scenario
+	Degraded *Degraded `json:"degraded,omitempty"` // conditions for the degraded-cluster scenario; nil skips it
 
-	Spares int  `json:"spares,omitempty"` // machines that may join; their ids follow those of the voters
-	Prefer bool `json:"prefer,omitempty"` // the winner of an election hands over to a lower voter, as in production
+	Spares int `json:"spares,omitempty"` // machines that may join; their ids follow those of the voters
+	// An election winner transfers leadership to a voter with a lower ID, as in production.
+	Prefer bool `json:"prefer,omitempty"`
 	Newest bool `json:"newest,omitempty"` // the cluster is founded with the newest feature level, as in production
-	Team   bool `json:"team,omitempty"`   // it is founded with a minimum for passwords and a schedule of backups
+	Team   bool `json:"team,omitempty"`   // the cluster is founded with a minimum password length and a backup schedule
 
-	AllRules bool `json:"all_rules,omitempty"` // a crowd also gives the commands that it otherwise leaves to clients
+	// The epilogue's simulated users also send the commands that they normally leave to clients.
+	AllRules bool `json:"all_rules,omitempty"`
 
-	Load *Load `json:"load,omitempty"` // nil: work takes no time
+	Load *Load `json:"load,omitempty"` // if nil, processing takes no time
 
-	// Unstruck are the kinds of faults that a run had planned, and of which none struck. Its pinned plan names them,
-	// because some kinds change a world by being planned: they bring spare machines, operators or a drill.
+	// Unstruck lists the fault kinds that a run planned but never injected. The run's pinned plan keeps them, because
+	// merely planning some kinds changes the run by adding spare machines, operators or an epilogue scenario.
 	Unstruck []FaultKind `json:"unstruck,omitempty"`
 }
 
-// planFormat is raised when an older plan would mean something else.
+// planFormat is the version of the plan format. Increment it when the meaning of existing plans changes.
 const planFormat = 1
 
-// Profile says how large the worlds of a sweep are.
+// Profile selects the size of generated runs.
 type Profile string
 
 // The profiles.
 const (
-	Lite Profile = "lite" // some ten virtual seconds, some two hundred operations
-	Std  Profile = "std"  // a minute, some fifteen hundred operations
-	Long Profile = "long" // ten minutes, with what only builds up in them
+	Lite Profile = "lite" // about ten virtual seconds and two hundred operations
+	Std  Profile = "std"  // about a minute and 1,500 operations
+	Long Profile = "long" // ten minutes, to find problems that accumulate slowly
 
-	UnderLoad Profile = "load" // thousands of pages, and servers whose work takes time
+	UnderLoad Profile = "load" // thousands of browser tabs, and servers whose processing takes time
 )
 
-// Knobs make rare things common, without a hook in production code.
+// Knobs are settings that make rare conditions common without test hooks in production code.
 type Knobs struct {
-	KeepEntries    int  `json:"keep_entries"` // log entries kept behind the applied index
-	MaxAppend      int  `json:"max_append"`   // bytes per append message
-	MaxQueue       int  `json:"max_queue"`    // undelivered events per account
-	Lease          Span `json:"lease"`        // cluster time
-	Effects        Span `json:"effects"`      // how long row changes wait for company
-	Window         int  `json:"window"`       // commands a client may have in flight
-	Page           int  `json:"page"`         // messages a client asks for at once, at most
-	SaveMin        Span `json:"save_min"`     // a save takes between these
-	SaveMax        Span `json:"save_max"`
-	MaxInflight    int  `json:"max_inflight,omitempty"`    // bytes of entries on their way to a peer
-	MaxUncommitted int  `json:"max_uncommitted,omitempty"` // bytes of entries not committed, then calls are busy
-	SnapshotChunk  int  `json:"snapshot_chunk,omitempty"`  // bytes of a snapshot per message
-	DigestEvery    int  `json:"digest_every,omitempty"`    // entries between two comparisons of rows
-	DriftPpm       int  `json:"drift_ppm"`                 // clocks run up to so much too fast or too slow
+	KeepEntries int  `json:"keep_entries"` // log entries kept behind the applied index
+	MaxAppend   int  `json:"max_append"`   // bytes per append message
+	MaxQueue    int  `json:"max_queue"`    // undelivered events per account
+	Lease       Span `json:"lease"`        // session lease, in cluster time
+	Effects     Span `json:"effects"`      // how long row changes wait to be batched
+	Window      int  `json:"window"`       // commands a client may have in flight
+	Page        int  `json:"page"`         // maximum messages per history request
+	SaveMin     Span `json:"save_min"`     // minimum latency of a save
+	SaveMax     Span `json:"save_max"`
+	MaxInflight int  `json:"max_inflight,omitempty"` // maximum bytes of entries in flight to a peer
+	// Bytes of uncommitted entries above which calls are rejected as busy.
+	MaxUncommitted int `json:"max_uncommitted,omitempty"`
+	SnapshotChunk  int `json:"snapshot_chunk,omitempty"` // bytes of a snapshot per message
+	DigestEvery    int `json:"digest_every,omitempty"`   // entries between two comparisons of row digests
+	DriftPpm       int `json:"drift_ppm"`                // maximum clock drift in either direction
 
-	MaxDevices int  `json:"max_devices,omitempty"` // of one account; 0: as in production
+	MaxDevices int  `json:"max_devices,omitempty"` // per account; 0 means the production limit
 	Hashing    Span `json:"hashing,omitempty"`     // how long it takes to check or hash a password
-	Outbox     Span `json:"outbox,omitempty"`      // a client's save takes up to so long; 0: 3 ms
-	Scrub      Span `json:"scrub,omitempty"`       // the pause of the scrubber; 0: two seconds
+	Outbox     Span `json:"outbox,omitempty"`      // maximum latency of a client's outbox save; 0 means 3 ms
+	Scrub      Span `json:"scrub,omitempty"`       // the scrubber's pause between reads; 0 means two seconds
 
-	CutWithRows bool `json:"cut_with_rows,omitempty"` // as in production; without, the log is cut at more moments
-	KeepAway    Span `json:"keep_away,omitempty"`     // how long the log is kept for a silent peer
-	// stale reads end so long after the last contact with a majority; 0: never
+	// Compact the log only with row saves, as in production; false compacts more often.
+	CutWithRows bool `json:"cut_with_rows,omitempty"`
+	KeepAway    Span `json:"keep_away,omitempty"` // how long the log is kept for a silent peer
+	// StaleFor is how long a server keeps serving stale reads after its last contact with a majority. 0 means no limit.
 	StaleFor Span `json:"stale_for,omitempty"`
 
-	// how long the log keeps an erased text; 0: as in production, and nobody waits for that
+	// PurgeAfter is how long erased text stays in the log. 0 means the production delay, which the run doesn't wait
+	// for.
 	PurgeAfter Span `json:"purge_after,omitempty"`
 
-	BusyDelay Span `json:"busy_delay,omitempty"` // row changes wait so much longer after a batch with many hot rows
-	SlowSave  Span `json:"slow_save,omitempty"`  // a leader hands over for its disk after so long at the earliest
+	BusyDelay Span `json:"busy_delay,omitempty"` // extra batching delay after a batch with many hot rows
+	SlowSave  Span `json:"slow_save,omitempty"`  // minimum save latency at which a leader transfers leadership
 
 	Distant bool `json:"distant,omitempty"` // servers have raft.Config.EagerReads and GiveWay, as in production
 
 	Adaptive bool `json:"adaptive,omitempty"` // as in raft.Config, except on servers of an older release
 
-	// as in replica.Config; plans with an old-image fault use production's
+	// SurveyWait is as in replica.Config. Plans with an old-image fault use the production value.
 	SurveyWait Span `json:"survey_wait,omitempty"`
 
-	// as in replica.Config. It is so low that a room of three counts as large
+	// BroadcastBytes is as in replica.Config, but low enough that a room of three counts as large.
 	BroadcastBytes int `json:"broadcast_bytes,omitempty"`
 
 	TakeBursts bool `json:"take_bursts,omitempty"` // as in replica.Config
 
 	Sizes chat.Sizes `json:"sizes,omitzero"`
 
-	// As in replica.Config:
+	// These fields are as in replica.Config.
 	TrackLost   bool `json:"track_lost,omitempty"`
 	ShortDelay  Span `json:"short_delay,omitempty"`
 	CountQueued bool `json:"count_queued,omitempty"`
-	DrainEvery  Span `json:"drain_every,omitempty"` // 0: a planned stop resigns at once
-	// a server whose save takes so long stops serving; 0: it ends, and starts again
+	DrainEvery  Span `json:"drain_every,omitempty"` // if 0, a graceful shutdown resigns immediately
+	// StallAfter is the save latency at which a server stops serving. If it is 0, the server exits and restarts
+	// instead.
 	StallAfter Span `json:"stall_after,omitempty"`
 }
 
-// Op is one thing that a client does when it has done the one before.
+// Op is one operation in a client's script. It starts when the previous one has finished.
 type Op struct {
-	ID     uint64 `json:"id"` // its own draws hang on it
+	ID     uint64 `json:"id"` // seeds the operation's random values
 	Client int    `json:"client"`
 	Kind   OpKind `json:"op"`
-	To     int    `json:"to,omitempty"`   // of an account
-	Rest   Span   `json:"rest,omitempty"` // before it
+	To     int    `json:"to,omitempty"`   // the index of the target account
+	Rest   Span   `json:"rest,omitempty"` // the pause before the operation
 
-	// A send with a Text is timed: the client gives that one message at At, whatever its script is doing. It is left
-	// out if the client is not signed in then, or if the chaos is over. A history with an At is timed too: the client
-	// reads its conversation with To.
+	// A send with a Text is timed: the client sends that message at At, independently of its script. It is skipped if
+	// the client isn't signed in or the fault phase is over. A history operation with an At is also timed, and reads
+	// the client's conversation with To.
 	At   Span   `json:"at,omitempty"`
 	Text string `json:"text,omitempty"`
 }
 
-// IsTimed says that the operation happens at At, and is no part of its client's script.
+// IsTimed reports whether the operation runs at At instead of as part of its client's script.
 func (o Op) IsTimed() bool { return o.Text != "" || o.At != 0 }
 
-// Fault is one thing that goes wrong, at a time, for a time.
+// Fault is an injected fault, with its start time and duration.
 type Fault struct {
-	ID   uint64    `json:"id"` // its own draws hang on it
+	ID   uint64    `json:"id"` // seeds the fault's random values
 	At   Span      `json:"at"`
 	For  Span      `json:"for,omitempty"`
 	Kind FaultKind `json:"kind"`
 	On   Target    `json:"on,omitempty"`
-	Arg  uint64    `json:"arg,omitempty"` // what the kind makes of it
+	Arg  uint64    `json:"arg,omitempty"` // its meaning depends on Kind
 
-	// A fault with When looks before it strikes: it waits, from At on, for the Nth time that the mark is
-	// made.
+	// If When is set, the fault is triggered the Nth time that this coverage point is reached, counting from At.
 	When Mark `json:"when,omitempty"`
 	Nth  int  `json:"nth,omitempty"`
 }
@@ -179,24 +185,24 @@ func (f Fault) String() string {
 // FaultKind names a kind of fault.
 type FaultKind string
 
-// OpKind names what a client does next.
+// OpKind names a kind of client operation.
 type OpKind string
 
-// Mark names something that should happen sometimes: a sweep in which it never does has a hole. A mark
-// is also a moment at which a fault may strike.
+// Mark is a coverage point: a condition that a large batch of runs must reach at least once. A mark can also trigger a
+// fault.
 type Mark string
 
-// The largest worlds that make sense.
+// Size limits for plans.
 const (
 	MaxVoters   = 7
 	MaxMachines = 12 // voters and spares
 	maxClients  = 64
-	maxText     = 1000 // bytes of a timed send
+	maxText     = 1000 // bytes of text in a timed send
 	MaxChaos    = Span(10_000 * time.Hour)
-	maxLiveness = Span(10 * time.Minute) // somebody is busy all that time
+	maxLiveness = Span(10 * time.Minute) // a probe client is active throughout the phase
 )
 
-// VoterIDs returns the ids of the founders.
+// VoterIDs returns the IDs of the founding members.
 func (p *Plan) VoterIDs() []raft.ID {
 	var ids []raft.ID
 	for i := range p.Voters {
@@ -205,7 +211,7 @@ func (p *Plan) VoterIDs() []raft.ID {
 	return ids
 }
 
-// Script is what one client does, without its timed operations.
+// Script returns a client's operations in order, excluding timed ones.
 func (p *Plan) Script(client int) []Op {
 	var ops []Op
 	for _, o := range p.Ops {
@@ -216,7 +222,7 @@ func (p *Plan) Script(client int) []Op {
 	return ops
 }
 
-// Settings are those of the cluster's birth.
+// Settings returns the chat settings with which the cluster is founded.
 func (p *Plan) Settings() chat.Settings {
 	set := chat.DefaultSettings()
 	set.OpenAuth = !p.Password
@@ -232,18 +238,18 @@ func (p *Plan) Settings() chat.Settings {
 	return set
 }
 
-// Has says that the plan has a fault of this kind.
+// Has reports whether the plan has a fault of this kind.
 func (p *Plan) Has(kind FaultKind) bool {
 	return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == kind })
 }
 
-// Expects says that the world is made ready for a fault of this kind: the plan has one, or names the kind in Unstruck.
+// Expects reports whether the run is set up for a fault of this kind: the plan has one, or lists the kind in Unstruck.
 func (p *Plan) Expects(kind FaultKind) bool { return p.Has(kind) || slices.Contains(p.Unstruck, kind) }
 
-// HasErasure says that purges come soon, so that a world can wait for them.
+// HasErasure reports whether log purges happen soon enough for the run to wait for them.
 func (p *Plan) HasErasure() bool { return p.Knobs.PurgeAfter > 0 }
 
-// Items counts what a plan is made of: faults, exiles, operations, deviations.
+// Items returns the total number of faults, exiles, operations and deviations in the plan.
 func (p *Plan) Items() int {
 	n := len(p.Faults) + len(p.Ops) + len(p.Deviations)
 	for _, l := range p.Phases() {
@@ -252,14 +258,14 @@ func (p *Plan) Items() int {
 	return n
 }
 
-// PlainKnobs are those that make nothing rare happen.
+// PlainKnobs returns default knobs, which don't provoke any rare conditions.
 func PlainKnobs() Knobs {
 	ms := Span(time.Millisecond)
 	return Knobs{KeepEntries: 1 << 20, MaxAppend: 1 << 20, MaxQueue: 10_000, Lease: 30_000 * ms, Effects: 20 * ms,
 		Window: 1, Page: 50, SaveMin: ms / 10, SaveMax: ms}
 }
 
-// PlainNetwork loses nothing.
+// PlainNetwork returns a fast network with no packet loss.
 func PlainNetwork() Network {
 	return Network{DelayMin: Span(100 * time.Microsecond), DelayMax: Span(time.Millisecond)}
 }

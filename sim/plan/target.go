@@ -1,30 +1,30 @@
 package plan
 
-// Target says whom a fault strikes: a replica by its id, "n2", a client by its place, "c0", or
-// whoever fits when the fault strikes.
+// Target selects the victim of a fault: a replica by ID ("n2"), a client by index ("c0"), or a role that is resolved
+// when the fault is injected.
 type Target string
 
-// Targets that are found when the fault strikes. If nobody fits, nothing happens.
+// Targets that are resolved when the fault is injected. If no replica matches, the fault has no effect.
 const (
-	TheLeader  Target = "leader"      // of the newest term
-	TheNext    Target = "leader+1"    // the lowest live id beside it, who is preferred as its successor
-	TheLongest Target = "longest log" // whose log is the most advanced
-	TheSaver   Target = "saving"      // who has a save in flight
-	TheSole    Target = "sole holder" // who has the end of its log on disk alone
+	TheLeader  Target = "leader"      // the leader with the highest term
+	TheNext    Target = "leader+1"    // the leader's preferred successor: the lowest ID among the other live replicas
+	TheLongest Target = "longest log" // the replica with the most up-to-date log
+	TheSaver   Target = "saving"      // a replica with a save in flight
+	TheSole    Target = "sole holder" // a replica whose last log entry is on no other disk
 	TheLaggard Target = "laggard"     // the follower that lags most
-	ThatOne    Target = "that one"    // whom the mark is about that the fault waits for
+	ThatOne    Target = "that one"    // the replica or client that reached the triggering coverage point
 )
 
 // TheFollower is the lowest id that runs, is not paused and has open links to the leader. Consecutive faults on it
 // therefore hit different servers. It is not among RoleTargets, so only scenarios use it.
 const TheFollower Target = "follower"
 
-// RoleTargets are the targets that are found without a mark.
+// RoleTargets returns the targets that can be resolved without a triggering coverage point.
 func RoleTargets() []Target {
 	return []Target{TheLeader, TheNext, TheLongest, TheSaver, TheSole, TheLaggard}
 }
 
-// Place reads a target that names somebody: 'n' and the id of a replica, or 'c' and the place of a client.
+// Place parses a target that names a participant. It returns 'n' and a replica ID, or 'c' and a client index.
 func (t Target) Place() (kind byte, n int) {
 	if len(t) < 2 {
 		return 0, 0

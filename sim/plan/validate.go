@@ -9,10 +9,10 @@ import (
 	"parley/core/chat"
 )
 
-// Check says what about a plan makes no sense.
+// Check returns an error if the plan is invalid, using the registered catalog.
 func (p *Plan) Check() error { return registered.Check(p) }
 
-// Check says what about a plan makes no sense, or is not in the catalog.
+// Check returns an error if the plan is invalid or uses anything that is not in the catalog.
 func (c Catalog) Check(p *Plan) error {
 	switch {
 	case p.Format != planFormat:
@@ -224,7 +224,8 @@ func (p *Plan) checkDeviation(d Deviation) error {
 	return nil
 }
 
-// check says what about a target makes no sense in a place where a fault is usually aimed like drawn.
+// check returns an error if t is not a valid target for a fault. drawn is a sample target for the fault's kind, and
+// waits says whether the fault has a trigger.
 func (t Target) check(p *Plan, drawn Target, waits bool) error {
 	kind, n := t.Place()
 	was, _ := drawn.Place()
