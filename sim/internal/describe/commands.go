@@ -22,13 +22,13 @@ func Command(c chat.Command) string {
 		}
 		return fmt.Sprintf("log in %q", c.Name)
 	case chat.SignIn:
-		return fmt.Sprintf("sign in %q without a password%s", c.Name, either(c.Takeover, ", taking over", ""))
+		return fmt.Sprintf("sign in %q without a password%s", c.Name, ifElse(c.Takeover, ", taking over", ""))
 	case chat.Logout:
 		return "log out"
 	case chat.Passwd:
-		return "change the password" + either(c.CloseOthers, ", and end the other devices", "")
+		return "change the password" + ifElse(c.CloseOthers, ", and end the other devices", "")
 	case chat.DeleteAccount:
-		return either(c.Erase, "erase", "delete") + " the account"
+		return ifElse(c.Erase, "erase", "delete") + " the account"
 	case chat.RemoveMessage, chat.ReportMessage, chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention,
 		chat.ExpireMessages,
 		chat.AgeImports, chat.ExpireImported, chat.DeleteErased, chat.BlankErased:
@@ -42,7 +42,7 @@ func Command(c chat.Command) string {
 		}
 		if c.Placement != chat.InConversation {
 			return fmt.Sprintf("reply %q in the thread of message %d of %q%s",
-				c.Body, c.ReplyTo, c.To, either(c.Placement == chat.InBoth, ", and outside", ""))
+				c.Body, c.ReplyTo, c.To, ifElse(c.Placement == chat.InBoth, ", and outside", ""))
 		}
 		return fmt.Sprintf("send %q to %q", c.Body, c.To)
 	case chat.React, chat.Pin, chat.Follow, chat.MarkThread, chat.ConfigureRoom:
@@ -66,7 +66,7 @@ func Command(c chat.Command) string {
 		return importCommand(c)
 	case chat.Schedule, chat.ChangeScheduled, chat.ManageScheduled, chat.Fire, chat.TellWriter,
 		chat.ManageReminder, chat.Rewind:
-		return laterCommand(c)
+		return scheduledCommand(c)
 	case chat.SetProfile:
 		return fmt.Sprintf("set %s of the profile, from %.30q",
 			Value(c.Parts), []string{c.DisplayName, c.Title, c.Status})
@@ -81,18 +81,18 @@ func Command(c chat.Command) string {
 	case chat.CloseIdle:
 		return "close " + Count(len(c.Devices), "idle device")
 	case chat.CreateInvite:
-		return fmt.Sprintf("make invite %s for %d%s", Hash(c.Hash[:]), c.Uses, either(c.Guest, " as guests", ""))
+		return fmt.Sprintf("make invite %s for %d%s", Hash(c.Hash[:]), c.Uses, ifElse(c.Guest, " as guests", ""))
 	case chat.RevokeInvite:
 		return fmt.Sprintf("revoke invite %s", Hash(c.Hash[:]))
 	case chat.SetRole:
 		if c.Admin {
 			return fmt.Sprintf("make %q an administrator", c.Name)
 		}
-		return fmt.Sprintf("make %q a %s", c.Name, either(c.Guest, "guest", "member"))
+		return fmt.Sprintf("make %q a %s", c.Name, ifElse(c.Guest, "guest", "member"))
 	case chat.Offboard:
 		return fmt.Sprintf("offboard %q, hand over to %q %s", c.Name, c.To, Call(c).Body)
 	case chat.TakeHook:
-		return fmt.Sprintf("take over webhook %d%s", c.ID, either(c.Hash == chat.InviteHash{}, "", " with a new token"))
+		return fmt.Sprintf("take over webhook %d%s", c.ID, ifElse(c.Hash == chat.InviteHash{}, "", " with a new token"))
 	case chat.Block:
 		return fmt.Sprintf("block %q", c.Name)
 	case chat.Unblock:
@@ -130,11 +130,11 @@ func Command(c chat.Command) string {
 func roomCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.ChangeRoom:
-		text := [...]string{chat.CreateRoom: "create" + either(c.Private, " the private room", ""),
+		text := [...]string{chat.CreateRoom: "create" + ifElse(c.Private, " the private room", ""),
 			chat.SetTopic: "set the topic of", chat.ArchiveRoom: "archive", chat.JoinRoom: "join",
 			chat.LeaveRoom: "leave", chat.InviteMember: "invite " + c.User + " to",
 			chat.RemoveMember:  "remove " + c.User + " from",
-			chat.SetMemberRole: "make " + c.User + either(c.Owner, " an owner of", " a plain member of")}
+			chat.SetMemberRole: "make " + c.User + ifElse(c.Owner, " an owner of", " a plain member of")}
 		if c.Op == 0 || int(c.Op) >= len(text) {
 			return Typed(c)
 		}
@@ -144,9 +144,9 @@ func roomCommand(cmd chat.Command) string {
 	case chat.Unsend:
 		return fmt.Sprintf("take back message %d of %s", c.Seq, where(c.In))
 	case chat.MarkRead:
-		return fmt.Sprintf("move the read mark of %s %s %d", where(c.In), either(c.Back, "back to", "to"), c.Seq)
+		return fmt.Sprintf("move the read mark of %s %s %d", where(c.In), ifElse(c.Back, "back to", "to"), c.Seq)
 	case chat.CleanRooms:
-		return fmt.Sprintf("clean up the rooms of %q", c.Name) + either(c.Spam, " as spam", "")
+		return fmt.Sprintf("clean up the rooms of %q", c.Name) + ifElse(c.Spam, " as spam", "")
 	case chat.LeaveRooms:
 		return fmt.Sprintf("leave the rooms that %q has invited to", c.InvitedBy)
 	}
@@ -157,16 +157,16 @@ func roomCommand(cmd chat.Command) string {
 func conversationCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.React:
-		return fmt.Sprintf(either(c.Remove, "take %+q from message %d of %s", "react with %+q to message %d of %s"),
+		return fmt.Sprintf(ifElse(c.Remove, "take %+q from message %d of %s", "react with %+q to message %d of %s"),
 			c.Emoji, c.Seq, where(c.In))
 	case chat.Pin:
-		return fmt.Sprintf("%s message %d of %s", either(c.Remove, "unpin", "pin"), c.Seq, where(c.In))
+		return fmt.Sprintf("%s message %d of %s", ifElse(c.Remove, "unpin", "pin"), c.Seq, where(c.In))
 	case chat.Follow:
 		return fmt.Sprintf("%s the thread of message %d of %s",
-			either(c.Stop, "stop following", "follow"), c.Seq, where(c.In))
+			ifElse(c.Stop, "stop following", "follow"), c.Seq, where(c.In))
 	case chat.MarkThread:
 		return fmt.Sprintf("move the read mark in the thread of message %d of %s %s %d",
-			c.Root, where(c.In), either(c.Back, "back to", "to"), c.Seq)
+			c.Root, where(c.In), ifElse(c.Back, "back to", "to"), c.Seq)
 	case chat.ConfigureRoom:
 		text := [...]string{chat.RenameRoom: fmt.Sprintf("give the name %q to", c.Name),
 			chat.FreeRoomName:  fmt.Sprintf("free the name %q of", c.Name),
@@ -187,13 +187,13 @@ func fileCommand(cmd chat.Command) string {
 		return fmt.Sprintf("reserve the file %q of account %d, with %s", c.Name, c.Owner, Count(int(c.Size), "byte"))
 	case chat.StoreFiles:
 		return fmt.Sprintf("store files %d %s", c.Files.List(),
-			either(c.Bucket == 0, "on the disks", fmt.Sprint("in the bucket of entry ", c.Bucket)))
+			ifElse(c.Bucket == 0, "on the disks", fmt.Sprint("in the bucket of entry ", c.Bucket)))
 	case chat.LoseFiles:
 		return fmt.Sprintf("declare files %d lost", c.Files.List())
 	case chat.DropFile:
 		return fmt.Sprint("drop file ", c.File)
 	case chat.SetPhoto:
-		return either(c.File == 0, "remove the photo", fmt.Sprintf("make file %d the photo", c.File))
+		return ifElse(c.File == 0, "remove the photo", fmt.Sprintf("make file %d the photo", c.File))
 	case chat.SetBucket:
 		return fmt.Sprintf("set the bucket to %q, for epoch %d", c.URL, c.Epoch)
 	}
@@ -234,9 +234,9 @@ func erasureCommand(cmd chat.Command) string {
 		return fmt.Sprintf("erase %q (account %d)", c.Name, c.UID)
 	case chat.SetRetention:
 		return fmt.Sprintf("set the retention of %s to %d s",
-			either(c.Cluster, "the cluster", fmt.Sprint("conversation ", c.Room)), c.Seconds)
+			ifElse(c.Cluster, "the cluster", fmt.Sprint("conversation ", c.Room)), c.Seconds)
 	case chat.AgeImports:
-		return "let imported messages age " + either(c.DateMs == 0, "from their import",
+		return "let imported messages age " + ifElse(c.DateMs == 0, "from their import",
 			fmt.Sprint("by their dates, at the date ", c.DateMs))
 	case chat.ExpireImported:
 		return fmt.Sprintf("expire imported messages: %s", Value(c.Items))
@@ -262,7 +262,7 @@ func programCommand(cmd chat.Command) string {
 		return fmt.Sprintf("make the bot %q, with token %s", c.Name, Hash(c.Hash[:]))
 	case chat.SetBotToken:
 		return fmt.Sprintf("give the bot %q %s", c.Name,
-			either(c.Hash == chat.InviteHash{}, "no token", fmt.Sprintf("token %s", Hash(c.Hash[:]))))
+			ifElse(c.Hash == chat.InviteHash{}, "no token", fmt.Sprintf("token %s", Hash(c.Hash[:]))))
 	case chat.SetBotOption:
 		return fmt.Sprintf("set %s of the bot %q to %d", Value(c.Option), c.Name, c.Value)
 	case chat.NoteRefusal:
@@ -284,11 +284,11 @@ func importCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.ImportAccount:
 		return fmt.Sprintf("import %q as the %s %q",
-			c.Source, either(c.Existing == 0, Value(c.Role), "existing account"), c.Name)
+			c.Source, ifElse(c.Existing == 0, Value(c.Role), "existing account"), c.Name)
 	case chat.BeginImport:
 		return fmt.Sprintf("begin to import %q as %q", c.Source, c.Name)
 	case chat.UpdateImport:
-		return either(c.End == 0, "open an update of imports", fmt.Sprint("end update ", c.End))
+		return ifElse(c.End == 0, "open an update of imports", fmt.Sprint("end update ", c.End))
 	case chat.NoteImport:
 		return fmt.Sprintf("keep an importer's note %q", c.Key)
 	case chat.AdjustImport:
@@ -299,7 +299,7 @@ func importCommand(cmd chat.Command) string {
 	case chat.ImportMessage:
 		if l := &c.Late; l.Update != 0 {
 			return fmt.Sprintf("step %d of update %d: %s imported message %d of conversation %d with %q",
-				l.Step, l.Update, either(l.Amends, "amend", "add"), c.Seq, c.Conversation, c.Body)
+				l.Step, l.Update, ifElse(l.Amends, "amend", "add"), c.Seq, c.Conversation, c.Body)
 		}
 		return fmt.Sprintf("import %q as message %d of conversation %d", c.Body, c.Seq, c.Conversation)
 	case chat.FinishRestore:
@@ -307,12 +307,12 @@ func importCommand(cmd chat.Command) string {
 			c.Former, c.Finish.Members, c.First)
 	case chat.FinishImport:
 		return fmt.Sprintf("finish the import of conversation %d as %s",
-			c.Conversation, either(c.Name == "", "a group or a direct one", fmt.Sprintf("%q", c.Name)))
+			c.Conversation, ifElse(c.Name == "", "a group or a direct one", fmt.Sprintf("%q", c.Name)))
 	}
 	return "record an import"
 }
 
-func either(first bool, a, b string) string {
+func ifElse(first bool, a, b string) string {
 	if first {
 		return a
 	}
@@ -348,7 +348,7 @@ func Query(q replica.Query) string {
 		if q.Root != 0 {
 			return fmt.Sprintf("read the thread of message %d of %s after %d", q.Root, in, q.After)
 		}
-		return fmt.Sprintf("read %s after %d%s", in, q.After, either(q.WithoutReplies, ", without replies", ""))
+		return fmt.Sprintf("read %s after %d%s", in, q.After, ifElse(q.WithoutReplies, ", without replies", ""))
 	case replica.ListMessages:
 		return "list " + [...]string{replica.Mentions: "mentions", replica.FollowedThreads: "followed threads",
 			replica.Pins:  "the pins of " + where(q.In),
@@ -388,7 +388,7 @@ func Query(q replica.Query) string {
 	case replica.ListChoices:
 		return "list its choices"
 	case replica.ListEmoji:
-		return either(q.Only == "", fmt.Sprintf("list the emoji after %q", q.After),
+		return ifElse(q.Only == "", fmt.Sprintf("list the emoji after %q", q.After),
 			fmt.Sprintf("look up the emoji %q", q.Only))
 	case replica.ListReports:
 		return "list the reports"
@@ -397,7 +397,7 @@ func Query(q replica.Query) string {
 	case replica.ListBelongings:
 		return fmt.Sprintf("list what %q leaves behind", q.Name)
 	case replica.ListHooks:
-		return "list the webhooks of " + either(q.Room == chat.Where{}, "all rooms", where(q.Room))
+		return "list the webhooks of " + ifElse(q.Room == chat.Where{}, "all rooms", where(q.Room))
 	case replica.Post:
 		if q.Command != nil {
 			return Command(chat.Post{Hash: q.Hash, Key: q.Key, Command: string(chat.EncodeCommand(q.Command))})

@@ -21,7 +21,7 @@ func Input(in replica.Input) string {
 		return fmt.Sprintf("%v is gone", in.Peer)
 	case replica.Dialed:
 		return fmt.Sprintf("%v %s the connection",
-			in.Peer, either(in.Result == replica.DialRefused, "refuses", "accepts"))
+			in.Peer, ifElse(in.Result == replica.DialRefused, "refuses", "accepts"))
 	case replica.AbsentStored:
 		return fmt.Sprintf("the absence of %v is stored", in.Absent)
 	case replica.Stored:
@@ -65,35 +65,35 @@ func Input(in replica.Input) string {
 	case replica.Scrubbed:
 		return fmt.Sprintf("its store looked at itself: %v", in.Verdict)
 	case replica.ProofChecked:
-		return "has checked a proof" + either(in.Proof.Refusal == "", "", ": "+string(in.Proof.Refusal))
+		return "has checked a proof" + ifElse(in.Proof.Refusal == "", "", ": "+string(in.Proof.Refusal))
 	case replica.RefreshDone:
-		return "hears of a refresh token: " + either(in.Revoked, "it is revoked",
-			either(in.Trouble == "", "it is good", in.Trouble))
+		return "hears of a refresh token: " + ifElse(in.Revoked, "it is revoked",
+			ifElse(in.Trouble == "", "it is good", in.Trouble))
 	case replica.Verified, replica.Hashed:
 		return "a password is done"
 	case replica.FilesDisk:
-		return "the disk of its files " + either(in.Away, "is not mounted", fmt.Sprintf("takes %d bytes", in.Room))
+		return "the disk of its files " + ifElse(in.Away, "is not mounted", fmt.Sprintf("takes %d bytes", in.Room))
 	case replica.FilesFound:
 		return "its folder has " + Count(len(in.List), "file")
 	case replica.FileDone:
-		return fmt.Sprintf("file job %d %s", in.ID, either(in.Failure == 0, "is done", "fails: "+in.Why))
+		return fmt.Sprintf("file job %d %s", in.ID, ifElse(in.Failure == 0, "is done", "fails: "+in.Why))
 	case replica.FileDamaged:
 		return fmt.Sprintf("a reader finds its copy of file %d wrong or gone", in.Key.ID)
 	case replica.SpareKey:
 		return "gets a spare key for Web Push"
 	case replica.NotificationDone:
 		return fmt.Sprintf("notification %d %s", in.ID,
-			either(in.Outcome == replica.Accepted, "is accepted", "fails: "+in.Why))
+			ifElse(in.Outcome == replica.Accepted, "is accepted", "fails: "+in.Why))
 	case replica.MailDone:
-		return fmt.Sprintf("email %d %s", in.ID, either(in.Outcome == replica.MailAccepted, "is accepted", "fails"))
+		return fmt.Sprintf("email %d %s", in.ID, ifElse(in.Outcome == replica.MailAccepted, "is accepted", "fails"))
 	case replica.ClockRead:
 		return fmt.Sprint("its wall clock shows ", in.Date)
 	case replica.Purged:
-		return fmt.Sprintf("the purge up to entry %d %s", in.Through, either(in.Why == "", "is done", "fails: "+in.Why))
+		return fmt.Sprintf("the purge up to entry %d %s", in.Through, ifElse(in.Why == "", "is done", "fails: "+in.Why))
 	case replica.Knows:
 		return fmt.Sprintf("%v knows feature level %d", in.Member, in.Level)
 	}
-	return words(reflect.TypeOf(in).Name())
+	return splitCamelCase(reflect.TypeOf(in).Name())
 }
 
 // Save describes what a save writes.
@@ -130,7 +130,7 @@ func FileJob(j *replica.FileJob) string {
 	case replica.KeepFile:
 		return fmt.Sprintf("keep an upload as file %d", id)
 	case replica.PullFile:
-		return fmt.Sprintf("fetch file %d from %s", id, either(j.From == 0, j.Bucket, j.From.String()))
+		return fmt.Sprintf("fetch file %d from %s", id, ifElse(j.From == 0, j.Bucket, j.From.String()))
 	case replica.CheckFile:
 		return fmt.Sprintf("check file %d", id)
 	case replica.RemoveFile:
@@ -265,7 +265,7 @@ func Remark(m *replica.PeerMessage) string {
 	case m.Files != nil && len(m.Files.Lacks)+len(m.Files.Holds)+len(m.Files.Put) > 0:
 		return fmt.Sprintf(" (lacks %d, holds new %d, has put %d)", m.Files.Lacks, m.Files.Holds, m.Files.Put)
 	case m.Clock != nil:
-		return either(m.Clock.Answer, " (its wall clock shows "+date(m.Clock.Date)+")", " (asks for the wall clock)")
+		return ifElse(m.Clock.Answer, " (its wall clock shows "+date(m.Clock.Date)+")", " (asks for the wall clock)")
 	case m.Raft != nil && m.Raft.Kind == raft.Vote && m.Raft.Transfer:
 		return " (was told to stand)"
 	}

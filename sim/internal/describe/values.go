@@ -25,16 +25,16 @@ func Kind(cmd chat.Command, q replica.Query) string {
 		cmd = operate.Command
 	}
 	if cmd == nil {
-		return words(reflect.TypeOf(q).Name())
+		return splitCamelCase(reflect.TypeOf(q).Name())
 	}
-	return words(reflect.TypeOf(cmd).Name())
+	return splitCamelCase(reflect.TypeOf(cmd).Name())
 }
 
 func typedText(v reflect.Value) string {
 	if !v.IsValid() {
 		return "none"
 	}
-	return strings.TrimSuffix(words(v.Type().Name())+" "+valueText(v), " {}")
+	return strings.TrimSuffix(splitCamelCase(v.Type().Name())+" "+valueText(v), " {}")
 }
 
 func valueText(v reflect.Value) string {
@@ -47,7 +47,7 @@ func valueText(v reflect.Value) string {
 	case reflect.Interface:
 		return typedText(v.Elem())
 	case reflect.Bool:
-		return either(v.Bool(), "yes", "no")
+		return ifElse(v.Bool(), "yes", "no")
 	case reflect.String:
 		return strconv.Quote(v.String())
 	case reflect.Uint8:
@@ -55,7 +55,7 @@ func valueText(v reflect.Value) string {
 	case reflect.Struct:
 		for i := range v.NumField() {
 			if f := v.Field(i); !f.IsZero() && (f.Kind() != reflect.Slice || f.Len() > 0) {
-				parts = append(parts, words(v.Type().Field(i).Name)+" "+valueText(f))
+				parts = append(parts, splitCamelCase(v.Type().Field(i).Name)+" "+valueText(f))
 			}
 		}
 		return "{" + strings.Join(parts, ", ") + "}"
@@ -79,7 +79,7 @@ func bytesText(v reflect.Value) string {
 	if v.Kind() == reflect.Array {
 		b = bytes.TrimRight(b, "\x00")
 	}
-	return either(len(b) == 0, "none", Hex(b))
+	return ifElse(len(b) == 0, "none", Hex(b))
 }
 
 // Hex formats bytes in hexadecimal. It adds 0x if the digits look like a client name, such as c3, which reports would
@@ -96,7 +96,7 @@ func Hex(b []byte) string {
 // skips zero bytes, because simulated keys are often counters.
 func Hash(hash []byte) string {
 	rest := bytes.ReplaceAll(hash, []byte{0}, nil)
-	return either(len(rest) == 0, "0", Hex(rest[:min(3, len(rest))])+"."+checksum(hash))
+	return ifElse(len(rest) == 0, "0", Hex(rest[:min(3, len(rest))])+"."+checksum(hash))
 }
 
 // checksum returns a five-digit checksum of b.
@@ -120,7 +120,7 @@ func bytesOf(v reflect.Value) []byte {
 }
 
 // splitCamelCase converts a Go name into lower-case words, such as "to uid" for ToUID.
-func words(name string) string {
+func splitCamelCase(name string) string {
 	text := make([]byte, 0, len(name)+4)
 	for i := range len(name) {
 		c := name[i]
@@ -156,7 +156,7 @@ func compareFields(path string, a, b reflect.Value, differs func(path, a, b stri
 	case a.Kind() == reflect.Struct:
 		for i := range a.NumField() {
 			f := a.Type().Field(i)
-			compareFields(path+either(f.Anonymous, "", words(f.Name)+" "), a.Field(i), b.Field(i), differs)
+			compareFields(path+ifElse(f.Anonymous, "", splitCamelCase(f.Name)+" "), a.Field(i), b.Field(i), differs)
 		}
 	case a.Kind() == reflect.Slice && a.Len() == b.Len() && !isBytes(a):
 		for i := range a.Len() {

@@ -9,14 +9,14 @@ import (
 )
 
 // scheduledCommand describes a command about a scheduled message, a reminder or a status expiry.
-func laterCommand(cmd chat.Command) string {
+func scheduledCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.Schedule:
 		return schedule(c)
 	case chat.ChangeScheduled:
-		text := either(c.Parts&chat.ScheduledText != 0, fmt.Sprintf(", to the text %q", c.Body), "")
+		text := ifElse(c.Parts&chat.ScheduledText != 0, fmt.Sprintf(", to the text %q", c.Body), "")
 		return fmt.Sprint("change scheduled item ",
-			c.ID, text, either(c.Parts&chat.ScheduledTime != 0, ", to "+times(c.Due, c.Repeat), ""))
+			c.ID, text, ifElse(c.Parts&chat.ScheduledTime != 0, ", to "+scheduleText(c.Due, c.Repeat), ""))
 	case chat.ManageScheduled:
 		forms := [...]string{chat.CancelScheduled: "cancel scheduled item %d",
 			chat.SendScheduledNow: "send scheduled item %d now",
@@ -37,7 +37,7 @@ func laterCommand(cmd chat.Command) string {
 	case chat.Rewind:
 		return fmt.Sprintf("rewind reminder %d from %s to %s", c.ID, date(c.Due), date(c.Next))
 	case chat.Fire:
-		next := either(c.Next == 0, "", ", and is next due at "+date(c.Next))
+		next := ifElse(c.Next == 0, "", ", and is next due at "+date(c.Next))
 		return fmt.Sprintf("send scheduled item %d, which is due at %s%s", c.ID, date(c.Due), next)
 	case chat.TellWriter:
 		return fmt.Sprintf("tell account %d of scheduled items that were late, have failed or are held", c.Account)
@@ -46,26 +46,26 @@ func laterCommand(cmd chat.Command) string {
 }
 
 func schedule(c chat.Schedule) string {
-	at := times(c.Due, c.Repeat)
+	at := scheduleText(c.Due, c.Repeat)
 	switch c.Kind {
 	case chat.ScheduledMessage:
 		send := chat.Send{To: c.To, Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement, Files: c.Files}
 		return Command(send) + ", later: at " + at
 	case chat.Reminder:
-		about := either(c.AboutSeq == 0, "", fmt.Sprintf(" about message %d of %s", c.AboutSeq, where(c.About)))
+		about := ifElse(c.AboutSeq == 0, "", fmt.Sprintf(" about message %d of %s", c.AboutSeq, where(c.About)))
 		return fmt.Sprintf("remind %s%s with %q, at %s",
-			either(c.To == "", "oneself", fmt.Sprintf("%q", c.To)), about, c.Body, at)
+			ifElse(c.To == "", "oneself", fmt.Sprintf("%q", c.To)), about, c.Body, at)
 	case chat.StatusEnd:
 		return fmt.Sprintf("set the status %.30q until %s", c.Body, at)
 	}
 	return Typed(c)
 }
 
-func times(first int64, r chat.Repeat) string {
+func scheduleText(first int64, r chat.Repeat) string {
 	if r == (chat.Repeat{}) {
 		return date(first)
 	}
-	days := either(r.MonthDay == 0, fmt.Sprintf("the weekdays %07b", r.Days),
+	days := ifElse(r.MonthDay == 0, fmt.Sprintf("the weekdays %07b", r.Days),
 		fmt.Sprint("day ", r.MonthDay, " of each month"))
 	if r.Interval != 0 {
 		days += fmt.Sprintf(", with interval %d and phase %d", r.Interval, r.Phase)
