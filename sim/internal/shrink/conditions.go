@@ -103,24 +103,24 @@ func encoded(v any) []byte {
 }
 
 // maxDeviations is the most deviations for which a scripted plan is still simpler than a random one.
-const fewDeviations = 12
+const maxDeviations = 12
 
 // removeRandomness replaces random link and disk behaviour with a list of deviations. It tries an empty list, then the
 // explicit faults, then every delay above the minimum. A long list explains nothing, so in that case the plan stays
 // random.
-func (s *shrinker) stopDice() {
+func (s *shrinker) removeRandomness() {
 	if s.plan().Still || s.out.Now.Failure.Checker == "crash" { // a panic leaves no recording
 		return
 	}
 	before := s.out.Now
 	recorded := s.o.Record(before.Plan)
-	named := accidents(&before.Plan, recorded, false)
-	all := accidents(&before.Plan, recorded, true)
+	named := recordedDeviations(&before.Plan, recorded, false)
+	all := recordedDeviations(&before.Plan, recorded, true)
 	var plans []plan.Plan
 	for _, list := range [][]plan.Deviation{nil, named} {
 		for _, delay := range []plan.Span{0, 1} {
 			for _, save := range []plan.Span{0, 1} {
-				plans = append(plans, stilled(&before.Plan, delay, save, list))
+				plans = append(plans, withoutRandomness(&before.Plan, delay, save, list))
 			}
 		}
 		if len(named) == 0 {
@@ -128,19 +128,19 @@ func (s *shrinker) stopDice() {
 		}
 	}
 	still := plans[:4:4]
-	plans = append(plans, stilled(&before.Plan, 0, 0, all))
+	plans = append(plans, withoutRandomness(&before.Plan, 0, 0, all))
 	if s.adopt(plans) < 0 && s.adopt(reseeded(still...)) < 0 {
 		return
 	}
 	s.thinDeviations()
-	if len(s.plan().Deviations) > fewDeviations {
+	if len(s.plan().Deviations) > maxDeviations {
 		s.out.Now = before
 	}
 }
 
 // withoutRandomness returns p with Still set and the given deviations. Packets take the minimum time if delay is 0, and
 // the midpoint if it is 1. save does the same for saves.
-func stilled(p *plan.Plan, delay, save plan.Span, list []plan.Deviation) plan.Plan {
+func withoutRandomness(p *plan.Plan, delay, save plan.Span, list []plan.Deviation) plan.Plan {
 	q := *p
 	q.Still = true
 	q.Deviations = slices.Clone(list)
@@ -212,7 +212,7 @@ func (s *shrinker) resetTime(of func(p *plan.Plan) *plan.Span, units ...plan.Spa
 
 // recordedDeviations returns the packet and save faults in a recorded run. If all is set, it also includes every packet
 // and save that took longer than the minimum.
-func accidents(p *plan.Plan, t *tape.Tape, all bool) []plan.Deviation {
+func recordedDeviations(p *plan.Plan, t *tape.Tape, all bool) []plan.Deviation {
 	var list []plan.Deviation
 	add := func(do plan.Accident, f *tape.Fact, by time.Duration) {
 		list = append(list, plan.Deviation{Do: do, Saying: f.Say, Nth: f.Nth, By: plan.Span(by)})

@@ -35,7 +35,7 @@ func (o Search) Run() Shrunk {
 	s := shrinker{o: o}
 	if s.o.Most == 0 {
 		s.o.Most = 4000
-		s.left = mostEvents
+		s.eventsLeft = maxSearchEvents
 	}
 	if first := s.o.Try([]Candidate{{Plan: o.Plan}}, func(result.Result) bool { return true }); len(first) > 0 {
 		s.out.Was = first[0]
@@ -80,21 +80,21 @@ type Pass struct {
 
 // shrinker is the state of a search in progress.
 type shrinker struct {
-	o    Search
-	out  Shrunk
-	left uint64 // the remaining event budget for trials; 0 means unlimited
-	over bool   // the budget is exhausted, so no more trials run
+	o          Search
+	out        Shrunk
+	eventsLeft uint64 // the remaining event budget for trials; 0 means unlimited
+	over       bool   // the budget is exhausted, so no more trials run
 }
 
 // maxSearchEvents is the default event budget for all trials of a search, about 45 seconds of CPU time.
-const mostEvents = 20_000_000
+const maxSearchEvents = 20_000_000
 
 // batchSize is the number of candidates that are passed to Try at once. It doesn't depend on the number of workers, so
 // that the search is deterministic.
-const batch = 8
+const batchSize = 8
 
 // maxRounds limits how often the passes are repeated while they keep shrinking the plan.
-const rounds = 4
+const maxRounds = 4
 
 func (s *shrinker) search() {
 	s.pass("whom faults hit", s.pin)
@@ -102,16 +102,16 @@ func (s *shrinker) search() {
 		s.pass("faults", s.thinFaults)
 		s.pass("load", s.lightenLoad)
 	} else {
-		s.settle()
-		s.pass("dice", s.stopDice)
-		s.settle()
+		s.repeatPasses()
+		s.pass("dice", s.removeRandomness)
+		s.repeatPasses()
 	}
 	s.out.Whole = !s.over
 }
 
 // repeatPasses repeats the passes until they change nothing.
-func (s *shrinker) settle() {
-	for range rounds {
+func (s *shrinker) repeatPasses() {
+	for range maxRounds {
 		was := s.plan().Encode()
 		s.pass("the end", s.cutEnd)
 		s.pass("faults", s.thinFaults)
@@ -147,25 +147,25 @@ func (s *shrinker) pass(name string, run func()) {
 
 func (s *shrinker) plan() *plan.Plan { return &s.out.Now.Plan }
 
-func (s *shrinker) good(r result.Result) bool { return r.Signature() == s.out.Signature }
+func (s *shrinker) failsTheSame(r result.Result) bool { return r.Signature() == s.out.Signature }
 
 // adopt tries plans in order and adopts the first that fails in the same way. It returns that plan's index, or -1.
 func (s *shrinker) adopt(plans []plan.Plan) int {
-	for from := 0; from < len(plans) && !s.over; from += batch {
+	for from := 0; from < len(plans) && !s.over; from += batchSize {
 		var trials []Candidate
-		for _, p := range plans[from:min(len(plans), from+batch)] {
-			trials = append(trials, Candidate{Plan: p, Events: s.events()})
+		for _, p := range plans[from:min(len(plans), from+batchSize)] {
+			trials = append(trials, Candidate{Plan: p, Events: s.eventLimit()})
 		}
-		results := s.o.Try(trials, s.good)
+		results := s.o.Try(trials, s.failsTheSame)
 		for i := range results {
 			s.out.Tried++
 			s.over = s.over || s.out.Tried >= s.o.Most
-			s.spend(results[i].Stats.Events)
-			if s.good(results[i]) {
+			s.chargeEvents(results[i].Stats.Events)
+			if s.failsTheSame(results[i]) {
 				s.out.Now = results[i]
 				return from + i
 			}
-			s.other(results[i])
+			s.recordOtherFailure(results[i])
 		}
 		s.over = s.over || len(results) < len(trials)
 	}
@@ -173,11 +173,11 @@ func (s *shrinker) adopt(plans []plan.Plan) int {
 }
 
 // chargeEvents deducts events from the budget, and ends the search when the budget is exhausted.
-func (s *shrinker) spend(events uint64) {
+func (s *shrinker) chargeEvents(events uint64) {
 	switch {
-	case s.left == 0:
-	case events < s.left:
-		s.left -= events
+	case s.eventsLeft == 0:
+	case events < s.eventsLeft:
+		s.eventsLeft -= events
 	default:
 		s.over = true
 	}
@@ -185,7 +185,7 @@ func (s *shrinker) spend(events uint64) {
 
 // eventLimit returns the event limit for a trial. It is slightly more than the failing run took, because a longer run
 // is unlikely to fail in the same way.
-func (s *shrinker) events() uint64 {
+func (s *shrinker) eventLimit() uint64 {
 	if s.out.Now.Failure.Checker == "budget" {
 		return 0
 	}
@@ -194,7 +194,7 @@ func (s *shrinker) events() uint64 {
 }
 
 // recordOtherFailure keeps a failure that differs from the one being minimised.
-func (s *shrinker) other(r result.Result) {
+func (s *shrinker) recordOtherFailure(r result.Result) {
 	sig := r.Signature()
 	// Ignore plans that list moves, because they may fail only for lack of a removed move.
 	if sig == "" || r.Failure.Checker == "budget" || len(r.Plan.Moves) > 0 {

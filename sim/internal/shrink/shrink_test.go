@@ -107,7 +107,7 @@ func TestAMinimizerCanBeStopped(t *testing.T) {
 	short := search(p)
 	short.Most = 5
 	few := short.Run()
-	if few.Whole || few.Tried > 5+batch || few.Now.Signature() != few.Signature {
+	if few.Whole || few.Tried > 5+batchSize || few.Now.Signature() != few.Signature {
 		t.Errorf("of 5 trials: %d, whole %t", few.Tried, few.Whole)
 	}
 	calls := 0
@@ -186,7 +186,7 @@ func TestTheAccidentsOfARunAreFound(t *testing.T) {
 	recorded := &tape.Tape{}
 	r := simtest.RunPlanted(p, world.Config{Tape: recorded})
 	count := map[plan.Accident]uint64{}
-	for _, d := range accidents(&p, recorded, false) {
+	for _, d := range recordedDeviations(&p, recorded, false) {
 		count[d.Do]++
 	}
 	s := &r.Stats
