@@ -45,7 +45,7 @@ func addAdministration(p *plan.Plan, r *plan.Roll) {
 // operate sends one or two concurrent operator commands. It sometimes requests the newest feature level first.
 func operate(c *world.Client, r *plan.Roll, op plan.Op) {
 	if r.UpTo(2) == 0 {
-		askUpgrade(c.World, r)
+		requestUpgrade(c.World, r)
 	}
 	for range 1 + r.UpTo(2) {
 		if r.UpTo(2) == 0 {
@@ -57,7 +57,7 @@ func operate(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 // requestUpgrade simulates parleyd upgrade on a random server. No ordinary command activates the levels above Rooms.
-func askUpgrade(w *world.World, r *plan.Roll) {
+func requestUpgrade(w *world.World, r *plan.Roll) {
 	w.Servers[r.UpTo(len(w.Servers))].Require(r, w.WantedLevel())
 }
 
@@ -92,7 +92,7 @@ func administer(c *world.Client, r *plan.Roll, op plan.Op) {
 		return
 	}
 	if r.UpTo(4) == 0 {
-		inviteAsThief(c, r, op)
+		inviteFromStolenAccount(c, r, op)
 		return
 	}
 	if (op.To == c.Account && r.UpTo(10) > 0) || r.UpTo(3) == 0 {
@@ -118,12 +118,12 @@ func administer(c *world.Client, r *plan.Roll, op plan.Op) {
 
 // inviteFromStolenAccount simulates an attacker who creates a long-lived invite while an operator creates a shorter
 // one. The operator then revokes the attacker's invite or resets the account's password.
-func inviteAsThief(c *world.Client, r *plan.Roll, op plan.Op) {
+func inviteFromStolenAccount(c *world.Client, r *plan.Roll, op plan.Op) {
 	stolen := drawInvite(c.World, r)
 	stolen.LifeNs = int64(time.Minute)
 	remedies := []chat.Command{chat.RevokeInvite{Hash: stolen.Hash},
 		chat.SetPassword{Name: world.AccountName(c.Account), Hash: fmt.Sprint(check.OperatorSalt, op.ID)}}
-	askUpgrade(c.World, r)
+	requestUpgrade(c.World, r)
 	c.World.AskServer(r, drawInvite(c.World, r))
 	c.Submit(stolen, false, func(reply *replica.Reply, code string) {
 		later := c.Roll("thief", uint64(op.ID))

@@ -37,9 +37,9 @@ func certify(c *world.Client, r *plan.Roll, _ plan.Op) {
 		}
 		switch s := w.Servers[r.UpTo(len(w.Servers))]; {
 		case w.Checks.Level() < chat.Teams:
-			askUpgrade(w, r)
+			requestUpgrade(w, r)
 		case s.Up && s.Machine.Settings() != chat.Settings{}:
-			cmd := nextOfOrder(w, s, r, life)
+			cmd := nextCertificateCommand(w, s, r, life)
 			s.Operate(r, cmd)
 			if r.UpTo(8) == 0 { // resend it, as if the response was lost
 				w.After(r.Between(0, time.Second), "certify again", uint64(s.ID), func() {
@@ -56,7 +56,7 @@ func certify(c *world.Client, r *plan.Roll, _ plan.Op) {
 
 // nextCertificateCommand returns a server's next certificate command. It also starts orders that aren't due, as a
 // server with stale state or a wrong clock would.
-func nextOfOrder(w *world.World, s *world.Server, r *plan.Roll, life time.Duration) chat.Command {
+func nextCertificateCommand(w *world.World, s *world.Server, r *plan.Roll, life time.Duration) chat.Command {
 	d := s.Machine.Chat().Domain()
 	self := uint64(s.ID)
 	switch n := r.UpTo(100); {

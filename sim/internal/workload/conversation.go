@@ -27,7 +27,7 @@ func conversationFeature() world.Feature {
 	return world.Feature{
 		Name:       "conversation",
 		Mix:        addConversation,
-		FinalReads: everyList,
+		FinalReads: finalListReads,
 		Ops: []world.Operation{
 			{Kind: doReact, Do: atLevelTeams(react)},
 			{Kind: doReply, Do: atLevelTeams(reply)},
@@ -64,7 +64,7 @@ func atLevelTeams(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Clien
 		case model(c).Level() >= chat.Teams, len(w.Plan.Older) == 0 && r.UpTo(8) == 0:
 			do(c, r, op)
 		case r.UpTo(4) == 0:
-			askUpgrade(w, r)
+			requestUpgrade(w, r)
 		default:
 			sendToRoom(c, r, op)
 		}
@@ -76,15 +76,17 @@ func model(c *world.Client) *chatmodel.Model { return c.World.Checks.Ledger.Mode
 func pick[T any](r *plan.Roll, list ...T) T { return list[r.UpTo(len(list))] }
 
 // burstSize returns a random number of commands to send concurrently.
-func burst(c *world.Client, r *plan.Roll) int { return 1 + r.UpTo(min(4, c.World.Plan.Knobs.Window)) }
+func burstSize(c *world.Client, r *plan.Roll) int {
+	return 1 + r.UpTo(min(4, c.World.Plan.Knobs.Window))
+}
 
 // pickHotMessage returns a conversation and a message sequence number on which users are likely to collide. It prefers
 // the user's largest conversation or a private room.
-func meetingPlace(c *world.Client, r *plan.Roll) (*chatmodel.Conversation, uint64) {
+func pickHotMessage(c *world.Client, r *plan.Roll) (*chatmodel.Conversation, uint64) {
 	v := someConversation(c, r, r.UpTo(4) == 0)
 	kind := r.UpTo(5)
 	if c.World.Focused(crowd.OneMessage, r) {
-		return v, theMessage(v)
+		return v, focusedMessage(v)
 	}
 	for _, other := range conversations(c) {
 		isPreferred := (kind < 2 && len(other.Members) > len(v.Members)) || (kind == 2 && other.Private)
@@ -92,12 +94,12 @@ func meetingPlace(c *world.Client, r *plan.Roll) (*chatmodel.Conversation, uint6
 			v = other
 		}
 	}
-	return v, busyMessage(r, v)
+	return v, pickActiveMessage(r, v)
 }
 
 // pickActiveMessage usually returns the newest message with reactions, replies or other activity, regardless of who may
 // read it.
-func busyMessage(r *plan.Roll, v *chatmodel.Conversation) uint64 {
+func pickActiveMessage(r *plan.Roll, v *chatmodel.Conversation) uint64 {
 	if r.UpTo(12) == 0 {
 		return r.Next() % (v.Last() + 2)
 	}
@@ -116,7 +118,7 @@ func busyMessage(r *plan.Roll, v *chatmodel.Conversation) uint64 {
 }
 
 // conversationName returns a name that resolves to a conversation. For a room, it may be a former name.
-func address(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) string {
+func conversationName(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) string {
 	if v.IsDirect() {
 		return v.Partner(account(c)).Name
 	}
@@ -128,25 +130,25 @@ func whereOrOld(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) chat.W
 	if in := where(c, r, v); in.ID != 0 {
 		return in
 	}
-	return chat.Where{Name: address(c, r, v)}
+	return chat.Where{Name: conversationName(c, r, v)}
 }
 
 // uniqueText returns a unique message body, often with a mention.
-func text(c *world.Client, r *plan.Roll, op plan.Op, i int) string {
+func uniqueText(c *world.Client, r *plan.Roll, op plan.Op, i int) string {
 	other := " @" + world.AccountName(op.To)
 	return fmt.Sprintf("m%d.%d.%d", c.Number, op.ID, i) + pick(r, "", "", "", "", other, other, " @here", " @channel")
 }
 
 func react(c *world.Client, r *plan.Roll, op plan.Op) {
-	v, seq := meetingPlace(c, r)
+	v, seq := pickHotMessage(c, r)
 	if v.Last() == 0 {
-		c.Send(chat.Send{To: address(c, r, v), Body: text(c, r, op, 0)})
+		c.Send(chat.Send{To: conversationName(c, r, v), Body: uniqueText(c, r, op, 0)})
 		return
 	}
 	if r.UpTo(24) == 0 {
 		c.World.AskServer(r, chat.Set{Name: "max-reactions", Value: pick(r, "1", "2", "50")})
 	}
-	for range burst(c, r) {
+	for range burstSize(c, r) {
 		if in := whereOrOld(c, r, v); r.UpTo(4) == 0 {
 			c.Send(chat.Pin{In: in, Seq: seq, Remove: r.UpTo(4) == 0})
 		} else {
@@ -157,17 +159,17 @@ func react(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 func reply(c *world.Client, r *plan.Roll, op plan.Op) {
-	v, root := meetingPlace(c, r)
-	for i := range burst(c, r) {
+	v, root := pickHotMessage(c, r)
+	for i := range burstSize(c, r) {
 		switch kind, in := r.UpTo(10), whereOrOld(c, r, v); {
 		case kind == 0 || v.Last() == 0:
-			c.Send(chat.Send{To: address(c, r, v), Body: text(c, r, op, i)})
+			c.Send(chat.Send{To: conversationName(c, r, v), Body: uniqueText(c, r, op, i)})
 		case kind < 3:
 			c.Send(chat.Follow{In: in, Seq: root, Stop: r.UpTo(2) == 0})
 		case kind == 3:
 			c.Send(chat.MarkThread{In: in, Root: root, Seq: v.Last() + 2 - uint64(r.LogUpTo(int(v.Last())))})
 		default:
-			c.Send(chat.Send{To: address(c, r, v), Body: text(c, r, op, i), ReplyTo: root,
+			c.Send(chat.Send{To: conversationName(c, r, v), Body: uniqueText(c, r, op, i), ReplyTo: root,
 				Placement: pick(r, chat.InThread, chat.InThread, chat.InThread, chat.InBoth)})
 		}
 	}
@@ -175,7 +177,7 @@ func reply(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 func readThread(c *world.Client, r *plan.Roll, _ plan.Op) {
-	v, root := meetingPlace(c, r)
+	v, root := pickHotMessage(c, r)
 	c.AskAside(r, threadQuery(c, r, v, root))
 	c.Read(threadQuery(c, r, v, root))
 }
@@ -230,14 +232,14 @@ func configure(c *world.Client, r *plan.Roll, op plan.Op) {
 		cmd.Op = chat.UnarchiveRoom
 		cmd.Room = chat.Where{ID: v.ID}
 	case kind < 3:
-		bringNewcomer(c, r, op, v)
+		inviteBetweenPinAndReply(c, r, op, v)
 		return
 	case kind == 3:
 		c.Send(chat.ChangeRoom{Op: chat.ArchiveRoom, Room: cmd.Room})
 		return
 	case kind == 4:
 		cmd.Op = chat.FreeRoomName
-		cmd.Name = address(c, r, v)
+		cmd.Name = conversationName(c, r, v)
 	case kind < 7:
 		cmd.Op = chat.RenameRoom
 		cmd.Name = drawNewName(r)
@@ -246,7 +248,7 @@ func configure(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 	c.Send(cmd)
 	if c.World.Plan.Knobs.Window > 1 { // send a message immediately after the change
-		c.Send(chat.Send{To: v.Name, Body: text(c, r, op, 0)})
+		c.Send(chat.Send{To: v.Name, Body: uniqueText(c, r, op, 0)})
 	}
 }
 
@@ -255,13 +257,13 @@ func drawNewName(r *plan.Roll) string {
 }
 
 // inviteBetweenPinAndReply pins a message, invites a user and replies to the message, without waiting for responses.
-func bringNewcomer(c *world.Client, r *plan.Roll, op plan.Op, v *chatmodel.Conversation) {
+func inviteBetweenPinAndReply(c *world.Client, r *plan.Roll, op plan.Op, v *chatmodel.Conversation) {
 	in := whereOrOld(c, r, v)
-	root := busyMessage(r, v)
+	root := pickActiveMessage(r, v)
 	steps := []chat.Command{
 		chat.Pin{In: in, Seq: root},
 		chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: world.AccountName(r.UpTo(c.World.Plan.Clients))},
-		chat.Send{To: v.Name, Body: text(c, r, op, 0), ReplyTo: root, Placement: chat.InThread},
+		chat.Send{To: v.Name, Body: uniqueText(c, r, op, 0), ReplyTo: root, Placement: chat.InThread},
 	}
 	for _, cmd := range steps[:min(len(steps), c.World.Plan.Knobs.Window)] {
 		c.Send(cmd)
@@ -269,7 +271,7 @@ func bringNewcomer(c *world.Client, r *plan.Roll, op plan.Op, v *chatmodel.Conve
 }
 
 // finalListReads returns the queries that read back the user's mentions, threads and groups.
-func everyList(c *world.Client) []replica.Query {
+func finalListReads(c *world.Client) []replica.Query {
 	if !slices.ContainsFunc(c.World.Plan.Ops, func(op plan.Op) bool { return op.Kind == doReply }) {
 		return nil
 	}

@@ -65,7 +65,7 @@ func drawEmojiUpload(m *chatmodel.Model, r *plan.Roll) world.Upload {
 func useEmoji(c *world.Client, r *plan.Roll, op plan.Op) {
 	m := model(c)
 	if m.Level() < chat.Everyday {
-		askUpgrade(c.World, r)
+		requestUpgrade(c.World, r)
 		return
 	}
 	all := m.CustomEmoji(chatmodel.Now)
@@ -113,9 +113,9 @@ func addEmoji(c *world.Client, r *plan.Roll) {
 }
 
 func reactWithName(c *world.Client, r *plan.Roll, op plan.Op, name string) {
-	v, seq := meetingPlace(c, r)
+	v, seq := pickHotMessage(c, r)
 	if v.Last() == 0 {
-		c.Send(chat.Send{To: address(c, r, v), Body: text(c, r, op, 0)})
+		c.Send(chat.Send{To: conversationName(c, r, v), Body: uniqueText(c, r, op, 0)})
 		return
 	}
 	c.Send(chat.React{In: where(c, r, v), Seq: seq, Emoji: ":" + name + ":", Remove: r.UpTo(4) == 0})

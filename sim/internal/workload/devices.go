@@ -29,10 +29,10 @@ func devicesFeature() world.Feature {
 			coverage.ResetLinkRefused},
 		Ops: []world.Operation{
 			{Kind: doListAll, Do: listAll},
-			{Kind: doEndDevice, Do: atTeams(endDevice)},
-			{Kind: doResetLink, Do: atTeams(makeResetLink)},
-			{Kind: doUseReset, Do: atTeams(useReset)},
-			{Kind: doOwnerless, Do: atTeams(manageRoom)},
+			{Kind: doEndDevice, Do: upgradeToTeamsFirst(endDevice)},
+			{Kind: doResetLink, Do: upgradeToTeamsFirst(makeResetLink)},
+			{Kind: doUseReset, Do: upgradeToTeamsFirst(useReset)},
+			{Kind: doOwnerless, Do: upgradeToTeamsFirst(manageRoom)},
 		},
 	}
 }
@@ -59,10 +59,10 @@ func addDevices(p *plan.Plan, r *plan.Roll) {
 type action = func(*world.Client, *plan.Roll, plan.Op)
 
 // upgradeToTeamsFirst wraps an operation so that it requests an upgrade instead, until level chat.Teams is active.
-func atTeams(do action) action {
+func upgradeToTeamsFirst(do action) action {
 	return func(c *world.Client, r *plan.Roll, op plan.Op) {
 		if c.World.Checks.Ledger.Model.Level() < chat.Teams {
-			askUpgrade(c.World, r)
+			requestUpgrade(c.World, r)
 			return
 		}
 		do(c, r, op)

@@ -32,7 +32,7 @@ func addEmail(p *plan.Plan, r *plan.Roll) {
 		return
 	}
 	for i := range p.Ops {
-		if op := &p.Ops[i]; r.UpTo(4) == 0 && !isScarce(*op) && op.Kind != world.DoSignInCrowd {
+		if op := &p.Ops[i]; r.UpTo(4) == 0 && !isRareOp(*op) && op.Kind != world.DoSignInCrowd {
 			op.Kind = plan.DoEmail
 		}
 	}
@@ -48,7 +48,7 @@ func useEmail(c *world.Client, r *plan.Roll, op plan.Op) {
 	w := c.World
 	a := account(c)
 	if model(c).Level() < chat.Safeguards || a == nil {
-		askUpgrade(w, r)
+		requestUpgrade(w, r)
 		return
 	}
 	if !model(c).MailRelay(chatmodel.Now).IsOn() {

@@ -29,10 +29,10 @@ func erasureFeature() world.Feature {
 		Name: "erasure",
 		Mix:  addErasure,
 		Ops: []world.Operation{
-			{Kind: doModerate, Do: afterEdits(moderate)},
-			{Kind: doErase, Do: afterEdits(erase)},
-			{Kind: doRetention, Do: afterEdits(setRetention)},
-			{Kind: doErasedRead, Do: afterEdits(readErased)},
+			{Kind: doModerate, Do: editUntilTeams(moderate)},
+			{Kind: doErase, Do: editUntilTeams(erase)},
+			{Kind: doRetention, Do: editUntilTeams(setRetention)},
+			{Kind: doErasedRead, Do: editUntilTeams(readErased)},
 		},
 	}
 }
@@ -61,7 +61,7 @@ func addErasure(p *plan.Plan, r *plan.Roll) {
 
 // editUntilTeams is like atLevelTeams, but edits a message half of the time before that level is active. The upgrade
 // must then erase the text that those edits replaced.
-func afterEdits(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Client, *plan.Roll, plan.Op) {
+func editUntilTeams(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Client, *plan.Roll, plan.Op) {
 	return func(c *world.Client, r *plan.Roll, op plan.Op) {
 		if model(c).Level() < chat.Teams && r.UpTo(2) == 0 {
 			edit(c, r, op)
@@ -73,7 +73,7 @@ func afterEdits(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Client,
 
 // maybeRequestAdmin usually asks an operator to make the user an administrator, if it isn't one. It reports whether it
 // asked.
-func becomesAdmin(c *world.Client, r *plan.Roll) bool {
+func maybeRequestAdmin(c *world.Client, r *plan.Roll) bool {
 	if isAdmin(c) || r.UpTo(12) == 0 {
 		return false
 	}
@@ -82,11 +82,11 @@ func becomesAdmin(c *world.Client, r *plan.Roll) bool {
 }
 
 func moderate(c *world.Client, r *plan.Roll, _ plan.Op) {
-	v, seq := meetingPlace(c, r)
+	v, seq := pickHotMessage(c, r)
 	in := whereOrOld(c, r, v)
 	reported := model(c).Reported()
 	switch kind := r.UpTo(6); {
-	case kind < 3 && len(reported) > 0 && !becomesAdmin(c, r):
+	case kind < 3 && len(reported) > 0 && !maybeRequestAdmin(c, r):
 		msg := pick(r, reported...)
 		in = chat.Where{ID: msg.Conversation}
 		seq = msg.Seq
@@ -98,14 +98,14 @@ func moderate(c *world.Client, r *plan.Roll, _ plan.Op) {
 			seq--
 		}
 		c.Send(chat.ReportMessage{In: in, Seq: seq, Reason: pick(r, "", "spam")})
-	case (member(c, v) != nil && member(c, v).Owner()) || !becomesAdmin(c, r):
+	case (member(c, v) != nil && member(c, v).Owner()) || !maybeRequestAdmin(c, r):
 		c.Send(chat.RemoveMessage{In: in, Seq: seq})
 	}
 	c.AskAside(r, threadQuery(c, r, v, seq))
 }
 
 // previewAndSend previews what a command would erase and then sends it, as an administrator or as an operator.
-func previewAndGive(c *world.Client, r *plan.Roll, q replica.PreviewErasure, cmd chat.Command) {
+func previewAndSend(c *world.Client, r *plan.Roll, q replica.PreviewErasure, cmd chat.Command) {
 	if isAdmin(c) && r.UpTo(3) > 0 {
 		c.AskAside(r, q)
 		c.Send(cmd)
@@ -126,7 +126,7 @@ func erase(c *world.Client, r *plan.Roll, _ plan.Op) {
 	case kind == 0:
 		c.Send(chat.DeleteAccount{Erase: true})
 	case kind == 1, kind < 6 && !a.Lives() && !a.Erased(chatmodel.Now):
-		previewAndGive(c, r, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: a.Name, Deleted: !a.Lives()},
+		previewAndSend(c, r, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: a.Name, Deleted: !a.Lives()},
 			chat.EraseUser{Name: a.Name, UID: a.UID})
 	default:
 		v := someConversation(c, r, false)
@@ -134,7 +134,7 @@ func erase(c *world.Client, r *plan.Roll, _ plan.Op) {
 			c.Send(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: drawRoomName(r)}})
 			return
 		}
-		previewAndGive(c, r, replica.PreviewErasure{Kind: replica.PreviewRoom, Name: v.Name},
+		previewAndSend(c, r, replica.PreviewErasure{Kind: replica.PreviewRoom, Name: v.Name},
 			chat.DeleteRoom{Room: v.ID, Name: v.Name})
 	}
 }
@@ -146,11 +146,11 @@ func setRetention(c *world.Client, r *plan.Roll, _ plan.Op) {
 	case kind == 0:
 		c.World.AskServer(r, chat.Set{Name: "take-back", Value: pick(r, "always", "always", "day")})
 	case kind < 4 || v.ID == 0:
-		previewAndGive(c, r, q, chat.SetRetention{Cluster: true, Seconds: q.Seconds})
+		previewAndSend(c, r, q, chat.SetRetention{Cluster: true, Seconds: q.Seconds})
 	default:
 		q.Name = v.Name
 		q.Seconds = pick(r, q.Seconds, q.Seconds, q.Seconds, chat.KeepForever)
-		previewAndGive(c, r, q, chat.SetRetention{Room: v.ID, Seconds: q.Seconds})
+		previewAndSend(c, r, q, chat.SetRetention{Room: v.ID, Seconds: q.Seconds})
 	}
 }
 

@@ -85,24 +85,24 @@ func upload(c *world.Client, r *plan.Roll, op plan.Op) {
 			c.Send(chat.SetPhoto{File: files[0].ID})
 			c.AskAside(r, replica.ListPeople{})
 		default:
-			c.Send(sendOf(c, r, op, files))
+			c.Send(messageWithFiles(c, r, op, files))
 		}
 	})
 }
 
 // messageWithFiles returns a message with attachments for a room, a thread, a group or one user.
-func sendOf(c *world.Client, r *plan.Roll, op plan.Op, files []chat.File) chat.Send {
+func messageWithFiles(c *world.Client, r *plan.Roll, op plan.Op, files []chat.File) chat.Send {
 	var ids []chat.FileID
 	var names []string
 	for _, f := range files {
 		ids = append(ids, f.ID)
 		names = append(names, f.Name)
 	}
-	v, root := meetingPlace(c, r)
-	cmd := chat.Send{To: address(c, r, v), Body: chat.WithFiles(pick(r, "", text(c, r, op, 0)), names...),
+	v, root := pickHotMessage(c, r)
+	cmd := chat.Send{To: conversationName(c, r, v), Body: chat.WithFiles(pick(r, "", uniqueText(c, r, op, 0)), names...),
 		Files: chat.FileIDsOf(ids...)}
 	if c.World.Collides() { // the names alone would not make the text unique
-		cmd.Body = chat.WithFiles(text(c, r, op, 0), names...)
+		cmd.Body = chat.WithFiles(uniqueText(c, r, op, 0), names...)
 	}
 	switch kind := r.UpTo(8); {
 	case kind < 2 && root != 0:
@@ -179,8 +179,8 @@ func unshare(c *world.Client, r *plan.Roll, op plan.Op) {
 	case kind < 4:
 		c.Send(pick[chat.Command](r, chat.DropFile{File: file.ID}, chat.SetPhoto{File: file.ID}, chat.SetPhoto{}))
 	default:
-		cmd := sendOf(c, r, op, pick(r, []chat.File{file}, []chat.File{file}, []chat.File{file, file}))
-		cmd.Body = text(c, r, op, 0) + pick(r, "", "\n"+chat.WithFiles("", file.Name))
+		cmd := messageWithFiles(c, r, op, pick(r, []chat.File{file}, []chat.File{file}, []chat.File{file, file}))
+		cmd.Body = uniqueText(c, r, op, 0) + pick(r, "", "\n"+chat.WithFiles("", file.Name))
 		c.Send(cmd)
 	}
 }

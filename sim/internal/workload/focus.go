@@ -9,7 +9,7 @@ import (
 // This file selects the targets in a run with a focus. The focused account is the first client's.
 
 // focusedRoom returns the oldest active, user-created room that has members and that the user can know of, or nil.
-func theRoom(c *world.Client) *chatmodel.Conversation {
+func focusedRoom(c *world.Client) *chatmodel.Conversation {
 	for _, v := range conversations(c) {
 		isInUse := chat.IsRoom(v.Name) && !v.IsGeneral() && v.Active(chatmodel.Now) && len(v.Members) > 0
 		if isInUse && (!v.Private || v.WasMember(account(c))) {
@@ -21,7 +21,7 @@ func theRoom(c *world.Client) *chatmodel.Conversation {
 
 // focusedMessage returns the first of a conversation's last 32 to 64 messages that can have a thread. The focus
 // therefore moves as the conversation grows.
-func theMessage(v *chatmodel.Conversation) uint64 {
+func focusedMessage(v *chatmodel.Conversation) uint64 {
 	for _, msg := range v.Messages[max(len(v.Messages)/32-1, 0)*32:] {
 		if !msg.Notice && msg.Placement == chat.InConversation {
 			return msg.Seq

@@ -28,7 +28,7 @@ func importsFeature() world.Feature {
 		Marks: world.ImportMarks(),
 		Ops: []world.Operation{
 			{Kind: doImport, Do: atLevelTeams(beginImport)},
-			{Kind: doImportRead, Do: atLevelTeams(meetImport)},
+			{Kind: doImportRead, Do: atLevelTeams(useImportedConversation)},
 			{Kind: doClaim, Do: atLevelTeams(claim)},
 		},
 	}
@@ -42,7 +42,7 @@ func addImports(p *plan.Plan, r *plan.Roll) {
 	early := r.UpTo(2) == 0 // import before #general has messages and users have conversations
 	for i := range p.Ops {
 		switch {
-		case isScarce(p.Ops[i]):
+		case isRareOp(p.Ops[i]):
 		case early && uint32(p.Ops[i].ID) <= 2:
 			p.Ops[i].Kind = doImport
 		case r.UpTo(6) == 0:
@@ -53,7 +53,7 @@ func addImports(p *plan.Plan, r *plan.Roll) {
 }
 
 // isRareOp reports whether few plans have this kind of operation, so that other features shouldn't replace it.
-func isScarce(op plan.Op) bool { return op.Kind == doCrowd || op.Kind == doOwnerless }
+func isRareOp(op plan.Op) bool { return op.Kind == doCrowd || op.Kind == doOwnerless }
 
 // Imported users have the names of clients, or one of these few names.
 const (
@@ -64,7 +64,7 @@ const (
 func beginImport(c *world.Client, r *plan.Roll, op plan.Op) {
 	const most = 2
 	if n, running := c.World.Imports(); n == most || (n > 0 && (running || r.UpTo(2) == 0)) {
-		meetImport(c, r, op)
+		useImportedConversation(c, r, op)
 	} else {
 		c.World.Import(drawWorkspace(c.World, r, n))
 	}
@@ -85,23 +85,23 @@ func drawWorkspace(w *world.World, r *plan.Roll, nth int) *chatmodel.Workspace {
 	if r.UpTo(2) == 0 {
 		d.addPerson(firstBot+r.UpTo(botNames), chat.AsBot)
 	}
-	d.talkers = len(d.People)
+	d.possibleMembers = len(d.People)
 	d.addPerson(pick(r, 0, firstBot), chat.AsLabel)
-	for range 2 + r.UpTo(mostChannels-1) {
+	for range 2 + r.UpTo(maxChannels-1) {
 		d.addChannel()
 	}
 	return &d.Workspace
 }
 
-const mostChannels = 4
+const maxChannels = 4
 
 type workspaceDraft struct {
 	chatmodel.Workspace
-	r        *plan.Roll
-	nth      int
-	collides bool
-	serial   int
-	talkers  int // how many of the first People can be members of a conversation
+	r               *plan.Roll
+	nth             int
+	collides        bool
+	serial          int
+	possibleMembers int // how many of the first People can be members of a conversation
 }
 
 func (d *workspaceDraft) unique() string {
@@ -124,9 +124,10 @@ func (d *workspaceDraft) addPerson(account int, role chat.ImportRole) {
 }
 
 // drawPeople returns the 1-based indexes of n distinct random users, in ascending order.
-func (d *workspaceDraft) some(n int) (places []chat.UID) {
-	for len(places) < min(n, d.talkers) {
-		if place := chat.UID(1 + min(d.r.UpTo(d.talkers), d.r.UpTo(d.talkers+2))); !slices.Contains(places, place) {
+func (d *workspaceDraft) drawPeople(n int) (places []chat.UID) {
+	for len(places) < min(n, d.possibleMembers) {
+		if place := chat.UID(1 + min(d.r.UpTo(d.possibleMembers),
+			d.r.UpTo(d.possibleMembers+2))); !slices.Contains(places, place) {
 			places = append(places, place)
 		}
 	}
@@ -137,35 +138,35 @@ func (d *workspaceDraft) some(n int) (places []chat.UID) {
 func (d *workspaceDraft) addChannel() {
 	r := d.r
 	ch := &chatmodel.Channel{}
-	ch.Begin = chat.BeginImport{Source: d.source(d.nth*mostChannels + len(d.Channels)),
+	ch.Begin = chat.BeginImport{Source: d.source(d.nth*maxChannels + len(d.Channels)),
 		Name: pick(r, drawRoomName(r), drawNewName(r), chat.General), Private: r.UpTo(3) == 0}
-	authors := append(d.some(d.talkers), chat.UID(len(d.People)), 0)
+	authors := append(d.drawPeople(d.possibleMembers), chat.UID(len(d.People)), 0)
 	messages := r.UpTo(10)
 	switch kind := r.UpTo(6); kind {
 	case 0, 1:
-		authors = d.some(pick(r, 1, 2, 2, 2, 2))
+		authors = d.drawPeople(pick(r, 1, 2, 2, 2, 2))
 		ch.Begin.Private = true
 		ch.Begin.Pair = [2]chat.UID{authors[0], authors[len(authors)-1]}
 		messages++
 	case 2:
-		authors = d.some(3)
+		authors = d.drawPeople(3)
 		ch.Begin.Private = true
 		ch.Finish.Members = authors
 		messages++
 	default:
 		ch.Finish = chat.FinishImport{Name: ch.Begin.Name, Topic: pick(r, "", "a topic"), Archived: r.UpTo(6) == 0,
-			Members: d.some(r.UpTo(6))}
+			Members: d.drawPeople(r.UpTo(6))}
 		ch.Finish.Owners = ch.Finish.Members[:r.UpTo(1+min(2, len(ch.Finish.Members)))]
 	}
 	for range messages {
 		d.addMessage(ch, authors)
 	}
-	d.addLater(ch, authors)
+	d.addLaterExport(ch, authors)
 	d.Channels = append(d.Channels, ch)
 }
 
 // addLaterExport generates the new and amended messages that a later export contains.
-func (d *workspaceDraft) addLater(ch *chatmodel.Channel, authors []chat.UID) {
+func (d *workspaceDraft) addLaterExport(ch *chatmodel.Channel, authors []chat.UID) {
 	whole := &chatmodel.Channel{Begin: ch.Begin, Messages: slices.Clone(ch.Messages)}
 	for range d.r.LogUpTo(5) {
 		d.addMessage(whole, authors)
@@ -235,14 +236,14 @@ func (d *workspaceDraft) addMessage(ch *chatmodel.Channel, authors []chat.UID) {
 
 // useImportedConversation reads an imported conversation, with or without permission, and then sends a command that
 // affects it.
-func meetImport(c *world.Client, r *plan.Roll, op plan.Op) {
+func useImportedConversation(c *world.Client, r *plan.Roll, op plan.Op) {
 	list := slices.DeleteFunc(conversations(c), func(v *chatmodel.Conversation) bool { return v.Source == "" })
 	if len(list) == 0 {
 		return
 	}
 	v := list[len(list)-r.LogUpTo(len(list))]
 	in := chat.Where{ID: v.ID}
-	seq := busyMessage(r, v)
+	seq := pickActiveMessage(r, v)
 	c.AskAside(r, replica.History{Conversation: v.ID})
 	c.AskAside(r, pick[replica.Query](r, threadQuery(c, r, v, seq), threadQuery(c, r, v, seq),
 		replica.ListConversations{Groups: true}, replica.ListRooms{},
@@ -260,7 +261,7 @@ func meetImport(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 	c.Send(pick[chat.Command](r, chat.React{In: in, Seq: seq,
 		Emoji: pick(r, chatmodel.Emoji()[1], chatmodel.CustomEmoji), Remove: r.UpTo(3) == 0},
-		chat.Send{To: address(c, r, v), Body: text(c, r, op, 0), ReplyTo: seq,
+		chat.Send{To: conversationName(c, r, v), Body: uniqueText(c, r, op, 0), ReplyTo: seq,
 			Placement: pick(r, chat.InThread, chat.InConversation)},
 		chat.Edit{In: in, Seq: seq, Body: fmt.Sprintf("e%d.%d.0", c.Number, op.ID)}, chat.Unsend{In: in, Seq: seq},
 		chat.Follow{In: in, Seq: seq},

@@ -15,7 +15,7 @@ import (
 func ageImports(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) {
 	w := c.World
 	today := pick(r, v.Messages...).Date + time.Hour.Milliseconds()
-	previewAndGive(c, r, replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: 3600, DateMs: today},
+	previewAndSend(c, r, replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: 3600, DateMs: today},
 		chat.SetRetention{Cluster: true, Seconds: 3600})
 	w.AskServer(r, chat.AgeImports{DateMs: today})
 	if r.UpTo(2) == 0 {

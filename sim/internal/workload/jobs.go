@@ -89,7 +89,7 @@ func (c jobCluster) Import(sameAgain bool) {
 func (c jobCluster) OrderCertificate() {
 	for _, s := range c.w.Servers {
 		if s.Up && s.Status.Level >= chat.Teams {
-			s.Operate(c.Roll(), nextOfOrder(c.w, s, c.Roll(), 300*time.Millisecond))
+			s.Operate(c.Roll(), nextCertificateCommand(c.w, s, c.Roll(), 300*time.Millisecond))
 		}
 	}
 }

@@ -71,7 +71,7 @@ func approachLimits(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 	switch kind := r.UpTo(4); {
 	case kind > 1 || !known || len(made) == 0:
-		gather(c, r, op)
+		createAndPopulateRoom(c, r, op)
 	case kind == 0:
 		c.Send(chat.LeaveRooms{InvitedBy: whom})
 	case isAdmin(c):
@@ -98,7 +98,7 @@ func drawLimit(r *plan.Roll, known bool) chat.Set {
 
 // createAndPopulateRoom creates a room, usually invites a user, and may leave or archive the room, without waiting for
 // responses.
-func gather(c *world.Client, r *plan.Roll, op plan.Op) {
+func createAndPopulateRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 	in := chat.Where{Name: fmt.Sprintf("#r%d.%d", c.Number, op.ID)}
 	steps := []chat.ChangeRoom{{Op: chat.CreateRoom, Room: in, Private: r.UpTo(4) == 0}}
 	if r.UpTo(4) > 0 {

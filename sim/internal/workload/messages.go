@@ -20,7 +20,7 @@ func messagesFeature() world.Feature {
 	return world.Feature{
 		Name:       "messages",
 		Marks:      []plan.Mark{HistoryBackwards, HistoryByName, ListContinued},
-		FinalReads: everyConversation,
+		FinalReads: finalConversationReads,
 		Ops: []world.Operation{
 			{Kind: plan.DoSend, Do: sendSome},
 			{Kind: plan.DoHurry, Do: (*world.Client).Hurry},
@@ -93,7 +93,7 @@ func block(c *world.Client, r *plan.Roll, op plan.Op) {
 
 // finalConversationReads returns the queries that read back every direct conversation that the user has seen, and the
 // account list.
-func everyConversation(c *world.Client) (list []replica.Query) {
+func finalConversationReads(c *world.Client) (list []replica.Query) {
 	for _, conv := range c.Conversations {
 		list = append(list, replica.History{Members: conv, Limit: 500})
 	}

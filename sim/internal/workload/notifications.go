@@ -30,11 +30,11 @@ func notificationsFeature() world.Feature {
 		Name: "notifications",
 		Mix:  addNotifications,
 		Ops: []world.Operation{
-			{Kind: plan.DoSubscribe, Do: atLevelTeams(subscribed(resubscribe))},
-			{Kind: plan.DoAlert, Do: atLevelTeams(subscribed(alert))},
-			{Kind: doDismiss, Do: atLevelTeams(subscribed(dismiss))},
-			{Kind: doRetract, Do: atLevelTeams(subscribed(retract))},
-			{Kind: doNotifySetting, Do: atLevelTeams(subscribed(changeNotifySetting))},
+			{Kind: plan.DoSubscribe, Do: atLevelTeams(subscribeFirst(resubscribe))},
+			{Kind: plan.DoAlert, Do: atLevelTeams(subscribeFirst(sendAlert))},
+			{Kind: doDismiss, Do: atLevelTeams(subscribeFirst(dismiss))},
+			{Kind: doRetract, Do: atLevelTeams(subscribeFirst(retract))},
+			{Kind: doNotifySetting, Do: atLevelTeams(subscribeFirst(changeNotifySetting))},
 			{Kind: doPushSetting, Do: atLevelTeams(changePushSetting)},
 		},
 	}
@@ -77,7 +77,7 @@ func subscription(c *world.Client) *chatmodel.Subscription {
 
 // subscribeFirst wraps an operation so that a device without a subscription subscribes instead. In most runs, an
 // operator also shortens the push delay.
-func subscribed(do action) action {
+func subscribeFirst(do action) action {
 	return func(c *world.Client, r *plan.Roll, op plan.Op) {
 		m := model(c)
 		if m.Level() >= chat.Teams && m.PushDelay(chatmodel.Now) == 10*time.Second && c.World.Plan.Seed%16 != 0 {
@@ -142,13 +142,13 @@ func resubscribe(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 // sendAlert messages a subscribed user: directly, in a group, or in a room or thread, possibly with a mention.
-func alert(c *world.Client, r *plan.Roll, op plan.Op) {
+func sendAlert(c *world.Client, r *plan.Roll, op plan.Op) {
 	to := pick(r, model(c).Subscriptions()...).Device.Account
 	if to == account(c) {
 		to = pick(r, model(c).Subscriptions()...).Device.Account
 	}
-	v, root := meetingPlace(c, r)
-	cmd := chat.Send{To: address(c, r, v),
+	v, root := pickHotMessage(c, r)
+	cmd := chat.Send{To: conversationName(c, r, v),
 		Body: fmt.Sprintf("m%d.%d.0", c.Number, op.ID) + pick(r, "", " @"+to.Name, " @"+to.Name, " @channel", " @here")}
 	switch kind := r.UpTo(8); {
 	case kind < 3 && account(c) != nil && account(c).Blocks(to, chatmodel.Now):
@@ -171,7 +171,7 @@ func dismiss(c *world.Client, r *plan.Roll, op plan.Op) {
 		return a.Author == 0
 	})
 	if len(waiting) == 0 {
-		alert(c, r, op)
+		sendAlert(c, r, op)
 		return
 	}
 	a := pick(r, waiting...)
@@ -203,7 +203,7 @@ func retract(c *world.Client, r *plan.Roll, op plan.Op) {
 		})...)
 	}
 	if len(own) == 0 {
-		alert(c, r, op)
+		sendAlert(c, r, op)
 		return
 	}
 	a := pick(r, own...)
@@ -232,7 +232,7 @@ func retract(c *world.Client, r *plan.Roll, op plan.Op) {
 func changeNotifySetting(c *world.Client, r *plan.Roll, _ plan.Op) {
 	switch kind := r.UpTo(16); {
 	case kind < 5:
-		v, _ := meetingPlace(c, r)
+		v, _ := pickHotMessage(c, r)
 		c.Send(chat.SetNotifyLevel{In: where(c, r, v), Level: pick(r, chat.NotifyDefault, chat.NotifyEverything,
 			chat.NotifyEverything, chat.NotifyLevel(r.UpTo(5)))})
 	case kind == 5:

@@ -26,7 +26,7 @@ func peopleFeature() world.Feature {
 		Ops: []world.Operation{
 			{Kind: doGroup, Do: atLevelTeams(talkInGroup)},
 			{Kind: doPresence, Do: atLevelTeams(showPresence)},
-			{Kind: doGuest, Do: atLevelTeams(guests{searchByDate: true}.act)},
+			{Kind: doGuest, Do: atLevelTeams(guestOps{searchByDate: true}.act)},
 		},
 	}
 }
@@ -34,7 +34,7 @@ func peopleFeature() world.Feature {
 // GuestsWithoutDates is the guest operation without the date filter in its searches, for comparing runs whose wall
 // clocks differ. A feature that contains it replaces the usual operation when it is appended to Features.
 func GuestsWithoutDates() world.Operation {
-	return world.Operation{Kind: doGuest, Do: atLevelTeams(guests{}.act)}
+	return world.Operation{Kind: doGuest, Do: atLevelTeams(guestOps{}.act)}
 }
 
 // drawGroup returns a group name made of the first three accounts in varying order, with or without the caller, and
@@ -60,13 +60,13 @@ func talkInGroup(c *world.Client, r *plan.Roll, op plan.Op) {
 			replica.ListMembers{Room: in}, replica.ListConversations{Groups: true}))
 		return
 	}
-	for i := range burst(c, r) {
-		c.Send(chat.Send{To: drawGroup(c, r, op), Body: text(c, r, op, i)})
+	for i := range burstSize(c, r) {
+		c.Send(chat.Send{To: drawGroup(c, r, op), Body: uniqueText(c, r, op, i)})
 	}
 }
 
 func showPresence(c *world.Client, r *plan.Roll, op plan.Op) {
-	v, _ := meetingPlace(c, r)
+	v, _ := pickHotMessage(c, r)
 	c.AskAside(r, replica.Typing{In: whereOrOld(c, r, v)})
 	c.AskAside(r, replica.ListPeople{Only: pick(r, "", "", drawGroup(c, r, op)), Limit: r.UpTo(4)})
 	c.Send(chat.SetProfile{Parts: chat.ProfileParts(1 + r.UpTo(7)), DisplayName: pick(r, "", "Zoë Müller", "李"),
@@ -74,13 +74,13 @@ func showPresence(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 // guestOps performs doGuest.
-type guests struct{ searchByDate bool }
+type guestOps struct{ searchByDate bool }
 
-func (g guests) act(c *world.Client, r *plan.Roll, op plan.Op) {
+func (g guestOps) act(c *world.Client, r *plan.Roll, op plan.Op) {
 	switch a := account(c); {
 	case a != nil && a.Guest():
 		g.probe(c, r, op)
-	case r.UpTo(2) == 0 && hostGuest(c, r):
+	case r.UpTo(2) == 0 && inviteAndRemoveGuest(c, r):
 	case r.UpTo(3) > 0:
 		if set := (chat.SetRole{Name: world.AccountName(op.To), Guest: true}); isAdmin(c) && op.To != c.Account {
 			c.Send(set)
@@ -100,7 +100,7 @@ func (g guests) act(c *world.Client, r *plan.Roll, op plan.Op) {
 
 // inviteAndRemoveGuest adds a guest to a room that the user doesn't manage, and removes it again. It returns false if
 // there is no such room and guest.
-func hostGuest(c *world.Client, r *plan.Roll) bool {
+func inviteAndRemoveGuest(c *world.Client, r *plan.Roll) bool {
 	for _, v := range conversations(c) {
 		isLiveRoom := !v.IsDirect() && !v.IsGroup() && v.Active(chatmodel.Now)
 		if !isLiveRoom || member(c, v) == nil || v.ManagedBy(account(c), chatmodel.Now) {
@@ -119,12 +119,12 @@ func hostGuest(c *world.Client, r *plan.Roll) bool {
 
 // probe makes a guest query arbitrary conversations and users. The guest then leaves #general, attempts a forbidden
 // action, or becomes a member again.
-func (g guests) probe(c *world.Client, r *plan.Roll, op plan.Op) {
+func (g guestOps) probe(c *world.Client, r *plan.Roll, op plan.Op) {
 	v := pick(r, conversations(c)...)
 	other := world.AccountName(op.To)
-	in := chat.Where{Name: address(c, r, v)}
+	in := chat.Where{Name: conversationName(c, r, v)}
 	for range 3 {
-		c.AskAside(r, pick[replica.Query](r, threadQuery(c, r, v, busyMessage(r, v)), replica.ListRooms{},
+		c.AskAside(r, pick[replica.Query](r, threadQuery(c, r, v, pickActiveMessage(r, v)), replica.ListRooms{},
 			replica.ListPeople{}, replica.List{},
 			replica.ListMembers{Room: in}, replica.History{With: other}, replica.Whoami{}, replica.Typing{In: in}))
 	}
@@ -145,8 +145,8 @@ func (g guests) probe(c *world.Client, r *plan.Roll, op plan.Op) {
 		c.Send(chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: general.ID}})
 	default:
 		c.Send(pick[chat.Command](r, chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: drawRoomName(r)}},
-			chat.Send{To: other, Body: text(c, r, op, 0)},
+			chat.Send{To: other, Body: uniqueText(c, r, op, 0)},
 			chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: drawRoomName(r)}},
-			chat.Send{To: in.Name, Body: text(c, r, op, 0)}))
+			chat.Send{To: in.Name, Body: uniqueText(c, r, op, 0)}))
 	}
 }

@@ -19,7 +19,7 @@ func roomsFeature() world.Feature {
 	return world.Feature{
 		Name:       "rooms",
 		Mix:        addRooms,
-		FinalReads: everyRoom,
+		FinalReads: finalRoomReads,
 		Ops: []world.Operation{
 			{Kind: plan.DoRoomSend, Do: sendToRoom},
 			{Kind: plan.DoRoom, Do: changeRoom},
@@ -71,7 +71,7 @@ func drawRoomName(r *plan.Roll) string {
 // is none, it returns a placeholder with a random room name.
 func someConversation(c *world.Client, r *plan.Roll, direct bool) *chatmodel.Conversation {
 	if !direct && c.World.Focused(crowd.OneRoom, r) {
-		if v := theRoom(c); v != nil && (member(c, v) != nil || r.UpTo(4) == 0) {
+		if v := focusedRoom(c); v != nil && (member(c, v) != nil || r.UpTo(4) == 0) {
 			return v
 		}
 	}
@@ -98,7 +98,7 @@ func where(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) chat.Where 
 }
 
 func sendToRoom(c *world.Client, r *plan.Roll, op plan.Op) {
-	if op.Kind == plan.DoRoomSend && aroundLeave(c, r, op) {
+	if op.Kind == plan.DoRoomSend && stepHiddenEditScenario(c, r, op) {
 		return
 	}
 	v := someConversation(c, r, false)
@@ -137,8 +137,8 @@ func changeRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 		cmd.Private = r.UpTo(3) > 0
 	case chat.JoinRoom:
 		cmd.Room = chat.Where{Name: drawRoomName(r)}
-		if c.World.Focused(crowd.OneRoom, r) && theRoom(c) != nil {
-			cmd.Room.Name = theRoom(c).Name
+		if c.World.Focused(crowd.OneRoom, r) && focusedRoom(c) != nil {
+			cmd.Room.Name = focusedRoom(c).Name
 		}
 	case chat.SetTopic:
 		cmd.Topic = fmt.Sprint("t", op.ID)
@@ -158,7 +158,7 @@ func changeRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 // edit edits or deletes a message up to three times. It usually picks the user's last message before a random sequence
 // number.
 func edit(c *world.Client, r *plan.Roll, op plan.Op) {
-	if aroundLeave(c, r, op) {
+	if stepHiddenEditScenario(c, r, op) {
 		return
 	}
 	v := someConversation(c, r, r.UpTo(3) == 0)
@@ -169,8 +169,8 @@ func edit(c *world.Client, r *plan.Roll, op plan.Op) {
 	for own := r.UpTo(6) > 0; own && seq > 1 && (seq > v.Last() || v.Messages[seq-1].Author != c.UID()); {
 		seq--
 	}
-	if c.World.Focused(crowd.OneMessage, r) && v.Last() > 0 && v.Messages[theMessage(v)-1].Author == c.UID() {
-		seq = theMessage(v)
+	if c.World.Focused(crowd.OneMessage, r) && v.Last() > 0 && v.Messages[focusedMessage(v)-1].Author == c.UID() {
+		seq = focusedMessage(v)
 	}
 	if seq == 1 && !v.IsDirect() && r.UpTo(4) > 0 { // nothing to edit yet
 		sendToRoom(c, r, op)
@@ -224,7 +224,7 @@ func readRoom(c *world.Client, r *plan.Roll, _ plan.Op) {
 }
 
 // finalRoomReads returns the queries that read back every room that the user has been in, and all unread counts.
-func everyRoom(c *world.Client) (list []replica.Query) {
+func finalRoomReads(c *world.Client) (list []replica.Query) {
 	if !c.World.Plan.HasRooms() {
 		return nil
 	}
@@ -243,7 +243,7 @@ func everyRoom(c *world.Client) (list []replica.Query) {
 // stepHiddenEditScenario advances a scenario that would rarely occur by chance: a message is edited after a reader has
 // blocked its author or left the room, and that reader then rereads its feed. It returns false if the caller should
 // still perform op.
-func aroundLeave(c *world.Client, r *plan.Roll, op plan.Op) bool {
+func stepHiddenEditScenario(c *world.Client, r *plan.Roll, op plan.Op) bool {
 	me := account(c)
 	if me == nil || r.UpTo(2) == 0 {
 		return false
@@ -256,11 +256,11 @@ func aroundLeave(c *world.Client, r *plan.Roll, op plan.Op) bool {
 			author := c.World.Checks.Ledger.Model.Account(said.Author)
 			switch {
 			case said.Notice || author == nil:
-			case author == me && len(said.Edits) == 0 && hasLostReader(c, v, said):
+			case author == me && len(said.Edits) == 0 && anyReaderLostAccess(c, v, said):
 				c.Send(chat.Edit{In: chat.Where{ID: v.ID}, Seq: said.Seq,
 					Body: fmt.Sprintf("e%d.%d.0", c.Number, op.ID)})
 				return true
-			case len(said.Edits) > 0 && hasLost(me, author, v, said) && c.Placed:
+			case len(said.Edits) > 0 && hasLostAccess(me, author, v, said) && c.Placed:
 				c.EndSecondFeed()
 				c.BeginSecondFeed(r.UpTo(len(c.World.Servers)), max(me.Length(said.Index), 1)-1)
 				return false
@@ -274,16 +274,16 @@ func aroundLeave(c *world.Client, r *plan.Roll, op plan.Op) bool {
 }
 
 // hasLostAccess reports whether a reader received a message but may no longer see its edits.
-func hasLost(reader, author *chatmodel.Account, v *chatmodel.Conversation, said *chatmodel.Message) bool {
+func hasLostAccess(reader, author *chatmodel.Account, v *chatmodel.Conversation, said *chatmodel.Message) bool {
 	if v.Member(reader, said.Index) == nil || !reader.Lives() {
 		return false
 	}
 	return said.Seq < v.FirstFor(reader, chatmodel.Now) || (v.IsDirect() && reader.Blocks(author, chatmodel.Now))
 }
 
-func hasLostReader(c *world.Client, v *chatmodel.Conversation, said *chatmodel.Message) bool {
+func anyReaderLostAccess(c *world.Client, v *chatmodel.Conversation, said *chatmodel.Message) bool {
 	return slices.ContainsFunc(c.World.Checks.Ledger.Model.Accounts(), func(a *chatmodel.Account) bool {
-		return hasLost(a, account(c), v, said)
+		return hasLostAccess(a, account(c), v, said)
 	})
 }
 

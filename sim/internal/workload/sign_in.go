@@ -20,7 +20,7 @@ func signInFeature() world.Feature {
 	return world.Feature{
 		Name: "sign-in",
 		Mix:  addSignIns,
-		Ops: []world.Operation{{Kind: doSecure, Do: secure},
+		Ops: []world.Operation{{Kind: doSecure, Do: changeAuthMethods},
 			{Kind: world.DoSignInCrowd, Do: func(*world.Client, *plan.Roll, plan.Op) {}}},
 		Epilogue: &world.Epilogue{Due: func(w *world.World) bool {
 			return countOps(w, world.DoSignInCrowd) > 0 && len(w.JobsDue()) == 0
@@ -42,7 +42,7 @@ func addSignIns(p *plan.Plan, r *plan.Roll) {
 	p.Password = true
 	p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == world.MeetJob })
 	for i := range p.Ops {
-		if r.UpTo(3) == 0 && !isScarce(p.Ops[i]) {
+		if r.UpTo(3) == 0 && !isRareOp(p.Ops[i]) {
 			p.Ops[i].Kind = doSecure
 		}
 	}
@@ -52,14 +52,14 @@ func addSignIns(p *plan.Plan, r *plan.Roll) {
 	world.AimAtSignIns(p, r)
 }
 
-func secure(c *world.Client, r *plan.Roll, op plan.Op) {
+func changeAuthMethods(c *world.Client, r *plan.Roll, op plan.Op) {
 	w := c.World
 	m := model(c)
 	a := account(c)
 	signInAgain := func() { c.Visit(c.Account, false, true) }
 	switch kind := r.UpTo(12); {
 	case m.Level() < chat.Upkeep:
-		askUpgrade(w, r)
+		requestUpgrade(w, r)
 	case m.Provider().Issuer == "": // configure no admission rules, so that a sign-in never creates an account
 		w.AskServer(r, chat.SetProvider{Provider: chat.Provider{Issuer: "https://id.example", ClientID: "clients",
 			RefreshSec: int64(1 + r.UpTo(3)), Epoch: 1}})

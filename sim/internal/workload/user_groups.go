@@ -50,7 +50,7 @@ func withUserGroup(
 	return func(c *world.Client, r *plan.Roll, op plan.Op) {
 		switch groups := model(c).UserGroups(chatmodel.Now); {
 		case model(c).Level() < chat.Everyday:
-			askUpgrade(c.World, r)
+			requestUpgrade(c.World, r)
 		case len(groups) == 0:
 			c.World.AskServer(r,
 				chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: drawGroupName(r), People: drawPeople(c, r)})
@@ -103,8 +103,8 @@ func changeUserGroup(c *world.Client, r *plan.Roll, _ plan.Op, g *chatmodel.User
 
 // mentionUserGroup mentions a group in a new message, or edits or replies to a message that mentions one.
 func mentionUserGroup(c *world.Client, r *plan.Roll, op plan.Op, g *chatmodel.UserGroup) {
-	v, _ := meetingPlace(c, r)
-	cmd := chat.Send{To: address(c, r, v), Body: text(c, r, op, 0) + " @" + g.Name()}
+	v, _ := pickHotMessage(c, r)
+	cmd := chat.Send{To: conversationName(c, r, v), Body: uniqueText(c, r, op, 0) + " @" + g.Name()}
 	calls := slices.DeleteFunc(slices.Clone(v.Messages), func(msg *chatmodel.Message) bool {
 		return !msg.NamesUserGroup()
 	})
@@ -112,11 +112,11 @@ func mentionUserGroup(c *world.Client, r *plan.Roll, op plan.Op, g *chatmodel.Us
 	switch kind := r.UpTo(4); {
 	case kind < 2 && len(own) > 0:
 		c.Send(chat.Edit{In: whereOrOld(c, r, v), Seq: pick(r, own...).Seq,
-			Body: pick(r, cmd.Body, cmd.Body, cmd.Body, text(c, r, op, 0))})
+			Body: pick(r, cmd.Body, cmd.Body, cmd.Body, uniqueText(c, r, op, 0))})
 	case kind == 2 && len(calls) > 0:
 		cmd.ReplyTo = pick(r, calls...).Seq
 		cmd.Placement = chat.InThread
-		cmd.Body = pick(r, cmd.Body, text(c, r, op, 0))
+		cmd.Body = pick(r, cmd.Body, uniqueText(c, r, op, 0))
 		c.Send(cmd)
 	default:
 		c.Send(cmd)

@@ -25,10 +25,10 @@ const (
 	botNames = 2
 )
 
-func programsFeature() world.Feature {
+func botsFeature() world.Feature {
 	return world.Feature{
 		Name:  "programs",
-		Mix:   addPrograms,
+		Mix:   addBotOps,
 		Marks: world.PostMarks(),
 		Ops: []world.Operation{
 			{Kind: doHook, Do: atLevelTeams(manageHook)},
@@ -39,12 +39,12 @@ func programsFeature() world.Feature {
 }
 
 // addBotOps replaces a quarter of the operations in a third of the plans with rooms.
-func addPrograms(p *plan.Plan, r *plan.Roll) {
+func addBotOps(p *plan.Plan, r *plan.Roll) {
 	if !p.HasRooms() || r.UpTo(3) > 0 {
 		return
 	}
 	for i := range p.Ops {
-		if r.UpTo(4) == 0 && !isScarce(p.Ops[i]) {
+		if r.UpTo(4) == 0 && !isRareOp(p.Ops[i]) {
 			p.Ops[i].Kind = pick(r, doHook, doBot, doPost, doPost, doPost, doPost)
 		}
 	}
@@ -149,7 +149,7 @@ func post(c *world.Client, r *plan.Roll, op plan.Op) {
 // commandByToken makes each bot send commands with its token instead of a device, targeting a message that users also
 // target.
 func commandByToken(c *world.Client, r *plan.Roll, op plan.Op) {
-	v, seq := meetingPlace(c, r)
+	v, seq := pickHotMessage(c, r)
 	in := chat.Where{ID: v.ID}
 	if name := world.AccountName(firstBot); model(c).Named(name, chatmodel.Now) == nil {
 		c.World.AskServer(r, chat.CreateBot{Name: name, Hash: drawToken(c, r)})
@@ -227,7 +227,7 @@ func readByToken(c *world.Client, r *plan.Roll, tokens []chat.InviteHash) {
 	if c.World.Collides() || c.World.Recalls() {
 		return
 	}
-	v, root := meetingPlace(c, r)
+	v, root := pickHotMessage(c, r)
 	for _, token := range tokens[max(0, len(tokens)-3):] {
 		c.AskByToken(r, token, pick[replica.Query](r, replica.History{Conversation: v.ID, Latest: true},
 			replica.History{Conversation: v.ID, Root: root},

@@ -51,7 +51,7 @@ func manageReminder(c *world.Client, r *plan.Roll, op plan.Op) bool {
 	case chat.SkipReminder:
 		cmd.Due = max(cmd.Due, it.At(chatmodel.Now).Due+1)
 	case chat.TakeOverReminder:
-		cmd.Body = text(c, r, op, 0)
+		cmd.Body = uniqueText(c, r, op, 0)
 	}
 	c.AskAside(r, replica.ListRoomReminders{})
 	c.Send(cmd)

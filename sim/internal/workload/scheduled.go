@@ -15,28 +15,28 @@ import (
 // scheduledFeature makes users and bots schedule messages and reminders, mostly for the next few seconds. They then
 // modify the items, or lose the permissions that the items need. Package world injects the faults.
 
-func laterFeature() world.Feature {
+func scheduledFeature() world.Feature {
 	return world.Feature{
 		Name: "later",
-		Mix:  addLater,
+		Mix:  addScheduledOps,
 		Ops: []world.Operation{
 			{Kind: world.DoSchedule, Do: atLevelEveryday(schedule)},
 			{Kind: world.DoRemind, Do: atLevelEveryday(remind)},
 			{Kind: world.DoRevisit, Do: atLevelEveryday(revisit)},
-			{Kind: world.DoLoseRight, Do: atLevelEveryday(loseRight)},
+			{Kind: world.DoLoseRight, Do: atLevelEveryday(revokeItemPermission)},
 		},
-		FinalReads: everyItem,
+		FinalReads: finalItemReads,
 	}
 }
 
 // addScheduledOps replaces a third of the operations in two fifths of the plans that have rooms and no older servers.
-func addLater(p *plan.Plan, r *plan.Roll) {
+func addScheduledOps(p *plan.Plan, r *plan.Roll) {
 	if !p.HasRooms() || len(p.Older) > 0 || !r.Ppm(400_000) {
 		return
 	}
 	p.Newest = true
 	for i := range p.Ops {
-		if r.UpTo(3) == 0 && !isScarce(p.Ops[i]) {
+		if r.UpTo(3) == 0 && !isRareOp(p.Ops[i]) {
 			p.Ops[i].Kind = pick(r, world.DoSchedule, world.DoSchedule, world.DoSchedule,
 				world.DoRemind, world.DoRemind,
 				world.DoRevisit, world.DoRevisit, world.DoLoseRight)
@@ -52,7 +52,7 @@ func atLevelEveryday(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Cl
 		case model(c).Level() >= chat.Everyday, len(w.Plan.Older) == 0 && r.UpTo(16) == 0:
 			do(c, r, op)
 		case r.UpTo(4) == 0:
-			askUpgrade(w, r)
+			requestUpgrade(w, r)
 		default:
 			sendToRoom(c, r, op)
 		}
@@ -83,8 +83,8 @@ func scheduleOf(c *world.Client, r *plan.Roll, s chat.Send) chat.Schedule {
 
 // drawSend returns a message for a room, a thread, a group or one user. It may quote another message.
 func drawSend(c *world.Client, r *plan.Roll, op plan.Op, i int) chat.Send {
-	v, root := meetingPlace(c, r)
-	cmd := chat.Send{To: address(c, r, v), Body: text(c, r, op, i) + drawAudience(c, r)}
+	v, root := pickHotMessage(c, r)
+	cmd := chat.Send{To: conversationName(c, r, v), Body: uniqueText(c, r, op, i) + drawAudience(c, r)}
 	switch kind := r.UpTo(10); {
 	case kind < 4 && root != 0:
 		cmd.ReplyTo = root
@@ -105,11 +105,11 @@ func schedule(c *world.Client, r *plan.Roll, op plan.Op) {
 		c.Upload(r, []world.Upload{drawUpload(c, r, op, 0), drawUpload(c, r, op, 1)}[:1+
 			r.UpTo(2)], func(files []chat.File) {
 			if len(files) > 0 {
-				c.Send(scheduleOf(c, r, sendOf(c, r, op, files)))
+				c.Send(scheduleOf(c, r, messageWithFiles(c, r, op, files)))
 			}
 		})
 	default:
-		for i := range burst(c, r) {
+		for i := range burstSize(c, r) {
 			c.Send(scheduleOf(c, r, drawSend(c, r, op, i)))
 		}
 	}
@@ -135,8 +135,8 @@ func scheduleAsBot(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 func remind(c *world.Client, r *plan.Roll, op plan.Op) {
-	v, seq := meetingPlace(c, r)
-	cmd := chat.Schedule{Kind: chat.Reminder, Due: drawDue(c, r), Body: text(c, r, op, 0) + drawAudience(c, r)}
+	v, seq := pickHotMessage(c, r)
+	cmd := chat.Schedule{Kind: chat.Reminder, Due: drawDue(c, r), Body: uniqueText(c, r, op, 0) + drawAudience(c, r)}
 	if r.UpTo(5) < 2 {
 		cmd.Repeat = model(c).DrawRepeat(r.UpTo)
 	}
@@ -146,7 +146,7 @@ func remind(c *world.Client, r *plan.Roll, op plan.Op) {
 		cmd.Repeat = chat.Repeat{}
 		c.AskAside(r, replica.ListPeople{})
 	case kind < 3:
-		cmd.To = address(c, r, v)
+		cmd.To = conversationName(c, r, v)
 	case kind < 6 && seq != 0:
 		cmd.About = where(c, r, v)
 		cmd.AboutSeq = seq
@@ -208,7 +208,7 @@ func revisit(c *world.Client, r *plan.Roll, op plan.Op) {
 		return
 	}
 	t := it.At(chatmodel.Now)
-	cmd := drawRevision(c, r, it, text(c, r, op, 0))
+	cmd := drawRevision(c, r, it, uniqueText(c, r, op, 0))
 	c.AskAside(r, replica.ListScheduled{After: pick(r, 0, 0, it.ID-1), Limit: pick(r, 0, 0, 2)})
 	if ids := t.Files.List(); len(ids) > 0 {
 		c.Download(r, ids[0])
@@ -221,7 +221,7 @@ func revisit(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 // revokeItemPermission removes a permission or a recipient that one of the user's items needs.
-func loseRight(c *world.Client, r *plan.Roll, op plan.Op) {
+func revokeItemPermission(c *world.Client, r *plan.Roll, op plan.Op) {
 	w := c.World
 	it := someItem(c, r, account(c))
 	switch kind := r.UpTo(12); {
@@ -280,7 +280,7 @@ func suspendBriefly(c *world.Client, r *plan.Roll, a *chatmodel.Account) {
 
 // finalItemReads returns the queries that read back the user's scheduled items, and the reminders and notices that they
 // produced.
-func everyItem(c *world.Client) []replica.Query {
+func finalItemReads(c *world.Client) []replica.Query {
 	if len(model(c).EverItems()) == 0 {
 		return nil
 	}
