@@ -36,10 +36,10 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 				errors.New("its trailer does not match"))
 		}},
 		{"a machine breaks down, and what it committed has gone back", "order", "n1 goes back", func(w *World) {
-			w.acting = w.Servers[0]
-			first, _ := observed{w}.FirstDisk().Recover()
-			w.acting.Machine, _ = replica.New(w.config(w.acting), first, 0)
-			w.autopsy()
+			w.steppingServer = w.Servers[0]
+			first, _ := checkerView{w}.FirstDisk().Recover()
+			w.steppingServer.Machine, _ = replica.New(w.config(w.steppingServer), first, 0)
+			w.checkPanickedServer()
 		}},
 		{"a disk reports saved what it has not", "durable-ack", "acknowledges entry", func(w *World) {
 			f := follower(w)
@@ -50,10 +50,10 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		{"a store is opened without a sync", "durable-ack", "; its disk", func(w *World) {
 			f := follower(w)
 			f.Disk.Hasty = true
-			f.dangers.sync = []plan.Fault{{Kind: plan.FsyncError, Arg: 1}}
+			f.armedFaults.sync = []plan.Fault{{Kind: plan.FsyncError, Arg: 1}}
 		}},
 		{"a replica with nothing wrong halts for damage", "halt", "nothing wrong", func(w *World) {
-			follower(w).die(&replica.Stop{Doing: "read rows", Err: (&disk.Disk{Wiped: true}).Reopen()})
+			follower(w).exitOnDiskError(&replica.Stop{Doing: "read rows", Err: (&disk.Disk{Wiped: true}).Reopen()})
 		}},
 		{"an intact store is found damaged", "repair", "all it holds is as it was saved", func(w *World) {
 			w.Checks.Opened(w.views[0], &replica.Recovered{Verdict: replica.StateDamaged}, false)
@@ -173,7 +173,7 @@ func misfeed(w *World, by int) {
 	for range 1000 {
 		for _, c := range w.Clients {
 			if f := &c.feed; f.sub != 0 && c.cursor > 0 {
-				c.pushed(f.stream, replica.Push{Sub: f.asked.Sub, Event: chat.Event{N: uint64(int(c.cursor+1) + by)}})
+				c.pushed(f.stream, replica.Push{Sub: f.lastAttach.Sub, Event: chat.Event{N: uint64(int(c.cursor+1) + by)}})
 				return
 			}
 		}

@@ -18,7 +18,7 @@ func (c *Client) Overclaim(r *plan.Roll) {
 	case 0, 1:
 		c.overacknowledge(uint64(r.LogUpTo(1000)))
 	case 2:
-		in := replica.Attach{Sub: falseSub, Device: c.dev.id, Token: c.dev.token}
+		in := replica.Attach{Sub: forgedSub, Device: c.dev.id, Token: c.dev.token}
 		switch r.UpTo(3) {
 		case 0:
 			in.After = farAhead
@@ -39,13 +39,13 @@ func (c *Client) Overclaim(r *plan.Roll) {
 			in = replica.Call{Device: last.dev.id, Token: last.dev.token, DSeq: last.dseq, Command: last.cmd}
 		}
 		in.Token[0]++
-		c.aside(place, in)
+		c.sendUnmanaged(place, in)
 	}
 }
 
 const (
-	farAhead = 1 << 40        // a sequence number that no feed, log or device reaches
-	falseSub = secondFrom - 1 // the ID of a subscription that must never be granted
+	farAhead  = 1 << 40              // a sequence number that no feed, log or device reaches
+	forgedSub = secondFeedBaseID - 1 // the ID of a subscription that must never be granted
 )
 
 // overacknowledge acknowledges events and messages that don't exist yet. A server can't detect a false acknowledgement
@@ -56,7 +56,7 @@ func (c *Client) overacknowledge(by uint64) {
 	}
 	t := c.feed.stream
 	dev := chat.DeviceID(c.dev.id)
-	in := replica.Ack{Conn: t.id, Sub: c.feed.asked.Sub, N: c.cursor, Marks: slices.Clone(c.feed.marks), Now: true}
+	in := replica.Ack{Conn: t.id, Sub: c.feed.lastAttach.Sub, N: c.cursor, Marks: slices.Clone(c.feed.marks), Now: true}
 	t.toServer(func() replica.Input {
 		if a, code := c.World.Checks.Ledger.Chat.Attach(dev); code == chat.OK && a.Length == in.N && !t.server.Paused {
 			in.N += by

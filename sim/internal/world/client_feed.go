@@ -26,17 +26,17 @@ const mainFeed = 1
 // feedState is the state of a client's feed during one incarnation.
 type feedState struct {
 	watching bool        // the reader has started the feed, or is about to
-	over     bool        // the cluster ended the feed, and only a sign-in restarts it
+	ended    bool        // the cluster ended the feed, and only a sign-in restarts it
 	marks    []chat.Mark // delivery marks that have not been acknowledged yet
 	acking   bool        // the reader is about to acknowledge
 	starts   int         // the number of times that the reader has started the feed
 
 	outdatedAck bool // the reader is currently acknowledging events from before a restore
 
-	asked  replica.Attach // the most recent attach request
-	stream *stream        // the connection that carried lastAttach; nil once that subscription has ended
-	sub    uint64         // the subscription's number in the history; 0 until it is granted
-	tickAt time.Duration
+	lastAttach replica.Attach // the most recent attach request
+	stream     *stream        // the connection that carried lastAttach; nil once that subscription has ended
+	sub        uint64         // the subscription's number in the history; 0 until it is granted
+	tickAt     time.Duration
 }
 
 // newWatcher creates the watch machine for a new incarnation of the client.
@@ -50,7 +50,7 @@ func (c *Client) newWatcher() {
 		cfg.LastFed = c.feedAnchor
 	}
 	c.watcher = watch.New(cfg)
-	c.feed = feedState{over: c.feed.over}
+	c.feed = feedState{ended: c.feed.ended}
 }
 
 func (c *Client) feedRoll() *plan.Roll {
@@ -61,7 +61,7 @@ func (c *Client) feedRoll() *plan.Roll {
 // startFeed starts the feed from the reader's stored cursor, after a short delay.
 func (c *Client) startFeed() {
 	f := &c.feed
-	if !c.up || f.over || f.watching || !c.member {
+	if !c.up || f.ended || f.watching || !c.member {
 		return
 	}
 	f.watching = true
@@ -132,31 +132,33 @@ func (c *Client) sendAttach(in replica.Attach) {
 	in.Conn = t.id
 	in.Device = c.dev.id
 	in.Token = c.dev.token
-	f.asked = in
+	f.lastAttach = in
 	f.stream = t
 	c.World.say(tape.Client(c.Number), "attaches to n%d after %d", t.server.ID, in.After)
 	t.toServer(func() replica.Input { return in })
 	c.Later(3*time.Second, "probe", func() {
-		if f.isAt(t, in.Sub) && f.sub == 0 && c.feedRoll().UpTo(4) > 0 {
+		if f.isCurrent(t, in.Sub) && f.sub == 0 && c.feedRoll().UpTo(4) > 0 {
 			c.failOver()
 		}
 	})
 }
 
 func (c *Client) sendAck(in replica.Ack) {
-	c.judgeAck(&in)
+	c.checkAck(&in)
 	t := c.stream(int(in.Conn))
 	in.Conn = t.id
 	c.World.say(tape.Client(c.Number), "acknowledges up to %d", in.N)
 	t.toServer(func() replica.Input { return in })
 }
 
-func (f *feedState) isAt(t *stream, sub uint64) bool { return t == f.stream && sub == f.asked.Sub }
+func (f *feedState) isCurrent(t *stream, sub uint64) bool {
+	return t == f.stream && sub == f.lastAttach.Sub
+}
 
 // failOver treats the feed's server as unresponsive and moves the feed to a random server.
 func (c *Client) failOver() {
 	t := c.feed.stream
-	t.detach(c.feed.asked.Sub)
+	t.detach(c.feed.lastAttach.Sub)
 	c.stepFeed(watch.Move{From: t.place, To: c.feedRoll().UpTo(len(c.streams))})
 }
 
@@ -174,7 +176,7 @@ func (c *Client) MoveFeed() {
 }
 
 func (c *Client) attached(t *stream, a replica.Attached) {
-	if a.Sub == falseSub {
+	if a.Sub == forgedSub {
 		c.World.fail("claims",
 			"n%d attaches c%d, which claims a cursor or a position that does not exist, or a device without its token",
 			t.server.ID, c.Number)
@@ -186,7 +188,7 @@ func (c *Client) attached(t *stream, a replica.Attached) {
 // pushed handles a pushed event. It is stricter than the watch machine, which silently drops duplicate events.
 func (c *Client) pushed(t *stream, p replica.Push) {
 	c.secondPushed(t, p)
-	current := c.feed.isAt(t, p.Sub)
+	current := c.feed.isCurrent(t, p.Sub)
 	needsRooms := p.Room != "" || !p.IsEvent() || p.Event.Kind > chat.CatchUpEvent
 	if current && !c.knowsRooms() && needsRooms {
 		c.World.fail("feed", "c%d attached as a released device, and is shown what that cannot read", c.Number)
@@ -204,8 +206,8 @@ func (c *Client) closed(t *stream, e replica.Closing) {
 	if c.second.stream == t && e.Sub == c.second.sub {
 		c.second = secondFeed{}
 	}
-	if e.WentBack && c.feed.isAt(t, e.Sub) {
-		c.toldOfRollback(t.server, c.feed.asked.Anchor)
+	if e.WentBack && c.feed.isCurrent(t, e.Sub) {
+		c.checkRollbackNotice(t.server, c.feed.lastAttach.Anchor)
 	}
 	c.stepFeed(watch.Closing(e))
 }
@@ -236,9 +238,9 @@ func (c *Client) feedGranted(n *watch.Note) {
 	w.MarkIf(c.fedBy >= 0 && c.fedBy != n.Server, coverage.FeedElsewhere, c.Name)
 	c.fedBy = n.Server
 	if c.Placed && a.Pos.Epoch != c.seen.Epoch {
-		c.feedCrossed()
+		c.feedEnteredNewEpoch()
 	}
-	c.judgeGrant(s, a)
+	c.checkGrant(s, a)
 	if !c.Placed {
 		c.Placed = true
 		c.cursor = a.After
@@ -276,7 +278,7 @@ func (c *Client) storeEvent(p *replica.Push, anchor session.Anchor) {
 	case lin.PushUpgrade:
 		c.World.Mark(coverage.RoomOnOldDevice, c.Name)
 	case lin.PushMessage:
-		c.meet(p.Members)
+		c.rememberConversation(p.Members)
 		f.marks = append(f.marks, chat.Mark{Conversation: p.Message.Conversation, Seq: p.Message.Seq})
 		c.stall.marks = f.marks
 	}
@@ -312,7 +314,7 @@ func (c *Client) feedHasGap(gap *feed.Gap) {
 	case c.relogin: // a sign-in is pending, and its response restarts the feed
 	case c.again:
 		c.World.Mark(coverage.FeedSkipped, c.Name)
-		c.feed.over = true
+		c.feed.ended = true
 		c.member = false
 		c.takeover = true
 		c.next()
@@ -332,7 +334,7 @@ func (c *Client) feedEnded(e *replica.Closing) {
 	case e.Why == replica.OtherHistory && (c.follows() || c.machine.Pos().Epoch == c.World.epoch):
 		c.World.fail("feed", "c%d is told that its cursor %d is not of this cluster", c.Number, c.cursor)
 	default:
-		c.feed.over = true
+		c.feed.ended = true
 	}
 }
 
@@ -365,13 +367,13 @@ func (c *Client) endSubscription(why string) {
 // acknowledges nothing, and must receive the same events as the main feed. It tests only the servers, so it is a bare
 // subscription that is never resumed.
 type secondFeed struct {
-	stream *stream
-	sub    uint64
-	on     bool
-	reader feed.Reader
+	stream  *stream
+	sub     uint64
+	granted bool
+	reader  feed.Reader
 }
 
-const secondFrom = 1 << 62 // second feeds number their subscriptions from here
+const secondFeedBaseID = 1 << 62 // second feeds number their subscriptions from here
 
 // ReadTwice starts a second feed, or ends it if one is running.
 func (c *Client) ReadTwice(r *plan.Roll) {
@@ -396,7 +398,7 @@ func (c *Client) BeginSecondFeed(place int, after uint64) {
 	after = min(after, c.cursor)
 	c.seconds++
 	t := c.stream(place)
-	c.second = secondFeed{stream: t, sub: secondFrom + c.seconds, reader: feed.Reader{Cursor: after}}
+	c.second = secondFeed{stream: t, sub: secondFeedBaseID + c.seconds, reader: feed.Reader{Cursor: after}}
 	in := replica.Attach{Conn: t.id, Sub: c.second.sub, Device: c.dev.id, Token: c.dev.token, After: after}
 	if c.knowsRooms() {
 		in.Level = chat.NewestLevel
@@ -406,7 +408,7 @@ func (c *Client) BeginSecondFeed(place int, after uint64) {
 
 func (c *Client) secondAttached(t *stream, a replica.Attached) {
 	s := &c.second
-	if t != s.stream || a.Sub != s.sub || s.on {
+	if t != s.stream || a.Sub != s.sub || s.granted {
 		return
 	}
 	if a.After < s.reader.Cursor {
@@ -416,13 +418,13 @@ func (c *Client) secondAttached(t *stream, a replica.Attached) {
 	if a.After < c.cursor {
 		c.World.Mark(coverage.FeedRewound, c.Name)
 	}
-	s.on = true
+	s.granted = true
 	s.reader.Cursor = a.After
 }
 
 func (c *Client) secondPushed(t *stream, p replica.Push) {
 	s := &c.second
-	if t != s.stream || p.Sub != s.sub || !s.on {
+	if t != s.stream || p.Sub != s.sub || !s.granted {
 		return
 	}
 	if err := takeNew(&s.reader, p.Event.N); err != nil {

@@ -11,31 +11,31 @@ import (
 // connections. The queries are not recorded in the history, because nothing waits for them. Servers must keep
 // responding to other connections.
 type greedy struct {
-	w     *World
-	who   *Client
-	t     *stream
-	asked uint64
-	until time.Duration
+	w          *World
+	client     *Client
+	conn       *stream
+	lastCallID uint64
+	until      time.Duration
 }
 
 const (
-	greedyAtOnce = 8
-	greedyEvery  = 50 * time.Millisecond
+	greedyBatchSize = 8
+	greedyEvery     = 50 * time.Millisecond
 	// answerMemory is the servers' memory budget for responses. It is only slightly more than a server reserves for one
 	// history page, so any unread response competes with new ones.
 	answerMemory = 900_000
-	openCalls    = 64
+	maxOpenCalls = 64
 )
 
-// startGreedyClients makes up to two clients open greedy connections to every server. They send queries until the given
+// tempt makes up to two clients open greedy connections to every server. They send queries until the given
 // time, or until the connection breaks.
 func (w *World) tempt(until time.Duration) {
-	w.greedyUntil = until + 2*openCalls*4*timing.LongestRead
+	w.greedyUntil = until + 2*maxOpenCalls*4*timing.LongestRead
 	for _, c := range w.Clients[:min(2, len(w.Clients))] {
 		for place := range w.Servers {
 			if c.up {
-				g := &greedy{w: w, who: c, t: w.dial(c, place), until: until}
-				g.t.greedy = true
+				g := &greedy{w: w, client: c, conn: w.dial(c, place), until: until}
+				g.conn.greedy = true
 				g.ask()
 			}
 		}
@@ -43,18 +43,18 @@ func (w *World) tempt(until time.Duration) {
 }
 
 func (g *greedy) ask() {
-	if g.t.broken || g.w.now >= g.until {
+	if g.conn.broken || g.w.now >= g.until {
 		return
 	}
-	for range greedyAtOnce {
-		g.asked++
-		in := replica.Call{Conn: g.t.id, ID: g.asked, Device: g.who.dev.id, Token: g.who.dev.token, Origin: "greedy",
+	for range greedyBatchSize {
+		g.lastCallID++
+		in := replica.Call{Conn: g.conn.id, ID: g.lastCallID, Device: g.client.dev.id, Token: g.client.dev.token, Origin: "greedy",
 			Query: replica.List{Limit: 1000}}
-		if n := uint64(len(g.who.Conversations)); n > 0 && g.asked%2 == 0 {
-			in.Query = replica.History{Members: g.who.Conversations[g.asked/2%n], Latest: true, Limit: 50}
+		if n := uint64(len(g.client.Conversations)); n > 0 && g.lastCallID%2 == 0 {
+			in.Query = replica.History{Members: g.client.Conversations[g.lastCallID/2%n], Latest: true, Limit: 50}
 		}
 		list := []replica.Call{in}
-		g.t.toServer(func() replica.Input { return replica.Calls{List: list} })
+		g.conn.toServer(func() replica.Input { return replica.Calls{List: list} })
 	}
-	g.w.After(greedyEvery, "greedy", uint64(g.who.Number), g.ask)
+	g.w.After(greedyEvery, "greedy", uint64(g.client.Number), g.ask)
 }

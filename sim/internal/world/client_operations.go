@@ -34,7 +34,7 @@ type pending struct {
 }
 
 // findPending returns the unanswered command with this sequence number and encoding, or nil.
-func (c *Client) errand(dseq uint64, command []byte) *pending {
+func (c *Client) findPending(dseq uint64, command []byte) *pending {
 	i := slices.IndexFunc(c.ops, func(e *pending) bool { return e.dseq == dseq && string(e.bytes) == string(command) })
 	if i < 0 {
 		return nil
@@ -46,7 +46,7 @@ func (c *Client) errand(dseq uint64, command []byte) *pending {
 // later sequence number, and a new command has none yet. If two commands are identical, such as two sign-ins, the later
 // one has the higher number.
 func (c *Client) lineOf(l session.Line) *pending {
-	if e := c.errand(l.DSeq, l.Command); e != nil {
+	if e := c.findPending(l.DSeq, l.Command); e != nil {
 		return e
 	}
 	var best *pending
@@ -71,8 +71,8 @@ func (c *Client) numbered(e *pending, dseq uint64) {
 // renumber gives a command the sequence number in its response. If an identical command has that number, lineOf
 // confused the two and their numbers are swapped. This happens when a command jumps the queue and takes the number of
 // one that was never sent.
-func (c *Client) renumbered(e *pending, dseq uint64) {
-	if twin := c.errand(dseq, e.bytes); twin != nil && twin != e {
+func (c *Client) renumber(e *pending, dseq uint64) {
+	if twin := c.findPending(dseq, e.bytes); twin != nil && twin != e {
 		c.numbered(twin, e.dseq)
 	}
 	c.numbered(e, dseq)
@@ -105,7 +105,7 @@ func (c *Client) ask(q replica.Query, after func(r *replica.Reply, code string))
 	id := c.lastID
 	c.World.tried()
 	c.queries[id] = q
-	c.open[id] = &pending{op: c.called(transcribe.Query(q)), after: after, told: c.World.Checks.Told()}
+	c.open[id] = &pending{op: c.recordCall(transcribe.Query(q)), after: after, told: c.World.Checks.Told()}
 	c.take(session.Ask{ID: id, Query: binary.BigEndian.AppendUint64(nil, id)})
 }
 
@@ -115,10 +115,10 @@ func (c *Client) proc() uint64 {
 	return c.World.history.procs
 }
 
-func (c *Client) record(cmd chat.Command) *operation { return c.called(describe.Call(cmd)) }
+func (c *Client) record(cmd chat.Command) *operation { return c.recordCall(describe.Call(cmd)) }
 
 // recordCall records a call in the history. It returns nil if the history has no operation for that kind of call.
-func (c *Client) called(e lin.Event) *operation {
+func (c *Client) recordCall(e lin.Event) *operation {
 	if e.Op == "" {
 		return nil
 	}
@@ -132,25 +132,25 @@ func (c *Client) done(o *session.Outcome) {
 	e := c.open[o.ID]
 	delete(c.open, o.ID)
 	if e == nil || e.op == nil {
-		if old := c.errand(o.DSeq, o.Command); old != nil && o.DSeq != 0 {
+		if old := c.findPending(o.DSeq, o.Command); old != nil && o.DSeq != 0 {
 			e = old
 		}
 	}
 	if e == nil {
-		c.repeated(o)
+		c.handleReplayedOutcome(o)
 		return
 	}
 	if o.DSeq != 0 && e.cmd != nil {
-		c.renumbered(e, o.DSeq)
+		c.renumber(e, o.DSeq)
 	}
 	reply := c.reply(o)
 	code := o.Reply.Code
-	c.forget(e)
+	c.removePending(e)
 	if e.cmd == nil && o.DSeq == 0 {
 		c.World.Checks.ReadAnswered(c.Number, e.told, reply)
 	}
 	if e.op != nil {
-		c.settle(e, o, reply)
+		c.recordOutcome(e, o, reply)
 	}
 	if e.after != nil {
 		c.Later(0, "next", func() { e.after(reply, code) })
@@ -159,7 +159,7 @@ func (c *Client) done(o *session.Outcome) {
 
 // handleReplayedOutcome handles the outcome of a command that an earlier incarnation completed but didn't remove from
 // its outbox.
-func (c *Client) repeated(o *session.Outcome) {
+func (c *Client) handleReplayedOutcome(o *session.Outcome) {
 	if was := c.World.Checks.Ledger.Devices[c.dev.id].Decided(o.DSeq); o.Reply.Code == string(session.Voided) &&
 		was != nil &&
 		was.Fingerprint != chat.Fingerprint(o.Command) {
@@ -171,7 +171,7 @@ func (c *Client) repeated(o *session.Outcome) {
 		return
 	}
 	if o.Withdrawn {
-		reply = decided(reply)
+		reply = originalReply(reply)
 	}
 	c.World.Checks.OutcomeHeard(c.dev.id, o.DSeq, reply)
 }
@@ -183,19 +183,19 @@ func (c *Client) reply(o *session.Outcome) *replica.Reply {
 	return &c.replies[binary.BigEndian.Uint64(o.Reply.Body)]
 }
 
-func (c *Client) forget(e *pending) {
+func (c *Client) removePending(e *pending) {
 	c.ops = slices.DeleteFunc(c.ops, func(x *pending) bool { return x == e })
 }
 
-func (c *Client) settle(e *pending, o *session.Outcome, reply *replica.Reply) {
+func (c *Client) recordOutcome(e *pending, o *session.Outcome, reply *replica.Reply) {
 	h := &c.World.history
 	if e.burns {
-		c.burnt(e, o, reply)
+		c.handleVoidOutcome(e, o, reply)
 		return
 	}
 	overtaken := false // a Void from an earlier incarnation took its sequence number
 	if reply != nil && reply.Code == string(session.SeqReused) {
-		reply = decided(reply)
+		reply = originalReply(reply)
 		overtaken = !c.voids[o.Reply.ID]
 	}
 	switch {
@@ -227,19 +227,19 @@ func (c *Client) heard(e *pending, reply *replica.Reply) {
 	if check.IsLogin(e.cmd) && reply.Code == "" {
 		c.World.Checks.OwnerTold(c.dev.id, reply.Result.UID, "entrance")
 	}
-	c.settledNow(settledCall{dev: c.dev, dseq: e.dseq, cmd: e.cmd})
+	c.rememberSettled(settledCall{dev: c.dev, dseq: e.dseq, cmd: e.cmd})
 	if _, signup := e.cmd.(chat.Signup); signup && reply.Result.Recreated != 0 {
 		c.World.Mark(coverage.NameReused, c.Name)
 		c.World.MarkIf(c.Account != c.Number, coverage.NameSquatted, c.Name)
 	}
 	if reply.Code == "" {
-		c.concluded(e.cmd)
+		c.handleSuccess(e.cmd)
 	}
 }
 
 func (c *Client) note(n session.ClientNote) {
 	if n.Kind == session.Restored {
-		c.crossed()
+		c.enteredNewEpoch()
 	}
 	if n.Kind == session.Halted {
 		// A sign-in that was pending at a crash is halted with the other commands.
@@ -250,13 +250,13 @@ func (c *Client) note(n session.ClientNote) {
 		return
 	}
 	if !c.member && c.hasNoPassword() { // an import created the account after the sign-in began
-		c.Later(guessAgain, "give up", c.giveUpLogin)
+		c.Later(guessRetryDelay, "give up", c.giveUpLogin)
 		return
 	}
 	c.retried = append(c.retried, n.DSeq)
 	wait := time.Duration(0)
 	if last := len(c.replies) - 1; last >= 0 && c.replies[last].Code == string(replica.Guesses) {
-		wait = guessAgain
+		wait = guessRetryDelay
 		c.World.lastHeldUp = c.World.now
 	}
 	c.Later(wait+c.stalled(), "retry", func() { c.retry(n.DSeq) })
@@ -281,7 +281,7 @@ func (c *Client) giveUpLogin() {
 		c.relogin = false
 		c.signup = false
 		c.takeover = true
-		c.enter()
+		c.signInOrSignUp()
 	}
 }
 
@@ -334,7 +334,7 @@ func (c *Client) void(e *pending) {
 
 // handleVoidOutcome handles the response to a Void. If the voided command is still unresolved, the response decides its
 // outcome too.
-func (c *Client) burnt(v *pending, o *session.Outcome, reply *replica.Reply) {
+func (c *Client) handleVoidOutcome(v *pending, o *session.Outcome, reply *replica.Reply) {
 	h := &c.World.history
 	stood := o.Reply.Code == string(session.SeqReused)
 	switch o.Reply.Class {
@@ -358,11 +358,11 @@ func (c *Client) burnt(v *pending, o *session.Outcome, reply *replica.Reply) {
 		return
 	case stood:
 		e := c.ops[i]
-		c.forget(e)
-		c.heard(e, decided(reply))
+		c.removePending(e)
+		c.heard(e, originalReply(reply))
 	default:
 		h.never(c.ops[i].op)
-		c.forget(c.ops[i])
+		c.removePending(c.ops[i])
 		c.World.Mark(coverage.NumberVoided, c.Name)
 	}
 	c.Later(0, "next", c.next)
@@ -370,7 +370,7 @@ func (c *Client) burnt(v *pending, o *session.Outcome, reply *replica.Reply) {
 
 // originalReply returns the result that the log decided for a sequence number. If a Void arrived too late, its response
 // carries the original command's result.
-func decided(reply *replica.Reply) *replica.Reply {
+func originalReply(reply *replica.Reply) *replica.Reply {
 	if reply.Code != string(session.SeqReused) {
 		return reply
 	}
@@ -391,13 +391,13 @@ type settledCall struct {
 
 // Calls that bypass the session machine have IDs above repeatsFrom.
 const (
-	repeatsFrom = 1 << 63
-	keepSettled = 200 // more than the server's window of sequence numbers
+	repeatsFrom     = 1 << 63
+	maxSettledCalls = 200 // more than the server's window of sequence numbers
 )
 
 // rememberSettled stores a completed command for resending, and evicts the oldest if the list is full.
-func (c *Client) settledNow(s settledCall) {
-	if len(c.settled) == keepSettled {
+func (c *Client) rememberSettled(s settledCall) {
+	if len(c.settled) == maxSettledCalls {
 		c.settled = c.settled[:copy(c.settled, c.settled[1:])]
 	}
 	c.settled = append(c.settled, s)
@@ -426,7 +426,7 @@ func (c *Client) Repeat(r *plan.Roll) {
 			}
 			c.World.say(tape.Client(c.Number), "repeats no. %d to n%d: %s",
 				in.DSeq, place+1, describe.Command(want.cmd))
-			c.aside(place, in)
+			c.sendUnmanaged(place, in)
 		}
 	})
 }
@@ -443,25 +443,25 @@ func (c *Client) Double(r *plan.Roll) {
 		in := replica.Call{Device: c.dev.id, Token: c.dev.token, DSeq: l.DSeq, Through: c.box.Through,
 			Pos: replica.Pos{Epoch: c.box.Pos.Epoch}, Command: cmd}
 		c.World.Mark(coverage.Doubled, c.Name)
-		c.aside(r.UpTo(len(c.World.Servers)), in)
+		c.sendUnmanaged(r.UpTo(len(c.World.Servers)), in)
 	}
 }
 
 // Peek makes a stale read on a random server.
 func (c *Client) Peek(r *plan.Roll) {
 	in := replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: true, Query: replica.Whoami{}}
-	c.aside(r.UpTo(len(c.World.Servers)), in)
+	c.sendUnmanaged(r.UpTo(len(c.World.Servers)), in)
 }
 
 // AskAside sends a query, which may be a stale read, to a random server. Nothing waits for the response, and the
 // linearizability checker doesn't see it.
 func (c *Client) AskAside(r *plan.Roll, q replica.Query) {
-	c.aside(r.UpTo(len(c.World.Servers)),
+	c.sendUnmanaged(r.UpTo(len(c.World.Servers)),
 		replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: r.UpTo(2) == 0, Query: q})
 }
 
 // sendUnmanaged sends a call directly to the server with index place, bypassing the session machine.
-func (c *Client) aside(place int, in replica.Call) {
+func (c *Client) sendUnmanaged(place int, in replica.Call) {
 	c.repeats++
 	t := c.stream(place)
 	in.Conn = t.id

@@ -21,20 +21,20 @@ type user struct {
 	again         bool // the user has signed in again on a fenced device
 	signup        bool // the user believes that the account doesn't exist
 	takeover      bool
-	visit         int  // operations left before the user returns to its own account
+	visitOpsLeft  int  // operations left before the user returns to its own account
 	entering      bool // a sign-in or sign-up is in progress
-	entrance      int  // numbers the sign-in attempts, so that results of earlier ones are ignored
+	loginAttempt  int  // numbers the sign-in attempts, so that results of earlier ones are ignored
 	asking        bool
 	uploading     bool // the pending request is an upload
 	resting       bool
 	finished      bool
 	Conversations [][2]chat.UID // the direct conversations that the user has seen
-	inserted      []func()      // steps that a fault has inserted before the rest of the script
+	insertedSteps []func()      // steps that a fault has inserted before the rest of the script
 	settled       []settledCall
 	repeats       uint64
 	Invite        chat.InviteHash // the invite with which the user signs up as a guest
 	resetCode     chat.InviteHash // the code of the most recent password reset link
-	resets        bool            // the next sign-in uses resetCode
+	usesReset     bool            // the next sign-in uses resetCode
 	Missed        chat.Event      // the last catch-up event of a room, until the user reads that room
 
 	Mistypes     bool // the user sends a wrong password until a server rejects it
@@ -46,19 +46,19 @@ func raftIndex(i uint64) raft.Index { return raft.Index(i) }
 
 // next starts the user's next action, unless one is in progress.
 func (c *Client) next() {
-	c.awake()
+	c.syncSessionState()
 	// The remaining commands are waiting for a sign-in.
 	held := !c.member && c.machine != nil && c.machine.Stopped() != ""
 	awaitsAnswer := len(c.ops) > 0 && !held
 	switch {
 	case !c.up || c.finished || c.isOccupied() || awaitsAnswer:
 	case !c.member:
-		c.enter()
-	case c.Account != c.Number && c.visit == 0:
+		c.signInOrSignUp()
+	case c.Account != c.Number && c.visitOpsLeft == 0:
 		c.leave()
-	case len(c.inserted) > 0:
-		step := c.inserted[0]
-		c.inserted = c.inserted[1:]
+	case len(c.insertedSteps) > 0:
+		step := c.insertedSteps[0]
+		c.insertedSteps = c.insertedSteps[1:]
 		c.rest(100*time.Millisecond, func() {
 			step()
 			c.next()
@@ -66,7 +66,7 @@ func (c *Client) next() {
 	case c.item < len(c.script):
 		op := c.script[c.item]
 		c.item++
-		c.visit = max(0, c.visit-1)
+		c.visitOpsLeft = max(0, c.visitOpsLeft-1)
 		c.rest(time.Duration(op.Rest), func() { c.Do(op) })
 	default:
 		c.finished = true
@@ -78,7 +78,7 @@ func (c *Client) isOccupied() bool { return c.asking || c.resting || c.entering 
 
 // syncSessionState updates the user if the session machine has stopped. The response that stopped it may belong to a
 // command that the user no longer tracks.
-func (c *Client) awake() {
+func (c *Client) syncSessionState() {
 	if c.machine == nil || !c.member {
 		return
 	}
@@ -116,7 +116,7 @@ func (c *Client) Do(op plan.Op) {
 	if c.Number < c.World.Plan.Clients && c.World.Focused(crowd.OneAccount, c.Roll("focus", op.ID)) && c.Account != 0 {
 		op.To = 0
 	}
-	if do := c.World.ops[op.Kind]; do != nil && !c.showsOldValues(op) {
+	if do := c.World.ops[op.Kind]; do != nil && !c.maybeReuseOldCall(op) {
 		do(c, c.Roll("op", op.ID), op)
 	}
 	c.next()
@@ -124,8 +124,8 @@ func (c *Client) Do(op plan.Op) {
 
 // Send submits a command. The script continues when all the client's commands have responses.
 func (c *Client) Send(cmd chat.Command) {
-	if c.recalls() {
-		c.World.people.keep(c, cmd)
+	if c.reusesValues() {
+		c.World.userState.remember(c, cmd)
 	}
 	c.afterStall(func() { c.Submit(cmd, false, c.Answered) })
 }
@@ -133,19 +133,19 @@ func (c *Client) Send(cmd chat.Command) {
 // Visit makes the client use another account for its next three operations. It signs up with that name or signs in.
 func (c *Client) Visit(account int, signup, takeover bool) {
 	c.Account = account
-	c.visit = 3
+	c.visitOpsLeft = 3
 	c.member = false
 	c.relogin = false
 	c.signup = signup
 	c.takeover = takeover
-	c.Invite = c.someCode(c.Invite)
+	c.Invite = c.maybeOldCode(c.Invite)
 }
 
 // UseReset is like Visit, but uses a password reset link. If the link fails, the client signs in normally.
 func (c *Client) UseReset(account int, code chat.InviteHash) {
 	c.Visit(account, false, true)
-	c.resetCode = c.someCode(code)
-	c.resets = true
+	c.resetCode = c.maybeOldCode(code)
+	c.usesReset = true
 }
 
 // IsIdle reports whether the user is signed in, has not finished and has nothing in progress.
@@ -170,8 +170,8 @@ func (c *Client) ReadUnjudged(q replica.Query, then func(*replica.Reply)) {
 
 // Read sends a query, and continues the script when the response arrives.
 func (c *Client) Read(q replica.Query) {
-	if c.recalls() {
-		c.World.people.queries = append(c.World.people.queries, q)
+	if c.reusesValues() {
+		c.World.userState.queries = append(c.World.userState.queries, q)
 	}
 	c.afterStall(func() { c.read(q) })
 }
@@ -185,7 +185,7 @@ func (c *Client) read(q replica.Query) {
 }
 
 // finalReads returns the queries that read back everything that the user has seen.
-func (c *Client) everything() (list []replica.Query) {
+func (c *Client) finalReads() (list []replica.Query) {
 	for _, f := range c.World.features {
 		if f.FinalReads != nil {
 			list = append(list, f.FinalReads(c)...)
@@ -220,12 +220,12 @@ func (c *Client) Answered(r *replica.Reply, code string) {
 		c.pause(2 * time.Second)
 	}
 	if r != nil && r.Result.Members[0] != 0 && code == "" {
-		c.meet(r.Result.Members)
+		c.rememberConversation(r.Result.Members)
 	}
 	c.next()
 }
 
-func (c *Client) meet(conv [2]chat.UID) {
+func (c *Client) rememberConversation(conv [2]chat.UID) {
 	for _, k := range c.Conversations {
 		if k == conv {
 			return
@@ -235,7 +235,7 @@ func (c *Client) meet(conv [2]chat.UID) {
 }
 
 // signInOrSignUp submits the command that authenticates the user: a sign-in, a sign-up or a password reset.
-func (c *Client) enter() {
+func (c *Client) signInOrSignUp() {
 	if c.awaitsCredential() {
 		return
 	}
@@ -252,28 +252,28 @@ func (c *Client) enter() {
 	if c.signup && !c.relogin {
 		cmd = chat.Signup{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label}
 	}
-	if c.resets && !c.relogin {
+	if c.usesReset && !c.relogin {
 		cmd = chat.UseReset{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label}
-		c.resets = false
+		c.usesReset = false
 	}
 	c.entering = true
-	c.entrance++
-	nth := c.entrance
+	c.loginAttempt++
+	nth := c.loginAttempt
 	c.Submit(cmd, c.relogin, func(r *replica.Reply, code string) {
-		if nth != c.entrance {
+		if nth != c.loginAttempt {
 			// A crash may have lost the later attempt before it reached the outbox.
 			c.entering = c.entering && c.awaitsLogin()
 			c.next()
 			return
 		}
-		c.entered(code)
+		c.handleSignInResult(code)
 	})
 }
 
 // guessRetryDelay is how long a user waits after hitting the limit on password guesses.
-const guessAgain = time.Second
+const guessRetryDelay = time.Second
 
-func (c *Client) entered(code string) {
+func (c *Client) handleSignInResult(code string) {
 	was := c.relogin
 	c.relogin = false
 	c.entering = false
@@ -282,7 +282,7 @@ func (c *Client) entered(code string) {
 		c.member = true
 		c.takeover = false
 		c.outOfGuesses = false
-		c.feed.over = false
+		c.feed.ended = false
 		c.again = c.again || was
 		if was {
 			c.take(session.Resume{})
@@ -298,17 +298,17 @@ func (c *Client) entered(code string) {
 			c.signup = true
 		}
 	case string(chat.LoggedInElsewhere):
-		c.takeover = c.Roll("takeover", uint64(c.entrance)).UpTo(3) > 0
+		c.takeover = c.Roll("takeover", uint64(c.loginAttempt)).UpTo(3) > 0
 		c.pause(200 * time.Millisecond)
 		return
 	case string(chat.Suspended), string(chat.NoSuchInvite), string(chat.RegistrationClosed), string(chat.InviteNeeded):
-		c.shutOut()
+		c.handleLockout()
 	case string(chat.TooManyDevices):
 		c.finished = c.Account == c.Number
 		c.Account = c.Number
 	case string(replica.Guesses):
 		c.outOfGuesses = c.outOfGuesses || c.Account == c.Number
-		c.pause(guessAgain)
+		c.pause(guessRetryDelay)
 	case string(chat.Fenced): // the session machine held this command back while it was stopped
 		c.relogin = was
 		c.takeover = true
@@ -336,7 +336,7 @@ func (c *Client) leave() {
 }
 
 // handleSuccess updates the user's state and the coverage points after a command succeeds.
-func (c *Client) concluded(cmd chat.Command) {
+func (c *Client) handleSuccess(cmd chat.Command) {
 	switch cmd.(type) {
 	case chat.Passwd:
 		c.World.Mark(coverage.PasswordChanged, c.Name)
@@ -357,10 +357,10 @@ func AccountName(account int) string { return fmt.Sprintf("u%d", account) }
 
 // handleLockout makes a rejected user try its own account a little later. Each attempt skips part of the script, so
 // that the client finishes even if the account stays suspended.
-func (c *Client) shutOut() {
+func (c *Client) handleLockout() {
 	if c.Number >= c.World.Plan.Clients { // the liveness probe must be able to sign in
 		for i, s := range c.World.core() {
-			s.Operate(c.Roll("reopen", uint64(c.entrance<<8|i)), chat.Set{Name: "registration", Value: "open"})
+			s.Operate(c.Roll("reopen", uint64(c.loginAttempt<<8|i)), chat.Set{Name: "registration", Value: "open"})
 		}
 		c.pause(50 * time.Millisecond)
 		return

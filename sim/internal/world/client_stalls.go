@@ -33,13 +33,13 @@ type stall struct {
 
 // Stalls returns the feature that stalls client applications, which then act on outdated state.
 func Stalls() Feature {
-	spec := plan.FaultSpec{Kind: clientStall, Aim: aClient, ByHand: true, Mixed: true}
+	spec := plan.FaultSpec{Kind: clientStall, Aim: aimRandomClient, ByHand: true, Mixed: true}
 	return Feature{Name: "stalls", Mix: addStalls, Marks: []plan.Mark{lateCall, lateAck, ackOfOldFeed, feedOutlives},
 		Faults: []FaultType{{spec, func(w *World, f plan.Fault) {
 			until := min(w.now+time.Duration(f.For), time.Duration(w.Plan.Chaos))
 			w.clientOf(f).stall.until = until
 			if f.Arg%2 == 1 {
-				w.people.operatorsStall = until
+				w.userState.operatorsStalledUntil = until
 			}
 		}}}}
 }
@@ -53,7 +53,7 @@ func addStalls(p *plan.Plan, r *plan.Roll) {
 		chaos := time.Duration(p.Chaos)
 		f := plan.Fault{ID: 1<<27 + i, Kind: clientStall, At: plan.Span(r.Between(0, chaos*2/3)),
 			For: plan.Span(chaos / time.Duration(2+r.LogUpTo(64))), Arg: bit(r.UpTo(4) == 0)}
-		aClient(r, p, &f)
+		aimRandomClient(r, p, &f)
 		p.Faults = append(p.Faults, f)
 	}
 }
@@ -78,7 +78,7 @@ func (c *Client) afterStall(call func()) {
 func (c *Client) endStall() {
 	calls := c.stall.calls
 	c.stall.calls = nil
-	c.awake()
+	c.syncSessionState()
 	if c.IsIdle() {
 		c.World.Mark(lateCall, c.Name)
 		for _, call := range calls {
@@ -115,7 +115,7 @@ func (c *Client) acknowledgeAfter(d time.Duration) {
 }
 
 // checkAck fails the run if the client acknowledges events that its reader has not stored.
-func (c *Client) judgeAck(in *replica.Ack) {
+func (c *Client) checkAck(in *replica.Ack) {
 	switch {
 	case in.N > c.cursor:
 		c.World.fail("feed", "c%d acknowledges event %d, and has stored only %d", c.Number, in.N, c.cursor)

@@ -20,7 +20,7 @@ func (c clock) local(t time.Duration) time.Duration {
 	return c.start + t + time.Duration(int64(t)/1_000_000*c.ppm)
 }
 
-// setDrift changes the clock's rate without changing its current reading.
+// run changes the clock's rate without changing its current reading.
 func (c *clock) run(now time.Duration, ppm int64) {
 	c.start = c.local(now)
 	c.since = now
@@ -40,7 +40,7 @@ func (c clock) when(local, now time.Duration) time.Duration {
 }
 
 // wallClock is a node's wall clock.
-type wall struct {
+type wallClock struct {
 	ahead  time.Duration // offset from the true time
 	frozen []int64       // the readings at which active faults have frozen the clock
 }
@@ -56,26 +56,26 @@ func (s *Server) date() int64 {
 // ClockFaults returns the feature that makes clocks jump, freeze and drift.
 func ClockFaults() Feature {
 	return Feature{Name: "clock faults", Faults: []FaultType{
-		{plan.FaultSpec{Kind: plan.ClockJump, Aim: aJump}, (*World).jumpClock},
-		{plan.FaultSpec{Kind: plan.ClockFreeze, Aim: someServer}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.ClockJump, Aim: aimClockJump}, (*World).jumpClock},
+		{plan.FaultSpec{Kind: plan.ClockFreeze, Aim: aimServerOrRole}, func(w *World, f plan.Fault) {
 			s := w.serverOf(f)
 			s.wall.frozen = append(s.wall.frozen, s.date())
 			w.Mark(coverage.ClockFroze, s.Name)
 			w.After(time.Duration(f.For), "relief", f.ID, func() { s.wall.frozen = s.wall.frozen[1:] })
 		}},
-		{plan.FaultSpec{Kind: plan.ClockDrift, Aim: aDrift, Shortest: 300 * time.Millisecond}, (*World).driftClock},
+		{plan.FaultSpec{Kind: plan.ClockDrift, Aim: aimClockDrift, Shortest: 300 * time.Millisecond}, (*World).driftClock},
 	}}
 }
 
 // aimClockJump draws a server and a jump. In Arg, bit 0 means backwards, bit 1 means permanent, and the remaining bits
 // are the distance in milliseconds.
-func aJump(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
-	someServer(r, p, f)
+func aimClockJump(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	aimServerOrRole(r, p, f)
 	f.Arg = uint64(9+r.LogUpTo(3_600_000))<<2 | uint64(r.UpTo(4))
 }
 
-func aDrift(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
-	someServer(r, p, f)
+func aimClockDrift(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	aimServerOrRole(r, p, f)
 	f.Arg = uint64(r.UpTo(2*timing.MaxDriftPpm + 1))
 }
 
@@ -114,7 +114,7 @@ func (w *World) driftClock(f plan.Fault) {
 
 // setRate changes the drift of the server's clock and reschedules its next tick.
 func (s *Server) setRate(ppm int64) {
-	if !s.Up || s.frozen != 0 {
+	if !s.Up || s.frozenAt != 0 {
 		return
 	}
 	s.clock.run(s.w.now, ppm)

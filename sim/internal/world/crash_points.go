@@ -11,7 +11,7 @@ import (
 // ExactCrashes returns the feature that crashes a replica at an exact crash point. Generated plans never use it.
 func ExactCrashes() Feature {
 	return Feature{Name: "exact crashes", Faults: []FaultType{
-		{plan.FaultSpec{Kind: plan.Die, Aim: aServerWith(int(plan.RemainsKinds)),
+		{plan.FaultSpec{Kind: plan.Die, Aim: aimServerWithArg(int(plan.RemainsKinds)),
 			ByHand: true}, func(w *World, f plan.Fault) {
 			if s := w.serverOf(f); s.Up {
 				s.abandon(plan.Remains(f.Arg % uint64(plan.RemainsKinds)))
@@ -43,12 +43,12 @@ func (s *Server) abandon(r plan.Remains) {
 
 // Points runs the fault phase and returns every moment just after a replica or its disk changed.
 func (w *World) Points() []plan.Point {
-	seen := make([]pose, len(w.Servers))
+	seen := make([]stepPosition, len(w.Servers))
 	var all []plan.Point
 	for len(w.queue.heap) > 0 && w.queue.heap[0].at <= time.Duration(w.Plan.Chaos) && w.failure == nil {
 		w.step()
 		for i, s := range w.Servers {
-			now := pose{s.steps, s.Disk.Seq, s.Disk.InFlight != nil}
+			now := stepPosition{s.steps, s.Disk.Seq, s.Disk.InFlight != nil}
 			if s.Up && now != seen[i] {
 				at := plan.Point{On: s.Name, At: plan.Span(w.now + 1), Saving: now.saving}
 				// Keep only one point per instant.
@@ -79,7 +79,7 @@ func (w *World) ClientPoints() (all []plan.Point) {
 }
 
 // stepPosition identifies a replica's progress. Each change is a new crash point.
-type pose struct {
+type stepPosition struct {
 	steps, saves uint64
 	saving       bool
 }

@@ -17,22 +17,22 @@ import (
 func (w *World) diagnosis() (text string) {
 	for _, s := range w.Servers {
 		if s.member() || s.Up {
-			text += fmt.Sprintf("\nn%d %s", s.ID, w.ability(s))
+			text += fmt.Sprintf("\nn%d %s", s.ID, w.describeAbility(s))
 		}
 	}
 	return text
 }
 
 // describeAbility describes whether a server can vote and lead, and if not, why.
-func (w *World) ability(s *Server) string {
+func (w *World) describeAbility(s *Server) string {
 	st := &s.Status
-	if why := w.silenced(s); why != "" {
+	if why := w.whyInactive(s); why != "" {
 		return "can neither vote nor lead: " + why
 	}
 	var text string
 	switch lead := w.leader(); {
 	case s == lead:
-		text = w.leading(s)
+		text = w.describeLeader(s)
 	case lead != nil && st.Raft.Role.Leader == lead.ID:
 		text = fmt.Sprintf("follows n%d, and has applied %d of %d committed entries",
 			lead.ID, st.Applied, len(w.Checks.Log))
@@ -41,13 +41,13 @@ func (w *World) ability(s *Server) string {
 	case !s.InForce().Votes(s.ID):
 		text = fmt.Sprintf("can neither vote nor lead: it is no voter among %v", s.InForce())
 	default:
-		text = w.chances(s)
+		text = w.describeElectability(s)
 	}
-	return text + w.handicaps(s)
+	return text + w.describeImpairments(s)
 }
 
 // whyInactive returns the reason why a server can't take part in elections, or "" if it can.
-func (w *World) silenced(s *Server) string {
+func (w *World) whyInactive(s *Server) string {
 	switch how := w.exiles.how[s.ID]; {
 	case s.Halted != "":
 		return "it has stopped for good (" + s.Halted + ")"
@@ -59,13 +59,13 @@ func (w *World) silenced(s *Server) string {
 		return "it is paused"
 	case s.Status.Mending != "":
 		return fmt.Sprintf("it waits until its damaged log is repaired. It has applied %d entries, and %s. It says: %s",
-			s.Disk.Applied, w.donors(s), s.Status.Mending)
+			s.Disk.Applied, w.describeRepairSources(s), s.Status.Mending)
 	}
 	return ""
 }
 
 // describeRepairSources describes which peers could supply the first corrupt entry in a server's log.
-func (w *World) donors(s *Server) string {
+func (w *World) describeRepairSources(s *Server) string {
 	first := s.Disk.Compact.Index + 1
 	for first < s.Disk.Last() && s.Disk.ScarAt(first) == nil {
 		first++
@@ -88,7 +88,7 @@ func (w *World) donors(s *Server) string {
 }
 
 // describeLeader describes a leader's progress and its lagging followers.
-func (w *World) leading(s *Server) string {
+func (w *World) describeLeader(s *Server) string {
 	st := &s.Status.Raft
 	text := fmt.Sprintf("leads term %d, and has committed %d of its %d entries", st.Role.Term, st.Commit, st.Last.Index)
 	if s.FirstCommit != st.Role.Term {
@@ -102,7 +102,7 @@ func (w *World) leading(s *Server) string {
 	}
 	for _, p := range st.Progress {
 		switch {
-		case w.silenced(w.server(p.Peer)) != "":
+		case w.whyInactive(w.server(p.Peer)) != "":
 		case p.Snapshot:
 			text += fmt.Sprintf("; n%d needs a snapshot", p.Peer)
 		case p.Match < st.Commit:
@@ -113,12 +113,12 @@ func (w *World) leading(s *Server) string {
 }
 
 // describeElectability describes whether a voter could win an election, given the logs of the voters that it can reach.
-func (w *World) chances(s *Server) string {
+func (w *World) describeElectability(s *Server) string {
 	var newer []raft.ID
 	c := s.InForce()
 	last := s.Status.Raft.Last
 	backers := w.those(func(o *Server) bool {
-		if !c.Votes(o.ID) || w.silenced(o) != "" {
+		if !c.Votes(o.ID) || w.whyInactive(o) != "" {
 			return false
 		}
 		if cutOff := o != s && (!w.open(s.ID, o.ID) || !w.open(o.ID, s.ID)); cutOff {
@@ -144,7 +144,7 @@ func (w *World) chances(s *Server) string {
 }
 
 // describeImpairments lists any other problems of a running server.
-func (w *World) handicaps(s *Server) (text string) {
+func (w *World) describeImpairments(s *Server) (text string) {
 	st := &s.Status
 	for _, h := range []struct {
 		so   bool

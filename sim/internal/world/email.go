@@ -96,12 +96,12 @@ func (w *World) queueBeforeConfirmation() {
 // EmailDrill returns the epilogue for runs with email. The relay fails while a batch is open, the recipient's state
 // changes, and the leader then crashes or is suspended.
 func EmailDrill() *Epilogue {
-	return &Epilogue{Run: (*World).drillEmail, Due: func(w *World) bool {
+	return &Epilogue{Run: (*World).runEmailScenario, Due: func(w *World) bool {
 		return slices.ContainsFunc(w.Plan.Ops, func(op plan.Op) bool { return op.Kind == plan.DoEmail })
 	}}
 }
 
-func (w *World) drillEmail() {
+func (w *World) runEmailScenario() {
 	if w.model().Level() < chat.Safeguards || w.atlas.excused() {
 		return
 	}
@@ -109,14 +109,14 @@ func (w *World) drillEmail() {
 	defer func() { w.Plan = saved }()
 	w.Plan.Network = plan.PlainNetwork()
 	w.Plan.Network.Streams = true
-	w.Plan.Knobs = plainReplicas(&saved.Knobs)
+	w.Plan.Knobs = plainReplicaKnobs(&saved.Knobs)
 	w.restartAll()
-	devices := w.addAddressesForDrill()
+	devices := w.addEmailAddresses()
 	r := w.Roll("email drill", 0)
 	for round := 0; round < 2 && w.failure == nil && len(devices) > 1; round++ {
 		w.announce("the mail relay fails")
 		w.mail.down = true
-		w.writeInCircle(devices)
+		w.sendMessagesInRing(devices)
 		before := w.mail.attempts
 		w.runUntil(7*time.Second, func() bool { return w.mail.attempts > before })
 		w.run(w.now + 100*time.Millisecond) // wait until the attempt has failed
@@ -135,9 +135,9 @@ func (w *World) drillEmail() {
 	}
 }
 
-// addAddressesForDrill gives up to three accounts an address, and returns a device of each.
-func (w *World) addAddressesForDrill() (devices []*chatmodel.Device) {
-	w.commitForDrill([]crowd.Order{{Query: replica.Operate{Command: w.SetMailRelay()}}})
+// addEmailAddresses gives up to three accounts an address, and returns a device of each.
+func (w *World) addEmailAddresses() (devices []*chatmodel.Device) {
+	w.commitOrders([]crowd.Order{{Query: replica.Operate{Command: w.SetMailRelay()}}})
 	for _, a := range w.model().Accounts() {
 		i := slices.IndexFunc(a.Devices, func(d *chatmodel.Device) bool { return d.MayRead(chatmodel.Now) })
 		if i < 0 || a.IsProgram() || len(devices) == 3 {
@@ -145,9 +145,9 @@ func (w *World) addAddressesForDrill() (devices []*chatmodel.Device) {
 		}
 		d := a.Devices[i]
 		link := crowd.MailLink(1<<40 + uint64(a.UID))
-		w.commitForDrill([]crowd.Order{{Device: d.ID, Command: chat.Prove{}}})
+		w.commitOrders([]crowd.Order{{Device: d.ID, Command: chat.Prove{}}})
 		w.run(w.now + 100*time.Millisecond) // wait for the password check
-		w.commitForDrill([]crowd.Order{
+		w.commitOrders([]crowd.Order{
 			{Device: d.ID, Command: chat.SetEmail{Address: "drill@example.org", Link: link}},
 			{Device: d.ID, Command: chat.ConfirmEmail{Hash: link.Hash}},
 			{Device: d.ID, Command: chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyQuiet}},
@@ -159,20 +159,20 @@ func (w *World) addAddressesForDrill() (devices []*chatmodel.Device) {
 }
 
 // sendMessagesInRing sends a direct message from each device to the account of the next.
-func (w *World) writeInCircle(devices []*chatmodel.Device) {
+func (w *World) sendMessagesInRing(devices []*chatmodel.Device) {
 	var orders []crowd.Order
 	for i, from := range devices {
 		w.calls++
 		orders = append(orders, crowd.Order{Device: from.ID,
 			Command: chat.Send{To: devices[(i+1)%len(devices)].Account.Name, Body: fmt.Sprint("d", w.calls)}})
 	}
-	w.commitForDrill(orders)
+	w.commitOrders(orders)
 }
 
 // changeOpenBatches adds newer messages, and has one recipient read, mute or pause.
 func (w *World) changeOpenBatches(devices []*chatmodel.Device, r *plan.Roll) {
 	slices.Reverse(devices)
-	w.writeInCircle(devices)
+	w.sendMessagesInRing(devices)
 	if missed := w.model().MissedAt(devices[0].Account, chatmodel.Now); len(missed) > 0 {
 		in := chat.Where{ID: missed[0].Conversation}
 		changes := []chat.Command{
@@ -180,6 +180,6 @@ func (w *World) changeOpenBatches(devices []*chatmodel.Device, r *plan.Roll) {
 			chat.SetNotifyLevel{In: in, Level: chat.NotifyNothing},
 			chat.SetNotify{Parts: chat.NotifyPause, Settings: chat.NotifySettings{PausedUntil: w.leadersDate() + 6000}},
 		}
-		w.commitForDrill([]crowd.Order{{Device: devices[0].ID, Command: changes[r.UpTo(len(changes))]}})
+		w.commitOrders([]crowd.Order{{Device: devices[0].ID, Command: changes[r.UpTo(len(changes))]}})
 	}
 }

@@ -22,7 +22,7 @@ func (w *World) epilogue() {
 	if w.failure != nil || w.atlas.excused() || nothingToDo {
 		return
 	}
-	w.dismiss()
+	w.stopClients()
 	w.close()
 	complete := w.history
 	w.history = recorder{}
@@ -31,11 +31,11 @@ func (w *World) epilogue() {
 	w.finishChanges() // a learner that was just repaired may still be waiting for promotion
 	if w.backup != nil && w.failure == nil {
 		w.restore()
-		w.dismiss()
+		w.stopClients()
 	}
 	if rollback && w.failure == nil && !slices.ContainsFunc(w.Servers, w.atlas.damaged) {
 		w.rollBackAll()
-		w.dismiss()
+		w.stopClients()
 	}
 	for _, e := range due {
 		if w.failure == nil {
@@ -60,13 +60,13 @@ func (w *World) canFailOver() bool {
 }
 
 // hasNewLeader reports whether a server other than old is the leader and has committed an entry in its term.
-func (w *World) succeeded(old *Server) bool {
+func (w *World) hasNewLeader(old *Server) bool {
 	s := w.leader()
 	return s != nil && s != old && s.FirstCommit == s.Leads()
 }
 
 // plainReplicaKnobs returns the default knobs, but keeps those of k that must not change during a run.
-func plainReplicas(k *plan.Knobs) plan.Knobs {
+func plainReplicaKnobs(k *plan.Knobs) plan.Knobs {
 	plain := plan.PlainKnobs()
 	plain.MaxQueue = k.MaxQueue
 	plain.Lease = k.Lease
@@ -82,7 +82,7 @@ func plainReplicas(k *plan.Knobs) plan.Knobs {
 }
 
 // stopClients stops all clients without recording anything in the history.
-func (w *World) dismiss() {
+func (w *World) stopClients() {
 	for _, c := range w.Clients {
 		c.up = false
 		c.ops = nil
@@ -94,13 +94,13 @@ func (w *World) dismiss() {
 // calm runs until all replicas follow one leader and have applied its whole log. It reports whether the run is still
 // passing.
 func (w *World) calm() bool {
-	if !w.runUntil(time.Minute, w.agreed) {
+	if !w.runUntil(time.Minute, w.allCaughtUp) {
 		w.fail("liveness", "a minute without faults or clients, and there is no leader whose log all have applied")
 	}
 	return w.failure == nil
 }
 
-func (w *World) agreed() bool {
+func (w *World) allCaughtUp() bool {
 	lead := w.leader()
 	return lead != nil && len(w.Checks.Calls[lead.ID]) == 0 && !slices.ContainsFunc(w.members(), func(s *Server) bool {
 		keepsUp := s.Up && s.Status.Raft.Role.Leader == lead.ID && s.Status.Applied == lead.Status.Raft.Last.Index

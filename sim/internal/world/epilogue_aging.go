@@ -25,23 +25,23 @@ func Aging() Feature {
 					f.Arg = uint64(r.LogUpTo(100))
 				}},
 				func(w *World, f plan.Fault) {
-					by := min(time.Duration(f.Arg%1000)*time.Hour, check.AnswersKept-check.Day-w.aged)
-					w.aged += by
-					w.serverOf(f).leap(by)
+					by := min(time.Duration(f.Arg%1000)*time.Hour, check.AnswersKept-check.Day-w.daysPassed)
+					w.daysPassed += by
+					w.serverOf(f).advanceClock(by)
 				}},
 		},
-		Epilogue: &Epilogue{Due: func(w *World) bool { return w.aged > 0 }, Run: (*World).growOld},
+		Epilogue: &Epilogue{Due: func(w *World) bool { return w.daysPassed > 0 }, Run: (*World).ageCluster},
 	}
 }
 
 // advanceClock moves a server's monotonic clock forward. It submits a command before the next tick, so that an entry
 // records the new time even if the leader then times out its followers and steps down.
-func (s *Server) leap(by time.Duration) {
+func (s *Server) advanceClock(by time.Duration) {
 	if open := s.w.Checks.Ledger.Open(0); s.Up && !s.Paused && len(open) > 0 && by > 0 {
 		s.w.say(tape.Node(s.ID), "sees %d hours pass", by/time.Hour)
 		s.clock.start += by
 		s.tickAt = noTick
-		s.w.leapt += by
+		s.w.totalClockLeaps += by
 		s.trouble(0)
 		s.void(open[0], farAhead+s.w.calls)
 	}
@@ -49,18 +49,18 @@ func (s *Server) leap(by time.Duration) {
 
 // ageCluster advances cluster time in several steps of days or weeks. After each step, a replica restarts and every
 // device sends a call: half of the open devices send a new command, and the rest repeat their last sequence number.
-func (w *World) growOld() {
+func (w *World) ageCluster() {
 	k := w.Checks
 	r := w.dice.Roll(clockPurpose, plan.HashText("old"))
 	w.restartAll() // so that no server still reports an attached feed
 	deserted := raft.Index(len(k.Log))
-	for _, by := range []time.Duration{check.AnswersKept - w.aged - time.Hour,
+	for _, by := range []time.Duration{check.AnswersKept - w.daysPassed - time.Hour,
 		r.Between(2*time.Hour, check.AnswersKept), 10 * check.AnswersKept, 3 * check.AnswersKept} {
 		if !w.calm() {
 			return
 		}
 		w.announce("the cluster grows older")
-		w.leader().leap(by)
+		w.leader().advanceClock(by)
 		w.run(w.now + timing.Heartbeat)
 		standing := w.standing()
 		w.kill(standing[r.UpTo(len(standing))], time.Millisecond)

@@ -35,20 +35,20 @@ func TimedChanges() Feature {
 // On the reliable network, a packet or a save takes at most a millisecond, and a save may have to wait for an earlier
 // one.
 const (
-	plainSave   = 2 * (time.Millisecond + timing.SaveReplyDelay)
-	plainCommit = 2*time.Millisecond + plainSave
-	lookEvery   = 2 * time.Millisecond
+	plainSave          = 2 * (time.Millisecond + timing.SaveReplyDelay)
+	plainCommit        = 2*time.Millisecond + plainSave
+	commitPollInterval = 2 * time.Millisecond
 
 	// A write may have to wait for the leader to probe a voter, and for an earlier configuration entry.
-	changePause = 3*plainCommit + lookEvery
+	maxChangePause = 3*plainCommit + commitPollInterval
 	// The successor catches up and is told to campaign. It saves its vote, collects the other votes, probes its
 	// followers and commits an entry.
-	handOverPause = plainCommit + time.Millisecond + plainSave + 3*plainCommit + lookEvery
+	maxTransferPause = plainCommit + time.Millisecond + plainSave + 3*plainCommit + commitPollInterval
 
 	// A change takes up to four operator commands. Each may find another change in progress, and is repeated once to
 	// confirm that it took effect. A new server waits for a heartbeat, may request its snapshot twice, and announces
 	// twice that it is ready. A removed server reconnects within a second and learns of its removal.
-	changeTime = 4*4*askChangeEvery + timing.Heartbeat + time.Second + 2*announceEvery + time.Second
+	maxChangeDuration = 4*4*changeRetryInterval + timing.Heartbeat + time.Second + 2*announceEvery + time.Second
 
 	announceEvery = 250 * time.Millisecond
 	writeEvery    = 20 * time.Millisecond
@@ -65,7 +65,7 @@ func (w *World) timeChanges() {
 		w.operators.timed = false
 	}()
 	w.Plan.Network = plan.PlainNetwork()
-	w.Plan.Knobs = plainReplicas(&before.Knobs)
+	w.Plan.Knobs = plainReplicaKnobs(&before.Knobs)
 	w.Plan.Network.Streams = true
 	w.operators.timed = true
 	w.restartAll() // discard the latencies that replicas have observed
@@ -74,7 +74,7 @@ func (w *World) timeChanges() {
 	for i := 0; i < 3 && w.calm(); i++ {
 		w.run(max(w.now, w.leader().won+timing.PreferWithin+timing.ElectionBase))
 		if w.calm() {
-			w.timeSomeChange(r, plan.Fault{ID: 1<<20 + uint64(i), For: plan.Span(changeTime)})
+			w.timeSomeChange(r, plan.Fault{ID: 1<<20 + uint64(i), For: plan.Span(maxChangeDuration)})
 		}
 	}
 }
@@ -95,7 +95,7 @@ func (w *World) openDevice() {
 	if !w.runUntil(time.Minute, func() bool { return c.finished }) || len(w.Checks.Ledger.Open(0)) == 0 {
 		w.fail("liveness", "a minute without faults, and a new client cannot log in: %s", c.state())
 	}
-	w.dismiss()
+	w.stopClients()
 }
 
 func (w *World) timeSomeChange(r *plan.Roll, f plan.Fault) {
@@ -145,7 +145,7 @@ func (w *World) timeChange(what string, elections int, begin func()) {
 	began := w.now
 	term := lead.Leads()
 	configs := len(k.Configs)
-	pause := changePause + time.Duration(elections)*handOverPause
+	pause := maxChangePause + time.Duration(elections)*maxTransferPause
 	w.announce("a change is timed while n%d leads: %s", lead.ID, what)
 	w.Mark(coverage.ChangeTimed, lead.Name)
 	k.Looked("liveness")
@@ -167,11 +167,11 @@ func (w *World) timeChange(what string, elections int, begin func()) {
 			w.fail("liveness",
 				"pause in a change of members: a write waits for more than %v, on a network where a commit takes %v\n%s, and n%d led",
 				pause, plainCommit, what, lead.ID)
-		case w.now-began > changeTime:
+		case w.now-began > maxChangeDuration:
 			w.fail("liveness", "slow change of members: it takes more than %v, and nothing is wrong\n%s: %s",
-				changeTime, what, why)
+				maxChangeDuration, what, why)
 		}
-		w.stats.ChangeHeat = max(w.stats.ChangeHeat, int(100*took/pause), int(100*(w.now-began)/changeTime))
+		w.stats.ChangeHeat = max(w.stats.ChangeHeat, int(100*took/pause), int(100*(w.now-began)/maxChangeDuration))
 	}
 	for i := configs; i+1 < len(k.Configs); i++ {
 		if joint := k.CommittedAt[k.Configs[i+1].Index-1] - k.CommittedAt[k.Configs[i].Index-1]; k.Configs[i].Joint() &&
@@ -199,7 +199,7 @@ func (w *World) timeWrite(writers []*check.Device, limit time.Duration) time.Dur
 			asked = lead
 			lead.void(writers[w.calls%uint64(len(writers))], farAhead+w.calls)
 		}
-		w.run(w.now + lookEvery)
+		w.run(w.now + commitPollInterval)
 	}
 	return w.now - began
 }

@@ -58,7 +58,7 @@ func (w *World) withCrowd(deed string, run func()) {
 		w.Plan.Knobs = knobs
 		w.crowd = nil
 	}()
-	w.Plan.Knobs = plainReplicas(&knobs)
+	w.Plan.Knobs = plainReplicaKnobs(&knobs)
 	w.crowd = &crowdCluster{w: w, r: w.Roll("crowd", 0)}
 	w.Plan.Knobs.KeepEntries = knobs.KeepEntries
 	w.Plan.Knobs.KeepAway = knobs.KeepAway
@@ -77,7 +77,7 @@ func (w *World) withCrowd(deed string, run func()) {
 func (c *crowdCluster) Over() bool { return c.w.failure != nil }
 
 // runningServer returns the nth running server, wrapping around.
-func (c *crowdCluster) running(nth int) *Server {
+func (c *crowdCluster) runningServer(nth int) *Server {
 	up := slices.DeleteFunc(c.w.standing(), func(s *Server) bool { return !s.Up })
 	if len(up) == 0 {
 		return c.w.Servers[0]
@@ -88,7 +88,7 @@ func (c *crowdCluster) running(nth int) *Server {
 // leader waits for a leader that has committed an entry in its term. It returns nil if the run has failed.
 func (c *crowdCluster) leader() *Server {
 	w := c.w
-	if !w.runUntil(time.Minute, func() bool { return w.succeeded(nil) }) {
+	if !w.runUntil(time.Minute, func() bool { return w.hasNewLeader(nil) }) {
 		w.fail("liveness", "a majority runs for a minute without faults, and nobody leads")
 		return nil
 	}
@@ -97,7 +97,7 @@ func (c *crowdCluster) leader() *Server {
 
 // sendOrders converts orders into calls and sends them to s. Each device uses the sequence number that the log expects
 // next, and its account's current password.
-func (c *crowdCluster) give(s *Server, orders []crowd.Order) ([]replica.Call, []passwords) {
+func (c *crowdCluster) sendOrders(s *Server, orders []crowd.Order) ([]replica.Call, []passwords) {
 	orders = c.allowed(orders)
 	w := c.w
 	calls := make([]replica.Call, len(orders))
@@ -156,8 +156,8 @@ func (c *crowdCluster) Commit(orders []crowd.Order, server int, queries []crowd.
 		return
 	}
 	c.slowReads = c.r.UpTo(2) == 0
-	c.give(c.running(server), queries)
-	c.give(lead, orders)
+	c.sendOrders(c.runningServer(server), queries)
+	c.sendOrders(lead, orders)
 	c.await(lead)
 }
 
@@ -180,10 +180,10 @@ func (c *crowdCluster) SubscriptionAt(path string) chat.Subscribe {
 }
 
 func (c *crowdCluster) Attach(server int, in replica.Attach) func(replica.Input) {
-	if !c.may("attach") {
+	if !c.mayMove("attach") {
 		return func(replica.Input) {}
 	}
-	s := c.running(server)
+	s := c.runningServer(server)
 	life := s.Life
 	send := func(input replica.Input) {
 		switch in := input.(type) {
@@ -229,13 +229,13 @@ func (c *crowdCluster) Settle() {
 }
 
 func (c *crowdCluster) Restart(server int) {
-	if c.may("restart") {
-		c.replace(c.running(server))
+	if c.mayMove("restart") {
+		c.restartOrSwap(c.runningServer(server))
 	}
 }
 
 // restartOrSwap crashes a server, and then starts either it or a voter that was down.
-func (c *crowdCluster) replace(s *Server) {
+func (c *crowdCluster) restartOrSwap(s *Server) {
 	w := c.w
 	away := slices.DeleteFunc(w.voting(w.standing()), func(s *Server) bool { return s.Up })
 	s.crash()
@@ -250,7 +250,7 @@ func (c *crowdCluster) replace(s *Server) {
 func (c *crowdCluster) CatchUp(erase func()) {
 	w := c.w
 	away := slices.DeleteFunc(w.voting(w.standing()), func(s *Server) bool { return s.Up })
-	if len(away) == 0 || !c.may("catch up") {
+	if len(away) == 0 || !c.mayMove("catch up") {
 		return
 	}
 	s := away[0]
@@ -272,8 +272,8 @@ func (c *crowdCluster) CatchUp(erase func()) {
 }
 
 func (c *crowdCluster) Leap(by time.Duration) {
-	if lead := c.leader(); lead != nil && c.may("leap") {
-		lead.leap(by)
+	if lead := c.leader(); lead != nil && c.mayMove("leap") {
+		lead.advanceClock(by)
 		c.w.run(c.w.now + timing.Heartbeat)
 	}
 }

@@ -17,7 +17,7 @@ func DeposedLeaders() Feature {
 		Faults: []FaultType{
 			{plan.FaultSpec{Kind: plan.Depose, Chance: 250_000, Shortest: 500 * time.Millisecond,
 				Aim: at(coverage.CommandProposed, 20)}, func(w *World, f plan.Fault) {
-				w.sever(f, func(_, to raft.ID) bool { return to == w.serverOf(f).ID })
+				w.cutLinks(f, func(_, to raft.ID) bool { return to == w.serverOf(f).ID })
 			}},
 		},
 		Epilogue: &Epilogue{
@@ -37,7 +37,7 @@ func (w *World) depose() {
 	saved := w.Plan
 	defer func() { w.Plan = saved }()
 	compacts := w.Roll("depose", 0).UpTo(3) > 0
-	w.Plan.Knobs = plainReplicas(&saved.Knobs)
+	w.Plan.Knobs = plainReplicaKnobs(&saved.Knobs)
 	if compacts {
 		w.Plan.Knobs.KeepEntries = 1
 	}
@@ -57,7 +57,7 @@ func (w *World) depose() {
 		old.ask(replica.Call{Device: d.ID, Token: d.Token, DSeq: next + i, Through: next - 1, Command: chat.Void{}})
 		w.run(w.now + healedFar)
 	}
-	w.runUntil(5*time.Second, func() bool { return w.succeeded(old) })
+	w.runUntil(5*time.Second, func() bool { return w.hasNewLeader(old) })
 	if lead, end := w.leader(), old.Status.Raft.Last.Index; compacts && lead != nil {
 		w.load(lead, func() bool { return lead.Status.Raft.Last.Index <= end })
 		w.runUntil(5*time.Second, func() bool { return lead.Status.Raft.Compact.Index > end })

@@ -33,7 +33,7 @@ func (w *World) timeFailovers() {
 	saved := w.Plan
 	defer func() { w.Plan = saved }()
 	w.Plan.Network = plan.PlainNetwork()
-	w.Plan.Knobs = plainReplicas(&saved.Knobs)
+	w.Plan.Knobs = plainReplicaKnobs(&saved.Knobs)
 	w.Plan.Network.Streams = true
 	w.restartAll() // discard the latencies that replicas have observed
 
@@ -47,12 +47,12 @@ func (w *World) timeFailovers() {
 		s.Stalled++
 		w.load(s, func() bool { return s.Stalled > 0 })
 	})
-	w.takeOver()
+	w.checkPreferredLeader()
 }
 
 // checkPreferredLeader checks that the lowest voter becomes leader in two cases: when all servers start at about the
 // same time, and when the leader crashes under load while one follower lags slightly.
-func (w *World) takeOver() {
+func (w *World) checkPreferredLeader() {
 	if !w.calm() {
 		return
 	}
@@ -62,7 +62,7 @@ func (w *World) takeOver() {
 	for _, s := range w.members() {
 		w.After(r.Between(0, timing.ElectionBase), "birth", uint64(s.ID), s.start)
 	}
-	w.lowestLeads()
+	w.requireLowestLeads()
 	if !w.calm() {
 		return
 	}
@@ -74,13 +74,13 @@ func (w *World) takeOver() {
 	w.run(w.now + 2*loadEvery)
 	w.pardon()
 	old.crash()
-	w.lowestLeads()
+	w.requireLowestLeads()
 	old.start()
 }
 
 // requireLowestLeads waits for a stable leader. If the plan sets Prefer, it must be the running voter with the lowest
 // ID.
-func (w *World) lowestLeads() {
+func (w *World) requireLowestLeads() {
 	w.Checks.Looked("liveness")
 	if !w.runUntil(time.Minute, func() bool { s := w.leader(); return s != nil && w.now > s.won+timing.PreferWithin }) {
 		w.fail("liveness", "a minute without faults, and no leader stays")
@@ -106,13 +106,13 @@ func (w *World) timeFailover(cause string, usual time.Duration, strike func(*Ser
 	began := w.now
 	w.announce("a failover is timed: %s of n%d", cause, old.ID)
 	strike(old)
-	if !w.runUntil(time.Minute, func() bool { return w.succeeded(old) }) {
+	if !w.runUntil(time.Minute, func() bool { return w.hasNewLeader(old) }) {
 		w.fail("liveness", "no successor a minute after the leader's %s", cause)
 		return
 	}
 	w.stats.Failovers = append(w.stats.Failovers, result.Failover{Cause: cause, Took: w.now - began, Usual: usual})
 	old.crash()
-	old.mendDisk()
+	old.clearDiskFaults()
 	w.run(w.now + stagger) // wait until all peers have noticed the crash
 	old.start()
 }

@@ -42,10 +42,10 @@ func JobMarks() []plan.Mark {
 type JobCluster struct {
 	*crowdCluster
 	stages
-	left []plan.Fault // the jobs that have not started
+	pendingJobs []plan.Fault // the jobs that have not started
 
-	behind    *Server // the server that is catching up, or nil
-	installed int     // the number of snapshots that laggard had installed beforehand
+	laggard         *Server // the server that is catching up, or nil
+	snapshotsBefore int     // the number of snapshots that laggard had installed beforehand
 }
 
 // JobsDue returns the jobs that this epilogue will run.
@@ -66,8 +66,8 @@ func (w *World) RunJobs(work func(*JobCluster)) {
 	w.shutDown()
 	w.announce(tape.Founded)
 	w.crowd = &crowdCluster{w: w, r: w.Roll("jobs", 0)}
-	w.jobs = &JobCluster{crowdCluster: w.crowd, left: w.JobsDue()}
-	w.found(planOfJobs(&before, w.crowd.r))
+	w.jobs = &JobCluster{crowdCluster: w.crowd, pendingJobs: w.JobsDue()}
+	w.foundCluster(planOfJobs(&before, w.crowd.r))
 	work(w.jobs)
 	w.settleErasure()
 	w.settleFiles()
@@ -97,17 +97,17 @@ func planOfJobs(old *plan.Plan, r *plan.Roll) plan.Plan {
 }
 
 // foundCluster switches to plan p and starts its servers on empty disks.
-func (w *World) found(p plan.Plan) {
+func (w *World) foundCluster(p plan.Plan) {
 	w.stats.Committed += uint64(len(w.Checks.Log))
 	w.Servers = w.Servers[:p.Machines()]
 	w.Plan = p
 	w.operators = operators{active: true, timed: true}
 	w.epoch = 1
-	w.mixed = false
+	w.olderInstalled = false
 	w.wentBack = false
 	w.astray = nil
-	w.digests = digests{}
-	w.pool = 2
+	w.digests = digestTracker{}
+	w.identifierPoolSize = 2
 	w.watcher = coverage.NewWatcher(w.Mark)
 	w.push = pushServices{}
 	w.importers = nil
@@ -115,13 +115,13 @@ func (w *World) found(p plan.Plan) {
 	w.install(w.features)
 	w.replaceLog(w.Checks.Founded)
 	// An endpoint from the pool of subscriptions.
-	w.push.forgotten = []string{w.Subscription(PushHosts()[0], "s1").Endpoint}
+	w.push.goneEndpoints = []string{w.Subscription(PushHosts()[0], "s1").Endpoint}
 	for i := range w.own {
 		w.own[i].Watch = w.own[i].Begin()
 	}
 	for _, s := range w.Servers {
 		*s = Server{w: w, Server: view.Server{ID: s.ID, Name: s.Name, Life: s.Life}}
-		s.equip()
+		s.initDisk()
 		w.After(0, "birth", uint64(s.ID), s.start)
 	}
 }
@@ -129,9 +129,9 @@ func (w *World) found(p plan.Plan) {
 // Begin starts a job. Each job has its own random stream, so that shrinking can remove the others.
 func (c *JobCluster) Begin(name string) func(int) int {
 	c.w.announce("commands meet %s", name)
-	c.r = c.w.Roll("job", c.left[0].ID)
-	c.left = c.left[1:]
-	c.times = map[string]int{}
+	c.r = c.w.Roll("job", c.pendingJobs[0].ID)
+	c.pendingJobs = c.pendingJobs[1:]
+	c.heldCount = map[string]int{}
 	return c.r.UpTo
 }
 
@@ -149,10 +149,10 @@ func (c *JobCluster) Propose(orders []crowd.Order, server int, queries []crowd.O
 	if lead := c.leader(); lead != nil {
 		last := lead.Status.Raft.Last.Index
 		calls := c.w.calls
-		c.give(c.running(server), queries)
-		c.give(lead, orders)
+		c.sendOrders(c.runningServer(server), queries)
+		c.sendOrders(lead, orders)
 		c.w.runUntil(timing.Heartbeat, func() bool {
-			return lead.Status.Raft.Last.Index > last || !c.owes(lead, calls)
+			return lead.Status.Raft.Last.Index > last || !c.hasOpenCalls(lead, calls)
 		})
 	}
 }
@@ -164,13 +164,13 @@ func (c *JobCluster) Commit(orders []crowd.Order, server int, queries []crowd.Or
 	calls := c.w.calls
 	c.Propose(orders, server, queries)
 	w.runUntil(2*timing.Heartbeat, func() bool {
-		return !slices.ContainsFunc(w.Servers, func(s *Server) bool { return c.owes(s, calls) }) &&
+		return !slices.ContainsFunc(w.Servers, func(s *Server) bool { return c.hasOpenCalls(s, calls) }) &&
 			(c.held == nil || int(c.held.server.Status.Applied) == len(w.Checks.Log))
 	})
 }
 
 // hasOpenCalls reports whether a server has unanswered calls from the simulated users with IDs above after.
-func (c *JobCluster) owes(s *Server, after uint64) bool {
+func (c *JobCluster) hasOpenCalls(s *Server, after uint64) bool {
 	return slices.ContainsFunc(c.w.Checks.Calls[s.ID], func(open *check.OpenCall) bool {
 		return open.Conn == crowdConn && open.ID > after
 	})
@@ -179,11 +179,11 @@ func (c *JobCluster) owes(s *Server, after uint64) bool {
 // Download downloads a file. It often destroys one server's copy first, so that the server has to fetch another.
 func (c *JobCluster) Download(by chat.DeviceID, id chat.FileID) {
 	key := c.w.model().File(id).Key()
-	if s := c.running(c.r.UpTo(12)); c.w.those(func(o *Server) bool {
+	if s := c.runningServer(c.r.UpTo(12)); c.w.those(func(o *Server) bool {
 		return o.Up && o.Files.Seen.HasGood(key)
 	}).Size() > 1 {
-		s.ruin(key, c.r.UpTo(2) == 0)
-		s.complain(key)
+		s.destroyCopy(key, c.r.UpTo(2) == 0)
+		s.reportCorruptFile(key)
 	}
 	for range 2 {
 		c.Caller(by).Download(c.r, id)
@@ -202,8 +202,8 @@ func (c *JobCluster) ReplaceLeader() {
 
 // ReplaceServer replaces a server with the spare. It does nothing if the spare is used or a catch-up is being measured.
 func (c *JobCluster) ReplaceServer() {
-	if w := c.w; w.operators.spares < w.Plan.Spares && c.behind == nil && c.watched&crowd.Snapshots != 0 {
-		w.replaceServer(plan.Fault{On: c.running(c.r.UpTo(12)).Name})
+	if w := c.w; w.operators.spares < w.Plan.Spares && c.laggard == nil && c.watched&crowd.Snapshots != 0 {
+		w.replaceServer(plan.Fault{On: c.runningServer(c.r.UpTo(12)).Name})
 	}
 }
 
@@ -218,17 +218,17 @@ func (c *JobCluster) LeaveBehind(meanwhile func()) {
 	s.crash()
 	meanwhile()
 	w.run(w.now + timing.Heartbeat)
-	c.behind = s
-	c.installed = len(s.installed)
+	c.laggard = s
+	c.snapshotsBefore = len(s.installed)
 	s.start()
 }
 
 // countSnapshots checks that one snapshot is enough to catch up. The leader retains the log after a snapshot, up to a
 // size that no run reaches.
 func (c *JobCluster) countSnapshots() {
-	if s := c.behind; s != nil {
+	if s := c.laggard; s != nil {
 		c.w.Checks.Looked("liveness")
-		list := s.installed[c.installed:]
+		list := s.installed[c.snapshotsBefore:]
 		c.w.MarkIf(len(list) == 1, catchUpCounted, s.Name)
 		if len(list) > 1 {
 			c.w.fail("liveness", "a catch-up under load needs more than one snapshot: n%d has installed %d\n"+
@@ -250,7 +250,7 @@ func (c *JobCluster) Finish(load func()) {
 	w := c.w
 	goal := uint64(len(c.w.Checks.Log))
 	how := "without load"
-	giveUp := w.repeating(w.giveUpFiles)
+	giveUp := w.throttled(w.giveUpFiles)
 	for round := 0; w.failure == nil; round++ {
 		c.countSnapshots()
 		checker, text := w.unfinishedJob(goal)
@@ -269,7 +269,7 @@ func (c *JobCluster) Finish(load func()) {
 			break
 		}
 	}
-	c.behind = nil
+	c.laggard = nil
 }
 
 // unfinishedJob describes any work still pending for the entries up to goal, and names the responsible checker. text is
@@ -288,7 +288,7 @@ func (w *World) unfinishedJob(goal uint64) (checker, text string) {
 		return "liveness", "a change of members does not end: " + text
 	}
 	if text = w.Checks.NotificationOwed(goal, "", w.Date()); text != "" {
-		return "notifications", notHanded + "\n" + text
+		return "notifications", notificationOverdue + "\n" + text
 	}
 	if text = w.Checks.Unerased(goal); text != "" {
 		return "erasure", text

@@ -49,7 +49,7 @@ func (c *crowdCluster) move(do string, arg int) (int, bool) {
 	return move.Arg, true
 }
 
-func (c *crowdCluster) may(do string) bool {
+func (c *crowdCluster) mayMove(do string) bool {
 	_, ok := c.move(do, 0)
 	return ok && !c.Over()
 }
@@ -71,6 +71,6 @@ func (c *crowdCluster) allowed(orders []crowd.Order) []crowd.Order {
 	}
 	return slices.DeleteFunc(slices.Clone(orders), func(o crowd.Order) bool {
 		_, needed := o.Query.(replica.Require)
-		return !needed && !c.may(describe.Kind(o.Command, o.Query))
+		return !needed && !c.mayMove(describe.Kind(o.Command, o.Query))
 	})
 }

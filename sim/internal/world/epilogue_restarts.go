@@ -49,7 +49,7 @@ func (w *World) timeRestarts() {
 	defer func() { w.Plan = saved }()
 	w.Plan.Network = plan.PlainNetwork()
 	w.Plan.Network.Streams = true
-	w.Plan.Knobs = plainReplicas(&saved.Knobs)
+	w.Plan.Knobs = plainReplicaKnobs(&saved.Knobs)
 	w.Plan.Knobs.TrackLost = true
 	w.Plan.Knobs.SurveyWait = plan.Span(replica.DefaultSurveyWait)
 	w.absentAfter = absentAfter
@@ -76,7 +76,7 @@ func (w *World) addLearner() {
 	}
 	w.operators.timed = true
 	defer func() { w.operators.timed = false }()
-	w.invite(plan.Fault{ID: 1 << 21, For: plan.Span(changeTime)}, 0, 1)
+	w.invite(plan.Fault{ID: 1 << 21, For: plan.Span(maxChangeDuration)}, 0, 1)
 	if !w.runUntil(time.Minute, func() bool { return w.unfinishedChange() == "" }) {
 		w.fail("liveness", "a minute without faults, and a learner has not joined: %s", w.unfinishedChange())
 	}
@@ -174,7 +174,7 @@ func (w *World) rollBackAfterSilence(r *plan.Roll) {
 	if r.UpTo(2) == 0 { // their machines are suspended, so their clocks stop
 		for _, s := range holders {
 			s.Paused = true
-			s.frozen = w.now
+			s.frozenAt = w.now
 		}
 	}
 	w.run(w.now + timing.Heartbeat)

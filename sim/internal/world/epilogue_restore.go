@@ -21,7 +21,7 @@ const opsAfterRestore = 40
 // Restores returns the feature that takes a backup and later founds a new cluster from it.
 func Restores() Feature {
 	return Feature{Name: "restores", Faults: []FaultType{
-		{plan.FaultSpec{Kind: plan.BackupRestore, Aim: aServer, Chance: 200_000,
+		{plan.FaultSpec{Kind: plan.BackupRestore, Aim: aimRandomServer, Chance: 200_000,
 			Once: true}, func(w *World, f plan.Fault) {
 			d := w.serverOf(f).Disk
 			if d.Applied == 0 || slices.ContainsFunc(w.astray, d.Holds) {
@@ -53,7 +53,7 @@ func (w *World) restore() {
 	w.chain = chain
 	w.epoch++
 	w.astray = nil
-	w.digests = digests{}
+	w.digests = digestTracker{}
 	w.watcher = coverage.NewWatcher(w.Mark)
 	for i := range w.own {
 		w.own[i].Watch = w.own[i].Begin()
@@ -67,16 +67,16 @@ func (w *World) restore() {
 		w.After(time.Duration(bit(i == late))*r.Between(0, time.Second), "birth", uint64(s.ID), s.start)
 	}
 	w.Checks.Restored(w.views[0])
-	if w.upgrades() {
-		w.demand(0)
+	if w.hasMixedVersions() {
+		w.requestNewestLevel(0)
 	}
 	w.Clients = w.Clients[:w.Plan.Clients]
 	for _, c := range w.Clients {
 		c.box.Lines = nil
 		if c.follows() && c.member && r.UpTo(4) > 0 {
-			c.unsettle()
+			c.requeueLastSend()
 		}
-		c.comeBack(r, 0)
+		c.reconnect(r, 0)
 	}
 	w.run(w.now + r.Between(300*time.Millisecond, time.Second))
 	if s := w.leader(); s != nil && w.failure == nil {
@@ -87,7 +87,7 @@ func (w *World) restore() {
 	w.confirmBucket()
 	w.confirmNotifications()
 	w.confirmProvider()
-	w.outliveRestore()
+	w.runItemsAfterRestore()
 }
 
 // restoredDisk returns a founder's disk, initialised from the backup.
@@ -106,11 +106,11 @@ func (w *World) restoredDisk() *disk.Disk {
 }
 
 // reconnect restarts a client with its existing files and some new operations. It stays offline for away first.
-func (c *Client) comeBack(r *plan.Roll, away time.Duration) {
+func (c *Client) reconnect(r *plan.Roll, away time.Duration) {
 	c.script = slices.Clip(c.script[:c.item])
 	for _, op := range plan.DrawOps(r, c.Number, 1+opsAfterRestore/len(c.World.Clients), len(c.World.Clients)) {
 		op.ID |= 1<<31 | c.returns<<28
-		c.script = append(c.script, c.World.withLater(c.World.withNotifications(c.World.withFiles(op))))
+		c.script = append(c.script, c.World.withScheduledItems(c.World.withNotifications(c.World.withFiles(op))))
 	}
 	first := plan.Op{ID: 1<<30 | c.returns<<28}
 	c.returns++
@@ -153,7 +153,7 @@ func (c *Client) mayFollow() bool { return c.Number%4 != 1 }
 
 // requeueLastSend puts the device's last message in the backup back into the outbox, as if the device had crashed
 // before saving the response. The "exactly-once" checker fails if it is resent with another sequence number.
-func (c *Client) unsettle() {
+func (c *Client) requeueLastSend() {
 	d := c.World.Checks.Ledger.Devices[c.dev.id]
 	for _, s := range c.settled {
 		if _, send := s.cmd.(chat.Send); !send || s.dev != c.dev {
@@ -169,7 +169,7 @@ func (c *Client) unsettle() {
 
 // enteredNewEpoch is called when the session machine moves to the new epoch. It sometimes crashes the client, before or
 // after the outbox has recorded the move.
-func (c *Client) crossed() {
+func (c *Client) enteredNewEpoch() {
 	c.World.Mark(coverage.FollowedRestore, c.Name)
 	if r := c.Roll("crossed", uint64(c.life)); r.UpTo(3) == 0 {
 		c.Later(r.Between(0, 10*time.Millisecond), "crash", func() {
@@ -180,9 +180,9 @@ func (c *Client) crossed() {
 }
 
 // feedEnteredNewEpoch is called when a feed is granted in a different epoch than the reader's cursor.
-func (c *Client) feedCrossed() {
+func (c *Client) feedEnteredNewEpoch() {
 	c.World.Checks.Looked("restore")
-	if !c.follows() || !c.feed.asked.FromCursor {
+	if !c.follows() || !c.feed.lastAttach.FromCursor {
 		c.World.fail("restore", "the feed of c%d goes on in the restored cluster, with its cursor %d of the old one",
 			c.Number, c.cursor)
 	}

@@ -23,7 +23,7 @@ func Rollbacks() Feature {
 
 // idleOrBusy has half of the rollbacks copy the disks under load.
 func idleOrBusy(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
-	aServer(r, p, f)
+	aimRandomServer(r, p, f)
 	f.Arg = f.ID % 2
 }
 
@@ -47,7 +47,7 @@ func (s *Server) snapshot() machineImage {
 	return m
 }
 
-func (s *Server) putBack(m machineImage) {
+func (s *Server) restoreImage(m machineImage) {
 	d := s.Disk
 	d.Image = m.disk
 	d.Boot = m.boot
@@ -60,9 +60,9 @@ func (s *Server) putBack(m machineImage) {
 
 // rollBackAll copies all disks, runs the cluster for a while, and then restores the copies.
 func (w *World) rollBackAll() {
-	w.demand(0) // rollback detection needs the newest feature level
+	w.requestNewestLevel(0) // rollback detection needs the newest feature level
 	stored := func() bool {
-		return w.lagging() == "" && w.agreed() &&
+		return w.lagging() == "" && w.allCaughtUp() &&
 			!slices.ContainsFunc(w.standing(), func(s *Server) bool { return int(s.Disk.Last()) != len(w.Checks.Log) })
 	}
 	if !w.runUntil(time.Minute, stored) {
@@ -75,7 +75,7 @@ func (w *World) rollBackAll() {
 	r := w.Roll("rollback", 0)
 	w.Clients = w.Clients[:w.Plan.Clients]
 	for _, c := range w.Clients {
-		c.comeBack(r, 0)
+		c.reconnect(r, 0)
 	}
 	busy := slices.ContainsFunc(w.Plan.Faults, func(f plan.Fault) bool {
 		return f.Kind == plan.ClusterRollback && f.Arg == 1
@@ -99,20 +99,20 @@ func (w *World) rollBackAll() {
 		return
 	}
 
-	w.dismiss()
+	w.stopClients()
 	w.shutDown()
 	w.announce("all servers are put back to their copies: entries %d to %d are lost", at+1, len(w.Checks.Log))
 	abandoned := slices.Clone(w.Checks.Log)
 	w.replaceLog(func() { w.Checks.RolledBack(at) })
 	w.files.forgetHistory()
 	w.astray = nil
-	w.digests = digests{}
+	w.digests = digestTracker{}
 	w.wentBack = true
 	for i := range w.own {
 		w.own[i].Watch = w.own[i].Begin()
 	}
 	for i, s := range w.Servers {
-		s.putBack(images[i])
+		s.restoreImage(images[i])
 	}
 	w.restartAll()
 	if busy { // the election decides which of the uncommitted entries survive
@@ -131,7 +131,7 @@ func (w *World) rollBackAll() {
 			c.ofLostHistory.any = true
 		}
 		c.box.Lines = slices.DeleteFunc(c.box.Lines, func(l session.Line) bool { return l.Secret || l.First })
-		c.comeBack(r, time.Duration(r.UpTo(2))*r.Between(0, 3*time.Second))
+		c.reconnect(r, time.Duration(r.UpTo(2))*r.Between(0, 3*time.Second))
 	}
 	w.run(w.now + 4*time.Second)
 	w.recover()
@@ -145,7 +145,7 @@ type lostKnowledge struct {
 }
 
 // checkRollbackNotice checks that a client that is notified of a rollback has actually seen lost history.
-func (c *Client) toldOfRollback(s *Server, shown session.Anchor) {
+func (c *Client) checkRollbackNotice(s *Server, shown session.Anchor) {
 	c.World.Checks.Looked("restore")
 	if !c.ofLostHistory.any {
 		c.World.fail("restore",
@@ -167,7 +167,7 @@ func (c *Client) judgeReply(s *Server, r *replica.Reply) {
 	sent := c.shown[r.ID]
 	switch anchor := sent.anchor; {
 	case r.Code == string(replica.WrongEpoch) && r.Pos.Epoch == sent.epoch:
-		c.toldOfRollback(s, anchor)
+		c.checkRollbackNotice(s, anchor)
 	case c.ofLostHistory.outbox && anchor == c.box.History.Anchor && r.Check != 0 && !r.Replayed:
 		c.World.fail("restore", "n%d serves c%d, which has seen the lost entry %d, and does not tell it",
 			s.ID, c.Number, anchor.Index)
@@ -176,7 +176,7 @@ func (c *Client) judgeReply(s *Server, r *replica.Reply) {
 
 // checkGrant checks that a feed resumes only if nothing in the client's files would get it rejected after a crash.
 // Otherwise the reader would start again and see events twice.
-func (c *Client) judgeGrant(s *Server, a *replica.Attached) {
+func (c *Client) checkGrant(s *Server, a *replica.Attached) {
 	switch saved := c.box.Pos; {
 	case c.ofLostHistory.feed:
 		c.World.fail("restore",

@@ -21,7 +21,7 @@ func RoughRestores() Feature {
 	return Feature{
 		Name: "rough restores",
 		Faults: []FaultType{
-			{plan.FaultSpec{Kind: roughRestores, Aim: aServer, ByHand: true, Mixed: true}, func(*World, plan.Fault) {}},
+			{plan.FaultSpec{Kind: roughRestores, Aim: aimRandomServer, ByHand: true, Mixed: true}, func(*World, plan.Fault) {}},
 		},
 		Marks: restores.Marks(),
 		Mix: func(p *plan.Plan, r *plan.Roll) {

@@ -33,7 +33,7 @@ func (c signInCluster) Position() (epoch, index uint64) {
 func (c signInCluster) Term() uint64 { return uint64(c.w.Checks.Log[len(c.w.Checks.Log)-1].Term) }
 
 func (c signInCluster) RefuseAllTokens(d time.Duration, with chat.TokenFailure) {
-	c.w.refuseAllTokens(d, with)
+	c.w.rejectAllTokens(d, with)
 }
 
 func (c signInCluster) Await(most time.Duration, done func() bool) { c.w.runUntil(most, done) }
@@ -49,7 +49,7 @@ func (c signInCluster) Interrupt(orders []crowd.Order, meanwhile func()) {
 		return
 	}
 	checked := w.signIns.checked
-	calls, typed := c.give(lead, orders)
+	calls, typed := c.sendOrders(lead, orders)
 	stage := c.r.UpTo(3)
 	last := lead.Status.Raft.Last.Index
 	w.runUntil(time.Second, func() bool {
@@ -62,7 +62,7 @@ func (c signInCluster) Interrupt(orders []crowd.Order, meanwhile func()) {
 		w.runUntil(50*time.Millisecond, func() bool {
 			return []bool{true, lead.Status.Raft.Saved > last, len(w.Checks.Log) > int(last)}[stage]
 		})
-		c.replace(lead)
+		c.restartOrSwap(lead)
 	}
 	if lead = c.leader(); lead == nil || len(calls) == 0 {
 		return
@@ -79,6 +79,6 @@ func (c signInCluster) Interrupt(orders []crowd.Order, meanwhile func()) {
 
 func (c signInCluster) Give(orders ...crowd.Order) {
 	if lead := c.leader(); lead != nil {
-		c.give(lead, orders)
+		c.sendOrders(lead, orders)
 	}
 }

@@ -16,9 +16,9 @@ import (
 // stages holds back one stage of a background job at a time, as a slow disk, service or link would. A stage is an I/O
 // operation that a server performs for its replica, or the delivery of its result.
 type stages struct {
-	watched crowd.Work
-	held    *stage
-	times   map[string]int // how often each kind was held in this job; never iterated
+	watched   crowd.Work
+	held      *stage
+	heldCount map[string]int // how often each kind was held in this job; never iterated
 }
 
 type stage struct {
@@ -33,18 +33,18 @@ type stage struct {
 }
 
 // mayHold reports whether the next stage of this kind of work may be held back. c may be nil.
-func (c *JobCluster) watches(work crowd.Work) bool {
+func (c *JobCluster) mayHold(work crowd.Work) bool {
 	return c != nil && c.held == nil && c.watched&work != 0
 }
 
 // holdOrResume either holds a stage back or lets it continue. It prefers kinds that have rarely been held, so that
 // frequent kinds don't dominate.
-func (c *JobCluster) reach(s *Server, st stage) {
-	if c.r.UpTo(3+3*c.times[st.kind]) > 1 {
+func (c *JobCluster) holdOrResume(s *Server, st stage) {
+	if c.r.UpTo(3+3*c.heldCount[st.kind]) > 1 {
 		st.resume()
 		return
 	}
-	c.times[st.kind]++
+	c.heldCount[st.kind]++
 	c.held = &st
 	st.server = s
 	st.life = s.Life
@@ -54,8 +54,8 @@ func (c *JobCluster) reach(s *Server, st stage) {
 
 // atStage calls do, either now or after the simulated users have interfered with this stage.
 func (s *Server) atStage(work crowd.Work, kind string, do func()) {
-	if s.w.jobs.watches(work) {
-		s.w.jobs.reach(s, stage{work: work, kind: kind, text: kind, resume: do})
+	if s.w.jobs.mayHold(work) {
+		s.w.jobs.holdOrResume(s, stage{work: work, kind: kind, text: kind, resume: do})
 	} else {
 		do()
 	}
@@ -63,7 +63,7 @@ func (s *Server) atStage(work crowd.Work, kind string, do func()) {
 
 // atStage is like Server.atStage, for the start or end of a file job. A bucket's response can also be lost.
 func (j *fileJob) atStage(part string, do func()) {
-	if !j.s.w.jobs.watches(crowd.Copies) {
+	if !j.s.w.jobs.mayHold(crowd.Copies) {
 		do()
 		return
 	}
@@ -73,7 +73,7 @@ func (j *fileJob) atStage(part string, do func()) {
 	if j.Bucket != "" && (j.Kind != replica.PullFile || part != "end") {
 		st.fail = func() { j.end(replica.FileFailed, "the bucket does not answer") }
 	}
-	j.s.w.jobs.reach(j.s, st)
+	j.s.w.jobs.holdOrResume(j.s, st)
 }
 
 // stageOf returns the stage that an input represents. Its work field is zero if the input isn't a stage.
@@ -130,14 +130,14 @@ func (c *JobCluster) take(s *Server, in replica.Input) {
 		s.trouble(timing.Heartbeat)
 	}
 	st := c.stageOf(s, in)
-	if !c.watches(st.work) {
+	if !c.mayHold(st.work) {
 		s.step(in)
 		return
 	}
 	st.kind = fmt.Sprintf("%T %s", in, st.kind)
 	st.text += describe.Input(in)
 	st.resume = func() { s.step(in) }
-	c.reach(s, st)
+	c.holdOrResume(s, st)
 }
 
 // Watch selects the work whose stages may be held. It releases the currently held stage, unless that server has
@@ -162,7 +162,7 @@ func (c *JobCluster) Held(within time.Duration) bool {
 
 // DelayCommits stalls the followers' disks, unless a catch-up is being measured.
 func (c *JobCluster) DelayCommits(d time.Duration) {
-	if c.behind != nil {
+	if c.laggard != nil {
 		return
 	}
 	for _, s := range c.w.standing() {
@@ -178,7 +178,7 @@ func (c *JobCluster) DelayCommits(d time.Duration) {
 // being measured.
 func (c *JobCluster) Disrupt(meanwhile func()) {
 	switch st := c.held; {
-	case st == nil || c.behind != nil:
+	case st == nil || c.laggard != nil:
 	case st.fail != nil && c.r.UpTo(2) == 0:
 		c.w.Mark(stageFailed, st.server.Name)
 		st.resume = st.fail
@@ -206,7 +206,7 @@ func (c *JobCluster) cutOff(s *Server, meanwhile func()) {
 	}
 	w.announce("n%d is cut off for a while", s.ID)
 	cut(true)
-	w.runUntil(time.Minute, func() bool { return w.succeeded(s) })
+	w.runUntil(time.Minute, func() bool { return w.hasNewLeader(s) })
 	meanwhile()
 	w.run(w.now + timing.Heartbeat)
 	cut(false)
@@ -217,7 +217,7 @@ func (c *JobCluster) cutOff(s *Server, meanwhile func()) {
 		w.run(w.now + timing.Heartbeat)
 		if lead := c.leader(); lead != nil {
 			lead.ask(replica.Call{Query: replica.Change{Kind: replica.Lead, IDs: []raft.ID{s.ID}}})
-			w.runUntil(timing.ElectionBase, func() bool { return w.succeeded(lead) })
+			w.runUntil(timing.ElectionBase, func() bool { return w.hasNewLeader(lead) })
 		}
 	}
 }

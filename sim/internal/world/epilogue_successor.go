@@ -24,7 +24,7 @@ func Successors() Feature {
 	return Feature{
 		Name: "successors",
 		Faults: []FaultType{
-			{plan.FaultSpec{Kind: Successor, Aim: aServer, ByHand: true, Mixed: true}, func(*World, plan.Fault) {}},
+			{plan.FaultSpec{Kind: Successor, Aim: aimRandomServer, ByHand: true, Mixed: true}, func(*World, plan.Fault) {}},
 		},
 		Marks: []plan.Mark{StoppedForGood, OutlivedDrill},
 		Mix: func(p *plan.Plan, r *plan.Roll) {
@@ -35,7 +35,7 @@ func Successors() Feature {
 		},
 		Epilogue: &Epilogue{
 			Due: func(w *World) bool { return slices.ContainsFunc(w.pinned, is) },
-			Run: func(w *World) { w.meetSuccessors(w.pinned[slices.IndexFunc(w.pinned, is)].Arg) },
+			Run: func(w *World) { w.runSuccessorScenes(w.pinned[slices.IndexFunc(w.pinned, is)].Arg) },
 		},
 	}
 }
@@ -47,18 +47,18 @@ const (
 )
 
 type successorScene struct {
-	w       *World
-	roll    *plan.Roll
-	story   string
-	servers []*oldServer // in a random order
-	signer  *oldServer   // servers[0], whose data the other cluster is created from
-	proof   successor.Proof
-	address *oldServer // the server whose address the other cluster has taken, or nil
+	w           *World
+	roll        *plan.Roll
+	description string
+	servers     []*oldServer // in a random order
+	signer      *oldServer   // servers[0], whose data the other cluster is created from
+	proof       successor.Proof
+	address     *oldServer // the server whose address the other cluster has taken, or nil
 
 	replaced bool // the other cluster is now a successor, so old servers may stop and must not start serving
 }
 
-func (w *World) meetSuccessors(first uint64) {
+func (w *World) runSuccessorScenes(first uint64) {
 	if !w.canFailOver() || len(w.standing()) < len(w.members()) {
 		return
 	}
@@ -77,7 +77,7 @@ func (w *World) meetSuccessors(first uint64) {
 	saved := w.Plan
 	defer func() { w.Plan = saved }()
 	w.Plan.Network = plan.PlainNetwork()
-	w.Plan.Knobs = plainReplicas(&saved.Knobs)
+	w.Plan.Knobs = plainReplicaKnobs(&saved.Knobs)
 	w.Plan.Network.Streams = true
 	for i := uint64(0); i < scenesPerWorld && w.failure == nil; i++ {
 		next := scenes[(first+i)%uint64(len(scenes))]
@@ -98,7 +98,7 @@ func (w *World) meetSuccessors(first uint64) {
 // initially describes a restored backup.
 func (w *World) newSuccessorScene(story string, r *plan.Roll) *successorScene {
 	w.shutDown()
-	sc := &successorScene{w: w, roll: r, story: story}
+	sc := &successorScene{w: w, roll: r, description: story}
 	for i, s := range w.members() {
 		sc.servers = slices.Insert(sc.servers, r.UpTo(i+1), &oldServer{server: s, scene: sc})
 	}
@@ -113,27 +113,27 @@ func (w *World) newSuccessorScene(story string, r *plan.Roll) *successorScene {
 // tell the rest.
 func (sc *successorScene) recoveryBesideCluster() {
 	sc.wait(0, time.Second)
-	sc.lose(sc.signer)
+	sc.loseServer(sc.signer)
 	sc.proof.InPlace = new(sc.signer.server.kept)
 	sc.replaced = true
 	for _, o := range sc.servers[2:] {
-		o.apart = sc.coin()
+		o.cutOffFromSuccessor = sc.coin()
 	}
-	sc.appear(sc.coin())
+	sc.startOtherCluster(sc.coin())
 }
 
 // replacedWhileDown replaces a cluster that is down, by a restore at an old address or a recovery at any address.
 func (sc *successorScene) replacedWhileDown() {
 	lost := 1 + sc.roll.UpTo(len(sc.servers)-1)
 	for _, o := range sc.servers[:lost] {
-		sc.lose(o)
+		sc.loseServer(o)
 	}
 	sc.restart(sc.servers[lost:])
 	sc.replaced = true
 	if sc.roll.UpTo(3) > 0 {
 		sc.proof.InPlace = new(sc.signer.server.kept)
 	}
-	sc.appear(sc.proof.InPlace == nil || sc.roll.UpTo(4) == 0)
+	sc.startOtherCluster(sc.proof.InPlace == nil || sc.roll.UpTo(4) == 0)
 }
 
 // restoreBesideMinority restores a backup while one old server still runs. For a few seconds, that server can't
@@ -141,10 +141,10 @@ func (sc *successorScene) replacedWhileDown() {
 func (sc *successorScene) restoreBesideMinority() {
 	sc.wait(time.Second, 2*time.Second)
 	for _, o := range sc.servers[1].peers() {
-		sc.lose(o)
+		sc.loseServer(o)
 	}
 	sc.wait(3*time.Second, 4*time.Second)
-	sc.appear(true)
+	sc.startOtherCluster(true)
 	sc.wait(4*time.Second, 4500*time.Millisecond)
 	sc.replaced = true
 }
@@ -157,10 +157,10 @@ func (sc *successorScene) drillAtAddress() {
 	sc.wait(time.Second, 2*time.Second)
 	sc.signer.crash()
 	late := sc.servers[1]
-	late.apart = true
-	sc.appear(true)
+	late.cutOffFromSuccessor = true
+	sc.startOtherCluster(true)
 	sc.awaitLeader()
-	late.apart = false
+	late.cutOffFromSuccessor = false
 	sc.restart([]*oldServer{late})
 	sc.awaitLeader()
 	sc.restart(sc.signer.peers())
@@ -171,7 +171,7 @@ func (sc *successorScene) drillAtAddress() {
 func (sc *successorScene) cloneOfRunningMember() {
 	sc.proof.InPlace = new(sc.signer.server.kept)
 	sc.signer.older = sc.coin()
-	sc.appear(false)
+	sc.startOtherCluster(false)
 }
 
 // outdatedClone recovers a clone whose original has run since. It looks like a real recovery to a server that was down
@@ -181,26 +181,26 @@ func (sc *successorScene) outdatedClone() {
 	sc.servers[1].crash()
 	sc.restart(sc.servers[:1])
 	sc.wait(time.Second, 1500*time.Millisecond)
-	sc.lose(sc.signer)
-	sc.appear(false)
+	sc.loseServer(sc.signer)
+	sc.startOtherCluster(false)
 	sc.restart(sc.servers[1:2])
 }
 
 // noClaim starts a cluster that can't be a successor: a backup at a new address, another cluster's backup, or a backup
 // signed by a removed server.
 func (sc *successorScene) noClaim() {
-	sc.lose(sc.signer)
+	sc.loseServer(sc.signer)
 	sc.restart(sc.signer.peers())
 	switch sc.roll.UpTo(3) {
 	case 0:
-		sc.appear(false)
+		sc.startOtherCluster(false)
 		return
 	case 1:
 		sc.proof.Of = "another"
 	default:
 		sc.proof.Member = false
 	}
-	sc.appear(true)
+	sc.startOtherCluster(true)
 }
 
 // ---- Building blocks of the scenarios.
@@ -221,14 +221,14 @@ func (sc *successorScene) awaitLeader() {
 	running := sc.signer.peers()
 	lacks := func(o *oldServer) bool { return !o.server.Up || o.server.Status.Raft.Role.Leader != w.leader().ID }
 	if !w.runUntil(time.Minute, func() bool { return w.leader() != nil && !slices.ContainsFunc(running, lacks) }) {
-		w.fail("restore", "the servers find no leader within a minute: %s", sc.story)
+		w.fail("restore", "the servers find no leader within a minute: %s", sc.description)
 	}
 	// Long enough for two observations, because one may fall in a leadership transfer.
 	sc.wait(2100*time.Millisecond, 2500*time.Millisecond)
 }
 
 // loseServer crashes a server for the rest of the scenario.
-func (sc *successorScene) lose(o *oldServer) {
+func (sc *successorScene) loseServer(o *oldServer) {
 	o.crash()
 	o.silent = sc.coin()
 }
@@ -244,7 +244,7 @@ func (sc *successorScene) restart(servers []*oldServer) {
 
 // startOtherCluster starts the other cluster, at the signer's address or a new one. It calls all old servers
 // periodically.
-func (sc *successorScene) appear(atAddress bool) {
+func (sc *successorScene) startOtherCluster(atAddress bool) {
 	sc.w.announce("the other cluster starts, made of the data of n%d (at its address: %t)", sc.proof.Signer, atAddress)
 	if atAddress {
 		sc.address = sc.signer
@@ -256,8 +256,8 @@ func (sc *successorScene) appear(atAddress bool) {
 
 func (sc *successorScene) call(o *oldServer, after time.Duration) {
 	sc.w.After(after, "successor", uint64(o.server.ID), func() {
-		if o.machine != nil && !o.apart && !o.older {
-			o.consider(false, func() {})
+		if o.machine != nil && !o.cutOffFromSuccessor && !o.older {
+			o.handleProof(false, func() {})
 		}
 		sc.call(o, successor.CallEvery+sc.delay())
 	})
@@ -268,13 +268,13 @@ func (sc *successorScene) call(o *oldServer, after time.Duration) {
 func (sc *successorScene) checkStop(o *oldServer) {
 	sc.w.Mark(StoppedForGood, o.server.Name)
 	if !sc.replaced {
-		sc.w.fail("restore", "n%d stops for good, and must not: %s", o.server.ID, sc.story)
+		sc.w.fail("restore", "n%d stops for good, and must not: %s", o.server.ID, sc.description)
 	}
 }
 
 func (sc *successorScene) checkBegin(o *oldServer) {
 	if sc.replaced {
-		sc.w.fail("restore", "n%d begins to serve beside a successor that it can reach: %s", o.server.ID, sc.story)
+		sc.w.fail("restore", "n%d begins to serve beside a successor that it can reach: %s", o.server.ID, sc.description)
 	}
 }
 
@@ -291,8 +291,8 @@ func (sc *successorScene) checkEnd() {
 	case i < 0:
 		w.MarkIf(!sc.replaced, OutlivedDrill, sc.signer.server.Name)
 	case sc.replaced:
-		w.fail("restore", "n%d does not stop for its successor within %v: %s", sc.servers[i].server.ID, limit, sc.story)
+		w.fail("restore", "n%d does not stop for its successor within %v: %s", sc.servers[i].server.ID, limit, sc.description)
 	default:
-		w.fail("restore", "n%d does not begin to serve within %v: %s", sc.servers[i].server.ID, limit, sc.story)
+		w.fail("restore", "n%d does not begin to serve within %v: %s", sc.servers[i].server.ID, limit, sc.description)
 	}
 }

@@ -28,11 +28,11 @@ const (
 
 func erasureFaultTypes() []FaultType {
 	return []FaultType{
-		{plan.FaultSpec{Kind: purgesFail, Aim: someServer, Longest: 4 * time.Second}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: purgesFail, Aim: aimServerOrRole, Longest: 4 * time.Second}, func(w *World, f plan.Fault) {
 			s := w.serverOf(f)
-			s.purgesFrom = max(s.purgesFrom, w.now+time.Duration(f.For))
+			s.purgesFailUntil = max(s.purgesFailUntil, w.now+time.Duration(f.For))
 		}},
-		{plan.FaultSpec{Kind: yearAhead, Aim: theLeader, Shortest: time.Second,
+		{plan.FaultSpec{Kind: yearAhead, Aim: aimLeader, Shortest: time.Second,
 			Longest: 4 * time.Second}, func(w *World, f plan.Fault) {
 			const year = 365 * check.Day
 			s := w.serverOf(f)
@@ -95,7 +95,7 @@ func dropMostFaults(p *plan.Plan, r *plan.Roll) {
 
 // startPurge starts the purge that a step requested, if any. It runs in the background and takes as long as several
 // reads.
-func (s *Server) purges(out *replica.Output) {
+func (s *Server) startPurge(out *replica.Output) {
 	w := s.w
 	s.Disk.Freed.Kept = w.Plan.HasErasure()
 	if out.Purge == nil {
@@ -109,8 +109,8 @@ func (s *Server) purges(out *replica.Output) {
 	}
 	w.Mark(purgeBegun, s.Name)
 	s.later(10*s.readDelay(), "purge", func() {
-		s.unstalled(func() {
-			if w.now < s.purgesFrom && !w.healed {
+		s.whenDiskReady(func() {
+			if w.now < s.purgesFailUntil && !w.healed {
 				answer.Why = "the database is busy"
 			} else if err := end(); err != nil {
 				answer.Why = err.Error()

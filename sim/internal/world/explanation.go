@@ -23,8 +23,8 @@ func (w *World) explanation(checker, text string) string {
 	switch {
 	case checker == "liveness" && w.healed:
 		return w.diagnosis()
-	case checker == "invariant" && w.acting != nil:
-		return fmt.Sprintf("\nn%d broke it in the middle of a step", w.acting.ID)
+	case checker == "invariant" && w.steppingServer != nil:
+		return fmt.Sprintf("\nn%d broke it in the middle of a step", w.steppingServer.ID)
 	case (checker == "halt" || checker == "snapshots") && namesServer:
 		return w.Checks.StoredRows(w.views[who.N-1])
 	}
@@ -34,13 +34,13 @@ func (w *World) explanation(checker, text string) string {
 // Limits of a failure report: the lines available for details and earlier entries, and the longest log that is shown in
 // full.
 const (
-	pastLines = 21
-	shortLog  = 60
+	maxDetailLines     = 21
+	maxWholeLogEntries = 60
 )
 
 // addLogContext adds the log entries and snapshots that led to a failure.
-func (w *World) addPast(f *result.Failure) {
-	if judged := f.Checker == "history" || f.Checker == check.Porcupine; judged && w.judgedLogNo != w.logNo {
+func (w *World) addLogContext(f *result.Failure) {
+	if judged := f.Checker == "history" || f.Checker == check.Porcupine; judged && w.checkedLogGeneration != w.logGeneration {
 		return
 	}
 	var named, related []uint64
@@ -60,15 +60,15 @@ func (w *World) addPast(f *result.Failure) {
 		related = slices.DeleteFunc(w.model().History(f.Checker, f.Text), func(n uint64) bool {
 			return slices.Contains(named, n) || n > uint64(len(w.Checks.Log))
 		})
-		room := pastLines - min(9, strings.Count(f.Text, "\n")) - len(named) - len(past)
+		room := maxDetailLines - min(9, strings.Count(f.Text, "\n")) - len(named) - len(past)
 		related = slices.Sorted(slices.Values(related[:min(len(related), room)]))
 	}
 	for _, n := range related {
-		past = append(past, pastLine{w.Checks.CommittedAt[n-1], fmt.Sprintf("entry %d: %s", n, w.entryText(n))})
+		past = append(past, timedLine{w.Checks.CommittedAt[n-1], fmt.Sprintf("entry %d: %s", n, w.entryText(n))})
 	}
-	f.Past = inOrderOfTime(past)
-	if len(w.Checks.Log) <= shortLog {
-		f.Log = inOrderOfTime(append(w.wholeLog(slices.Concat(named, related)), w.snapshotsInstalled(f.Text)...))
+	f.Past = sortedByTime(past)
+	if len(w.Checks.Log) <= maxWholeLogEntries {
+		f.Log = sortedByTime(append(w.wholeLog(slices.Concat(named, related)), w.snapshotsInstalled(f.Text)...))
 	}
 }
 
@@ -92,13 +92,13 @@ func (w *World) entriesNamed(text string) (found []uint64) {
 	return found
 }
 
-type pastLine struct {
+type timedLine struct {
 	at   time.Duration
 	text string
 }
 
-func inOrderOfTime(list []pastLine) (lines []string) {
-	slices.SortStableFunc(list, func(a, b pastLine) int { return cmp.Compare(a.at, b.at) })
+func sortedByTime(list []timedLine) (lines []string) {
+	slices.SortStableFunc(list, func(a, b timedLine) int { return cmp.Compare(a.at, b.at) })
 	for _, l := range list {
 		lines = append(lines, describe.Seconds(l.at)+"  "+l.text)
 	}
@@ -107,7 +107,7 @@ func inOrderOfTime(list []pastLine) (lines []string) {
 
 // snapshotsInstalled describes the last two snapshots installed by the first server that text mentions, or by the
 // leader.
-func (w *World) snapshotsInstalled(text string) (list []pastLine) {
+func (w *World) snapshotsInstalled(text string) (list []timedLine) {
 	s := w.leader()
 	if who := tape.FirstNamed(text); who.Kind == 'n' && who.N >= 1 && who.N <= len(w.Servers) {
 		s = w.Servers[who.N-1]
@@ -116,20 +116,20 @@ func (w *World) snapshotsInstalled(text string) (list []pastLine) {
 		return nil
 	}
 	for _, in := range s.installed[max(0, len(s.installed)-2):] {
-		list = append(list, pastLine{in.at, fmt.Sprintf("n%d installs the snapshot of entry %d, having applied %d",
-			s.ID, in.index, in.had)})
+		list = append(list, timedLine{in.at, fmt.Sprintf("n%d installs the snapshot of entry %d, having applied %d",
+			s.ID, in.index, in.appliedBefore)})
 	}
 	return list
 }
 
-func (w *World) wholeLog(starred []uint64) (list []pastLine) {
+func (w *World) wholeLog(starred []uint64) (list []timedLine) {
 	for i, at := range w.Checks.CommittedAt[:min(len(w.Checks.CommittedAt), len(w.Checks.Log))] {
 		n := uint64(i + 1)
 		star := " "
 		if slices.Contains(starred, n) {
 			star = "*"
 		}
-		list = append(list, pastLine{at, fmt.Sprintf("%s entry %d: %s", star, n, w.entryText(n))})
+		list = append(list, timedLine{at, fmt.Sprintf("%s entry %d: %s", star, n, w.entryText(n))})
 	}
 	return list
 }

@@ -73,7 +73,7 @@ func TestStuckWorldSaysWhyAndEndsEarly(t *testing.T) {
 	wantInFailure(t, w, "liveness", "stuck after all healed: nobody leads",
 		"n1 can vote, but cannot win: only [n1] could vote for it",
 		"n3 can neither vote nor lead: it has stopped for good (its machine is dead)")
-	if took := w.now - began; took > stillLimit+10*time.Second {
+	if took := w.now - began; took > idleLimit+10*time.Second {
 		t.Errorf("it went on for %v", took)
 	}
 }

@@ -13,7 +13,7 @@ import (
 func (w *World) schedule() {
 	for _, f := range w.Plan.Faults {
 		if f.When != "" {
-			w.lurking = append(w.lurking, waitingFault{f, f.Nth})
+			w.waitingFaults = append(w.waitingFaults, waitingFault{f, f.Nth})
 			continue
 		}
 		w.After(time.Duration(f.At), "fault", f.ID, func() {
@@ -31,7 +31,7 @@ func (w *World) strike(f plan.Fault) {
 		w.say(tape.Who{}, "%v: nobody fits", f)
 		return
 	}
-	if kind, _ := on.Place(); kind != w.strikes[f.Kind].victim {
+	if kind, _ := on.Place(); kind != w.faultHandlers[f.Kind].victim {
 		return // the trigger came from the wrong kind of participant (client or server)
 	}
 	f.On = on
@@ -43,7 +43,7 @@ func (w *World) strike(f plan.Fault) {
 }
 
 // uninjectedKinds returns the fault kinds that the plan expects but that were never injected.
-func (w *World) unstruckKinds() []plan.FaultKind {
+func (w *World) uninjectedKinds() []plan.FaultKind {
 	kinds := slices.Clone(w.Plan.Unstruck)
 	for _, f := range w.Plan.Faults {
 		kinds = append(kinds, f.Kind)
@@ -60,15 +60,15 @@ func (w *World) hit(f plan.Fault) {
 	w.history.fault(f)
 	told := w.tape.fault(f)
 	refused := w.stats.Marks[coverage.DamageForbidden]
-	scars := w.scars()
-	w.strikes[f.Kind].do(w, f)
+	scars := w.countCorruptions()
+	w.faultHandlers[f.Kind].do(w, f)
 	if told >= 0 && w.stats.Marks[coverage.DamageForbidden] == refused {
-		w.tape.Facts[told].Lasting = w.strikes[f.Kind].lasting || w.scars() > scars
+		w.tape.Facts[told].Lasting = w.faultHandlers[f.Kind].lasting || w.countCorruptions() > scars
 	}
 }
 
 // countCorruptions returns the number of corruptions on all disks.
-func (w *World) scars() (n int) {
+func (w *World) countCorruptions() (n int) {
 	for _, s := range w.Servers {
 		n += len(s.Disk.Scars)
 	}
@@ -82,7 +82,7 @@ func (w *World) heal() {
 	w.tape.Tell(tape.Fact{Kind: tape.FactHealed})
 	w.everyLink(w.reopen)
 	for _, s := range w.Servers {
-		s.mendDisk()
+		s.clearDiskFaults()
 	}
 	for _, s := range w.Servers {
 		if s.levelsBehind() > 0 && !w.unattended {

@@ -7,8 +7,8 @@ import (
 	"parley/sim/plan"
 )
 
-func clientMoments() []moment {
-	return []moment{{coverage.OutboxWriting, 40}, {coverage.OutboxUntold, 40}, {coverage.CommandSent, 40},
+func clientTriggers() []trigger {
+	return []trigger{{coverage.OutboxWriting, 40}, {coverage.OutboxUntold, 40}, {coverage.CommandSent, 40},
 		{coverage.AnswerUnsaved, 40}, {coverage.GivenUp, 1}, {coverage.EventUnacked, 20}}
 }
 
@@ -17,13 +17,13 @@ func ClientCrashes() Feature {
 	return Feature{Name: "client crashes", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.ClientCrashWhen, Times: 4, Longest: 300 * time.Millisecond, Client: true,
 			Aim: func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
-				m := clientMoments()[r.UpTo(len(clientMoments()))]
+				m := clientTriggers()[r.UpTo(len(clientTriggers()))]
 				f.On = plan.ThatOne
 				f.When = m.mark
 				f.Nth = r.LogUpTo(m.nth)
 			}},
 			func(w *World, f plan.Fault) { w.killClient(w.clientOf(f), time.Duration(f.For)) }},
-		{plan.FaultSpec{Kind: plan.ClientDie, Aim: aClient, ByHand: true}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.ClientDie, Aim: aimRandomClient, ByHand: true}, func(w *World, f plan.Fault) {
 			c := w.clientOf(f)
 			if c.up && c.saving != nil && plan.Remains(f.Arg) == plan.AllThere {
 				c.stored(*c.saving)

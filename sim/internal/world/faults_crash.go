@@ -12,14 +12,15 @@ import (
 // Crashes returns the feature that crashes, restarts and pauses servers and clients.
 func Crashes() Feature {
 	return Feature{Name: "crashes", Faults: []FaultType{
-		{plan.FaultSpec{Kind: plan.Crash, Aim: someServer}, (*World).strikeCrash},
-		{plan.FaultSpec{Kind: plan.CrashLeader, Aim: theLeader}, (*World).strikeCrash},
-		{plan.FaultSpec{Kind: plan.CrashLoop, Aim: someServer, Shortest: 300 * time.Millisecond}, (*World).crashLoop},
+		{plan.FaultSpec{Kind: plan.Crash, Aim: aimServerOrRole}, (*World).injectCrash},
+		{plan.FaultSpec{Kind: plan.CrashLeader, Aim: aimLeader}, (*World).injectCrash},
+		{plan.FaultSpec{Kind: plan.CrashLoop, Aim: aimServerOrRole, Shortest: 300 * time.Millisecond}, (*World).crashLoop},
 		{plan.FaultSpec{Kind: plan.KillWinners, Aim: nobody, Shortest: time.Second,
 			Lasting: 1}, func(w *World, f plan.Fault) {
-			w.hunts = append(w.hunts, hunt{f, w.now + time.Duration(f.For), w.dice.Roll(lifePurpose, 1<<58|f.ID)})
+			w.winnerFaults = append(w.winnerFaults,
+				winnerTargeting{f, w.now + time.Duration(f.For), w.dice.Roll(lifePurpose, 1<<58|f.ID)})
 		}},
-		{plan.FaultSpec{Kind: plan.Rolling, Aim: nobody, Shortest: 200 * time.Millisecond}, (*World).rolling},
+		{plan.FaultSpec{Kind: plan.Rolling, Aim: nobody, Shortest: 200 * time.Millisecond}, (*World).rollingRestart},
 		{plan.FaultSpec{Kind: plan.PowerCut, Aim: nobody}, func(w *World, f plan.Fault) {
 			for _, s := range w.Servers {
 				r := w.dice.Roll(lifePurpose, f.ID<<8|uint64(s.ID))
@@ -27,29 +28,29 @@ func Crashes() Feature {
 				s.losePower()
 			}
 		}},
-		{plan.FaultSpec{Kind: plan.Pause, Aim: someServer}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.Pause, Aim: aimServerOrRole}, func(w *World, f plan.Fault) {
 			w.pause(w.serverOf(f), time.Duration(f.For))
 		}},
-		{plan.FaultSpec{Kind: plan.PauseLeader, Aim: theLeader,
+		{plan.FaultSpec{Kind: plan.PauseLeader, Aim: aimLeader,
 			Shortest: 250 * time.Millisecond}, func(w *World, f plan.Fault) {
 			w.pause(w.serverOf(f), time.Duration(f.For))
 		}},
 		// The suspension lasts long enough to elect a successor.
-		{plan.FaultSpec{Kind: plan.Suspend, Aim: theLeader, Shortest: 250 * time.Millisecond, Times: 2},
+		{plan.FaultSpec{Kind: plan.Suspend, Aim: aimLeader, Shortest: 250 * time.Millisecond, Times: 2},
 			(*World).suspend},
-		{plan.FaultSpec{Kind: plan.Resign, Aim: someServer}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.Resign, Aim: aimServerOrRole}, func(w *World, f plan.Fault) {
 			w.stop(w.serverOf(f), time.Duration(f.For))
 		}},
-		{plan.FaultSpec{Kind: plan.ClientCrash, Aim: aClient}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.ClientCrash, Aim: aimRandomClient}, func(w *World, f plan.Fault) {
 			w.killClient(w.clientOf(f), time.Duration(f.For))
 		}},
 	}}
 }
 
-func (w *World) strikeCrash(f plan.Fault) { w.kill(w.serverOf(f), time.Duration(f.For)) }
+func (w *World) injectCrash(f plan.Fault) { w.kill(w.serverOf(f), time.Duration(f.For)) }
 
 // winnerTargeting is an active KillWinners fault.
-type hunt struct {
+type winnerTargeting struct {
 	fault plan.Fault
 	until time.Duration
 	roll  *plan.Roll
@@ -59,7 +60,7 @@ type hunt struct {
 // end before its first entry is saved or after it has committed some.
 func (w *World) won(s *Server) {
 	s.won = w.now
-	for _, h := range w.hunts {
+	for _, h := range w.winnerFaults {
 		if w.healed || w.now >= h.until {
 			continue
 		}
@@ -89,7 +90,7 @@ func (w *World) crashLoop(f plan.Fault) {
 	again()
 }
 
-func (w *World) rolling(f plan.Fault) {
+func (w *World) rollingRestart(f plan.Fault) {
 	gap := time.Duration(f.For) / time.Duration(len(w.Servers))
 	for i, s := range w.shuffled(f) {
 		r := w.dice.Roll(lifePurpose, 1<<60|f.ID<<8|uint64(s.ID))
@@ -110,7 +111,7 @@ func (w *World) suspend(f plan.Fault) {
 	if !s.Up || s.Paused {
 		return
 	}
-	s.frozen = w.now
+	s.frozenAt = w.now
 	w.pause(s, time.Duration(f.For))
 	// Packets in flight still arrive and are queued, so that an old acknowledgement is processed after a new request.
 	cut := f
@@ -138,7 +139,7 @@ func (w *World) pause(s *Server, d time.Duration) {
 		return
 	}
 	s.Paused = true
-	s.led = s.Leads()
+	s.pausedTerm = s.Leads()
 	w.tape.Tell(tape.Fact{Kind: tape.FactPaused, On: tape.Node(s.ID), M: uint64(d)})
 	s.later(d, "resume", s.resume)
 }
@@ -150,8 +151,8 @@ func (w *World) stop(s *Server, down time.Duration) {
 		return
 	}
 	s.leaving = true
-	s.away = down
-	s.led = s.Leads()
+	s.downtime = down
+	s.pausedTerm = s.Leads()
 	s.later(5*time.Second, "stop", func() { w.kill(s, down) })
 	if w.Plan.Knobs.DrainEvery != 0 && !s.Older {
 		s.take(replica.Drain{})

@@ -13,35 +13,35 @@ import (
 // DiskFaults returns the feature that makes disks slow, failing or corrupt.
 func DiskFaults() Feature {
 	return Feature{Name: "disk faults", Faults: []FaultType{
-		{plan.FaultSpec{Kind: plan.SlowDisk, Aim: aServer}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.SlowDisk, Aim: aimRandomServer}, func(w *World, f plan.Fault) {
 			s := w.serverOf(f)
 			s.slow++
 			w.After(time.Duration(f.For), "relief", f.ID, func() { s.slow = max(0, s.slow-1) })
 		}},
-		{plan.FaultSpec{Kind: plan.Stall, Aim: aServerForLong}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.Stall, Aim: aimLongStall}, func(w *World, f plan.Fault) {
 			w.serverOf(f).stall(f)
 		}},
-		{plan.FaultSpec{Kind: plan.TornSave, Aim: aServer}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.TornSave, Aim: aimRandomServer}, func(w *World, f plan.Fault) {
 			s := w.serverOf(f)
-			s.dangers.tear = append(s.dangers.tear, f)
+			s.armedFaults.tear = append(s.armedFaults.tear, f)
 			s.tear()
 		}},
-		{plan.FaultSpec{Kind: plan.FsyncError, Aim: aServerWith(4)}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.FsyncError, Aim: aimServerWithArg(4)}, func(w *World, f plan.Fault) {
 			s := w.serverOf(f)
-			s.dangers.sync = append(s.dangers.sync, f)
+			s.armedFaults.sync = append(s.armedFaults.sync, f)
 		}},
-		{plan.FaultSpec{Kind: plan.NoSpace, Aim: aServerWith(2 * softSpace)}, (*World).fill},
-		{plan.FaultSpec{Kind: plan.ReadError, Aim: aServerWith(256), Lasting: 1}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.NoSpace, Aim: aimServerWithArg(2 * softSpace)}, (*World).fillDisk},
+		{plan.FaultSpec{Kind: plan.ReadError, Aim: aimServerWithArg(256), Lasting: 1}, func(w *World, f plan.Fault) {
 			w.failReads(w.serverOf(f), f)
 		}},
-		{plan.FaultSpec{Kind: plan.BadExport, Aim: aServer}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.BadExport, Aim: aimRandomServer}, func(w *World, f plan.Fault) {
 			w.serverOf(f).Disk.Trouble.Spoiled = true
 		}},
-		{plan.FaultSpec{Kind: plan.Rot, Aim: aServerWith(len(disk.Rots()) * 2), Chance: damageChance, Damage: true},
-			(*World).rot},
-		{plan.FaultSpec{Kind: plan.Wipe, Aim: aServer, Chance: damageChance, Damage: true}, (*World).wipe},
-		{plan.FaultSpec{Kind: plan.WrongRow, Aim: aServer, Chance: damageChance, Damage: true}, (*World).goAstray},
-		{plan.FaultSpec{Kind: plan.LostRow, Aim: aServer, Chance: damageChance,
+		{plan.FaultSpec{Kind: plan.Rot, Aim: aimServerWithArg(len(disk.Rots()) * 2), Chance: damageChance, Damage: true},
+			(*World).corruptDisk},
+		{plan.FaultSpec{Kind: plan.Wipe, Aim: aimRandomServer, Chance: damageChance, Damage: true}, (*World).wipe},
+		{plan.FaultSpec{Kind: plan.WrongRow, Aim: aimRandomServer, Chance: damageChance, Damage: true}, (*World).injectWrongRow},
+		{plan.FaultSpec{Kind: plan.LostRow, Aim: aimRandomServer, Chance: damageChance,
 			Damage: true}, func(w *World, f plan.Fault) {
 			s := w.serverOf(f)
 			if !w.mayDamage(s) {
@@ -50,13 +50,13 @@ func DiskFaults() Feature {
 			w.kill(s, time.Duration(f.For))
 			disk.LoseRow(s.Disk, w.dice.Roll(diskPurpose, 1<<63|f.ID))
 		}},
-		{plan.FaultSpec{Kind: plan.LostSuffix, Aim: aServer, ByHand: true}, func(w *World, f plan.Fault) {
-			w.goBack(f, false)
+		{plan.FaultSpec{Kind: plan.LostSuffix, Aim: aimRandomServer, ByHand: true}, func(w *World, f plan.Fault) {
+			w.injectDiskRollback(f, false)
 		}},
-		{plan.FaultSpec{Kind: plan.OldImage, Aim: anyRollback, Longest: 5 * time.Second,
+		{plan.FaultSpec{Kind: plan.OldImage, Aim: aimRollback, Longest: 5 * time.Second,
 			Chance: damageChance, Damage: true},
-			func(w *World, f plan.Fault) { w.goBack(f, true) }},
-		{plan.FaultSpec{Kind: plan.Clone, Aim: aServer, Chance: damageChance,
+			func(w *World, f plan.Fault) { w.injectDiskRollback(f, true) }},
+		{plan.FaultSpec{Kind: plan.Clone, Aim: aimRandomServer, Chance: damageChance,
 			Damage: true}, func(w *World, f plan.Fault) {
 			if s := w.serverOf(f); w.mayDamage(s) {
 				w.kill(s, time.Duration(f.For))
@@ -73,7 +73,7 @@ func DiskFaults() Feature {
 					}
 				}
 			}},
-		{plan.FaultSpec{Kind: plan.NoFiles, Aim: aServer}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.NoFiles, Aim: aimRandomServer}, func(w *World, f plan.Fault) {
 			s := w.serverOf(f)
 			s.Disk.Trouble.NoFiles++
 			w.After(time.Duration(f.For), "relief", f.ID, func() {
@@ -98,24 +98,24 @@ const damageChance = 150_000
 
 // aimLongStall draws a server and a duration that is long enough to elect a successor, and occasionally to exceed the
 // disk timeout.
-func aServerForLong(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
-	aServer(r, p, f)
+func aimLongStall(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	aimRandomServer(r, p, f)
 	f.For = plan.Span(r.Between(300*time.Millisecond, 6*time.Second))
 	if r.Ppm(100_000) {
 		f.For *= 6
 	}
 }
 
-func aServerWith(n int) func(*plan.Roll, *plan.Plan, *plan.Fault) {
+func aimServerWithArg(n int) func(*plan.Roll, *plan.Plan, *plan.Fault) {
 	return func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
-		aServer(r, p, f)
+		aimRandomServer(r, p, f)
 		f.Arg = uint64(r.UpTo(n))
 	}
 }
 
 // corruptDisk corrupts data on a server's disk. Arg selects the kind of corruption, and whether the replica is running
 // (even) or down (odd).
-func (w *World) rot(f plan.Fault) {
+func (w *World) corruptDisk(f plan.Fault) {
 	s := w.serverOf(f)
 	kinds := disk.Rots()
 	kind := kinds[f.Arg/2%uint64(len(kinds))]
@@ -147,7 +147,7 @@ func (w *World) mayDamage(s *Server) bool {
 // LyingDisks returns the feature for the fault in canary plans. Generated plans never use it.
 func LyingDisks() Feature {
 	return Feature{Name: "lying disks", Faults: []FaultType{
-		{plan.FaultSpec{Kind: plan.LyingDisk, ByHand: true, Aim: aServer}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.LyingDisk, ByHand: true, Aim: aimRandomServer}, func(w *World, f plan.Fault) {
 			w.serverOf(f).Disk.Lies = true
 		}},
 	}}

@@ -146,7 +146,7 @@ func TestAnOrderlyEndLeavesWhatACrashWould(t *testing.T) {
 		if asked {
 			w.stop(s, time.Minute)
 		} else {
-			s.dangers.sync = []plan.Fault{{Kind: plan.FsyncError, Arg: 1}}
+			s.armedFaults.sync = []plan.Fault{{Kind: plan.FsyncError, Arg: 1}}
 		}
 		w.runUntil(5*time.Second, func() bool { return !s.Up })
 		if visible := s.Disk.Unsynced != nil; w.failure != nil || s.Up || visible == asked ||
@@ -449,9 +449,9 @@ func TestOnlyVoterUsesItsBallast(t *testing.T) {
 			s.Call(replica.Call{ID: 1<<40 + id, Query: replica.Operate{Command: chat.SetRole{Name: "nobody"}}})
 			w.run(w.now + 500*time.Millisecond)
 		}
-		if !s.Status.Full || s.released == 0 || s.Machine.Chat().OperatorSeq() == before {
+		if !s.Status.Full || s.releasedBallast == 0 || s.Machine.Chat().OperatorSeq() == before {
 			t.Errorf("seed %d: full: %t, %d bytes released, at command %d",
-				seed, s.Status.Full, s.released, s.Machine.Chat().OperatorSeq())
+				seed, s.Status.Full, s.releasedBallast, s.Machine.Chat().OperatorSeq())
 		}
 		w.recover()
 		if w.failure != nil {

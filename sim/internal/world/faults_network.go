@@ -14,48 +14,48 @@ func NetworkFaults() Feature {
 	return Feature{Name: "network faults", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.Partition, Aim: nobody, Lasting: 1}, func(w *World, f plan.Fault) {
 			sides := w.dice.Draw(linkPurpose, 0, f.ID)
-			w.sever(f, func(a, b raft.ID) bool { return sides>>a&1 != sides>>b&1 })
+			w.cutLinks(f, func(a, b raft.ID) bool { return sides>>a&1 != sides>>b&1 })
 		}},
-		{plan.FaultSpec{Kind: plan.Groups, Aim: nobody}, (*World).groups},
-		{plan.FaultSpec{Kind: plan.Bridge, Aim: someServer, Lasting: 1}, (*World).bridge},
+		{plan.FaultSpec{Kind: plan.Groups, Aim: nobody}, (*World).partitionIntoGroups},
+		{plan.FaultSpec{Kind: plan.Bridge, Aim: aimServerOrRole, Lasting: 1}, (*World).bridge},
 		{plan.FaultSpec{Kind: plan.Ring, Aim: nobody, Lasting: 1}, (*World).ring},
-		{plan.FaultSpec{Kind: plan.OneWay, Aim: someServer, Lasting: 1}, func(w *World, f plan.Fault) {
-			w.sever(f, func(from, _ raft.ID) bool { return from == w.serverOf(f).ID })
+		{plan.FaultSpec{Kind: plan.OneWay, Aim: aimServerOrRole, Lasting: 1}, func(w *World, f plan.Fault) {
+			w.cutLinks(f, func(from, _ raft.ID) bool { return from == w.serverOf(f).ID })
 		}},
-		{plan.FaultSpec{Kind: plan.Deaf, Aim: someServer, Lasting: 1}, func(w *World, f plan.Fault) {
-			w.sever(f, func(_, to raft.ID) bool { return to == w.serverOf(f).ID })
+		{plan.FaultSpec{Kind: plan.Deaf, Aim: aimServerOrRole, Lasting: 1}, func(w *World, f plan.Fault) {
+			w.cutLinks(f, func(_, to raft.ID) bool { return to == w.serverOf(f).ID })
 		}},
-		{plan.FaultSpec{Kind: plan.CutLink, Aim: aLink, Lasting: 1}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.CutLink, Aim: aimLink, Lasting: 1}, func(w *World, f plan.Fault) {
 			a := w.serverOf(f).ID
 			b := w.otherEnd(f)
 			bothWays := f.Arg&1 == 1
-			w.sever(f, func(from, to raft.ID) bool {
+			w.cutLinks(f, func(from, to raft.ID) bool {
 				isReverse := from == b && to == a
 				return (from == a && to == b) || (bothWays && isReverse)
 			})
 		}},
-		{plan.FaultSpec{Kind: plan.Flap, Aim: aLink, Shortest: 200 * time.Millisecond}, (*World).flap},
-		{plan.FaultSpec{Kind: plan.Isolate, Aim: theLeader}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.Flap, Aim: aimLink, Shortest: 200 * time.Millisecond}, (*World).flap},
+		{plan.FaultSpec{Kind: plan.Isolate, Aim: aimLeader}, func(w *World, f plan.Fault) {
 			w.isolate(w.serverOf(f), f)
 		}},
-		{plan.FaultSpec{Kind: plan.IsolateNext, Aim: theNext}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.IsolateNext, Aim: aimSuccessor}, func(w *World, f plan.Fault) {
 			w.isolate(w.serverOf(f), f)
 		}},
-		{plan.FaultSpec{Kind: plan.Clog, Aim: someScope}, func(w *World, f plan.Fault) {
-			w.during(f, w.scope(f), func(l *link) { l.clogged++ }, w.unclog)
+		{plan.FaultSpec{Kind: plan.Clog, Aim: aimLinkScope}, func(w *World, f plan.Fault) {
+			w.during(f, w.linkScope(f), func(l *link) { l.clogged++ }, w.unclog)
 		}},
 		{plan.FaultSpec{Kind: plan.Swizzle, Aim: nobody, Shortest: 200 * time.Millisecond}, (*World).swizzle},
-		{plan.FaultSpec{Kind: plan.LossBurst, Aim: someScope}, storm(func(wx *weather) *uint32 { return &wx.loss })},
-		{plan.FaultSpec{Kind: plan.DupBurst, Aim: someScope}, storm(func(wx *weather) *uint32 { return &wx.dup })},
-		{plan.FaultSpec{Kind: plan.LateBurst, Aim: someScope}, storm(func(wx *weather) *uint32 { return &wx.late })},
-		{plan.FaultSpec{Kind: plan.SlowBurst, Aim: someScope}, (*World).stretch},
-		{plan.FaultSpec{Kind: plan.LateAcks, Aim: theLeaderEarly, Shortest: time.Second, Longest: 4 * time.Second,
+		{plan.FaultSpec{Kind: plan.LossBurst, Aim: aimLinkScope}, packetFaultBurst(func(wx *weather) *uint32 { return &wx.loss })},
+		{plan.FaultSpec{Kind: plan.DupBurst, Aim: aimLinkScope}, packetFaultBurst(func(wx *weather) *uint32 { return &wx.dup })},
+		{plan.FaultSpec{Kind: plan.LateBurst, Aim: aimLinkScope}, packetFaultBurst(func(wx *weather) *uint32 { return &wx.late })},
+		{plan.FaultSpec{Kind: plan.SlowBurst, Aim: aimLinkScope}, (*World).stretch},
+		{plan.FaultSpec{Kind: plan.LateAcks, Aim: aimLeaderEarly, Shortest: time.Second, Longest: 4 * time.Second,
 			Times: 2}, (*World).lateAcks},
-		{plan.FaultSpec{Kind: plan.PeerReset, Aim: someScope}, (*World).resetPeers},
+		{plan.FaultSpec{Kind: plan.PeerReset, Aim: aimLinkScope}, (*World).resetPeers},
 
-		{plan.FaultSpec{Kind: plan.StreamReset, Aim: aClient}, func(w *World, f plan.Fault) { w.clientOf(f).HangUp() }},
-		{plan.FaultSpec{Kind: plan.ClientCut, Aim: aClientCut}, (*World).cutClient},
-		{plan.FaultSpec{Kind: plan.ClientSlow, Aim: aClient}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.StreamReset, Aim: aimRandomClient}, func(w *World, f plan.Fault) { w.clientOf(f).HangUp() }},
+		{plan.FaultSpec{Kind: plan.ClientCut, Aim: aimClientCut}, (*World).cutClient},
+		{plan.FaultSpec{Kind: plan.ClientSlow, Aim: aimRandomClient}, func(w *World, f plan.Fault) {
 			c := w.clientOf(f)
 			c.slow++
 			w.After(time.Duration(f.For), "relief", f.ID, func() { c.slow-- })
@@ -64,15 +64,15 @@ func NetworkFaults() Feature {
 }
 
 // aimLeaderEarly targets the leader early in the fault phase, to leave time for a long fault.
-func theLeaderEarly(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
-	theLeader(r, p, f)
+func aimLeaderEarly(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	aimLeader(r, p, f)
 	f.At = f.At / 2
 	f.For = min(f.For, p.Chaos/4)
 }
 
 // aimLink targets a server and one of its peers. The lowest bit of Arg selects both directions.
-func aLink(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
-	someServer(r, p, f)
+func aimLink(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	aimServerOrRole(r, p, f)
 	f.Arg = uint64(r.UpTo(2 * plan.MaxVoters))
 }
 
@@ -84,13 +84,13 @@ func (w *World) otherEnd(f plan.Fault) raft.ID {
 
 // aimLinkScope targets a set of links. The lowest two bits of Arg select the links, and the rest is a rate per million
 // packets.
-func someScope(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
-	someServer(r, p, f)
+func aimLinkScope(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	aimServerOrRole(r, p, f)
 	f.Arg = uint64(r.LogUpTo(900_000))<<2 | uint64(r.UpTo(4))
 }
 
 // linkScope returns a filter for the links that f.Arg selects: to the server, from it, both, or all links.
-func (w *World) scope(f plan.Fault) func(l *link) bool {
+func (w *World) linkScope(f plan.Fault) func(l *link) bool {
 	id := w.serverOf(f).ID
 	return func(l *link) bool {
 		switch f.Arg & 3 {
@@ -122,14 +122,14 @@ func (w *World) during(f plan.Fault, which func(l *link) bool, begin, end func(l
 }
 
 // cutLinks cuts the selected links for the duration of f.
-func (w *World) sever(f plan.Fault, cut func(from, to raft.ID) bool) {
+func (w *World) cutLinks(f plan.Fault, cut func(from, to raft.ID) bool) {
 	w.during(f, func(l *link) bool { return cut(l.from, l.to) },
 		func(l *link) { w.shutLink(l.from, l.to, 1) }, func(l *link) { w.shutLink(l.from, l.to, -1) })
 }
 
 // isolate cuts a server off from its peers.
 func (w *World) isolate(s *Server, f plan.Fault) {
-	w.sever(f, func(a, b raft.ID) bool { return a == s.ID || b == s.ID })
+	w.cutLinks(f, func(a, b raft.ID) bool { return a == s.ID || b == s.ID })
 }
 
 // shuffled returns the servers in a random order that depends on the fault.
@@ -143,14 +143,14 @@ func (w *World) shuffled(f plan.Fault) []*Server {
 	return all
 }
 
-func (w *World) groups(f plan.Fault) {
+func (w *World) partitionIntoGroups(f plan.Fault) {
 	r := w.dice.Roll(linkPurpose, 1<<57|f.ID)
 	k := 3 + r.UpTo(3)
 	group := map[raft.ID]int{}
 	for i, s := range w.shuffled(f) {
 		group[s.ID] = i % k
 	}
-	w.sever(f, func(a, b raft.ID) bool { return group[a] != group[b] })
+	w.cutLinks(f, func(a, b raft.ID) bool { return group[a] != group[b] })
 }
 
 // bridge splits the other servers into two halves that can reach the fault's target but not each other.
@@ -164,8 +164,8 @@ func (w *World) bridge(f plan.Fault) {
 			side[s.ID] = n % 2
 		}
 	}
-	w.sever(f, func(a, b raft.ID) bool { return a != middle && b != middle && side[a] != side[b] })
-	w.afterFault(f, coverage.BridgeHealed, w.server(middle))
+	w.cutLinks(f, func(a, b raft.ID) bool { return a != middle && b != middle && side[a] != side[b] })
+	w.markAfterFault(f, coverage.BridgeHealed, w.server(middle))
 }
 
 // ring arranges the servers in a circle, in which each reaches just enough neighbours to form a majority.
@@ -176,14 +176,14 @@ func (w *World) ring(f plan.Fault) {
 		place[s.ID] = i
 	}
 	reach := (n/2 + 1) / 2
-	w.sever(f, func(a, b raft.ID) bool {
+	w.cutLinks(f, func(a, b raft.ID) bool {
 		d := (place[a] - place[b] + n) % n
 		return min(d, n-d) > reach
 	})
-	w.afterFault(f, coverage.RingHealed, w.Servers[0])
+	w.markAfterFault(f, coverage.RingHealed, w.Servers[0])
 }
 
-func (w *World) afterFault(f plan.Fault, m plan.Mark, s *Server) {
+func (w *World) markAfterFault(f plan.Fault, m plan.Mark, s *Server) {
 	w.After(time.Duration(f.For), "relief", f.ID, func() {
 		if !w.healed {
 			w.Mark(m, s.Name)
@@ -236,10 +236,10 @@ func (w *World) swizzle(f plan.Fault) {
 }
 
 // packetFaultBurst returns a fault handler that temporarily raises the rate of one kind of packet fault.
-func storm(which func(*weather) *uint32) func(*World, plan.Fault) {
+func packetFaultBurst(which func(*weather) *uint32) func(*World, plan.Fault) {
 	return func(w *World, f plan.Fault) {
 		ppm := uint32(f.Arg >> 2 % 1_000_001)
-		w.during(f, w.scope(f), func(l *link) { *which(&l.weather) += ppm }, func(l *link) {
+		w.during(f, w.linkScope(f), func(l *link) { *which(&l.weather) += ppm }, func(l *link) {
 			*which(&l.weather) -= ppm
 		})
 	}
@@ -248,7 +248,7 @@ func storm(which func(*weather) *uint32) func(*World, plan.Fault) {
 // stretch temporarily adds a long, independent random delay to each packet.
 func (w *World) stretch(f plan.Fault) {
 	most := time.Duration(f.Arg>>2%1_000_001) * 2 * time.Microsecond
-	w.during(f, w.scope(f), func(l *link) { l.weather.stretch += most }, func(l *link) { l.weather.stretch -= most })
+	w.during(f, w.linkScope(f), func(l *link) { l.weather.stretch += most }, func(l *link) { l.weather.stretch -= most })
 }
 
 // lateAcks increases the delay of packets to the leader so gradually that it stays leader, and then drops its outgoing
@@ -272,14 +272,14 @@ func (w *World) lateAcks(f plan.Fault) {
 		cut := f
 		cut.For = plan.Span(2 * lag)
 		w.Mark(coverage.HearsThePast, s.Name)
-		w.sever(cut, func(from, _ raft.ID) bool { return from == s.ID })
+		w.cutLinks(cut, func(from, _ raft.ID) bool { return from == s.ID })
 	})
 }
 
 // resetPeers breaks connections between servers. With datagram links nothing is lost, but both ends may still be told
 // of a disconnect.
 func (w *World) resetPeers(f plan.Fault) {
-	in := w.scope(f)
+	in := w.linkScope(f)
 	w.everyLink(func(l *link) {
 		if !in(l) {
 			return
@@ -295,8 +295,8 @@ func (w *World) resetPeers(f plan.Fault) {
 }
 
 // aimClientCut targets a client, and takes it completely offline in one fault of four.
-func aClientCut(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
-	aClient(r, p, f)
+func aimClientCut(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	aimRandomClient(r, p, f)
 	if f.ID%4 == 0 {
 		f.Arg = 1<<plan.MaxMachines - 1
 	}

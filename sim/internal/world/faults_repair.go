@@ -28,7 +28,7 @@ func Repairs() Feature {
 		f.At = 0
 	}
 	return Feature{Name: "repairs", Faults: []FaultType{
-		{plan.FaultSpec{Kind: plan.RotLog, Chance: 250_000, Aim: aLog}, (*World).rotLog},
+		{plan.FaultSpec{Kind: plan.RotLog, Chance: 250_000, Aim: aLog}, (*World).corruptLog},
 		{plan.FaultSpec{Kind: plan.ReadCondemned, Chance: 800_000, Once: true,
 			Aim: inQuarantine}, func(w *World, f plan.Fault) {
 			for _, stale := range []bool{true, false} {
@@ -40,7 +40,7 @@ func Repairs() Feature {
 	}}
 }
 
-func (w *World) rotLog(f plan.Fault) {
+func (w *World) corruptLog(f plan.Fault) {
 	s := w.serverOf(f)
 	r := w.dice.Roll(diskPurpose, 1<<63|f.ID)
 	wait := time.Duration(0)
@@ -48,7 +48,7 @@ func (w *World) rotLog(f plan.Fault) {
 		w.isolate(s, f)
 		wait = timing.Heartbeat
 	}
-	w.beforeHealing(wait, f, func() {
+	w.afterUnlessHealed(wait, f, func() {
 		if !s.Up || !w.mayDamage(s) {
 			return
 		}

@@ -44,7 +44,7 @@ func mixRollback(p *plan.Plan, r *plan.Roll) {
 	restored := copied + r.Between(50*time.Millisecond, max(100*time.Millisecond, (end-copied)>>r.UpTo(4)))
 	victim := plan.Fault{On: plan.TheLeader}
 	if r.UpTo(3) == 0 {
-		someServer(r, p, &victim)
+		aimServerOrRole(r, p, &victim)
 	}
 	add(plan.OldImage, victim.On, copied, restored)
 	lag := []plan.FaultKind{plan.Crash, plan.Crash, plan.Isolate, plan.Pause}[r.UpTo(4)]
@@ -57,8 +57,8 @@ func mixRollback(p *plan.Plan, r *plan.Roll) {
 }
 
 // aimRollback targets any server. Half of the time, the server restarts between the snapshot and the rollback.
-func anyRollback(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
-	someServer(r, p, f)
+func aimRollback(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	aimServerOrRole(r, p, f)
 	f.Arg = uint64(max(0, r.UpTo(6)-2))
 }
 
@@ -70,7 +70,7 @@ type rollback struct {
 
 // injectDiskRollback takes a snapshot of a disk now and restores it when the fault ends. The server restarts f.Arg
 // times in between. Unless whole is set, the records of the server's own starts and of its peers are not restored.
-func (w *World) goBack(f plan.Fault, whole bool) {
+func (w *World) injectDiskRollback(f plan.Fault, whole bool) {
 	s := w.serverOf(f)
 	rollBack := s.snapshotDisk(whole)
 	for i := range f.Arg {
@@ -112,7 +112,7 @@ func (s *Server) snapshotDisk(whole bool) (rollBack func()) {
 		s.absent = absent
 		s.RolledBack = true
 		s.Forgetful = true
-		s.regainAt = raft.Index(len(w.Checks.Log))
+		s.catchUpIndex = raft.Index(len(w.Checks.Log))
 		if whole {
 			s.rollback = rollback{had: &had, copiedIn: life, lostIn: s.Life}
 			s.Disk.Boot = boot
@@ -133,7 +133,7 @@ func (s *Server) noteCaughtUp() {
 		return
 	}
 	d := s.Disk.Durable()
-	s.Forgetful = d.Applied < s.regainAt || slices.ContainsFunc(s.had, func(had *disk.Image) bool {
+	s.Forgetful = d.Applied < s.catchUpIndex || slices.ContainsFunc(s.had, func(had *disk.Image) bool {
 		return d.Hard.Term < had.Hard.Term || endsBefore(d.MarkAt(d.Last()), had.MarkAt(had.Last()))
 	})
 }
@@ -216,8 +216,8 @@ func (s *Server) couldAsk(o *Server) bool {
 		return false
 	}
 	since := w.now - time.Second
-	steady := max(s.born, o.born, s.WokeAt, o.WokeAt) < since && !o.Paused &&
+	steady := max(s.startedAt, o.startedAt, s.WokeAt, o.WokeAt) < since && !o.Paused &&
 		w.clear(s.ID, o.ID, since) && w.clear(o.ID, s.ID, since)
-	mustWait := s.met.first == 0 || w.now-s.met.first < longestSilence
-	return steady || (o.born < s.born && mustWait)
+	mustWait := s.contacts.first == 0 || w.now-s.contacts.first < longestSilence
+	return steady || (o.startedAt < s.startedAt && mustWait)
 }

@@ -76,7 +76,7 @@ func TestTwoServersStartWithoutTheThird(t *testing.T) {
 		} else {
 			third.crash()
 		}
-		if !w.runUntil(limit, func() bool { return w.succeeded(third) }) {
+		if !w.runUntil(limit, func() bool { return w.hasNewLeader(third) }) {
 			t.Errorf("the third is silent: %t: no leader after %v; %v", silent, limit, w.failure)
 		}
 	}

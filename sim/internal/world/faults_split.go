@@ -13,7 +13,7 @@ import (
 // SplitsInChanges returns the feature that sends reads to a leader that is partitioned during a membership change.
 func SplitsInChanges() Feature {
 	aim := func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
-		betweenSteps(r, p, f)
+		aimBetweenChangeSteps(r, p, f)
 		f.Arg = uint64(r.UpTo(2))
 	}
 	return Feature{Name: "splits in changes", Faults: []FaultType{
@@ -40,9 +40,9 @@ func (w *World) splitAndRead(f plan.Fault) {
 			}
 		}
 	}
-	w.sever(f, func(a, b raft.ID) bool { return (side & check.GroupOf(a, b)).Size() == 1 })
+	w.cutLinks(f, func(a, b raft.ID) bool { return (side & check.GroupOf(a, b)).Size() == 1 })
 	for i := range 4 { // until the leader steps down, and just after
-		w.beforeHealing(time.Duration(i)*timing.ElectionBase/2, f, func() {
+		w.afterUnlessHealed(time.Duration(i)*timing.ElectionBase/2, f, func() {
 			for _, id := range side.IDs() {
 				if o := w.server(id); o.Up {
 					o.ask(replica.Call{Query: replica.Barrier{}})

@@ -7,24 +7,24 @@ import (
 	"parley/sim/plan"
 )
 
-func aServer(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+func aimRandomServer(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	f.On = plan.Target(fmt.Sprintf("n%d", 1+r.UpTo(p.Voters+p.Spares/2)))
 }
 
-func aClient(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+func aimRandomClient(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	f.On = plan.Target(fmt.Sprintf("c%d", r.UpTo(max(1, p.Clients))))
 }
 
-func theLeader(_ *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.On = plan.TheLeader }
+func aimLeader(_ *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.On = plan.TheLeader }
 
-func theNext(_ *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.On = plan.TheNext }
+func aimSuccessor(_ *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.On = plan.TheNext }
 
 func nobody(*plan.Roll, *plan.Plan, *plan.Fault) {}
 
 // aimServerOrRole targets either a random server or a random role, such as the leader.
-func someServer(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+func aimServerOrRole(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	if r.Ppm(500_000) {
-		aServer(r, p, f)
+		aimRandomServer(r, p, f)
 		return
 	}
 	f.On = plan.RoleTargets()[r.UpTo(len(plan.RoleTargets()))]

@@ -10,20 +10,20 @@ import (
 // The faults in this file are triggered by coverage points, because random timing rarely hits a narrow window.
 
 // trigger is a coverage point that a fault can wait for. The fault fires at one of its first nth occurrences.
-type moment struct {
+type trigger struct {
 	mark plan.Mark
 	nth  int
 }
 
-func moments() []moment {
-	return []moment{{coverage.ElectionWon, 6}, {coverage.LeaderUnsaved, 4}, {coverage.LeaderCommitted, 4},
+func moments() []trigger {
+	return []trigger{{coverage.ElectionWon, 6}, {coverage.LeaderUnsaved, 4}, {coverage.LeaderCommitted, 4},
 		{coverage.LeaderDeposed, 4}, {coverage.CampaignBegun, 6}, {coverage.VoteUnsaved, 8},
 		{coverage.VoteTold, 8}, {coverage.SaveUntold, 300}, {coverage.TransferBegun, 2}, {coverage.ReadWaiting, 60},
 		{coverage.SnapshotSending, 4}, {coverage.SnapshotHalf, 4},
 		{coverage.SnapshotInstalling, 4}}
 }
 
-func aMoment(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
+func aimRandomTrigger(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 	m := moments()[r.UpTo(len(moments()))]
 	f.On = plan.ThatOne
 	f.When = m.mark
@@ -31,7 +31,7 @@ func aMoment(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 	f.At /= 4 // arm it early, to leave time for the trigger
 }
 
-func anInstall(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
+func aimSnapshotInstall(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 	f.On = plan.ThatOne
 	f.When = coverage.SnapshotInstalling
 	f.Nth = r.LogUpTo(4)
@@ -51,19 +51,19 @@ func at(m plan.Mark, n int) func(*plan.Roll, *plan.Plan, *plan.Fault) {
 // TriggeredFaults returns the feature for faults that wait for a coverage point.
 func TriggeredFaults() Feature {
 	return Feature{Name: "triggered faults", Faults: []FaultType{
-		{plan.FaultSpec{Kind: plan.CrashWhen, Aim: aMoment, Times: 2}, (*World).strikeCrash},
-		{plan.FaultSpec{Kind: plan.PauseWhen, Aim: aMoment}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.CrashWhen, Aim: aimRandomTrigger, Times: 2}, (*World).injectCrash},
+		{plan.FaultSpec{Kind: plan.PauseWhen, Aim: aimRandomTrigger}, func(w *World, f plan.Fault) {
 			w.pause(w.serverOf(f), time.Duration(f.For))
 		}},
-		{plan.FaultSpec{Kind: plan.IsolateWhen, Aim: aMoment}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.IsolateWhen, Aim: aimRandomTrigger}, func(w *World, f plan.Fault) {
 			w.isolate(w.serverOf(f), f)
 		}},
-		{plan.FaultSpec{Kind: plan.CrashMidway, Aim: someServer}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.CrashMidway, Aim: aimServerOrRole}, func(w *World, f plan.Fault) {
 			if s := w.serverOf(f); s.Up {
-				s.midway = &f
+				s.midwayCrash = &f
 			}
 		}},
-		{plan.FaultSpec{Kind: plan.Orphan, Aim: anInstall,
+		{plan.FaultSpec{Kind: plan.Orphan, Aim: aimSnapshotInstall,
 			Shortest: 300 * time.Millisecond}, func(w *World, f plan.Fault) {
 			w.serverOf(f).stall(f)
 			if lead := w.leader(); lead != nil {
@@ -76,12 +76,12 @@ func TriggeredFaults() Feature {
 // dieMidway drops a random part of a step's output if a CrashMidway fault is armed, and reports whether it did. The
 // parts of an output may be performed in any order, so any subset could precede a crash.
 func (s *Server) dieMidway() bool {
-	f := s.midway
+	f := s.midwayCrash
 	out := &s.Out
 	if f == nil || s.w.healed || (out.Save == nil && len(out.Replies) == 0) {
 		return false
 	}
-	s.midway = nil
+	s.midwayCrash = nil
 	r := s.w.dice.Roll(lifePurpose, 1<<57|f.ID)
 	out.Sends = out.Sends[:r.UpTo(len(out.Sends)+1)]
 	if r.UpTo(2) == 0 {

@@ -20,7 +20,7 @@ import (
 // exist, so no client sees it and the other checkers need no exemptions.
 
 // injectWrongRow writes a row that no log entry produced.
-func (w *World) goAstray(f plan.Fault) {
+func (w *World) injectWrongRow(f plan.Fault) {
 	s := w.serverOf(f)
 	if ok := w.atlas.allowsAstray(s); !ok || s.Disk.Unsynced != nil || s.Disk.RowDamage() != "" {
 		w.MarkIf(!ok, coverage.DamageForbidden, s.Name)
@@ -36,7 +36,7 @@ func (w *World) goAstray(f plan.Fault) {
 
 // digestTracker records the row digests that replicas sent and received. A snapshot can change a replica's rows after
 // it sent a digest, and its peers rely on that digest until they receive a newer one.
-type digests struct {
+type digestTracker struct {
 	sent []sentDigest
 	// Index of the newest digest, by receiver and then by sender.
 	heard [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Index
@@ -79,7 +79,7 @@ func (w *World) lastHeardDiffered(s, o *Server, r row.Row) bool {
 	})
 }
 
-// hasDiverged reports whether a replica disagrees with the majority about an injected row. Only replicas that computed
+// astray reports whether a replica disagrees with the majority about an injected row. Only replicas that computed
 // their own rows count, because snapshots may have spread a wrong row to most replicas, which the few correct ones then
 // repair.
 func (a atlas) astray(s *Server) bool {
@@ -99,7 +99,7 @@ func (w *World) lost() string {
 	}
 	for _, s := range w.standing() {
 		switch {
-		case w.atlas.astray(s) && w.contradicted(s):
+		case w.atlas.astray(s) && w.hasDifferingPeer(s):
 			return fmt.Sprintf("n%d holds other rows than the others, and has not found out", s.ID)
 		case s.Status.Quarantine != "":
 			return fmt.Sprintf("n%d is in quarantine: %s", s.ID, s.Status.Quarantine)
@@ -122,7 +122,7 @@ func (w *World) outnumbered() bool {
 
 // hasDifferingPeer reports whether a server that has not halted differs from s in an injected row. Otherwise no
 // comparison can detect the row.
-func (w *World) contradicted(s *Server) bool {
+func (w *World) hasDifferingPeer(s *Server) bool {
 	return slices.ContainsFunc(w.astray, func(r row.Row) bool {
 		return slices.ContainsFunc(w.standing(), func(o *Server) bool { return o.Disk.Holds(r) != s.Disk.Holds(r) })
 	})

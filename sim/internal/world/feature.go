@@ -62,7 +62,7 @@ func CatalogOf(features []Feature) plan.Catalog {
 }
 
 // faultHandler injects one kind of fault. victim is the kind of its target, as returned by Target.Place.
-type strike struct {
+type faultHandler struct {
 	do      func(*World, plan.Fault)
 	victim  byte
 	lasting bool // the effect remains after the fault phase
@@ -72,10 +72,10 @@ type strike struct {
 func (w *World) install(features []Feature) {
 	w.features = features
 	w.ops = map[plan.OpKind]func(*Client, *plan.Roll, plan.Op){}
-	w.strikes = map[plan.FaultKind]strike{}
+	w.faultHandlers = map[plan.FaultKind]faultHandler{}
 	w.hasRooms = w.Plan.HasRooms()
-	w.files = worldFiles{on: hasFiles(&w.Plan), uploaded: map[[32]byte]string{}}
-	w.push.on = w.Plan.HasNotifications()
+	w.files = worldFiles{enabled: hasFiles(&w.Plan), uploaded: map[[32]byte]string{}}
+	w.push.enabled = w.Plan.HasNotifications()
 	for _, f := range features {
 		for _, op := range f.Ops {
 			w.ops[op.Kind] = op.Do
@@ -88,7 +88,7 @@ func (w *World) install(features []Feature) {
 			case t[0] == 'c':
 				victim, _ = t.Place()
 			}
-			w.strikes[fault.Spec.Kind] = strike{fault.Strike, victim, fault.Spec.Damage || fault.Spec.Changes ||
+			w.faultHandlers[fault.Spec.Kind] = faultHandler{fault.Strike, victim, fault.Spec.Damage || fault.Spec.Changes ||
 				fault.Spec.ByHand}
 		}
 	}

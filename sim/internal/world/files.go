@@ -53,14 +53,14 @@ func hasFiles(p *plan.Plan) bool {
 
 // worldFiles is a run's attachment state, apart from the servers' directories.
 type worldFiles struct {
-	on       bool
-	buckets  []*bucket
-	outages  int         // the number of active faults that make all buckets unreachable
-	deaf     int         // the number of active faults in which buckets perform requests but lose the responses
-	backup   disk.Copies // the attachments that accompany World.backup
-	draws    uint64
-	settling bool          // the final checks have begun, so operators no longer change the bucket
-	refused  []chat.FileID // files that no bucket accepts
+	enabled            bool
+	buckets            []*bucket
+	outages            int         // the number of active faults that make all buckets unreachable
+	lostResponseFaults int         // the number of active faults in which buckets perform requests but lose the responses
+	backup             disk.Copies // the attachments that accompany World.backup
+	draws              uint64
+	settling           bool          // the final checks have begun, so operators no longer change the bucket
+	rejectedByBucket   []chat.FileID // files that no bucket accepts
 
 	uploaded map[[32]byte]string // the contents of every upload, by checksum; never iterated
 }
@@ -81,15 +81,15 @@ func (f *worldFiles) bucket(place string) *bucket {
 	return f.buckets[i]
 }
 
-func (f *worldFiles) at(place string) *disk.Folder { return &f.bucket(place).Folder }
+func (f *worldFiles) folderAt(place string) *disk.Folder { return &f.bucket(place).Folder }
 
 // transfers is a server's in-memory state for uploads and downloads.
 type transfers struct {
 	temps   map[uint64]string                     // the synced temporary files of uploads; never iterated
 	waiting map[replica.Conn]func(*replica.Reply) // reply callbacks by connection, one per call; never iterated
 
-	jobs int  // file jobs that have not finished
-	away bool // the replica has been told that its attachment volume is unmounted
+	runningJobs int  // file jobs that have not finished
+	unmounted   bool // the replica has been told that its attachment volume is unmounted
 }
 
 func (w *World) fileRoll() *plan.Roll {
@@ -112,36 +112,36 @@ func (s *Server) onDisk(r *plan.Roll, name string, do func()) {
 	if s.slow > 0 {
 		d += r.Between(50*time.Millisecond, 700*time.Millisecond)
 	}
-	s.later(d, name, func() { s.unstalled(do) })
+	s.later(d, name, func() { s.whenDiskReady(do) })
 }
 
 // scanFiles schedules the attachment scan at startup. The scan syncs the directory, because the previous incarnation
 // may have left unsynced changes.
 func (s *Server) scanFiles() {
-	if !s.w.files.on {
+	if !s.w.files.enabled {
 		return
 	}
 	s.transfers.temps = map[uint64]string{}
-	s.transfers.jobs = 0
-	s.transfers.away = false
+	s.transfers.runningJobs = 0
+	s.transfers.unmounted = false
 	r := s.w.fileRoll()
 	// Delay a new member's fetches, as if it had many files to copy.
 	if s.Joined != nil && s.Life == 1 && !s.w.operators.timed {
-		s.fetchesFrom = s.w.now + r.Between(0, 3*time.Second)
+		s.fetchesBlockedUntil = s.w.now + r.Between(0, 3*time.Second)
 	}
 	s.onDisk(r, "scan", s.listFiles)
 }
 
 func (s *Server) listFiles() {
-	if t := &s.transfers; (s.w.now < s.mountedFrom && !s.w.healed) || (t.away && t.jobs > 0) {
+	if t := &s.transfers; (s.w.now < s.unmountedUntil && !s.w.healed) || (t.unmounted && t.runningJobs > 0) {
 		s.later(50*time.Millisecond, "scan", s.listFiles)
-		if !t.away {
-			t.away = true
+		if !t.unmounted {
+			t.unmounted = true
 			s.take(replica.FilesDisk{Away: true})
 		}
 		return
 	}
-	s.transfers.away = false
+	s.transfers.unmounted = false
 	var found replica.FilesFound
 	s.Files.Durable = s.Files.Seen
 	for _, c := range s.Files.Seen {
@@ -151,12 +151,12 @@ func (s *Server) listFiles() {
 }
 
 // startFileJobs starts the file jobs that a step requested.
-func (s *Server) fileJobs(out *replica.Output) {
-	if !s.w.files.on {
+func (s *Server) startFileJobs(out *replica.Output) {
+	if !s.w.files.enabled {
 		return
 	}
 	for _, j := range out.FileJobs {
-		s.transfers.jobs++
+		s.transfers.runningJobs++
 		job := &fileJob{s: s, FileJob: j, r: s.w.fileRoll()}
 		if j.Kind != replica.CheckFile && s.w.tape.Tape != nil {
 			s.w.say(tape.Node(s.ID), "file job %d: %s", j.ID, describe.FileJob(&j))
@@ -189,7 +189,7 @@ func (j *fileJob) end(failure replica.FileFailure, why string) {
 
 func (j *fileJob) answer(done replica.FileDone) {
 	j.s.later(j.r.Between(0, time.Millisecond), "file-done", func() {
-		j.atStage("end", func() { j.s.transfers.jobs--; j.s.take(done) })
+		j.atStage("end", func() { j.s.transfers.runningJobs--; j.s.take(done) })
 	})
 }
 
@@ -199,7 +199,7 @@ func (j *fileJob) begin() {
 	case replica.KeepFile:
 		if bytes, there := s.transfers.temps[j.Temp]; there {
 			delete(s.transfers.temps, j.Temp)
-			j.keep(bytes)
+			j.storeCopy(bytes)
 		} else {
 			j.end(replica.FileMissing, "the upload was given up")
 		}
@@ -207,7 +207,7 @@ func (j *fileJob) begin() {
 		if j.From == 0 {
 			j.askBucket(func(b *bucket) func() { return j.fetched(b.Seen) })
 		} else {
-			j.askPeer(s.w.server(j.From))
+			j.fetchFromPeer(s.w.server(j.From))
 		}
 	case replica.CheckFile:
 		if _, good := j.read(); good {
@@ -267,7 +267,7 @@ func (j *fileJob) read() (c disk.Copy, good bool) {
 
 // storeCopy writes bytes as the file's local copy. A real server doesn't rehash an upload, so the run fails if the
 // replica chose the wrong one.
-func (j *fileJob) keep(bytes string) {
+func (j *fileJob) storeCopy(bytes string) {
 	s := j.s
 	if disk.SumOf(bytes) != j.Key.Sum {
 		s.w.fail("files", "n%d keeps the bytes of one upload under the key of another\nit is file %d", s.ID, j.Key.ID)
@@ -298,7 +298,7 @@ func (j *fileJob) fetched(source disk.Copies) func() {
 			s.w.Mark(noRoomForCopy, s.Name)
 			j.end(replica.FileNoSpace, "no space left on device")
 		default:
-			s.unstalled(func() { j.keep(c.Bytes) })
+			s.whenDiskReady(func() { j.storeCopy(c.Bytes) })
 		}
 	}
 }
@@ -311,12 +311,12 @@ func (j *fileJob) timeOut(why string) {
 }
 
 // fetchFromPeer fetches a copy over a separate connection, which is subject to link faults in both directions.
-func (j *fileJob) askPeer(peer *Server) {
+func (j *fileJob) fetchFromPeer(peer *Server) {
 	s := j.s
 	w := j.s.w
 	there := w.link(s.ID, peer.ID)
 	back := w.link(peer.ID, s.ID)
-	s.later(max(s.fetchesFrom-w.now, 0)+w.delay(there, j.r), "file-request", func() {
+	s.later(max(s.fetchesBlockedUntil-w.now, 0)+w.delay(there, j.r), "file-request", func() {
 		lost := !w.healed && j.r.Ppm(w.Plan.Network.LossPpm+there.weather.loss)
 		removed := w.operators.active && peer.Up && peer.view.Removed(s.ID)
 		silent := !peer.Up || peer.Paused || peer.Stalled > 0
@@ -326,14 +326,14 @@ func (j *fileJob) askPeer(peer *Server) {
 			return
 		}
 		if c, there := peer.Files.Seen.Find(j.Key); there && !c.Aside && !c.Good() {
-			peer.complain(j.Key)
+			peer.reportCorruptFile(j.Key)
 		}
 		s.later(w.delay(back, j.r), "file-bytes", j.fetched(peer.Files.Seen))
 	})
 }
 
 // reportCorruptFile tells the replica that a reader found its copy of a file corrupt or missing.
-func (s *Server) complain(key chat.FileKey) {
+func (s *Server) reportCorruptFile(key chat.FileKey) {
 	s.later(0, "file-damaged", func() { s.take(replica.FileDamaged{Key: key}) })
 }
 
@@ -362,12 +362,12 @@ func (j *fileJob) askBucket(do func(*bucket) func()) {
 // reachesBucket reports whether the bucket performs the request now, and whether its response arrives.
 func (j *fileJob) reachesBucket() (done, answered bool) {
 	w := j.s.w
-	refused := j.Kind == replica.PutInBucket && slices.Contains(w.files.refused, j.Key.ID)
+	refused := j.Kind == replica.PutInBucket && slices.Contains(w.files.rejectedByBucket, j.Key.ID)
 	if refused || (!w.healed && w.files.outages > 0) {
 		return false, false
 	}
-	if way, fails := w.failsFor(bucketUneven, bucketServesSome, 2, fmt.Sprint(j.Key.ID), string(j.s.Name)); fails {
+	if way, fails := w.partialOutageFor(bucketUneven, bucketServesSome, 2, fmt.Sprint(j.Key.ID), string(j.s.Name)); fails {
 		return way == 0, false
 	}
-	return true, w.healed || w.files.deaf == 0
+	return true, w.healed || w.files.lostResponseFaults == 0
 }

@@ -17,11 +17,11 @@ import (
 const uploadMoved plan.Mark = "upload acknowledged after it has moved to another server"
 
 // firstTransferConn is the base of the connection IDs that uploads and downloads use.
-const filesConn = 3 * farAhead
+const firstTransferConn = 3 * farAhead
 
 const (
-	transferWaits = 2500 * time.Millisecond // for each response
-	transferTries = 6                       // after the fault phase, uploads retry without limit
+	transferTimeout     = 2500 * time.Millisecond // for each response
+	maxTransferAttempts = 6                       // after the fault phase, uploads retry without limit
 )
 
 // Upload is a file that a user has chosen to upload.
@@ -33,13 +33,13 @@ type Upload struct {
 // transfer is an upload or a download that retries on different servers. Importers and webhook senders also use it for
 // their calls.
 type transfer struct {
-	c        *Client
-	r        *plan.Roll
-	call     replica.Call // a template for its calls, without a query
-	begin    func()       // starts an attempt on the current server
-	end      func(*chat.File)
-	persists bool
-	refusal  chat.Result // the rejection that ended the transfer, or zero
+	c              *Client
+	r              *plan.Roll
+	call           replica.Call // a template for its calls, without a query
+	begin          func()       // starts an attempt on the current server
+	end            func(*chat.File)
+	retriesForever bool
+	rejection      chat.Result // the rejection that ended the transfer, or zero
 
 	tries int
 	s     *Server
@@ -47,9 +47,9 @@ type transfer struct {
 }
 
 // callOnNewConn sends the server a call on a new connection, and passes the reply to then.
-func (s *Server) askAboutFiles(call replica.Call, then func(*replica.Reply)) replica.Conn {
+func (s *Server) callOnNewConn(call replica.Call, then func(*replica.Reply)) replica.Conn {
 	s.w.calls++
-	call.Conn = replica.Conn(filesConn + s.w.calls)
+	call.Conn = replica.Conn(firstTransferConn + s.w.calls)
 	call.ID = s.w.Identifier(s.w.calls)
 	call.Date = s.date()
 	if s.transfers.waiting == nil {
@@ -67,7 +67,7 @@ func (c *Client) newTransfer(r *plan.Roll) *transfer {
 
 // Upload uploads files concurrently, and passes the ones that were stored to then. The client's script then continues.
 func (c *Client) Upload(r *plan.Roll, list []Upload, then func([]chat.File)) {
-	if !c.World.files.on {
+	if !c.World.files.enabled {
 		return
 	}
 	var stored []chat.File
@@ -79,7 +79,7 @@ func (c *Client) Upload(r *plan.Roll, list []Upload, then func([]chat.File)) {
 		t := c.newTransfer(r)
 		q := replica.Upload{Key: c.World.Identifier(r.Next()), Size: int64(len(u.Bytes)), Sum: disk.SumOf(u.Bytes),
 			Name: u.Name, Type: u.Type, Width: u.Width, Height: u.Width}
-		t.persists = true
+		t.retriesForever = true
 		t.begin = func() { t.upload(q, u.Bytes) }
 		t.end = func(f *chat.File) {
 			if f != nil {
@@ -92,7 +92,7 @@ func (c *Client) Upload(r *plan.Roll, list []Upload, then func([]chat.File)) {
 				c.next()
 			}
 		}
-		t.move()
+		t.tryAnotherServer()
 	}
 }
 
@@ -103,7 +103,7 @@ func (t *transfer) upload(q replica.Upload, bytes string) {
 	t.ask(replica.MayUpload{Key: q.Key, Size: q.Size, ByOperator: q.ByOperator}, func(*replica.Reply) {
 		t.c.Later(s.w.fileDelay(t.r)+t.c.stalled(), "upload", func() {
 			if !s.Up || s.Life != life {
-				t.move()
+				t.tryAnotherServer()
 				return
 			}
 			s.w.calls++
@@ -121,34 +121,34 @@ func (t *transfer) upload(q replica.Upload, bytes string) {
 
 // Download downloads a file. The script doesn't wait for it.
 func (c *Client) Download(r *plan.Roll, id chat.FileID) {
-	if !c.World.files.on {
+	if !c.World.files.enabled {
 		return
 	}
 	t := c.newTransfer(r)
 	t.end = func(*chat.File) {}
 	t.begin = func() {
 		t.ask(replica.OpenFile{ID: id}, func(r *replica.Reply) {
-			if t.s.serves(r.File.Key()) {
+			if t.s.serveCopy(r.File.Key()) {
 				t.finish(r.File)
 			} else {
-				t.move()
+				t.tryAnotherServer()
 			}
 		})
 	}
-	t.move()
+	t.tryAnotherServer()
 }
 
 // serveCopy reads a local copy for a download, and reports whether it was good. A real server verifies every byte
 // before sending it.
-func (s *Server) serves(key chat.FileKey) bool {
+func (s *Server) serveCopy(key chat.FileKey) bool {
 	good := s.Files.Seen.HasGood(key)
 	if !good {
-		s.complain(key)
+		s.reportCorruptFile(key)
 	}
 	return good
 }
 
-func (t *transfer) goAway() {
+func (t *transfer) leaveServer() {
 	if t.leave != nil {
 		t.leave()
 	}
@@ -156,20 +156,20 @@ func (t *transfer) goAway() {
 }
 
 func (t *transfer) finish(f *chat.File) {
-	t.goAway()
+	t.leaveServer()
 	t.end(f)
 }
 
 // tryAnotherServer starts a new attempt on a random server that the client can reach.
-func (t *transfer) move() {
+func (t *transfer) tryAnotherServer() {
 	c := t.c
 	w := t.c.World
-	t.goAway()
-	if t.tries >= transferTries && !(t.persists && w.healed) {
+	t.leaveServer()
+	if t.tries >= maxTransferAttempts && !(t.retriesForever && w.healed) {
 		t.end(nil)
 		return
 	}
-	pause := time.Duration(min(t.tries, transferTries)) * 20 * time.Millisecond
+	pause := time.Duration(min(t.tries, maxTransferAttempts)) * 20 * time.Millisecond
 	t.tries++
 	c.Later(pause+c.stalled()+t.r.Between(0, time.Millisecond), "transfer", func() {
 		reached := slices.DeleteFunc(slices.Clone(w.Servers), func(s *Server) bool {
@@ -177,7 +177,7 @@ func (t *transfer) move() {
 			return !servesFiles || (!w.healed && c.cut[s.ID-1] > 0)
 		})
 		if len(reached) == 0 {
-			t.move()
+			t.tryAnotherServer()
 			return
 		}
 		t.s = reached[t.r.UpTo(len(reached))]
@@ -195,12 +195,12 @@ func (t *transfer) ask(q replica.Query, applied func(*replica.Reply)) {
 	life := c.life
 	serverLife := s.Life
 	over := false
-	patience := transferWaits
+	patience := transferTimeout
 	if !w.healed && t.r.UpTo(4) == 0 {
 		patience = time.Duration(t.r.LogUpTo(500)) * time.Millisecond
 	}
 	call.Query = q
-	conn := s.askAboutFiles(call, func(r *replica.Reply) {
+	conn := s.callOnNewConn(call, func(r *replica.Reply) {
 		if over || !c.up || c.life != life {
 			return
 		}
@@ -209,18 +209,18 @@ func (t *transfer) ask(q replica.Query, applied func(*replica.Reply)) {
 		case r.Class == session.Applied:
 			applied(r)
 		case r.Class == session.Rejected, r.Code == string(session.NoSession), r.Code == string(replica.OlderServer):
-			t.refusal = r.Result
+			t.rejection = r.Result
 			t.finish(nil)
 		case r.Code == string(replica.Busy) && r.AfterMs == 0 && t.r.UpTo(3) > 0:
 			c.Later(10*time.Millisecond, "transfer", func() {
 				if s.Up && s.Life == serverLife {
 					t.ask(q, applied)
 				} else {
-					t.move()
+					t.tryAnotherServer()
 				}
 			})
 		default:
-			t.move()
+			t.tryAnotherServer()
 		}
 	})
 	c.Later(patience, "transfer-timeout", func() {
@@ -231,13 +231,13 @@ func (t *transfer) ask(q replica.Query, applied func(*replica.Reply)) {
 		if s.Up && s.Life == serverLife {
 			s.take(replica.Hangup{Conn: conn})
 		}
-		t.move()
+		t.tryAnotherServer()
 	})
 }
 
 // withFiles replaces half of an epilogue's operations with attachment operations, if the run has attachments.
 func (w *World) withFiles(op plan.Op) plan.Op {
-	if w.files.on {
+	if w.files.enabled {
 		op.Kind = []plan.OpKind{DoUpload, DoFileRead, DoUnshare, op.Kind, op.Kind, op.Kind}[w.fileRoll().UpTo(6)]
 	}
 	return op

@@ -57,16 +57,16 @@ func fileFaultTypes() []FaultType {
 		f.Arg = uint64(r.UpTo(4))
 	}
 	return []FaultType{
-		{plan.FaultSpec{Kind: badCopies, Aim: after(coverage.FileSent, aServer), Times: 2}, (*World).ruinCopies},
-		{plan.FaultSpec{Kind: badFile, Aim: after(coverage.FileSent, nobody)}, (*World).ruinFile},
-		{plan.FaultSpec{Kind: slowCopies, Aim: aServer, Shortest: time.Second,
+		{plan.FaultSpec{Kind: badCopies, Aim: after(coverage.FileSent, aimRandomServer), Times: 2}, (*World).destroyCopies},
+		{plan.FaultSpec{Kind: badFile, Aim: after(coverage.FileSent, nobody)}, (*World).destroyFile},
+		{plan.FaultSpec{Kind: slowCopies, Aim: aimRandomServer, Shortest: time.Second,
 			Longest: 4 * time.Second}, func(w *World, f plan.Fault) {
 			s := w.serverOf(f)
-			s.fetchesFrom = max(s.fetchesFrom, w.now+time.Duration(f.For))
+			s.fetchesBlockedUntil = max(s.fetchesBlockedUntil, w.now+time.Duration(f.For))
 		}},
-		{plan.FaultSpec{Kind: filesAway, Aim: after(coverage.FileSent, aServer), Shortest: time.Second,
+		{plan.FaultSpec{Kind: filesAway, Aim: after(coverage.FileSent, aimRandomServer), Shortest: time.Second,
 			Longest: 4 * time.Second}, (*World).unmountFiles},
-		{plan.FaultSpec{Kind: copyReturns, Aim: after(badCopyFound, aServer)}, (*World).returnCopies},
+		{plan.FaultSpec{Kind: copyReturns, Aim: after(badCopyFound, aimRandomServer)}, (*World).returnCopies},
 		{plan.FaultSpec{Kind: declareLost, Aim: after(coverage.FileSent, nobody)}, func(w *World, f plan.Fault) {
 			if file := w.someStoredFile(f); file != nil {
 				w.operate(chat.LoseFiles{Files: chat.FileIDsOf(file.Key().ID), GiveUp: f.Arg%2 == 0})
@@ -74,13 +74,13 @@ func fileFaultTypes() []FaultType {
 		}},
 		{plan.FaultSpec{Kind: setBucket, Aim: early}, (*World).chooseBucket},
 		{plan.FaultSpec{Kind: bucketOutage, Aim: after(bucketAsked, nobody)}, func(w *World, f plan.Fault) {
-			count := []*int{&w.files.outages, &w.files.deaf}[f.Arg%2]
+			count := []*int{&w.files.outages, &w.files.lostResponseFaults}[f.Arg%2]
 			*count++
 			w.After(time.Duration(f.For), "relief", f.ID, func() { *count-- })
 		}},
 		{plan.FaultSpec{Kind: badObject, Aim: after(bucketAsked, nobody)}, func(w *World, f plan.Fault) {
 			if file := w.someStoredFile(f); file != nil {
-				w.files.at(w.model().BucketOf(file, chatmodel.Now).Place()).Ruin(file.Key(), f.Arg%4 > 0)
+				w.files.folderAt(w.model().BucketOf(file, chatmodel.Now).Place()).Ruin(file.Key(), f.Arg%4 > 0)
 			}
 		}},
 	}
@@ -93,7 +93,7 @@ func FileFaults() Feature {
 		faults[i].Spec.ByHand = true
 		faults[i].Spec.Mixed = true
 	}
-	drill := &Epilogue{Due: func(w *World) bool { return w.Plan.Expects(bucketUneven) }, Run: (*World).drillBucket}
+	drill := &Epilogue{Due: func(w *World) bool { return w.Plan.Expects(bucketUneven) }, Run: (*World).runBucketScenario}
 	return Feature{Name: "file faults", Mix: addFileFaults, Faults: faults,
 		Marks: []plan.Mark{copyUnsynced, unsyncedCopyLost, badCopyFound,
 			badCopyReplaced, noRoomForCopy, bucketAsked, bucketAnswerLost, uploadMoved, fileGivenUp, bucketConfirmed},
@@ -170,30 +170,30 @@ func (w *World) operate(cmd chat.Command) {
 	}
 }
 
-func (s *Server) ruin(key chat.FileKey, vanish bool) {
+func (s *Server) destroyCopy(key chat.FileKey, vanish bool) {
 	if s.Files.Ruin(key, vanish) {
 		s.w.say(tape.Node(s.ID), "its copy of file %d is destroyed", key.ID)
 	}
 }
 
 // destroyCopies destroys all, half or a third of a server's copies.
-func (w *World) ruinCopies(f plan.Fault) {
+func (w *World) destroyCopies(f plan.Fault) {
 	s := w.serverOf(f)
 	r := w.Roll("bad copies", f.ID)
 	for _, c := range s.Files.Seen {
 		if r.UpTo(1+int(f.Arg%3)) == 0 {
-			s.ruin(c.Key, f.Arg%2 == 0)
+			s.destroyCopy(c.Key, f.Arg%2 == 0)
 		}
 	}
 }
 
 // destroyFile destroys a file's copies on all servers except the one whose ID is f.Arg. Half of the time, an operator
 // then verifies all copies immediately.
-func (w *World) ruinFile(f plan.Fault) {
+func (w *World) destroyFile(f plan.Fault) {
 	file := w.someStoredFile(f)
 	for _, s := range w.Servers {
 		if file != nil && uint64(s.ID) != f.Arg {
-			s.ruin(file.Key(), s.ID%2 == 0)
+			s.destroyCopy(file.Key(), s.ID%2 == 0)
 			if f.ID%2 == 0 {
 				s.verifyFiles()
 			}
@@ -205,7 +205,7 @@ func (w *World) ruinFile(f plan.Fault) {
 func (s *Server) verifyFiles() {
 	for _, key := range s.Files.Ruined {
 		if !s.Files.Seen.HasGood(key) {
-			s.complain(key)
+			s.reportCorruptFile(key)
 		}
 	}
 }
@@ -213,11 +213,11 @@ func (s *Server) verifyFiles() {
 func (w *World) unmountFiles(f plan.Fault) {
 	target := w.serverOf(f)
 	for _, s := range w.Servers {
-		if !w.files.on || (s != target && f.Arg%2 == 0) {
+		if !w.files.enabled || (s != target && f.Arg%2 == 0) {
 			continue
 		}
-		s.mountedFrom = max(s.mountedFrom, w.now+time.Duration(f.For))
-		if s.Up && !s.transfers.away {
+		s.unmountedUntil = max(s.unmountedUntil, w.now+time.Duration(f.For))
+		if s.Up && !s.transfers.unmounted {
 			s.later(0, "unmount", s.listFiles)
 		}
 	}
@@ -247,14 +247,14 @@ func (w *World) chooseBucket(f plan.Fault) {
 		if w.Checks.Level() >= chat.Teams {
 			w.operate(cmd)
 		}
-		w.After(4*askChangeEvery, "set-bucket", f.ID, again)
+		w.After(4*changeRetryInterval, "set-bucket", f.ID, again)
 	}
 	again()
 }
 
 // Survey asks a random server which members lack which files. Only the checkers observe the response.
 func (w *World) Survey(r *plan.Roll) {
-	if w.files.on {
+	if w.files.enabled {
 		w.Servers[r.UpTo(len(w.Servers))].Call(replica.Call{ID: r.Next(), Query: replica.SurveyFiles{}})
 	}
 }
@@ -315,7 +315,7 @@ func (w *World) confirmBucket() {
 // mustSetBucket retries cmd until the bucket has changed, and fails the run after a minute.
 func (w *World) mustSetBucket(cmd chat.SetBucket) {
 	before := w.model().Bucket(chatmodel.Now)
-	ask := w.repeating(func() { w.operate(cmd) })
+	ask := w.throttled(func() { w.operate(cmd) })
 	changed := func() bool {
 		ask()
 		return w.model().Bucket(chatmodel.Now) != before

@@ -18,37 +18,37 @@ import (
 // file checks that, and reports failures as the "files" checker.
 
 // filesSettleLimit exceeds the longest retry backoff plus two listings of the bucket.
-const filesLimit = 90 * time.Second
+const filesSettleLimit = 90 * time.Second
 
 // maxScrubbedCopies is the largest directory for which the run waits for the scrubber, which verifies about one copy
 // per second.
-const scrubbedCopies = 8
+const maxScrubbedCopies = 8
 
 // retryInterval is deliberately not a multiple of one second, the interval at which a leader expires old reservations.
 // Reservations may last only milliseconds here, so an upload retried in step with the leader would lose its reservation
 // every time (std seed 1150764012).
-const askAgainAfter = 1300 * time.Millisecond
+const retryInterval = 1300 * time.Millisecond
 
 // throttled returns a function that calls do at most once per retryInterval.
-func (w *World) repeating(do func()) func() {
+func (w *World) throttled(do func()) func() {
 	next := w.now
 	return func() {
 		if w.now >= next {
-			next = w.now + askAgainAfter
+			next = w.now + retryInterval
 			do()
 		}
 	}
 }
 
 // healthyMembers returns the members that are neither exiled nor halted, and so can send and receive files.
-func (w *World) working() []*Server {
+func (w *World) healthyMembers() []*Server {
 	return slices.DeleteFunc(w.core(), func(s *Server) bool { return s.Halted != "" })
 }
 
 // reachable reports whether a healthy member or the file's bucket has a good copy.
 func (w *World) reachable(f *chatmodel.File) bool {
-	return slices.ContainsFunc(w.working(), func(s *Server) bool { return s.Files.Seen.HasGood(f.Key()) }) ||
-		w.files.at(w.model().BucketOf(f, chatmodel.Now).Place()).Seen.HasGood(f.Key())
+	return slices.ContainsFunc(w.healthyMembers(), func(s *Server) bool { return s.Files.Seen.HasGood(f.Key()) }) ||
+		w.files.folderAt(w.model().BucketOf(f, chatmodel.Now).Place()).Seen.HasGood(f.Key())
 }
 
 // giveUpFiles simulates an operator who declares unreachable files lost. If all members are healthy and a file was
@@ -57,7 +57,7 @@ func (w *World) giveUpFiles() {
 	var ids []chat.FileID
 	for _, f := range w.storedFiles() {
 		m := w.model()
-		decidable := len(w.working()) == len(w.members()) && m.BucketOf(f, chatmodel.Now).URL == ""
+		decidable := len(w.healthyMembers()) == len(w.members()) && m.BucketOf(f, chatmodel.Now).URL == ""
 		if !w.reachable(f) && !decidable && !m.InBucket(f, chatmodel.Now, w.epoch) {
 			ids = append(ids, f.Key().ID)
 		}
@@ -70,22 +70,22 @@ func (w *World) giveUpFiles() {
 
 // settleFiles waits until every file is where it belongs, and then checks that uploads and downloads work.
 func (w *World) settleFiles() {
-	if !w.files.on || w.failure != nil {
+	if !w.files.enabled || w.failure != nil {
 		return
 	}
 	w.Checks.Looked("files")
 	w.files.settling = true
-	for _, s := range w.working() {
-		if len(s.Files.Seen) > scrubbedCopies {
+	for _, s := range w.healthyMembers() {
+		if len(s.Files.Seen) > maxScrubbedCopies {
 			s.verifyFiles()
 		}
 	}
-	giveUp := w.repeating(w.giveUpFiles)
-	for end := w.now + filesLimit; w.failure == nil && !w.atlas.excused() &&
-		w.misplaced() != ""; w.run(w.now + 200*time.Millisecond) {
+	giveUp := w.throttled(w.giveUpFiles)
+	for end := w.now + filesSettleLimit; w.failure == nil && !w.atlas.excused() &&
+		w.describeMisplaced() != ""; w.run(w.now + 200*time.Millisecond) {
 		giveUp()
 		if w.now > end {
-			w.fail("files", "%s\nthat is %v after all has healed", w.misplaced(), filesLimit)
+			w.fail("files", "%s\nthat is %v after all has healed", w.describeMisplaced(), filesSettleLimit)
 		}
 	}
 	w.filesWork()
@@ -95,7 +95,7 @@ func (w *World) settleFiles() {
 // filesWork requires healthy members to serve some files and accept an upload. This applies even while a minority stays
 // faulty.
 func (w *World) filesWork() {
-	if !w.files.on || w.Checks.Level() < chat.Teams || w.atlas.excused() {
+	if !w.files.enabled || w.Checks.Level() < chat.Teams || w.atlas.excused() {
 		return
 	}
 	m := w.model()
@@ -116,8 +116,8 @@ func (w *World) filesWork() {
 		w.mustAnswer(r, replica.Call{Device: d.ID, Token: d.Token,
 			Query: replica.OpenFile{ID: f.Key().ID}}, func(s *Server, a *replica.Reply) bool {
 			inCacheOnly := m.InBucket(f, chatmodel.Now, w.epoch) &&
-				!w.files.at(m.Bucket(chatmodel.Now).Place()).Seen.HasGood(f.Key())
-			served := a.Class == session.Applied && s.serves(f.Key())
+				!w.files.folderAt(m.Bucket(chatmodel.Now).Place()).Seen.HasGood(f.Key())
+			served := a.Class == session.Applied && s.serveCopy(f.Key())
 			return served || refused(a) || inCacheOnly || !w.reachable(f)
 		})
 	}
@@ -130,21 +130,21 @@ func (w *World) filesWork() {
 }
 
 // minCatchUpEntries is how much a server's lag must shrink in a minute to count as catching up.
-const leastGain = 100
+const minCatchUpEntries = 100
 
 // mustAnswer retries a call on one healthy member until final accepts the response, for up to a minute. A minute in
 // which the member is catching up doesn't count, because it can't respond yet and some runs replicate one entry at a
 // time.
 func (w *World) mustAnswer(r *plan.Roll, call replica.Call, final func(*Server, *replica.Reply) bool) {
-	s := w.working()[r.UpTo(len(w.working()))]
+	s := w.healthyMembers()[r.UpTo(len(w.healthyMembers()))]
 	over := false
 	last := "none"
-	ask := w.repeating(func() {
+	ask := w.throttled(func() {
 		s.later(0, "transfer", func() {
 			if q, ok := call.Query.(replica.Upload); ok {
 				s.transfers.temps[q.Temp] = w.files.uploaded[q.Sum]
 			}
-			s.askAboutFiles(call, func(a *replica.Reply) {
+			s.callOnNewConn(call, func(a *replica.Reply) {
 				over = over || final(s, a)
 				last = a.Code + " " + a.Why
 			})
@@ -153,7 +153,7 @@ func (w *World) mustAnswer(r *plan.Roll, call replica.Call, final func(*Server, 
 	ended := func() bool { ask(); return over || s.Halted != "" || w.atlas.excused() }
 	lag := func() int { return len(w.Checks.Log) - int(s.Status.Applied) }
 	for before := lag(); !w.runUntil(time.Minute, ended); before = lag() {
-		if before-lag() < leastGain && !w.endLoadFor(s) {
+		if before-lag() < minCatchUpEntries && !w.endLoadFor(s) {
 			w.fail("files",
 				"n%d does not finish an upload or a download in a minute, with %s\nit is to %s, and its last answer was: %s",
 				s.ID, w.wrong(), describe.Query(call.Query), last)
@@ -165,7 +165,7 @@ func (w *World) mustAnswer(r *plan.Roll, call replica.Call, final func(*Server, 
 // misplacedFile describes a file with an ID of at most upTo that isn't where it belongs, or returns "".
 func (w *World) misplacedFile(upTo uint64) string {
 	m := w.model()
-	working := w.working()
+	working := w.healthyMembers()
 	b := w.model().Bucket(chatmodel.Now)
 	usesBucket := b.URL != "" && b.Epoch == w.epoch
 	for _, f := range m.Files() {
@@ -173,7 +173,7 @@ func (w *World) misplacedFile(upTo uint64) string {
 		has := func(s *Server) bool { return s.Files.Durable.HasGood(key) }
 		switch state := f.State(chatmodel.Now); {
 		case state == 0, uint64(key.ID) > upTo, m.InBucket(f, chatmodel.Now, w.epoch),
-			slices.Contains(w.files.refused, key.ID):
+			slices.Contains(w.files.rejectedByBucket, key.ID):
 		case state == chat.FileReserved:
 			return fmt.Sprintf("a file is neither stored nor removed\nit is file %d", key.ID)
 		case state == chat.FileLost:
@@ -198,18 +198,18 @@ func (w *World) misplacedFile(upTo uint64) string {
 }
 
 // describeMisplaced describes a misplaced file or a leftover copy, or returns "".
-func (w *World) misplaced() string {
+func (w *World) describeMisplaced() string {
 	if text := w.misplacedFile(chatmodel.Now); text != "" {
 		return text
 	}
-	for _, s := range w.working() {
-		if text := w.leftOver(s.Files.Seen, true); text != "" && w.mayDelete(s) {
+	for _, s := range w.healthyMembers() {
+		if text := w.describeLeftover(s.Files.Seen, true); text != "" && w.mayDelete(s) {
 			return fmt.Sprintf("n%d keeps %s", s.ID, text)
 		}
 	}
 	if lead, b := w.leader(), w.model().Bucket(chatmodel.Now); b.URL != "" && b.Epoch == w.epoch &&
 		(lead == nil || w.mayDelete(lead)) {
-		if text := w.leftOver(w.files.at(b.Place()).Seen, false); text != "" {
+		if text := w.describeLeftover(w.files.folderAt(b.Place()).Seen, false); text != "" {
 			return "the bucket keeps " + text
 		}
 	}
@@ -224,7 +224,7 @@ func (w *World) mayDelete(s *Server) bool {
 
 // describeLeftover describes a copy that should have been deleted, or returns "". A copy whose ID is beyond the end of
 // the log may stay.
-func (w *World) leftOver(copies disk.Copies, cache bool) string {
+func (w *World) describeLeftover(copies disk.Copies, cache bool) string {
 	cached := 0
 	for _, c := range copies {
 		switch f := w.model().File(c.Key.ID); {

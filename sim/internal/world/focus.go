@@ -25,8 +25,8 @@ func Focuses() Feature {
 	for focus := crowd.OneAccount; focus <= crowd.OneMessage; focus++ {
 		spec := plan.FaultSpec{Kind: focusFaults()[focus], Aim: nobody, ByHand: true, Mixed: true}
 		feature.Faults = append(feature.Faults, FaultType{spec, func(w *World, f plan.Fault) {
-			w.people.focus = focus
-			w.people.focusCommands = int(min(f.Arg, 100_000))
+			w.userState.focus = focus
+			w.userState.focusCommands = int(min(f.Arg, 100_000))
 		}})
 	}
 	return feature
@@ -36,11 +36,11 @@ func Focuses() Feature {
 // epilogues that replace the cluster.
 func FocusedCrowd() Feature {
 	return Feature{Name: "focused crowd", Epilogue: &Epilogue{
-		Due: func(w *World) bool { return w.people.focusCommands > 0 },
+		Due: func(w *World) bool { return w.userState.focusCommands > 0 },
 		Run: func(w *World) {
 			w.withCrowd("a crowd gives many commands about one thing", func() {
 				w.crowd.comparesState = true
-				crowd.RunFocused(w.crowd, w.model(), w.crowd.r.UpTo, w.people.focusCommands, w.people.focus,
+				crowd.RunFocused(w.crowd, w.model(), w.crowd.r.UpTo, w.userState.focusCommands, w.userState.focus,
 					w.Plan.HasErasure())
 			})
 		},
@@ -65,5 +65,5 @@ func addFocus(p *plan.Plan, r *plan.Roll) {
 // Focused randomly decides whether a command should target the run's focus of this kind. The focused message is in the
 // focused room.
 func (w *World) Focused(on crowd.Focus, r *plan.Roll) bool {
-	return (w.people.focus == on || (on == crowd.OneRoom && w.people.focus == crowd.OneMessage)) && r.UpTo(5) > 0
+	return (w.userState.focus == on || (on == crowd.OneRoom && w.userState.focus == crowd.OneMessage)) && r.UpTo(5) > 0
 }

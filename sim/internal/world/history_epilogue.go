@@ -55,12 +55,12 @@ type timedCall struct{ call, answer *lin.Event }
 
 // epilogueHistory is a finished history, which is checked at the end of the run.
 type epilogueHistory struct {
-	whole    *lin.History
-	judged   *lin.History // the prefix before the first command that Parley's checker can't model
-	unjudged int          // the number of calls after that prefix
-	calls    int          // the number of calls that servers responded to
-	onlyVoid bool         // all calls are Voids, so Porcupine has nothing to check
-	logNo    int          // see World.logNo
+	whole            *lin.History
+	certifiable      *lin.History // the prefix before the first command that Parley's checker can't model
+	uncertifiedCalls int          // the number of calls after that prefix
+	calls            int          // the number of calls that servers responded to
+	onlyVoid         bool         // all calls are Voids, so Porcupine has nothing to check
+	logNo            int          // see World.logNo
 }
 
 // recordEpilogue starts a new history from the current log.
@@ -68,7 +68,7 @@ func (w *World) recordEpilogue() {
 	w.recording = &epilogueRecorder{meta: w.meta(), base: raft.Index(len(w.Checks.Log)),
 		firstCalled: map[commandNumber]uint64{},
 		open:        map[serverCall]openCall{}, answered: map[commandNumber]raft.Index{}}
-	w.recording.follow(w.Checks)
+	w.recording.recordCommits(w.Checks)
 }
 
 // replaceLog ends the current history, calls replace to truncate or empty the checkers' log, and starts the next
@@ -76,7 +76,7 @@ func (w *World) recordEpilogue() {
 func (w *World) replaceLog(replace func()) {
 	w.endRecording()
 	replace()
-	w.logNo++
+	w.logGeneration++
 	w.recordEpilogue()
 }
 
@@ -86,7 +86,7 @@ func (r *epilogueRecorder) tick() uint64 {
 	return r.now
 }
 
-func (r *epilogueRecorder) follow(k *check.Checks) {
+func (r *epilogueRecorder) recordCommits(k *check.Checks) {
 	for len(r.committedAt) < len(k.Log) {
 		r.committedAt = append(r.committedAt, r.tick())
 	}
@@ -105,7 +105,7 @@ func (r *epilogueRecorder) stepped(s *Server, in replica.Input) {
 			r.firstCalled[n] = r.now
 		}
 	}
-	r.follow(s.w.Checks)
+	r.recordCommits(s.w.Checks)
 	for i := range s.Out.Replies {
 		reply := &s.Out.Replies[i]
 		key := serverCall{s.ID, call{reply.Conn, reply.ID}}
@@ -165,17 +165,17 @@ func (w *World) endRecording() {
 	if r == nil || w.failure != nil || len(r.calls) == 0 {
 		return
 	}
-	h := epilogueHistory{calls: len(r.calls), logNo: w.logNo}
+	h := epilogueHistory{calls: len(r.calls), logNo: w.logGeneration}
 	h.onlyVoid = !slices.ContainsFunc(r.calls, func(c timedCall) bool { return c.call.Op != lin.OpVoid })
-	r.follow(k)
+	r.recordCommits(k)
 	r.addFromLog(k)
 	h.whole = r.history(k)
-	h.judged = h.whole
+	h.certifiable = h.whole
 	if i := slices.IndexFunc(k.Ledger.Executed, func(e check.Executed) bool { return e.BeyondJudge }); i >= 0 {
 		end := uint64(k.Ledger.Executed[i].At)
-		h.judged = r.before(end, h.whole)
+		h.certifiable = r.before(end, h.whole)
 		for _, c := range r.calls[:h.calls] {
-			h.unjudged += int(bit(c.answer.Pos >= end))
+			h.uncertifiedCalls += int(bit(c.answer.Pos >= end))
 		}
 	}
 	w.epilogues = append(w.epilogues, h)
@@ -222,7 +222,7 @@ func (r *epilogueRecorder) history(k *check.Checks) *lin.History {
 	out.entries(k)
 	for i := range k.Ledger.Executed {
 		e := &k.Ledger.Executed[i]
-		for _, id := range closedUnseen(e) { // a sign-in that claims an account closes its devices first
+		for _, id := range implicitlyClosedDevices(e) { // a sign-in that claims an account closes its devices first
 			out.put(lin.Event{E: lin.Entry, Op: lin.OpLogout, Pos: uint64(e.At) - bit(e.Claims),
 				Dev: describe.Device(session.DeviceID(id))})
 		}
@@ -245,15 +245,15 @@ func (r *epilogueRecorder) before(end uint64, whole *lin.History) *lin.History {
 
 // checkEpilogueHistories runs both linearizability checkers on the epilogue's histories. It returns the first that
 // fails, or nil.
-func (w *World) judgeEpilogue() *lin.History {
+func (w *World) checkEpilogueHistories() *lin.History {
 	for _, h := range w.epilogues {
 		if w.failure != nil {
 			break
 		}
-		w.judgedLogNo = h.logNo
+		w.checkedLogGeneration = h.logNo
 		w.stats.EpilogueCalls += h.calls
-		w.stats.EpilogueUnjudged += h.unjudged
-		w.certify(h.judged)
+		w.stats.EpilogueUnjudged += h.uncertifiedCalls
+		w.certify(h.certifiable)
 		if !h.onlyVoid {
 			w.stats.EpiloguePorcupine.Add(w.askPorcupine(h.whole))
 		}

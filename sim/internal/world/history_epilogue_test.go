@@ -34,7 +34,7 @@ func TestEpilogueIsJudgedAfterRestoreAndRollback(t *testing.T) {
 	t.Parallel()
 	w := withCrowd(t, plan.Fault{ID: 4, Kind: plan.BackupRestore, On: "n1", At: plan.Span(2 * time.Second)},
 		plan.Fault{ID: 5, Kind: plan.ClusterRollback, On: "n1"})
-	if w.judgeEpilogue() != nil || len(w.epilogues) != 2 {
+	if w.checkEpilogueHistories() != nil || len(w.epilogues) != 2 {
 		t.Fatalf("%d histories, failure %v", len(w.epilogues), w.failure)
 	}
 	for n, h := range w.epilogues {
@@ -48,7 +48,7 @@ func TestEpilogueIsJudgedAfterRestoreAndRollback(t *testing.T) {
 		for checker, other := range map[string]string{"history": check.Porcupine, check.Porcupine: "history"} {
 			w.failure = nil
 			w.without = []string{other}
-			if w.judgeEpilogue() != h.whole {
+			if w.checkEpilogueHistories() != h.whole {
 				t.Fatalf("%s misses a wrong number in history %d", checker, n)
 			}
 			wantInFailure(t, w, checker, "in a history of the epilogue")

@@ -11,7 +11,7 @@ func Collisions() Feature {
 	return Feature{
 		Name: "collisions",
 		Faults: []FaultType{{plan.FaultSpec{Kind: fewIdentifiers, Aim: nobody, ByHand: true, Mixed: true},
-			func(w *World, f plan.Fault) { w.pool = f.Arg }}},
+			func(w *World, f plan.Fault) { w.identifierPoolSize = f.Arg }}},
 		Mix: func(p *plan.Plan, r *plan.Roll) {
 			if r.UpTo(3) == 0 {
 				p.Faults = append(p.Faults, plan.Fault{ID: plan.HashText(string(fewIdentifiers)) >> 16,
@@ -22,13 +22,13 @@ func Collisions() Feature {
 }
 
 // Collides reports whether callers share a pool of identifiers.
-func (w *World) Collides() bool { return w.pool > 0 }
+func (w *World) Collides() bool { return w.identifierPoolSize > 0 }
 
 // Identifier maps a unique value to one from the shared pool, if there is a pool. A quarter of the values stay unique,
 // so that callers still make progress when the pool is exhausted.
 func (w *World) Identifier(unique uint64) uint64 {
 	if x := plan.Mix(unique); w.Collides() && x%4 > 0 {
-		return (1 + x/4%w.pool) * (1<<56 + 1) // vary the first byte too, because failure reports show only a prefix
+		return (1 + x/4%w.identifierPoolSize) * (1<<56 + 1) // vary the first byte too, because failure reports show only a prefix
 	}
 	return unique
 }

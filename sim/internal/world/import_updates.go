@@ -14,7 +14,7 @@ import (
 // other's updates.
 
 // hasUpdates reports whether a finished conversation is missing messages from the later export.
-func (im *importer) hasNews() bool {
+func (im *importer) hasUpdates() bool {
 	w := im.c.World
 	return im == w.importers[0] && w.Checks.Level() >= chat.Upkeep &&
 		slices.ContainsFunc(im.channels, func(ch *importedChannel) bool { return im.stepsFor(ch) != nil })

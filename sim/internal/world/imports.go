@@ -32,24 +32,24 @@ func ImportMarks() []plan.Mark { return []plan.Mark{importerKilled, importResume
 // AimAtImports adds faults that crash or isolate the leader during a batch of messages, and when an imported
 // conversation appears.
 func AimAtImports(p *plan.Plan, r *plan.Roll) {
-	aimAtLeader(p, r, coverage.MessageImported, coverage.MessageImported, coverage.RoomImported)
+	addLeaderFaultsAt(p, r, coverage.MessageImported, coverage.MessageImported, coverage.RoomImported)
 }
 
 const (
-	firstImporter = 1 << 10 // the client number of the first importer
-	importerKills = 5       // per importer
+	firstImporter    = 1 << 10 // the client number of the first importer
+	maxImporterKills = 5       // per importer
 
 	// importLimit exceeds the duration of the sweeps that an import waits for.
 	importLimit = 2 * time.Minute
 )
 
 type importer struct {
-	c       *Client // has no device; each attempt is a new incarnation
-	ws      *chatmodel.Workspace
-	r       *plan.Roll
-	kills   int
-	running bool
-	doing   string
+	c           *Client // has no device; each attempt is a new incarnation
+	ws          *chatmodel.Workspace
+	r           *plan.Roll
+	kills       int
+	running     bool
+	currentStep string
 
 	// The state of the current attempt.
 	site     chat.ImportSite
@@ -61,8 +61,8 @@ type importer struct {
 type importedChannel struct {
 	*chatmodel.Channel
 	chat.ImportedConversation
-	files   map[uint64]chat.FileID // by message sequence number, or 0 if the file is skipped; never iterated
-	renamed int                    // how often its name was rejected
+	files          map[uint64]chat.FileID // by message sequence number, or 0 if the file is skipped; never iterated
+	nameRejections int                    // how often its name was rejected
 }
 
 // Imports returns the number of importers that were started, and whether any is still running.
@@ -95,7 +95,7 @@ func (w *World) settleImports() {
 		for _, im := range w.importers {
 			if im.running {
 				w.fail("imports", "an import does not end\n%v after all has healed it tries to %s",
-					importLimit, im.doing)
+					importLimit, im.currentStep)
 			}
 		}
 	}
@@ -113,14 +113,14 @@ func (im *importer) restart(after time.Duration) {
 func (im *importer) ask(q replica.Query, applied func(*transfer, *replica.Reply), refused func(chat.Result) bool) {
 	t := im.newTransfer(refused)
 	t.begin = func() { t.ask(q, func(r *replica.Reply) { applied(t, r) }) }
-	im.doing = describe.Query(q)
-	t.move()
+	im.currentStep = describe.Query(q)
+	t.tryAnotherServer()
 }
 
 func (im *importer) newTransfer(refused func(chat.Result) bool) *transfer {
 	c := im.c
 	w := im.c.World
-	if im.kills < importerKills && im.r.UpTo(8) == 0 {
+	if im.kills < maxImporterKills && im.r.UpTo(8) == 0 {
 		im.kills++
 		c.Later(time.Duration(im.r.LogUpTo(30))*time.Millisecond, "kill-importer", func() {
 			w.say(tape.Who{}, "the importer is killed")
@@ -128,13 +128,13 @@ func (im *importer) newTransfer(refused func(chat.Result) bool) *transfer {
 			im.restart(im.r.Between(0, 20*time.Millisecond))
 		})
 	}
-	t := c.newShellTransfer(im.r)
+	t := c.newDevicelessTransfer(im.r)
 	t.end = func(*chat.File) {
-		if t.refusal.Code != chat.OK && refused != nil && refused(t.refusal) {
+		if t.rejection.Code != chat.OK && refused != nil && refused(t.rejection) {
 			im.next()
 			return
 		}
-		w.MarkIf(t.refusal.Code != chat.OK, importRestarted, "n1")
+		w.MarkIf(t.rejection.Code != chat.OK, importRestarted, "n1")
 		im.restart(100 * time.Millisecond)
 	}
 	return t
@@ -150,7 +150,7 @@ func (im *importer) readSite() {
 	}
 	im.ask(replica.Barrier{}, func(t *transfer, _ *replica.Reply) {
 		if t.s.Status.Quarantine != "" || t.s.Status.Mending != "" {
-			t.move()
+			t.tryAnotherServer()
 			return
 		}
 		im.site = t.s.Machine.Chat().ImportSite()
@@ -213,7 +213,7 @@ func (im *importer) next() {
 		im.sendBatch()
 	} else if ch := find(func(ch *importedChannel) bool { return !ch.Done }); ch != nil {
 		im.finish(ch)
-	} else if im.hasNews() {
+	} else if im.hasUpdates() {
 		im.update()
 	} else {
 		im.c.life++
@@ -252,7 +252,7 @@ func (im *importer) sendBatch() {
 	counts := make([]uint64, len(im.channels))
 	for i, ch := range im.channels {
 		for _, x := range ch.unsent()[:min(len(ch.unsent()), im.r.LogUpTo(4))] {
-			if _, decided := ch.files[x.Seq]; x.FileName != "" && im.c.World.files.on && !decided {
+			if _, decided := ch.files[x.Seq]; x.FileName != "" && im.c.World.files.enabled && !decided {
 				im.upload(ch, x)
 				return
 			}
@@ -291,7 +291,7 @@ func (im *importer) upload(ch *importedChannel, x chatmodel.Exported) {
 	q := replica.Upload{Key: plan.HashText(x.Mark), Size: int64(len(x.FileBytes)), Sum: disk.SumOf(x.FileBytes),
 		Name: x.FileName, Type: "text/plain", ByOperator: true}
 	im.c.World.files.uploaded[q.Sum] = x.FileBytes
-	im.doing = describe.Query(q)
+	im.currentStep = describe.Query(q)
 	t := im.newTransfer(func(chat.Result) bool { ch.files[x.Seq] = 0; return true })
 	failed := t.end
 	t.begin = func() { t.upload(q, x.FileBytes) }
@@ -303,7 +303,7 @@ func (im *importer) upload(ch *importedChannel, x chatmodel.Exported) {
 		ch.files[x.Seq] = f.ID
 		im.next()
 	}
-	t.move()
+	t.tryAnotherServer()
 }
 
 // finish completes a conversation's import. It picks a free name, and falls back to a private room if a group or direct
@@ -313,14 +313,14 @@ func (im *importer) finish(ch *importedChannel) {
 	cmd.Conversation = ch.ID
 	cmd.Members = im.translate(cmd.Members...)
 	cmd.Owners = im.translate(cmd.Owners...)
-	if ch.renamed > 0 {
-		cmd.Name = fmt.Sprintf("#%s-%d", ch.Begin.Source, ch.renamed)
+	if ch.nameRejections > 0 {
+		cmd.Name = fmt.Sprintf("#%s-%d", ch.Begin.Source, ch.nameRejections)
 	}
-	if ch.renamed > 0 && ch.Begin.Pair[0] != 0 {
+	if ch.nameRejections > 0 && ch.Begin.Pair[0] != 0 {
 		cmd.Members = im.translate(ch.Begin.Pair[:]...)
 	}
-	im.operate(im.perhapsAsRestore(cmd, ch), func(chat.Result) { ch.Done = true }, func(r chat.Result) bool {
-		ch.renamed++
+	im.operate(im.maybeAsRestore(cmd, ch), func(chat.Result) { ch.Done = true }, func(r chat.Result) bool {
+		ch.nameRejections++
 		ch.Done = r.Code == chat.RoomFull || r.Code == chat.TooManyRooms
 		return ch.Done || r.Code == chat.NameTaken || r.Code == chat.BadGroup
 	})
@@ -328,7 +328,7 @@ func (im *importer) finish(ch *importedChannel) {
 
 // maybeAsRestore usually turns cmd into the restore of a deleted room, if cmd finishes a private room and a deleted one
 // exists.
-func (im *importer) perhapsAsRestore(cmd chat.FinishImport, ch *importedChannel) chat.Command {
+func (im *importer) maybeAsRestore(cmd chat.FinishImport, ch *importedChannel) chat.Command {
 	k := im.c.World.Checks
 	all := k.Ledger.Model.Conversations()
 	i := slices.IndexFunc(all, func(v *chatmodel.Conversation) bool { return v.Deleted(chatmodel.Now) && v.ID < ch.ID })
@@ -356,11 +356,11 @@ func (c *Client) awaitsCredential() bool {
 		return false
 	case a.IsProgram() || a.Suspended:
 		c.relogin = false
-		c.shutOut()
+		c.handleLockout()
 	case w.Checks.Ledger.Chat.HasReset(name, code, int64(w.Checks.Log[len(w.Checks.Log)-1].Time)):
 		c.relogin = false
 		c.resetCode = code
-		c.resets = true
+		c.usesReset = true
 		return false
 	default:
 		r := c.Roll("personal invite", uint64(w.now))

@@ -47,13 +47,13 @@ func DegradedMajorities() Feature {
 			degradedFull, degradedRecovery},
 		Epilogue: &Epilogue{
 			Due: func(w *World) bool { return w.Plan.Degraded != nil },
-			Run: (*World).degrade,
+			Run: (*World).runDegradedScenario,
 		},
 	}
 }
 
 // degradedScenario is the state of the running scenario.
-type degradation struct {
+type degradedScenario struct {
 	conditions
 	w       *World
 	r       *plan.Roll
@@ -62,18 +62,18 @@ type degradation struct {
 	reply   *replica.Reply // the reply to the pending write
 }
 
-func (w *World) degrade() {
+func (w *World) runDegradedScenario() {
 	if !w.canFailOver() || !w.calm() {
 		return
 	}
-	d := &degradation{conditions: conditions{Degraded: *w.Plan.Degraded, snapshotScale: 1}, w: w,
+	d := &degradedScenario{conditions: conditions{Degraded: *w.Plan.Degraded, snapshotScale: 1}, w: w,
 		r: w.Roll("degraded", 0)}
 	saved := w.Plan
 	w.degradation = d
 	defer func() { w.Plan = saved }() // also if an invariant panics
 	d.configure()
 	d.run()
-	w.dismiss()
+	w.stopClients()
 	w.Plan = saved
 	w.degradation = nil
 	if w.failure == nil {
@@ -82,7 +82,7 @@ func (w *World) degrade() {
 	}
 }
 
-func (d *degradation) run() {
+func (d *degradedScenario) run() {
 	w := d.w
 	w.restartAll()
 	if !w.calm() {
@@ -103,25 +103,25 @@ func (d *degradation) run() {
 		d.requireSteadyWrites()
 	}
 	if d.Incident != "" && w.failure == nil {
-		d.strike(lagging)
+		d.injectIncident(lagging)
 		d.requireSteadyWrites()
 	}
 	d.requireSteady("client", d.chat)
 	w.MarkIf(w.failure == nil, degradedClient, "")
 	d.requireAllApplied()
-	w.dismiss()
+	w.stopClients()
 	if w.failure == nil {
 		d.end()
 	}
 }
 
 // configure selects production's settings for the next start of each server.
-func (d *degradation) configure() {
+func (d *degradedScenario) configure() {
 	p := &d.w.Plan
 	p.Still = false
 	p.Network = plan.PlainNetwork()
 	p.Network.Streams = true
-	p.Knobs = plainReplicas(&p.Knobs)
+	p.Knobs = plainReplicaKnobs(&p.Knobs)
 	p.Knobs.Adaptive = true
 	p.Knobs.Distant = true
 	p.Knobs.TrackLost = true
@@ -139,7 +139,7 @@ func (d *degradation) configure() {
 	}
 }
 
-func (d *degradation) begin() {
+func (d *degradedScenario) begin() {
 	w := d.w
 	w.announce("all servers stay degraded: syncs %v, round trip %v, %d bytes/s, loss %d ppm",
 		d.Syncs, d.RoundTrip, d.Rate, d.LossPpm)
@@ -156,7 +156,7 @@ func (d *degradation) begin() {
 }
 
 // follower returns a random running voter other than the leader.
-func (d *degradation) follower() *Server {
+func (d *degradedScenario) follower() *Server {
 	lead := d.w.leader()
 	others := slices.DeleteFunc(slices.Clone(d.w.voting(d.w.Servers)), func(s *Server) bool {
 		return s == lead || !s.Up
@@ -164,7 +164,7 @@ func (d *degradation) follower() *Server {
 	return others[d.r.UpTo(len(others))]
 }
 
-func (d *degradation) strike(lagging *Server) {
+func (d *degradedScenario) injectIncident(lagging *Server) {
 	w := d.w
 	if !w.runUntil(d.timeToAdapt(), func() bool { return w.leader() != nil }) {
 		w.fail("liveness", "degraded: no leader for %v", d.timeToAdapt())
@@ -192,7 +192,7 @@ func (d *degradation) strike(lagging *Server) {
 }
 
 // handOver asks for another leader. Half of the time, the successor is cut off as soon as the transfer has begun.
-func (d *degradation) handOver(lead *Server) {
+func (d *degradedScenario) handOver(lead *Server) {
 	heir := d.follower()
 	lead.ask(replica.Call{Query: replica.Change{Kind: replica.Lead, IDs: []raft.ID{heir.ID}}})
 	if d.r.UpTo(2) == 0 {
@@ -200,7 +200,7 @@ func (d *degradation) handOver(lead *Server) {
 	}
 }
 
-func (d *degradation) cutOff(s *Server) {
+func (d *degradedScenario) cutOff(s *Server) {
 	w := d.w
 	w.announce("n%d is cut off", s.ID)
 	for _, o := range w.Servers {
@@ -210,7 +210,7 @@ func (d *degradation) cutOff(s *Server) {
 }
 
 // fillDisks reports that all disks are full, or almost full, and requires reads under a stable leader.
-func (d *degradation) fillDisks() {
+func (d *degradedScenario) fillDisks() {
 	w := d.w
 	free := int64(hardSpace - 1)
 	// at lower levels, servers cannot report a shortage to each other
@@ -218,7 +218,7 @@ func (d *degradation) fillDisks() {
 		free = softSpace - 1
 	}
 	for _, s := range w.members() {
-		if !w.files.on { // a real server always scans its attachments, and only then reports its space
+		if !w.files.enabled { // a real server always scans its attachments, and only then reports its space
 			s.listFiles()
 		}
 		s.take(replica.Disk{Free: free})
@@ -235,32 +235,32 @@ func (d *degradation) fillDisks() {
 
 // maxElections is how many terms the cluster may use to adapt to new conditions or to an incident: one for each
 // doubling that a healthy timeout needs to cover an exchange, and some to spare.
-func (d *degradation) mostElections() raft.Term {
+func (d *degradedScenario) maxElections() raft.Term {
 	return spareElections + raft.Term(bits.Len64(uint64(2*d.exchange()/healthyFailover)))
 }
 
-func (d *degradation) timeToAdapt() time.Duration {
-	return time.Duration(d.mostElections()) * (healthyFailover + exchangesPerElection*d.exchange())
+func (d *degradedScenario) timeToAdapt() time.Duration {
+	return time.Duration(d.maxElections()) * (healthyFailover + exchangesPerElection*d.exchange())
 }
 
 // timeToWrite allows for a read index and a commit, each forwarded by a follower.
-func (d *degradation) timeToWrite() time.Duration { return 2 * (d.roundTrip() + d.exchange()) }
+func (d *degradedScenario) timeToWrite() time.Duration { return 2 * (d.roundTrip() + d.exchange()) }
 
-func (d *degradation) highestTerm() (term raft.Term) {
+func (d *degradedScenario) highestTerm() (term raft.Term) {
 	for _, s := range d.w.members() {
 		term = max(term, s.Status.Raft.Role.Term)
 	}
 	return term
 }
 
-func (d *degradation) requireSteadyWrites() {
+func (d *degradedScenario) requireSteadyWrites() {
 	d.requireSteady("writes", d.write)
 	d.w.MarkIf(d.w.failure == nil, degradedWrites, "")
 }
 
 // requireSteady requires a series of attempts that all succeed in time and in one term. Problems and elections are
 // allowed only while the cluster adapts.
-func (d *degradation) requireSteady(what string, attempt func() (problem string)) {
+func (d *degradedScenario) requireSteady(what string, attempt func() (problem string)) {
 	w := d.w
 	began := w.now
 	firstTerm := d.highestTerm()
@@ -278,7 +278,7 @@ func (d *degradation) requireSteady(what string, attempt func() (problem string)
 			streak = 0
 		}
 		switch elections := d.highestTerm() - firstTerm; {
-		case elections > d.mostElections():
+		case elections > d.maxElections():
 			w.fail("liveness", "degraded elections: %d in %v, with a connected majority whose exchanges take up to %v",
 				elections, w.now-began, d.exchange())
 		case problem != "" && attemptAt > began+d.timeToAdapt():
@@ -291,7 +291,7 @@ func (d *degradation) requireSteady(what string, attempt func() (problem string)
 
 // write sends an operator's command to a server that is linked with the leader. It returns the problem,
 // if there is one.
-func (d *degradation) write() string {
+func (d *degradedScenario) write() string {
 	w := d.w
 	lead := w.leader()
 	if lead == nil {
@@ -317,7 +317,7 @@ func (d *degradation) write() string {
 }
 
 // ask sets a setting to its current value. It returns nil if the response is late.
-func (d *degradation) ask(s *Server) *replica.Reply {
+func (d *degradedScenario) ask(s *Server) *replica.Reply {
 	d.awaited = d.w.calls + 1
 	d.reply = nil
 	set := chat.Set{Name: "max-queue", Value: strconv.Itoa(d.w.Checks.Ledger.Chat.Settings().MaxQueue)}
@@ -327,7 +327,7 @@ func (d *degradation) ask(s *Server) *replica.Reply {
 }
 
 // noteReplies looks for the response to the pending write. d may be nil.
-func (d *degradation) noteReplies(replies []replica.Reply) {
+func (d *degradedScenario) noteReplies(replies []replica.Reply) {
 	for i := range replies {
 		if r := &replies[i]; d != nil && r.Conn == farAhead && r.ID == d.awaited {
 			d.reply = new(*r)
@@ -337,7 +337,7 @@ func (d *degradation) noteReplies(replies []replica.Reply) {
 
 // end restores healthy conditions. With Recovery it then cuts the leader off, which must step down and be
 // replaced quickly.
-func (d *degradation) end() {
+func (d *degradedScenario) end() {
 	w := d.w
 	w.announce("disks and links are healthy again")
 	w.conditions = nil
@@ -354,7 +354,7 @@ func (d *degradation) end() {
 	old := w.leader()
 	d.cutOff(old)
 	// The limit allows for one split vote.
-	if !w.runUntil(2*healthyFailover, func() bool { return w.succeeded(old) && old.Leads() == 0 }) {
+	if !w.runUntil(2*healthyFailover, func() bool { return w.hasNewLeader(old) && old.Leads() == 0 }) {
 		w.fail("liveness", "slow failover: a minute after a slow period, replacing n%d takes more than %v",
 			old.ID, 2*healthyFailover)
 	}

@@ -14,13 +14,13 @@ import (
 // This file checks that a lagging server catches up with a degraded majority.
 
 const (
-	backlogBytes = 1 << 20  // eight seconds on the slowest link
-	leastWindow  = 64 << 10 // bytes per round trip: TCP without window scaling
+	backlogBytes   = 1 << 20  // eight seconds on the slowest link
+	minWindowBytes = 64 << 10 // bytes per round trip: TCP without window scaling
 )
 
 // leaveBehind stops a follower and returns it. It then writes a backlog, or writes until the others have compacted the
 // entries that the follower needs.
-func (d *degradation) leaveBehind() *Server {
+func (d *degradedScenario) leaveBehind() *Server {
 	w := d.w
 	lagging := d.follower()
 	last := lagging.Status.Raft.Last.Index
@@ -41,7 +41,7 @@ func (d *degradation) leaveBehind() *Server {
 
 // writeBacklog commits large entries that have no effect, because their sequence numbers are far ahead of their
 // device's.
-func (d *degradation) writeBacklog() {
+func (d *degradedScenario) writeBacklog() {
 	w := d.w
 	lead := w.leader()
 	dev := d.client.dev
@@ -54,7 +54,7 @@ func (d *degradation) writeBacklog() {
 
 // requireCatchUp starts a lagging server. No stream breaks, so the data must cross the link about once per leader, and
 // must not hold up heartbeats for long. Half of the time other followers die, so that the majority needs this server.
-func (d *degradation) requireCatchUp(s *Server) {
+func (d *degradedScenario) requireCatchUp(s *Server) {
 	w := d.w
 	began := w.now
 	term := d.highestTerm()
@@ -70,14 +70,14 @@ func (d *degradation) requireCatchUp(s *Server) {
 		if d.Incident == plan.NeedsLog {
 			return backlogBytes
 		}
-		return max(d.snapshotSize, leastWindow)
+		return max(d.snapshotSize, minWindowBytes)
 	}
 	sent := func() int { return d.snapshotSent + d.entryBytes[s.ID] }
 	problem := func() string {
 		elections := d.highestTerm() - term
-		transfer := d.timeToSend(needed()) + time.Duration(needed()/leastWindow)*d.roundTrip() + d.stageStalls
+		transfer := d.timeToSend(needed()) + time.Duration(needed()/minWindowBytes)*d.roundTrip() + d.stageStalls
 		switch {
-		case elections > d.mostElections():
+		case elections > d.maxElections():
 			return "causes elections"
 		case sent() > needed()*5/4+int(elections)*needed():
 			return "is sent data twice"
@@ -99,7 +99,7 @@ func (d *degradation) requireCatchUp(s *Server) {
 }
 
 // requireAllApplied requires that every server that is linked with the leader saves and applies what is committed now.
-func (d *degradation) requireAllApplied() {
+func (d *degradedScenario) requireAllApplied() {
 	w := d.w
 	goal := raft.Index(len(w.Checks.Log))
 	for _, s := range w.members() {

@@ -13,7 +13,7 @@ import (
 // redirects and feed.
 
 // addClient signs up a new user.
-func (d *degradation) addClient() {
+func (d *degradedScenario) addClient() {
 	w := d.w
 	n := len(w.Clients)
 	c := &Client{World: w, Number: n, Name: plan.Target(fmt.Sprintf("c%d", n)), up: true}
@@ -28,7 +28,7 @@ func (d *degradation) addClient() {
 }
 
 // chat sends a message, reads, and waits for the feed. It returns the problem, if there is one.
-func (d *degradation) chat() string {
+func (d *degradedScenario) chat() string {
 	c := d.client
 	d.w.calls++
 	send := chat.Send{To: AccountName(c.Account), Body: fmt.Sprint("slow", d.w.calls)}
@@ -47,19 +47,19 @@ func (d *degradation) chat() string {
 }
 
 // read requires a linearizable read, which must not wait for any disk.
-func (d *degradation) read() string {
+func (d *degradedScenario) read() string {
 	return d.call("read", 2*d.roundTrip(), func(done func(*replica.Reply, string)) {
 		d.client.ask(replica.List{Limit: 1}, done)
 	})
 }
 
 // timeToFindServer allows for one failed attempt on each server.
-func (d *degradation) timeToFindServer() time.Duration {
+func (d *degradedScenario) timeToFindServer() time.Duration {
 	return time.Duration(len(d.w.Servers)) * (healthyFailover + d.roundTrip())
 }
 
 // call waits for the outcome even if it is late, so that the next call does not queue behind it.
-func (d *degradation) call(what string, limit time.Duration, start func(done func(*replica.Reply, string))) string {
+func (d *degradedScenario) call(what string, limit time.Duration, start func(done func(*replica.Reply, string))) string {
 	w := d.w
 	began := w.now
 	problem := "no response"

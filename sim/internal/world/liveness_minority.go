@@ -28,7 +28,7 @@ func (x *exiles) holds(id raft.ID) bool { return x.how[id] != "" }
 // lag returns the extra delay of a packet between two replicas.
 func (x *exiles) lag(from, to raft.ID) time.Duration { return max(x.lags[from], x.lags[to]) }
 
-// applyExiles starts the exiles' failures, and records them with their targets resolved. Corrupted replicas are exiled
+// banish starts the exiles' failures, and records them with their targets resolved. Corrupted replicas are exiled
 // first, and planned exiles are skipped if they would leave no healthy majority.
 func (w *World) banish(exiles []plan.Exile) {
 	x := &w.exiles
@@ -55,9 +55,9 @@ func (w *World) banish(exiles []plan.Exile) {
 		out++
 	}
 	w.exiled = pinned
-	w.banished = append(w.banished, pinned)
+	w.exilesByPhase = append(w.exilesByPhase, pinned)
 	for _, e := range pinned {
-		w.afflict(e)
+		w.applyExileFailure(e)
 	}
 }
 
@@ -85,7 +85,7 @@ func (w *World) core() []*Server {
 	return core
 }
 
-func (w *World) afflict(e plan.Exile) {
+func (w *World) applyExileFailure(e plan.Exile) {
 	x := &w.exiles
 	core := w.core()
 	_, n := e.On.Place()

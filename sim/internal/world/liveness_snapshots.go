@@ -17,7 +17,7 @@ type exportPause struct {
 
 // updateExportPause updates the server's backoff after a step. Only failures until shortly after the fault phase extend
 // the liveness limits.
-func (s *Server) followExports(in replica.Input) {
+func (s *Server) updateExportPause(in replica.Input) {
 	w := s.w
 	pause := &s.exports
 	if slices.ContainsFunc(s.Out.Notes, func(n replica.Note) bool { return n.Kind == replica.SnapshotSent }) {

@@ -29,10 +29,10 @@ func (w *World) loadResult() result.Result {
 	r.Pinned.Faults = w.pinned
 	r.Stats.Elections = w.stats.Elections
 	r.History = &lin.History{Meta: w.meta()}
-	r.Story = append(w.underLoad.Story(), w.underLoad.State()...)
+	r.Story = append(w.loadCluster.Story(), w.loadCluster.State()...)
 	if f := r.Failure; f != nil && f.Checker == stopped {
 		r.Failure = nil
-		r.Stopped = strings.Join(w.underLoad.State(), "\n") + "\n"
+		r.Stopped = strings.Join(w.loadCluster.State(), "\n") + "\n"
 	}
 	return r
 }
@@ -43,7 +43,7 @@ func (w *World) failUnderLoad(checker, format string, args ...any) {
 	}
 	w.fail(checker, format, args...)
 	if f := w.failure; f != nil {
-		f.Past = w.underLoad.Story()
-		f.State = w.underLoad.State()
+		f.Past = w.loadCluster.Story()
+		f.State = w.loadCluster.State()
 	}
 }

@@ -19,8 +19,8 @@ func (w *World) Mark(m plan.Mark, on plan.Target) {
 	if o := w.outliner; o != nil && m == coverage.DamageForbidden {
 		o.Spared = append(o.Spared, w.tape.Here())
 	}
-	for i := range w.lurking {
-		l := &w.lurking[i]
+	for i := range w.waitingFaults {
+		l := &w.waitingFaults[i]
 		if l.fault.When != m || l.left == 0 || w.now < time.Duration(l.fault.At) || w.healed {
 			continue
 		}
@@ -53,16 +53,16 @@ func (w *World) died(s *Server) {
 	if s.Disk.InFlight != nil {
 		w.Mark(coverage.DiedSaving, s.Name)
 	}
-	if s.untold {
+	if s.saveUnreported {
 		w.Mark(coverage.DiedUntold, s.Name)
 	}
-	if w.now-s.born < 200*time.Millisecond {
+	if w.now-s.startedAt < 200*time.Millisecond {
 		w.Mark(coverage.ShortLife, s.Name)
 	}
 }
 
 // markRestart records a coverage point if a restarted server is behind a majority.
-func (w *World) returned(s *Server) {
+func (w *World) markRestart(s *Server) {
 	further := 0
 	for _, o := range w.Servers {
 		if o.Up && o.Status.Raft.Last.Index > s.Disk.Last() {
@@ -73,16 +73,16 @@ func (w *World) returned(s *Server) {
 }
 
 // markResume records coverage points for the state in which a paused server resumes.
-func (w *World) woke(s *Server, inbox int) {
+func (w *World) markResume(s *Server, inbox int) {
 	if inbox > 50 {
 		w.Mark(coverage.WokeBusy, s.Name)
 	}
-	if l := w.leader(); s.led != 0 && l != nil && l != s && l.Status.Raft.Role.Term > s.led {
+	if l := w.leader(); s.pausedTerm != 0 && l != nil && l != s && l.Status.Raft.Role.Term > s.pausedTerm {
 		w.Mark(coverage.WokeDeposed, s.Name)
 	}
 }
 
-// markArrival records coverage points for a packet that is reordered, late or from an earlier incarnation.
+// arrived records coverage points for a packet that is reordered, late or from an earlier incarnation.
 func (w *World) arrived(s *Server, l *link, p *packet) {
 	if p.nth < l.latest {
 		w.Mark(coverage.Overtaken, s.Name)

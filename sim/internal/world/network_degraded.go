@@ -29,8 +29,8 @@ type conditions struct {
 }
 
 const (
-	minRetransmit = 200 * time.Millisecond // Linux's TCP adds at least this to the round trip
-	mostLosses    = 2
+	minRetransmit      = 200 * time.Millisecond // Linux's TCP adds at least this to the round trip
+	maxLossesPerPacket = 2
 )
 
 // jittered draws a duration from the top fifth of d.
@@ -87,7 +87,7 @@ func (c *conditions) linkDelay(now time.Duration, p *packet) time.Duration {
 		c.entryBytes[m.To] += dataSize(m.Entries)
 	}
 	d := *busy - now + jittered(&p.roll, c.RoundTrip/2)
-	for lost := 0; lost < mostLosses && p.roll.Ppm(c.LossPpm); lost++ {
+	for lost := 0; lost < maxLossesPerPacket && p.roll.Ppm(c.LossPpm); lost++ {
 		d += c.retransmit()
 	}
 	return d

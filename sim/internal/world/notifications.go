@@ -29,16 +29,16 @@ const (
 )
 
 // pushFailureMode is the way in which a push service fails.
-type ailment uint64
+type pushFailureMode uint64
 
 const (
-	hangs        ailment = iota // never responds
-	fails                       // responds with 500 immediately
-	throttles                   // responds with 429 and a retry delay
-	crawls                      // accepts after a long delay
-	losesAnswers                // accepts, but the response is lost
-	refusesSize                 // responds with 413, however short the request is
-	ailments
+	pushHangs          pushFailureMode = iota // never responds
+	pushFails                                 // responds with 500 immediately
+	pushThrottles                             // responds with 429 and a retry delay
+	pushIsSlow                                // accepts after a long delay
+	pushLosesResponses                        // accepts, but the response is lost
+	pushRejectsSize                           // responds with 413, however short the request is
+	pushFailureModes
 )
 
 // PushHosts returns the hosts of the simulated push services. The last two are allowed only if the push-hosts setting
@@ -57,18 +57,18 @@ const notifyDateShift = 55 * time.Second
 
 // pushServices is the state of a run's simulated push services.
 type pushServices struct {
-	on        bool
-	outages   []outage
-	forgotten []string // endpoints for which services respond with 410
-	draws     uint64
+	enabled       bool
+	outages       []pushServiceOutage
+	goneEndpoints []string // endpoints for which services respond with 410
+	draws         uint64
 }
 
-type outage struct {
-	host     string // empty means all hosts
-	endpoint string // empty means all endpoints
-	how      ailment
-	until    time.Duration
-	stays    bool // the outage continues after the fault phase
+type pushServiceOutage struct {
+	host            string // empty means all hosts
+	endpoint        string // empty means all endpoints
+	how             pushFailureMode
+	until           time.Duration
+	survivesHealing bool // the outage continues after the fault phase
 }
 
 // NotificationFaults returns the feature that makes push services fail. Only plans with subscriptions get these faults.
@@ -79,8 +79,8 @@ func NotificationFaults() Feature {
 		faults[i].Spec.Mixed = true
 	}
 	return Feature{Name: "notification faults", Mix: addNotificationFaults, Faults: faults,
-		Epilogue: &Epilogue{Due: func(w *World) bool { return w.push.on && !w.Plan.AllRules },
-			Run: (*World).drillNotifications}}
+		Epilogue: &Epilogue{Due: func(w *World) bool { return w.push.enabled && !w.Plan.AllRules },
+			Run: (*World).runNotificationScenarios}}
 }
 
 func notificationFaultTypes() []FaultType {
@@ -97,12 +97,12 @@ func notificationFaultTypes() []FaultType {
 			Longest: 4 * time.Second, Lasting: 1},
 			func(w *World, f plan.Fault) {
 				hosts := append(PushHosts(), "", "", "", "")
-				w.push.outages = append(w.push.outages, outage{host: hosts[f.Arg/uint64(ailments)%10],
-					how: ailment(f.Arg) % ailments, until: w.now + time.Duration(f.For)})
+				w.push.outages = append(w.push.outages, pushServiceOutage{host: hosts[f.Arg/uint64(pushFailureModes)%10],
+					how: pushFailureMode(f.Arg) % pushFailureModes, until: w.now + time.Duration(f.For)})
 			}},
 		{plan.FaultSpec{Kind: pushForgets, Aim: nobody}, func(w *World, f plan.Fault) {
 			if list := w.model().Subscriptions(); len(list) > 0 {
-				w.push.forgotten = append(w.push.forgotten, list[f.ID%uint64(len(list))].Endpoint)
+				w.push.goneEndpoints = append(w.push.goneEndpoints, list[f.ID%uint64(len(list))].Endpoint)
 			}
 		}},
 		{plan.FaultSpec{Kind: pushOversleep, Aim: func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
@@ -161,7 +161,7 @@ func (s *Server) oversleep(d time.Duration) {
 	healed := s.w.healed
 	w.pause(s, d)
 	s.later(d-1, "oversleep", func() {
-		if s.Paused && s.frozen == 0 && w.healed == healed {
+		if s.Paused && s.frozenAt == 0 && w.healed == healed {
 			s.Paused = false
 			s.WokeAt = w.now
 			s.trouble(0)
@@ -178,21 +178,21 @@ func (w *World) pushRoll() *plan.Roll {
 
 // giveSpareKey gives the replica a Web Push key for this incarnation.
 func (s *Server) giveSpareKey() {
-	if s.w.push.on && s.Up {
+	if s.w.push.enabled && s.Up {
 		name := fmt.Sprintf("%s.%d", s.Name, s.Life)
 		s.take(replica.SpareKey{Key: chat.PushKey{Private: "private-" + name, Public: "public-" + name}})
 	}
 }
 
 // sendNotifications starts the push requests and wall-clock reads that a step requested.
-func (s *Server) notifications(out *replica.Output) {
+func (s *Server) sendNotifications(out *replica.Output) {
 	w := s.w
 	for i := range out.Notifications {
 		n := &out.Notifications[i]
 		if w.tape.Tape != nil {
 			w.say(tape.Node(s.ID), "sends %s", describe.Notification(n))
 		}
-		done, after := w.pushAnswer(n)
+		done, after := w.pushResponse(n)
 		done.ID = n.ID
 		s.later(after, "notification-done", func() { s.take(done) })
 	}
@@ -205,31 +205,31 @@ func (s *Server) notifications(out *replica.Output) {
 
 // pushResponse returns the outcome of a push request and its latency. An endpoint that ends in "-small" accepts only
 // short requests.
-func (w *World) pushAnswer(n *replica.Notification) (replica.NotificationDone, time.Duration) {
+func (w *World) pushResponse(n *replica.Notification) (replica.NotificationDone, time.Duration) {
 	r := w.pushRoll()
 	after := r.Between(time.Millisecond, 60*time.Millisecond)
 	failed := func(why string) replica.NotificationDone {
 		return replica.NotificationDone{Outcome: replica.Failed, Why: why}
 	}
-	if how, ails := w.ailmentOf(n.Endpoint); ails {
+	if how, ails := w.pushFailureFor(n.Endpoint); ails {
 		switch how {
-		case hangs:
+		case pushHangs:
 			return failed("no answer"), n.Timeout()
-		case fails:
+		case pushFails:
 			return failed("500"), after
-		case throttles:
+		case pushThrottles:
 			return replica.NotificationDone{Outcome: replica.Failed, Why: "429",
 				RetryAfter: r.Between(0, 4*time.Second)}, after
-		case crawls:
+		case pushIsSlow:
 			after = r.Between(300*time.Millisecond, 2500*time.Millisecond)
-		case losesAnswers:
+		case pushLosesResponses:
 			return failed("the connection broke after the request"), r.Between(after, time.Second)
-		case refusesSize:
+		case pushRejectsSize:
 			return replica.NotificationDone{Outcome: replica.TooLong, Why: "413"}, after
 		}
 	}
 	switch address, _, _ := strings.Cut(n.Endpoint, "?"); {
-	case slices.Contains(w.push.forgotten, address):
+	case slices.Contains(w.push.goneEndpoints, address):
 		return replica.NotificationDone{Outcome: replica.Gone, Why: "410"}, after
 	case strings.HasSuffix(n.Endpoint, "-small") && !n.Short:
 		return replica.NotificationDone{Outcome: replica.TooLong, Why: "413"}, after
@@ -238,15 +238,15 @@ func (w *World) pushAnswer(n *replica.Notification) (replica.NotificationDone, t
 }
 
 // pushFailureFor returns the current failure mode for an endpoint, and whether there is one.
-func (w *World) ailmentOf(endpoint string) (ailment, bool) {
+func (w *World) pushFailureFor(endpoint string) (pushFailureMode, bool) {
 	for _, o := range w.push.outages {
 		hit := strings.HasPrefix(endpoint, "https://"+o.host) && (o.endpoint == "" || o.endpoint == endpoint)
-		if hit && w.now < o.until && (o.stays || !w.healed) {
+		if hit && w.now < o.until && (o.survivesHealing || !w.healed) {
 			return o.how, true
 		}
 	}
-	way, fails := w.failsFor(pushUneven, pushServesSome, uint64(ailments), endpoint)
-	return ailment(way), fails
+	way, fails := w.partialOutageFor(pushUneven, pushServesSome, uint64(pushFailureModes), endpoint)
+	return pushFailureMode(way), fails
 }
 
 // Subscription returns a subscription for an endpoint. It is valid if the cluster has a Web Push key.
@@ -259,14 +259,14 @@ func (w *World) Subscription(host, path string) chat.Subscribe {
 
 // Date returns the true wall-clock time, unaffected by clock faults, in Unix milliseconds.
 func (w *World) Date() int64 {
-	return timing.WallClockStart + w.now.Milliseconds() + int64(bit(w.push.on))*notifyDateShift.Milliseconds() +
+	return timing.WallClockStart + w.now.Milliseconds() + int64(bit(w.push.enabled))*notifyDateShift.Milliseconds() +
 		w.skippedMs
 }
 
 // withNotifications replaces a third of an epilogue's operations with ones that cause notifications, if the run has
 // push services.
 func (w *World) withNotifications(op plan.Op) plan.Op {
-	if w.push.on && w.pushRoll().UpTo(3) == 0 {
+	if w.push.enabled && w.pushRoll().UpTo(3) == 0 {
 		op.Kind = plan.DoAlert
 	}
 	return op

@@ -20,7 +20,7 @@ import (
 // which the failures have lasted.
 const longestRetryPause = 5 * time.Minute
 
-const notHanded = "a message is due and unread, and not handed to its push service"
+const notificationOverdue = "a message is due and unread, and not handed to its push service"
 
 // awaitNotifications requires all pending notifications to be sent within limit, apart from those for the service or
 // endpoint except.
@@ -32,7 +32,7 @@ func (w *World) awaitNotifications(limit time.Duration, except, since string) {
 	for end := w.now + limit; w.failure == nil && !w.atlas.excused() &&
 		owed() != ""; w.run(w.now + 100*time.Millisecond) {
 		if w.now > end && w.now > end+timeForScheduled(w.Checks.Log[logged:]) {
-			w.fail("notifications", notHanded+"\n%s\nthat is %v after %s", owed(), limit, since)
+			w.fail("notifications", notificationOverdue+"\n%s\nthat is %v after %s", owed(), limit, since)
 		}
 	}
 }
@@ -60,7 +60,7 @@ func (w *World) leadersDate() int64 {
 // settleNotifications waits for pending notifications and emails. The limit allows for the push delay, a hung request,
 // a stale wall-clock reading and the backoff.
 func (w *World) settleNotifications() {
-	if w.push.on && w.failure == nil {
+	if w.push.enabled && w.failure == nil {
 		w.awaitNotifications(time.Minute+min(w.now, longestRetryPause), "", "all has healed")
 		w.mustConverge("the last notification")
 		w.settleEmails()
@@ -78,7 +78,7 @@ func (w *World) confirmNotifications() {
 	}
 	w.queueBeforeConfirmation()
 	w.announce("an operator confirms the restore")
-	ask := w.repeating(func() { w.operate(chat.ConfirmRestore{Epoch: w.epoch}) })
+	ask := w.throttled(func() { w.operate(chat.ConfirmRestore{Epoch: w.epoch}) })
 	if !w.runUntil(time.Minute, func() bool { ask(); return !unconfirmed() }) {
 		w.fail("liveness", "a minute without faults, and the restore cannot be confirmed")
 	}
@@ -87,11 +87,11 @@ func (w *World) confirmNotifications() {
 
 // notificationLimit allows for the push delay, a second for each of three conversations, a second for a failure, and a
 // second to spare.
-const drillLimit = 6 * time.Second
+const notificationLimit = 6 * time.Second
 
 // runNotificationScenarios is the epilogue for notifications. It injects a single fault at a time, which allows short
 // deadlines.
-func (w *World) drillNotifications() {
+func (w *World) runNotificationScenarios() {
 	if w.model().PushKey(chatmodel.Now) == (chat.PushKey{}) || w.atlas.excused() {
 		return
 	}
@@ -101,10 +101,10 @@ func (w *World) drillNotifications() {
 		w.push.outages = nil
 	}()
 	w.Plan.Network = plan.PlainNetwork()
-	w.Plan.Knobs = plainReplicas(&saved.Knobs)
+	w.Plan.Knobs = plainReplicaKnobs(&saved.Knobs)
 	w.Plan.Network.Streams = true
 	w.restartAll() // discard any backoff from earlier failures
-	devices := w.subscribeForDrill()
+	devices := w.subscribeDevices()
 	drills := []func([]*chatmodel.Device){
 		w.editAfterFailure, w.hangOneService, w.killBeforeNotifying, w.oversleepBeforeNotifying, w.failOneEndpoint,
 	}
@@ -119,7 +119,7 @@ func (w *World) drillNotifications() {
 func (w *World) editAfterFailure(devices []*chatmodel.Device) {
 	w.announce("all push services fail for a moment")
 	w.writeToAll(devices[:1], 1)
-	w.push.outages = []outage{{how: fails, until: w.now + 1400*time.Millisecond, stays: true}}
+	w.push.outages = []pushServiceOutage{{how: pushFails, until: w.now + 1400*time.Millisecond, survivesHealing: true}}
 	w.run(w.push.outages[0].until)
 	var orders []crowd.Order
 	for _, d := range devices[1:] {
@@ -132,8 +132,8 @@ func (w *World) editAfterFailure(devices []*chatmodel.Device) {
 			}
 		}
 	}
-	w.commitForDrill(orders[max(0, len(orders)-len(devices)):])
-	w.awaitNotifications(drillLimit, "", "the push services are back")
+	w.commitOrders(orders[max(0, len(orders)-len(devices)):])
+	w.awaitNotifications(notificationLimit, "", "the push services are back")
 }
 
 // hangOneService makes every user message every other while one push service hangs. The other services must not be
@@ -141,9 +141,9 @@ func (w *World) editAfterFailure(devices []*chatmodel.Device) {
 func (w *World) hangOneService(devices []*chatmodel.Device) {
 	host := PushHosts()[0]
 	w.announce("one push service never answers")
-	w.push.outages = []outage{{host: host, how: hangs, until: w.now + time.Hour, stays: true}}
+	w.push.outages = []pushServiceOutage{{host: host, how: pushHangs, until: w.now + time.Hour, survivesHealing: true}}
 	w.writeToAll(devices, 1)
-	w.awaitNotifications(drillLimit, w.model().Service("https://"+host+"/", chatmodel.Now).Name,
+	w.awaitNotifications(notificationLimit, w.model().Service("https://"+host+"/", chatmodel.Now).Name,
 		"it was written, while only another service hangs")
 }
 
@@ -155,7 +155,7 @@ func (w *World) killBeforeNotifying(devices []*chatmodel.Device) {
 		w.announce("the push service is back, and the leader dies")
 		w.push.outages = nil
 		w.kill(w.leader(), 100*time.Millisecond)
-		w.awaitNotifications(drillLimit, "", "the leader has died")
+		w.awaitNotifications(notificationLimit, "", "the leader has died")
 	}
 }
 
@@ -167,22 +167,22 @@ func (w *World) oversleepBeforeNotifying(devices []*chatmodel.Device) {
 		orders = append(orders, crowd.Order{Device: d.ID,
 			Command: chat.SetNotify{Parts: chat.NotifyText, Settings: chat.NotifySettings{HideText: true}}})
 	}
-	w.commitForDrill(orders)
+	w.commitOrders(orders)
 	w.writeToAll(devices[:1], 1)
 	if w.failure == nil {
 		nap := time.Duration(2+w.Plan.Seed%4) * time.Second / 2
 		w.announce("the leader oversleeps")
 		w.leader().oversleep(nap)
 		w.run(w.now + nap)
-		w.awaitNotifications(drillLimit, "", "the leader has overslept")
+		w.awaitNotifications(notificationLimit, "", "the leader has overslept")
 	}
 }
 
 // subscribeDevices subscribes up to four devices, alternating between two services, and clears their notification
 // pauses.
-func (w *World) subscribeForDrill() (devices []*chatmodel.Device) {
+func (w *World) subscribeDevices() (devices []*chatmodel.Device) {
 	for _, set := range []chat.Set{{Name: "push", Value: "on"}, {Name: "push-delay", Value: "1s"}} {
-		w.commitForDrill([]crowd.Order{{Query: replica.Operate{Command: set}}})
+		w.commitOrders([]crowd.Order{{Query: replica.Operate{Command: set}}})
 	}
 	var orders []crowd.Order
 	for _, open := range w.Checks.Ledger.Open(0) {
@@ -193,7 +193,7 @@ func (w *World) subscribeForDrill() (devices []*chatmodel.Device) {
 			devices = append(devices, d)
 		}
 	}
-	w.commitForDrill(orders)
+	w.commitOrders(orders)
 	return devices
 }
 
@@ -210,14 +210,14 @@ func (w *World) writeToAll(devices []*chatmodel.Device, messages int) {
 			}
 		}
 	}
-	w.commitForDrill(orders)
+	w.commitOrders(orders)
 }
 
 // commitOrders waits for a stable leader, sends it the orders and waits for its responses.
-func (w *World) commitForDrill(orders []crowd.Order) {
+func (w *World) commitOrders(orders []crowd.Order) {
 	w.runUntil(time.Minute, func() bool { s := w.leader(); return s != nil && w.now > s.won+timing.PreferWithin })
 	if w.calm() {
-		(&crowdCluster{w: w}).give(w.leader(), orders)
+		(&crowdCluster{w: w}).sendOrders(w.leader(), orders)
 		w.calm()
 	}
 }

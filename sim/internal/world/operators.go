@@ -21,7 +21,7 @@ import (
 func MemberChanges() Feature {
 	early := func(args ...uint64) func(*plan.Roll, *plan.Plan, *plan.Fault) {
 		return func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
-			someServer(r, p, f)
+			aimServerOrRole(r, p, f)
 			if r.UpTo(4) == 0 {
 				f.On = plan.TheLeader
 			}
@@ -43,19 +43,19 @@ func MemberChanges() Feature {
 			(*World).replaceServer},
 		{plan.FaultSpec{Kind: plan.RemoveServer, Changes: true, Few: true, Aim: early(0, 0, 1, 1, 2, 2, 3)},
 			(*World).removeServer},
-		{plan.FaultSpec{Kind: plan.MoveServer, Changes: true, Aim: someServersToMove}, (*World).moveServer},
-		{plan.FaultSpec{Kind: plan.LeadServer, Changes: true, Aim: aServer}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.MoveServer, Changes: true, Aim: aimServersToMove}, (*World).moveServer},
+		{plan.FaultSpec{Kind: plan.LeadServer, Changes: true, Aim: aimRandomServer}, func(w *World, f plan.Fault) {
 			w.request(f, replica.Change{Kind: replica.Lead, IDs: []raft.ID{w.serverOf(f).ID}}, nil)
 		}},
-		{plan.FaultSpec{Kind: plan.CrashInChange, Changes: true, Aim: betweenSteps}, (*World).strikeCrash},
-		{plan.FaultSpec{Kind: plan.IsolateInChange, Changes: true, Aim: betweenSteps}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.CrashInChange, Changes: true, Aim: aimBetweenChangeSteps}, (*World).injectCrash},
+		{plan.FaultSpec{Kind: plan.IsolateInChange, Changes: true, Aim: aimBetweenChangeSteps}, func(w *World, f plan.Fault) {
 			w.isolate(w.serverOf(f), f)
 		}},
 	}}
 }
 
 // aimBetweenChangeSteps targets a leader that has just appended a configuration.
-func betweenSteps(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
+func aimBetweenChangeSteps(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 	f.On = plan.ThatOne
 	f.At = 0
 	f.Nth = r.LogUpTo(3)
@@ -79,19 +79,19 @@ type operators struct {
 
 // changeRequest is a membership command that an operator retries.
 type changeRequest struct {
-	change  replica.Change
-	then    func(*raft.Members) // called when the change takes effect; may be nil
-	refused func()              // called when the change is rejected; may be nil
-	dateMs  int64               // if non-zero, overrides the server's wall clock during the call
-	calls   []uint64
-	last    replica.Reply // the last response that gave a reason for failing
+	change     replica.Change
+	onApplied  func(*raft.Members) // called when the change takes effect; may be nil
+	onRejected func()              // called when the change is rejected; may be nil
+	dateMs     int64               // if non-zero, overrides the server's wall clock during the call
+	calls      []uint64
+	last       replica.Reply // the last response that gave a reason for failing
 }
 
-const askChangeEvery = 100 * time.Millisecond
+const changeRetryInterval = 100 * time.Millisecond
 
 func (w *World) request(f plan.Fault, c replica.Change, then func(*raft.Members)) *changeRequest {
 	o := &w.operators
-	q := &changeRequest{change: c, then: then}
+	q := &changeRequest{change: c, onApplied: then}
 	o.open = append(o.open, q)
 	o.count++
 	r := w.dice.Roll(lifePurpose, plan.HashText("change")^f.ID<<16^o.count)
@@ -106,7 +106,7 @@ func (w *World) request(f plan.Fault, c replica.Change, then func(*raft.Members)
 		if !slices.Contains(o.open, q) {
 			return
 		}
-		w.After(askChangeEvery, "change", f.ID, again)
+		w.After(changeRetryInterval, "change", f.ID, again)
 		running := w.those(func(s *Server) bool {
 			takesChanges := s.Up && !s.Older && !s.Paused
 			return takesChanges && (!o.timed || (s.member() && s.Status.Raft.Role.Leader != 0))
@@ -166,11 +166,11 @@ func (w *World) answerOperators(s *Server) {
 		switch q := o.open[at]; {
 		case r.Class == session.Applied || r.Class == session.Rejected:
 			o.end(q)
-			if r.Class == session.Applied && q.then != nil && w.failure == nil {
-				q.then(w.Checks.MembersAt(r.Pos.Index))
+			if r.Class == session.Applied && q.onApplied != nil && w.failure == nil {
+				q.onApplied(w.Checks.MembersAt(r.Pos.Index))
 			}
-			if r.Class == session.Rejected && q.refused != nil {
-				q.refused()
+			if r.Class == session.Rejected && q.onRejected != nil {
+				q.onRejected()
 			}
 		case r.Why != "":
 			q.last = *r
@@ -188,7 +188,7 @@ func (w *World) invite(f plan.Fault, insteadOf raft.ID, n int) {
 		return
 	}
 	w.operators.spares += n
-	token := w.token(time.Hour, insteadOf, n)
+	token := w.newJoinToken(time.Hour, insteadOf, n)
 	w.request(f, token, func(*raft.Members) {
 		for range n {
 			join := w.newMachine(token)
@@ -241,10 +241,10 @@ func (w *World) removeServer(f plan.Fault) {
 		if f.Arg == 2 {
 			w.isolate(s, f)
 		} else {
-			w.fill(plan.Fault{ID: f.ID, On: s.Name, For: f.For, Arg: hardSpace - 1})
+			w.fillDisk(plan.Fault{ID: f.ID, On: s.Name, For: f.For, Arg: hardSpace - 1})
 		}
 	}
-	w.beforeHealing(2*timing.ElectionBase, f, func() { w.remove(f, ids...) })
+	w.afterUnlessHealed(2*timing.ElectionBase, f, func() { w.remove(f, ids...) })
 }
 
 func (w *World) remove(f plan.Fault, ids ...raft.ID) {
@@ -255,8 +255,8 @@ func (w *World) remove(f plan.Fault, ids ...raft.ID) {
 }
 
 // aimServersToMove targets a server, or several together in one fault of three.
-func someServersToMove(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
-	someServer(r, p, f)
+func aimServersToMove(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	aimServerOrRole(r, p, f)
 	if f.ID%3 == 0 {
 		f.Arg = f.ID / 3 % uint64(p.Voters)
 	}
@@ -284,7 +284,7 @@ func (w *World) finishChanges() {
 	}
 	w.Checks.Looked("liveness")
 	before := w.Checks.Members()
-	giveUp := w.repeating(w.giveUpFiles)
+	giveUp := w.throttled(w.giveUpFiles)
 	if !w.runUntil(changeLimit, func() bool { giveUp(); return w.atlas.excused() || w.unfinishedChange() == "" }) {
 		w.fail("liveness", "a change of members does not end in %v, with %s: %s",
 			changeLimit, w.wrong(), w.unfinishedChange())
@@ -297,7 +297,7 @@ func (w *World) finishChanges() {
 func (w *World) unfinishedChange() string {
 	c := w.Checks.Members()
 	working := slices.DeleteFunc(w.core(), func(s *Server) bool { return w.atlas.broken(s) })
-	mayWait := w.Checks.Level() < chat.Members && w.upgrades() && len(working) < len(c.Servers)
+	mayWait := w.Checks.Level() < chat.Members && w.hasMixedVersions() && len(working) < len(c.Servers)
 	for _, q := range w.operators.open {
 		// A change may wait only for an absent member that hasn't reported its version.
 		if !mayWait || q.last.Code != string(replica.OlderServer) {
@@ -312,7 +312,7 @@ func (w *World) unfinishedChange() string {
 		if s.Halted == notJoined && s.ID < c.Next {
 			return fmt.Sprintf("n%d is admitted, and has not started", s.ID)
 		}
-		if s.Up && !s.member() && w.exiles == (exiles{}) && slices.ContainsFunc(working, s.finds) {
+		if s.Up && !s.member() && w.exiles == (exiles{}) && slices.ContainsFunc(working, s.canDial) {
 			return fmt.Sprintf("n%d was removed, and runs on", s.ID)
 		}
 	}
@@ -336,7 +336,7 @@ func (w *World) unfinishedChange() string {
 
 // handleNewConfigs reacts to newly committed configurations. configs[0] is the one that preceded them. A new server
 // that is promoted or removed asks to join again, as if it had lost its directory but kept its token and key.
-func (w *World) followConfigs(configs []*raft.Members) {
+func (w *World) handleNewConfigs(configs []*raft.Members) {
 	for i, to := range configs[1:] {
 		from := configs[i]
 		if to.Next > from.Next {

@@ -28,10 +28,10 @@ const (
 	addressOfMember
 	addressOfReplaced // this one is valid
 	unknownToken
-	leadByAnybody  // including a learner, or a server that is being removed
-	removeStranger // remove an unknown or already removed server together with a member
+	transferToAnyServer // including a learner, or a server that is being removed
+	removeNonMember     // remove an unknown or already removed server together with a member
 	tooManyTokens
-	mistakes
+	mistakeKinds
 )
 
 // WrongJoins returns the feature that injects failed joins and other operator mistakes.
@@ -43,7 +43,7 @@ func WrongJoins() Feature {
 		}
 	}
 	aMistake := func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
-		someServer(r, p, f)
+		aimServerOrRole(r, p, f)
 		if r.UpTo(3) > 0 {
 			moments := []plan.Mark{coverage.NewcomerStarts, coverage.NewcomerStarts, coverage.TransferBegun,
 				coverage.JointAppended}
@@ -52,7 +52,7 @@ func WrongJoins() Feature {
 			f.Nth = r.LogUpTo(3)
 			f.At = 0
 		}
-		f.Arg = uint64(r.UpTo(2*mistakes-1) % mistakes) // the last kind is slow, so it is half as frequent
+		f.Arg = uint64(r.UpTo(2*mistakeKinds-1) % mistakeKinds) // the last kind is slow, so it is half as frequent
 	}
 	aNewcomer := func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 		f.On = plan.ThatOne
@@ -64,7 +64,7 @@ func WrongJoins() Feature {
 		{plan.FaultSpec{Kind: plan.LateJoin, Changes: true, Few: true, Shortest: 300 * time.Millisecond,
 			Aim: withArg(5)}, (*World).joinLate},
 		{plan.FaultSpec{Kind: plan.OlderJoin, Changes: true, Few: true, Aim: withArg(6)}, (*World).joinOlder},
-		{plan.FaultSpec{Kind: plan.WrongChange, Changes: true, Times: 2, Aim: aMistake}, (*World).askWrongly},
+		{plan.FaultSpec{Kind: plan.WrongChange, Changes: true, Times: 2, Aim: aMistake}, (*World).makeOperatorMistake},
 		{plan.FaultSpec{Kind: plan.LostNewcomer, Changes: true, Few: true, Chance: 300_000, Shortest: time.Second,
 			Aim: aNewcomer}, func(w *World, f plan.Fault) {
 			s := w.serverOf(f)
@@ -75,7 +75,7 @@ func WrongJoins() Feature {
 }
 
 // newJoinToken returns the change that creates a unique join token.
-func (w *World) token(life time.Duration, insteadOf raft.ID, uses int) replica.Change {
+func (w *World) newJoinToken(life time.Duration, insteadOf raft.ID, uses int) replica.Change {
 	w.operators.tokens++
 	t := raft.Ticket{UntilMs: timing.WallClockStart + (w.now + life).Milliseconds(),
 		InsteadOf: insteadOf, Uses: uint8(uses)}
@@ -87,7 +87,7 @@ func (w *World) token(life time.Duration, insteadOf raft.ID, uses int) replica.C
 func (w *World) newMachine(token replica.Change) replica.Change {
 	w.operators.machines++
 	return replica.Change{Kind: replica.Join, Ticket: raft.Ticket{Hash: token.Ticket.Hash}, Level: chat.NewestLevel,
-		Server: machineNumber(w.Plan.Voters + w.operators.machines)}
+		Server: machineIdentity(w.Plan.Voters + w.operators.machines)}
 }
 
 // join retries a join request until it is accepted or rejected, and starts the machine if it is accepted.
@@ -118,7 +118,7 @@ func (w *World) startNewcomer(c *raft.Members, join *replica.Change) {
 // later retry rejected.
 func (w *World) admit(c *raft.Members, id raft.ID) {
 	key := c.Server(id).Key
-	w.After(4*askChangeEvery, "admitted", uint64(id), func() {
+	w.After(4*changeRetryInterval, "admitted", uint64(id), func() {
 		if w.server(id).Halted != notJoined {
 			return
 		}
@@ -153,7 +153,7 @@ func (w *World) noMachineFor(s *Server, in replica.Input) bool {
 }
 
 // afterUnlessHealed calls do after d, unless the fault phase is over by then.
-func (w *World) beforeHealing(d time.Duration, f plan.Fault, do func()) {
+func (w *World) afterUnlessHealed(d time.Duration, f plan.Fault, do func()) {
 	w.After(d, "change", f.ID, func() {
 		if !w.healed {
 			do()
@@ -168,7 +168,7 @@ func (w *World) joinLate(f plan.Fault) {
 		life = time.Duration(f.For)
 		wait = time.Duration(f.For)
 	}
-	token := w.token(life, 0, 1)
+	token := w.newJoinToken(life, 0, 1)
 	if f.Arg >= 2 {
 		w.request(f, token, func(*raft.Members) {
 			w.join(f, w.newMachine(token)).dateMs = token.Ticket.UntilMs + int64(f.Arg%3) - 1
@@ -176,12 +176,12 @@ func (w *World) joinLate(f plan.Fault) {
 		return
 	}
 	w.request(f, token, nil)
-	w.beforeHealing(wait, f, func() { w.join(f, w.newMachine(token)) })
+	w.afterUnlessHealed(wait, f, func() { w.join(f, w.newMachine(token)) })
 }
 
 // joinOlder joins a server with an older version. If it is rejected, it is upgraded and retries with the same token.
 func (w *World) joinOlder(f plan.Fault) {
-	token := w.token(time.Hour, 0, 1)
+	token := w.newJoinToken(time.Hour, 0, 1)
 	w.request(f, token, func(*raft.Members) {
 		join := w.newMachine(token)
 		older := join
@@ -193,12 +193,12 @@ func (w *World) joinOlder(f plan.Fault) {
 					lead.ask(replica.Call{Query: older})
 				}
 			}
-			w.join(f, older).refused = func() { w.join(f, join) }
+			w.join(f, older).onRejected = func() { w.join(f, join) }
 		})
 	})
 }
 
-func (w *World) askWrongly(f plan.Fault) {
+func (w *World) makeOperatorMistake(f plan.Fault) {
 	s := w.serverOf(f)
 	r := w.dice.Roll(lifePurpose, plan.HashText("wrong change")^f.ID)
 	earlier := replica.Change{}
@@ -208,7 +208,7 @@ func (w *World) askWrongly(f plan.Fault) {
 		earlier = joins[len(joins)-r.LogUpTo(len(joins))]
 	}
 	withToken := func(mistake func(*raft.Server)) {
-		token := w.token(time.Hour, 0, 1)
+		token := w.newJoinToken(time.Hour, 0, 1)
 		w.request(f, token, func(*raft.Members) {
 			join := w.newMachine(token)
 			mistake(&join.Server)
@@ -231,10 +231,10 @@ func (w *World) askWrongly(f plan.Fault) {
 	case addressOfReplaced:
 		w.replaceWith(f, s, s.ID)
 	case unknownToken:
-		w.join(f, w.newMachine(w.token(time.Hour, 0, 1)))
-	case leadByAnybody:
+		w.join(f, w.newMachine(w.newJoinToken(time.Hour, 0, 1)))
+	case transferToAnyServer:
 		w.request(f, replica.Change{Kind: replica.Lead, IDs: []raft.ID{s.ID}}, nil)
-	case removeStranger:
+	case removeNonMember:
 		other := raft.ID(plan.MaxMachines + 1)
 		if gone := w.those(func(o *Server) bool { return o.Halted == wasRemoved }); gone != 0 {
 			other = gone.IDs()[0]
@@ -248,7 +248,7 @@ func (w *World) askWrongly(f plan.Fault) {
 // replaceWith replaces a server with a machine at the address of member addressOf, or at a new address if that is 0.
 func (w *World) replaceWith(f plan.Fault, old *Server, addressOf raft.ID) {
 	w.operators.replacing = append(w.operators.replacing, old.ID)
-	token := w.token(time.Hour, old.ID, 1)
+	token := w.newJoinToken(time.Hour, old.ID, 1)
 	w.request(f, token, func(*raft.Members) {
 		join := w.newMachine(token)
 		if addressOf != 0 {
@@ -261,12 +261,12 @@ func (w *World) replaceWith(f plan.Fault, old *Server, addressOf raft.ID) {
 // inviteMany creates n unused join tokens in sequence.
 func (w *World) inviteMany(f plan.Fault, n int) {
 	if n > 0 && !w.healed {
-		w.request(f, w.token(time.Hour, 0, 1), func(*raft.Members) { w.inviteMany(f, n-1) })
+		w.request(f, w.newJoinToken(time.Hour, 0, 1), func(*raft.Members) { w.inviteMany(f, n-1) })
 	}
 }
 
 // machineIdentity returns the initial address and the key of machine n. The cluster assigns a spare's ID.
-func machineNumber(n int) raft.Server {
+func machineIdentity(n int) raft.Server {
 	s := raft.Server{Address: fmt.Sprintf("host%d:2056", n)}
 	binary.BigEndian.PutUint64(s.Key[:], uint64(n))
 	return s

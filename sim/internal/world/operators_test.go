@@ -92,7 +92,7 @@ func TestChangesAreTimedWithoutOpenDevices(t *testing.T) {
 	p.Spares = 2
 	p.Faults = []plan.Fault{{ID: 1, Kind: plan.TimedChanges}}
 	w := start(p)
-	w.dismiss()
+	w.stopClients()
 	w.timeChanges()
 	if w.failure != nil || !slices.ContainsFunc(w.Checks.Log, isVoid) {
 		t.Errorf("no write was timed among %d entries; failure: %v", len(w.Checks.Log), w.failure)

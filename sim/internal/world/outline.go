@@ -46,7 +46,7 @@ func newOutliner(w *World) *outliner {
 	return &outliner{Outline: tape.OutlineOf(w.tape.Tape), w: w, byPending: map[*pending]*tape.Call{},
 		byNumber: map[commandNumber]*tape.Call{}, byEntry: map[uint64]*tape.Call{},
 		attempts: map[attemptKey]attemptOfCall{},
-		logs:     logTracker{places: map[raft.Mark]int{}}}
+		logs:     logTracker{entryIndexes: map[raft.Mark]int{}}}
 }
 
 // phase records the start of a phase.
@@ -186,7 +186,7 @@ func (o *outliner) callOf(c *Client, id, dseq uint64, command []byte) *tape.Call
 	if e := c.open[id]; o.byPending[e] != nil || (e != nil && e.burns) {
 		return o.byPending[e]
 	}
-	return o.byPending[c.errand(dseq, command)]
+	return o.byPending[c.findPending(dseq, command)]
 }
 
 func (o *outliner) attempt(c *Client, s *session.ClientSend) {

@@ -14,14 +14,14 @@ import (
 
 // logTracker remembers the log states that the outline already contains.
 type logTracker struct {
-	last   [plan.MaxMachines + 1]tape.LogChange // the last recorded state of each server's log
-	places map[raft.Mark]int                    // indexes into Logs.Entries
+	last         [plan.MaxMachines + 1]tape.LogChange // the last recorded state of each server's log
+	entryIndexes map[raft.Mark]int                    // indexes into Logs.Entries
 }
 
 // noteLog records a server's log, if the current step changed it.
 func (o *outliner) noteLog(s *Server) {
 	compacted, last := s.logBounds()
-	now := tape.LogState{Last: o.placeOfEntry(s, last), Compacted: compacted, Durable: s.durableThrough()}
+	now := tape.LogState{Last: o.findOrAddEntry(s, last), Compacted: compacted, Durable: s.durableThrough()}
 	if s.Up {
 		now.Commit = s.Status.Raft.Commit
 	}
@@ -34,13 +34,13 @@ func (o *outliner) noteLog(s *Server) {
 
 // findOrAddEntry returns the outline's index for an entry of a server's log. It adds the entry and its predecessors if
 // they are new.
-func (o *outliner) placeOfEntry(s *Server, index raft.Index) int {
+func (o *outliner) findOrAddEntry(s *Server, index raft.Index) int {
 	compacted, _ := s.logBounds()
 	place := -1
 	var added []raft.Mark
 	for i := index; i >= max(compacted, 1); i-- {
 		mark := s.logMark(i)
-		if known, ok := o.logs.places[mark]; ok {
+		if known, ok := o.logs.entryIndexes[mark]; ok {
 			place = known
 			break
 		}
@@ -53,7 +53,7 @@ func (o *outliner) placeOfEntry(s *Server, index raft.Index) int {
 			entry.Call = o.callIn(&e)
 		}
 		place = len(o.Logs.Entries)
-		o.logs.places[mark] = place
+		o.logs.entryIndexes[mark] = place
 		o.Logs.Entries = append(o.Logs.Entries, entry)
 	}
 	return place

@@ -25,12 +25,12 @@ func PostMarks() []plan.Mark { return []plan.Mark{postMoved, postDouble} }
 
 // AimAtPosts adds faults that crash or isolate the leader just after a post commits, before all servers know that.
 func AimAtPosts(p *plan.Plan, r *plan.Roll) {
-	aimAtLeader(p, r, coverage.HookPosted, coverage.HookPosted, coverage.BotPosted, coverage.BotCommanded)
+	addLeaderFaultsAt(p, r, coverage.HookPosted, coverage.HookPosted, coverage.BotPosted, coverage.BotCommanded)
 }
 
 // addLeaderFaultsAt adds faults that crash or isolate the leader at the given coverage points. Reaching those takes
 // many consecutive commits, so half of the plans lose most of their other faults.
-func aimAtLeader(p *plan.Plan, r *plan.Roll, marks ...plan.Mark) {
+func addLeaderFaultsAt(p *plan.Plan, r *plan.Roll, marks ...plan.Mark) {
 	if r.UpTo(2) == 0 {
 		dropMostFaults(p, r)
 	}
@@ -48,7 +48,7 @@ func aimAtLeader(p *plan.Plan, r *plan.Roll, marks ...plan.Mark) {
 }
 
 // newDevicelessTransfer returns a transfer whose calls carry no device.
-func (c *Client) newShellTransfer(r *plan.Roll) *transfer {
+func (c *Client) newDevicelessTransfer(r *plan.Roll) *transfer {
 	t := c.newTransfer(r)
 	t.call = replica.Call{Origin: string(c.Name)}
 	t.end = func(*chat.File) {}
@@ -83,7 +83,7 @@ func (c *Client) PostAgain(r *plan.Roll) bool {
 }
 
 func (c *Client) post(r *plan.Roll, q replica.Post, hasKey bool) {
-	t := c.newShellTransfer(r)
+	t := c.newDevicelessTransfer(r)
 	t.begin = func() {
 		attempt := q
 		if !hasKey && t.tries > 1 {
@@ -92,10 +92,10 @@ func (c *Client) post(r *plan.Roll, q replica.Post, hasKey bool) {
 		}
 		t.ask(attempt, func(*replica.Reply) { c.World.MarkIf(t.tries > 1, postMoved, t.s.Name) })
 	}
-	t.move()
+	t.tryAnotherServer()
 }
 
 // AskByToken is like AskAside, but authenticates with a bot token. The read is stale, as in the Web API.
 func (c *Client) AskByToken(r *plan.Roll, hash chat.InviteHash, q replica.Query) {
-	c.aside(r.UpTo(len(c.World.Servers)), replica.Call{Token: session.Token(hash), Bot: true, Stale: true, Query: q})
+	c.sendUnmanaged(r.UpTo(len(c.World.Servers)), replica.Call{Token: session.Token(hash), Bot: true, Stale: true, Query: q})
 }

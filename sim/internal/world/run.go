@@ -23,7 +23,7 @@ func (w *World) Live() {
 		switch broken := recover().(type) {
 		case nil:
 		case string:
-			w.autopsy()
+			w.checkPanickedServer()
 			w.fail("invariant", "%s", broken)
 		default:
 			panic(broken)
@@ -31,8 +31,8 @@ func (w *World) Live() {
 	}()
 	defer w.outliner.endStep()
 	w.outliner.phase("chaos")
-	if w.underLoad != nil {
-		w.underLoad.Run()
+	if w.loadCluster != nil {
+		w.loadCluster.Run()
 		return
 	}
 	w.run(time.Duration(w.Plan.Chaos))
@@ -88,25 +88,25 @@ func (w *World) statistics() result.Stats {
 
 // Result checks the history and returns the outcome of the run.
 func (w *World) Result() result.Result {
-	if w.underLoad != nil {
+	if w.loadCluster != nil {
 		return w.loadResult()
 	}
 	w.trace.end(w)
 	r := result.Result{Plan: w.Plan, Pinned: w.Plan, Trace: uint64(w.trace)}
 	r.Pinned.Faults = w.pinned
-	r.Pinned.Unstruck = w.unstruckKinds()
+	r.Pinned.Unstruck = w.uninjectedKinds()
 	result.SetSkipped(&r, w.skipped)
-	pinExiles(&r.Pinned, w.banished)
+	pinExiles(&r.Pinned, w.exilesByPhase)
 	for _, c := range w.Clients[:w.Plan.Clients] {
 		r.Begun = append(r.Begun, min(c.item, len(w.Plan.Script(c.Number))))
 	}
-	r.History = w.judge(&r)
+	r.History = w.checkHistory(&r)
 	w.stats.Porcupine = w.askPorcupine(r.History)
-	if failed := w.judgeEpilogue(); failed != nil {
+	if failed := w.checkEpilogueHistories(); failed != nil {
 		r.History = failed
 		r.Report = lin.Report{}
 	}
-	w.notePast(r.History)
+	w.recordFailureContext(r.History)
 	r.Stats = w.statistics()
 	r.Failure = w.failure
 	if f := r.Failure; f != nil && f.Checker == stopped {
@@ -133,11 +133,11 @@ func (w *World) recover() {
 	w.finishChanges()
 	w.Checks.Looked("liveness")
 	if !w.awaitClients() {
-		w.fail("liveness", "stuck after all healed: %s", w.unfinished())
+		w.fail("liveness", "stuck after all healed: %s", w.describeUnfinished())
 		return
 	}
-	if !w.runUntil(60*time.Second, func() bool { return w.outdated() == "" }) {
-		w.fail("levels", "a minute after all run the new version: %s", w.outdated())
+	if !w.runUntil(60*time.Second, func() bool { return w.describeOutdated() == "" }) {
+		w.fail("levels", "a minute after all run the new version: %s", w.describeOutdated())
 		return
 	}
 	w.settleImports()
@@ -164,14 +164,14 @@ func (w *World) recover() {
 	w.settleFiles()
 	w.settleNotifications()
 	w.Checks.Settled()
-	w.settledOwn()
+	w.runCustomFinalChecks()
 }
 
 // Limits on how long clients may make no progress after all faults have healed. stuckLimit applies while other activity
 // could explain the delay, and idleLimit applies otherwise.
 const (
 	stuckLimit = 2 * time.Minute
-	stillLimit = 30 * time.Second
+	idleLimit  = 30 * time.Second
 )
 
 // awaitClients runs until all clients have finished. It returns false if they are stuck.
@@ -201,7 +201,7 @@ func (w *World) awaitClients() bool {
 		if resting { // a handwritten plan may have a long pause
 			limit *= 2
 		}
-		return w.now-doneAt > limit || w.now-max(doneAt, movedAt, w.lastHeldUp) > stillLimit
+		return w.now-doneAt > limit || w.now-max(doneAt, movedAt, w.lastHeldUp) > idleLimit
 	}
 	return w.runUntil(time.Duration(plan.MaxChaos), func() bool { return w.finished() || stuck() }) && w.finished()
 }
@@ -240,7 +240,7 @@ func (w *World) done() uint64 {
 }
 
 // describeUnfinished describes a client that hasn't finished, or returns "".
-func (w *World) unfinished() string {
+func (w *World) describeUnfinished() string {
 	if w.atlas.excused() {
 		return ""
 	}
@@ -266,7 +266,7 @@ func (w *World) behind() string {
 		return "nobody leads"
 	}
 	for _, c := range w.Clients {
-		if !c.member || c.feed.over {
+		if !c.member || c.feed.ended {
 			continue
 		}
 		a, _ := s.Machine.Chat().Attach(chat.DeviceID(c.dev.id))
@@ -293,10 +293,10 @@ func (w *World) finalReads() {
 		if !c.member || c.machine.Stopped() != "" {
 			continue
 		}
-		c.readAll(c.everything())
+		c.readAll(c.finalReads())
 	}
 	if !w.runUntil(60*time.Second, w.finished) {
-		w.fail("liveness", "the final reads: %s", w.unfinished())
+		w.fail("liveness", "the final reads: %s", w.describeUnfinished())
 	}
 }
 
@@ -329,22 +329,22 @@ func (w *World) close() {
 
 // crossCheckBudget is the linearizability search budget when log positions already decide the history, so that the
 // search only cross-checks the checker. The few searches that need more would take a fifth of total run time.
-const secondOpinion = 50_000
+const crossCheckBudget = 50_000
 
 // checkHistory closes the history, checks that it is linearizable and returns it.
-func (w *World) judge(r *result.Result) *lin.History {
+func (w *World) checkHistory(r *result.Result) *lin.History {
 	w.close()
 	h := &w.history.h
 	h.Meta = w.meta()
 	if w.failure != nil {
-		w.askFurther(h)
+		w.checkHistoryAfterHalt(h)
 		return h
 	}
 	w.Checks.Looked("history")
 	blind := slices.Contains(w.without, check.Certificate)
 	options := lin.Options{Certificate: !blind, Search: blind || w.Plan.Search}
 	if !blind && w.Plan.Search {
-		options.Budget = secondOpinion
+		options.Budget = crossCheckBudget
 	}
 	r.Report = lin.Check(h, options)
 	r.Vacuous = result.IsVacuous(&r.Report)
@@ -400,8 +400,8 @@ func (w *World) old() int {
 // its state first, and the linearizability checker inspects what clients saw.
 
 // checkPanickedServer runs the checkers on a replica that panicked during a step.
-func (w *World) autopsy() {
-	if s := w.acting; s != nil && w.failure == nil {
+func (w *World) checkPanickedServer() {
+	if s := w.steppingServer; s != nil && w.failure == nil {
 		s.Status = s.Machine.Status()
 		w.Checks.Panicked(&s.Server)
 	}
@@ -409,7 +409,7 @@ func (w *World) autopsy() {
 
 // checkHistoryAfterHalt checks the history after a replica halted or panicked, and reports a violation there as the
 // primary failure.
-func (w *World) askFurther(h *lin.History) {
+func (w *World) checkHistoryAfterHalt(h *lin.History) {
 	f := w.failure
 	if f.Checker != "halt" && f.Checker != "invariant" {
 		return

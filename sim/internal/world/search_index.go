@@ -8,7 +8,7 @@ import (
 // runSearches simulates the worst possible search index. It returns the newest messages regardless of their text and
 // permissions, and occasionally an entry that isn't a message. A quarter of its results lag, and some stop early or
 // report that the index is being built. It also consumes the long responses of calls that have no connection.
-func (s *Server) searches(out *replica.Output) {
+func (s *Server) runSearches(out *replica.Output) {
 	for _, m := range out.Matches {
 		answer := replica.Matched{ID: m.ID, Indexed: m.Through}
 		if m.ID%4 == 0 {

@@ -26,56 +26,56 @@ type Server struct {
 	view.Server
 	view    *raft.Members // the newest committed configuration that it knows; nil until it has joined
 	was     raft.Status   // the Raft status before the last step
-	contact keptContact
+	contact majorityContact
 	exports exportPause
 
-	installed []installation // snapshots installed by all incarnations
+	installed []installedSnapshot // snapshots installed by all incarnations
 
-	frozen    time.Duration   // when the monotonic clock stopped; 0 if it is running
-	inbox     []replica.Input // inputs that arrived during a pause
-	clock     clock
-	wall      wall
-	deadline  time.Duration // the replica's next deadline, as of its last step
-	tickAt    time.Duration // local time of the currently scheduled tick
-	ticks     uint64        // generation of the scheduled tick, which invalidates earlier ones
-	steps     uint64        // steps taken by all incarnations
-	won       time.Duration // when it last won an election
-	born      time.Duration
-	led       raft.Term   // the term that it was leading when it was paused or stopped
-	untold    bool        // a save is durable, but the replica hasn't been told yet
-	midway    *plan.Fault // an armed CrashMidway fault
-	slow      int         // the number of active slow-disk faults
-	held      []func()    // disk operations that are waiting for a stall to end
-	dangers   dangers
-	restarts  replica.Restarts
-	released  int64         // bytes of ballast released since the disk began to fill
-	looking   bool          // the server is polling its free disk space
-	looks     uint64        // the number of free-space polls so far
-	had       []*disk.Image // the disk contents before each rollback
-	regainAt  raft.Index    // the last entry that was committed before its latest rollback
-	rollback  rollback
-	dials     dialResults
-	met       peerContacts
-	absent    []raft.ID // the saved value for replica.Config.Absent
-	downgrade downgrade
-	known     known         // what it has seen of its peers; survives restarts
-	kept      replica.Kept  // the saved state that its peers may have seen
-	leaving   bool          // a graceful shutdown is in progress
-	away      time.Duration // how long it stays down after a graceful shutdown
-	saves     uint64
-	saving    tape.PacketID // the ID of the save in flight
-	shell     uint64        // counts the random draws for I/O delays
-	conns     []*stream
-	passwords map[call]passwords
-	spools    map[uint64]*replica.Held // snapshots exported by this incarnation
-	transfers transfers                // this incarnation's uploads, downloads, imports and posts
-	staged    int                      // the last incarnation that staged a snapshot chunk
+	frozenAt        time.Duration   // when the monotonic clock stopped; 0 if it is running
+	inbox           []replica.Input // inputs that arrived during a pause
+	clock           clock
+	wall            wallClock
+	deadline        time.Duration // the replica's next deadline, as of its last step
+	tickAt          time.Duration // local time of the currently scheduled tick
+	ticks           uint64        // generation of the scheduled tick, which invalidates earlier ones
+	steps           uint64        // steps taken by all incarnations
+	won             time.Duration // when it last won an election
+	startedAt       time.Duration
+	pausedTerm      raft.Term   // the term that it was leading when it was paused or stopped
+	saveUnreported  bool        // a save is durable, but the replica hasn't been told yet
+	midwayCrash     *plan.Fault // an armed CrashMidway fault
+	slow            int         // the number of active slow-disk faults
+	held            []func()    // disk operations that are waiting for a stall to end
+	armedFaults     armedDiskFaults
+	restarts        replica.Restarts
+	releasedBallast int64         // bytes of ballast released since the disk began to fill
+	monitorsSpace   bool          // the server is polling its free disk space
+	looks           uint64        // the number of free-space polls so far
+	had             []*disk.Image // the disk contents before each rollback
+	catchUpIndex    raft.Index    // the last entry that was committed before its latest rollback
+	rollback        rollback
+	dials           dialResults
+	contacts        peerContacts
+	absent          []raft.ID // the saved value for replica.Config.Absent
+	downgrade       downgrade
+	known           known         // what it has seen of its peers; survives restarts
+	kept            replica.Kept  // the saved state that its peers may have seen
+	leaving         bool          // a graceful shutdown is in progress
+	downtime        time.Duration // how long it stays down after a graceful shutdown
+	saves           uint64
+	saving          tape.PacketID // the ID of the save in flight
+	shellDraws      uint64        // counts the random draws for I/O delays
+	conns           []*stream
+	passwords       map[call]passwords
+	spools          map[uint64]*replica.Held // snapshots exported by this incarnation
+	transfers       transfers                // this incarnation's uploads, downloads, imports and posts
+	staged          int                      // the last incarnation that staged a snapshot chunk
 
-	fetchesFrom time.Duration // file fetches from peers are delayed until this time
-	mountedFrom time.Duration // the attachment volume is unmounted until this time
-	purgesFrom  time.Duration // purges fail until this time
-	untaken     time.Duration // when a client last consumed a long response
-	unscrubbed  []func()      // if non-nil, snapshot completions queue here until the scrubber has run
+	fetchesBlockedUntil time.Duration // file fetches from peers are delayed until this time
+	unmountedUntil      time.Duration // the attachment volume is unmounted until this time
+	purgesFailUntil     time.Duration // purges fail until this time
+	untaken             time.Duration // when a client last consumed a long response
+	waitingForScrub     []func()      // if non-nil, snapshot completions queue here until the scrubber has run
 }
 
 type call struct {
@@ -99,7 +99,7 @@ func (s *Server) start() {
 	if !ok {
 		return
 	}
-	s.installs()
+	s.chooseVersion()
 	s.Life++
 	s.drawLife()
 	s.kept = replica.KeptBy(&rec)
@@ -110,8 +110,8 @@ func (s *Server) start() {
 	s.Adaptive = cfg.Raft.Adaptive
 	cfg.StaleFor = s.staleFor()
 	cfg.SurveyWait = s.surveyWait()
-	s.recallAbsent(&cfg)
-	cfg.CutOff = s.recallContact()
+	s.configureAbsent(&cfg)
+	cfg.CutOff = s.restoreContact()
 	machine, err := replica.New(cfg, rec, s.clock.local(w.now))
 	if err != nil && s.upgradeIfTooOld() {
 		return
@@ -127,34 +127,34 @@ func (s *Server) start() {
 	s.Machine = machine
 	s.Up = true
 	s.Paused = false
-	s.frozen = 0
+	s.frozenAt = 0
 	s.leaving = false
 	s.inbox = nil
 	s.conns = nil
 	s.passwords = map[call]passwords{}
 	s.spools = map[uint64]*replica.Held{}
 	s.exports = exportPause{}
-	s.born = w.now
+	s.startedAt = w.now
 	s.dials = dialResults{}
-	s.met = peerContacts{}
-	s.untold = false
-	s.midway = nil
+	s.contacts = peerContacts{}
+	s.saveUnreported = false
+	s.midwayCrash = nil
 	s.Status = replica.Status{}
 	s.FirstCommit = 0
 	s.tickAt = noTick
 	w.Checks.Born(&s.Server)
 	w.tape.Tell(tape.Fact{Kind: tape.FactBorn, On: tape.Node(s.ID), N: uint64(s.Life), M: uint64(s.Disk.Last())})
 	s.noteVersion()
-	w.returned(s)
+	w.markRestart(s)
 	s.transfers = transfers{}
 	s.scanFiles()
-	s.recallLevels()
+	s.restoreKnownLevels()
 	w.greet(s)
 	s.giveSpareKey()
 	if !s.Up {
 		return
 	}
-	if s.looking {
+	if s.monitorsSpace {
 		s.take(s.space())
 	}
 	if s.Up { // any of the first steps may crash the server
@@ -164,7 +164,7 @@ func (s *Server) start() {
 		s.keepDialling()
 	}
 	if s.Up && cfg.AbsentAfter != 0 {
-		s.keepAbsent()
+		s.saveAbsentPeriodically()
 	}
 }
 
@@ -178,12 +178,12 @@ func (w *World) config(s *Server) replica.Config {
 			Joined: s.Joined != nil, Prefer: w.Plan.Prefer && !s.Older,
 		},
 		Self: s.Self, Moved: s.Moved && s.Joined == nil, NoLegacy: check.NoLegacy(&w.Plan),
-		Epoch: w.epoch, Fork: w.fork(), KeepEntries: w.Plan.Knobs.KeepEntries,
+		Epoch: w.epoch, Fork: w.forkIndex(), KeepEntries: w.Plan.Knobs.KeepEntries,
 		EffectDelay: time.Duration(w.Plan.Knobs.Effects),
 		Chunk:       w.Plan.Knobs.SnapshotChunk, SoftSpace: softSpace, HardSpace: hardSpace, Older: s.levelsBehind(),
 		DigestEvery: w.Plan.Knobs.DigestEvery, ScrubEvery: w.scrubEvery(),
 		CutWithRows: w.Plan.Knobs.CutWithRows && !s.Older,
-		OpenCalls:   openCalls, AnswerBytes: answerMemory, TakeWithin: 300 * time.Millisecond, Share: 2,
+		OpenCalls:   maxOpenCalls, AnswerBytes: answerMemory, TakeWithin: 300 * time.Millisecond, Share: 2,
 		KeepAway: time.Duration(w.Plan.Knobs.KeepAway), Level: s.foundedLevel(), Sizes: w.Plan.Knobs.Sizes,
 		FileGrace: fileGrace, FileWait: w.fileWait(), FileCache: w.fileCache(),
 		PurgeAfter: time.Duration(w.Plan.Knobs.PurgeAfter),
@@ -224,7 +224,7 @@ func (s *Server) crash() {
 	w := s.w
 	s.Up = false
 	w.died(s)
-	s.keepContact()
+	s.saveContact()
 	s.forgetUnsavedSightings()
 	there := w.dice.Draw(diskPurpose, uint64(s.ID)<<16|uint64(s.Life), 0)&1 == 0
 	if w.Plan.Still {
@@ -242,7 +242,7 @@ func (s *Server) crash() {
 	s.Machine = nil
 	s.conns = nil
 	s.inbox = nil
-	s.unscrubbed = nil
+	s.waitingForScrub = nil
 	for _, p := range w.Servers {
 		if p == s {
 			continue
@@ -278,16 +278,16 @@ func (s *Server) step(in replica.Input) {
 		return
 	}
 	s.flagUnknownZones(in)
-	s.met.record(w, in)
+	s.contacts.record(w, in)
 	s.Out.Reset()
 	s.steps++
 	applied := s.Status.Applied
 	s.was = s.Status.Raft
 	step := view.Step{Now: w.now, Server: &s.Server, In: in, Was: &s.was}
 	w.Checks.Calling(&s.Server, in)
-	w.acting = s
+	w.steppingServer = s
 	s.Machine.Step(s.clock.local(w.now), in, &s.Out)
-	w.acting = nil
+	w.steppingServer = nil
 	s.Status = s.Machine.Status()
 	s.deadline = s.Machine.Deadline()
 	w.trace.step(s)
@@ -298,7 +298,7 @@ func (s *Server) step(in replica.Input) {
 	s.excuseRollback(in)
 	w.Checks.Output(step)
 	if s.Out.Fatal != "" {
-		s.stopFor(s.Out.Fatal)
+		s.stopForCorruption(s.Out.Fatal)
 		return
 	}
 	if s.Status.Mending == "" {
@@ -308,12 +308,12 @@ func (s *Server) step(in replica.Input) {
 		s.trouble(0)
 	}
 	if w.operators.active && w.failure == nil {
-		s.learn(s.Machine.Members())
+		s.adoptMembers(s.Machine.Members())
 		w.answerOperators(s)
 	}
 	w.Checks.Replying(step)
 	w.recording.stepped(s, in)
-	died := s.midway != nil && s.dieMidway()
+	died := s.midwayCrash != nil && s.dieMidway()
 	s.perform()
 	if died {
 		w.kill(s,
@@ -321,11 +321,11 @@ func (s *Server) step(in replica.Input) {
 		return
 	}
 	if s.leaving && s.Out.Idle && w.failure == nil {
-		if s.led != 0 {
+		if s.pausedTerm != 0 {
 			w.Mark(coverage.ResignedLeader, s.Name)
 		}
-		s.shuts()
-		w.kill(s, s.away)
+		s.closeStore()
+		w.kill(s, s.downtime)
 		return
 	}
 	if w.failure == nil {
@@ -340,10 +340,10 @@ func (s *Server) observe(step view.Step) {
 	w.Checks.Stepped(step)
 	w.history.operated(w.Checks.TakeOperatorCommands())
 	w.history.replaced(w.Checks.Ledger.TakeReplacements())
-	w.followConfigs(w.Checks.Configs[known-1:])
-	s.followExports(step.In)
+	w.handleNewConfigs(w.Checks.Configs[known-1:])
+	s.updateExportPause(step.In)
 	w.lively(s, step.In)
-	w.steppedOwn(s, step.In)
+	w.runCustomStepChecks(s, step.In)
 	w.watchDigests(s, step.In)
 	w.markStep(s, step)
 }
@@ -355,16 +355,16 @@ func (s *Server) resume() {
 	s.Paused = false
 	s.WokeAt = s.w.now
 	s.trouble(0)
-	if s.frozen != 0 {
-		s.clock.start -= s.clock.local(s.w.now) - s.clock.local(s.frozen)
-		s.frozen = 0
+	if s.frozenAt != 0 {
+		s.clock.start -= s.clock.local(s.w.now) - s.clock.local(s.frozenAt)
+		s.frozenAt = 0
 	}
 	inbox := s.inbox
 	s.inbox = nil
-	s.w.woke(s, len(inbox))
+	s.w.markResume(s, len(inbox))
 	s.w.tape.Tell(tape.Fact{Kind: tape.FactWoke, On: tape.Node(s.ID)})
 	s.take(replica.Tick{})
-	slices.SortStableFunc(inbox, s.drained)
+	slices.SortStableFunc(inbox, s.compareInboxOrder)
 	for _, in := range inbox {
 		if s.Up && s.w.failure == nil {
 			s.take(in)
@@ -374,20 +374,20 @@ func (s *Server) resume() {
 
 // compareInboxOrder orders the inputs that arrived during a pause. Each connection keeps its own order, but connections
 // are read in random order.
-func (s *Server) drained(a, b replica.Input) int {
+func (s *Server) compareInboxOrder(a, b replica.Input) int {
 	turn := func(in replica.Input) uint64 {
-		return s.w.dice.Draw(shellPurpose, uint64(s.ID)<<32|uint64(s.Life), s.ticks<<40|connection(in))
+		return s.w.dice.Draw(shellPurpose, uint64(s.ID)<<32|uint64(s.Life), s.ticks<<40|connKey(in))
 	}
 	return cmp.Compare(turn(a), turn(b))
 }
 
 // connKey identifies the connection on which an input arrived. It returns 0 for local inputs.
-func connection(in replica.Input) uint64 {
+func connKey(in replica.Input) uint64 {
 	switch in := in.(type) {
 	case replica.Peer:
-		return ofPeer(in.Message.From)
+		return peerConnKey(in.Message.From)
 	case replica.PeerDown:
-		return ofPeer(in.Peer)
+		return peerConnKey(in.Peer)
 	case replica.Calls:
 		return 8 + uint64(in.List[0].Conn)
 	case replica.Attach:
@@ -405,7 +405,7 @@ func connection(in replica.Input) uint64 {
 }
 
 // peerConnKey returns a key that is below 8 or above all client keys.
-func ofPeer(id raft.ID) uint64 { return uint64(id%8 | id/8<<32) }
+func peerConnKey(id raft.ID) uint64 { return uint64(id%8 | id/8<<32) }
 
 // noTick means that no tick is scheduled. It can't be 0, because a deadline of 0 is valid and means immediately.
 const noTick = time.Duration(-1)
@@ -452,30 +452,30 @@ func (s *Server) perform() {
 	for _, f := range out.Fetches {
 		s.later(s.readDelay(), "fetch", func() { s.atStage(crowd.Reads, "a read of the store", func() { s.fetch(f) }) })
 	}
-	s.snapshots(out)
-	s.searches(out)
-	s.purges(out)
+	s.handleSnapshotIO(out)
+	s.runSearches(out)
+	s.startPurge(out)
 	if n := out.Scrub; n > 0 {
 		s.later(s.readDelay(), "scrub", func() { s.scrub(n) })
 	}
 	s.checkProofs(out)
-	s.secrets(out)
-	s.fileJobs(out)
+	s.handlePasswords(out)
+	s.startFileJobs(out)
 	s.answerTransfers(out)
-	s.notifications(out)
+	s.sendNotifications(out)
 	s.sendMails(out)
 	s.toClients(out)
 	w.degradation.noteReplies(out.Replies)
 }
 
 func (s *Server) shellDelay() time.Duration {
-	s.shell++
-	return s.w.dice.Roll(shellPurpose, uint64(s.ID)<<48|s.shell).Between(10*time.Microsecond, timing.LongestRead)
+	s.shellDraws++
+	return s.w.dice.Roll(shellPurpose, uint64(s.ID)<<48|s.shellDraws).Between(10*time.Microsecond, timing.LongestRead)
 }
 
 // handlePasswords simulates a real server's password workers. The fake hash is cheap, and is salted so that two hashes
 // of one password differ.
-func (s *Server) secrets(out *replica.Output) {
+func (s *Server) handlePasswords(out *replica.Output) {
 	for _, v := range out.Verifies {
 		p := s.passwords[call{v.Conn, v.Call}]
 		ok := v.Hash != "" && verify(v.Hash, p.old)
@@ -485,8 +485,8 @@ func (s *Server) secrets(out *replica.Output) {
 	}
 	for _, h := range out.Hashes {
 		p := s.passwords[call{h.Conn, h.Call}]
-		s.shell++
-		hash := fmt.Sprintf("%x$%s", s.w.dice.Draw(shellPurpose, uint64(s.ID)<<56, s.shell), p.new)
+		s.shellDraws++
+		hash := fmt.Sprintf("%x$%s", s.w.dice.Draw(shellPurpose, uint64(s.ID)<<56, s.shellDraws), p.new)
 		s.later(s.shellDelay()+time.Duration(s.w.Plan.Knobs.Hashing), "hashed", func() {
 			s.take(replica.Hashed{ID: h.ID, Hash: hash})
 		})
@@ -517,7 +517,7 @@ func (s *Server) staleFor() time.Duration {
 }
 
 // saveContact records the time since the last majority contact when an incarnation ends.
-func (s *Server) keepContact() {
+func (s *Server) saveContact() {
 	c := &s.contact
 	c.diedAt = s.clock.local(s.w.now)
 	c.downSince = s.w.now
@@ -549,14 +549,14 @@ func (s *Server) void(d *check.Device, dseq uint64) {
 }
 
 // majorityContact is a server's persistent record of its last contact with a majority.
-type keptContact struct {
+type majorityContact struct {
 	kept      time.Duration // the next incarnation's Config.CutOff
 	diedAt    time.Duration // the server's monotonic clock when the last incarnation ended
 	downSince time.Duration // the simulation time when the last incarnation ended
 }
 
 // restoreContact returns Config.CutOff for a new incarnation, including the time that the server was down.
-func (s *Server) recallContact() (cutOff time.Duration) {
+func (s *Server) restoreContact() (cutOff time.Duration) {
 	c := &s.contact
 	down := s.w.now - s.contact.downSince
 	s.w.Checks.ClockShifted(&s.Server, s.clock.local(s.w.now)-down-c.diedAt)

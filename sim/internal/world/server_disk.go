@@ -16,7 +16,7 @@ import (
 // how each disk result is handled.
 
 // armedDiskFaults holds the faults that are waiting for a server's next save.
-type dangers struct {
+type armedDiskFaults struct {
 	sync []plan.Fault // the next save's sync fails
 	tear []plan.Fault // the server crashes in the middle of the next save
 }
@@ -39,7 +39,7 @@ func (s *Server) save(save *replica.Save) {
 		d += time.Duration(w.Plan.Knobs.SlowSave)
 	}
 	d += w.conditions.syncDelay(s.ID, r)
-	s.saving = w.nameSave(s, save)
+	s.saving = w.saveID(s, save)
 	d = w.saveTime(s, d)
 	if d > time.Duration(w.Plan.Knobs.SaveMax) {
 		s.trouble(d)
@@ -48,33 +48,33 @@ func (s *Server) save(save *replica.Save) {
 	ear := r.Between(0, 200*time.Microsecond)
 	s.later(d, "saved", func() {
 		if s.Stalled > 0 && s.StallAfter == 0 {
-			s.later(replica.LimitOf(save)-d, "overdue", func() { s.overdue(save) })
+			s.later(replica.LimitOf(save)-d, "overdue", func() { s.exitIfSaveOverdue(save) })
 		}
-		finish := func() { s.unstalled(func() { s.finish(save, ear) }) }
+		finish := func() { s.whenDiskReady(func() { s.finish(save, ear) }) }
 		if save.Install != nil {
 			s.afterScrub(finish)
 		} else {
 			finish()
 		}
 	})
-	if len(s.dangers.tear) > 0 {
+	if len(s.armedFaults.tear) > 0 {
 		s.later(d/2, "tear", s.tear)
 	}
 }
 
 // exitIfSaveOverdue stops the server if a save is still in flight, as versions without StallAfter do.
-func (s *Server) overdue(save *replica.Save) {
+func (s *Server) exitIfSaveOverdue(save *replica.Save) {
 	if s.Disk.InFlight == save {
 		s.w.Mark(coverage.SaveOverdue, s.Name)
-		s.die(replica.SaveOverdue(save))
+		s.exitOnDiskError(replica.SaveOverdue(save))
 	}
 }
 
 // finish completes or fails the in-flight save. The replica is told after the delay ear.
 func (s *Server) finish(save *replica.Save, ear time.Duration) {
-	if n := len(s.dangers.sync); n > 0 {
-		f := s.dangers.sync[0]
-		s.dangers.sync = s.dangers.sync[1:]
+	if n := len(s.armedFaults.sync); n > 0 {
+		f := s.armedFaults.sync[0]
+		s.armedFaults.sync = s.armedFaults.sync[1:]
 		s.failSync(save, f)
 		return
 	}
@@ -93,7 +93,7 @@ func (s *Server) saved(save *replica.Save, saved replica.Saved, err error, ear t
 		s.w.tape.Tell(tape.Fact{Kind: tape.FactDurable, On: tape.Node(s.ID), N: saved.Seq, M: uint64(s.Disk.Last())})
 		s.w.trace.saved(&saved)
 		s.w.Checks.Saved(&s.Server, saved)
-		s.untold = true
+		s.saveUnreported = true
 		s.w.Mark(coverage.SaveUntold, s.Name)
 	}
 	in, stop := replica.SaveAnswer(save, saved, err)
@@ -104,19 +104,19 @@ func (s *Server) saved(save *replica.Save, saved replica.Saved, err error, ear t
 // answered handles a disk result: it stops the server if stop is set, and otherwise delivers in after d.
 func (s *Server) answered(in replica.Input, stop *replica.Stop, d time.Duration, name string) {
 	if stop != nil {
-		s.die(stop)
+		s.exitOnDiskError(stop)
 		return
 	}
 	if in != nil {
 		s.later(d, name, func() {
-			s.untold = s.untold && name != "stored"
+			s.saveUnreported = s.saveUnreported && name != "stored"
 			s.take(in)
 		})
 	}
 }
 
 func (s *Server) fetch(f replica.Fetch) {
-	s.unstalled(func() {
+	s.whenDiskReady(func() {
 		rows, err := s.Disk.Rows(f.Ranges)
 		in, stop := replica.FetchAnswer(&f, rows, err)
 		s.answered(in, stop, s.readDelay(), "fetched")
@@ -125,10 +125,10 @@ func (s *Server) fetch(f replica.Fetch) {
 
 // scrub rereads stored data to detect corruption.
 func (s *Server) scrub(n int) {
-	s.unstalled(func() {
+	s.whenDiskReady(func() {
 		found, err := s.Disk.Scrub(n)
 		s.w.MarkIf(found.Verdict != replica.Clean, coverage.RotScrubbed, s.Name)
-		s.scrubbed()
+		s.releaseAfterScrub()
 		in, stop := replica.ScrubAnswer(found, err)
 		s.answered(in, stop, s.readDelay(), "scrubbed")
 	})
@@ -148,7 +148,7 @@ func (s *Server) readDelay() time.Duration {
 }
 
 // whenDiskReady calls do now, or when the disk stall ends. The call is dropped if the server crashes first.
-func (s *Server) unstalled(do func()) {
+func (s *Server) whenDiskReady(do func()) {
 	if s.Stalled == 0 {
 		do()
 		return
@@ -170,12 +170,12 @@ func (s *Server) stall(f plan.Fault) {
 		if l := w.leader(); led && l != nil && l != s {
 			w.Mark(coverage.StallOutlasted, s.Name)
 		}
-		s.flow()
+		s.endStall()
 	})
 }
 
 // endStall ends one stall fault. After the last one, it runs the blocked operations.
-func (s *Server) flow() {
+func (s *Server) endStall() {
 	if s.Stalled--; s.Stalled > 0 {
 		return
 	}
@@ -206,25 +206,25 @@ func (s *Server) losePower() {
 
 // tear crashes the server in the middle of its in-flight save, if there is one and a TornSave fault is armed.
 func (s *Server) tear() {
-	if s.Disk.InFlight == nil || len(s.dangers.tear) == 0 {
+	if s.Disk.InFlight == nil || len(s.armedFaults.tear) == 0 {
 		return
 	}
-	f := s.dangers.tear[0]
-	s.dangers.tear = s.dangers.tear[1:]
+	f := s.armedFaults.tear[0]
+	s.armedFaults.tear = s.armedFaults.tear[1:]
 	s.Disk.Tear()
 	s.w.kill(s, time.Duration(f.For))
 }
 
 // exitOnDiskError stops a server whose store has failed, as the real process would. It is restarted later.
-func (s *Server) die(stop *replica.Stop) {
+func (s *Server) exitOnDiskError(stop *replica.Stop) {
 	w := s.w
 	w.say(tape.Node(s.ID), "stops: %v", stop)
-	s.shuts()
+	s.closeStore()
 	switch {
 	case disk.IsDamage(stop):
-		s.stopFor(stop.Error())
+		s.stopForCorruption(stop.Error())
 	case replica.EndingOf(stop) != replica.StayOff:
-		w.kill(s, s.pause(stop, w.now-s.born))
+		w.kill(s, s.restartDelay(stop, w.now-s.startedAt))
 	case s.Stalled > 0:
 		w.kill(s, w.dice.Roll(lifePurpose, uint64(s.ID)<<16|uint64(s.Life)).Between(20*time.Millisecond, time.Second))
 	default:
@@ -262,7 +262,7 @@ func (s *Server) open() (replica.Recovered, bool) {
 		w.MarkIf(t.Kind == plan.ReadError, coverage.RefusedUnreadable, s.Name)
 		w.MarkIf(t.Kind == plan.NoFiles, coverage.RefusedForFiles, s.Name)
 		w.MarkIf(!known, coverage.DamageUnconfirmed, s.Name)
-		w.After(s.pause(err, 0), "restart", uint64(s.ID), func() {
+		w.After(s.restartDelay(err, 0), "restart", uint64(s.ID), func() {
 			if !s.Up {
 				s.start()
 			}
@@ -274,14 +274,14 @@ func (s *Server) open() (replica.Recovered, bool) {
 }
 
 // operatorRestartDelay is how long an operator takes to restart a server that has given up.
-const personComes = 20 * time.Second
+const operatorRestartDelay = 20 * time.Second
 
 // restartDelay returns how long a server stays down after a disk error. As in a real server, core decides the backoff.
-func (s *Server) pause(err error, took time.Duration) time.Duration {
+func (s *Server) restartDelay(err error, took time.Duration) time.Duration {
 	pause, again := s.restarts.Next(err, took)
 	if !again {
 		s.w.Mark(coverage.PersonCame, s.Name)
-		pause = personComes
+		pause = operatorRestartDelay
 		s.restarts = replica.Restarts{}
 	}
 	return pause
@@ -289,7 +289,7 @@ func (s *Server) pause(err error, took time.Duration) time.Duration {
 
 // stopForCorruption stops a server that has encountered corruption. The next start detects and repairs it, unless the
 // store's header is corrupt.
-func (s *Server) stopFor(why string) {
+func (s *Server) stopForCorruption(why string) {
 	w := s.w
 	if s.upgradeIfTooOld() {
 		return
@@ -321,15 +321,15 @@ func (s *Server) halt(why string) {
 }
 
 // clearDiskFaults ends a disk's temporary faults. Corruption remains.
-func (s *Server) mendDisk() {
-	s.scrubbed()
+func (s *Server) clearDiskFaults() {
+	s.releaseAfterScrub()
 	s.Disk.Trouble = disk.Troubles{}
-	s.dangers = dangers{}
+	s.armedFaults = armedDiskFaults{}
 	s.slow = 0
 	s.restarts = replica.Restarts{}
 	if s.Stalled > 0 {
 		s.Stalled = 1
-		s.flow()
+		s.endStall()
 	}
 }
 
@@ -343,37 +343,38 @@ const (
 )
 
 func (s *Server) space() replica.Disk {
-	return replica.Disk{Free: s.Disk.Trouble.Free() - s.released, Ballast: ballast - s.released, Released: s.released}
+	return replica.Disk{Free: s.Disk.Trouble.Free() - s.releasedBallast, Ballast: ballast - s.releasedBallast,
+		Released: s.releasedBallast}
 }
 
 // releaseBallast frees half of the ballast if the last step requested it. The replica sees the space at the next poll.
 func (s *Server) releaseBallast() {
-	if s.released < ballast && slices.Contains(s.Out.Notes, replica.Note{Kind: replica.BallastWanted}) {
-		s.released += ballast / 2
+	if s.releasedBallast < ballast && slices.Contains(s.Out.Notes, replica.Note{Kind: replica.BallastWanted}) {
+		s.releasedBallast += ballast / 2
 		s.Disk.Trouble.Room += ballast / 2
 	}
 }
 
 // fillDisk limits a disk to f.Arg bytes of free space for the duration of f.
-func (w *World) fill(f plan.Fault) {
+func (w *World) fillDisk(f plan.Fault) {
 	s := w.serverOf(f)
 	t := &s.Disk.Trouble
 	t.Full++
 	t.Room = int(min(f.Arg, 1<<30))
 	w.After(time.Duration(f.For), "relief", f.ID, func() { t.Full = max(0, t.Full-1) })
-	if !s.looking {
-		s.looking = true
-		s.released = 0
-		s.lookLater()
+	if !s.monitorsSpace {
+		s.monitorsSpace = true
+		s.releasedBallast = 0
+		s.scheduleSpacePoll()
 	}
 }
 
-func (s *Server) lookLater() {
+func (s *Server) scheduleSpacePoll() {
 	s.looks++
 	pause := s.w.dice.Roll(diskPurpose, 3<<62|uint64(s.ID)<<48|s.looks).Between(time.Millisecond, 300*time.Millisecond)
 	s.w.After(pause, "look", uint64(s.ID), func() {
-		if s.looking = s.Disk.Trouble.Full > 0; s.looking {
-			s.lookLater()
+		if s.monitorsSpace = s.Disk.Trouble.Full > 0; s.monitorsSpace {
+			s.scheduleSpacePoll()
 		}
 		if s.Up {
 			s.take(s.space())
@@ -382,7 +383,7 @@ func (s *Server) lookLater() {
 }
 
 // closeStore closes the store on an orderly exit. Like a real server, it does so even after a failure.
-func (s *Server) shuts() {
+func (s *Server) closeStore() {
 	closed := s.w.Checks.Closing(&s.Server)
 	_ = s.Disk.Close() // the only possible error is the known one that poisoned the store
 	closed()

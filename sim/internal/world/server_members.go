@@ -37,7 +37,7 @@ func (w *World) voting(list []*Server) []*Server {
 }
 
 // adoptMembers adopts a committed configuration if it is newer than the one that the server knows.
-func (s *Server) learn(c *raft.Members) {
+func (s *Server) adoptMembers(c *raft.Members) {
 	w := s.w
 	if c.Index <= s.view.Index {
 		return
@@ -59,14 +59,14 @@ func (s *Server) retire() {
 }
 
 // canDial reports whether s has a way to reach o's current address.
-func (s *Server) finds(o *Server) bool {
-	return s.hasAddressOf(o) || s.findsByDetour(o) || (s.w.healed && s.peerFlag() == o)
+func (s *Server) canDial(o *Server) bool {
+	return s.hasAddressOf(o) || s.canDialByDetour(o) || (s.w.healed && s.peerFlag() == o)
 }
 
 // peerFlag returns the member that an operator names with parleyd serve --peer, or nil. The manual asks for that flag
 // only if all other servers have moved.
 func (s *Server) peerFlag() *Server {
-	others := slices.DeleteFunc(s.w.working(), func(o *Server) bool { return o == s })
+	others := slices.DeleteFunc(s.w.healthyMembers(), func(o *Server) bool { return o == s })
 	if len(others) == 0 || slices.ContainsFunc(others, func(o *Server) bool { return !o.Moved && s.hasAddressOf(o) }) {
 		return nil
 	}
@@ -75,12 +75,12 @@ func (s *Server) peerFlag() *Server {
 
 func (s *Server) hasAddressOf(o *Server) bool {
 	return s.knows(o.ID).address == o.Self.Address ||
-		(s.view.Has(o.ID) && cmp.Or(s.view.Server(o.ID).Address, machineNumber(int(o.ID)).Address) == o.Self.Address)
+		(s.view.Has(o.ID) && cmp.Or(s.view.Server(o.ID).Address, machineIdentity(int(o.ID)).Address) == o.Self.Address)
 }
 
-// findsByDetour reports whether a third member can connect s to a server that has moved, as in realnet/detour.go.
-func (s *Server) findsByDetour(o *Server) bool {
-	return o.Moved && s.view.Has(o.ID) && slices.ContainsFunc(s.w.working(), func(relay *Server) bool {
+// canDialByDetour reports whether a third member can connect s to a server that has moved, as in realnet/detour.go.
+func (s *Server) canDialByDetour(o *Server) bool {
+	return o.Moved && s.view.Has(o.ID) && slices.ContainsFunc(s.w.healthyMembers(), func(relay *Server) bool {
 		return relay.Up && !relay.Older && s.hasAddressOf(relay) && relay.hasAddressOf(o)
 	})
 }
@@ -92,7 +92,7 @@ func (w *World) admitted(a, b *Server) bool {
 		return true
 	}
 	tooOldFor := func(s, o *Server) bool { return s.Older && o.view.Level > s.knowsLevel() }
-	if (!a.finds(b) && !b.finds(a)) || tooOldFor(a, b) || tooOldFor(b, a) {
+	if (!a.canDial(b) && !b.canDial(a)) || tooOldFor(a, b) || tooOldFor(b, a) {
 		return false
 	}
 	apart := func() bool { return a.view.Removed(b.ID) || b.view.Removed(a.ID) }
@@ -105,8 +105,8 @@ func (w *World) admitted(a, b *Server) bool {
 		ab.address = b.Self.Address
 		ba.linked = said{b.Life, a.Life}
 		ba.address = a.Self.Address
-		a.learn(b.view)
-		b.learn(a.view)
+		a.adoptMembers(b.view)
+		b.adoptMembers(a.view)
 	}
 	return !apart()
 }
@@ -135,7 +135,7 @@ func (s *Server) takes(p *packet) bool {
 
 // levelsBehindFixedMembers is the number of feature levels between the newest and the last one without membership
 // changes.
-const beforeMembers = chat.NewestLevel - chat.Members + 1
+const levelsBehindFixedMembers = chat.NewestLevel - chat.Members + 1
 
 // keepFounders drops the spare machines before a restore. The restored cluster's membership doesn't change.
 func (w *World) keepFounders() {

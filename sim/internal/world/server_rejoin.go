@@ -24,7 +24,7 @@ func (s *Server) surveyWait() time.Duration {
 
 // configureAbsent enables absence pledges once a run has reached its timed restarts. They use a wall clock without
 // faults.
-func (s *Server) recallAbsent(cfg *replica.Config) {
+func (s *Server) configureAbsent(cfg *replica.Config) {
 	if s.w.absentAfter != 0 {
 		cfg.AbsentAfter = s.w.absentAfter
 		cfg.Absent = s.absent
@@ -33,9 +33,9 @@ func (s *Server) recallAbsent(cfg *replica.Config) {
 }
 
 // saveAbsentPeriodically saves the replica's list of absent voters once a second.
-func (s *Server) keepAbsent() {
+func (s *Server) saveAbsentPeriodically() {
 	s.later(time.Second, "absent", func() {
-		s.keepAbsent()
+		s.saveAbsentPeriodically()
 		if s.Paused {
 			return
 		}
@@ -102,7 +102,7 @@ func (s *Server) dialPeers() {
 		case !o.Paused && w.linked(s, o, s.Life, s.opening()):
 			result = replica.DialLinked
 			if o.levelsBehind() == 0 {
-				s.met.accepted |= check.GroupOf(o.ID)
+				s.contacts.accepted |= check.GroupOf(o.ID)
 			}
 		}
 		if result != s.dials[o.ID] {
@@ -124,7 +124,7 @@ func (w *World) awaitsExile() bool {
 		for _, id := range awaited {
 			limit := s.allowedWait(w.server(id))
 			limit += limit * timing.MaxDriftPpm / 1_000_000
-			if w.exiles.holds(id) && w.now < max(s.born, s.met.first, w.living.began)+limit {
+			if w.exiles.holds(id) && w.now < max(s.startedAt, s.contacts.first, w.living.began)+limit {
 				return true
 			}
 		}
@@ -137,15 +137,15 @@ func (w *World) awaitsExile() bool {
 func (s *Server) allowedWait(o *Server) time.Duration {
 	w := s.w
 	peer := check.GroupOf(o.ID)
-	hasReported := s.met.reported&peer != 0
-	inHandshake := !hasReported && s.met.accepted&peer != 0 && s.dials[o.ID] != replica.DialRefused
+	hasReported := s.contacts.reported&peer != 0
+	inHandshake := !hasReported && s.contacts.accepted&peer != 0 && s.dials[o.ID] != replica.DialRefused
 	responds := o.Up && !o.Paused && w.open(s.ID, o.ID) && w.open(o.ID, s.ID)
 	switch {
 	case inHandshake:
 		return 3 * s.surveyWait()
 	case !hasReported:
 		return s.surveyWait()
-	case !endsBefore(s.logEnd(), s.met.logEnds[o.ID]):
+	case !endsBefore(s.logEnd(), s.contacts.logEnds[o.ID]):
 		return 0
 	case responds:
 		return 6 * s.surveyWait()

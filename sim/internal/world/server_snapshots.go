@@ -13,7 +13,7 @@ import (
 // This file simulates a server's snapshot I/O: exporting, reading and staging snapshots.
 
 // handleSnapshotIO starts the snapshot I/O that a step requested.
-func (s *Server) snapshots(out *replica.Output) {
+func (s *Server) handleSnapshotIO(out *replica.Output) {
 	for _, id := range out.Exports {
 		s.later(s.readDelay(), "export", func() { s.atStage(crowd.Snapshots, "an export", func() { s.export(id) }) })
 	}
@@ -29,7 +29,7 @@ func (s *Server) snapshots(out *replica.Output) {
 }
 
 func (s *Server) export(id uint64) {
-	s.unstalled(func() {
+	s.whenDiskReady(func() {
 		spoiled := s.Disk.Trouble.Spoiled
 		held, err := s.Disk.Snapshot()
 		s.w.MarkIf(spoiled && err == nil, coverage.SnapshotSpoiled, s.Name)
@@ -44,7 +44,7 @@ func (s *Server) export(id uint64) {
 		s.spools[id] = held
 		in, stop := replica.ExportAnswer(id, held, err)
 		if stop != nil {
-			s.die(stop)
+			s.exitOnDiskError(stop)
 			return
 		}
 		s.w.MarkIf(err == nil, coverage.SnapshotWritten, s.Name)
@@ -53,7 +53,7 @@ func (s *Server) export(id uint64) {
 }
 
 func (s *Server) load(l replica.Load) {
-	s.unstalled(func() {
+	s.whenDiskReady(func() {
 		held := s.spools[l.Spool]
 		if held == nil {
 			s.w.fail("disk", "n%d: reads snapshot %d, which it does not have", s.ID, l.Spool)
@@ -72,7 +72,7 @@ func (s *Server) load(l replica.Load) {
 }
 
 func (s *Server) stage(st *replica.Stage) {
-	s.unstalled(func() {
+	s.whenDiskReady(func() {
 		had := len(s.Disk.Staged.Data)
 		before := s.Disk.Staged.Of == st.Snapshot && had > 0
 		next, err := s.Disk.Stage(st.Snapshot, st.Offset, st.Data)
@@ -86,16 +86,16 @@ func (s *Server) stage(st *replica.Stage) {
 }
 
 // installedSnapshot records a snapshot that a server has installed.
-type installation struct {
-	had, index raft.Index // the applied index before and after the install
-	at         time.Duration
+type installedSnapshot struct {
+	appliedBefore, index raft.Index // the applied index before and after the install
+	at                   time.Duration
 }
 
 // noteInstalls records the snapshots that the last step installed. had is the applied index before that step.
 func (s *Server) noteInstalls(had raft.Index) {
 	for i := range s.Out.Notes {
 		if n := &s.Out.Notes[i]; n.Kind == replica.SnapshotInstalled {
-			s.installed = append(s.installed, installation{had, n.Index, s.w.now})
+			s.installed = append(s.installed, installedSnapshot{had, n.Index, s.w.now})
 		}
 	}
 }

@@ -18,14 +18,14 @@ type oldServer struct {
 	asking    map[raft.ID]bool   // the peers to which a probe is in flight
 	dismissed []string           // clusters recognised as test restores; survives a crash
 
-	silent bool // its host is gone, so calls to it time out
-	older  bool // its version rejects successor calls as unknown
-	apart  bool // it and the successor can't reach each other
+	silent              bool // its host is gone, so calls to it time out
+	older               bool // its version rejects successor calls as unknown
+	cutOffFromSuccessor bool // it and the successor can't reach each other
 }
 
 const (
-	oldCluster  = "old"
-	meetTimeout = 3 * time.Second
+	oldCluster   = "old"
+	probeTimeout = 3 * time.Second
 )
 
 func (o *oldServer) start() {
@@ -65,7 +65,7 @@ func (o *oldServer) step(in successor.Input) (out successor.Output) {
 		sc.checkStop(o)
 		o.crash()
 		for _, peer := range o.peers() {
-			peer.later(sc.delay(), func() { peer.consider(true, func() {}) })
+			peer.later(sc.delay(), func() { peer.handleProof(true, func() {}) })
 		}
 	}
 	return out
@@ -85,7 +85,7 @@ func (o *oldServer) tick() {
 		}
 		for _, p := range peers {
 			if !(s.Up && p.server.Up) && !o.asking[p.server.ID] {
-				o.look(p)
+				o.probePeer(p)
 			}
 		}
 	}
@@ -93,7 +93,7 @@ func (o *oldServer) tick() {
 }
 
 // probePeer checks which server is at a peer's address.
-func (o *oldServer) look(p *oldServer) {
+func (o *oldServer) probePeer(p *oldServer) {
 	met := successor.Met{Member: p.server.ID}
 	done := func() {
 		o.asking[met.Member] = false
@@ -101,8 +101,8 @@ func (o *oldServer) look(p *oldServer) {
 	}
 	o.asking[met.Member] = true
 	o.later(p.answerDelay(), func() {
-		if o.scene.address == p && !o.apart {
-			o.consider(true, done)
+		if o.scene.address == p && !o.cutOffFromSuccessor {
+			o.handleProof(true, done)
 			return
 		}
 		if met.Present = p.machine != nil; met.Present && !p.older {
@@ -114,7 +114,7 @@ func (o *oldServer) look(p *oldServer) {
 
 func (o *oldServer) answerDelay() time.Duration {
 	if o.silent && o.scene.address != o {
-		return meetTimeout
+		return probeTimeout
 	}
 	return o.scene.delay()
 }
@@ -128,7 +128,7 @@ func (o *oldServer) proof(atMember bool) successor.Proof {
 
 // handleProof passes the successor's proof to the machine, and performs the poll of peers that it requests. It calls
 // then unless the server has stopped.
-func (o *oldServer) consider(atMember bool, then func()) {
+func (o *oldServer) handleProof(atMember bool, then func()) {
 	in := successor.Polled{Poll: o.step(successor.Shown(o.proof(atMember))).Poll}
 	if in.Poll == 0 {
 		then()

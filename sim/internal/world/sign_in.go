@@ -39,13 +39,13 @@ const (
 )
 
 type signIns struct {
-	provider  proofs.Provider
-	awayUntil time.Duration
-	loses     bool   // the outage loses responses rather than requests
-	checked   uint64 // the number of proofs and refresh tokens that servers have checked
+	provider         proofs.Provider
+	unreachableUntil time.Duration
+	losesResponses   bool   // the outage loses responses rather than requests
+	checked          uint64 // the number of proofs and refresh tokens that servers have checked
 
-	refusesUntil time.Duration
-	refusal      chat.TokenFailure
+	rejectsUntil time.Duration
+	rejection    chat.TokenFailure
 }
 
 // ProviderFaults returns the feature that makes the identity provider fail.
@@ -56,7 +56,7 @@ func ProviderFaults() Feature {
 			w.cutOffProvider(time.Duration(f.For), f.Arg%2 == 1)
 		}},
 		{plan.FaultSpec{Kind: providerRefuses, Aim: nobody, ByHand: true, Mixed: true}, func(w *World, f plan.Fault) {
-			w.refuseAllTokens(time.Duration(f.For), chat.TokenRefused+chat.TokenFailure(f.Arg%2))
+			w.rejectAllTokens(time.Duration(f.For), chat.TokenRefused+chat.TokenFailure(f.Arg%2))
 		}},
 	}}
 }
@@ -73,29 +73,29 @@ func AimAtSignIns(p *plan.Plan, r *plan.Roll) {
 			plan.Fault{Kind: providerRefuses, At: plan.Span(r.Between(0, time.Duration(p.Chaos))),
 				For: plan.Span(r.Between(500*time.Millisecond, 5*time.Second)), Arg: uint64(r.UpTo(2))})
 	}
-	aimAtLeader(p, r, codeExchanged, codeExchanged, tokenRotated, wronglyRefused, coverage.FactorUsed)
+	addLeaderFaultsAt(p, r, codeExchanged, codeExchanged, tokenRotated, wronglyRefused, coverage.FactorUsed)
 }
 
 // Provider returns the simulated identity provider.
 func (w *World) Provider() *proofs.Provider { return &w.signIns.provider }
 
 func (w *World) cutOffProvider(d time.Duration, loses bool) {
-	w.signIns.awayUntil = w.now + d
-	w.signIns.loses = loses
+	w.signIns.unreachableUntil = w.now + d
+	w.signIns.losesResponses = loses
 }
 
-func (w *World) refuseAllTokens(d time.Duration, with chat.TokenFailure) {
-	w.signIns.refusesUntil = w.now + d
-	w.signIns.refusal = with
+func (w *World) rejectAllTokens(d time.Duration, with chat.TokenFailure) {
+	w.signIns.rejectsUntil = w.now + d
+	w.signIns.rejection = with
 }
 
 // outageFor returns the provider's current failure for a user, or 0.
 func (w *World) outageFor(subject string) chat.TokenFailure {
-	if w.now < w.signIns.refusesUntil {
-		return w.signIns.refusal
+	if w.now < w.signIns.rejectsUntil {
+		return w.signIns.rejection
 	}
 	ways := []chat.TokenFailure{chat.TokenUnanswered, chat.TokenRefused, chat.TokenInvalid}
-	if way, fails := w.failsFor(providerUneven, providerServesSome, uint64(len(ways)), subject); fails {
+	if way, fails := w.partialOutageFor(providerUneven, providerServesSome, uint64(len(ways)), subject); fails {
 		return ways[way]
 	}
 	return 0
@@ -114,12 +114,12 @@ func (s *Server) askProvider(
 		delay := timing.ProviderTimeout
 		w.signIns.checked++
 		outage := w.outageFor(subject)
-		if w.now >= w.signIns.awayUntil && outage != chat.TokenUnanswered {
+		if w.now >= w.signIns.unreachableUntil && outage != chat.TokenUnanswered {
 			answer = request(outage)
 			delay = time.Duration(w.Roll("provider", w.signIns.checked).LogUpTo(300)) * time.Millisecond
 		} else {
 			w.Mark(providerSilent, s.Name)
-			if w.signIns.loses && outage != chat.TokenUnanswered {
+			if w.signIns.losesResponses && outage != chat.TokenUnanswered {
 				request(outage)
 			}
 		}
@@ -152,7 +152,7 @@ func (s *Server) checkProofs(out *replica.Output) {
 		})
 	}
 	for _, ask := range out.Refreshes {
-		s.noteQuestion("provider about %q", ask.Subject)
+		s.noteServiceRequest("provider about %q", ask.Subject)
 		asked := int64(w.Checks.Log[s.Status.Applied-1].Time)
 		timedOut := replica.RefreshDone{ID: ask.ID, Trouble: "the provider does not answer"}
 		s.askProvider(ask.Subject, timedOut, func(outage chat.TokenFailure) replica.Input {
@@ -166,7 +166,7 @@ func (s *Server) checkProofs(out *replica.Output) {
 	}
 }
 
-// attachProof adds a proof to a call and to the call's secrets.
+// show adds a proof to a call and to the call's secrets.
 func (w *World) show(in *replica.Call, p *proofs.Proof, typed *passwords) {
 	if p == nil || p.Way == chat.ByPassword {
 		return
@@ -230,9 +230,9 @@ func (w *World) settleSignIns() {
 		return
 	}
 	end := int64(w.Checks.Log[len(w.Checks.Log)-1].Time)
-	outage := w.signIns.refusesUntil > w.now+time.Minute // a long outage, which the sign-in epilogue ends itself
+	outage := w.signIns.rejectsUntil > w.now+time.Minute // a long outage, which the sign-in epilogue ends itself
 	owed := func() string { return cmp.Or(w.Checks.StillSignedIn(end, outage), m.OverdueSession(end)) }
-	for limit := max(w.now, w.signIns.awayUntil) + time.Minute; w.failure == nil && owed() != "" &&
+	for limit := max(w.now, w.signIns.unreachableUntil) + time.Minute; w.failure == nil && owed() != "" &&
 		!w.atlas.excused(); w.run(w.now + timing.Heartbeat) {
 		if w.now > limit {
 			w.fail("sign-in", "%s", owed())

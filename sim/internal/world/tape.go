@@ -14,10 +14,10 @@ import (
 )
 
 // tapeRecorder records the events of a run. Its methods do nothing if the run has no tape.
-type taper struct{ *tape.Tape }
+type tapeRecorder struct{ *tape.Tape }
 
 // fault records a fault and returns the index of its fact, or -1.
-func (t taper) fault(f plan.Fault) int {
+func (t tapeRecorder) fault(f plan.Fault) int {
 	if t.Tape == nil {
 		return -1
 	}
@@ -27,7 +27,7 @@ func (t taper) fault(f plan.Fault) int {
 	return len(t.Facts) - 1
 }
 
-func (t taper) packet(kind tape.FactKind, m *replica.PeerMessage, id tape.PacketID, which tape.Copy) tape.Fact {
+func (t tapeRecorder) packet(kind tape.FactKind, m *replica.PeerMessage, id tape.PacketID, which tape.Copy) tape.Fact {
 	f := tape.Fact{Kind: kind, On: tape.Node(m.From), To: tape.Node(m.To), N: uint64(which),
 		Say: id.Saying, Nth: id.Nth}
 	if m.Raft != nil && len(m.Raft.Entries) > 0 {
@@ -36,7 +36,7 @@ func (t taper) packet(kind tape.FactKind, m *replica.PeerMessage, id tape.Packet
 	return f
 }
 
-func (t taper) sent(m *replica.PeerMessage, id tape.PacketID, which tape.Copy, d time.Duration) {
+func (t tapeRecorder) sent(m *replica.PeerMessage, id tape.PacketID, which tape.Copy, d time.Duration) {
 	if t.Tape != nil {
 		f := t.packet(tape.FactSent, m, id, which)
 		f.M = uint64(d)
@@ -45,7 +45,7 @@ func (t taper) sent(m *replica.PeerMessage, id tape.PacketID, which tape.Copy, d
 	}
 }
 
-func (t taper) lost(m *replica.PeerMessage, id tape.PacketID, shut bool) {
+func (t tapeRecorder) lost(m *replica.PeerMessage, id tape.PacketID, shut bool) {
 	if t.Tape != nil {
 		f := t.packet(tape.FactLost, m, id, tape.Original)
 		if shut {
@@ -55,7 +55,7 @@ func (t taper) lost(m *replica.PeerMessage, id tape.PacketID, shut bool) {
 	}
 }
 
-func (t taper) arrived(m *replica.PeerMessage, id tape.PacketID, which tape.Copy, there bool) {
+func (t tapeRecorder) arrived(m *replica.PeerMessage, id tape.PacketID, which tape.Copy, there bool) {
 	if t.Tape == nil {
 		return
 	}
@@ -68,7 +68,7 @@ func (t taper) arrived(m *replica.PeerMessage, id tape.PacketID, which tape.Copy
 	t.Tell(f)
 }
 
-func (t taper) begun(s *Server, save *replica.Save, d time.Duration) {
+func (t tapeRecorder) begun(s *Server, save *replica.Save, d time.Duration) {
 	if t.Tape == nil {
 		return
 	}
@@ -81,7 +81,7 @@ func (t taper) begun(s *Server, save *replica.Save, d time.Duration) {
 	t.Tell(f)
 }
 
-func (t taper) died(s *Server, there bool) {
+func (t tapeRecorder) died(s *Server, there bool) {
 	if t.Tape == nil {
 		return
 	}
@@ -102,7 +102,7 @@ func (t taper) died(s *Server, there bool) {
 }
 
 // stepped records a replica's input and the resulting state changes.
-func (t taper) stepped(s *Server, in replica.Input, was *raft.Status, applied raft.Index) {
+func (t tapeRecorder) stepped(s *Server, in replica.Input, was *raft.Status, applied raft.Index) {
 	if t.Tape == nil {
 		return
 	}
@@ -122,12 +122,12 @@ func (t taper) stepped(s *Server, in replica.Input, was *raft.Status, applied ra
 	if s.Status.Applied != applied {
 		t.Tell(tape.Fact{Kind: tape.FactApplied, On: on, N: uint64(s.Status.Applied)})
 	}
-	t.put(s)
+	t.recordOutput(s)
 	s.w.outliner.serverStepped(s, in)
 }
 
 // recordOutput records a step's replies, pushes, feed closings and notes.
-func (t taper) put(s *Server) {
+func (t tapeRecorder) recordOutput(s *Server) {
 	on := tape.Node(s.ID)
 	to := func(id replica.Conn) tape.Who {
 		if c := s.conn(id); c != nil {
@@ -154,7 +154,7 @@ func (t taper) put(s *Server) {
 }
 
 // took records the input and output of a client's session machine.
-func (t taper) took(c *Client, in session.ClientInput) {
+func (t tapeRecorder) took(c *Client, in session.ClientInput) {
 	if t.Tape == nil {
 		return
 	}
@@ -179,7 +179,7 @@ func (t taper) took(c *Client, in session.ClientInput) {
 }
 
 // device records a readable name for a client's device, because the history identifies only devices.
-func (t taper) device(c *Client) {
+func (t tapeRecorder) device(c *Client) {
 	if t.Tape != nil {
 		name := fmt.Sprintf("c%d.%d", c.Number, c.dev.count)
 		t.NameDevice(describe.Device(c.dev.id), name)
@@ -187,7 +187,7 @@ func (t taper) device(c *Client) {
 	}
 }
 
-func (t taper) heard(c *Client, from *stream, p *replica.Push) {
+func (t tapeRecorder) heard(c *Client, from *stream, p *replica.Push) {
 	if t.Tape != nil {
 		t.Tell(tape.Fact{Kind: tape.FactHeard, On: tape.Client(c.Number), To: tape.Node(from.server.ID),
 			N: p.Event.Index, Text: describe.Push(p)})
@@ -195,11 +195,11 @@ func (t taper) heard(c *Client, from *stream, p *replica.Push) {
 	}
 }
 
-func (t taper) asked(on tape.Who, command []byte) {
+func (t tapeRecorder) asked(on tape.Who, command []byte) {
 	t.Tell(tape.Fact{Kind: tape.FactAsked, On: on, Text: describe.Encoded(command)})
 }
 
-func (t taper) attempt(c *Client, s *session.ClientSend) string {
+func (t tapeRecorder) attempt(c *Client, s *session.ClientSend) string {
 	if s.Command == nil {
 		return describe.Query(c.queries[binary.BigEndian.Uint64(s.Query)])
 	}

@@ -48,7 +48,7 @@ func (w *World) recoverUnattended() {
 		w.MarkIf(len(s.Disk.Scars) > 0, unattendedCorrupt, s.Name)
 	}
 	goal := raft.Index(len(w.Checks.Log) + 1)
-	write := w.repeating(w.writeAtLeader)
+	write := w.throttled(w.writeAtLeader)
 	var applied uint64
 	for movedAt := w.now; w.failure == nil && !w.atlas.excused(); w.run(w.now + timing.Heartbeat) {
 		if len(w.Checks.Ledger.Open(0)) == 0 { // no device can write

@@ -20,7 +20,7 @@ const (
 )
 
 // oldRelease is the state of a run with plan.OldRelease.
-type release struct {
+type oldRelease struct {
 	level     uint8 // the release's feature level; 0 if the plan has no old release
 	upgrading bool  // plan.Upgrade has been injected
 }
@@ -62,7 +62,7 @@ func addUpgrade(p *plan.Plan, r *plan.Roll) {
 // foundWithOldRelease sets up a cluster of an earlier release. It must be called before any server starts.
 func (w *World) foundWithOldRelease() {
 	w.release.level = check.OldReleaseLevel(&w.Plan)
-	w.mixed = true
+	w.olderInstalled = true
 	w.raiseToOldRelease(0)
 }
 
@@ -103,8 +103,8 @@ func (w *World) upgradeNext(f plan.Fault) {
 	servers := w.shuffled(f)
 	next := slices.IndexFunc(servers, func(s *Server) bool { return s.Up && s.levelsBehind() > 0 })
 	if next < 0 || w.healed {
-		w.askLevelAtOnce(f)
-		w.demand(0)
+		w.requestLevelNow(f)
+		w.requestNewestLevel(0)
 		return
 	}
 	isLeaving := func(s *Server) bool { return s.Up && s.leaving }
@@ -115,7 +115,7 @@ func (w *World) upgradeNext(f plan.Fault) {
 	w.After(time.Duration(f.For)+100*time.Millisecond, "upgrade", f.ID, func() { w.upgradeNext(f) })
 }
 
-func (w *World) askLevelAtOnce(f plan.Fault) {
+func (w *World) requestLevelNow(f plan.Fault) {
 	if lead := w.leader(); lead != nil && !w.healed {
 		lead.Require(w.Roll("upgrade", f.ID), chat.NewestLevel)
 	}

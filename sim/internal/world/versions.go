@@ -18,14 +18,14 @@ import (
 // upgraded server. No replica may stop because of an entry that its version doesn't know.
 
 // hasMixedVersions reports whether servers run different versions in this run.
-func (w *World) upgrades() bool { return len(w.Plan.Older) > 0 || w.mixed }
+func (w *World) hasMixedVersions() bool { return len(w.Plan.Older) > 0 || w.olderInstalled }
 
 // Downgrades returns the feature that installs older versions, which report the levels that they support.
 func Downgrades() Feature {
 	return Feature{Name: "downgrades", Mix: retireOlder, Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.FoundedWithRooms, Once: true, Chance: 400_000, Aim: nobody},
 			func(*World, plan.Fault) {}},
-		{plan.FaultSpec{Kind: plan.Downgrade, Chance: 200_000, Aim: someServer}, func(w *World, f plan.Fault) {
+		{plan.FaultSpec{Kind: plan.Downgrade, Chance: 200_000, Aim: aimServerOrRole}, func(w *World, f plan.Fault) {
 			if s := w.serverOf(f); s.Up && !s.Older {
 				w.kill(s, time.Duration(f.For))
 				w.installOlder(s, chat.NewestLevel-olderLevel(uint8(f.ID%3), f.ID%6 == 3))
@@ -75,9 +75,9 @@ type downgrade struct {
 func (w *World) installOlder(s *Server, levels uint8) {
 	s.downgrade = downgrade{levels, s.Life}
 	w.Mark(coverage.OlderInstalled, s.Name)
-	if !w.upgrades() {
-		w.mixed = true
-		w.demand(0)
+	if !w.hasMixedVersions() {
+		w.olderInstalled = true
+		w.requestNewestLevel(0)
 	}
 }
 
@@ -96,7 +96,7 @@ func (s *Server) upgradeIfTooOld() bool {
 }
 
 // chooseVersion decides which version a new incarnation runs.
-func (s *Server) installs() {
+func (s *Server) chooseVersion() {
 	w := s.w
 	getsNew := w.release.upgrading || w.dice.Draw(lifePurpose, uint64(s.ID), 1<<41|uint64(s.Life))&1 == 0
 	upgradesAll := w.healed && !w.unattended
@@ -111,7 +111,7 @@ func (s *Server) installs() {
 
 func (s *Server) levelsBehind() uint8 {
 	if s.Older && s.w.operators.active {
-		return beforeMembers
+		return levelsBehindFixedMembers
 	}
 	if s.Older {
 		return chat.NewestLevel - chat.Rooms
@@ -128,7 +128,7 @@ type said struct{ listener, other int }
 func (s *Server) hearsLevel(from *Server, life int) {
 	k := s.knows(from.ID)
 	now := said{s.Life, life}
-	knownForGood := !s.w.upgrades() && k.Level != 0
+	knownForGood := !s.w.hasMixedVersions() && k.Level != 0
 	if knownForGood || s.Older || from.Life != life || k.said == now {
 		return
 	}
@@ -142,13 +142,13 @@ func (s *Server) hearsLevel(from *Server, life int) {
 
 // restoreKnownLevels tells a new incarnation the peer levels that earlier ones learned. If all servers run one version,
 // the founders' levels count as known.
-func (s *Server) recallLevels() {
+func (s *Server) restoreKnownLevels() {
 	if s.Older {
 		return
 	}
 	s.knows(s.ID).Level = s.knowsLevel()
 	for _, o := range s.w.Servers {
-		if !s.w.upgrades() && int(o.ID) <= s.w.Plan.Voters {
+		if !s.w.hasMixedVersions() && int(o.ID) <= s.w.Plan.Voters {
 			s.knows(o.ID).Level = s.knowsLevel()
 		}
 		if level := s.knows(o.ID).Level; level != 0 && s.Up {
@@ -163,7 +163,7 @@ func (s *Server) Require(r *plan.Roll, level uint8) {
 }
 
 // requestNewestLevel periodically requests the newest feature level.
-func (w *World) demand(nth uint64) {
+func (w *World) requestNewestLevel(nth uint64) {
 	r := w.dice.Roll(lifePurpose, 1<<44|nth)
 	w.After(r.Between(100*time.Millisecond, 2*time.Second), "demand", 0, func() {
 		s := w.Servers[r.UpTo(len(w.Servers))]
@@ -179,7 +179,7 @@ func (w *World) demand(nth uint64) {
 			}
 		}
 		if !w.healed || w.lagging() != "" { // keep trying, because a peer's level may be reported late
-			w.demand(nth + 1)
+			w.requestNewestLevel(nth + 1)
 		}
 	})
 }
@@ -203,8 +203,8 @@ func (w *World) raiseAtBirth(nth uint64) {
 }
 
 // describeOutdated describes a server that should have the newest level active but doesn't, or returns "".
-func (w *World) outdated() string {
-	if !w.upgrades() || w.keepsOldLevel() || w.atlas.excused() {
+func (w *World) describeOutdated() string {
+	if !w.hasMixedVersions() || w.keepsOldLevel() || w.atlas.excused() {
 		return ""
 	}
 	for _, s := range w.members() {

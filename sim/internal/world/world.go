@@ -68,20 +68,20 @@ type World struct {
 	links   links
 	streams streams
 
-	underLoad *load.Cluster // replaces the servers, clients and network if the plan has a Load
+	loadCluster *load.Cluster // replaces the servers, clients and network if the plan has a Load
 
 	deliveries []*delivery // a free list
 
-	operators operators
-	files     worldFiles
-	push      pushServices
-	mail      mailRelay
-	signIns   signIns
-	people    people
-	release   release
-	uneven    []unevenOutage
-	importers []*importer
-	posts     []replica.Post // posts with keys, which senders can resend
+	operators      operators
+	files          worldFiles
+	push           pushServices
+	mail           mailRelay
+	signIns        signIns
+	userState      sharedUserState
+	release        oldRelease
+	partialOutages []partialOutage
+	importers      []*importer
+	posts          []replica.Post // posts with keys, which senders can resend
 
 	history recorder
 	Checks  *check.Checks
@@ -90,66 +90,66 @@ type World struct {
 	stats   result.Stats
 	trace   trace
 
-	recording   *epilogueRecorder // nil outside the epilogue
-	epilogues   []epilogueHistory
-	logNo       int // incremented when a restore, a rollback or a new cluster replaces the log
-	judgedLogNo int // the logGeneration of the history that is being checked
-	moves       crowdMoves
+	recording            *epilogueRecorder // nil outside the epilogue
+	epilogues            []epilogueHistory
+	logGeneration        int // incremented when a restore, a rollback or a new cluster replaces the log
+	checkedLogGeneration int // the logGeneration of the history that is being checked
+	moves                crowdMoves
 
-	features   []Feature
-	ops        map[plan.OpKind]func(*Client, *plan.Roll, plan.Op)
-	strikes    map[plan.FaultKind]strike
-	codec      Codec             // copies packets; nil means a deep copy
-	pinned     []plan.Fault      // the injected faults, with their resolved targets and times
-	skipped    map[uint64]string // the reason why each timed operation was skipped, by ID
-	lurking    []waitingFault
-	hunts      []hunt
-	healed     bool
-	unattended bool          // the faults have ended, but no operator upgrades or restarts servers yet
-	hasRooms   bool          // caches Plan.HasRooms
-	crowd      *crowdCluster // non-nil while the epilogue's simulated users are active
-	jobs       *JobCluster   // non-nil during the jobs epilogue
-	pool       uint64        // the number of shared identifiers; 0 means that identifiers are unique
-	astray     []row.Row     // injected rows that no log entry produced
-	living     *living       // non-nil during a liveness phase
-	exiles     exiles
-	exiled     []plan.Exile   // the current phase's exiles, with resolved targets
-	banished   [][]plan.Exile // the resolved exiles of each liveness phase so far
-	even       bool           // Liveness.Even of the current phase
-	budget     uint64         // the maximum number of events
-	tape       taper
-	outliner   *outliner
-	still      stillness
-	until      uint64 // stop after this event; 0 means never
-	without    []string
-	failure    *result.Failure
-	acting     *Server // the server whose replica is in the middle of a step
+	features           []Feature
+	ops                map[plan.OpKind]func(*Client, *plan.Roll, plan.Op)
+	faultHandlers      map[plan.FaultKind]faultHandler
+	codec              Codec             // copies packets; nil means a deep copy
+	pinned             []plan.Fault      // the injected faults, with their resolved targets and times
+	skipped            map[uint64]string // the reason why each timed operation was skipped, by ID
+	waitingFaults      []waitingFault
+	winnerFaults       []winnerTargeting
+	healed             bool
+	unattended         bool          // the faults have ended, but no operator upgrades or restarts servers yet
+	hasRooms           bool          // caches Plan.HasRooms
+	crowd              *crowdCluster // non-nil while the epilogue's simulated users are active
+	jobs               *JobCluster   // non-nil during the jobs epilogue
+	identifierPoolSize uint64        // the number of shared identifiers; 0 means that identifiers are unique
+	astray             []row.Row     // injected rows that no log entry produced
+	living             *living       // non-nil during a liveness phase
+	exiles             exiles
+	exiled             []plan.Exile   // the current phase's exiles, with resolved targets
+	exilesByPhase      [][]plan.Exile // the resolved exiles of each liveness phase so far
+	even               bool           // Liveness.Even of the current phase
+	budget             uint64         // the maximum number of events
+	tape               tapeRecorder
+	outliner           *outliner
+	still              scriptedNetwork
+	until              uint64 // stop after this event; 0 means never
+	without            []string
+	failure            *result.Failure
+	steppingServer     *Server // the server whose replica is in the middle of a step
 
-	degradation *degradation // the scenario of Plan.Degraded, while it runs
-	conditions  *conditions  // that scenario's slow disks and links, while they apply
+	degradation *degradedScenario // the scenario of Plan.Degraded, while it runs
+	conditions  *conditions       // that scenario's slow disks and links, while they apply
 
 	longestWait time.Duration // see Config.LongestWait
 	absentAfter time.Duration // replica.Config.AbsentAfter for replicas that start from now on
 
-	own   []watching // user-supplied checks
-	lossy []lossy    // active user-supplied faults that drop packets
+	own           []activeCheck  // user-supplied checks
+	packetFilters []packetFilter // active user-supplied faults that drop packets
 
-	mixed       bool          // an older version was installed during the run
-	wentBack    bool          // the whole cluster was rolled back
-	epoch       uint64        // the cluster's epoch, which a restore increments
-	backup      *replica.Held // the latest backup, or nil
-	aged        time.Duration // the total time added by DaysPass faults
-	leapt       time.Duration // the sum of all jumps of monotonic clocks
-	skippedMs   int64         // how far long outages have advanced all wall clocks
-	calls       uint64        // counts the calls that the simulator makes directly, to give them IDs
-	greedyUntil time.Duration // greedy connections may have pending reads until this time
+	olderInstalled  bool          // an older version was installed during the run
+	wentBack        bool          // the whole cluster was rolled back
+	epoch           uint64        // the cluster's epoch, which a restore increments
+	backup          *replica.Held // the latest backup, or nil
+	daysPassed      time.Duration // the total time added by DaysPass faults
+	totalClockLeaps time.Duration // the sum of all jumps of monotonic clocks
+	skippedMs       int64         // how far long outages have advanced all wall clocks
+	calls           uint64        // counts the calls that the simulator makes directly, to give them IDs
+	greedyUntil     time.Duration // greedy connections may have pending reads until this time
 
 	// lastHeldUp is the time of the last event that can legitimately delay clients: the arrival of a late copy, a
 	// further snapshot chunk, or a rejection for too many password guesses.
 	lastHeldUp time.Duration
 
 	damagedDigest bool // a server with a corrupt row has sent its digest
-	digests       digests
+	digests       digestTracker
 }
 
 // Codec returns a copy of a message as the receiver would see it. The copy must share no memory with the original.
@@ -170,7 +170,7 @@ type Config struct {
 
 // New creates a run with its servers, clients and faults scheduled to start.
 func New(p plan.Plan, o Config) *World {
-	w := &World{Plan: p, dice: plan.Dice(p.Seed), tape: taper{o.Tape}, until: o.Until, without: o.Without,
+	w := &World{Plan: p, dice: plan.Dice(p.Seed), tape: tapeRecorder{o.Tape}, until: o.Until, without: o.Without,
 		chain: raft.Chain{'s', 'i', 'm'}, codec: o.Codec, epoch: 1}
 	w.longestWait = o.LongestWait
 	w.install(o.Features)
@@ -189,15 +189,15 @@ func New(p plan.Plan, o Config) *World {
 		w.budget = min(w.budget, o.Events)
 	}
 	w.history.h.Events = make([]lin.Event, 0, min(100+eventsPerOp*len(p.Ops), 10_000))
-	w.Checks = check.New(observed{w}, findings{w})
+	w.Checks = check.New(checkerView{w}, findingsSink{w})
 	w.watcher = coverage.NewWatcher(w.Mark)
 	w.atlas = atlas{w}
-	w.still.list(p.Deviations)
+	w.still.load(p.Deviations)
 	w.moves = newCrowdMoves(p.Moves)
 	w.beginStep("begin", -1)
 	w.outliner = newOutliner(w)
 	if p.Load != nil {
-		w.underLoad = w.newLoad()
+		w.loadCluster = w.newLoad()
 		return w
 	}
 	w.birth()
@@ -221,7 +221,7 @@ func (w *World) birth() {
 	for n := 1; n <= w.Plan.Machines(); n++ {
 		s := &Server{w: w, Server: view.Server{ID: raft.ID(n), Name: plan.Target(fmt.Sprintf("n%d", n)),
 			Older: slices.Contains(w.Plan.Older, n)}}
-		s.equip()
+		s.initDisk()
 		w.Servers = append(w.Servers, s)
 		w.views = append(w.views, &s.Server)
 	}
@@ -236,8 +236,8 @@ func (w *World) birth() {
 	switch {
 	case check.OldReleaseLevel(&w.Plan) != 0:
 		w.foundWithOldRelease()
-	case w.upgrades():
-		w.demand(0)
+	case w.hasMixedVersions():
+		w.requestNewestLevel(0)
 	case w.Plan.Newest:
 		w.raiseAtBirth(0)
 	}
@@ -251,10 +251,10 @@ func (w *World) birth() {
 }
 
 // initDisk gives a server the initial disk of a founder or a spare.
-func (s *Server) equip() {
+func (s *Server) initDisk() {
 	if w := s.w; int(s.ID) <= w.Plan.Voters {
 		s.Disk = disk.New(w.chain, replica.Genesis(w.Plan.Settings()))
-		s.Self = machineNumber(int(s.ID))
+		s.Self = machineIdentity(int(s.ID))
 		s.view = w.Checks.Members()
 	} else {
 		s.Disk = disk.New(w.chain, nil)
@@ -303,9 +303,9 @@ func (w *World) fail(checker, format string, args ...any) {
 	if w.failure == nil && !slices.Contains(w.without, checker) {
 		text := fmt.Sprintf(format, args...)
 		text += w.explanation(checker, text)
-		w.failure = &result.Failure{Checker: checker, Rule: result.RuleOf(checker, text), Role: w.roleIn(checker, text),
+		w.failure = &result.Failure{Checker: checker, Rule: result.RuleOf(checker, text), Role: w.roleOfNamedServer(checker, text),
 			Text: text, At: w.now, Event: w.stats.Events}
-		w.addPast(w.failure)
+		w.addLogContext(w.failure)
 		for _, s := range w.Servers {
 			if s.Up || s.member() {
 				w.failure.State = append(w.failure.State, s.line())
@@ -316,7 +316,7 @@ func (w *World) fail(checker, format string, args ...any) {
 }
 
 // roleOfNamedServer returns the Raft role of the first replica that a failure message mentions, or "".
-func (w *World) roleIn(checker, text string) string {
+func (w *World) roleOfNamedServer(checker, text string) string {
 	switch checker {
 	case "liveness", "history", check.Porcupine, "digest", "budget", stopped:
 		return "" // these failures are detected late, after roles have changed

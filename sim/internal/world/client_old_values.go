@@ -22,19 +22,19 @@ const (
 )
 
 // sharedUserState is the state that all clients and operators share. It survives a restore.
-type people struct {
-	focus          crowd.Focus
-	focusCommands  int
-	operatorsStall time.Duration // operator commands are delayed until this time
+type sharedUserState struct {
+	focus                 crowd.Focus
+	focusCommands         int
+	operatorsStalledUntil time.Duration // operator commands are delayed until this time
 
-	recalls  bool
-	values   recall.Memory
-	commands []givenCommand
-	queries  []replica.Query
-	draws    uint64
+	reusesValues bool
+	values       recall.Memory
+	commands     []sentCommand
+	queries      []replica.Query
+	draws        uint64
 }
 
-type givenCommand struct {
+type sentCommand struct {
 	by *Client // the sender, or nil for an operator
 	chat.Command
 }
@@ -43,7 +43,7 @@ type givenCommand struct {
 func OldValues() Feature {
 	spec := plan.FaultSpec{Kind: oldValues, Aim: nobody, ByHand: true, Mixed: true}
 	return Feature{Name: "old values", Marks: []plan.Mark{oldCommand, oldDevice},
-		Faults: []FaultType{{spec, func(w *World, _ plan.Fault) { w.people.recalls = true }}},
+		Faults: []FaultType{{spec, func(w *World, _ plan.Fault) { w.userState.reusesValues = true }}},
 		Mix: func(p *plan.Plan, r *plan.Roll) {
 			if r.UpTo(3) > 0 {
 				p.Faults = append(p.Faults, plan.Fault{ID: 1 << 26, Kind: oldValues})
@@ -52,33 +52,33 @@ func OldValues() Feature {
 }
 
 // Recalls reports whether users reuse old values.
-func (w *World) Recalls() bool { return w.people.recalls }
+func (w *World) Recalls() bool { return w.userState.reusesValues }
 
 func (c *crowdCluster) Recalls() bool { return c.w.Recalls() }
 
 // reusesValues reports whether this client reuses old values. The liveness probe never does, because it must make
 // progress.
-func (c *Client) recalls() bool { return c.World.Recalls() && c.Number < c.World.Plan.Clients }
+func (c *Client) reusesValues() bool { return c.World.Recalls() && c.Number < c.World.Plan.Clients }
 
 // remember stores a command for later reuse. It skips commands that open or close the client's own device, which only
 // the script may send, and plain direct messages, which would outnumber everything else.
-func (p *people) keep(by *Client, cmd chat.Command) {
+func (p *sharedUserState) remember(by *Client, cmd chat.Command) {
 	send, isSend := cmd.(chat.Send)
 	isDirect := isSend && !chat.IsRoom(send.To)
 	plain := isDirect && send.Files == "" && send.ToUID == 0 && send.Placement == chat.InConversation
 	if _, logout := cmd.(chat.Logout); recall.Repeatable(cmd) && !check.NeedsSecret(cmd) && !logout && !plain {
 		p.values.Keep(cmd)
-		p.commands = append(p.commands, givenCommand{by, cmd})
+		p.commands = append(p.commands, sentCommand{by, cmd})
 	}
 }
 
 // AskServer sends an operator command to a random server. Only the checkers observe the response.
 func (w *World) AskServer(r *plan.Roll, cmd chat.Command) {
 	if w.Recalls() {
-		w.people.keep(nil, cmd)
+		w.userState.remember(nil, cmd)
 	}
 	s := w.Servers[r.UpTo(len(w.Servers))]
-	if wait := w.people.operatorsStall - w.now; wait > 0 {
+	if wait := w.userState.operatorsStalledUntil - w.now; wait > 0 {
 		w.After(wait, "late-operator", uint64(s.ID), func() { s.Operate(r, cmd) })
 	} else {
 		s.Operate(r, cmd)
@@ -86,17 +86,17 @@ func (w *World) AskServer(r *plan.Roll, cmd chat.Command) {
 }
 
 // maybeReuseOldCall occasionally repeats an old call instead of performing op, and reports whether it did.
-func (c *Client) showsOldValues(op plan.Op) bool {
-	p := &c.World.people
+func (c *Client) maybeReuseOldCall(op plan.Op) bool {
+	p := &c.World.userState
 	r := c.Roll("recall", op.ID)
 	switch n := r.UpTo(24); {
-	case !c.recalls():
+	case !c.reusesValues():
 	case n < 2 && len(p.commands) > 0:
-		return c.giveAgain(r, fmt.Sprintf("m%d.%d.0", c.Number, op.ID))
+		return c.resendOldCommand(r, fmt.Sprintf("m%d.%d.0", c.Number, op.ID))
 	case n == 2 && len(p.queries) > 0 && len(c.World.Plan.Older) == 0:
 		dev := c.drawDevice(c.dev.count + 1 - uint64(r.LogUpTo(int(c.dev.count))))
 		c.World.MarkIf(dev != c.dev, oldDevice, c.Name)
-		c.aside(r.UpTo(len(c.World.Servers)), replica.Call{Device: dev.id, Token: dev.token, Stale: r.UpTo(2) == 0,
+		c.sendUnmanaged(r.UpTo(len(c.World.Servers)), replica.Call{Device: dev.id, Token: dev.token, Stale: r.UpTo(2) == 0,
 			Query: recall.WithText(recall.Pick(p.queries, r.UpTo), fmt.Sprint("old", op.ID))})
 		return true
 	}
@@ -105,9 +105,9 @@ func (c *Client) showsOldValues(op plan.Op) bool {
 
 // resendOldCommand sends a remembered command again, preferring one from this client or an operator. It reports whether
 // it sent one.
-func (c *Client) giveAgain(r *plan.Roll, text string) bool {
+func (c *Client) resendOldCommand(r *plan.Roll, text string) bool {
 	w := c.World
-	p := &c.World.people
+	p := &c.World.userState
 	old := recall.Pick(p.commands, r.UpTo)
 	for tries := w.Plan.Clients; tries > 0 && old.by != nil && old.by != c; tries-- {
 		old = recall.Pick(p.commands, r.UpTo)
@@ -130,10 +130,10 @@ func (c *Client) giveAgain(r *plan.Roll, text string) bool {
 
 // maybeOldCode usually returns code, the code of an invite or a reset link. Occasionally it substitutes a secret that
 // was used earlier in the run.
-func (c *Client) someCode(code chat.InviteHash) chat.InviteHash {
-	p := &c.World.people
+func (c *Client) maybeOldCode(code chat.InviteHash) chat.InviteHash {
+	p := &c.World.userState
 	p.draws++
-	if r := c.Roll("old code", p.draws); c.recalls() && r.UpTo(5) == 0 {
+	if r := c.Roll("old code", p.draws); c.reusesValues() && r.UpTo(5) == 0 {
 		return recall.WithOldValue(&p.values, struct{ Code chat.InviteHash }{code}, r.UpTo).Code
 	}
 	return code

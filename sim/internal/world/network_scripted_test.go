@@ -109,7 +109,7 @@ func TestASaveInFlightIsKeptOnlyIfListed(t *testing.T) {
 		}
 		seq := s.Disk.Seq
 		if keep {
-			w.still.list([]plan.Deviation{{Do: plan.Keep, Saying: s.saving.Saying, Nth: s.saving.Nth}})
+			w.still.load([]plan.Deviation{{Do: plan.Keep, Saying: s.saving.Saying, Nth: s.saving.Nth}})
 		}
 		s.crash()
 		if kept := s.Disk.Seq == seq+1; kept != keep {

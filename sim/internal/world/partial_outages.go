@@ -24,7 +24,7 @@ const (
 	recoveredEarlier   plan.Mark = "outside service is back for one user, and not for another"
 )
 
-type unevenOutage struct {
+type partialOutage struct {
 	plan.Fault               // At is the time at which it was injected
 	lastEnd    time.Duration // the latest recovery time among the users affected so far
 }
@@ -32,14 +32,14 @@ type unevenOutage struct {
 // UnevenOutages returns the feature that makes external services fail for some users. It must be listed after the
 // features that use those services.
 func UnevenOutages() Feature {
-	feature := Feature{Name: "uneven outages", Mix: addUnevenOutages,
+	feature := Feature{Name: "uneven outages", Mix: addPartialOutages,
 		Marks: []plan.Mark{providerServesSome, pushServesSome, bucketServesSome, recoveredEarlier,
 			endpointDrilled, bucketDrilled}}
 	for _, kind := range []plan.FaultKind{providerUneven, pushUneven, bucketUneven} {
 		spec := plan.FaultSpec{Kind: kind, Aim: nobody, ByHand: true, Mixed: true}
 		feature.Faults = append(feature.Faults, FaultType{spec, func(w *World, f plan.Fault) {
 			f.At = plan.Span(w.now)
-			w.uneven = append(w.uneven, unevenOutage{Fault: f})
+			w.partialOutages = append(w.partialOutages, partialOutage{Fault: f})
 		}})
 	}
 	return feature
@@ -47,7 +47,7 @@ func UnevenOutages() Feature {
 
 // addPartialOutages adds outages to three quarters of the plans that use a service. Each is triggered once the service
 // is in use.
-func addUnevenOutages(p *plan.Plan, r *plan.Roll) {
+func addPartialOutages(p *plan.Plan, r *plan.Roll) {
 	id := uint64(1<<26 + 2<<20)
 	add := func(used bool, kind plan.FaultKind, when plan.Mark) {
 		if !used || r.UpTo(4) == 0 {
@@ -72,13 +72,13 @@ func addUnevenOutages(p *plan.Plan, r *plan.Roll) {
 
 // partialOutageFor reports whether an outage of this kind fails a request now, and returns a failure mode below ways.
 // users lists the request's identities, of which each outage considers one.
-func (w *World) failsFor(
+func (w *World) partialOutageFor(
 	kind plan.FaultKind, servesSome plan.Mark, ways uint64, users ...string,
 ) (way uint64, fails bool) {
 	othersFail := false
 	recovered := false
-	for i := range w.uneven {
-		o := &w.uneven[i]
+	for i := range w.partialOutages {
+		o := &w.partialOutages[i]
 		if o.Kind != kind || w.healed {
 			continue
 		}

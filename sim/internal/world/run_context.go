@@ -17,7 +17,7 @@ import (
 
 // recordFailureContext adds the log details that a failure report needs to the recording, because reports can't query
 // the run. h is the result's history.
-func (w *World) notePast(h *lin.History) {
+func (w *World) recordFailureContext(h *lin.History) {
 	if w.tape.Tape == nil {
 		return
 	}
@@ -26,7 +26,7 @@ func (w *World) notePast(h *lin.History) {
 	if judged {
 		nameAccounts(w.tape.Tape, h)
 	}
-	if f == nil || (judged && w.judgedLogNo != w.logNo) {
+	if f == nil || (judged && w.checkedLogGeneration != w.logGeneration) {
 		return
 	}
 	for uid := range chat.UID(len(w.Checks.Log) + 1) {
@@ -80,7 +80,7 @@ func (w *World) upgradeEntries() (last []tape.RelatedEntry) {
 }
 
 // maxEntriesPerValue is the most entries that a value can appear in and still be distinctive.
-const commonValue = 12
+const maxEntriesPerValue = 12
 
 // entriesSharingValues returns the entries that share a value with the failure, such as an address, an endpoint or a
 // key. The value either appears in text, or in an entry that text mentions. Entries are ordered by the rarity of the
@@ -101,7 +101,7 @@ func (w *World) entriesSharingValues(text string) (list []tape.RelatedEntry) {
 	isNamed := func(index uint64) bool { return slices.Contains(named, index) }
 	text = chatmodel.Lower(text)
 	for _, v := range values {
-		if len(holders[v]) > commonValue || !(strings.Contains(text, v) || slices.ContainsFunc(holders[v], isNamed)) {
+		if len(holders[v]) > maxEntriesPerValue || !(strings.Contains(text, v) || slices.ContainsFunc(holders[v], isNamed)) {
 			continue
 		}
 		for _, index := range slices.Backward(holders[v]) {
@@ -146,6 +146,6 @@ func (s *Server) noteVersion() {
 
 // noteServiceRequest records a server's request to an external service, so that a failure report can show earlier
 // identical requests.
-func (s *Server) noteQuestion(format string, args ...any) {
+func (s *Server) noteServiceRequest(format string, args ...any) {
 	s.w.say(tape.Node(s.ID), tape.AsksService+format, args...)
 }

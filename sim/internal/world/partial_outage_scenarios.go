@@ -31,18 +31,18 @@ func (w *World) failOneEndpoint(devices []*chatmodel.Device) {
 	}
 	w.announce("a push service fails for one endpoint")
 	w.Mark(endpointDrilled, "")
-	w.push.outages = []outage{{endpoint: sub.Endpoint, how: fails, until: w.now + time.Hour, stays: true}}
+	w.push.outages = []pushServiceOutage{{endpoint: sub.Endpoint, how: pushFails, until: w.now + time.Hour, survivesHealing: true}}
 	w.writeToAll(devices[1:], 1)
 	w.run(w.now + untilLongPause)
-	w.testTooOften(devices[0])
+	w.exceedTestNotifications(devices[0])
 	w.writeToAll(devices[:2], 1)
-	w.awaitNotifications(drillLimit, sub.Endpoint, "it was written, while only another endpoint fails")
+	w.awaitNotifications(notificationLimit, sub.Endpoint, "it was written, while only another endpoint fails")
 	w.push.outages = nil
-	w.awaitNotifications(longestPause+drillLimit, "", "the endpoint is back")
+	w.awaitNotifications(longestPause+notificationLimit, "", "the endpoint is back")
 }
 
 // exceedTestNotifications simulates a user who requests more test notifications than a server allows.
-func (w *World) testTooOften(d *chatmodel.Device) {
+func (w *World) exceedTestNotifications(d *chatmodel.Device) {
 	const tests = 4
 	device := w.Checks.Ledger.Devices[session.DeviceID(d.ID)]
 	for range tests {
@@ -55,7 +55,7 @@ func (w *World) testTooOften(d *chatmodel.Device) {
 
 // runBucketScenario moves all files to a new bucket, which rejects the two oldest. The other files must still be moved,
 // and those two must follow once the bucket accepts them.
-func (w *World) drillBucket() {
+func (w *World) runBucketScenario() {
 	const refused = 2 // the number of files that a leader moves concurrently
 	files := slices.DeleteFunc(w.storedFiles(), func(f *chatmodel.File) bool { return !w.reachable(f) })
 	if len(files) <= refused || w.atlas.excused() {
@@ -65,16 +65,16 @@ func (w *World) drillBucket() {
 	defer func() { w.Plan = saved }()
 	w.Plan.Network = plan.PlainNetwork()
 	w.Plan.Network.Streams = saved.Network.Streams
-	w.Plan.Knobs = plainReplicas(&saved.Knobs)
+	w.Plan.Knobs = plainReplicaKnobs(&saved.Knobs)
 	w.restartAll()
 	w.announce("an operator sets a bucket that refuses some files")
 	w.Mark(bucketDrilled, "")
 	for _, f := range files[:refused] {
-		w.files.refused = append(w.files.refused, f.Key().ID)
+		w.files.rejectedByBucket = append(w.files.rejectedByBucket, f.Key().ID)
 	}
 	w.mustSetBucket(chat.SetBucket{URL: "s3://uneven", Folder: "drill", Epoch: w.epoch})
 	w.settleFiles()
 	w.announce("the bucket takes all files")
-	w.files.refused = nil
+	w.files.rejectedByBucket = nil
 	w.settleFiles()
 }

@@ -38,16 +38,16 @@ func HasLater(p *plan.Plan) bool {
 // LaterFaults returns the feature that injects faults while scheduled items are pending. Only plans with such items get
 // them.
 func LaterFaults() Feature {
-	return Feature{Name: "later faults", Mix: addLaterFaults,
+	return Feature{Name: "later faults", Mix: addScheduledFaults,
 		Faults: []FaultType{
-			{plan.FaultSpec{Kind: longOutage, Aim: nobody, ByHand: true, Mixed: true}, (*World).strikeLongOutage},
+			{plan.FaultSpec{Kind: longOutage, Aim: nobody, ByHand: true, Mixed: true}, (*World).injectLongOutage},
 		},
-		Epilogue: &Epilogue{Due: func(w *World) bool { return HasLater(&w.Plan) }, Run: (*World).drillLater}}
+		Epilogue: &Epilogue{Due: func(w *World) bool { return HasLater(&w.Plan) }, Run: (*World).runScheduledScenarios}}
 }
 
 // addScheduledFaults adds clock faults, and faults that are triggered at each stage of a delivery. A delivery needs a
 // briefly stable leader, so half of the plans lose most of their other faults.
-func addLaterFaults(p *plan.Plan, r *plan.Roll) {
+func addScheduledFaults(p *plan.Plan, r *plan.Roll) {
 	const firstID = 1<<26 + 1<<21
 	if !HasLater(p) {
 		return
@@ -76,14 +76,14 @@ func addLaterFaults(p *plan.Plan, r *plan.Roll) {
 	add(3, plan.Fault{Kind: plan.BackupRestore, On: plan.TheLeader, When: coverage.ItemSent})
 }
 
-func (w *World) strikeLongOutage(f plan.Fault) {
+func (w *World) injectLongOutage(f plan.Fault) {
 	for _, s := range w.Servers {
 		w.kill(s, time.Duration(f.For))
 	}
 	if f.Arg != 0 {
-		w.skipTo(w.Date() + int64(f.Arg%10_000)*time.Hour.Milliseconds())
+		w.advanceWallClocksTo(w.Date() + int64(f.Arg%10_000)*time.Hour.Milliseconds())
 	} else if it := w.nextRepeating(); it != nil {
-		w.skipTo(it.At(chatmodel.Now).Due - (time.Duration(f.For) + time.Second).Milliseconds())
+		w.advanceWallClocksTo(it.At(chatmodel.Now).Due - (time.Duration(f.For) + time.Second).Milliseconds())
 	}
 }
 
@@ -99,10 +99,10 @@ func (w *World) nextRepeating() (next *chatmodel.Item) {
 }
 
 // advanceWallClocksTo moves all wall clocks forward to date, unless it is in the past.
-func (w *World) skipTo(date int64) { w.skippedMs += max(0, date-w.Date()) }
+func (w *World) advanceWallClocksTo(date int64) { w.skippedMs += max(0, date-w.Date()) }
 
 // forkIndex returns the last entry that the cluster inherited from a backup, or 0.
-func (w *World) fork() uint64 {
+func (w *World) forkIndex() uint64 {
 	if w.epoch == 1 {
 		return 0
 	}
@@ -137,7 +137,7 @@ func (s *Server) flagUnknownZones(in replica.Input) {
 
 // withScheduledItems replaces a third of an epilogue's operations with operations on scheduled items, if the run has
 // any.
-func (w *World) withLater(op plan.Op) plan.Op {
+func (w *World) withScheduledItems(op plan.Op) plan.Op {
 	if r := w.Roll("with later", op.ID<<8|uint64(op.Client)); HasLater(&w.Plan) && r.UpTo(3) == 0 {
 		op.Kind = []plan.OpKind{DoSchedule, DoRemind, DoRevisit, DoRevisit}[r.UpTo(4)]
 	}
@@ -153,19 +153,19 @@ func (c *Client) SendAt(date int64, cmd chat.Command) {
 }
 
 // HasFiles reports whether users upload files in this run.
-func (w *World) HasFiles() bool { return w.files.on }
+func (w *World) HasFiles() bool { return w.files.enabled }
 
-func (c *crowdCluster) Date() int64 { return c.running(0).date() }
+func (c *crowdCluster) Date() int64 { return c.runningServer(0).date() }
 
 func (c *crowdCluster) AwaitDate(date int64) {
 	w := c.w
-	if !c.may("await date") {
+	if !c.mayMove("await date") {
 		return
 	}
 	c.slowReads = false
 	if ahead := date - w.Checks.MajorityDate(); ahead > time.Second.Milliseconds() && c.leader() != nil {
-		w.skipTo(w.Date() + ahead)
-		c.replace(c.leader()) // the current leader would sleep for seconds before noticing the new date
+		w.advanceWallClocksTo(w.Date() + ahead)
+		c.restartOrSwap(c.leader()) // the current leader would sleep for seconds before noticing the new date
 	}
 	w.runUntil(time.Minute, func() bool { return w.Checks.MajorityDate() >= date })
 	w.awaitItems(0, settleLimit, "a crowd has begun to wait for it")

@@ -22,9 +22,9 @@ const (
 	// settleLimit allows for a clock jump, the backoff after a failure, and an election.
 	settleLimit = 30 * time.Second
 	// deliveryLimit is the time within which a leader must propose a due item, plus a commit on a reliable network.
-	plainLimit = check.ProposedWithin + 20*time.Millisecond
+	deliveryLimit = check.ProposedWithin + 20*time.Millisecond
 	// failoverLimit also allows for an election and a leadership transfer to a lower voter.
-	failoverLimit = 2*plainLimit + 3*timing.ElectionBase + timing.PreferWithin
+	failoverLimit = 2*deliveryLimit + 3*timing.ElectionBase + timing.PreferWithin
 )
 
 // awaitItems runs until no item is due within the given time and all authors have been notified. Each item must be
@@ -59,54 +59,54 @@ func (w *World) settleItems() {
 
 // runItemsAfterRestore lets the scheduled items in a backup become due. In half of the runs it doesn't confirm the
 // restore, as in a test restore.
-func (w *World) outliveRestore() {
+func (w *World) runItemsAfterRestore() {
 	r := w.Roll("items of a backup", 0)
-	if len(w.model().Items()) == 0 || !w.isWhole() {
+	if len(w.model().Items()) == 0 || !w.isIntact() {
 		return
 	}
-	w.dismiss()
+	w.stopClients()
 	if r.UpTo(2) == 0 {
 		w.announce("an operator confirms the restore")
-		w.commitForDrill([]crowd.Order{{Query: replica.Operate{Command: chat.ConfirmRestore{Epoch: w.epoch}}}})
+		w.commitOrders([]crowd.Order{{Query: replica.Operate{Command: chat.ConfirmRestore{Epoch: w.epoch}}}})
 	}
 	w.stayDownUntil(w.Date() + r.Between(time.Hour, 10*check.Day).Milliseconds())
 	w.awaitItems(0, settleLimit, "the restored cluster is back")
 }
 
-func (w *World) isWhole() bool {
+func (w *World) isIntact() bool {
 	return w.failure == nil && !w.atlas.excused() && !slices.ContainsFunc(w.Servers, w.atlas.damaged)
 }
 
 // stayDownUntil restarts all servers at a later date, and waits for a leader.
 func (w *World) stayDownUntil(date int64) {
 	w.announce("all servers are down for %d hours", max(0, date-w.Date())/time.Hour.Milliseconds())
-	w.skipTo(date)
+	w.advanceWallClocksTo(date)
 	w.restartAll()
 	w.calm()
 }
 
 // scheduledScenarios makes one user schedule items under a single fault at a time, which allows short deadlines.
-type laterDrill struct {
+type scheduledScenarios struct {
 	*World
 	r      *plan.Roll
-	writer *chatmodel.Device
+	author *chatmodel.Device
 }
 
 // runScheduledScenarios runs two of the five scenarios.
-func (w *World) drillLater() {
-	d := laterDrill{World: w, r: w.Roll("later drill", 0)}
+func (w *World) runScheduledScenarios() {
+	d := scheduledScenarios{World: w, r: w.Roll("later drill", 0)}
 	for _, open := range w.Checks.Ledger.Open(0) {
 		if device := w.model().Device(chat.DeviceID(open.ID)); device.MayRead(chatmodel.Now) {
-			d.writer = device
+			d.author = device
 		}
 	}
-	if d.writer == nil || w.Checks.Level() < chat.Everyday || !w.isWhole() {
+	if d.author == nil || w.Checks.Level() < chat.Everyday || !w.isIntact() {
 		return
 	}
 	saved := w.Plan
 	defer func() { w.Plan = saved }()
 	w.Plan.Network = plan.PlainNetwork()
-	w.Plan.Knobs = plainReplicas(&saved.Knobs)
+	w.Plan.Knobs = plainReplicaKnobs(&saved.Knobs)
 	w.Plan.Network.Streams = true
 	d.setClocksRight()
 	w.restartAll()
@@ -117,69 +117,69 @@ func (w *World) drillLater() {
 	} {
 		orders = append(orders, crowd.Order{Query: replica.Operate{Command: c}})
 	}
-	w.commitForDrill(orders)
+	w.commitOrders(orders)
 	w.awaitItems(0, settleLimit, "the clocks are set right")
-	scenarios := []func(){d.killWhenDue, d.passSeasons, d.setMinorityWrong, d.changeWhenDue, d.returnFromFuture}
+	scenarios := []func(){d.killWhenDue, d.repeatAcrossOutages, d.skewMinorityClocks, d.changeWhenDue, d.returnFromFuture}
 	for i, first := 0, d.r.UpTo(len(scenarios)); i < 2 && w.failure == nil; i++ {
 		scenarios[(first+i)%len(scenarios)]()
 	}
 }
 
-func (d laterDrill) setClocksRight() {
+func (d scheduledScenarios) setClocksRight() {
 	for _, s := range d.Servers {
 		s.wall.ahead = 0
 	}
 }
 
 // schedule makes the author schedule an item for the near future. It returns nil if the command is rejected.
-func (d laterDrill) schedule(c chat.Schedule) *chatmodel.Item {
+func (d scheduledScenarios) schedule(c chat.Schedule) *chatmodel.Item {
 	const ahead = 200 * time.Millisecond
-	d.commitForDrill(nil)
+	d.commitOrders(nil)
 	before := len(d.model().EverItems())
 	d.calls++
 	c.Body = fmt.Sprint("d", d.calls)
 	c.Due = d.Date() + ahead.Milliseconds()
-	d.commitForDrill([]crowd.Order{{Device: d.writer.ID, Command: c}})
+	d.commitOrders([]crowd.Order{{Device: d.author.ID, Command: c}})
 	if all := d.model().EverItems(); len(all) > before && d.failure == nil {
 		return all[before]
 	}
 	return nil
 }
 
-func (d laterDrill) scheduleNote() *chatmodel.Item {
-	return d.schedule(chat.Schedule{Kind: chat.ScheduledMessage, To: d.writer.Account.Name})
+func (d scheduledScenarios) scheduleNote() *chatmodel.Item {
+	return d.schedule(chat.Schedule{Kind: chat.ScheduledMessage, To: d.author.Account.Name})
 }
 
 // awaitMark waits for the next occurrence of m, and reports whether it occurred and there is a leader.
-func (d laterDrill) reach(m plan.Mark) bool {
+func (d scheduledScenarios) awaitMark(m plan.Mark) bool {
 	made := d.stats.Marks[m]
 	return d.runUntil(time.Second, func() bool { return d.stats.Marks[m] > made }) && d.leader() != nil
 }
 
 // killWhenDue crashes the leader before it proposes a due item, just afterwards, or once a follower has saved the
 // entry.
-func (d laterDrill) killWhenDue() {
+func (d scheduledScenarios) killWhenDue() {
 	moment := d.r.UpTo(3)
 	if d.scheduleNote() == nil ||
-		!d.reach([]plan.Mark{check.ItemComesDue, check.ItemProposed, check.ItemProposed}[moment]) {
+		!d.awaitMark([]plan.Mark{check.ItemComesDue, check.ItemProposed, check.ItemProposed}[moment]) {
 		return
 	}
 	lead := d.leader()
 	if last := lead.Status.Raft.Last.Index; moment == 2 {
-		d.runUntil(plainLimit, func() bool { return d.isSavedBeside(lead, last) })
+		d.runUntil(deliveryLimit, func() bool { return d.isSavedOnFollower(lead, last) })
 	}
 	d.announce("a scheduled message is due, and n%d dies", lead.ID)
 	d.kill(lead, 50*time.Millisecond)
 	d.awaitItems(time.Second, failoverLimit, "the leader has died")
 }
 
-func (d laterDrill) isSavedBeside(lead *Server, index raft.Index) bool {
+func (d scheduledScenarios) isSavedOnFollower(lead *Server, index raft.Index) bool {
 	return slices.ContainsFunc(d.members(), func(s *Server) bool { return s != lead && s.Disk.Last() >= index })
 }
 
 // repeatAcrossOutages takes a repeating reminder through several occurrences. The cluster is down in between, and
 // restarts just before an occurrence or long after it.
-func (d laterDrill) passSeasons() {
+func (d scheduledScenarios) repeatAcrossOutages() {
 	it := d.schedule(chat.Schedule{Kind: chat.Reminder, Repeat: d.model().DrawRepeat(d.r.UpTo)})
 	for i := 0; i < 3 && it != nil && d.failure == nil; i++ {
 		d.awaitItems(time.Second, failoverLimit, "the cluster is back")
@@ -191,7 +191,7 @@ func (d laterDrill) passSeasons() {
 
 // skewMinorityClocks skews the clocks of the largest possible minority: first one that includes the leader, then a
 // different one. This must not delay delivery, and the two minorities must not be counted as a majority.
-func (d laterDrill) setMinorityWrong() {
+func (d scheduledScenarios) skewMinorityClocks() {
 	voters := d.voting(d.standing())
 	minority := len(voters) - len(d.Checks.Members().Voters)/2 - 1
 	by := time.Duration(1-2*d.r.UpTo(2)) * d.r.Between(time.Second, 2*check.Day)
@@ -205,16 +205,16 @@ func (d laterDrill) setMinorityWrong() {
 		for i := range minority {
 			voters[(first+i)%len(voters)].wall.ahead = by
 		}
-		d.awaitItems(time.Second, plainLimit, "a majority's clocks have reached it")
+		d.awaitItems(time.Second, deliveryLimit, "a majority's clocks have reached it")
 		d.setClocksRight()
 	}
 }
 
 // changeWhenDue modifies an item while the leader is polling the clocks, or just after it has proposed the item.
-func (d laterDrill) changeWhenDue() {
+func (d scheduledScenarios) changeWhenDue() {
 	for range 3 {
 		it := d.scheduleNote()
-		if it == nil || !d.reach([]plan.Mark{check.ItemComesDue, check.ItemComesDue, check.ItemProposed}[d.r.UpTo(3)]) {
+		if it == nil || !d.awaitMark([]plan.Mark{check.ItemComesDue, check.ItemComesDue, check.ItemProposed}[d.r.UpTo(3)]) {
 			return
 		}
 		d.announce("a scheduled message is due, and its writer comes back to it")
@@ -224,15 +224,15 @@ func (d laterDrill) changeWhenDue() {
 			chat.ChangeScheduled{ID: it.ID, Parts: chat.ScheduledText, Body: fmt.Sprint("e", d.calls)},
 			chat.ChangeScheduled{ID: it.ID, Parts: chat.ScheduledTime, Due: d.Date() + 300},
 		}
-		(&crowdCluster{w: d.World}).give(d.leader(),
-			[]crowd.Order{{Device: d.writer.ID, Command: commands[d.r.UpTo(len(commands))]}})
-		d.awaitItems(time.Second, plainLimit, "its writer has come back to it")
+		(&crowdCluster{w: d.World}).sendOrders(d.leader(),
+			[]crowd.Order{{Device: d.author.ID, Command: commands[d.r.UpTo(len(commands))]}})
+		d.awaitItems(time.Second, deliveryLimit, "its writer has come back to it")
 	}
 }
 
 // returnFromFuture sets all clocks far beyond the next time of a repeating reminder, and then corrects them. The
 // reminder must return to its first time after the true date.
-func (d laterDrill) returnFromFuture() {
+func (d scheduledScenarios) returnFromFuture() {
 	if d.Checks.Level() < chat.Safeguards {
 		return
 	}
@@ -251,7 +251,7 @@ func (d laterDrill) returnFromFuture() {
 	d.announce("the clocks are corrected")
 	d.setClocksRight()
 	hasResumed := func() bool { return it.At(chatmodel.Now).Due <= before }
-	if !d.runUntil(settleLimit, hasResumed) && d.isWhole() {
+	if !d.runUntil(settleLimit, hasResumed) && d.isIntact() {
 		d.fail("later", "a repeating reminder stays in the future after the clocks are corrected\nthe item is %s",
 			d.model().ItemText(it))
 	}

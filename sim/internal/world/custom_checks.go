@@ -48,25 +48,25 @@ func OwnFeature(faults []OwnFault) Feature {
 	for _, own := range faults {
 		aim := func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 			if f.On = own.On; f.On == "" {
-				aServer(r, p, f)
+				aimRandomServer(r, p, f)
 			}
 		}
 		all.Faults = append(all.Faults, FaultType{plan.FaultSpec{Kind: own.Kind, Chance: 1_000_000, Aim: aim},
-			func(w *World, f plan.Fault) { w.strikeOwn(&own, f) }})
+			func(w *World, f plan.Fault) { w.injectCustomFault(&own, f) }})
 	}
 	return all
 }
 
 // packetFilter is an active OwnFault that drops packets.
-type lossy struct {
+type packetFilter struct {
 	fault plan.Fault
 	until time.Duration
 	loses func(plan.Fault, *replica.PeerMessage) bool
 }
 
-func (w *World) strikeOwn(own *OwnFault, f plan.Fault) {
+func (w *World) injectCustomFault(own *OwnFault, f plan.Fault) {
 	if own.Loses != nil {
-		w.lossy = append(w.lossy, lossy{f, w.now + time.Duration(f.For), own.Loses})
+		w.packetFilters = append(w.packetFilters, packetFilter{f, w.now + time.Duration(f.For), own.Loses})
 	}
 	if own.Parts == nil {
 		return
@@ -85,45 +85,45 @@ func (w *World) strikeOwn(own *OwnFault, f plan.Fault) {
 
 // losesOwn reports whether a user-supplied fault drops this packet.
 func (w *World) losesOwn(m *replica.PeerMessage) bool {
-	return !w.healed && slices.ContainsFunc(w.lossy, func(l lossy) bool {
+	return !w.healed && slices.ContainsFunc(w.packetFilters, func(l packetFilter) bool {
 		return w.now < l.until && l.loses(l.fault, m)
 	})
 }
 
 // activeCheck is a Check with its current Watch.
-type watching struct {
+type activeCheck struct {
 	Check
 	Watch
 }
 
 func (w *World) watch(checks []Check) {
 	for _, c := range checks {
-		w.own = append(w.own, watching{c, c.Begin()})
+		w.own = append(w.own, activeCheck{c, c.Begin()})
 	}
 }
 
 // runCustomStepChecks runs the user-supplied checks after a server's step.
-func (w *World) steppedOwn(s *Server, in replica.Input) {
+func (w *World) runCustomStepChecks(s *Server, in replica.Input) {
 	for i := range w.own {
 		if look := &w.own[i]; look.Stepped != nil {
-			w.foundOwn(look, look.Stepped(Moment{w.now, s.ID, in, &s.Out, s.Machine}))
+			w.reportCustomViolation(look, look.Stepped(Moment{w.now, s.ID, in, &s.Out, s.Machine}))
 		}
 	}
 }
 
-func (w *World) settledOwn() {
+func (w *World) runCustomFinalChecks() {
 	var all []Moment
 	for _, s := range w.standing() {
 		all = append(all, Moment{Now: w.now, ID: s.ID, Machine: s.Machine})
 	}
 	for i := range w.own {
 		if look := &w.own[i]; look.Settled != nil {
-			w.foundOwn(look, look.Settled(all))
+			w.reportCustomViolation(look, look.Settled(all))
 		}
 	}
 }
 
-func (w *World) foundOwn(by *watching, wrong string) {
+func (w *World) reportCustomViolation(by *activeCheck, wrong string) {
 	if wrong != "" {
 		w.fail(by.Name, "%s", wrong)
 	}

@@ -10,9 +10,9 @@ import (
 
 // scriptedNetwork applies the Deviations of a plan that sets Still. It numbers packets with the same contents, so that
 // a deviation can match one of them.
-type stillness struct {
-	said map[plan.Saying]int
-	by   map[accident]plan.Span // the planned deviations and their delays; never iterated
+type scriptedNetwork struct {
+	said   map[plan.Saying]int
+	delays map[accident]plan.Span // the planned deviations and their delays; never iterated
 }
 
 type accident struct {
@@ -20,29 +20,29 @@ type accident struct {
 	id tape.PacketID
 }
 
-func (s *stillness) list(all []plan.Deviation) {
+func (s *scriptedNetwork) load(all []plan.Deviation) {
 	s.said = map[plan.Saying]int{}
-	s.by = map[accident]plan.Span{}
+	s.delays = map[accident]plan.Span{}
 	for _, d := range all {
-		s.by[accident{d.Do, tape.PacketID{Saying: d.Saying, Nth: d.Nth}}] = d.By
+		s.delays[accident{d.Do, tape.PacketID{Saying: d.Saying, Nth: d.Nth}}] = d.By
 	}
 }
 
-func (s *stillness) has(id tape.PacketID, do plan.Accident) bool {
-	_, ok := s.by[accident{do, id}]
+func (s *scriptedNetwork) has(id tape.PacketID, do plan.Accident) bool {
+	_, ok := s.delays[accident{do, id}]
 	return ok
 }
 
-// packetID returns a packet's ID. It returns zero unless the run is recorded or scripted.
+// name returns a packet's ID. It returns zero unless the run is recorded or scripted.
 func (w *World) name(m *replica.PeerMessage) tape.PacketID {
 	if w.tape.Tape == nil && !w.Plan.Still {
 		return tape.PacketID{}
 	}
-	return w.nth(sayingOf(m))
+	return w.nextPacketID(sayingOf(m))
 }
 
-// saveID is like packetID, but identifies a save by its server, term and first entry.
-func (w *World) nameSave(s *Server, save *replica.Save) tape.PacketID {
+// saveID is like name, but identifies a save by its server, term and first entry.
+func (w *World) saveID(s *Server, save *replica.Save) tape.PacketID {
 	if w.tape.Tape == nil && !w.Plan.Still {
 		return tape.PacketID{}
 	}
@@ -50,10 +50,10 @@ func (w *World) nameSave(s *Server, save *replica.Save) tape.PacketID {
 	if len(save.Append) > 0 {
 		id.Index = save.Append[0].Index
 	}
-	return w.nth(id)
+	return w.nextPacketID(id)
 }
 
-func (w *World) nth(id plan.Saying) tape.PacketID {
+func (w *World) nextPacketID(id plan.Saying) tape.PacketID {
 	w.still.said[id]++
 	return tape.PacketID{Saying: id, Nth: w.still.said[id]}
 }
@@ -71,7 +71,7 @@ func (w *World) extra(id tape.PacketID, do plan.Accident) time.Duration {
 	if !w.Plan.Still || w.healed {
 		return 0
 	}
-	return time.Duration(w.still.by[accident{do, id}])
+	return time.Duration(w.still.delays[accident{do, id}])
 }
 
 // later returns the delay of a late copy: drawn, or the scripted delay if the plan sets Still.

@@ -23,12 +23,12 @@ func (w *World) scrubEvery() time.Duration {
 // TimedDamage returns the feature that corrupts data at critical moments.
 func TimedDamage() Feature {
 	return Feature{Name: "timed damage", Faults: []FaultType{
-		{plan.FaultSpec{Kind: plan.RotRead, Aim: aServer, Times: 3, Chance: 250_000}, (*World).rotAndRead},
+		{plan.FaultSpec{Kind: plan.RotRead, Aim: aimRandomServer, Times: 3, Chance: 250_000}, (*World).corruptAndRead},
 		{plan.FaultSpec{Kind: plan.RotExport, Aim: at(coverage.SnapshotWritten, 2), Chance: 250_000},
-			func(w *World, f plan.Fault) { w.rotMeanwhile(f) }},
+			func(w *World, f plan.Fault) { w.corruptDuringSnapshot(f) }},
 		{plan.FaultSpec{Kind: plan.RotInstall, Aim: at(coverage.SnapshotInstalling, 2),
 			Chance: 250_000}, func(w *World, f plan.Fault) {
-			if s := w.serverOf(f); w.rotMeanwhile(f) {
+			if s := w.serverOf(f); w.corruptDuringSnapshot(f) {
 				s.afterScrub(func() {
 					s.later(time.Duration(f.For)/10, "rot-restart", func() {
 						if !w.healed {
@@ -50,7 +50,7 @@ func TimedDamage() Feature {
 }
 
 // corruptAndRead corrupts a row that a client's conversation or feed needs, and makes the client read that row.
-func (w *World) rotAndRead(f plan.Fault) {
+func (w *World) corruptAndRead(f plan.Fault) {
 	s := w.serverOf(f)
 	r := w.dice.Roll(diskPurpose, 1<<63|f.ID)
 	l := &w.Checks.Ledger
@@ -66,15 +66,15 @@ func (w *World) rotAndRead(f plan.Fault) {
 	uid := l.Devices[c.dev.id].UID
 	n := 1 + r.Next()%c.cursor
 	if !c.finished && l.Model.Level() >= chat.Teams && w.Roll("rot root", f.ID).UpTo(3) == 0 {
-		w.rotEditedRoot(c, f)
+		w.corruptEditedRoot(c, f)
 		return
 	}
-	if w.rotActivity(s, c, w.Roll("rot activity", f.ID)) {
+	if w.corruptActivity(s, c, w.Roll("rot activity", f.ID)) {
 		return
 	}
 	event := w.Checks.FeedEvent(uid, n)
 	byFeed := r.UpTo(2) == 0
-	if w.rotRevision(s, c, event.Conversation, w.Roll("rot revision", f.ID)) {
+	if w.corruptRevision(s, c, event.Conversation, w.Roll("rot revision", f.ID)) {
 		return
 	}
 	where := []row.Range{chat.MessageAt(event.Index), chat.ThreadRange(event.Conversation, event.From, event.From)}
@@ -101,12 +101,12 @@ func (w *World) readPageAt(s *Server, c *Client, id chat.ConversationID, before 
 	if !direct {
 		page.Conversation = id
 	}
-	c.aside(int(s.ID)-1, replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: true, Query: page})
+	c.sendUnmanaged(int(s.ID)-1, replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: true, Query: page})
 }
 
 // corruptRevision is like corruptAndRead, for the rows of an edit or a deletion. It prefers deletions because they are
 // rare, and reports whether it corrupted a row.
-func (w *World) rotRevision(s *Server, c *Client, id chat.ConversationID, r *plan.Roll) bool {
+func (w *World) corruptRevision(s *Server, c *Client, id chat.ConversationID, r *plan.Roll) bool {
 	edits := chat.EditRange(id, 1, 1<<62)
 	for _, where := range []row.Range{chat.RemovalRange(edits), edits, chat.EditedRange(edits)} {
 		if rows, err := s.Disk.Scan(where); err == nil && len(rows) > 0 && r.UpTo(2) == 0 {
@@ -122,7 +122,7 @@ func (w *World) rotRevision(s *Server, c *Client, id chat.ConversationID, r *pla
 // corruptEditedRoot makes a client send a message, edit a mention into it, and reply to it after the leader's row for
 // the edit is corrupted. The data that the leader reads for a reply goes into the log, so corruption could spread to
 // all replicas.
-func (w *World) rotEditedRoot(c *Client, f plan.Fault) {
+func (w *World) corruptEditedRoot(c *Client, f plan.Fault) {
 	var root chat.Result
 	body := func(step int) string { return fmt.Sprintf("rot%d.%d.%d;", c.Number, f.ID, step) }
 	write := func() {
@@ -150,12 +150,12 @@ func (w *World) rotEditedRoot(c *Client, f plan.Fault) {
 			c.Send(chat.Send{To: chat.General, Body: body(2), ReplyTo: root.Seq, Placement: chat.InThread})
 		}
 	}
-	c.inserted = append(c.inserted, write, edit, reply)
+	c.insertedSteps = append(c.insertedSteps, write, edit, reply)
 }
 
 // corruptActivity is like corruptAndRead, for the rows of a message's activity, a thread or a list. It reports whether
 // it found a row to corrupt.
-func (w *World) rotActivity(s *Server, c *Client, r *plan.Roll) bool {
+func (w *World) corruptActivity(s *Server, c *Client, r *plan.Roll) bool {
 	l := &w.Checks.Ledger
 	active := l.Model.Active()
 	uid := l.Devices[c.dev.id].UID
@@ -186,7 +186,7 @@ func (w *World) rotActivity(s *Server, c *Client, r *plan.Roll) bool {
 		return false
 	}
 	w.damageRow(s, rows[r.UpTo(len(rows))], r)
-	c.aside(int(s.ID)-1, replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: true, Query: choice.query})
+	c.sendUnmanaged(int(s.ID)-1, replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: true, Query: choice.query})
 	return true
 }
 
@@ -203,31 +203,31 @@ func (w *World) damageRow(s *Server, victim row.Row, r *plan.Roll) {
 
 // corruptDuringSnapshot deletes a row, and delays the snapshot in progress until the scrubber has run. It reports
 // whether it deleted a row.
-func (w *World) rotMeanwhile(f plan.Fault) bool {
+func (w *World) corruptDuringSnapshot(f plan.Fault) bool {
 	s := w.serverOf(f)
 	hasRows := s.Up && s.Status.Quarantine == "" && s.Status.Mending == ""
 	if !hasRows || !w.mayDamage(s) || !disk.LoseRow(s.Disk, w.dice.Roll(diskPurpose, 1<<63|f.ID)) {
 		return false
 	}
 	w.say(tape.Node(s.ID), "a row is gone")
-	s.unscrubbed = []func(){}
-	s.later(2*w.scrubEvery(), "relief", s.scrubbed)
+	s.waitingForScrub = []func(){}
+	s.later(2*w.scrubEvery(), "relief", s.releaseAfterScrub)
 	return true
 }
 
 // afterScrub calls do now or, if corruptDuringSnapshot is active, after the scrubber has run.
 func (s *Server) afterScrub(do func()) {
-	if s.unscrubbed == nil {
+	if s.waitingForScrub == nil {
 		do()
 		return
 	}
-	s.unscrubbed = append(s.unscrubbed, do)
+	s.waitingForScrub = append(s.waitingForScrub, do)
 }
 
 // releaseAfterScrub runs the actions that afterScrub deferred. They race with the scrubber's report.
-func (s *Server) scrubbed() {
-	for _, do := range s.unscrubbed {
+func (s *Server) releaseAfterScrub() {
+	for _, do := range s.waitingForScrub {
 		s.later(2*s.shellDelay(), "snapshot-done", do)
 	}
-	s.unscrubbed = nil
+	s.waitingForScrub = nil
 }
