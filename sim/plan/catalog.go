@@ -43,15 +43,15 @@ type Mixer struct {
 }
 
 // defaultCatalog is used by Plan.Check and Plan.Without, which take no catalog parameter.
-var registered Catalog
+var defaultCatalog Catalog
 
 // Register sets the catalog that Plan.Check and Plan.Without use. Package sim calls it during initialisation, before
 // any run starts.
 func Register(c Catalog) {
-	registered = c //arch:allow global: set once, while packages are initialized
+	defaultCatalog = c //arch:allow global: set once, while packages are initialized
 }
 
-// scaleCount adjusts the default number of faults per kind, n, for this kind.
+// often adjusts the default number of faults per kind, n, for this kind.
 func (f *FaultSpec) often(n int) int {
 	if f.Once {
 		return 1
@@ -85,11 +85,11 @@ func (c Catalog) DrawnFaults() (kinds []FaultKind) {
 // Without returns a copy of the plan without the named kinds of faults. It also accepts the background network faults
 // "loss", "dup", "slow" and "late". The rest of the run changes only as far as the removed faults affected it.
 func (p Plan) Without(kinds ...string) (Plan, error) {
-	known := registered.DrawnFaults()
+	known := defaultCatalog.DrawnFaults()
 	p.Faults = slices.Clone(p.Faults)
 	p.Unstruck = slices.Clone(p.Unstruck)
 	for _, k := range kinds {
-		if n := p.Network.rate(k); n != nil {
+		if n := p.Network.faultRate(k); n != nil {
 			*n = 0
 			continue
 		}

@@ -22,7 +22,7 @@ func (at Point) Deaths(p Plan, down Span) []Plan {
 			if r == AllThere && !at.Saving {
 				break
 			}
-			q := at.death(p, down, r, at.On)
+			q := at.withCrash(p, down, r, at.On)
 			q.Faults[len(q.Faults)-1].Kind = ClientDie
 			all = append(all, q)
 		}
@@ -30,20 +30,20 @@ func (at Point) Deaths(p Plan, down Span) []Plan {
 	}
 	for r := range RemainsKinds {
 		if r == NothingThere || at.Saving {
-			all = append(all, at.death(p, down, r, at.On))
+			all = append(all, at.withCrash(p, down, r, at.On))
 		}
 		if r != OnlyVisible {
 			var everybody []Target
 			for _, id := range p.VoterIDs() {
 				everybody = append(everybody, Target(id.String()))
 			}
-			all = append(all, at.death(p, down, r, everybody...))
+			all = append(all, at.withCrash(p, down, r, everybody...))
 		}
 	}
 	return all
 }
 
-func (at Point) death(p Plan, down Span, r Remains, on ...Target) Plan {
+func (at Point) withCrash(p Plan, down Span, r Remains, on ...Target) Plan {
 	p.Faults = slices.Clone(p.Faults)
 	for i, who := range on {
 		p.Faults = append(p.Faults,

@@ -22,7 +22,7 @@ func (c Catalog) Read(r io.Reader) (Plan, error) {
 	if err != nil {
 		return Plan{}, fmt.Errorf("read a plan: %w", err)
 	}
-	p.number()
+	p.assignIDs()
 	if err := c.Check(&p); err != nil {
 		return Plan{}, fmt.Errorf("read a plan: %w", err)
 	}
@@ -31,7 +31,7 @@ func (c Catalog) Read(r io.Reader) (Plan, error) {
 
 // assignIDs gives an ID to each fault and operation that has none. IDs must be unique, because they seed the random
 // values of their fault or operation.
-func (p *Plan) number() {
+func (p *Plan) assignIDs() {
 	last := uint64(0)
 	for _, f := range p.Faults {
 		last = max(last, f.ID)
@@ -69,22 +69,22 @@ func (p *Plan) Encode() []byte {
 	text = bytes.Replace(text, []byte(",\n \"faults\": [],\n \"ops\": []"), nil, 1)
 	out := bytes.NewBuffer(bytes.TrimSuffix(text, []byte("\n}")))
 	out.WriteString(",\n ")
-	list(out, "faults", p.Faults)
+	writeJSONList(out, "faults", p.Faults)
 	out.WriteString(",\n ")
-	list(out, "ops", p.Ops)
+	writeJSONList(out, "ops", p.Ops)
 	if len(p.Moves) > 0 {
 		out.WriteString(",\n ")
-		list(out, "moves", p.Moves)
+		writeJSONList(out, "moves", p.Moves)
 	}
 	if p.Still {
 		out.WriteString(",\n \"still\": true,\n ")
-		list(out, "deviations", p.Deviations)
+		writeJSONList(out, "deviations", p.Deviations)
 	}
 	out.WriteString("\n}\n")
 	return out.Bytes()
 }
 
-func list[T any](out *bytes.Buffer, name string, items []T) {
+func writeJSONList[T any](out *bytes.Buffer, name string, items []T) {
 	fmt.Fprintf(out, "%q: [", name)
 	for i, item := range items {
 		if i > 0 {

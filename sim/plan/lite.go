@@ -35,7 +35,7 @@ func addMessages(p *Plan) {
 
 // minFaultCost is the least that a fault is charged against the budget. It is roughly the downtime of an election,
 // which even a brief fault can cause.
-const leastCost = Span(400 * time.Millisecond)
+const minFaultCost = Span(400 * time.Millisecond)
 
 // faultBudget returns the total duration allowed for the faults of a lite plan. One plan in five is as dense as a std
 // plan.
@@ -63,7 +63,7 @@ func (c Catalog) keepWithinBudget(p *Plan, drawn []Fault) {
 	slices.SortStableFunc(drawn, func(a, b Fault) int { return cmp.Compare(rank(a), rank(b)) })
 	left := faultBudget(p)
 	for _, f := range drawn {
-		if cost := max(leastCost, min(f.For, p.Chaos-f.At)); cost <= left {
+		if cost := max(minFaultCost, min(f.For, p.Chaos-f.At)); cost <= left {
 			left -= cost
 		} else {
 			p.Faults = slices.DeleteFunc(p.Faults, f.equalsButForID)

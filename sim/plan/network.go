@@ -29,7 +29,7 @@ type Network struct {
 func (n *Network) PeerDelays() Delays { return Delays{n.DelayMin, n.DelayMax, n.Shape} }
 
 // faultRate returns a pointer to the rate of the named packet fault, or nil if the name is unknown.
-func (n *Network) rate(accident string) *uint32 {
+func (n *Network) faultRate(accident string) *uint32 {
 	switch accident {
 	case "loss":
 		return &n.LossPpm

@@ -44,7 +44,7 @@ const (
 // or may halt at any time, so it is kept down.
 const Damaged Wrong = "damaged"
 
-func wrongs() []Wrong {
+func exileFailures() []Wrong {
 	return []Wrong{Down, Asleep, CutOff, Mute, HardOfHearing, Bridged, Whispers, FarOff, WornDisk}
 }
 
@@ -55,7 +55,7 @@ func (h Wrong) HasPartner() bool { return h == Bridged || h == Whispers }
 // Phases returns the liveness phases, in their order.
 func (p *Plan) Phases() []Liveness { return append([]Liveness{p.Liveness}, p.Again...) }
 
-// drawExtraPhases draws n further liveness phases. It tries to give each at least one exile.
+// drawAgain draws n further liveness phases. It tries to give each at least one exile.
 func drawAgain(r *Roll, voters, n int) []Liveness {
 	var all []Liveness
 	for range n {
@@ -84,7 +84,7 @@ func drawLiveness(r *Roll, voters int) Liveness {
 			e.On = TheLeader
 		}
 		for e.How == "" || (e.How.HasPartner() && voters <= 3) {
-			e.How = wrongs()[r.UpTo(len(wrongs()))]
+			e.How = exileFailures()[r.UpTo(len(exileFailures()))]
 		}
 		l.Exiles = append(l.Exiles, e)
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // Check returns an error if the plan is invalid, using the registered catalog.
-func (p *Plan) Check() error { return registered.Check(p) }
+func (p *Plan) Check() error { return defaultCatalog.Check(p) }
 
 // Check returns an error if the plan is invalid or uses anything that is not in the catalog.
 func (c Catalog) Check(p *Plan) error {
@@ -196,8 +196,8 @@ func (p *Plan) checkLiveness(l *Liveness) error {
 		switch {
 		case e.On != TheLeader && (kind != 'n' || n < 1 || n > p.Voters+p.Spares):
 			return fmt.Errorf("exile %q is no replica", e.On)
-		case !slices.Contains(wrongs(), e.How):
-			return fmt.Errorf("nobody is %q; there are %v", e.How, wrongs())
+		case !slices.Contains(exileFailures(), e.How):
+			return fmt.Errorf("nobody is %q; there are %v", e.How, exileFailures())
 		case e.How.HasPartner() && p.Voters <= 3:
 			return errors.New("an exile with a partner is a majority of three")
 		}

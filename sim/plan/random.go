@@ -32,18 +32,20 @@ func Mix(x uint64) uint64 {
 // Roll is a stream of random values for one purpose and actor.
 type Roll struct {
 	dice    Dice
-	dom     Purpose
+	purpose Purpose
 	actor   uint64
 	ordinal uint64
 }
 
 // Roll returns the stream of random values for a purpose and an actor.
-func (d Dice) Roll(dom Purpose, actor uint64) *Roll { return &Roll{dice: d, dom: dom, actor: actor} }
+func (d Dice) Roll(dom Purpose, actor uint64) *Roll {
+	return &Roll{dice: d, purpose: dom, actor: actor}
+}
 
 // Next returns 64 random bits.
 func (r *Roll) Next() uint64 {
 	r.ordinal++
-	return r.dice.Draw(r.dom, r.actor, r.ordinal)
+	return r.dice.Draw(r.purpose, r.actor, r.ordinal)
 }
 
 // UpTo returns a random integer in [0, n).
