@@ -51,9 +51,9 @@ func WritePlayground(w io.Writer, start *Plan) error {
 
 // playRequest asks for the timeline of a plan, optionally after applying an edit.
 type playRequest struct {
-	Plan  string `json:"plan"` // a string, because JavaScript would round the plan's 64-bit numbers
-	Edit  *edit  `json:"edit"`
-	Patch string `json:"patch"` // in a challenge, the patch in sim/mutants that this program was built with
+	Plan  string          `json:"plan"` // a string, because JavaScript would round the plan's 64-bit numbers
+	Edit  *playgroundEdit `json:"edit"`
+	Patch string          `json:"patch"` // in a challenge, the patch in sim/mutants that this program was built with
 
 	InBrowser bool `json:"inBrowser"` // this program runs as WebAssembly
 }
@@ -84,7 +84,7 @@ func Play(request []byte, without ...string) ([]byte, error) {
 		return nil, tooLargeToPlay("it takes more than %d events", events)
 	}
 	if r.Edit != nil {
-		if why := r.Edit.whyNotDone(&c); why != "" {
+		if why := r.Edit.whyNoEffect(&c); why != "" {
 			return nil, errors.New(why)
 		}
 	}

@@ -16,16 +16,16 @@ const challengeWait = 3 * time.Second
 // stops the run, and is reported unless a rerun without that check shows a client-visible failure.
 func runChallenge(p Plan, events uint64, patch string) Case {
 	const invariant = "invariant"
-	c := judgeChallenge(p, events, patch, check.Porcupine, invariant)
+	c := runWithCheckers(p, events, patch, check.Porcupine, invariant)
 	if f := c.Result.Failure; f != nil && f.Checker == invariant {
-		if lost := judgeChallenge(p, events, patch, check.Porcupine); lost.Result.Failure != nil {
+		if lost := runWithCheckers(p, events, patch, check.Porcupine); lost.Result.Failure != nil {
 			return lost
 		}
 	}
 	return c
 }
 
-func judgeChallenge(p Plan, events uint64, patch string, checkers ...string) Case {
+func runWithCheckers(p Plan, events uint64, patch string, checkers ...string) Case {
 	c := Case{Tape: &Tape{}, Repro: "git apply sim/mutants/" + patch + " && " + repeatSavedPlan}
 	others := checkersExcept(checkers...)
 	config := world.Config{Features: Options{}.features(), Tape: c.Tape, Events: events, Without: others,

@@ -14,7 +14,7 @@ import (
 // playgroundEdit is one click in the playground. It either removes a fault from a plan or appends a fault, a timed send
 // or a timed read. Appending leaves the run unchanged before At, because existing IDs are preserved and these kinds
 // don't affect how a run is set up.
-type edit struct {
+type playgroundEdit struct {
 	Do   string `json:"do"` // "send", "read", "remove", or the kind of a fault
 	At   Span   `json:"at"`
 	For  Span   `json:"for"`
@@ -34,9 +34,9 @@ const (
 )
 
 // isCall reports whether the edit adds a client operation rather than a fault.
-func (e *edit) isCall() bool { return e.Do == string(DoSend) || e.Do == doRead }
+func (e *playgroundEdit) isCall() bool { return e.Do == string(DoSend) || e.Do == doRead }
 
-func (e *edit) apply(p Plan) (Plan, error) {
+func (e *playgroundEdit) apply(p Plan) (Plan, error) {
 	change := e.add
 	if e.Do == doRemove {
 		change = e.removeFault
@@ -48,9 +48,9 @@ func (e *edit) apply(p Plan) (Plan, error) {
 	return p, p.Check()
 }
 
-func (e *edit) add(p *Plan) error {
+func (e *playgroundEdit) add(p *Plan) error {
 	// Simultaneous events run in random order, so use a later instant to keep earlier clicks first.
-	for e.At < p.Chaos && isTaken(p, e.At) {
+	for e.At < p.Chaos && hasEventAt(p, e.At) {
 		e.At++
 	}
 	if e.At >= p.Chaos {
@@ -67,7 +67,7 @@ func (e *edit) add(p *Plan) error {
 	return e.addFault(p)
 }
 
-func (e *edit) removeFault(p *Plan) error {
+func (e *playgroundEdit) removeFault(p *Plan) error {
 	rest := slices.DeleteFunc(slices.Clone(p.Faults), func(f Fault) bool { return f.ID == e.Fault })
 	switch n := len(p.Faults) - len(rest); {
 	case n == 0:
@@ -79,7 +79,7 @@ func (e *edit) removeFault(p *Plan) error {
 	return nil
 }
 
-func isTaken(p *Plan, at Span) bool {
+func hasEventAt(p *Plan, at Span) bool {
 	return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.At == at }) ||
 		slices.ContainsFunc(p.Ops, func(op Op) bool { return op.IsTimed() && op.At == at })
 }
@@ -112,7 +112,7 @@ func unusedText(p *Plan, text string) string {
 	return unused
 }
 
-func (e *edit) addSend(p *Plan) error {
+func (e *playgroundEdit) addSend(p *Plan) error {
 	fromKind, from := e.On.Place()
 	toKind, to := e.To.Place()
 	switch {
@@ -126,7 +126,7 @@ func (e *edit) addSend(p *Plan) error {
 	return nil
 }
 
-func (e *edit) addRead(p *Plan) error {
+func (e *playgroundEdit) addRead(p *Plan) error {
 	readerKind, reader := e.On.Place()
 	otherKind, other := e.To.Place()
 	if readerKind != 'c' || otherKind != 'c' {
@@ -137,7 +137,7 @@ func (e *edit) addRead(p *Plan) error {
 	return nil
 }
 
-func (e *edit) addFault(p *Plan) error {
+func (e *playgroundEdit) addFault(p *Plan) error {
 	f := Fault{ID: e.id, Kind: FaultKind(e.Do), At: e.At, For: e.For, On: e.On, When: e.When}
 	if f.When != "" {
 		f.Nth = 1
@@ -187,7 +187,7 @@ func serverOf(p *Plan, t Target) int {
 }
 
 // whyNoEffect explains why the edit had no effect on the run, or returns "" if it had one.
-func (e *edit) whyNotDone(c *Case) string {
+func (e *playgroundEdit) whyNoEffect(c *Case) string {
 	struck := slices.ContainsFunc(c.Result.Pinned.Faults, func(f Fault) bool { return f.ID == e.id })
 	switch f := c.Result.Failure; {
 	case e.Do == doRemove:

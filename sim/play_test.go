@@ -260,9 +260,9 @@ func TestEditKeepsThePast(t *testing.T) {
 	}
 }
 
-func randomEdit(r *plan.Roll, p *Plan, action string) edit {
+func randomEdit(r *plan.Roll, p *Plan, action string) playgroundEdit {
 	n := r.UpTo(p.Voters)
-	e := edit{Do: action, At: Span(r.Between(time.Second/2, time.Duration(p.Chaos)-1)),
+	e := playgroundEdit{Do: action, At: Span(r.Between(time.Second/2, time.Duration(p.Chaos)-1)),
 		For: Span(r.Between(1, 2*time.Second)),
 		On:  Target(fmt.Sprint("n", n+1)), To: Target(fmt.Sprint("n", (n+1)%p.Machines()+1)), Text: "Hello"}
 	if e.isCall() {

@@ -18,7 +18,7 @@ func (o Options) Case(p Plan) Case {
 }
 
 // maxEventsAfterFailure limits how long AskPorcupine continues a run past its failure. A buggy run may never finish.
-const afterFailure = 500_000
+const maxEventsAfterFailure = 500_000
 
 // AskPorcupine adds the client-visible effects of a bug to a failed case, for Card and WriteReport to show. Checkers
 // usually stop a run before any client is affected, so AskPorcupine reruns the plan under o with Porcupine as the only
@@ -33,7 +33,7 @@ func (o Options) AskPorcupine(c *Case) {
 	default:
 		o.Without = checkersExcept(check.Porcupine)
 		o.Checks = nil
-		o.Events = f.Event + afterFailure
+		o.Events = f.Event + maxEventsAfterFailure
 		o.Tape = &Tape{}
 		report.SetUnchecked(c, &Case{Tape: o.Tape, Result: o.newWorld(c.Result.Plan).Try()})
 	}
