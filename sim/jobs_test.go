@@ -7,7 +7,7 @@ import (
 
 	"parley/core/replica"
 	"parley/internal/tier"
-	"parley/sim/internal/crowd"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
@@ -31,7 +31,7 @@ func onlyJob(kind int) Plan {
 func TestCommandsMeetEveryJob(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	for kind := range crowd.Jobs() {
+	for kind := range chatfuzz.Jobs() {
 		r := Run(onlyJob(kind))
 		held := r.Stats.Marks["commands meet a stage of a job"]
 		t.Logf("job %d: %d stages held, %d events", kind, held, r.Stats.Events)

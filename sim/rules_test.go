@@ -66,7 +66,7 @@ func TestRules(t *testing.T) {
 		})
 	}
 	if lacksSome() {
-		t.Errorf("no world has met these. Add moves to sim/internal/crowd that lead there:\n%s",
+		t.Errorf("no world has met these. Add moves to sim/internal/chatfuzz that lead there:\n%s",
 			strings.Join(unmet(met), "\n"))
 	}
 }

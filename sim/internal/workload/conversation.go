@@ -6,8 +6,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/chatmodel"
-	"parley/sim/internal/crowd"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -85,7 +85,7 @@ func burstSize(c *world.Client, r *plan.Roll) int {
 func pickHotMessage(c *world.Client, r *plan.Roll) (*chatmodel.Conversation, uint64) {
 	v := someConversation(c, r, r.UpTo(4) == 0)
 	kind := r.UpTo(5)
-	if c.World.Focused(crowd.OneMessage, r) {
+	if c.World.Focused(chatfuzz.OneMessage, r) {
 		return v, focusedMessage(v)
 	}
 	for _, other := range conversations(c) {

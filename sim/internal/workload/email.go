@@ -6,9 +6,9 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/check"
-	"parley/sim/internal/crowd"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -55,7 +55,7 @@ func useEmail(c *world.Client, r *plan.Roll, op plan.Op) {
 		w.AskServer(r, w.SetMailRelay())
 	}
 	e := a.Email(chatmodel.Now)
-	link := crowd.MailLink(r.Next() | 1)
+	link := chatfuzz.MailLink(r.Next() | 1)
 	confirm, reset := a.EmailedCodes()
 	invite := chat.MailInvite{Address: "new@example.org", LifeNs: int64(time.Hour), Link: link}
 	switch kind := r.UpTo(16); {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/sim/internal/crowd"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -38,7 +38,7 @@ func addJobs(p *plan.Plan, r *plan.Roll) {
 	}
 	var kinds []int
 	for len(kinds) < n {
-		if kind := r.UpTo(crowd.Jobs()); !slices.Contains(kinds, kind) && (kind > 0 || kinds == nil) {
+		if kind := r.UpTo(chatfuzz.Jobs()); !slices.Contains(kinds, kind) && (kind > 0 || kinds == nil) {
 			kinds = append(kinds, kind)
 			p.Faults = append(p.Faults,
 				plan.Fault{ID: 1<<28 + uint64(len(kinds)), Kind: world.MeetJob, Arg: uint64(kind)})
@@ -49,12 +49,12 @@ func addJobs(p *plan.Plan, r *plan.Roll) {
 func runJobs(w *world.World) {
 	var kinds []int
 	for _, f := range w.JobsDue() {
-		kinds = append(kinds, int(f.Arg%uint64(crowd.Jobs())))
+		kinds = append(kinds, int(f.Arg%uint64(chatfuzz.Jobs())))
 	}
-	w.RunJobs(func(c *world.JobCluster) { crowd.RunJobs(jobCluster{c, w}, w.Checks.Ledger.Model, kinds) })
+	w.RunJobs(func(c *world.JobCluster) { chatfuzz.RunJobs(jobCluster{c, w}, w.Checks.Ledger.Model, kinds) })
 }
 
-// jobCluster completes crowd.JobCluster by reusing this package's generators for uploads, imports and other requests.
+// jobCluster completes chatfuzz.JobCluster by reusing this package's generators for uploads, imports and other requests.
 type jobCluster struct {
 	*world.JobCluster
 	w *world.World

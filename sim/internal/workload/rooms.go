@@ -6,8 +6,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/chatmodel"
-	"parley/sim/internal/crowd"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -70,7 +70,7 @@ func drawRoomName(r *plan.Roll) string {
 // someConversation usually returns one of the user's active rooms, or a direct conversation if direct is set. If there
 // is none, it returns a placeholder with a random room name.
 func someConversation(c *world.Client, r *plan.Roll, direct bool) *chatmodel.Conversation {
-	if !direct && c.World.Focused(crowd.OneRoom, r) {
+	if !direct && c.World.Focused(chatfuzz.OneRoom, r) {
 		if v := focusedRoom(c); v != nil && (member(c, v) != nil || r.UpTo(4) == 0) {
 			return v
 		}
@@ -137,7 +137,7 @@ func changeRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 		cmd.Private = r.UpTo(3) > 0
 	case chat.JoinRoom:
 		cmd.Room = chat.Where{Name: drawRoomName(r)}
-		if c.World.Focused(crowd.OneRoom, r) && focusedRoom(c) != nil {
+		if c.World.Focused(chatfuzz.OneRoom, r) && focusedRoom(c) != nil {
 			cmd.Room.Name = focusedRoom(c).Name
 		}
 	case chat.SetTopic:
@@ -169,7 +169,7 @@ func edit(c *world.Client, r *plan.Roll, op plan.Op) {
 	for own := r.UpTo(6) > 0; own && seq > 1 && (seq > v.Last() || v.Messages[seq-1].Author != c.UID()); {
 		seq--
 	}
-	if c.World.Focused(crowd.OneMessage, r) && v.Last() > 0 && v.Messages[focusedMessage(v)-1].Author == c.UID() {
+	if c.World.Focused(chatfuzz.OneMessage, r) && v.Last() > 0 && v.Messages[focusedMessage(v)-1].Author == c.UID() {
 		seq = focusedMessage(v)
 	}
 	if seq == 1 && !v.IsDirect() && r.UpTo(4) > 0 { // nothing to edit yet

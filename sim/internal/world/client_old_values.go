@@ -6,8 +6,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/check"
-	"parley/sim/internal/crowd"
 	"parley/sim/internal/recall"
 	"parley/sim/plan"
 )
@@ -23,7 +23,7 @@ const (
 
 // sharedUserState is the state that all clients and operators share. It survives a restore.
 type sharedUserState struct {
-	focus                 crowd.Focus
+	focus                 chatfuzz.Focus
 	focusCommands         int
 	operatorsStalledUntil time.Duration // operator commands are delayed until this time
 

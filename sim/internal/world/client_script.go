@@ -8,8 +8,8 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/coverage"
-	"parley/sim/internal/crowd"
 	"parley/sim/plan"
 )
 
@@ -113,7 +113,7 @@ func (c *Client) pause(d time.Duration) {
 
 // Do performs an operation. The script continues when all of the operation's requests have finished.
 func (c *Client) Do(op plan.Op) {
-	if c.Number < c.World.Plan.Clients && c.World.Focused(crowd.OneAccount, c.Roll("focus", op.ID)) && c.Account != 0 {
+	if c.Number < c.World.Plan.Clients && c.World.Focused(chatfuzz.OneAccount, c.Roll("focus", op.ID)) && c.Account != 0 {
 		op.To = 0
 	}
 	if do := c.World.ops[op.Kind]; do != nil && !c.maybeReuseOldCall(op) {

@@ -8,8 +8,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/chatmodel"
-	"parley/sim/internal/crowd"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
@@ -24,7 +24,7 @@ type mailRelay struct {
 
 // SetMailRelay returns the command that turns email on for this cluster.
 func (w *World) SetMailRelay() chat.SetMailRelay {
-	return chat.SetMailRelay{Relay: crowd.MailRelay(), Epoch: w.epoch}
+	return chat.SetMailRelay{Relay: chatfuzz.MailRelay(), Epoch: w.epoch}
 }
 
 // sendMails starts the delivery attempts that a step requested.
@@ -88,7 +88,7 @@ func (w *World) settleEmails() {
 // queueBeforeConfirmation queues an email that a restored cluster must hold until its relay is confirmed.
 func (w *World) queueBeforeConfirmation() {
 	if w.model().MailUnconfirmed(chatmodel.Now, w.epoch) {
-		w.operate(chat.MailInvite{Address: "new@example.org", LifeNs: int64(time.Hour), Link: crowd.MailLink(1 << 41)})
+		w.operate(chat.MailInvite{Address: "new@example.org", LifeNs: int64(time.Hour), Link: chatfuzz.MailLink(1 << 41)})
 		w.run(w.now + 2*time.Second)
 	}
 }
@@ -137,17 +137,17 @@ func (w *World) runEmailScenario() {
 
 // addEmailAddresses gives up to three accounts an address, and returns a device of each.
 func (w *World) addEmailAddresses() (devices []*chatmodel.Device) {
-	w.commitOrders([]crowd.Order{{Query: replica.Operate{Command: w.SetMailRelay()}}})
+	w.commitOrders([]chatfuzz.Order{{Query: replica.Operate{Command: w.SetMailRelay()}}})
 	for _, a := range w.model().Accounts() {
 		i := slices.IndexFunc(a.Devices, func(d *chatmodel.Device) bool { return d.MayRead(chatmodel.Now) })
 		if i < 0 || a.IsProgram() || len(devices) == 3 {
 			continue
 		}
 		d := a.Devices[i]
-		link := crowd.MailLink(1<<40 + uint64(a.UID))
-		w.commitOrders([]crowd.Order{{Device: d.ID, Command: chat.Prove{}}})
+		link := chatfuzz.MailLink(1<<40 + uint64(a.UID))
+		w.commitOrders([]chatfuzz.Order{{Device: d.ID, Command: chat.Prove{}}})
 		w.run(w.now + 100*time.Millisecond) // wait for the password check
-		w.commitOrders([]crowd.Order{
+		w.commitOrders([]chatfuzz.Order{
 			{Device: d.ID, Command: chat.SetEmail{Address: "drill@example.org", Link: link}},
 			{Device: d.ID, Command: chat.ConfirmEmail{Hash: link.Hash}},
 			{Device: d.ID, Command: chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyQuiet}},
@@ -160,10 +160,10 @@ func (w *World) addEmailAddresses() (devices []*chatmodel.Device) {
 
 // sendMessagesInRing sends a direct message from each device to the account of the next.
 func (w *World) sendMessagesInRing(devices []*chatmodel.Device) {
-	var orders []crowd.Order
+	var orders []chatfuzz.Order
 	for i, from := range devices {
 		w.calls++
-		orders = append(orders, crowd.Order{Device: from.ID,
+		orders = append(orders, chatfuzz.Order{Device: from.ID,
 			Command: chat.Send{To: devices[(i+1)%len(devices)].Account.Name, Body: fmt.Sprint("d", w.calls)}})
 	}
 	w.commitOrders(orders)
@@ -180,6 +180,6 @@ func (w *World) changeOpenBatches(devices []*chatmodel.Device, r *plan.Roll) {
 			chat.SetNotifyLevel{In: in, Level: chat.NotifyNothing},
 			chat.SetNotify{Parts: chat.NotifyPause, Settings: chat.NotifySettings{PausedUntil: w.leadersDate() + 6000}},
 		}
-		w.commitOrders([]crowd.Order{{Device: devices[0].ID, Command: changes[r.UpTo(len(changes))]}})
+		w.commitOrders([]chatfuzz.Order{{Device: devices[0].ID, Command: changes[r.UpTo(len(changes))]}})
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/check"
-	"parley/sim/internal/crowd"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/timing"
 	"parley/sim/plan"
@@ -31,8 +31,8 @@ type crowdCluster struct {
 // RunCrowd makes simulated users send the given number of commands to a cluster that has no other clients.
 func (w *World) RunCrowd(commands int) {
 	w.withCrowd("a crowd tries the rules of the chat", func() {
-		crowd.Run(w.crowd, w.Checks.Ledger.Model, w.crowd.r.UpTo, commands,
-			crowd.Interests{Conversation: w.Roll("conversational crowd", 0).UpTo(2) == 0, Erasure: w.Plan.HasErasure(),
+		chatfuzz.Run(w.crowd, w.Checks.Ledger.Model, w.crowd.r.UpTo, commands,
+			chatfuzz.Interests{Conversation: w.Roll("conversational crowd", 0).UpTo(2) == 0, Erasure: w.Plan.HasErasure(),
 				All:   w.Plan.AllRules,
 				Later: HasLater(&w.Plan)})
 		// Start all servers, because one whose rows came from a snapshot deletes no files until enough peers confirm
@@ -97,7 +97,7 @@ func (c *crowdCluster) leader() *Server {
 
 // sendOrders converts orders into calls and sends them to s. Each device uses the sequence number that the log expects
 // next, and its account's current password.
-func (c *crowdCluster) sendOrders(s *Server, orders []crowd.Order) ([]replica.Call, []passwords) {
+func (c *crowdCluster) sendOrders(s *Server, orders []chatfuzz.Order) ([]replica.Call, []passwords) {
 	orders = c.allowed(orders)
 	w := c.w
 	calls := make([]replica.Call, len(orders))
@@ -147,10 +147,10 @@ func (c *crowdCluster) token(id chat.DeviceID) session.Token {
 	if known := c.w.Checks.Ledger.Devices[session.DeviceID(id)]; known != nil {
 		return known.Token
 	}
-	return session.Token(crowd.TokenOf(id))
+	return session.Token(chatfuzz.TokenOf(id))
 }
 
-func (c *crowdCluster) Commit(orders []crowd.Order, server int, queries []crowd.Order) {
+func (c *crowdCluster) Commit(orders []chatfuzz.Order, server int, queries []chatfuzz.Order) {
 	lead := c.leader()
 	if lead == nil {
 		return

@@ -9,9 +9,9 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
-	"parley/sim/internal/crowd"
 	"parley/sim/internal/tape"
 	"parley/sim/internal/timing"
 	"parley/sim/internal/view"
@@ -38,7 +38,7 @@ func JobMarks() []plan.Mark {
 	return []plan.Mark{stageHeld, stageFailed, snapshotInStage, finishedUnderLoad, catchUpCounted}
 }
 
-// JobCluster implements most of crowd.JobCluster. Package workload adds the methods that choose requests.
+// JobCluster implements most of chatfuzz.JobCluster. Package workload adds the methods that choose requests.
 type JobCluster struct {
 	*crowdCluster
 	stages
@@ -145,7 +145,7 @@ func (c *JobCluster) Caller(id chat.DeviceID) *Client {
 }
 
 // Propose sends the orders, and waits until the leader has appended an entry or responded.
-func (c *JobCluster) Propose(orders []crowd.Order, server int, queries []crowd.Order) {
+func (c *JobCluster) Propose(orders []chatfuzz.Order, server int, queries []chatfuzz.Order) {
 	if lead := c.leader(); lead != nil {
 		last := lead.Status.Raft.Last.Index
 		calls := c.w.calls
@@ -159,7 +159,7 @@ func (c *JobCluster) Propose(orders []crowd.Order, server int, queries []crowd.O
 
 // Commit is like Propose, but also waits until the server with the held stage has applied the commands. It times out
 // quickly, because the commands may be blocked by that stage.
-func (c *JobCluster) Commit(orders []crowd.Order, server int, queries []crowd.Order) {
+func (c *JobCluster) Commit(orders []chatfuzz.Order, server int, queries []chatfuzz.Order) {
 	w := c.w
 	calls := c.w.calls
 	c.Propose(orders, server, queries)
@@ -202,7 +202,7 @@ func (c *JobCluster) ReplaceLeader() {
 
 // ReplaceServer replaces a server with the spare. It does nothing if the spare is used or a catch-up is being measured.
 func (c *JobCluster) ReplaceServer() {
-	if w := c.w; w.operators.spares < w.Plan.Spares && c.laggard == nil && c.watched&crowd.Snapshots != 0 {
+	if w := c.w; w.operators.spares < w.Plan.Spares && c.laggard == nil && c.watched&chatfuzz.Snapshots != 0 {
 		w.replaceServer(plan.Fault{On: c.runningServer(c.r.UpTo(12)).Name})
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"parley/core/replica"
-	"parley/sim/internal/crowd"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/describe"
 	"parley/sim/plan"
 )
@@ -64,12 +64,12 @@ func (c *crowdCluster) Story(drawn int) (int, bool) { return c.move("story", dra
 
 // allowed returns the orders that the plan has not removed. Requests for a feature level are always kept, because the
 // checks rely on that level and could otherwise fail in the same way without a bug.
-func (c *crowdCluster) allowed(orders []crowd.Order) []crowd.Order {
+func (c *crowdCluster) allowed(orders []chatfuzz.Order) []chatfuzz.Order {
 	isDrill := c.r == nil // a fixed scenario that only uses sendOrders; its orders aren't moves
 	if isDrill || (len(c.w.moves.listed) == 0 && c.w.tape.Tape == nil) {
 		return orders
 	}
-	return slices.DeleteFunc(slices.Clone(orders), func(o crowd.Order) bool {
+	return slices.DeleteFunc(slices.Clone(orders), func(o chatfuzz.Order) bool {
 		_, needed := o.Query.(replica.Require)
 		return !needed && !c.mayMove(describe.Kind(o.Command, o.Query))
 	})

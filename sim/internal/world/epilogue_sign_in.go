@@ -6,18 +6,18 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/sim/internal/crowd"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/proofs"
 )
 
-// signInCluster implements crowd.SignInCluster.
+// signInCluster implements chatfuzz.SignInCluster.
 type signInCluster struct{ *crowdCluster }
 
 // RunSignIns makes simulated users send the given number of commands that exercise authentication.
 func (w *World) RunSignIns(commands int) {
 	w.withCrowd("a crowd tries all ways to sign in", func() {
-		crowd.RunSignIns(signInCluster{w.crowd}, w.model(), w.crowd.r.UpTo, commands,
-			crowd.SignInOptions{AllRules: w.Plan.AllRules, UpgradesLate: w.crowdBeginsOld(),
+		chatfuzz.RunSignIns(signInCluster{w.crowd}, w.model(), w.crowd.r.UpTo, commands,
+			chatfuzz.SignInOptions{AllRules: w.Plan.AllRules, UpgradesLate: w.crowdBeginsOld(),
 				UnevenOutage: w.Plan.Expects(providerUneven)})
 	})
 }
@@ -42,7 +42,7 @@ func (c signInCluster) CutOffProvider(d time.Duration, loses bool) { c.w.cutOffP
 
 func (c signInCluster) SettleSignIns() { c.w.settleSignIns() }
 
-func (c signInCluster) Interrupt(orders []crowd.Order, meanwhile func()) {
+func (c signInCluster) Interrupt(orders []chatfuzz.Order, meanwhile func()) {
 	w := c.w
 	lead := c.leader()
 	if lead == nil {
@@ -77,7 +77,7 @@ func (c signInCluster) Interrupt(orders []crowd.Order, meanwhile func()) {
 	c.await(lead)
 }
 
-func (c signInCluster) Give(orders ...crowd.Order) {
+func (c signInCluster) Give(orders ...chatfuzz.Order) {
 	if lead := c.leader(); lead != nil {
 		c.sendOrders(lead, orders)
 	}

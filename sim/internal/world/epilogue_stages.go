@@ -6,7 +6,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/sim/internal/crowd"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
 	"parley/sim/internal/timing"
@@ -16,13 +16,13 @@ import (
 // stages holds back one stage of a background job at a time, as a slow disk, service or link would. A stage is an I/O
 // operation that a server performs for its replica, or the delivery of its result.
 type stages struct {
-	watched   crowd.Work
+	watched   chatfuzz.Work
 	held      *stage
 	heldCount map[string]int // how often each kind was held in this job; never iterated
 }
 
 type stage struct {
-	work   crowd.Work
+	work   chatfuzz.Work
 	kind   string
 	text   string // the description for failure reports
 	resume func()
@@ -33,7 +33,7 @@ type stage struct {
 }
 
 // mayHold reports whether the next stage of this kind of work may be held back. c may be nil.
-func (c *JobCluster) mayHold(work crowd.Work) bool {
+func (c *JobCluster) mayHold(work chatfuzz.Work) bool {
 	return c != nil && c.held == nil && c.watched&work != 0
 }
 
@@ -53,7 +53,7 @@ func (c *JobCluster) holdOrResume(s *Server, st stage) {
 }
 
 // atStage calls do, either now or after the simulated users have interfered with this stage.
-func (s *Server) atStage(work crowd.Work, kind string, do func()) {
+func (s *Server) atStage(work chatfuzz.Work, kind string, do func()) {
 	if s.w.jobs.mayHold(work) {
 		s.w.jobs.holdOrResume(s, stage{work: work, kind: kind, text: kind, resume: do})
 	} else {
@@ -63,11 +63,11 @@ func (s *Server) atStage(work crowd.Work, kind string, do func()) {
 
 // atStage is like Server.atStage, for the start or end of a file job. A bucket's response can also be lost.
 func (j *fileJob) atStage(part string, do func()) {
-	if !j.s.w.jobs.mayHold(crowd.Copies) {
+	if !j.s.w.jobs.mayHold(chatfuzz.Copies) {
 		do()
 		return
 	}
-	st := stage{work: crowd.Copies, kind: fmt.Sprint(part, j.Kind),
+	st := stage{work: chatfuzz.Copies, kind: fmt.Sprint(part, j.Kind),
 		text: "the " + part + " of the job to " + describe.FileJob(&j.FileJob), resume: do}
 	// A pull has already written its copy when it ends.
 	if j.Bucket != "" && (j.Kind != replica.PullFile || part != "end") {
@@ -80,17 +80,17 @@ func (j *fileJob) atStage(part string, do func()) {
 func (c *JobCluster) stageOf(s *Server, input replica.Input) (st stage) {
 	switch in := input.(type) {
 	case replica.Fetched, replica.Matched:
-		st.work = crowd.Reads
+		st.work = chatfuzz.Reads
 	case replica.Verified, replica.Hashed:
-		st.work = crowd.Passwords
+		st.work = chatfuzz.Passwords
 	case replica.Exported, replica.Loaded, replica.Staged:
-		st.work = crowd.Snapshots
+		st.work = chatfuzz.Snapshots
 	case replica.Stored:
 		if staged, size := s.Machine.Arriving(); size > 0 && staged == size {
-			st.work = crowd.Snapshots
+			st.work = chatfuzz.Snapshots
 		}
 	case replica.ClockRead:
-		st.work = crowd.Pushes
+		st.work = chatfuzz.Pushes
 	case replica.NotificationDone:
 		in.Outcome = replica.Failed
 		in.Why = "500"
@@ -98,25 +98,25 @@ func (c *JobCluster) stageOf(s *Server, input replica.Input) (st stage) {
 			in.Outcome = replica.Gone
 			in.Why = "410"
 		}
-		st.work = crowd.Pushes
+		st.work = chatfuzz.Pushes
 		st.fail = func() { s.step(in) }
 	case replica.Purged:
 		in.Why = "the database is busy"
-		st.work = crowd.Purges
+		st.work = chatfuzz.Purges
 		st.fail = func() { s.step(in) }
 	case replica.Calls:
 		if q, ok := in.List[0].Query.(replica.ImportMessages); ok {
-			st.work = crowd.Forwards
+			st.work = chatfuzz.Forwards
 			st.kind = fmt.Sprint(q.List[0].Seq)
 		}
 	case replica.Peer:
 		switch m := in.Message; {
 		case m.Files != nil && len(m.Files.Holds)+len(m.Files.Put)+len(m.Files.Lacks) > 0 && s.Leads() != 0:
-			st.work = crowd.Copies
+			st.work = chatfuzz.Copies
 			st.kind = fmt.Sprint(len(m.Files.Put) > 0)
 			st.text = "a report of files" + describe.Remark(m)
 		case m.Reserve != nil, m.Relay != nil, m.Operator != nil:
-			st.work = crowd.Forwards
+			st.work = chatfuzz.Forwards
 			st.kind = fmt.Sprint(m.Reserve != nil, m.Relay != nil)
 			st.text = "what a follower passes on"
 		}
@@ -142,7 +142,7 @@ func (c *JobCluster) take(s *Server, in replica.Input) {
 
 // Watch selects the work whose stages may be held. It releases the currently held stage, unless that server has
 // crashed.
-func (c *JobCluster) Watch(work crowd.Work) {
+func (c *JobCluster) Watch(work chatfuzz.Work) {
 	st := c.held
 	c.watched = work
 	c.held = nil
@@ -183,7 +183,7 @@ func (c *JobCluster) Disrupt(meanwhile func()) {
 		c.w.Mark(stageFailed, st.server.Name)
 		st.resume = st.fail
 		st.text += ", which fails instead"
-	case c.w.unfinishedChange() != "" || st.work == crowd.Snapshots: // the remaining servers might not be a majority
+	case c.w.unfinishedChange() != "" || st.work == chatfuzz.Snapshots: // the remaining servers might not be a majority
 	case c.r.UpTo(3) == 0:
 		c.ReplaceLeader()
 	case c.w.canFailOver() && st.server.member():

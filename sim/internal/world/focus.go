@@ -3,7 +3,7 @@ package world
 import (
 	"slices"
 
-	"parley/sim/internal/crowd"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/plan"
 )
 
@@ -16,13 +16,13 @@ const (
 )
 
 func focusFaults() []plan.FaultKind {
-	return []plan.FaultKind{crowd.OneAccount: oneAccount, crowd.OneRoom: oneRoom, crowd.OneMessage: oneMessage}
+	return []plan.FaultKind{chatfuzz.OneAccount: oneAccount, chatfuzz.OneRoom: oneRoom, chatfuzz.OneMessage: oneMessage}
 }
 
 // Focuses returns the feature that concentrates most commands on one account, room or message.
 func Focuses() Feature {
 	feature := Feature{Name: "focus", Mix: addFocus}
-	for focus := crowd.OneAccount; focus <= crowd.OneMessage; focus++ {
+	for focus := chatfuzz.OneAccount; focus <= chatfuzz.OneMessage; focus++ {
 		spec := plan.FaultSpec{Kind: focusFaults()[focus], Aim: nobody, ByHand: true, Mixed: true}
 		feature.Faults = append(feature.Faults, FaultType{spec, func(w *World, f plan.Fault) {
 			w.userState.focus = focus
@@ -40,7 +40,7 @@ func FocusedCrowd() Feature {
 		Run: func(w *World) {
 			w.withCrowd("a crowd gives many commands about one thing", func() {
 				w.crowd.comparesState = true
-				crowd.RunFocused(w.crowd, w.model(), w.crowd.r.UpTo, w.userState.focusCommands, w.userState.focus,
+				chatfuzz.RunFocused(w.crowd, w.model(), w.crowd.r.UpTo, w.userState.focusCommands, w.userState.focus,
 					w.Plan.HasErasure())
 			})
 		},
@@ -64,6 +64,6 @@ func addFocus(p *plan.Plan, r *plan.Roll) {
 
 // Focused randomly decides whether a command should target the run's focus of this kind. The focused message is in the
 // focused room.
-func (w *World) Focused(on crowd.Focus, r *plan.Roll) bool {
-	return (w.userState.focus == on || (on == crowd.OneRoom && w.userState.focus == crowd.OneMessage)) && r.UpTo(5) > 0
+func (w *World) Focused(on chatfuzz.Focus, r *plan.Roll) bool {
+	return (w.userState.focus == on || (on == chatfuzz.OneRoom && w.userState.focus == chatfuzz.OneMessage)) && r.UpTo(5) > 0
 }

@@ -7,8 +7,8 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/chatmodel"
-	"parley/sim/internal/crowd"
 	"parley/sim/internal/timing"
 	"parley/sim/plan"
 )
@@ -121,12 +121,12 @@ func (w *World) editAfterFailure(devices []*chatmodel.Device) {
 	w.writeToAll(devices[:1], 1)
 	w.push.outages = []pushServiceOutage{{how: pushFails, until: w.now + 1400*time.Millisecond, survivesHealing: true}}
 	w.run(w.push.outages[0].until)
-	var orders []crowd.Order
+	var orders []chatfuzz.Order
 	for _, d := range devices[1:] {
 		for _, alert := range d.Account.WaitingAlerts() {
 			w.calls++
 			if alert.Author == devices[0].Account.UID {
-				orders = append(orders, crowd.Order{Device: devices[0].ID,
+				orders = append(orders, chatfuzz.Order{Device: devices[0].ID,
 					Command: chat.Edit{In: chat.Where{ID: alert.Conversation}, Seq: alert.Seq,
 						Body: fmt.Sprint("e", w.calls)}})
 			}
@@ -162,9 +162,9 @@ func (w *World) killBeforeNotifying(devices []*chatmodel.Device) {
 // oversleepBeforeNotifying pauses the leader with notifications pending. It hides message text first, so that the
 // leader could send without reading its store.
 func (w *World) oversleepBeforeNotifying(devices []*chatmodel.Device) {
-	var orders []crowd.Order
+	var orders []chatfuzz.Order
 	for _, d := range devices {
-		orders = append(orders, crowd.Order{Device: d.ID,
+		orders = append(orders, chatfuzz.Order{Device: d.ID,
 			Command: chat.SetNotify{Parts: chat.NotifyText, Settings: chat.NotifySettings{HideText: true}}})
 	}
 	w.commitOrders(orders)
@@ -182,14 +182,14 @@ func (w *World) oversleepBeforeNotifying(devices []*chatmodel.Device) {
 // pauses.
 func (w *World) subscribeDevices() (devices []*chatmodel.Device) {
 	for _, set := range []chat.Set{{Name: "push", Value: "on"}, {Name: "push-delay", Value: "1s"}} {
-		w.commitOrders([]crowd.Order{{Query: replica.Operate{Command: set}}})
+		w.commitOrders([]chatfuzz.Order{{Query: replica.Operate{Command: set}}})
 	}
-	var orders []crowd.Order
+	var orders []chatfuzz.Order
 	for _, open := range w.Checks.Ledger.Open(0) {
 		if d := w.model().Device(chat.DeviceID(open.ID)); d.MayRead(chatmodel.Now) && len(devices) < 4 {
-			orders = append(orders, crowd.Order{Device: d.ID,
+			orders = append(orders, chatfuzz.Order{Device: d.ID,
 				Command: w.Subscription(PushHosts()[len(devices)%2], fmt.Sprint("drill", len(devices)))},
-				crowd.Order{Device: d.ID, Command: chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyQuiet}})
+				chatfuzz.Order{Device: d.ID, Command: chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyQuiet}})
 			devices = append(devices, d)
 		}
 	}
@@ -199,13 +199,13 @@ func (w *World) subscribeDevices() (devices []*chatmodel.Device) {
 
 // writeToAll makes each device send the given number of messages to the accounts of the last four subscriptions.
 func (w *World) writeToAll(devices []*chatmodel.Device, messages int) {
-	var orders []crowd.Order
+	var orders []chatfuzz.Order
 	for _, from := range devices {
 		list := w.model().Subscriptions()
 		for _, sub := range list[max(0, len(list)-4):] {
 			for range messages {
 				w.calls++
-				orders = append(orders, crowd.Order{Device: from.ID,
+				orders = append(orders, chatfuzz.Order{Device: from.ID,
 					Command: chat.Send{To: sub.Device.Account.Name, Body: fmt.Sprint("d", w.calls)}})
 			}
 		}
@@ -214,7 +214,7 @@ func (w *World) writeToAll(devices []*chatmodel.Device, messages int) {
 }
 
 // commitOrders waits for a stable leader, sends it the orders and waits for its responses.
-func (w *World) commitOrders(orders []crowd.Order) {
+func (w *World) commitOrders(orders []chatfuzz.Order) {
 	w.runUntil(time.Minute, func() bool { s := w.leader(); return s != nil && w.now > s.won+timing.PreferWithin })
 	if w.calm() {
 		(&crowdCluster{w: w}).sendOrders(w.leader(), orders)

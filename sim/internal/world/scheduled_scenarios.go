@@ -8,9 +8,9 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/check"
-	"parley/sim/internal/crowd"
 	"parley/sim/internal/timing"
 	"parley/sim/plan"
 )
@@ -67,7 +67,7 @@ func (w *World) runItemsAfterRestore() {
 	w.stopClients()
 	if r.UpTo(2) == 0 {
 		w.announce("an operator confirms the restore")
-		w.commitOrders([]crowd.Order{{Query: replica.Operate{Command: chat.ConfirmRestore{Epoch: w.epoch}}}})
+		w.commitOrders([]chatfuzz.Order{{Query: replica.Operate{Command: chat.ConfirmRestore{Epoch: w.epoch}}}})
 	}
 	w.stayDownUntil(w.Date() + r.Between(time.Hour, 10*check.Day).Milliseconds())
 	w.awaitItems(0, settleLimit, "the restored cluster is back")
@@ -110,12 +110,12 @@ func (w *World) runScheduledScenarios() {
 	w.Plan.Network.Streams = true
 	d.setClocksRight()
 	w.restartAll()
-	var orders []crowd.Order
+	var orders []chatfuzz.Order
 	for _, c := range []chat.Set{
 		{Name: "max-scheduled", Value: "1000"}, {Name: "cluster-scheduled", Value: "1000"},
 		{Name: "send-rate", Value: "0"},
 	} {
-		orders = append(orders, crowd.Order{Query: replica.Operate{Command: c}})
+		orders = append(orders, chatfuzz.Order{Query: replica.Operate{Command: c}})
 	}
 	w.commitOrders(orders)
 	w.awaitItems(0, settleLimit, "the clocks are set right")
@@ -139,7 +139,7 @@ func (d scheduledScenarios) schedule(c chat.Schedule) *chatmodel.Item {
 	d.calls++
 	c.Body = fmt.Sprint("d", d.calls)
 	c.Due = d.Date() + ahead.Milliseconds()
-	d.commitOrders([]crowd.Order{{Device: d.author.ID, Command: c}})
+	d.commitOrders([]chatfuzz.Order{{Device: d.author.ID, Command: c}})
 	if all := d.model().EverItems(); len(all) > before && d.failure == nil {
 		return all[before]
 	}
@@ -225,7 +225,7 @@ func (d scheduledScenarios) changeWhenDue() {
 			chat.ChangeScheduled{ID: it.ID, Parts: chat.ScheduledTime, Due: d.Date() + 300},
 		}
 		(&crowdCluster{w: d.World}).sendOrders(d.leader(),
-			[]crowd.Order{{Device: d.author.ID, Command: commands[d.r.UpTo(len(commands))]}})
+			[]chatfuzz.Order{{Device: d.author.ID, Command: commands[d.r.UpTo(len(commands))]}})
 		d.awaitItems(time.Second, deliveryLimit, "its writer has come back to it")
 	}
 }

@@ -9,9 +9,9 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
-	"parley/sim/internal/crowd"
 	"parley/sim/internal/disk"
 	"parley/sim/internal/proofs"
 	"parley/sim/internal/tape"
@@ -450,7 +450,7 @@ func (s *Server) perform() {
 		s.save(out.Save)
 	}
 	for _, f := range out.Fetches {
-		s.later(s.readDelay(), "fetch", func() { s.atStage(crowd.Reads, "a read of the store", func() { s.fetch(f) }) })
+		s.later(s.readDelay(), "fetch", func() { s.atStage(chatfuzz.Reads, "a read of the store", func() { s.fetch(f) }) })
 	}
 	s.handleSnapshotIO(out)
 	s.runSearches(out)

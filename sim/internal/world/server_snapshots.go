@@ -5,8 +5,8 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/coverage"
-	"parley/sim/internal/crowd"
 	"parley/sim/internal/disk"
 )
 
@@ -15,7 +15,7 @@ import (
 // handleSnapshotIO starts the snapshot I/O that a step requested.
 func (s *Server) handleSnapshotIO(out *replica.Output) {
 	for _, id := range out.Exports {
-		s.later(s.readDelay(), "export", func() { s.atStage(crowd.Snapshots, "an export", func() { s.export(id) }) })
+		s.later(s.readDelay(), "export", func() { s.atStage(chatfuzz.Snapshots, "an export", func() { s.export(id) }) })
 	}
 	for _, l := range out.Loads {
 		s.later(s.readDelay(), "load", func() { s.load(l) })

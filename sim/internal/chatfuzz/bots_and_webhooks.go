@@ -1,0 +1,221 @@
+package chatfuzz
+
+import (
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// This file exercises the commands of webhooks and bots.
+
+// newToken usually returns a new token. Otherwise it returns zero, or a current or former token of a bot or webhook.
+func (c *fuzzer) newToken() chat.InviteHash {
+	if c.oneIn(4) {
+		return pick(c, c.recentToken(), c.recentToken(), chat.InviteHash{})
+	}
+	return chatmodel.HashOf(c.next())
+}
+
+func (c *fuzzer) recentToken() chat.InviteHash {
+	if tokens := c.model.Tokens(); len(tokens) > 0 {
+		return pick(c, tokens[max(0, len(tokens)-3):]...)
+	}
+	return chatmodel.HashOf(1)
+}
+
+// postTwice commits the round with two posts. They use few idempotency keys, so some count as retries.
+func (c *fuzzer) postTwice(token chat.InviteHash) {
+	for range 2 {
+		c.order(Order{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.upTo(8))},
+			To:   pick(c, c.anyName(), chat.General, c.roomName()),
+			Body: pick(c, c.text(), c.text(), c.text(), ""), AttachmentsLine: 2}})
+	}
+	c.commit()
+}
+
+// useHook creates a webhook, which posts before and after a change to it, its room or its creator.
+func (c *fuzzer) useHook(name string) {
+	v := c.conversation(name, c.oneIn(12))
+	token := c.newToken()
+	if c.oneIn(2) {
+		v = c.newRoom(name, c.oneIn(2), c.somebody())
+	}
+	in := c.where(name, v)
+	for range 2 {
+		c.do(name, chat.CreateHook{Room: in, Name: pick(c, "alerts", c.somebody(), c.oddName("")), Hash: token})
+	}
+	c.commit()
+	c.postTwice(token)
+	c.readByToken(name, token)
+	c.configureHook(name, token)
+	c.ask(pick(c, name, c.somebody()), replica.ListHooks{Room: in}, replica.ListHooks{})
+	switch hook, maker := c.model.Holder(token, chatmodel.Now), c.account(name); {
+	case hook == nil || maker == nil:
+		c.do(name, chat.RevokeHook{ID: c.anyAccount().UID})
+	case c.oneIn(2):
+		c.do(c.somebody(), chat.RevokeHook{ID: hook.Account.UID})
+		c.do(name, chat.RevokeHook{ID: hook.Account.UID})
+	case c.oneIn(2):
+		c.do(name, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in})
+	default:
+		c.operate(chat.Suspend{Name: name})
+		c.postTwice(token)
+		c.operate(pick[chat.Command](c, chat.Resume{Name: name},
+			chat.DeleteUser{Name: name, UID: maker.UID, Date: int64(c.next())}))
+	}
+	c.postTwice(token)
+}
+
+func (c *fuzzer) configureHook(maker string, token chat.InviteHash) {
+	hook := c.model.Holder(token, chatmodel.Now)
+	if hook == nil || c.model.Level() < chat.Safeguards {
+		return
+	}
+	for _, name := range []string{maker, c.somebody()} {
+		option := pick(c, chat.BotLegacyMentions, chat.BotLegacyMentions, chat.BotLegacyRetries)
+		c.do(name, chat.SetHookOption{ID: hook.Account.UID, Option: option, Value: pick[uint64](c, 0, 1, 1, 2)})
+	}
+	c.commit()
+}
+
+// useBot creates a bot, which posts and sends the same commands as users. Then its token changes.
+func (c *fuzzer) useBot(name string) {
+	bot := pick(c, "robo", "robo", "tin")
+	c.administer(name, chat.CreateBot{Name: pick(c, bot, bot, bot, c.oddName("")), Hash: c.newToken()})
+	c.commit()
+	c.login(bot, true)
+	c.commit()
+	if c.device(bot) != nil {
+		c.do(bot, chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: chat.General}})
+		c.randomMove(bot)
+		c.commit()
+		c.commandByToken(bot)
+	}
+	c.postTwice(c.recentToken())
+	token := c.model.TokenOf(c.account(bot))
+	c.configureBot(name, bot)
+	c.readByToken(name, token)
+	if c.oneIn(3) {
+		c.operate(chat.Suspend{Name: bot})
+		c.readByToken(name, token)
+		c.operate(chat.Resume{Name: bot})
+	}
+	c.administer(name, chat.SetBotToken{Name: pick(c, bot, bot, bot, c.somebody(), "nobody"),
+		Hash: pick(c, c.newToken(), c.recentToken())})
+	c.postTwice(c.recentToken())
+	c.readByToken(name, token)
+}
+
+// configureBot changes a bot's settings, and has it post with derived keys. Some posts fall within its deduplication
+// window.
+func (c *fuzzer) configureBot(name, bot string) {
+	if c.model.Level() < chat.Continuity {
+		return
+	}
+	token := c.model.TokenOf(c.account(bot))
+	c.operate(chat.SetBotOption{Name: bot, Option: chat.BotRepeatWindow, Value: uint64(c.upTo(3))})
+	c.administer(name, chat.SetBotOption{Name: pick(c, bot, bot, c.somebody(), "nobody"),
+		Option: chat.BotOption(1 + c.upTo(9)),
+		Value:  pick[uint64](c, 0, 1, 3601)})
+	c.operate(chat.NoteRefusal{Hash: pick(c, token, c.recentToken(), chat.InviteHash{}),
+		Refusal: chat.BotRefusal{Error: pick(c, "", "no_text", "is_archived"), Method: "m", Date: int64(c.next())}})
+	for range 3 {
+		for range 2 {
+			key := chat.DerivedKey(pick[uint64](c, 100, 100, 101), c.next(), int64(1+c.upTo(4))*1000)
+			c.order(Order{Query: replica.Post{Hash: token, Key: key, To: name, Body: c.text()}})
+		}
+		c.commit()
+	}
+	c.noteDeliveries(name, bot)
+	c.ask(name, replica.ListAccounts{})
+}
+
+// noteDeliveries records a bot's open envelopes, as several independent socket connections would.
+func (c *fuzzer) noteDeliveries(name, bot string) {
+	for i := 0; i < 4 && c.model.Level() >= chat.Everyday; i++ {
+		c.do(name, chat.Send{To: bot, Body: c.text()})
+		c.commit()
+		if d := c.device(pick(c, bot, bot, bot, bot, name)); d != nil {
+			c.operate(chatmodel.DrawDelivery(d, c.next()))
+		}
+	}
+}
+
+// upgradeWithBots upgrades to the newest feature level. It often stops at an older level and creates a bot there,
+// because the upgrade path decides which legacy settings a bot or webhook keeps.
+func (c *fuzzer) upgradeWithBots() {
+	if len(c.model.Tokens()) == 0 && c.oneIn(2) {
+		c.requireLevel(chat.NewestLevel)
+		return
+	}
+	for _, level := range []uint8{
+		pick(c, chat.Upkeep, chat.Continuity, chat.Continuity, chat.Everyday), chat.NewestLevel,
+	} {
+		c.requireLevel(level)
+		c.operate(chat.CreateBot{Name: "elder", Hash: chatmodel.HashOf(c.next())})
+		c.ask(c.administrator(), replica.ListAccounts{}, replica.ListHooks{})
+		c.commit()
+	}
+}
+
+// readByToken sends a user's queries with a bot or webhook token, which often lacks permission for them.
+func (c *fuzzer) readByToken(person string, token chat.InviteHash) {
+	if token == (chat.InviteHash{}) {
+		return
+	}
+	for _, q := range []replica.Query{c.queryOf(person, c.conversation(person, c.oneIn(4))),
+		replica.History{With: chat.General, Latest: true},
+		pick[replica.Query](c, replica.ListConversations{}, replica.ListRooms{}, replica.ListPeople{},
+			replica.ListAccounts{})} {
+		c.queries = append(c.queries, Order{Bot: token, Query: q})
+	}
+}
+
+// commandByToken has a bot send commands with its token instead of its device. They use few idempotency keys, so some
+// count as retries.
+func (c *fuzzer) commandByToken(bot string) {
+	for i := 0; i < 6 && c.device(bot) != nil; i++ {
+		v := c.conversation(bot, c.oneIn(8))
+		in := c.where(bot, v)
+		own := c.ownSeq(bot, v)
+		cmd := pick[chat.Command](c, c.send(bot, v), c.send(bot, v), c.edit(in, own), chat.Unsend{In: in, Seq: own},
+			c.activityCommand(bot, v, c.anySeq(bot, v)), chat.Pin{In: in, Seq: own}, c.roomChangeOfBot(in),
+			c.roomChangeOfBot(in))
+		c.order(Order{Query: replica.Post{Hash: c.model.TokenOf(c.account(bot)),
+			Key: chat.PostKey{byte(c.upTo(16)), 0, 1}, Command: cmd,
+			AttachmentsLine: uint64(c.upTo(4))}})
+		c.commit()
+		c.findAttachments(bot, v, own)
+	}
+}
+
+// roomChangeOfBot returns a random room change, including the two that a post must not carry.
+func (c *fuzzer) roomChangeOfBot(in chat.Where) chat.ChangeRoom {
+	op := pick(c, chat.CreateRoom, chat.SetTopic, chat.ArchiveRoom, chat.JoinRoom, chat.LeaveRoom, chat.InviteMember,
+		chat.RemoveMember, chat.SetMemberRole)
+	switch op {
+	case chat.CreateRoom:
+		return chat.ChangeRoom{Op: op, Room: chat.Where{Name: c.roomName()}, Private: c.oneIn(2)}
+	case chat.SetTopic:
+		return chat.ChangeRoom{Op: op, Room: in, Topic: c.anyText(512)}
+	case chat.InviteMember, chat.RemoveMember, chat.SetMemberRole:
+		return chat.ChangeRoom{Op: op, Room: in, User: c.somebody()}
+	}
+	return chat.ChangeRoom{Op: op, Room: in}
+}
+
+// findAttachments queries the attachments of message seq and of the last message, for both their current and original
+// texts.
+func (c *fuzzer) findAttachments(bot string, v *chatmodel.Conversation, seq uint64) {
+	token := c.model.TokenOf(c.account(bot))
+	if v == nil || token == (chat.InviteHash{}) {
+		return
+	}
+	for _, msg := range v.Messages {
+		if msg.Seq == seq || msg.Seq == v.Last() {
+			first := replica.FindAttachments{Conversation: v.ID, Seq: msg.Seq, Written: msg.Index}
+			c.queries = append(c.queries, Order{Bot: token, Query: msg.AttachmentsQuery()},
+				Order{Bot: token, Query: first})
+		}
+	}
+}

@@ -1,0 +1,209 @@
+package chatfuzz
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// This file generates the individual commands and queries of core/chat/rules/conversations.md.
+
+// fuzzesThreads reports whether the fuzzer exercises these rules and the cluster's feature level supports them.
+func (c *fuzzer) fuzzesThreads() bool { return c.conversational && c.model.Level() >= chat.Teams }
+
+// threadMove adds a random command about threads, reactions, room configuration, group DMs, profiles or guests to the
+// round.
+func (c *fuzzer) threadMove(name string) {
+	v := c.conversation(name, c.oneIn(4))
+	root := c.pickRoot(name, v)
+	switch n := c.upTo(20); {
+	case n < 12:
+		c.do(name, c.activityCommand(name, v, root))
+	case n < 15:
+		c.do(name, c.configuration(name, c.conversation(name, c.oneIn(30))))
+	case n < 17:
+		c.do(name, chat.Send{To: c.groupName(c.names[:2+c.upTo(len(c.names)-1)]...), Body: c.anyText(600),
+			ReplyTo: pick[uint64](c, 0, 0, 0, 1)})
+	case n < 19:
+		c.do(name, chat.SetProfile{Parts: chat.ProfileParts(c.upTo(8)), DisplayName: c.profileLine(80), Title: c.profileLine(80),
+			Status: c.profileLine(140)})
+	default:
+		c.do(c.names[0], chat.SetRole{Name: c.anyName(), Admin: c.oneIn(6), Guest: true})
+	}
+	if c.oneIn(2) {
+		reader := c.memberOf(v)
+		c.ask(reader, c.threadQuery(reader, v, root))
+	}
+}
+
+// pickRoot returns a message's sequence number, usually of a message that already has an activity.
+func (c *fuzzer) pickRoot(name string, v *chatmodel.Conversation) uint64 {
+	if v != nil && !c.oneIn(3) {
+		for _, msg := range slices.Backward(v.Messages) {
+			if msg.HasActivity() && !c.oneIn(3) {
+				return msg.Seq
+			}
+		}
+	}
+	return c.anySeq(name, v)
+}
+
+// markThread returns a MarkThread command. A third of them move the mark back, if the feature level allows it.
+func (c *fuzzer) markThread(in chat.Where, root, seq uint64) chat.MarkThread {
+	return chat.MarkThread{In: in, Root: root, Seq: seq, Back: (root+seq)%3 == 0 && c.model.Level() >= chat.Continuity}
+}
+
+// activityCommand returns a random command that may change a message's reactions, pin or thread.
+func (c *fuzzer) activityCommand(name string, v *chatmodel.Conversation, seq uint64) chat.Command {
+	switch n, in := c.upTo(12), c.where(name, v); {
+	case n < 4:
+		return chat.React{In: in, Seq: seq, Emoji: c.emoji(), Remove: c.oneIn(3)}
+	case n < 6:
+		return chat.Pin{In: in, Seq: seq, Remove: c.oneIn(3)}
+	case n < 7:
+		return chat.Follow{In: in, Seq: seq, Stop: c.oneIn(2)}
+	case n < 8:
+		return c.markThread(in, seq, c.anySeq(name, v))
+	}
+	cmd := c.reply(c.address(name, v), seq)
+	if c.oneIn(8) {
+		cmd.Body = c.anyText(600)
+		cmd.ToUID = pick[chat.UID](c, 0, 1)
+	}
+	return cmd
+}
+
+func (c *fuzzer) reply(to string, root uint64) chat.Send {
+	return chat.Send{To: to, Body: c.text(), ReplyTo: root,
+		Placement: pick(c, chat.InThread, chat.InThread, chat.InThread, chat.InBoth)}
+}
+
+// emoji returns a random emoji, which is occasionally invalid.
+func (c *fuzzer) emoji() string {
+	if c.oneIn(12) {
+		return pick(c, "", "x", ":tada:", "👍👍", "1", "\ufe0f", "👍\xff", strings.Repeat("👩\u200d", 9)+"💻")
+	}
+	return pick(c, chatmodel.Emoji()[:pick(c, 2, 4, len(chatmodel.Emoji()))]...)
+}
+
+// profileLine returns a random value for a profile field. Occasionally it is at the length limit or invalid.
+func (c *fuzzer) profileLine(limit int) string {
+	if c.oneIn(6) {
+		return pick(c, strings.Repeat("ü", limit), strings.Repeat("ü", limit+1), " x", "\u200dx", "x\ny",
+			"x\u202ey", "x\x1b", "x\xff")
+	}
+	return pick(c, "", "Zoë Müller", "李", "👩\u200d💻 busy", fmt.Sprint("p", c.next()))
+}
+
+// groupName joins names in random order and case, occasionally adding a duplicate or unknown name.
+func (c *fuzzer) groupName(names ...string) string {
+	var list []string
+	for _, name := range names {
+		list = slices.Insert(list, c.upTo(len(list)+1), c.varyCase(name))
+	}
+	if c.oneIn(10) {
+		list = append(list, pick(c, c.anyName(), list[0], ""))
+	}
+	return strings.Join(list, ",")
+}
+
+// address returns a name for a conversation, which may be nil. It may be a former room name, or a group DM's members in
+// a different order.
+func (c *fuzzer) address(name string, v *chatmodel.Conversation) string {
+	switch {
+	case v == nil:
+		return pick(c, c.roomName(), c.anyName())
+	case v.IsDirect():
+		return c.varyCase(v.Partner(c.account(name)).Name)
+	case v.IsGroup() && !c.oneIn(3):
+		return c.groupName(slices.DeleteFunc(strings.Split(v.Name, ","), func(other string) bool {
+			return chat.Key(other) == chat.Key(name)
+		})...)
+	}
+	if old := v.OldNames(chatmodel.Now); len(old) > 0 && c.oneIn(2) {
+		return c.varyCase(pick(c, old...))
+	}
+	return c.varyCase(v.Name)
+}
+
+// configuration returns a random command that renames or unarchives a room, frees a name or changes history sharing.
+func (c *fuzzer) configuration(name string, v *chatmodel.Conversation) chat.ConfigureRoom {
+	cmd := chat.ConfigureRoom{Room: c.where(name, v), Op: pick(c, chat.RenameRoom, chat.RenameRoom, chat.FreeRoomName,
+		chat.UnarchiveRoom, chat.ShareHistory, chat.HideHistory)}
+	switch {
+	case v != nil && !v.IsDirect() && !v.Active(chatmodel.Now) && !c.oneIn(4):
+		cmd.Op = chat.UnarchiveRoom
+	case cmd.Op == chat.FreeRoomName:
+		cmd.Name = c.address(name, pick(c, v, v, c.conversation(name, false)))
+	case cmd.Op == chat.RenameRoom:
+		cmd.Name = pick(c, c.roomName(), c.roomName(), c.address(name, v), c.oddName("#"), c.unicodeName())
+	}
+	return cmd
+}
+
+// unicodeName returns a room name at the boundary of what is valid from level Teams on.
+func (c *fuzzer) unicodeName() string {
+	long := fmt.Sprintf("%s%06d", strings.Repeat("ä", 75), c.next())
+	return "#" + pick(c, "ärger", "日本", "🎉", "a\u200bb", "a\u00a0b", "a\u202eb", "a\xffb", "a,b,c",
+		long, long[len("ä"):])
+}
+
+// threadQuery returns a random query: a history or thread page, a message list, a typing indicator or a list of users.
+func (c *fuzzer) threadQuery(name string, v *chatmodel.Conversation, root uint64) replica.Query {
+	in := c.where(name, v)
+	page := replica.History{With: in.Name, Conversation: in.ID, Limit: pick(c, 0, 1, 2, 3, 6)}
+	switch c.upTo(12) {
+	case 0, 1, 2:
+		return c.listQuery(pick(c, replica.Mentions, replica.FollowedThreads, replica.Pins), in, v)
+	case 3:
+		return replica.Typing{In: in, Root: pick(c, 0, root)}
+	case 4:
+		return pick[replica.Query](c, replica.ListConversations{Groups: true},
+			replica.ListPeople{Only: c.groupName(c.names...), Limit: pick(c, 0, 2)},
+			replica.ListPeople{After: pick(c, "", c.anyName()), Limit: pick(c, 0, 1, 2)})
+	case 5, 6, 7:
+		page.Root = root
+		page.WithoutReplies = c.oneIn(8)
+	case 8, 9, 10:
+		page.WithoutReplies = true
+	}
+	switch c.upTo(4) {
+	case 0:
+		page.Latest = true
+	case 1:
+		page.After = c.anySeq(name, v) / uint64(1+c.upTo(2))
+	case 2:
+		page.Before = c.anySeq(name, v)
+	}
+	return page
+}
+
+// listQuery returns a query for the first page of a message list, or for the page before a random message.
+func (c *fuzzer) listQuery(kind replica.ListKind, in chat.Where, v *chatmodel.Conversation) replica.ListMessages {
+	q := replica.ListMessages{Kind: kind, In: in, Limit: pick(c, 0, 1, 2)}
+	q.Unread = kind == replica.FollowedThreads && c.budget%2 == 0
+	if v != nil && v.Last() > 0 && c.oneIn(3) {
+		if msg := pick(c, v.Messages...); kind == replica.Pins {
+			q.Before = msg.Seq
+		} else {
+			q.Before = msg.Index
+		}
+	}
+	return q
+}
+
+// withFilters randomly adds an author filter to a search, and date filters that fall exactly on a message.
+func (c *fuzzer) withFilters(q replica.Search) replica.Search {
+	if c.oneIn(2) {
+		q.From = c.anyName()
+	}
+	if v := c.conversation(c.somebody(), false); v != nil && v.Last() > 0 {
+		q.Since = pick(c, 0, 0, pick(c, v.Messages...).Date)
+		q.Until = pick(c, 0, 0, pick(c, v.Messages...).Date)
+	}
+	return q
+}

@@ -1,0 +1,31 @@
+package chatfuzz
+
+import (
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// tryCustomEmoji triggers the custom emoji errors that need no upload. Other workloads and the file jobs cover the
+// rest.
+func (c *fuzzer) tryCustomEmoji(name string) {
+	if c.model.Level() < chat.Everyday {
+		return
+	}
+	c.operate(chat.Set{Name: "add-emoji", Value: pick(c, "members", "members", "admins")})
+	emoji := pick(c, "e1", "é", "", "E1", "a b", strings.Repeat("e", 100+c.upTo(2)))
+	c.do(name, chat.AddEmoji{Name: emoji, File: 1}, chat.AddEmoji{Name: "e1", File: 1}, chat.RemoveEmoji{Name: emoji})
+	c.ask(pick(c, name, c.somebody()), replica.ListEmoji{Only: pick(c, "", emoji)})
+	c.commit()
+}
+
+// useFile returns the command that uses a pending file: AddEmoji if it was uploaded as an emoji, and the given command
+// if not.
+func useFile(file chat.File, otherwise chat.Command) chat.Command {
+	if strings.HasSuffix(file.Type, chatmodel.ForEmoji) {
+		return chat.AddEmoji{Name: file.Name, File: file.ID}
+	}
+	return otherwise
+}

@@ -1,0 +1,97 @@
+package chatfuzz
+
+import (
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// This file exercises the commands of core/chat/rules/email.md. Once email is set up, all other moves cause and cancel
+// emails.
+
+// MailRelay returns the configuration of the simulated relay.
+func MailRelay() chat.MailRelay {
+	return chat.MailRelay{Server: "relay.example.org:587", From: "chat@example.org",
+		PublicURL: "https://chat.example.org", DelayNs: int64(time.Second)}
+}
+
+// MailLink returns a link whose code is determined by a number.
+func MailLink(n uint64) chat.MailLink {
+	hash := chatmodel.HashOf(n)
+	hash[31] = '@'
+	return chat.MailLink{Seed: chatmodel.HashOf(n), Hash: hash}
+}
+
+func (c *fuzzer) setMailRelay() {
+	relay := MailRelay()
+	relay.NoResets = c.oneIn(8)
+	c.operate(chat.SetMailRelay{Relay: pick(c, relay, relay, relay, relay, chat.MailRelay{}), Epoch: 1})
+}
+
+func (c *fuzzer) someAddress() string {
+	return pick(c, "home", "home", "work", "work", "unknown", "two words") + "@example.org"
+}
+
+// runEmailStory alternates email commands with other moves, so that those moves run while addresses and valid links
+// exist.
+func (c *fuzzer) runEmailStory() {
+	for i := 0; i < 6 && c.model.Level() >= chat.Safeguards && !c.cluster.Over(); i++ {
+		c.signInAll()
+		c.useEmail(c.somebody())
+		pick(c, c.allRulesMoves()...)(c.somebody())
+		c.randomRound(4)
+	}
+}
+
+func (c *fuzzer) useEmail(name string) {
+	a := c.account(name)
+	if a == nil {
+		return
+	}
+	c.setMailRelay()
+	if !c.oneIn(5) {
+		c.do(name, chat.Prove{})
+		c.commit()
+	}
+	link := MailLink(c.next())
+	c.do(name, chat.SetEmail{Address: c.someAddress(), Link: link})
+	c.do(pick(c, name, name, c.somebody()), chat.ConfirmEmail{Hash: link.Hash})
+	c.sendTexts(c.somebody(), name, 1)
+	code := c.requestReset(a)
+	switch c.upTo(6) {
+	case 0:
+		c.do(pick(c, c.somebody(), c.administrator()), chat.RemoveEmail{Name: pick(c, "", name, c.anyName())})
+	case 1:
+		c.do(name, chat.SetEmailNotify{On: c.oneIn(2)}, chat.Passwd{})
+	case 2:
+		c.operate(chat.StopMail{Account: a.UID, Version: a.Email(chatmodel.Now).Version + uint64(c.upTo(2))})
+	}
+	c.administer(name, chat.MailInvite{Address: c.someAddress(), Name: pick(c, "", c.anyAccount().Name),
+		LifeNs: int64(time.Hour), Guest: c.oneIn(3), KeepOpen: c.oneIn(2), Link: MailLink(c.next())})
+	c.ask(name, replica.ShowEmail{})
+	c.commit()
+	for range c.upTo(3) {
+		id := c.newDeviceID()
+		c.order(Order{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id), Label: c.label()}, Invite: code})
+	}
+}
+
+func (c *fuzzer) requestReset(a *chatmodel.Account) chat.InviteHash {
+	link := MailLink(c.next())
+	c.operate(chat.RequestReset{Account: a.UID, Address: a.Email(chatmodel.Now).Address, Link: link})
+	return link.Hash
+}
+
+// resetByEmail tries an emailed link against 2FA and SSO.
+func (c *signInFuzzer) resetByEmail(name string) {
+	a := c.account(name)
+	c.setMailRelay()
+	link := MailLink(c.next())
+	c.sendWithProof(name, chat.SetEmail{Address: c.someAddress(), Link: link}, chat.ByPassword)
+	c.do(name, chat.ConfirmEmail{Hash: link.Hash})
+	c.ask(name, replica.ShowEmail{})
+	c.commit()
+	c.tryResetCode(name, c.requestReset(a))
+}

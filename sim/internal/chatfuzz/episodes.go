@@ -1,0 +1,159 @@
+package chatfuzz
+
+import (
+	"cmp"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// A story covers only the sequences that its author thought of. An episode covers others: it picks one object and a few
+// kinds of commands on it, and sends them in random order. With so few kinds, many of the possible sequences of three
+// occur.
+
+// Focus is the kind of object on which a simulation run spends most of its commands.
+type Focus int
+
+// The values of Focus. Zero means no focus.
+const (
+	OneAccount Focus = iota + 1
+	OneRoom
+	OneMessage
+)
+
+const (
+	episodeSteps = 24
+	hour         = int64(time.Hour)
+)
+
+// An episode centres on one user, their room and their message. The other user is also in that room.
+type episode struct {
+	*fuzzer
+	person, other string
+	// The message is in place, which is either the room or the two users' direct conversation.
+	room, place *chatmodel.Conversation
+	seq         uint64
+	secrets     [2]chat.InviteHash // shared by all invites, links and tokens
+	delayed     []Order            // commands that were generated but not yet sent
+}
+
+// RunFocused runs episodes for approximately the given number of commands.
+func RunFocused(
+	cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, focus Focus, erasing bool,
+) {
+	c := &fuzzer{cluster: cluster, model: model, upTo: upTo, budget: commands, serial: 1 << 40,
+		names:          []string{"Fay", "gus", "hal"},
+		conversational: true, erasing: erasing, allRules: true, feeds: map[string]*feed{}}
+	c.turn("episode", 0)
+	c.requireLevel(pick(c, chat.Upkeep, chat.NewestLevel, chat.NewestLevel))
+	for _, set := range []chat.Set{
+		{Name: "registration", Value: "open"}, {Name: "send-rate", Value: "0"}, {Name: "max-body", Value: "600"},
+	} {
+		c.operate(set)
+	}
+	for n := 1; c.budget > 0 && !cluster.Over(); n++ {
+		c.budget--
+		if c.turn("episode", n) {
+			c.playEpisode(focus, n)
+		}
+	}
+	c.turn("end of episodes", 0)
+	cluster.Settle()
+	c.restartAndRead()
+}
+
+func (c *fuzzer) playEpisode(focus Focus, n int) {
+	e := c.newEpisode(focus)
+	if e == nil {
+		return
+	}
+	if !c.oneIn(3) {
+		e.populate(focus)
+	}
+	all := [][]func(){OneAccount: e.accountMoves(), OneRoom: e.roomMoves(), OneMessage: e.messageMoves()}
+	// The first move may be of any kind, so it can affect what the object belongs to or contains.
+	moves := []func(){pick(c, pick(c, all[OneAccount:]...)...)}
+	for range 2 + c.upTo(6) {
+		moves = append(moves, pick(c, all[focus]...))
+	}
+	for i := 0; i < episodeSteps && !c.cluster.Over(); i++ {
+		if c.turn("step", n*episodeSteps+i) {
+			e.step(pick(c, moves...))
+		}
+	}
+	c.turn("end of episode", n)
+	c.orders = append(c.orders, e.delayed...)
+	c.commit()
+	c.ask(c.administrator(), e.adminQueries()...)
+	c.readAll(e.either(), e.in())
+	c.drain(c.names...)
+}
+
+// newEpisode returns nil if the room was rejected.
+func (c *fuzzer) newEpisode(focus Focus) *episode {
+	c.signInAll()
+	e := &episode{fuzzer: c, secrets: [2]chat.InviteHash{chatmodel.HashOf(c.next()), chatmodel.HashOf(c.next())}}
+	e.person, e.other = c.twoUsers()
+	c.administrator() // otherwise the list queries are rejected
+	e.room = c.newRoom(e.person, c.oneIn(2), e.other)
+	if e.room == nil {
+		return nil
+	}
+	to := e.room.Name
+	if focus != OneRoom && c.oneIn(3) {
+		to = e.other
+	}
+	e.seq = c.sendTexts(e.person, to, 1)
+	place, _ := c.model.Find(c.account(e.person), chat.Where{Name: to}, chatmodel.Now)
+	e.place = cmp.Or(place, e.room)
+	return e
+}
+
+// step makes a move. Its commands may share a round with the next move's, or be delayed while other commands are sent
+// and servers restart.
+func (e *episode) step(move func()) {
+	move()
+	switch n := e.upTo(64); {
+	case n < 8:
+		e.orders, e.delayed = e.delayed, e.orders
+	case n < 16:
+		return
+	case n < 24:
+		e.replayOldCall()
+	case n == 24:
+		e.restartAndRead()
+	}
+	e.commit()
+	reader := e.either()
+	e.ask(reader, pick(e.fuzzer, e.queryOf(reader, e.place), e.threadQuery(reader, e.place, e.seq),
+		e.threadQuery(reader, e.place, e.seq)))
+	e.ask(e.names[0], pick(e.fuzzer, e.adminQueries()...))
+	if e.device(e.person) == nil && e.oneIn(2) {
+		e.signInAll()
+	}
+}
+
+// adminQueries returns an administrator's list queries. They reveal effects that no result shows, such as that of
+// revoking an invite.
+func (e *episode) adminQueries() []replica.Query {
+	return []replica.Query{replica.ListAccounts{}, replica.ListAllRooms{}, replica.ListInvites{}, replica.ListHooks{},
+		replica.ListReports{}, replica.ListDevices{Name: e.person}, replica.ListBelongings{Name: e.person}}
+}
+
+func (e *episode) either() string { return pick(e.fuzzer, e.person, e.other) }
+func (e *episode) in() chat.Where { return chat.Where{ID: e.place.ID} }
+func (e *episode) secret() chat.InviteHash {
+	return pick(e.fuzzer, e.secrets[0], e.secrets[0], e.secrets[1])
+}
+
+// oneOf has the named user send one of the commands, chosen at random.
+func (e *episode) oneOf(name string, commands ...chat.Command) {
+	e.do(name, pick(e.fuzzer, commands...))
+}
+
+// byAdmin sends one of the commands, usually as an administrator or operator.
+func (e *episode) byAdmin(commands ...chat.Command) {
+	e.administer(e.other, pick(e.fuzzer, commands...))
+}

@@ -1,0 +1,398 @@
+// Package chatfuzz is a workload that fuzzes the chat's rules and access control. A few users submit valid and invalid
+// commands in rapid rounds, and read everything through every available path while those commands commit. The fuzzer
+// checks nothing itself and leaves that to package chatmodel. Plans and failure reports call it "crowd".
+//
+// A move is a small random action, and a story is a scripted scenario that leads to an edge case.
+//
+// Ordinary simulated clients cannot do this, because each of their calls needs a stream and an outbox slot, and their
+// history may contain only a few rejections that the linearizability checker has no rule for. The fuzzer therefore runs
+// last, calls the servers directly and gets its knowledge of the state from the model.
+package chatfuzz
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/proofs"
+)
+
+// Cluster is the fuzzer's interface to a simulation run. A server argument can be any number, which selects one of the
+// running servers.
+type Cluster interface {
+	turns
+	// Commit concurrently sends commands to the leader and queries to a server, and waits for the commands' results.
+	Commit(orders []Order, server int, queries []Order)
+	// Attach requests a device's feed from a server, and returns a function that sends further inputs for that feed.
+	Attach(server int, in replica.Attach) func(replica.Input)
+	// Wait runs the simulation until the condition holds, or for a short time at most.
+	Wait(until func() bool)
+	// Settle requires that all calls get responses, all feed events are pushed, and all acknowledgements reach the log.
+	Settle()
+	// Restart restarts a server, which may then have to catch up from a snapshot.
+	Restart(server int)
+	// CatchUp requires that a stopped server comes back and catches up, even though erase is called repeatedly
+	// meanwhile.
+	CatchUp(erase func())
+	// Leap advances cluster time.
+	Leap(time.Duration)
+	// Date returns a server's wall clock time.
+	Date() int64
+	// AwaitDate advances time to a date, and requires that all scheduled items that are due by then are processed.
+	AwaitDate(int64)
+	// SubscriptionAt returns a valid push subscription whose endpoint has the given path.
+	SubscriptionAt(path string) chat.Subscribe
+	// Recalls reports whether the fuzzer should replay old requests and values.
+	Recalls() bool
+	// Over reports whether the simulation run has failed.
+	Over() bool
+}
+
+// Order is a device's command or query. Without a device, it is an operator's query.
+type Order struct {
+	Device  chat.DeviceID
+	Command chat.Command
+	Query   replica.Query
+	Invite  chat.InviteHash
+	// If Token is set, the command is a first contact with this token, even if the device ID is already in use.
+	Token chat.Token
+	Bot   chat.InviteHash // if set, the query uses this bot token instead of a device
+	Proof *proofs.Proof   // if nil, a proof that the account accepts is used
+}
+
+// TokenOf returns the token of a device that the fuzzer created.
+func TokenOf(id chat.DeviceID) chat.Token { return chat.Token(append(id[:], id[:]...)) }
+
+// fuzzer generates rounds of commands and queries for a few users.
+type fuzzer struct {
+	cluster Cluster
+	model   *chatmodel.Model
+	upTo    func(n int) int // returns a random number in [0, n)
+
+	names        []string
+	feeds        map[string]*feed // by user name; never iterated, to keep runs deterministic
+	unrunStories []int            // indexes of the stories that have not run yet
+	orders       []Order          // commands for the next round
+	queries      []Order
+	serial       uint64 // counter that makes texts, devices and feeds unique
+	budget       int    // number of commands left to send
+	history      callHistory
+
+	conversational    bool // also fuzz threads, reactions, group DMs and guests
+	unrunConversation []int
+	erasing           bool // also fuzz erasure
+	unrunErasure      []int
+	allRules          bool // also use allRulesMoves
+}
+
+// Interests selects the rules on which the fuzzer spends most of its commands.
+type Interests struct {
+	Conversation bool // core/chat/rules/conversations.md
+	Erasure      bool // core/chat/rules/erasure.md
+	Later        bool // core/chat/rules/later.md
+	All          bool // also the features in allRulesMoves
+}
+
+// Run runs the fuzzer for approximately the given number of commands.
+func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, in Interests) {
+	c := &fuzzer{cluster: cluster, model: model, upTo: upTo, budget: commands, conversational: in.Conversation ||
+		in.Erasure || in.All, erasing: in.Erasure, feeds: map[string]*feed{}}
+	c.turn("chat", 0)
+	if c.allRules = in.All; c.allRules {
+		c.requireLevel(pick(c, chat.Rooms, chat.Teams, chat.Upkeep, chat.NewestLevel))
+	}
+	c.setUp()
+	upgradeAt := commands - c.upTo(400)
+	for n := 1; c.budget > 0 && !cluster.Over(); n++ {
+		c.budget--
+		if c.turn("logins", n) {
+			c.signInAll()
+		}
+		switch {
+		case !c.turn("chat", n):
+		case c.budget < upgradeAt && model.Level() < chat.NewestLevel:
+			c.cleanUp()
+		case c.allRules && model.Level() >= chat.Teams && !c.oneIn(4):
+			pick(c, c.allRulesMoves()...)(c.somebody())
+			c.randomRound(4)
+		case in.Later && c.oneIn(4):
+			c.useScheduling(c.somebody())
+		case c.fuzzesErasure() && c.oneIn(3):
+			c.runErasureStory()
+		case c.fuzzesThreads() && c.oneIn(2):
+			c.runConversationStory()
+		case c.oneIn(2):
+			c.runStory()
+		default:
+			c.randomRound(5 + c.upTo(10))
+		}
+		if cluster.Recalls() && c.turn("old values", n) {
+			c.replayOldCall()
+			c.replayOldCall()
+		}
+	}
+	if c.allRules && c.turn("email", 0) {
+		c.runEmailStory()
+	}
+	c.turn("end of chat", 0)
+	c.commit()
+	for _, name := range slices.Concat(c.names, c.names) {
+		c.acknowledge(name)
+	}
+	cluster.Settle()
+	c.restartAndRead()
+}
+
+// allRulesMoves returns the moves that are used only with Interests.All. Each takes a user's name. Add the move for a
+// new command here, so that generated plans keep their traces.
+func (c *fuzzer) allRulesMoves() []func(name string) {
+	return []func(string){
+		c.endDevices, c.resetPassword, c.manageRoom, c.manageAccount, c.eraseUser, c.reachLimits, c.moderate,
+		c.signInOften, c.addGuest,
+		c.changeSubscription, c.chooseNotifications, c.actOnAlert,
+		c.useOptions, c.useOptions,
+		c.useUserGroups, c.useUserGroups,
+		c.tryCustomEmoji,
+		c.arrangeSidebar,
+		c.useScheduling, c.useScheduling, c.useScheduling,
+		c.useHook, c.useBot, c.offboardUser, c.cleanUpReaders,
+		c.importAccounts, c.importConversation, c.importConversation, c.ageImports, c.restoreRoom,
+	}
+}
+
+// requireLevel requests a feature level. A leader raises the level at most once a second, and until then immediately
+// rejects commands that need it. With one server no time passes meanwhile, so without waiting the fuzzer could spend
+// all its commands on rejections.
+func (c *fuzzer) requireLevel(level uint8) {
+	c.order(Order{Query: replica.Require{Level: level}})
+	c.commit()
+	for waits := 0; c.allRules && c.model.Level() < level && waits < 100; waits++ {
+		c.cluster.Wait(func() bool { return c.model.Level() >= level })
+	}
+}
+
+// operate adds an operator's command to the round, and commits the round.
+func (c *fuzzer) operate(cmd chat.Command) {
+	c.order(Order{Query: replica.Operate{Command: cmd}})
+	c.commit()
+}
+
+// setUp signs up the users, some with easily confused names, and chooses random settings. One account may already exist
+// from earlier in the run.
+func (c *fuzzer) setUp() {
+	c.names = []string{"Ann", "bob", "bob.", "Z-z_", pick(c, "u0", "u1", "e")}[:3+c.upTo(3)]
+	c.operate(chat.Set{Name: "registration", Value: "open"})
+	c.signInAll()
+	c.set("max-body", "600", "send-burst", "1000", "send-rate", pick(c, "0", "1000"), "max-devices",
+		pick(c, "2", "3", "16"),
+		"max-queue", pick(c, "9", "20", "41", "10000", "10000"), "page-messages", pick(c, "4", "500"), "page-accounts",
+		pick(c, "3", "1000"))
+	for _, name := range c.names {
+		if c.oneIn(2) {
+			c.attach(name)
+		}
+	}
+}
+
+func (c *fuzzer) oneIn(n int) bool { return c.upTo(n) == 0 }
+
+func pick[T any](c *fuzzer, list ...T) T { return list[c.upTo(len(list))] }
+
+func (c *fuzzer) next() uint64 { c.serial++; return c.serial }
+
+func (c *fuzzer) account(name string) *chatmodel.Account { return c.model.Named(name, chatmodel.Now) }
+
+// device returns a random device with which the user may read, or nil.
+func (c *fuzzer) device(name string) *chatmodel.Device {
+	a := c.account(name)
+	if a == nil || len(a.Devices) == 0 {
+		return nil
+	}
+	start := c.upTo(len(a.Devices))
+	for i := range a.Devices {
+		if d := a.Devices[(start+i)%len(a.Devices)]; d.MayRead(chatmodel.Now) {
+			return d
+		}
+	}
+	return nil
+}
+
+// newDeviceID returns a device ID that no server knows.
+func (c *fuzzer) newDeviceID() (id chat.DeviceID) {
+	binary.BigEndian.PutUint64(id[:], c.next())
+	id[0] = byte(c.upTo(256))
+	return id
+}
+
+func (c *fuzzer) label() string { return fmt.Sprint("crowd.", c.next()) }
+
+// signInAll tries to give every user an account and a device. It sometimes resumes suspended users and promotes guests,
+// so that neither state lasts long.
+func (c *fuzzer) signInAll() {
+	for _, name := range c.names {
+		switch a := c.account(name); {
+		case a == nil:
+			c.signup(c.varyCase(name), chat.InviteHash{})
+		case a.Suspended && c.oneIn(2):
+			c.operate(chat.Resume{Name: name})
+		case a.Guest() && c.oneIn(3):
+			c.operate(chat.SetRole{Name: name})
+		case c.device(name) == nil:
+			c.login(name, true)
+		}
+	}
+	c.commit()
+}
+
+func (c *fuzzer) signup(name string, invite chat.InviteHash) {
+	id := c.newDeviceID()
+	c.order(Order{Device: id, Command: chat.Signup{Name: name, Token: TokenOf(id), Label: c.label()}, Invite: invite})
+}
+
+// login adds a Login to the round, on a new device or on one that the account already has.
+func (c *fuzzer) login(name string, takeover bool) {
+	id := c.newDeviceID()
+	if a := c.account(name); a != nil && len(a.Devices) > 0 && c.oneIn(3) {
+		id = pick(c, a.Devices...).ID
+	}
+	c.order(Order{
+		Device: id, Command: chat.Login{Name: c.varyCase(name), Token: TokenOf(id), Label: c.label(), Takeover: takeover},
+	})
+}
+
+func (c *fuzzer) order(o Order) {
+	c.orders = append(c.orders, o)
+	c.budget--
+}
+
+// do adds a user's commands to the next round. It does nothing if the user has no usable device.
+func (c *fuzzer) do(name string, commands ...chat.Command) {
+	if d := c.device(name); d != nil {
+		for _, cmd := range commands {
+			c.order(Order{Device: d.ID, Command: cmd})
+		}
+	}
+}
+
+// reader returns one of a user's devices, which is occasionally a fenced one, or nil.
+func (c *fuzzer) reader(name string) *chatmodel.Device {
+	if a := c.account(name); a != nil && len(a.Devices) > 0 && c.oneIn(16) {
+		return pick(c, a.Devices...)
+	}
+	return c.device(name)
+}
+
+// ask adds a user's queries to the next round.
+func (c *fuzzer) ask(name string, queries ...replica.Query) {
+	d := c.reader(name)
+	for _, q := range queries {
+		if d != nil {
+			c.queries = append(c.queries, Order{Device: d.ID, Query: q})
+		}
+	}
+}
+
+// commit sends the round's commands and queries, and starts a new round.
+func (c *fuzzer) commit() {
+	if len(c.orders)+len(c.queries) > 0 && !c.cluster.Over() {
+		c.remember(c.orders, c.queries)
+		c.cluster.Commit(c.orders, c.upTo(12), c.queries)
+	}
+	c.orders = nil
+	c.queries = nil
+}
+
+// administrator returns the first user's name, after making that user an administrator if necessary.
+func (c *fuzzer) administrator() string {
+	if a := c.account(c.names[0]); a != nil && !a.Admin() {
+		c.operate(chat.SetRole{Name: a.Name, Admin: true})
+	}
+	return c.names[0]
+}
+
+// set changes settings as the administrator. Its arguments alternate between names and values.
+func (c *fuzzer) set(pairs ...string) {
+	for i := 0; i < len(pairs); i += 2 {
+		c.do(c.administrator(), chat.Set{Name: pairs[i], Value: pairs[i+1]})
+	}
+	c.commit()
+}
+
+// feed is a user's most recently opened feed.
+type feed struct {
+	send   func(replica.Input)
+	sub    uint64
+	device *chatmodel.Device
+}
+
+// attach reopens a user's feed a few events back. A quarter of the feeds act as old clients that don't support rooms.
+func (c *fuzzer) attach(name string) { c.attachBack(name, uint64(8+c.upTo(16))) }
+
+func (c *fuzzer) attachBack(name string, events uint64) {
+	d := c.reader(name)
+	if d == nil {
+		return
+	}
+	if old := c.feeds[name]; old != nil && old.device.MayRead(chatmodel.Now) {
+		old.send(replica.Detach{Sub: old.sub})
+	}
+	length := d.Account.Length(chatmodel.Now)
+	in := replica.Attach{Sub: c.next(), Device: [16]byte(d.ID), After: length - min(length, events)}
+	// Events that a feed skips count as acknowledged.
+	if waiting := d.Account.Waiting(); waiting < 30 {
+		in.After = min(in.After, length-waiting)
+		in.FromCursor = c.oneIn(4)
+	}
+	if !c.oneIn(4) {
+		in.Level = chat.NewestLevel
+		in.Reads = !c.oneIn(4)
+	}
+	if c.conversational {
+		in.Level = min(in.Level, pick(c, chat.Rooms, chat.Teams, chat.Teams, chat.Teams))
+		in.Live = !c.oneIn(4)
+	}
+	c.feeds[name] = &feed{c.cluster.Attach(c.upTo(12), in), in.Sub, d}
+}
+
+// acknowledge acknowledges all or part of a user's feed, and some direct messages.
+func (c *fuzzer) acknowledge(name string) {
+	f := c.feeds[name]
+	if f == nil || !f.device.MayRead(chatmodel.Now) {
+		c.attach(name)
+		return
+	}
+	a := f.device.Account
+	in := replica.Ack{Sub: f.sub, N: a.Length(chatmodel.Now), Now: true}
+	if c.oneIn(3) {
+		in.N -= uint64(c.upTo(int(a.Waiting()) + 1))
+	}
+	for range 2 {
+		if v := c.conversation(name, !c.oneIn(8)); v != nil {
+			in.Marks = append(in.Marks, chat.Mark{Conversation: v.ID, Seq: uint64(c.upTo(int(v.Last()) + 3))})
+		}
+	}
+	f.send(in)
+}
+
+// drain has users acknowledge their feeds, so that there is space for a story's events.
+func (c *fuzzer) drain(names ...string) {
+	for _, name := range names {
+		if a := c.account(name); a != nil && a.Waiting() > 2 {
+			c.attach(name)
+		}
+	}
+	c.cluster.Wait(func() bool { return false })
+	for _, name := range names {
+		if a, f := c.account(name), c.feeds[name]; a != nil && f != nil {
+			f.send(replica.Ack{Sub: f.sub, N: a.Length(chatmodel.Now), Now: true})
+		}
+	}
+	c.cluster.Wait(func() bool {
+		a := c.account(names[len(names)-1])
+		return a == nil || a.Waiting() <= 2
+	})
+}

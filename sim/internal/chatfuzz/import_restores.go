@@ -1,0 +1,66 @@
+package chatfuzz
+
+import (
+	"fmt"
+
+	"parley/core/chat"
+	"parley/sim/internal/chatmodel"
+)
+
+// restoreRoom deletes a room and restores it through an import. Users then use the restored room, and a newer export
+// updates it.
+func (c *fuzzer) restoreRoom(name string) {
+	former := c.newRoom(name, c.oneIn(2))
+	if former == nil || c.model.Level() < chat.Continuity {
+		return
+	}
+	if !c.oneIn(8) {
+		c.operate(chat.DeleteRoom{Room: former.ID, Name: former.Name})
+	}
+	begin := chat.BeginImport{Source: fmt.Sprint("backup ", c.next()), Name: former.Name, Private: !c.oneIn(4)}
+	c.operate(begin)
+	v := c.model.Imported(begin.Source)
+	if v == nil {
+		return
+	}
+	for range 5 {
+		c.importMessage(v, begin.Pair)
+	}
+	cmd := c.restoreOf(v, former)
+	away := c.somebody()
+	if c.oneIn(3) {
+		c.operate(chat.Suspend{Name: away})
+		c.operate(cmd)
+		c.operate(chat.Resume{Name: away})
+	}
+	c.operate(cmd)
+	in := chat.Where{ID: v.ID}
+	c.readAll(c.memberOf(v), in)
+	leaver := c.memberOf(v)
+	c.do(leaver, pick[chat.Command](c, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in},
+		chat.MarkRead{In: in, Back: true}))
+	c.do(c.memberOf(v), chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: leaver})
+	c.continueImport(name, v)
+	c.readAll(leaver, in)
+}
+
+func (c *fuzzer) restoreOf(v, former *chatmodel.Conversation) chat.FinishRestore {
+	cmd := chat.FinishRestore{Finish: chat.FinishImport{Conversation: v.ID, Name: v.Name}, Former: former.ID, Backup: 1}
+	limited := v.Private != c.oneIn(6)
+	for _, name := range c.names {
+		a := c.account(name)
+		if a == nil {
+			continue
+		}
+		cmd.Finish.Members = append(cmd.Finish.Members, a.UID)
+		cmd.Finish.Owners = []chat.UID{a.UID}
+		if limited {
+			cmd.First = append(cmd.First, uint64(1+c.upTo(int(v.Last())+1)))
+		}
+	}
+	if last := v.Last(); last > 1 {
+		cmd.Origin = chat.ImportOrigin{Source: c.source(), Mark: "m", Messages: uint64(c.upTo(int(last))),
+			Late: []uint64{last, last}}
+	}
+	return cmd
+}

@@ -1,0 +1,51 @@
+package chatfuzz
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// ageImports imports a room in which some messages are dated over an hour ago, and sets a retention of one hour. A
+// settings change may race with the expiry.
+func (c *fuzzer) ageImports(name string) {
+	const hourMs = 3_600_000
+	if c.model.Level() < chat.Upkeep {
+		return
+	}
+	begin := chat.BeginImport{Source: fmt.Sprint("S", c.next()), Name: fmt.Sprint("#r", c.next())}
+	c.operate(begin)
+	v := c.model.Imported(begin.Source)
+	if v == nil {
+		return
+	}
+	hours := pick(c, []int64{0, 1, 2, 3}, []int64{0, 1, 2, 3}, []int64{0, 3, 0, 0})
+	for _, i := range hours {
+		c.order(Order{Query: replica.ImportMessages{
+			List: []chat.ImportMessage{{Conversation: v.ID, Seq: v.Last() + 1, Date: i * hourMs, Body: "old"}},
+		}})
+		c.commit()
+	}
+	c.operate(chat.FinishImport{Conversation: v.ID, Name: begin.Name})
+	c.do(name, chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{ID: v.ID}})
+	c.sendTexts(name, begin.Name, 1)
+	c.operate(chat.SetRetention{Room: v.ID, Seconds: hourMs / 1000})
+	today := pick[int64](c, -1, hourMs, 3*hourMs, 3*hourMs, 1e14)
+	preview := replica.PreviewErasure{Kind: replica.PreviewRetention, Name: begin.Name, Seconds: 60,
+		DateMs: today, Pins: true}
+	// With unsorted dates, the preview's count would only be a bound.
+	if !slices.IsSorted(hours) {
+		preview.Seconds = chat.KeepForever
+	}
+	c.ask(c.administrator(), preview)
+	c.operate(chat.AgeImports{DateMs: today})
+	if c.oneIn(3) {
+		c.operate(pick[chat.Command](c, chat.AgeImports{}, chat.SetRetention{Room: v.ID, Seconds: chat.KeepForever}))
+	}
+	c.ask(c.administrator(), preview)
+	c.sendTexts(name, begin.Name, 1)
+	c.readAll(name, chat.Where{ID: v.ID})
+	c.operate(chat.AgeImports{})
+}

@@ -1,0 +1,113 @@
+package chatfuzz
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// This file exercises the commands of core/chat/rules/imports.md, including ones that no real importer would send.
+
+// source returns an ID for an object in an export. The ID is usually new.
+func (c *fuzzer) source() string {
+	if c.oneIn(5) {
+		return pick(c, "", "again", "again")
+	}
+	return fmt.Sprint("S", c.next())
+}
+
+func (c *fuzzer) importAccounts(name string) {
+	c.operate(pick[chat.Command](c, chat.RecordImport{Accounts: 2}, chat.RecordExport{Private: c.oneIn(2)}))
+	for range 2 {
+		cmd := chat.ImportAccount{Source: c.source(), Name: pick(c, "ivy", "jon", name, c.oddName("")),
+			DisplayName: "Zoë", Title: "cook",
+			Role: pick(c, chat.AsMember, chat.AsMember, chat.AsGuest, chat.AsBot, chat.AsDeleted, chat.AsLabel)}
+		if c.oneIn(4) {
+			cmd.Name = name
+			cmd.Existing = c.anyAccount().UID
+		}
+		c.operate(cmd)
+		if c.model.Level() >= chat.Upkeep {
+			c.operate(chat.RematchImport{Source: cmd.Source, UID: c.anyAccount().UID})
+		}
+	}
+}
+
+// importConversation imports a room, group DM or direct conversation while users keep working. The import may stay
+// unfinished.
+func (c *fuzzer) importConversation(name string) {
+	begin := chat.BeginImport{Source: c.source(),
+		Name: pick(c, c.roomName(), c.roomName(), c.roomName(), c.unicodeName()), Private: !c.oneIn(3)}
+	if c.oneIn(3) {
+		begin.Pair = [2]chat.UID{c.anyAccount().UID, c.anyAccount().UID}
+	}
+	c.operate(begin)
+	v := c.model.Imported(begin.Source)
+	if v == nil {
+		v = pick(c, c.model.Conversations()...)
+	}
+	for range pick(c, 0, 3, 6, 9) {
+		c.importMessage(v, begin.Pair)
+		if c.oneIn(6) {
+			c.randomRound(2)
+		}
+	}
+	c.ask(name, c.queryOf(name, v))
+	c.finishImport(v, !begin.Private)
+	c.importMessage(v, begin.Pair)
+	c.finishImport(v, true)
+	c.continueImport(name, v)
+	reader := c.memberOf(v)
+	c.do(reader, chat.React{In: chat.Where{ID: v.ID}, Seq: c.pickRoot(reader, v), Emoji: chatmodel.CustomEmoji})
+	c.readAll(reader, chat.Where{ID: v.ID})
+}
+
+func (c *fuzzer) importMessage(v *chatmodel.Conversation, pair [2]chat.UID) {
+	msg := chat.ImportMessage{Conversation: v.ID, Seq: v.Last() + 1, Mark: fmt.Sprint(c.next()),
+		Author: c.anyAccount().UID,
+		Date:   int64(c.next()), Body: c.anyText(600), Edited: c.oneIn(4), OpensThread: !c.oneIn(3)}
+	if pair[0] != 0 && !c.oneIn(4) {
+		msg.Author = pick(c, pair[:]...)
+	}
+	switch n, earlier := c.upTo(16), v.Last()-min(v.Last(), uint64(c.upTo(3))); {
+	case n == 0:
+		msg.Seq = max(1, earlier)
+	case n == 1:
+		msg.Notice = true
+		msg.Author = pick(c, 0, msg.Author)
+	case n < 4:
+		msg.Quote = pick(c, earlier, msg.Seq)
+	case n < 12 && earlier > 0:
+		msg.Root = earlier
+		msg.Placement = pick(c, chat.InThread, chat.InBoth)
+		msg.OpensThread = c.oneIn(12)
+		msg.EndsThread = c.oneIn(2)
+	}
+	for range pick(c, 0, 0, 1, 3) {
+		msg.Reactions = append(msg.Reactions,
+			chat.ImportedReaction{Emoji: pick(c, chatmodel.CustomEmoji, pick(c, chatmodel.Emoji()[:4]...)),
+				By: []chat.UID{c.anyAccount().UID, c.anyAccount().UID}})
+	}
+	if c.oneIn(5) {
+		msg.PinnedBy = c.anyAccount().UID
+	}
+	c.order(Order{Query: replica.ImportMessages{List: []chat.ImportMessage{msg}}})
+	c.commit()
+}
+
+func (c *fuzzer) finishImport(v *chatmodel.Conversation, asRoom bool) {
+	cmd := chat.FinishImport{Conversation: v.ID, Topic: "old", Archived: c.oneIn(5)}
+	for range 2 + c.upTo(4) {
+		if uid := c.anyAccount().UID; !slices.Contains(cmd.Members, uid) || c.oneIn(8) {
+			cmd.Members = append(cmd.Members, uid)
+		}
+	}
+	cmd.Owners = cmd.Members[:c.upTo(2)]
+	if asRoom {
+		cmd.Name = pick(c, c.roomName(), chat.General, fmt.Sprint("#r", c.next()), c.oddName("#"))
+	}
+	c.operate(cmd)
+}

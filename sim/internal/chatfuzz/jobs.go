@@ -1,0 +1,286 @@
+package chatfuzz
+
+import (
+	"cmp"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// A job is background work that servers do in many stages, such as a sweep or an upload. A stage takes about a
+// millisecond, so a command rarely arrives during one by chance. The simulator therefore pauses a stage while the
+// fuzzer interferes. jobs_list.go lists the jobs.
+
+// Work is a bit set of stage kinds.
+type Work uint8
+
+// The kinds of stages.
+const (
+	Reads     Work = 1 << iota // reads of the store and the search index
+	Purges                     // disk purges
+	Copies                     // file copies, and the reports about them
+	Pushes                     // requests to push services, and wall clock reads
+	Snapshots                  // snapshot transfers, from export to installation
+	Passwords                  // password checks and hashing
+	Forwards                   // requests that a follower forwards to the leader
+)
+
+// JobCluster is the interface through which the fuzzer interferes with a simulation run's jobs.
+type JobCluster interface {
+	Cluster
+
+	// Begin starts the named job, and returns its source of random numbers.
+	Begin(name string) (upTo func(n int) int)
+	// Watch resumes the paused stage, if any, and arranges to pause a later stage of one of these kinds.
+	Watch(Work)
+	// Held waits until a stage is paused, and reports whether that happened in time.
+	Held(within time.Duration) bool
+	// Propose is like Commit, but waits only until the leader has appended an entry.
+	Propose(orders []Order, server int, queries []Order)
+	// DelayCommits ends the paused stage, and runs the leader for the given time without committing. The leader
+	// therefore makes decisions without seeing the last commands.
+	DelayCommits(time.Duration)
+	// Disrupt makes the stage fail, restarts a server, or isolates the stage's server while meanwhile runs on the
+	// others.
+	Disrupt(meanwhile func())
+	// Finish requires that all started work completes, even though load is called repeatedly. load may be nil.
+	Finish(load func())
+
+	// Identifier returns a random value from the pool that all callers share.
+	Identifier() uint64
+	// Subscription returns a push subscription that other devices may also have.
+	Subscription() chat.Subscribe
+
+	// The remaining methods start an operation without waiting for it to finish.
+	Upload(by chat.DeviceID)
+	Download(by chat.DeviceID, file chat.FileID)
+	Post(replica.Post)
+	Import(sameAgain bool)
+	OrderCertificate()
+	ReplaceLeader()
+	ReplaceServer()
+	// LeaveBehind stops a follower while meanwhile runs on the others. The follower is then allowed one snapshot
+	// transfer before the job finishes.
+	LeaveBehind(meanwhile func())
+}
+
+// job describes how to start one kind of job, and which moves can interfere with it.
+type job struct {
+	name     string
+	work     Work
+	prepare  move          // creates data for the job; may be nil
+	start    move          // also repeated mid-job, for the same or another target
+	settings []move        // moves that change the job's settings
+	others   []move        // moves that change the job's data
+	rival    move          // changes what the job's next entry depends on; may be nil
+	pause    time.Duration // the longest gap between two stages, if it is significant
+}
+
+// target is the user and room that a job works on. The room is never nil.
+type target struct {
+	person string
+	room   *chatmodel.Conversation
+}
+
+// move adds commands about a target to the round.
+type move func(*jobFuzzer, target)
+
+// jobFuzzer is a fuzzer that interferes with background jobs.
+type jobFuzzer struct {
+	*fuzzer
+	cluster       JobCluster
+	rooms         [2]*chatmodel.Conversation // the current job's rooms
+	jobIndex      int                        // 0-based index of the current job
+	lastFilledJob int                        // jobIndex+1 when fillRooms last made a room long
+}
+
+// Jobs returns how many kinds of jobs there are.
+func Jobs() int { return len(jobs()) }
+
+// RunJobs runs jobs of the given kinds on a new cluster, one after another.
+func RunJobs(cluster JobCluster, model *chatmodel.Model, kinds []int) {
+	c := &jobFuzzer{cluster: cluster, fuzzer: &fuzzer{cluster: cluster, model: model,
+		names: []string{"u0", "u1", "u2", "u3"}, conversational: true, erasing: true, feeds: map[string]*feed{}}}
+	for ; c.jobIndex < len(kinds) && !cluster.Over(); c.jobIndex++ {
+		j := jobs()[kinds[c.jobIndex]]
+		level := chat.NewestLevel
+		if j.name == upgradeJob {
+			level = chat.Teams - 1
+		}
+		c.upTo = cluster.Begin(j.name)
+		c.turn(j.name, 0)
+		if model.Level() < level {
+			c.requireLevel(level)
+			cluster.Wait(func() bool { return model.Level() == level })
+		}
+		c.run(&j)
+	}
+}
+
+// interferences is the number of times that the fuzzer tries to interfere with each job.
+const interferences = 16
+
+func (c *jobFuzzer) run(j *job) {
+	c.resetSettings()
+	c.rooms = [2]*chatmodel.Conversation{}
+	t, ok := c.start(j)
+	if ok && j.rival != nil {
+		c.race(j, t)
+	}
+	for i := 0; ok && i < interferences && !c.cluster.Over(); i++ {
+		if !c.turn(j.name, 1+i) {
+			continue
+		}
+		// The job may be waiting for a timer.
+		if c.cluster.Held(cmp.Or(j.pause, 100*time.Millisecond)/time.Duration(pick(c.fuzzer, 1, 1, 4))) || c.oneIn(3) {
+			c.interfere(j, t)
+		} else {
+			t, ok = c.start(j)
+		}
+	}
+	c.turn(j.name, 1+interferences)
+	c.cluster.Watch(0)
+	// Load could mask a missed wake-up, so half of the jobs finish without it.
+	if ok && (c.oneIn(2) || j.work&Snapshots != 0) {
+		c.cluster.Finish(func() { c.load(j, t) })
+	} else {
+		c.cluster.Finish(nil)
+	}
+	c.endRetentions()
+}
+
+// start starts a job for a new target. It returns false if the settings don't allow creating the rooms.
+func (c *jobFuzzer) start(j *job) (t target, ok bool) {
+	c.cluster.Watch(0)
+	if c.oneIn(2) {
+		c.resetSettings()
+	}
+	c.signInAll()
+	for i, v := range c.rooms {
+		if v == nil || !v.Active(chatmodel.Now) {
+			c.rooms[i] = cmp.Or(c.newRoom(c.names[0], c.oneIn(3), c.names[1:]...), v)
+		}
+		if c.rooms[i] == nil {
+			return t, false
+		}
+	}
+	t = c.someTarget()
+	if j.prepare != nil {
+		j.prepare(c, t)
+		c.commit()
+	}
+	c.cluster.Watch(j.work)
+	j.start(c, t)
+	c.propose()
+	return t, true
+}
+
+func (c *jobFuzzer) someTarget() target {
+	return target{pick(c.fuzzer, c.names[1:]...), pick(c.fuzzer, c.rooms[:]...)}
+}
+
+func (c *jobFuzzer) propose() {
+	c.cluster.Propose(c.orders, c.upTo(12), c.queries)
+	c.orders = nil
+	c.queries = nil
+}
+
+// interfere makes a few moves, and then resumes the paused stage. The last move is either applied first, or its entry
+// lands just before or just after the job's next proposal.
+func (c *jobFuzzer) interfere(j *job, t target) {
+	if c.oneIn(4) {
+		c.cluster.Disrupt(func() {
+			c.someMove(j, t)
+			c.fillLog(t)
+		})
+	}
+	for range pick(c.fuzzer, 0, 0, 1, 2) {
+		c.someMove(j, t)
+		c.commit()
+	}
+	c.someMove(j, t)
+	switch c.upTo(6) {
+	case 0:
+	case 1, 2:
+		pick(c.fuzzer, j.others...)(c, t)
+		c.propose()
+		if !c.oneIn(4) {
+			c.cluster.DelayCommits(cmp.Or(j.pause, 20*time.Millisecond))
+		}
+	case 3, 4:
+		// Let the jobs that these moves started make progress.
+		c.commit()
+		c.cluster.Wait(func() bool { return false })
+	default:
+		c.commit()
+	}
+	c.cluster.Watch(j.work)
+	c.commit()
+}
+
+// race keeps the rival move's commands uncommitted during the first steps of a job. The leader therefore decides each
+// step without seeing them, but the step's entry is applied after them.
+func (c *jobFuzzer) race(j *job, t target) {
+	pause := cmp.Or(j.pause, 20*time.Millisecond)
+	for range pick(c.fuzzer, 0, 4, 8) {
+		if !c.cluster.Held(pause) {
+			j.start(c, c.someTarget())
+			c.commit()
+		}
+		j.rival(c, t)
+		c.propose()
+		c.cluster.DelayCommits(pause)
+		c.cluster.Watch(j.work)
+		c.commit()
+	}
+}
+
+// someMove usually makes one of the job's own moves. Occasionally it makes any move, in case the job's lists omit one
+// that matters.
+func (c *jobFuzzer) someMove(j *job, t target) {
+	if c.oneIn(12) {
+		j = new(pick(c.fuzzer, jobs()...))
+	}
+	switch n := c.upTo(20); {
+	case n < 3:
+		j.start(c, t)
+	case n < 6:
+		j.start(c, c.someTarget())
+	case n < 12:
+		pick(c.fuzzer, j.settings...)(c, t)
+	case n < 13:
+		c.resetSettings()
+	case n < 19:
+		pick(c.fuzzer, j.others...)(c, t)
+	default:
+		pick(c.fuzzer, c.randomMove, c.threadMove, c.erasureMove)(t.person)
+	}
+}
+
+// fillLog commits more entries than a leader with the shortest log retention keeps for a follower.
+func (c *jobFuzzer) fillLog(target) {
+	for range 2 {
+		for _, name := range c.names {
+			c.do(name, chat.Void{})
+		}
+	}
+	c.commit()
+}
+
+// load commits one round of commands that give a job more work.
+func (c *jobFuzzer) load(j *job, t target) {
+	c.write(t)
+	c.revise(t)
+	if j.work&Copies != 0 && c.oneIn(2) {
+		c.upload(t)
+	}
+	if j.work&Pushes != 0 {
+		c.alert(t)
+	}
+	if j.work&Snapshots != 0 {
+		c.fillLog(t)
+	}
+	c.commit()
+}

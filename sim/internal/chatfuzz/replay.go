@@ -1,0 +1,136 @@
+package chatfuzz
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/proofs"
+	"parley/sim/internal/recall"
+)
+
+// callHistory holds the fuzzer's past calls. The fuzzer replays them, both immediately and much later: unchanged, as
+// another user, or with a value from another call.
+
+type callHistory struct {
+	values  recall.Memory
+	orders  []Order
+	queries []Order
+}
+
+func (c *fuzzer) remember(orders, queries []Order) {
+	if !c.cluster.Recalls() {
+		return
+	}
+	for _, o := range orders {
+		// An enrolment carries its own secrets, so a replay could legitimately succeed. See proofFromEnrolment.
+		if o.Proof != nil && o.Proof.Way == chat.ByNewFactor {
+			continue
+		}
+		operated, _ := o.Query.(replica.Operate)
+		_, post := o.Query.(replica.Post)
+		if post || recall.Repeatable(o.Command) || recall.Repeatable(operated.Command) {
+			c.history.values.Keep(o)
+			c.history.orders = append(c.history.orders, o)
+		}
+	}
+	c.history.queries = append(c.history.queries, queries...)
+}
+
+// replayOldCall commits the current round, and then a round with an old command and an old query.
+func (c *fuzzer) replayOldCall() {
+	m := &c.history
+	if len(m.orders) == 0 {
+		return
+	}
+	c.commit()
+	o := recall.Pick(m.orders, c.upTo)
+	if _, common := o.Command.(chat.Send); common {
+		o = recall.Pick(m.orders, c.upTo)
+	}
+	c.order(c.varyOrder(o))
+	if len(m.queries) > 0 {
+		c.queries = append(c.queries, recall.WithText(recall.Pick(m.queries, c.upTo), fmt.Sprint("w", c.next())))
+	}
+	c.commit()
+}
+
+// varyOrder returns a variation of an old order. A first contact is replayed on a new device, with its old token, code
+// and proof.
+func (c *fuzzer) varyOrder(o Order) Order {
+	o = recall.WithText(o, c.text())
+	if c.oneIn(3) {
+		o = recall.WithOldValue(&c.history.values, o, c.upTo)
+	}
+	switch info, d := chat.InfoOf(o.Command), c.device(c.somebody()); {
+	case info.FirstContact:
+		o.Device = c.newDeviceID()
+		o.Token = info.Token
+	case o.Command != nil && d != nil && c.oneIn(4):
+		o.Device = d.ID
+	}
+	return o
+}
+
+// replayProof replays one of the user's earlier proofs, in any command that accepts it.
+func (c *signInFuzzer) replayProof(name string) {
+	if len(c.sentProofs[name]) == 0 {
+		return
+	}
+	p := c.proofFromEnrolment(recall.Pick(c.sentProofs[name], c.upTo))
+	id := c.newDeviceID()
+	if c.oneIn(8) {
+		name = c.somebody()
+	}
+	takers := slices.DeleteFunc(chat.Commands(), func(cmd chat.Command) bool {
+		return !chat.InfoOf(cmd).Ways.Has(p.Way)
+	})
+	switch cmd := pick(c.fuzzer, append(takers, chat.Login{})...).(type) {
+	case chat.Login, chat.SignIn:
+		c.signInWith(name, p)
+	case chat.Signup:
+		c.run(Order{Device: id, Command: chat.Signup{Name: c.label(), Token: TokenOf(id)}, Proof: p})
+	case chat.UseReset:
+		code := chatmodel.HashOf(c.next())
+		c.operate(chat.CreateReset{Name: name, Hash: code, LifeNs: hour})
+		c.run(Order{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id)}, Invite: code, Proof: p})
+	default:
+		if d := c.device(name); d != nil {
+			c.run(Order{Device: d.ID, Command: cmd, Proof: p})
+		}
+	}
+}
+
+// proofFromEnrolment turns a 2FA enrolment into a proof that reuses one of its secrets: its code, its signature, a
+// recovery code or its passkey. It returns other proofs unchanged.
+func (c *signInFuzzer) proofFromEnrolment(old *proofs.Proof) *proofs.Proof {
+	if old.Way != chat.ByNewFactor {
+		return old
+	}
+	p := *old
+	switch {
+	case p.Recovery != "" && c.oneIn(4):
+		p.Way = chat.ByRecoveryCode
+		p.Recovery = p.Recovery[:len(p.Recovery)/chat.RecoveryCodes]
+	case p.Seed != "":
+		p.Way = chat.ByCode
+	case c.oneIn(3):
+		p = *proofs.Enrolment(c.next(), true, c.pos())
+		p.Passkey = old.Passkey
+	default:
+		p.Way = chat.ByPasskey
+	}
+	return &p
+}
+
+// keepProofs records the proofs of sent orders, by account name.
+func (c *signInFuzzer) keepProofs(orders []Order) {
+	for _, o := range orders {
+		d := c.model.Device(o.Device)
+		if c.sim.Recalls() && d != nil && o.Proof != nil && o.Proof.Way != chat.ByPassword {
+			c.sentProofs[d.Account.Name] = append(c.sentProofs[d.Account.Name], o.Proof)
+		}
+	}
+}

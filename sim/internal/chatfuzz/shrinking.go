@@ -1,0 +1,39 @@
+package chatfuzz
+
+import (
+	"fmt"
+	"slices"
+)
+
+// turns lets a plan skip parts of the fuzzer's work, so that a failure can be shrunk. See plan.Move.
+type turns interface {
+	// Turn starts a named part, and reports whether it should run. It also returns how many commands were left at this
+	// point when the plan was recorded.
+	Turn(name string, left int) (int, bool)
+	// Story returns which story the current turn runs, and whether it runs one.
+	Story(drawn int) (int, bool)
+}
+
+// turn starts a part that shrinking may skip, and reports whether it should run. Its name and number must be unique
+// within a simulation run.
+func (c *fuzzer) turn(name string, number int) bool {
+	left, ok := c.cluster.Turn(fmt.Sprint(name, " ", number), c.budget)
+	c.budget = left
+	return ok
+}
+
+// runOneOf runs a random story, and repeats none until all have run. untold holds the indexes of the stories that have
+// not run yet.
+func (c *fuzzer) runOneOf(untold *[]int, stories ...func()) {
+	if len(*untold) == 0 {
+		for i := range stories {
+			*untold = append(*untold, i)
+		}
+	}
+	i := c.upTo(len(*untold))
+	story, ok := c.cluster.Story((*untold)[i])
+	*untold = slices.Delete(*untold, i, i+1)
+	if ok && story >= 0 && story < len(stories) {
+		stories[story]()
+	}
+}

@@ -1,0 +1,425 @@
+package chatfuzz
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/proofs"
+)
+
+// A separate fuzzer tries every authentication method, with correct, too weak, already used and other users' proofs. It
+// runs alone, because its settings would lock out any other workload.
+
+// SignInCluster is the sign-in fuzzer's interface to a simulation run.
+type SignInCluster interface {
+	Cluster
+	Provider() *proofs.Provider
+	Token(chat.DeviceID) chat.Token
+	Position() (epoch, index uint64)
+	// Term returns the term of the last committed entry.
+	Term() uint64
+	// CutOffProvider makes requests to the identity provider time out for d. If loses is set, the provider processes
+	// them and only the responses are lost.
+	CutOffProvider(d time.Duration, loses bool)
+	// RefuseAllTokens makes the provider reject all refresh tokens, even valid ones, for d.
+	RefuseAllTokens(d time.Duration, with chat.TokenFailure)
+	// Await runs the simulation until done returns true or the time is up.
+	Await(most time.Duration, done func() bool)
+	// Give sends orders to the leader without waiting.
+	Give(...Order)
+	// Interrupt sends orders, and waits until the leader's shell has checked a proof or a refresh token. It then calls
+	// meanwhile or, if that is nil, kills the leader before or after the commit. Finally it retries the orders and
+	// waits for their results.
+	Interrupt(orders []Order, meanwhile func())
+	// SettleSignIns requires that devices are signed out if their users were removed or their sessions have expired.
+	SettleSignIns()
+}
+
+type signInFuzzer struct {
+	*fuzzer
+	sim           SignInCluster
+	createdProofs map[string][]*proofs.Proof // by user name; never iterated, to keep runs deterministic
+	// sentProofs holds the proofs whose devices were open afterwards, by user name. It is never iterated either.
+	sentProofs map[string][]*proofs.Proof
+}
+
+// SignInOptions selects what the sign-in fuzzer does in addition to its moves.
+type SignInOptions struct {
+	AllRules     bool // end with the stories that random moves don't reach
+	UpgradesLate bool // start at the current feature level, and upgrade halfway
+	UnevenOutage bool // end with an outage that the provider recovers from user by user
+}
+
+// RunSignIns runs the sign-in fuzzer for approximately the given number of commands.
+func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) int, commands int, o SignInOptions) {
+	c := &signInFuzzer{&fuzzer{cluster: cluster, model: model, upTo: upTo, budget: commands, allRules: true,
+		serial: 1 << 48, names: []string{"Sam", "tess", "uma"}, feeds: map[string]*feed{}}, cluster,
+		map[string][]*proofs.Proof{}, map[string][]*proofs.Proof{}}
+	c.turn("sign-in", 0)
+	if !o.UpgradesLate {
+		c.requireLevel(chat.NewestLevel)
+	}
+	for _, set := range []chat.Set{{Name: "registration", Value: "open"}, {Name: "send-rate", Value: "0"},
+		{Name: "max-devices", Value: pick(c.fuzzer, "3", "16")}} {
+		c.operate(set)
+	}
+	c.setProvider()
+	moves := []func(string){c.tryAnyMethod, c.tryAnyMethod, c.tryAnyMethod, c.useTwice, c.useTwice, c.addFactor, c.addFactor,
+		c.removeFactor, c.guessCodes,
+		c.grant, c.grant, c.rescue, c.useResetLink, c.changeAccount, c.changeSetting, c.tightenPolicy,
+		c.letTimePass, c.raceProof,
+		c.returnAfterLeaving, c.moveProvider, c.rejectAllTokens, c.endNewestSession, c.resetWithFactor,
+		c.link, c.join, c.claim, c.leaveCompany, c.leaveCompany, c.disruptRefresh, c.logOutAtProvider}
+	if o.AllRules {
+		moves = append(moves, c.resetByEmail, c.resetByEmail)
+	}
+	for n := 1; c.budget > 0 && !cluster.Over(); n, c.budget = n+1, c.budget-1 {
+		if !c.turn("sign-in", n) {
+			continue
+		}
+		if o.UpgradesLate && c.budget < commands/2 && model.Level() < chat.NewestLevel {
+			c.requireLevel(chat.NewestLevel)
+		}
+		name := c.somebody()
+		c.ensureSignedIn(name)
+		if c.turn("signed in", n) && c.account(name) != nil {
+			pick(c.fuzzer, moves...)(name)
+			c.replayProof(name)
+			if c.sim.Recalls() && c.oneIn(2) {
+				c.replayOldCall()
+			}
+			c.ask(name, pick[replica.Query](c.fuzzer, replica.Whoami{}, replica.ListFactors{}, replica.ListAccounts{},
+				replica.ListInvites{}, replica.ListSettings{}))
+		}
+	}
+	if o.AllRules && !cluster.Over() && c.turn("end of sign-in", 0) {
+		c.replaceAdministrator()
+		c.rejectAllTokens(employeeName)
+		c.endNewestSession(employeeName)
+		c.returnAfterLeaving(c.somebody())
+	}
+	if !cluster.Over() && c.turn("renamed group", 0) {
+		c.renameGroup()
+	}
+	if o.UnevenOutage && !cluster.Over() && c.turn("uneven outage", 0) {
+		c.partialOutage()
+	}
+	cluster.SettleSignIns()
+	cluster.Settle()
+}
+
+func (c *signInFuzzer) pos() uint64 {
+	_, index := c.sim.Position()
+	return index
+}
+
+// run commits a round with these orders. Occasionally the leader dies before it responds.
+func (c *signInFuzzer) run(orders ...Order) {
+	c.budget -= len(orders)
+	defer c.keepProofs(orders)
+	if c.oneIn(12) && !c.sim.Over() {
+		c.sim.Interrupt(orders, nil)
+		return
+	}
+	c.orders = append(c.orders, orders...)
+	c.commit()
+}
+
+// proof creates a new proof for a user. It is valid if the account supports that authentication method.
+func (c *signInFuzzer) proof(name string, way chat.Way) *proofs.Proof {
+	p := proofs.Next(cmp.Or(c.account(name), &chatmodel.Account{}), way, c.pos(), c.upTo(10))
+	switch way {
+	case chat.ByNewFactor:
+		return proofs.Enrolment(c.next(), c.oneIn(2), c.pos())
+	case chat.ByProvider:
+		p = c.sim.Provider().Authorize(c.person(name), c.model.Provider().Issuer)
+		p.Grant.OldSession = p.Grant.IssuedAt%5 == 0
+	}
+	c.createdProofs[name] = append(c.createdProofs[name], p)
+	return p
+}
+
+// rightProof creates a proof that the account accepts.
+func (c *signInFuzzer) rightProof(name string) *proofs.Proof {
+	return c.proof(name, pick(c.fuzzer, c.model.Ways(c.account(name))...))
+}
+
+func (c *signInFuzzer) anyProof(name string) *proofs.Proof {
+	switch used := c.createdProofs[name]; {
+	case c.oneIn(3):
+		return &proofs.Proof{}
+	case c.oneIn(2) && len(used) > 0:
+		return used[len(used)-1-c.upTo(min(len(used), 8))]
+	case c.oneIn(3):
+		return c.rightProof(c.somebody())
+	}
+	p := c.proof(name, pick(c.fuzzer, chat.ByNewFactor, chat.Way(c.upTo(int(chat.ByNewFactor)))))
+	p.Mistyped = c.oneIn(5)
+	return p
+}
+
+// signInOrder returns an order that signs in with a proof, usually with the command that accepts that kind of proof.
+func (c *signInFuzzer) signInOrder(name string, id chat.DeviceID, p *proofs.Proof) Order {
+	login := chat.Login{Name: name, Token: c.sim.Token(id), Label: c.label(), Takeover: !c.oneIn(10)}
+	if alone := p.Way == chat.ByProvider || p.Way == chat.ByPasskey || p.Way == chat.ByApproval ||
+		p.Way == chat.ByRescue; alone != c.oneIn(25) {
+		return Order{Device: id, Command: chat.SignIn(login), Proof: p}
+	}
+	return Order{Device: id, Command: login, Proof: p}
+}
+
+func (c *signInFuzzer) signInWith(name string, p *proofs.Proof) {
+	c.run(c.signInOrder(name, c.newDeviceID(), p))
+}
+
+// ensureSignedIn tries to give a user an account and a device, with an operator's help if necessary.
+func (c *signInFuzzer) ensureSignedIn(name string) {
+	switch a := c.account(name); {
+	case a == nil:
+		c.join(name)
+	case a.Suspended:
+		c.operate(chat.Resume{Name: name})
+	case c.device(name) != nil:
+	case !c.model.HasCredential(a):
+		c.useResetLink(name)
+	default:
+		who := c.person(name)
+		c.signInWith(name, c.rightProof(name))
+		if c.device(name) == nil {
+			who.Outsider = false
+			who.Unverified = false
+			c.signInWith(name, c.proof(name, chat.ByNewFactor))
+		}
+	}
+}
+
+// sendWithProof sends a command from one of a user's devices, usually after reauthenticating.
+func (c *signInFuzzer) sendWithProof(name string, cmd chat.Command, way chat.Way) {
+	d := c.device(name)
+	if d == nil {
+		return
+	}
+	if !c.oneIn(5) {
+		c.run(Order{Device: d.ID, Command: chat.Prove{},
+			Proof: pick(c.fuzzer, c.rightProof, c.rightProof, c.rightProof, c.anyProof)(name)})
+	}
+	if c.oneIn(6) {
+		pick(c.fuzzer, c.disturb, c.letTimePass)(name)
+	}
+	p := c.proof(pick(c.fuzzer, name, name, name, c.somebody()), way)
+	if way == chat.ByNewFactor && c.oneIn(3) {
+		p.NewFactor = pick(c.fuzzer, chat.NewFactor{Recovery: p.Recovery},
+			chat.NewFactor{Seed: p.Seed, Passkey: p.Passkey})
+		p.Mistyped = c.oneIn(4)
+	}
+	c.run(Order{Device: d.ID, Command: cmd, Proof: p})
+}
+
+// disturb does something that may revoke or weaken a proof, grant or link before it is used.
+func (c *signInFuzzer) disturb(name string) {
+	pick(c.fuzzer, c.addFactor, c.addFactor, c.removeFactor, c.link, c.leaveCompany, c.logOutAtProvider,
+		c.changeAccount, c.changeSetting,
+		c.letTimePass, c.letTimePass)(name)
+}
+
+// tryAnyMethod signs in with a random proof, on a new or an open device.
+func (c *signInFuzzer) tryAnyMethod(name string) {
+	id := c.newDeviceID()
+	if a := c.account(pick(c.fuzzer, name, c.somebody())); a != nil && len(a.Devices) > 0 && c.oneIn(3) {
+		id = pick(c.fuzzer, a.Devices...).ID
+	}
+	c.run(c.signInOrder(name, id, c.anyProof(name)))
+}
+
+// useTwice uses one proof on two devices, concurrently or one after the other.
+func (c *signInFuzzer) useTwice(name string) {
+	p := c.rightProof(name)
+	if c.oneIn(2) {
+		c.run(c.signInOrder(name, c.newDeviceID(), p), c.signInOrder(name, c.newDeviceID(), p))
+		return
+	}
+	c.sim.Interrupt([]Order{c.signInOrder(name, c.newDeviceID(), p)}, nil)
+	c.signInWith(name, p)
+}
+
+// raceProof changes the state that a proof was checked against, before the proof's entry reaches the log.
+func (c *signInFuzzer) raceProof(name string) {
+	p := c.rightProof(name)
+	var change chat.Command = chat.ResetFactors{Name: name}
+	if p.Way == chat.ByProvider {
+		change = pick[chat.Command](c.fuzzer, c.someProvider(), c.someProvider(), chat.Unlink{Name: name})
+	}
+	o := Order{Query: replica.Operate{Command: change}}
+	if d := c.device(name); d != nil && p.Way == chat.ByCode {
+		c.run(Order{Device: d.ID, Command: chat.Prove{}, Proof: c.proof(name, chat.ByRecoveryCode)})
+		c.run(Order{Device: d.ID, Command: chat.AddFactor{}, Proof: proofs.Enrolment(c.next(), false, 0)},
+			c.signInOrder(name, c.newDeviceID(), p))
+		return
+	}
+	c.sim.Interrupt([]Order{c.signInOrder(name, c.newDeviceID(), p)}, func() { c.sim.Give(o) })
+}
+
+func (c *signInFuzzer) addFactor(name string) {
+	c.sendWithProof(name, chat.AddFactor{}, chat.ByNewFactor)
+}
+
+// resetWithFactor tries a reset link on an account that has just enrolled a second factor.
+func (c *signInFuzzer) resetWithFactor(name string) {
+	c.addFactor(name)
+	c.useResetLink(name)
+}
+
+// removeFactor removes one or all second factors, and then tries a proof that was created beforehand.
+func (c *signInFuzzer) removeFactor(name string) {
+	own := cmp.Or(c.account(name), &chatmodel.Account{}).Factors()
+	old := c.rightProof(name)
+	if c.oneIn(3) {
+		c.sendWithProof(pick(c.fuzzer, c.administrator(), c.somebody()), chat.ResetFactors{Name: name}, chat.ByPassword)
+	} else {
+		c.sendWithProof(name, chat.RemoveFactor{ID: pick(c.fuzzer, append(own.Passkeys, own.App)...).ID}, chat.ByPassword)
+	}
+	c.signInWith(name, old)
+}
+
+// guessCodes sends wrong codes, possibly across leader restarts, and ends with the right one.
+func (c *signInFuzzer) guessCodes(name string) {
+	if c.account(name).Factors().App.ID == 0 {
+		return
+	}
+	for range 4 + c.upTo(3) {
+		c.signInWith(name, &proofs.Proof{Way: chat.ByCode, Mistyped: true})
+	}
+	c.signInWith(name, c.proof(name, chat.ByCode))
+}
+
+func (c *signInFuzzer) grant(name string) {
+	first, second := c.makeGrant(name)
+	c.useGrant(name, first, second)
+}
+
+// makeGrant approves a terminal or creates a single-use password. It returns sign-in attempts from two devices with the
+// same token.
+func (c *signInFuzzer) makeGrant(name string) (first, second Order) {
+	id := c.newDeviceID()
+	p := &proofs.Proof{Way: chat.BySinglePassword, Secret: chatmodel.HashOf(c.next())}
+	// This is how a signed-in terminal gets a fresh proof.
+	if d := c.device(name); d != nil && c.oneIn(5) {
+		id = d.ID
+	}
+	token := c.sim.Token(id)
+	var give chat.Command = chat.CreateSinglePassword{Hash: p.Secret}
+	if c.oneIn(2) {
+		give = chat.ApproveDevice{Code: chat.Approval(token[:])}
+		p.Way = chat.ByApproval
+	}
+	c.sendWithProof(name, give, chat.ByPassword)
+	first = c.signInOrder(pick(c.fuzzer, name, name, name, c.somebody()), id, p)
+	second = first
+	second.Device = c.newDeviceID()
+	second.Token = token
+	return first, second
+}
+
+func (c *signInFuzzer) useGrant(name string, first, second Order) {
+	if weak := c.model.Ways(c.account(name))[0] == chat.ByPassword; weak && c.oneIn(2) {
+		c.addFactor(name)
+	} else if c.oneIn(2) {
+		c.disturb(name)
+	}
+	if c.oneIn(2) {
+		c.run(first, second)
+	} else {
+		c.run(first)
+		c.run(second)
+	}
+}
+
+func (c *signInFuzzer) rescue(name string) {
+	p := &proofs.Proof{Way: chat.ByRescue, Secret: chatmodel.HashOf(c.next())}
+	c.operate(chat.CreateRescue{Name: name, Hash: p.Secret,
+		LifeNs: int64(pick(c.fuzzer, time.Minute, time.Minute, 24*time.Hour, 24*time.Hour+1, 1))})
+	c.useGrant(name, c.signInOrder(c.somebody(), c.newDeviceID(), p), c.signInOrder(name, c.newDeviceID(), p))
+}
+
+// useResetLink tries a reset link on its own, as a personal SSO invite, or with a second factor.
+func (c *signInFuzzer) useResetLink(name string) {
+	code := chatmodel.HashOf(c.next())
+	c.administer(name, chat.CreateReset{Name: name, Hash: code, LifeNs: int64(time.Hour)})
+	c.commit()
+	c.tryResetCode(name, code)
+}
+
+func (c *signInFuzzer) tryResetCode(name string, code chat.InviteHash) {
+	if c.oneIn(4) {
+		c.disturb(pick(c.fuzzer, name, c.names[0]))
+	}
+	for _, p := range []*proofs.Proof{c.proof(name, pick(c.fuzzer, chat.ByPassword, chat.ByNewFactor, chat.ByProvider)),
+		c.newcomer(name).Proof, c.rightProof(name)} {
+		o := c.signInOrder(name, c.newDeviceID(), p)
+		o.Invite = code
+		if p.Way != chat.ByProvider {
+			o.Command = chat.UseReset{Name: name, Token: TokenOf(o.Device), Label: c.label()}
+		}
+		c.run(o)
+	}
+}
+
+func (c *signInFuzzer) changeAccount(name string) {
+	if c.oneIn(3) {
+		c.sendWithProof(name, pick[chat.Command](c.fuzzer, chat.Passwd{}, chat.DeleteAccount{}),
+			pick(c.fuzzer, chat.ByFreshProof, chat.ByFreshProof, chat.ByPassword, chat.ByCode))
+		return
+	}
+	if c.oneIn(6) {
+		c.operate(chat.SetPassword{Name: name, Hash: fmt.Sprint("0$", c.next())})
+	}
+	c.administer(name, pick[chat.Command](c.fuzzer, chat.Unlink{Name: name}, chat.Unlink{Name: name},
+		chat.Unlink{Name: name}, chat.Suspend{Name: name},
+		chat.EndDevices{Name: name, All: true}, chat.SetRole{Name: name, Guest: c.oneIn(2)}))
+	c.commit()
+}
+
+func (c *signInFuzzer) changeSetting(name string) {
+	c.administrator()
+	choices := pick(c.fuzzer, []string{"second-factor", "required", "optional"},
+		[]string{"company-sign-in", "required", "required", "optional"},
+		[]string{"session-max", "off", "5m", "40d"}, []string{"session-idle", "off", "8m", "2d"},
+		[]string{"login-policy", "multi", "multi", "exclusive"},
+		[]string{"registration", "open", "open", "invite", "closed"}, nil)
+	if choices == nil {
+		c.setProvider()
+		return
+	}
+	c.operate(chat.Set{Name: choices[0], Value: pick(c.fuzzer, choices[1:]...)})
+	c.signInWith(name, &proofs.Proof{})
+}
+
+// tightenPolicy signs up a user with a password, and then requires 2FA or SSO. It usually lifts the requirement
+// afterwards.
+func (c *signInFuzzer) tightenPolicy(string) {
+	name := fmt.Sprint("n", c.next())
+	setting := pick(c.fuzzer, "second-factor", "company-sign-in")
+	c.administrator()
+	c.signup(name, chat.InviteHash{})
+	c.commit()
+	granted, _ := c.makeGrant(name)
+	c.operate(chat.Set{Name: setting, Value: "required"})
+	c.run(granted)
+	c.signup(name+"b", chat.InviteHash{})
+	c.signInWith(name, &proofs.Proof{})
+	pick(c.fuzzer, c.grant, c.useResetLink, c.addFactor, c.link)(name)
+	if !c.oneIn(5) {
+		c.operate(chat.Set{Name: setting, Value: "optional"})
+	}
+}
+
+func (c *signInFuzzer) letTimePass(name string) {
+	c.attach(name)
+	c.sim.Leap(pick(c.fuzzer, time.Minute, 9*time.Minute, 11*time.Minute, 11*time.Minute, 11*time.Minute,
+		25*time.Hour, 29*24*time.Hour))
+	c.sim.SettleSignIns()
+}

@@ -1,0 +1,61 @@
+package chatfuzz
+
+import (
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/proofs"
+)
+
+// returnAfterLeaving offboards an administrator who is not linked to SSO. Users then sign in through the provider: with
+// the barred address, with another name, and with a reset link.
+func (c *signInFuzzer) returnAfterLeaving(stays string) {
+	name := fmt.Sprint("L", c.next())
+	code := chatmodel.HashOf(c.next())
+	c.operate(chat.ImportAccount{Source: name, Name: name, Role: chat.AsMember})
+	a := c.account(name)
+	if a == nil || c.model.Level() < chat.Continuity {
+		return
+	}
+	address := name + ".berg@" + proofs.Domain
+	for _, cmd := range []chat.Command{
+		chat.SetRole{Name: stays, Admin: true}, chat.SetRole{Name: name, Admin: true},
+		chat.Warn{Topic: name, Text: "full"}, chat.Warn{Topic: name}, chat.SetRole{Name: name, Admin: c.oneIn(2)},
+		chat.Offboard{Name: name, UID: a.UID, Refuse: pick(c.fuzzer, address, address, "a@b,"+address, "berg")},
+	} {
+		c.operate(cmd)
+	}
+	c.run(c.newcomer(name + ".berg"))
+	c.run(c.newcomer(name + ".other"))
+	c.operate(chat.Resume{Name: name})
+	c.operate(chat.CreateReset{Name: name, Hash: code, LifeNs: int64(time.Hour)})
+	back := c.newcomer(name + ".berg")
+	back.Invite = code
+	c.run(back)
+}
+
+// moveProvider switches the provider to its other issuer. The operator may run the move only after a user has already
+// signed in there.
+func (c *signInFuzzer) moveProvider(name string) {
+	p := c.model.Provider()
+	who := c.person(name)
+	if p.Issuer == "" || c.model.Level() < chat.Continuity {
+		return
+	}
+	from := p.Issuer
+	p.Issuer = "https://other.example"
+	if from == p.Issuer {
+		p.Issuer = "https://id.example"
+	}
+	p.Epoch, _ = c.sim.Position()
+	if c.oneIn(3) {
+		c.operate(chat.SetProvider{Provider: p})
+		c.run(c.signInOrder("", c.newDeviceID(), c.sim.Provider().Authorize(who, p.Issuer)))
+	}
+	c.operate(chat.MoveProvider{Provider: p, From: pick(c.fuzzer, from, from, from, from, p.Issuer)})
+	c.signInWith(name, c.rightProof(name))
+	c.ask(name, replica.Whoami{})
+}

@@ -1,0 +1,187 @@
+package chatfuzz
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/proofs"
+)
+
+// This file has the sign-in fuzzer's moves that involve the identity provider.
+
+// person returns the identity that the named account is linked to, or else the identity with the same name at the
+// provider.
+func (c *signInFuzzer) person(name string) *proofs.Person {
+	return c.sim.Provider().Person(cmp.Or(c.model.Subject(c.account(name)), name))
+}
+
+// someProvider returns a random provider configuration, usually with the same issuer and client ID.
+func (c *signInFuzzer) someProvider() chat.SetProvider {
+	p := pick(c.fuzzer, chat.Provider{Domains: []string{proofs.Domain}}, chat.Provider{Domains: []string{proofs.Domain}},
+		chat.Provider{Groups: []string{proofs.Group}}, chat.Provider{Everybody: true}, chat.Provider{})
+	p.Issuer = "https://id.example"
+	p.ClientID = "crowd"
+	p.RefreshSec = 1
+	p.Epoch, _ = c.sim.Position()
+	switch c.upTo(8) {
+	case 0:
+		p.Issuer = "https://other.example"
+	case 1:
+		p.ClientID = "other"
+	case 2:
+		p = chat.Provider{}
+	}
+	return chat.SetProvider{Provider: p}
+}
+
+// setProvider changes the provider, and then has an unknown user try the new admission rules.
+func (c *signInFuzzer) setProvider() {
+	c.operate(c.someProvider())
+	c.run(c.newcomer("stranger"))
+}
+
+// link links an account to SSO, and then tries its previous authentication method.
+func (c *signInFuzzer) link(name string) {
+	old := c.rightProof(name)
+	c.person(name).NoRefreshToken = c.oneIn(3)
+	c.sendWithProof(name, chat.LinkProvider{}, chat.ByProvider)
+	c.signInWith(name, old)
+	if c.model.Provider().Issuer == "" {
+		c.setProvider()
+	} else if c.person(name).NoRefreshToken {
+		c.sim.Leap(25 * time.Hour)
+		c.sim.SettleSignIns()
+	}
+}
+
+// newcomer returns an SSO sign-in for an identity that the cluster doesn't know, and that may be outside the company.
+func (c *signInFuzzer) newcomer(name string) Order {
+	who := c.sim.Provider().Person(fmt.Sprint("n", c.next()))
+	who.Name = name
+	who.Outsider = c.oneIn(3)
+	who.Unverified = c.oneIn(4)
+	return c.signInOrder(pick(c.fuzzer, name, ""), c.newDeviceID(), c.sim.Provider().Authorize(who, c.model.Provider().Issuer))
+}
+
+// join requests a new account, with or without an invite. The name may be taken.
+func (c *signInFuzzer) join(name string) {
+	o := c.newcomer(name)
+	if (c.account(name) == nil && !c.oneIn(4)) || c.oneIn(3) {
+		if c.account(name) != nil {
+			name = fmt.Sprint("n", c.next())
+		}
+		o.Command = chat.Signup{Name: name, Token: TokenOf(o.Device), Label: c.label()}
+		o.Proof = c.proof(name, pick(c.fuzzer, chat.ByPassword, chat.ByNewFactor))
+	}
+	if c.oneIn(2) {
+		o.Invite = chatmodel.HashOf(c.next())
+		c.operate(chat.CreateInvite{Hash: o.Invite, Uses: 1,
+			LifeNs: pick(c.fuzzer, 1, int64(time.Hour), int64(time.Hour)), Guest: c.oneIn(4)})
+	}
+	c.run(o)
+	if c.model.Setting("registration") == "closed" {
+		c.operate(chat.Set{Name: "registration", Value: "open"})
+	}
+}
+
+// replaceAdministrator suspends an administrator who is not linked to SSO, while warnings are open. A user with the
+// same name then signs in through the provider, first without an invite and then with an administrator invite. Finally
+// the old account is resumed.
+func (c *signInFuzzer) replaceAdministrator() {
+	name := fmt.Sprint("L", c.next())
+	invite := chatmodel.HashOf(c.next())
+	p := chat.Provider{Issuer: "https://id.example", ClientID: "crowd", Everybody: true, RefreshSec: 1}
+	p.Epoch, _ = c.sim.Position()
+	for _, cmd := range []chat.Command{
+		chat.SetProvider{Provider: p}, chat.Set{Name: "registration", Value: "open"},
+		chat.Set{Name: "max-body", Value: pick(c.fuzzer, "80", "1000")},
+		chat.ImportAccount{Source: name, Name: name, Role: chat.AsMember}, chat.SetRole{Name: name, Admin: true},
+		chat.Warn{Topic: "disk", Text: "full"}, chat.Warn{Topic: "backup", Text: "failing"}, chat.Suspend{Name: name},
+		chat.CreateInvite{Hash: invite, Uses: 1, LifeNs: int64(time.Hour), Admin: true},
+	} {
+		c.operate(cmd)
+	}
+	c.run(c.newcomer(name))
+	invited := c.newcomer(name)
+	invited.Invite = invite
+	c.run(invited)
+	c.operate(chat.Resume{Name: name})
+}
+
+// claim assigns an email address to one or two imported accounts, or to an account that is already claimed. A user then
+// signs in with that address.
+func (c *signInFuzzer) claim(string) {
+	local := fmt.Sprint("i", c.next())
+	for range pick(c.fuzzer, 1, 1, 2) {
+		name := fmt.Sprint("i", c.next())
+		c.operate(chat.ImportAccount{Source: name, Name: name, Role: chat.AsMember})
+		if a := c.account(pick(c.fuzzer, name, name, name, c.somebody())); a != nil {
+			c.operate(chat.SetClaimAddress{Account: a.UID, Address: local + "@" + proofs.Domain})
+		}
+		if c.oneIn(4) {
+			c.operate(chat.SetPassword{Name: name, Hash: "0$" + name})
+		}
+	}
+	c.run(c.newcomer(local))
+	c.run(c.newcomer(local))
+}
+
+// leaveCompany removes a user at the provider, or moves them out of the allowed domain and group. The provider may be
+// unreachable at first, and the user may sign in again while its rejection is in flight.
+func (c *signInFuzzer) leaveCompany(name string) {
+	who := c.person(name)
+	if c.model.Subject(c.account(name)) == "" {
+		return
+	}
+	who.Refusal = pick(c.fuzzer, chat.TokenInvalid, chat.TokenDisowned, chat.TokenRefused,
+		chat.TokenRefused, chat.TokenExpired)
+	who.TokenLifeSec = pick[uint64](c.fuzzer, 0, 0, 2, 600)
+	c.attach(name)
+	c.do(name, c.newInvite())
+	c.signInWith(name, c.rightProof(name))
+	if who.Outsider = c.oneIn(3); !who.Outsider {
+		c.sim.Provider().Remove(who)
+	}
+	switch c.upTo(5) {
+	case 0:
+		c.sim.Interrupt(nil, nil)
+	case 1:
+		c.sim.CutOffProvider(1500*time.Millisecond, false)
+	case 2, 3:
+		c.sim.Interrupt(nil, func() { c.signInWith(name, c.rightProof(name)) })
+	}
+	c.sim.SettleSignIns()
+}
+
+// disruptRefresh makes a token refresh fail, lose its leader, or race with a change of provider. The user keeps
+// working.
+func (c *signInFuzzer) disruptRefresh(name string) {
+	switch c.upTo(4) {
+	case 0:
+		c.sim.Interrupt(nil, nil)
+	case 1:
+		c.sim.Interrupt(nil, func() { c.sim.Give(Order{Query: replica.Operate{Command: c.someProvider()}}) })
+	default:
+		c.sim.CutOffProvider(time.Second, c.oneIn(4))
+		c.sim.Interrupt(nil, func() { c.signInWith(name, c.rightProof(name)) })
+	}
+	c.do(name, chat.Void{})
+	c.commit()
+}
+
+// logOutAtProvider ends one of the user's sessions at the provider, or all sessions up to that one.
+func (c *signInFuzzer) logOutAtProvider(name string) {
+	cmd := chat.EndProviderSession{Version: c.model.Provider().Version - uint64(c.upTo(8)/7)}
+	for _, p := range c.createdProofs[name] {
+		if g := p.Grant; g != nil && !c.oneIn(3) {
+			cmd.Subject = pick(c.fuzzer, g.Person.Subject, g.Person.Subject, "")
+			cmd.Session = pick(c.fuzzer, g.Session, "")
+			cmd.IssuedAt = g.IssuedAt
+		}
+	}
+	c.operate(cmd)
+}

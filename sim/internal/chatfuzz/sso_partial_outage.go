@@ -1,0 +1,110 @@
+package chatfuzz
+
+import (
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/sim/internal/proofs"
+)
+
+// In other stories, tokens are refreshed every few seconds, which is also the retry delay after a failure. Here the
+// refresh interval is five retry delays, which distinguishes a leader that merely retries from one that waits for a
+// full interval.
+const (
+	retryPause   = time.Minute
+	longInterval = 5 * retryPause
+)
+
+// partialOutage has the provider reject some users, and later all of them. It recovers user by user within one refresh
+// interval, and nobody may be signed out as a result. Then one user really leaves, which must still be detected (G22).
+func (c *signInFuzzer) partialOutage() {
+	p := chat.Provider{Issuer: "https://id.example", ClientID: "crowd", Everybody: true,
+		RefreshSec: int64(longInterval / time.Second)}
+	p.Epoch, _ = c.sim.Position()
+	provider := c.sim.Provider()
+	c.operate(chat.SetProvider{Provider: p})
+	c.operate(chat.Set{Name: "registration", Value: "open"})
+	var colleagues []*proofs.Person
+	for range 4 + c.upTo(3) {
+		who := provider.Person(fmt.Sprint("v", c.next()))
+		colleagues = append(colleagues, who)
+		c.run(c.signInOrder("", c.newDeviceID(), provider.Authorize(who, p.Issuer)))
+	}
+	c.refuseSome(colleagues[:1+c.upTo(2)])
+	c.refuseEverybody(colleagues)
+	colleagues[0].Refusal = pick(c.fuzzer, chat.TokenRefused, chat.TokenInvalid)
+	provider.Remove(colleagues[0])
+	// Shorten the interval, because SettleSignIns waits only a minute, and a token that two leaders have used would
+	// last longer.
+	p.RefreshSec = 1
+	c.operate(chat.SetProvider{Provider: p})
+	c.advanceSlowly(retryPause)
+}
+
+// approachRenewals lets all tokens be refreshed, and then advances time to just before they are due again. Its last
+// command records that time in the log, from which the checker measures how long rejections last.
+func (c *signInFuzzer) approachRenewals() {
+	c.sim.Leap(longInterval)
+	c.sim.Await(time.Second, func() bool { return false })
+	c.sim.Leap(longInterval - retryPause/2)
+	c.operate(chat.Set{Name: "unconfirmed-max", Value: "3d"})
+}
+
+// refuseSome has the provider return an error for some users, while it refreshes the others' tokens.
+func (c *signInFuzzer) refuseSome(people []*proofs.Person) {
+	c.approachRenewals()
+	for _, who := range people {
+		who.Outage = chat.TokenRefused
+	}
+	c.advanceSlowly(retryPause)
+	c.recoverInTurn(people)
+}
+
+// refuseEverybody has the provider reject all tokens until the leader has checked every account, and then only the
+// colleagues' tokens. A leader that has seen the whole outage must not treat their invalid_grant as a departure, even
+// though other tokens work again.
+func (c *signInFuzzer) refuseEverybody(colleagues []*proofs.Person) {
+	failure := pick(c.fuzzer, chat.TokenInvalid, chat.TokenInvalid, chat.TokenInvalid, chat.TokenRefused)
+	c.approachRenewals()
+	term := c.sim.Term()
+	c.sim.RefuseAllTokens(time.Hour, failure)
+	c.advanceSlowly(2 * retryPause)
+	for _, who := range colleagues {
+		who.Outage = failure
+		who.OutageSeenIn = term
+	}
+	c.sim.RefuseAllTokens(0, 0)
+	c.recoverInTurn(colleagues)
+	for _, who := range colleagues {
+		who.OutageSeenIn = 0
+	}
+}
+
+// recoverInTurn ends the outage for most users within one retry delay, and for the first user two delays later. It then
+// waits until all have been retried.
+func (c *signInFuzzer) recoverInTurn(people []*proofs.Person) {
+	for range 2 {
+		for _, who := range people[1:] {
+			if c.oneIn(2) {
+				who.Outage = 0
+			}
+		}
+		c.advanceSlowly(retryPause / 2)
+	}
+	for _, who := range people[1:] {
+		who.Outage = 0
+	}
+	c.advanceSlowly(2 * retryPause)
+	people[0].Outage = 0
+	c.advanceSlowly(retryPause + retryPause/2)
+}
+
+// advanceSlowly advances cluster time in steps of half a retry delay, and gives the provider time to respond after
+// each. A leader with peers interprets each step as silence from them, so only a single server keeps its term.
+func (c *signInFuzzer) advanceSlowly(d time.Duration) {
+	for ; d > 0 && !c.sim.Over(); d -= retryPause / 2 {
+		c.sim.Leap(retryPause / 2)
+		c.sim.Await(600*time.Millisecond, func() bool { return false })
+	}
+}

@@ -1,0 +1,125 @@
+package chatfuzz
+
+import (
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/proofs"
+)
+
+// employeeName is the dedicated user for these moves. Linking the other users to SSO would leave few accounts with a
+// second factor.
+const employeeName = "vic"
+
+// employee signs a user in through SSO, linking the account first if necessary. It returns nil if that yields no
+// refresh token.
+func (c *signInFuzzer) employee(name string) *chatmodel.Account {
+	c.ensureSignedIn(name)
+	if c.account(name) == nil {
+		return nil
+	}
+	who := c.person(name)
+	who.NoRefreshToken = false
+	who.Outsider = false
+	if c.model.Subject(c.account(name)) == "" {
+		c.sendWithProof(name, chat.LinkProvider{}, chat.ByProvider)
+	}
+	c.signInWith(name, c.proof(name, chat.ByProvider))
+	if a := c.account(name); a != nil && a.HasRefreshToken() {
+		return a
+	}
+	return nil
+}
+
+// rejectAllTokens has the provider reject every refresh token. Meanwhile a user tries to approve a device, and may
+// really leave. The leader may change, and the outage may outlast unconfirmed-max.
+func (c *signInFuzzer) rejectAllTokens(string) {
+	const name = employeeName
+	c.run(c.newcomer(fmt.Sprint("w", c.next())))
+	a := c.employee(name)
+	if a == nil {
+		return
+	}
+	c.operate(chat.Set{Name: "unconfirmed-max", Value: pick(c.fuzzer, "3d", "2m")})
+	c.sim.RefuseAllTokens(2*time.Minute, pick(c.fuzzer, chat.TokenInvalid, chat.TokenInvalid, chat.TokenRefused))
+	c.sim.Await(2*time.Second, a.InDoubt)
+	// When this block is skipped, the outage ends while the leader is still checking other users' tokens.
+	if !c.oneIn(4) {
+		c.do(name, chat.CreateSinglePassword{Hash: chatmodel.HashOf(c.next())})
+		c.ask(c.administrator(), replica.ListAccounts{})
+		c.commit()
+		c.sim.Leap(pick(c.fuzzer, time.Minute, 3*time.Minute, 3*time.Minute))
+		if c.oneIn(2) {
+			c.sim.Interrupt(nil, nil)
+		}
+		c.sim.SettleSignIns()
+		c.sim.Await(time.Second, func() bool { return !a.InDoubt() })
+	}
+	if c.oneIn(3) {
+		c.sim.Provider().Remove(c.person(name))
+	}
+	c.sim.RefuseAllTokens(0, 0)
+	c.sim.Await(2*time.Second, func() bool { return !a.InDoubt() })
+	c.sim.SettleSignIns()
+}
+
+// endNewestSession revokes the token of a user's latest sign-in, with or without a logout. Their other sessions
+// continue.
+func (c *signInFuzzer) endNewestSession(string) {
+	const name = employeeName
+	if c.employee(name) == nil {
+		return
+	}
+	p := c.proof(name, chat.ByProvider)
+	c.signInWith(name, p)
+	p.Grant.Revoked = true
+	if c.oneIn(3) {
+		c.operate(chat.EndProviderSession{Version: c.model.Provider().Version, Session: p.Grant.Session,
+			IssuedAt: p.Grant.IssuedAt})
+	}
+	c.sim.SettleSignIns()
+}
+
+// renameGroup has one of several users leave, and then renames the others' domain and group. The leader may die while
+// it checks the other users' tokens. Finally the old name is restored, a user signs in again, and the warning is
+// resolved.
+func (c *signInFuzzer) renameGroup() {
+	p := c.model.Provider()
+	if p.Issuer == "" {
+		return
+	}
+	p.Everybody = false
+	p.Domains = pick(c.fuzzer, nil, []string{proofs.Domain})
+	p.Groups = nil
+	if p.Domains == nil {
+		p.Groups = []string{proofs.Group}
+	}
+	c.operate(chat.SetProvider{Provider: p})
+	c.operate(chat.Set{Name: "registration", Value: "open"})
+	provider := c.sim.Provider()
+	signIn := func(who *proofs.Person) { c.run(c.signInOrder("", c.newDeviceID(), provider.Authorize(who, p.Issuer))) }
+	var colleagues []*proofs.Person
+	for range 2 + c.upTo(3) {
+		colleagues = append(colleagues, provider.Person(fmt.Sprint("g", c.next())))
+		signIn(colleagues[len(colleagues)-1])
+	}
+	if leaver := colleagues[0]; c.oneIn(2) {
+		leaver.Outsider = true
+	} else {
+		leaver.Refusal = chat.TokenDisowned
+		provider.Remove(leaver)
+	}
+	c.sim.SettleSignIns()
+	c.sim.Await(pick(c.fuzzer, 0, time.Second), func() bool { return false })
+	provider.Rename("renamed.example")
+	if c.oneIn(2) {
+		c.sim.Interrupt(nil, nil)
+	}
+	c.sim.SettleSignIns()
+	provider.Rename("")
+	signIn(colleagues[1])
+	c.operate(chat.Warn{Topic: chat.RuleWarningTopic})
+}

@@ -1,0 +1,168 @@
+package chatfuzz
+
+import (
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// This file exercises the rules of core/chat/rules/user-groups.md.
+
+func (c *fuzzer) useUserGroups(name string) {
+	if c.model.Level() >= chat.Everyday {
+		pick(c, c.manageUserGroup, c.rotateDuty, c.rotateDuty, c.competeForName, c.leaveUserGroup)(name)
+	}
+}
+
+func (c *fuzzer) userGroupName() string {
+	return c.varyCase(pick(c, "oncall", "oncall", "dev", "dev."))
+}
+
+// nameList returns a comma-separated list of random names, possibly with duplicates.
+func (c *fuzzer) nameList() string {
+	var names []string
+	for range c.upTo(5) {
+		names = append(names, c.anyName())
+	}
+	return strings.Join(names, ",")
+}
+
+// setUserGroup has an operator set a group's members, creating the group if necessary.
+func (c *fuzzer) setUserGroup(group, people string) {
+	c.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: group})
+	c.operate(chat.ChangeUserGroup{Op: chat.SetUserGroupMembers, Name: group, People: people})
+}
+
+// groupChange returns a random user group command. It sets every field, because servers must ignore the fields of other
+// operations.
+func (c *fuzzer) groupChange() chat.ChangeUserGroup {
+	cmd := chat.ChangeUserGroup{Op: chat.UserGroupOp(1 + c.upTo(8)), Name: c.userGroupName(), People: c.nameList(),
+		MembersManage: c.oneIn(2),
+		NewName:       pick(c, c.userGroupName(), c.userGroupName(), "Here", "channel.", "system", "-x", ""),
+		Description:   pick(c, "", "", "", "wakes up", "wakes up", "a\nb", strings.Repeat("é", 140+c.upTo(2)))}
+	if groups := c.model.UserGroups(chatmodel.Now); len(groups) > 0 && c.oneIn(3) {
+		cmd.ID = pick(c, groups...).ID + chat.UserGroupID(c.upTo(8)/7)
+	}
+	return cmd
+}
+
+// manageUserGroup has administrators, managers, guests, a bot and ordinary users change groups while a live feed is
+// open.
+func (c *fuzzer) manageUserGroup(name string) {
+	if d := c.device(name); d != nil {
+		in := replica.Attach{Sub: c.next(), Device: [16]byte(d.ID), FromCursor: true,
+			Level: chat.NewestLevel, Live: true}
+		send := c.cluster.Attach(c.upTo(12), in)
+		defer send(replica.Detach{Sub: in.Sub})
+	}
+	c.operate(chat.CreateBot{Name: "robo", Hash: c.newToken()})
+	token := c.model.TokenOf(c.account("robo"))
+	c.setUserGroup("oncall", c.nameList())
+	c.operate(chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: "oncall", People: "robo," + name,
+		MembersManage: c.oneIn(2)})
+	c.operate(chat.SetRole{Name: c.names[2], Guest: c.oneIn(2)})
+	for range 5 {
+		c.administer(name, c.groupChange())
+		c.do(pick(c, name, c.somebody()), c.groupChange())
+		c.order(Order{
+			Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.upTo(64)), 0, 2}, Command: c.groupChange()},
+		})
+		c.ask(c.somebody(),
+			replica.ListUserGroups{After: pick(c, "", "", "DEV"), Only: pick(c, "", "", c.userGroupName())})
+		c.commit()
+	}
+	if token != (chat.InviteHash{}) {
+		c.queries = append(c.queries, Order{Bot: token, Query: replica.ListUserGroups{}})
+	}
+}
+
+// rotateDuty mentions user groups in every kind of conversation. Their members then change, and the messages are
+// edited, replied to and read.
+func (c *fuzzer) rotateDuty(third string) {
+	writer, reader := c.twoUsers()
+	c.setUserGroup("oncall", reader+","+c.somebody()+","+c.somebody())
+	c.setUserGroup("dev", c.nameList())
+	c.newRoom(writer, c.oneIn(2), reader, third)
+	to := pick(c, reader, reader+","+third, c.address(writer, c.conversation(writer, false)),
+		c.address(writer, c.conversation(writer, false)))
+	calling := func() string {
+		return c.text() + pick(c, "", " @oncall", " @oncall", " @OnCall.", " @dev. @oncall", " @dev",
+			" `@oncall`", " @oncall @here")
+	}
+	c.do(writer, chat.Send{To: to, Body: c.text() + " @oncall"}, chat.Send{To: to, Body: calling()})
+	c.commit()
+	v, _ := c.model.Find(c.account(writer), chat.Where{Name: to}, chatmodel.Now)
+	if v == nil || v.Last() < 2 {
+		return
+	}
+	in := chat.Where{ID: v.ID}
+	seq := v.Last() - 1
+	c.operate(pick[chat.Command](c, c.groupChange(), chat.Suspend{Name: third},
+		chat.SetRole{Name: writer, Guest: true}))
+	c.setUserGroup("oncall", c.nameList())
+	c.do(reader, pick[chat.Command](c, chat.Void{}, chat.Void{}, chat.Block{Name: writer}))
+	for range 4 {
+		at := seq + uint64(c.upTo(2))
+		c.do(writer, pick[chat.Command](c, chat.Edit{In: in, Seq: at, Body: calling()},
+			chat.Edit{In: in, Seq: at, Body: calling()},
+			chat.Send{To: to, Body: calling(), ReplyTo: at, Placement: chat.Placement(c.upTo(3))}))
+		c.ask(reader, c.listQuery(replica.Mentions, in, v), replica.History{Conversation: v.ID, Latest: true, Limit: 8})
+		if c.oneIn(2) {
+			c.commit()
+		}
+	}
+	c.readAll(reader, in)
+	c.do(reader, chat.Unblock{Name: writer})
+}
+
+// competeForName has user groups and all kinds of new accounts request the same name.
+func (c *fuzzer) competeForName(person string) {
+	const name = "gia"
+	for range 5 {
+		switch c.upTo(7) {
+		case 0:
+			c.signup(c.varyCase(name), c.someInvite())
+			c.commit()
+		case 1:
+			c.operate(chat.CreateBot{Name: c.varyCase(name), Hash: c.newToken()})
+		case 2:
+			c.operate(chat.ImportAccount{Source: c.source(), Name: c.varyCase(name),
+				Role: pick(c, chat.AsMember, chat.AsBot, chat.AsLabel)})
+		case 3:
+			c.operate(chat.ChangeUserGroup{Op: chat.RenameUserGroup, Name: c.userGroupName(), NewName: c.varyCase(name)})
+		default:
+			c.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: c.varyCase(name), People: person})
+		}
+	}
+	c.operate(chat.ChangeUserGroup{Op: chat.DeleteUserGroup, Name: name})
+	if a := c.account(name); a != nil {
+		c.operate(chat.DeleteUser{Name: name, UID: a.UID, Date: int64(c.next())})
+	}
+}
+
+// leaveUserGroup removes a user who is both a member and a manager of a group, after a guest who shares no room with
+// that user has listed the group.
+func (c *fuzzer) leaveUserGroup(string) {
+	const leaver = "lea"
+	guest := c.names[2]
+	c.operate(chat.ImportAccount{Source: c.source(), Name: leaver, Role: chat.AsGuest})
+	a := c.account(leaver)
+	if a == nil {
+		return
+	}
+	c.operate(chat.SetRole{Name: leaver})
+	c.setUserGroup("dev", leaver+pick(c, "", ","+guest))
+	c.operate(chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: "dev", People: leaver})
+	c.operate(chat.SetRole{Name: guest, Guest: true})
+	c.do(guest, chat.Send{To: c.somebody(), Body: c.text() + " @dev"})
+	c.ask(guest, replica.ListUserGroups{}, replica.ListBelongings{Name: guest})
+	c.ask(c.administrator(), replica.ListBelongings{Name: leaver})
+	c.commit()
+	c.operate(pick[chat.Command](c, chat.Offboard{Name: leaver, UID: a.UID}, chat.Suspend{Name: leaver}))
+	c.ask(c.somebody(), replica.ListUserGroups{})
+	c.commit()
+	c.operate(chat.DeleteUser{Name: leaver, UID: a.UID, Date: int64(c.next())})
+	c.ask(c.somebody(), replica.ListUserGroups{})
+}
