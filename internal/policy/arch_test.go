@@ -120,7 +120,7 @@ var rooms = []room{
 	{name: "sim/internal/tape", ours: ofSim("") + "internal/simnames", std: simStd + " regexp"},
 	{name: "sim/internal/chatmodel", ours: ofSim("describe coverage") + "core/checksum", std: simStd, tests: examples},
 	{name: "sim/internal/proofs", ours: ofSim("chatmodel"), std: simStd},
-	{name: "sim/internal/recall", ours: "core/chat", std: simStd + " reflect"},
+	{name: "sim/internal/valuereuse", ours: "core/chat", std: simStd + " reflect"},
 	{name: "sim/internal/chatfuzz", ours: ofSim("chatmodel proofs recall"), std: simStd},
 	{name: "sim/internal/check", ours: ofSim("timing describe disk view coverage tape chatmodel proofs") + judge, std: simStd, tests: inSim("world workload simtest")},
 	{name: "sim/internal/result", ours: ofSim("tape check") + judge, std: simStd},

@@ -8,14 +8,14 @@ import (
 	"parley/core/replica"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/proofs"
-	"parley/sim/internal/recall"
+	"parley/sim/internal/valuereuse"
 )
 
 // callHistory holds the fuzzer's past calls. The fuzzer replays them, both immediately and much later: unchanged, as
 // another user, or with a value from another call.
 
 type callHistory struct {
-	values  recall.Memory
+	values  valuereuse.Memory
 	orders  []Order
 	queries []Order
 }
@@ -31,7 +31,7 @@ func (c *fuzzer) remember(orders, queries []Order) {
 		}
 		operated, _ := o.Query.(replica.Operate)
 		_, post := o.Query.(replica.Post)
-		if post || recall.Repeatable(o.Command) || recall.Repeatable(operated.Command) {
+		if post || valuereuse.Repeatable(o.Command) || valuereuse.Repeatable(operated.Command) {
 			c.history.values.Keep(o)
 			c.history.orders = append(c.history.orders, o)
 		}
@@ -46,13 +46,13 @@ func (c *fuzzer) replayOldCall() {
 		return
 	}
 	c.commit()
-	o := recall.Pick(m.orders, c.upTo)
+	o := valuereuse.Pick(m.orders, c.upTo)
 	if _, common := o.Command.(chat.Send); common {
-		o = recall.Pick(m.orders, c.upTo)
+		o = valuereuse.Pick(m.orders, c.upTo)
 	}
 	c.order(c.varyOrder(o))
 	if len(m.queries) > 0 {
-		c.queries = append(c.queries, recall.WithText(recall.Pick(m.queries, c.upTo), fmt.Sprint("w", c.next())))
+		c.queries = append(c.queries, valuereuse.WithText(valuereuse.Pick(m.queries, c.upTo), fmt.Sprint("w", c.next())))
 	}
 	c.commit()
 }
@@ -60,9 +60,9 @@ func (c *fuzzer) replayOldCall() {
 // varyOrder returns a variation of an old order. A first contact is replayed on a new device, with its old token, code
 // and proof.
 func (c *fuzzer) varyOrder(o Order) Order {
-	o = recall.WithText(o, c.text())
+	o = valuereuse.WithText(o, c.text())
 	if c.oneIn(3) {
-		o = recall.WithOldValue(&c.history.values, o, c.upTo)
+		o = valuereuse.WithOldValue(&c.history.values, o, c.upTo)
 	}
 	switch info, d := chat.InfoOf(o.Command), c.device(c.somebody()); {
 	case info.FirstContact:
@@ -79,7 +79,7 @@ func (c *signInFuzzer) replayProof(name string) {
 	if len(c.sentProofs[name]) == 0 {
 		return
 	}
-	p := c.proofFromEnrolment(recall.Pick(c.sentProofs[name], c.upTo))
+	p := c.proofFromEnrolment(valuereuse.Pick(c.sentProofs[name], c.upTo))
 	id := c.newDeviceID()
 	if c.oneIn(8) {
 		name = c.somebody()

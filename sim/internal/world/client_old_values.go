@@ -8,7 +8,7 @@ import (
 	"parley/core/replica"
 	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/check"
-	"parley/sim/internal/recall"
+	"parley/sim/internal/valuereuse"
 	"parley/sim/plan"
 )
 
@@ -28,7 +28,7 @@ type sharedUserState struct {
 	operatorsStalledUntil time.Duration // operator commands are delayed until this time
 
 	reusesValues bool
-	values       recall.Memory
+	values       valuereuse.Memory
 	commands     []sentCommand
 	queries      []replica.Query
 	draws        uint64
@@ -66,7 +66,7 @@ func (p *sharedUserState) remember(by *Client, cmd chat.Command) {
 	send, isSend := cmd.(chat.Send)
 	isDirect := isSend && !chat.IsRoom(send.To)
 	plain := isDirect && send.Files == "" && send.ToUID == 0 && send.Placement == chat.InConversation
-	if _, logout := cmd.(chat.Logout); recall.Repeatable(cmd) && !check.NeedsSecret(cmd) && !logout && !plain {
+	if _, logout := cmd.(chat.Logout); valuereuse.Repeatable(cmd) && !check.NeedsSecret(cmd) && !logout && !plain {
 		p.values.Keep(cmd)
 		p.commands = append(p.commands, sentCommand{by, cmd})
 	}
@@ -97,7 +97,7 @@ func (c *Client) maybeReuseOldCall(op plan.Op) bool {
 		dev := c.drawDevice(c.dev.count + 1 - uint64(r.LogUpTo(int(c.dev.count))))
 		c.World.MarkIf(dev != c.dev, oldDevice, c.Name)
 		c.sendUnmanaged(r.UpTo(len(c.World.Servers)), replica.Call{Device: dev.id, Token: dev.token, Stale: r.UpTo(2) == 0,
-			Query: recall.WithText(recall.Pick(p.queries, r.UpTo), fmt.Sprint("old", op.ID))})
+			Query: valuereuse.WithText(valuereuse.Pick(p.queries, r.UpTo), fmt.Sprint("old", op.ID))})
 		return true
 	}
 	return false
@@ -108,13 +108,13 @@ func (c *Client) maybeReuseOldCall(op plan.Op) bool {
 func (c *Client) resendOldCommand(r *plan.Roll, text string) bool {
 	w := c.World
 	p := &c.World.userState
-	old := recall.Pick(p.commands, r.UpTo)
+	old := valuereuse.Pick(p.commands, r.UpTo)
 	for tries := w.Plan.Clients; tries > 0 && old.by != nil && old.by != c; tries-- {
-		old = recall.Pick(p.commands, r.UpTo)
+		old = valuereuse.Pick(p.commands, r.UpTo)
 	}
-	cmd := recall.WithText(old.Command, text)
+	cmd := valuereuse.WithText(old.Command, text)
 	if r.UpTo(3) == 0 {
-		cmd = recall.WithOldValue(&p.values, cmd, r.UpTo)
+		cmd = valuereuse.WithOldValue(&p.values, cmd, r.UpTo)
 	}
 	if chat.InfoOf(cmd).Level > w.model().Level() { // a real client knows the level from the server's hello
 		return false
@@ -134,7 +134,7 @@ func (c *Client) maybeOldCode(code chat.InviteHash) chat.InviteHash {
 	p := &c.World.userState
 	p.draws++
 	if r := c.Roll("old code", p.draws); c.reusesValues() && r.UpTo(5) == 0 {
-		return recall.WithOldValue(&p.values, struct{ Code chat.InviteHash }{code}, r.UpTo).Code
+		return valuereuse.WithOldValue(&p.values, struct{ Code chat.InviteHash }{code}, r.UpTo).Code
 	}
 	return code
 }

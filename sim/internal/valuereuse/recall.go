@@ -1,7 +1,7 @@
-// Package recall makes simulated users reuse old values. It remembers the values in their calls, regardless of whether
+// Package valuereuse makes simulated users reuse old values. It remembers the values in their calls, regardless of whether
 // those were accepted or have since been consumed or revoked, and substitutes them into later calls. Values are matched
 // by type and field name, so new commands are covered automatically.
-package recall
+package valuereuse
 
 import (
 	"math/bits"
