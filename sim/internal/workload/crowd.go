@@ -7,7 +7,7 @@ import (
 	"parley/sim/plan"
 )
 
-// doCrowd ends the run with simulated users who try edge cases; see package crowd. Each such operation adds
+// doCrowd ends the run with simulated users who try edge cases; see package chatfuzz. Each such operation adds
 // crowdCommands commands, so that shrinking can reduce the number.
 const doCrowd plan.OpKind = "crowd"
 

@@ -10,7 +10,7 @@ import (
 	"parley/sim/plan"
 )
 
-// jobsFeature ends runs by sending commands and setting changes in the middle of background jobs; see package crowd. It
+// jobsFeature ends runs by sending commands and setting changes in the middle of background jobs; see package chatfuzz. It
 // replaces the cluster, so no epilogue may follow it in a plan.
 func jobsFeature() world.Feature {
 	spec := plan.FaultSpec{Kind: world.MeetJob, Aim: func(*plan.Roll, *plan.Plan, *plan.Fault) {},

@@ -13,7 +13,7 @@ import (
 )
 
 // oldValues is a pseudo-fault. Once it is injected, users remember every value in their calls and reuse those values in
-// later calls. See package recall.
+// later calls. See package valuereuse.
 const oldValues plan.FaultKind = "old-values"
 
 const (

@@ -18,7 +18,7 @@ import (
 
 const crowdConn = 2 * farAhead
 
-// crowdCluster adapts a run for package crowd, whose simulated users try edge cases. To save time, only a majority of
+// crowdCluster adapts a run for package chatfuzz, whose simulated users try edge cases. To save time, only a majority of
 // the voters runs, and the others rotate in.
 type crowdCluster struct {
 	w         *World

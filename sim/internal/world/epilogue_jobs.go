@@ -18,7 +18,7 @@ import (
 	"parley/sim/plan"
 )
 
-// This file implements the last epilogue, in which simulated users from package crowd interfere with background jobs.
+// This file implements the last epilogue, in which simulated users from package chatfuzz interfere with background jobs.
 // It founds a new, small cluster, which is cheap and has every feature regardless of the plan. epilogue_stages.go
 // delays the individual stages of the jobs.
 

@@ -9,7 +9,7 @@ import (
 	"parley/sim/plan"
 )
 
-// crowdMoves makes the actions of package crowd shrinkable. A recording lists the moves that were made, and a plan that
+// crowdMoves makes the actions of package chatfuzz shrinkable. A recording lists the moves that were made, and a plan that
 // lists moves allows only those.
 type crowdMoves struct {
 	listed map[moveName]plan.Move // if empty, all moves are allowed

@@ -11,7 +11,7 @@ import (
 	"parley/sim/plan"
 )
 
-// A plan with a partial outage ends with a lasting one. The scenario for the identity provider is in package crowd,
+// A plan with a partial outage ends with a lasting one. The scenario for the identity provider is in package chatfuzz,
 // with the other sign-in scenarios.
 
 const (
