@@ -1,8 +1,8 @@
 // The bootstrap script. It monitors the loading of the web app, shows the cause of any failure in #loading, and
 // retries.
 //
-// files.go inlines this script in index.html, so it needs no download of its own. It uses only ES2017, so that old
-// browsers can run it.
+// static_files.go inlines this script in index.html, so it needs no download of its own. It uses only ES2017, so that
+// old browsers can run it.
 
 /** @typedef {{url: string, integrity: string, onDemand?: boolean}} PageFile */
 /**

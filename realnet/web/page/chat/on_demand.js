@@ -1,5 +1,5 @@
 // Lazily loads the web app's "parts" on first use. Each part is a folder in parts, with an entry point named after the
-// folder. files.go lists their files in #on-demand, so they always match this tab's version.
+// folder. static_files.go lists their files in #on-demand, so they always match this tab's version.
 
 import { $, button, dialog, el, field, fill, form, load, textFields, thisDialog } from '../lib/dom.js';
 import { remember, remembered, state } from '../lib/state.js';

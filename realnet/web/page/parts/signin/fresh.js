@@ -11,7 +11,7 @@ import { codeField, codeProof, showDialog } from './elements.js';
 import { passkeyProof, whyNoPasskeys } from './passkey.js';
 import { leaveForProvider, providerName } from './provider.js';
 
-const FRESH_MS = 10 * 60000; // matches chat.freshNs
+const FRESH_MS = 10 * 60000; // matches chat.recentAuthNs
 const TITLE = 'Confirm your identity';
 
 export const noteProof = () => localStorage.setItem(PROVED, `${Date.now()}`);

@@ -65,7 +65,11 @@ export function takeTrip() {
   return trip;
 }
 
-/** @param {Trip} trip @param {{confirm?: boolean, kept?: boolean}} [more] see realnet.pageProof @returns {Proof} */
+/**
+ * @param {Trip} trip
+ * @param {{confirm?: boolean, kept?: boolean}} [more] see ssoworker.browserProof
+ * @returns {Proof}
+ */
 function proofOf({ verifier }, more) {
   const code = answer.get('code');
   if (code) return { way: 'WAY_PROVIDER', proof: JSON.stringify({ code, verifier, ...more }) };
