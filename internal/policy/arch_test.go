@@ -44,7 +44,7 @@ var layers = map[string]int{
 // file, so these imports don't reach other packages. Every test may also import anyTest.
 var testsAgainstLayers = map[string]string{
 	// Shared test cases, and the generator of reference pages.
-	"core/chat": "internal/mentiontest internal/refpage",
+	"core/chat": "internal/mentiontest internal/refpage internal/settingtext",
 	// Tests of the installed product, which connect as clients.
 	"internal/machinetest": "realnet/client realnet/recording realnet/trust realnet/wire",
 	// Checks that plans saved by released simulators still load.
@@ -68,6 +68,7 @@ var rooms = []room{
 	{name: "internal/textfile"},
 	{name: "internal/policy", tests: "internal/refpage"},
 	{name: "internal/refpage"},
+	{name: "internal/settingtext"},
 	{name: "internal/oidctest"},
 	{name: "internal/mailconfig", ours: "core/chat internal/textfile"},
 	{name: "internal/mailtest", ours: "core/chat internal/mailconfig", modules: "github.com/emersion"},
@@ -88,7 +89,7 @@ var rooms = []room{
 	{name: "core/raft", ours: "core/checksum", std: coreStd},
 	{name: "core/feed", std: coreStd, tests: rapid},
 	{name: "core/session", ours: "core/row", std: coreStd, tests: rapid},
-	{name: "core/chat", ours: "core/checksum core/row", std: coreStd, tests: rapid + " internal/mentiontest internal/refpage " + examples},
+	{name: "core/chat", ours: "core/checksum core/row", std: coreStd, tests: rapid + " internal/mentiontest internal/refpage internal/settingtext " + examples},
 	{name: examples, std: coreStd},
 	{name: "core/replica/internal/logsurvey", ours: "core/raft", std: coreStd, tests: rapid},
 	{name: "core/replica/internal/part", ours: "core/chat core/raft", std: coreStd},
@@ -253,6 +254,8 @@ var rooms = []room{
 
 	// Each package of the terminal client imports only those that stand above it here.
 	{name: "cmd/internal/shell"},
+	{name: "cmd/internal/plaintext"},
+	{name: "cmd/internal/plaintext/plaintexttest", ours: "cmd/internal/plaintext"},
 	{name: "cmd/internal/suggest", modules: "github.com/spf13"},
 	{name: "cmd/internal/exitcode"},
 	{name: "cmd/internal/junkfiles"},
@@ -425,6 +428,7 @@ func deterministic(name string) bool {
 
 // Nothing that a binary contains may reach these.
 var testOnly = strings.Fields("testing internal/whentest internal/mailtest " +
+	"cmd/internal/plaintext/plaintexttest " +
 	"internal/attentiontest internal/mentiontest internal/refpage internal/proctest internal/tier " +
 	"cmd/parleyd/parleydtest cmd/parleystorm/internal/webclient cmd/parleystorm/internal/socketbot cmd/parleystorm/internal/virtual " +
 	"cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest core/replica/storagetest " +
