@@ -146,10 +146,15 @@ func (v *invite) isFounding() bool { return v.by == 0 && v.expires == FirstInvit
 
 // adminUses returns how many of an invite's next uses create an administrator under the rules of a level.
 func (s *State) adminUses(v *invite, level uint8) uint64 {
-	if level >= Oversight && v.admins == 1 && v.isFounding() && s.hasAdministrator() {
+	if level >= Oversight && v.admins == 1 && v.isFounding() && slices.ContainsFunc(s.byKey, s.canSignInAsAdmin) {
 		return 0
 	}
 	return v.admins
+}
+
+// canSignInAsAdmin is isActiveAdmin, but excludes an SSO-only account after SSO is turned off or its issuer changes.
+func (s *State) canSignInAsAdmin(a *account) bool {
+	return s.isActiveAdmin(a) && (s.isLinked(a) || s.hasLocalCredential(a))
 }
 
 // useInvite consumes one use for the new account a. The founding invite's administrator use is spent even if a becomes

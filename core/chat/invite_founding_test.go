@@ -112,3 +112,23 @@ func TestFoundingInviteAfterClaims(t *testing.T) {
 	equal(t, "signup", w.join("bob", founding), OK)
 	equal(t, "administrator", w.s.Whoami(dev("bob")).Admin, false)
 }
+
+// An administrator who has only SSO can't sign in once SSO is turned off or has another issuer.
+func TestFoundingInviteReplacesALockedOutAdministrator(t *testing.T) {
+	otherIssuer := acme
+	otherIssuer.Issuer = "https://other.example"
+	for _, provider := range []Provider{{}, otherIssuer} {
+		for _, hasPassword := range []bool{false, true} {
+			w := foundedAt(t, Oversight)
+			if hasPassword {
+				w.operated(CreateInvite{Hash: InviteHash{2}, Uses: 1, LifeNs: FirstInviteLifeNs, Admin: true}, OK)
+				signup := w.try(dev("cy"), Signup{Name: "cy"}, Evidence{Hash: "hash", Invite: InviteHash{2}})
+				equal(t, "signup", signup.Code, OK)
+			}
+			w.operated(SetProvider{provider}, OK)
+			equal(t, "listed", w.listedAdminUses(founding), bit(!hasPassword))
+			equal(t, "signup", w.join("bob", founding), OK)
+			equal(t, "administrator", w.s.Whoami(dev("bob")).Admin, !hasPassword)
+		}
+	}
+}

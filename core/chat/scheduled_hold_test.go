@@ -29,6 +29,20 @@ func TestHoldScheduled(t *testing.T) {
 	equal(t, "after the review", w.written(), "ada: pay")
 }
 
+// From level Oversight on, marking a recurring reminder as done neither deletes it nor ends its review.
+func TestDoneKeepsAHeldRecurringReminder(t *testing.T) {
+	for level, want := range map[uint8]string{Safeguards: "", Oversight: "held #ops daily review"} {
+		w := withSchedules(t)
+		w.at.Level = level
+		once := w.schedule(Schedule{Kind: Reminder, Body: "once"})
+		daily := w.schedule(Schedule{Kind: Reminder, To: "#ops", Body: "daily", Repeat: Repeat{Zone: "UTC", Days: EveryDay}})
+		w.must(dev("ada"), HoldScheduled{})
+		w.must(dev("ada"), ManageScheduled{ID: once, Op: ReminderDone})
+		w.must(dev("ada"), ManageScheduled{ID: daily, Op: ReminderDone})
+		equal(t, "items", w.items(), want)
+	}
+}
+
 // Offboarding holds a bot's messages from level Safeguards on, and a new token does not release them.
 func TestOffboardHoldsBotMessages(t *testing.T) {
 	for _, c := range []struct {

@@ -58,6 +58,9 @@ func (c ManageScheduled) apply(s *State, x execution) {
 		it.setState(Pending)
 		l.put(it, x.out)
 		x.out.Result.Seq = uint64(c.ID)
+	case c.Op == ReminderDone && it.repeats() && it.isInReview() && x.at.Level >= Oversight:
+		l.put(it, x.out) // it stays held, because only a new time ends the review
+		x.out.Result.Seq = uint64(c.ID)
 	default:
 		l.erase(x.at, found, x.out)
 		x.out.Result.Seq = uint64(c.ID)

@@ -359,7 +359,11 @@ func (m *Model) adminUses(v *invite, pos uint64, level uint8) uint64 {
 	if !v.awaitsFounder.at(pos) {
 		return when(v.admin, v.uses.at(pos))
 	}
-	return when[uint64](level < chat.Oversight || len(m.administrators(pos)) == 0, 1)
+	canSignIn := func(a *Account) bool {
+		factors := a.factors.at(pos)
+		return m.isLinked(a, pos) || !a.noPassword.at(pos) || (factors != nil && len(factors.Passkeys) > 0)
+	}
+	return when[uint64](level < chat.Oversight || len(filter(m.administrators(pos), canSignIn)) == 0, 1)
 }
 
 // takeAdminUse reports whether the account that the entry creates with an invite is an administrator.
