@@ -171,12 +171,21 @@ func TestDevExitsIfItsChildFailsToStart(t *testing.T) {
 	}
 }
 
-// With --team a signup needs an invite, so dev suggests none without it.
+// With --team a signup needs an invite, so dev suggests none without it. At a later start, the team may already have an
+// administrator.
 func TestDevTeamLeadsToTheInvite(t *testing.T) {
 	t.Parallel()
-	d := startDev(t, filepath.Join(t.TempDir(), "data"), realnettest.FreeAddresses(t, 1), "--team")
+	data := filepath.Join(t.TempDir(), "data")
+	addresses := realnettest.FreeAddresses(t, 1)
+	d := startDev(t, data, addresses, "--team")
+	d.AwaitText("The first becomes administrator:")
 	d.AwaitText("chat with  parley join")
 	d.AwaitText("backup made")
+	d.end(syscall.SIGINT)
+
+	d = startDev(t, data, addresses, "--team")
+	d.AwaitText("The first becomes administrator if the team has none:")
+	d.AwaitText("chat with  parley join")
 	d.end(syscall.SIGINT)
 }
 

@@ -33,7 +33,7 @@ func newFollower(t *testing.T, n int) *follower {
 			t.Fatal(err)
 		}
 	}
-	f.fill = map[string]string{"NAME": "n1", "FILE": filepath.Join(t.TempDir(), "a backup"), "BEST_DIR": f.Dirs[0],
+	f.fill = map[string]string{"NAME": "n1", "FILE": filepath.Join(t.TempDir(), "a backup"),
 		"NEW_DIR": filepath.Join(t.TempDir(), "new one"), "HOST:PORT": f.Addresses[0]}
 	return f
 }
@@ -126,7 +126,7 @@ func TestHintsWithoutMajorityWork(t *testing.T) {
 		t.Errorf("status hides the problems:\n%s", printed)
 	}
 	f.Kill(0)
-	recovered := f.follow(cli.MajorityRemedy, "parleyd recover .* goes on")
+	recovered := f.on(cli.ExitOK, "recover")
 	f.serve(recovered)
 	f.follow(recovered, "parleyd invite server")
 }

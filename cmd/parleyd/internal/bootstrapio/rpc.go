@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
@@ -146,15 +145,10 @@ func hasAddress(m *wire.MemberStatus, address string) bool {
 // a server token requires a majority.
 func joinAdvice(address string, replies []reply) string {
 	var reports health.Reports
-	var errs []error
 	for _, r := range replies {
-		switch {
-		case r.status != nil:
+		if r.status != nil {
 			reports = append(reports, r.status)
-		case r.err == nil: // an empty founder has answered, so no server runs there
-			r.err = syscall.ECONNREFUSED
 		}
-		errs = append(errs, r.err)
 	}
 	invite := "parleyd invite server"
 	for _, m := range reports.Members() {
@@ -164,7 +158,7 @@ func joinAdvice(address string, replies []reply) string {
 	}
 	if health.Judge(health.Evidence{Reports: reports}).Leader.ID == 0 {
 		return "the cluster exists already, but has no majority, so no server can join. Start the servers that are " +
-			"down and still have their data, and this log will show the next step. " + cli.LeaderlessRemedy(errs)
+			"down and still have their data, and this log will show the next step. " + cli.UnknownMajorityRemedy
 	}
 	return fmt.Sprintf("the cluster exists already. Run  %s  on one of its servers, "+
 		"and pass the token to  parleyd found join  here", invite)

@@ -65,30 +65,29 @@ func (e *FullDisksError) Unwrap() error { return e.Err }
 
 const statusTimeout = time.Second
 
-// askMembers returns the status of each member, or nil and an error if it doesn't respond. ctx may have expired.
-func askMembers(ctx context.Context, data string) ([]*wire.StatusReply, []error) {
+// askMembers returns the status of each member, or nil if it doesn't respond. ctx may have expired.
+func askMembers(ctx context.Context, data string) []*wire.StatusReply {
 	home, err := realnet.LoadHome(data)
 	keys, keysErr := realnet.ReadKeys(data)
 	if errors.Join(err, keysErr) != nil {
-		return nil, nil
+		return nil
 	}
 	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), statusTimeout)
 	defer stop()
 	servers := home.Servers()
 	replies := make([]*wire.StatusReply, len(servers))
-	errs := make([]error, len(servers))
 	var asking sync.WaitGroup
 	for i, server := range servers {
-		asking.Go(func() { replies[i], errs[i] = keys.AskStatus(ctx, server.Address) })
+		asking.Go(func() { replies[i], _ = keys.AskStatus(ctx, server.Address) })
 	}
 	asking.Wait()
-	return replies, errs
+	return replies
 }
 
 // explainFullDisks returns a better error for a call that timed out, if full disks are the cause. Otherwise it returns
 // nil.
 func explainFullDisks(ctx context.Context, data string, unanswered error) error {
-	servers, _ := askMembers(ctx, data)
+	servers := askMembers(ctx, data)
 	var full []string
 	for _, r := range servers {
 		if r.GetFull() && r.GetLeader() != 0 {

@@ -49,7 +49,7 @@ func (c extensibleDeadline) Err() error {
 
 // slowestSync returns the longest typical sync time among the servers that have a leader.
 func slowestSync(ctx context.Context, data string) (slowest time.Duration) {
-	replies, _ := askMembers(ctx, data)
+	replies := askMembers(ctx, data)
 	for _, r := range replies {
 		if r.GetLeader() != 0 {
 			slowest = max(slowest, time.Duration(r.GetMedianSyncUs())*time.Microsecond)

@@ -166,6 +166,9 @@ func TellFirstInvite(io cli.Stdio, dir string, birth *realnet.Birth) error {
 	case code != nil:
 		what += fmt.Sprintf(", a secret for %d people and %v. The first becomes administrator",
 			chat.FirstInviteUses, realnet.Lifetime(chat.FirstInviteLifeNs))
+		if cli.Exists(dir, "lives") { // a server has run here, so another invite may have created an administrator
+			what += " if the team has none"
+		}
 	case birth.Backup != "":
 		what = "to log in on another device, people run  parley join --login  and paste this"
 	case birth.Settings.ClosedRegistration:

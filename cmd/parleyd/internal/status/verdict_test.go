@@ -95,6 +95,21 @@ func TestHintWithoutLeaderFitsTheCause(t *testing.T) {
 	}
 }
 
+// The next step for a delayed election is to wait, unless only a learner has the latest commits.
+func TestNextStepDuringARestartWait(t *testing.T) {
+	for _, isLearner := range []bool{false, true} {
+		members := []*wire.MemberStatus{{Id: 1, Address: "a:1"}, {Id: 2, Address: "b:1", Learner: isLearner}}
+		v := judge(health.Evidence{Reports: health.Reports{
+			{Id: 1, Address: "a:1", Members: members, AwaitedPeers: []uint64{2}, PeersAhead: []uint64{2}},
+			{Id: 2, Address: "b:1", Members: members},
+		}})
+		want := cli.Either(isLearner, "parleyd recover on the learner n2", "within ten seconds, and check n2")
+		if next := v.remedy(); !strings.Contains(next, want) || strings.Contains(next, "parleyd recover") != isLearner {
+			t.Errorf("n2 is a learner: %t, next step: %s", isLearner, next)
+		}
+	}
+}
+
 // While a majority works, the next step for a missing server mentions its replacement.
 func TestNextStepMentionsReplacement(t *testing.T) {
 	v := judgeReplies(mixedReplies(chat.NewestLevel, "nnd"))
