@@ -42,8 +42,9 @@ func TestRequestWaitsForARestartedServer(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := &Server{started: time.Now()}
+			// Ready needs a running server, so TestRestartWhileAMachineIsOff covers WithClusterTimeout itself.
 			ctx, cancel := extendWhile(context.WithValue(t.Context(), timeoutKey{}, timeout), timeout,
-				func(context.Context) bool { return s.afterRestartWait(timeout) >= 0 })
+				func(context.Context) bool { return (&Gateway{server: s}).WaitedForRestart(timeout) })
 			defer cancel()
 			noLeader := replica.Reply{Class: session.NotApplied, Code: string(replica.NotLeader), AfterMs: 500}
 			for s.awaitRetry(ctx, &noLeader, 0) {

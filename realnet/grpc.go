@@ -47,6 +47,8 @@ func watchedDialer(p *peer, bulk bool, gone func()) func(context.Context, string
 			if p.tlsError.Store(nil); errors.Is(err, syscall.ECONNREFUSED) {
 				gone()
 				p.dialed(replica.DialRefused, bulk)
+			} else {
+				p.dialFailed(err, bulk)
 			}
 			return nil, err
 		}
@@ -57,6 +59,8 @@ func watchedDialer(p *peer, bulk bool, gone func()) func(context.Context, string
 			}
 			if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) { // a port forwarder with no server behind it
 				p.dialed(replica.DialRefused, bulk)
+			} else {
+				p.dialFailed(err, bulk)
 			}
 			return nil, err
 		}

@@ -1,6 +1,8 @@
 package realnet
 
 import (
+	"context"
+	"errors"
 	"time"
 
 	"parley/core/replica"
@@ -12,6 +14,17 @@ import (
 func (p *peer) dialed(result replica.DialResult, bulk bool) {
 	if !bulk && replica.DialResult(p.lastDial.Swap(uint32(result))) != result {
 		p.server.post(happening{input: replica.Dialed{Peer: p.id, Result: result}})
+	}
+}
+
+// dialFailed handles a failure other than a refusal. A machine that shuts down refuses connections before it falls
+// silent, and the replica makes no pledge about a peer for as long as it believes that the peer refuses.
+func (p *peer) dialFailed(err error, bulk bool) {
+	if bulk || errors.Is(err, context.Canceled) {
+		return
+	}
+	if p.lastDial.CompareAndSwap(uint32(replica.DialRefused), uint32(replica.DialSilent)) {
+		p.server.post(happening{input: replica.Dialed{Peer: p.id, Result: replica.DialSilent}})
 	}
 }
 

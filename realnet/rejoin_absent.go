@@ -28,7 +28,9 @@ func (s *Server) recallAbsent(cfg *replica.Config) {
 		err = json.Unmarshal(text, &cfg.Absent)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.log.Warn("cannot read "+absentName+", which lists the servers that have long been silent", "err", err)
+		s.log.Warn("cannot read "+absentName+", which lists the servers that have long been silent, so this server "+
+			"waits until all voters have responded, for at most ten seconds", "err", err)
+		cfg.Absent = []raft.ID{replica.UnknownAbsent}
 	}
 	s.absentAtStart = cfg.Absent
 }
@@ -36,21 +38,22 @@ func (s *Server) recallAbsent(cfg *replica.Config) {
 // watchAbsent keeps the file up to date and tells the replica which list is stored. It runs until ctx is done.
 func (s *Server) watchAbsent(ctx context.Context) {
 	stored := s.absentAtStart
+	isUncertain := false // a write has failed, so the file's contents are unknown
 	for rest(ctx, time.Second) {
 		var absent []raft.ID
 		s.look(func(m *replica.Machine) { absent = m.AbsentToStore() })
-		if !slices.Equal(absent, stored) {
+		if isUncertain || !slices.Equal(absent, stored) {
 			text, _ := json.Marshal(append([]raft.ID{}, absent...)) // can't fail for this type
 			err := datadir.ReplaceFileOn(s.cfg.disk(), filepath.Join(s.cfg.Dir, absentName), append(text, '\n'))
 			if err != nil {
-				// The file's contents are now unknown. Use a value that no list equals, to force another write.
-				stored = []raft.ID{0}
+				isUncertain = true
 				if s.refusals.IsNews(absentName, s.now()) {
 					s.log.Warn("cannot save "+absentName+", so a restart will wait for silent servers", "err", err)
 				}
 				continue
 			}
 			stored = absent
+			isUncertain = false
 		}
 		if len(absent) > 0 {
 			s.post(happening{input: replica.AbsentStored{Absent: absent, Date: s.cfg.WallDate()}})

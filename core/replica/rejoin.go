@@ -40,7 +40,7 @@ type Dialed struct {
 
 func (Dialed) isInput() {}
 
-// DialResult is how far a connection got. Timeouts are not reported.
+// DialResult is how far a connection got. A timeout is reported only if it follows a refusal.
 type DialResult uint8
 
 // The results of a dial.
@@ -48,6 +48,7 @@ const (
 	DialRefused  DialResult = iota + 1 // no server is listening
 	DialAccepted                       // the peer's process has responded, and the handshake is starting
 	DialLinked                         // the handshake is complete, and Knows has reported the peer's version
+	DialSilent                         // a peer that refused connections has stopped responding
 )
 
 // rejoining is the state of the log survey that a replica runs after it starts.
@@ -109,7 +110,7 @@ func (r *rejoining) dialed(m *Machine, in Dialed) {
 		r.refusing = append(r.refusing, in.Peer)
 	}
 	switch {
-	case !r.active:
+	case !r.active, in.Result == DialSilent:
 	case in.Result == DialRefused:
 		r.survey.Refused(in.Peer)
 	case in.Result == DialLinked && !m.answersSurveys(in.Peer):

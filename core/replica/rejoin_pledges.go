@@ -14,6 +14,10 @@ import (
 // DefaultAbsentAfter is the Config.AbsentAfter of real servers. It leaves time for pledges to be in place after a minute.
 const DefaultAbsentAfter = 50 * time.Second
 
+// UnknownAbsent is what the shell puts in Config.Absent if it can't read the saved list. The replica then ignores all
+// peers until every voter has responded, or for Config.SurveyWait.
+const UnknownAbsent = logsurvey.UnknownAbsent
+
 // Pledge is a server's promise to ignore voters that have long been silent.
 type Pledge = logsurvey.Pledge
 
@@ -72,7 +76,7 @@ func (m *Machine) RestartWait(now time.Duration) RestartWait {
 	survey := &m.rejoin.survey
 	if m.rejoin.abstaining && survey.ReachesQuorum(members) {
 		last := m.raft.Status().Last
-		return RestartWait{Awaited: survey.Objectors(last, members), Ahead: survey.Ahead(last)}
+		return RestartWait{Awaited: survey.Objectors(last, members), Ahead: survey.Ahead(last, members)}
 	}
 	return RestartWait{Awaited: m.pledging.pledges.Blockers(now, members)}
 }
@@ -138,7 +142,7 @@ func (p *pledging) tend(m *Machine, now time.Duration, out *Output) {
 		lost = nil
 	}
 	members := m.raft.Members()
-	notify := p.pledges.Round(now, members, lost, m.role.Term, m.raft.Status().Last)
+	notify := p.pledges.Round(now, members, lost, m.rejoin.refusing, m.role.Term, m.raft.Status().Last)
 	var awaited []raft.ID
 	if wait := m.RestartWait(now); len(wait.Awaited) > 0 && !wait.NeedsLearner(members) {
 		awaited = wait.Awaited

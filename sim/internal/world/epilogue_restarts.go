@@ -65,6 +65,9 @@ func (w *World) timeRestarts() {
 	if w.calm() && len(w.Checks.Members().Voters)%2 == 1 && w.canFailOver() {
 		w.rollBackAfterSilence(r)
 	}
+	if w.calm() && !slices.ContainsFunc(w.members(), w.atlas.damaged) {
+		w.swapStoppedServers(r)
+	}
 }
 
 // addLearner adds a server if the plan has a machine for it. An odd number of voters leaves it without a vote.
@@ -110,6 +113,7 @@ func (w *World) restartDuringSilence(r *plan.Roll) {
 		limit = slowResume
 	}
 	w.announce("%v fall silent for %v, and then others restart", idsOf(silent), silence)
+	w.redial()
 	w.setCut(silent, w.Servers, true)
 	w.run(w.now + silence)
 	for range 2 {
@@ -163,6 +167,7 @@ func (w *World) rollBackAfterSilence(r *plan.Roll) {
 		unreached = holders
 	}
 	w.announce("%v can't reach %v, and then n%d is rolled back", idsOf(absent), idsOf(unreached), victim.ID)
+	w.redial()
 	w.setCut(absent, unreached, true)
 	w.run(w.now + longSilence)
 
@@ -196,6 +201,34 @@ func (w *World) rollBackAfterSilence(r *plan.Roll) {
 	w.run(w.now + 5*time.Second)
 	w.pardon()
 	w.requireCommit(slowResume, "all links were restored after a rollback")
+}
+
+// swapStoppedServers stops the largest minority of the voters for a long time, and starts it just after stopping as many
+// others. The machines refuse connections meanwhile, so no pledge may delay the returning voters.
+func (w *World) swapStoppedServers(r *plan.Roll) {
+	voters := shuffled(r, w.voting(w.members()))
+	minority := (len(voters) - 1) / 2
+	if minority == 0 {
+		return
+	}
+	first := voters[:minority]
+	second := voters[minority : 2*minority]
+	w.run(w.now + quickResume) // earlier pledges are withdrawn
+	w.announce("%v stop for %v, and return when %v stop", idsOf(first), longSilence, idsOf(second))
+	for _, s := range first {
+		s.crash()
+	}
+	w.redial()
+	w.run(w.now + longSilence)
+	for i, s := range second {
+		s.crash()
+		first[i].start()
+	}
+	w.requireCommit(quickResume, "stopped servers were swapped")
+	for _, s := range second {
+		s.start()
+	}
+	w.calm()
 }
 
 func (w *World) requireCommit(limit time.Duration, after string) time.Duration {

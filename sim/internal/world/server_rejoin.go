@@ -72,17 +72,23 @@ func (c *peerContacts) record(w *World, in replica.Input) {
 	}
 }
 
-// keepDialling has all servers redial for as long as this one is rejoining. At other times the results don't matter.
+// keepDialling has all servers redial for as long as this one is rejoining. At other times the results matter only
+// to pledges, so the timed restarts call redial themselves.
 func (s *Server) keepDialling() {
 	if _, active := s.Machine.Rejoining(); !active {
 		return
 	}
-	for _, o := range s.w.Servers {
-		if o.Up && !o.Paused && o.surveyWait() != 0 {
-			o.dialPeers()
+	s.w.redial()
+	s.later(timing.Heartbeat, "dial", s.keepDialling)
+}
+
+// redial has every running server dial its peers.
+func (w *World) redial() {
+	for _, s := range w.Servers {
+		if s.Up && !s.Paused && s.surveyWait() != 0 {
+			s.dialPeers()
 		}
 	}
-	s.later(timing.Heartbeat, "dial", s.keepDialling)
 }
 
 // dialPeers tells the replica about new results of its connection attempts. A peer that is paused or cut off produces

@@ -53,7 +53,8 @@
 //     holder counts from a time of its own that the pledge echoes, so delays only shorten the pledge. A holder's clock
 //     stops if its machine is suspended, so the restarted server also checks the pledge's age on its own wall clock.
 //   - A run in between would have voided the pledge by contacting any holder. A server saves the list of absent voters
-//     before it pledges, so a run that reaches no holder still ignores those voters until the pledge has expired.
+//     before it pledges, so a run that reaches no holder still ignores those voters until the pledge has expired. If
+//     the list is unreadable, the run ignores all peers until every voter has responded or the pledge has expired.
 //   - The set of voters can't have changed unnoticed, because a change needs a quorum of the old set. If a report has a
 //     newer configuration, the wait stays. Learners belong to no quorum, so they neither hold pledges nor appear in them.
 //
@@ -61,7 +62,10 @@
 // restart outlasts the pledge, or if this server is a quorum by itself. A slow restart can't be distinguished from a
 // partition in which the absent voter returned.
 //
-// The price is that an absent voter is ignored for up to ten seconds if it returns just after a holder has failed.
+// The price is that an absent voter is ignored for up to ten seconds if it returns just after a holder has stopped or
+// failed. A server therefore makes no pledge while all absent voters refuse its connections, because the survey doesn't
+// wait for those anyway. Nor does it pledge unless it forms a quorum with the holders, which rules out an even number of
+// voters. Otherwise a run that has lost the saved list could finish its survey without any holder.
 //
 // # Limits
 //
@@ -69,6 +73,8 @@
 // unreachable or runs a version without the survey, or if those servers don't know that it is committed and fail to win
 // an election in time.
 //
-// A pledge can be broken only by a run that doesn't inherit it (after a second rollback or a downgrade), that starts and
-// is rolled back within the pledge's ten seconds, and that is told by a firewall that every holder is down.
+// A pledge can be broken only by a run that doesn't inherit it, because the saved list was deleted or rolled back or
+// because the server was downgraded. That run must also start and be rolled back within the pledge's ten seconds, and
+// must skip its own wait for the holders without contacting them. Version 0.7 and later do that only if a firewall makes
+// every holder appear to be down. Without pledges, the following run would have waited for the absent voters.
 package logsurvey

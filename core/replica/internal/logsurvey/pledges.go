@@ -34,6 +34,9 @@ type PledgeConfig struct {
 	StartedMs   int64         // the wall clock at some time after the previous run ended
 }
 
+// UnknownAbsent in PledgeConfig.Inherited means that the saved list was unreadable, so any peer may have been on it.
+const UnknownAbsent raft.ID = 0
+
 // Pledge is a server's promise to ignore the absent voters. It is immutable.
 type Pledge struct {
 	Absent []raft.ID
@@ -130,7 +133,7 @@ func (p *Pledges) Ignores(id raft.ID, now time.Duration) bool {
 			return true
 		}
 	}
-	return now < p.inheritedUntil && slices.Contains(p.inherited, id)
+	return now < p.inheritedUntil && (slices.Contains(p.inherited, id) || slices.Contains(p.inherited, UnknownAbsent))
 }
 
 // RoundAt returns when the next Round is due, and whether there is enough to do to justify a timer.
@@ -139,30 +142,35 @@ func (p *Pledges) RoundAt() (at time.Duration, isBusy bool) {
 }
 
 // Round updates the list of absent voters, and returns the peers that need a notice. lost is the failure detector's
-// list, and term and last describe this server.
-func (p *Pledges) Round(now time.Duration, members *raft.Members, lost []raft.ID, term raft.Term,
+// list, refusing lists the peers that refuse connections, and term and last describe this server.
+func (p *Pledges) Round(now time.Duration, members *raft.Members, lost, refusing []raft.ID, term raft.Term,
 	last raft.Mark) (notify []raft.ID) {
 	p.roundAt = now + p.cfg.Duration/roundsPerDuration
 	p.obligations = slices.DeleteFunc(p.obligations, func(b obligation) bool { return now >= b.until })
 	if now >= p.inheritedUntil || len(p.unconfirmedHolders(members)) == 0 {
 		p.inherited = nil
 	}
-	if absent := p.findAbsent(now, members, lost); !slices.Equal(absent, p.current.Absent) {
+	absent := p.findAbsent(now, members, lost, refusing)
+	mayHold := func(id raft.ID) bool { return members.Votes(id) && len(absent) > 0 && !slices.Contains(absent, id) }
+	switch {
+	case !slices.ContainsFunc(p.contacts, func(c contact) bool { return mayHold(c.id) && c.latestNotice != nil }):
+		// The peers may be too old to hold a pledge, and one that is never sent must not bind the next run.
+		p.current = Pledge{}
+	case !slices.Equal(absent, p.current.Absent):
 		p.current = Pledge{Absent: absent, Term: term, Last: last}
 	}
 	p.Stored(p.stored, p.dateMs)
 	for _, id := range members.IDs() {
-		mayHold := members.Votes(id) && len(p.current.Absent) > 0 && !slices.Contains(p.current.Absent, id)
 		holds := slices.ContainsFunc(p.obligations, func(b obligation) bool { return b.holder == id })
-		if id != p.cfg.Self && (mayHold || holds || slices.Contains(p.unconfirmedHolders(members), id)) {
+		if id != p.cfg.Self && (mayHold(id) || holds || slices.Contains(p.unconfirmedHolders(members), id)) {
 			notify = append(notify, id)
 		}
 	}
 	return notify
 }
 
-// findAbsent returns the absent voters, but only if a survey would have to wait for them.
-func (p *Pledges) findAbsent(now time.Duration, members *raft.Members, lost []raft.ID) (absent []raft.ID) {
+// findAbsent returns the absent voters, but only if a pledge about them is both useful and safe.
+func (p *Pledges) findAbsent(now time.Duration, members *raft.Members, lost, refusing []raft.ID) (absent []raft.ID) {
 	for _, id := range lost {
 		c := p.contact(id)
 		p.suspect(c, now, now+p.cfg.AbsentAfter)
@@ -170,8 +178,11 @@ func (p *Pledges) findAbsent(now time.Duration, members *raft.Members, lost []ra
 			absent = append(absent, id)
 		}
 	}
-	if !members.Votes(p.cfg.Self) ||
-		!members.Quorum(func(id raft.ID) bool { return id == p.cfg.Self || slices.Contains(absent, id) }) {
+	quorumWithAbsent := members.Quorum(func(id raft.ID) bool { return id == p.cfg.Self || slices.Contains(absent, id) })
+	surveyWouldWait := members.Votes(p.cfg.Self) && quorumWithAbsent && !containsAll(refusing, absent)
+	// Without this quorum, a later run could finish its survey without contacting any holder.
+	quorumWithHolders := members.Quorum(func(id raft.ID) bool { return !slices.Contains(absent, id) })
+	if !surveyWouldWait || !quorumWithHolders {
 		return nil
 	}
 	return absent
@@ -203,7 +214,7 @@ func (p *Pledges) unconfirmedHolders(members *raft.Members) (ids []raft.ID) {
 // Blockers returns the peers that have yet to release this server from a pledge about a voter that has returned.
 func (p *Pledges) Blockers(now time.Duration, members *raft.Members) (ids []raft.ID) {
 	hasReturned := func(id raft.ID) bool { return now < p.contact(id).earliestAbsentAt }
-	if slices.ContainsFunc(p.inherited, hasReturned) {
+	if slices.Contains(p.inherited, UnknownAbsent) || slices.ContainsFunc(p.inherited, hasReturned) {
 		ids = p.unconfirmedHolders(members)
 	}
 	for _, b := range p.obligations {

@@ -14,6 +14,7 @@ const pledgeFor = 10 * time.Second
 type pair struct {
 	now            time.Duration
 	sender, holder Pledges
+	refusing       []raft.ID
 }
 
 var threeVoters = raft.Founders([]raft.ID{1, 2, 3})
@@ -33,7 +34,7 @@ func (p *pair) run(d time.Duration, linked bool) {
 	for end := p.now + d; p.now < end; {
 		p.now += pledgeFor / roundsPerDuration
 		p.sender.Stored(p.sender.ToStore(), p.now.Milliseconds())
-		for _, id := range p.sender.Round(p.now, threeVoters, []raft.ID{3}, 1, at(10)) {
+		for _, id := range p.sender.Round(p.now, threeVoters, []raft.ID{3}, p.refusing, 1, at(10)) {
 			if n := p.sender.Notice(id, p.now); linked && id == 2 {
 				p.holder.Receive(1, p.sender.cfg.Run, n, p.now)
 				p.sender.Receive(2, p.holder.cfg.Run, p.holder.Notice(1, p.now), p.now)
@@ -58,6 +59,13 @@ func TestPledgeIsReturnedOnlyWhileItBinds(t *testing.T) {
 		{"expired", long, func(p *pair) { p.run(pledgeFor, false) }, false, false},
 		{"withdrawn", long, func(p *pair) { p.sender.Heard(3, p.now); p.run(time.Second, true) }, false, false},
 		{"withdrawal lost", long, func(p *pair) { p.sender.Heard(3, p.now); p.run(time.Second, false) }, true, true},
+		{"refuses connections", long, func(p *pair) { p.refusing = []raft.ID{3}; p.run(time.Second, true) }, false, false},
+		{"refuses, then is silent", 0, func(p *pair) {
+			p.refusing = []raft.ID{3}
+			p.run(long, true)
+			p.refusing = nil
+			p.run(time.Second, true)
+		}, true, true},
 		{"holder restarted", long, func(p *pair) { p.holder = newPledges(2, 21, p.now) }, false, true},
 		{"another run came first", long, func(p *pair) { p.holder.Return(1, 11, p.now) }, false, true},
 		{"late notice after another run", long, func(p *pair) {
@@ -95,6 +103,52 @@ func TestPledgeBindsTheNextRun(t *testing.T) {
 		}
 		if got := p.now - began; got != want {
 			t.Errorf("linked: %t: ignored for %v, want %v", linked, got, want)
+		}
+	}
+}
+
+// A peer that never sends a notice, such as version 0.7, gets no pledge, so the next run has nothing to inherit.
+func TestUnsentPledgeIsNotStored(t *testing.T) {
+	p := newPair(0)
+	p.run(2*time.Minute, false)
+	if ids := p.sender.ToStore(); len(ids) > 0 {
+		t.Errorf("stored %v", ids)
+	}
+}
+
+// A server pledges only if it forms a quorum both with the absent voters and with the holders.
+func TestPledgeNeedsBothQuorums(t *testing.T) {
+	ids := []raft.ID{1, 2, 3, 4, 5}
+	for _, c := range []struct {
+		voters, absent int
+		want           bool
+	}{{2, 1, false}, {3, 1, true}, {4, 1, false}, {4, 2, false}, {5, 1, false}, {5, 2, true}, {5, 3, false}} {
+		p := newPledges(1, 10, 0)
+		p.Receive(2, 20, &Notice{}, 0)
+		for now := time.Duration(0); now < 2*time.Minute; now += time.Second {
+			p.Round(now, raft.Founders(ids[:c.voters]), ids[c.voters-c.absent:c.voters], nil, 1, at(10))
+		}
+		if got := p.ToStore(); (len(got) > 0) != c.want {
+			t.Errorf("%d of %d voters are absent: pledged to ignore %v", c.absent, c.voters, got)
+		}
+	}
+}
+
+// After an unreadable list, any peer may be absent and any may be a holder.
+func TestUnknownInheritanceBindsUntilAllVotersRespond(t *testing.T) {
+	members := threeVoters
+	for _, c := range []struct {
+		responding []raft.ID
+		after      time.Duration
+		ignores    bool
+	}{{[]raft.ID{3}, time.Second, true}, {[]raft.ID{3}, pledgeFor, false}, {[]raft.ID{2, 3}, time.Second, false}} {
+		p := newPledges(1, 10, 0, UnknownAbsent)
+		for _, id := range c.responding {
+			p.Receive(id, 20, &Notice{EchoRun: 10}, 0)
+		}
+		p.Round(c.after, members, nil, nil, 1, at(10))
+		if p.Ignores(3, c.after) != c.ignores || (len(p.Blockers(c.after, members)) > 0) != c.ignores {
+			t.Errorf("%+v: waiting for %v", c, p.Blockers(c.after, members))
 		}
 	}
 }

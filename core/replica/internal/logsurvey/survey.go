@@ -225,10 +225,13 @@ func (s *Survey) pledgesCover(candidate raft.Mark, members *raft.Members) bool {
 	return len(holders) > 0
 }
 
-// Ahead returns the peers that have reported commits beyond the end of a log.
-func (s *Survey) Ahead(last raft.Mark) (ids []raft.ID) {
+// Ahead returns the peers that have reported commits beyond the end of a log. It leaves out a learner if a voter has
+// reported those entries too, because that voter can be elected even if it doesn't know that they are committed.
+func (s *Survey) Ahead(last raft.Mark, members *raft.Members) (ids []raft.ID) {
 	for i := range s.peers {
-		if p := &s.peers[i]; isOlder(last, p.committed) {
+		p := &s.peers[i]
+		isVoterWithEntries := func(o peer) bool { return members.Votes(o.id) && o.reported && !isOlder(o.last, p.committed) }
+		if isOlder(last, p.committed) && (members.Votes(p.id) || !slices.ContainsFunc(s.peers, isVoterWithEntries)) {
 			ids = append(ids, p.id)
 		}
 	}

@@ -97,3 +97,16 @@ func TestOneSilentPeerOfFiveMattersOnlyAfterAMembershipChange(t *testing.T) {
 		}
 	}
 }
+
+// Server 1 has ten entries, and the learner 4 has committed eleven. It counts as ahead only if voter 2 has fewer.
+func TestLearnerIsAheadOnlyOfAllVoters(t *testing.T) {
+	members := raft.Founders([]raft.ID{1, 2, 3})
+	for last, want := range map[raft.Index][]raft.ID{10: {4}, 11: nil} {
+		s := New(1, wait)
+		s.Record(2, &Report{Term: 1, Last: at(last), Committed: at(10)}, members)
+		s.Record(4, &Report{Term: 1, Last: at(11), Committed: at(11)}, members)
+		if got := s.Ahead(at(10), members); !slices.Equal(got, want) {
+			t.Errorf("the voter has %d entries: %v are ahead, want %v", last, got, want)
+		}
+	}
+}
