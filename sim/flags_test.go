@@ -11,17 +11,27 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"parley/internal/revision"
 	"parley/internal/simnames"
 )
 
-// runPlan runs a plan as the flags say.
-func runPlan(t *testing.T, p Plan) Result {
+// runPlan runs a plan as the flags say. again is how to repeat it.
+func runPlan(t *testing.T, again string, p Plan) Result {
 	t.Helper()
-	r := RunWith(p, Options{Until: *untilFlag})
+	if *shrinkFlag { // -until then refers to the shrunk run
+		return RunWith(p, watched(Options{}, again))
+	}
+	r := RunWith(p, watched(Options{Until: *untilFlag}, again))
+	tellState(t, &r)
+	return r
+}
+
+// tellState prints the state that -until asks for.
+func tellState(t *testing.T, r *Result) {
+	t.Helper()
 	if r.Stopped != "" {
 		tellEither(t, simnames.Replace(r.Stopped), r.Stopped)
 	}
-	return r
 }
 
 // seedFlags are the flags that run the world of a seed.
@@ -107,7 +117,7 @@ func tellEither(t *testing.T, forPeople, text string) {
 // judge tells a failure, as the flags say; again is how to repeat it.
 func judge(t *testing.T, again string, r *Result) {
 	t.Helper()
-	if *fileFlag != "" {
+	if *fileFlag != "" && r.History != nil {
 		writeHistory(t, *fileFlag, r)
 	}
 	if r.Failure == nil && *logFlag == "" {
@@ -116,7 +126,8 @@ func judge(t *testing.T, again string, r *Result) {
 	c, small := Case{Repro: "go test ./sim " + again}, Shrunk{}
 	plan := r.Plan
 	if r.Failure != nil && *shrinkFlag {
-		small = Shrink(ShrinkOptions{Plan: plan, Try: onAllCores})
+		small = Shrink(ShrinkOptions{Plan: plan, Try: onAllCores,
+			Options: watchedAs(Options{}, ", partly shrunk,", reproFromFile)})
 		c.Was, plan = &small, small.Now.Plan
 		if *saveFlag {
 			c.Repro = "go test ./sim -plan=" + keep(t, &small)
@@ -126,15 +137,19 @@ func judge(t *testing.T, again string, r *Result) {
 	}
 	c.Tape = &Tape{}
 	c.Result = RunWith(plan, Options{Tape: c.Tape, Until: *untilFlag})
-	c.Log, c.Report, c.Build = fullPath(*logFlag), fullPath(*htmlFlag), runtime.Version()
+	if c.Was != nil {
+		tellState(t, &c.Result)
+	}
+	c.Log, c.Report, c.Build = fullPath(*logFlag), fullPath(*htmlFlag), revision.Describe()
 	writeTo(t, *logFlag, func(w io.Writer) error { return WriteLog(w, &c) })
 	if c.Result.Failure == nil {
-		if r.Failure != nil && r.Stopped == "" {
+		if r.Failure != nil && c.Result.Stopped == "" {
 			t.Errorf("FAIL twin: %v; but not when it was run again", r.Failure)
 		}
 		return
 	}
-	Options{Until: *untilFlag}.AskPorcupine(&c)
+	repro := func(Plan) string { return fmt.Sprintf("%s\nfirst   %v", c.Repro, c.Result.Failure) }
+	watchedAs(Options{Until: *untilFlag}, ", rerun with only Porcupine,", repro).AskPorcupine(&c)
 	writeTo(t, *htmlFlag, func(w io.Writer) error { return WriteReport(w, &c) })
 	t.Errorf("\n%s", Card(&c))
 }

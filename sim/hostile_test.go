@@ -43,7 +43,7 @@ func crashOf(p Plan, events uint64) (text string) {
 			text = fmt.Sprint(broken)
 		}
 	}()
-	RunWith(p, Options{Events: events})
+	RunWith(p, Options{Events: events, Panics: true})
 	return ""
 }
 

@@ -96,7 +96,7 @@ func runPlayed(p Plan, events uint64, without []string) Case {
 	if len(without) > 0 {
 		c.Repro = "go run ./cmd/parleysim run --plan=plan.json --no-checker=" + strings.Join(without, ",")
 	}
-	c.Result = Options{Tape: c.Tape, Events: events, Without: without}.newWorld(p).Try()
+	c.Result = RunWith(p, Options{Tape: c.Tape, Events: events, Without: without})
 	return c
 }
 

@@ -30,6 +30,6 @@ func runWithCheckers(p Plan, events uint64, patch string, checkers ...string) Ca
 	others := checkersExcept(checkers...)
 	config := world.Config{Features: Options{}.features(), Tape: c.Tape, Events: events, Without: others,
 		LongestWait: challengeWait}
-	c.Result = world.New(p, config).Try()
+	c.Result = world.Run(p, config)
 	return c
 }

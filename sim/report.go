@@ -27,7 +27,7 @@ func (o Options) AskPorcupine(c *Case) {
 	f := c.Result.Failure
 	switch {
 	case f == nil || c.Result.History == nil || c.Result.Plan.Load != nil:
-	case slices.Contains([]string{"history", check.Porcupine, "invariant", "budget"}, f.Checker):
+	case slices.Contains([]string{"history", check.Porcupine, "invariant", "crash", "budget"}, f.Checker):
 		// A rerun would stop at the same point.
 		report.SetUnchecked(c, c)
 	default:
@@ -35,7 +35,7 @@ func (o Options) AskPorcupine(c *Case) {
 		o.Checks = nil
 		o.Events = f.Event + maxEventsAfterFailure
 		o.Tape = &Tape{}
-		report.SetUnchecked(c, &Case{Tape: o.Tape, Result: o.newWorld(c.Result.Plan).Try()})
+		report.SetUnchecked(c, &Case{Tape: o.Tape, Result: RunWith(c.Result.Plan, o)})
 	}
 }
 

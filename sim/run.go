@@ -21,6 +21,14 @@ type Options struct {
 
 	Checks []Check    // rules of one's own
 	Faults []OwnFault // kinds of faults of one's own, which the plan may then hold
+
+	// Panics lets runtime errors propagate, for example to a debugger. By default they fail the run as "crash".
+	Panics bool
+
+	// Monitor lets a watchdog detect an endless loop, which the simulator can't do because it has no clock. If set, it
+	// is called on the run's goroutine when a run starts. The run then calls progress with each event's number before
+	// that event, and with 0 before it checks the history. Finally it calls end.
+	Monitor func(p Plan) (progress func(event uint64), end func())
 }
 
 // Run turns a plan into a verdict; nothing else goes in.
@@ -28,17 +36,24 @@ func Run(p Plan) Result { return RunWith(p, Options{}) }
 
 // RunWith is Run, watched.
 func RunWith(p Plan, o Options) Result {
-	w := o.newWorld(p)
-	w.Live()
-	return w.Result()
+	c := o.config()
+	if o.Monitor != nil {
+		progress, end := o.Monitor(p)
+		defer end()
+		c.Progress = progress
+	}
+	return world.Run(p, c)
 }
 
 // Record is Run for a plan so long that its history does not fit into memory: the history goes to a
 // file, and whoever has that file judges it. Everything else is checked as in Run.
 func Record(p Plan, file io.Writer) Result { return Options{}.newWorld(p).Record(file) }
 
-func (o Options) newWorld(p Plan) *world.World {
-	return world.New(p, world.Config{Features: o.features(), Tape: o.Tape, Until: o.Until, Events: o.Events, Codec: o.Codec, Without: o.Without, Checks: o.Checks})
+func (o Options) newWorld(p Plan) *world.World { return world.New(p, o.config()) }
+
+func (o Options) config() world.Config {
+	return world.Config{Features: o.features(), Tape: o.Tape, Until: o.Until, Events: o.Events, Codec: o.Codec,
+		Without: o.Without, Checks: o.Checks, Panics: o.Panics}
 }
 
 func (o Options) features() []world.Feature {

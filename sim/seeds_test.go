@@ -29,7 +29,7 @@ var (
 	twinFlag    = flag.Bool("twin", false, "run every world twice, and fail if the two runs differ")
 	logFlag     = flag.String("log", "", "with -seed or -plan: write one line for each event to this file")
 	htmlFlag    = flag.String("html", "", "with -seed or -plan: write a picture of the run to this file")
-	untilFlag   = flag.Uint64("until", 0, "with -seed or -plan: stop after this event, and print the state of each server and client")
+	untilFlag   = flag.Uint64("until", 0, "with -seed or -plan: print the state of each server and client after this event, or before it if it fails")
 	shrinkFlag  = flag.Bool("shrink", false, "with -seed or -plan: reduce a failing world to what the failure needs")
 	saveFlag    = flag.Bool("save", false, "with -shrink: save the small plan in testdata/regress, where TestRegressions runs it")
 	fileFlag    = flag.String("history", "",
@@ -57,7 +57,10 @@ func TestMain(m *testing.M) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(800)
 	}
-	os.Exit(m.Run())
+	stopWatchdog := runs.Start()
+	code := m.Run()
+	stopWatchdog()
+	os.Exit(code)
 }
 
 // TestPlan runs the plan of -plan.
@@ -67,7 +70,7 @@ func TestPlan(t *testing.T) {
 	if *planFlag == "" {
 		return
 	}
-	r := runPlan(t, readPlan(t, findPlan(*planFlag)))
+	r := runPlan(t, "-plan="+*planFlag, readPlan(t, findPlan(*planFlag)))
 	show(t, "-plan="+*planFlag, &r)
 	judge(t, "-plan="+*planFlag, &r)
 }
@@ -85,7 +88,7 @@ func runPlans(t *testing.T, pattern string) {
 		t.Fatalf("no plan matches %s: %v", pattern, err)
 	}
 	for _, name := range names {
-		r := Run(readPlan(t, name))
+		r := RunWith(readPlan(t, name), watched(Options{}, "-plan="+name))
 		judge(t, "-plan="+name, &r)
 	}
 }
@@ -121,7 +124,7 @@ func TestSeeds(t *testing.T) {
 		if *seedFlag+*seedsFlag == "" {
 			r = runSeed(seed, profile)
 		} else {
-			r = runPlan(t, Generate(seed, profile))
+			r = runPlan(t, seedFlags(seed, profile), Generate(seed, profile))
 		}
 		if r.Vacuous {
 			vacuous++
@@ -176,10 +179,11 @@ var ran [61]struct {
 
 // runSeed is Run for the plan of a seed. What it gives is not to be changed.
 func runSeed(seed uint64, profile Profile) Result {
+	o := watched(Options{}, seedFlags(seed, profile))
 	if profile != Lite || seed >= uint64(len(ran)) {
-		return Run(Generate(seed, profile))
+		return RunWith(Generate(seed, profile), o)
 	}
-	ran[seed].Do(func() { ran[seed].Result = Run(Generate(seed, profile)) })
+	ran[seed].Do(func() { ran[seed].Result = RunWith(Generate(seed, profile), o) })
 	return ran[seed].Result
 }
 

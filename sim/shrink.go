@@ -27,7 +27,7 @@ type Trial struct {
 // Run runs a trial. Whatever happens inside is a result.
 func (t Trial) Run() Result {
 	t.Options.Events = t.Events
-	return t.Options.newWorld(t.Plan).Try()
+	return RunWith(t.Plan, t.Options)
 }
 
 // Shrink looks for the smallest plan that fails as the given one does. It is the same search every

@@ -60,7 +60,8 @@ func TestOldReleaseKeepsItsLevelUntilTheUpgrade(t *testing.T) {
 			t.Fatal(err)
 		}
 		w := Options{}.newWorld(p)
-		r := w.Try()
+		w.Live()
+		r := w.Result()
 		inChaos := r.Stats.Marks[raisedInChaos] > 0
 		if r.Failure != nil || w.Checks.Level() != want || inChaos != (upgrade != "") {
 			t.Errorf("with %q: level %d, want %d; raised during the chaos: %t; %v",

@@ -49,6 +49,10 @@ func (c *crashes) run(ctx context.Context) error {
 	if c.plan == "" {
 		p = c.apply(sim.Short(sim.SeedOf(c.seed)))
 	}
+	// Listing the crash points runs the plan without protection from panics and endless loops.
+	if r := c.world(p, sim.Options{}); r.Failure != nil && len(r.Failure.Stack) > 0 {
+		return c.found(&r)
+	}
 	points, worlds := append(sim.Points(p), sim.ClientPoints(p)...), 0
 	for _, at := range points {
 		for _, q := range at.Deaths(p, sim.Span(c.down)) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"iter"
 	"os"
 	"runtime"
 	"strings"
@@ -112,7 +113,7 @@ func (c *fleet) run(ctx context.Context) error {
 	c.stdio.out = line.Above(c.stdio.out)
 	voice := c.voice(t)
 	if !c.blind {
-		t.Canary = c.canary()
+		t.Canary, _ = await(ctx, func() (string, error) { return c.canary(), nil }) // t.close notes an interruption
 	}
 	var failed error
 	start := time.Now()
@@ -149,11 +150,11 @@ func (c *fleet) run(ctx context.Context) error {
 	return nil
 }
 
-// shrinkAll makes the first of each kind of failure small. What is no verdict, and what two runs show
-// only together, stays as it is.
+// shrinkAll makes the first of each kind of failure small. It skips runs that exceeded their budget, and
+// failures that take several runs to show.
 func (c *fleet) shrinkAll(ctx context.Context, t *tally, voice *voice) error {
 	for _, f := range t.Failures {
-		if f.Checker == crash || f.Checker == budget || f.Checker == twin || f.Checker == failover || len(c.noCheckers) > 0 || ctx.Err() != nil {
+		if f.Checker == budget || f.Checker == twin || f.Checker == failover || len(c.noCheckers) > 0 || ctx.Err() != nil {
 			continue
 		}
 		s := shrink(ctx, f.pinned, c.jobs, c.most)
@@ -181,7 +182,7 @@ func (c *fleet) keepSmall(f *failure, s *sim.Shrunk) error {
 	}
 	told := sim.Case{Tape: &sim.Tape{}, Was: s, Repro: c.repro(&s.Now.Plan, f.SmallPlan), Build: build()}
 	told.Result = guarded(s.Now.Plan, sim.Options{Tape: told.Tape})
-	sim.Options{}.AskPorcupine(&told)
+	askPorcupine(&told)
 	return writeFile(base+".html", func(w io.Writer) error { return sim.WriteReport(w, &told) })
 }
 
@@ -245,9 +246,11 @@ func (c *conditions) try(order int, seed uint64) outcome {
 }
 
 // outcomes runs all worlds, some at a time, and gives what became of them in the order of the seeds.
-// When the caller has heard enough, or ctx ends, no further world begins.
+// When the caller has heard enough, or ctx ends, no further world begins. It doesn't wait for
+// runs in progress after ctx ends, because they may be stuck.
 func (c *fleet) outcomes(ctx context.Context) func(yield func(outcome) bool) {
 	return func(yield func(outcome) bool) {
+		interrupted := ctx.Done()
 		ctx, cancel := context.WithCancel(ctx)
 		type task struct {
 			order int
@@ -271,7 +274,11 @@ func (c *fleet) outcomes(ctx context.Context) func(yield func(outcome) bool) {
 			workers.Go(func() {
 				for t := range tasks {
 					o := c.try(t.order, t.seed)
-					done <- o
+					select {
+					case done <- o:
+					case <-interrupted:
+						return
+					}
 					if c.first && o.failure != nil { // nobody will ask for a later world
 						return
 					}
@@ -282,15 +289,32 @@ func (c *fleet) outcomes(ctx context.Context) func(yield func(outcome) bool) {
 			workers.Wait()
 			close(done)
 		}()
-		inOrder(done, yield)
+		finished := receiveUntil(interrupted, done)
+		inOrder(finished, yield)
 		cancel()
-		for range done { // worlds under way end by themselves
+		for range finished { // worlds under way end by themselves
+		}
+	}
+}
+
+// receiveUntil yields the outcomes from done until done or interrupted is closed.
+func receiveUntil(interrupted <-chan struct{}, done <-chan outcome) iter.Seq[outcome] {
+	return func(yield func(outcome) bool) {
+		for {
+			select {
+			case o, ok := <-done:
+				if !ok || !yield(o) {
+					return
+				}
+			case <-interrupted:
+				return
+			}
 		}
 	}
 }
 
 // inOrder gives outcomes on in the order of their seeds, until nobody wants more.
-func inOrder(done <-chan outcome, yield func(outcome) bool) {
+func inOrder(done iter.Seq[outcome], yield func(outcome) bool) {
 	waiting, next := map[int]outcome{}, 0
 	for o := range done {
 		waiting[o.order] = o

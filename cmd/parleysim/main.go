@@ -32,7 +32,11 @@ func init() {
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second Ctrl+C ends at once
-	os.Exit(run(ctx, os.Args[1:], stdio{os.Stdin, os.Stdout, os.Stderr}))
+	stopWatchdog := runs.Start()
+	code := run(ctx, os.Args[1:], stdio{os.Stdin, os.Stdout, os.Stderr})
+	stopWatchdog()
+	fmt.Fprint(os.Stderr, runs.Stalled())
+	os.Exit(code)
 }
 
 // stdio is where a command reads and writes.
@@ -115,7 +119,8 @@ faults, such as crashes and packet loss, and checks that Parley's guarantees sti
 Each simulation run (called a "world" in the output) follows a plan that lists the servers, faults
 and client operations. Plans are generated from seeds, and the same seed always produces the same
 run. Checkers examine every step. If an invariant is violated, the run fails and prints a short
-failure report.
+failure report. A panic is reported in the same way. If a run is stuck in an endless loop, the
+program prints its seed and stack, and exits with code 1.
 
   parleysim play                    watch a cluster in your browser and try to break it
   parleysim run --seed=4711         run one simulation
@@ -142,8 +147,9 @@ For more information, see docs/internals/simulator.md.`,
 	root.SetOut(io.out)
 	root.SetErr(io.err)
 	root.SetFlagErrorFunc(flagError)
-	root.AddCommand(newRun(io), newPlay(io), newFleet(io), newReplay(io), newShrink(io), newReport(io), newMutants(io),
-		newGuards(io), newExplore(io), newCrashes(io), newConditions(io))
+	root.AddCommand(newRun(io), newPlay(io), newFleet(io), interruptible(newReplay(io)), newShrink(io),
+		newReport(io), newMutants(io), newGuards(io), interruptible(newExplore(io)), interruptible(newCrashes(io)),
+		newConditions(io))
 	for _, c := range root.Commands() {
 		if c.Args == nil {
 			c.Args = noArgs

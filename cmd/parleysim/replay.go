@@ -24,7 +24,8 @@ func newReplay(s stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "replay --plan=FILE|--seed=SEED|--diary=FILE", Short: "Replay a simulation up to an event, or replay a real server's inputs",
 		Long: `Replay a simulation. With --until=N, the command stops after event N and prints the state of every
-server and client. The last line of a failure report shows the number of the failing event.
+server and client. The last line of a failure report shows the number of the failing event. If you
+pass that number, the command prints the state just before the failure.
 
 With --diary, it reads an input log recorded by parleyd serve --diary, feeds those inputs to the
 server code, and stops at the first output that differs from the recording.`,
@@ -57,11 +58,14 @@ func (c *replayCommand) run() error {
 		}
 	}
 	switch r := &told.Result; {
-	case r.Stopped != "":
+	case r.Stopped != "" && r.Failure == nil:
 		fmt.Fprint(c.out, named(c.out, r.Stopped))
 	case r.Failure != nil:
-		sim.Options{}.AskPorcupine(&told)
+		askPorcupine(&told)
 		printCard(c.out, &told)
+		if r.Stopped != "" {
+			fmt.Fprint(c.out, "\n", named(c.out, r.Stopped))
+		}
 		return said(exitNo)
 	case c.until > r.Stats.Events:
 		return usage("--until=%d: the world ends after %d events", c.until, r.Stats.Events)

@@ -1,14 +1,17 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
-	"runtime/debug"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/revision"
 	"parley/sim"
 )
 
@@ -17,7 +20,7 @@ type runCommand struct {
 	stdio
 	conditions
 	seed, plan, save string
-	panics           bool
+	panics, shrink   bool
 }
 
 func newRun(io stdio) *cobra.Command {
@@ -29,38 +32,54 @@ it describes what happened, which parts of the plan had no effect, and what beca
 When the output is piped, it prints one line of statistics. To visualize a run, use report or play.
 
 A seed is a number or any text, such as a commit ID. A plan is an editable JSON file, which you can
-get from run --save, shrink or fleet --out.`,
+get from run --save, shrink or fleet --out.
+
+With --shrink, a failing run is reduced to a minimal plan first, as by parleysim shrink.`,
 		Example: `  parleysim run --seed=4711 --save=plan.json
   parleysim run --plan=plan.json`,
-		RunE: func(*cobra.Command, []string) error { return c.run() },
+		RunE: func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
 	}
 	f := cmd.Flags()
 	c.flags(f, string(sim.Lite))
 	f.StringVar(&c.seed, "seed", "", seedHelp)
 	f.StringVar(&c.plan, "plan", "", planHelp)
 	f.StringVar(&c.save, "save", "", "write the plan to `FILE`, naming the server or client that each fault hit")
-	f.BoolVar(&c.panics, "panics", false, "do not catch runtime errors, so that Go prints their stack trace")
+	f.BoolVar(&c.panics, "panics", false, "crash on a runtime error with Go's full stack trace instead of a report")
+	f.BoolVar(&c.shrink, "shrink", false, "if the run fails, reduce it to a minimal plan and report that plan")
 	return cmd
 }
 
-func (c *runCommand) run() error {
-	p, err := c.chosen(c.stdio, c.seed, c.plan)
+func (c *runCommand) run(ctx context.Context) error {
+	if c.shrink && (len(c.noCheckers) > 0 || c.only != "" || c.twin) {
+		return usage("--shrink cannot be combined with --no-checker, --only-checker or --twin")
+	}
+	r, err := await(ctx, func() (sim.Result, error) {
+		p, err := c.chosen(c.stdio, c.seed, c.plan)
+		if err != nil {
+			return sim.Result{}, err
+		}
+		return c.world(p, sim.Options{Panics: c.panics}), nil
+	})
 	if err != nil {
 		return err
 	}
-	var r sim.Result
-	if c.panics {
-		r = sim.RunWith(p, sim.Options{Without: c.noCheckers})
-	} else {
-		r = c.world(p, sim.Options{})
-	}
+	p := r.Plan
 	if c.save != "" {
 		if err := writePlan(c.save, &r.Pinned); err != nil {
 			return err
 		}
 	}
+	// Shrinking doesn't use the wire codec, so it can't reproduce a codec's failure.
+	if r.Failure != nil && c.shrink && r.Failure.Checker != "codec" {
+		shrinker := shrinkCommand{stdio: c.stdio, conditions: c.conditions, plan: c.plan, jobs: runtime.GOMAXPROCS(0)}
+		return shrinker.shrinkPlan(ctx, p)
+	}
 	if r.Failure != nil {
-		printCard(c.out, c.caseOf(&r, c.repro(&p, c.plan)))
+		failed, err := await(ctx, func() (*sim.Case, error) { return c.caseOf(&r, c.repro(&p, c.plan)), nil })
+		if err != nil {
+			return err
+		}
+		printCard(c.out, failed)
 		return said(exitNo)
 	}
 	if isTerminal(c.out) {
@@ -127,25 +146,13 @@ func (c *conditions) repro(p *sim.Plan, file string) string {
 // caseOf runs a world that has failed once more, with a tape, so that a card can explain it.
 func (c *conditions) caseOf(r *sim.Result, repro string) *sim.Case {
 	told := sim.Case{Result: *r, Repro: repro, Build: build()}
-	if f := r.Failure.Checker; f != crash && f != twin {
+	if r.Failure.Checker != twin {
 		told.Tape = &sim.Tape{}
 		told.Result = guarded(r.Plan, sim.Options{Tape: told.Tape, Without: c.noCheckers})
-		sim.Options{}.AskPorcupine(&told)
+		askPorcupine(&told)
 	}
 	return &told
 }
 
-// build says which program this is.
-func build() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return ""
-	}
-	text := info.GoVersion
-	for _, s := range info.Settings {
-		if s.Key == "vcs.revision" && len(s.Value) > 12 {
-			text = "commit " + s.Value[:12] + " " + text
-		}
-	}
-	return text
-}
+// build returns this program's commit and Go version.
+var build = sync.OnceValue(revision.Describe)

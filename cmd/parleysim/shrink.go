@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -88,31 +89,46 @@ func (c *shrinkCommand) run(ctx context.Context, small bool) error {
 	if len(c.noCheckers) > 0 || c.twin {
 		return usage("--no-checker and --twin mean nothing here")
 	}
-	p, err := c.chosen(c.stdio, c.seed, c.plan)
+	p, err := await(ctx, func() (sim.Plan, error) { return c.chosen(c.stdio, c.seed, c.plan) })
 	if err != nil {
 		return err
 	}
-	told := sim.Case{Tape: &sim.Tape{}, Repro: c.repro(&p, c.plan), Report: c.html, Log: c.log, Build: build()}
 	if small {
-		s := shrink(ctx, p, c.jobs, c.most)
-		if s.Signature == "" {
-			return fmt.Errorf("nothing is wrong in this world: %s", s.Was.String())
-		}
-		told.Was, p = &s, s.Now.Plan
-		if c.out == "" && !c.json {
-			name, _ := s.Keep()
-			c.out = filepath.Join(os.TempDir(), name)
-		}
-		if c.out != "" {
-			if err := os.WriteFile(c.out, p.Encode(), 0o666); err != nil {
-				return fmt.Errorf("write the plan: %w", err)
-			}
-			told.Repro = c.repro(&p, c.out)
+		return c.shrinkPlan(ctx, p)
+	}
+	told, err := await(ctx, func() (*sim.Case, error) { return c.record(p, c.plan), nil })
+	if err != nil {
+		return err
+	}
+	return c.tell(told)
+}
+
+// shrinkPlan minimises a failing plan, saves the result and prints its report.
+func (c *shrinkCommand) shrinkPlan(ctx context.Context, p sim.Plan) error {
+	s := shrink(ctx, p, c.jobs, c.most)
+	if s.Signature == "" {
+		return cmp.Or(ctx.Err(), fmt.Errorf("nothing is wrong in this world: %s", s.Was.String()))
+	}
+	if c.out == "" && !c.json {
+		name, _ := s.Keep()
+		c.out = filepath.Join(os.TempDir(), name)
+	}
+	if c.out != "" {
+		if err := os.WriteFile(c.out, s.Now.Plan.Encode(), 0o666); err != nil {
+			return fmt.Errorf("write the plan: %w", err)
 		}
 	}
+	told := c.record(s.Now.Plan, cmp.Or(c.out, c.plan))
+	told.Was = &s
+	return c.tell(told)
+}
+
+// record runs a plan for a report. file is where the plan is saved, or "" if its seed generates it.
+func (c *shrinkCommand) record(p sim.Plan, file string) *sim.Case {
+	told := &sim.Case{Tape: &sim.Tape{}, Repro: c.repro(&p, file), Report: c.html, Log: c.log, Build: build()}
 	told.Result = guarded(p, sim.Options{Tape: told.Tape})
-	sim.Options{}.AskPorcupine(&told)
-	return c.tell(&told)
+	askPorcupine(told)
+	return told
 }
 
 // tell writes the files that are wanted, and prints the card.
@@ -179,7 +195,7 @@ func (c *shrinkCommand) sizes(s *sim.Shrunk) error {
 
 // shrink makes a plan small on so many cores.
 func shrink(ctx context.Context, p sim.Plan, jobs, most int) sim.Shrunk {
-	return sim.Shrink(sim.ShrinkOptions{Plan: p, Most: most, Try: func(trials []sim.Trial, good func(sim.Result) bool) []sim.Result {
+	return sim.Shrink(sim.ShrinkOptions{Plan: p, Most: most, Options: watched(sim.Options{}), Try: func(trials []sim.Trial, good func(sim.Result) bool) []sim.Result {
 		return tryAll(ctx, trials, good, jobs)
 	}})
 }
@@ -201,8 +217,11 @@ func tryAll(ctx context.Context, trials []sim.Trial, good func(sim.Result) bool,
 			}
 		})
 	}
-	workers.Wait()
-	if ctx.Err() != nil {
+	_, err := await(ctx, func() (any, error) {
+		workers.Wait()
+		return nil, ctx.Err()
+	})
+	if err != nil {
 		return nil
 	}
 	return results

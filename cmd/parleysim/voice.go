@@ -142,7 +142,7 @@ func (v *voice) shrunk(f *failure, s *sim.Shrunk) {
 	}
 	told := sim.Case{Tape: &sim.Tape{}, Was: s, Repro: repro, Build: build()}
 	told.Result = guarded(s.Now.Plan, sim.Options{Tape: told.Tape})
-	sim.Options{}.AskPorcupine(&told)
+	askPorcupine(&told)
 	printCard(v.out, &told)
 }
 

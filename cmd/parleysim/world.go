@@ -123,16 +123,8 @@ func throughTheWire(m *replica.PeerMessage) (*replica.PeerMessage, error) {
 	return wire.DecodePeer(&arrived)
 }
 
-// guarded runs a plan. What the runtime refuses, an index out of range for example, is a failure of
-// this world and does not end the others; its stack is shown by parleysim run --panics.
-func guarded(p sim.Plan, o sim.Options) (r sim.Result) {
-	defer func() {
-		if broken := recover(); broken != nil {
-			r = sim.Result{Plan: p, Pinned: p, Failure: &sim.Failure{Checker: crash, Rule: fmt.Sprint(broken), Text: fmt.Sprint(broken)}}
-		}
-	}()
-	return sim.RunWith(p, o)
-}
+// guarded runs a plan under the watchdog.
+func guarded(p sim.Plan, o sim.Options) sim.Result { return sim.RunWith(p, watched(o)) }
 
 // What no checker says. The first two are no verdicts: what ends so says nothing about what is checked.
 const (

@@ -65,6 +65,8 @@ var rooms = []room{
 	{name: "internal/latency"},
 	{name: "internal/longtask"},
 	{name: "internal/onpanic"},
+	{name: "internal/revision"},
+	{name: "internal/watchdog"},
 	{name: "internal/textfile"},
 	{name: "internal/policy", tests: "internal/refpage"},
 	{name: "internal/refpage"},
@@ -112,6 +114,7 @@ var rooms = []room{
 
 	// Each package of the simulator imports only those that stand above it here. Checkers cannot reach the world.
 	{name: "internal/simnames", std: coreStd + " regexp"},
+	{name: "sim/internal/callers", std: simStd + " runtime"},
 	{name: "sim/internal/timing", std: simStd},
 	{name: "sim/plan", ours: inSim("timing") + "core/chat core/raft internal/textfile", std: simStd},
 	{name: "sim/internal/describe", ours: machines + " sim/internal/timing " + judge, std: simStd + " reflect"},
@@ -125,10 +128,10 @@ var rooms = []room{
 	{name: "sim/internal/chatfuzz", ours: ofSim("chatmodel proofs valuereuse"), std: simStd},
 	{name: "sim/internal/check", ours: ofSim("timing describe disk view coverage tape chatmodel proofs") + judge, std: simStd, tests: inSim("world workload simtest")},
 	{name: "sim/internal/result", ours: ofSim("tape check") + judge, std: simStd},
-	{name: "sim/internal/restores", ours: ofSim("describe disk"), std: simStd},
+	{name: "sim/internal/restores", ours: ofSim("callers describe disk"), std: simStd},
 	{name: "sim/internal/load", ours: ofSim("disk tape check result") + "internal/webfailover", std: simStd},
 	{name: "sim/internal/world", ours: ofSim("load restores timing describe disk view coverage tape chatfuzz chatmodel proofs "+
-		"valuereuse check result") + "core/successor core/watch " + judge, std: simStd, tests: inSim("workload simtest")},
+		"valuereuse callers check result") + "core/successor core/watch " + judge, std: simStd, tests: inSim("workload simtest")},
 	{name: "sim/internal/workload", ours: ofSim("timing describe coverage chatmodel chatfuzz check world"), std: simStd},
 	{name: "sim/internal/simtest", ours: ofSim("result world workload"), std: simStd},
 	{name: "sim/internal/shrink", ours: ofSim("describe tape result"), std: simStd, tests: inSim("world simtest")},
@@ -136,7 +139,7 @@ var rooms = []room{
 		tests: inSim("world simtest")},
 	{name: "sim", ours: ofSim("timing disk coverage tape check result world workload shrink report") + judge, std: simStd,
 		// The wire is a codec of packets that tests plug in.
-		tests: "internal/simnames " + inSim("chatmodel chatfuzz describe") + "realnet/wire google.golang.org/protobuf " + rapid},
+		tests: "internal/revision internal/simnames internal/watchdog " + inSim("chatmodel chatfuzz describe") + "realnet/wire google.golang.org/protobuf " + rapid},
 	{name: "sim/internal/rollbacks", ours: ofSim("disk"), std: coreStd},
 	{name: "sim/internal/bootstrapsearch", ours: "internal/bootstrap", std: coreStd},
 	{name: "sim/explore", ours: "core/raft sim/internal/rollbacks", std: coreStd},
@@ -379,7 +382,7 @@ var rooms = []room{
 	{name: "cmd/parleysim/internal/challenge"},
 	{name: "cmd/parleysim/internal/player", ours: "sim"},
 	{name: "cmd/parleysim", ours: "cmd/internal/suggest linearizability/crosscheck core/chat core/raft core/replica core/row realnet/diary " +
-		"realnet/wire sim sim/explore realnet/progress cmd/parleysim/internal/challenge internal/simnames",
+		"realnet/wire sim sim/explore realnet/progress cmd/parleysim/internal/challenge internal/revision internal/simnames internal/watchdog",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf",
 		tests:   "cmd/internal/hinttest core/chat core/raft " + chromedp},
 	{name: "cmd/parleybench/internal/aged", ours: "cmd/internal/slacktest cmd/parleybench/gauge core/chat core/replica " +

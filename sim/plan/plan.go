@@ -39,6 +39,10 @@ type Plan struct {
 	Faults   []Fault    `json:"faults"`
 	Ops      []Op       `json:"ops"` // each client performs its operations in this order
 
+	// RandomSeed, if set, replaces Seed as the source of the run's random values. Shrinking sets it when other random
+	// values allow a smaller plan, so that Seed still names the original run.
+	RandomSeed *uint64 `json:"random_seed,omitempty"`
+
 	// Still disables random link and disk behaviour. Packets and saves take the minimum time, and only the packets
 	// listed in Deviations are lost, duplicated or delayed.
 	Still      bool        `json:"still,omitempty"`
@@ -140,6 +144,14 @@ type Knobs struct {
 	// StallAfter is the save latency at which a server stops serving. If it is 0, the server exits and restarts
 	// instead.
 	StallAfter Span `json:"stall_after,omitempty"`
+}
+
+// DiceOf returns the source of the random values with which a plan runs.
+func DiceOf(p *Plan) Dice {
+	if p.RandomSeed != nil {
+		return Dice(*p.RandomSeed)
+	}
+	return Dice(p.Seed)
 }
 
 // Op is one operation in a client's script. It starts when the previous one has finished.

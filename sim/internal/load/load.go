@@ -117,7 +117,7 @@ func (c *Cluster) newID() uint64 {
 }
 
 func (c *Cluster) roll(purpose plan.Purpose, actor int) *plan.Roll {
-	return plan.Dice(c.plan.Seed).Roll(purpose, uint64(actor))
+	return plan.DiceOf(c.plan).Roll(purpose, uint64(actor))
 }
 
 func (c *Cluster) narrate(format string, args ...any) {

@@ -58,6 +58,7 @@ func Card(c *Case) string {
 	c.faultCount(top.line)
 	top.line("want", "%s", check.Demand(f.Checker))
 	c.details(top.line, rest)
+	top.lines = append(top.lines, sourceLines(f)...)
 	if c.Tape != nil && c.stuck() {
 		for _, text := range c.repeatedMessages() {
 			top.line("again", "%s", text)
@@ -67,7 +68,7 @@ func Card(c *Case) string {
 	most := cardLines - len(end)
 	top.lastLines("before", c.earlier(), most)
 	past := f.Past
-	if len(f.Log) > 0 {
+	if len(f.Log) > 0 && c.Was == nil { // the whole log would make a shrunk report longer than the original
 		past = append([]string{"the whole log; * marks the entries about what the failure names"}, f.Log...)
 		most += len(past)
 	}
@@ -86,11 +87,6 @@ func (c *Case) cardEnd(withImpact bool) []string {
 	}
 	if withImpact {
 		c.writeClientImpact(end.line)
-	}
-	if c.Was != nil {
-		for _, o := range c.Was.Others[:min(3, len(c.Was.Others))] {
-			end.line("also", "%s", o.Signature())
-		}
 	}
 	if c.Report != "" {
 		end.lines = append(end.lines, verbatimLine("report", c.Report))
@@ -148,7 +144,7 @@ func (c *Case) headline() (string, []string) {
 	for i := range rest {
 		rest[i] = c.withNames(rest[i])
 	}
-	return c.withNames(head), rest
+	return c.withNames(head), append(rest, sourceLines(c.Result.Failure)...)
 }
 
 // rawHeadline is like headline, but keeps the IDs instead of replacing them with users' names.

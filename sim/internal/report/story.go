@@ -54,7 +54,7 @@ const storyLines = 8
 
 // Story returns the most relevant steps that led to the failure, in chronological order.
 func (c *Case) Story() []Line {
-	if c.Tape == nil { // a run that panicked has no recording
+	if c.Tape == nil {
 		return nil
 	}
 	t := c.Tape

@@ -19,6 +19,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/sim/internal/callers"
 	"parley/sim/plan"
 )
 
@@ -28,6 +29,8 @@ type Result struct {
 	Story   []string    // for a failure, the cluster events and the affected device's last events
 	Marks   []plan.Mark // the coverage points reached, without duplicates
 	Events  uint64
+	Source  string   // the file and line of the violated rule
+	Stack   []string // the stack, if the failure is a violated invariant
 }
 
 // Run runs the scenario for a seed.
@@ -92,6 +95,9 @@ func play(seed uint64, narrate bool) (r Result) {
 		switch broken := recover().(type) {
 		case nil:
 		case string:
+			if s.Failure == "" {
+				s.Stack = callers.PanicStack()
+			}
 			s.fail(nil, "an invariant is broken: %s", broken)
 		default:
 			panic(broken)
@@ -332,6 +338,7 @@ func (s *scenario) fail(who *device, format string, args ...any) {
 	if s.Failure != "" {
 		return
 	}
+	s.Source = callers.Rule()
 	s.Failure = strings.TrimSpace(fmt.Sprintf(format, args...))
 	own := 0
 	for _, l := range slices.Backward(s.lines) {

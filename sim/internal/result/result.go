@@ -26,7 +26,7 @@ type Result struct {
 	Vacuous bool     // the judge saw too little that it has a model for; Report.Stats says how much
 	LowUse  bool     // less than a fifth of what was tried was answered before all healed
 	Failure *Failure // nil: nothing was found
-	Stopped string   // at Options.Until: the state of everybody
+	Stopped string   // the state after the event Options.Until, or before it if that event caused Failure
 
 	Story []string // of a plan with a Load: its faults and elections, and how long pages were away
 
@@ -51,6 +51,9 @@ type Failure struct {
 	Entries []string // what the committed entries hold that Text is about
 	Past    []string // what has happened to the accounts, devices, rooms and other things that Text names, the oldest first
 	Log     []string // the whole committed log, if it is short. A star marks the entries of Entries and Past
+
+	Source string   // the file and line that reported the failure; empty if unknown
+	Stack  []string // if the run panicked, the file, line and function of each call, innermost first
 }
 
 func (f *Failure) Error() string {

@@ -109,7 +109,7 @@ const maxDeviations = 12
 // explicit faults, then every delay above the minimum. A long list explains nothing, so in that case the plan stays
 // random.
 func (s *shrinker) removeRandomness() {
-	if s.plan().Still || s.out.Now.Failure.Checker == "crash" { // a panic leaves no recording
+	if s.plan().Still {
 		return
 	}
 	before := s.out.Now

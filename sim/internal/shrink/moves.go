@@ -20,7 +20,7 @@ func (s *shrinker) thinMoves() {
 
 // listMoves records the run's moves in the plan, and reports whether there are any.
 func (s *shrinker) listMoves() bool {
-	if s.over || s.out.Now.Failure.Checker == "crash" { // a panic leaves no recording
+	if s.over {
 		return false
 	}
 	s.reset(func(p *plan.Plan) { p.Moves = s.o.Record(*p).Moves })

@@ -136,7 +136,7 @@ func reseeded(plans ...plan.Plan) []plan.Plan {
 	var out []plan.Plan
 	for seed := range uint64(reseeds) {
 		for _, p := range plans {
-			p.Seed = seed
+			p.RandomSeed = &seed
 			out = append(out, p)
 		}
 	}

@@ -96,6 +96,7 @@ func TestRollbackStaysLimitedToAMinority(t *testing.T) {
 		}
 		return out
 	}
+	s.Record = func(plan.Plan) *tape.Tape { return &tape.Tape{} }
 	if shrunk := s.Run().Now.Plan; shrunk.Knobs.SurveyWait == 0 || shrunk.Voters != 1 {
 		t.Errorf("want one voter and a survey:\n%s", shrunk.Encode())
 	}

@@ -53,5 +53,7 @@ func (w *World) playRoughRestores(seed uint64) {
 		f.Entries = nil
 		f.Past = nil
 		f.State = r.Story
+		f.Source = r.Source
+		f.Stack = r.Stack
 	}
 }

@@ -27,6 +27,7 @@ func (w *World) newLoad() *load.Cluster {
 func (w *World) loadResult() result.Result {
 	r := result.Result{Plan: w.Plan, Pinned: w.Plan, Trace: uint64(w.trace), Stats: w.statistics(), Failure: w.failure}
 	r.Pinned.Faults = w.pinned
+	r.Stopped = w.stateBeforeFailure
 	r.Stats.Elections = w.stats.Elections
 	r.History = &lin.History{Meta: w.meta()}
 	r.Story = append(w.loadCluster.Story(), w.loadCluster.State()...)

@@ -134,6 +134,15 @@ func eventBudget(p *plan.Plan) uint64 {
 }
 
 func (w *World) step() {
+	if w.stats.Events+1 == w.until {
+		w.stepAndStop()
+	} else {
+		w.execute()
+	}
+}
+
+// execute processes the next event.
+func (w *World) execute() {
 	at, e := w.queue.pop()
 	w.now = at
 	w.stats.Events++
@@ -143,10 +152,8 @@ func (w *World) step() {
 	}
 	w.trace.event(w.now, e.name, e.who)
 	w.beginStep(e.name, e.cause)
+	w.reportProgress(w.stats.Events)
 	e.do()
-	if w.stats.Events == w.until {
-		w.fail(stopped, "")
-	}
 }
 
 // beginStep starts a step of the tape, if there is one.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"parley/core/chat"
@@ -16,19 +17,9 @@ import (
 	"parley/sim/plan"
 )
 
-// Live runs all four phases: faults, liveness, convergence and the epilogue. A panic with a string is a violated
-// product invariant, and becomes the run's failure. Other panics propagate, so that their stack is shown.
+// Live runs all four phases: faults, liveness, convergence and the epilogue. A panic becomes the run's failure.
 func (w *World) Live() {
-	defer func() {
-		switch broken := recover().(type) {
-		case nil:
-		case string:
-			w.checkPanickedServer()
-			w.fail("invariant", "%s", broken)
-		default:
-			panic(broken)
-		}
-	}()
+	defer w.catchPanic()
 	defer w.outliner.endStep()
 	w.outliner.phase("chaos")
 	if w.loadCluster != nil {
@@ -49,10 +40,7 @@ func (w *World) Live() {
 // it.
 func (w *World) Record(file io.Writer) result.Result {
 	w.history.out = lin.NewEncoder(file, w.meta())
-	w.runUntil(time.Duration(w.Plan.Chaos), func() bool {
-		return !slices.ContainsFunc(w.Clients, func(c *Client) bool { return !c.finished })
-	})
-	w.recover()
+	w.runScripts()
 	w.close()
 	w.history.write(w.history.written + len(w.history.h.Events))
 	if err := w.history.err; err != nil {
@@ -61,16 +49,13 @@ func (w *World) Record(file io.Writer) result.Result {
 	return result.Result{Plan: w.Plan, Trace: uint64(w.trace), Stats: w.statistics(), Failure: w.failure}
 }
 
-// Try executes the run and returns its result. Any panic becomes a failure.
-func (w *World) Try() (r result.Result) {
-	defer func() {
-		if broken := recover(); broken != nil {
-			w.fail("crash", "%v", broken)
-			r = result.Result{Plan: w.Plan, Pinned: w.Plan, Stats: w.statistics(), Failure: w.failure}
-		}
-	}()
-	w.Live()
-	return w.Result()
+// runScripts runs until the clients have finished their scripts, and then lets the cluster converge.
+func (w *World) runScripts() {
+	defer w.catchPanic()
+	w.runUntil(time.Duration(w.Plan.Chaos), func() bool {
+		return !slices.ContainsFunc(w.Clients, func(c *Client) bool { return !c.finished })
+	})
+	w.recover()
 }
 
 // statistics returns the run's statistics so far.
@@ -91,8 +76,9 @@ func (w *World) Result() result.Result {
 	if w.loadCluster != nil {
 		return w.loadResult()
 	}
+	w.reportProgress(0)
 	w.trace.end(w)
-	r := result.Result{Plan: w.Plan, Pinned: w.Plan, Trace: uint64(w.trace)}
+	r := result.Result{Plan: w.Plan, Pinned: w.Plan, Trace: uint64(w.trace), Stopped: w.stateBeforeFailure}
 	r.Pinned.Faults = w.pinned
 	r.Pinned.Unstruck = w.uninjectedKinds()
 	result.SetSkipped(&r, w.skipped)
@@ -117,6 +103,28 @@ func (w *World) Result() result.Result {
 		r.Failure = nil
 	}
 	return r
+}
+
+// reportProgress calls Config.Progress, if it is set.
+func (w *World) reportProgress(event uint64) {
+	if w.onProgress != nil {
+		w.onProgress(event)
+	}
+}
+
+// stepAndStop executes the event Config.Until and ends the run. If that event fails, the run keeps the state from
+// before the event, because a failure can leave a replica in the middle of a step.
+func (w *World) stepAndStop() {
+	before := w.dump()
+	if w.loadCluster != nil {
+		before += strings.Join(w.loadCluster.State(), "\n") + "\n"
+	}
+	w.stateBeforeFailure = fmt.Sprintf("event %d fails; this is the state just before it\n%s", w.until, before)
+	w.execute()
+	if w.failure == nil || w.failure.Checker == unpromised {
+		w.stateBeforeFailure = ""
+	}
+	w.fail(stopped, "")
 }
 
 // excuseAfter is how long an exemption must persist before the final checks are skipped. It allows for repairs and two

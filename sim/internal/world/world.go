@@ -3,6 +3,7 @@
 //
 //	run.go, queue.go              the phases of a run, and the event queue
 //	run_context.go                log context for a failure report: names, and entries related to the failure
+//	run_panics.go                 turns a panic into a failure
 //	server*.go                    a replica's simulated I/O, in place of realnet
 //	client*.go                    a client with its outbox, feed and script
 //	focus.go                      concentrates the clients' commands on one account, room or message
@@ -41,6 +42,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	lin "parley/linearizability"
+	"parley/sim/internal/callers"
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/disk"
@@ -125,6 +127,10 @@ type World struct {
 	failure            *result.Failure
 	steppingServer     *Server // the server whose replica is in the middle of a step
 
+	panics             bool               // see Config.Panics
+	onProgress         func(event uint64) // see Config.Progress
+	stateBeforeFailure string             // the state before the event until, if that event failed
+
 	degradation *degradedScenario // the scenario of Plan.Degraded, while it runs
 	conditions  *conditions       // that scenario's slow disks and links, while they apply
 
@@ -164,15 +170,20 @@ type Config struct {
 	Codec    Codec
 	Without  []string
 	Checks   []Check
+	Panics   bool
+
+	Progress func(event uint64) // called before each event, and with 0 before the history is checked; may be nil
 
 	LongestWait time.Duration // limits every wait after the fault phase; 0 means the "liveness" checker's limits
 }
 
 // New creates a run with its servers, clients and faults scheduled to start.
 func New(p plan.Plan, o Config) *World {
-	w := &World{Plan: p, dice: plan.Dice(p.Seed), tape: tapeRecorder{o.Tape}, until: o.Until, without: o.Without,
+	w := &World{Plan: p, dice: plan.DiceOf(&p), tape: tapeRecorder{o.Tape}, until: o.Until, without: o.Without,
 		chain: raft.Chain{'s', 'i', 'm'}, codec: o.Codec, epoch: 1}
 	w.longestWait = o.LongestWait
+	w.panics = o.Panics
+	w.onProgress = o.Progress
 	w.install(o.Features)
 	w.watch(o.Checks)
 	w.stats.Faults = result.FaultCounts{}
@@ -304,7 +315,7 @@ func (w *World) fail(checker, format string, args ...any) {
 		text := fmt.Sprintf(format, args...)
 		text += w.explanation(checker, text)
 		w.failure = &result.Failure{Checker: checker, Rule: result.RuleOf(checker, text), Role: w.roleOfNamedServer(checker, text),
-			Text: text, At: w.now, Event: w.stats.Events}
+			Text: text, At: w.now, Event: w.stats.Events, Source: callers.Rule()}
 		w.addLogContext(w.failure)
 		for _, s := range w.Servers {
 			if s.Up || s.member() {

@@ -119,7 +119,7 @@ func TestT8ALeaseOutlivesItsClientByHalfAMinute(t *testing.T) {
 	}
 }
 
-// An invariant of the product that breaks is a verdict; what the language refuses is not.
+// A violated invariant fails the run as "invariant", and a runtime error as "crash".
 func TestABrokenInvariantIsAFailure(t *testing.T) {
 	w := start(calm(1))
 	w.After(time.Second, "test", 0, func() { panic("raft: invariant broken: planted") })
@@ -128,14 +128,12 @@ func TestABrokenInvariantIsAFailure(t *testing.T) {
 		!strings.Contains(r.Failure.Text, "planted") {
 		t.Errorf("%v", r.Failure)
 	}
-	defer func() {
-		if recover() == nil {
-			t.Error("an index out of range is hidden")
-		}
-	}()
 	w = start(calm(1))
 	w.After(time.Second, "test", 0, func() { w.Servers[len(w.Clients)+100].start() })
 	w.Live()
+	if f := w.Result().Failure; f == nil || f.Checker != "crash" || !strings.Contains(f.Stack[0], "world_test.go:") {
+		t.Errorf("%+v", f)
+	}
 }
 
 func follower(w *World) *Server {
