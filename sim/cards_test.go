@@ -74,8 +74,9 @@ func TestCardsUseWords(t *testing.T) {
 	a := replica.ListMessages{Kind: replica.Pins, In: chat.Where{Name: "#ops", ID: 7}}
 	b := a
 	b.In.ID = 0
-	want := `got: in id 7; in full: {kind pins, in {name "#ops", id 7}}` + "\n" +
-		`expected: in id 0; in full: {kind pins, in {name "#ops"}}`
+	want := `field: ListMessages.In.ID: expected 0, got 7
+expected: {kind pins, in {name "#ops"}}
+got: {kind pins, in {name "#ops", id 7}}`
 	if got := describe.Mismatch(a, b); got != want {
 		t.Errorf("%s\nwant\n%s", got, want)
 	}

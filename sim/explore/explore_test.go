@@ -25,18 +25,18 @@ func TestRulesFindPlantedBugs(t *testing.T) {
 	}{
 		{"nothing", one, forge(), "", ""},
 		{"a disk does not keep a vote that it reports saved", Scope{Nodes: 2, Timeouts: 1}, func(x *explorer) { x.forgetful = true },
-			"durable-ack", "its disk says"},
-		{"a vote is forged", one, forge(raft.Message{Kind: raft.VoteReply, From: 2, To: 1, Term: 1}), "votes", "by at most 1 votes of 3"},
+			"durable-ack", "before saving the vote"},
+		{"a vote is forged", one, forge(raft.Message{Kind: raft.VoteReply, From: 2, To: 1, Term: 1}), "votes", "at most 1 of 3 votes"},
 		{"an acknowledgement is forged", one, forge(raft.Message{Kind: raft.AppendReply, From: 2, To: 1, Term: 1, Index: 1}),
-			"durable-ack", "commits entry 1/1 on 1 of 3 disks"},
+			"durable-ack", "entry 1/1 (index/term) while it was on 1 of 3 disks"},
 		{"an append is forged, of another leader", one, forge(raft.Message{Kind: raft.Append, From: 2, To: 3, Term: 1, Chain: seed}),
 			"halt", "lead"},
 		{"a commit is forged", one, forge(raft.Message{Kind: raft.Append, From: 1, To: 3, Term: 1, Chain: seed, Commit: 1, Entries: forgedEntry(1)}),
-			"durable-ack", "commits entry 1/1"},
+			"durable-ack", "committed entry 1/1"},
 		{"an entry is forged", Scope{Nodes: 3, Timeouts: 1, Commands: 1, Instant: true},
-			forge(raft.Message{Kind: raft.Append, From: 1, To: 3, Term: 1, Chain: seed, Entries: forgedEntry(7)}), "raft", "different entries 1/1"},
+			forge(raft.Message{Kind: raft.Append, From: 1, To: 3, Term: 1, Chain: seed, Entries: forgedEntry(7)}), "raft", "both have an entry 1/1"},
 		{"an echo is forged", elected(Scope{Nodes: 3, Timeouts: 2, Impatient: []raft.ID{1, 2}, Reads: 1, Instant: true}),
-			forge(raft.Message{Kind: raft.AppendReply, From: 2, To: 1, Term: 1, Round: 1}), "freshness", "committed when it began"},
+			forge(raft.Message{Kind: raft.AppendReply, From: 2, To: 1, Term: 1, Round: 1}), "freshness", "committed when the read started"},
 	} {
 		t.Run(bug.name, func(t *testing.T) {
 			x := newExplorer(bug.scope)

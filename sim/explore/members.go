@@ -54,7 +54,7 @@ func (k *look) intersect() {
 		for side := ofA; side != 0; side = (side - 1) & ofA {
 			_, one := side.short(a.members)
 			if _, other := (ofB &^ side).short(b.members); one == 0 && other == 0 {
-				k.broke("configuration", "%v, of %v, and %v, of %v, could both decide",
+				k.broke("configuration", "the quorums %v (configuration %v) and %v (configuration %v) don't overlap",
 					a.status.ID, a.members, b.status.ID, b.members)
 			}
 		}

@@ -45,19 +45,19 @@ func (d disk) save(s *raft.Save) (disk, string) {
 	if h := s.Hard; h != nil {
 		switch {
 		case h.Term < d.hard.Term, h.Term == d.hard.Term && d.hard.Vote != 0 && h.Vote != d.hard.Vote:
-			return d, fmt.Sprintf("the disk is to hold %+v after %+v", *h, d.hard)
+			return d, fmt.Sprintf("a save moves the hard state backwards: %+v after %+v", *h, d.hard)
 		}
 		d.hard = *h
 	}
 	if from := int(s.CutFrom); from != 0 && from <= len(d.entries) {
 		if s.CutFrom <= committed {
-			return d, fmt.Sprintf("the disk is to cut entry %d, and %d is committed", from, d.hard.Commit)
+			return d, fmt.Sprintf("a save truncates the log from entry %d, but entry %d is committed", from, d.hard.Commit)
 		}
 		d.entries = slices.Clip(d.entries[:from-1])
 	}
 	for _, e := range s.Append {
 		if int(e.Index) != len(d.entries)+1 {
-			return d, fmt.Sprintf("the disk is to append entry %d and ends at %d", e.Index, len(d.entries))
+			return d, fmt.Sprintf("a save appends entry %d, but the log on disk ends at %d", e.Index, len(d.entries))
 		}
 		d.entries = append(slices.Clip(d.entries), e)
 	}
@@ -84,7 +84,7 @@ func (x *explorer) born(id raft.ID, d disk, life uint64) (*node, *outcome) {
 	m, err := raft.New(x.config(id, life), rec, raft.Noon)
 	o := &outcome{}
 	if err != nil {
-		o.broke("recovery", "%v does not come back: %v", id, err)
+		o.broke("recovery", "%v cannot restart: %v", id, err)
 		return nil, o
 	}
 	m.Level()
@@ -195,7 +195,7 @@ func (x *explorer) run(n *node, in raft.Input, after time.Duration, o *outcome) 
 			o.broke("order", "%v", err)
 		}
 		if out.Fatal != "" {
-			o.broke("halt", "nothing is wrong, and yet: %s", out.Fatal)
+			o.broke("halt", "a server halted, although its data is intact: %s", out.Fatal)
 		}
 		for i := range out.Sends {
 			n.durable(&out.Sends[i], o)
@@ -239,7 +239,7 @@ func (x *explorer) run(n *node, in raft.Input, after time.Duration, o *outcome) 
 		}
 	}
 	if has := n.machine.Members(); has.String() != n.members.String() {
-		o.broke("configuration", "%v counts by %v, and its log has %v", id, has, n.members)
+		o.broke("configuration", "%v uses the configuration %v, but its log has %v", id, has, n.members)
 	}
 }
 
@@ -283,7 +283,7 @@ func (n *node) durable(m *raft.Message, o *outcome) {
 		mark, ok := n.machine.Mark(m.Index)
 		held, on := n.disk.mark(m.Index)
 		if !on || ok && held.Chain != mark.Chain || hard.Term < m.Term {
-			o.broke("durable-ack", "%v acknowledges entry %d in term %d; its disk ends at %d and knows term %d",
+			o.broke("durable-ack", "%v acknowledged entry %d in term %d before saving it: its disk ends at %d and has term %d",
 				m.From, m.Index, m.Term, len(n.disk.entries), hard.Term)
 		}
 		return
@@ -293,7 +293,8 @@ func (n *node) durable(m *raft.Message, o *outcome) {
 		return
 	}
 	if hard.Term < m.Term || hard.Term == m.Term && hard.Vote != to {
-		o.broke("durable-ack", "%v votes for %v in term %d; its disk says %v in term %d", m.From, to, m.Term, hard.Vote, hard.Term)
+		o.broke("durable-ack", "%v voted for %v in term %d before saving the vote: its disk has %v in term %d",
+			m.From, to, m.Term, hard.Vote, hard.Term)
 	}
 }
 

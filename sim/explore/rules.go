@@ -70,7 +70,7 @@ func (k *look) leadership() {
 		return n.disk.hard.Term > term || n.disk.hard.Term == term && n.disk.hard.Vote == id
 	})
 	if votes, of := voted.short(k.now.members); of > 0 {
-		k.broke("votes", "%v leads term %d by at most %d votes of %d", id, term, votes, of)
+		k.broke("votes", "%v became the leader of term %d with at most %d of %d votes, expected a majority", id, term, votes, of)
 	}
 	for _, c := range k.ghost.committed {
 		k.complete(k.now, c)
@@ -99,14 +99,14 @@ func (k *look) commits() {
 	id, term := k.now.status.ID, k.now.status.Role.Term
 	// Raft dissertation §3.6.2: a leader commits by counting only entries of its own term.
 	if mark := k.now.log[now-1]; k.leads() && k.led() && mark.Term != term {
-		k.broke("raft", "%v leads term %d and commits up to entry %v", id, term, mark)
+		k.broke("raft", "%v, the leader of term %d, advanced its commit index to entry %v (index/term) of an earlier term", id, term, mark)
 	}
 	for i := was + 1; i <= now; i++ {
 		mark := k.now.log[i-1]
 		if int(i) > len(k.ghost.committed) {
 			k.first(committed{mark, term})
 		} else if k.ghost.committed[i-1].mark != mark {
-			k.broke("raft", "%v commits entry %v where %v was committed before", id, mark, k.ghost.committed[i-1].mark)
+			k.broke("raft", "%v committed entry %v (index/term), but entry %v was already committed", id, mark, k.ghost.committed[i-1].mark)
 		}
 	}
 }
@@ -121,7 +121,7 @@ func (k *look) first(c committed) {
 		by = before // the next one was appended because of this commit
 	}
 	if on, of := disks.short(by); of > 0 {
-		k.broke("durable-ack", "%v commits entry %v on %d of %d disks", k.now.status.ID, c.mark, on, of)
+		k.broke("durable-ack", "%v committed entry %v (index/term) while it was on %d of %d disks, expected a majority", k.now.status.ID, c.mark, on, of)
 	}
 	g := k.change()
 	g.committed = append(g.committed, c)
@@ -138,10 +138,12 @@ func (k *look) matching() {
 		for _, mine := range k.now.log {
 			i := int(mine.Index)
 			if i <= len(other.log) && other.log[i-1].Term == mine.Term && other.log[i-1].Chain != mine.Chain {
-				k.broke("raft", "%v and %v have different entries %v", k.now.status.ID, other.status.ID, mine)
+				k.broke("raft", "%v and %v both have an entry %v (index/term), but their logs differ: checksums %v and %v",
+					k.now.status.ID, other.status.ID, mine, mine.Chain, other.log[i-1].Chain)
 			}
 			if held, ok := other.disk.mark(mine.Index); ok && held.Term == mine.Term && held.Chain != mine.Chain {
-				k.broke("raft", "%v has another entry %v than the disk of %v", k.now.status.ID, mine, other.status.ID)
+				k.broke("raft", "%v and the disk of %v both have an entry %v (index/term), but their logs differ: checksums %v and %v",
+					k.now.status.ID, other.status.ID, mine, mine.Chain, held.Chain)
 			}
 		}
 	}
@@ -151,7 +153,7 @@ func (k *look) matching() {
 func (k *look) applies() {
 	for _, mark := range k.o.handed {
 		if int(mark.Index) > len(k.ghost.committed) || k.ghost.committed[mark.Index-1].mark != mark {
-			k.broke("raft", "%v applies entry %v, which was not committed", k.now.status.ID, mark)
+			k.broke("raft", "%v applied entry %v (index/term), which was not committed", k.now.status.ID, mark)
 		}
 	}
 }
@@ -175,12 +177,12 @@ func (k *look) grants() {
 			}
 			known = true
 			if grant.OK && grant.Index < r.index {
-				k.broke("freshness", "%v grants a read at %d, and %d was committed when it began", r.at, grant.Index, r.index)
+				k.broke("freshness", "%v granted a stale read at index %d, but %d entries were committed when the read started", r.at, grant.Index, r.index)
 			}
 			return true
 		})
 		if !known {
-			k.broke("freshness", "%v grants read %d, which nobody waits for", k.now.status.ID, grant.ID)
+			k.broke("freshness", "%v granted read %d, which nobody requested", k.now.status.ID, grant.ID)
 		}
 	}
 }

@@ -105,7 +105,7 @@ func (w *searchState) step(i int, in bootstrap.Input, c crashPoint) bootstrap.An
 
 func (w *searchState) create(i int, cluster string) {
 	if w.places[i].founded == cluster {
-		w.broken = fmt.Sprintf("an empty volume has become founder %d of cluster %s a second time", i, cluster)
+		w.broken = fmt.Sprintf("an empty volume became founder %d of cluster %s, although that founder already existed", i, cluster)
 	}
 	w.places[i].founded = cluster
 	w.becomeServer(i, cluster)
@@ -141,7 +141,7 @@ func (w *searchState) cluster() (only string) {
 		case only == "":
 			only = known
 		case known != "" && known != only:
-			w.broken = fmt.Sprintf("there are two clusters, %s and %s", only, known)
+			w.broken = fmt.Sprintf("two clusters were created, %s and %s, expected one", only, known)
 		}
 	}
 	return only
@@ -162,7 +162,7 @@ func (w *searchState) checkCompletes() {
 	}
 	for i := range w.left.Founders {
 		if w.places[i].server == "" {
-			w.broken = fmt.Sprintf("founder %d never becomes a server, although no volume was lost", i)
+			w.broken = fmt.Sprintf("founder %d never became a server, although no volume was lost", i)
 		}
 	}
 	w.cluster()

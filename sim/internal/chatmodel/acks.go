@@ -43,14 +43,15 @@ func (a *ackState) add(cursor uint64, marks []chat.Mark) {
 func (all Acknowledgements) Exceeded(item *chat.HeardItem) string {
 	said := all.of(item.Device)
 	if item.Cursor > said.cursor {
-		return fmt.Sprintf("its feed up to event %d; of what it was sent, it has acknowledged %d",
+		return fmt.Sprintf("its feed up to event %d, but it acknowledged only up to %d of the events that it was sent",
 			item.Cursor, said.cursor)
 	}
 	for _, mark := range item.Marks {
 		if !slices.ContainsFunc(said.marks, func(m chat.Mark) bool {
 			return m.Conversation == mark.Conversation && m.Seq >= mark.Seq
 		}) {
-			return fmt.Sprintf("conversation %d up to message %d, which it has never said", mark.Conversation, mark.Seq)
+			return fmt.Sprintf("conversation %d up to message %d, which it never acknowledged",
+				mark.Conversation, mark.Seq)
 		}
 	}
 	return ""
@@ -84,18 +85,19 @@ func (s *Server) Owed() string {
 				s.name, fmt.Sprintf(format, args...), m.deviceText(chat.DeviceID(f.Device)))
 		}
 		if f.device == nil {
-			return owes("has neither granted nor refused a feed")
+			return owes("has neither accepted nor rejected a feed")
 		}
 		a := f.device.Account
 		if next := m.Event(a.UID, f.pushed+1); next != nil && f.pushed < max(f.acked.cursor, f.After)+feedWindow {
 			return owes("has not pushed %s\n  entry:    %s", m.eventText(next), m.entryText(next.Index))
 		}
 		if cursor := m.cursorOf(f.device, Now); cursor < f.acked.cursor {
-			return owes("was told that a device has event %d, and the log has its cursor at %d", f.acked.cursor, cursor)
+			return owes("received a device's acknowledgement of event %d, but the log has its cursor at %d",
+				f.acked.cursor, cursor)
 		}
 		for _, mark := range f.acked.marks {
 			if delivered := m.Conversation(mark.Conversation).Member(a, Now).delivered; delivered < mark.Seq {
-				return owes("was told that a device has message %d of %s, and the log counts %d",
+				return owes("received a device's acknowledgement of message %d of %s, but the log has only %d",
 					mark.Seq, m.conversationText(mark.Conversation), delivered)
 			}
 		}

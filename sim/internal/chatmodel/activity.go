@@ -119,10 +119,11 @@ func (m *Model) namedMessage(e *Entry, by *Account, in chat.Where, seq uint64) (
 // draftOf starts a draft from the message's latest activity, and checks that the leader read that version.
 func (m *Model) draftOf(e *Entry, msg *Message) *activityDraft {
 	if read := e.Evidence.Activity; !slices.Contains(msg.storedActivity, read) && (read != "" || msg.storedActivity != nil) {
-		m.fail(ofAccounts, "the leader gives an entry an outdated activity as evidence",
+		m.mismatch(ofAccounts,
+			"the leader attached an outdated activity (reactions, pin and replies) to an entry as evidence",
+			unexpected(fmt.Sprintf("%x", e.Evidence.Activity), fmt.Sprintf("%x", msg.storedActivity)),
 			"entry", m.entryText(m.at.Index),
-			"changed", m.entryText(msg.activity.changed()), "got", fmt.Sprintf("%x", e.Evidence.Activity), "expected",
-			fmt.Sprintf("%x", msg.storedActivity))
+			"changed", m.entryText(msg.activity.changed()))
 	}
 	return m.currentDraft(msg)
 }
@@ -415,26 +416,27 @@ func sameMessage(a, b chat.Message) bool {
 func (m *Model) compareActivity(e *Entry, got *chat.StoredActivity) {
 	msg := m.want.activityOf
 	change := func(index uint64) string {
-		return cmp.Or(unlessZero("a change of the message of entry %d", index), "no change")
+		return cmp.Or(unlessZero("a change to the message of entry %d", index), "no change")
 	}
 	if is, want := cmp.Or(got, &chat.StoredActivity{}).Message, cmp.Or(msg, &Message{}).Index; is != want {
-		m.wrongActivity(ofAccounts, "", change(is), change(want))
+		m.wrongActivity(ofAccounts, "", unexpected(change(is), change(want)))
 	} else if msg != nil {
 		msg.storedActivity = []string{got.Bytes}
 		m.compareShown(ofAccounts, e, msg, got)
 	}
 }
 
-func (m *Model) wrongActivity(checker, of, is, want string) {
-	m.fail(checker, "an entry leaves another activity than it should",
-		"entry", m.entryText(m.at.Index), "for", of, "got", is, "expected", want)
+func (m *Model) wrongActivity(checker, reader string, diff *difference) {
+	m.mismatch(checker, "a message's activity (reactions, pin and replies) differs from the chat model",
+		diff,
+		"entry", m.entryText(m.at.Index), "reader", reader)
 }
 
 func (m *Model) compareShown(checker string, e *Entry, msg *Message, got *chat.StoredActivity) {
 	for _, member := range m.Conversation(msg.Conversation).memberships {
 		a := member.Account
 		if is, want := e.Show(a.UID, got), m.shownActivity(a, msg, Now); !sameActivity(is, want) {
-			m.wrongActivity(checker, m.accountText(a.UID), activityText(is), activityText(want))
+			m.wrongActivity(checker, m.accountText(a.UID), contrast(is, want, activityText(is), activityText(want)))
 			return
 		}
 	}

@@ -21,7 +21,7 @@ func TestOutdatedEvidenceFailsAtItsEntry(t *testing.T) {
 		}
 		l.run(bob, chat.React{In: ops, Seq: 2, Emoji: "🎉"}, nil)
 		if outdated {
-			l.want(t, "an outdated activity as evidence", "entry:    8 by bob", "changed:  7 by ann")
+			l.want(t, "an outdated activity", "entry:    8 by bob", "changed:  7 by ann")
 		} else {
 			l.want(t)
 		}
@@ -36,8 +36,8 @@ func TestActivityGoesToLiveFeedsOnly(t *testing.T) {
 	}{
 		{true, true, nil},
 		{false, false, nil},
-		{true, false, []string{"n1 does not tell a device a new activity", "pinned by ann"}},
-		{false, true, []string{"n1 tells a device of an activity that is not due"}},
+		{true, false, []string{"n1 did not push an activity update", "pinned by ann"}},
+		{false, true, []string{"n1 pushed an unexpected activity update"}},
 	} {
 		l := inPrivateRoom()
 		server := l.model.Watch("n1", false, chatmodel.Acknowledgements{})
@@ -61,7 +61,7 @@ func TestActivityGoesToLiveFeedsOnly(t *testing.T) {
 // A list may lack the pin whose row the server's disk has lost. It may not once the row is back, or for
 // the loss of another row.
 func TestListMayMissOnlyALostRow(t *testing.T) {
-	wrong := []string{"n1 shows an account something else than it may see", `item 1 of 1: "first"`}
+	wrong := []string{"n1 responded to a query with data that differs", `item 1 of 1: "first"`}
 	for _, c := range []struct {
 		table        string
 		owner, asked uint64

@@ -195,7 +195,8 @@ func (m *Model) devicesDifference(
 			want[i].Online = got.Devices[i].Online
 		}
 	}
-	return cmp.Or(differ(got.Name, a.Name, fields), listsDiffer(got.Devices, want, fields))
+	return cmp.Or(differ(got.Name, a.Name, fields).inField("Name"),
+		listsDiffer(got.Devices, want, fields))
 }
 
 func (m *Model) accountsDifference(q replica.ListAccounts, got []chat.Account, pos uint64) *difference {

@@ -45,7 +45,7 @@ func (m *Model) Unwanted(alert *Alert, pos uint64) string {
 	member := alert.Member
 	switch {
 	case !alert.has(pos):
-		return "it is over since entry " + m.entryText(alert.until)
+		return "it was cleared by entry " + m.entryText(alert.until)
 	case !member.has(pos) || alert.Seq < member.In.FirstFor(member.Account, pos):
 		return "the account may no longer read it"
 	case member.Account.Blocks(m.Account(alert.Author), pos):
@@ -53,7 +53,7 @@ func (m *Model) Unwanted(alert *Alert, pos uint64) string {
 	case member.level.at(pos) == chat.NotifyNothing,
 		!alert.mentioned.at(pos) && !alert.followed &&
 			(alert.Placement == chat.InThread || !member.notifiesOnAll(pos)):
-		return "the conversation's level leaves it out"
+		return "the conversation's notification level excludes it"
 	}
 	return ""
 }

@@ -109,7 +109,8 @@ func (s *Server) checkTokenQuery(c Call, r *replica.Reply) {
 		}
 	}
 	if r.Code != string(want) {
-		m.fail(ofAnswers, s.name+" does not refuse a token as it must", "query", m.queryText(nil, c.Query, pos),
-			"got", cmp.Or(r.Code, "an answer"), "expected", string(want))
+		m.mismatch(ofAnswers, s.name+" did not reject an invalid token with the expected error",
+			unexpected(cmp.Or(r.Code, "an answer"), string(want)),
+			"query", m.queryText(nil, c.Query, pos))
 	}
 }

@@ -1,7 +1,6 @@
 package chatmodel
 
 import (
-	"fmt"
 	"slices"
 
 	"parley/core/chat"
@@ -82,9 +81,8 @@ func deliveryDifference(s *chat.State, a *Account) *difference {
 		return nil
 	}
 	want := chat.BotDelivery{Through: a.program.delivery.through, Open: a.program.delivery.open}
-	return differ(fmt.Sprint(s.BotDelivery(a.UID)), fmt.Sprint(want), func(text *string) string {
-		return "the delivery " + *text
-	})
+	got := s.BotDelivery(a.UID)
+	return contentsDiffer(&got, &want)
 }
 
 // DrawDelivery returns a random NoteDelivery about the last events of a device's feed. One in eight points past the end

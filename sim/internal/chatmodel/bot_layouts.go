@@ -1,7 +1,6 @@
 package chatmodel
 
 import (
-	"fmt"
 	"slices"
 
 	"parley/core/chat"
@@ -54,9 +53,9 @@ func (s *Server) checkAttachments(bot *Account, c Call, r *replica.Reply) {
 		}
 	}
 	if r.Result != want {
-		m.fail(ofAnswers, s.name+" tells a bot a wrong beginning of its attachments", "query",
-			m.queryText(nil, q, pos),
-			"got", fmt.Sprint(r.Code, r.Result.Seq), "expected", fmt.Sprint(want.Code, want.Seq))
+		m.mismatch(ofAnswers, s.name+" gave a bot the wrong start position for its attachments",
+			m.resultDifference(r.Result, want),
+			"query", m.queryText(nil, q, pos))
 	}
 }
 

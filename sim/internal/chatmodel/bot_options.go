@@ -2,7 +2,6 @@ package chatmodel
 
 import (
 	"encoding/binary"
-	"fmt"
 	"slices"
 
 	"parley/core/chat"
@@ -119,10 +118,10 @@ func (m *Model) CompareStoredOptions(s *chat.State) {
 			want = chat.BotOptions{LegacyMentions: p.options.now().LegacyMentions}
 		}
 		if got := s.BotOptions(p.Account.UID); got != want {
-			m.fail(ofAnswers, "an upgrade stores the wrong settings for a bot or webhook",
+			m.mismatch(ofAnswers, "an upgrade stored the wrong settings for a bot or webhook",
+				differ(got, want, fields),
 				"entry", m.entryText(m.at.Index),
-				"account", m.accountText(p.Account.UID), "got", fmt.Sprintf("%+v", got), "expected",
-				fmt.Sprintf("%+v", want))
+				"account", m.accountText(p.Account.UID))
 		}
 	}
 }

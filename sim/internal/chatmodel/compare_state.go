@@ -14,9 +14,9 @@ func (m *Model) CompareState(s *chat.State) {
 		if diff := cmp.Or(
 			m.summariesDifference(s, a), m.alertsDifference(s, a), deliveryDifference(s, a),
 		); diff != nil {
-			m.fail(ofAnswers, "the state has something else for an account than it should",
+			m.mismatch(ofAnswers, "an account's state differs from the chat model", diff,
 				"after", m.entryText(m.at.Index),
-				"account", m.accountText(a.UID), "got", diff.got, "expected", diff.want)
+				"account", m.accountText(a.UID))
 			return
 		}
 	}

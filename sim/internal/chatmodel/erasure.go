@@ -83,7 +83,7 @@ func (m *Model) expireMessages(c chat.ExpireMessages) {
 		said := v.Messages[item.Through-1]
 		keep := m.Retention(v, Now)
 		if item.Time != said.Time {
-			m.fail(ofErasure, "the leader gives a message another time than it has",
+			m.fail(ofErasure, "the leader attached the wrong time for a message to an entry",
 				"entry", m.entryText(m.at.Index), "message", m.messageText(&said.Message))
 		}
 		if keep == 0 || m.at.Time-said.Time < int64(keep) {
@@ -236,8 +236,9 @@ func (m *Model) requestSweep() {
 func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 	current := m.Walking() && c.Walk == m.sweepStart
 	if got.Swept != current {
-		m.fail(ofErasure, "a sweep step must apply exactly if its walk is running", "entry", m.entryText(m.at.Index),
-			"got", fmt.Sprint(got.Swept), "expected", fmt.Sprint(current))
+		m.mismatch(ofErasure, "a sweep step must take effect if and only if it belongs to the running sweep",
+			unexpected(fmt.Sprint(got.Swept), fmt.Sprint(current)),
+			"entry", m.entryText(m.at.Index))
 	}
 	if current && c.Done == (chat.Cursor{}) {
 		m.sweepStart = when(m.sweepAgain, m.at.Index)
@@ -251,7 +252,7 @@ func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 			m.sweepText(msg)
 		case len(msg.Edits) == 0 && msg.Edited == 0:
 			// An imported edit also has its own row.
-			m.fail(ofErasure, "a sweep takes the text of a message that stands",
+			m.fail(ofErasure, "the erasure sweep blanked the text of a message that is not erased",
 				"entry", m.entryText(m.at.Index), "message", m.messageText(&msg.Message))
 		default:
 			m.observer.Met(coverage.OlderEditBlanked)

@@ -42,7 +42,7 @@ func (s *Server) checkErasurePushes(f *watchedFeed) {
 	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
 		tells := func(p *replica.Push) bool { return p.Erased && uint64(p.Pos.Index) == pos }
 		if cmp.Or(s.model.entry(pos), &entry{}).erases && !s.hasPush(f, tells) {
-			s.wrongFeed(f, "does not tell a device that something was erased", pos, "nothing", "a push")
+			s.wrongFeed(f, "did not notify a device of an erasure", pos, "nothing", "a push")
 		}
 	}
 }
@@ -150,9 +150,9 @@ func (s *Server) checkPreview(by *Account, q replica.PreviewErasure, c Call, r *
 			return
 		}
 	}
-	m.fail(ofErasure, s.name+" previews something else than would be erased", "query", m.queryText(nil, q, pos),
-		"got", cmp.Or(r.Code, fields(&got)),
-		"expected", cmp.Or(string(code), describe.Value(least)+" to "+describe.Value(most)))
+	m.mismatch(ofErasure, s.name+" returned an erasure preview that differs from what would be erased",
+		unexpected(cmp.Or(r.Code, fields(&got)), cmp.Or(string(code), describe.Value(least)+" to "+describe.Value(most))),
+		"query", m.queryText(nil, q, pos))
 }
 
 func isBetween(least, p, most chat.Preview) bool {
@@ -211,5 +211,5 @@ func (m *Model) actionsDifference(q replica.ListActions, got *replica.ActionList
 	if more {
 		next = page[len(page)-1].Index
 	}
-	return cmp.Or(listsDiffer(got.Actions, page, fields), differ(got.Next, next, fields))
+	return cmp.Or(listsDiffer(got.Actions, page, fields), differ(got.Next, next, fields).inField("Next"))
 }

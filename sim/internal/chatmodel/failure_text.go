@@ -52,12 +52,12 @@ func (m *Model) deviceText(id chat.DeviceID) string {
 	if d := m.devices[id]; d != nil {
 		return fmt.Sprintf("device %q of %s", d.login.now().label, m.accountText(d.Account.UID))
 	}
-	return "a device that never was open"
+	return "a device that was never open"
 }
 
 func (m *Model) feedText(uid chat.UID) string {
 	if a := m.Account(uid); a != nil {
-		return fmt.Sprintf("of %s, where %d events wait; max-queue is %d",
+		return fmt.Sprintf("of %s, with %d queued events (max-queue is %d)",
 			m.accountText(uid), a.Waiting(), m.settings.maxQueue)
 	}
 	return "of " + m.accountText(uid)
@@ -178,9 +178,9 @@ func (m *Model) messageText(msg *chat.Message) string {
 	if msg.Index == 0 {
 		return "no message"
 	}
-	return join(cmp.Or(unlessZero("%q", msg.Body), "no text"), unlessZero("as changed by entry %d", msg.Edited),
+	return join(cmp.Or(unlessZero("%q", msg.Body), "no text"), unlessZero("edited by entry %d", msg.Edited),
 		unlessZero("removed by %s", msg.RemovedBy), when(msg.AuthorErased, "erased with its author"),
-		when(msg.Program, "of a program"),
+		when(msg.Program, "by a bot or webhook"),
 		fmt.Sprintf("%s %d of %s by %s", cmp.Or(when(msg.Notice, "notice"), "message"), msg.Seq,
 			m.conversationText(msg.Conversation), m.accountText(msg.Author)),
 		unlessZero("a reply to %d", msg.ReplyTo), when(msg.Placement != chat.InConversation, "in its thread"),
@@ -197,7 +197,7 @@ func activityText(a *chat.Activity) string {
 	texts := []string{fmt.Sprint("the activity of entry ", a.Changed)}
 	for _, r := range a.Reactions {
 		texts = append(texts,
-			fmt.Sprintf("%+q from %d %v%s", r.Emoji, r.Count, r.Names, when(r.Mine, " with the reader")))
+			fmt.Sprintf("%+q from %d %v%s", r.Emoji, r.Count, r.Names, when(r.Mine, " including the reader")))
 	}
 	return join(append(texts, unlessZero("pinned by %s", a.PinnedBy),
 		when(a.Replies+a.LastReply > 0, fmt.Sprintf("%d replies up to %d (date %d) by %v",
@@ -209,11 +209,11 @@ func (m *Model) shownText(s *visiblePush) string {
 	return join(m.eventText(&s.event), when(s.message.Index != 0, "with "+m.messageText(&s.message)),
 		unlessZero("in room %q", s.room),
 		unlessZero("author %q", s.author), unlessZero("between %d", s.members), unlessZero("called %q", s.names),
-		unlessZero("a warning of a name that was deleted at %d", s.recreated))
+		unlessZero("a warning about a reused name, deleted at %d", s.recreated))
 }
 
 func (m *Model) spanText(s *chat.Span) string {
-	return fmt.Sprintf("the index is to look in %s from message %d on", m.conversationText(s.Conversation), s.First)
+	return fmt.Sprintf("a search of %s from message %d", m.conversationText(s.Conversation), s.First)
 }
 
 func (m *Model) hitText(h *replica.Hit) string {
@@ -222,7 +222,7 @@ func (m *Model) hitText(h *replica.Hit) string {
 
 func (m *Model) summaryText(s *chat.Summary) string {
 	if *s == (chat.Summary{ID: s.ID}) {
-		return "nothing but the id of " + m.conversationText(s.ID)
+		return "only the ID of " + m.conversationText(s.ID)
 	}
 	return join(fmt.Sprintf("%q (%d)", s.Name, s.ID), unlessZero("partner %d", s.Partner), when(s.Private, "private"),
 		when(s.Archived, "archived"),
@@ -251,7 +251,7 @@ func (m *Model) resultText(r chat.Result) string {
 }
 
 func endText(why chat.EndReason, by string) string {
-	reasons := [...]string{"the feed goes on", chat.LoggedOut: "logged out", chat.TakenOver: "taken over",
+	reasons := [...]string{"the feed continues", chat.LoggedOut: "logged out", chat.TakenOver: "taken over",
 		chat.AccountDeleted: "account deleted",
 		chat.DeviceClosed:   "device closed", "another reason"}
 	return reasons[min(int(why), len(reasons)-1)] + unlessZero(" by %q", by)

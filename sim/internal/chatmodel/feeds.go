@@ -171,7 +171,7 @@ func (m *Model) dropAcknowledged(a *Account) {
 // Stored checks an event that a server is about to store.
 func (m *Model) Stored(server string, e *chat.Event) {
 	if want := m.Event(e.Account, e.N); want == nil || *want != *e {
-		m.wrongEvent(server+" stores an event that the log has not made", e, want)
+		m.wrongEvent(server+" stored a feed event that the log did not produce", e, want)
 	}
 }
 
@@ -184,12 +184,11 @@ func (m *Model) Event(uid chat.UID, n uint64) *chat.Event {
 }
 
 func (m *Model) wrongEvent(rule string, got, want *chat.Event) {
-	expected := "no event of that number"
+	diff := unexpected(m.eventText(got), "no event with that number")
 	cause := got.Index
 	if want != nil {
-		expected = m.eventText(want)
+		diff = contrast(got, want, m.eventText(got), m.eventText(want))
 		cause = want.Index
 	}
-	m.fail(ofFeed, rule, "entry", m.entryText(cause), "feed", m.feedText(got.Account), "got", m.eventText(got),
-		"expected", expected)
+	m.mismatch(ofFeed, rule, diff, "entry", m.entryText(cause), "feed", m.feedText(got.Account))
 }

@@ -353,8 +353,8 @@ func (m *Model) compareFiles(got *chat.Outcome) {
 		return fileText(&f.File) + unlessZero(", in the bucket of entry %d", f.Bucket)
 	}
 	if diff := listsDiffer(rows, m.want.files, text); diff != nil {
-		m.fail(ofAccounts, "an entry changes other files than it should",
-			"entry", m.entryText(m.at.Index), "got", diff.got, "expected", diff.want)
+		m.mismatch(ofAccounts, "an entry's changes to files differ from the chat model", diff,
+			"entry", m.entryText(m.at.Index))
 	}
 }
 
@@ -388,8 +388,8 @@ func (s *Server) checkFiles(got *chat.Message, of *Message) {
 	if diff := s.differenceInStep(0, func(pos uint64) *difference {
 		return listsDiffer(list, of.filesAt(pos), fileText)
 	}); diff != nil {
-		s.model.fail(ofAnswers, s.name+" shows a message with other files than it has", "entry",
-			s.model.entryText(got.Index), "got", diff.got, "expected", diff.want)
+		s.model.mismatch(ofAnswers, s.name+" returned a message with the wrong attachments", diff,
+			"entry", s.model.entryText(got.Index))
 	}
 	if slices.ContainsFunc(list, func(f chat.File) bool { return f.State == chat.FileLost }) {
 		s.model.observer.Met(coverage.LostFileShown)
@@ -472,8 +472,9 @@ func (s *Server) checkFileQuery(c Call, r *replica.Reply) bool {
 		return join(m.resultText(a.result), when(a.file.ID != 0, fileText(&a.file)))
 	}
 	if got != want || (r.Class == session.Applied) != (r.Code == "") {
-		m.fail(ofAnswers, s.name+" takes, refuses or serves a file against the rules", "query",
-			m.queryText(d, c.Query, pos), "got", text(&got), "expected", text(&want))
+		m.mismatch(ofAnswers, s.name+" responded to a file request differently from the chat model",
+			contrast(got, want, text(&got), text(&want)),
+			"query", m.queryText(d, c.Query, pos))
 	}
 	return true
 }

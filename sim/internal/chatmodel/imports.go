@@ -270,8 +270,9 @@ func (m *Model) compareImported(msg *Message, got *chat.Outcome) {
 		stored.Program = msg.Program // not stored in the row
 	}
 	if stored != msg.Message {
-		m.fail(ofImports, "an entry imports another message than it should", "entry", m.entryText(m.at.Index),
-			"got", m.messageText(&stored), "expected", m.messageText(&msg.Message))
+		m.mismatch(ofImports, "an imported message differs from the chat model",
+			differ(stored, msg.Message, m.messageText),
+			"entry", m.entryText(m.at.Index))
 	}
 }
 
@@ -313,7 +314,7 @@ func (m *Model) compareImportedActivity(e *Entry, msg *Message, rows []chat.Stor
 			is = e.Show(a.UID, &rows[i])
 		}
 		if want := m.shownActivity(a, msg, Now); !sameActivity(is, want) {
-			m.wrongActivity(ofImports, m.accountText(a.UID), activityText(is), activityText(want))
+			m.wrongActivity(ofImports, m.accountText(a.UID), contrast(is, want, activityText(is), activityText(want)))
 			return
 		}
 	}
@@ -467,7 +468,7 @@ func (m *Model) SiteDifference(site *chat.ImportSite, pos uint64) string {
 		want = append(want, fields(&c))
 	}
 	if diff := listsDiffer(is, want, func(text *string) string { return *text }); diff != nil {
-		return fmt.Sprintf("  got:      %s\n  expected: %s", diff.got, diff.want)
+		return fmt.Sprintf("  expected: %s\n  got:      %s", diff.want, diff.got)
 	}
 	return ""
 }

@@ -44,9 +44,10 @@ func (s *Server) checkActivityPush(f *watchedFeed, got *replica.ActivityChange, 
 	m := s.model
 	switch want := m.activityPush(f.device.Account, pos); {
 	case want == nil || !f.Live || pos <= f.lastActivity:
-		s.wrongFeed(f, "tells a device of an activity that is not due", pos, m.changeText(got), "nothing")
+		s.wrongFeed(f, "pushed an unexpected activity update to a device", pos, m.changeText(got), "nothing")
 	case got.Conversation != want.Conversation || got.Seq != want.Seq || !sameActivity(&got.Activity, &want.Activity):
-		s.wrongFeed(f, "tells a device a wrong activity", pos, m.changeText(got), m.changeText(want))
+		s.feedMismatch(f, "pushed the wrong activity (reactions, pin and replies) to a device",
+			pos, contrast(got, want, m.changeText(got), m.changeText(want)))
 	case want.Activity.Unread > 0:
 		m.observer.Met(coverage.FollowerTold)
 	}
@@ -60,7 +61,7 @@ func (s *Server) checkActivitiesSent(f *watchedFeed) {
 		if want != nil && !s.hasPush(f, func(p *replica.Push) bool {
 			return p.Activity != nil && uint64(p.Pos.Index) == pos
 		}) {
-			s.wrongFeed(f, "does not tell a device a new activity", pos, "nothing", s.model.changeText(want))
+			s.wrongFeed(f, "did not push an activity update to a device", pos, "nothing", s.model.changeText(want))
 		}
 	}
 }
@@ -113,13 +114,14 @@ func (s *Server) checkTypistSource(t *replica.Typist) {
 			return
 		}
 	}
-	s.model.fail(ofFeed, s.name+" says that somebody is typing who is not, or may not", "got", s.model.typistText(t))
+	s.model.fail(ofFeed, s.name+" reported somebody as typing who is not typing or may not write there",
+		"got", s.model.typistText(t))
 }
 
 func (s *Server) checkTypistPush(f *watchedFeed, t *replica.Typist, pos uint64) {
 	s.checkTypistSource(t)
 	if !s.model.seesTyping(f, t, pos) {
-		s.wrongFeed(f, "tells a device who is typing, and it is not to know", pos, s.model.typistText(t), "nothing")
+		s.wrongFeed(f, "sent a typing indicator to a device that may not see it", pos, s.model.typistText(t), "nothing")
 	}
 	if s.peerTypist != nil {
 		s.model.observer.Met(coverage.TypingRelayed)
@@ -131,7 +133,7 @@ func (s *Server) checkTypistSent(t *replica.Typist, pos uint64) {
 	for _, f := range s.feeds {
 		if f.device != nil && f.grantStep < s.steps && s.model.seesTyping(f, t, pos) &&
 			!s.hasPush(f, func(p *replica.Push) bool { return p.Typist != nil && *p.Typist == *t }) {
-			s.wrongFeed(f, "does not tell a device who is typing", pos, "nothing", s.model.typistText(t))
+			s.wrongFeed(f, "did not send a typing indicator to a device", pos, "nothing", s.model.typistText(t))
 		}
 	}
 }

@@ -96,7 +96,7 @@ func (m *Model) groupsRead(msg *Message, versions []Edit) []groupMention {
 			return t.groups
 		}
 	}
-	m.fail(ofAccounts, "the leader gives an entry other user groups than its message has had",
+	m.fail(ofAccounts, "the leader attached user groups to an entry that its message never had",
 		"entry", m.entryText(m.at.Index),
 		"message", m.messageText(&msg.Message), "got", fmt.Sprintf("%q", read))
 	return nil
@@ -179,8 +179,10 @@ func (m *Model) compareMentions(got *chat.Outcome) {
 	want.stored = got.Mentions.UserGroups()
 	for _, a := range when(got.Mentions != nil || m.want.mentioned != nil, m.accounts) {
 		if is, due := mentionText(got.Mentions.For(a.UID, msg)), mentionText(want.forReader(a)); is != due {
-			m.fail(ofFeed, "an entry mentions others than it should", "entry", m.entryText(m.at.Index),
-				"reader", m.accountText(a.UID), "got", is, "expected", due)
+			m.mismatch(ofFeed, "an entry's mentions differ from the chat model",
+				unexpected(is, due),
+				"entry", m.entryText(m.at.Index),
+				"reader", m.accountText(a.UID))
 			return
 		}
 	}
@@ -198,8 +200,10 @@ func (s *Server) checkMention(checker string, a *Account, got *chat.Message) {
 	}
 	isLost := got.Mention == chat.MentionUntold && said != nil && said.mentionsLost
 	if is, due := mentionText(got.Mention, got.MentionedAs), mentionText(want.forReader(a)); is != due && !isLost {
-		m.fail(checker, s.name+" tells a reader the wrong thing about a mention", "message", m.messageText(got),
-			"reader", m.accountText(a.UID), "got", is, "expected", due)
+		m.mismatch(checker, s.name+" told a reader incorrectly whether a message mentions them",
+			unexpected(is, due),
+			"message", m.messageText(got),
+			"reader", m.accountText(a.UID))
 	}
 	if g := m.userGroup(got.MentionedAs); g != nil && !slices.Contains(g.state.now().members, a) {
 		m.observer.Met(coverage.FormerMemberTold)

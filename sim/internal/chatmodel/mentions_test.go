@@ -17,7 +17,7 @@ func TestLostGroupMentionMustBeDetected(t *testing.T) {
 	}{
 		{chat.Everyday, []string{"mentioned"}, nil},
 		{chat.Safeguards, []string{"mentioned", "mentioned_key"}, nil},
-		{chat.Safeguards, []string{"mentioned"}, []string{"other user groups than its message has had"}},
+		{chat.Safeguards, []string{"mentioned"}, []string{"user groups to an entry that its message never had"}},
 	} {
 		l := inPrivateRoom()
 		l.run(chat.DeviceID{}, chat.Raise{Level: c.level}, nil)

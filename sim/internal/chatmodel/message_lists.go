@@ -186,7 +186,7 @@ func (s *Server) pageDifference(d *Device, c Call, r *replica.Reply, q replica.L
 		}),
 			s.atSomeMoment(pos, func(at readMoment) *difference {
 				if !d.MayRead(at.pos) {
-					return &difference{"a list", "a refusal: the device was closed or fenced meanwhile"}
+					return unexpected("a list", "an error, because the device was closed or fenced in the meantime")
 				}
 				hits := m.listedHits(d.Account, q.Kind, page, at)
 				if asksForUnread(c.Query.(replica.ListMessages)) {

@@ -15,7 +15,6 @@ import (
 	"slices"
 
 	"parley/core/chat"
-	"parley/sim/internal/describe"
 	"parley/sim/plan"
 )
 
@@ -498,8 +497,8 @@ func (m *Model) raise(level uint8) {
 // compare checks that core's outcome matches the model's.
 func (m *Model) compare(got *chat.Outcome) {
 	w := &m.want
-	differs := func(checker string, rule, is, want string) {
-		m.fail(cmp.Or(w.checker, checker), rule, "entry", m.entryText(m.at.Index), "got", is, "expected", want)
+	differs := func(checker, what string, diff *difference) {
+		m.mismatch(cmp.Or(w.checker, checker), what, diff, "entry", m.entryText(m.at.Index))
 	}
 	var message chat.Message
 	if w.message != nil && !w.silent {
@@ -509,20 +508,22 @@ func (m *Model) compare(got *chat.Outcome) {
 	said.Files = nil // checked by compareFiles
 	switch {
 	case got.Result.Code != w.result.Code:
-		differs(ofAccounts, "a command is refused or allowed against the rules",
-			m.resultText(got.Result), m.resultText(w.result))
+		differs(ofAccounts, "a command's result code differs from the chat model",
+			m.resultDifference(got.Result, w.result))
 	case said != message:
-		d := differ(said, message, m.messageText)
-		differs(ofFeed, "an entry writes another message than it should", d.got, d.want)
+		differs(ofFeed, "the message that an entry wrote differs from the chat model", differ(said, message, m.messageText))
 	case got.Result != w.result:
-		is, want := describe.Contrast(got.Result, w.result, m.resultText(got.Result), m.resultText(w.result))
-		differs(ofAccounts, "a command has a wrong result", is, want)
+		differs(ofAccounts, "a command's result differs from the chat model", m.resultDifference(got.Result, w.result))
 	case !sameItems(got.Closed, w.closed) || !sameItems(got.Lapsed, w.lapsed) || !sameItems(got.Endings, w.endings):
-		differs(ofAccounts, "an entry ends other devices, leases or feeds than it should",
-			m.endsText(got.Closed, got.Lapsed, got.Endings), m.endsText(w.closed, w.lapsed, w.endings))
+		differs(ofAccounts, "the devices, leases or feeds that an entry closed differ from the chat model",
+			unexpected(m.endsText(got.Closed, got.Lapsed, got.Endings), m.endsText(w.closed, w.lapsed, w.endings)))
 	case !slices.Equal(got.Events, w.events):
 		m.compareEvents(got.Events)
 	}
+}
+
+func (m *Model) resultDifference(got, want chat.Result) *difference {
+	return contrast(got, want, m.resultText(got), m.resultText(want))
 }
 
 func sameItems[T comparable](a, b []T) bool {
@@ -536,9 +537,11 @@ func (m *Model) compareEvents(got []chat.Event) {
 		is := slices.DeleteFunc(slices.Clone(got), ofOthers)
 		want := slices.DeleteFunc(slices.Clone(m.want.events), ofOthers)
 		if !slices.Equal(is, want) {
-			m.fail(cmp.Or(m.want.checker, ofFeed), "an entry gives a feed other events than it should",
+			m.mismatch(cmp.Or(m.want.checker, ofFeed),
+				"the events that an entry added to a feed differ from the chat model",
+				contrast(is, want, m.eventsText(is), m.eventsText(want)),
 				"entry", m.entryText(m.at.Index),
-				"feed", m.feedText(e.Account), "got", m.eventsText(is), "expected", m.eventsText(want))
+				"feed", m.feedText(e.Account))
 			return
 		}
 	}

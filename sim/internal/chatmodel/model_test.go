@@ -116,7 +116,7 @@ func TestFeedShowsEditsToMembersOnly(t *testing.T) {
 			server := l.model.Watch("n1", false, chatmodel.Acknowledgements{})
 			server.Stepped(replica.Attach{Device: session.DeviceID(bob), After: 1, Rooms: true}, &out, l.last)
 			if removed == showsEdit {
-				l.want(t, "n1 shows an account another event or text than it may see",
+				l.want(t, "n1 pushed an event or text that differs",
 					`change message 2 of "#ops" to "second"`)
 			} else {
 				l.want(t)
@@ -140,14 +140,14 @@ func TestSearchMayMissOnlyALostMessage(t *testing.T) {
 		if lost == 6 {
 			l.want(t)
 		} else {
-			l.want(t, "n1 shows an account something else than it may see", `item 1 of 1: "first"`)
+			l.want(t, "n1 responded to a query with data that differs", `item 1 of 1: "first"`)
 		}
 	}
 }
 
 // A search shows no message that its filters exclude, and asks the index with them.
 func TestSearchKeepsToItsFilters(t *testing.T) {
-	const wrong = "n1 shows an account something else than it may see"
+	const wrong = "n1 responded to a query with data that differs"
 	for _, c := range []struct {
 		from  string
 		since int64
@@ -158,7 +158,7 @@ func TestSearchKeepsToItsFilters(t *testing.T) {
 		{"ann", 0, replica.Filter{}, []string{wrong}},
 		{"bob", 0, replica.Filter{Author: 3}, []string{wrong, `"first"`}},
 		{"", 1, replica.Filter{Since: 1}, []string{wrong, `"first"`}},
-		{"eve", 0, replica.Filter{}, []string{"n1 refuses or answers a query against the rules"}},
+		{"eve", 0, replica.Filter{}, []string{"n1 responded to a query with a result code that differs"}},
 	} {
 		l := inPrivateRoom()
 		server := l.model.Watch("n1", false, chatmodel.Acknowledgements{})
@@ -185,7 +185,7 @@ func TestOlderServerReadsNoRoom(t *testing.T) {
 		if older {
 			l.want(t)
 		} else {
-			l.want(t, "n1 refuses or answers a query against the rules")
+			l.want(t, "n1 responded to a query with a result code that differs")
 		}
 	}
 }
@@ -211,7 +211,7 @@ func TestModelTracksSweeps(t *testing.T) {
 		if planted < 0 {
 			l.want(t)
 		} else {
-			l.want(t, "a sweep step must apply")
+			l.want(t, "a sweep step must take effect")
 		}
 	}
 }

@@ -205,8 +205,9 @@ func (m *Model) compareAction(e *Entry, got *chat.Outcome) {
 	}
 	rows := writtenRows(got, "admin_action")
 	wrong := func(is string) {
-		m.fail(ofErasure, "an entry leaves another line in the record of actions than it should",
-			"entry", m.entryText(m.at.Index), "got", is, "expected", m.want.action)
+		m.mismatch(ofErasure, "an entry's audit log record differs from the chat model",
+			unexpected(is, m.want.action),
+			"entry", m.entryText(m.at.Index))
 	}
 	if len(rows) < when(must, 1) || len(rows) > when(may, 1) {
 		wrong(fmt.Sprint(len(rows), " lines"))

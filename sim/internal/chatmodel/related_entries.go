@@ -81,7 +81,7 @@ func (m *Model) CommandText(index uint64) string {
 	}
 	switch v := m.Conversation(r.Conversation); {
 	case r.Code != chat.OK:
-		text += ", which the rules refuse with " + string(r.Code)
+		text += ", which the model rejects with " + string(r.Code)
 	case e.message != nil:
 		text += unlessZero(", which writes message %d of ", e.message.Seq) + m.conversationText(e.message.Conversation)
 	case v != nil:

@@ -10,7 +10,6 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/sim/internal/coverage"
-	"parley/sim/internal/describe"
 )
 
 // Call is a call as a server received it.
@@ -50,8 +49,8 @@ func (s *Server) checkResult(c Call, r *replica.Reply) {
 	if e == nil || r.Code == string(session.Window) || r.Code == string(session.SeqReused) {
 		return
 	}
-	wrong := func(rule, got, want string) {
-		m.fail(ofAnswers, s.name+" "+rule, "entry", m.entryText(index), "got", got, "expected", want)
+	wrong := func(rule string, diff *difference) {
+		m.mismatch(ofAnswers, s.name+" "+rule, diff, "entry", m.entryText(index))
 	}
 	// The result of a first message warns if the recipient's name was reused. Only an older server, or one that no
 	// longer knows the device, may return a recorded warning about the sender instead.
@@ -64,12 +63,14 @@ func (s *Server) checkResult(c Call, r *replica.Reply) {
 	name := func(pos uint64) string { return when(r.Code == "" || r.Name != "", m.canonicalName(c, pos)) }
 	switch {
 	case r.Result != want:
-		wrong("answers a command with another result than its entry has", m.resultText(r.Result), m.resultText(want))
+		wrong("responded to a command with a result that differs from its entry's result",
+			m.resultDifference(r.Result, want))
 	case e.knowableAt != 0 && e.knowableAt <= max(c.Told, c.Applied) && c.Only && !r.Replayed:
-		wrong("proposes a command without evidence, though it knew all that it needed when the call came",
-			cmp.Or(r.Code, "no mention"), "the evidence")
+		wrong("proposed a command without evidence (the stored rows that Apply needs), although it had them when the request arrived",
+			unexpected(cmp.Or(r.Code, "no mention"), "the evidence"))
 	case !s.holdsInStep(0, func(pos uint64) bool { return r.Name == name(pos) }):
-		wrong("tells a wrong spelling of a name", fmt.Sprintf("%q", r.Name), fmt.Sprintf("%q", name(s.applied)))
+		wrong("returned the wrong spelling of a name",
+			unexpected(fmt.Sprintf("%q", r.Name), fmt.Sprintf("%q", name(s.applied))))
 	}
 }
 
@@ -105,8 +106,8 @@ func (m *Model) canonicalName(call Call, pos uint64) string {
 func (s *Server) checkQuery(d *Device, c Call, r *replica.Reply) {
 	m := s.model
 	pos := uint64(r.Pos.Index)
-	wrong := func(rule, got, want string) {
-		m.fail(ofAnswers, s.name+" "+rule, "query", m.queryText(d, c.Query, pos), "got", got, "expected", want)
+	wrong := func(rule string, diff *difference) {
+		m.mismatch(ofAnswers, s.name+" "+rule, diff, "query", m.queryText(d, c.Query, pos))
 	}
 	switch c.Query.(type) {
 	case replica.Barrier, replica.Require, replica.Operate, replica.Change:
@@ -123,7 +124,9 @@ func (s *Server) checkQuery(d *Device, c Call, r *replica.Reply) {
 	}
 	if !d.MayRead(pos) {
 		if r.Code != string(chat.Fenced) || d == nil || !d.has(pos) {
-			wrong("serves a device that is closed or fenced", cmp.Or(r.Code, "an answer"), "a refusal of the device")
+			wrong("served a device that is closed or fenced",
+				unexpected(cmp.Or(r.Code, "an answer"),
+					"an error for the closed or fenced device"))
 		}
 		return
 	}
@@ -154,66 +157,13 @@ func (s *Server) checkQuery(d *Device, c Call, r *replica.Reply) {
 		}
 	}
 	if r.Code != string(want.code) {
-		wrong("refuses or answers a query against the rules",
-			cmp.Or(r.Code, "an answer"), cmp.Or(string(want.code), "an answer"))
+		wrong("responded to a query with a result code that differs from the chat model",
+			unexpected(cmp.Or(r.Code, "an answer"), cmp.Or(string(want.code), "an answer")))
 	} else if diff := s.difference(d, c, r, &want); diff != nil {
-		wrong("shows an account something else than it may see", diff.got, diff.want)
+		wrong("responded to a query with data that differs from the chat model", diff)
 	}
 	s.checkMentionsIn(d.Account, r)
 }
-
-// A difference describes the first mismatch between a response and the expected response.
-type difference struct{ got, want string }
-
-func differ[T comparable](got, want T, text func(*T) string) *difference {
-	if got == want {
-		return nil
-	}
-	// Copy the values, so that they escape to the heap only on this path.
-	a := got
-	b := want
-	return contrast(a, b, text(&a), text(&b))
-}
-
-// contentsDiffer is differ for structs that contain slices.
-func contentsDiffer[T any](got, want *T) *difference {
-	if a, b := fields(got), fields(want); a != b {
-		return contrast(got, want, a, b)
-	}
-	return nil
-}
-
-// contrast puts the differing fields first, because a failure report truncates long lines.
-func contrast[T any](got, want T, gotText, wantText string) *difference {
-	gotText, wantText = describe.Contrast(got, want, gotText, wantText)
-	return &difference{gotText, wantText}
-}
-
-func listsDiffer[T comparable](got, want []T, text func(*T) string) *difference {
-	return listsDifferBy(func(a, b T) bool { return a == b }, got, want, text)
-}
-
-func listsDifferBy[T any](same func(a, b T) bool, got, want []T, text func(*T) string) *difference {
-	i := 0
-	for i < len(got) && i < len(want) && same(got[i], want[i]) {
-		i++
-	}
-	item := func(list []T) string {
-		if i == len(list) {
-			return fmt.Sprintf("the end, after %d items", i)
-		}
-		return fmt.Sprintf("item %d of %d: %s", i+1, len(list), text(&list[i]))
-	}
-	if i == len(got) && i == len(want) {
-		return nil
-	}
-	if i < len(got) && i < len(want) {
-		return contrast(got[i], want[i], item(got), item(want))
-	}
-	return &difference{item(got), item(want)}
-}
-
-func fields[T any](v *T) string { return describe.Value(v) }
 
 func moreText(more *bool) string { return fmt.Sprint("more follows: ", *more) }
 
@@ -244,7 +194,7 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *response)
 		(r.Emoji == nil) != (want.emoji == nil), (r.Scheduled == nil) != (want.scheduled == nil),
 		(r.Listing == nil) != (want.listing == nil), (r.Belongings == nil) != (want.belongings == nil),
 		(r.Identity == nil) != (want.identity == nil):
-		return &difference{"another kind of answer", "the one that belongs to the query"}
+		return unexpected("a response of a different type", "the response type of this query")
 	case r.Page != nil:
 		return cmp.Or(listsDiffer(r.Page.Names, want.page.Names, fields), differ(r.Page.More, want.page.More, moreText))
 	case r.Identity != nil:
@@ -350,7 +300,7 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 			if by := when(
 				!msg.AuthorErased && msg.Body == "", m.MessageOf(msg.Index).removedBy(pos),
 			); msg.RemovedBy != by {
-				return &difference{m.messageText(&msg), fmt.Sprintf("removed by %q", by)}
+				return unexpected(m.messageText(&msg), fmt.Sprintf("removed by %q", by))
 			}
 		}
 		var authors []string
@@ -364,9 +314,9 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 	overtaken := slices.ContainsFunc(t.Messages, func(msg chat.Message) bool { return msg.Edited > c.Applied })
 	for at := pos; !m.isRightNamesake(t.Namesake, a, m.Account(t.Members[1]), at); at-- {
 		if !overtaken || at <= c.Applied {
-			return &difference{cmp.Or(unlessZero("a warning of a name that was deleted at %d", t.Namesake),
-				"no warning of a namesake"),
-				"a warning, with the date of the deletion, exactly if the reader is older than the namesake and has not written to it"}
+			return unexpected(cmp.Or(unlessZero("a warning about a reused name, deleted at %d", t.Namesake),
+				"no warning about a reused name"),
+				"a warning with the deletion date, if and only if the reader is older than the name's new account and has not written to it")
 		}
 	}
 	return diff
@@ -384,10 +334,10 @@ func (s *Server) activitiesDifference(d *Device, r *replica.Reply, texts []chat.
 	for i := range got {
 		switch want := m.withActivity(d.Account, texts[i], pos); {
 		case !sameActivity(got[i].Activity, want.Activity):
-			return &difference{m.messageText(&got[i]), m.messageText(&want)}
+			return contrast(got[i], want, m.messageText(&got[i]), m.messageText(&want))
 		case want.Activity == nil || want.Activity.Changed <= uint64(r.Pos.Index):
 		case !d.MayRead(pos) || !v.readableBy(d.Account, pos) || want.Seq < v.FirstFor(d.Account, pos):
-			return &difference{m.messageText(&got[i]), "no activity from after the reader has lost the message"}
+			return unexpected(m.messageText(&got[i]), "no activity from after the reader lost access to the message")
 		default:
 			m.observer.Met(coverage.ActivityOvertook)
 		}
@@ -435,7 +385,7 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 	pos := uint64(r.Pos.Index)
 	i := slices.IndexFunc(s.searches, func(x *search) bool { return x.Words == q.Words })
 	if i < 0 {
-		return &difference{"hits", "a question to the index first"}
+		return unexpected("hits", "an index lookup first")
 	}
 	x := s.searches[i]
 	s.searches = slices.Delete(s.searches, i, i+1)
@@ -475,15 +425,21 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 	}
 	return cmp.Or(listsDiffer(x.Spans, spans, m.spanText),
 		differ(scope{x.Account, x.Before, r.Found.Next, uint64(r.Found.Indexed)}, want, fields),
-		differ(x.Limit, pageSize(q.Limit, 20, 100)+1, fields), differ(x.Filter, wantFilter, fields),
-		differ(x.Forgiving, q.Forgiving, fields), differ(x.Partial, q.Partial, fields),
-		differ(r.Found.Building, x.Building, fields), differ(r.Found.Stopped, x.StoppedAt != 0 && !more, fields),
-		listsDiffer(x.Namesakes, authors[min(1, len(authors)):], fields), listsDiffer(x.Hidden, hidden, fields),
-		listsDiffer(x.NotFrom, notFrom, fields), listsDiffer(x.NotIn, notIn, fields),
-		differ(x.Aliases, q.Aliases, fields), differ(x.ExcludeForms, q.ExcludeForms, fields),
+		differ(x.Limit, pageSize(q.Limit, 20, 100)+1, fields).inField("Limit"),
+		differ(x.Filter, wantFilter, fields),
+		differ(x.Forgiving, q.Forgiving, fields).inField("Forgiving"),
+		differ(x.Partial, q.Partial, fields).inField("Partial"),
+		differ(r.Found.Building, x.Building, fields).inField("Building"),
+		differ(r.Found.Stopped, x.StoppedAt != 0 && !more, fields).inField("Stopped"),
+		listsDiffer(x.Namesakes, authors[min(1, len(authors)):], fields).inField("Namesakes"),
+		listsDiffer(x.Hidden, hidden, fields).inField("Hidden"),
+		listsDiffer(x.NotFrom, notFrom, fields).inField("NotFrom"),
+		listsDiffer(x.NotIn, notIn, fields).inField("NotIn"),
+		differ(x.Aliases, q.Aliases, fields).inField("Aliases"),
+		differ(x.ExcludeForms, q.ExcludeForms, fields).inField("ExcludeForms"),
 		s.atSomeMoment(pos, func(at readMoment) *difference {
 			if !d.MayRead(at.pos) {
-				return &difference{"hits", "a refusal: the device was closed or fenced meanwhile"}
+				return unexpected("hits", "an error, because the device was closed or fenced in the meantime")
 			}
 			hits := m.hits(d.Account, q, authors, entries, uint64(x.Indexed), at)
 			return listsDifferBy(sameHit, r.Found.Hits, slices.DeleteFunc(hits, isLeftOut), m.hitText)

@@ -53,9 +53,9 @@ func (m *Model) checkNoticeLines(debts []*dueNotice, lines []string) {
 	for i, d := range debts {
 		line := lines[max(len(lines)-len(debts)+i, 0)]
 		if slices.ContainsFunc(d.phrases, func(words string) bool { return !strings.Contains(line, words) }) {
-			m.fail(ofLater, "a notice does not say what has become of something unattended",
-				"entry", m.entryText(m.at.Index), "item", m.ItemText(d.about),
-				"got", fmt.Sprintf("%q", line), "expected", fmt.Sprintf("a line with %q", d.phrases))
+			m.mismatch(ofLater, "a notice does not report what happened to an unattended scheduled item",
+				unexpected(fmt.Sprintf("%q", line), fmt.Sprintf("a line with %q", d.phrases)),
+				"entry", m.entryText(m.at.Index), "item", m.ItemText(d.about))
 		}
 	}
 }
@@ -80,7 +80,7 @@ func (m *Model) compareNotices(s *chat.State) {
 	if d := first(m.scheduler.notices, func(d *dueNotice) bool { return !slices.Contains(got, d.to.UID) }); d != nil {
 		why = fmt.Sprintf("%s must read %q about %s", m.accountText(d.to.UID), d.phrases, m.ItemText(d.about))
 	}
-	m.fail(ofLater, "other people are to be told of scheduled items than are responsible",
+	m.fail(ofLater, "the wrong people are due to be notified about scheduled items",
 		"entry", m.entryText(m.at.Index), "got", fmt.Sprint(got), "expected", fmt.Sprint(want), "because", why)
 }
 
@@ -141,7 +141,7 @@ func (m *Model) explainMissed(groups []*UserGroup, people []*Account, got *chat.
 		case v.Member(a, Now) == nil:
 			why = append(why, a.Name+" is not in the conversation")
 		case mention != chat.Mentioned && !a.Blocks(author, Now):
-			m.fail(ofLater, "an unattended message does not alert somebody whom it addresses, and nobody is told",
+			m.fail(ofLater, "an unattended scheduled message did not alert one of its addressees, and nobody was told",
 				"entry", m.entryText(m.at.Index), "message", m.messageText(cmp.Or(got.Message, &chat.Message{})),
 				"missed", m.accountText(a.UID))
 		}

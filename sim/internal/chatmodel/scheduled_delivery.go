@@ -382,10 +382,10 @@ func (m *Model) notifyAuthor(a *Account, got *chat.Outcome) {
 			isTold = slices.Contains(lines, want)
 		}
 		if i <= linesInNotice && !isTold {
-			m.fail(ofLater, "a writer is not told what has become of a scheduled item",
+			m.mismatch(ofLater, "an author was not told what happened to a scheduled item",
+				unexpected(fmt.Sprintf("%q", text), fmt.Sprintf("a line that begins with %q", want)),
 				"entry", m.entryText(m.at.Index),
-				"item", m.ItemText(it), "got", fmt.Sprintf("%q", text), "expected",
-				fmt.Sprintf("a line that begins with %q", want))
+				"item", m.ItemText(it))
 		}
 		it.pendingNotice = ""
 		if it.At(Now).State == chat.SentLate {

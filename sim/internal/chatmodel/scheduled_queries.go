@@ -84,15 +84,17 @@ func (m *Model) compareItemsOf(a *Account, s *chat.State) {
 	got, _ := s.ScheduledOf(a.UID, 0, page)
 	want := m.listScheduled(a, replica.ListScheduled{Limit: page}, Now).List
 	if diff := listsDifferBy(sameItem, got, want, fields); diff != nil {
-		m.fail(ofLater, "an entry leaves other scheduled items than it should", "entry", m.entryText(m.at.Index),
-			"account", m.accountText(a.UID), "got", diff.got, "expected", diff.want)
+		m.mismatch(ofLater, "the scheduled items after an entry differ from the chat model", diff,
+			"entry", m.entryText(m.at.Index),
+			"account", m.accountText(a.UID))
 	}
 	// Check the purge request directly. A later erasure would purge this text too, so searching the disks would rarely
 	// reveal a missing request.
 	if s.LastErasure() != m.at.Index && slices.ContainsFunc(m.erasedItemTexts(), func(t ErasedText) bool {
 		return t.Gone == m.at.Index
 	}) {
-		m.fail(ofErasure, "an entry drops a scheduled text, and asks for no purge", "entry", m.entryText(m.at.Index))
+		m.fail(ofErasure, "an entry deleted a scheduled item's text without requesting a purge",
+			"entry", m.entryText(m.at.Index))
 	}
 }
 
@@ -102,7 +104,7 @@ func (s *Server) checkItemPushes(f *watchedFeed) {
 		tells := func(p *replica.Push) bool { return p.NotifyChanged && uint64(p.Pos.Index) == pos }
 		if e := s.model.entry(pos); e != nil && slices.Contains(e.itemsChanged, f.device.Account) &&
 			!s.hasPush(f, tells) {
-			s.wrongFeed(f, "does not tell a device that its account's scheduled items have changed",
+			s.wrongFeed(f, "did not notify a device that its account's scheduled items changed",
 				pos, "nothing", "a push")
 		}
 	}

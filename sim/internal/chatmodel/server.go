@@ -168,9 +168,12 @@ func (s *Server) feed(conn replica.Conn, sub uint64, granted bool) *watchedFeed 
 }
 
 func (s *Server) wrongFeed(f *watchedFeed, rule string, pos uint64, got, want string) {
+	s.feedMismatch(f, rule, pos, unexpected(got, want))
+}
+
+func (s *Server) feedMismatch(f *watchedFeed, rule string, pos uint64, diff *difference) {
 	m := s.model
-	m.fail(ofFeed, s.name+" "+rule, "entry", m.entryText(pos), "device", m.deviceText(chat.DeviceID(f.Device)), "got",
-		got, "expected", want)
+	m.mismatch(ofFeed, s.name+" "+rule, diff, "entry", m.entryText(pos), "device", m.deviceText(chat.DeviceID(f.Device)))
 }
 
 // checkAttached checks that a feed starts at the requested event, unless the servers have already dropped it.
@@ -179,12 +182,12 @@ func (s *Server) checkAttached(a *replica.Attached) {
 	f := s.feed(a.Conn, a.Sub, false)
 	pos := uint64(a.Pos.Index)
 	if f == nil {
-		m.observer.Broken(ofFeed, s.name+" grants a feed that nobody has asked for")
+		m.observer.Broken(ofFeed, s.name+" opened a feed that nobody requested")
 		return
 	}
 	d := m.devices[chat.DeviceID(f.Device)]
 	if !d.MayRead(pos) {
-		s.wrongFeed(f, "grants a feed to a device that is closed or fenced", pos, "a feed", "a refusal")
+		s.wrongFeed(f, "opened a feed for a device that is closed or fenced", pos, "a feed", "a refusal")
 		return
 	}
 	type grant struct {
@@ -197,7 +200,7 @@ func (s *Server) checkAttached(a *replica.Attached) {
 	}
 	want.After = max(want.After, d.Account.dropped.at(pos))
 	if diff := differ(grant{a.UID, a.Epoch, a.After}, want, fields); diff != nil {
-		s.wrongFeed(f, "begins a feed at the wrong place", pos, diff.got, diff.want)
+		s.feedMismatch(f, "started a feed at the wrong position", pos, diff)
 	}
 	f.device = d
 	f.granted = pos
@@ -230,13 +233,13 @@ func (s *Server) checkClosing(c *replica.Closing) {
 	case f == nil, c.Why == replica.Resume, c.Why == replica.OtherHistory, c.Why == replica.NoSession:
 	case f.device == nil:
 		if s.model.devices[chat.DeviceID(f.Device)].MayRead(pos) {
-			s.wrongFeed(f, "refuses a feed to a device that may read", pos, "a refusal", "a feed")
+			s.wrongFeed(f, "rejected the feed of a device that may read", pos, "a refusal", "a feed")
 		}
 	default:
 		reasons := [...]replica.Why{chat.LoggedOut: replica.LoggedOut, chat.TakenOver: replica.TakenOver,
 			chat.AccountDeleted: replica.AccountDeleted, chat.DeviceClosed: replica.DeviceClosed}
 		if at, end := f.ending(); at != pos || reasons[end.Reason] != c.Why || end.By != c.By {
-			s.wrongFeed(f, "ends a feed for a reason that is not true",
+			s.wrongFeed(f, "closed a feed with the wrong reason",
 				pos, endText(chat.EndReason(slices.Index(reasons[:], c.Why)), c.By),
 				endText(when(at == pos, end.Reason), end.By))
 		}
@@ -250,7 +253,7 @@ func (s *Server) checkOpenFeed(f *watchedFeed) {
 		return
 	}
 	if at, end := f.ending(); at != 0 && at <= s.applied {
-		s.wrongFeed(f, "keeps a feed open that has ended", at, endText(0, ""), endText(end.Reason, end.By))
+		s.wrongFeed(f, "kept a feed open that should have been closed", at, endText(0, ""), endText(end.Reason, end.By))
 	}
 	s.checkActivitiesSent(f)
 	s.checkNotifyPushes(f)
@@ -263,7 +266,7 @@ func (s *Server) checkOpenFeed(f *watchedFeed) {
 				return p.Read != nil && p.Read.ID == c.conversation && uint64(p.Pos.Index) == pos
 			}
 			if c.account == f.device.Account && f.supports(s.model.Conversation(c.conversation)) && !s.hasPush(f, tells) {
-				s.wrongFeed(f, "does not tell a device a new unread count",
+				s.wrongFeed(f, "did not push a new unread count to a device",
 					pos, "nothing", "the count of "+s.model.conversationText(c.conversation))
 			}
 		}
@@ -275,12 +278,13 @@ func (s *Server) checkPush(p *replica.Push) {
 	f := s.feed(p.Conn, p.Sub, true)
 	pos := uint64(p.Pos.Index)
 	if f == nil {
-		m.observer.Broken(ofFeed, s.name+" pushes to a feed that is not open")
+		m.observer.Broken(ofFeed, s.name+" pushed to a feed that is not open")
 		return
 	}
 	a := f.device.Account
 	if at, _ := f.ending(); at != 0 && at < pos {
-		s.wrongFeed(f, "pushes to a feed that has ended", at, fmt.Sprint("news of entry ", pos), "nothing")
+		s.wrongFeed(f, "pushed to a feed that should have been closed",
+			at, fmt.Sprint("a push for entry ", pos), "nothing")
 	}
 	if p.Activity != nil {
 		s.checkActivityPush(f, p.Activity, pos)
@@ -288,19 +292,20 @@ func (s *Server) checkPush(p *replica.Push) {
 	}
 	if p.NotifyChanged {
 		if !f.Live {
-			s.wrongFeed(f, "tells a device of its settings for notifications unasked", pos, "a push", "nothing")
+			s.wrongFeed(f, "pushed notification settings to a device that did not subscribe to them",
+				pos, "a push", "nothing")
 		}
 		return
 	}
 	if p.UserGroupsChanged {
 		if !m.wantsGroupPush(f, pos) {
-			s.wrongFeed(f, "tells a device of user groups when that is not due", pos, "a push", "nothing")
+			s.wrongFeed(f, "pushed an unexpected user group update to a device", pos, "a push", "nothing")
 		}
 		return
 	}
 	if p.Erased {
 		if !f.Live || !cmp.Or(m.entry(pos), &entry{}).erases {
-			s.wrongFeed(f, "tells a device of an erasure that is not due", pos, "a push", "nothing")
+			s.wrongFeed(f, "pushed an unexpected erasure notice to a device", pos, "a push", "nothing")
 		}
 		return
 	}
@@ -316,17 +321,18 @@ func (s *Server) checkPush(p *replica.Push) {
 		}
 		if !f.Reads || (want.Group && f.Level < chat.Teams) ||
 			!slices.Contains(cmp.Or(m.entry(pos), &entry{}).changedCounts, unreadKey{a, want.ID}) {
-			s.wrongFeed(f, "tells a device of a conversation unasked", pos, m.summaryText(p.Read), "nothing")
+			s.wrongFeed(f, "pushed an unexpected conversation summary to a device",
+				pos, m.summaryText(p.Read), "nothing")
 		} else if *p.Read != want {
-			s.wrongFeed(f, "tells a device a wrong state of a conversation",
-				pos, m.summaryText(p.Read), m.summaryText(&want))
+			s.feedMismatch(f, "pushed a conversation summary that differs from the chat model",
+				pos, differ(*p.Read, want, m.summaryText))
 		}
 		return
 	}
 	f.pushed++
 	e := m.Event(a.UID, f.pushed)
 	if e == nil || e.Index > s.applied || e.Index != pos || p.Event.N != e.N {
-		m.wrongEvent(s.name+" pushes an event that is not the next of its feed", &p.Event, e)
+		m.wrongEvent(s.name+" pushed an event that is not the next one in its feed", &p.Event, e)
 		return
 	}
 	got := visibleOf(p)
@@ -338,9 +344,9 @@ func (s *Server) checkPush(p *replica.Push) {
 	if diff := s.atSomeMoment(e.Index, func(at readMoment) *difference {
 		return differ(got, s.expectedPush(f, e, at), m.shownText)
 	}); diff != nil {
-		m.fail(ofFeed, s.name+" shows an account another event or text than it may see", "entry",
-			m.entryText(e.Index),
-			"feed", m.feedText(a.UID), "since", m.sinceText(e, s.applied), "got", diff.got, "expected", diff.want)
+		m.mismatch(ofFeed, s.name+" pushed an event or text that differs from what the account should see", diff,
+			"entry", m.entryText(e.Index),
+			"feed", m.feedText(a.UID), "since", m.sinceText(e, s.applied))
 	}
 }
 

@@ -79,7 +79,7 @@ func (m *Model) isTooOld(d *Device, now int64) bool {
 func (m *Model) OverdueSession(by int64) string {
 	for d := range m.openDevices {
 		if m.Level() >= chat.Upkeep && m.isTooOld(d, by) {
-			return fmt.Sprint("a device stays open beyond the time limit for sessions\nit is ", m.deviceText(d.ID))
+			return fmt.Sprint("a device is still open after the session time limit\nit is ", m.deviceText(d.ID))
 		}
 	}
 	return ""

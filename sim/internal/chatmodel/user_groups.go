@@ -256,7 +256,7 @@ func (s *Server) checkGroupPushes(f *watchedFeed) {
 	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied; pos++ {
 		tells := func(p *replica.Push) bool { return p.UserGroupsChanged && uint64(p.Pos.Index) == pos }
 		if s.model.wantsGroupPush(f, pos) && !s.hasPush(f, tells) {
-			s.wrongFeed(f, "does not tell a device that a user group has changed", pos, "nothing", "a push")
+			s.wrongFeed(f, "did not notify a device that a user group changed", pos, "nothing", "a push")
 		}
 	}
 }

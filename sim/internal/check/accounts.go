@@ -24,7 +24,7 @@ const ofAccounts = "accounts"
 func accountsChecker() Checker {
 	return Checker{
 		Name:   ofAccounts,
-		Demand: "each command is allowed or refused as the rules say, and only the password in force opens an account",
+		Demand: "every command is accepted or rejected, and changes the state, as the chat model predicts",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Applied: k.settingChanged, Answered: func(a Answer) {
 				k.operatorAnswered(a.Server, a.Call, a.Reply)
@@ -81,7 +81,8 @@ func (k *Checks) checkAuthorization(d *Device, req *replica.Request, at raft.Ind
 	if list := l.passwords[d.UID]; len(list) > 0 && !slices.Contains(instead, k.authMethodAt(at)) {
 		if right := list[len(list)-1]; right.Text == "" ||
 			!slices.Contains(k.attempts[commandOf(req)].passwords, right.Text) {
-			k.fail(ofAccounts, "entry %d, %s of device %s, succeeds without the password that entry %d has set",
+			k.fail(ofAccounts,
+				"entry %d (%s, from device %s) succeeded without the current password, which entry %d set",
 				at, describe.Command(req.Command), describe.Device(d.ID), right.since)
 		}
 	}
@@ -96,7 +97,7 @@ func (k *Checks) checkPasswordRejection(s *view.Server, c *OpenCall) {
 	k.Looked(ofAccounts)
 	if list := k.Ledger.PasswordsFor(&c.Call); len(list) > 0 {
 		if right := list[len(list)-1]; right.Text == c.password && right.Text != "" && right.since <= c.committed {
-			k.fail(ofAccounts, "n%d refuses the password that entry %d has set, and no entry has changed since",
+			k.fail(ofAccounts, "n%d rejected the correct password, which entry %d set and no later entry changed",
 				s.ID, right.since)
 		}
 	}
@@ -107,7 +108,7 @@ func (k *Checks) checkPasswordRejection(s *view.Server, c *OpenCall) {
 func (k *Checks) IdleDevice(deserted raft.Index) string {
 	for _, d := range k.Ledger.Open(0) {
 		if idle := k.clusterTimeBetween(max(d.lastUsed, deserted), raft.Index(len(k.Log))); idle > deviceIdleLimit+Day {
-			return fmt.Sprintf("device %s is still open, %v after it was last used",
+			return fmt.Sprintf("device %s should have expired, but is still open %v after its last use",
 				describe.Device(d.ID), idle.Round(time.Second))
 		}
 	}

@@ -54,7 +54,8 @@ func (k *Checks) countOperatorCalls(cmd chat.Command, more int) {
 		ran += int(bit(o.command == id.fingerprint))
 	}
 	if ran > a.unrejected[0] {
-		k.fail(ofAccounts, "an operator's command has run %d times, and %d calls may have caused that: %s",
+		k.fail(ofAccounts,
+			"an operator's command was applied %d times, but only %d requests could have caused that: %s",
 			ran, a.unrejected[0], describe.Command(cmd))
 	}
 }
@@ -72,7 +73,8 @@ func (k *Checks) operatorAnswered(s *view.Server, c *OpenCall, r *replica.Reply)
 		k.found.Mark(coverage.OperatorInDoubt, s.Name)
 	case r.Pos.Index <= c.committed ||
 		!slices.Contains(k.Ledger.operated, operatorRecord{r.Pos.Index, fingerprint(q.Command), r.Result.Code}):
-		k.fail(ofAccounts, "n%d answers an operator with entry %d, which has not decided that call: %s",
+		k.fail(ofAccounts,
+			"n%d responded to an operator with the result of entry %d, which belongs to a different request: %s",
 			s.ID, r.Pos.Index, describe.Command(q.Command))
 	default:
 		k.markOn(s.Status.Raft.Role.Kind != raft.Leader, coverage.OperatedOnFollower, s.Name)

@@ -74,7 +74,7 @@ func (k *Checks) settingChanged(a Applied) {
 	l.Settings[c.Name] = c.Value
 	for _, s := range l.Chat.DescribeSettings() {
 		if want, set := l.Settings[s.Name]; set && s.Value != want {
-			k.fail(ofAccounts, "after entry %d, %s, the setting %s is %s, want %s",
+			k.fail(ofAccounts, "after entry %d (%s), the setting %s is %s, expected %s",
 				a.Entry.Index, describe.Command(c), s.Name, s.Value, want)
 		}
 	}

@@ -27,7 +27,7 @@ const ofAnswers = "answers"
 func answersChecker() Checker {
 	return Checker{
 		Name:   ofAnswers,
-		Demand: "every answer agrees with the committed log, also \"left no trace\" and \"forgotten\"",
+		Demand: "every response agrees with the committed log, and with what the chat model derives from it",
 		Marks:  notAppliedMarks(),
 		Begin: func(k *Checks) Hooks {
 			intents := &intentCheck{k: k, done: map[intent]raft.Index{}}
@@ -87,7 +87,8 @@ func (k *Checks) checkClientOutput(s *view.Server, in replica.Input) {
 		r := &s.Out.Replies[i]
 		at := slices.IndexFunc(k.Calls[s.ID], func(c *OpenCall) bool { return c.Conn == r.Conn && c.ID == r.ID })
 		if view := max(r.Pos.Index, s.Status.Applied); int(view) > len(k.Log) {
-			k.fail(ofFreshness, "n%d answers from a state of %d entries, and %d are committed", s.ID, view, len(k.Log))
+			k.fail(ofFreshness, "n%d responded from a state with %d entries applied, but only %d are committed",
+				s.ID, view, len(k.Log))
 		} else if at >= 0 && !k.found.Failed() {
 			k.checkResponse(s, k.Calls[s.ID][at], r)
 			k.Calls[s.ID] = slices.Delete(k.Calls[s.ID], at, at+1)
@@ -144,7 +145,7 @@ func (k *Checks) checkResponse(s *view.Server, c *OpenCall, r *replica.Reply) {
 		k.checkUnknownDevice(s, c, r, d)
 	case r.Code == string(session.Window):
 		if d == nil || (c.DSeq > d.confirmedThrough && c.DSeq <= c.Through+session.MaxAhead) {
-			k.fail(ofAnswers, "n%d has forgotten the answer to number %d of device %s, which has not confirmed it",
+			k.fail(ofAnswers, "n%d discarded the result of command %d of device %s before the device acknowledged it",
 				s.ID, c.DSeq, describe.Device(c.Device))
 		}
 	case r.Code == string(replica.BadPassword):
@@ -170,7 +171,7 @@ func (k *Checks) checkNotApplied(s *view.Server, c *OpenCall, r *replica.Reply, 
 	tookEffect := was != nil && was.At > c.committed && was.Fingerprint == c.command.fingerprint
 	if tookEffect && a.unrejected[s.ID] == 0 && k.raft.leaders[k.Log[was.At-1].Term] == s.ID {
 		k.fail(ofAnswers,
-			"n%d says that number %d of device %s left no trace (%s), but has made it entry %d, which took effect",
+			"n%d reported command %d of device %s as not applied (%s), but appended it as entry %d, which was applied",
 			s.ID, c.DSeq, describe.Device(c.Device), r.Code, was.At)
 	}
 }
@@ -180,7 +181,7 @@ func (k *Checks) checkNotApplied(s *view.Server, c *OpenCall, r *replica.Reply, 
 func (k *Checks) checkHasAttempt(e *raft.Entry, req *replica.Request) {
 	if by := k.raft.leaders[e.Term]; by != 0 && k.attempts[commandOf(req)].unrejected[by] == 0 {
 		k.fail(ofAnswers,
-			"n%d has said that number %d of device %s left no trace, but made it entry %d, which takes effect now",
+			"n%d reported command %d of device %s as not applied, but appended it as entry %d, which has now been applied",
 			by, req.DSeq, describe.Device(req.Device), e.Index)
 	}
 }
@@ -189,11 +190,13 @@ func (k *Checks) checkUnknownDevice(s *view.Server, c *OpenCall, r *replica.Repl
 	switch was, at := d.Decided(c.DSeq), r.Pos.Index; {
 	case d == nil || d.Token != c.Token:
 	case d.openAt(at):
-		k.fail(ofAnswers, "n%d does not know device %s, which is open at entry %d", s.ID, describe.Device(d.ID), at)
+		k.fail(ofAnswers, "n%d reported device %s as unknown, but the device is open at entry %d",
+			s.ID, describe.Device(d.ID), at)
 	case k.tombstoneExpired(d, at):
 		k.found.Mark(coverage.TombstoneExpired, s.Name)
 	case was != nil && was.At <= at:
-		k.fail(ofAnswers, "n%d has forgotten number %d of device %s, only %v after the device was closed",
+		k.fail(ofAnswers,
+			"n%d discarded the result of command %d of device %s too early, only %v after the device was closed",
 			s.ID, c.DSeq, describe.Device(d.ID),
 			k.clusterTimeBetween(d.Closed, at).Round(time.Second))
 	}
@@ -202,24 +205,27 @@ func (k *Checks) checkUnknownDevice(s *view.Server, c *OpenCall, r *replica.Repl
 func (k *Checks) checkResult(s *view.Server, c *OpenCall, r *replica.Reply, d *Device) {
 	switch was := d.Decided(c.DSeq); {
 	case was == nil:
-		k.fail(ofAnswers, "n%d has a result for number %d of device %s, which the log has not decided",
+		k.fail(ofAnswers,
+			"n%d returned a result for command %d of device %s, but that command is not in the committed log",
 			s.ID, c.DSeq, describe.Device(c.Device))
 	case was.At != r.Pos.Index || was.Code != r.Result.Code:
-		k.fail(ofAnswers, "n%d answers number %d of device %s with %q at entry %d; the log has decided %q at entry %d",
+		k.fail(ofAnswers,
+			"n%d responded to command %d of device %s with %q at entry %d, but the log has %q at entry %d",
 			s.ID, c.DSeq,
 			describe.Device(d.ID), cmp.Or(r.Result.Code, "done"), r.Pos.Index, cmp.Or(was.Code, "done"), was.At)
 	case was.Fingerprint == c.command.fingerprint && r.Code != string(was.Code):
 		k.fail(ofAnswers,
-			"n%d answers number %d of device %s with %q, though it is the command that entry %d has decided with %q",
+			"n%d responded to a retry of command %d of device %s with %q, expected the result of entry %d: %q",
 			s.ID, c.DSeq,
 			describe.Device(d.ID), cmp.Or(r.Code, "done"), was.At, cmp.Or(was.Code, "done"))
 	case was.Fingerprint != c.command.fingerprint && r.Code != string(session.SeqReused):
 		k.fail(ofAnswers,
-			"n%d answers number %d of device %s with %q, though entry %d has another command under that number",
+			"n%d responded to command %d of device %s with %q, but should have rejected it: entry %d is a different command with the same sequence number",
 			s.ID, c.DSeq,
 			describe.Device(d.ID), cmp.Or(r.Code, "done"), was.At)
 	case k.tombstoneExpired(d, min(c.committed, s.Status.Applied)):
-		k.fail(ofAnswers, "n%d still keeps the answers of device %s, %v after it was closed",
+		k.fail(ofAnswers,
+			"n%d should have discarded the results of device %s, but still has them %v after the device was closed",
 			s.ID, describe.Device(d.ID),
 			k.clusterTimeBetween(d.Closed, s.Status.Applied).Round(time.Second))
 	}
@@ -229,5 +235,5 @@ func (c *OpenCall) String() string {
 	if c.Command == nil {
 		return fmt.Sprintf("%s of device %s", describe.Query(c.Query), describe.Device(c.Device))
 	}
-	return fmt.Sprintf("number %d of device %s (%s)", c.DSeq, describe.Device(c.Device), describe.Command(c.Command))
+	return fmt.Sprintf("command %d of device %s (%s)", c.DSeq, describe.Device(c.Device), describe.Command(c.Command))
 }

@@ -178,11 +178,11 @@ func (n *intentCheck) checkHasLiveCall(in intent) {
 	switch at, done := n.done[in]; {
 	case !done || n.k.intended[in] > 0:
 	case in.via == 0:
-		n.k.fail(ofAnswers, "%s takes effect, and every call for it was answered \"not applied\"\nit is entry %d",
+		n.k.fail(ofAnswers, "%s was applied, although every request for it was reported as not applied\nit is entry %d",
 			in.kind, at)
 	default:
 		n.k.fail(ofAnswers,
-			"n%d passes %s on to the leader, and answers every call for it \"not applied\"\n%d entries were committed then",
+			"n%d forwarded %s to the leader, but reported every request for it as not applied\n%d entries were committed at that time",
 			in.via, in.kind, at)
 	}
 }
@@ -249,7 +249,7 @@ func (n *intentCheck) testWasAccepted(s *view.Server, device session.DeviceID) {
 		}
 	}
 	if refused {
-		n.k.fail(ofAnswers, "n%d sends a test notification that it has answered \"not applied\"", s.ID)
+		n.k.fail(ofAnswers, "n%d sent a test notification that it had reported as not applied", s.ID)
 	}
 }
 
@@ -271,7 +271,7 @@ func (n *intentCheck) changeLeavesNoTrace(s *view.Server, c *replica.Call) {
 	})
 	if sent || n.hasAppendedMembers(s) {
 		n.k.fail(ofAnswers,
-			"n%d goes on with a change of members that it has answered \"not applied\"\nit says %s, and was asked to %s",
+			"n%d continued a membership change that it had reported as not applied\nresponse: %s; request: %s",
 			s.ID, refusal.Code, describe.Change(&change))
 	}
 }
@@ -285,7 +285,7 @@ func (n *intentCheck) relayedChangeLeavesNoTrace(s *view.Server, from *replica.P
 	})
 	if refused && n.hasAppendedMembers(s) {
 		n.k.fail(ofAnswers,
-			"n%d goes on with a change of members that it has answered \"not applied\"\nn%d had asked it to %s",
+			"n%d continued a membership change that it had reported as not applied\nn%d had asked it to %s",
 			s.ID, from.From, describe.Change(&from.Change.Change))
 	}
 }

@@ -23,7 +23,7 @@ const (
 func availabilityChecker() Checker {
 	return Checker{
 		Name:   Availability,
-		Demand: "healthy servers keep their leader and their clients, the others let theirs go, and those are back in time",
+		Demand: "healthy servers keep their leader and their clients, and clients of unhealthy servers fail over in time",
 		Marks:  []plan.Mark{feedsHeld, feedMoved, lossAnnounced},
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Stepped: func(step view.Step) {
@@ -58,7 +58,8 @@ func (k *Checks) checkLossAnnouncement(step view.Step, now time.Duration) {
 	}
 	k.found.Mark(lossAnnounced, s.Name)
 	if slices.Contains(lost, in.Message.From) || slices.Contains(lost, s.ID) {
-		k.fail(Availability, "n%d has just heard n%d, and announces that %v are lost", s.ID, in.Message.From, lost)
+		k.fail(Availability, "n%d has just received a message from n%d, but reported %v as unreachable",
+			s.ID, in.Message.From, lost)
 	}
 }
 
@@ -79,7 +80,7 @@ func (k *Checks) checkLeaderlessFeeds(step view.Step, now time.Duration) {
 	}
 	k.found.Mark(feedsHeld, s.Name)
 	if !k.w.Config(s).TrackLost || now >= min(f.heard, f.leaderless)+timing.HoldFeeds {
-		k.fail(Availability, "n%d has known no leader for %v, and still has %d feeds",
+		k.fail(Availability, "n%d has had no leader for %v and should have closed its feeds, but %d are still open",
 			s.ID, now-f.leaderless, s.Status.Feeds)
 	}
 }
@@ -91,11 +92,12 @@ func (k *Checks) checkDrain(s *view.Server, now time.Duration) {
 	moves := slices.ContainsFunc(s.Out.Closings, func(c replica.Closing) bool { return c.Moved })
 	switch {
 	case moves && asked == 0:
-		k.fail(Availability, "n%d moves a feed away, and was not asked to stop", s.ID)
+		k.fail(Availability, "n%d told a feed to move to another server, although it is not shutting down", s.ID)
 	case asked != 0 && len(s.Out.Attached) > 0:
-		k.fail(Availability, "n%d takes a new feed while it stops", s.ID)
+		k.fail(Availability, "n%d accepted a new feed while shutting down", s.ID)
 	case asked != 0 && s.Status.Feeds > 0 && now > asked+replica.DrainWithin:
-		k.fail(Availability, "n%d still has %d feeds, %v after it was asked to stop", s.ID, s.Status.Feeds, now-asked)
+		k.fail(Availability, "n%d still has %d open feeds %v after it was asked to shut down, expected none",
+			s.ID, s.Status.Feeds, now-asked)
 	case moves:
 		k.found.Mark(feedMoved, s.Name)
 	}

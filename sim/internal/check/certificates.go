@@ -16,7 +16,7 @@ const ofCertificates = "certificates"
 func certificatesChecker() Checker {
 	return Checker{
 		Name:   ofCertificates,
-		Demand: "one server at a time orders a certificate, when that is due and within the CA's limits, and no failure loses one",
+		Demand: "only one server at a time orders a TLS certificate, when it is due and within the CA's rate limits, and no certificate is lost",
 		Begin: func(k *Checks) Hooks {
 			var m domainModel
 			return Hooks{Applied: func(a Applied) {
@@ -33,7 +33,7 @@ func certificatesChecker() Checker {
 					fault = m.differs(k.Ledger.Chat.Domain())
 				}
 				if fault != "" {
-					k.fail(ofCertificates, "entry %d, %s, comes to %q: %s",
+					k.fail(ofCertificates, "entry %d (%s) has the wrong result %q: %s",
 						a.Entry.Index, describe.Command(op), a.Outcome.Result.Code, fault)
 				}
 			}}
@@ -136,15 +136,15 @@ func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool
 	case !succeeded || (repeat && n.open):
 		return ""
 	case !entitled || repeat:
-		return "that server may not order this name, or that order has ended"
+		return "that server may not order a certificate for this name, or the order has ended"
 	case n.open && (since < 10*time.Second || (c.Down != n.begun.Server && since < 90*time.Second)):
-		return fmt.Sprintf("n%d has been ordering for only %v", n.begun.Server, since)
+		return fmt.Sprintf("the order of n%d started only %v ago", n.begun.Server, since)
 	case young && !n.renewRequested:
-		return "two thirds of the certificate's life have not passed"
+		return "less than two thirds of the certificate's lifetime have passed"
 	case lastFailed && (since < time.Duration(n.failed.HoldNs) || hasty):
-		return fmt.Sprintf("the last order has failed only %v before", since)
+		return fmt.Sprintf("the last order failed only %v ago", since)
 	case slow && spent:
-		return "the name has had five validations within an hour"
+		return "the name has already had five validations within an hour"
 	}
 	n.begun = c
 	n.open = true
@@ -161,7 +161,7 @@ func (m *domainModel) update(c chat.UpdateOrder, now time.Duration, succeeded bo
 	n := m.findOrAdd(c.Name)
 	switch {
 	case succeeded != (n.open && n.begun.Order == c.Order):
-		return "only the open order can go on, and that one always can"
+		return "a step must succeed if and only if it belongs to the open order"
 	case !succeeded:
 	case c.Chain != "":
 		n.current = c
@@ -194,11 +194,11 @@ func (m *domainModel) differs(d *chat.Domain) string {
 		d = &chat.Domain{}
 	}
 	if d.Name != m.name || d.Directory != m.ca {
-		return fmt.Sprintf("the domain is %q at %q, want %q at %q", d.Name, d.Directory, m.name, m.ca)
+		return fmt.Sprintf("the domain is %q at %q, expected %q at %q", d.Name, d.Directory, m.name, m.ca)
 	}
 	for _, n := range m.names {
 		if got := d.Certificate(n.name); got.Chain != n.current.Chain || got.Token != n.token {
-			return fmt.Sprintf("%s has %q and the challenge %q, want %q and %q",
+			return fmt.Sprintf("%s has the certificate %q and the challenge %q, expected %q and %q",
 				n.name, got.Chain, got.Token, n.current.Chain, n.token)
 		}
 	}

@@ -18,7 +18,7 @@ const ofChatter = "chatter"
 func chatterChecker() Checker {
 	return Checker{
 		Name:   ofChatter,
-		Demand: "nobody is flooded, or sent the same entries for ever",
+		Demand: "no server floods a peer with messages or resends the same entries indefinitely",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Stepped: k.countPeerMessages}
 		},
@@ -93,7 +93,8 @@ func (k *Checks) countPeerMessages(step view.Step) {
 		sent := &l.sent[s.ID][m.To]
 		if entries := len(m.Entries); entries > 0 && sent.Term == m.Term && m.Index < sent.Index {
 			if c.resends += entries; w.Plan().Network.Streams && c.resends > maxResentEntries+4*len(k.Log) {
-				k.fail(ofChatter, "n%d sends n%d the same entries again and again: %d, now from %d on",
+				k.fail(ofChatter,
+					"n%d keeps sending n%d the same entries without progress (%d resends, now from entry %d)",
 					s.ID, m.To, c.resends, m.Index+1)
 			}
 		} else if entries > 0 {
@@ -115,7 +116,8 @@ func (k *Checks) endChatterWindow() {
 				c.floods = 0
 			}
 			if c.floods == maxFloodedWindows {
-				k.fail(ofChatter, "n%d sends n%d %d messages in %v, in which %d things happened",
+				k.fail(ofChatter,
+					"n%d flooded n%d with %d messages in %v, although only %d events called for a message",
 					from, to, c.messages, k.w.Now()-l.acts.since, l.acts.n)
 			}
 			c.messages = 0

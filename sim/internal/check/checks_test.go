@@ -3,6 +3,7 @@
 package check
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -29,10 +30,10 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		plant               func(k *Checks)
 	}{
 		{"nothing", "", "", func(*Checks) {}},
-		{"a server forgets its term", "order", "goes back: term", func(k *Checks) {
+		{"a server forgets its term", "order", "may decrease: term", func(k *Checks) {
 			k.order.seen[0].term += 100
 		}},
-		{"a leader's view of a peer goes back", "order", "matched up to", func(k *Checks) {
+		{"a leader's view of a peer goes back", "order", "decreased the match index", func(k *Checks) {
 			k.order.seen[k.w.Leader().ID-1].match[aFollower(k).ID] += 100
 		}},
 		{"a log loses what it had saved and committed", "order", "its log was saved", func(k *Checks) {
@@ -41,13 +42,13 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			was.commit += 100
 			k.ordered(k.server(1), &raft.Status{Role: raft.Role{Term: was.term}, Commit: was.commit})
 		}},
-		{"a snapshot is older than what is there", "order", "installs a snapshot of 0", func(k *Checks) {
+		{"a snapshot is older than what is there", "order", "installed a snapshot of only 0", func(k *Checks) {
 			k.replacing(k.w.Leader(), new(replica.Snapshot))
 		}},
-		{"a disk goes back", "order", "the disk of n1 goes back", func(k *Checks) {
+		{"a disk goes back", "order", "the disk of n1 moved backwards", func(k *Checks) {
 			k.order.seen[0].kept += 100
 		}},
-		{"a disk goes back from one life to the next", "order", "n1 goes back", func(k *Checks) {
+		{"a disk goes back from one life to the next", "order", "n1 moved backwards", func(k *Checks) {
 			k.order.seen[0].hard.Commit += 100
 			k.order.seen[0].life = 0
 			k.ordered(k.server(1), &k.server(1).Status.Raft)
@@ -56,55 +57,55 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			last := k.w.Leader().Status.Raft.Last
 			k.allEntries.add(&raft.Entry{Index: last.Index + 1, Term: last.Term, Chain: raft.Chain{'x'}})
 		}},
-		{"a leader counts other voters", "configuration", "its log has that of entry 1", func(k *Checks) {
+		{"a leader counts other voters", "configuration", "the latest one in its log is entry 1", func(k *Checks) {
 			s := k.w.Leader()
 			k.Configs = append(k.Configs, &raft.Members{Index: 1})
 			k.order.seen[s.ID-1].members = nil
 			k.checkActiveConfig(s, replica.Tick{}, &s.Status.Raft)
 		}},
-		{"a follower takes itself for the only voter", "configuration", "could both decide", func(k *Checks) {
+		{"a follower takes itself for the only voter", "configuration", "quorums that don't overlap", func(k *Checks) {
 			s := aFollower(k)
 			s.InForce().Voters = []raft.ID{s.ID}
 			k.w = changing{k.w}
 			k.checkQuorumsIntersect()
 		}},
-		{"a change waits too long on fast links", "configuration", "leaves an operator without an answer", func(k *Checks) {
+		{"a change waits too long on fast links", "configuration", "has not responded to an operator", func(k *Checks) {
 			s := *aFollower(k)
 			s.WokeAt = k.w.Now() - 3*holdChange
 			k.Calls[s.ID] = append(k.Calls[s.ID],
 				&OpenCall{Call: replica.Call{Query: replica.Change{}}, arrivedAt: s.WokeAt})
 			k.changesStepped(&s, replica.Tick{})
 		}},
-		{"a leader reads without its followers", "freshness", "no quorum has followed it", func(k *Checks) {
+		{"a leader reads without its followers", "freshness", "without a quorum confirming", func(k *Checks) {
 			k.checkReadQuorum(k.w.Leader(), "a read", k.w.Now())
 		}},
-		{"a follower reads without its leader", "freshness", "no leader has confirmed", func(k *Checks) {
+		{"a follower reads without its leader", "freshness", "receiving a leader's confirmation", func(k *Checks) {
 			k.checkReadQuorum(aFollower(k), "a read", k.w.Now())
 		}},
-		{"a replica calls a copy its own rows", "quarantine", "counts its rows as its own", func(k *Checks) {
+		{"a replica calls a copy its own rows", "quarantine", "treats its state as verified", func(k *Checks) {
 			k.facts[1].unprovenCopy = true
 		}},
 		{"a replica serves rows that it knows to be wrong", "quarantine", "is not in quarantine", func(k *Checks) {
 			k.facts[1].condemned = true
 		}},
-		{"a leader hands over for nothing", "liveness", "nobody has asked for that", func(k *Checks) {
+		{"a leader hands over for nothing", "liveness", "nobody requested a transfer", func(k *Checks) {
 			s := k.w.Leader()
 			s.Status.Raft.Transfer = aFollower(k).ID
 			k.checkTransfer(s, replica.Tick{})
 		}},
-		{"a follower obeys an old leader", "raft", "obeys n2, whose entries are of term", func(k *Checks) {
+		{"a follower obeys an old leader", "raft", "stale append that n2 sent in term", func(k *Checks) {
 			s := aFollower(k)
 			was := s.Status.Raft
 			was.Commit--
 			k.checkStaleLeaderIgnored(s, &raft.Message{From: 2, Kind: raft.Append, Term: was.Role.Term - 1}, &was)
 		}},
-		{"somebody stands because an old leader said so", "raft", "obeys n2, whose order to stand is of term", func(k *Checks) {
+		{"somebody stands because an old leader said so", "raft", "stale TimeoutNow that n2 sent in term", func(k *Checks) {
 			s := k.w.Leader()
 			was := s.Status.Raft
 			was.Role.Kind = raft.Follower
 			k.checkStaleLeaderIgnored(s, &raft.Message{From: 2, Kind: raft.TimeoutNow, Term: was.Role.Term - 1}, &was)
 		}},
-		{"a candidate without a vote delays others", "liveness", "and yet stands 1s later", func(k *Checks) {
+		{"a candidate without a vote delays others", "liveness", "postponed its own election by 1s", func(k *Checks) {
 			s := aFollower(k)
 			was := s.Status.Raft
 			was.Stands -= time.Second
@@ -125,17 +126,17 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			k.raft.leaders[s.Machine.Raft().Status().Role.Term] = s.ID%3 + 1
 			k.order.seen[s.ID-1].led = 0
 		}},
-		{"a leader was not elected", "raft", "by 1 votes of 3", func(k *Checks) {
+		{"a leader was not elected", "raft", "only 1 of 3 votes", func(k *Checks) {
 			s := k.w.Leader()
 			k.order.votes = map[ballot]raft.ID{{s.ID, s.Disk.Hard.Term}: s.ID}
 			k.raft.leaders = map[raft.Term]raft.ID{}
 			k.order.seen[s.ID-1].led = 0
 		}},
-		{"a server stands that nobody wants", "raft", "only 1 of 3 would vote for it", func(k *Checks) {
+		{"a server stands that nobody wants", "raft", "only 1 of 3 pre-votes", func(k *Checks) {
 			s := aFollower(k)
 			k.checkPreVoteQuorum(s, &raft.Message{Kind: raft.Vote, From: s.ID, To: s.ID%3 + 1, Term: s.Disk.Hard.Term})
 		}},
-		{"another entry was committed here", "raft", "commits another entry", func(k *Checks) {
+		{"another entry was committed here", "raft", "was already committed", func(k *Checks) {
 			s := k.w.Leader()
 			k.Log[s.Status.Raft.Commit-1].Chain[0]++
 			k.order.seen[s.ID-1].looked--
@@ -158,69 +159,69 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			k.repair.durableApplied[s.ID] = 1 << 40
 			k.checkRepairSave(s, &replica.Save{Release: true})
 		}},
-		{"a replica without rows cuts its log", "repair", "has no rows, and drops its log", func(k *Checks) {
+		{"a replica without rows cuts its log", "repair", "has no state, but compacted its log", func(k *Checks) {
 			s := aFollower(k)
 			s.Status.Quarantine = "a row is gone"
 			k.checkRepairSave(s, &replica.Save{Compact: s.Disk.Compact.Index + 1})
 		}},
-		{"a vote is not on the disk", "durable-ack", "votes for", func(k *Checks) {
+		{"a vote is not on the disk", "durable-ack", "voted for", func(k *Checks) {
 			s := k.w.Leader()
 			k.checkSentIsDurable(s, &raft.Message{Kind: raft.VoteReply, From: s.ID, To: s.ID%3 + 1, Term: s.Disk.Hard.Term + 1})
 		}},
-		{"a server speaks in a term that its disk does not know", "durable-ack", "speaks in term", func(k *Checks) {
+		{"a server speaks in a term that its disk does not know", "durable-ack", "before saving that term", func(k *Checks) {
 			s := k.w.Leader()
 			k.checkSentIsDurable(s, &raft.Message{Kind: raft.Append, From: s.ID, To: s.ID%3 + 1, Term: s.Disk.Hard.Term + 1})
 		}},
-		{"one server votes for two", "order", "votes for", func(k *Checks) {
+		{"one server votes for two", "order", "voted for", func(k *Checks) {
 			s := k.w.Leader()
 			hard := s.Disk.Hard
 			k.order.votes[ballot{s.ID, hard.Term}] = s.ID%3 + 1
 			k.checkVote(s, hard.Term, hard.Vote)
 		}},
-		{"state differs at one entry", "digest", "differs from another replica", func(k *Checks) {
+		{"state differs at one entry", "digest", "their states in memory differ", func(k *Checks) {
 			at := (raft.Index(len(k.Log))/hashStateEvery + 1) * hashStateEvery
 			for range 10 { // a step may apply several entries, and pass by the first
 				k.digest.states[at] = stateHashes{}
 				at += hashStateEvery
 			}
 		}},
-		{"an answer stands where the log has another command", "exactly-once", "where the log has", func(k *Checks) {
+		{"an answer stands where the log has another command", "exactly-once", "but that entry is command", func(k *Checks) {
 			dev := k.Ledger.Open(0)[0].ID
 			k.OutcomeHeard(dev, 999, &replica.Reply{Class: session.Applied, Pos: replica.Pos{Epoch: 1, Index: 5}})
 		}},
-		{"one operation becomes two messages", "exactly-once", "already", func(k *Checks) {
+		{"one operation becomes two messages", "exactly-once", "twice", func(k *Checks) {
 			for i := range uint64(2) {
 				k.written(k.w.Leader(), chat.MessageRow(chat.Message{Index: 5 + i, Author: 2, Body: "once"}))
 			}
 		}},
-		{"a read comes from an old state", "freshness", "reads a state of", func(k *Checks) {
+		{"a read comes from an old state", "freshness", "got a stale read", func(k *Checks) {
 			k.fresh.told += 1000
 		}},
-		{"a reply stands nowhere", "position", "says reply at", func(k *Checks) {
+		{"a reply stands nowhere", "position", "sent reply with the invalid position", func(k *Checks) {
 			s := k.w.Leader()
 			s.Out.Replies = append(s.Out.Replies, replica.Reply{})
 			k.checkPositions(s)
 		}},
-		{"a device changes hands", "incarnation", "before it was 999", func(k *Checks) {
+		{"a device changes hands", "incarnation", "it had uid 999 before", func(k *Checks) {
 			for dev := range k.Owners {
 				k.Owners[dev] = 999
 			}
 		}},
-		{"an event is stored that no entry has made", "feed", "that the log has not made", func(k *Checks) {
+		{"an event is stored that no entry has made", "feed", "that the log did not produce", func(k *Checks) {
 			k.Ledger.Model.Stored("n1", &chat.Event{Account: 1, N: 1 << 40, Index: uint64(len(k.Log) + 1)})
 		}},
-		{"a device is shown the second event before the first", "feed", "is shown event", func(k *Checks) {
+		{"a device is shown the second event before the first", "feed", "expected consecutive events", func(k *Checks) {
 			for dev, n := range k.feed.cursors {
 				k.EventDelivered(dev, &replica.Push{Event: chat.Event{Account: 77, N: n + 2, Index: 1}})
 				return
 			}
 		}},
-		{"a number is answered twice, differently", "exactly-once", "and then", func(k *Checks) {
+		{"a number is answered twice, differently", "exactly-once", "two different responses", func(k *Checks) {
 			dev := k.Ledger.Open(0)[0].ID
 			k.once.answers[numbered{dev, 999}] = answer{pos: replica.Pos{Index: 5}}
 			k.OutcomeHeard(dev, 999, &replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: 6}})
 		}},
-		{"what left no trace takes effect", "answers", "which takes effect now", func(k *Checks) {
+		{"what left no trace takes effect", "answers", "which has now been applied", func(k *Checks) {
 			s := k.w.Leader()
 			d := k.Ledger.Open(0)[0]
 			call := replica.Call{Device: d.ID, Token: d.Token, DSeq: uint64(len(d.Decisions) + 1), Command: chat.Void{}}
@@ -233,19 +234,19 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			req.Fingerprint = open.command.fingerprint
 			k.checkHasAttempt(&raft.Entry{Term: s.Leads()}, &req)
 		}},
-		{"an answer is forgotten before it is confirmed", "answers", "has not confirmed it", func(k *Checks) {
+		{"an answer is forgotten before it is confirmed", "answers", "before the device acknowledged it", func(k *Checks) {
 			d := k.Ledger.Open(0)[0]
 			last := replica.Call{Device: d.ID, Token: d.Token, DSeq: d.confirmedThrough + 1, Through: d.confirmedThrough}
 			k.checkResponse(k.w.Leader(), &OpenCall{Call: last},
 				&replica.Reply{Class: session.Rejected, Code: string(session.Window)})
 		}},
-		{"a device in use is closed as idle", "accounts", "ends other devices", func(k *Checks) {
+		{"a device in use is closed as idle", "accounts", "feeds that an entry closed differ", func(k *Checks) {
 			idle := []chat.DeviceID{chat.DeviceID(k.Ledger.Open(0)[0].ID)}
 			at := chat.Stamp{Index: uint64(len(k.Log) + 1), Time: int64(k.Log[len(k.Log)-1].Time)}
 			k.Ledger.Model.Apply(&chatmodel.Entry{Stamp: at, Command: chat.CloseIdle{Devices: idle}},
 				&chat.Outcome{Closed: idle})
 		}},
-		{"a device is served without its token", "claims", "does not have its token", func(k *Checks) {
+		{"a device is served without its token", "claims", "without that device's token", func(k *Checks) {
 			for _, d := range k.Ledger.All {
 				d.Token[1]++
 			}
@@ -262,6 +263,26 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 				t.Errorf("%q says %q; want %q to say %q", checker, text, bug.checker, bug.says)
 			}
 		})
+	}
+}
+
+// A conflict between log entries shows both entries, the leader that created each, and the disks that have each.
+func TestConflictShowsBothEntries(t *testing.T) {
+	t.Parallel()
+	_, text := RunCalm(func(k *Checks) {
+		last := &k.Log[len(k.Log)-1]
+		last.Term = 7
+		last.Chain = raft.Chain{0xab}
+		last.Kind = raft.Configuration
+		k.raft.leaders[7] = 3
+		k.order.seen[1].looked = last.Index - 1
+		k.checkCommits(k.server(2), &raft.Status{Commit: last.Index})
+	})
+	want := regexp.MustCompile(`^n2 committed entry \d+ \(term 1\), but entry \d+ \(term 7\) was already committed
+committed: term 7 \(leader n3\), checksum ab000000, saved on \[\]: .+
+on n2: term 1 \(leader n\d\), checksum \w+, saved on \[.*n2.*\]: .+$`)
+	if !want.MatchString(text) {
+		t.Errorf("the failure is:\n%s\nwant:\n%s", text, want)
 	}
 }
 

@@ -14,7 +14,7 @@ const ofClaims = "claims"
 func claimsChecker() Checker {
 	return Checker{
 		Name:   ofClaims,
-		Demand: "no server believes a client that claims to have what it has not",
+		Demand: "a server never trusts a client's false claim about its token, its position or what it has received",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
 				Applied:  func(a Applied) { k.checkReportedReceipts(a.Entry, a.Command) },
@@ -31,7 +31,7 @@ func (k *Checks) checkReportedReceipts(e *raft.Entry, cmd chat.Command) {
 	for i := range heard.Items {
 		k.Looked(ofClaims)
 		if what := k.feed.shown.Exceeded(&heard.Items[i]); what != "" {
-			k.fail(ofClaims, "entry %d says that device %s has %s",
+			k.fail(ofClaims, "entry %d records an invalid acknowledgement: device %s supposedly has %s",
 				e.Index, describe.Device(session.DeviceID(heard.Items[i].Device)), what)
 		}
 	}
@@ -41,10 +41,11 @@ func (k *Checks) checkReportedReceipts(e *raft.Entry, cmd chat.Command) {
 func (k *Checks) checkCallerEntitled(s *view.Server, c *OpenCall, r *replica.Reply, d *Device) {
 	served := r.Class != session.NotApplied
 	if d != nil && d.Token != c.Token && served {
-		k.fail(ofClaims, "n%d serves device %s to somebody who does not have its token", s.ID, describe.Device(d.ID))
+		k.fail(ofClaims, "n%d served device %s to a caller without that device's token", s.ID, describe.Device(d.ID))
 	}
 	if k.isFromOtherEpoch(c.Pos) && (served || r.Code == string(session.NoSession) || r.Code == string(session.SeqGap)) {
-		k.fail(ofRestore, "n%d takes a call of device %s, which has seen entry %d of the cluster before the restore",
+		k.fail(ofRestore,
+			"n%d accepted a request from device %s, but should have rejected it: the device has seen entry %d of the cluster before the restore",
 			s.ID, describe.Device(c.Device), c.Pos.Index)
 	}
 }

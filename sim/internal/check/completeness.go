@@ -14,7 +14,7 @@ const ofCompleteness = "completeness"
 func completenessChecker() Checker {
 	return Checker{
 		Name:   ofCompleteness,
-		Demand: "who becomes leader has every committed entry",
+		Demand: "a new leader has every committed entry (Raft's leader completeness)",
 	}
 }
 
@@ -24,8 +24,8 @@ func (k *Checks) checkLeaderCompleteness(s *view.Server, st *raft.Status) {
 	k.Looked(ofCompleteness)
 	for i := max(1, st.Compact.Index); int(i) <= len(k.Log) && k.commitTerms[i-1] < st.Role.Term; i++ {
 		if m, ok := s.Machine.Raft().Mark(i); !ok || m.Chain != k.Log[i-1].Chain {
-			k.fail(ofCompleteness, "n%d leads term %d without the committed entry %d%s",
-				s.ID, st.Role.Term, i, k.describeVotersAhead(s, st))
+			k.fail(ofCompleteness, "n%d became the leader of term %d without the committed entry %d (term %d)%s%s",
+				s.ID, st.Role.Term, i, k.Log[i-1].Term, k.describeConflict(s, i), k.describeVotersAhead(s, st))
 			return
 		}
 	}
@@ -44,7 +44,7 @@ func (k *Checks) describeVotersAhead(s *view.Server, st *raft.Status) string {
 		last := o.Status.Raft.Last
 		ahead := last.Term > had.Term || (last.Term == had.Term && last.Index > had.Index)
 		if o != s && ahead && k.order.votes[ballot{o.ID, st.Role.Term}] == s.ID {
-			text += fmt.Sprintf("\nn%d voted for n%d, whose log ended at entry %d of term %d; its own goes up to entry %d of term %d",
+			text += fmt.Sprintf("\nn%d voted for n%d, whose log ended at entry %d (term %d), although its own log ends at entry %d (term %d)",
 				o.ID, s.ID, had.Index, had.Term, last.Index, last.Term)
 		}
 	}

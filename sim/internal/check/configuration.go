@@ -30,7 +30,7 @@ const ofConfiguration = "configuration"
 func configurationChecker() Checker {
 	return Checker{
 		Name:   ofConfiguration,
-		Demand: "any two groups that could decide have a server in common; members change one step at a time, as operators are told",
+		Demand: "any two quorums overlap, and membership changes happen one at a time and as reported to the operator",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Stepped: func(step view.Step) {
 				k.checkActiveConfig(step.Server, step.In, &step.Server.Status.Raft)
@@ -68,7 +68,7 @@ func (k *Checks) checkActiveConfig(s *view.Server, in replica.Input, st *raft.St
 	if want := k.lastInLog(s, st); c.Index != want.Index ||
 		(c != was.members && !bytes.Equal(c.Encode(), want.Encode())) {
 		k.fail(ofConfiguration,
-			"n%d counts by the configuration of entry %d, and its log has that of entry %d\nit has %v, the log %v",
+			"n%d uses the configuration of entry %d, but the latest one in its log is entry %d\ngot %v, expected %v",
 			s.ID, c.Index, want.Index, c, want)
 	}
 	if won || c != was.members {
@@ -127,7 +127,7 @@ func (k *Checks) checkQuorumsIntersect() {
 			for side := ofA; side != 0; side = (side - 1) & ofA {
 				if rest := ofB &^ side; side.Decides(a.InForce()) && rest.Decides(b.InForce()) {
 					k.fail(ofConfiguration,
-						"n%d and n%d could both decide, with no server in common\nn%[1]d with %[3]v, of %[4]v\nn%[2]d with %[5]v, of %[6]v",
+						"n%d and n%d have quorums that don't overlap\nn%[1]d: quorum %[3]v of configuration %[4]v\nn%[2]d: quorum %[5]v of configuration %[6]v",
 						a.ID, b.ID, side.IDs(), a.InForce(), rest.IDs(), b.InForce())
 					return
 				}
@@ -145,22 +145,24 @@ func (k *Checks) checkAppendedConfig(s *view.Server, in replica.Input, st *raft.
 	switch {
 	case st.Commit < from.Index || (from.Joint() && (to.Joint() || !slices.Equal(from.Voters, to.Voters))):
 		k.fail(ofConfiguration,
-			"n%d appends a configuration as entry %d while that of entry %d is under way, with commit %d",
+			"n%d appended a configuration as entry %d before the previous one, entry %d, was complete (commit %d)",
 			s.ID, to.Index, from.Index, st.Commit)
 	case st.Commit == 0 || k.Log[st.Commit-1].Term != st.Role.Term:
-		k.fail(ofConfiguration, "n%d appends a configuration as entry %d before it has committed anything of term %d",
+		k.fail(ofConfiguration,
+			"n%d appended a configuration as entry %d before committing an entry in its own term %d",
 			s.ID, to.Index, st.Role.Term)
 	case !slices.Equal(from.Voters, to.Voters) && !slices.Equal(from.Voters, to.Old):
-		k.fail(ofConfiguration, "n%d changes the voters with entry %d, without the joint state", s.ID, to.Index)
+		k.fail(ofConfiguration, "n%d changed the voters in entry %d without a joint configuration", s.ID, to.Index)
 	case to.Next < from.Next || slices.ContainsFunc(to.IDs(), func(id raft.ID) bool {
 		return id < from.Next && !from.Has(id)
 	}):
-		k.fail(ofConfiguration, "n%d uses an id again in entry %d", s.ID, to.Index)
+		k.fail(ofConfiguration, "n%d reused a server ID in entry %d", s.ID, to.Index)
 	case GroupOf(from.IDs()...)&^GroupOf(to.IDs()...) != 0 && slices.ContainsFunc(to.Tickets, hasUsesLeft):
-		k.fail(ofConfiguration, "n%d removes a server with entry %d, which may still have a token to come back with",
+		k.fail(ofConfiguration,
+			"n%d removed a server in entry %d, but kept a join token with which that server could rejoin",
 			s.ID, to.Index)
 	case bytes.Equal(same.Encode(), to.Encode()):
-		k.fail(ofConfiguration, "n%d appends the configuration of entry %d once more, as entry %d",
+		k.fail(ofConfiguration, "n%d appended the configuration of entry %d again, unchanged, as entry %d",
 			s.ID, from.Index, to.Index)
 	case to.Joint():
 		k.found.Mark(coverage.JointAppended, s.Name)
@@ -179,11 +181,13 @@ func (k *Checks) checkAppendedConfig(s *view.Server, in replica.Input, st *raft.
 	}
 	for _, id := range to.Voters {
 		if k.server(id).Older && !w.Leaving(id) {
-			k.fail(ofLevels, "n%d appends a configuration as entry %d, and n%d, which is to stay, cannot read it",
+			k.fail(ofLevels,
+				"n%d appended a configuration as entry %d, but n%d, which remains a member, is too old to read it",
 				s.ID, to.Index, id)
 		}
 		if o := k.server(id); !from.Votes(id) && o.Disk.Applied == 0 && !o.Forgetful {
-			k.fail(ofConfiguration, "n%d gives n%d a vote with entry %d, before that has any rows", s.ID, id, to.Index)
+			k.fail(ofConfiguration, "n%d promoted n%d to voter in entry %d before that server had any state",
+				s.ID, id, to.Index)
 		}
 	}
 }
@@ -234,7 +238,8 @@ func (k *Checks) changeDecided(s *view.Server, call *OpenCall, c *replica.Change
 		id := KeyOwner(at, c.Server.Key)
 		done = id != 0
 		if before.Votes(id) {
-			k.fail(ofConfiguration, "n%d lets an empty directory join as n%d, which has voted before", s.ID, id)
+			k.fail(ofConfiguration, "n%d let an empty data directory join as n%d, although that ID has already voted",
+				s.ID, id)
 		}
 	case replica.Remove:
 		done = !slices.ContainsFunc(c.IDs, at.Has)
@@ -245,7 +250,7 @@ func (k *Checks) changeDecided(s *view.Server, call *OpenCall, c *replica.Change
 	}
 	if !done {
 		k.fail(ofConfiguration,
-			"n%d says that a change is in force with entry %d, and it is not\nit was asked to %s; there are %v",
+			"n%d reported a membership change as complete at entry %d, but it is not\nrequest: %s; members: %v",
 			s.ID, r.Pos.Index, describe.Change(c), at)
 	}
 }

@@ -49,12 +49,12 @@ func (k *Checks) checkDeferredChange(s *view.Server, c *replica.Change, dateMs i
 	switch r := evaluateChange(from, c, dateMs, k.levels.at(applied)); {
 	case code == replica.OlderServer && k.tooOldToChange(s, from, leaversOf(c)) == 0:
 		k.fail(ofLevels,
-			"n%d lets a change wait for an upgrade, and all who must have told it that they know changes\nit was asked to %s",
+			"n%d delayed a membership change until an upgrade, although all required servers have announced support\nrequest: %s",
 			s.ID, describe.Change(c))
 	case code != replica.Busy:
 	case r.rejection != "":
 		k.fail(ofConfiguration,
-			"n%d tells an operator to ask again for a change that it must refuse\nit was asked to %s: %s",
+			"n%d told an operator to retry a membership change that it should have rejected\nrequest: %s; expected rejection: %s",
 			s.ID, describe.Change(c), r.rejection)
 	case c.Kind == replica.Lead:
 		k.checkDeferralReason(s, c, why, k.obstaclesToLead(s, c.IDs[0]))
@@ -69,11 +69,11 @@ func (k *Checks) checkDeferralReason(s *view.Server, c *replica.Change, why stri
 	switch {
 	case len(obstacles) == 0:
 		k.fail(ofConfiguration,
-			"n%d tells an operator to ask again, and nothing is in the way\nit was asked to %s, and says: %q",
+			"n%d told an operator to retry a membership change, although nothing blocks it\nrequest: %s; response: %q",
 			s.ID, describe.Change(c), why)
 	case !slices.ContainsFunc(obstacles, func(o obstacle) bool { return o.explains(why) }):
 		k.fail(ofConfiguration,
-			"n%d tells an operator to ask again, and gives a wrong reason\nit was asked to %s, and says: %q; not answering are %v",
+			"n%d told an operator to retry a membership change for the wrong reason\nrequest: %s; response: %q; unresponsive servers: %v",
 			s.ID, describe.Change(c), why, k.possiblyUnavailable(s).IDs())
 	}
 }

@@ -53,7 +53,7 @@ func evaluateChange(from *raft.Members, c *replica.Change, dateMs int64, level u
 		return changeVerdict{to: removeServers(from.Clone(), c.IDs...)}
 	}
 	if !slices.Contains(from.Voters, c.IDs[0]) {
-		return rejectChange("%v does not vote", c.IDs[0])
+		return rejectChange("%v is not a voter", c.IDs[0])
 	}
 	return changeVerdict{}
 }
@@ -63,7 +63,7 @@ func evaluateInvite(from *raft.Members, t raft.Ticket, dateMs int64) changeVerdi
 	case ticketIn(from, t.Hash) != nil:
 		return changeVerdict{}
 	case t.InsteadOf != 0 && !from.Has(t.InsteadOf):
-		return rejectChange("%v is no member", t.InsteadOf)
+		return rejectChange("%v is not a member", t.InsteadOf)
 	case t.InsteadOf == 0 && len(from.Voters) >= plan.MaxVoters:
 		return rejectChange("the cluster has %d voters", plan.MaxVoters)
 	}
@@ -85,15 +85,15 @@ func evaluateJoin(from *raft.Members, c *replica.Change, dateMs int64, level uin
 	case slices.Contains(t.UsedBy, c.Server.Key) && owner != 0 && !from.Votes(owner):
 		return changeVerdict{}
 	case slices.Contains(t.UsedBy, c.Server.Key):
-		return rejectChange("this machine has used the token before")
+		return rejectChange("this machine has already used the token")
 	case !hasUsesLeft(*t):
-		return rejectChange("the token is used up, or a removal has cancelled it")
+		return rejectChange("the token is used up, or a removal cancelled it")
 	case dateMs >= t.UntilMs:
 		return rejectChange("the token expired %d ms ago", dateMs-t.UntilMs)
 	case owner != 0:
-		return rejectChange("the machine is a member already, as %v", owner)
+		return rejectChange("the machine is already a member, as %v", owner)
 	case c.Level < level:
-		return rejectChange("the newcomer knows feature level %d, and level %d is in force", c.Level, level)
+		return rejectChange("the new server supports feature level %d, but level %d is active", c.Level, level)
 	}
 	t.UsedBy = append(t.UsedBy, c.Server.Key)
 	newcomer := raft.Server{ID: from.Next, Address: c.Server.Address, Key: c.Server.Key, InsteadOf: t.InsteadOf}
@@ -188,7 +188,7 @@ func (k *Checks) checkConfigFollowsRules(s *view.Server, in replica.Input, from,
 	var leavers []raft.ID
 	if f := &k.facts[s.ID]; f.full || f.condemned || k.keptHandingOver(s, in) {
 		k.fail(ofConfiguration,
-			"n%d appends a configuration as entry %d while it must hand over\nits disk is full: %t; its rows are condemned: %t; its successor: %v",
+			"n%d appended a configuration as entry %d when it should have been transferring leadership\ndisk full: %t; state discarded: %t; transfer target: %v",
 			s.ID, to.Index, f.full, f.condemned, f.leading.transfer)
 	}
 	switch own := from.Server(s.ID); {
@@ -197,10 +197,10 @@ func (k *Checks) checkConfigFollowsRules(s *view.Server, in replica.Input, from,
 			return from.Votes(o.ID) && !slices.Contains(from.Voters, o.ID)
 		})
 		want.Old = nil
-		cause = "end the joint state"
+		cause = "leave the joint configuration"
 	case to.Server(s.ID).Address != own.Address || to.Server(s.ID).Key != own.Key:
 		want = withAddress(want, s.ID, s.Self)
-		cause = "note its own address"
+		cause = "record its own address"
 	case c == nil || c.Kind == replica.Lead:
 		want = k.expectedPromotion(s, from, to)
 		cause = "promote a learner"
@@ -209,7 +209,7 @@ func (k *Checks) checkConfigFollowsRules(s *view.Server, in replica.Input, from,
 		}
 	case c.Kind == replica.Announce && to.Server(sender) != from.Server(sender):
 		want = withAddress(want, sender, c.Server)
-		cause = fmt.Sprintf("note the address of %v", sender)
+		cause = fmt.Sprintf("record the address of %v", sender)
 	case c.Kind == replica.Announce || (!slices.Equal(from.Voters, to.Voters) && c.Kind != replica.Remove):
 		want = k.expectedPromotion(s, from, to)
 		cause = "promote a learner"
@@ -223,7 +223,7 @@ func (k *Checks) checkConfigFollowsRules(s *view.Server, in replica.Input, from,
 		leavers = leaversOf(c)
 		if r.to == nil {
 			k.fail(ofConfiguration,
-				"n%d appends entry %d for a change that it must refuse, or that is in force\nit was asked to %s among %v: %s",
+				"n%d appended entry %d for a membership change that is invalid or already complete\nrequest: %s; members: %v; expected rejection: %s",
 				s.ID, to.Index, cause, from, r.rejection)
 			return
 		}
@@ -231,7 +231,8 @@ func (k *Checks) checkConfigFollowsRules(s *view.Server, in replica.Input, from,
 	if !from.Joint() {
 		want.Level = max(chat.Members, level)
 		if older := k.tooOldToChange(s, from, leavers); older != 0 {
-			k.fail(ofLevels, "n%d appends a configuration as entry %d, and %v have not told it that they can read one",
+			k.fail(ofLevels,
+				"n%d appended a configuration as entry %d before %v announced support for configuration entries",
 				s.ID, to.Index, older.IDs())
 		}
 		want = viaJoint(from, want)
@@ -239,7 +240,7 @@ func (k *Checks) checkConfigFollowsRules(s *view.Server, in replica.Input, from,
 	want.Index = to.Index
 	if !bytes.Equal(want.Encode(), to.Encode()) {
 		k.fail(ofConfiguration,
-			"n%d appends another configuration as entry %d than the rules give\nit is to %s\nbefore: %s\nwanted: %s\nappended: %s",
+			"n%d appended the wrong configuration as entry %d\npurpose: %s\nbefore: %s\nexpected: %s\ngot: %s",
 			s.ID, to.Index, cause, describeConfig(from), describeConfig(want), describeConfig(to))
 	}
 	if to.Joint() {
@@ -279,24 +280,26 @@ func (k *Checks) expectedPromotion(s *view.Server, from, to *raft.Members) *raft
 	switch {
 	case len(gained) == 0:
 		k.fail(ofConfiguration,
-			"n%d appends a configuration as entry %d that nobody has asked for\nbefore: %s\nappended: %s",
+			"n%d appended a configuration as entry %d that nobody requested\nbefore: %s\nappended: %s",
 			s.ID, to.Index, describeConfig(from), describeConfig(to))
 	case replacing && len(gained) > 1:
 		k.fail(ofConfiguration,
-			"n%d gives %v a vote with entry %d; a replacement must come alone, and take the old server's vote",
+			"n%d promoted %v in entry %d, but a replacement must be promoted alone and take over the old server's vote",
 			s.ID, gained, to.Index)
 	case replacing:
 		removeServers(want, from.Server(gained[0]).InsteadOf)
 	case len(want.Voters)%2 == 0:
-		k.fail(ofConfiguration, "n%d gives %v a vote with entry %d, which makes the number of voters even",
+		k.fail(ofConfiguration,
+			"n%d promoted %v in entry %d, which makes the number of voters even, expected an odd number",
 			s.ID, gained, to.Index)
 	}
 	for _, id := range gained {
 		if ready := k.facts[s.ID].leading.ready[id]; ready == 0 || k.w.LocalTime(s) >= ready+readinessLifetime {
-			k.fail(ofConfiguration, "n%d gives n%d a vote with entry %d, which has not said within %v that it is ready",
+			k.fail(ofConfiguration,
+				"n%d promoted n%d in entry %d, although that server has not reported being ready in the last %v",
 				s.ID, id, to.Index, readinessLifetime)
 		} else if why := k.whyUnavailable(s, id); why != "" {
-			k.fail(ofConfiguration, "n%d gives n%d a vote with entry %d, and commits may have to wait for it: %s",
+			k.fail(ofConfiguration, "n%d promoted n%d in entry %d, although that server may delay commits: %s",
 				s.ID, id, to.Index, why)
 		}
 	}
@@ -322,7 +325,8 @@ func (k *Checks) checkNewMajorityResponds(s *view.Server, to *raft.Members) {
 		}
 	}
 	if 2*answering.Size() <= len(to.Voters) {
-		k.fail(ofConfiguration, "n%d changes the voters to %v with entry %d, and no majority of them answers%s",
+		k.fail(ofConfiguration,
+			"n%d changed the voters to %v in entry %d, although no majority of them is responding%s",
 			s.ID, to.Voters, to.Index, reasons)
 	}
 }
@@ -363,13 +367,13 @@ func (k *Checks) changesStepped(s *view.Server, in replica.Input) {
 	if given := s.Machine.Members(); given.Index != k.MembersAt(given.Index).Index ||
 		given.Index < k.MembersAt(s.Status.Raft.Commit).Index {
 		k.fail(ofConfiguration,
-			"n%d has its shell link by the configuration of entry %d, which is not the newest that it knows to be committed",
+			"n%d set its peer connections from the configuration of entry %d, expected the latest one that it knows to be committed",
 			s.ID, given.Index)
 	}
 	for _, call := range k.Calls[s.ID] {
 		if _, change := call.Query.(replica.Change); change && k.w.Now()-max(call.arrivedAt, s.WokeAt) > k.changeLimit(s) {
 			k.fail(ofConfiguration,
-				"n%d leaves an operator without an answer for more than %v, and must say that the outcome is unknown",
+				"n%d has not responded to an operator for more than %v, when it should have reported an unknown outcome",
 				s.ID, k.changeLimit(s))
 		}
 	}
@@ -387,12 +391,13 @@ func (k *Checks) changesStepped(s *view.Server, in replica.Input) {
 		case p.Change == nil:
 		case p.Change.Change.Kind == replica.Announce:
 			if said := p.Change.Change.Server; said.Address != s.Self.Address || said.Key != s.Self.Key {
-				k.fail(ofConfiguration, "n%d announces the address %q, and it is at %q",
+				k.fail(ofConfiguration, "n%d announced the address %q, but its address is %q",
 					s.ID, said.Address, s.Self.Address)
 			}
 		case c == nil || p.Change.DateMs != dateMs || p.Change.Change.Level != c.Level:
 			k.fail(ofConfiguration,
-				"n%d passes a change on with another date or feature level than the operator has given", s.ID)
+				"n%d forwarded a membership change with a different date or feature level from the operator's request",
+				s.ID)
 		}
 	}
 }

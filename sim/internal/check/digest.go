@@ -20,7 +20,7 @@ const ofDigest = "digest"
 func digestChecker() Checker {
 	return Checker{
 		Name:   ofDigest,
-		Demand: "who has applied the same entries has the same state",
+		Demand: "replicas that have applied the same entries have the same state, in memory and on disk",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Output: k.noteOrigin, Stepped: func(step view.Step) { k.checkStateHashes(step.Server) },
 				Saved: k.digestSaved, Settled: k.checkFinalStatesEqual}
@@ -31,9 +31,11 @@ func digestChecker() Checker {
 const hashStateEvery = 64
 
 type digestCheck struct {
-	rows    map[raft.Index]row.Digest // by applied index
-	states  map[raft.Index]stateHashes
-	origins [plan.MaxMachines + 1]stateOrigin // by server
+	rows     map[raft.Index]row.Digest // by applied index
+	states   map[raft.Index]stateHashes
+	savedBy  map[raft.Index]raft.ID            // the server that each digest in rows came from
+	hashedBy map[raft.Index]raft.ID            // the same for states
+	origins  [plan.MaxMachines + 1]stateOrigin // by server
 }
 
 // stateOrigin records the state that a server's current incarnation started from before it applied further entries.
@@ -48,9 +50,9 @@ func (o stateOrigin) String() string {
 	case o.snapshot:
 		return fmt.Sprintf("installed a snapshot of %d entries and applied the rest", o.at)
 	case o.at == 0:
-		return "applied the log from its beginning"
+		return "applied the log from the start"
 	}
-	return fmt.Sprintf("loaded the rows of %d entries from its disk and applied the rest", o.at)
+	return fmt.Sprintf("loaded the state at %d entries from disk and applied the rest", o.at)
 }
 
 func (k *Checks) noteOrigin(step view.Step) {
@@ -66,7 +68,8 @@ func (k *Checks) noteOrigin(step view.Step) {
 }
 
 func newDigestCheck() digestCheck {
-	return digestCheck{rows: map[raft.Index]row.Digest{}, states: map[raft.Index]stateHashes{}}
+	return digestCheck{rows: map[raft.Index]row.Digest{}, states: map[raft.Index]stateHashes{},
+		savedBy: map[raft.Index]raft.ID{}, hashedBy: map[raft.Index]raft.ID{}}
 }
 
 // stateHashes summarises the replicated state in a replica's memory.
@@ -88,10 +91,11 @@ func (k *Checks) digestSaved(s *view.Server, saved replica.Saved) {
 	}
 	saved.Digest = k.withoutInjectedRows(s.Disk, saved.Digest)
 	if first, ok := k.digest.rows[at]; ok && first != saved.Digest {
-		k.fail(ofDigest, "n%d has saved other rows than another replica had after as many entries, %d%s",
-			s.ID, at, k.rowDifference(onDisk, s))
+		k.fail(ofDigest, "n%d and %s have both applied %d entries, but saved different rows%s",
+			s.ID, nameOfEarlier(k.digest.savedBy[at], s), at, k.rowDifference(onDisk, s))
 	}
 	k.digest.rows[at] = saved.Digest
+	k.digest.savedBy[at] = s.ID
 }
 
 // checkStateHashes verifies that replicas with the same applied index have the same state in memory.
@@ -103,10 +107,22 @@ func (k *Checks) checkStateHashes(s *view.Server) {
 	k.Looked(ofDigest)
 	now := stateOf(s.Machine)
 	if first, ok := k.digest.states[at]; ok && first != now {
-		k.fail(ofDigest, "n%d has applied %d entries and differs from another replica that had%s",
-			s.ID, at, k.rowDifference(inMemory, s))
+		k.fail(ofDigest, "n%d and %s have both applied %d entries, but their states in memory differ%s",
+			s.ID, nameOfEarlier(k.digest.hashedBy[at], s), at, k.rowDifference(inMemory, s))
 	}
 	k.digest.states[at] = now
+	k.digest.hashedBy[at] = s.ID
+}
+
+// nameOfEarlier names the replica whose state s is compared with. The ID is 0 for a state from before a restore.
+func nameOfEarlier(id raft.ID, s *view.Server) string {
+	switch id {
+	case 0:
+		return "a replica before the restore"
+	case s.ID:
+		return "its earlier incarnation"
+	}
+	return id.String()
 }
 
 // AllWritten is called when a replica has saved everything that it has applied. It verifies that a restart from its
@@ -116,9 +132,10 @@ func (k *Checks) AllWritten(s *view.Server) {
 	switch m, err := k.replicaFromDisk(s, s.Disk); {
 	case k.w.Damaged(s):
 	case err != nil:
-		k.fail(ofDigest, "n%d could not start again with the rows that it has written: %v", s.ID, err)
+		k.fail(ofDigest, "n%d could not restart from the rows that it has saved: %v", s.ID, err)
 	case stateOf(m) != stateOf(s.Machine):
-		k.fail(ofDigest, "n%d has written all that it has applied, and its rows differ from its memory%s",
+		k.fail(ofDigest,
+			"n%d has saved everything that it applied, but its state on disk differs from its state in memory%s",
 			s.ID, k.describeRestartDifference(s, m))
 	}
 }
@@ -129,7 +146,7 @@ func (k *Checks) describeRestartDifference(s *view.Server, restarted *replica.Ma
 	again.Machine = restarted
 	again.Life = s.Life + 1
 	k.digest.origins[s.ID] = stateOrigin{life: again.Life, at: s.Disk.Applied}
-	return "\nif it were started again:" + k.rowDifference(inMemory, &again)
+	return "\nafter a restart: " + k.rowDifference(inMemory, &again)
 }
 
 // checkFinalStatesEqual verifies that all members that have not halted have the same state at the end of the run.
@@ -139,7 +156,7 @@ func (k *Checks) checkFinalStatesEqual() {
 	for _, s := range standing[1:] {
 		k.Looked(ofDigest)
 		if stateOf(s.Machine) != stateOf(one.Machine) {
-			k.fail(ofDigest, "n%d and n%d have applied %d entries and differ%s",
+			k.fail(ofDigest, "n%d and n%d have both applied %d entries, but their states differ%s",
 				one.ID, s.ID, len(k.Log), k.rowDifference(inMemory, s, one))
 		}
 	}

@@ -32,7 +32,7 @@ func (k *Checks) rowDifference(where rowSource, suspects ...*view.Server) string
 			return text
 		}
 	}
-	return "\nno server differs from the log now, so the first one's rows were wrong only for a time, or were replaced since"
+	return "\nevery server now matches the log, so the wrong rows were temporary or have been replaced"
 }
 
 // StoredRows is like rowDifference for the disk of a single server that another checker suspects. It returns "" if the
@@ -117,26 +117,26 @@ func (k *Checks) describeDifference(
 	has := findRow(have, r)
 	wanted := findRow(want, r)
 	text := fmt.Sprintf("\nthe first row that differs is %s", describe.Key(r))
-	text += fmt.Sprintf("\nn%d has %s %s; the first %d entries make %s",
+	text += fmt.Sprintf("\nn%d has %s %s, but replaying the first %d entries gives %s",
 		s.ID, differingColumns(has, wanted), where, at, differingColumns(wanted, has))
 	entry, before := k.lastWritten(s, at, where, r, wanted)
 	if entry == 0 {
-		text += "\nno entry was found that has written this row"
+		text += "\nno entry that wrote this row was found"
 	} else {
-		verb := "wrote it last"
+		verb := "last wrote this row"
 		if wanted.Values == nil {
 			verb = "deleted it"
 		}
 		text += fmt.Sprintf("\nentry %d %s", entry, verb)
 		if slices.Equal(before.Values, has.Values) {
-			text += fmt.Sprintf(", and n%d has it as it was before that", s.ID)
+			text += fmt.Sprintf(", and n%d still has the previous value", s.ID)
 		}
 	}
 	text += k.describeDisks(r, wanted, entry)
 	if where == onDisk {
-		return text + fmt.Sprintf("\nn%d last ran in life %d, which %s", s.ID, s.Life, k.digest.origins[s.ID])
+		return text + fmt.Sprintf("\nn%d last ran as incarnation %d, which %s", s.ID, s.Life, k.digest.origins[s.ID])
 	}
-	return text + fmt.Sprintf("\nn%d is in life %d, which %s", s.ID, s.Life, k.digest.origins[s.ID])
+	return text + fmt.Sprintf("\nn%d is running as incarnation %d, which %s", s.ID, s.Life, k.digest.origins[s.ID])
 }
 
 // describeDisks lists which of the disks that have applied an entry hold the row as that entry wrote it, and which
@@ -158,11 +158,11 @@ func (k *Checks) describeDisks(key, wanted row.Row, entry raft.Index) string {
 	case len(right)+len(wrong) == 0:
 		return ""
 	case len(right) == 0:
-		return fmt.Sprintf("\nno disk has it right; it is wrong on those of %v", wrong)
+		return fmt.Sprintf("\nno disk has the correct row; it is wrong on those of %v", wrong)
 	case len(wrong) == 0:
-		return fmt.Sprintf("\nno disk has it wrong; it is right on those of %v", right)
+		return fmt.Sprintf("\nno disk has a wrong row; it is correct on those of %v", right)
 	}
-	return fmt.Sprintf("\nit is wrong on the disks of %v, and right on those of %v", wrong, right)
+	return fmt.Sprintf("\nthe row is wrong on the disks of %v, and correct on those of %v", wrong, right)
 }
 
 // lastWritten returns the entry that gave a row the value that it has at the index at, and the row's previous value. It

@@ -13,7 +13,7 @@ const ofDurableAck = "durable-ack"
 func durableAckChecker() Checker {
 	return Checker{
 		Name:   ofDurableAck,
-		Demand: "votes and acknowledgements are on the sender's disk first, committed entries on a majority of disks",
+		Demand: "a vote or acknowledgement is on disk before it is sent, and a committed entry is on a majority of disks",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Stepped: func(step view.Step) { eachSent(step.Server, k.checkSentIsDurable) }}
 		},
@@ -25,7 +25,9 @@ func (k *Checks) recordFirstCommit(s *view.Server, i raft.Index, m raft.Mark) {
 	k.Looked(ofDurableAck)
 	e := k.allEntries.find(i, m.Chain)
 	if e == nil || int(i) != len(k.Log)+1 {
-		k.fail(ofDurableAck, "n%d commits entry %d, which nobody began to save; %d are committed", s.ID, i, len(k.Log))
+		k.fail(ofDurableAck,
+			"n%d committed entry %d, but no server has started to save it, or it is not the next entry (%d are committed)",
+			s.ID, i, len(k.Log))
 		return
 	}
 	// A step that appends a configuration may have counted the quorum with the previous configuration. It must have
@@ -37,7 +39,9 @@ func (k *Checks) recordFirstCommit(s *view.Server, i raft.Index, m raft.Mark) {
 		c = before
 	}
 	if on, n := disks.missingMajority(c); n > 0 {
-		k.fail(ofDurableAck, "n%d commits entry %d of term %d, on %d of %d disks", s.ID, i, m.Term, on, n)
+		k.fail(ofDurableAck,
+			"n%d committed entry %d (term %d) while it was on %d of %d disks, expected a majority\nsaved on %v; the configuration is %v",
+			s.ID, i, m.Term, on, n, disks.IDs(), c)
 	}
 	if e.Kind == raft.Configuration {
 		k.recordCommittedConfig(e)
@@ -66,7 +70,8 @@ func (k *Checks) checkSentIsDurable(s *view.Server, m *raft.Message) {
 	}
 	k.Looked(ofDurableAck)
 	if hard.Term < m.Term {
-		k.fail(ofDurableAck, "n%d speaks in term %d (%v); its disk knows term %d", s.ID, m.Term, m.Kind, hard.Term)
+		k.fail(ofDurableAck, "n%d sent a message in term %d (%v) before saving that term: its disk has term %d",
+			s.ID, m.Term, m.Kind, hard.Term)
 	}
 }
 
@@ -78,9 +83,17 @@ func (k *Checks) checkAckIsDurable(s *view.Server, m *raft.Message) {
 	k.Looked(ofDurableAck)
 	mark, ok := s.Machine.Raft().Mark(m.Index)
 	if _, on := d.Entry(m.Index); !on || (ok && !k.w.HoldsEntry(s, m.Index, mark.Chain)) {
-		k.fail(ofDurableAck, "n%d acknowledges entry %d in term %d; its disk ends at %d",
+		k.fail(ofDurableAck,
+			"n%d acknowledged entry %d in term %d before saving that entry: its log on disk ends at %d",
 			s.ID, m.Index, m.Term, d.Last())
 	}
+}
+
+func describeVote(vote raft.ID) string {
+	if vote == 0 {
+		return "no vote"
+	}
+	return "a vote for " + vote.String()
 }
 
 // checkVote verifies that a vote is on the voter's disk when it is sent, and that the voter votes only once per term.
@@ -88,11 +101,11 @@ func (k *Checks) checkVote(s *view.Server, t raft.Term, to raft.ID) {
 	k.Looked(ofDurableAck)
 	hard := s.Disk.Durable().Hard
 	if hard.Term < t || (hard.Term == t && hard.Vote != to) {
-		k.fail(ofDurableAck, "n%d votes for n%d in term %d; its disk says n%d in term %d",
-			s.ID, to, t, hard.Vote, hard.Term)
+		k.fail(ofDurableAck, "n%d voted for n%d in term %d before saving the vote: its disk has %s in term %d",
+			s.ID, to, t, describeVote(hard.Vote), hard.Term)
 	}
 	if first, ok := k.order.votes[ballot{s.ID, t}]; ok && first != to && !k.order.forgotten[ballot{s.ID, t}] {
-		k.fail(ofOrder, "n%d votes for n%d and n%d in term %d", s.ID, first, to, t)
+		k.fail(ofOrder, "n%d voted for both n%d and n%d in term %d", s.ID, first, to, t)
 	}
 	k.order.votes[ballot{s.ID, t}] = to
 	delete(k.order.forgotten, ballot{s.ID, t})

@@ -36,7 +36,7 @@ const (
 func emailChecker() Checker {
 	return Checker{
 		Name:   ofEmail,
-		Demand: "every email that is owed reaches the relay under one identity, and no other email does",
+		Demand: "every email that is due reaches the relay, with the same ID on every retry, and no other email is sent",
 		Marks:  []plan.Mark{EmailSent, EmailAccepted, emailedAgain, emailedLate, emailedMissed, emailedRestored},
 		Begin: func(k *Checks) Hooks {
 			if !k.w.Plan().HasNotifications() {
@@ -84,7 +84,7 @@ func (c *emailCheck) stepped(step view.Step) {
 		mail := &v.Out.Mails[i]
 		k.Looked(ofEmail)
 		if rule := c.brokenRule(v, mail); rule != "" {
-			k.fail(ofEmail, "n%d %s\nit has applied %d entries, and sends %s",
+			k.fail(ofEmail, "n%d %s\nit has applied %d entries, and sent %s",
 				v.ID, rule, v.Status.Applied, describe.Value(mail.Letter))
 			return
 		}
@@ -108,20 +108,20 @@ func (c *emailCheck) brokenRule(v *view.Server, mail *replica.Mail) string {
 	pos := uint64(v.Status.Applied)
 	switch l := m.Letter(mail.Entry); {
 	case s.term == 0 || int(pos) < s.committed[0].entries:
-		return "sends an email although it is not a recently confirmed leader"
+		return "sent an email, although a quorum has not recently confirmed it as leader"
 	case mail.Relay != m.MailRelay(pos) || mail.Relay.Server == "":
-		return "uses a relay that is not configured"
+		return "used a mail relay that is not configured"
 	case m.MailUnconfirmed(pos, c.k.w.Epoch()):
-		return "sends an email from a restored cluster that no operator has confirmed"
+		return "sent an email from a restored cluster before an operator confirmed the restore"
 	case c.final[chat.LetterID{Entry: mail.Entry, Account: mail.Account}] == s.term:
-		return "repeats an email after the relay's final response"
+		return "resent an email after the relay's final response"
 	case mail.Kind == chat.MissedMail:
 		a := m.Account(mail.Account)
 		return cmp.Or(c.wrongBatch(a, mail.Entry), c.wrongContent(a, mail, pos), wrongHour(a, s, pos))
 	case l == nil || !l.IsWanted(pos):
-		return "sends an email that was never queued, or whose link is cancelled"
+		return "sent an email that was never queued, or whose link was cancelled"
 	case l.Kind != mail.Kind || l.To != mail.To || l.Link != mail.Link:
-		return "sends a link to the wrong address, or sends the wrong link"
+		return "sent a link to the wrong address, or sent the wrong link"
 	}
 	return ""
 }
@@ -134,15 +134,15 @@ func (c *emailCheck) wrongBatch(a *chatmodel.Account, entry uint64) string {
 	previous, closed := a.LastBatch(entry)
 	attempted := c.batches[a.UID]
 	if !slices.Contains(mailed.Due, a.UID) || (previous < attempted && attempted < entry) {
-		return "sends an email under an identity that a retry does not keep"
+		return "sent an email with an ID that would change on a retry"
 	}
 	delay := cmp.Or(m.MailRelay(entry).DelayNs, int64(15*time.Minute))
 	opened := int64(c.k.Log[entry-1].Time)
 	if missed := m.MissedAt(a, entry); len(missed) == 0 || opened-missed[0].Time < delay {
-		return "emails about messages before the delay is over"
+		return "sent an email about missed messages before the delay had passed"
 	}
 	if closed != 0 && opened-int64(c.k.Log[closed-1].Time) < 4*m.MailRelay(closed).DelayNs {
-		return "emails an account too often"
+		return "sent emails to an account too often"
 	}
 	return ""
 }
@@ -150,7 +150,7 @@ func (c *emailCheck) wrongBatch(a *chatmodel.Account, entry uint64) string {
 func (c *emailCheck) wrongContent(a *chatmodel.Account, mail *replica.Mail, pos uint64) string {
 	m := c.k.Ledger.Model
 	if e := a.Email(pos); mail.To != e.Address || mail.Version != e.Version {
-		return "emails an address that the account does not have"
+		return "sent an email to an address that is not the account's"
 	}
 	reports := func(p chat.Missed, author string, alert *chatmodel.Alert) bool {
 		want := m.Content(alert, pos)
@@ -165,20 +165,20 @@ func (c *emailCheck) wrongContent(a *chatmodel.Account, mail *replica.Mail, pos 
 			if !slices.ContainsFunc(allowed, func(alert *chatmodel.Alert) bool {
 				return reports(p, author, alert) && (i > 0 || alert.Seq == p.Seq)
 			}) {
-				return "reports a message that is read, deleted, muted or not in the batch"
+				return "emailed about a message that is read, deleted, muted or not in the batch"
 			}
 			owed = slices.DeleteFunc(owed, func(alert *chatmodel.Alert) bool { return reports(p, author, alert) })
 		}
 	}
 	if len(mail.Missed) == 0 || (len(owed) > 0 && owed[0].Index < mail.Entry) {
-		return "leaves a missed message out of its email"
+		return "omitted a missed message from its email"
 	}
 	return ""
 }
 
 func wrongHour(a *chatmodel.Account, s *senderFacts, pos uint64) string {
 	if s.mustBeSilent(a, pos) {
-		return "sends an email during a pause or quiet hours"
+		return "sent an email while notifications were paused or during quiet hours"
 	}
 	return ""
 }
@@ -191,7 +191,8 @@ func (c *emailCheck) committed(e *raft.Entry) {
 	for _, item := range mailed.Done {
 		k.Looked(ofEmail)
 		if !k.rewinding && c.final[item.Letter] == 0 && c.isOwed(item.Letter, int64(e.Time)) {
-			k.fail(ofEmail, "an email is lost before the relay has accepted it\nentry %d removes the email of entry %d",
+			k.fail(ofEmail,
+				"an email was dropped before the relay accepted it\nentry %d removed the email that entry %d queued",
 				e.Index, item.Letter.Entry)
 		}
 	}

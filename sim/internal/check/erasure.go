@@ -31,7 +31,7 @@ const (
 func erasureChecker() Checker {
 	return Checker{
 		Name:   ofErasure,
-		Demand: "what is erased leaves every server soon, and nothing else is erased",
+		Demand: "erased data is removed from every server promptly, and nothing else is erased",
 		Marks:  []plan.Mark{purgeChecked, purgeWaited, purgedAfterStart},
 		Begin: func(k *Checks) Hooks {
 			k.erasure.textCounts = map[string]int{}
@@ -91,7 +91,8 @@ func (k *Checks) erasureApplied(a Applied) {
 		k.checkSweepComplete(a.Entry.Index)
 	}
 	if _, walking := k.Ledger.Chat.Sweeps(); walking != k.Ledger.Model.Walking() {
-		k.fail(ofErasure, "a sweep starts or ends at the wrong entry\nrunning after entry %d: %t",
+		k.fail(ofErasure,
+			"the erasure sweep started or ended at the wrong entry\nrunning after entry %d: %t, expected the opposite",
 			a.Entry.Index, walking)
 	}
 	if !a.Outcome.ErasedChanged {
@@ -101,13 +102,13 @@ func (k *Checks) erasureApplied(a Applied) {
 	m := k.Ledger.Model
 	for _, v := range m.Conversations() {
 		if is, want := k.Ledger.Chat.ErasedThrough(v.ID), v.Erased(chatmodel.Now); is != want {
-			k.fail(ofErasure, "conversation %d is erased up to message %d, and should be up to %d%s", v.ID, is, want,
+			k.fail(ofErasure, "conversation %d is erased up to message %d, expected up to %d%s", v.ID, is, want,
 				m.EntriesText(uint64(a.Entry.Index), uint64(a.Entry.Index)))
 		}
 	}
 	passed := k.w.Now() + k.w.Now()/1_000_000*2*timing.MaxDriftPpm + k.w.Leapt()
 	if aged := k.clusterTimeBetween(1, a.Entry.Index); aged > passed {
-		k.fail(ofErasure, "messages have aged by %v at entry %d, and at most %v have passed",
+		k.fail(ofErasure, "the retention clock has advanced by %v at entry %d, but at most %v have passed",
 			aged, a.Entry.Index, passed)
 	}
 }
@@ -121,7 +122,7 @@ func (k *Checks) checkSweepComplete(at raft.Index) {
 	k.Looked(ofErasure)
 	if msg := k.Ledger.Model.Unblanked(k.Ledger.Chat.HotRows()); msg != nil {
 		k.fail(ofErasure,
-			"the sweep ends, and a row still has a text or a reaction of an erased account\nit is message %d of conversation %d, from entry %d; entry %d ends the sweep",
+			"the erasure sweep ended, but a row still contains an erased account's text or reaction\nit is message %d of conversation %d, from entry %d; entry %d ended the sweep",
 			msg.Seq, msg.Conversation, msg.Index, at)
 	}
 }
@@ -165,7 +166,7 @@ func (k *Checks) purgeStepped(step view.Step) {
 	for _, n := range s.Out.Notes {
 		if kept := now - l.appliedAt(n.Index); n.Kind == replica.LogCompacted && l.keepsLog && kept < after {
 			k.fail(ofErasure,
-				"n%d compacts its log %v after it has applied entry %d: a server that is away for %v needs a snapshot",
+				"n%d compacted its log only %v after applying entry %d, so a server that is down for %v would need a snapshot",
 				s.ID, kept, n.Index, after)
 		}
 	}
@@ -176,7 +177,7 @@ func (k *Checks) purgeStepped(step view.Step) {
 		k.markOn(status.Purged <= l.applied[0].index, purgedAfterStart, s.Name)
 		if found := k.erasedTextOn(s, uint64(status.Purged)); found != "" {
 			k.fail(ofErasure,
-				"n%d says that it has purged, and has an erased text in %s\nit says so of all up to entry %d",
+				"n%d reported its purge as complete, but still has erased text in %s\nit reported a purge up to entry %d",
 				s.ID, found, status.Purged)
 		}
 	}
@@ -208,8 +209,8 @@ func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 			if at := slices.IndexFunc(r.Values, func(v row.Value) bool {
 				return len(v.Str) >= minSearchedLength && erased[v.Str]
 			}); at >= 0 {
-				return fmt.Sprintf("%s\nit is %q, in the table %s",
-					[...]string{"a row", "a freed row"}[i], r.Values[at].Str, r.Table.Name)
+				return fmt.Sprintf("%s\nthe text is %q, in table %s",
+					[...]string{"a row", "a deleted row's free space"}[i], r.Values[at].Str, r.Table.Name)
 			}
 		}
 	}
@@ -221,7 +222,7 @@ func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 			lateCopy := !req.Numbered && (int(e.Index) > len(k.Log) || k.Log[e.Index-1].Term != e.Term)
 			if e.Kind == raft.Command && err == nil && erased[textOf(req.Command)] && !lateCopy {
 				return fmt.Sprintf("%s\nit is entry %d: %s",
-					[...]string{"its log", "a freed entry"}[i], e.Index, describe.Entry(e))
+					[...]string{"its log", "a deleted entry's free space"}[i], e.Index, describe.Entry(e))
 			}
 		}
 	}
@@ -229,7 +230,8 @@ func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 		for _, t := range texts {
 			if snap != nil && uint64(snap.Of.Mark.Index) < min(t.Gone, k.Ledger.Chat.LastErasure()) &&
 				bytes.Contains(snap.Data, []byte(t.Text)) {
-				return fmt.Sprintf("a snapshot\nit is %q, in that of entry %d", t.Text, snap.Of.Mark.Index)
+				return fmt.Sprintf("a snapshot\nthe text is %q, in the snapshot at entry %d",
+					t.Text, snap.Of.Mark.Index)
 			}
 		}
 	}
@@ -247,7 +249,7 @@ func (k *Checks) Unerased(upTo uint64) string {
 		keep := m.Retention(v, chatmodel.Now)
 		next := v.Erased(chatmodel.Now)
 		if v.Swept() < v.Erased(upTo) {
-			return fmt.Sprintf("erased messages are not swept\nthey are %d to %d of conversation %d",
+			return fmt.Sprintf("erased messages have not been swept from storage\nthey are messages %d to %d of conversation %d",
 				v.Swept()+1, next, v.ID)
 		}
 		if keep == 0 || next == v.Last() || v.Messages[next].Index > upTo {
@@ -255,23 +257,23 @@ func (k *Checks) Unerased(upTo uint64) string {
 		}
 		if next < v.OldByDate(m.Today(chatmodel.Now, k.timeAt(uint64(len(k.Log)))), keep+keep/10, chatmodel.Now) {
 			return fmt.Sprintf(
-				"an imported message does not expire by its date\nit is %d of conversation %d, with a retention of %v",
+				"an imported message should have expired by its original date, but still exists\nit is message %d of conversation %d, whose retention is %v",
 				next+1, v.ID, keep,
 			)
 		}
 		if age := time.Duration(k.timeAt(uint64(len(k.Log))) - v.Messages[next].Time); keep <= shortRetention ||
 			age > keep+keep/10 {
-			return fmt.Sprintf("a message does not expire\nit is %d of conversation %d, with a retention of %v",
+			return fmt.Sprintf("a message should have expired, but still exists\nit is message %d of conversation %d, whose retention is %v",
 				next+1, v.ID, keep)
 		}
 	}
 	if k.Ledger.Model.Walking() {
-		return "the sweep that blanks texts does not end"
+		return "the sweep that blanks erased text has not finished"
 	}
 	last := raft.Index(min(k.Ledger.Chat.LastErasure(), upTo))
 	for _, s := range k.mustErase() {
 		if status := &s.Status.Erasure; status.Purged < last {
-			return fmt.Sprintf("n%d does not purge\nit is at entry %d of %d, and says %q",
+			return fmt.Sprintf("n%d has not purged erased data from its disk\nit has purged up to entry %d of %d, and reports %q",
 				s.ID, status.Purged, last, status.Why)
 		}
 	}
@@ -294,17 +296,17 @@ func (k *Checks) AllErased() {
 	m := k.Ledger.Model
 	for _, f := range m.Files() {
 		if f.Message != nil && f.Removed() == 0 && m.IsErased(f.Message, chatmodel.Now) {
-			k.fail(ofErasure, "a file of an erased message keeps its row\nit is file %d", f.Key().ID)
+			k.fail(ofErasure, "an erased message's file still has a row\nit is file %d", f.Key().ID)
 		}
 	}
 	for _, s := range k.mustErase() {
 		k.Looked(ofErasure)
 		if found := k.erasedTextOn(s, chatmodel.Now); found != "" {
-			k.fail(ofErasure, "n%d keeps an erased text in %s", s.ID, found)
+			k.fail(ofErasure, "n%d still has erased text in %s", s.ID, found)
 		}
 		for _, r := range s.Disk.AllRows() {
 			if k.isLeftOver(r) {
-				k.fail(ofErasure, "n%d keeps a row about a message that is swept\nit is of the table %s: %v",
+				k.fail(ofErasure, "n%d still has a row for a message that was swept\ntable %s: %v",
 					s.ID, r.Table.Name, r.Values)
 			}
 		}
@@ -375,7 +377,7 @@ func (k *Checks) checkMessageStored(s *view.Server, msg *chatmodel.Message) {
 	}
 	if got.Seq != want.Seq || got.Body != want.Body {
 		k.fail(ofErasure,
-			"n%d has lost a message that is not erased, or its text\nit is %d of conversation %d, which says %q, not %q",
+			"n%d has lost a message that was not erased, or its text\nmessage %d of conversation %d: expected %q, got %q",
 			s.ID, msg.Seq, msg.Conversation, want.Body, got.Body)
 	}
 }

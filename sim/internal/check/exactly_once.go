@@ -17,7 +17,7 @@ const ofExactlyOnce = "exactly-once"
 func exactlyOnceChecker() Checker {
 	return Checker{
 		Name:   ofExactlyOnce,
-		Demand: "every answer to a number equals the first one",
+		Demand: "a command is applied at most once, and every retry gets the same response",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Writing: k.written}
 		},
@@ -72,7 +72,7 @@ func (k *Checks) written(s *view.Server, r row.Row) {
 		return
 	}
 	if first, ok := k.once.messages[body]; ok && first != id {
-		k.fail(ofExactlyOnce, "n%d has %q as message %x; it is message %x already", s.ID, body, id, first)
+		k.fail(ofExactlyOnce, "n%d stored %q twice, as message %x and earlier as message %x", s.ID, body, id, first)
 	}
 	k.once.messages[body] = id
 }
@@ -89,7 +89,8 @@ func (k *Checks) OutcomeHeard(dev session.DeviceID, dseq uint64, r *replica.Repl
 	k.Looked(ofExactlyOnce)
 	first, ok := k.once.answers[numbered{dev, dseq}]
 	if ok && first != got {
-		k.fail(ofExactlyOnce, "number %d of device %s was answered %q at %d, and then %q at %d",
+		k.fail(ofExactlyOnce,
+			"command %d of device %s got two different responses: %q at entry %d, then %q at entry %d",
 			dseq, describe.Device(dev), first.code, first.pos.Index, got.code, got.pos.Index)
 	}
 	if !ok {
@@ -105,7 +106,8 @@ func (k *Checks) placed(dev session.DeviceID, dseq uint64, r *replica.Reply) {
 	}
 	req, ok := k.RequestAt(r.Pos.Index)
 	if !ok || !req.Numbered || req.Device != dev || req.DSeq != dseq {
-		k.fail(ofExactlyOnce, "number %d of device %s is answered %q at %d, where the log has number %d of device %s",
+		k.fail(ofExactlyOnce,
+			"command %d of device %s got the response %q at entry %d, but that entry is command %d of device %s",
 			dseq, describe.Device(dev), r.Code, r.Pos.Index, req.DSeq, describe.Device(req.Device))
 	}
 }

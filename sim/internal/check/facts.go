@@ -107,40 +107,48 @@ func (k *Checks) statusAgrees(step view.Step) {
 	keepsRotten := f.corruptUpTo != 0 && st.Durable > f.corruptUpTo && st.Raft.Compact.Index < f.corruptUpTo
 	switch quarantined := st.Quarantine != ""; {
 	case f.condemned && !quarantined:
-		k.fail(ofQuarantine, "n%d knows that its rows are wrong or missing, and is not in quarantine", s.ID)
+		k.fail(ofQuarantine, "n%d knows that its state is corrupt or missing, but is not in quarantine", s.ID)
 	case quarantined && !f.condemned:
-		k.fail(ofQuarantine, "n%d is in quarantine, but neither its store nor a comparison has found anything: %s",
+		k.fail(ofQuarantine,
+			"n%d is in quarantine, although neither its store nor a digest comparison found a problem: %s",
 			s.ID, st.Quarantine)
 	case st.Copy && !f.unprovenCopy:
 		k.fail(ofQuarantine,
-			"n%d calls its rows a copy, which has no voice in comparisons, but it has made them itself or proven them",
+			"n%d marks its state as an unverified copy, although it computed or verified that state itself",
 			s.ID)
 	case f.unprovenCopy && !st.Copy:
 		k.fail(ofQuarantine,
-			"n%d counts its rows as its own, but they came in a snapshot and no comparison has proven them", s.ID)
+			"n%d treats its state as verified, although it came from a snapshot and no digest comparison has verified it",
+			s.ID)
 	case st.Resigning != stopping:
-		k.fail(ofLiveness, "n%d says that it resigns: %t; it was asked to: %t", s.ID, st.Resigning, stopping)
+		k.fail(ofLiveness, "n%d reports resigning = %t, expected %t (whether it was asked to shut down)",
+			s.ID, st.Resigning, stopping)
 	case st.Short != f.short || st.Full != f.full:
-		k.fail(ofLatency, "n%d says that it is short of space: %t, full: %t; by what its shell has told it, %t and %t",
+		k.fail(ofLatency, "n%d reports low disk space = %t and disk full = %t, but its inputs imply %t and %t",
 			s.ID, st.Short, st.Full, f.short, f.full)
 	case slices.Contains(s.Out.Notes, replica.Note{Kind: replica.BallastWanted}) &&
 		!(f.full && SoleVoter(s.InForce(), s.ID)):
-		k.fail(ofLatency, "n%d asks for its ballast, which is for an only voter whose disk is full", s.ID)
+		k.fail(ofLatency,
+			"n%d asked to release its reserved disk space, which only a sole voter with a full disk may do",
+			s.ID)
 	case s.Machine.Raft().Starved() && !f.full && !f.condemned:
-		k.fail(ofLatency, "n%d says that it has no room for the leader's entries, and its disk is not full", s.ID)
+		k.fail(ofLatency, "n%d reported having no space for the leader's entries, but its disk is not full", s.ID)
 	case st.Crowded && st.Applied <= st.Durable+maxPendingBatches:
-		k.fail(ofLatency, "n%d says that too many rows wait for its disk, and only those of %d entries do",
+		k.fail(ofLatency, "n%d reports too many unsaved rows, but only the rows of %d entries are unsaved",
 			s.ID, st.Applied-st.Durable)
 	case st.Raft.Patience > timing.LongestTimeout:
-		k.fail(ofLiveness, "n%d waits %v for who is silent; the limit is %v",
+		k.fail(ofLiveness, "n%d uses a timeout of %v for silent peers, but the limit is %v",
 			s.ID, st.Raft.Patience, timing.LongestTimeout)
 	case st.Durable > s.Disk.Applied:
-		k.fail(ofDurableAck, "n%d says that the rows of %d entries are saved; its disk has those of %d",
+		k.fail(ofDurableAck, "n%d reports the state of %d entries as saved, but its disk has the state of %d",
 			s.ID, st.Durable, s.Disk.Applied)
 	case keepsRotten && f.saving == nil && !f.condemned:
-		k.fail(ofRepair, "n%d keeps entry %d in its log, which it has found damaged and has applied", s.ID, f.corruptUpTo)
+		k.fail(ofRepair,
+			"n%d should have compacted entry %d, which is corrupt and already applied, but still has it in its log",
+			s.ID, f.corruptUpTo)
 	case f.condemned && st.Feeds > 0:
-		k.fail(ofQuarantine, "n%d keeps %d feeds open in quarantine, where they get no events", s.ID, st.Feeds)
+		k.fail(ofQuarantine, "n%d is in quarantine and should have closed its feeds, but %d are still open",
+			s.ID, st.Feeds)
 	case rowless && f.condemned:
 		k.checkQuarantineIsolation(s)
 	}
@@ -225,24 +233,25 @@ func (k *Checks) condemn(s *view.Server) {
 // serves anything from them.
 func (k *Checks) checkQuarantineIsolation(s *view.Server) {
 	if s.Status.Applied != k.facts[s.ID].applied {
-		k.fail(ofQuarantine, "n%d applies entry %d to rows that it has condemned", s.ID, s.Status.Applied)
+		k.fail(ofQuarantine, "n%d applied entry %d to state that it had discarded as corrupt", s.ID, s.Status.Applied)
 	}
 	if len(s.Out.Pushes)+len(s.Out.Attached)+len(s.Out.Fetches) > 0 {
-		k.fail(ofQuarantine, "n%d serves a feed or a read from rows that it has condemned", s.ID)
+		k.fail(ofQuarantine, "n%d served a feed or a read from state that it had discarded as corrupt", s.ID)
 	}
 	_, ofPushService := k.facts[s.ID].in.(replica.NotificationDone) // a test's result doesn't depend on rows
 	for i := range s.Out.Replies {
 		if r := &s.Out.Replies[i]; isFinalClass(r.Class) && !k.answersChange(s, r) && !ofPushService {
-			k.fail(ofQuarantine, "n%d answers a call from rows that it has condemned", s.ID)
+			k.fail(ofQuarantine, "n%d responded to a request from state that it had discarded as corrupt", s.ID)
 		}
 	}
 	for i := range s.Out.Sends {
 		switch p := &s.Out.Sends[i]; {
 		case p.Entries != nil && p.Entries.Gone:
-			k.fail(ofRepair, "n%d tells n%d that it has rows instead of entry %d, and it has condemned them",
+			k.fail(ofRepair,
+				"n%d told n%d that its state covers entry %d, although it had discarded that state as corrupt",
 				s.ID, p.To, p.Entries.From)
 		case p.Change != nil && p.Change.Change.Ready:
-			k.fail(ofConfiguration, "n%d says that it is ready to vote, and it has no good rows", s.ID)
+			k.fail(ofConfiguration, "n%d reported being ready to vote, although it has no valid state", s.ID)
 		}
 	}
 }
@@ -252,11 +261,11 @@ func (k *Checks) checkQuarantineIsolation(s *view.Server) {
 func (k *Checks) checkRepairInProgress(s *view.Server) {
 	k.Looked(ofRepair)
 	if !k.facts[s.ID].hasLogHoles {
-		k.fail(ofRepair, "n%d waits for entries, and none of its log is damaged: %s", s.ID, s.Status.Mending)
+		k.fail(ofRepair, "n%d is waiting for a log repair, although its log is not corrupt: %s", s.ID, s.Status.Mending)
 	}
 	for i := range s.Out.Sends {
 		if m := s.Out.Sends[i].Raft; m != nil {
-			k.fail(ofRepair, "n%d sends n%d a %v while its log has holes", s.ID, m.To, m.Kind)
+			k.fail(ofRepair, "n%d sent n%d a %v, but must stay silent while its log has gaps", s.ID, m.To, m.Kind)
 		}
 	}
 }
@@ -271,7 +280,7 @@ func (k *Checks) checkRepairedLog(s *view.Server, save *replica.Save) {
 	k.markOn(save.Install != nil, coverage.MendedBySnapshot, s.Name)
 	if save.Install != nil && is.hard.Term < k.facts[s.ID].snapshotTerms[save.Install.Mark.Index] {
 		k.fail(ofRepair,
-			"n%d has mended its log with a snapshot of a later term, and stays in term %d, whose leader may lack some of that",
+			"n%d repaired its log with a snapshot from a later term, but stayed in term %d, whose leader may be missing some of those entries",
 			s.ID, is.hard.Term)
 	}
 	if is.end == was.end || (save.Install != nil && is.compact.Index >= was.end.Index) {
@@ -280,12 +289,13 @@ func (k *Checks) checkRepairedLog(s *view.Server, save *replica.Save) {
 	k.found.Mark(coverage.MendedAnotherLog, s.Name)
 	switch {
 	case is.end.Term <= was.end.Term || is.end.Index < was.hard.Commit:
-		k.fail(ofRepair, "n%d takes its log for whole again, and may lack entries that it has acknowledged\n"+
-			"the log ended at entry %d of term %d, and now ends at entry %d of term %d", s.ID, was.end.Index,
+		k.fail(ofRepair,
+			"n%d considers its log repaired, but may be missing entries that it acknowledged\nthe log ended at entry %d (term %d), and now ends at entry %d (term %d)",
+			s.ID, was.end.Index,
 			was.end.Term, is.end.Index, is.end.Term)
 	case is.end.Term < was.hard.Term && is.hard.Term == was.hard.Term:
 		k.fail(ofRepair,
-			"n%d stays in term %d with another log than it had, and the leader of that term may count on the old one",
+			"n%d stayed in term %d after a repair changed its log, although that term's leader may rely on the old log",
 			s.ID, is.hard.Term)
 	}
 }

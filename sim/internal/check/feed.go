@@ -20,7 +20,7 @@ const ofFeed = "feed"
 func feedChecker() Checker {
 	return Checker{
 		Name:   ofFeed,
-		Demand: "a feed has the events that the rules give it, once and in order, and shows only what its account may see",
+		Demand: "a feed delivers the events that the chat model predicts, once and in order, and only those that its account may see",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Writing: k.fed}
 		},
@@ -45,7 +45,7 @@ func (k *Checks) fed(s *view.Server, r row.Row) {
 	}
 	events, err := chat.EventsOf(r)
 	if err != nil {
-		k.fail(ofFeed, "n%d stores what is no part of a feed: %v", s.ID, err)
+		k.fail(ofFeed, "n%d stored an invalid feed row: %v", s.ID, err)
 	}
 	k.Looked(ofFeed)
 	for i := range events {
@@ -61,7 +61,8 @@ func (k *Checks) FeedEvent(account chat.UID, n uint64) chat.Event {
 // FeedBegins notes from where on a device is shown its feed.
 func (k *Checks) FeedBegins(dev session.DeviceID, after uint64) {
 	if was, ok := k.feed.cursors[dev]; ok && was != after {
-		k.fail(ofFeed, "device %s was shown its feed up to %d and goes on after %d", describe.Device(dev), was, after)
+		k.fail(ofFeed, "device %s has received its feed up to event %d, but the feed resumed after event %d",
+			describe.Device(dev), was, after)
 	}
 	k.feed.cursors[dev] = after
 }
@@ -70,7 +71,8 @@ func (k *Checks) FeedBegins(dev session.DeviceID, after uint64) {
 func (k *Checks) EventDelivered(dev session.DeviceID, p *replica.Push) {
 	e := &p.Event
 	if was := k.feed.cursors[dev]; e.N != was+1 {
-		k.fail(ofFeed, "device %s is shown event %d after event %d", describe.Device(dev), e.N, was)
+		k.fail(ofFeed, "device %s received event %d after event %d, expected consecutive events",
+			describe.Device(dev), e.N, was)
 	}
 	k.feed.cursors[dev] = e.N
 	k.Pushed(dev, p)

@@ -45,7 +45,7 @@ const (
 func filesChecker() Checker {
 	return Checker{
 		Name:   ofFiles,
-		Demand: "a stored file is synced on a majority or in the bucket, and nobody deletes what a row names",
+		Demand: "a stored file is synced on a majority of the voters or is in the bucket, and no file is deleted while a row refers to it",
 		Marks: []plan.Mark{fileAcknowledged, fileServed, storedWhileJoint, votersGotFiles, foundersAllGone,
 			orphanDeleted, cachedCopyDeleted,
 			objectDeleted, ancestorsRead, movedOutOfBucket, copiesInDoubt, changeWaitsForFiles,
@@ -105,12 +105,12 @@ func (k *Checks) checkFileDurable(f *chatmodel.File, c *raft.Members, at raft.In
 	if place := k.Ledger.Model.BucketOf(f, chatmodel.Now).Place(); place != "" {
 		if !k.w.Bucket(place).Kept(key) {
 			k.fail(ofFiles,
-				"a file counts as stored in the bucket, which does not have it\nit is file %d in %s, as of entry %d",
+				"a file is recorded as stored in the bucket, but is not there\nit is file %d in %s, as of entry %d",
 				key.ID, place, at)
 		}
 	} else if holders := k.serversWhere(func(s *view.Server) bool { return s.Files.Kept(key) }); !holders.Decides(c) {
 		k.fail(ofFiles,
-			"a file counts as stored, and no majority of the voters has synced it\nit is file %d, as of entry %d; %v have synced it, of %v",
+			"a file is recorded as stored, but no majority of the voters has synced it\nit is file %d, as of entry %d; synced by %v, of %v",
 			key.ID, at, holders.IDs(), c)
 	}
 }
@@ -148,14 +148,15 @@ func (k *Checks) checkFileJob(s *view.Server, j *replica.FileJob) {
 	})
 	switch {
 	case (j.Kind == replica.PutInBucket || j.Kind == replica.RemoveFromBucket) && !own:
-		k.fail(ofFiles, "n%d changes a bucket that no operator has set for this cluster\nit is to %s, in epoch %d",
+		k.fail(ofFiles, "n%d modified a bucket that no operator has configured for this cluster\njob: %s, in epoch %d",
 			s.ID, describe.FileJob(j), epoch)
 	case j.Kind == replica.RemoveFile || j.Kind == replica.RemoveFromBucket:
 		k.checkDeletion(s, j)
 	case j.Kind == replica.PullFile && j.From == 0:
 		if b := m.Bucket(uint64(s.Status.Applied)); b.URL != "" && b.Epoch != epoch &&
 			!slices.Contains(k.facts[s.ID].files.requested, j.Key.ID) {
-			k.fail(ofFiles, "n%d fetches a file from its ancestor's bucket that nobody has asked for\nit is to %s",
+			k.fail(ofFiles,
+				"n%d fetched a file that nobody requested from the bucket of the cluster that it was restored from\njob: %s",
 				s.ID, describe.FileJob(j))
 		}
 		k.markOn(!own, ancestorsRead, s.Name)
@@ -176,28 +177,28 @@ func (k *Checks) checkDeletion(s *view.Server, j *replica.FileJob) {
 		f = nil
 	}
 	wrong := func(rule string) {
-		k.fail(ofFiles, "n%d deletes a file %s\nit is to %s, and has applied %d entries",
+		k.fail(ofFiles, "n%d deleted a file %s\njob: %s; it has applied %d entries",
 			s.ID, rule, describe.FileJob(j), pos)
 	}
 	switch {
 	case facts.condemned:
-		wrong("while it is in quarantine")
+		wrong("while in quarantine")
 	case facts.unprovenCopy:
-		wrong("by the rows of a snapshot that no comparison has proven")
+		wrong("based on a snapshot that no digest comparison has verified")
 	case facts.replicasDiffer:
-		wrong("while replicas differ")
+		wrong("while replicas had diverged")
 	case f != nil && j.Kind == replica.RemoveFile && m.InBucket(f, pos, k.w.Epoch()):
 		if told := uint64(k.files.reported[s.ID]); told > pos && f.State(told) != 0 &&
 			!m.InBucket(f, told, k.w.Epoch()) && !s.Forgetful {
-			wrong("from its cache that has left the bucket, as it knew in an earlier life. The others count on that copy")
+			wrong("from its cache, although it knew before a restart that the bucket had lost it and that other servers rely on this copy")
 		}
 		k.found.Mark(cachedCopyDeleted, s.Name)
 	case f.State(pos) != 0:
-		wrong("that a row names")
+		wrong("that a row still refers to")
 	case gone == 0 || gone > pos:
-		wrong("that a later entry may name")
+		wrong("that a later entry may refer to")
 	case facts.files.sinceApplied(raft.Index(gone), k.w.LocalTime(s)) < k.w.Config(s).FileGrace-clockStep:
-		wrong("before the grace is over")
+		wrong("before the grace period ended")
 	default:
 		k.markOn(j.Kind == replica.RemoveFile, orphanDeleted, s.Name)
 		k.markOn(j.Kind == replica.RemoveFromBucket, objectDeleted, s.Name)
@@ -222,7 +223,7 @@ func (k *Checks) fileAnswered(a Answer) {
 	case replica.OpenFile:
 		k.Looked(ofFiles)
 		if r.File != nil && !slices.Contains(k.facts[s.ID].files.goodBefore, r.File.Key()) {
-			k.fail(ofFiles, "n%d serves a file of which its shell has no good copy\nit is file %d", s.ID, r.File.ID)
+			k.fail(ofFiles, "n%d served a file without having an intact copy\nit is file %d", s.ID, r.File.ID)
 		}
 		k.found.Mark(fileServed, s.Name)
 	case replica.SurveyFiles:

@@ -112,13 +112,14 @@ func (k *Checks) updateFileFacts(step view.Step) {
 	f.goodBefore = f.good
 	for _, j := range s.Out.FileJobs {
 		if f.unmounted {
-			k.fail(ofFiles, "n%d begins a job while the disk of its files is away\nit is to %s",
+			k.fail(ofFiles, "n%d started a file job while its file storage was unavailable\njob: %s",
 				s.ID, describe.FileJob(&j))
 		}
 		if usesLocalCopy(j) && slices.ContainsFunc(f.jobs, func(out replica.FileJob) bool {
 			return out.Key == j.Key && usesLocalCopy(out)
 		}) {
-			k.fail(ofFiles, "n%d has two jobs out for one copy\nthe second is to %s", s.ID, describe.FileJob(&j))
+			k.fail(ofFiles, "n%d has two concurrent jobs for the same copy of a file\nsecond job: %s",
+				s.ID, describe.FileJob(&j))
 		}
 		f.jobs = append(f.jobs, j)
 		if j.Kind == replica.RemoveFile {
@@ -128,7 +129,7 @@ func (k *Checks) updateFileFacts(step view.Step) {
 	for i := 0; f.scanned && i < len(s.Out.Sends); i++ {
 		if r := s.Out.Sends[i].Files; r != nil {
 			if f.unmounted {
-				k.fail(ofFiles, "n%d reports which files it has while their disk is away", s.ID)
+				k.fail(ofFiles, "n%d reported which files it has while its file storage was unavailable", s.ID)
 			}
 			if k.files.reports == nil {
 				k.files.reports = map[reportID]*reportedState{}
@@ -213,7 +214,7 @@ func (k *Checks) decidesOnFiles(s *view.Server, cmd chat.Command, c *raft.Member
 			k.Looked(ofFiles)
 			if cmd.Bucket == 0 && !k.holders(s, m.File(id).Key()).Decides(c) {
 				k.fail(ofFiles,
-					"n%d calls a file stored that no majority has reported as synced\nit is file %d, with entry %d; %v have reported it, of %v",
+					"n%d marked a file as stored before a majority reported syncing it\nit is file %d, in entry %d; reported by %v, of %v",
 					s.ID, id, at, k.holders(s, m.File(id).Key()).IDs(), c)
 			}
 		}
@@ -231,7 +232,7 @@ func (k *Checks) checkDeclaredLost(s *view.Server, f *chatmodel.File, c *raft.Me
 	key := f.Key()
 	if place := k.Ledger.Model.BucketOf(f, uint64(s.Status.Applied)).Place(); place != "" {
 		if b := k.w.Bucket(place); !slices.Contains(b.Ruined, key) && f.Removed() == 0 {
-			k.fail(ofFiles, "n%d declares a file lost that the bucket has\nit is file %d in %s, with entry %d",
+			k.fail(ofFiles, "n%d declared a file lost, although the bucket has it\nit is file %d in %s, in entry %d",
 				s.ID, key.ID, place, at)
 		}
 		k.found.Mark(lostInBucket, s.Name)
@@ -242,7 +243,7 @@ func (k *Checks) checkDeclaredLost(s *view.Server, f *chatmodel.File, c *raft.Me
 	})
 	if others := GroupOf(c.IDs()...) &^ lacking; others != 0 {
 		k.fail(ofFiles,
-			"n%d declares a file lost of which a member may have a good copy\nit is file %d, with entry %d; %v have not reported that they lack it",
+			"n%d declared a file lost, although a member may have an intact copy\nit is file %d, in entry %d; %v have not reported it missing",
 			s.ID, key.ID, at, others.IDs())
 	}
 	k.found.Mark(lostOnDisks, s.Name)
@@ -261,7 +262,7 @@ func (k *Checks) checkNewVotersHaveFiles(s *view.Server, joint *raft.Members) {
 		k.Looked(ofFiles)
 		if !k.holders(s, f.Key()).Decides(next) {
 			k.fail(ofFiles,
-				"n%d changes the voters before a majority of the new ones has all files\nwith entry %d to %v; file %d was reported by %v",
+				"n%d changed the voters before a majority of the new voters had every file\nentry %d changes them to %v; file %d was reported by %v",
 				s.ID, joint.Index, next.Voters, f.Key().ID, k.holders(s, f.Key()).IDs())
 		}
 	}
@@ -297,7 +298,7 @@ func (k *Checks) checkSurvey(s *view.Server, survey *replica.FileSurvey) {
 		k.Looked(ofFiles)
 		if GroupOf(f.Holders...)&^k.holders(s, f.Key()) != 0 {
 			k.fail(ofFiles,
-				"n%d tells an operator of a copy that nobody has reported\nit says that %v have file %d, and %v have reported it",
+				"n%d told an operator about a copy of a file that no server reported\nit says that %v have file %d, but only %v reported it",
 				s.ID, f.Holders, f.ID, k.holders(s, f.Key()).IDs())
 		}
 	}

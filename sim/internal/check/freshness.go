@@ -19,7 +19,7 @@ const ofFreshness = "freshness"
 func freshnessChecker() Checker {
 	return Checker{
 		Name:   ofFreshness,
-		Demand: "a read knows of all that was committed before it was asked, and a quorum has followed its leader since",
+		Demand: "a read reflects everything committed before it started, and a quorum confirms the leader after it started",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
 				Stepped:  k.readsStepped,
@@ -52,7 +52,7 @@ func (k *Checks) ReadAnswered(client int, asked raft.Index, r *replica.Reply) {
 	}
 	k.Looked(ofFreshness)
 	if r.Pos.Index < asked {
-		k.fail(ofFreshness, "c%d reads a state of %d entries; when it asked, %d had been answered for",
+		k.fail(ofFreshness, "c%d got a stale read: it saw %d entries, but %d had been acknowledged before it started",
 			client, r.Pos.Index, asked)
 	}
 }
@@ -103,10 +103,11 @@ func (k *Checks) checkStaleReads(s *view.Server, in replica.Input, was *raft.Sta
 		k.markOn(refused, coverage.StaleRefused, s.Name)
 		switch {
 		case refused && now-c.earliest <= limit:
-			k.fail(ofFreshness, "n%d refuses a stale read %v after it heard from a majority; the limit is %v",
+			k.fail(ofFreshness,
+				"n%d rejected a stale read only %v after hearing from a majority, although it may serve one for %v",
 				s.ID, now-c.earliest, limit)
 		case (r == nil || r.Class != session.NotApplied) && now-c.latest > limit:
-			k.fail(ofFreshness, "n%d takes a stale read %v after it last heard from a majority; the limit is %v",
+			k.fail(ofFreshness, "n%d served a stale read %v after last hearing from a majority, but the limit is %v",
 				s.ID, now-c.latest, limit)
 		}
 	}

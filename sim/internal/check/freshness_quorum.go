@@ -110,7 +110,7 @@ func (k *Checks) readsStepped(step view.Step) {
 		case p.Change != nil && p.Change.Change.Kind != replica.Announce:
 			k.leaderRequests[leaderRequest{s.ID, p.Change.Nonce, true}] = now
 		case p.Changed != nil && isFinalClass(p.Changed.Class):
-			k.checkReadQuorum(s, "the change that "+p.To.String()+" has passed on",
+			k.checkReadQuorum(s, "the membership change that "+p.To.String()+" forwarded",
 				k.leaderRequests[leaderRequest{p.To, p.Changed.Nonce, true}].at)
 		case p.Raft == nil:
 		case p.Raft.Kind == raft.ReadIndex:
@@ -119,7 +119,8 @@ func (k *Checks) readsStepped(step view.Step) {
 			asked := k.leaderRequests[leaderRequest{p.To, p.Raft.ReadID, false}]
 			k.checkReadQuorum(s, "a follower's read", asked.at)
 			if p.Raft.Commit < asked.committed {
-				k.fail(ofFreshness, "n%d gives n%d the read index %d, but %d entries were committed when it asked",
+				k.fail(ofFreshness,
+					"n%d gave n%d the read index %d, but %d entries were committed when it was requested",
 					s.ID, p.To, p.Raft.Commit, asked.committed)
 			}
 		}
@@ -146,10 +147,10 @@ func (k *Checks) readAnswered(a Answer) {
 		// Any step may also time out a change. That response has the class Unknown, which never comes from the leader.
 		if p, ok := k.facts[s.ID].in.(replica.Peer); ok && p.Message.Changed != nil && r.Class != session.Unknown {
 			if asked := k.leaderRequests[leaderRequest{s.ID, p.Message.Changed.Nonce, true}]; asked.at != c.arrivedAt {
-				k.fail(ofFreshness, "n%d gives an operator the leader's answer to another change", s.ID)
+				k.fail(ofFreshness, "n%d gave an operator the leader's response to a different membership change", s.ID)
 			}
 		} else if isFinalClass(r.Class) {
-			k.checkReadQuorum(s, "an operator's change", c.arrivedAt)
+			k.checkReadQuorum(s, "an operator's membership change", c.arrivedAt)
 		}
 		return
 	default:
@@ -165,7 +166,7 @@ func (k *Checks) readAnswered(a Answer) {
 	// The response to a stored post has the position of its message, which may be older.
 	if stored := post && r.Class == session.Applied; r.Pos.Index < c.committed && !stored {
 		k.fail(ofFreshness,
-			"n%d answers a read from a state of %d entries, but %d were committed when it was asked\nit is %s",
+			"n%d served a stale read from a state of %d entries, but %d were committed when the read arrived\nrequest: %s",
 			s.ID, r.Pos.Index, c.committed, c)
 	}
 }
@@ -191,11 +192,11 @@ func (k *Checks) checkReadQuorum(s *view.Server, what string, asked time.Duratio
 		k.markOn(s.Leads() != 0 && s.InForce().Joint(), coverage.ReadWhileJoint, s.Name)
 	case s.Leads() == 0:
 		k.fail(ofFreshness,
-			"n%d answers %s, but no leader has confirmed a question that left after it came\nit came at %v",
+			"n%d responded to %s without requesting and receiving a leader's confirmation after it arrived\nit arrived at %v",
 			s.ID, what, asked)
 	default:
 		k.fail(ofFreshness,
-			"n%d answers %s, but no quorum has followed it since that was asked\nsince %v it has heard from %v, itself included; it counts by %v",
+			"n%d responded to %s without a quorum confirming its leadership after it arrived\nsince %v it has heard from %v (including itself); its configuration is %v",
 			s.ID, what, asked, k.followersSince(s, asked).IDs(), s.InForce())
 	}
 }

@@ -7,7 +7,7 @@ const ofHalt = "halt"
 func haltChecker() Checker {
 	return Checker{
 		Name:   ofHalt,
-		Demand: "a replica stops itself only for damage",
+		Demand: "a replica halts only if its data is corrupt",
 	}
 }
 
@@ -16,7 +16,7 @@ func haltChecker() Checker {
 func (k *Checks) Halting(s *view.Server, why string) bool {
 	k.Looked(ofHalt)
 	if !k.w.MayHalt(s) {
-		k.fail(ofHalt, "n%d stops itself, with nothing wrong: %s", s.ID, why)
+		k.fail(ofHalt, "n%d halted, although its data is intact: %s", s.ID, why)
 		return false
 	}
 	return true

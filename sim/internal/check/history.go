@@ -8,7 +8,7 @@ const ofHistory = "history"
 func historyChecker() Checker {
 	return Checker{
 		Name:   ofHistory,
-		Demand: "what the clients saw could have happened one after the other, in real time's order",
+		Demand: "the clients' history is linearizable: it fits one order of operations that respects real time",
 	}
 }
 

@@ -13,7 +13,7 @@ const ofHungDisk = "hung-disk"
 func hungDiskChecker() Checker {
 	return Checker{
 		Name:   ofHungDisk,
-		Demand: "a leader whose disk hangs makes way for another",
+		Demand: "a leader whose disk hangs steps down",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Stepped: func(step view.Step) { k.checkHungLeader(step.Server) }}
 		},
@@ -40,7 +40,7 @@ func (k *Checks) checkHungLeader(s *view.Server) {
 	k.Counts.HungHeat = max(k.Counts.HungHeat, int(100*open/limit))
 	if open > limit {
 		k.fail(ofHungDisk,
-			"n%d still leads term %d, though its disk has hung for %v: its log goes up to entry %d, on the disk up to %d",
+			"n%d should have stepped down, but still leads term %d after its disk has hung for %v: its log ends at entry %d, and on disk at %d",
 			s.ID, s.Leads(), open.Round(time.Millisecond), st.Raft.Last.Index, saved)
 	}
 }

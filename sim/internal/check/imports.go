@@ -22,7 +22,7 @@ const ofImports = "imports"
 func importsChecker() Checker {
 	return Checker{
 		Name:   ofImports,
-		Demand: "an imported conversation appears equal to its export, whole and once, and nobody sees or hears of it before",
+		Demand: "an imported conversation matches its export, appears once, and is invisible until it is complete",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Applied: k.importApplied, Answered: k.batchAnswered}
 		},
@@ -48,7 +48,8 @@ func (k *Checks) importApplied(a Applied) {
 			k.updateStepApplied(a, c)
 		} else if m.MessageOf(index) != nil {
 			if k.Ledger.Model.Walking() {
-				k.fail(ofImports, "a message is imported while the sweep for an erased account goes on\nit is entry %d",
+				k.fail(ofImports,
+					"a message was imported during the sweep of an erased account, instead of waiting\nit is entry %d",
 					index)
 			}
 			call := describe.Call(c)
@@ -76,7 +77,8 @@ func (k *Checks) updateStepApplied(a Applied, c chat.ImportMessage) {
 		return
 	}
 	if k.Ledger.Model.Walking() {
-		k.fail(ofImports, "a step of an update is taken while the sweep for an erased account goes on\nit is entry %d",
+		k.fail(ofImports,
+			"an import update was applied during the sweep of an erased account, instead of waiting\nit is entry %d",
 			index)
 	}
 	msg := m.Conversation(c.Conversation).ImportedMessages()[c.Seq-1]
@@ -116,7 +118,7 @@ func (k *Checks) checkEqualsExport(v *chatmodel.Conversation) {
 			}
 			k.Looked(ofImports)
 			if diff := k.Ledger.Model.Difference(ws, ch, v); diff != "" {
-				k.fail(ofImports, "an imported conversation differs from its export\nit is conversation %d, and %s",
+				k.fail(ofImports, "an imported conversation differs from its export\nconversation %d: %s",
 					v.ID, diff)
 			}
 		}
@@ -129,7 +131,7 @@ func (k *Checks) SiteRead(s *view.Server, site *chat.ImportSite) {
 	k.Looked(ofImports)
 	if diff := k.Ledger.Model.SiteDifference(site, uint64(s.Status.Applied)); diff != "" {
 		k.fail(ofImports,
-			"n%d tells an importer something else of earlier runs than the log has\nit has applied %d entries\n%s",
+			"n%d gave an importer a record of earlier imports that differs from the log\nit has applied %d entries\n%s",
 			s.ID, s.Status.Applied, diff)
 	}
 }
@@ -151,11 +153,13 @@ func (k *Checks) batchAnswered(a Answer) {
 	})
 	switch _, decided := m.Decided(pos); {
 	case r.Class == session.Applied && i >= 0:
-		k.fail(ofImports, "n%d acknowledges a batch of which a message is not imported\nat entry %d it lacks: %s",
+		k.fail(ofImports,
+			"n%d acknowledged an import batch, but one of its messages was not imported\nmissing at entry %d: %s",
 			a.Server.ID, pos, describe.Command(q.List[i]))
 	case r.Class == session.Applied:
 	case i < 0 || r.Result != decided || decided.Conversation != q.List[i].Conversation || decided.Seq != q.List[i].Seq:
-		k.fail(ofImports, "n%d refuses a batch whose next message its entry has not refused\nit says %s at entry %d",
+		k.fail(ofImports,
+			"n%d rejected an import batch, although the log did not reject its next message\nresponse: %s at entry %d",
 			a.Server.ID, r.Code, pos)
 	}
 }

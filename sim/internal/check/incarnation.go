@@ -12,7 +12,7 @@ const ofIncarnation = "incarnation"
 func incarnationChecker() Checker {
 	return Checker{
 		Name:   ofIncarnation,
-		Demand: "a device belongs to one incarnation of one account for ever",
+		Demand: "a device always belongs to the same account, even if the account's name is reused",
 	}
 }
 
@@ -22,9 +22,10 @@ func (k *Checks) OwnerTold(dev session.DeviceID, uid chat.UID, told string) {
 	k.Looked(ofIncarnation)
 	switch was, known := k.Owners[dev]; {
 	case uid == 0:
-		k.fail(ofIncarnation, "%s tells device %s no uid", told, describe.Device(dev))
+		k.fail(ofIncarnation, "%s gave device %s no account ID", told, describe.Device(dev))
 	case known && was != uid:
-		k.fail(ofIncarnation, "%s tells device %s uid %d, before it was %d", told, describe.Device(dev), uid, was)
+		k.fail(ofIncarnation, "%s gave device %s uid %d, but it had uid %d before",
+			told, describe.Device(dev), uid, was)
 	case !known:
 		k.Owners[dev] = uid
 	}

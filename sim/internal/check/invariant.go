@@ -5,7 +5,7 @@ const ofInvariant = "invariant"
 func invariantChecker() Checker {
 	return Checker{
 		Name:   ofInvariant,
-		Demand: "invariants of the product hold",
+		Demand: "the invariants that the product's code asserts always hold",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Settled: k.invariants}
 		},

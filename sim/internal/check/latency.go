@@ -21,7 +21,7 @@ const ofLatency = "latency"
 func latencyChecker() Checker {
 	return Checker{
 		Name:   ofLatency,
-		Demand: "while a healthy leader stands, every call is answered in time",
+		Demand: "while there is a healthy leader, every request gets a response in time",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Replying: func(step view.Step) {
 				k.facts[step.Server.ID].proposals.follow(step.Server)
@@ -114,7 +114,7 @@ func (k *Checks) checkOpenCallLatency() {
 			k.Counts.LatencyHeat = max(k.Counts.LatencyHeat, int(100*open/limit))
 			if open > limit {
 				k.fail(ofLatency,
-					"n%d leaves a call without an answer for %v under a healthy leader\nit is %s; n%d has led term %d all that time, with a majority",
+					"n%d has not responded to a request for %v, although the leader is healthy\nrequest: %s; n%d has led term %d with a majority throughout",
 					s.ID, open.Round(time.Millisecond), c, lead.ID, lead.Leads())
 			}
 		}

@@ -54,7 +54,7 @@ const (
 func laterChecker() Checker {
 	return Checker{
 		Name:   ofLater,
-		Demand: "a scheduled message is sent once, not before its time and soon after it, or else its writer is told and keeps the text",
+		Demand: "a scheduled message is sent once, soon after its time and never before, or else its author is notified and keeps the text",
 		Marks: []plan.Mark{ItemComesDue, ItemProposed, itemLeftToSuccessor, itemProposedAgain,
 			fastClockOutvoted, slowClockOutvoted,
 			reminderMadeUp, reminderChangesTime, reminderSkippedTime, reminderDoubledTime, reminderLacksZone,
@@ -155,13 +155,14 @@ func (l *laterCheck) checkProposal(lead *view.Server, c chat.Fire, date int64) {
 	k.markIf(k.w.Date(lead) < c.Due, slowClockOutvoted)
 	l.proposedIn[t] = lead.Leads()
 	if shown := l.recentMajorityDate(lead); date > shown {
-		k.fail(ofLater, "n%d sends a scheduled item at a date that no majority of the clocks has just shown\n"+
-			"item %d is due at %d, and the entry has the date %d; a majority has read at most %d", lead.ID,
+		k.fail(ofLater,
+			"n%d sent a scheduled item at a time that no majority of the clocks has confirmed\nitem %d is due at %d, and the entry's date is %d; a majority of the clocks has reached at most %d",
+			lead.ID,
 			c.ID, c.Due, date, shown)
 	}
 	if fork := k.w.Fork(); c.Fork != fork {
 		k.fail(ofLater,
-			"n%d is wrong about which scheduled items come from a backup\nit says those up to entry %d, and not %d",
+			"n%d is wrong about which scheduled items were restored from a backup\ngot those up to entry %d, expected up to %d",
 			lead.ID, c.Fork, fork)
 	}
 	if it := k.Ledger.Model.Item(c.ID); it != nil && it.At(c.Version).Repeats() {
@@ -239,7 +240,7 @@ func (l *laterCheck) checkNext(lead *view.Server, r chat.Repeat, c chat.Fire, da
 	k.markIf(want.Doubled, reminderDoubledTime)
 	if c.Next != want.Date {
 		k.fail(ofLater,
-			"n%d gives a repeating reminder a wrong next time\nitem %d repeats as %+v; after %d comes %d, and it says %d",
+			"n%d computed the wrong next time for a repeating reminder\nitem %d repeats as %+v; after %d, expected %d, got %d",
 			lead.ID, c.ID, r, date, want.Date, c.Next)
 	}
 }
@@ -321,8 +322,8 @@ func (l *laterCheck) checkDueItems() {
 		began = max(began, min(began, l.clocksDisturbedAt)+clockJumpDelay)
 	}
 	if limit := l.limit(); now-began > limit {
-		k.fail(ofLater, "n%d leaves a scheduled item waiting that is due\n"+
-			"it has led a healthy majority for %v since then; the limit is %v\nthe item is %s",
+		k.fail(ofLater,
+			"n%d has not sent a scheduled item that is due\nit has since led a healthy majority for %v, and the limit is %v\nthe item is %s",
 			k.w.Leader().ID, (now - began).Round(time.Millisecond), limit, k.Ledger.Model.ItemText(due))
 	}
 }

@@ -102,7 +102,8 @@ func (k *Checks) tombstoneExpired(d *Device, at raft.Index) bool {
 // applyToLedger applies a newly committed entry to the ledger.
 func (k *Checks) applyToLedger(e *raft.Entry) {
 	if e.Index > 1 && k.clusterTimeBetween(e.Index-1, e.Index) < 0 {
-		k.fail(ofOrder, "cluster time goes back by %v with entry %d", k.clusterTimeBetween(e.Index, e.Index-1), e.Index)
+		k.fail(ofOrder, "cluster time must not decrease, but went back by %v at entry %d",
+			k.clusterTimeBetween(e.Index, e.Index-1), e.Index)
 	}
 	l := &k.Ledger
 	l.outcome.Reset()

@@ -24,7 +24,7 @@ const raisedInChaos plan.Mark = "level raised during the chaos, over what an old
 func levelsChecker() Checker {
 	return Checker{
 		Name:   ofLevels,
-		Demand: "every replica has the feature level in force that the log says, and no entry needs a higher one",
+		Demand: "every replica uses the feature level that the log has activated, and no entry requires a higher one",
 		Marks:  []plan.Mark{AppliedAtOldRelease, raisedInChaos},
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
@@ -106,13 +106,13 @@ func (k *Checks) trackLevel(e *raft.Entry) {
 	req, err := replica.DecodeRequest(e.Data)
 	if up, ok := req.Command.(chat.Raise); err == nil && ok {
 		if _, asked := k.attempts[upgradeAsked()]; up.Level > chat.Rooms && !asked {
-			k.fail(ofLevels, "entry %d puts feature level %d in force, and no operator has asked for that",
+			k.fail(ofLevels, "entry %d activated feature level %d, although no operator requested it",
 				e.Index, up.Level)
 		}
 		k.levels = append(k.levels, levelRaise{e.Index, up.Level})
 		return
 	}
-	k.fail(ofLevels, "entry %d needs feature level %d, and level %d is in force",
+	k.fail(ofLevels, "entry %d requires feature level %d, but level %d is active",
 		e.Index, e.Data[0], k.levels.at(e.Index))
 }
 
@@ -126,7 +126,7 @@ func (k *Checks) checkActiveLevel(s *view.Server, was raft.Index) {
 		k.Looked(ofLevels)
 	}
 	if want := k.levels.at(st.Applied); st.Level != want {
-		k.fail(ofLevels, "n%d has applied %d entries and has level %d in force; the log says %d",
+		k.fail(ofLevels, "n%d has applied %d entries and is at feature level %d, but the log implies level %d",
 			s.ID, st.Applied, st.Level, want)
 	}
 	k.markOn(st.Level > k.levels.at(was), coverage.LevelRaised, s.Name)

@@ -75,7 +75,7 @@ func (k *Checks) checkStoredLevel(s *view.Server) {
 		level = max(level, levelOfEntry(&s.Disk.Log[i]))
 	}
 	if level > k.facts[s.ID].levels.supported {
-		k.fail(ofLevels, "n%d opens data of feature level %d, and its program knows only level %d",
+		k.fail(ofLevels, "n%d opened data of feature level %d, but its binary supports only level %d",
 			s.ID, level, k.facts[s.ID].levels.supported)
 	}
 }
@@ -86,7 +86,7 @@ func (k *Checks) levelsStepped(s *view.Server, in replica.Input) {
 	inForce := k.levels.at(s.Status.Applied)
 	// A server that is waiting for a repair applies nothing, and may have lost the row that stores the level.
 	if inForce > f.levels.supported && s.Status.Quarantine+s.Status.Mending == "" {
-		k.fail(ofLevels, "n%d has applied entry %d under feature level %d, and its program knows only level %d",
+		k.fail(ofLevels, "n%d applied entry %d at feature level %d, but its binary supports only level %d",
 			s.ID, s.Status.Applied, inForce, k.facts[s.ID].levels.supported)
 	}
 	if inForce == chat.NewestLevel || f.members == nil {
@@ -127,11 +127,11 @@ func (k *Checks) proposesLevel(s *view.Server, at raft.Index, level uint8) {
 	k.LevelProposed = max(k.LevelProposed, level)
 	switch behind := f.levels.behind(members, level); {
 	case behind != 0:
-		k.fail(ofLevels, "n%d proposes feature level %d as entry %d, and %v have not told it that they know it",
+		k.fail(ofLevels, "n%d proposed feature level %d as entry %d before %v announced support for it",
 			s.ID, level, at, behind.IDs())
 	case level > chat.Rooms && f.levels.requested < level:
 		k.fail(ofLevels,
-			"n%d proposes feature level %d as entry %d, and no operator has asked for it since all members know it",
+			"n%d proposed feature level %d as entry %d, although no operator has requested it since all members began to support it",
 			s.ID, level, at)
 	}
 }
@@ -140,7 +140,8 @@ func (k *Checks) proposesLevel(s *view.Server, at raft.Index, level uint8) {
 func (k *Checks) UpgradeAnswered(s *view.Server, r *replica.Reply) {
 	k.Looked(ofLevels)
 	if r.Code == "" && s.Status.Level < chat.NewestLevel {
-		k.fail(ofLevels, "n%d grants the newest level, and has %d in force", s.ID, s.Status.Level)
+		k.fail(ofLevels, "n%d reported a successful upgrade to the newest feature level, but is at level %d",
+			s.ID, s.Status.Level)
 	}
 	if r.Code != string(replica.OlderServer) || !s.Up {
 		return
@@ -155,7 +156,7 @@ func (k *Checks) UpgradeAnswered(s *view.Server, r *replica.Reply) {
 	silent := k.facts[s.ID].levels.behind(s.InForce(), chat.FirstLevel)
 	if named == 0 || named&^behind != 0 || (named&silent != 0 && strings.Contains(r.Why, "older version")) {
 		k.fail(ofLevels,
-			"n%d refuses the newest level, and must name who is behind\nit says: %s; behind are %v, of which %v have said nothing",
+			"n%d rejected a feature level upgrade without correctly naming the outdated servers\nresponse: %s; outdated: %v, of which %v have announced no level",
 			s.ID, r.Why, behind.IDs(), silent.IDs())
 	}
 }

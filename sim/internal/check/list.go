@@ -96,17 +96,17 @@ func Demand(name string) string {
 	}
 	switch name {
 	case "codec":
-		return "a message arrives as it was sent"
+		return "a message decodes to the value that was encoded"
 	case "disk":
-		return "a store is never asked for what a correct machine does not ask for"
+		return "a replica sends its store only valid requests"
 	case "client":
-		return "a client's machine keeps its rules and is answered in words it knows"
+		return "a client follows the protocol and receives only responses that it understands"
 	case "recovery":
-		return "what was saved can be recovered"
+		return "a server can recover everything that it saved"
 	case "crash":
-		return "invariants of the product hold"
+		return "the invariants that the product's code asserts always hold"
 	case "budget":
-		return "a run ends"
+		return "a run finishes within its event budget"
 	}
 	return "the rules of checker " + name
 }

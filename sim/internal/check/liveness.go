@@ -13,7 +13,7 @@ const ofLiveness = "liveness"
 func livenessChecker() Checker {
 	return Checker{
 		Name:   ofLiveness,
-		Demand: "after all has healed, everything that was promised comes true in time",
+		Demand: "once the faults have healed, the cluster makes progress within its deadlines",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Output: k.checkVoteRequest, Stepped: func(step view.Step) { k.checkTransfer(step.Server, step.In) }}
 		},
@@ -40,7 +40,7 @@ func (k *Checks) checkTimerNotReset(s *view.Server, m *raft.Message, was *raft.S
 	}
 	k.Looked(ofLiveness)
 	if now.Stands > was.Stands {
-		k.fail(ofLiveness, "n%d gives n%d no vote in term %d, and yet stands %v later itself",
+		k.fail(ofLiveness, "n%d denied n%d its vote in term %d, but still postponed its own election by %v",
 			s.ID, m.From, m.Term, now.Stands-was.Stands)
 	}
 }
@@ -57,7 +57,7 @@ func (k *Checks) checkPreVoteGranted(s *view.Server, m *raft.Message, was *raft.
 	for i := range s.Out.Sends {
 		if r := s.Out.Sends[i].Raft; r != nil && r.Kind == raft.PreVoteReply && r.To == m.From && r.Reject {
 			k.fail(ofLiveness,
-				"n%d looks for a leader, and refuses n%d as if it had one\nthe log of n%[2]d ends at entry %[3]d of term %[4]d, its own at entry %[5]d of term %[6]d: that is no reason to refuse",
+				"n%d has no leader, but rejected the vote request of n%d as if it had one\nthe candidate's log is recent enough: n%[2]d ends at entry %[3]d (term %[4]d), and n%[1]d at entry %[5]d (term %[6]d)",
 				s.ID, m.From, m.Index, m.LogTerm, was.Last.Index, was.Last.Term)
 		}
 	}

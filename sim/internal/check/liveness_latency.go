@@ -89,7 +89,8 @@ func (k *Checks) checkSilentTarget(s *view.Server, in replica.Input) {
 	l := &k.facts[s.ID].leading
 	silence := k.w.LocalTime(s) - max(l.answers[l.transfer].at, l.phaseAt)
 	if _, tick := in.(replica.Tick); tick && silence >= s.Status.Raft.Patience+clockStep {
-		k.fail(ofLiveness, "endless transfer: n%d takes no writes while it waits for n%d, which has been silent for %v",
+		k.fail(ofLiveness,
+			"leadership transfer never ends: n%d is blocking writes while it waits for n%d, which has been silent for %v",
 			s.ID, l.transfer, silence)
 	}
 }

@@ -140,9 +140,9 @@ func (k *Checks) whyUnavailable(s *view.Server, id raft.ID) string {
 	switch a := l.answers[id]; {
 	case id == s.ID:
 	case a.saved < l.first:
-		return "it has acknowledged no entry of this term"
+		return "it has not acknowledged an entry in this term"
 	case l.raftAt-a.at >= max(l.patience, s.Status.Raft.Patience):
-		return fmt.Sprintf("it has not answered for %v", k.w.LocalTime(s)-a.at)
+		return fmt.Sprintf("it has not responded for %v", k.w.LocalTime(s)-a.at)
 	case a.full:
 		return "its disk is full"
 	}
@@ -181,30 +181,31 @@ func (k *Checks) checkTransfer(s *view.Server, in replica.Input) {
 	why := ""
 	switch {
 	case !c.Votes(to):
-		why = "that is no voter"
+		why = "the target is not a voter"
 	case mustGo:
 	case leaves && slices.Contains(c.Voters, to):
 	case asked != nil && asked.Kind == replica.Lead && asked.IDs[0] == to:
 		why = k.whyUnavailable(s, to)
 		if l.tried == to && now < l.triedAt+transferRetryTimeouts*timing.ElectionBase {
-			why = fmt.Sprintf("it tried that only %v ago", now-l.triedAt)
+			why = fmt.Sprintf("its last attempt was only %v ago", now-l.triedAt)
 		}
 		l.tried = to
 		l.triedAt = now
 	case k.w.Plan().Prefer && to < s.ID && now < l.wonAt+2*timing.ElectionBase && l.timeoutNowTerm != l.term:
 		why = k.whyUnavailable(s, to)
 		if to == l.leader {
-			why = "that one has just failed as leader"
+			why = "the target has just failed as leader"
 		}
 	case l.remote && l.timeoutNowTerm != l.term:
 		l.remote = false
 	case leaves:
-		why = "that one is to be removed as well"
+		why = "the target is also being removed"
 	default:
-		why = "nobody has asked for that, it has not just won an election, and nothing is wrong with it"
+		why = "nobody requested a transfer, and the leader is healthy and not newly elected"
 	}
 	if why != "" {
-		k.fail(ofLiveness, "needless transfer: n%d stops taking writes to hand over to n%d: %s", s.ID, to, why)
+		k.fail(ofLiveness, "unnecessary leadership transfer: n%d blocked writes to transfer to n%d, but %s",
+			s.ID, to, why)
 	}
 }
 
@@ -225,7 +226,7 @@ func (k *Checks) checkTransferEnds(s *view.Server, in replica.Input, mayBeNew bo
 	now := k.w.LocalTime(s)
 	if _, tick := in.(replica.Tick); tick && !mayBeNew && now >= l.giveUpAt+clockStep {
 		k.fail(ofLiveness,
-			"endless transfer: n%d takes no writes while it waits for n%d, and had to give that up %v ago",
+			"leadership transfer never ends: n%d is blocking writes while it waits for n%d, and should have given up %v ago",
 			s.ID, l.transfer, now-l.giveUpAt)
 	}
 	if mayBeNew {
@@ -247,8 +248,8 @@ func (k *Checks) checkTransferEnds(s *view.Server, in replica.Input, mayBeNew bo
 func (k *Checks) checkMayCampaign(s *view.Server, m *raft.Message) {
 	switch {
 	case m.Transfer && k.facts[s.ID].leading.timeoutNowTerm != m.Term:
-		k.fail(ofRaft, "n%d stands for term %d without a pre-vote, and no leader has told it to", s.ID, m.Term)
+		k.fail(ofRaft, "n%d started an election for term %d without a pre-vote or a leader's TimeoutNow", s.ID, m.Term)
 	case m.Kind == raft.PreVote && !s.InForce().Votes(s.ID):
-		k.fail(ofRaft, "n%d asks who would vote for it, and it is no voter among %v", s.ID, s.InForce())
+		k.fail(ofRaft, "n%d requested pre-votes, although it is not a voter in %v", s.ID, s.InForce())
 	}
 }

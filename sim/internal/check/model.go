@@ -60,7 +60,7 @@ func (k *Checks) reportLostRows(s *view.Server) {
 // Owed describes something that a running server has yet to do for its clients, or returns "".
 func (k *Checks) Owed(s *view.Server) string {
 	if calls := k.Calls[s.ID]; len(calls) > 0 {
-		return string(s.Name) + " has not answered " + calls[0].String()
+		return string(s.Name) + " has not responded to " + calls[0].String()
 	}
 	return k.modelOf(s).Owed()
 }
@@ -116,7 +116,7 @@ func (k *Checks) AllFlushed() {
 	}
 	if l.flushed.digest[0] != l.Chat.Hash() {
 		k.fail(ofDigest,
-			"an entry changes the chat's memory, and not the rows that it stores\nit is among the last of these:%s",
+			"an entry changed the chat state in memory, but not the rows that are saved\nit is one of these, probably near the end:%s",
 			l.Model.EntriesText(uint64(max(l.flushed.upTo, len(k.Log)-20)+1), uint64(len(k.Log))))
 	}
 	l.flushed.upTo = len(k.Log)

@@ -60,7 +60,7 @@ const (
 func notificationsChecker() Checker {
 	return Checker{
 		Name:   ofNotifications,
-		Demand: "what is due and unread is handed to the push service, and nothing goes to a device that has ended or may not read it",
+		Demand: "every unread message that is due reaches the push service, and none goes to a closed or unauthorized device",
 		Marks: []plan.Mark{NotificationSent, NotificationAccepted, notifiedAgain, notifiedLate, notifiedRetry,
 			notifiedShort, notifiedSummary,
 			notifiedHidden, notifiedEdit, notifiedReply, notifiedSilenced, notifiedDeposed, notifiedRestored,
@@ -254,14 +254,14 @@ func (n *notifyCheck) committed(e *raft.Entry) {
 		sub := m.Subscriptions()[i]
 		if owed := n.owed(sub, chatmodel.Now, time.Duration(e.Time)); len(owed) > 0 && owed[0].Index <= item.Through {
 			k.fail(ofNotifications,
-				"a subscription's position moves over a message that no push service has accepted\n"+
-					"entry %d moves that of device %s to %d\nthe message is %s", e.Index, deviceText(sub.Device.ID),
+				"a push subscription skipped a message that no push service accepted\nentry %d advanced the subscription of device %s to %d\nthe message is %s",
+				e.Index, deviceText(sub.Device.ID),
 				item.Through, m.AlertText(owed[0]))
 		}
 		k.markIf(item.Gone, subscriptionGone)
 		if item.Gone && !slices.Contains(n.gone, sub.ID) {
 			k.fail(ofNotifications,
-				"a subscription is ended, and its push service has not said that it is gone\nentry %d ends that of device %s",
+				"a push subscription was removed, although its push service did not report it as gone\nentry %d removed the subscription of device %s",
 				e.Index, deviceText(sub.Device.ID))
 		}
 	}
@@ -277,7 +277,7 @@ func (n *notifyCheck) answered(a Answer) {
 	n.k.markOn(accepted, testNotified, a.Server.Name)
 	if applied := a.Reply.Class == session.Applied; applied != accepted && a.Reply.Class != session.NotApplied {
 		n.k.fail(ofNotifications,
-			"n%d answers a test otherwise than its push service has\nit says %s; the service has accepted: %t",
+			"n%d reported a different result for a test notification from the push service\nresponse: %s; accepted by the service: %t",
 			a.Server.ID, cmp.Or(a.Reply.Code, "done"), accepted)
 	}
 }
@@ -299,7 +299,7 @@ func (k *Checks) NotificationOwed(upTo uint64, except string, dates ...int64) st
 		service := m.Service(sub.Endpoint, chatmodel.Now).Name
 		excepted := service == except || sub.Endpoint == except
 		if len(owed) > 0 && owed[0].Index <= upTo && !excepted && !silent {
-			return fmt.Sprintf("the message is %s\nit is owed to device %s, at %s",
+			return fmt.Sprintf("the message is %s\nit is due for device %s, at %s",
 				m.AlertText(owed[0]), deviceText(sub.Device.ID), service)
 		}
 	}

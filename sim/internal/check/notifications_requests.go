@@ -39,7 +39,7 @@ func (n *notifyCheck) stepped(step view.Step) {
 		x := outgoingRequest{notifyCheck: n, Notification: &v.Out.Notifications[i], m: n.k.Ledger.Model, server: v,
 			s: &n.senders[v.ID], pos: uint64(v.Status.Applied)}
 		if rule, why := x.brokenRule(); rule != "" {
-			n.k.fail(ofNotifications, "n%d %s\nit has applied %d entries, and sends %s\n%s",
+			n.k.fail(ofNotifications, "n%d %s\nit has applied %d entries, and sent %s\n%s",
 				v.ID, rule, x.pos, describe.Notification(x.Notification), why)
 		}
 	}
@@ -51,13 +51,13 @@ func (x *outgoingRequest) brokenRule() (rule, why string) {
 	d := x.m.EverDevice(x.Device)
 	switch x.sub = d.Subscription(x.pos); {
 	case x.m.PushOff(x.pos):
-		return "sends a notification while the setting push is off", ""
+		return "sent a notification while the push setting is off", ""
 	case x.m.PushUnconfirmed(x.pos, x.k.w.Epoch()):
-		return "sends a notification from a restored cluster that no operator has confirmed", ""
+		return "sent a notification from a restored cluster before an operator confirmed the restore", ""
 	case !d.MayRead(x.pos):
-		return "notifies a device that has ended or is fenced", ""
+		return "notified a device that is closed or fenced", ""
 	case x.sub == nil:
-		return "notifies a device that has no subscription", ""
+		return "notified a device that has no push subscription", ""
 	}
 	service := x.m.Service(x.sub.Endpoint, x.pos)
 	want := replica.Notification{ID: x.ID, Account: d.Account.UID, Device: d.ID, Service: service.Name,
@@ -66,7 +66,7 @@ func (x *outgoingRequest) brokenRule() (rule, why string) {
 		Short: x.Short, Content: x.Content}
 	want.Content.Badge = x.m.Badge(d.Account, x.pos)
 	if *x.Notification != want {
-		return "gives a notification a wrong address, key or badge", describe.Mismatch(*x.Notification, want)
+		return "sent a notification with the wrong address, key or badge", describe.Mismatch(*x.Notification, want)
 	}
 	if x.Content.Kind == replica.OfTest {
 		x.s.inFlight = append(x.s.inFlight, openRequest{Notification: *x.Notification})
@@ -88,18 +88,19 @@ func (x *outgoingRequest) wrongMoment() (rule, why string) {
 	settings := a.NotifySettings(x.pos)
 	switch {
 	case s.term == 0:
-		return "sends a notification, and does not lead", ""
+		return "sent a notification, although it is not the leader", ""
 	case int(x.pos) < s.committed[0].entries:
-		return "sends a notification from a state that is too old",
-			fmt.Sprintf("%d were committed %v before, by its own clock", s.committed[0].entries, maxLeaderStaleness)
+		return "sent a notification based on stale state",
+			fmt.Sprintf("%d entries were already committed %v earlier, by its own clock",
+				s.committed[0].entries, maxLeaderStaleness)
 	case t.out:
-		return "has two requests out for one subscription", ""
+		return "has two concurrent requests for one push subscription", ""
 	case s.now < t.notBefore:
-		return "sends a notification too soon after the service's last answer",
-			fmt.Sprint("it had to wait for another ", t.notBefore-s.now)
+		return "sent a notification too soon after the push service's last response",
+			fmt.Sprint("it should have waited another ", t.notBefore-s.now)
 	case s.mustBeSilent(a, x.pos):
-		return "sends a notification during a pause or quiet hours",
-			fmt.Sprintf("the settings are %s, and its wall clock has said %v", describe.Value(settings), s.readings)
+		return "sent a notification while notifications were paused or during quiet hours",
+			fmt.Sprintf("the settings are %s, and its wall clock read %v", describe.Value(settings), s.readings)
 	}
 	return "", ""
 }
@@ -137,14 +138,16 @@ func (x *outgoingRequest) alert() *chatmodel.Alert {
 func (x *outgoingRequest) whyNotSendable(alert *chatmodel.Alert) (rule, why string) {
 	switch least, most := x.age(alert); {
 	case x.m.Unwanted(alert, x.pos) != "":
-		return "notifies of a message that is read, taken back or not for that account", x.m.Unwanted(alert, x.pos)
+		return "sent a notification for a message that is read, deleted or not for that account",
+			x.m.Unwanted(alert, x.pos)
 	case most < x.m.PushDelay(x.pos):
-		return "notifies of a message before its delay is over", fmt.Sprintf("it is %v old, and the delay is %v",
-			most, x.m.PushDelay(x.pos))
+		return "sent a notification before the message's delay had passed",
+			fmt.Sprintf("the message is %v old, and the delay is %v",
+				most, x.m.PushDelay(x.pos))
 	case least >= alertRetention:
-		return "notifies of a message that is too old", fmt.Sprintf("it is %v old", least)
+		return "sent a notification for a message that is too old", fmt.Sprintf("the message is %v old", least)
 	case x.s.target(x.sub.ID).accepted.covers(alert):
-		return "repeats a notification whose acceptance it has heard in this term", ""
+		return "resent a notification that it saw accepted in this term", ""
 	}
 	return "", ""
 }
@@ -153,8 +156,8 @@ func (x *outgoingRequest) wrongMessage() (rule, why string) {
 	alert := x.alert()
 	got := x.Content
 	if alert == nil {
-		return "notifies of a message that does not wait for that subscription",
-			"it never was to notify, or the position has passed it"
+		return "sent a notification for a message that is not pending for that subscription",
+			"the message never called for a notification, or the subscription has advanced past it"
 	}
 	if rule, why = x.whyNotSendable(alert); rule != "" {
 		return rule, "the message is " + x.m.AlertText(alert) + "\n" + why
@@ -167,7 +170,7 @@ func (x *outgoingRequest) wrongMessage() (rule, why string) {
 	want.Conversations = got.Conversations
 	want.Badge = got.Badge
 	if got != want {
-		return "sends another text than the account may see", describe.Mismatch(got, want)
+		return "sent a notification whose text differs from what the account may see", describe.Mismatch(got, want)
 	}
 	return "", ""
 }
@@ -189,21 +192,22 @@ func (x *outgoingRequest) wrongChoice() (rule, why string) {
 		if least >= delay && most < alertRetention && x.sub.Owes(alert) {
 			surely.add(alert, least >= summaryAfterDelays*delay)
 			if alert.Index > got.Index && (got.Kind == replica.OfSummary || alert.Conversation == got.Conversation) {
-				return "leaves out a newer message that is due", "it is " + x.m.AlertText(alert)
+				return "omitted a newer message that is due from a notification", "it is " + x.m.AlertText(alert)
 			}
 		}
 	}
 	switch {
 	case got.Kind == replica.OfMessage && surely.needsSummary():
-		return "sends single notifications where one summary is due", fmt.Sprintf("conversations %d wait",
+		return "sent individual notifications, expected one summary", fmt.Sprintf("pending conversations: %d",
 			surely.conversations)
 	case got.Kind == replica.OfSummary && !possibly.needsSummary():
-		return "sends a summary where single notifications are due", fmt.Sprintf("conversations %d wait",
+		return "sent a summary, expected individual notifications", fmt.Sprintf("pending conversations: %d",
 			possibly.conversations)
 	case got.Conversations < 1 || got.Conversations > len(possibly.conversations) || got.Messages < got.Conversations ||
 		got.Messages > possibly.messages:
-		return "gives a notification wrong counts", fmt.Sprintf("at most %d messages of conversations %d wait",
-			possibly.messages, possibly.conversations)
+		return "sent a notification with wrong counts",
+			fmt.Sprintf("at most %d messages are pending, in conversations %d",
+				possibly.messages, possibly.conversations)
 	}
 	return "", ""
 }

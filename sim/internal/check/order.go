@@ -16,7 +16,7 @@ const ofOrder = "order"
 func orderChecker() Checker {
 	return Checker{
 		Name:   ofOrder,
-		Demand: "term, commit and applied never go back; one vote a term",
+		Demand: "a server's term, commit index and applied index never decrease, and it votes once per term",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
 				Stepped: func(step view.Step) {
@@ -75,18 +75,23 @@ func (k *Checks) ordered(s *view.Server, st *raft.Status) {
 	}
 	now := &s.Status
 	if st.Role.Term < was.term || st.Commit < was.commit || now.Applied < was.applied || now.Durable < was.durable {
-		k.fail(ofOrder, "n%d goes back: term %d to %d, commit %d to %d, applied %d to %d, durable %d to %d", s.ID,
+		k.fail(ofOrder,
+			"n%d moved backwards, but none of these may decrease: term %d to %d, commit %d to %d, applied %d to %d, durable %d to %d",
+			s.ID,
 			was.term, st.Role.Term, was.commit, st.Commit, was.applied, now.Applied, was.durable, now.Durable)
 	}
 	if st.Saved < min(was.saved, was.commit) {
-		k.fail(ofOrder, "n%d goes back: its log was saved up to %d and committed up to %d, now it is saved up to %d", s.ID, was.saved, was.commit, st.Saved)
+		k.fail(ofOrder,
+			"n%d lost committed entries: its log was saved up to %d and committed up to %d, but is now saved only up to %d",
+			s.ID, was.saved, was.commit, st.Saved)
 	}
 	if st.Role.Kind != raft.Leader || was.led != st.Role.Term {
 		return
 	}
 	for i := range st.Progress {
 		if p := &st.Progress[i]; p.Match < was.match[p.Peer] {
-			k.fail(ofOrder, "n%d, leading term %d, goes back: n%d matched up to %d, now up to %d", s.ID, st.Role.Term, p.Peer, was.match[p.Peer], p.Match)
+			k.fail(ofOrder, "n%d, the leader of term %d, decreased the match index of n%d from %d to %d",
+				s.ID, st.Role.Term, p.Peer, was.match[p.Peer], p.Match)
 		}
 	}
 }
@@ -112,7 +117,7 @@ func (k *Checks) durable(s *view.Server) {
 	was, d := &k.order.seen[s.ID-1], s.Disk.Durable()
 	if d.Hard.Term < was.hard.Term || d.Hard.Commit < was.hard.Commit || d.Applied < was.kept ||
 		d.Hard.Term == was.hard.Term && was.hard.Vote != 0 && d.Hard.Vote != was.hard.Vote {
-		k.fail(ofOrder, "the disk of n%d goes back: %s to %s, applied %d to %d",
+		k.fail(ofOrder, "the disk of n%d moved backwards: hard state %s to %s, applied %d to %d",
 			s.ID, describe.Value(was.hard), describe.Value(d.Hard), was.kept, d.Applied)
 	}
 	was.hard, was.kept = d.Hard, d.Applied
@@ -135,6 +140,7 @@ func (k *Checks) replacing(s *view.Server, snap *replica.Snapshot) {
 	}
 	k.Looked(ofOrder)
 	if has := s.Disk.Applied; snap.Mark.Index < has {
-		k.fail(ofOrder, "n%d goes back: it has the rows of %d entries, and installs a snapshot of %d", s.ID, has, snap.Mark.Index)
+		k.fail(ofOrder, "n%d moved backwards: it had the state of %d entries, but installed a snapshot of only %d",
+			s.ID, has, snap.Mark.Index)
 	}
 }

@@ -12,6 +12,6 @@ const PorcupineBudget = 300_000
 func porcupineChecker() Checker {
 	return Checker{
 		Name:   Porcupine,
-		Demand: "each operation on a name or a conversation takes effect at one moment between its call and its answer",
+		Demand: "operations on each name and conversation are linearizable: each takes effect between its request and its response",
 	}
 }

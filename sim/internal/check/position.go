@@ -10,7 +10,7 @@ const ofPosition = "position"
 func positionChecker() Checker {
 	return Checker{
 		Name:   ofPosition,
-		Demand: "whatever a client is told says where in the log it stands",
+		Demand: "every response and event carries a valid log position",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
 				Stepped: func(step view.Step) {
@@ -30,7 +30,7 @@ func (k *Checks) checkPositions(s *view.Server) {
 		if p.Epoch == k.w.Epoch() && p.Index != 0 {
 			return true
 		}
-		k.fail(ofPosition, "n%d, which has applied %d, says %s at entry %d of epoch %d",
+		k.fail(ofPosition, "n%d has applied %d entries, but sent %s with the invalid position entry %d of epoch %d",
 			s.ID, s.Status.Applied, what, p.Index, p.Epoch)
 		return false
 	}

@@ -29,7 +29,7 @@ const (
 func programsChecker() Checker {
 	return Checker{
 		Name:   ofPrograms,
-		Demand: "a post that is acknowledged is stored exactly once, as its program's, and none is stored after its token is revoked",
+		Demand: "an acknowledged post by a bot or webhook is stored exactly once under its account, and none is stored after its token is revoked",
 		Marks:  []plan.Mark{postReplayed, postRevoked},
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Applied: k.programApplied, Answered: k.postAnswered}
@@ -78,7 +78,7 @@ func (k *Checks) programApplied(a Applied) {
 		sent := func(q replica.Post) bool { return q.Hash == c.Hash && q.Key == c.Key && isTruncationOf(c.Body, q.Body) }
 		if !slices.ContainsFunc(k.posts, sent) {
 			k.fail(ofPrograms,
-				"a post is stored with a text that nobody has sent with its token and key\nit is entry %d",
+				"a post was stored with text that nobody sent with its token and idempotency key\nit is entry %d",
 				a.Entry.Index)
 		}
 		c.Key = k.storedKey(c, uint64(a.Entry.Index))
@@ -99,7 +99,7 @@ func (k *Checks) checkUploadKeys(msg *chatmodel.Message) {
 	}
 	for _, f := range msg.AllFiles() {
 		if key := k.Ledger.Model.UploadKey(f); key != 0 && k.Ledger.Chat.FileOfUpload(msg.Author, key) == 0 {
-			k.fail(ofPrograms, "a bot's file loses the key of its upload\nit is in entry %d", msg.Index)
+			k.fail(ofPrograms, "a bot's file lost the key of its upload\nit is in entry %d", msg.Index)
 		}
 	}
 }
@@ -117,7 +117,7 @@ func (k *Checks) storedKey(c chat.Post, at uint64) chat.PostKey {
 	}
 	stored := p.Posted(c.Key)
 	if len(stored) > calls {
-		k.fail(ofPrograms, "a post is stored more often than it was sent\nit is in the entries %v", stored)
+		k.fail(ofPrograms, "a post was stored more often than it was sent\nit is in entries %v", stored)
 	}
 	binary.BigEndian.PutUint64(c.Key[8:],
 		binary.BigEndian.Uint64(c.Key[8:])^(uint64(len(stored)-1)<<32|uint64(p.Account.UID)))
@@ -131,7 +131,7 @@ func (k *Checks) postAnswered(a Answer) {
 	}
 	k.Looked(ofPrograms)
 	if rule := k.wrongPostAnswer(q, a); rule != "" {
-		k.fail(ofPrograms, "n%d %s\nit answers %s with %s",
+		k.fail(ofPrograms, "n%d %s\nrequest: %s; response: %s",
 			a.Server.ID, rule, describe.Query(q), describe.Reply(a.Reply))
 	}
 }
@@ -151,7 +151,7 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 		cmd, decided := m.Decided(pos)
 		if c, _ := cmd.(chat.Post); c.Hash != q.Hash || c.Key != q.Key || !isTruncationOf(c.Body, q.Body) ||
 			decided != r.Result {
-			return "refuses a post that its entry has not refused"
+			return "rejected a post that the log did not reject"
 		}
 		return ""
 	}
@@ -162,19 +162,19 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 		}
 	}
 	if p == nil {
-		return "takes a token that is revoked"
+		return "accepted a revoked token"
 	}
 	switch msg := m.MessageOf(pos); {
 	case len(p.Posted(q.Key)) == 0 && !answersWithItsPost(p, q, a):
-		return "acknowledges a post that is not stored"
+		return "acknowledged a post that is not stored"
 	case msg == nil, r.Result != m.PostResult(msg), !answersWithItsPost(p, q, a):
-		return "acknowledges a post with the place of another message"
+		return "acknowledged a post with the position of a different message"
 	case !r.Replayed && msg.Index <= uint64(a.Call.committed):
-		return "calls a post new that was stored before it came"
+		return "reported a post as new, although it was stored before the request arrived"
 	}
 	if cmd, _ := m.Decided(pos); !r.Replayed && k.facts[a.Server.ID].levels.supported >= chat.Upkeep {
 		if c, _ := cmd.(chat.Post); !isTruncationOf(c.Body, q.Body) {
-			return "calls a post new that is stored with another text"
+			return "reported a post as new, although it is stored with different text"
 		}
 	}
 	k.markOn(r.Replayed, postReplayed, a.Server.Name)
@@ -199,7 +199,9 @@ func (k *Checks) botCommandApplied(a Applied, c chat.Post) {
 		return
 	}
 	if !slices.ContainsFunc(k.posts, func(q replica.Post) bool { return carries(c, q) }) {
-		k.fail(ofPrograms, "a command takes effect that nobody has sent with its token and key\nit is entry %d", at)
+		k.fail(ofPrograms,
+			"a bot command was applied that nobody sent with its token and idempotency key\nit is entry %d",
+			at)
 	}
 	c.Key = k.storedKey(c, at)
 	call := transcribe.Post(replica.Post{Hash: c.Hash, Key: c.Key, Command: chatmodel.Carried(c)})
@@ -220,12 +222,12 @@ func (k *Checks) wrongBotCommandAnswer(q replica.Post, a Answer) string {
 	}
 	switch {
 	case !r.Replayed && (!carries(c, q) || decided != r.Result || r.Pos.Index <= a.Call.applied):
-		return "answers a bot's command with another result than its entry has"
+		return "responded to a bot command with a result that differs from its entry's result"
 	case r.Class == session.Rejected:
 	case bot == nil || !held || !answersWithItsPost(bot, q, a):
-		return "acknowledges a bot's command that has not taken effect there"
+		return "acknowledged a bot command that was not applied at the reported position"
 	case r.Result != decided && r.Result != m.RepeatedResult(bot, pos):
-		return "acknowledges a bot's command with the place of another message"
+		return "acknowledged a bot command with the position of a different message"
 	}
 	k.markOn(r.Replayed, postReplayed, a.Server.Name)
 	return ""

@@ -18,7 +18,7 @@ const ofQuarantine = "quarantine"
 func quarantineChecker() Checker {
 	return Checker{
 		Name:   ofQuarantine,
-		Demand: "who holds other rows than a majority finds out when all compare, and is refilled",
+		Demand: "a replica whose state differs from the majority's detects that in a digest comparison and is repaired",
 		Begin: func(k *Checks) Hooks {
 			q := &quarantineCheck{Checks: k}
 			return Hooks{Stepped: q.stepped}
@@ -43,7 +43,7 @@ func (k *quarantineCheck) stepped(step view.Step) {
 	for i := range s.Out.Sends {
 		m := &s.Out.Sends[i]
 		if m.Chunk != nil && s.Status.Quarantine != "" {
-			k.fail(ofQuarantine, "n%d sends n%d a snapshot of rows that it has condemned: %s",
+			k.fail(ofQuarantine, "n%d sent n%d a snapshot of state that it had discarded as corrupt: %s",
 				s.ID, m.To, s.Status.Quarantine)
 		}
 		if m.Digests != nil && !k.unopposed {
@@ -56,7 +56,8 @@ func (k *quarantineCheck) stepped(step view.Step) {
 		}
 		undamaged := len(s.Disk.Scars) == 0 && !s.Forgetful
 		if len(wrong) > 0 && !k.unopposed && !slices.ContainsFunc(wrong, s.Disk.Holds) && undamaged {
-			k.fail(ofQuarantine, "n%d has the right rows and takes itself out, outvoted by others: %s",
+			k.fail(ofQuarantine,
+				"n%d has the correct state, but was outvoted in a digest comparison and quarantined itself: %s",
 				s.ID, s.Status.Quarantine)
 		}
 	}

@@ -183,7 +183,7 @@ func (k *Checks) checkComparisons(s *view.Server, in replica.Input) {
 	if save := s.Out.Save; save != nil && save.Install == nil {
 		if (save.Proven && f.unprovenCopy) || (!save.Proven && f.compared.unsaved) {
 			k.fail(ofQuarantine,
-				"n%d tells its store that its rows are proven: %t; by the digests that it has heard they are: %t",
+				"n%d saved its state with verified = %t, but the digests that it received imply %t",
 				s.ID, save.Proven, !f.unprovenCopy)
 		}
 		f.compared.unsaved = false
@@ -226,7 +226,7 @@ func (k *Checks) checkAsideRelease(s *view.Server, alone bool) {
 	if save := s.Out.Save; save != nil && save.Release {
 		if !f.compared.shared {
 			k.fail(ofRepair,
-				"n%d removes the copy from before its repair, and has not heard that most voters hold its rows at entry %d or later",
+				"n%d deleted its pre-repair copy before learning that a majority of the voters has its state at entry %d or later",
 				s.ID, f.asideUpTo)
 		}
 		f.keepsAside = false
@@ -286,12 +286,12 @@ func (k *Checks) recordDigests(s *view.Server, in replica.Input) (news bool) {
 func (k *Checks) checkOwnDigest(s *view.Server, v replica.VoterDigest, saved row.Digest) {
 	switch f := &k.facts[s.ID]; {
 	case f.condemned:
-		k.fail(ofQuarantine, "n%d takes part in a comparison with rows that it has condemned", s.ID)
+		k.fail(ofQuarantine, "n%d joined a digest comparison with state that it had discarded as corrupt", s.ID)
 	case v.Digest != saved:
-		k.fail(ofQuarantine, "n%d tells the others the digest %v, and its store has %v", s.ID, v.Digest, saved)
+		k.fail(ofQuarantine, "n%d announced the digest %v, but its store has %v", s.ID, v.Digest, saved)
 	case v.Copy != f.unprovenCopy:
 		k.fail(ofQuarantine,
-			"n%d tells the others that its rows are a copy: %t; they came in a snapshot and are not proven: %t",
+			"n%d announced unverified copy = %t, expected %t (whether its state is from an unverified snapshot)",
 			s.ID, v.Copy, f.unprovenCopy)
 	}
 }
@@ -304,22 +304,22 @@ func (k *Checks) checkConclusion(s *view.Server, c *comparison) {
 	switch v := k.verdictOf(s, c); {
 	case v == outvoted:
 		k.fail(ofQuarantine,
-			"n%d has other rows than most voices at entry %d, and does not take itself out\nit has the digests of %v",
+			"n%d differs from the majority at entry %d, but did not quarantine itself\nit has the digests of %v",
 			s.ID, c.index, heard.IDs())
 	case v == nobodyRight && !f.replicasDiffer:
 		k.fail(ofQuarantine,
-			"n%d does not stop writes, though replicas differ at entry %d and none is known to be right\nit has the digests of %v",
+			"n%d did not block writes, although replicas diverged at entry %d and none is known to be correct\nit has the digests of %v",
 			s.ID, c.index, heard.IDs())
 	case v == nobodyRight:
 		f.compared.splitAt = c
 		f.compared.since = []*comparison{c}
 	case v == proven && f.replicasDiffer:
 		k.fail(ofQuarantine,
-			"n%d keeps writes stopped, though most voices agree with it at entry %d\nit has the digests of %v",
+			"n%d still blocks writes, although the majority agrees with it at entry %d\nit has the digests of %v",
 			s.ID, c.index, heard.IDs())
 	case v == proven && f.unprovenCopy:
 		k.fail(ofQuarantine,
-			"n%d still calls its rows a copy, though the comparison at entry %d has proven them\nit has the digests of %v",
+			"n%d still marks its state as an unverified copy, although the comparison at entry %d verified it\nit has the digests of %v",
 			s.ID, c.index, heard.IDs())
 	}
 }
@@ -341,7 +341,8 @@ func (k *Checks) checkWritesStopped(s *view.Server, in replica.Input) {
 				return c.Device == req.Device && c.DSeq == req.DSeq
 			}) {
 			k.fail(ofQuarantine,
-				"n%d makes a new command entry %d, while replicas differ and none is known to be right", s.ID, i)
+				"n%d appended a new command as entry %d, although replicas have diverged and none is known to be correct",
+				s.ID, i)
 		}
 	}
 }

@@ -42,13 +42,14 @@ func (k *Checks) checkSplitState(s *view.Server, in replica.Input, alone bool) {
 	switch c := f.compared.splitAt; {
 	case f.replicasDiffer && concluded && !f.compared.unseen && !k.hasOpenSplit(s):
 		k.fail(ofQuarantine,
-			"n%d stops writes because replicas differ, and by the digests that it has heard no split is open", s.ID)
+			"n%d blocks writes because of diverged replicas, but the digests that it received show no unresolved divergence",
+			s.ID)
 	case was && !f.replicasDiffer && c != nil:
 		f.compared.splitAt = nil
 		// The previous release forgets an old split.
 		if !alone && !s.Older && !k.splitMayBeSettled(s, f.compared.since) {
 			k.fail(ofQuarantine,
-				"n%d lets writes go on, but it has not heard again from all who differed at entry %d, and none is known to be right",
+				"n%d resumed writes before hearing again from every replica that diverged at entry %d, although none is known to be correct",
 				s.ID, c.index)
 		}
 	}

@@ -13,7 +13,7 @@ const ofRaft = "raft"
 func raftChecker() Checker {
 	return Checker{
 		Name:   ofRaft,
-		Demand: "one leader a term; committed entries are written once; a leader counts only entries of its own term",
+		Demand: "each term has at most one leader, logs match, committed entries never change, and a leader commits only by counting entries of its own term",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Output: k.checkLeaderMessage, Stepped: k.logStepped}
 		},
@@ -90,8 +90,9 @@ func (b *entriesByIndex) add(e *raft.Entry) *raft.Entry {
 func (k *Checks) checkLogMatching(s *view.Server, e *raft.Entry) {
 	k.Looked(ofRaft)
 	if other := k.allEntries.add(e); other != nil {
-		k.fail(ofRaft, "logs do not match: n%d saves entry %d of term %d with chain %v, before it was %v",
-			s.ID, e.Index, e.Term, e.Chain, other.Chain)
+		k.fail(ofRaft,
+			"logs do not match: n%d saved entry %d (term %d), but a different log with that index and term exists\nearlier: %s\non n%[1]d: %[5]s",
+			s.ID, e.Index, e.Term, k.describeEntry(other), k.describeEntry(e))
 	}
 }
 
@@ -149,10 +150,11 @@ func (k *Checks) checkStaleLeaderIgnored(s *view.Server, m *raft.Message, was *r
 	switch {
 	case now.Role == role && (writes || (now.Last == was.Last && now.Commit == was.Commit)):
 	case m.Kind == raft.TimeoutNow:
-		k.fail(ofRaft, "n%d, in term %d, obeys n%d, whose order to stand is of term %d",
+		k.fail(ofRaft, "n%d is in term %d, but acted on a stale TimeoutNow that n%d sent in term %d",
 			s.ID, was.Role.Term, m.From, m.Term)
 	default:
-		k.fail(ofRaft, "n%d, in term %d, obeys n%d, whose entries are of term %d", s.ID, was.Role.Term, m.From, m.Term)
+		k.fail(ofRaft, "n%d is in term %d, but acted on a stale append that n%d sent in term %d",
+			s.ID, was.Role.Term, m.From, m.Term)
 	}
 }
 
@@ -168,7 +170,7 @@ func (k *Checks) checkPreVoteQuorum(s *view.Server, m *raft.Message) {
 	case m.Kind == raft.Vote && !m.Transfer:
 		k.Looked(ofRaft)
 		if willing, n := (k.raft.preVotes[candidacy{s.ID, m.Term}] | GroupOf(s.ID)).missingMajority(s.InForce()); n > 0 {
-			k.fail(ofRaft, "n%d stands for election in term %d, though only %d of %d would vote for it",
+			k.fail(ofRaft, "n%d started an election for term %d with only %d of %d pre-votes, expected a majority",
 				s.ID, m.Term, willing, n)
 		}
 	}
@@ -183,7 +185,8 @@ func (k *Checks) checkNewLeader(s *view.Server, st *raft.Status) {
 	k.Looked(ofRaft)
 	switch first, ok := k.raft.leaders[st.Role.Term]; {
 	case ok && first != s.ID:
-		k.fail(ofRaft, "two leaders in term %d: n%d and n%d", st.Role.Term, first, s.ID)
+		k.fail(ofRaft, "two leaders in term %d: n%d and n%d\nvotes for n%[2]d: %[4]v; votes for n%[3]d: %[5]v",
+			st.Role.Term, first, s.ID, k.votersFor(first, st.Role.Term).IDs(), k.votersFor(s.ID, st.Role.Term).IDs())
 		return
 	case ok:
 		return
@@ -197,12 +200,19 @@ func (k *Checks) checkNewLeader(s *view.Server, st *raft.Status) {
 // checkElectionQuorum verifies that a quorum has voted for a new leader.
 func (k *Checks) checkElectionQuorum(s *view.Server, st *raft.Status) {
 	k.Looked(ofRaft)
-	voted := k.serversWhere(func(o *view.Server) bool {
-		return k.order.votes[ballot{o.ID, st.Role.Term}] == s.ID || (o == s && SoleVoter(s.InForce(), s.ID))
-	})
-	if votes, n := voted.missingMajority(s.InForce()); n > 0 {
-		k.fail(ofRaft, "n%d leads term %d by %d votes of %d", s.ID, st.Role.Term, votes, n)
+	voted := k.votersFor(s.ID, st.Role.Term)
+	if SoleVoter(s.InForce(), s.ID) {
+		voted |= GroupOf(s.ID)
 	}
+	if votes, n := voted.missingMajority(s.InForce()); n > 0 {
+		k.fail(ofRaft, "n%d became the leader of term %d with only %d of %d votes, expected a majority\nvotes from %v",
+			s.ID, st.Role.Term, votes, n, voted.IDs())
+	}
+}
+
+// votersFor returns the servers whose vote in a term went to the candidate.
+func (k *Checks) votersFor(candidate raft.ID, t raft.Term) Group {
+	return k.serversWhere(func(s *view.Server) bool { return k.order.votes[ballot{s.ID, t}] == candidate })
 }
 
 // checkCommits verifies that all replicas commit the same entries, and that an entry is on a majority of the disks when
@@ -214,10 +224,11 @@ func (k *Checks) checkCommits(s *view.Server, st *raft.Status) {
 		m, ok := s.Machine.Raft().Mark(i)
 		switch {
 		case !ok:
-			k.fail(ofRaft, "n%d: commit %d, but entry %d is not there", s.ID, st.Commit, i)
+			k.fail(ofRaft, "n%d has commit %d, but entry %d is missing from its log", s.ID, st.Commit, i)
 		case int(i) <= len(k.Log):
 			if k.Log[i-1].Chain != m.Chain {
-				k.fail(ofRaft, "n%d commits another entry %d than was committed before", s.ID, i)
+				k.fail(ofRaft, "n%d committed entry %d (term %d), but entry %d (term %d) was already committed%s",
+					s.ID, i, m.Term, i, k.Log[i-1].Term, k.describeConflict(s, i))
 			}
 		default:
 			k.recordFirstCommit(s, i, m)
@@ -226,6 +237,8 @@ func (k *Checks) checkCommits(s *view.Server, st *raft.Status) {
 	// A leader may commit by counting replicas only for entries of its own term (Raft dissertation §3.6.2).
 	commitsAsLeader := st.Commit > was.commit && was.led == st.Role.Term && st.Role.Kind == raft.Leader
 	if m, ok := s.Machine.Raft().Mark(st.Commit); ok && commitsAsLeader && m.Term != st.Role.Term {
-		k.fail(ofRaft, "n%d leads term %d and commits up to entry %d of term %d", s.ID, st.Role.Term, st.Commit, m.Term)
+		k.fail(ofRaft,
+			"n%d, the leader of term %d, advanced its commit index to entry %d (term %d), but may only commit an entry of its own term by counting replicas",
+			s.ID, st.Role.Term, st.Commit, m.Term)
 	}
 }

@@ -18,7 +18,7 @@ const ofRepair = "repair"
 func repairChecker() Checker {
 	return Checker{
 		Name:   ofRepair,
-		Demand: "repair deletes nothing that may be the only copy",
+		Demand: "a repair never deletes what may be the only copy",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
 				Output: func(step view.Step) { k.checkRepairSave(step.Server, step.Server.Out.Save) },
@@ -52,7 +52,8 @@ func (k *Checks) Opened(s *view.Server, rec *replica.Recovered, damaged bool) {
 	k.Looked(ofRepair)
 	k.repair.rowless[s.ID] = rec.Condemned
 	if rec.Verdict != replica.Clean && !damaged {
-		k.fail(ofRepair, "n%d is found damaged, and all it holds is as it was saved: %s", s.ID, rec.Why)
+		k.fail(ofRepair, "n%d was reported as corrupt, although its disk contains exactly what was saved: %s",
+			s.ID, rec.Why)
 	}
 }
 
@@ -79,8 +80,8 @@ func (k *Checks) checkRepairSave(s *view.Server, save *replica.Save) {
 		k.found.Mark(coverage.AsideReleased, s.Name)
 		if top, on := k.committedIn(aside), k.serversThatApplied(aside); !k.wasMajoritySince(on, top) {
 			k.fail(ofRepair,
-				"n%d removes the copy from before its repair, which holds what is committed up to entry %d: only %d of %d replicas "+
-					"have had that as rows", s.ID, top, on.Size(), len(k.w.Members()))
+				"n%d deleted its pre-repair copy, which contains the commits up to entry %d, although only %d of %d replicas have saved that state",
+				s.ID, top, on.Size(), len(k.w.Members()))
 		}
 	}
 	rowless := s.Status.Quarantine != "" || (s.Status.Mending != "" && k.repair.rowless[s.ID])
@@ -88,16 +89,17 @@ func (k *Checks) checkRepairSave(s *view.Server, save *replica.Save) {
 		k.Looked(ofRepair)
 		if at := k.entryHeldByNoOther(s, save.Compact); at != 0 {
 			k.fail(ofRepair,
-				"n%d has no rows, and drops its log up to entry %d, though nobody else is known to have entry %d in its rows",
+				"n%d has no state, but compacted its log up to entry %d, although no other server is known to have saved the state at entry %d",
 				s.ID, save.Compact, at)
 		}
 	}
 	givesUpRows := save.Condemn || save.Install != nil
 	switch condemned := s.Disk.RowDamage() != ""; {
 	case save.Condemn && !condemned && len(k.w.WrongRows()) == 0:
-		k.fail(ofRepair, "n%d has its store condemn rows that are as they were saved", s.ID)
+		k.fail(ofRepair, "n%d told its store to discard rows that are intact", s.ID)
 	case s.Status.Quarantine != "" && !s.Joining() && !condemned && !givesUpRows:
-		k.fail(ofRepair, "n%d is in quarantine and does not tell its store: after a restart it would serve these rows",
+		k.fail(ofRepair,
+			"n%d is in quarantine but did not record that in its store, so it would serve the corrupt state after a restart",
 			s.ID)
 	}
 }
@@ -157,7 +159,7 @@ type diskSummary struct {
 }
 
 func (r diskSummary) String() string {
-	return fmt.Sprintf("save %d, a log up to %d, applied %d, all of it synced: %t",
+	return fmt.Sprintf("save %d, log up to %d, applied %d, fully synced: %t",
 		r.seq, r.end.Index, r.applied, r.synced)
 }
 
@@ -173,7 +175,7 @@ func (k *Checks) Closing(s *view.Server) (closed func()) {
 	was := summarizeDisk(s.Disk)
 	return func() {
 		if is := summarizeDisk(s.Disk); is != was {
-			k.fail(ofRepair, "n%d ends in order, and its disk holds %v, where a crash would have left %v",
+			k.fail(ofRepair, "n%d shut down cleanly and left its disk with (%v), but a crash would have left (%v)",
 				s.ID, is, was)
 		}
 	}

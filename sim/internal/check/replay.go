@@ -13,7 +13,7 @@ const ofReplay = "replay"
 func replayChecker() Checker {
 	return Checker{
 		Name:   ofReplay,
-		Demand: "the log, applied once more, comes to the same state",
+		Demand: "replaying the committed log produces the same state",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Settled: k.checkReplay}
 		},
@@ -30,7 +30,8 @@ func (k *Checks) checkReplay() {
 	}
 	s := k.unhaltedMembers()[0]
 	if m := k.replay(s, k.Log); m != nil && stateOf(m) != stateOf(s.Machine) {
-		k.fail(ofReplay, "the committed log comes to another state than n%d has%s", s.ID, k.rowDifference(inMemory, s))
+		k.fail(ofReplay, "replaying the committed log produced a state that differs from that of n%d%s",
+			s.ID, k.rowDifference(inMemory, s))
 	}
 }
 
@@ -44,14 +45,14 @@ func (k *Checks) replay(s *view.Server, log []raft.Entry) *replica.Machine {
 	d.Hard = raft.Hard{Term: last.Term, Commit: last.Index}
 	m, err := k.replicaFromDisk(s, d)
 	if err != nil {
-		k.fail(ofReplay, "the committed log is no log: %v", err)
+		k.fail(ofReplay, "the committed log is invalid: %v", err)
 		return nil
 	}
 	var out replica.Output
 	m.Step(0, replica.Tick{}, &out)
 	if m.Status().Applied != last.Index || out.Fatal != "" {
-		k.fail(ofReplay, "%d of %d committed entries can be applied: %s",
-			m.Status().Applied, last.Index, cmp.Or(out.Fatal, "the replica stops there and gives no reason"))
+		k.fail(ofReplay, "only %d of %d committed entries could be replayed: %s",
+			m.Status().Applied, last.Index, cmp.Or(out.Fatal, "the replica stopped there without an error"))
 		return nil
 	}
 	return m

@@ -19,7 +19,7 @@ const ofRestore = "restore"
 func restoreChecker() Checker {
 	return Checker{
 		Name:   ofRestore,
-		Demand: "a restored cluster holds what its backup held, and tells whoever has seen the old one",
+		Demand: "a restored cluster contains exactly what its backup contained, and notifies clients of the old cluster",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Replying: k.checkOldFeedRejected}
 		},
@@ -79,9 +79,9 @@ func (k *Checks) Restored(s *view.Server) {
 	k.Looked(ofRestore)
 	at := raft.Index(len(k.Log))
 	if m, err := k.replicaFromDisk(s, s.Disk); err != nil {
-		k.fail(ofRestore, "n%d cannot begin with the backup: %v", s.ID, err)
+		k.fail(ofRestore, "n%d could not start from the backup: %v", s.ID, err)
 	} else if stateOf(m) != k.digest.states[at] {
-		k.fail(ofRestore, "n%d begins with another state than the log had come to at the backup, with entry %d",
+		k.fail(ofRestore, "n%d started from the backup with a state that differs from the log's state at entry %d",
 			s.ID, at)
 	}
 }
@@ -100,7 +100,7 @@ func (k *Checks) checkOldFeedRejected(step view.Step) {
 		return c.Conn == in.Conn && c.Sub == in.Sub && c.Why == replica.OtherHistory
 	}
 	if k.isFromOtherEpoch(in.Pos) && !slices.ContainsFunc(s.Out.Closings, told) {
-		k.fail(ofRestore, "n%d does not tell device %s that its feed is of the cluster before the restore",
+		k.fail(ofRestore, "n%d did not tell device %s that its feed belongs to the cluster before the restore",
 			s.ID, describe.Device(in.Device))
 	}
 }

@@ -25,7 +25,7 @@ const ofSignIn = "sign-in"
 func signInChecker() Checker {
 	return Checker{
 		Name:   ofSignIn,
-		Demand: "no way in is weaker than the account demands, a proof works once, a removal at the provider ends all devices, and an outage none",
+		Demand: "authentication is as strong as the account requires, one-time credentials work once, and removal at the SSO provider signs out all devices but an outage signs out none",
 		Begin: func(k *Checks) Hooks {
 			s := &signInCheck{k: k, accounts: map[chat.UID]*credentials{}, proved: map[session.DeviceID]permit{},
 				usedProofs: map[string]raft.Index{},
@@ -40,9 +40,9 @@ func signInChecker() Checker {
 type authStrength string
 
 const (
-	passwordOnly authStrength = "a password or a link alone"
+	passwordOnly authStrength = "a password or link alone"
 	secondFactor authStrength = "a second factor"
-	company      authStrength = "the company's sign-in"
+	company      authStrength = "SSO sign-in"
 	rescued      authStrength = "a rescue"
 )
 
@@ -156,7 +156,7 @@ func (s *signInCheck) applied(a Applied) {
 		if way := s.k.authMethodAt(a.Entry.Index); way != chat.ByPassword {
 			p = s.k.presentedProofs[proofKey{commandOf(&req), way}]
 		}
-		s.require(p != nil, "a command succeeds by a proof that nobody has shown")
+		s.require(p != nil, "a command succeeded with a credential that nobody presented")
 		if p != nil {
 			s.fromDevice(s.k.Ledger.Devices[req.Device], cmd, p)
 		}
@@ -190,7 +190,7 @@ func (s *signInCheck) applied(a Applied) {
 }
 
 func (s *signInCheck) gotPassword(c *credentials) {
-	s.require(!s.isLinked(c), "a linked account gets a password")
+	s.require(!s.isLinked(c), "an SSO-linked account was given a password")
 	c.issuer = ""
 	clear(c.permits[:])
 }
@@ -231,7 +231,8 @@ func (s *signInCheck) fromDevice(d *Device, cmd chat.Command, p *proofs.Proof) {
 	switch cmd.(type) {
 	case chat.ApproveDevice, chat.CreateSinglePassword:
 		t := s.newestToken(s.k.Ledger.Model.Account(d.UID))
-		s.require(t == nil || s.unconfirmedSince(t) == 0, "an account in doubt approves a device")
+		s.require(t == nil || s.unconfirmedSince(t) == 0,
+			"an account that the SSO provider has not confirmed approved a device")
 	case chat.Passwd, chat.UseReset:
 		s.gotPassword(c)
 	}
@@ -241,7 +242,8 @@ func (s *signInCheck) fromDevice(d *Device, cmd chat.Command, p *proofs.Proof) {
 func (s *signInCheck) checkSignIn(d *Device, cmd chat.Command, p *proofs.Proof) {
 	_, passwordless := cmd.(chat.SignIn)
 	alone := slices.Contains([]chat.Way{chat.ByProvider, chat.ByPasskey, chat.ByApproval, chat.ByRescue}, p.Way)
-	s.require(alone == passwordless, "a device is opened in a way that its command does not have")
+	s.require(alone == passwordless,
+		"a device was signed in with an authentication method that its command did not use")
 	if c := s.credentialsOf(d.UID); p.Way == chat.ByProvider && !s.isLinked(c) {
 		s.claim(d.UID, p.Grant)
 	}
@@ -266,14 +268,15 @@ func (s *signInCheck) checkStrength(uid chat.UID, has authStrength, bySettings b
 	case len(c.factors) > 0, bySettings && m.Setting("second-factor") == "required":
 		needs = secondFactor
 	}
-	s.require(has == needs, "%s is accepted for an account that demands %s", has, needs)
+	s.require(has == needs, "%s was accepted for an account that requires %s", has, needs)
 }
 
 // checkFreshProof verifies that a device has authenticated its user in the last ten minutes, and returns the strength
 // of that proof.
 func (s *signInCheck) checkFreshProof(d *Device, bySettings bool) authStrength {
 	last := s.proved[d.ID]
-	s.require(int64(s.entry.Time) < last.until, "a device changes the ways into its account without a fresh proof")
+	s.require(int64(s.entry.Time) < last.until,
+		"a device changed its account's authentication methods without recent reauthentication")
 	s.checkStrength(d.UID, last.authStrength, bySettings)
 	return last.authStrength
 }
@@ -289,15 +292,15 @@ func (s *signInCheck) verify(d *Device, p *proofs.Proof) authStrength {
 		s.verifyGrant(c, p.Grant)
 		return company
 	case chat.ByNewFactor:
-		s.require(len(c.factors) == 0, "a new second factor stands in for the one that the account has")
+		s.require(len(c.factors) == 0, "a new second factor was accepted in place of the account's existing one")
 		s.enrol(c, p)
 	case chat.ByRecoveryCode:
 		s.require(!p.Mistyped && slices.Contains(chatmodel.RecoveryCodes(c.recovery), p.Recovery),
-			"a recovery code works that the account does not have")
+			"a recovery code was accepted that the account does not have")
 		s.spend("a recovery code", d.UID, p.Recovery)
 	case chat.ByCode, chat.ByPasskey:
 		own := slices.ContainsFunc(c.factors, func(f factor) bool { return f.seed == p.Seed && f.key == p.Passkey.Key })
-		s.require(own && !p.Mistyped, "a code or passkey works that is not the account's")
+		s.require(own && !p.Mistyped, "a code or passkey was accepted that is not the account's")
 		s.spendFactor(p)
 	default:
 		given := c.permits[p.Way]
@@ -306,7 +309,7 @@ func (s *signInCheck) verify(d *Device, p *proofs.Proof) authStrength {
 			secret = chatmodel.ApprovalHash(d.Token[:])
 		}
 		s.require(given.secret == secret && int64(s.entry.Time) < given.until,
-			"an approval, single-use password or rescue works that is wrong, used or over")
+			"an approval, single-use password or rescue link was accepted that is wrong, used or expired")
 		c.permits[p.Way] = permit{}
 		return given.authStrength
 	}
@@ -315,7 +318,7 @@ func (s *signInCheck) verify(d *Device, p *proofs.Proof) authStrength {
 
 func (s *signInCheck) spend(what string, name ...any) {
 	key := fmt.Sprintln(name...)
-	s.require(s.usedProofs[key] == 0, "%s works twice\nentry %d has used it", what, s.usedProofs[key])
+	s.require(s.usedProofs[key] == 0, "%s was accepted twice\nentry %d already used it", what, s.usedProofs[key])
 	s.usedProofs[key] = s.entry.Index
 }
 
@@ -329,7 +332,7 @@ func (s *signInCheck) spendFactor(p *proofs.Proof) {
 
 func (s *signInCheck) enrol(c *credentials, p *proofs.Proof) {
 	s.require(p.Way == chat.ByNewFactor && !p.Mistyped && !s.isLinked(c),
-		"a second factor is added without a right code, or to a linked account")
+		"a second factor was added without a valid code, or to an SSO-linked account")
 	if p.Recovery != "" {
 		c.recovery = p.Recovery
 	}

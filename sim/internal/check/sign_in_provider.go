@@ -65,7 +65,7 @@ func (s *signInCheck) excludes(c chat.Claims) bool {
 
 func (s *signInCheck) isConfirmed(g *proofs.Grant) bool {
 	confirmed := g != nil && len(g.Told) > 0 && g.Issuer == s.provider.Issuer
-	s.require(confirmed, "a company sign-in works that the present provider has not confirmed")
+	s.require(confirmed, "an SSO sign-in succeeded without confirmation from the current provider")
 	return confirmed
 }
 
@@ -82,14 +82,14 @@ func (s *signInCheck) claim(uid chat.UID, g *proofs.Grant) {
 	switch a := m.Account(uid); {
 	case uint64(uid) == at || a == nil:
 		s.require(evidence.Invite != chat.InviteHash{} || s.admits(g.Told[0]),
-			"somebody gets an account whom no rule and no invite admits")
+			"an account was created for somebody whom no SSO rule or invite admits")
 	case a.HadReset(evidence.Invite, at-1):
 		s.checkStrength(uid, passwordOnly, false)
 		s.require(m.Level() < chat.Continuity || !s.excludes(g.Told[0]),
-			"a reset link links an identity outside the rules")
+			"a reset link linked an SSO identity that the rules exclude")
 	default:
 		s.require(m.Unclaimed(a, at-1) && c.address != "" && c.address == g.Told[0].Address,
-			"a company sign-in takes an account that is not that person's")
+			"an SSO sign-in claimed another person's account")
 	}
 	s.link(c, g)
 }
@@ -105,8 +105,9 @@ func (s *signInCheck) verifyGrant(c *credentials, g *proofs.Grant) {
 		return
 	}
 	s.require(s.isLinked(c) && c.subject == g.Person.Subject,
-		"a company sign-in works for the account of another identity")
-	s.require(!c.admitted || !s.excludes(g.Told[0]), "somebody signs in who has left the allowed domains and groups")
+		"an SSO sign-in succeeded for an account that is linked to a different identity")
+	s.require(!c.admitted || !s.excludes(g.Told[0]),
+		"somebody signed in who is no longer in an allowed domain or group")
 	s.spend("an authorization code", g.Session)
 	c.admitted = c.admitted || s.admits(g.Told[0])
 	c.signedIn = s.entry.Index
@@ -129,12 +130,12 @@ func (s *signInCheck) stepped(step view.Step) {
 		k.Looked(ofSignIn)
 		switch term, replaced := s.replaced[ask.Token]; {
 		case s.provider.Epoch != k.w.Epoch() && s.provider.Issuer != "":
-			k.fail(ofSignIn, "n%d refreshes a token before the restore is confirmed", n.ID)
+			k.fail(ofSignIn, "n%d refreshed an SSO token before an operator confirmed the restore", n.ID)
 		case n.Leads() == 0, replaced && term <= n.Leads(),
 			slices.ContainsFunc(s.refreshes, func(r *refreshRequest) bool {
 				return r.term == n.Leads() && r.token == ask.Token
 			}):
-			k.fail(ofSignIn, "n%d sends a refresh token that it must take for spent\nit is %s of %q",
+			k.fail(ofSignIn, "n%d sent a refresh token that it should consider used\nit is %s of %q",
 				n.ID, ask.Token, ask.Subject)
 		}
 		s.refreshes = append(s.refreshes, &refreshRequest{ask.ID, n.ID, n.Life, n.Leads(), ask.Token})
@@ -154,7 +155,8 @@ func (s *signInCheck) checkCodeExchange(n *view.Server, ask *replica.CheckProof)
 	}
 	if was := s.k.Ledger.Devices[c.Device].Decided(c.DSeq); (was != nil && was.At <= c.told) ||
 		slices.ContainsFunc(s.exchanges, underWay) {
-		s.k.fail(ofSignIn, "n%d sends an authorization code again for a command that is decided or under way\nit is %s",
+		s.k.fail(ofSignIn,
+			"n%d resent an authorization code for a command that is already applied or in progress\nrequest: %s",
 			n.ID, c)
 	}
 	s.exchanges = append(s.exchanges, codeExchange{c, n.Leads()})

@@ -88,7 +88,7 @@ func (s *signInCheck) noteLoneAccount() {
 func (s *signInCheck) takeToken(version uint64, out *chat.Outcome) *heldToken {
 	t := s.tokens[version]
 	delete(s.tokens, version)
-	s.require(t != nil || len(out.Closed) == 0, "an answer about a replaced token ends devices")
+	s.require(t != nil || len(out.Closed) == 0, "the SSO provider's response about a replaced token signed out devices")
 	return t
 }
 
@@ -115,10 +115,11 @@ func (s *signInCheck) refreshed(cmd chat.Refreshed, out *chat.Outcome) {
 	}
 	renewed.expires = cmp.Or(renewed.expires, t.expires)
 	if len(out.Closed) > 0 {
-		s.require(slices.ContainsFunc(told, s.excludes), "devices end although the provider confirms the person")
+		s.require(slices.ContainsFunc(told, s.excludes),
+			"devices were signed out, although the SSO provider confirmed the user")
 		s.devicesEnded(cmd.Account, out, true)
 		left, code := s.k.Ledger.Chat.Belongings(0, s.k.Ledger.Model.Account(cmd.Account).Name, int64(s.entry.Time))
-		s.require(code == chat.OK && left.ResetLinks == 0, "somebody whom no rule admits keeps a reset link")
+		s.require(code == chat.OK && left.ResetLinks == 0, "somebody whom no SSO rule admits still has a reset link")
 	}
 }
 
@@ -137,7 +138,7 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 	}
 	if s.k.Ledger.Model.Level() >= chat.Everyday {
 		s.require(t.grant.Disowned || !s.offersOffboarding(out, cmd.Account),
-			"a refusal without that reason is called a departure")
+			"the SSO provider's rejection was reported as the user leaving, although it gave no such reason")
 	}
 	if len(out.Closed) == 0 {
 		return
@@ -146,15 +147,16 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 	expired := t.expires != 0 && now >= t.expires
 	alone := t.wasAlone && cmd.Failure != chat.TokenRefused
 	outagesSuffice := outages > 1 || (outages == 1 && (alone || expired))
-	s.require(t.grant.Denied || overdue || outagesSuffice, "an outage of the provider ends devices")
+	s.require(t.grant.Denied || overdue || outagesSuffice, "an outage of the SSO provider signed out devices")
 	if !t.grant.Denied && !overdue {
 		s.checkOutageWaitedOut(t, cmd.Failure)
 	}
 	left := s.newestToken(s.k.Ledger.Model.Account(cmd.Account))
 	hasAnother := left != nil
 	s.require(!hasAnother || left.signInEntry < t.signInEntry,
-		"devices end although the provider has not refused the newest sign-in")
-	s.require(!hasAnother || !s.offersOffboarding(out, cmd.Account), "the end of one session is called a removal")
+		"devices were signed out, although the SSO provider did not reject the latest sign-in")
+	s.require(!hasAnother || !s.offersOffboarding(out, cmd.Account),
+		"the expiry of one SSO session was reported as the user's removal")
 	s.devicesEnded(cmd.Account, out, !hasAnother && !overdue && !expired && cmd.Failure != chat.TokenExpired)
 }
 
@@ -178,9 +180,9 @@ func (s *signInCheck) checkOutageWaitedOut(t *heldToken, failure chat.TokenFailu
 	}
 	lasted := now-t.grant.RefusedSince() >= t.interval
 	s.require(lasted || failure != chat.TokenRefused,
-		"an error of the provider ends devices before it has lasted for an interval")
+		"an SSO provider error signed out devices before it had lasted for a full interval")
 	s.require(lasted || t.grant.Person.OutageSeenIn != uint64(s.entry.Term),
-		"devices end because the provider recovers later for them")
+		"devices were signed out only because the SSO provider recovered later for them than for others")
 }
 
 func (s *signInCheck) offersOffboarding(out *chat.Outcome, uid chat.UID) bool {
@@ -210,7 +212,7 @@ func (s *signInCheck) countRenamedLeavers(out *chat.Outcome) {
 			}
 		}
 	}
-	s.require(offers <= 1, "a renamed group is called the departure of its people")
+	s.require(offers <= 1, "the renaming of an SSO group was reported as its members leaving")
 }
 
 // checkRuleWarningEnd verifies that the message which ends a warning about the SSO rules lists the affected users who
@@ -230,7 +232,9 @@ func (s *signInCheck) checkRuleWarningEnd(cmd chat.Warn, out *chat.Outcome) {
 		isBack := c.signedIn >= loss.at || a.HasRefreshToken()
 		isOut := a.Lives() && !a.Suspended && s.isLinked(c) && !isBack
 		if isOut && names(warning) {
-			s.require(names(absent) || strings.Contains(absent, " more."), "a warning ends, and %q is forgotten", a.Name)
+			s.require(names(absent) || strings.Contains(absent, " more."),
+				"a warning was cleared without mentioning %q, who has not signed in again",
+				a.Name)
 		}
 	}
 }
@@ -242,7 +246,7 @@ func (s *signInCheck) devicesEnded(uid chat.UID, out *chat.Outcome, removed bool
 	l := &s.k.Ledger
 	all := len(out.Closed) == len(l.Open(uid))
 	if removed {
-		s.require(all, "somebody who is removed at the provider keeps a device")
+		s.require(all, "a user who was removed at the SSO provider still has a signed-in device")
 		c.permits[chat.ByApproval] = permit{}
 		c.permits[chat.BySinglePassword] = permit{}
 	}
@@ -268,12 +272,14 @@ func (k *Checks) StillSignedIn(now int64, outage bool) string {
 		canTell := fewAreDead || (good+dead == 1 && g.Person.Refusal != chat.TokenRefused)
 		switch {
 		case s.isOverdue(t, now):
-			return fmt.Sprintf("somebody stays in doubt beyond unconfirmed-max\nit is %q", a.Name)
+			return fmt.Sprintf("a user has remained unconfirmed for longer than unconfirmed-max\nthe user is %q",
+				a.Name)
 		case outage:
 		case g.Revoked && canTell, !g.Revoked && t.owner.admitted && s.excludes(g.Person.Claims()):
-			return fmt.Sprintf("somebody who is removed at the provider stays signed in\nit is %q", a.Name)
+			return fmt.Sprintf("a user who was removed at the SSO provider is still signed in\nthe user is %q", a.Name)
 		case g.Revoked && s.unconfirmedSince(t) == 0 && k.Ledger.Model.Level() >= chat.Continuity:
-			return fmt.Sprintf("somebody who is removed at the provider is not in doubt\nit is %q", a.Name)
+			return fmt.Sprintf("a user who was removed at the SSO provider is not marked as unconfirmed\nthe user is %q",
+				a.Name)
 		}
 	}
 	return ""

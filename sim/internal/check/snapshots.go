@@ -20,7 +20,7 @@ const ofSnapshots = "snapshots"
 func snapshotsChecker() Checker {
 	return Checker{
 		Name:   ofSnapshots,
-		Demand: "a snapshot is the state that it was made of",
+		Demand: "restoring a snapshot reproduces the state that it was taken from",
 	}
 }
 
@@ -33,14 +33,14 @@ func (k *Checks) Exported(s *view.Server, snap *replica.Held, nth uint64) {
 	}
 	k.Looked(ofSnapshots)
 	if err := k.checkSnapshotRoundTrip(s, snap); err != nil {
-		k.fail(ofSnapshots, "n%d's snapshot at %d: %v", s.ID, snap.Of.Mark.Index, err)
+		k.fail(ofSnapshots, "the snapshot of n%d at entry %d is wrong: %v", s.ID, snap.Of.Mark.Index, err)
 	}
 }
 
 // ExportFailed is called when an intact disk could not create a snapshot that matches its state.
 func (k *Checks) ExportFailed(s *view.Server, err error) {
 	k.Looked(ofSnapshots)
-	k.fail(ofSnapshots, "n%d has an intact disk, and its snapshot is not its state: %v", s.ID, err)
+	k.fail(ofSnapshots, "n%d has an intact disk, but its snapshot does not match its state: %v", s.ID, err)
 }
 
 // SaveFailed fails the run if a save failed because the replica tried to install an invalid snapshot.
@@ -49,7 +49,7 @@ func (k *Checks) SaveFailed(s *view.Server, save *replica.Save, err error) {
 		return
 	}
 	k.Looked(ofSnapshots)
-	k.fail(ofSnapshots, "n%d installs what is no snapshot: %v", s.ID, err)
+	k.fail(ofSnapshots, "n%d installed an invalid snapshot: %v", s.ID, err)
 }
 
 func (k *Checks) checkSnapshotRoundTrip(s *view.Server, snap *replica.Held) error {
@@ -66,9 +66,9 @@ func (k *Checks) checkSnapshotRoundTrip(s *view.Server, snap *replica.Held) erro
 	case err != nil:
 		return err
 	case d.Digest != s.Disk.Digest:
-		return fmt.Errorf("restored it has digest %v, before %v", d.Digest, s.Disk.Digest)
+		return fmt.Errorf("the restored digest is %v, expected %v", d.Digest, s.Disk.Digest)
 	case !bytes.Equal(again.Data, snap.Data):
-		return fmt.Errorf("read and written again it is other bytes")
+		return fmt.Errorf("decoding and re-encoding it produces different bytes")
 	}
 	one, err := k.replicaFromDisk(s, s.Disk)
 	if err != nil {
@@ -79,10 +79,10 @@ func (k *Checks) checkSnapshotRoundTrip(s *view.Server, snap *replica.Held) erro
 		return err
 	}
 	if a, b := stateOf(one), stateOf(two); a != b {
-		return fmt.Errorf("restored its state is %x, from the rows it is %x", b, a)
+		return fmt.Errorf("the restored state has hash %x, but loading the rows gives %x", b, a)
 	}
 	if was, ok := k.digest.states[mark.Index]; ok && was != stateOf(two) {
-		return fmt.Errorf("restored its state is %x, in memory it was %x", stateOf(two), was)
+		return fmt.Errorf("the restored state has hash %x, but the state in memory had %x", stateOf(two), was)
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ const ofStalledDisk = "stalled-disk"
 func stalledDiskChecker() Checker {
 	return Checker{
 		Name:   ofStalledDisk,
-		Demand: "a server stops leading and serving when its disk has stalled, not before, and only until the disk answers",
+		Demand: "a server stops leading and serving when its disk stalls, no earlier, and resumes when the disk responds",
 		Begin: func(k *Checks) Hooks {
 			waits := map[*view.Server]*saveWait{}
 			return Hooks{Stepped: func(step view.Step) {
@@ -63,12 +63,13 @@ func (v *saveWait) check(k *Checks, step view.Step) {
 	stalled := s.Status.Stalled != 0
 	switch {
 	case stalled && v.limit == 0:
-		k.fail(ofStalledDisk, "n%d is out of service for its disk, which has answered", s.ID)
+		k.fail(ofStalledDisk, "n%d is still out of service for a stalled disk, although the disk has responded", s.ID)
 	case stalled && v.ran+time.Duration(v.pauses)*slack < v.limit+v.leastGrace:
-		k.fail(ofStalledDisk, "n%d is out of service for its disk, which it has waited for only %v, and %d pauses",
+		k.fail(ofStalledDisk,
+			"n%d went out of service for a stalled disk too early, after waiting only %v (and %d pauses)",
 			s.ID, v.ran, v.pauses)
 	case !stalled && v.limit != 0 && v.ran >= v.limit+v.mostGrace:
-		k.fail(ofStalledDisk, "n%d is still in service, though it has waited %v for its disk", s.ID, v.ran)
+		k.fail(ofStalledDisk, "n%d should be out of service, because it has waited %v for its disk", s.ID, v.ran)
 	case stalled:
 		k.Looked(ofStalledDisk)
 		v.checkOutOfService(k, step)
@@ -80,7 +81,7 @@ func (v *saveWait) check(k *Checks, step view.Step) {
 		v.pauses = 0
 	}
 	if v.limit != 0 && s.Machine.Deadline() > v.steppedAt+slack {
-		k.fail(ofStalledDisk, "n%d waits for its disk, and asks for no step within %v", s.ID, slack)
+		k.fail(ofStalledDisk, "n%d is waiting for its disk, but set no timer to detect a stall within %v", s.ID, slack)
 	}
 }
 
@@ -100,19 +101,22 @@ func (v *saveWait) advance(now time.Duration, in replica.Input, slack time.Durat
 func (v *saveWait) checkOutOfService(k *Checks, step view.Step) {
 	s := step.Server
 	if s.Status.Raft.Role.Leader != 0 || s.Status.Feeds > 0 {
-		k.fail(ofStalledDisk, "n%d, whose disk has stalled, has the leader n%d and %d feeds",
+		k.fail(ofStalledDisk,
+			"n%d has a stalled disk and should have no leader or feeds, but has leader n%d and %d feeds",
 			s.ID, s.Status.Raft.Role.Leader, s.Status.Feeds)
 	}
 	for _, m := range s.Out.Sends {
 		if m.Raft != nil && v.wasStalled {
-			k.fail(ofStalledDisk, "n%d, whose disk has stalled, sends a %v to n%d", s.ID, m.Raft.Kind, m.To)
+			k.fail(ofStalledDisk, "n%d has a stalled disk and should be silent, but sent a %v to n%d",
+				s.ID, m.Raft.Kind, m.To)
 		}
 	}
 	calls, _ := step.In.(replica.Calls)
 	for _, c := range calls.List {
 		for _, r := range s.Out.Replies {
 			if r.Conn == c.Conn && r.ID == c.ID && r.Class != session.NotApplied {
-				k.fail(ofStalledDisk, "n%d, whose disk has stalled, serves call %d of connection %d",
+				k.fail(ofStalledDisk,
+					"n%d has a stalled disk and should reject requests, but served request %d on connection %d",
 					s.ID, c.ID, c.Conn)
 			}
 		}

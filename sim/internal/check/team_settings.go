@@ -13,7 +13,7 @@ const teamSettingChanged plan.Mark = "setting of a team changed"
 func teamSettingsChecker() Checker {
 	return Checker{
 		Name:   ofTeamSettings,
-		Demand: "every server has the minimum for passwords and the schedule of backups that the cluster was founded with, or the log has set",
+		Demand: "every server uses the minimum password length and backup schedule that were set at cluster creation or in the log",
 		Marks:  []plan.Mark{teamSettingChanged},
 		Begin: func(k *Checks) Hooks {
 			t := &teamSettings{k: k, want: teamValuesOf(k.w.Plan().Settings())}
@@ -56,13 +56,14 @@ func (t *teamSettings) applied(a Applied) {
 	switch code := a.Outcome.Result.Code; {
 	case field == nil:
 	case code == chat.OK && !good, code == chat.BadSetting && good:
-		t.k.fail(ofTeamSettings, "entry %d sets %s to %s, and comes to %q", a.Entry.Index, set.Name, set.Value, code)
+		t.k.fail(ofTeamSettings, "entry %d, which sets %s to %s, has the wrong result %q",
+			a.Entry.Index, set.Name, set.Value, code)
 	case code == chat.OK:
 		*field = value
 		t.k.mark(teamSettingChanged)
 	}
 	if got := teamValuesOf(t.k.Ledger.Chat.Settings()); got != t.want {
-		t.k.fail(ofTeamSettings, "after entry %d the settings are wrong\n%s",
+		t.k.fail(ofTeamSettings, "the settings are wrong after entry %d\n%s",
 			a.Entry.Index, describe.Mismatch(got, t.want))
 	}
 }
@@ -75,7 +76,8 @@ func (t *teamSettings) settled() {
 		}
 		t.k.Looked(ofTeamSettings)
 		if got := teamValuesOf(s.Machine.Settings()); got != t.want {
-			t.k.fail(ofTeamSettings, "%s ends with wrong settings\n%s", s.Name, describe.Mismatch(got, t.want))
+			t.k.fail(ofTeamSettings, "%s has the wrong settings at the end of the run\n%s",
+				s.Name, describe.Mismatch(got, t.want))
 		}
 	}
 }

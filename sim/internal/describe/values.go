@@ -135,54 +135,6 @@ func splitCamelCase(name string) string {
 	return string(text)
 }
 
-// Difference lists the fields in which two structs differ, with each struct's values, such as "admin yes" and "admin
-// no". Both results are empty for other types.
-func Difference[T any](a, b T) (ofA, ofB string) {
-	var as, bs []string
-	compareFields("", reflect.ValueOf(a), reflect.ValueOf(b), func(path, x, y string) {
-		if path != "" {
-			as = append(as, path+x)
-			bs = append(bs, path+y)
-		}
-	})
-	return strings.Join(as, ", "), strings.Join(bs, ", ")
-}
-
-func compareFields(path string, a, b reflect.Value, differs func(path, a, b string)) {
-	switch x, y := valueText(a), valueText(b); {
-	case x == y:
-	case a.Kind() == reflect.Pointer && !a.IsNil() && !b.IsNil():
-		compareFields(path, a.Elem(), b.Elem(), differs)
-	case a.Kind() == reflect.Struct:
-		for i := range a.NumField() {
-			f := a.Type().Field(i)
-			compareFields(path+ifElse(f.Anonymous, "", splitCamelCase(f.Name)+" "), a.Field(i), b.Field(i), differs)
-		}
-	case a.Kind() == reflect.Slice && a.Len() == b.Len() && !isBytes(a):
-		for i := range a.Len() {
-			compareFields(fmt.Sprintf("%sitem %d ", path, i+1), a.Index(i), b.Index(i), differs)
-		}
-	default:
-		differs(path, x, y)
-	}
-}
-
-// Contrast prefixes textA and textB with the fields in which a and b differ, if those fields are only a small part of
-// the texts.
-func Contrast[T any](a, b T, textA, textB string) (string, string) {
-	ofA, ofB := Difference(a, b)
-	if ofA == "" || (textA != textB && 3*(len(ofA)+len(ofB)) > 2*(len(textA)+len(textB))) {
-		return textA, textB
-	}
-	return ofA + "; in full: " + textA, ofB + "; in full: " + textB
-}
-
-// Mismatch returns the "got" and "expected" lines of a failure message.
-func Mismatch[T any](got, want T) string {
-	a, b := Contrast(got, want, Value(got), Value(want))
-	return "got: " + a + "\nexpected: " + b
-}
-
 // Walk calls visit with value and, recursively, with each of its non-zero exported fields and elements.
 func Walk(value any, visit func(any)) { walk(reflect.ValueOf(value), visit) }
 

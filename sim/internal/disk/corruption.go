@@ -66,7 +66,7 @@ func (d *Disk) checkRowChecksums() error {
 // checkDetectable returns an error if the corrupt row still has its original checksum.
 func (s *Scar) checkDetectable() error {
 	if !s.Gone && s.Row.Sum() == s.sum {
-		return fmt.Errorf("table %s: a row that is not as it was written passes for intact", s.Row.Table.Name)
+		return fmt.Errorf("table %s: a corrupt row passed its integrity check", s.Row.Table.Name)
 	}
 	return nil
 }

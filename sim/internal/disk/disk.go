@@ -224,7 +224,7 @@ func (d *Disk) Begin(s *replica.Save) error {
 	case d.poison != nil:
 		return d.poison
 	case d.InFlight != nil:
-		return fmt.Errorf("save %d begun while %d is in flight", s.Seq, d.InFlight.Seq)
+		return fmt.Errorf("save %d started while save %d is still in progress", s.Seq, d.InFlight.Seq)
 	}
 	d.InFlight = s
 	return nil
@@ -349,7 +349,7 @@ func (d *Disk) Rows(ranges []row.Range) (replica.Rows, error) {
 	for i, r := range ranges {
 		err := checkRangeKey(r.Table)
 		if err == nil && !slices.Contains(d.Tables, r.Table) {
-			err = fmt.Errorf("range over %s, which is no table of this store", r.Table.Name)
+			err = fmt.Errorf("range scan of %s, which is not a table in this store", r.Table.Name)
 		}
 		if err != nil {
 			return replica.Rows{}, err
@@ -368,7 +368,7 @@ func checkRangeKey(t *row.Table) error {
 		bad = bad || c.Kind != row.Int
 	}
 	if bad {
-		return fmt.Errorf("range over %s, whose key is none for that", t.Name)
+		return fmt.Errorf("range scan of %s, whose key does not support ranges", t.Name)
 	}
 	return nil
 }

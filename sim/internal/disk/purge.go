@@ -34,7 +34,7 @@ func (f *Freed) entries(list []raft.Entry) {
 // correct replica never makes.
 func (d *Disk) BeginPurge(through raft.Index) (end func() error, err error) {
 	if d.Applied < through || d.Compact.Index < through {
-		return nil, fmt.Errorf("purge up to %d, but the rows are saved up to %d, and the log is compacted up to %d",
+		return nil, fmt.Errorf("cannot purge up to entry %d: the rows are saved up to %d, and the log is compacted up to %d",
 			through, d.Applied, d.Compact.Index)
 	}
 	rows := len(d.Freed.Rows)

@@ -24,7 +24,7 @@ func (u undo) run() {
 // refused: storagetest lists it.
 func (d *Disk) Apply(s *replica.Save, u *undo) error {
 	if s.Seq != d.Seq+1 {
-		return fmt.Errorf("the one before was %d", d.Seq)
+		return fmt.Errorf("out of sequence: the previous save was %d", d.Seq)
 	}
 	d.Seq, d.members = s.Seq, cmp.Or(s.Members, d.members)
 	committed := d.Hard.Commit
@@ -61,9 +61,9 @@ func (d *Disk) setHard(h *raft.Hard) error {
 	case h == nil:
 		return nil
 	case h.Term < d.Hard.Term || h.Commit < d.Hard.Commit:
-		return fmt.Errorf("hard state goes back: %s after %s", describe.Value(h), describe.Value(d.Hard))
+		return fmt.Errorf("the hard state moved backwards: %s after %s", describe.Value(h), describe.Value(d.Hard))
 	case h.Term == d.Hard.Term && d.Hard.Vote != 0 && h.Vote != d.Hard.Vote:
-		return fmt.Errorf("second vote in a term: %s after %s", describe.Value(h), describe.Value(d.Hard))
+		return fmt.Errorf("second vote in one term: %s after %s", describe.Value(h), describe.Value(d.Hard))
 	}
 	d.Hard = *h
 	return nil
@@ -74,7 +74,7 @@ func (d *Disk) cut(from, committed raft.Index) error {
 		return nil
 	}
 	if from <= committed {
-		return fmt.Errorf("cut from %d, but %d is committed", from, committed)
+		return fmt.Errorf("truncates the log from entry %d, but entry %d is committed", from, committed)
 	}
 	from = max(from, d.Compact.Index+1)
 	if err := d.intact(from - 1); err != nil {
@@ -89,12 +89,13 @@ func (d *Disk) cut(from, committed raft.Index) error {
 func (d *Disk) append(entries []raft.Entry) error {
 	for _, e := range entries {
 		if e.Index != d.Last()+1 || e.Term < d.LastTerm() {
-			return fmt.Errorf("append %d of term %d after %d of term %d", e.Index, e.Term, d.Last(), d.LastTerm())
+			return fmt.Errorf("appends entry %d (term %d), which cannot follow the last entry %d (term %d)",
+				e.Index, e.Term, d.Last(), d.LastTerm())
 		}
 		d.Log = append(d.Log, e)
 	}
 	if d.Hard.Term < d.LastTerm() {
-		return fmt.Errorf("term %d with a log up to term %d", d.Hard.Term, d.LastTerm())
+		return fmt.Errorf("the current term %d is lower than the last entry's term %d", d.Hard.Term, d.LastTerm())
 	}
 	return nil
 }
@@ -106,10 +107,11 @@ func (d *Disk) mend(entries []raft.Entry) error {
 	}
 	first := entries[0].Index
 	if first <= d.Compact.Index || first > d.Last()+1 {
-		return fmt.Errorf("mend the log from %d on, which is not in (%d, %d]", first, d.Compact.Index, d.Last()+1)
+		return fmt.Errorf("repairs the log from entry %d, expected an index in (%d, %d]",
+			first, d.Compact.Index, d.Last()+1)
 	}
 	if end := entries[len(entries)-1].Index; end < d.Applied {
-		return fmt.Errorf("mend the log up to %d, but %d is applied", end, d.Applied)
+		return fmt.Errorf("repairs the log only up to entry %d, but entry %d is applied", end, d.Applied)
 	}
 	d.Freed.entries(d.Log[first-d.Compact.Index-1:])
 	d.Log = slices.Clone(d.Log[:first-d.Compact.Index-1])
@@ -120,12 +122,13 @@ func (d *Disk) mend(entries []raft.Entry) error {
 func (d *Disk) effects(s *replica.Save, u *undo) error {
 	if s.Applied == 0 || s.Applied == d.Applied {
 		if len(s.Effects) > 0 {
-			return fmt.Errorf("%d effects, but applied stays at %d", len(s.Effects), d.Applied)
+			return fmt.Errorf("has %d row changes, but the applied index stays at %d", len(s.Effects), d.Applied)
 		}
 		return nil
 	}
 	if s.Applied < d.Applied || s.Applied > d.Hard.Commit || s.Applied > d.Last() {
-		return fmt.Errorf("applied %d after %d, commit %d, last %d", s.Applied, d.Applied, d.Hard.Commit, d.Last())
+		return fmt.Errorf("invalid applied index %d (previously %d, commit %d, last entry %d)",
+			s.Applied, d.Applied, d.Hard.Commit, d.Last())
 	}
 	d.Applied = s.Applied
 	for _, e := range s.Effects {
@@ -135,7 +138,7 @@ func (d *Disk) effects(s *replica.Save, u *undo) error {
 			want = t.Key
 		}
 		if !slices.Contains(d.Tables, t) || len(e.Row.Values) < want {
-			return fmt.Errorf("effect on %s with %d of %d columns", t.Name, len(e.Row.Values), want)
+			return fmt.Errorf("a row change in %s has %d columns, expected %d", t.Name, len(e.Row.Values), want)
 		}
 		old, there := d.find(e.Row)
 		if there {
@@ -144,7 +147,7 @@ func (d *Disk) effects(s *replica.Save, u *undo) error {
 			}
 		}
 		if there && e.Op == row.Insert {
-			return fmt.Errorf("insert into %s of a key that is there", e.Row.Table.Name)
+			return fmt.Errorf("inserts a duplicate key into %s", e.Row.Table.Name)
 		}
 		if d.effect(e, u); there {
 			d.Freed.row(old)
@@ -158,7 +161,7 @@ func (d *Disk) compactTo(to raft.Index) error {
 		return nil
 	}
 	if to > d.Applied {
-		return fmt.Errorf("compact to %d, applied %d", to, d.Applied)
+		return fmt.Errorf("compacts the log up to entry %d, but only %d are applied", to, d.Applied)
 	}
 	if to != d.Last() { // of which the head knows
 		if err := d.intact(to); err != nil {
@@ -178,7 +181,8 @@ func (d *Disk) compactTo(to raft.Index) error {
 func (d *Disk) install(s *replica.Snapshot, cutFrom raft.Index, u *undo) error {
 	at := s.Mark.Index
 	if at < d.Applied || at > d.Hard.Commit {
-		return fmt.Errorf("install a snapshot at %d, applied %d, commit %d", at, d.Applied, d.Hard.Commit)
+		return fmt.Errorf("installs a snapshot at entry %d, which does not fit applied %d and commit %d",
+			at, d.Applied, d.Hard.Commit)
 	}
 	var kept []raft.Entry
 	if at < d.Last() {
@@ -189,12 +193,12 @@ func (d *Disk) install(s *replica.Snapshot, cutFrom raft.Index, u *undo) error {
 			return err
 		}
 		if d.MarkAt(at).Chain != s.Mark.Chain {
-			return fmt.Errorf("entries behind the snapshot at %d do not continue it", at)
+			return fmt.Errorf("the entries after the snapshot at entry %d do not continue it", at)
 		}
 	}
 	rows := map[*row.Table]*rows{}
 	if !d.Staged.Whole(*s) {
-		return fmt.Errorf("install a snapshot at %d that is not staged", at)
+		return fmt.Errorf("installs a snapshot at entry %d that is not staged", at)
 	}
 	err := replica.ReadSnapshot(*s, d.Staged.Load, d.Tables, func(r row.Row) error {
 		tableIn(rows, r.Table).insert(r)

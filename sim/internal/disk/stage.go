@@ -27,7 +27,7 @@ func (d *Disk) Snapshot() (*replica.Held, error) {
 		return nil, err
 	}
 	if d.Condemned {
-		return nil, &replica.BadStage{Err: errors.New("the rows are condemned")}
+		return nil, &replica.BadStage{Err: errors.New("the rows were discarded as corrupt")}
 	}
 	if err := d.intact(d.Applied); err != nil {
 		return nil, err

@@ -142,7 +142,7 @@ func (k *checker) leaving(p *browserTab) {
 	case k.now() < k.mayLoseUntil[s.id] || k.majorityOutageIsLong():
 		k.extendDeadline(p, p.searchLimit())
 	default:
-		k.fail("a healthy server loses a page\n%v leaves n%d", p, s.id)
+		k.fail("a healthy server lost a browser tab\n%v disconnected from n%d", p, s.id)
 	}
 }
 
@@ -186,7 +186,7 @@ func (k *checker) roleChanged(p *process, role raft.Role) {
 		k.narrate("n%d leads term %d, after %s", p.id, role.Term, how)
 		*left--
 		if *left < 0 {
-			k.fail("n%d leads term %d after %s that no fault explains", p.id, role.Term, how)
+			k.fail("n%d became the leader of term %d after %s that no fault explains", p.id, role.Term, how)
 		}
 	case p.role.Kind == raft.Leader:
 		k.narrate("n%d leads no more", p.id)
@@ -210,7 +210,7 @@ func (k *checker) stepped(p *process, in replica.Input, sends []replica.PeerMess
 func (k *checker) checkUrgentAck(p *process, reader *browserTab) {
 	feed, _ := p.machine.Chat().Attach(chat.DeviceID(reader.device))
 	if queued := feed.Length - feed.Cursor; queued < chat.RoomQueue/2 {
-		k.fail("a reader forces a commit\n%v at n%d has only %d of %d events in its queue",
+		k.fail("a reader forced an unnecessary commit\n%v on n%d has only %d of %d events in its queue",
 			reader, p.id, queued, chat.RoomQueue)
 	}
 }
@@ -231,7 +231,7 @@ func (k *checker) checkRowBacklog(p *process, s *replica.Save) {
 	gathered := last - max(first, knownAt)
 	takes := p.scaled(times(len(s.Effects), rowCost))
 	if gathered > maxRowBatchAge && takes > maxRowSaveTime {
-		k.fail("rows hold up commits while a server is down\nn%d has gathered %d rows for %v, and needs %v to save them",
+		k.fail("saving rows delays commits while a server is down\nn%d accumulated %d rows over %v, and needs %v to save them",
 			p.id, len(s.Effects), rounded(last-first), rounded(takes))
 	}
 }
@@ -265,7 +265,8 @@ func (k *checker) watchServers() (stopping bool) {
 			k.faultsChangedAt = k.now()
 		case s.hasFault(plan.Isolate) && len(k.servers) > 1 && k.now() > s.fault.began+closeFeedsWithin &&
 			s.process.feeds > 0:
-			k.fail("n%d is cut off from its peers, and still has %d feeds after %v", s.id, s.process.feeds, closeFeedsWithin)
+			k.fail("n%d is cut off from its peers and should have closed its feeds, but still has %d after %v",
+				s.id, s.process.feeds, closeFeedsWithin)
 		}
 	}
 	return stopping
@@ -282,7 +283,7 @@ func (k *checker) watchPages() (away int) {
 		}
 	}
 	if late != nil {
-		k.fail("pages are not back in time\n%v has been away for over %v, and has begun %d connections; %d pages are away",
+		k.fail("browser tabs did not reconnect in time\n%v has been offline for over %v, after %d connection attempts; %d tabs are offline",
 			late, rounded(late.absence.due-late.absence.since), late.absence.connections, away)
 	}
 	return away
@@ -294,7 +295,7 @@ func (k *checker) awaitMessages(until time.Duration) {
 	if !k.done {
 		k.host.After(checkEvery, "look", 0, func() { k.awaitMessages(until) })
 	} else if missing != "" {
-		k.fail("the cluster is still behind %v after people have stopped writing\n%s", settleWithin, missing)
+		k.fail("the cluster has not caught up %v after users stopped writing\n%s", settleWithin, missing)
 	}
 }
 

@@ -88,7 +88,7 @@ func (c *Cluster) Run() {
 		return
 	}
 	if !c.setUp() {
-		c.fail("the pages are not online after %v, though nothing costs time yet", plan.LoadBegins)
+		c.fail("the browser tabs are not online after %v, although no load is being simulated yet", plan.LoadBegins)
 		return
 	}
 	c.phase = working

@@ -156,7 +156,7 @@ func (p *process) noteEntries(entries []raft.Entry) {
 func (p *process) endRound() {
 	out := &p.out
 	if out.Fatal != "" {
-		p.host.Fail("halt", "n%d stops itself, with nothing wrong: %s", p.id, out.Fatal)
+		p.host.Fail("halt", "n%d halted, although its data is intact: %s", p.id, out.Fatal)
 		return
 	}
 	for _, m := range out.Sends {

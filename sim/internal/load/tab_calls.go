@@ -130,7 +130,7 @@ func (p *browserTab) show(e chat.Event) {
 	kind := slices.IndexFunc(p.rooms[:], func(r *room) bool { return r.id == e.Conversation })
 	if e.N != p.n+1 || kind < 0 || e.From > p.seen[kind]+1 {
 		p.host.Fail("feed",
-			"page %d has event %d and the messages %v, and gets event %d with message %d of conversation %d",
+			"tab %d is at event %d with messages %v, but received the out-of-order event %d with message %d of conversation %d",
 			p.number, p.n, p.seen, e.N, e.From, e.Conversation)
 		return
 	}
@@ -163,7 +163,7 @@ func (p *browserTab) answered(r reply) {
 	p.noteBusy()
 	switch {
 	case r.class == session.Rejected:
-		p.fail("a call of page %d is rejected with %s", p.number, r.code)
+		p.fail("a request from tab %d should have succeeded, but was rejected with %s", p.number, r.code)
 	case r.id == p.whoami:
 		if r.code == "" {
 			p.tell(replica.Attach{

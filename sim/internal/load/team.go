@@ -114,7 +114,7 @@ func (c *Cluster) callLeader(calls []replica.Call, atOnce int) (results []chat.R
 		slices.SortFunc(c.setupReplies, func(a, b replica.Reply) int { return cmp.Compare(a.ID, b.ID) })
 		for _, r := range c.setupReplies {
 			if r.Code != "" {
-				c.fail("a call that founds the team is refused with %s", r.Code)
+				c.fail("a request that sets up the team should have succeeded, but was rejected with %s", r.Code)
 				return nil, false
 			}
 			results = append(results, r.Result)

@@ -66,14 +66,16 @@ func Card(c *Case) string {
 	}
 	end := c.cardEnd(!impactFirst)
 	most := cardLines - len(end)
-	top.lastLines("before", c.earlier(), most)
+	reserved := c.countNamedStates()
+	top.lastLines("before", c.earlier(), most-reserved)
 	past := f.Past
 	if len(f.Log) > 0 && c.Was == nil { // the whole log would make a shrunk report longer than the original
 		past = append([]string{"the whole log; * marks the entries about what the failure names"}, f.Log...)
 		most += len(past)
 	}
-	top.lastLines("past", past, most)
-	top.lastLines("then", f.State, most) // the last lines matter most, as in a restore scenario's story
+	top.lastLines("past", past, most-reserved)
+	// The last lines matter most, as in a restore scenario's story.
+	top.lastLines("then", c.statesThatFit(most-len(top.lines)), most)
 	return strings.Join(append(top.lines, end...), "\n") + "\n"
 }
 

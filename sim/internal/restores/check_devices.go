@@ -84,9 +84,9 @@ func (d *device) recovered() {
 func (c *command) checkRun(h *history, before raft.Index) {
 	switch d := c.device; {
 	case before != 0:
-		d.s.fail(d, "%s runs twice in %v, as entries %d and %d", c.text, h, before, len(h.log))
+		d.s.fail(d, "%s was applied twice in %v, as entries %d and %d", c.text, h, before, len(h.log))
 	case c.notApplied:
-		d.s.fail(d, "%s runs in %v, and %v has taken it for not applied", c.text, h, d)
+		d.s.fail(d, "%s was applied in %v, but %v considered it not applied", c.text, h, d)
 	}
 }
 
@@ -113,7 +113,7 @@ func (d *device) check(st *clientStep) {
 		d.checkOrder()
 	}
 	if d.unsaved && st.out.Save == nil && d.saving == nil {
-		s.fail(d, "%v has crossed to %v, and does not save that", d, d.knows.history)
+		s.fail(d, "%v switched to %v, but did not save the switch", d, d.knows.history)
 	}
 	if d.unsaved && st.out.Save != nil {
 		d.unsaved = false
@@ -128,7 +128,7 @@ func (d *device) checkNote(st *clientStep, n session.ClientNote) {
 		s.log(d, "%v notes a rollback", d)
 		d.wentBack = true
 		if !st.from.rolledBack && (d.knows.history == nil || !d.knows.history.rolledBack) {
-			s.fail(d, "%v says that %v went back in time, and nothing did", d, st.from)
+			s.fail(d, "%v reported that %v was rolled back, but there was no rollback", d, st.from)
 		}
 	case session.Restored:
 		d.checkCrossing(st)
@@ -138,7 +138,7 @@ func (d *device) checkNote(st *clientStep, n session.ClientNote) {
 		s.markIf(unknown, unknownAfterCrossing)
 		shouldGoOn := d.follows || d.resumed || len(s.histories) == 1
 		if !unknown && n.Code != string(chat.Fenced) && shouldGoOn {
-			s.fail(d, "%v stops with %s, and should go on with %v", d, n.Code, s.newest)
+			s.fail(d, "%v stopped with %s, but should have continued with %v", d, n.Code, s.newest)
 		}
 	}
 }
@@ -151,13 +151,13 @@ func (d *device) checkCrossing(st *clientStep) {
 	s.log(d, "%v crosses to %v", d, to)
 	switch {
 	case !d.follows && !d.resumed:
-		s.fail(d, "%v crosses to %v, and was not told to follow", d, to)
+		s.fail(d, "%v switched to %v without being told to follow it", d, to)
 	case from != nil && (to.number < from.number || (to == from && !d.knows.sawLostHistory)):
-		s.fail(d, "%v crosses from %v to %v, which is not newer", d, from, to)
+		s.fail(d, "%v switched from %v to %v, which is not newer", d, from, to)
 	case to.numbers[d.id] == 0 && !slices.ContainsFunc(st.pending, func(l session.Line) bool { return l.First }):
-		s.fail(d, "%v crosses to %v, which does not know it and may be unrelated", d, to)
+		s.fail(d, "%v switched to %v, which does not know the device and may be an unrelated cluster", d, to)
 	case to.epoch == st.epoch && !d.wentBack:
-		s.fail(d, "%v crosses to %v, and has not said that the cluster went back in time", d, to)
+		s.fail(d, "%v switched to %v without reporting the rollback", d, to)
 	}
 	after := d.machine.Outbox()
 	for _, l := range st.pending {
@@ -173,7 +173,7 @@ func (d *device) checkCrossing(st *clientStep) {
 			return n.Kind == session.Renumbered && n.DSeq == l.DSeq && n.To == after[i].DSeq
 		}
 		if moved && !slices.ContainsFunc(st.out.Notes, told) {
-			s.fail(d, "%v moves %s from number %d to %d, and does not tell its shell", d, c.text, l.DSeq, after[i].DSeq)
+			s.fail(d, "%v renumbered %s from %d to %d without telling its caller", d, c.text, l.DSeq, after[i].DSeq)
 		}
 	}
 	s.markIf(d.machine.Stopped() == string(chat.Fenced), fencedCrossing)
@@ -208,7 +208,7 @@ func (d *device) checkHeldBack() {
 	}
 	for _, l := range pending {
 		if c := d.commandOf(l.Command); c != nil && c.waiting && !c.voided {
-			d.s.fail(d, "%v holds %s back, and lets its caller wait", d, c.text)
+			d.s.fail(d, "%v held back %s, but left its caller waiting", d, c.text)
 		}
 	}
 }
@@ -234,7 +234,7 @@ func (d *device) checkOrder() {
 				continue // the device cannot know the order
 			}
 			if got := d.machine.Supersedes(a.epoch, b.epoch); got != want {
-				d.s.fail(d, "%v follows %v, and takes %v for the successor of %v: %t", d, k.history, a, b, got)
+				d.s.fail(d, "%v follows %v, and is wrong about whether %v succeeds %v: got %t", d, k.history, a, b, got)
 			}
 		}
 	}
@@ -251,11 +251,12 @@ func (d *device) checkAttempt(a *session.ClientSend) {
 		d.probing = true
 		d.probeSent = true
 	case d.probing:
-		d.s.fail(d, "%v sends number %d while it asks which number is free", d, a.DSeq)
+		d.s.fail(d, "%v sent command %d while still asking for the next free sequence number", d, a.DSeq)
 	case a.Anchor.Index == 0 && a.MinPos.Index != 0:
-		d.s.fail(d, "%v shows no anchor, so a log that ends before entry %d would serve it", d, a.MinPos.Index)
+		d.s.fail(d, "%v sent no anchor (log checksum), so a log that ends before entry %d could serve it",
+			d, a.MinPos.Index)
 	case !d.probeSent && seen.in != nil && (a.Anchor.Index < uint64(seen.index) || a.Anchor.Check == 0):
-		d.s.fail(d, "%v has seen entry %d of %v, and shows the anchor %s",
+		d.s.fail(d, "%v has seen entry %d of %v, but sent the wrong anchor (log checksum) %s",
 			d, seen.index, seen.in, describe.Value(a.Anchor))
 	}
 }
@@ -267,7 +268,7 @@ const probeNumber = 1 << 62
 func (d *device) checkTimeLimits() {
 	for _, c := range d.commands {
 		if c.waiting && c.deadline != 0 && d.s.now > c.deadline+100*time.Millisecond {
-			d.s.fail(d, "the time limit of %s has passed, and its caller still waits", c.text)
+			d.s.fail(d, "%s has timed out, but its caller is still waiting", c.text)
 		}
 	}
 }
@@ -277,7 +278,7 @@ func (d *device) checkTimeLimits() {
 func (d *device) checkNothingGivenUp(st *clientStep) {
 	if before, after := countCommands(st.pending), countCommands(d.machine.Outbox()); after < before &&
 		len(st.out.Done) == 0 {
-		d.s.fail(d, "%v gives %d commands up in the Save that takes it to %v", d, before-after, d.knows.history)
+		d.s.fail(d, "%v dropped %d commands in the Save that switches it to %v", d, before-after, d.knows.history)
 	}
 }
 
@@ -323,7 +324,7 @@ func (d *device) checkAnswer(st *clientStep, in session.Answered) {
 	d.refusedBy = st.from
 	if !d.follows {
 		if !d.resumed && r.DSeq == 0 && r.Pos.Epoch == st.epoch && d.machine.Stopped() == "" {
-			s.fail(d, "%v is told that %v went back in time, and does not stop", d, st.from)
+			s.fail(d, "%v was told that %v was rolled back, but did not stop", d, st.from)
 		}
 		return
 	}
@@ -331,7 +332,7 @@ func (d *device) checkAnswer(st *clientStep, in session.Answered) {
 	if own := d.knows.history; own != nil && st.from.number < own.number && st.from.epoch != own.epoch {
 		s.markIf(d.knows.crossings > 0, oldServerAnswers)
 		if st.server == in.Server && d.machine.Server() == in.Server && slices.Contains(d.failed, false) {
-			s.fail(d, "%v follows %v, and stays with a server of %v", d, own, st.from)
+			s.fail(d, "%v follows %v, but stayed connected to a server of %v", d, own, st.from)
 		}
 	}
 }
@@ -357,16 +358,17 @@ func (d *device) checkOutcome(st *clientStep, o *session.Outcome) {
 	c.waiting = c.waiting && ofVoid
 	switch {
 	case o.ID == d.login && o.ID != 0 && !decided && r.Code == string(chat.Fenced):
-		s.fail(d, "%v holds back the login that is to end its fence", d)
+		s.fail(d, "%v held back the sign-in that would lift its fence", d)
 	case r.Code == string(session.Window):
-		s.fail(d, "%v has lost the answer to %s", d, c.text)
+		s.fail(d, "%v lost the response to %s", d, c.text)
 	case ofVoid && decided:
 		if ran := st.from.ran[c.text] != 0; ran != (r.Code == string(session.SeqReused)) {
-			s.fail(d, "the Void of %s ends with %q; that it ran in %v is %t", c.text, r.Code, st.from, ran)
+			s.fail(d, "the Void of %s returned %q, which contradicts the log (applied in %v: %t)",
+				c.text, r.Code, st.from, ran)
 		}
 	case ofVoid, c.voided && (r.Code == string(session.Voided) || r.Code == string(session.SeqReused)):
 	case decided && uint64(st.from.ran[c.text]) != r.Pos.Index:
-		s.fail(d, "%s is answered with %q at entry %d; in %v it is entry %d",
+		s.fail(d, "%s got the response %q at entry %d, but in %v it is entry %d",
 			c.text, r.Code, r.Pos.Index, st.from, st.from.ran[c.text])
 	case decided:
 		c.answeredBy = st.from
@@ -374,7 +376,7 @@ func (d *device) checkOutcome(st *clientStep, o *session.Outcome) {
 		c.notApplied = true
 		for _, h := range s.histories {
 			if at := h.ran[c.text]; at != 0 {
-				s.fail(d, "%v says that %s was not applied (%s), and it is entry %d of %v", d, c.text, r.Code, at, h)
+				s.fail(d, "%v reported %s as not applied (%s), but it is entry %d of %v", d, c.text, r.Code, at, h)
 			}
 		}
 	}
@@ -387,13 +389,13 @@ func (d *device) checkServed(h *history, r *session.Reply) {
 	index := raft.Index(r.Pos.Index)
 	switch {
 	case k.crossings > 0 && h.number < k.history.number:
-		d.s.fail(d, "%v has crossed to %v, and takes an answer of %v", d, k.history, h)
+		d.s.fail(d, "%v has switched to %v, but accepted a response from %v", d, k.history, h)
 	case h.epoch != k.history.epoch:
 		if !r.Replayed && d.sent.epoch != 0 { // a signup without an epoch may have reached any cluster
-			d.s.fail(d, "%v has the numbers of %v, and is served by %v", d, k.history, h)
+			d.s.fail(d, "%v uses the sequence numbers of %v, but was served by %v", d, k.history, h)
 		}
 	case !r.Replayed && seen.in != nil && h.number > seen.in.number && h.lacks(seen):
-		d.s.fail(d, "%v has seen entry %d of %v, which is lost, and goes on with %v without being told",
+		d.s.fail(d, "%v has seen the lost entry %d of %v, but continued with %v without being told of the rollback",
 			d, seen.index, seen.in, h)
 	case index >= k.highest && r.Check != 0:
 		k.seen = historyPoint{h, index}
@@ -411,13 +413,14 @@ func (d *device) checkSave(box *session.ClientRecovered) {
 	pending := commands(d.machine.Outbox())
 	switch k := &d.knows; {
 	case !slices.EqualFunc(stored, pending, same):
-		d.s.fail(d, "%v has %v pending, and its outbox would hold %v", d, d.describe(pending), d.describe(stored))
+		d.s.fail(d, "%v has %v pending, but its saved outbox would contain %v",
+			d, d.describe(pending), d.describe(stored))
 	case box.History.Crossings != k.crossings:
-		d.s.fail(d, "%v has crossed %d times, and saves %d", d, k.crossings, box.History.Crossings)
+		d.s.fail(d, "%v has switched clusters %d times, but saved %d", d, k.crossings, box.History.Crossings)
 	case box.History.Left != k.left:
-		d.s.fail(d, "%v has left epoch %d, and saves %d", d, k.left, box.History.Left)
+		d.s.fail(d, "%v has left epoch %d, but saved %d", d, k.left, box.History.Left)
 	case k.history != nil && box.Pos.Epoch != k.history.epoch:
-		d.s.fail(d, "%v has the numbers of %v, and saves them with epoch %d", d, k.history, box.Pos.Epoch)
+		d.s.fail(d, "%v uses the sequence numbers of %v, but saved them with epoch %d", d, k.history, box.Pos.Epoch)
 	}
 }
 
@@ -432,7 +435,7 @@ func (d *device) describe(lines []session.Line) (list []any) {
 func (d *device) checkNothingDropped() {
 	for _, c := range d.commands {
 		if c.answeredBy == nil && !c.notApplied && !c.voided {
-			d.s.fail(d, "%v has dropped %s without an answer", d, c.text)
+			d.s.fail(d, "%v dropped %s without a response", d, c.text)
 		}
 	}
 }

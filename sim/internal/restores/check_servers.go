@@ -120,14 +120,18 @@ func (v *server) checkOutput() {
 		case r.Code == string(replica.WrongEpoch):
 			reports += v.checkRefused(a)
 		case a.stale && r.Check != 0:
-			s.fail(a.by, "%v gives a check with a stale read, for which it has not judged the anchor", v)
+			s.fail(a.by,
+				"%v returned a log checksum with a stale read, for which it did not verify the client's anchor",
+				v)
 		case a.stale:
 			if r.Class == session.Applied && a.anchor.Index <= uint64(r.Pos.Index) {
 				a.pos.Index = 0 // only a linearizable read could show that the position is lost
 				v.checkAccepted(a, "a stale read", false)
 			}
 		case r.Class != session.NotApplied && r.Check == 0 && v.canCheck(r.Pos):
-			s.fail(a.by, "%v answers at entry %d without a check, so nobody could notice its loss", v, r.Pos.Index)
+			s.fail(a.by,
+				"%v responded at entry %d without a log checksum, so a client could not detect the loss of that entry",
+				v, r.Pos.Index)
 		case r.Class != session.NotApplied:
 			v.checkAccepted(a, "a call", r.Replayed)
 		case r.Code == string(session.SeqGap):
@@ -162,10 +166,11 @@ func (v *server) recordAnchor(pos replica.Pos, check uint64) {
 	a := anchorAt(v.epoch, session.Anchor{Index: uint64(pos.Index), Check: check})
 	switch _, known := s.anchors.points[a]; {
 	case pos.Epoch != v.epoch || int(pos.Index) > len(v.log):
-		s.fail(nil, "%v answers at %s, which is no position of its history", v, describe.Value(pos))
+		s.fail(nil, "%v responded at %s, which is not a position in its log", v, describe.Value(pos))
 	case check == 0 && !v.canCheck(pos):
 	case check == 0:
-		s.fail(nil, "%v serves entry %d without a check, so nobody could notice its loss", v, pos.Index)
+		s.fail(nil, "%v served entry %d without a log checksum, so a client could not detect the loss of that entry",
+			v, pos.Index)
 	case !known:
 		s.anchors.points[a] = historyPoint{v.history, pos.Index}
 		s.anchors.list = append(s.anchors.list, a)
@@ -183,14 +188,14 @@ func (v *server) anchorOrigin(a openRequest) historyPoint {
 func (v *server) checkAccepted(a openRequest, what string, recorded bool) {
 	switch p := v.anchorOrigin(a); {
 	case a.pos.Epoch != 0 && a.pos.Epoch != v.epoch:
-		v.s.fail(a.by, "%v, of epoch %d, takes %s of epoch %d", v, v.epoch, what, a.pos.Epoch)
+		v.s.fail(a.by, "%v is in epoch %d, but accepted %s from epoch %d", v, v.epoch, what, a.pos.Epoch)
 	case recorded:
 	case v.lacks(p):
 		v.s.fail(a.by,
-			"%v takes %s whose anchor is the lost entry %d of %v; its log has %d entries, and is compacted up to %d",
+			"%v accepted %s whose anchor (log checksum) is the lost entry %d of %v; its log has %d entries, and is compacted up to %d",
 			v, what, p.index, p.in, len(v.log), v.disk.Compact.Index)
 	case int(a.anchor.Index) > len(v.log), !a.command && a.anchor.Index != 0 && int(a.pos.Index) > len(v.log):
-		v.s.fail(a.by, "%v takes %s that has seen entries %d and %d, and its log has %d",
+		v.s.fail(a.by, "%v accepted %s that has seen entries %d and %d, but its log has only %d",
 			v, what, a.anchor.Index, a.pos.Index, len(v.log))
 	}
 }
@@ -203,7 +208,7 @@ func (v *server) checkRefused(a openRequest) (reports int) {
 	p := v.anchorOrigin(a)
 	if v.has(p) && max(int(a.anchor.Index), int(a.pos.Index)) <= a.committed {
 		v.s.fail(a.by,
-			"%v says that it went back in time to a device at entry %d with an anchor at %d, and it has lost neither",
+			"%v reported a rollback to a device at entry %d with an anchor at %d, but has lost neither entry",
 			v, a.pos.Index, a.anchor.Index)
 	}
 	v.s.markIf(v.withMemory && p.index != 0 && p.index < v.disk.Compact.Index, lostWithMemory)
@@ -223,12 +228,13 @@ func (v *server) checkDeclined(a openRequest, c replica.Closing) (reports int) {
 	}
 	switch {
 	case c.WentBack != (sameEpoch && c.Why == replica.OtherHistory), !sameEpoch && c.Why != replica.OtherHistory:
-		v.s.fail(a.by, "%v, of epoch %d, declines a feed of epoch %d for reason %d, and went back in time: %t",
+		v.s.fail(a.by,
+			"%v, in epoch %d, rejected a feed from epoch %d with the wrong details: reason %d, rolled back: %t",
 			v, v.epoch, a.pos.Epoch, c.Why, c.WentBack)
 	case c.WentBack:
 		return v.checkRefused(a)
 	case c.Why == replica.Resume && (v.lacks(p) || int(a.pos.Index) > len(v.log)) && knowsLeader():
-		v.s.fail(a.by, "%v lets a feed wait in vain that has seen entries %d and %d, and does not tell it of the loss",
+		v.s.fail(a.by, "%v left a feed waiting that has seen entries %d and %d, instead of reporting their loss",
 			v, p.index, a.pos.Index)
 	}
 	return 0
@@ -242,10 +248,10 @@ func (v *server) checkReports(want int) {
 		}
 		got++
 		if !slices.Contains(v.s.accounts, n.Name) {
-			v.s.fail(nil, "%v reports a rollback in the name of %q, which is no account", v, n.Name)
+			v.s.fail(nil, "%v reported a rollback on behalf of %q, which is not an account", v, n.Name)
 		}
 	}
 	if got != want {
-		v.s.fail(nil, "%v tells %d known devices of a rollback, and reports %d to the operator", v, want, got)
+		v.s.fail(nil, "%v told %d known devices about a rollback, but reported %d to the operator", v, want, got)
 	}
 }

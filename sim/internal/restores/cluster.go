@@ -72,7 +72,7 @@ func (s *scenario) createFirstCluster() {
 	s.startCluster(h, 0, disks, nil)
 	lacksLevel := func(v *server) bool { return v.machine.Chat().Level() < s.level || v.disk.Applied < 2 }
 	if !s.runUntil(time.Minute, func() bool { return !slices.ContainsFunc(s.newest.servers, lacksLevel) }) {
-		s.fail(nil, "the first cluster does not reach feature level %d", s.level)
+		s.fail(nil, "the first cluster did not reach feature level %d", s.level)
 	}
 }
 
@@ -185,7 +185,7 @@ func (v *server) step(first replica.Input) {
 		v.out.Reset()
 		v.machine.Step(s.now-v.clockOffset, inputs[0], &v.out)
 		if v.out.Fatal != "" {
-			s.fail(nil, "%v stops itself: %s", v, v.out.Fatal)
+			s.fail(nil, "%v halted unexpectedly: %s", v, v.out.Fatal)
 			return
 		}
 		v.learnCommitted()
@@ -256,7 +256,7 @@ func (v *server) learnCommitted() {
 	for commit := v.machine.Raft().Status().Commit; int(commit) > len(v.log); {
 		e, ok := v.disk.Entry(raft.Index(len(v.log) + 1))
 		if !ok {
-			v.s.fail(nil, "%v commits entry %d, which it has not saved", v, len(v.log)+1)
+			v.s.fail(nil, "%v committed entry %d before saving it", v, len(v.log)+1)
 			return
 		}
 		added := entry{chain: e.Chain}

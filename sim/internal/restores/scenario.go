@@ -98,7 +98,7 @@ func play(seed uint64, narrate bool) (r Result) {
 			if s.Failure == "" {
 				s.Stack = callers.PanicStack()
 			}
-			s.fail(nil, "an invariant is broken: %s", broken)
+			s.fail(nil, "an invariant was violated: %s", broken)
 		default:
 			panic(broken)
 		}
@@ -154,7 +154,7 @@ func (s *scenario) runUntil(limit time.Duration, done func() bool) bool {
 		s.queue = s.queue[:last]
 		s.now = e.at
 		if s.Events++; s.Events > maxEvents {
-			s.fail(nil, "there is no end after %d events", maxEvents)
+			s.fail(nil, "the scenario did not finish within %d events", maxEvents)
 		}
 		e.do()
 	}
@@ -175,7 +175,7 @@ func (s *scenario) replaceCluster() {
 	s.run(s.roll.Between(0, 80*time.Millisecond))
 	c := s.newest
 	if !s.runUntil(5*time.Second, c.allCommitted) {
-		s.fail(nil, "%v does not commit its log", c)
+		s.fail(nil, "%v did not commit its log", c)
 		return
 	}
 	if s.oneIn(2) {
@@ -297,7 +297,7 @@ func (s *scenario) finish() {
 	busy := func(d *device) bool { return !d.atRest() }
 	if !s.runUntil(20*time.Second, func() bool { return !slices.ContainsFunc(s.devices, busy) }) && s.Failure == "" {
 		d := s.devices[slices.IndexFunc(s.devices, busy)]
-		s.fail(d, "%v does not go on with %v: it has %d commands without an answer, and is stopped by %q",
+		s.fail(d, "%v did not continue with %v: %d of its commands have no response, and its stop reason is %q",
 			d, s.newest, len(d.machine.Outbox()), d.machine.Stopped())
 	}
 	for _, d := range s.devices {

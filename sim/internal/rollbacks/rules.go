@@ -59,10 +59,11 @@ func (s *step) checkReply(v *server, q *request, r *session.Reply) {
 	recorded := r.Replayed || r.Code == string(session.Window) // such a response changes nothing
 	switch refused := r.Code == string(replica.WrongEpoch); {
 	case foreign && !refused && !recorded:
-		s.fail("anchor", "the cluster lacks entry %d of epoch %d, which the request shows, and does not say so",
+		s.fail("anchor",
+			"the cluster has lost entry %d of epoch %d, which the request refers to, but did not report a rollback",
 			q.anchor.Index, q.pos.Epoch)
 	case refused && !foreign && q.pos.Index <= v.pos().Index:
-		s.fail("false-alarm", "the cluster refuses a request that shows nothing lost")
+		s.fail("false-alarm", "the cluster rejected a request that refers to no lost entry")
 	}
 	i, ok := commandIndex(q.what)
 	if !ok || !executed(r) {
@@ -70,13 +71,14 @@ func (s *step) checkReply(v *server, q *request, r *session.Reply) {
 	}
 	switch s.facts[i] |= ranOnce; {
 	case v.ran[i] != 0:
-		s.fail("once", "%c runs twice, as entries %d and %d", q.what, v.ran[i], r.Pos.Index)
+		s.fail("once", "command %c was applied twice, as entries %d and %d", q.what, v.ran[i], r.Pos.Index)
 	case slices.Max(v.ran[i:]) != 0:
-		s.fail("order", "%c runs after a command that was given later", q.what)
+		s.fail("order", "command %c was applied after a command that was submitted later", q.what)
 	case s.facts[i]&notApplied != 0 && v == s.cluster:
-		s.fail("outcome", "%c runs, and the user was told that it never will", q.what)
+		s.fail("outcome", "command %c was applied, although the user was told that it never would be", q.what)
 	case q.what == s.scope.bound && !s.servers.hasAnchor(v, s.boundTo):
-		s.fail("bound", "%c was given after entry %d, and runs in a history that lacks it", q.what, s.boundTo.Index)
+		s.fail("bound", "command %c was submitted after entry %d, but was applied to a log without that entry",
+			q.what, s.boundTo.Index)
 	}
 }
 
@@ -86,7 +88,7 @@ func (s *step) checkNote(n session.ClientNote) {
 	case session.WentBack:
 		s.say("the client reports a rollback")
 		if s.cluster.rollbacks == 0 {
-			s.fail("false-alarm", "the client reports a rollback, and there was none")
+			s.fail("false-alarm", "the client reported a rollback, but there was none")
 		}
 	case session.Restored:
 		s.say("the client crosses")
@@ -96,14 +98,14 @@ func (s *step) checkNote(n session.ClientNote) {
 		s.say("the client stops with %s", n.Code)
 		s.stops += uint8(bit(n.Code == string(replica.WrongEpoch)))
 		if !s.mayStop(n.Code) {
-			s.fail("progress", "the client stops with %s, and should go on", n.Code)
+			s.fail("progress", "the client stopped with %s, but should have continued", n.Code)
 		}
 	default:
 		return
 	}
 	s.warned = true
 	if max(s.crossings, s.stops) > s.cluster.losses {
-		s.fail("false-alarm", "the client leaves its history more often than the cluster has lost one")
+		s.fail("false-alarm", "the client reported more rollbacks than the cluster has had")
 	}
 }
 
@@ -141,21 +143,21 @@ func (s *step) checkOutcome(o *session.Outcome) {
 	}
 	switch {
 	case class == session.Rejected, r.Code == string(session.Window):
-		s.fail("outcome", "%c ends with %s, although nothing is wrong with it", name, r.Code)
+		s.fail("outcome", "command %c should have succeeded, but failed with %s", name, r.Code)
 	case class == session.Applied && s.sender.ran[i] != r.Pos.Index:
-		s.fail("outcome", "%c is reported as applied, and entry %d is something else", name, r.Pos.Index)
+		s.fail("outcome", "command %c was reported as applied, but entry %d is a different command", name, r.Pos.Index)
 	case class == session.Applied && s.sender.losses < s.follows:
-		s.fail("outcome", "%c is reported as applied by a history that the client has left", name)
+		s.fail("outcome", "command %c was reported as applied, based on a log that the client has abandoned", name)
 	case class == session.Applied:
 		*f |= applied
 	case class != session.NotApplied:
 	case *f&voided != 0 && !outdated:
 		// A Void is itself a command, so it is valid only in its own history.
 		if s.sender != nil && s.sender.ran[i] != 0 {
-			s.fail("outcome", "%c is reported as voided, and it has run", name)
+			s.fail("outcome", "command %c was reported as voided, but was applied", name)
 		}
 	case s.cluster.ran[i] != 0, *f&ranOnce != 0 && !outdated:
-		s.fail("outcome", "%c is reported as not applied, and it has run", name)
+		s.fail("outcome", "command %c was reported as not applied, but was applied", name)
 	default:
 		*f |= notApplied
 	}
@@ -173,9 +175,9 @@ func (s *step) checkState() {
 	}
 	switch {
 	case s.waits > maxWaits:
-		s.fail("progress", "the client gets all its answers, and never finishes")
+		s.fail("progress", "the client received all its responses, but never finished")
 	case s.scope.stops && !s.resumed && s.client.Pos().Epoch > 1:
-		s.fail("stop", "the client goes on in a new epoch without Resume")
+		s.fail("stop", "the client continued in a new epoch without Resume")
 	case s.quiet() && s.client.Idle():
 		s.checkAtRest()
 	}
@@ -189,10 +191,10 @@ func (s *step) checkAtRest() {
 	for i, f := range s.facts {
 		switch {
 		case f&awaitsOutcome != 0:
-			s.fail("progress", "the client has dropped %c without an outcome", letter(i))
+			s.fail("progress", "the client dropped command %c without an outcome", letter(i))
 		case f&applied != 0 && s.cluster.ran[i] == 0 && unaware:
 			s.fail("warning",
-				"%c was acknowledged and is lost; the user was not told, and the next request will not show it",
+				"command %c was acknowledged and then lost, but the user was not told, and the next request will not reveal the loss",
 				letter(i))
 		}
 	}
@@ -212,10 +214,10 @@ func (s *step) checkFeed() {
 	switch {
 	case grant.Class != session.Applied:
 	case !s.servers.hasAnchor(s.cluster, anchor):
-		s.fail("anchor", "the cluster grants a feed that shows the lost entry %d", anchor.Index)
+		s.fail("anchor", "the cluster accepted a feed that refers to the lost entry %d", anchor.Index)
 	case s.servers.ask(s.cluster, again).reply.Class != session.Applied:
 		s.fail("feed",
-			"a feed can begin at entry %d, and is refused after a crash, because the outbox has the lost entry %d",
+			"a feed can start at entry %d, but would be rejected after a crash, because the outbox refers to the lost entry %d",
 			pos.Index, saved.Index)
 	}
 }

@@ -95,7 +95,7 @@ func Run(scope Scope, maxStates int) (r Result) {
 			s = step{search: x, state: *from}
 			s.applyMove(m)
 			if r.Depth == maxDepth {
-				s.fail("progress", "there is no end after %d moves", maxDepth)
+				s.fail("progress", "the search did not finish within %d moves", maxDepth)
 			}
 			if r.Failure = s.failure; r.Failure != nil {
 				r.Failure.Path = x.describePath(first, append(pathTo(arrivals, uint32(number)), m))

@@ -231,7 +231,7 @@ func (v *server) start(compact bool) {
 	v.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
 	v.runUntil(v.now + 3*time.Second)
 	if v.machine.Level() != chat.NewestLevel {
-		panic("the server does not reach the newest feature level")
+		panic("the server did not reach the newest feature level")
 	}
 }
 
@@ -266,7 +266,7 @@ func (v *server) call(c replica.Call) replica.Reply {
 	c.Date = firstDate + (v.now + time.Duration(v.losses)*time.Hour).Milliseconds()
 	replies := v.step(replica.Calls{List: []replica.Call{c}}).Replies
 	if len(replies) != 1 {
-		panic(fmt.Sprintf("the server gives %d replies to one call", len(replies)))
+		panic(fmt.Sprintf("the server sent %d responses to one request, expected one", len(replies)))
 	}
 	return replies[0]
 }

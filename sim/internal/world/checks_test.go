@@ -28,37 +28,37 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		plant   func(w *World)
 	}{
 		{"nothing", "", "", func(w *World) {}},
-		{"a snapshot is not the state of an intact disk", "snapshots", "is not its state", func(w *World) {
+		{"a snapshot is not the state of an intact disk", "snapshots", "does not match its state", func(w *World) {
 			w.Checks.ExportFailed(&w.leader().Server, errors.New("the rows have another digest"))
 		}},
-		{"what is installed is no snapshot", "snapshots", "no snapshot", func(w *World) {
+		{"what is installed is no snapshot", "snapshots", "invalid snapshot", func(w *World) {
 			w.Checks.SaveFailed(&w.leader().Server, &replica.Save{Install: new(replica.Snapshot)},
 				errors.New("its trailer does not match"))
 		}},
-		{"a machine breaks down, and what it committed has gone back", "order", "n1 goes back", func(w *World) {
+		{"a machine breaks down, and what it committed has gone back", "order", "n1 moved backwards", func(w *World) {
 			w.steppingServer = w.Servers[0]
 			first, _ := checkerView{w}.FirstDisk().Recover()
 			w.steppingServer.Machine, _ = replica.New(w.config(w.steppingServer), first, 0)
 			w.checkPanickedServer()
 		}},
-		{"a disk reports saved what it has not", "durable-ack", "acknowledges entry", func(w *World) {
+		{"a disk reports saved what it has not", "durable-ack", "acknowledged entry", func(w *World) {
 			f := follower(w)
 			// so that no rows are due
 			w.runUntil(time.Second, func() bool { return f.Status.Durable == f.Status.Applied })
 			f.Disk.Lies = true
 		}},
-		{"a store is opened without a sync", "durable-ack", "; its disk", func(w *World) {
+		{"a store is opened without a sync", "durable-ack", "before saving", func(w *World) {
 			f := follower(w)
 			f.Disk.Hasty = true
 			f.armedFaults.sync = []plan.Fault{{Kind: plan.FsyncError, Arg: 1}}
 		}},
-		{"a replica with nothing wrong halts for damage", "halt", "nothing wrong", func(w *World) {
+		{"a replica with nothing wrong halts for damage", "halt", "its data is intact", func(w *World) {
 			follower(w).exitOnDiskError(&replica.Stop{Doing: "read rows", Err: (&disk.Disk{Wiped: true}).Reopen()})
 		}},
-		{"an intact store is found damaged", "repair", "all it holds is as it was saved", func(w *World) {
+		{"an intact store is found damaged", "repair", "contains exactly what was saved", func(w *World) {
 			w.Checks.Opened(w.views[0], &replica.Recovered{Verdict: replica.StateDamaged}, false)
 		}},
-		{"an orderly end does more than a crash", "repair", "where a crash would have left", func(w *World) {
+		{"an orderly end does more than a crash", "repair", "but a crash would have left", func(w *World) {
 			s := follower(w)
 			s.Disk.Tidy = true
 			w.strike(plan.Fault{ID: 1, Kind: plan.FsyncError, On: s.Name, Arg: 1})
@@ -73,7 +73,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			var out chat.Outcome
 			s.Machine.Chat().Apply(at, chat.DeviceID{1}, chat.Signup{Name: "ghost"}, chat.Evidence{}, &out)
 		}},
-		{"a snapshot is spoilt", "snapshots", "n1's snapshot", func(w *World) {
+		{"a snapshot is spoilt", "snapshots", "the snapshot of n1", func(w *World) {
 			s := w.Servers[0]
 			snap, _ := s.Disk.Snapshot()
 			snap.Data[len(snap.Data)/2]++
@@ -85,7 +85,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			s.Disk.Put(chat.MessageRow(chat.Message{Index: 1 << 40, Conversation: 1 << 40, Seq: 1, Body: "more"}), nil)
 			w.Checks.Exported(&s.Server, snap, 1)
 		}},
-		{"the committed log is another than was applied", "replay", "is no log", func(w *World) {
+		{"the committed log is another than was applied", "replay", "log is invalid", func(w *World) {
 			w.Plan.Seed = 2 // even seeds replay their log
 			w.Checks.Log[0].Time++
 		}},
@@ -99,8 +99,8 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			w.Checks.Settled()
 		}},
 		{"a feed leaves an event out", "feed", "gap", func(w *World) { misfeed(w, 1) }},
-		{"a feed repeats an event", "feed", "got event", func(w *World) { misfeed(w, -1) }},
-		{"a replica halts for no reason", "halt", "stops itself", func(w *World) {
+		{"a feed repeats an event", "feed", "received event", func(w *World) { misfeed(w, -1) }},
+		{"a replica halts for no reason", "halt", "halted", func(w *World) {
 			f := follower(w)
 			st := f.Machine.Raft().Status()
 			f.take(replica.Peer{Message: &replica.PeerMessage{From: w.leader().ID, To: f.ID, Raft: &raft.Message{
@@ -109,7 +109,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 				Entries: []raft.Entry{{Index: st.Last.Index + 1, Term: st.Role.Term}},
 			}}})
 		}},
-		{"a call is dropped", "latency", "without an answer", func(w *World) {
+		{"a call is dropped", "latency", "has not responded", func(w *World) {
 			w.Checks.Calling(&w.leader().Server, replica.Calls{List: []replica.Call{{Command: chat.Void{}}}})
 			w.run(w.now + 3*time.Second)
 		}},
@@ -119,7 +119,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			w.strike(plan.Fault{ID: 1, Kind: plan.StallUnderLoad, On: s.Name, For: plan.Span(time.Minute)})
 			w.run(w.now + 2*timing.HungDiskLimit)
 		}},
-		{"a backup lacks a row", "restore", "begin", func(w *World) {
+		{"a backup lacks a row", "restore", "from the backup", func(w *World) {
 			d := w.leader().Disk
 			w.runUntil(time.Minute, func() bool { return d.Applied > 5 })
 			r, _ := d.AnyRow(session.Tables()[0], w.dice.Roll(diskPurpose, 0))

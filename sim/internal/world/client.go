@@ -273,7 +273,7 @@ func (c *Client) Later(d time.Duration, name string, do func()) {
 
 func (c *Client) save(s *session.Save) {
 	if c.saving != nil {
-		c.World.fail("client", "c%d: save %d while %d is out", c.Number, s.Seq, c.saving.Seq)
+		c.World.fail("client", "c%d started save %d while save %d was still in progress", c.Number, s.Seq, c.saving.Seq)
 		return
 	}
 	c.saving = s
@@ -327,7 +327,7 @@ func (c *Client) send(s *session.ClientSend) {
 	if s.Command != nil {
 		cmd, err := chat.DecodeCommand(s.Command)
 		if err != nil {
-			c.World.fail("client", "c%d sends what cannot be read: %v", c.Number, err)
+			c.World.fail("client", "c%d sent a request that cannot be decoded: %v", c.Number, err)
 			return
 		}
 		in.Command, in.Invite = cmd, c.inviteFor(cmd)

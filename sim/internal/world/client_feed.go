@@ -178,7 +178,7 @@ func (c *Client) MoveFeed() {
 func (c *Client) attached(t *stream, a replica.Attached) {
 	if a.Sub == forgedSub {
 		c.World.fail("claims",
-			"n%d attaches c%d, which claims a cursor or a position that does not exist, or a device without its token",
+			"n%d opened a feed for c%d, although the client sent a nonexistent cursor or position, or no valid device token",
 			t.server.ID, c.Number)
 	}
 	c.secondAttached(t, a)
@@ -191,7 +191,9 @@ func (c *Client) pushed(t *stream, p replica.Push) {
 	current := c.feed.isCurrent(t, p.Sub)
 	needsRooms := p.Room != "" || !p.IsEvent() || p.Event.Kind > chat.CatchUpEvent
 	if current && !c.knowsRooms() && needsRooms {
-		c.World.fail("feed", "c%d attached as a released device, and is shown what that cannot read", c.Number)
+		c.World.fail("feed",
+			"c%d opened its feed as an older release, but received something that this release cannot read",
+			c.Number)
 	}
 	if current && p.IsEvent() {
 		c.World.tape.heard(c, t, &p)
@@ -247,7 +249,7 @@ func (c *Client) feedGranted(n *watch.Note) {
 		c.seen = session.Pos{Epoch: a.Pos.Epoch}
 	}
 	if a.After != c.cursor {
-		w.fail("feed", "c%d asked for events after %d and was attached after %d", c.Number, c.cursor, a.After)
+		w.fail("feed", "c%d requested the events after %d, but its feed started after %d", c.Number, c.cursor, a.After)
 	}
 	c.feedAnchor = n.Anchor
 	w.Checks.OwnerTold(c.dev.id, a.UID, "attached")
@@ -301,7 +303,7 @@ func (c *Client) storeEvent(p *replica.Push, anchor session.Anchor) {
 func takeNew(r *feed.Reader, n uint64) error {
 	fresh, err := r.Take(n)
 	if err == nil && !fresh {
-		err = fmt.Errorf("got event %d again, after event %d", n, r.Cursor)
+		err = fmt.Errorf("received event %d again, after event %d", n, r.Cursor)
 	}
 	return err
 }
@@ -330,9 +332,10 @@ func (c *Client) feedEnded(e *replica.Closing) {
 		c.forgetCursor()
 		c.startFeed()
 	case e.Why == replica.Resume:
-		c.World.fail("feed", "c%d ends its feed, and was only told to resume it", c.Number)
+		c.World.fail("feed", "c%d closed its feed, although it was only told to resume it", c.Number)
 	case e.Why == replica.OtherHistory && (c.follows() || c.machine.Pos().Epoch == c.World.epoch):
-		c.World.fail("feed", "c%d is told that its cursor %d is not of this cluster", c.Number, c.cursor)
+		c.World.fail("feed", "c%d was wrongly told that its cursor %d belongs to a different cluster",
+			c.Number, c.cursor)
 	default:
 		c.feed.ended = true
 	}
@@ -412,7 +415,7 @@ func (c *Client) secondAttached(t *stream, a replica.Attached) {
 		return
 	}
 	if a.After < s.reader.Cursor {
-		c.World.fail("feed", "c%d asked for events after %d and was attached after %d",
+		c.World.fail("feed", "c%d requested the events after %d, but its feed started after %d",
 			c.Number, s.reader.Cursor, a.After)
 	}
 	if a.After < c.cursor {
@@ -428,7 +431,7 @@ func (c *Client) secondPushed(t *stream, p replica.Push) {
 		return
 	}
 	if err := takeNew(&s.reader, p.Event.N); err != nil {
-		c.World.fail("feed", "c%d reading twice: %v", c.Number, err)
+		c.World.fail("feed", "the second reader of c%d failed: %v", c.Number, err)
 		return
 	}
 	c.World.Mark(coverage.ReadTwice, c.Name)

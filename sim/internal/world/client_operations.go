@@ -167,7 +167,8 @@ func (c *Client) handleReplayedOutcome(o *session.Outcome) {
 	}
 	reply := c.reply(o)
 	if reply == nil {
-		c.World.fail("client", "c%d: an outcome for nothing asked: %s", c.Number, describe.Value(o))
+		c.World.fail("client", "c%d received an outcome for a request that it never made: %s",
+			c.Number, describe.Value(o))
 		return
 	}
 	if o.Withdrawn {

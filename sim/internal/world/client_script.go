@@ -318,7 +318,7 @@ func (c *Client) handleSignInResult(code string) {
 		string(chat.CompanySignIn),
 		string(chat.CodeNeeded), string(chat.BadCode), string(chat.CodeUsed): // the next attempt uses a new proof
 	default:
-		c.World.fail("client", "c%d: login answered with %q", c.Number, code)
+		c.World.fail("client", "c%d got the unexpected sign-in response %q", c.Number, code)
 		return
 	}
 	c.next()

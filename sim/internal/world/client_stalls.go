@@ -118,10 +118,11 @@ func (c *Client) acknowledgeAfter(d time.Duration) {
 func (c *Client) checkAck(in *replica.Ack) {
 	switch {
 	case in.N > c.cursor:
-		c.World.fail("feed", "c%d acknowledges event %d, and has stored only %d", c.Number, in.N, c.cursor)
+		c.World.fail("feed", "c%d acknowledged event %d, but has stored only up to event %d", c.Number, in.N, c.cursor)
 	case c.feed.outdatedAck:
-		c.World.fail("restore", "c%d tells the restored cluster what its reader has stored of the old one, "+
-			"where the numbers meant other events", c.Number)
+		c.World.fail("restore",
+			"c%d sent the restored cluster a cursor from the old cluster, where those numbers meant different events",
+			c.Number)
 	}
 }
 

@@ -50,7 +50,7 @@ func (c *Client) crashWithdrawals() {
 func (c *Client) checkNotWithdrawn(s *session.ClientSend) {
 	for _, e := range c.ops {
 		if e.withdrawal != notWithdrawn && string(e.bytes) == string(s.Command) {
-			c.World.fail("client", "c%d sends command %d although the user has withdrawn it", c.Number, s.DSeq)
+			c.World.fail("client", "c%d sent command %d, although the user had withdrawn it", c.Number, s.DSeq)
 		}
 	}
 }

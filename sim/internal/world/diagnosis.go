@@ -39,7 +39,7 @@ func (w *World) describeAbility(s *Server) string {
 	case lead != nil:
 		text = fmt.Sprintf("does not follow n%d: it is a %v in term %d", lead.ID, st.Raft.Role.Kind, st.Raft.Role.Term)
 	case !s.InForce().Votes(s.ID):
-		text = fmt.Sprintf("can neither vote nor lead: it is no voter among %v", s.InForce())
+		text = fmt.Sprintf("can neither vote nor lead: it is not a voter in %v", s.InForce())
 	default:
 		text = w.describeElectability(s)
 	}
@@ -50,7 +50,7 @@ func (w *World) describeAbility(s *Server) string {
 func (w *World) whyInactive(s *Server) string {
 	switch how := w.exiles.how[s.ID]; {
 	case s.Halted != "":
-		return "it has stopped for good (" + s.Halted + ")"
+		return "it has halted permanently (" + s.Halted + ")"
 	case how == plan.Down || how == plan.Damaged || how == plan.Asleep || how == plan.CutOff:
 		return fmt.Sprintf("the plan keeps it %s", how)
 	case !s.Up:
@@ -58,7 +58,7 @@ func (w *World) whyInactive(s *Server) string {
 	case s.Paused:
 		return "it is paused"
 	case s.Status.Mending != "":
-		return fmt.Sprintf("it waits until its damaged log is repaired. It has applied %d entries, and %s. It says: %s",
+		return fmt.Sprintf("it is waiting for its corrupt log to be repaired. It has applied %d entries, and %s. Its status: %s",
 			s.Disk.Applied, w.describeRepairSources(s), s.Status.Mending)
 	}
 	return ""
@@ -82,9 +82,9 @@ func (w *World) describeRepairSources(s *Server) string {
 	case entry != nil:
 		return fmt.Sprintf("entry %d is intact on %v", first, entry)
 	case snapshot != nil:
-		return fmt.Sprintf("entry %d can only come in a snapshot, from %v", first, snapshot)
+		return fmt.Sprintf("entry %d is available only in a snapshot, from %v", first, snapshot)
 	}
-	return fmt.Sprintf("nobody has entry %d", first)
+	return fmt.Sprintf("no server has entry %d", first)
 }
 
 // describeLeader describes a leader's progress and its lagging followers.
@@ -92,10 +92,10 @@ func (w *World) describeLeader(s *Server) string {
 	st := &s.Status.Raft
 	text := fmt.Sprintf("leads term %d, and has committed %d of its %d entries", st.Role.Term, st.Commit, st.Last.Index)
 	if s.FirstCommit != st.Role.Term {
-		text += ", none of this term"
+		text += ", none from this term"
 	}
 	if st.Transfer != 0 {
-		text += fmt.Sprintf("; it is handing over to n%d", st.Transfer)
+		text += fmt.Sprintf("; it is transferring leadership to n%d", st.Transfer)
 	}
 	if c := s.InForce(); c.Joint() {
 		text += fmt.Sprintf("; its configuration is joint: %v", c)
@@ -134,13 +134,13 @@ func (w *World) describeElectability(s *Server) string {
 	role := s.Status.Raft.Role
 	switch {
 	case backers.Decides(c):
-		return fmt.Sprintf("should be able to win with the votes of %v, among %v, and yet stays a %v in term %d",
+		return fmt.Sprintf("should be able to win with the votes of %v (configuration %v), but remains a %v in term %d",
 			backers.IDs(), c, role.Kind, role.Term)
 	case newer != nil:
 		return fmt.Sprintf("can vote, but cannot win: the logs of %v are newer, and only %v could vote for it",
 			newer, backers.IDs())
 	}
-	return fmt.Sprintf("can vote, but cannot win: only %v could vote for it, among %v", backers.IDs(), c)
+	return fmt.Sprintf("can vote, but cannot win: only %v could vote for it (configuration %v)", backers.IDs(), c)
 }
 
 // describeImpairments lists any other problems of a running server.
@@ -151,11 +151,11 @@ func (w *World) describeImpairments(s *Server) (text string) {
 		text string
 	}{
 		{w.exiles.holds(s.ID), "the plan keeps it " + string(w.exiles.how[s.ID])},
-		{st.Quarantine != "", "it applies and serves nothing until it gets a snapshot (" + st.Quarantine + ")"},
-		{st.Diverged, "it takes no writes, because replicas differ and none is known to be right"},
-		{st.Full, "it takes no entries, because it takes its disk for full"},
-		{st.Short && !st.Full, "it takes no commands, because it takes its disk for nearly full"},
-		{st.Crowded, "its entries wait until more rows are written"},
+		{st.Quarantine != "", "it is in quarantine until it receives a snapshot (" + st.Quarantine + ")"},
+		{st.Diverged, "it blocks writes, because replicas have diverged and none is known to be correct"},
+		{st.Full, "it rejects entries, because it considers its disk full"},
+		{st.Short && !st.Full, "it rejects commands, because it considers its disk nearly full"},
+		{st.Crowded, "it is delaying entries until more rows are saved"},
 		{st.Resigning, "it was asked to resign"},
 		{s.savesSlowly(), "its disk has not finished a save for more than a second"},
 	} {
@@ -175,15 +175,15 @@ func (c *Client) state() string {
 	case !c.up:
 		return text + "is down"
 	case c.finished:
-		return text + "has done all its operations"
+		return text + "has finished all its operations"
 	case len(c.ops) > 0:
-		text += "waits for the answer to: " + describe.Command(c.ops[0].cmd)
+		text += "is waiting for the response to: " + describe.Command(c.ops[0].cmd)
 	case c.uploading:
-		return text + "waits for an upload"
+		return text + "is waiting for an upload"
 	case c.asking && c.queries[c.lastID] != nil:
-		text += "waits for the answer to: " + describe.Query(c.queries[c.lastID])
+		text += "is waiting for the response to: " + describe.Query(c.queries[c.lastID])
 	case !c.member:
-		text += "cannot log in"
+		text += "cannot sign in"
 	default:
 		text += fmt.Sprintf("is at operation %d of %d", c.item, len(c.script))
 	}
@@ -192,7 +192,7 @@ func (c *Client) state() string {
 	}
 	if n := len(c.replies); n > 0 {
 		r := &c.replies[n-1]
-		text += "; the last answer that it heard was " + strings.TrimSpace(describe.Reply(r)+" "+r.Why)
+		text += "; its last response was " + strings.TrimSpace(describe.Reply(r)+" "+r.Why)
 	}
 	return text
 }

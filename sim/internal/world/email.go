@@ -79,7 +79,7 @@ func (w *World) settleEmails() {
 			break
 		}
 		if w.now > end {
-			w.fail("email", "an email is owed, and does not reach the relay\n%s\nthe faults ended %v ago", owed, limit)
+			w.fail("email", "an email is due, but has not reached the relay\n%s\nthe faults ended %v ago", owed, limit)
 		}
 	}
 	w.mustConverge("the last email")

@@ -95,7 +95,8 @@ func (w *World) stopClients() {
 // passing.
 func (w *World) calm() bool {
 	if !w.runUntil(time.Minute, w.allCaughtUp) {
-		w.fail("liveness", "a minute without faults or clients, and there is no leader whose log all have applied")
+		w.fail("liveness",
+			"after a minute without faults or clients, there is still no leader whose whole log every server has applied")
 	}
 	return w.failure == nil
 }

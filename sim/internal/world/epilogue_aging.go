@@ -83,7 +83,7 @@ func (w *World) ageCluster() {
 	if w.runUntil(time.Minute, func() bool { return s.Status.Durable == s.Status.Applied }) {
 		k.AllWritten(&s.Server)
 	} else if s.Up {
-		w.fail("digest", "n%d has not written the rows of entry %d in a quiet minute", s.ID, s.Status.Applied)
+		w.fail("digest", "n%d has not saved the rows of entry %d after an idle minute", s.ID, s.Status.Applied)
 	}
 	if w.calm() {
 		k.Settled()

@@ -93,7 +93,7 @@ func (w *World) openDevice() {
 	w.Clients = append(w.Clients, c)
 	c.next()
 	if !w.runUntil(time.Minute, func() bool { return c.finished }) || len(w.Checks.Ledger.Open(0)) == 0 {
-		w.fail("liveness", "a minute without faults, and a new client cannot log in: %s", c.state())
+		w.fail("liveness", "a new client cannot sign in after a minute without faults: %s", c.state())
 	}
 	w.stopClients()
 }
@@ -161,14 +161,14 @@ func (w *World) timeChange(what string, elections int, begin func()) {
 		over = why == ""
 		switch {
 		case int(newest-term) > elections:
-			w.fail("liveness", "elections in a change of members: %d, where %d are needed\n%s, and n%d led term %d",
+			w.fail("liveness", "a membership change caused %d elections, expected at most %d\n%s, and n%d led term %d",
 				newest-term, elections, what, lead.ID, term)
 		case took > pause:
 			w.fail("liveness",
-				"pause in a change of members: a write waits for more than %v, on a network where a commit takes %v\n%s, and n%d led",
+				"a membership change delayed a write by more than %v, on a network where a commit takes %v\n%s, and n%d was the leader",
 				pause, plainCommit, what, lead.ID)
 		case w.now-began > maxChangeDuration:
-			w.fail("liveness", "slow change of members: it takes more than %v, and nothing is wrong\n%s: %s",
+			w.fail("liveness", "a membership change took more than %v on a healthy cluster\n%s: %s",
 				maxChangeDuration, what, why)
 		}
 		w.stats.ChangeHeat = max(w.stats.ChangeHeat, int(100*took/pause), int(100*(w.now-began)/maxChangeDuration))
@@ -177,7 +177,7 @@ func (w *World) timeChange(what string, elections int, begin func()) {
 		if joint := k.CommittedAt[k.Configs[i+1].Index-1] - k.CommittedAt[k.Configs[i].Index-1]; k.Configs[i].Joint() &&
 			joint > pause {
 			w.fail("liveness",
-				"long joint state: it lasts %v after its commit, and a hand-over and a commit take %v at most\n%s, and n%d led",
+				"a joint configuration lasted %v after its commit, but a leadership transfer and a commit take at most %v\n%s, and n%d was the leader",
 				joint, pause, what, lead.ID)
 		}
 	}

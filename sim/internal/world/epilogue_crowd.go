@@ -89,7 +89,7 @@ func (c *crowdCluster) runningServer(nth int) *Server {
 func (c *crowdCluster) leader() *Server {
 	w := c.w
 	if !w.runUntil(time.Minute, func() bool { return w.hasNewLeader(nil) }) {
-		w.fail("liveness", "a majority runs for a minute without faults, and nobody leads")
+		w.fail("liveness", "there is no leader, although a majority has run for a minute without faults")
 		return nil
 	}
 	return w.leader()
@@ -223,7 +223,7 @@ func (c *crowdCluster) Settle() {
 	c.slowReads = false
 	for end := w.now + time.Minute; !c.Over() && owed() != ""; w.run(w.now + timing.Heartbeat) {
 		if w.now > end {
-			w.fail("liveness", "a minute after the crowd's last call: %s", owed())
+			w.fail("liveness", "work is still pending a minute after the chat fuzzer's last request: %s", owed())
 		}
 	}
 }
@@ -260,7 +260,7 @@ func (c *crowdCluster) CatchUp(erase func()) {
 		goal = raft.Index(len(w.Checks.Log))
 		if w.now > end {
 			w.fail("erasure",
-				"n%d does not catch up in a minute while erasures go on: it has come from entry %d to %d of %d",
+				"n%d did not catch up within a minute during erasures: it advanced from entry %d to %d of %d",
 				s.ID, first, s.Status.Applied, goal)
 		}
 		erase()

@@ -65,7 +65,7 @@ func (w *World) depose() {
 	w.pardon()
 	if !w.runUntil(time.Minute, func() bool { return len(w.Checks.Calls[old.ID]) == 0 || !old.Up }) &&
 		len(w.Checks.Calls[old.ID]) > 0 {
-		w.fail("answers", "n%d has been back with its peers for a minute, and has not answered %v",
+		w.fail("answers", "n%d reconnected to its peers a minute ago, but has not responded to %v",
 			old.ID, w.Checks.Calls[old.ID][0])
 	}
 }

@@ -83,7 +83,7 @@ func (w *World) checkPreferredLeader() {
 func (w *World) requireLowestLeads() {
 	w.Checks.Looked("liveness")
 	if !w.runUntil(time.Minute, func() bool { s := w.leader(); return s != nil && w.now > s.won+timing.PreferWithin }) {
-		w.fail("liveness", "a minute without faults, and no leader stays")
+		w.fail("liveness", "there is no stable leader after a minute without faults")
 		return
 	}
 	lead := w.leader()
@@ -92,7 +92,8 @@ func (w *World) requireLowestLeads() {
 	case lead == lowest:
 		w.Mark(coverage.LowestLeads, lead.Name)
 	case w.Plan.Prefer:
-		w.fail("liveness", "the lowest voter does not take over: n%d leads, and n%d runs", lead.ID, lowest.ID)
+		w.fail("liveness", "the voter with the lowest ID should have taken over, but n%d leads although n%d is running",
+			lead.ID, lowest.ID)
 	default:
 		w.Mark(coverage.HigherLeads, lead.Name)
 	}
@@ -107,7 +108,7 @@ func (w *World) timeFailover(cause string, usual time.Duration, strike func(*Ser
 	w.announce("a failover is timed: %s of n%d", cause, old.ID)
 	strike(old)
 	if !w.runUntil(time.Minute, func() bool { return w.hasNewLeader(old) }) {
-		w.fail("liveness", "no successor a minute after the leader's %s", cause)
+		w.fail("liveness", "there is no new leader a minute after the leader's %s", cause)
 		return
 	}
 	w.stats.Failovers = append(w.stats.Failovers, result.Failover{Cause: cause, Took: w.now - began, Usual: usual})

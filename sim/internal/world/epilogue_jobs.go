@@ -231,8 +231,9 @@ func (c *JobCluster) countSnapshots() {
 		list := s.installed[c.snapshotsBefore:]
 		c.w.MarkIf(len(list) == 1, catchUpCounted, s.Name)
 		if len(list) > 1 {
-			c.w.fail("liveness", "a catch-up under load needs more than one snapshot: n%d has installed %d\n"+
-				"the first ends at %d, and the second at %d. Nothing has failed in between", s.ID, len(list),
+			c.w.fail("liveness",
+				"catching up under load should take one snapshot, but n%d installed %d\nthe first ends at entry %d and the second at entry %d, with no fault in between",
+				s.ID, len(list),
 				list[0].index, list[1].index)
 		}
 	}
@@ -265,7 +266,7 @@ func (c *JobCluster) Finish(load func()) {
 		}
 		w.run(w.now + jobRound)
 		if round == jobRounds {
-			w.fail(checker, "%s\nthat is after %v %s", text, jobRounds*jobRound, how)
+			w.fail(checker, "%s\nthis is still the case after %v %s", text, jobRounds*jobRound, how)
 			break
 		}
 	}
@@ -277,15 +278,15 @@ func (c *JobCluster) Finish(load func()) {
 func (w *World) unfinishedJob(goal uint64) (checker, text string) {
 	for _, s := range w.standing() {
 		if s.Status.Applied < raft.Index(goal) {
-			return "liveness", fmt.Sprintf("a server does not catch up: n%d has applied %d of %d entries",
+			return "liveness", fmt.Sprintf("a server has not caught up: n%d has applied %d of %d entries",
 				s.ID, s.Status.Applied, goal)
 		}
 	}
 	if _, running := w.Imports(); running {
-		return "imports", "an import does not end"
+		return "imports", "an import has not finished"
 	}
 	if text = w.unfinishedChange(); text != "" {
-		return "liveness", "a change of members does not end: " + text
+		return "liveness", "a membership change has not finished: " + text
 	}
 	if text = w.Checks.NotificationOwed(goal, "", w.Date()); text != "" {
 		return "notifications", notificationOverdue + "\n" + text

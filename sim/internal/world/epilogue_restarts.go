@@ -81,7 +81,7 @@ func (w *World) addLearner() {
 	defer func() { w.operators.timed = false }()
 	w.invite(plan.Fault{ID: 1 << 21, For: plan.Span(maxChangeDuration)}, 0, 1)
 	if !w.runUntil(time.Minute, func() bool { return w.unfinishedChange() == "" }) {
-		w.fail("liveness", "a minute without faults, and a learner has not joined: %s", w.unfinishedChange())
+		w.fail("liveness", "a learner has not joined after a minute without faults: %s", w.unfinishedChange())
 	}
 }
 
@@ -235,7 +235,7 @@ func (w *World) requireCommit(limit time.Duration, after string) time.Duration {
 	w.Checks.Looked("liveness")
 	took, committed := w.awaitCommit(limit)
 	if !committed {
-		w.fail("liveness", "long pause: no write is committed within %v after %s", limit, after)
+		w.fail("liveness", "no write was committed within %v after %s", limit, after)
 	}
 	return took
 }

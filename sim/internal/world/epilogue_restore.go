@@ -32,7 +32,7 @@ func Restores() Feature {
 			case err != nil:
 			case corrupt:
 				if _, err := disk.FromBackup(backup, w.chain); err == nil {
-					w.fail("restore", "a corrupt backup is restored without an error")
+					w.fail("restore", "a corrupt backup was restored without an error")
 				}
 			default:
 				w.backup = backup
@@ -133,10 +133,12 @@ func (c *Client) reconnect(r *plan.Roll, away time.Duration) {
 // startOver makes a user sign in on a new device, after being told that the cluster's history has changed.
 func (c *Client) startOver() {
 	if c.World.epoch == 1 && !c.World.wentBack {
-		c.World.fail("client", "c%d is told that it has seen another history, and nothing was restored", c.Number)
+		c.World.fail("client", "c%d was told that it has seen a different cluster history, but nothing was restored",
+			c.Number)
 	}
 	if c.follows() {
-		c.World.fail("restore", "c%d has to log in again after the restore", c.Number)
+		c.World.fail("restore", "c%d should have stayed signed in after the restore, but has to sign in again",
+			c.Number)
 	}
 	c.World.Mark(coverage.ToldOfRestore, c.Name)
 	c.member = false
@@ -183,7 +185,7 @@ func (c *Client) enteredNewEpoch() {
 func (c *Client) feedEnteredNewEpoch() {
 	c.World.Checks.Looked("restore")
 	if !c.follows() || !c.feed.lastAttach.FromCursor {
-		c.World.fail("restore", "the feed of c%d goes on in the restored cluster, with its cursor %d of the old one",
+		c.World.fail("restore", "the feed of c%d continued in the restored cluster with cursor %d from the old cluster",
 			c.Number, c.cursor)
 	}
 	c.forgetCursor()
@@ -203,13 +205,15 @@ func (c *Client) crossOutbox(s *session.Save) {
 		first = s.Add[0].DSeq
 	}
 	if d := k.Ledger.Devices[c.dev.id]; d.Decided(first) != nil || (first > 1 && d.Decided(first-1) == nil) {
-		c.World.fail("restore", "c%d goes on with number %d, which is not the first free one of device %s",
+		c.World.fail("restore",
+			"c%d continued with sequence number %d, which is not the first free number of device %s",
 			c.Number, first, describe.Device(c.dev.id))
 	}
 	for _, l := range c.box.Lines {
 		if l.DSeq >= first && !slices.Contains(s.Settle, l.DSeq) {
 			c.World.fail("restore",
-				"c%d keeps a line under number %d of the old epoch: a crash would have it sent twice", c.Number, l.DSeq)
+				"c%d kept a command under sequence number %d of the old epoch, so a crash would send it twice",
+				c.Number, l.DSeq)
 		}
 	}
 	for _, e := range c.ops {

@@ -67,7 +67,8 @@ func (w *World) rollBackAll() {
 	}
 	if !w.runUntil(time.Minute, stored) {
 		if !w.atlas.excused() {
-			w.fail("liveness", "a healed cluster has not stored its log at the newest level within a minute\n%s",
+			w.fail("liveness",
+				"the healed cluster did not save its log at the newest feature level within a minute\n%s",
 				w.lagging())
 		}
 		return
@@ -149,7 +150,7 @@ func (c *Client) checkRollbackNotice(s *Server, shown session.Anchor) {
 	c.World.Checks.Looked("restore")
 	if !c.ofLostHistory.any {
 		c.World.fail("restore",
-			"n%d tells c%d that the cluster went back in time, and it has seen nothing that is lost", s.ID, c.Number)
+			"n%d reported a rollback to c%d, although that client has seen nothing that was lost", s.ID, c.Number)
 	}
 	c.World.Mark(coverage.NoticedRollback, c.Name)
 	c.World.MarkIf(s.Status.Applied >= raft.Index(shown.Index), coverage.RollbackWasPassed, c.Name)
@@ -169,7 +170,7 @@ func (c *Client) judgeReply(s *Server, r *replica.Reply) {
 	case r.Code == string(replica.WrongEpoch) && r.Pos.Epoch == sent.epoch:
 		c.checkRollbackNotice(s, anchor)
 	case c.ofLostHistory.outbox && anchor == c.box.History.Anchor && r.Check != 0 && !r.Replayed:
-		c.World.fail("restore", "n%d serves c%d, which has seen the lost entry %d, and does not tell it",
+		c.World.fail("restore", "n%d served c%d, which has seen the lost entry %d, without reporting the rollback",
 			s.ID, c.Number, anchor.Index)
 	}
 }
@@ -180,11 +181,11 @@ func (c *Client) checkGrant(s *Server, a *replica.Attached) {
 	switch saved := c.box.Pos; {
 	case c.ofLostHistory.feed:
 		c.World.fail("restore",
-			"n%d lets the feed of c%d go on behind event %d, which is lost: it skips what has those numbers now",
+			"n%d continued the feed of c%d after the lost event %d, so the client skips the new events with those numbers",
 			s.ID, c.Number, c.cursor)
 	case c.ofLostHistory.outbox && saved.Epoch == a.Pos.Epoch && saved.Index > uint64(len(c.World.Checks.Log)):
 		c.World.fail("restore",
-			"the feed of c%d begins while its outbox has the lost position %d: a crash would have it repeat events",
+			"the feed of c%d started while its outbox had the lost position %d, so a crash would repeat events",
 			c.Number, saved.Index)
 	}
 }

@@ -221,7 +221,7 @@ func (sc *successorScene) awaitLeader() {
 	running := sc.signer.peers()
 	lacks := func(o *oldServer) bool { return !o.server.Up || o.server.Status.Raft.Role.Leader != w.leader().ID }
 	if !w.runUntil(time.Minute, func() bool { return w.leader() != nil && !slices.ContainsFunc(running, lacks) }) {
-		w.fail("restore", "the servers find no leader within a minute: %s", sc.description)
+		w.fail("restore", "the servers elected no leader within a minute: %s", sc.description)
 	}
 	// Long enough for two observations, because one may fall in a leadership transfer.
 	sc.wait(2100*time.Millisecond, 2500*time.Millisecond)
@@ -268,13 +268,14 @@ func (sc *successorScene) call(o *oldServer, after time.Duration) {
 func (sc *successorScene) checkStop(o *oldServer) {
 	sc.w.Mark(StoppedForGood, o.server.Name)
 	if !sc.replaced {
-		sc.w.fail("restore", "n%d stops for good, and must not: %s", o.server.ID, sc.description)
+		sc.w.fail("restore", "n%d halted permanently, but should have kept running: %s", o.server.ID, sc.description)
 	}
 }
 
 func (sc *successorScene) checkBegin(o *oldServer) {
 	if sc.replaced {
-		sc.w.fail("restore", "n%d begins to serve beside a successor that it can reach: %s", o.server.ID, sc.description)
+		sc.w.fail("restore", "n%d started serving, although it can reach the restored cluster that replaces it: %s",
+			o.server.ID, sc.description)
 	}
 }
 
@@ -291,8 +292,9 @@ func (sc *successorScene) checkEnd() {
 	case i < 0:
 		w.MarkIf(!sc.replaced, OutlivedDrill, sc.signer.server.Name)
 	case sc.replaced:
-		w.fail("restore", "n%d does not stop for its successor within %v: %s", sc.servers[i].server.ID, limit, sc.description)
+		w.fail("restore", "n%d did not stop within %v for the restored cluster that replaces it: %s",
+			sc.servers[i].server.ID, limit, sc.description)
 	default:
-		w.fail("restore", "n%d does not begin to serve within %v: %s", sc.servers[i].server.ID, limit, sc.description)
+		w.fail("restore", "n%d did not start serving within %v: %s", sc.servers[i].server.ID, limit, sc.description)
 	}
 }

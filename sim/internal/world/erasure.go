@@ -133,7 +133,8 @@ func (w *World) settleErasure() {
 	for ; w.failure == nil && !w.atlas.excused() &&
 		w.Checks.Unerased(chatmodel.Now) != ""; w.run(w.now + 200*time.Millisecond) {
 		if w.now > end {
-			w.fail("erasure", "%s\nthat is %v after all has healed", w.Checks.Unerased(chatmodel.Now), erasureLimit)
+			w.fail("erasure", "%s\nthis is still the case %v after all faults healed",
+				w.Checks.Unerased(chatmodel.Now), erasureLimit)
 		}
 	}
 	if w.failure == nil && !w.atlas.excused() {

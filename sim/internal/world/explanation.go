@@ -24,7 +24,7 @@ func (w *World) explanation(checker, text string) string {
 	case checker == "liveness" && w.healed:
 		return w.diagnosis()
 	case checker == "invariant" && w.steppingServer != nil:
-		return fmt.Sprintf("\nn%d broke it in the middle of a step", w.steppingServer.ID)
+		return fmt.Sprintf("\nn%d violated the invariant in the middle of a step", w.steppingServer.ID)
 	case (checker == "halt" || checker == "snapshots") && namesServer:
 		return w.Checks.StoredRows(w.views[who.N-1])
 	}

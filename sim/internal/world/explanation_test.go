@@ -26,7 +26,7 @@ func TestDigestFailureNamesRowAndEntry(t *testing.T) {
 	entry := wrong.Values[0].Int >> 16
 	wantInFailure(t, w, "digest", "the first row that differs is "+describe.Key(wrong),
 		fmt.Sprintf("n%d has {body %q} on its disk", s.ID, wrong.Values[6].Str),
-		fmt.Sprintf("entry %d wrote it last", entry))
+		fmt.Sprintf("entry %d last wrote this row", entry))
 	if !slices.ContainsFunc(w.failure.Entries, func(line string) bool {
 		return strings.HasPrefix(line, fmt.Sprint(entry, " of term "))
 	}) {
@@ -43,7 +43,7 @@ func TestDigestFailureTellsMemoryFromDisk(t *testing.T) {
 		chat.Evidence{}, new(chat.Outcome))
 	s.Machine.Chat().Flush(nil) // so that no save has it
 	w.recover()
-	wantInFailure(t, w, "digest", `"ghost"`, "in memory", "make no such row", "no disk has it wrong")
+	wantInFailure(t, w, "digest", `"ghost"`, "in memory", "gives no such row", "no disk has a wrong row")
 }
 
 // The rows of a healthy server are those that the log makes, so no failure is explained by a difference that is none.
@@ -72,7 +72,7 @@ func TestStuckWorldSaysWhyAndEndsEarly(t *testing.T) {
 	w.recover()
 	wantInFailure(t, w, "liveness", "stuck after all healed: nobody leads",
 		"n1 can vote, but cannot win: only [n1] could vote for it",
-		"n3 can neither vote nor lead: it has stopped for good (its machine is dead)")
+		"n3 can neither vote nor lead: it has halted permanently (its machine is dead)")
 	if took := w.now - began; took > idleLimit+10*time.Second {
 		t.Errorf("it went on for %v", took)
 	}
@@ -100,5 +100,18 @@ func wantInFailure(t *testing.T, w *World, checker string, parts ...string) {
 		if !strings.Contains(w.failure.Text, part) {
 			t.Errorf("nothing says %q:\n%s", part, w.failure.Text)
 		}
+	}
+}
+
+// A failure lists the state of every server that it names, even one that is down and no longer a member.
+func TestFailureListsEveryNamedServer(t *testing.T) {
+	t.Parallel()
+	w := underWay(t, 7, nil)
+	s := follower(w)
+	s.Halted = notJoined
+	s.crash()
+	w.fail("raft", "the votes of [n%d] are wrong", s.ID)
+	if !slices.Contains(w.failure.State, s.line()) {
+		t.Errorf("n%d is not among %q", s.ID, w.failure.State)
 	}
 }

@@ -84,7 +84,7 @@ func (w *World) finishRepairs() {
 	w.Checks.Looked("repair")
 	for until := w.now + repairLimit; w.failure == nil && w.unrepaired() != ""; w.run(w.now + timing.Heartbeat) {
 		if w.now > until {
-			w.fail("repair", "a repair does not end in %v without faults: %s", repairLimit, w.unrepaired())
+			w.fail("repair", "a repair did not finish within %v without faults: %s", repairLimit, w.unrepaired())
 		}
 	}
 	w.mustConverge("the last repair")
@@ -100,11 +100,11 @@ func (w *World) unrepaired() string {
 		switch d := s.Disk; {
 		case w.atlas.excused():
 		case d.RowDamage() != "":
-			return fmt.Sprintf("n%d keeps damaged rows: %s", s.ID, d.RowDamage())
+			return fmt.Sprintf("n%d still has corrupt rows: %s", s.ID, d.RowDamage())
 		case d.Hole() != 0 && d.Hole() < d.Applied:
-			return fmt.Sprintf("n%d keeps the damaged entry %d, which it has applied", s.ID, d.Hole())
+			return fmt.Sprintf("n%d still has the corrupt entry %d, which it has applied", s.ID, d.Hole())
 		case k.KeepsAside(s.ID) && comparable:
-			return fmt.Sprintf("n%d keeps the copy from before its repair, and all members hold the same rows", s.ID)
+			return fmt.Sprintf("n%d still has its pre-repair copy, although all members have the same state", s.ID)
 		}
 	}
 	return ""

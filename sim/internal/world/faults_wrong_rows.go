@@ -100,7 +100,7 @@ func (w *World) lost() string {
 	for _, s := range w.standing() {
 		switch {
 		case w.atlas.astray(s) && w.hasDifferingPeer(s):
-			return fmt.Sprintf("n%d holds other rows than the others, and has not found out", s.ID)
+			return fmt.Sprintf("the state of n%d differs from the other replicas, and it has not detected that", s.ID)
 		case s.Status.Quarantine != "":
 			return fmt.Sprintf("n%d is in quarantine: %s", s.ID, s.Status.Quarantine)
 		}
@@ -132,7 +132,7 @@ func (w *World) hasDifferingPeer(s *Server) bool {
 func (w *World) condemned() string {
 	for _, s := range w.standing() {
 		if (w.atlas.astray(s) || s.Disk.Condemned) && !w.atlas.excused() {
-			return fmt.Sprintf("n%d holds other rows than most", s.ID)
+			return fmt.Sprintf("the state of n%d differs from the majority's", s.ID)
 		}
 	}
 	return ""
@@ -149,6 +149,6 @@ func (w *World) findAll(lost func() string) {
 		w.kill(l, 50*time.Millisecond)
 	}
 	if !w.runUntil(60*time.Second, func() bool { return lost() == "" }) && w.failure == nil {
-		w.fail("quarantine", "a minute after an election: %s", lost())
+		w.fail("quarantine", "still unresolved a minute after an election: %s", lost())
 	}
 }

@@ -270,7 +270,7 @@ func (j *fileJob) read() (c disk.Copy, good bool) {
 func (j *fileJob) storeCopy(bytes string) {
 	s := j.s
 	if disk.SumOf(bytes) != j.Key.Sum {
-		s.w.fail("files", "n%d keeps the bytes of one upload under the key of another\nit is file %d", s.ID, j.Key.ID)
+		s.w.fail("files", "n%d stored the bytes of one upload under the key of another\nit is file %d", s.ID, j.Key.ID)
 	}
 	s.w.MarkIf(slices.Contains(s.Files.Ruined, j.Key), badCopyReplaced, s.Name)
 	s.Files.Write(disk.Copy{Key: j.Key, Bytes: bytes})

@@ -321,6 +321,6 @@ func (w *World) mustSetBucket(cmd chat.SetBucket) {
 		return w.model().Bucket(chatmodel.Now) != before
 	}
 	if !w.runUntil(time.Minute, changed) {
-		w.fail("liveness", "a minute without faults, and the bucket cannot be set")
+		w.fail("liveness", "the bucket cannot be configured after a minute without faults")
 	}
 }

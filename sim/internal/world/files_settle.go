@@ -85,7 +85,8 @@ func (w *World) settleFiles() {
 		w.describeMisplaced() != ""; w.run(w.now + 200*time.Millisecond) {
 		giveUp()
 		if w.now > end {
-			w.fail("files", "%s\nthat is %v after all has healed", w.describeMisplaced(), filesSettleLimit)
+			w.fail("files", "%s\nthis is still the case %v after all faults healed",
+				w.describeMisplaced(), filesSettleLimit)
 		}
 	}
 	w.filesWork()
@@ -155,7 +156,7 @@ func (w *World) mustAnswer(r *plan.Roll, call replica.Call, final func(*Server, 
 	for before := lag(); !w.runUntil(time.Minute, ended); before = lag() {
 		if before-lag() < minCatchUpEntries && !w.endLoadFor(s) {
 			w.fail("files",
-				"n%d does not finish an upload or a download in a minute, with %s\nit is to %s, and its last answer was: %s",
+				"n%d did not finish an upload or download within a minute, with %s\nrequest: %s; last response: %s",
 				s.ID, w.wrong(), describe.Query(call.Query), last)
 			return
 		}
@@ -175,22 +176,22 @@ func (w *World) misplacedFile(upTo uint64) string {
 		case state == 0, uint64(key.ID) > upTo, m.InBucket(f, chatmodel.Now, w.epoch),
 			slices.Contains(w.files.rejectedByBucket, key.ID):
 		case state == chat.FileReserved:
-			return fmt.Sprintf("a file is neither stored nor removed\nit is file %d", key.ID)
+			return fmt.Sprintf("a file has been neither stored nor removed\nit is file %d", key.ID)
 		case state == chat.FileLost:
 			if i := slices.IndexFunc(working, has); i >= 0 {
-				return fmt.Sprintf("n%d has a good copy of a file that stays lost\nit is file %d",
+				return fmt.Sprintf("a file is still marked as lost, although n%d has an intact copy\nit is file %d",
 					working[i].ID, key.ID)
 			}
 		case !w.reachable(f):
-			return fmt.Sprintf("a file has no good copy, and is not declared lost\nit is file %d", key.ID)
+			return fmt.Sprintf("a file has no intact copy, but has not been declared lost\nit is file %d", key.ID)
 		case usesBucket:
-			return fmt.Sprintf("a file does not move to the bucket\nit is file %d", key.ID)
+			return fmt.Sprintf("a file has not moved to the bucket\nit is file %d", key.ID)
 		case b.URL != "" && !slices.ContainsFunc(working, has): // it stays in the previous cluster's bucket
 		case b.URL == "" && m.BucketOf(f, chatmodel.Now).URL != "":
-			return fmt.Sprintf("a file does not move out of the bucket\nit is file %d", key.ID)
+			return fmt.Sprintf("a file has not moved out of the bucket\nit is file %d", key.ID)
 		default:
 			if i := slices.IndexFunc(working, func(s *Server) bool { return !has(s) }); i >= 0 {
-				return fmt.Sprintf("n%d has no good copy of a stored file\nit is file %d", working[i].ID, key.ID)
+				return fmt.Sprintf("n%d has no intact copy of a stored file\nit is file %d", working[i].ID, key.ID)
 			}
 		}
 	}
@@ -204,13 +205,13 @@ func (w *World) describeMisplaced() string {
 	}
 	for _, s := range w.healthyMembers() {
 		if text := w.describeLeftover(s.Files.Seen, true); text != "" && w.mayDelete(s) {
-			return fmt.Sprintf("n%d keeps %s", s.ID, text)
+			return fmt.Sprintf("n%d still has %s", s.ID, text)
 		}
 	}
 	if lead, b := w.leader(), w.model().Bucket(chatmodel.Now); b.URL != "" && b.Epoch == w.epoch &&
 		(lead == nil || w.mayDelete(lead)) {
 		if text := w.describeLeftover(w.files.folderAt(b.Place()).Seen, false); text != "" {
-			return "the bucket keeps " + text
+			return "the bucket still has " + text
 		}
 	}
 	return ""
@@ -230,13 +231,13 @@ func (w *World) describeLeftover(copies disk.Copies, cache bool) string {
 		switch f := w.model().File(c.Key.ID); {
 		case int(c.Key.ID) > len(w.Checks.Log):
 		case f.State(chatmodel.Now) == 0 || f.Key() != c.Key:
-			return fmt.Sprintf("a file that no row names\nit is file %d", c.Key.ID)
+			return fmt.Sprintf("a file that no row refers to\nit is file %d", c.Key.ID)
 		case cache && w.model().InBucket(f, chatmodel.Now, w.epoch):
 			cached += len(c.Bytes)
 		}
 	}
 	if int64(cached) > w.fileCache() {
-		return fmt.Sprintf("more of the bucket's files than its cache allows\nit has %d bytes, of %d",
+		return fmt.Sprintf("more of the bucket's files than its cache allows\nit has %d bytes, and the limit is %d",
 			cached, w.fileCache())
 	}
 	return ""

@@ -258,7 +258,7 @@ func (w *World) checkEpilogueHistories() *lin.History {
 			w.stats.EpiloguePorcupine.Add(w.askPorcupine(h.whole))
 		}
 		if w.failure != nil {
-			w.failure.Text = strings.Replace(w.failure.Text+"\n", "\n", ", in a history of the epilogue\n", 1)
+			w.failure.Text = strings.Replace(w.failure.Text+"\n", "\n", ", in the history of the final phase\n", 1)
 			return h.whole
 		}
 	}

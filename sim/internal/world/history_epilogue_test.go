@@ -51,7 +51,7 @@ func TestEpilogueIsJudgedAfterRestoreAndRollback(t *testing.T) {
 			if w.checkEpilogueHistories() != h.whole {
 				t.Fatalf("%s misses a wrong number in history %d", checker, n)
 			}
-			wantInFailure(t, w, checker, "in a history of the epilogue")
+			wantInFailure(t, w, checker, "in the history of the final phase")
 		}
 		send.Seq -= 100
 	}

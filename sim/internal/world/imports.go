@@ -94,7 +94,7 @@ func (w *World) settleImports() {
 	if !w.runUntil(importLimit, func() bool { _, running := w.Imports(); return !running || w.atlas.excused() }) {
 		for _, im := range w.importers {
 			if im.running {
-				w.fail("imports", "an import does not end\n%v after all has healed it tries to %s",
+				w.fail("imports", "an import did not finish\n%v after all faults healed, it is still trying to %s",
 					importLimit, im.currentStep)
 			}
 		}

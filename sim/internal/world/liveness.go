@@ -177,7 +177,8 @@ func (w *World) await(kind result.Deadline, debt func() string) {
 		return owed() == "" || w.now-since > limit
 	}) && owed() == ""
 	if !paid {
-		w.fail("liveness", "%s: %v after it was due, with %s: %s", result.DeadlineNames[kind], limit, w.wrong(), owed())
+		w.fail("liveness", "%s deadline missed: still waiting after %v, with %s: %s",
+			result.DeadlineNames[kind], limit, w.wrong(), owed())
 	}
 	w.took(kind, hottest, limit)
 }
@@ -225,13 +226,13 @@ func (w *World) unsettled() string {
 	case lead == nil:
 		return "nobody leads"
 	case w.now < l.began+w.patience():
-		return "a leader may still resign for what it did not hear before all healed"
+		return "a leader may still resign because of messages that it missed before the faults healed"
 	case w.exiles.holds(lead.ID):
-		return fmt.Sprintf("n%d leads, from outside the core", lead.ID)
+		return fmt.Sprintf("n%d leads, but is not in the healthy majority", lead.ID)
 	case lead.Status.Quarantine != "": // core/raft/unfit.go
-		return fmt.Sprintf("n%d leads in quarantine, until another has its log", lead.ID)
+		return fmt.Sprintf("n%d leads while in quarantine, until another server has its log", lead.ID)
 	case w.Plan.Prefer && (w.now < lead.won+timing.PreferWithin || lead.Status.Raft.Transfer != 0):
-		return fmt.Sprintf("n%d has only just won, and may hand over to a lower voter", lead.ID)
+		return fmt.Sprintf("n%d was just elected, and may transfer leadership to a voter with a lower ID", lead.ID)
 	case lead.FirstCommit != lead.Status.Raft.Role.Term:
 		return fmt.Sprintf("n%d leads term %d and has committed nothing in it", lead.ID, lead.Status.Raft.Role.Term)
 	}
@@ -241,17 +242,18 @@ func (w *World) unsettled() string {
 		case r.Term != role.Term || r.Leader != lead.ID:
 			return fmt.Sprintf("n%d leads term %d; n%d is in term %d and follows n%d", lead.ID, role.Term, s.ID, r.Term, r.Leader)
 		case s.Disk.InFlight != nil && s.SaveAt < l.began:
-			return fmt.Sprintf("n%d still saves what it began before all healed", s.ID)
+			return fmt.Sprintf("n%d is still finishing a save from before the faults healed", s.ID)
 		}
 		for _, o := range w.core() { // a stream keeps its order, so what is sent now waits for what was
 			if late := w.link(s.ID, o.ID).last - w.now; late > timing.ElectionBase/10 {
 				l.late = w.now
-				return fmt.Sprintf("the stream from n%d to n%d still carries what was sent before all healed, for %v", s.ID, o.ID, late)
+				return fmt.Sprintf("the stream from n%d to n%d is still delivering messages from before the faults healed, for another %v",
+					s.ID, o.ID, late)
 			}
 		}
 	}
 	if w.now-l.late < w.patience() { // what a leader has heard since then counts
-		return "the streams have only just come up to date"
+		return "the streams have only just caught up"
 	}
 	l.leader, l.term, l.handing = lead.ID, role.Term, false
 	l.commit = debt{since: w.now}
@@ -290,7 +292,8 @@ func (w *World) lively(s *Server, in replica.Input) {
 			l.commit.since, open = w.now, 0
 		}
 		if w.took(result.CommitDeadline, open, l.limits.commit); open > l.limits.commit {
-			w.fail("liveness", "commit: n%d leads term %d with %s, and entry %d is not committed after %v (commit %d)",
+			w.fail("liveness",
+				"commit deadline missed: n%d leads term %d with %s, but entry %d is not committed after %v (commit %d)",
 				s.ID, l.term, w.wrong(), l.commit.goal, open, st.Commit)
 		}
 	}
@@ -317,7 +320,9 @@ func (w *World) catchesUp(s *Server) {
 			d.since = w.now
 			return
 		}
-		w.fail("liveness", "catch-up: with %s, n%d has applied %d entries; entry %d was committed %v ago", w.wrong(), s.ID,
+		w.fail("liveness",
+			"catch-up deadline missed: with %s, n%d has applied only %d entries, but entry %d was committed %v ago",
+			w.wrong(), s.ID,
 			s.Status.Applied, d.goal, open)
 	}
 	w.took(result.CatchUpDeadline, open, l.limits.catchUp)
@@ -380,9 +385,10 @@ func (w *World) needless(s *Server) {
 		why = "a TimeoutNow was on its way when all healed"
 		l.excused-- // the limit is for what exiles cause
 	case why == "":
-		w.fail("liveness", "needless election: n%d led term %d with %s, and now n%d is a %v in term %d", l.leader, l.term, w.wrong(), s.ID, role.Kind, role.Term)
+		w.fail("liveness", "unnecessary election: n%d led term %d with %s, but n%d is now a %v in term %d",
+			l.leader, l.term, w.wrong(), s.ID, role.Kind, role.Term)
 	case l.excused > needlessAtMost*len(w.exiled):
-		w.fail("liveness", "elections without end: %d, of which the last is excused (%s)", l.excused, why)
+		w.fail("liveness", "too many elections: %d, although the last one has an explanation (%s)", l.excused, why)
 	}
 	w.say(tape.Who{}, "an election, excused: %s", why)
 	l.leader, l.handing = 0, false
@@ -409,7 +415,7 @@ func (w *World) handOver() {
 			return ""
 		}
 		if lead := w.leader(); lead == nil || lead == old {
-			return fmt.Sprintf("transfer: n%d was asked to hand over and nobody else leads (its last entry is %d, commit %d, transfer to n%d)",
+			return fmt.Sprintf("transfer: n%d was asked to transfer leadership, but no other server leads (its last entry is %d, commit %d, transfer to n%d)",
 				old.ID, old.Status.Raft.Last.Index, old.Status.Raft.Commit, old.Status.Raft.Transfer)
 		}
 		return ""
@@ -443,7 +449,8 @@ func (w *World) owed(probe *Client) string {
 			continue
 		}
 		if due, _ := c.eventsDue(); c.cursor < due {
-			return fmt.Sprintf("feed: c%d, attached to n%d, has been shown %d of %d events", c.Number, c.feed.stream.server.ID, c.cursor, due)
+			return fmt.Sprintf("feed: c%d, connected to n%d, has received only %d of %d events",
+				c.Number, c.feed.stream.server.ID, c.cursor, due)
 		}
 	}
 	return ""

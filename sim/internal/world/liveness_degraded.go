@@ -167,7 +167,7 @@ func (d *degradedScenario) follower() *Server {
 func (d *degradedScenario) injectIncident(lagging *Server) {
 	w := d.w
 	if !w.runUntil(d.timeToAdapt(), func() bool { return w.leader() != nil }) {
-		w.fail("liveness", "degraded: no leader for %v", d.timeToAdapt())
+		w.fail("liveness", "degraded network: no leader for %v", d.timeToAdapt())
 		return
 	}
 	lead := w.leader()
@@ -279,11 +279,12 @@ func (d *degradedScenario) requireSteady(what string, attempt func() (problem st
 		}
 		switch elections := d.highestTerm() - firstTerm; {
 		case elections > d.maxElections():
-			w.fail("liveness", "degraded elections: %d in %v, with a connected majority whose exchanges take up to %v",
+			w.fail("liveness",
+				"degraded network: too many elections (%d in %v), with a connected majority whose round trips take up to %v",
 				elections, w.now-began, d.exchange())
 		case problem != "" && attemptAt > began+d.timeToAdapt():
 			w.fail("liveness",
-				"degraded %s: still failing after %v, with a connected majority whose exchanges take up to %v: %s",
+				"degraded network: %s still fails after %v, with a connected majority whose round trips take up to %v: %s",
 				what, w.now-began, d.exchange(), problem)
 		}
 	}
@@ -355,7 +356,7 @@ func (d *degradedScenario) end() {
 	d.cutOff(old)
 	// The limit allows for one split vote.
 	if !w.runUntil(2*healthyFailover, func() bool { return w.hasNewLeader(old) && old.Leads() == 0 }) {
-		w.fail("liveness", "slow failover: a minute after a slow period, replacing n%d takes more than %v",
+		w.fail("liveness", "slow failover: a minute after the network recovered, replacing n%d took more than %v",
 			old.ID, 2*healthyFailover)
 	}
 	w.Mark(degradedRecovery, old.Name)

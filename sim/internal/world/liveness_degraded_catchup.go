@@ -80,7 +80,7 @@ func (d *degradedScenario) requireCatchUp(s *Server) {
 		case elections > d.maxElections():
 			return "causes elections"
 		case sent() > needed()*5/4+int(elections)*needed():
-			return "is sent data twice"
+			return "receives the same data twice"
 		case d.longestQueue > 3*time.Second+2*d.roundTrip():
 			return "gets heartbeats that queue for " + d.longestQueue.String()
 		case w.now > began+d.timeToAdapt()+transfer:
@@ -91,7 +91,8 @@ func (d *degradedScenario) requireCatchUp(s *Server) {
 	s.start()
 	w.runUntil(time.Hour, func() bool { return s.Status.Applied >= goal || problem() != "" })
 	if s.Status.Applied < goal {
-		w.fail("liveness", "degraded catch-up: n%d %s after %v; %d bytes were sent for %d, at %d bytes/s",
+		w.fail("liveness",
+			"catch-up on a degraded network: n%d %s after %v; %d bytes were sent where %d were needed, at %d bytes/s",
 			s.ID, problem(), w.now-began, sent(), needed(), d.Rate)
 	}
 	w.MarkIf(d.snapshotSent > 0, degradedSnapshot, s.Name)
@@ -109,7 +110,7 @@ func (d *degradedScenario) requireAllApplied() {
 			return !s.Up || isApart || min(s.Status.Applied, s.Status.Raft.Saved) >= goal
 		}
 		if !w.runUntil(d.timeToAdapt(), isDone) {
-			w.fail("liveness", "degraded catch-up: n%d has applied %d of %d entries after %v",
+			w.fail("liveness", "catch-up on a degraded network: n%d has applied only %d of %d entries after %v",
 				s.ID, s.Status.Applied, goal, d.timeToAdapt())
 		}
 	}

@@ -23,7 +23,8 @@ func (d *degradedScenario) addClient() {
 	d.client = c
 	c.next()
 	if !w.runUntil(time.Minute, func() bool { return c.member }) {
-		w.fail("liveness", "degraded client: cannot sign up on a healthy cluster: %s", c.state())
+		w.fail("liveness", "the client for the degraded network test cannot sign up on a healthy cluster: %s",
+			c.state())
 	}
 }
 

@@ -133,7 +133,8 @@ func (w *World) lastCopyOutside(i raft.Index) string {
 		case !w.exiles.holds(s.ID):
 			return ""
 		default:
-			outside = fmt.Sprintf("entry %d: last intact copy on n%d, outside the core", i, s.ID)
+			outside = fmt.Sprintf("entry %d: the last intact copy is on n%d, which is not in the healthy majority",
+				i, s.ID)
 		}
 	}
 	return outside
@@ -144,7 +145,8 @@ func (w *World) lastCopyOutside(i raft.Index) string {
 func (w *World) termFromOutside(t raft.Term) string {
 	for _, s := range w.Servers {
 		if w.exiles.holds(s.ID) && s.Disk.Durable().Hard.Term >= t {
-			return fmt.Sprintf("term %d: n%d, outside the core, is in term %d", t, s.ID, s.Disk.Hard.Term)
+			return fmt.Sprintf("term %d: n%d, which is not in the healthy majority, is in term %d",
+				t, s.ID, s.Disk.Hard.Term)
 		}
 	}
 	return ""
@@ -153,7 +155,7 @@ func (w *World) termFromOutside(t raft.Term) string {
 // heirOutside applies if the leader transferred leadership to an exile that it can reach but others can't.
 func (w *World) heirOutside() string {
 	if id := w.living.heir; id != 0 {
-		return fmt.Sprintf("n%d, outside the core, was told to stand", id)
+		return fmt.Sprintf("n%d, which is not in the healthy majority, was sent a TimeoutNow", id)
 	}
 	return ""
 }

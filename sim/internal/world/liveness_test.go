@@ -176,7 +176,7 @@ func TestDebtsOfTheCoreAreNamed(t *testing.T) {
 		name, says string
 		plant      func(w *World)
 	}{
-		{"a leader that stops for no reason", "needless election", func(w *World) {
+		{"a leader that stops for no reason", "unnecessary election", func(w *World) {
 			w.server(w.living.leader).Paused = true
 		}},
 		{"nobody can talk to anybody", "nobody leads", func(w *World) {
@@ -185,10 +185,10 @@ func TestDebtsOfTheCoreAreNamed(t *testing.T) {
 			w.run(w.now + time.Second)
 			w.await(result.LeaderDeadline, w.unsettled)
 		}},
-		{"nothing is committed", "commit: ", func(w *World) {
+		{"nothing is committed", "commit deadline missed", func(w *World) {
 			w.living.commit = debt{goal: 1 << 40, got: 1 << 39, since: w.now - w.living.limits.commit}
 		}},
-		{"a follower is left behind", "catch-up: ", func(w *World) {
+		{"a follower is left behind", "catch-up deadline missed", func(w *World) {
 			w.living.applied[1] = debt{goal: 1 << 40, got: 1 << 39, since: w.now - w.living.limits.catchUp}
 			w.living.applied[2], w.living.applied[3] = w.living.applied[1], w.living.applied[1]
 		}},
@@ -198,7 +198,7 @@ func TestDebtsOfTheCoreAreNamed(t *testing.T) {
 			}
 			w.handOver()
 		}},
-		{"elections without end", "elections without end", func(w *World) {
+		{"too many elections", "too many elections", func(w *World) {
 			w.living.excused = 100
 			w.server(5).Disk.Hard.Term = 1 << 20 // an excuse, but once too often
 			w.needless(w.server(w.living.leader))
@@ -223,7 +223,7 @@ func TestExcusesAreFacts(t *testing.T) {
 	for _, s := range w.core() {
 		s.Disk.Log = s.Disk.Log[:0]
 	}
-	if why := w.lastCopyOutside(last); !strings.Contains(why, "last intact copy on n3, outside the core") {
+	if why := w.lastCopyOutside(last); !strings.Contains(why, "last intact copy is on n3, which is not in the healthy majority") {
 		t.Errorf("only n3 has entry %d, but the excuse is %q", last, why)
 	}
 	w.server(3).Disk.Log = nil
@@ -231,7 +231,7 @@ func TestExcusesAreFacts(t *testing.T) {
 		t.Errorf("nobody has entry %d, and yet: %s", last, why)
 	}
 	term := w.server(3).Disk.Hard.Term
-	if why := w.termFromOutside(term); !strings.Contains(why, "n3, outside the core") {
+	if why := w.termFromOutside(term); !strings.Contains(why, "n3, which is not in the healthy majority") {
 		t.Errorf("n3 is in term %d, but the excuse is %q", term, why)
 	}
 	if why := w.termFromOutside(term + 1); why != "" {

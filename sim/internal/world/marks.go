@@ -115,7 +115,7 @@ func (c *Client) moments(out *session.ClientOutput) {
 		case o.DSeq == 0:
 		case o.Reply.Code == string(session.Window):
 			w.fail("answers",
-				"c%d has lost the answer to number %d: it was confirmed while its line was still in the outbox",
+				"c%d lost the response to command %d, because it acknowledged the response while the command was still in its outbox",
 				c.Number, o.DSeq)
 		case o.Reply.Class == session.NotApplied:
 			w.Mark(coverage.GivenUp, c.Name)

@@ -200,7 +200,7 @@ func (w *World) copy(msg *replica.PeerMessage) *replica.PeerMessage {
 	}
 	c, err := w.codec(msg)
 	if err != nil {
-		w.fail("codec", "a message of n%d to n%d: %v", msg.From, msg.To, err)
+		w.fail("codec", "a message from n%d to n%d did not survive encoding and decoding: %v", msg.From, msg.To, err)
 		return copyMessage(msg)
 	}
 	return c

@@ -32,7 +32,8 @@ func (w *World) awaitNotifications(limit time.Duration, except, since string) {
 	for end := w.now + limit; w.failure == nil && !w.atlas.excused() &&
 		owed() != ""; w.run(w.now + 100*time.Millisecond) {
 		if w.now > end && w.now > end+timeForScheduled(w.Checks.Log[logged:]) {
-			w.fail("notifications", notificationOverdue+"\n%s\nthat is %v after %s", owed(), limit, since)
+			w.fail("notifications", notificationOverdue+"\n%s\nthis is still the case %v after %s",
+				owed(), limit, since)
 		}
 	}
 }
@@ -61,7 +62,7 @@ func (w *World) leadersDate() int64 {
 // a stale wall-clock reading and the backoff.
 func (w *World) settleNotifications() {
 	if w.push.enabled && w.failure == nil {
-		w.awaitNotifications(time.Minute+min(w.now, longestRetryPause), "", "all has healed")
+		w.awaitNotifications(time.Minute+min(w.now, longestRetryPause), "", "all faults healed")
 		w.mustConverge("the last notification")
 		w.settleEmails()
 	}
@@ -80,7 +81,7 @@ func (w *World) confirmNotifications() {
 	w.announce("an operator confirms the restore")
 	ask := w.throttled(func() { w.operate(chat.ConfirmRestore{Epoch: w.epoch}) })
 	if !w.runUntil(time.Minute, func() bool { ask(); return !unconfirmed() }) {
-		w.fail("liveness", "a minute without faults, and the restore cannot be confirmed")
+		w.fail("liveness", "the restore cannot be confirmed after a minute without faults")
 	}
 	w.settleNotifications()
 }
@@ -133,7 +134,7 @@ func (w *World) editAfterFailure(devices []*chatmodel.Device) {
 		}
 	}
 	w.commitOrders(orders[max(0, len(orders)-len(devices)):])
-	w.awaitNotifications(notificationLimit, "", "the push services are back")
+	w.awaitNotifications(notificationLimit, "", "the push services recovered")
 }
 
 // hangOneService makes every user message every other while one push service hangs. The other services must not be
@@ -144,7 +145,7 @@ func (w *World) hangOneService(devices []*chatmodel.Device) {
 	w.push.outages = []pushServiceOutage{{host: host, how: pushHangs, until: w.now + time.Hour, survivesHealing: true}}
 	w.writeToAll(devices, 1)
 	w.awaitNotifications(notificationLimit, w.model().Service("https://"+host+"/", chatmodel.Now).Name,
-		"it was written, while only another service hangs")
+		"it was written, with only a different push service hanging")
 }
 
 // killBeforeNotifying crashes the leader with notifications pending. In half of the runs, it sends more messages than a
@@ -155,7 +156,7 @@ func (w *World) killBeforeNotifying(devices []*chatmodel.Device) {
 		w.announce("the push service is back, and the leader dies")
 		w.push.outages = nil
 		w.kill(w.leader(), 100*time.Millisecond)
-		w.awaitNotifications(notificationLimit, "", "the leader has died")
+		w.awaitNotifications(notificationLimit, "", "the leader crashed")
 	}
 }
 
@@ -174,7 +175,7 @@ func (w *World) oversleepBeforeNotifying(devices []*chatmodel.Device) {
 		w.announce("the leader oversleeps")
 		w.leader().oversleep(nap)
 		w.run(w.now + nap)
-		w.awaitNotifications(notificationLimit, "", "the leader has overslept")
+		w.awaitNotifications(notificationLimit, "", "the leader was paused")
 	}
 }
 

@@ -286,7 +286,7 @@ func (w *World) finishChanges() {
 	before := w.Checks.Members()
 	giveUp := w.throttled(w.giveUpFiles)
 	if !w.runUntil(changeLimit, func() bool { giveUp(); return w.atlas.excused() || w.unfinishedChange() == "" }) {
-		w.fail("liveness", "a change of members does not end in %v, with %s: %s",
+		w.fail("liveness", "a membership change did not finish within %v, with %s: %s",
 			changeLimit, w.wrong(), w.unfinishedChange())
 	}
 	w.MarkIf(len(w.core()) < len(w.members()) && !slices.Equal(before.Voters, w.Checks.Members().Voters),
@@ -301,19 +301,19 @@ func (w *World) unfinishedChange() string {
 	for _, q := range w.operators.open {
 		// A change may wait only for an absent member that hasn't reported its version.
 		if !mayWait || q.last.Code != string(replica.OlderServer) {
-			return fmt.Sprintf("an operator still asks to %s, and heard last: %q",
+			return fmt.Sprintf("an operator is still trying to %s; last response: %q",
 				describe.Change(&q.change), q.last.Why)
 		}
 	}
 	if c.Joint() {
-		return fmt.Sprintf("the joint state stays: %v", c)
+		return fmt.Sprintf("the configuration is still joint: %v", c)
 	}
 	for _, s := range w.Servers {
 		if s.Halted == notJoined && s.ID < c.Next {
-			return fmt.Sprintf("n%d is admitted, and has not started", s.ID)
+			return fmt.Sprintf("n%d was admitted, but has not started", s.ID)
 		}
 		if s.Up && !s.member() && w.exiles == (exiles{}) && slices.ContainsFunc(working, s.canDial) {
-			return fmt.Sprintf("n%d was removed, and runs on", s.ID)
+			return fmt.Sprintf("n%d was removed, but is still running", s.ID)
 		}
 	}
 	learners := 0
@@ -322,12 +322,12 @@ func (w *World) unfinishedChange() string {
 		case !s.Up || s.Machine.Raft() == nil || s.Machine.Raft().Members().Index != c.Index || s.Joining():
 			return fmt.Sprintf("n%d has not caught up with the configuration of entry %d", s.ID, c.Index)
 		case known.Address != s.Self.Address && (c.Index > 0 || (s.Moved && !mayWait)):
-			return fmt.Sprintf("n%d is at %s, and the configuration says %q", s.ID, s.Self.Address, known.Address)
+			return fmt.Sprintf("n%d is at %s, but the configuration says %q", s.ID, s.Self.Address, known.Address)
 		case !c.Votes(s.ID):
 			learners++
 			if voters := len(c.Voters) + learners; c.Votes(known.InsteadOf) ||
 				(voters%2 == 1 && voters <= plan.MaxVoters) {
-				return fmt.Sprintf("n%d gets no vote among %v", s.ID, c)
+				return fmt.Sprintf("n%d has not been promoted to voter in %v", s.ID, c)
 			}
 		}
 	}

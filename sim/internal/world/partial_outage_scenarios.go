@@ -36,9 +36,9 @@ func (w *World) failOneEndpoint(devices []*chatmodel.Device) {
 	w.run(w.now + untilLongPause)
 	w.exceedTestNotifications(devices[0])
 	w.writeToAll(devices[:2], 1)
-	w.awaitNotifications(notificationLimit, sub.Endpoint, "it was written, while only another endpoint fails")
+	w.awaitNotifications(notificationLimit, sub.Endpoint, "it was written, with only a different endpoint failing")
 	w.push.outages = nil
-	w.awaitNotifications(longestPause+notificationLimit, "", "the endpoint is back")
+	w.awaitNotifications(longestPause+notificationLimit, "", "the endpoint recovered")
 }
 
 // exceedTestNotifications simulates a user who requests more test notifications than a server allows.

@@ -147,7 +147,7 @@ func (w *World) execute() {
 	w.now = at
 	w.stats.Events++
 	if w.stats.Events > w.budget {
-		w.fail("budget", "no end after %d events at %v", w.budget, w.now)
+		w.fail("budget", "the run did not finish within %d events (at %v)", w.budget, w.now)
 		return
 	}
 	w.trace.event(w.now, e.name, e.who)

@@ -168,5 +168,5 @@ func (c *crowdCluster) AwaitDate(date int64) {
 		c.restartOrSwap(c.leader()) // the current leader would sleep for seconds before noticing the new date
 	}
 	w.runUntil(time.Minute, func() bool { return w.Checks.MajorityDate() >= date })
-	w.awaitItems(0, settleLimit, "a crowd has begun to wait for it")
+	w.awaitItems(0, settleLimit, "the chat fuzzer began to wait for it")
 }

@@ -44,7 +44,7 @@ func (w *World) awaitItems(within, limit time.Duration, since string) {
 			began = w.now
 		case w.now-began > limit:
 			w.fail("later",
-				"a scheduled item is due, and is neither sent nor told of\nthat is %v after %s\nthe item is %s",
+				"a scheduled item is due, but was not sent, and its author was not notified\nthis is still the case %v after %s\nthe item is %s",
 				limit, since, m.ItemText(due))
 		}
 	}
@@ -53,7 +53,7 @@ func (w *World) awaitItems(within, limit time.Duration, since string) {
 // settleItems waits for due items. It runs before the final reads, so that they see every message.
 func (w *World) settleItems() {
 	if w.model().UsesScheduler() {
-		w.awaitItems(3*time.Second, settleLimit, "all has healed")
+		w.awaitItems(3*time.Second, settleLimit, "all faults healed")
 	}
 }
 
@@ -70,7 +70,7 @@ func (w *World) runItemsAfterRestore() {
 		w.commitOrders([]chatfuzz.Order{{Query: replica.Operate{Command: chat.ConfirmRestore{Epoch: w.epoch}}}})
 	}
 	w.stayDownUntil(w.Date() + r.Between(time.Hour, 10*check.Day).Milliseconds())
-	w.awaitItems(0, settleLimit, "the restored cluster is back")
+	w.awaitItems(0, settleLimit, "the restored cluster started")
 }
 
 func (w *World) isIntact() bool {
@@ -170,7 +170,7 @@ func (d scheduledScenarios) killWhenDue() {
 	}
 	d.announce("a scheduled message is due, and n%d dies", lead.ID)
 	d.kill(lead, 50*time.Millisecond)
-	d.awaitItems(time.Second, failoverLimit, "the leader has died")
+	d.awaitItems(time.Second, failoverLimit, "the leader crashed")
 }
 
 func (d scheduledScenarios) isSavedOnFollower(lead *Server, index raft.Index) bool {
@@ -182,11 +182,11 @@ func (d scheduledScenarios) isSavedOnFollower(lead *Server, index raft.Index) bo
 func (d scheduledScenarios) repeatAcrossOutages() {
 	it := d.schedule(chat.Schedule{Kind: chat.Reminder, Repeat: d.model().DrawRepeat(d.r.UpTo)})
 	for i := 0; i < 3 && it != nil && d.failure == nil; i++ {
-		d.awaitItems(time.Second, failoverLimit, "the cluster is back")
+		d.awaitItems(time.Second, failoverLimit, "the cluster restarted")
 		missed := time.Duration(d.r.UpTo(3)/2) * d.r.Between(0, 40*check.Day)
 		d.stayDownUntil(it.At(chatmodel.Now).Due + (missed - 500*time.Millisecond).Milliseconds())
 	}
-	d.awaitItems(time.Second, failoverLimit, "the cluster is back")
+	d.awaitItems(time.Second, failoverLimit, "the cluster restarted")
 }
 
 // skewMinorityClocks skews the clocks of the largest possible minority: first one that includes the leader, then a
@@ -205,7 +205,7 @@ func (d scheduledScenarios) skewMinorityClocks() {
 		for i := range minority {
 			voters[(first+i)%len(voters)].wall.ahead = by
 		}
-		d.awaitItems(time.Second, deliveryLimit, "a majority's clocks have reached it")
+		d.awaitItems(time.Second, deliveryLimit, "a majority of the clocks reached its time")
 		d.setClocksRight()
 	}
 }
@@ -226,7 +226,7 @@ func (d scheduledScenarios) changeWhenDue() {
 		}
 		(&crowdCluster{w: d.World}).sendOrders(d.leader(),
 			[]chatfuzz.Order{{Device: d.author.ID, Command: commands[d.r.UpTo(len(commands))]}})
-		d.awaitItems(time.Second, deliveryLimit, "its writer has come back to it")
+		d.awaitItems(time.Second, deliveryLimit, "its author returned to it")
 	}
 }
 
@@ -252,7 +252,8 @@ func (d scheduledScenarios) returnFromFuture() {
 	d.setClocksRight()
 	hasResumed := func() bool { return it.At(chatmodel.Now).Due <= before }
 	if !d.runUntil(settleLimit, hasResumed) && d.isIntact() {
-		d.fail("later", "a repeating reminder stays in the future after the clocks are corrected\nthe item is %s",
+		d.fail("later",
+			"a repeating reminder is still scheduled too far ahead after the clocks were corrected\nthe item is %s",
 			d.model().ItemText(it))
 	}
 	d.awaitItems(time.Second, settleLimit, "the clocks are corrected")

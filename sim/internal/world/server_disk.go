@@ -268,7 +268,7 @@ func (s *Server) open() (replica.Recovered, bool) {
 			}
 		})
 	default:
-		w.fail("disk", "open n%d: %v", s.ID, err)
+		w.fail("disk", "n%d cannot open its store: %v", s.ID, err)
 	}
 	return rec, false
 }
@@ -312,7 +312,7 @@ func (s *Server) halt(why string) {
 		return
 	}
 	if w.atlas.repairable(s) {
-		w.fail("repair", "n%d stops for good, and the others could repair all that is damaged: %s", s.ID, why)
+		w.fail("repair", "n%d halted permanently, although its peers could repair all its corrupt data: %s", s.ID, why)
 	}
 	w.say(tape.Node(s.ID), "halts: %s", why)
 	w.Mark(coverage.HaltedForDamage, s.Name)

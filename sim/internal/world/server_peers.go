@@ -105,7 +105,9 @@ func (s *Server) meets(from *Server, life int, o opening) bool {
 	k.life = life
 	why := from.kept.Forgot(s.ID, &k.Seen, from.Disk.LifeAt(k.Boot))
 	if why == "" && metLostLife && !s.RolledBack {
-		s.w.fail("order", "n%d runs on with a disk from the past, though n%d tells it of a life that it has forgotten", from.ID, s.ID)
+		s.w.fail("order",
+			"n%d kept running on a rolled-back disk, although n%d told it about an incarnation that the disk does not record",
+			from.ID, s.ID)
 	}
 	if why == "" && k.Admits(o.boot, o.life) {
 		k.Boot, k.Life = o.boot, o.life

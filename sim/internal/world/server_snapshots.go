@@ -56,7 +56,7 @@ func (s *Server) load(l replica.Load) {
 	s.whenDiskReady(func() {
 		held := s.spools[l.Spool]
 		if held == nil {
-			s.w.fail("disk", "n%d: reads snapshot %d, which it does not have", s.ID, l.Spool)
+			s.w.fail("disk", "n%d tried to read snapshot %d, which it does not have", s.ID, l.Spool)
 			return
 		}
 		var data []byte

@@ -62,7 +62,7 @@ func (w *World) recoverUnattended() {
 			applied = now
 			movedAt = w.now
 		case w.now-movedAt > repairLimit:
-			w.fail("liveness", "no progress without an operator for %v: %s", repairLimit, stuck)
+			w.fail("liveness", "no progress for %v without an operator's help: %s", repairLimit, stuck)
 			return
 		}
 		w.upgradeUnsupported()
@@ -96,7 +96,7 @@ func (w *World) unrecovered(goal raft.Index) string {
 		case !s.Up:
 			return fmt.Sprintf("n%d is down", s.ID)
 		case s.Disk.RowDamage() != "":
-			return fmt.Sprintf("n%d keeps corrupt rows: %s", s.ID, s.Disk.RowDamage())
+			return fmt.Sprintf("n%d still has corrupt rows: %s", s.ID, s.Disk.RowDamage())
 		case s.Status.Applied < goal:
 			return fmt.Sprintf("n%d has applied %d of %d entries", s.ID, s.Status.Applied, goal)
 		}

@@ -221,7 +221,7 @@ func (w *World) describeOutdated() string {
 func (w *World) lagging() string {
 	for _, s := range w.standing() {
 		if s.Status.Level != chat.NewestLevel {
-			return fmt.Sprintf("n%d has feature level %d in force, the newest is %d",
+			return fmt.Sprintf("n%d is at feature level %d, expected the newest, %d",
 				s.ID, s.Status.Level, chat.NewestLevel)
 		}
 	}

@@ -36,6 +36,7 @@ package world
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"parley/core/raft"
@@ -318,12 +319,19 @@ func (w *World) fail(checker, format string, args ...any) {
 			Text: text, At: w.now, Event: w.stats.Events, Source: callers.Rule()}
 		w.addLogContext(w.failure)
 		for _, s := range w.Servers {
-			if s.Up || s.member() {
+			if s.Up || s.member() || mentions(text, s) {
 				w.failure.State = append(w.failure.State, s.line())
 			}
 		}
 		w.tape.Tell(tape.Fact{Kind: tape.FactBroken, On: tape.FirstNamed(text), Text: text})
 	}
+}
+
+// mentions reports whether a failure message names a server.
+func mentions(text string, s *Server) bool {
+	return slices.ContainsFunc(strings.Fields(text), func(word string) bool {
+		return tape.FirstNamed(word) == tape.Node(s.ID)
+	})
 }
 
 // roleOfNamedServer returns the Raft role of the first replica that a failure message mentions, or "".

@@ -1,0 +1,88 @@
+package chatmodel
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/sim/internal/describe"
+)
+
+// A difference describes the first mismatch between the product and the model. It is built only after a comparison has
+// failed, so it costs nothing in a passing run.
+type difference struct {
+	got, want string
+	fields    []string // a line for each differing field, if the values have fields
+}
+
+// mismatch reports a difference. context is pairs of a label and a text, as in fail.
+func (m *Model) mismatch(checker, what string, d *difference, context ...string) {
+	m.fail(checker, what, slices.Concat(context, d.details())...)
+}
+
+// details returns the difference as pairs of a label and a text.
+func (d *difference) details() (pairs []string) {
+	for _, line := range d.fields {
+		pairs = append(pairs, "field", line)
+	}
+	return append(pairs, "expected", d.want, "got", d.got)
+}
+
+// inField names the field that a difference is in, for values that have no fields of their own. d may be nil.
+func (d *difference) inField(name string) *difference {
+	if d != nil && d.fields == nil {
+		d.fields = []string{name}
+	}
+	return d
+}
+
+// unexpected returns a difference that consists of two descriptions.
+func unexpected(got, want string) *difference { return &difference{got: got, want: want} }
+
+func differ[T comparable](got, want T, text func(*T) string) *difference {
+	if got == want {
+		return nil
+	}
+	// Copy the values, so that they escape to the heap only on this path.
+	a := got
+	b := want
+	return contrast(a, b, text(&a), text(&b))
+}
+
+// contentsDiffer is differ for structs that contain slices.
+func contentsDiffer[T any](got, want *T) *difference {
+	if a, b := fields(got), fields(want); a != b {
+		return contrast(got, want, a, b)
+	}
+	return nil
+}
+
+// contrast returns the difference between two values that are known to differ.
+func contrast[T any](got, want T, gotText, wantText string) *difference {
+	return &difference{got: gotText, want: wantText, fields: describe.DifferingFields(got, want)}
+}
+
+func listsDiffer[T comparable](got, want []T, text func(*T) string) *difference {
+	return listsDifferBy(func(a, b T) bool { return a == b }, got, want, text)
+}
+
+func listsDifferBy[T any](same func(a, b T) bool, got, want []T, text func(*T) string) *difference {
+	i := 0
+	for i < len(got) && i < len(want) && same(got[i], want[i]) {
+		i++
+	}
+	item := func(list []T) string {
+		if i == len(list) {
+			return fmt.Sprintf("the end of the list, after %d items", i)
+		}
+		return fmt.Sprintf("item %d of %d: %s", i+1, len(list), text(&list[i]))
+	}
+	if i == len(got) && i == len(want) {
+		return nil
+	}
+	if i < len(got) && i < len(want) {
+		return contrast(got[i], want[i], item(got), item(want))
+	}
+	return unexpected(item(got), item(want))
+}
+
+func fields[T any](v *T) string { return describe.Value(v) }
