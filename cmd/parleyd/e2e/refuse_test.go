@@ -220,7 +220,7 @@ func TestOpenError(t *testing.T) {
 		several, alone string
 	}{
 		{&sqlite.Refused{Reason: sqlite.Damaged, Hint: "leave it"}, cli.ExitDisk, "leave it", "there is no other server"},
-		{sqlite.RolledBack("older"), cli.ExitDisk, "parleyd recover", "parleyd backup create"},
+		{sqlite.RolledBack("older"), cli.ExitDisk, cli.UnknownMajorityRemedy, "parleyd backup create"},
 		{&sqlite.Refused{Reason: sqlite.Newer, Hint: "use the newer one"}, cli.ExitConfig, "use the newer one", "use the newer one"},
 		{&sqlite.Refused{Reason: sqlite.Missing, Hint: "init"}, cli.ExitConfig, "keep this server off", "backup restore"},
 		{syscall.EROFS, cli.ExitConfig, "mount the file system for writing", "mount the file system for writing"},

@@ -56,9 +56,6 @@ var podHints = []struct{ pattern, instead string }{
 	{`files import SOURCE((?: --data [^\s,"\\]+)?)`, "files import$1 - < BACKUP"},
 	{`mail set --password-file FILE((?: --data [^\s,"\\]+)?)`, "mail set$1 --password-file - < FILE"},
 	{`sso set --client-secret-file FILE((?: --data [^\s,"\\]+)?)`, "sso set$1 --client-secret-file - < FILE"},
-	{`stop the rest: parleyd recover --data BEST_DIR goes on with the directory that has most`,
-		"hold the other pods with  {kubectl} annotate --overwrite pod POD parley/hold=true.  " +
-			"Then  parleyd recover --data {data}  goes on in the pod that has most"},
 	{`stop them, and recover the one whose log ends latest \(parleyd log inspect --data EACH_DIR\)`,
 		"hold their pods too, and recover the one whose log ends latest (parleyd log inspect in each)"},
 	{`start this server again, or stop that one and recover there`,
