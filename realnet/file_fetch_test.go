@@ -26,10 +26,12 @@ func TestFetchFileIsForMembers(t *testing.T) {
 	data := []byte("minutes of the board")
 	key := chat.FileKey{ID: 1 << 40, Sum: sha256.Sum256(data)}
 	size := int64(len(data))
-	n1 := p.n1.keys.of(1)
-	if err := FilesIn(p.n1.cfg.Dir).store.Put(t.Context(), key, size, bytes.NewReader(data)); err != nil {
+	p.stop() // a server that has just started removes the temporary files of other writers
+	if err := FilesIn(p.cfg.Dir).store.Put(t.Context(), key, size, bytes.NewReader(data)); err != nil {
 		t.Fatal(err)
 	}
+	p.start()
+	n1 := p.n1.keys.of(1)
 	fetch := func(from trust.Key, as tls.Certificate) ([]byte, error) {
 		cc := must(dialMember(host.Host{}, p.n1.Addr(), from, as))
 		defer cc.Close()
