@@ -48,7 +48,7 @@ func TestCrowdShrinksToACardWithTheWholeLog(t *testing.T) {
 		t.Errorf("%d of %d entries are left:\n%s", now, was, card)
 	}
 	for _, want := range []string{
-		"got     3\n", "want    2\n", "moves of a crowd", "the whole log", "   entry 1: ", "* entry ",
+		"actual   3\n", "expected 2\n", "edge-case commands", "the whole log", "   entry 1: ", "* entry ",
 	} {
 		if !strings.Contains(card, want) {
 			t.Errorf("nothing says %q:\n%s", want, card)

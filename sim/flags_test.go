@@ -56,7 +56,7 @@ func show(t *testing.T, again string, r *Result) {
 		picture = "open " + fullPath(*htmlFlag) + " in a browser"
 	}
 	if r.Stopped == "" {
-		story := strings.TrimSpace(Summary(r, picture))
+		story := strings.TrimSpace(PassReport(r, picture))
 		counts := r.String() + ": nothing found\n" + r.Stats.Porcupine.String()
 		if testing.Verbose() { // a person is probably reading, so the long line for scripts comes last
 			t.Log("\n" + story + "\n")

@@ -86,7 +86,7 @@ func TestCardTellsThePastOfWhatItNames(t *testing.T) {
 		card := Card(&failed)
 		for _, want := range c.want {
 			if !slices.ContainsFunc(strings.Split(card, "\n"), func(l string) bool {
-				return strings.HasPrefix(l, "past ") && strings.Contains(l, want)
+				return strings.HasPrefix(l, "related ") && strings.Contains(l, want)
 			}) {
 				t.Errorf("no line of the past says %q:\n%s", want, card)
 			}

@@ -155,7 +155,7 @@ var lessonEvidence = map[string][]struct {
 	},
 	"slow-disks": {
 		{"All three servers have",
-			[]string{"disk of n1 hangs", "disk of n3 hangs", "n1 has got entry 5 => memory disk memory",
+			[]string{"n1's disk hangs", "n3's disk hangs", "n1 has got entry 5 => memory disk memory",
 				"n1 crashes => - disk memory", "acknowledgement"}},
 		{"Then all servers crash",
 			[]string{"n1 crashes", "n3 crashes", "n2 crashes", "n1 restarts",

@@ -162,7 +162,7 @@ func TestRemovingAFault(t *testing.T) {
 		idle := `{"chaos":"1s","faults":[{"id":18446744073709551615,"kind":"crash","on":"n1",` + fault + `}]}`
 		p, err = click(idle, "null")
 		listed := append(p.Faults, p.Unstruck...)
-		if err != nil || len(listed) != 1 || !strings.Contains(listed[0].Text, "never struck") {
+		if err != nil || len(listed) != 1 || !strings.Contains(listed[0].Text, "Skipped") {
 			t.Fatalf("%s: %v, %v", fault, err, listed)
 		}
 		p, err = click(idle, fmt.Sprintf(`{"do":"remove","fault":%q}`, listed[0].ID))

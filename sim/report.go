@@ -39,15 +39,19 @@ func (o Options) AskPorcupine(c *Case) {
 	}
 }
 
-// Summary describes a successful run in a few lines, ending with the outcome of its messages. The picture argument is
-// printed on the "picture" line and should say how to view the run: a command, or a file from WriteReport.
+// PassReport describes a successful run for a human reader, in one screen. Its wording may change between releases. The
+// timeline argument should say how to view the run: a command, or a file from WriteReport.
+func PassReport(r *Result, timeline string) string { return report.PassReport(r, timeline) }
+
+// Summary is like PassReport, but its wording is fixed. It ends with the outcome of the run's messages. The picture
+// argument is printed on the "picture" line.
 func Summary(r *Result, picture string) string { return report.Summary(r, picture) }
 
 // LeftOut lists the parts of a successful run's plan that had no effect, such as a fault scheduled after the fault
 // phase. Summary includes these lines.
 func LeftOut(r *Result) []string { return report.LeftOut(r) }
 
-// Card returns a failure report of at most forty lines. If the Raft log is short, the report also lists its entries.
+// Card returns a failure report of at most 45 lines. If the Raft log is short, the report also lists its entries.
 func Card(c *Case) string { return report.Card(c) }
 
 // WriteLog writes every event of the run, with one line per event and one column per node.

@@ -19,21 +19,22 @@ import (
 
 	"parley/internal/tier"
 	lin "parley/linearizability"
+	"parley/sim/internal/describe"
 )
 
 var (
-	profileFlag = flag.String("profile", "lite", "size of the generated worlds: lite, std, long or load")
+	profileFlag = flag.String("profile", "lite", "size of the generated runs: lite, std, long or load")
 	planFlag    = flag.String("plan", "", "run the plan in this file")
-	seedFlag    = flag.String("seed", "", "run the world of this seed: a number, or any text")
-	seedsFlag   = flag.String("seeds", "", "run one world for each seed of a range, such as 1-100")
-	twinFlag    = flag.Bool("twin", false, "run every world twice, and fail if the two runs differ")
+	seedFlag    = flag.String("seed", "", "run the simulation with this seed: a number, or any text")
+	seedsFlag   = flag.String("seeds", "", "run one simulation for each seed of a range, such as 1-100")
+	twinFlag    = flag.Bool("twin", false, "run every simulation twice, and fail if the two runs differ")
 	logFlag     = flag.String("log", "", "with -seed or -plan: write one line for each event to this file")
-	htmlFlag    = flag.String("html", "", "with -seed or -plan: write a picture of the run to this file")
+	htmlFlag    = flag.String("html", "", "with -seed or -plan: write a timeline of the run to this file")
 	untilFlag   = flag.Uint64("until", 0, "with -seed or -plan: print the state of each server and client after this event, or before it if it fails")
-	shrinkFlag  = flag.Bool("shrink", false, "with -seed or -plan: reduce a failing world to what the failure needs")
+	shrinkFlag  = flag.Bool("shrink", false, "with -seed or -plan: reduce a failing run to what the failure needs")
 	saveFlag    = flag.Bool("save", false, "with -shrink: save the small plan in testdata/regress, where TestRegressions runs it")
 	fileFlag    = flag.String("history", "",
-		"with -seed or TestLongHistory: write the clients' calls and answers to this file, for parley check")
+		"with -seed or TestLongHistory: write the clients' requests and responses to this file, for parley check")
 	opsFlag = flag.Int("operations", 5_000, "how many operations TestLongHistory records")
 )
 
@@ -114,7 +115,7 @@ func TestSeeds(t *testing.T) {
 		t.Fatalf("-profile=%s: want lite, std, long or load", *profileFlag)
 	}
 	if *htmlFlag != "" && from != to {
-		tell(t, "with several seeds, -html draws only a world that fails; -seed=N draws any")
+		tell(t, "with several seeds, -html draws only a run that fails; -seed=N draws any")
 	}
 	var all Stats
 	var judged, unmodelled, nothing int
@@ -156,7 +157,12 @@ func TestSeeds(t *testing.T) {
 	seeds := to - from + 1
 	if sum := fmt.Sprintf("%d seeds: %v virtual, %d events, %d commands acknowledged, %d vacuous; %v",
 		seeds, all.Virtual, all.Events, all.Acknowledged, vacuous, all.Porcupine); *seedsFlag != "" {
-		tell(t, sum)
+		result := fmt.Sprintf("%s: %v of simulated time, %d events", describe.Count(int(seeds), "run"),
+			all.Virtual.Round(time.Second), all.Events)
+		if !t.Failed() {
+			result += "\nPASS: " + describe.Count(int(seeds), "run") + ", no failures"
+		}
+		tellEither(t, result, sum)
 	} else if seeds > 1 {
 		t.Log(sum)
 	}

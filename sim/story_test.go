@@ -85,9 +85,9 @@ func TestPorcupineIsAskedAfterACheckerHasFailed(t *testing.T) {
 		t.Fatalf("up to the failure %v, Porcupine says %v", c.Result.Failure, o)
 	}
 	Options{}.AskPorcupine(&c)
-	wantAll(t, Card(&c), "FAIL durable-ack", `ada's message "Lunch?" was acknowledged, and is lost`,
-		"Porcupine finds no order for the conversation of ", `bob sends "Plans?", which is stored as message 1`)
-	wantAll(t, strings.Split(Card(&c), "\n")[1], "is lost")
+	wantAll(t, Card(&c), "FAIL durable-ack", `ada's message "Lunch?" was acknowledged and then lost`,
+		"Porcupine finds that the conversation of ", `bob sends "Plans?", which is stored as message 1`)
+	wantAll(t, strings.Split(Card(&c), "\n")[1], "then lost")
 	c.KeepIDs = true
 	wantAll(t, Card(&c), `u0's message "Lunch?" was acknowledged`, "c1", `gets number 1 for "Plans?"`,
 		"<- here\npeople ")
@@ -144,8 +144,8 @@ func TestCardShowsCrashAndRepeatedQuestion(t *testing.T) {
 		}
 		return ""
 	})
-	wantAll(t, card, `the client of ada crashes, after wanting to send "Lunch?" to "bob"; it comes back at 2.535`,
-		`before, last here: n`, `answers ada: send "Lunch?" to "bob": done`)
+	wantAll(t, card, `ada's client crashes, after its request to send "Lunch?" to "bob"; it restarts at 2.535`,
+		`before, most recently: n`, `responds to ada: send "Lunch?" to "bob": done`)
 }
 
 // A card shows the upgrade of the cluster and of the server that it names.
@@ -157,7 +157,7 @@ func TestCardShowsUpgrades(t *testing.T) {
 		}
 		return ""
 	})
-	wantAll(t, card, fmt.Sprint("n1 starts with another version: it knows feature level ", chat.NewestLevel),
+	wantAll(t, card, fmt.Sprint("n1 restarts with another version, which supports feature level ", chat.NewestLevel),
 		fmt.Sprintf("an upgrade: put feature level %d in force", chat.NewestLevel))
 }
 
@@ -192,9 +192,9 @@ func TestCardSaysHowFarPorcupineHasSeen(t *testing.T) {
 	c := Options{Events: 300}.Case(p)
 	Options{}.AskPorcupine(&c)
 	wantAll(t, Card(&c), "FAIL budget",
-		"outside Porcupine finds nothing wrong in what the clients saw, until the run stopped at event 301")
+		"clients  Porcupine finds the clients' history linearizable, until the run stopped at event 301")
 	for events, want := range map[uint64]string{
-		300: "outside Porcupine finds", 350: "the run goes on, and Porcupine finds",
+		300: "clients  Porcupine finds", 350: "continues past this failure, Porcupine finds",
 	} {
 		again := Options{Events: events}.Case(p)
 		report.SetUnchecked(&c, &again)

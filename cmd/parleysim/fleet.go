@@ -33,6 +33,8 @@ type fleet struct {
 	blind bool // no canary
 	large bool // failures are left as they are
 	most  int  // plans tried to make one small
+
+	details bool // at a terminal, list every count
 }
 
 func newFleet(io stdio) *cobra.Command {
@@ -55,9 +57,10 @@ also fails if coverage is too low:
 
 One extra run, the canary, tests the checkers: a disk loses synced data, which they must detect.
 
-At a terminal, the command shows its progress. When the output is piped, it writes one JSON object
-per line: "failure" for each new failure, "progress" every 30 seconds, "seed" for each run if you
-pass --each, and "summary" at the end. Press Ctrl+C to stop early and print the summary so far.`,
+At a terminal, the command shows its progress and a short summary, to which --details adds every
+count. When the output is piped, it writes one JSON object per line: "failure" for each new failure,
+"progress" every 30 seconds, "seed" for each run if you pass --each, and "summary" at the end. Press
+Ctrl+C to stop early and print the summary so far.`,
 		Example: `  parleysim fleet --seeds=1-1000
   parleysim fleet --seeds=1-200 --profile=std --first --out=failures`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -74,6 +77,7 @@ pass --each, and "summary" at the end. Press Ctrl+C to stop early and print the 
 	f.StringVar(&c.out, "out", "", "save the plans and HTML reports of failures in `DIR`")
 	f.BoolVar(&c.json, "json", false, "write one JSON object per line (default: on unless the output is a terminal)")
 	f.BoolVar(&c.each, "each", false, "print a line for every run, even if it passes")
+	f.BoolVar(&c.details, "details", false, "at a terminal, also list the faults, checks and coverage points")
 	f.BoolVar(&c.first, "first", false, "stop after the first failure")
 	f.BoolVar(&c.large, "no-shrink", false, "do not shrink failures")
 	f.IntVar(&c.most, "most", 0, mostHelp)
@@ -81,9 +85,23 @@ pass --each, and "summary" at the end. Press Ctrl+C to stop early and print the 
 	return cmd
 }
 
+// terminalWriter wraps a writer whose output goes to a terminal.
+type terminalWriter struct{ io.Writer }
+
 func isTerminal(w io.Writer) bool {
+	if _, ok := w.(terminalWriter); ok {
+		return true
+	}
 	f, ok := w.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+// aboveProgress is like line.Above, but isTerminal still recognises the result.
+func aboveProgress(line *progress.Line, out io.Writer) io.Writer {
+	if isTerminal(out) {
+		return terminalWriter{line.Above(out)}
+	}
+	return line.Above(out)
 }
 
 func (c *fleet) check() (err error) {
@@ -110,14 +128,14 @@ func (c *fleet) run(ctx context.Context) error {
 	}
 	t := newTally(&c.conditions)
 	line := progress.New(c.stdio.err)
-	c.stdio.out = line.Above(c.stdio.out)
+	c.stdio.out = aboveProgress(line, c.stdio.out)
 	voice := c.voice(t)
 	if !c.blind {
 		t.Canary, _ = await(ctx, func() (string, error) { return c.canary(), nil }) // t.close notes an interruption
 	}
 	var failed error
 	start := time.Now()
-	end := line.Start("running worlds", int64(c.seeds.count()), progress.Items)
+	end := line.Start("running simulations", int64(c.seeds.count()), progress.Items)
 	for o := range c.outcomes(ctx) {
 		line.Add(1)
 		isNew := t.add(&o)

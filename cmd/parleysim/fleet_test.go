@@ -50,7 +50,22 @@ func TestAFleetSaysTheSameWithAnyNumberOfWorkers(t *testing.T) {
 	}
 }
 
-// On a terminal, or if so wanted, it speaks in words.
+// At a terminal, a passing fleet prints a short summary that ends with the verdict, and --details adds the counts.
+func TestFleetSummaryAtATerminal(t *testing.T) {
+	var out strings.Builder
+	run(t.Context(), []string{"fleet", "--seeds=1-2"}, stdio{nil, terminalWriter{&out}, io.Discard})
+	if text := out.String(); len(text) > 800 || !strings.HasSuffix(text, "\nPASS: 2 runs, no failures\n") {
+		t.Error(text)
+	}
+	out.Reset()
+	run(t.Context(), []string{"fleet", "--seeds=1", "--details"}, stdio{nil, terminalWriter{&out}, io.Discard})
+	if text := out.String(); !strings.Contains(text, "by checker: ") ||
+		!strings.HasSuffix(text, "\nPASS: 1 run, no failures\n") {
+		t.Error(text)
+	}
+}
+
+// With --json=false, a pipe gets the full summary in its released wording.
 func TestAFleetSpeaksInWords(t *testing.T) {
 	r := parleysim(t, "fleet", "--seeds=1-3", "--json=false", "--each")
 	for _, want := range []string{"seed 2 lite: ", "worlds     3 (3 lite)", "canary     died", "so         nothing found"} {

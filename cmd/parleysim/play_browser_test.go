@@ -128,7 +128,7 @@ func TestBrowserShowsAReport(t *testing.T) {
 	p.shows("#verdict", "Passed")
 	p.shows("#picture", "chaos")
 	// in the title of a phase, which may be too short for a caption
-	p.shows("#picture", "The servers must become equal")
+	p.shows("#picture", "The replicas must become identical")
 	p.await(`$('#picture .leader') && $('#picture .fault') && $('#picture .acknowledged') && !$('.broken')`)
 	p.click("#faults li:nth-child(5) button")
 	p.await(`$('#faults li:nth-child(5).active')`)
@@ -153,7 +153,7 @@ func TestBrowserShowsAWorldUnderLoad(t *testing.T) {
 	parleysimIn(t.Context(), `{"chaos": "9s", "load": {"pages": 30, "messages": 1, "processors": 1},
 		"faults": [{"kind": "crash", "on": "leader", "at": "6s", "for": "10m"}]}`, "report", "--plan=-", "--html="+page)
 	p := openTab(t, "file://"+page, 1280)
-	p.shows("#load", "pages are back")
+	p.shows("#load", "tabs have reconnected")
 	p.shows("#lead", "not drawn")
 	p.await(`$('#picture .down') && !$('#logs').checkVisibility() && !$('#outcome').checkVisibility() && !$('#unstruck li')`)
 }
@@ -172,7 +172,7 @@ func TestBrowserPlays(t *testing.T) {
 	p.click("#undo")
 	p.shows("#no-faults", "No fault")
 	for _, c := range [][2]string{
-		{"#pause", "paused"}, {"#cut", "cut off"}, {"#damage", "damaged"}, {"#power", "power"},
+		{"#pause", "paused"}, {"#cut", "cut off"}, {"#damage", "corrupted"}, {"#power", "power"},
 	} {
 		p.click(c[0])
 		p.shows("#faults", c[1])
@@ -271,7 +271,7 @@ func TestLessonsEndInTheCardsOfPlantedBugs(t *testing.T) {
 		{1, "elections/M06-no-freshness-check", "core/raft/election.go", "", "FAIL completeness", lost},
 		{2, "sessions/M1101-replayed-send-gets-a-new-number", "core/session/answer.go", "", "FAIL exactly-once", ""},
 		{3, "storage/M55-the-cut-come-back", "core/raft/save.go", "", "FAIL disk", ""},
-		{5, "M24-follower-acknowledges-early", "core/raft/follow.go", "", "sends append-reply 1,", ""},
+		{5, "M24-follower-acknowledges-early", "core/raft/follow.go", "", "sends AppendEntries ack (index 1,", ""},
 		{5, "M24-follower-acknowledges-early", "core/raft/follow.go", "durable-ack", "FAIL completeness", lost},
 	} {
 		t.Run(c.patch, func(t *testing.T) {

@@ -54,7 +54,7 @@ func lossOf(c challenge.Challenge) string {
 	if c.Name == "paused-leader" {
 		return `without "Make it one o'clock"`
 	}
-	return `ada's message "Lunch?" was acknowledged, and is missing when bob reads`
+	return `ada's message "Lunch?" was acknowledged but is missing when bob reads`
 }
 
 // The real code takes the clicks of each challenge, and passes. Each bug can be shown, and grafted beside the others.

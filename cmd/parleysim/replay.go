@@ -70,7 +70,7 @@ func (c *replayCommand) run() error {
 	case c.until > r.Stats.Events:
 		return usage("--until=%d: the world ends after %d events", c.until, r.Stats.Events)
 	case isTerminal(c.out):
-		fmt.Fprint(c.out, sim.Summary(r, c.picture(&p, c.plan)))
+		fmt.Fprint(c.out, sim.PassReport(r, c.picture(&p, c.plan)))
 	default:
 		fmt.Fprintln(c.out, r.String())
 	}

@@ -83,7 +83,7 @@ func (c *runCommand) run(ctx context.Context) error {
 		return said(exitNo)
 	}
 	if isTerminal(c.out) {
-		fmt.Fprint(c.out, sim.Summary(&r, c.picture(&p, c.plan)))
+		fmt.Fprint(c.out, sim.PassReport(&r, c.picture(&p, c.plan)))
 		return nil
 	}
 	fmt.Fprintf(c.out, "%s: nothing found\n", r.String())
@@ -91,8 +91,10 @@ func (c *runCommand) run(ctx context.Context) error {
 		fmt.Fprintln(c.out, line)
 	}
 	if c.plan != "" && isWrittenByHand(&p) && isTerminal(c.err) {
-		for _, line := range sim.LeftOut(&r) {
-			fmt.Fprintln(c.err, "left out:", line)
+		for line := range strings.Lines(sim.PassReport(&r, "")) {
+			if text, ok := strings.CutPrefix(line, "skipped "); ok {
+				fmt.Fprintln(c.err, "skipped:", strings.TrimSpace(text))
+			}
 		}
 	}
 	return nil

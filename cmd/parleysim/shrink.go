@@ -152,7 +152,7 @@ func (c *shrinkCommand) tell(told *sim.Case) error {
 		if c.html != "" {
 			picture = "open " + c.html + " in a browser"
 		}
-		fmt.Fprint(c.stdio.out, sim.Summary(&told.Result, picture))
+		fmt.Fprint(c.stdio.out, sim.PassReport(&told.Result, picture))
 		return nil
 	case told.Result.Failure == nil:
 		fmt.Fprintln(c.stdio.out, told.Result.String())

@@ -20,9 +20,9 @@ func TestRunTellsATerminalTheStory(t *testing.T) {
 	run(t.Context(), []string{"run", "--plan=-"}, stdio{strings.NewReader(plan), io.Discard, slave})
 	slave.Close()
 	screen, _ := io.ReadAll(master) // a terminal that is closed ends with an error
-	text, _, warned := strings.Cut(string(screen), "left out: fault 1 (power-cut at 10s) never struck")
-	if code != exitOK || !warned || !strings.Contains(text, "fault 1 (power-cut at 10s) never struck") ||
-		!strings.HasSuffix(text, "1 message acknowledged\r\n           none was lost, repeated or reordered\r\n") {
+	text, _, warned := strings.Cut(string(screen), `skipped: "power-cut" at 10s (faults end at 3s)`)
+	if code != exitOK || !warned || !strings.Contains(text, `"power-cut" at 10s (faults end at 3s)`) ||
+		!strings.Contains(text, "1 acknowledged; none lost, duplicated or reordered\r\n") {
 		t.Errorf("exit %d\n%s", code, text)
 	}
 	piped := parleysimIn(t.Context(), plan, "run", "--plan=-")

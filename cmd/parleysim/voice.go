@@ -18,18 +18,19 @@ import (
 
 // voice is how a fleet tells what it sees: in text, or as JSON lines.
 type voice struct {
-	out   io.Writer
-	json  bool
-	each  bool
-	of    uint64 // seeds
-	tally *tally
-	start time.Time
-	last  time.Time // of the progress
+	out     io.Writer
+	json    bool
+	each    bool
+	details bool
+	of      uint64 // seeds
+	tally   *tally
+	start   time.Time
+	last    time.Time // of the progress
 }
 
 func (c *fleet) voice(t *tally) *voice {
 	now := time.Now()
-	return &voice{out: c.stdio.out, json: c.json, each: c.each, of: c.seeds.count(),
+	return &voice{out: c.stdio.out, json: c.json, each: c.each, details: c.details, of: c.seeds.count(),
 		tally: t, start: now, last: now}
 }
 
@@ -159,9 +160,14 @@ func (v *voice) summary() {
 		v.line(v.tally)
 		return
 	}
+	if isTerminal(v.out) {
+		io.WriteString(v.out, v.tally.terminalReport(v.details))
+		return
+	}
 	io.WriteString(v.out, v.tally.String())
 }
 
+// String returns the summary that --json=false writes to a pipe. Scripts depend on its wording.
 func (t *tally) String() string {
 	var out strings.Builder
 	line := func(name, format string, args ...any) {

@@ -18,26 +18,26 @@ func Input(in replica.Input) string {
 	case replica.Tick, replica.Peer:
 		return "" // a packet's arrival is recorded separately
 	case replica.PeerDown:
-		return fmt.Sprintf("%v is gone", in.Peer)
+		return fmt.Sprintf("lost the connection to %v", in.Peer)
 	case replica.Dialed:
 		return fmt.Sprintf("%v %s the connection",
 			in.Peer, ifElse(in.Result == replica.DialRefused, "refuses", "accepts"))
 	case replica.AbsentStored:
 		return fmt.Sprintf("the absence of %v is stored", in.Absent)
 	case replica.Stored:
-		return fmt.Sprintf("save %d is stored", in.Saved.Seq)
+		return fmt.Sprintf("disk write %d is synced", in.Saved.Seq)
 	case replica.Fetched:
-		return fmt.Sprintf("rows at %d", in.Rows.Index)
+		return fmt.Sprintf("rows read from the store at entry %d", in.Rows.Index)
 	case replica.Exported:
 		if in.Failed {
-			return "no snapshot: the stage fails"
+			return "creating a snapshot failed"
 		}
-		return fmt.Sprintf("a snapshot at %d", in.Snapshot.Mark.Index)
+		return fmt.Sprintf("a snapshot at entry %d is ready", in.Snapshot.Mark.Index)
 	case replica.Loaded:
 		return fmt.Sprintf("%d bytes of a snapshot for %v", len(in.Data), in.Load.Peer)
 	case replica.Staged:
 		if in.Bad {
-			return fmt.Sprintf("the snapshot at %d is bad", in.Snapshot.Mark.Index)
+			return fmt.Sprintf("the snapshot at entry %d is corrupt", in.Snapshot.Mark.Index)
 		}
 		return fmt.Sprintf("%d of %d bytes of the snapshot at %d", in.Next, in.Snapshot.Size, in.Snapshot.Mark.Index)
 	case replica.Calls:
@@ -47,7 +47,7 @@ func Input(in replica.Input) string {
 		}
 		return strings.Join(parts, "; ")
 	case replica.Attach:
-		return fmt.Sprintf("attach %s after %d", ShortDevice(in.Device), in.After)
+		return fmt.Sprintf("device %s subscribes after event %d", ShortDevice(in.Device), in.After)
 	case replica.Ack:
 		return fmt.Sprintf("acknowledges up to %d", in.N)
 	case replica.Resign:
@@ -55,22 +55,22 @@ func Input(in replica.Input) string {
 	case replica.Drain:
 		return "is asked to drain"
 	case replica.Detach:
-		return "a feed is given up"
+		return "a client closes its event stream"
 	case replica.Hangup:
 		return "a client hung up"
 	case replica.Taken:
-		return fmt.Sprintf("a client has taken answer %d", in.ID)
+		return fmt.Sprintf("a client has received response %d", in.ID)
 	case replica.Disk:
 		return fmt.Sprintf("%d bytes are free", in.Free)
 	case replica.Scrubbed:
-		return fmt.Sprintf("its store looked at itself: %v", in.Verdict)
+		return fmt.Sprintf("result of the integrity check: %v", in.Verdict)
 	case replica.ProofChecked:
 		return "has checked a proof" + ifElse(in.Proof.Refusal == "", "", ": "+string(in.Proof.Refusal))
 	case replica.RefreshDone:
 		return "hears of a refresh token: " + ifElse(in.Revoked, "it is revoked",
 			ifElse(in.Trouble == "", "it is good", in.Trouble))
 	case replica.Verified, replica.Hashed:
-		return "a password is done"
+		return "a password was hashed or verified"
 	case replica.FilesDisk:
 		return "the disk of its files " + ifElse(in.Away, "is not mounted", fmt.Sprintf("takes %d bytes", in.Room))
 	case replica.FilesFound:
@@ -91,12 +91,40 @@ func Input(in replica.Input) string {
 	case replica.Purged:
 		return fmt.Sprintf("the purge up to entry %d %s", in.Through, ifElse(in.Why == "", "is done", "fails: "+in.Why))
 	case replica.Knows:
-		return fmt.Sprintf("%v knows feature level %d", in.Member, in.Level)
+		return fmt.Sprintf("%v supports feature level %d", in.Member, in.Level)
 	}
 	return splitCamelCase(reflect.TypeOf(in).Name())
 }
 
-// Save describes what a save writes.
+// DiskWrite describes what a save writes, for reports.
+func DiskWrite(s *replica.Save) string {
+	var parts []string
+	say := func(format string, args ...any) { parts = append(parts, fmt.Sprintf(format, args...)) }
+	if h := s.Hard; h != nil {
+		say("term %d, %s, commit %d", h.Term, ifElse(h.Vote == 0, "no vote", "vote for "+h.Vote.String()), h.Commit)
+	}
+	if s.Install != nil {
+		say("install the snapshot at entry %d", s.Install.Mark.Index)
+	}
+	if s.CutFrom > 0 {
+		say("truncate from entry %d", s.CutFrom)
+	}
+	switch n := len(s.Append); {
+	case n == 1:
+		say("append entry %d", s.Append[0].Index)
+	case n > 1:
+		say("append entries %d-%d", s.Append[0].Index, s.Append[n-1].Index)
+	}
+	if s.Applied > 0 {
+		say("state as of entry %d", s.Applied)
+	}
+	if s.Compact > 0 {
+		say("compact up to entry %d", s.Compact)
+	}
+	return strings.Join(parts, ", ")
+}
+
+// Save is like DiskWrite, in the fixed wording of the state that parleysim replay writes to a pipe.
 func Save(s *replica.Save) string {
 	var parts []string
 	say := func(format string, args ...any) { parts = append(parts, fmt.Sprintf(format, args...)) }
@@ -178,7 +206,7 @@ func Reply(r *replica.Reply) string {
 		text += fmt.Sprintf(", uid %d", r.Result.UID)
 	}
 	if r.Replayed {
-		text += ", as before"
+		text += " (cached response to a retry)"
 	}
 	return fmt.Sprintf("%s at entry %d", text, r.Pos.Index)
 }
@@ -213,33 +241,33 @@ func Push(p *replica.Push) string {
 func Note(n replica.Note) string {
 	switch n.Kind {
 	case replica.LeaderElected:
-		return fmt.Sprintf("%v leads term %d", n.Peer, n.Term)
+		return fmt.Sprintf("learns that %v is the leader in term %d", n.Peer, n.Term)
 	case replica.LeaderLost:
-		return fmt.Sprintf("the leader of term %d is lost", n.Term)
+		return fmt.Sprintf("loses the leader of term %d", n.Term)
 	case replica.AccountMade:
-		return fmt.Sprintf("account %q is made", n.Name)
+		return fmt.Sprintf("creates account %q", n.Name)
 	case replica.AccountEnded:
-		return fmt.Sprintf("account %q ends", n.Name)
+		return fmt.Sprintf("deletes account %q", n.Name)
 	case replica.DeviceOpened:
-		return fmt.Sprintf("a device of %q opens", n.Name)
+		return fmt.Sprintf("signs in a device of %q", n.Name)
 	case replica.LoggedOff:
-		return fmt.Sprintf("a device of %q is closed", n.Name)
+		return fmt.Sprintf("signs out a device of %q", n.Name)
 	case replica.LeaseEnded:
-		return fmt.Sprintf("a lease of %q ends", n.Name)
+		return fmt.Sprintf("expires a lease of %q", n.Name)
 	case replica.SnapshotSent:
-		return fmt.Sprintf("a snapshot at %d goes to %v", n.Index, n.Peer)
+		return fmt.Sprintf("sends the snapshot at entry %d to %v", n.Index, n.Peer)
 	case replica.SnapshotInstalled:
-		return fmt.Sprintf("the snapshot at %d is installed", n.Index)
+		return fmt.Sprintf("installs the snapshot at entry %d", n.Index)
 	case replica.BallastWanted:
-		return "asks for some of its ballast"
+		return "asks for some of its reserved disk space"
 	case replica.DiskStalled:
 		return "stops serving, because its disk has stalled"
 	case replica.DiskBack:
-		return "goes on, because its disk has answered"
+		return "resumes serving, because its disk has recovered"
 	case replica.LogCompacted:
-		return fmt.Sprintf("the log is cut up to %d", n.Index)
+		return fmt.Sprintf("compacts its log up to entry %d", n.Index)
 	}
-	return "notes: " + Value(n.Kind)
+	return "logs: " + Value(n.Kind)
 }
 
 // Closings describes each reason for closing a feed.
@@ -257,17 +285,17 @@ func ShortDevice(d session.DeviceID) string { return Hex(d[:2]) }
 func Remark(m *replica.PeerMessage) string {
 	switch a, e := m.ChunkAck, m.Entries; {
 	case a != nil && a.Refused:
-		return " (refuses the snapshot)"
+		return " (rejects the snapshot)"
 	case a != nil && a.Done:
 		return " (needs no more of this snapshot)"
 	case e != nil && e.Gone:
-		return " (they are compacted away)"
+		return " (the entries were compacted)"
 	case m.Files != nil && len(m.Files.Lacks)+len(m.Files.Holds)+len(m.Files.Put) > 0:
 		return fmt.Sprintf(" (lacks %d, holds new %d, has put %d)", m.Files.Lacks, m.Files.Holds, m.Files.Put)
 	case m.Clock != nil:
 		return ifElse(m.Clock.Answer, " (its wall clock shows "+date(m.Clock.Date)+")", " (asks for the wall clock)")
 	case m.Raft != nil && m.Raft.Kind == raft.Vote && m.Raft.Transfer:
-		return " (was told to stand)"
+		return " (leadership transfer)"
 	}
 	return ""
 }

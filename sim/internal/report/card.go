@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ import (
 const cardWidth = 260
 
 // cardLines is the maximum number of lines in a failure report.
-const cardLines = 40
+const cardLines = 45
 
 // cardText builds a section of a failure report.
 type cardText struct {
@@ -36,7 +37,7 @@ func (t *cardText) lastLines(label string, list []string, most int) {
 	}
 }
 
-// Card returns the failure report for a case, in at most forty lines. If the committed log is short, it is included in
+// Card returns the failure report for a case, in at most 45 lines. If the committed log is short, it is included in
 // addition to those lines.
 func Card(c *Case) string {
 	f := c.Result.Failure
@@ -56,33 +57,64 @@ func Card(c *Case) string {
 	}
 	c.sizes(top.line)
 	c.faultCount(top.line)
-	top.line("want", "%s", check.Demand(f.Checker))
+	top.line("rule", "%s", check.Demand(f.Checker))
 	c.details(top.line, rest)
 	top.lines = append(top.lines, sourceLines(f)...)
 	if c.Tape != nil && c.stuck() {
 		for _, text := range c.repeatedMessages() {
-			top.line("again", "%s", text)
+			top.line("repeats", "%s", text)
 		}
 	}
 	end := c.cardEnd(!impactFirst)
 	most := cardLines - len(end)
 	reserved := c.countNamedStates()
-	top.lastLines("before", c.earlier(), most-reserved)
+	top.lastLines("earlier", c.earlier(), most-reserved)
 	past := f.Past
 	if len(f.Log) > 0 && c.Was == nil { // the whole log would make a shrunk report longer than the original
-		past = append([]string{"the whole log; * marks the entries about what the failure names"}, f.Log...)
+		past = append([]string{"the whole log, with * on the entries that concern this failure:"}, f.Log...)
 		most += len(past)
 	}
-	top.lastLines("past", past, most-reserved)
+	top.lastLines("related", past, most-reserved)
 	// The last lines matter most, as in a restore scenario's story.
-	top.lastLines("then", c.statesThatFit(most-len(top.lines)), most)
-	return strings.Join(append(top.lines, end...), "\n") + "\n"
+	top.lastLines("state", c.statesThatFit(most-len(top.lines)), most)
+	return c.alignLabels(append(top.lines, end...))
+}
+
+// pipedLabels holds the labels that scripts expect in a failure report with KeepIDs.
+var pipedLabels = map[string]string{"run": "was", "shrunk": "now", "rule": "want", "expected": "want", "actual": "got",
+	"detail": "got", "repeats": "again", "earlier": "before", "related": "past", "state": "then", "impact": "people",
+	"clients": "outside", "timeline": "report"}
+
+// alignLabels joins the lines of a failure report, and pads their labels to one width.
+func (c *Case) alignLabels(lines []string) string {
+	var b strings.Builder
+	for _, line := range lines {
+		label, text, _ := strings.Cut(line, " ")
+		text = strings.TrimLeft(text, " ")
+		switch {
+		case !isLabel(label):
+			b.WriteString(line + "\n")
+		case c.KeepIDs:
+			fmt.Fprintf(&b, "%-7s %s\n", cmp.Or(pipedLabels[label], label), text)
+		default:
+			fmt.Fprintf(&b, "%-8s %s\n", label, text)
+		}
+	}
+	return b.String()
+}
+
+func isLabel(word string) bool {
+	return word != "" && len(word) <= len("expected") && strings.Trim(word, "abcdefghijklmnopqrstuvwxyz") == ""
 }
 
 // cardEnd returns the last section of a failure report, which consists of the story and the lines after it.
 func (c *Case) cardEnd(withImpact bool) []string {
 	end := cardText{c: c}
-	for i, l := range c.Story() {
+	story := c.Story()
+	if len(story) > 0 && !c.KeepIDs {
+		end.line("events", "that led to the failure, with their simulated time in seconds:")
+	}
+	for i, l := range story {
 		text := fmt.Sprintf("%2d %11s  %s", i+1, describe.Seconds(c.Tape.Steps[l.Step].At),
 			describe.CutTo(l.Text, cardWidth-20))
 		end.lines = append(end.lines, text+textIf(l.Here, "   <- here"))
@@ -91,10 +123,13 @@ func (c *Case) cardEnd(withImpact bool) []string {
 		c.writeClientImpact(end.line)
 	}
 	if c.Report != "" {
-		end.lines = append(end.lines, verbatimLine("report", c.Report))
+		end.lines = append(end.lines, verbatimLine("timeline", c.Report))
 	}
 	if c.Log != "" {
 		end.lines = append(end.lines, verbatimLine("log", c.Log))
+	}
+	for _, command := range c.nextSteps() {
+		end.lines = append(end.lines, verbatimLine("next", command))
 	}
 	f := c.Result.Failure
 	end.line("trace", "%016x, event %d at %s s   %s", c.Result.Trace, f.Event, describe.Seconds(f.At), c.Build)
@@ -108,7 +143,7 @@ func verbatimLine(label, text string) string {
 
 // details writes the checker's explanation of the failure, and the entries that it mentions. Each entry appears once.
 func (c *Case) details(line func(label, format string, args ...any), rest []string) {
-	label := "got"
+	label := "detail"
 	entries := c.Result.Failure.Entries
 	for _, text := range rest {
 		label, text = splitLabel(label, text)
@@ -129,13 +164,13 @@ func (c *Case) details(line func(label, format string, args ...any), rest []stri
 func splitLabel(before, detail string) (label, text string) {
 	label, text, found := strings.Cut(detail, ": ")
 	switch {
-	case !found || len(label) > len("expected") || strings.Trim(label, "abcdefghijklmnopqrstuvwxyz") != "":
+	case !found || !isLabel(label):
 		if before == "since" {
 			return before, detail
 		}
-		return "got", detail
-	case label == "expected":
-		label = "want"
+		return "detail", detail
+	case label == "got":
+		label = "actual"
 	}
 	return label, strings.TrimSpace(text)
 }
@@ -174,15 +209,15 @@ func (c *Case) rawHeadline() (string, []string) {
 // sizes writes the size of the plan, and its original size if it was shrunk.
 func (c *Case) sizes(line func(label, format string, args ...any)) {
 	if c.Was == nil {
-		line("was", "%s", sizeOf(&c.Result.Plan))
+		line("run", "%s", sizeOf(&c.Result.Plan))
 		return
 	}
-	line("was", "%s", sizeOf(&c.Was.Was.Plan))
+	line("run", "%s", sizeOf(&c.Was.Was.Plan))
 	more := ""
 	if !c.Was.Whole {
-		more = ", and it would go on"
+		more = ", incomplete"
 	}
-	line("now", "%s   after %d runs%s", sizeOf(&c.Result.Plan), c.Was.Tried, more)
+	line("shrunk", "%s (after %d attempts%s)", sizeOf(&c.Result.Plan), c.Was.Tried, more)
 }
 
 // faultCount writes how many faults occurred and how many of them may be relevant, if the plan was not shrunk.
@@ -202,25 +237,30 @@ func (c *Case) faultCount(line func(label, format string, args ...any)) {
 		}
 	}
 	if n < all {
-		line("faults", "%d struck, and %d may bear on this. Shrinking shows which are needed", all, n)
+		line("faults", "%d injected, of which %d may be related (shrinking shows which are needed)", all, n)
 	}
 }
 
 func sizeOf(p *plan.Plan) string {
 	if l := p.Load; l != nil {
-		return fmt.Sprintf("seed %d %s: %s, %s, %s, %s a second",
+		return fmt.Sprintf("seed %d (%s): %s, %s, %s, %s per second",
 			p.Seed, p.Profile, describe.Count(len(p.Faults), "fault"),
-			describe.Count(p.Voters, "node"), describe.Count(l.Pages, "page"),
+			describe.Count(p.Voters, "server"), describe.Count(l.Pages, "browser tab"),
 			describe.Count(l.Messages+l.BusyRoom, "message"))
 	}
-	dice := "dice on"
-	if p.Still {
-		dice = "dice off, " + describe.Count(len(p.Deviations), "accident")
-	}
+	parts := []string{describe.Count(p.Machines(), "server"), describe.Count(p.Clients, "client"),
+		describe.Count(len(p.Faults), "planned fault"), describe.Count(len(p.Ops), "operation")}
 	if len(p.Moves) > 0 {
-		dice = describe.Count(len(p.Moves), "move") + " of a crowd, " + dice
+		parts = append(parts, describe.Count(len(p.Moves), "edge-case command"))
 	}
-	return fmt.Sprintf("seed %d %s: %s, %s, %s, %s, %s",
-		p.Seed, p.Profile, describe.Count(len(p.Faults), "fault"), describe.Count(len(p.Ops), "op"),
-		dice, describe.Count(p.Machines(), "node"), describe.Count(p.Clients, "client"))
+	switch {
+	case !p.Still:
+		parts = append(parts, "random delays")
+	case len(p.Deviations) == 0:
+		parts = append(parts, "no random delays")
+	default:
+		parts = append(parts, describe.Count(len(p.Deviations), "scripted packet or disk event"))
+	}
+	return fmt.Sprintf("seed %d%s: %s",
+		p.Seed, textIf(p.Profile != "", " ("+string(p.Profile)+")"), strings.Join(parts, ", "))
 }

@@ -11,12 +11,12 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// A failure report's story covers the last steps, and its "past" lines cover the entries about the accounts and rooms
+// A failure report's story covers the last steps, and its "related" lines cover the entries about the accounts and rooms
 // in the failure. The cause may be in neither: a client may have crashed, the same request may have been made before, a
 // server may have been upgraded, or another command may have used the same address. This file finds such events for the
-// "before" lines.
+// "earlier" lines.
 
-// earlierEvent is one "before" line of a failure report.
+// earlierEvent is one "earlier" line of a failure report.
 type earlierEvent struct {
 	at   time.Duration
 	text string
@@ -89,12 +89,12 @@ func (c *Case) clientCrashes(involved []tape.Who, last int) (events []earlierEve
 		}
 		switch at := c.Tape.Steps[f.Step].At; {
 		case f.Kind == tape.FactAsked:
-			asked[f.On] = ", after wanting to " + describe.CutTo(f.Text, 100)
+			asked[f.On] = ", after its request to " + describe.CutTo(f.Text, 100)
 		case f.Kind == tape.FactDied:
-			events = append(events, earlierEvent{at, fmt.Sprintf("the client of %v crashes%s", f.On, asked[f.On])})
+			events = append(events, earlierEvent{at, fmt.Sprintf("%v's client crashes%s", f.On, asked[f.On])})
 			down[f.On] = len(events)
 		case f.Kind == tape.FactBorn && down[f.On] > 0:
-			events[down[f.On]-1].text += "; it comes back at " + describe.Seconds(at)
+			events[down[f.On]-1].text += "; it restarts at " + describe.Seconds(at)
 			down[f.On] = 0
 		}
 	}
@@ -138,7 +138,7 @@ func (c *Case) repeatedRequests(last int) (events []earlierEvent) {
 			}
 			told = append(told, q)
 			if before, n := c.lastMatchingFact(&f, q); n > 0 {
-				text := fmt.Sprintf("the same question came %s before, last here: %v %s",
+				text := fmt.Sprintf("the same request occurred %s before, most recently: %v %s",
 					describe.Count(n, "time"), before.On, before.Words())
 				events = append(events, earlierEvent{t.Steps[before.Step].At, text})
 			}
@@ -164,7 +164,7 @@ func (c *Case) versionChanges(involved []tape.Who, last int) (events []earlierEv
 	level := map[tape.Who]int{}
 	for _, v := range tape.OutlineOf(c.Tape).Versions {
 		if was := level[v.On]; was != 0 && was != v.Level && v.Step <= last && slices.Contains(involved, v.On) {
-			text := fmt.Sprintf("%v starts with another version: it knows feature level %d instead of %d",
+			text := fmt.Sprintf("%v restarts with another version, which supports feature level %d instead of %d",
 				v.On, v.Level, was)
 			events = append(events, earlierEvent{c.Tape.Steps[v.Step].At, text})
 		}

@@ -31,7 +31,7 @@ func WriteLog(w io.Writer, c *Case) error {
 	for i := range cols.signs {
 		cols.signs[i] = ' '
 	}
-	fmt.Fprintf(out, "%s\n", "  = leads   ? stands for election   | is up   ' stands still   (blank) is down")
+	fmt.Fprintf(out, "%s\n", "  = leader   ? candidate   | follower or running client   ' paused   (blank) down")
 	writeNames(out, p.Clients)
 	cols.head(out)
 	for i := range c.Tape.Steps {

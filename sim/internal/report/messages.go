@@ -77,28 +77,39 @@ func (l *messageLog) senderName(x *completedCall) string {
 	return cmp.Or(l.owners[x.call.Dev], "a program")
 }
 
-// summarizeMessages returns two lines about a passed run: how many messages were acknowledged, and whether any were
-// lost. It claims only what was checked.
-func summarizeMessages(r *result.Result) (count, fate string) {
+// sentDuringFaults returns how many messages were acknowledged before the faults ended.
+func (l *messageLog) sentDuringFaults() (n int) {
+	for i := range l.sends {
+		if l.healed == 0 || l.sends[i].answer.T <= l.healed {
+			n++
+		}
+	}
+	return n
+}
+
+// isHistoryChecked reports whether the linearizability checker has accepted the responses that it models.
+func isHistoryChecked(r *result.Result) bool {
+	return r.Report.Stats.Events > 0 && (r.Report.Verdict == lin.Pass || r.Vacuous)
+}
+
+// messageOutcome says how many messages a passing run acknowledged, and whether any were lost. It claims only what was
+// checked.
+func messageOutcome(r *result.Result) string {
 	l := readMessages(r.History)
 	if len(l.sends) == 0 {
-		return "no message was acknowledged", ""
+		return "none acknowledged"
 	}
-	count = describe.Count(len(l.sends), "message") + " acknowledged"
-	if faultsByFamily(r.Stats.Faults) != "none" {
-		early := slices.DeleteFunc(slices.Clone(l.sends), func(x completedCall) bool {
-			return l.healed != 0 && x.answer.T > l.healed
-		})
-		count += fmt.Sprintf(", %d of them during the chaos", len(early))
+	count := fmt.Sprint(len(l.sends), " acknowledged")
+	if total, _ := countFaults(r.Stats.Faults); total > 0 {
+		count += fmt.Sprintf(" (%d during the faults)", l.sentDuringFaults())
 	}
 	switch {
-	case r.Report.Stats.Events == 0, r.Report.Verdict != lin.Pass && !r.Vacuous:
-		return count, "the judge has not passed this run, so some may be lost, repeated or reordered"
+	case !isHistoryChecked(r):
+		return count + ", but not checked for loss"
 	case !l.drained:
-		return count,
-			"no answer shows one lost, repeated or reordered, but the servers had stopped before the final reads"
+		return count + "; no loss seen, but no final read was possible"
 	}
-	return count, "none was lost, repeated or reordered"
+	return count + "; none lost, duplicated or reordered"
 }
 
 // Losses describes the user-visible effects in a run that Porcupine finds not linearizable: acknowledged messages that
@@ -141,7 +152,7 @@ func (l *messageLog) lossOf(i int) string {
 			}
 		}
 		if copies > l.calls[sent.call.Body] {
-			return whose + " was sent once, and is there twice"
+			return whose + " was sent once but appears twice"
 		}
 		shownLater = page.answer.Last >= seq
 		if !shownLater {
@@ -150,11 +161,11 @@ func (l *messageLog) lossOf(i int) string {
 	}
 	switch {
 	case lost:
-		return whose + " was acknowledged, and is lost"
+		return whose + " was acknowledged and then lost"
 	case lacking == nil:
 		return ""
 	case shownLater:
-		return fmt.Sprintf("%s read the conversation without %s, which was acknowledged before", l.senderName(lacking), text)
+		return fmt.Sprintf("%s read the conversation without %s, which had already been acknowledged", l.senderName(lacking), text)
 	}
-	return fmt.Sprintf("%s was acknowledged, and is missing when %s reads the conversation", whose, l.senderName(lacking))
+	return fmt.Sprintf("%s was acknowledged but is missing when %s reads the conversation", whose, l.senderName(lacking))
 }

@@ -22,10 +22,10 @@ func TestLossesInWords(t *testing.T) {
 	}
 	for want, pages := range map[string][]completedCall{
 		"": {page(1), page(5, "Hi")},
-		`ada's message "Hi" was acknowledged, and is lost`:                                    {page(5, "Other")},
-		`ada's message "Hi" was acknowledged, and is missing when bob reads the conversation`: {page(5)},
-		`bob read the conversation without "Hi", which was acknowledged before`:               {page(5), page(7, "Hi")},
-		`ada's message "Hi" was sent once, and is there twice`:                                {page(5, "Hi", "Hi")},
+		`ada's message "Hi" was acknowledged and then lost`:                                  {page(5, "Other")},
+		`ada's message "Hi" was acknowledged but is missing when bob reads the conversation`: {page(5)},
+		`bob read the conversation without "Hi", which had already been acknowledged`:        {page(5), page(7, "Hi")},
+		`ada's message "Hi" was sent once but appears twice`:                                 {page(5, "Hi", "Hi")},
 	} {
 		l := messageLog{sends: []completedCall{send(2, 1)}, pages: pages, calls: map[string]int{"Hi": 1},
 			owners: map[string]string{"a": "ada", "b": "bob"}}

@@ -88,9 +88,12 @@ func (d *picturing) overview() {
 	if profile := r.Plan.Profile; profile != "" && profile != plan.Lite {
 		p.World += ", profile " + string(profile)
 	}
-	p.Struck = faultsByFamily(r.Stats.Faults)
+	p.Struck = "none"
+	if total, list := countFaults(r.Stats.Faults); total > 0 {
+		p.Struck = fmt.Sprintf("%d (%s)", total, list)
+	}
 	p.UnderLoad = r.Plan.Load != nil
-	p.LoadStory = r.Story
+	p.LoadStory = loadStory(r)
 	p.End = max(int64(r.Stats.Virtual), d.times[len(d.times)-1])
 	p.Chaos = int64(r.Plan.Chaos)
 	for i, phase := range o.Phases {
@@ -153,7 +156,7 @@ func (d *picturing) fault(f *tape.Fact) pageFault {
 	}
 	family, text := ExplainFault(kind, shown.On)
 	if shown.Until < at+int64(f.M) && family != scenarios {
-		text += " The end of the chaos cuts that short."
+		text += " It ends early, with the chaos phase."
 	}
 	if why := whyNoEffect(d.c.Tape, f); why != "" {
 		text = fmt.Sprintf("The fault %s has no effect: %s.", kind, why)
@@ -171,9 +174,9 @@ func (d *picturing) fault(f *tape.Fact) pageFault {
 func (d *picturing) lateFaults() {
 	r := &d.c.Result
 	for _, f := range r.Plan.Faults {
-		if text, struck := faultLeftOut(r, f); !struck && f.At >= r.Plan.Chaos && d.p.End >= d.p.Chaos {
+		if outcome, _ := outcomeOf(r, f); outcome == faultTooLate && d.p.End >= d.p.Chaos {
 			d.p.Faults = append(d.p.Faults,
-				pageFault{interval{d.p.Chaos, d.p.Chaos}, "", "left out", "The " + text + ".", true,
+				pageFault{interval{d.p.Chaos, d.p.Chaos}, "", "skipped", "Skipped: " + whySkipped(r, f) + ".", true,
 					fmt.Sprint(f.ID)})
 		}
 	}
@@ -203,7 +206,7 @@ func whyNoEffect(t *tape.Tape, f *tape.Fact) string {
 	}
 	switch kind := plan.FaultKind(f.Text); {
 	case slices.Contains(tape.OutlineOf(t).Spared, f.Step) && lacks(tape.FactDied):
-		return "a member's disk is damaged only while a majority of the disks stays intact, because Parley promises no more"
+		return "the simulator corrupts a disk only if a majority of the disks stays intact"
 	case (kind == plan.Crash || kind == plan.ClientCrash) && lacks(tape.FactDied):
 		return f.To.String() + " is not running at that moment"
 	case (kind == plan.Pause || kind == plan.PauseLeader || kind == plan.Suspend) && lacks(tape.FactPaused):

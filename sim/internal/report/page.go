@@ -129,7 +129,7 @@ type mailKey struct {
 }
 
 func (c *Case) picture() *picture {
-	p := &picture{Passed: c.Result.Failure == nil, Head: whoRan(&c.Result), Repro: c.Repro, Card: c.Result.String(),
+	p := &picture{Passed: c.Result.Failure == nil, Head: clusterSize(&c.Result), Repro: c.Repro, Card: c.Result.String(),
 		Plan: string(c.Result.Plan.Encode()), Still: c.Result.Plan.Still}
 	for n := range c.Result.Plan.Clients {
 		p.Lanes = append(p.Lanes, tape.Client(n).String())
@@ -184,7 +184,7 @@ func (c *Case) sized(p *picture) {
 	}
 	row("faults", func(p *plan.Plan) int { return len(p.Faults) })
 	row("operations", func(p *plan.Plan) int { return len(p.Ops) })
-	row("replicas", func(p *plan.Plan) int { return p.Machines() })
+	row("servers", func(p *plan.Plan) int { return p.Machines() })
 	row("clients", func(p *plan.Plan) int { return p.Clients })
 }
 
@@ -284,7 +284,7 @@ func (d *picturing) fact(f *tape.Fact) {
 		d.p.Faults = append(d.p.Faults, d.plannedFault(f))
 	case tape.FactBegun:
 		d.saving[f.On] = len(d.p.Saves) + 1
-		d.p.Saves = append(d.p.Saves, pageSave{On: f.On.String(), From: at, To: -1, Text: fmt.Sprintf("save %d: %s", f.N, f.Text)})
+		d.p.Saves = append(d.p.Saves, pageSave{On: f.On.String(), From: at, To: -1, Text: fmt.Sprintf("write %d: %s", f.N, f.Text)})
 	case tape.FactDurable, tape.FactGone, tape.FactKept:
 		if n := d.saving[f.On]; n > 0 {
 			s := &d.p.Saves[n-1]

@@ -68,15 +68,15 @@ func (d *picturing) unstruckFaults() (list []pageFault) {
 	}
 	for _, f := range r.Plan.Faults {
 		id := strconv.FormatUint(f.ID, 10)
-		text, struck := faultLeftOut(r, f)
-		if struck || shown[id] {
+		text := whySkipped(r, f)
+		if outcome, _ := outcomeOf(r, f); outcome.occurred() || shown[id] {
 			continue
 		}
 		if int64(f.At) > d.p.End && f.At < r.Plan.Chaos {
-			text = "run has ended before this fault"
+			text = "the run ended before this fault"
 		}
 		at := int64(f.At)
-		list = append(list, pageFault{interval: interval{at, at}, Kind: string(f.Kind), Text: "The " + text + ".",
+		list = append(list, pageFault{interval: interval{at, at}, Kind: string(f.Kind), Text: "Skipped: " + text + ".",
 			Faint: true, ID: id})
 	}
 	return list

@@ -61,7 +61,7 @@ func Porcupine(c *Case) Opinion {
 	seen := c.seenByClients()
 	report, ok := seen.crosschecked()
 	if !ok {
-		return Opinion{"Skipped", notAsked}
+		return Opinion{"Skipped", notRun}
 	}
 	if i := slices.IndexFunc(report.Findings, func(f lin.Finding) bool { return f.Verdict == lin.Illegal }); i >= 0 {
 		if !c.KeepIDs {
@@ -73,7 +73,8 @@ func Porcupine(c *Case) Opinion {
 	return opinionOf(report.Counts)
 }
 
-// shownFailure is like rawHeadline, but replaces Porcupine's finding with its explanation unless KeepIDs is set.
+// shownFailure is like rawHeadline, but rewords the findings of Parley's linearizability checker, and replaces
+// Porcupine's finding with its explanation unless KeepIDs is set.
 func (c *Case) shownFailure() (head string, rest []string) {
 	if !c.KeepIDs && failedBy(&c.Result, check.Porcupine) {
 		if o := Porcupine(c); o.Word == "Fail" {
@@ -81,7 +82,11 @@ func (c *Case) shownFailure() (head string, rest []string) {
 			return object + " is not linearizable", []string{why}
 		}
 	}
-	return c.rawHeadline()
+	head, rest = c.rawHeadline()
+	if failedBy(&c.Result, "history") {
+		return rewordHistoryFailure(c.Result.Failure.Rule, head, rest)
+	}
+	return head, rest
 }
 
 // porcupinePage returns Porcupine's HTML visualisation of the history.
@@ -159,23 +164,23 @@ func (c *Case) writeClientImpact(line func(label, format string, args ...any)) {
 		return
 	}
 	if losses := Losses(c); len(losses) > 0 {
-		line("people", "%s", losses[0])
+		line("impact", "%s", losses[0])
 	}
 	if failedBy(&c.Result, check.Porcupine) {
 		return
 	}
 	intro := "Porcupine"
 	if c.seenByClients() != c {
-		intro = "with the checkers off the run goes on, and Porcupine"
+		intro = "in a rerun that continues past this failure, Porcupine"
 	}
 	switch o := Porcupine(c); o.Word {
 	case "Fail":
 		object, rest, _ := strings.Cut(o.Why, ": ")
-		line("outside", "%s finds no order for %s:", intro, object)
-		line("outside", "%s", rest)
+		line("clients", "%s finds that %s is not linearizable:", intro, object)
+		line("clients", "%s", rest)
 	case "Pass":
-		line("outside", "%s finds nothing wrong in what the clients saw%s", intro, c.passScope())
+		line("clients", "%s finds the clients' history linearizable%s", intro, c.passScope())
 	case "Unknown":
-		line("outside", "%s cannot decide: %s", intro, o.Why)
+		line("clients", "%s cannot decide: %s", intro, o.Why)
 	}
 }

@@ -184,7 +184,7 @@ func (c *Case) repeatedMessages() (lines []string) {
 		if times[s] >= 3*len(to[s]) && len(lines) < 6 {
 			slices.Sort(to[s])
 			lines = append(lines, fmt.Sprintf("%v sends %s to %s%s, %d times in the last %v",
-				s.from, last[s].Packet(), strings.Join(to[s], " "), s.remark, times[s], loopWindow))
+				s.from, last[s].Packet(), strings.Join(to[s], ", "), s.remark, times[s], loopWindow))
 		}
 	}
 	return lines

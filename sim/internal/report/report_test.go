@@ -30,7 +30,7 @@ func failing(t *testing.T, p plan.Plan) *Case {
 	return &Case{Result: r, Tape: recorded, Repro: "go test ./sim -seed=1"}
 }
 
-// A card has at most forty lines and its story at most eight, which end at the violation and name what
+// A card has at most cardLines lines and its story at most eight, which end at the violation and name what
 // matters.
 func TestACardTellsTheFailure(t *testing.T) {
 	p := simtest.Planted()
@@ -40,10 +40,10 @@ func TestACardTellsTheFailure(t *testing.T) {
 	for _, c := range []*Case{failing(t, p), c} {
 		card := Card(c)
 		lines := strings.Split(strings.TrimSpace(card), "\n")
-		if len(lines) > 40 {
+		if len(lines) > cardLines {
 			t.Errorf("%d lines:\n%s", len(lines), card)
 		}
-		for _, want := range []string{"FAIL durable-ack: ", "repro   go test ./sim -seed=1", "was ", "want ", "then    n2", "<- here", "trace "} {
+		for _, want := range []string{"FAIL durable-ack: ", "repro    go test ./sim -seed=1", "run ", "rule ", "state    n2", "<- here", "trace "} {
 			if !strings.Contains(card, want) {
 				t.Errorf("nothing says %q:\n%s", want, card)
 			}
@@ -54,7 +54,7 @@ func TestACardTellsTheFailure(t *testing.T) {
 		}
 	}
 	card := Card(c)
-	for _, want := range []string{"now ", "crash of n2", "n2 dies", "n2 comes back"} {
+	for _, want := range []string{"shrunk ", "crash of n2", "n2 goes down", "n2 restarts"} {
 		if !strings.Contains(card, want) {
 			t.Errorf("nothing says %q:\n%s", want, card)
 		}
@@ -198,7 +198,7 @@ func TestCardTellsOnlyFaultsThatBearOnTheFailure(t *testing.T) {
 	}
 	card := Card(failing(t, p))
 	if !strings.Contains(card, "fault: crash of n2") || strings.Count(card, " fault: ") != 1 ||
-		!strings.Contains(card, "4 struck, and 1 may bear on this") {
+		!strings.Contains(card, "4 injected, of which 1 may be related") {
 		t.Error(card)
 	}
 }
@@ -215,7 +215,7 @@ func TestCardOfAStuckWorldShowsWhatRepeats(t *testing.T) {
 		}
 	}
 	card := Card(&Case{Tape: recorded, Result: result.Result{Failure: &result.Failure{Checker: "liveness", Text: "nobody leads", At: 9 * time.Second}}})
-	if !strings.Contains(card, "again   n2 sends missing to n1, 4 times in the last 3s") || strings.Count(card, "again ") != 1 {
+	if !strings.Contains(card, "repeats  n2 sends log repair request to n1, 4 times in the last 3s") || strings.Count(card, "repeats ") != 1 {
 		t.Error(card)
 	}
 }

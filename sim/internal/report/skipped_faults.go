@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"parley/sim/internal/describe"
@@ -10,66 +11,100 @@ import (
 	"parley/sim/plan"
 )
 
-// maxListedLeftOut is how many faults, and how many timed operations, LeftOut lists individually. A generated plan
-// deliberately has more that don't happen.
-const maxListedLeftOut = 3
+// maxListedSkips is how many faults, and how many timed operations, a report lists individually as skipped. A generated
+// plan deliberately has more that don't happen.
+const maxListedSkips = 3
 
-// LeftOut describes the parts of a passed run's plan that were not carried out: faults that never occurred or were cut
-// short, and timed operations that did not happen.
-func LeftOut(r *result.Result) (lines []string) {
-	never := 0
-	short := 0
-	for _, f := range r.Plan.Faults {
-		text, struck := faultLeftOut(r, f)
-		switch {
-		case text == "":
-			continue
-		case struck:
-			short++
-		default:
-			never++
-		}
-		lines = append(lines, text)
-	}
-	if len(lines) > maxListedLeftOut {
-		lines = slices.DeleteFunc([]string{
-			textIf(never > 0, describe.Count(never, "planned fault")+" never struck"),
-			textIf(short > 0, fmt.Sprintf("the end of the chaos at %v cut %s short",
-				r.Plan.Chaos, describe.Count(short, "fault"))),
-		}, func(line string) bool { return line == "" })
-	}
-	skipped := timedOpsLeftOut(r)
-	if len(skipped) > maxListedLeftOut {
-		skipped = []string{describe.Count(len(skipped), "timed operation") + " did not happen"}
-	}
-	return append(lines, skipped...)
-}
+// faultOutcome says whether a planned fault was injected.
+type faultOutcome int
 
-// faultLeftOut explains why a fault did not run as planned, or returns "" if it did. struck reports whether the fault
-// occurred at all.
-func faultLeftOut(r *result.Result, f plan.Fault) (text string, struck bool) {
-	chaos := r.Plan.Chaos
-	name := fmt.Sprintf("fault %d (%s at %v)", f.ID, f.Kind, f.At)
+const (
+	faultCompleted    faultOutcome = iota
+	faultCutShort                  // the fault phase ended while the fault was active
+	faultTooLate                   // it was planned for after the fault phase
+	faultNotTriggered              // the event that it waited for never occurred
+	faultNoTarget                  // no server or client matched its target
+)
+
+func (o faultOutcome) occurred() bool { return o <= faultCutShort }
+
+// outcomeOf returns what became of a planned fault, and how long it lasted if it was cut short.
+func outcomeOf(r *result.Result, f plan.Fault) (faultOutcome, time.Duration) {
+	end := r.Plan.Chaos
 	i := slices.IndexFunc(r.Pinned.Faults, func(g plan.Fault) bool { return g.ID == f.ID })
-	switch family, _ := ExplainFault(f.Kind, ""); {
-	case i >= 0 && (r.Plan.Load != nil || family == scenarios || r.Pinned.Faults[i].At+f.For <= chaos):
-		return "", true
+	switch {
+	case i >= 0 && (r.Plan.Load != nil || isScenario(f.Kind) || r.Pinned.Faults[i].At+f.For <= end):
+		return faultCompleted, 0
 	case i >= 0:
-		lasted := time.Duration(chaos - r.Pinned.Faults[i].At).Round(time.Millisecond)
-		return fmt.Sprintf("%s lasted %v instead of %v, because the chaos ends at %v", name, lasted, f.For, chaos), true
-	case f.At >= chaos:
-		return fmt.Sprintf("%s never struck, because the chaos ends at %v", name, chaos), false
+		return faultCutShort, time.Duration(end - r.Pinned.Faults[i].At).Round(time.Millisecond)
+	case f.At >= end:
+		return faultTooLate, 0
 	case f.When != "":
-		return fmt.Sprintf("%s never struck: it waited for %q in vain", name, f.When), false
+		return faultNotTriggered, 0
 	}
-	return name + " never struck, because it found nobody to hit", false
+	return faultNoTarget, 0
 }
 
-func timedOpsLeftOut(r *result.Result) (lines []string) {
+// whySkipped names a fault that did not run as planned and gives the reason. It returns "" for other faults.
+func whySkipped(r *result.Result, f plan.Fault) string {
+	name := fmt.Sprintf("%q at %v", f.Kind, f.At)
+	switch outcome, lasted := outcomeOf(r, f); outcome {
+	case faultCutShort:
+		return fmt.Sprintf("the rest of %s (it lasted %v of %v, until faults ended)", name, lasted, f.For)
+	case faultTooLate:
+		return fmt.Sprintf("%s (faults end at %v)", name, r.Plan.Chaos)
+	case faultNotTriggered:
+		return name + " (its trigger never occurred)"
+	case faultNoTarget:
+		return name + " (no server or client matched its target)"
+	}
+	return ""
+}
+
+// skippedParts describes the faults and timed operations of a passing run's plan that were not carried out.
+func skippedParts(r *result.Result) (lines []string) {
+	if len(r.Plan.Faults) <= maxListedSkips || r.Plan.Seed == 0 {
+		for _, f := range r.Plan.Faults {
+			if text := whySkipped(r, f); text != "" {
+				lines = append(lines, text)
+			}
+		}
+	}
+	if len(lines) == 0 || len(lines) > maxListedSkips {
+		lines = countSkippedFaults(r)
+	}
+	ops := skippedOps(r, "faults end")
+	if len(ops) > maxListedSkips {
+		ops = []string{describe.Count(len(ops), "timed operation")}
+	}
+	return append(lines, ops...)
+}
+
+// countSkippedFaults returns a line that counts the faults which never occurred, or nil if there are none.
+func countSkippedFaults(r *result.Result) []string {
+	counts := map[faultOutcome]int{}
+	for _, f := range r.Plan.Faults {
+		outcome, _ := outcomeOf(r, f)
+		counts[outcome]++
+	}
+	total := counts[faultTooLate] + counts[faultNotTriggered] + counts[faultNoTarget]
+	if total == 0 {
+		return nil
+	}
+	reasons := slices.DeleteFunc([]string{
+		textIf(counts[faultNotTriggered] > 0, "trigger never occurred"),
+		textIf(counts[faultNoTarget] > 0, "no matching target"),
+		textIf(counts[faultTooLate] > 0, "too late"),
+	}, func(reason string) bool { return reason == "" })
+	return []string{fmt.Sprintf("%s (%s)", describe.Count(total, "planned fault"), strings.Join(reasons, ", or "))}
+}
+
+// skippedOps describes each timed operation that did not happen. phaseEnds is the phrase for the end of the fault phase.
+func skippedOps(r *result.Result, phaseEnds string) (lines []string) {
 	for _, op := range r.Plan.Ops {
 		why := result.WhySkipped(r, op)
 		if op.At > r.Plan.Chaos {
-			why = fmt.Sprint("the chaos ends at ", r.Plan.Chaos)
+			why = fmt.Sprint(phaseEnds, " at ", r.Plan.Chaos)
 		}
 		switch {
 		case why == "" || !op.IsTimed():

@@ -310,7 +310,7 @@ func describeStep(t *tape.Tape, step int, m mentionedNumbers) string {
 	fails := slices.ContainsFunc(t.FactsOf(step), func(f tape.Fact) bool { return f.Kind == tape.FactBroken })
 	for i := range facts {
 		f := &facts[i]
-		text := f.Words() + votersOf(t, f, step)
+		text := f.Words() + votersOf(t, f, step) + faultMeaning(f)
 		if f.On.Kind != 0 && f.On != who {
 			text = f.On.String() + " " + text
 		}
@@ -370,7 +370,7 @@ func factsToDescribe(t *tape.Tape, step int) []tape.Fact {
 		bothSent := n > 0 && f.Kind == tape.FactSent && out[n-1].Kind == tape.FactSent
 		if bothSent && out[n-1].Packet() == f.Packet() && f.N == 0 {
 			// Insert the recipient before any trailing remark.
-			out[n-1].Text = strings.TrimSuffix(out[n-1].Text, f.Text) + " " + f.To.String() + f.Text
+			out[n-1].Text = strings.TrimSuffix(out[n-1].Text, f.Text) + ", " + f.To.String() + f.Text
 			continue
 		}
 		out = append(out, f)
@@ -378,12 +378,21 @@ func factsToDescribe(t *tape.Tape, step int) []tape.Fact {
 	return out
 }
 
+// faultMeaning explains a fault whose name may not be obvious, or returns "" for other facts.
+func faultMeaning(f *tape.Fact) string {
+	if f.Kind != tape.FactFault || f.Text == string(plan.Crash) {
+		return ""
+	}
+	family, sentence := ExplainFault(plan.FaultKind(f.Text), f.To.String())
+	return textIf(family != "", " ("+strings.TrimSuffix(sentence, ".")+")")
+}
+
 // votersOf returns a phrase that lists the servers which elected a new leader, or "" for other facts.
 func votersOf(t *tape.Tape, f *tape.Fact, step int) string {
 	if f.Kind != tape.FactRole || raft.RoleKind(f.M) != raft.Leader {
 		return ""
 	}
-	return ", by votes of " + strings.Join(voters(t, f, step), " ")
+	return " with votes from " + joinNames(voters(t, f, step))
 }
 
 func voters(t *tape.Tape, f *tape.Fact, step int) []string {

@@ -17,59 +17,59 @@ func (f *Fact) Words() string {
 		if f.Text == "" {
 			return ""
 		}
-		return "takes: " + f.Text
+		return "input: " + f.Text
 	case FactSent:
 		slow := ""
 		if f.M >= uint64(20*time.Millisecond) {
-			slow = fmt.Sprintf(", on its way for %v", time.Duration(f.M))
+			slow = fmt.Sprintf(", delayed by %v", time.Duration(f.M))
 		}
-		return fmt.Sprintf("sends %s to %v%s%s%s", f.Packet(), f.To, f.Text, [...]string{"", " twice", " again, a late copy"}[f.N], slow)
+		return fmt.Sprintf("sends %s to %v%s%s%s", f.Packet(), f.To, f.Text, [...]string{"", " (duplicated)", " (a copy will arrive late)"}[f.N], slow)
 	case FactLost:
 		if f.N == 1 {
-			return fmt.Sprintf("sends %s to %v, but the link is shut", f.Packet(), f.To)
+			return fmt.Sprintf("sends %s to %v, but the link is down", f.Packet(), f.To)
 		}
-		return fmt.Sprintf("sends %s to %v, which is lost", f.Packet(), f.To)
+		return fmt.Sprintf("sends %s to %v, but the packet is lost", f.Packet(), f.To)
 	case FactMissed:
-		return fmt.Sprintf("does not get %s from %v", f.Packet(), f.To)
+		return fmt.Sprintf("misses %s from %v", f.Packet(), f.To)
 	case FactArrived:
-		return fmt.Sprintf("gets %s from %v%s", f.Packet(), f.To, [...]string{"", ", the double", ", a late copy"}[f.N])
+		return fmt.Sprintf("receives %s from %v%s", f.Packet(), f.To, [...]string{"", " (a duplicate)", " (a late copy)"}[f.N])
 	case FactBegun:
 		slow := ""
 		if f.M >= uint64(20*time.Millisecond) {
 			slow = fmt.Sprintf(", which takes %v", time.Duration(f.M))
 		}
-		return fmt.Sprintf("begins save %d (%s)%s", f.N, f.Text, slow)
+		return fmt.Sprintf("starts disk write %d (%s)%s", f.N, f.Text, slow)
 	case FactDurable:
-		return fmt.Sprintf("save %d is durable", f.N)
+		return fmt.Sprintf("syncs disk write %d", f.N)
 	case FactKept:
-		return fmt.Sprintf("save %d, in flight, survives", f.N)
+		return fmt.Sprintf("keeps unsynced disk write %d", f.N)
 	case FactGone:
-		return fmt.Sprintf("save %d, in flight, is lost", f.N)
+		return fmt.Sprintf("loses unsynced disk write %d", f.N)
 	case FactMembers:
 		return fmt.Sprintf("appends entry %d: %s", f.N, f.Text)
 	case FactCommit:
-		return fmt.Sprintf("commits up to %d", f.N)
+		return fmt.Sprintf("commits up to entry %d", f.N)
 	case FactApplied:
-		return fmt.Sprintf("applies up to %d", f.N)
+		return fmt.Sprintf("applies up to entry %d", f.N)
 	case FactReply:
 		if f.To.Kind == 0 {
-			return "answers: " + f.Text
+			return "responds: " + f.Text
 		}
-		return fmt.Sprintf("answers %v: %s", f.To, f.Text)
+		return fmt.Sprintf("responds to %v: %s", f.To, f.Text)
 	case FactPush:
 		if f.To.Kind == 0 {
 			return "pushes " + f.Text
 		}
 		return fmt.Sprintf("pushes to %v %s", f.To, f.Text)
 	case FactHeard:
-		return fmt.Sprintf("hears from %v: %s", f.To, f.Text)
+		return fmt.Sprintf("receives from %v: %s", f.To, f.Text)
 	case FactAsked:
 		return "wants to " + f.Text
 	case FactCall:
 		if f.N == 0 {
-			return fmt.Sprintf("asks %v: %s", f.To, f.Text)
+			return fmt.Sprintf("sends a request to %v: %s", f.To, f.Text)
 		}
-		return fmt.Sprintf("asks %v, no. %d: %s", f.To, f.N, f.Text)
+		return fmt.Sprintf("sends request %d to %v: %s", f.N, f.To, f.Text)
 	case FactBroken:
 		text, _, _ := strings.Cut(f.Text, "\n")
 		return text
@@ -81,29 +81,26 @@ func (f *Fact) Words() string {
 func (f *Fact) lifeWords() string {
 	switch f.Kind {
 	case FactBorn:
-		if f.N > 1 && f.On.Kind == 'n' {
-			return fmt.Sprintf("comes back, life %d", f.N)
-		}
 		if f.N > 1 {
-			return "comes back"
+			return "restarts"
 		}
-		return "begins"
+		return "starts"
 	case FactDied:
-		return "dies"
+		return "goes down"
 	case FactPaused:
-		return fmt.Sprintf("stands still for %v", time.Duration(f.M).Round(time.Millisecond))
+		return fmt.Sprintf("is paused for %v", time.Duration(f.M).Round(time.Millisecond))
 	case FactWoke:
-		return "wakes"
+		return "resumes"
 	case FactRole:
 		switch k := raft.RoleKind(f.M); {
 		case k == raft.Leader:
-			return fmt.Sprintf("leads term %d", f.N)
+			return fmt.Sprintf("becomes leader in term %d", f.N)
 		case k == raft.Follower && f.To.N > 0:
 			return fmt.Sprintf("follows %v in term %d", f.To, f.N)
 		case k == raft.Follower:
-			return fmt.Sprintf("is in term %d", f.N)
+			return fmt.Sprintf("is a follower in term %d", f.N)
 		default:
-			return fmt.Sprintf("is %v in term %d", k, f.N)
+			return fmt.Sprintf("becomes a %v in term %d", k, f.N)
 		}
 	case FactFault:
 		if f.N == 0 && f.M == 0 && f.To.Kind == 0 { // see announce
@@ -118,23 +115,7 @@ func (f *Fact) lifeWords() string {
 		}
 		return fmt.Sprintf("fault: %s%s", f.Text, on)
 	case FactHealed:
-		return "all heals"
+		return "all faults end"
 	}
 	return ""
-}
-
-// Packet says what a packet or a save carries.
-func (f *Fact) Packet() string {
-	s := f.Say
-	switch {
-	case f.Last > uint64(s.Index)+1:
-		return fmt.Sprintf("%s of %d…%d, term %d", s.Kind, s.Index+1, f.Last, s.Term)
-	case f.Last > 0:
-		return fmt.Sprintf("%s of %d, term %d", s.Kind, f.Last, s.Term)
-	case s.Index == 0 && s.Term != 0:
-		return fmt.Sprintf("%s, term %d", s.Kind, s.Term)
-	case s.Term == 0:
-		return s.Kind
-	}
-	return fmt.Sprintf("%s %d, term %d", s.Kind, s.Index, s.Term)
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"parley/core/raft"
 	"parley/sim/internal/describe"
 )
 
@@ -61,20 +60,17 @@ func (s *Server) dump(b *strings.Builder) {
 // line returns a one-line summary of a replica's state.
 func (s *Server) line() string {
 	d := s.Disk
-	disk := fmt.Sprintf("disk: term %d, log to %d, commit %d", d.Hard.Term, d.Last(), d.Hard.Commit)
+	disk := fmt.Sprintf("on disk: term %d, last index %d, commit %d", d.Hard.Term, d.Last(), d.Hard.Commit)
 	if d.InFlight != nil {
-		disk += fmt.Sprintf(", save %d in flight", d.InFlight.Seq)
+		disk += fmt.Sprintf(", write %d not yet synced", d.InFlight.Seq)
 	}
 	if !s.Up || s.Machine == nil {
 		return fmt.Sprintf("n%d down; %s", s.ID, disk)
 	}
 	r := s.Machine.Status().Raft
 	part := fmt.Sprintf("%v in term %d", r.Role.Kind, r.Role.Term)
-	if r.Role.Kind == raft.Leader {
-		part = fmt.Sprintf("leads term %d", r.Role.Term)
-	}
 	if s.Paused {
 		part = "paused, " + part
 	}
-	return fmt.Sprintf("n%d %s, log to %d, commit %d; %s", s.ID, part, r.Last.Index, r.Commit, disk)
+	return fmt.Sprintf("n%d %s, last index %d, commit %d; %s", s.ID, part, r.Last.Index, r.Commit, disk)
 }

@@ -74,7 +74,7 @@ func (t tapeRecorder) begun(s *Server, save *replica.Save, d time.Duration) {
 	}
 	s.w.outliner.saveBegun(s, save)
 	f := tape.Fact{Kind: tape.FactBegun, On: tape.Node(s.ID), N: save.Seq, M: uint64(d), Say: s.saving.Saying,
-		Nth: s.saving.Nth, Text: describe.Save(save)}
+		Nth: s.saving.Nth, Text: describe.DiskWrite(save)}
 	if n := len(save.Append); n > 0 {
 		f.Last = uint64(save.Append[n-1].Index)
 	}
@@ -146,7 +146,7 @@ func (t tapeRecorder) recordOutput(s *Server) {
 	}
 	for _, e := range s.Out.Closings {
 		t.Tell(tape.Fact{Kind: tape.FactNote, On: on, To: to(e.Conn),
-			Text: "closes a feed: " + describe.Closings[e.Why]})
+			Text: "closes an event stream: " + describe.Closings[e.Why]})
 	}
 	for _, n := range s.Out.Notes {
 		t.Tell(tape.Fact{Kind: tape.FactNote, On: on, Text: describe.Note(n)})
@@ -169,7 +169,7 @@ func (t tapeRecorder) took(c *Client, in session.ClientInput) {
 		t.Tell(tape.Fact{Kind: tape.FactHeard, On: on, To: tape.Node(raft.ID(in.Server + 1)), N: in.Reply.Pos.Index,
 			Text: describe.Reply(&c.replies[binary.BigEndian.Uint64(in.Reply.Body)])})
 	case session.ServerDown:
-		t.Tell(tape.Fact{Kind: tape.FactNote, On: on, Text: fmt.Sprintf("loses n%d", in.Server+1)})
+		t.Tell(tape.Fact{Kind: tape.FactNote, On: on, Text: fmt.Sprintf("loses its connection to n%d", in.Server+1)})
 	}
 	for i := range c.out.Sends {
 		s := &c.out.Sends[i]
@@ -183,7 +183,7 @@ func (t tapeRecorder) device(c *Client) {
 	if t.Tape != nil {
 		name := fmt.Sprintf("c%d.%d", c.Number, c.dev.count)
 		t.NameDevice(describe.Device(c.dev.id), name)
-		t.Tell(tape.Fact{Kind: tape.FactNote, On: tape.Client(c.Number), Text: "takes a new device, " + name})
+		t.Tell(tape.Fact{Kind: tape.FactNote, On: tape.Client(c.Number), Text: "switches to a new device, " + name})
 	}
 }
 

@@ -17,7 +17,7 @@ const SERVER_FAULTS = {
   pause: ['pause', '@ is paused'],
   suspend: ['suspend', 'the machine of @ is frozen'],
   stall: ['stall', 'the disk of @ hangs'],
-  damage: ['rot', 'a row on the disk of @ is damaged'],
+  damage: ['rot', 'a row on the disk of @ is corrupted'],
 };
 
 /** Maps each way of cutting all links of a server to its fault kind and description. */

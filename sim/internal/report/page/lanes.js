@@ -5,9 +5,9 @@ import { clamp } from './scale.js';
 
 /** @type {Record<string, string>} */
 export const PHASES = {
-  chaos: 'Clients work while the planned faults strike.',
+  chaos: 'Clients work while faults are injected.',
   liveness: 'A minority may stay broken. The others must make progress.',
-  convergence: 'All faults have healed. The servers must become equal.',
+  convergence: 'All faults have healed. The replicas must become identical.',
   epilogue: 'Scenarios follow, such as a restore or timed failovers.',
 };
 
@@ -104,7 +104,8 @@ export function badge(c, x, y, number, className = '') {
 export function drawAxis(c) {
   for (const phase of c.run.phases.filter((p) => overlaps(p, c.scale))) {
     c.targets.set(bar(c, phase, 13, 24, 'phase', PHASES[phase.name]), { range: phase });
-    caption(c, phase, 13, [`${phase.name} · ${PHASES[phase.name]}`, phase.name]);
+    const name = phase.name === 'epilogue' ? 'final phase' : phase.name;
+    caption(c, phase, 13, [`${name} · ${PHASES[phase.name]}`, name]);
   }
   for (const t of c.scale.ticks) {
     const x = c.scale.x(t);

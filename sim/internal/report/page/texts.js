@@ -59,7 +59,7 @@ function showHeader(run) {
   const totals = `Faults: ${run.struck}. Chat messages: ${messages}.`;
   let [head, ...lines] = title ? [title, ...text] : [run.head, totals, run.note];
   if (changed) lines = [`${text[0]} ${totals}`];
-  if (!run.passed) [head, lines] = [run.head, [`This must hold: ${run.want}.`, ...run.got]];
+  if (!run.passed) [head, lines] = [run.head, [`Violated rule: ${run.want}.`, ...run.got]];
   if (isWin(run)) lines = []; // the challenge describes the loss
   const [verdict, colour] = badgeOf(run);
   document.title = `${verdict} · ${run.world} · Parley simulator`;

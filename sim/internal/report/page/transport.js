@@ -27,7 +27,7 @@ let areBugsBuilt = false;
  * @returns {Promise<string>} the run's data as JSON
  */
 export async function requestRun({ plan, build, edit }, showProgress) {
-  showProgress('Running the world…');
+  showProgress('Running the simulation…');
   const { challenges, simulator } = await playManifest;
   const challenge = challenges.find((c) => c.name === build);
   if (build && !challenge) throw new Error(`there is no challenge ${JSON.stringify(build.slice(0, 40))}`);

@@ -16,7 +16,7 @@ import { showTexts } from './texts.js';
 const MODES = ['timeline', 'call', 'packets'];
 const SHORTEST_RANGE = 1e8; // nanoseconds; zooming in further switches to the packet view
 const EVENT_WIDTH = 28; // pixels, before zooming
-const HELP = 'Press Play, or choose a moment in the picture.';
+const HELP = 'Press Play, or choose a moment in the timeline.';
 
 /**
  * Compares calls across runs, allowing for an edit to shift times by a few nanoseconds.
