@@ -35,7 +35,7 @@ var documentedPlans = map[string][]func(*testing.T, *Case){
 		}
 	}},
 	"docs/load.md": {func(t *testing.T, c *Case) {
-		if s := c.Result.Stats; s.Faults[Crash] != 1 || s.Elections < 2 || s.Acknowledged == 0 {
+		if s := c.Result.Stats; s.Faults[Crash] != 1 || s.Elections == 0 || s.Acknowledged == 0 { // excludes set-up
 			t.Errorf("no failover under load: %v", c.Result.String())
 		}
 	}},

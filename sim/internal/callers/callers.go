@@ -12,6 +12,9 @@ import (
 // maxFrames limits how much of the stack is inspected.
 const maxFrames = 100
 
+// forwarders are the names of the functions that report a failure on behalf of a rule.
+var forwarders = []string{"fail", "Fail", "failUnderLoad", "Broken", "require", "must", "mismatch", "feedMismatch"}
+
 // PanicStack returns the stack of the current panic, innermost call first, with lines such as
 // "core/raft/follow.go:12 raft.(*Machine).appended". It must be called by a deferred function.
 func PanicStack() (lines []string) {
@@ -39,7 +42,7 @@ func PanicStack() (lines []string) {
 func Rule() string {
 	for _, f := range frames() {
 		name := strings.TrimSuffix(f.Function[strings.LastIndex(f.Function, ".")+1:], "-fm")
-		if !slices.Contains([]string{"fail", "Fail", "failUnderLoad", "Broken", "require", "must"}, name) {
+		if !slices.Contains(forwarders, name) {
 			return position(f)
 		}
 	}

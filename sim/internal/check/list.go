@@ -104,7 +104,7 @@ func Demand(name string) string {
 	case "recovery":
 		return "a server can recover everything that it saved"
 	case "crash":
-		return "the invariants that the product's code asserts always hold"
+		return "no code panics"
 	case "budget":
 		return "a run finishes within its event budget"
 	}
