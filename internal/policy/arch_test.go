@@ -335,8 +335,10 @@ var rooms = []room{
 	// Each package of the server program imports only those that stand above it here.
 	{name: "cmd/parleyd/internal/servertest", ours: "cmd/internal/bucket",
 		modules: "github.com/johannesboyne/gofakes3"},
+	{name: "cmd/parleyd/internal/wording", ours: "cmd/internal/overview cmd/internal/plaintext",
+		tests: "cmd/internal/plaintext/plaintexttest core/chat realnet google.golang.org/grpc"},
 	{name: "cmd/parleyd/internal/cli", ours: "cmd/internal/exitcode cmd/internal/shell cmd/internal/textio " +
-		"core/chat core/raft core/replica realnet realnet/sqlite realnet/wire",
+		inParleyd("wording") + "core/chat core/raft core/replica realnet realnet/sqlite realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
 	{name: "cmd/parleyd/internal/health", ours: "core/chat core/raft core/replica internal/latency realnet/wire", tests: rapid},
 	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli health") + "internal/adminsocket internal/exposure " +
@@ -346,7 +348,7 @@ var rooms = []room{
 		"internal/openid realnet realnet/web realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/adminsocket internal/mailconfig " +
-		"cmd/internal/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
+		"internal/settingtext cmd/internal/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
 		"internal/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/storage", ours: inParleyd("cli status setup") + "internal/adminsocket " +

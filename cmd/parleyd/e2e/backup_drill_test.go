@@ -36,7 +36,7 @@ func TestDrillDoesNotDeleteLiveBackups(t *testing.T) {
 	o.sees("backup restore "+file+" --name n1 --peers n1="+s.Addresses[drill], cli.ExitOK, "")
 	o.sees(deletion, cli.ExitNobody, "nothing was deleted")
 	serve(drill)
-	o.sees(deletion, cli.ExitNo, "never delete them in a drill")
+	o.sees(deletion, cli.ExitNo, "never delete them during a test restore")
 	o.sees("backup delete --before-restore", cli.ExitOK, live)
 	s.Kill(0)
 	o.sees("confirm-restore --yes", cli.ExitOK, "confirmed")

@@ -181,7 +181,7 @@ func TestExport(t *testing.T) {
 	file, _ := s.export()
 	zipHas(t, file, "public words", "public bytes", "!regretted", "!private.", "!private ", "!#private",
 		"!private/", "!dms.json")
-	s.o.sees("export "+file, cli.ExitConfig, "never written over")
+	s.o.sees("export "+file, cli.ExitConfig, "never overwritten")
 	s.o.sees("export "+filepath.Join(file, "a.zip"), cli.ExitConfig, "is a file, not a directory")
 	s.o.sees("export - --json", cli.ExitUsage, "give one")
 	s.o.sees("export "+file+".2 --private", cli.ExitOK,

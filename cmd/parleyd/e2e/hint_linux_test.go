@@ -89,9 +89,9 @@ func TestHintsOfOneServerWork(t *testing.T) {
 		code        int
 		hint, gives string
 	}{
-		{"set colour", cli.ExitUsage, "parleyd set .* shows", "max-rooms"},
-		{"user suspend nobody", cli.ExitNo, "parleyd user list .* shows", "NAME"},
-		{"invite revoke 12345678", cli.ExitNo, "parleyd invite list .* shows", "no open invites"},
+		{"set colour", cli.ExitUsage, "parleyd set", "max-rooms"},
+		{"user suspend nobody", cli.ExitNo, "parleyd user list", "NAME"},
+		{"invite revoke 12345678", cli.ExitNo, "parleyd invite list", "no open invites"},
 		{"set registration invite", cli.ExitOK, "parleyd invite", "parley"},
 		{"set send-rate 0", cli.ExitOK, "", ""},
 		{"set daily-bytes 2000000", cli.ExitOK, "parleyd set send-rate", "send-rate is 5"},

@@ -37,14 +37,15 @@ var (
 		`cmd/parleyd/internal/(program/|serve/(dev|init)|cli/(hint|pod|pod_hints)\.go))`)
 	// fitsAnyway matches single texts that no pod prints, or that work there.
 	fitsAnyway = regexp.MustCompile(`^(` + strings.Join([]string{
-		`parleyd init makes a directory; .*`, // serve without --data
-		`%vparleyd join --no-serve.*`,        // for the service
-		`parleyd join --data \S+$`,           // part of a sentence that has a row
-		`chown\|sudo.*`,                      // a pattern
-		`import SOURCE\.\.\.`,                // a line of usage
+		`create a data directory with parleyd init, .*`, // serve without --data
+		`%vparleyd join --no-serve.*`,                   // for the service
+		`parleyd join --data \S+$`,                      // part of a sentence that has a row
+		`chown\|sudo.*`,                                 // a pattern
+		`import SOURCE\.\.\.`,                           // a line of usage
 		`.*parleyd serve --help`,
 		// ServerDir.StartCommand follows
 		`(if they are a majority with this one, |made directory .*\nfrom now on, )?start it( with)?: `,
+		`(Created server .*\nFrom now on, start it|Start the server) with: `,
 	}, "|") + `)`)
 )
 

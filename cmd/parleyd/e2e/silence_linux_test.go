@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"io"
 	"strings"
 	"testing"
 
@@ -21,12 +20,12 @@ func TestRemarksGoOnlyToATerminal(t *testing.T) {
 		c := oneLevelBehind(t)
 		data := " --data " + c.Dir(0)
 		backup := t.TempDir() + "/backup"
-		levelOfBackup := fmt.Sprintf("the backup has feature level %d:", chat.NewestLevel-1)
+		levelOfBackup := fmt.Sprintf("supports feature level %d.", chat.NewestLevel-1)
 		for _, step := range []struct{ line, remark string }{
 			{"backup create " + backup + data, levelOfBackup},
 			{"backup verify " + backup, levelOfBackup},
 			{"status" + data, "All servers are ready"},
-			{"upgrade" + data, "the level has risen from"},
+			{"upgrade" + data, "Upgraded from feature level"},
 			{"upgrade" + data, "nothing was changed"},
 		} {
 			args := strings.Fields(step.line)
@@ -62,7 +61,5 @@ func stderrAtTerminal(t *testing.T, args []string) string {
 	if err := cmd.Run(); err != nil {
 		t.Errorf("%v: %v", args, err)
 	}
-	terminal.Close()
-	told, _ := io.ReadAll(screen) // it ends with an error, because the terminal is closed
-	return string(told)
+	return readScreen(screen, terminal)
 }

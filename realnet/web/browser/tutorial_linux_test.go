@@ -6,6 +6,7 @@ import (
 	"archive/zip"
 	"encoding/pem"
 	"fmt"
+	"io"
 	"net"
 	"net/http/httptest"
 	"os"
@@ -21,6 +22,7 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
+	"parley/internal/proctest"
 	"parley/internal/tier"
 )
 
@@ -208,15 +210,15 @@ func (r *reader) follow(s tutorialStep) error {
 		if strings.Contains(line, "parleyd join") {
 			cmd.Stdin = strings.NewReader(r.lastPrinted(joinToken.String()) + "\n")
 		}
-		out, err := cmd.CombinedOutput()
+		out, err := outputAtTerminal(r.t, cmd)
 		if cmd.ProcessState == nil {
 			return err
 		}
 		exit := fmt.Sprintln(cmd.ProcessState.ExitCode())
-		if exit == s.exit && isShown(string(out), shown) {
+		if exit == s.exit && isShown(out, shown) {
 			r.t.Logf("%s$ %s (%v)\n%s", s.machine, s.command, time.Since(begun).Round(time.Millisecond), out)
-			r.printed += string(out)
-			r.createRecords(string(out))
+			r.printed += out
+			r.createRecords(out)
 			return nil
 		}
 		if !onlyLooks.MatchString(line) || time.Since(begun) > time.Minute {
@@ -224,6 +226,22 @@ func (r *reader) follow(s tutorialStep) error {
 				s.machine, s.command, out, exit, shown, s.exit)
 		}
 	}
+}
+
+// outputAtTerminal runs cmd and returns what it shows at a terminal, without progress lines.
+func outputAtTerminal(t *testing.T, cmd *exec.Cmd) (string, error) {
+	screen, terminal := proctest.OpenPTY(t)
+	defer screen.Close()
+	cmd.Stdout = terminal
+	cmd.Stderr = terminal
+	cmd.Env = append(cmd.Env, "TERM=dumb")
+	err := cmd.Start()
+	terminal.Close()
+	if err != nil {
+		return "", err
+	}
+	out, _ := io.ReadAll(screen) // fails when the command closes the terminal
+	return strings.ReplaceAll(string(out), "\r\n", "\n"), cmd.Wait()
 }
 
 // startService does what systemd does with the package's unit.

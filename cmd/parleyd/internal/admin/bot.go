@@ -112,10 +112,10 @@ func (f *botFlags) submit(ctx context.Context, cmd chat.Command, name, token, do
 			Token string   `json:"token,omitempty"`
 		}{1, name, did.UID, token})
 	case token == "":
-		_, err = fmt.Fprintln(f.io.Out, done)
+		_, err = cli.Println(f.io.Out, done)
 		return err
 	}
-	fmt.Fprintln(f.io.Err, "parleyd:", overview.TokenNote(name))
+	fmt.Fprintln(f.io.Err, "parleyd:", cli.Reword(f.io.Err, overview.TokenNote(name)))
 	_, err = fmt.Fprintln(f.io.Out, token)
 	return err
 }
@@ -128,12 +128,12 @@ func explainBotError(err error, code chat.Code, name string) error {
 		)
 	case chat.NameTaken:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("the name %s is taken", name),
-			"choose another one; if it is this bot's, parleyd bot token "+name+" makes a new token")
+			"choose another name. To replace an existing bot's token, run parleyd bot token "+name)
 	case chat.NoSuchUser:
-		return cli.Fail(cli.ExitNo, errors.New("no bot has that name"), "parleyd bot list shows the bots")
+		return cli.Fail(cli.ExitNo, errors.New("no bot has that name"), "to see all bots, run parleyd bot list")
 	case chat.NotBot:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s is a person, and has no token", name),
-			"parleyd bot list shows the bots")
+			"to see all bots, run parleyd bot list")
 	}
 	return err
 }

@@ -81,7 +81,7 @@ func (f *roomFlags) delete(ctx context.Context, io cli.Stdio, name string) error
 		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "room": p.Name, "id": p.Room,
 			"erased": overview.PreviewOf(p)})
 	}
-	_, err = fmt.Fprintf(io.Out, "%s is deleted, with %s\n", p.Name, overview.Erased(p))
+	_, err = cli.Printf(io.Out, "%s is deleted, with %s\n", p.Name, overview.Erased(p))
 	return err
 }
 
@@ -92,7 +92,7 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 	if cli.RefusalOf(err) == chat.NoSuchUser {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("no %saccount has had the name %.40q, or it is erased already",
 			cli.Either(f.deleted, "deleted ", ""), name),
-			"parleyd user list shows the accounts that are not deleted"+cli.Either(f.deleted, "",
+			"to see the current accounts, run parleyd user list"+cli.Either(f.deleted, "",
 				"; --deleted means an earlier account of that name"))
 	} else if err != nil {
 		return err
@@ -126,7 +126,7 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 // (given). It returns an error if the name doesn't match.
 func confirmName(ctx context.Context, io cli.Stdio, warning, name, given string, isName func(string) bool) error {
 	fmt.Fprintln(io.Err, warning)
-	remedy := "--confirm " + shell.Word(name) + " does it without a question"
+	remedy := "--confirm " + shell.Word(name) + " skips the prompt"
 	switch _, typed := cli.TerminalOf(io); {
 	case given != "" && isName(given):
 		return nil
@@ -155,7 +155,7 @@ func previewErasure(ctx context.Context, data string, q replica.PreviewErasure) 
 	return p, err
 }
 
-const listRoomsRemedy = "parleyd room list shows all rooms"
+const listRoomsRemedy = "to see all rooms, run parleyd room list"
 
 // previewRoom is previewErasure for a room name that the operator typed. If the argument includes an ID, the cluster
 // ignores the name, so this function checks that both match to catch a mistyped ID.
@@ -195,7 +195,7 @@ func submitErasure(ctx context.Context, data, record string, cmd chat.Command) (
 }
 
 func printPurgeNote(io cli.Stdio, data string) {
-	fmt.Fprintf(io.Err,
+	cli.Printf(io.Err,
 		"the servers remove the bytes within ten minutes; backups keep them until they are pruned. To see how far that is: %s\n",
 		cli.DirOf(data).Command("parleyd status"))
 }

@@ -18,7 +18,7 @@ func addHoldFlag(cmd *cobra.Command, io cli.Stdio, data *string) {
 		if !*hold {
 			if cli.OnScreen(io) && status.AskOwn(cmd.Context(), *data).GetLevel() >= uint32(chat.Safeguards) {
 				fmt.Fprintln(cli.Remarks(io),
-					"parleyd: scheduled messages are not held. If someone else had access, run:",
+					"If the account was compromised, also hold its scheduled messages:",
 					cli.DirOf(*data).Command("parleyd user logout "+args[0]+" --"+overview.HoldFlag))
 			}
 			return nil

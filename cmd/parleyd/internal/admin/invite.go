@@ -78,7 +78,7 @@ func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
 			"start it with this version: "+cli.DirOf(f.data).StartCommand())
 	}
 	if !keys.Required {
-		fmt.Fprintln(io.Err,
+		cli.Println(io.Err,
 			"parleyd: not all servers have a key yet. People who join with this cannot use those of an older version")
 	}
 	if !f.noCode {
@@ -129,7 +129,7 @@ func newInviteList(io cli.Stdio) *cobra.Command {
 				return err
 			}
 			if len(open) == 0 && !asJSON {
-				fmt.Fprintln(io.Err, "parleyd: no open invites")
+				cli.Println(io.Err, "parleyd: no open invites")
 			}
 			return printInvites(io, open, asJSON, "invites", "")
 		},
@@ -183,7 +183,7 @@ func revokeInvite(ctx context.Context, data, name string) ([]chat.OpenInvite, er
 	}
 	meant, err := invites.Find(open, name)
 	if err != nil {
-		return nil, cli.Fail(cli.ExitNo, err, "parleyd invite list shows the open ones")
+		return nil, cli.Fail(cli.ExitNo, err, "to see the active invites, run parleyd invite list")
 	}
 	for _, v := range meant {
 		if err := cli.Operate(ctx, data, chat.RevokeInvite{Hash: v.Hash}); err != nil {

@@ -46,7 +46,7 @@ copy of every attachment.`,
 			advice := dnsAdvice(data, args)
 			left, err := removeMembers(cmd.Context(), io, data, args)
 			if err == nil {
-				fmt.Fprintf(io.Out, "removed %s: %s from now on\n",
+				cli.Printf(io.Out, "removed %s: %s from now on\n",
 					strings.Join(args, ", "), status.QuorumText(len(left.Voters)))
 				status.AdviseOdd(io.Out, len(left.Voters))
 				fmt.Fprint(io.Out, advice)
@@ -70,7 +70,7 @@ func LeadCommand(io cli.Stdio) *cobra.Command {
 			}
 			_, err := changeMembers(cmd.Context(), data, replica.Lead, args)
 			if err == nil {
-				fmt.Fprintln(io.Out, args[0], "leads")
+				cli.Printf(io.Out, "%s leads\n", args[0])
 			}
 			return err
 		},
@@ -138,11 +138,11 @@ func requestMemberChange(ctx context.Context, data string, call func(context.Con
 	var refused *realnet.ChangeRefused
 	switch err := cli.AskServer(ctx, data, call); {
 	case errors.As(err, &refused) && strings.Contains(refused.Error(), "disks are full"):
-		return cli.Fail(cli.ExitNo, errors.New(refused.Why), "parleyd status names them, and the ways to make room")
+		return cli.Fail(cli.ExitNo, errors.New(refused.Why), "to see which disks are full and how to free space, run parleyd status")
 	case errors.As(err, &refused):
 		return refused
 	case errors.Is(err, realnet.ErrUndecided) && errors.As(err, new(*cli.FullDisksError)):
-		return cli.Fail(cli.ExitNobody, err, "parleyd status names the ways to make room")
+		return cli.Fail(cli.ExitNobody, err, "to see how to free space, run parleyd status")
 	case errors.Is(err, realnet.ErrUndecided):
 		return cli.Fail(cli.ExitNobody, err, cli.UndecidedRemedy(ctx, data))
 	default:
@@ -192,7 +192,7 @@ changes, it is locked out immediately, so upgrade it first.`,
 					setup.TellToken(io, cli.DirOf(data), "the new machine", token)
 				}
 				if err == nil && setup.OnlyLoopback(token) {
-					fmt.Fprintln(io.Err, "only this machine can reach the addresses in it: "+setup.LoopbackRemedy)
+					cli.Println(io.Err, "only this machine can reach the addresses in it: "+setup.LoopbackRemedy)
 				}
 				return err
 			})

@@ -48,7 +48,7 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	}
 	if len(before.Hooks) > 0 && cmd.To == "" && !cmd.EndHooks {
 		return cli.Fail(cli.ExitUsage, fmt.Errorf("%s has webhooks: nothing was changed", cmd.Name),
-			"add --to NAME to hand them over, or --end-hooks")
+			"pass --to NAME to transfer them, or --end-hooks to delete them")
 	}
 	if err := confirmYes(ctx, f.io, f.offboardOptions.Yes, "offboarding", "Offboarding"); err != nil {
 		return err
@@ -145,7 +145,7 @@ func (f *userFlags) checkHandover(ctx context.Context, cmd chat.Offboard) error 
 func badHandover(name string) error {
 	return cli.Fail(cli.ExitNo,
 		fmt.Errorf("%.40q cannot take over: that needs another member or administrator, who is not suspended and not a bot", name),
-		"parleyd user list shows the accounts")
+		"to see all accounts, run parleyd user list")
 }
 
 func (f *userFlags) readBelongings(ctx context.Context, name string) (*chat.Belongings, error) {
@@ -192,7 +192,7 @@ func (f *userFlags) commandHint(words string) string {
 
 func (f *userFlags) printNotes(lines []string) {
 	for _, line := range lines {
-		fmt.Fprintln(f.io.Err, "parleyd:", line)
+		fmt.Fprintln(f.io.Err, "parleyd:", cli.Reword(f.io.Err, line))
 	}
 }
 
@@ -203,7 +203,7 @@ func confirmYes(ctx context.Context, io cli.Stdio, yes bool, inError, inPrompt s
 		return nil
 	}
 	if _, typed := cli.TerminalOf(io); !typed {
-		return cli.Fail(cli.ExitUsage, errors.New(inError+" is hard to undo"), "add --yes to do it")
+		return cli.Fail(cli.ExitUsage, errors.New(inError+" is hard to undo"), "add --yes to confirm")
 	}
 	return askForYes(ctx, io, inPrompt+" is hard to undo.")
 }

@@ -187,7 +187,7 @@ func (f *retentionFlags) confirm(ctx context.Context, io cli.Stdio, warning stri
 	if _, typed := cli.TerminalOf(io); !typed {
 		return cli.Fail(cli.ExitUsage,
 			errors.New("nothing was changed: this needs a confirmation, and there is no terminal to ask at"),
-			"add --yes to do it")
+			"add --yes to confirm")
 	}
 	answer, err := cli.PromptLine(ctx, io, "Type yes to go on: ", false)
 	if err == nil && !strings.EqualFold(strings.TrimSpace(answer), "yes") {

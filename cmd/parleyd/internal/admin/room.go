@@ -78,7 +78,7 @@ func (f *roomFlags) clean(ctx context.Context, io cli.Stdio, cmd chat.CleanRooms
 		case err != nil:
 			return err
 		case did.Seq+did.Discarded == 0:
-			_, err = fmt.Fprintf(io.Out, "rooms archived: %d, memberships ended: %d\n", rooms, memberships)
+			_, err = cli.Printf(io.Out, "rooms archived: %d, memberships ended: %d\n", rooms, memberships)
 			if did.Queued > 0 {
 				fmt.Fprintln(io.Err, "parleyd:", overview.SparedNote(did.Queued))
 			}

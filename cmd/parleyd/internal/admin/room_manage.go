@@ -102,7 +102,7 @@ func (f *roomFlags) manage(ctx context.Context, io cli.Stdio, name, owner string
 	// Archiving a room during its import would succeed, but finishing the import would undo it.
 	if room.Importing {
 		return cli.Fail(cli.ExitNo, errors.New(whyInactive(room)),
-			"give this command again when the import has finished")
+			"try again when the import has finished")
 	}
 	if err == nil && owner == "" && len(room.Owners) == 0 && !room.Archived {
 		err = f.confirm(ctx, io)
@@ -117,7 +117,7 @@ func (f *roomFlags) manage(ctx context.Context, io cli.Stdio, name, owner string
 	switch did, err := cli.OperateFor(ctx, f.data, cmd); {
 	case did.Code == chat.NotAllowed:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s has an owner, and only owners manage it", room.Name),
-			"parleyd room list shows who that is")
+			"to see the owners, run parleyd room list")
 	case did.Code == chat.NotMember:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s is not a member of %s", owner, room.Name),
 			"choose a member, or have a member invite "+owner)

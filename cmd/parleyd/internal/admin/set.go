@@ -16,6 +16,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
+	"parley/internal/settingtext"
 	lin "parley/linearizability"
 )
 
@@ -105,16 +106,16 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 	}
 	fmt.Fprintf(io.Out, "%s is %s\n", set.Name, f.effectiveValue(ctx, set))
 	if set == (chat.Set{Name: "push", Value: setup.Off}) {
-		fmt.Fprintln(io.Err, "only open pages notify now. Subscriptions are kept, and work again once push is on")
+		cli.Println(io.Err, "only open pages notify now. Subscriptions are kept, and work again once push is on")
 	}
 	switch set.Value {
 	case "exclusive":
-		fmt.Fprintln(io.Err, "people who were logged in on several devices log in again on one")
+		cli.Println(io.Err, "people who were logged in on several devices log in again on one")
 	case "invite":
-		fmt.Fprintf(io.Err, "new people need an invite: %s\n", cli.DirOf(f.data).Command("parleyd invite"))
+		cli.Printf(io.Err, "new people need an invite: %s\n", cli.DirOf(f.data).Command("parleyd invite"))
 	}
 	if strings.HasPrefix(set.Name, "backup-") && set.Name != backupcrypt.Setting {
-		fmt.Fprintf(io.Err, "a server's own flags win; this shows its schedule and its folder: %s\n",
+		cli.Printf(io.Err, "a server's own flags win; this shows its schedule and its folder: %s\n",
 			cli.DirOf(f.data).Command("parleyd backup schedule"))
 	}
 	f.warnIfLimitInactive(ctx, io, set)
@@ -123,10 +124,10 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 
 func (f *setFlags) printEncryptionNote(io cli.Stdio, keys string) {
 	if keys == setup.Off {
-		fmt.Fprintln(io.Err, "new backups are not encrypted. Keep the secret key as long as an encrypted one is left")
+		cli.Println(io.Err, "new backups are not encrypted. Keep the secret key as long as an encrypted one is left")
 		return
 	}
-	fmt.Fprintf(io.Err,
+	cli.Printf(io.Err,
 		"%s\neach server with a schedule makes an encrypted backup now. Earlier backups stay as they are, and need their own keys\n"+
 			"this names the unencrypted ones: %s\n", backupcrypt.LostKeyWarning,
 		cli.DirOf(f.data).Command("parleyd status"))
@@ -151,13 +152,13 @@ func (f *setFlags) warnIfLimitInactive(ctx context.Context, io cli.Stdio, set ch
 	}
 	list, _ := cli.ReadSettings(ctx, f.data)
 	if slices.ContainsFunc(list, func(s chat.Setting) bool { return s.Name == "send-rate" && s.Value == "0" }) {
-		fmt.Fprintf(io.Err, "this limit is off while send-rate is 0; to put it in force: %s\n",
+		cli.Printf(io.Err, "this limit is off while send-rate is 0; to put it in force: %s\n",
 			cli.DirOf(f.data).Command("parleyd set send-rate 5"))
 	}
 }
 
 func (f *setFlags) usageError(err error) error {
-	return cli.Fail(cli.ExitUsage, err, "parleyd set shows all settings")
+	return cli.Fail(cli.ExitUsage, err, "to list all settings, run parleyd set")
 }
 
 // show prints the named setting, or all settings if named is empty.
@@ -181,6 +182,9 @@ func (f *setFlags) show(ctx context.Context, io cli.Stdio, named []string) error
 	t := tabwriter.NewWriter(io.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NAME\tVALUE\tALLOWED\tMEANING")
 	for _, s := range list {
+		if cli.OnScreen(io) {
+			s.Meaning = settingtext.Meaning(s.Name, s.Meaning)
+		}
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", s.Name, s.Value, s.Allowed, s.Meaning)
 	}
 	return t.Flush()

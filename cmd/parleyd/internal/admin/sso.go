@@ -112,7 +112,7 @@ func (f *ssoFlags) show(ctx context.Context) error {
 			"everybody": p.Everybody, "groups_claim": claim,
 			"scopes": append([]string{}, o.Scopes...), "refresh_every_ms": time.Duration(p.RefreshNs()).Milliseconds()})
 	case p.Issuer == "":
-		_, err = fmt.Fprintln(f.io.Out, ssoIsOff)
+		_, err = cli.Println(f.io.Out, ssoIsOff)
 	default:
 		_, err = fmt.Fprintf(f.io.Out,
 			"issuer:        %s\nclient ID:     %s\nredirect URI:  %s\nlogout URI:    %s\nadmits:        %s\nchecked every: %v\n",

@@ -267,7 +267,7 @@ func (f *ssoSetFlags) applyFlags(ctx context.Context, old chat.Provider, secret 
 		if o.Page, err = findWebURL(ctx, f.data, home); err != nil {
 			return p, cli.Fail(cli.ExitConfig,
 				errors.New("the provider needs a page to return to, and no server names one"),
-				"parleyd domain set NAME makes one. Or add --url https://NAME")
+				"set up HTTPS with parleyd domain set NAME, or pass --url https://NAME")
 		}
 	}
 	p.Options = o.String()

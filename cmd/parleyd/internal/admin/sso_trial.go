@@ -36,7 +36,7 @@ func (f *ssoFlags) test(ctx context.Context, removal bool) error {
 	if err != nil {
 		return err
 	} else if p.Issuer == "" {
-		return cli.Fail(cli.ExitNo, errors.New(ssoIsOff), "parleyd sso set --help says how to turn it on")
+		return cli.Fail(cli.ExitNo, errors.New(ssoIsOff), "to turn it on, see parleyd sso set --help")
 	}
 	proof := openid.NewProof()
 	state := trialPrefix + rand.Text()

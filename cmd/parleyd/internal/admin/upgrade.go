@@ -81,7 +81,7 @@ func upgrade(ctx context.Context, io cli.Stdio, data string, ask bool) error {
 // confirmUpgradeWithout warns that the servers in missed didn't respond. It asks for confirmation only if ask is set,
 // because existing scripts expect no prompt, even at a terminal.
 func confirmUpgradeWithout(ctx context.Context, io cli.Stdio, missed string, ask bool) error {
-	fmt.Fprintf(io.Err, "warning: no answer from %s. After the upgrade, a server that returns with an older version "+
+	cli.Printf(io.Err, "warning: no answer from %s. After the upgrade, a server that returns with an older version "+
 		"is locked out until it runs the new one\n", missed)
 	if !ask {
 		return nil
@@ -95,11 +95,11 @@ func confirmUpgradeWithout(ctx context.Context, io cli.Stdio, missed string, ask
 
 // reportUpgrade prints the result of an upgrade. before is the previous feature level, or 0 if it is unknown.
 func reportUpgrade(io cli.Stdio, before, level uint32) {
-	fmt.Fprintf(io.Out, "feature level %d is in force\n", level)
+	cli.Printf(io.Out, "feature level %d is in force\n", level)
 	if before >= level {
-		fmt.Fprintln(cli.Remarks(io), "nothing was changed: that level was in force already")
+		cli.Println(cli.Remarks(io), "nothing was changed: that level was in force already")
 	} else if before != 0 {
-		fmt.Fprintf(cli.Remarks(io),
+		cli.Printf(cli.Remarks(io),
 			"the level has risen from %d to %d: no server can go back to a version without it\n",
 			before, level)
 	}

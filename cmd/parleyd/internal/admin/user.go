@@ -153,7 +153,7 @@ func example(parent string, cmd *cobra.Command, args string) string {
 // printState prints an account's new state if err is nil, and otherwise returns err.
 func (f *userFlags) printState(err error, name, state string) error {
 	if err == nil {
-		_, err = fmt.Fprintln(f.io.Out, name, state)
+		_, err = fmt.Fprintln(f.io.Out, name, cli.Reword(f.io.Out, state))
 	}
 	return err
 }
@@ -251,7 +251,7 @@ func (f *userFlags) role(ctx context.Context, args []string) error {
 	}
 	err := f.applyChange(ctx, set, departure.Demotion, args[0], "has the role "+args[1])
 	if err == nil && set.Guest {
-		fmt.Fprintln(f.io.Err, "parleyd:", overview.GuestNote(args[0]))
+		fmt.Fprintln(f.io.Err, "parleyd:", cli.Reword(f.io.Err, overview.GuestNote(args[0])))
 	}
 	return err
 }
@@ -320,7 +320,7 @@ func (f *userFlags) delete(ctx context.Context, args []string) error {
 func confirmDeletion(ctx context.Context, io cli.Stdio, name string) error {
 	if _, typed := cli.TerminalOf(io); !typed {
 		return cli.Fail(cli.ExitUsage, errors.New("deleting an account cannot be undone"),
-			"add --yes to do it; parleyd user suspend NAME can be undone")
+			"add --yes to confirm. For a reversible alternative, use parleyd user suspend NAME")
 	}
 	answer, err := cli.PromptLine(ctx, io, "This cannot be undone. Type the name to delete "+name+": ", false)
 	if err == nil && !strings.EqualFold(strings.TrimSpace(answer), name) {

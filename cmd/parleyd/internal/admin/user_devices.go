@@ -31,7 +31,7 @@ func (f *userFlags) devices(ctx context.Context, args []string) error {
 		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "name": list.Name, "devices": shown})
 	}
 	if len(shown) == 0 {
-		fmt.Fprintf(f.io.Err, "parleyd: %s is logged in nowhere\n", list.Name)
+		cli.Printf(f.io.Err, "parleyd: %s is logged in nowhere\n", list.Name)
 	}
 	for _, d := range shown {
 		if _, err := fmt.Fprintln(f.io.Out, d); err != nil {
@@ -64,7 +64,7 @@ func (f *userFlags) logout(ctx context.Context, args []string) error {
 	case f.json:
 		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "name": list.Name, "ended": did.Discarded})
 	}
-	_, err = fmt.Fprintln(f.io.Out, overview.Ended(did.Discarded))
+	_, err = cli.Println(f.io.Out, overview.Ended(did.Discarded))
 	return err
 }
 

@@ -68,7 +68,7 @@ func (f *userFlags) printLink(name, link string, life realnet.Lifetime, note str
 		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "name": name, "link": link,
 			"expires_in_ms": time.Duration(life).Milliseconds()})
 	}
-	fmt.Fprintln(f.io.Err, "parleyd:", note)
+	fmt.Fprintln(f.io.Err, "parleyd:", cli.Reword(f.io.Err, note))
 	_, err := fmt.Fprintln(f.io.Out, link)
 	return err
 }

@@ -60,9 +60,9 @@ func Report(err error, w io.Writer) int {
 		hint = exit.Hint
 	case strings.HasPrefix(err.Error(), "unknown command"):
 		code = ExitUsage
-		hint = "parleyd help shows all commands"
+		hint = "run parleyd help to list the commands"
 	}
-	if text := err.Error(); text != "" {
+	if text := rewordError(w, err, hint != ""); text != "" {
 		fmt.Fprintf(w, "parleyd: %s\n", text)
 	}
 	if hint != "" {

@@ -25,7 +25,7 @@ func TestReport(t *testing.T) {
 		{Usage("bad %d", 1), ExitUsage, "parleyd: bad 1\n"},
 		{Misconfigured(errors.New("y"), "do z"), ExitConfig, "parleyd: y\nhint: do z\n"},
 		{errors.New(`unknown command "x" for "parleyd"`), ExitUsage,
-			"parleyd: unknown command \"x\" for \"parleyd\"\nhint: parleyd help shows all commands\n"},
+			"parleyd: unknown command \"x\" for \"parleyd\"\nhint: run parleyd help to list the commands\n"},
 	} {
 		var out bytes.Buffer
 		if code := Report(c.err, &out); code != c.code || out.String() != c.text {

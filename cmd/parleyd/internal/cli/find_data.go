@@ -34,7 +34,7 @@ func FindCluster() (string, error) {
 	for _, dir := range dirs[1:] {
 		if clusterOf(dir) != clusterOf(dirs[0]) {
 			return "", &Error{ExitUsage, fmt.Errorf("%s and %s are of different clusters", dirs[0], dir),
-				"say which with --data DIR"}
+				"choose one with --data DIR"}
 		}
 	}
 	return dirs[0], nil
@@ -50,7 +50,7 @@ func FindServer() (string, error) {
 		return dirs[0], nil
 	default:
 		return "", &Error{ExitUsage, fmt.Errorf("there are several servers here: %s", strings.Join(dirs, ", ")),
-			"say which with --data DIR"}
+			"choose one with --data DIR"}
 	}
 }
 

@@ -64,7 +64,7 @@ func ExplainCallError(ctx context.Context, data string, err error) error {
 		return &Error{ExitNo, err,
 			"once all servers run this version: parleyd upgrade. Older versions cannot take part afterwards"}
 	case err != nil:
-		return &Error{ExitNo, err, "parleyd status shows all servers. This command can be given again at any time"}
+		return &Error{ExitNo, err, "it is safe to repeat this command. To check the servers, run parleyd status"}
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ func ExplainRefused(err *realnet.RefusedError) error {
 	switch err.Code {
 	case chat.NoSuchUser:
 		return &Error{ExitNo, explainedRejection{err, "no account has that name"},
-			"the person signs up first; parleyd user list shows all names"}
+			"check the spelling. To see all accounts, run parleyd user list"}
 	case chat.RegistrationClosed:
 		return errors.New("registration is closed: this cluster takes no new accounts, not even by invite")
 	case chat.BadInvite:
@@ -96,16 +96,16 @@ func ExplainRefused(err *realnet.RefusedError) error {
 			realnet.Lifetime(chat.MaxResetLifeNs), realnet.Lifetime(chat.MaxClaimLifeNs))
 	case chat.IsBot:
 		return &Error{ExitNo, explainedRejection{err, "a bot has a token, and no password"},
-			"parleyd bot token NAME gives it a new one"}
+			"to replace its token, run parleyd bot token NAME"}
 	case chat.CompanySignIn:
 		return &Error{ExitNo,
 			explainedRejection{err, "this account signs in with the company's account, and gets no password"},
-			"parleyd user rescue NAME lets the person in once, and parleyd user unlink NAME ends the link"}
+			"create a one-time sign-in link with parleyd user rescue NAME, or disconnect SSO with parleyd user unlink NAME"}
 	case chat.NoProvider:
 		return &Error{ExitNo, explainedRejection{err, "company sign-in is off"},
-			"parleyd sso set --help says how to turn it on"}
+			"to turn it on, see parleyd sso set --help"}
 	case chat.MailOff:
-		return &Error{ExitNo, explainedRejection{err, "email is off"}, "parleyd mail set --help explains how to turn it on"}
+		return &Error{ExitNo, explainedRejection{err, "email is off"}, "to turn it on, see parleyd mail set --help"}
 	case chat.TooManyEmails:
 		return &Error{ExitNo, explainedRejection{err, "too many emails are waiting to be sent"},
 			"check the queue with parleyd status, and try again later"}
@@ -116,7 +116,7 @@ func ExplainRefused(err *realnet.RefusedError) error {
 		return errors.New("this cluster has no passwords: its auth is open")
 	case chat.TooManyInvites:
 		return &Error{ExitNo, fmt.Errorf("the cluster has %d open invites, and takes no more", chat.MaxInvites),
-			"parleyd invite list shows them, and parleyd invite revoke ID ends one"}
+			"list them with parleyd invite list, and revoke one with parleyd invite revoke ID"}
 	}
 	return err
 }

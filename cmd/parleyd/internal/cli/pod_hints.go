@@ -77,7 +77,7 @@ var podHints = []struct{ pattern, instead string }{
 	{`put that file back, or empty the directory`,
 		"in a held pod, parleyd backup cat saves the newest backup. Then  {empty}  deletes all"},
 	{`empty the directories of all, and start them again`, "delete all pods together with their volume claims"},
-	{`check --data\. parleyd init --data DIR makes the first one of a new cluster`,
+	{`check --data(\. parleyd init --data DIR makes the first one of a new cluster|, or create a cluster with parleyd init --data DIR)`,
 		"the pod is held, or waits for a cluster or a token.  {kubectl} logs {pod}  says which"},
 	{`Run the same parleyd init, join or backup restore again`,
 		"Run the same parleyd found join or backup restore again"},

@@ -52,7 +52,7 @@ func PromptLine(ctx context.Context, io Stdio, prompt string, secret bool) (stri
 		read = in.Password
 	}
 	if fd, ok := TerminalOf(io); ok {
-		fmt.Fprint(io.Err, prompt)
+		fmt.Fprint(io.Err, Reword(io.Err, prompt))
 		if secret {
 			state, err := term.GetState(fd)
 			if err != nil {
@@ -97,7 +97,7 @@ func NewPassword(ctx context.Context, io Stdio, name string) (string, error) {
 	}
 	if _, typed := TerminalOf(io); !typed {
 		if strings.TrimSpace(password) != password {
-			fmt.Fprintln(io.Err, "the password begins or ends with a space, which is taken as part of it")
+			Println(io.Err, "the password begins or ends with a space, which is taken as part of it")
 		}
 		return password, nil
 	}

@@ -4,6 +4,7 @@ package program
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -30,7 +31,22 @@ func Run(ctx context.Context, args []string, io cli.Stdio) int {
 	if hint := synonyms.Hint(cmd, "parleyd help"); err != nil && hint != "" {
 		return cli.Report(cli.Fail(cli.ExitUsage, err, hint), io.Err)
 	}
-	return cli.Report(cli.CompleteHints(cmd, err), io.Err)
+	return cli.Report(cli.CompleteHints(cmd, explainMissingData(cmd, err)), io.Err)
+}
+
+// explainMissingData adds a hint to a usage error that asks for --data, if the command searched for a data directory
+// and found none.
+func explainMissingData(cmd *cobra.Command, err error) error {
+	usage, ok := errors.AsType[*cli.Error](err)
+	if !ok || usage.Hint != "" || !strings.Contains(err.Error(), "--data DIR") {
+		return err
+	}
+	hasSearched := cmd.PersistentPreRunE != nil || (cmd.HasParent() && cmd.Parent().PersistentPreRunE != nil)
+	if data := cmd.Flag("data"); !hasSearched || data == nil || data.Value.String() != "" {
+		return err
+	}
+	return cli.Fail(usage.Code, err,
+		"no server was found in ./parley-data or "+cli.ServiceData+". Pass --data DIR or set "+cli.DataVariable)
 }
 
 type commands []func(cli.Stdio) *cobra.Command
@@ -87,7 +103,7 @@ parleyd dev. To set up a real cluster, start with parleyd init.`,
 	root.SetOut(io.Out)
 	root.SetErr(io.Err)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return cli.Fail(cli.ExitUsage, err, cmd.CommandPath()+" --help shows its flags")
+		return cli.Fail(cli.ExitUsage, err, "run "+cmd.CommandPath()+" --help to list its flags")
 	})
 	for _, group := range groups {
 		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title})

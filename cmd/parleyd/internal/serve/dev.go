@@ -45,7 +45,7 @@ not remembered between runs.`,
 			}
 			f.verbose = f.verbose || progress.New(io.Out) == nil
 			line := progress.From(cmd.Context())
-			io := cli.Stdio{In: io.In, Out: line.Above(io.Out), Err: line.Above(io.Err)}
+			io := cli.Stdio{In: io.In, Out: cli.Through(line.Above, io.Out), Err: cli.Through(line.Above, io.Err)}
 			return unhurried(io, missing, func(io cli.Stdio) error { return f.run(cmd, io) })
 		},
 	}
@@ -212,12 +212,12 @@ func (f *devFlags) check(cmd *cobra.Command, members []realnet.Member, settings 
 		}
 		if home.ID != m.ID || home.Address(m.ID) != m.Address || len(home.Members) != len(members) {
 			return cli.Misconfigured(fmt.Errorf("%s was made for %s at %s", f.dir(m), realnet.NodeName(home.ID), home.Address(home.ID)),
-				"give the same --peers as before, or choose another --data")
+				"pass the same --peers as before, or choose another --data")
 		}
 		for _, name := range policyNames {
 			if cmd.Flags().Changed(name) && home.Settings != settings {
 				return cli.Misconfigured(fmt.Errorf("%s was made with other settings than --%s", f.data, name),
-					"leave the flag out, or choose another --data: parleyd set changes the settings of a cluster that runs")
+					"omit the flag or choose another --data. To change a running cluster's settings, use parleyd set")
 			}
 		}
 	}

@@ -98,7 +98,7 @@ func (a *devAddresses) servePage(members []realnet.Member) (devWebProxy, error) 
 		go page.proxy.Serve(l) // runs until close is called
 		page.url = "http://" + l.Addr().String()
 	case isExplicitAddress(a.web):
-		return page, cli.Misconfigured(fmt.Errorf("serve the page: %w", err), "choose another --web, or leave it out")
+		return page, cli.Misconfigured(fmt.Errorf("serve the page: %w", err), "choose another --web address, or omit the flag")
 	}
 	page.startErr = err
 	return page, nil

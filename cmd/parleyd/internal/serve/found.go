@@ -181,7 +181,7 @@ process, which then runs the new server.`,
 			}
 			home, err := joinAt(cmd.Context(), io, token, data, listen, advertise)
 			if err == nil {
-				fmt.Fprintf(io.Err, "joined as %s; parleyd members shows when it votes\n", realnet.NodeName(home.ID))
+				cli.Printf(io.Err, "joined as %s; parleyd members shows when it votes\n", realnet.NodeName(home.ID))
 			}
 			return err
 		},

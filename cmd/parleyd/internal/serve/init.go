@@ -118,7 +118,7 @@ func (f *initFlags) warnOfExposure(io cli.Stdio) {
 func (f *initFlags) foundAlone(ctx context.Context, io cli.Stdio, dir string) error {
 	switch made := f.thenServe && cli.Exists(dir, "node.json"); {
 	case made && !isNewFounder(dir):
-		fmt.Fprintf(io.Err, "%s holds a server already, so no cluster is made and no setting changes\n", dir)
+		cli.Printf(io.Err, "%s holds a server already, so no cluster is made and no setting changes\n", dir)
 		return nil
 	case !made:
 		if err := f.makeFirst(ctx, io, dir); err != nil {
@@ -137,7 +137,7 @@ func isNewFounder(dir string) bool {
 func (f *initFlags) makeFirst(ctx context.Context, io cli.Stdio, dir string) error {
 	address := cmp.Or(f.advertise, f.Listen, realnet.DefaultServers[0])
 	if err := realnet.CheckAdvertised(address); err != nil {
-		return cli.Fail(cli.ExitUsage, err, "--advertise is what others are told, --listen where the server listens")
+		return cli.Fail(cli.ExitUsage, err, "--advertise is the address that others connect to, and --listen is the address that the server binds to")
 	}
 	birth, err := f.policy.birth(f.Cluster, []realnet.Member{{ID: 1, Address: address}})
 	if err != nil {
@@ -152,13 +152,13 @@ func (f *initFlags) makeFirst(ctx context.Context, io cli.Stdio, dir string) err
 	if _, err := realnet.CreateFirst(dir, realnet.Home{Birth: birth, ID: 1, Listen: cmp.Or(f.Listen, address)}); err != nil {
 		return setup.ExplainNotMade(dir, err, initExists)
 	}
-	fmt.Fprintf(io.Err, "made directory %s for server n1 of cluster %s, at %s\n", dir, birth.Name, address)
+	cli.Printf(io.Err, "made directory %s for server n1 of cluster %s, at %s\n", dir, birth.Name, address)
 	if f.advertise+f.Listen == "" {
-		fmt.Fprintln(io.Err, "only this machine can reach it there: for others, give init --advertise HOST:PORT")
+		cli.Println(io.Err, "only this machine can reach it there: for others, give init --advertise HOST:PORT")
 	}
 	setup.WarnOfAddress(ctx, io.Err, address, cmp.Or(f.Listen, address))
 	if !f.thenServe {
-		fmt.Fprintf(io.Err, "run it with:  %s\n", cli.DirOf(dir).StartCommand())
+		cli.Printf(io.Err, "run it with:  %s\n", cli.DirOf(dir).StartCommand())
 	}
 	return nil
 }
@@ -180,12 +180,12 @@ func (f *initFlags) introduce(io cli.Stdio, dir string) error {
 		setup.TellToken(io, cli.DirOf(dir), cli.Either(f.advertise+f.Listen == "", "this machine, twice,", "two more machines"), token)
 		return setup.TellFirstInvite(io, dir, &home.Birth)
 	case !home.Settings.ClosedRegistration:
-		fmt.Fprintf(io.Err, "once the server runs, this prints an invite for the first administrator:  %s\n", cli.DirOf(dir).Command("parleyd invite --admin"))
+		cli.Printf(io.Err, "once the server runs, this prints an invite for the first administrator:  %s\n", cli.DirOf(dir).Command("parleyd invite --admin"))
 	}
 	return setup.WriteToken(io, f.tokenFile, token)
 }
 
-const initExists = "init never touches existing data; choose another --data, or move it away yourself"
+const initExists = "init never overwrites data. Choose another --data, or move the existing directory"
 
 func createHome(dir string, home realnet.Home) error {
 	return setup.ExplainNotMade(dir, realnet.CreateHome(dir, home, nil), initExists)

@@ -55,7 +55,7 @@ By default, the server advertises the address that it uses to reach the cluster,
 			return err
 		}
 		if *tokenFile != "" && cli.Exists(f.data, "node.json") {
-			fmt.Fprintf(io.Err, "%s holds a server already, so no token is read\n", f.data)
+			cli.Printf(io.Err, "%s holds a server already, so no token is read\n", f.data)
 		} else if token, err := joinToken(cmd.Context(), io, append(args, "-")[0], *tokenFile); err != nil {
 			return err
 		} else if err := join(cmd.Context(), io, token, f.data, listen, f.advertise); err != nil {
@@ -81,7 +81,7 @@ func joinToken(ctx context.Context, io cli.Stdio, argument, file string) (token 
 		return token, err
 	}
 	if token, err = realnet.ParseJoinToken(text); err != nil {
-		return token, cli.Fail(cli.ExitUsage, err, "parleyd invite server prints one, on any server of the cluster")
+		return token, cli.Fail(cli.ExitUsage, err, "to get a token, run parleyd invite server on any server of the cluster")
 	}
 	return token, nil
 }
@@ -93,7 +93,7 @@ const (
 
 func join(ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, listen, advertise string) error {
 	if home, err := realnet.LoadHome(data); err == nil && home.JoinedWith(token) {
-		fmt.Fprintf(io.Err, "%s has joined already\n", data)
+		cli.Printf(io.Err, "%s has joined already\n", data)
 		return nil
 	}
 	address, err := joinAddress(ctx, token, listen, advertise) // validate the address before consuming the token
@@ -104,7 +104,7 @@ func join(ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, list
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(io.Err, "made directory %s for server %s of cluster %s, at %s\nfrom now on, start it with:  %s\n",
+	cli.Printf(io.Err, "made directory %s for server %s of cluster %s, at %s\nfrom now on, start it with:  %s\n",
 		data, realnet.NodeName(home.ID), home.Name, address, cli.DirOf(data).StartCommand())
 	setup.TellRecordsOfNewServer(ctx, io.Err, data, realnet.Member{ID: home.ID, Address: address}, token.Servers)
 	return nil
@@ -121,7 +121,7 @@ func joinAt(
 	}
 	home, err := try(joinTimeout)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		fmt.Fprintf(io.Err, "no answer from %s within %v: trying for %v more\n",
+		cli.Printf(io.Err, "no answer from %s within %v: trying for %v more\n",
 			strings.Join(token.Servers, ", "), joinTimeout, joinRetryTimeout)
 		home, err = try(joinRetryTimeout)
 	}
@@ -164,7 +164,7 @@ func joinAddress(ctx context.Context, token realnet.JoinToken, listen, advertise
 	namesNoHost := listen == "" || (listenPort != "" && (listenHost == "" || net.ParseIP(listenHost).IsUnspecified()))
 	if advertise == "" && namesNoHost {
 		if unknown != nil {
-			return "", cli.Misconfigured(fmt.Errorf("%w: %w", errNoRoute, unknown), "say it with --advertise HOST:PORT")
+			return "", cli.Misconfigured(fmt.Errorf("%w: %w", errNoRoute, unknown), "specify it with --advertise HOST:PORT")
 		}
 		address = net.JoinHostPort(local, cmp.Or(listenPort, defaultPort(ctx, local, token.Servers)))
 	}

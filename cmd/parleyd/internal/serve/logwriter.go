@@ -57,6 +57,9 @@ func (l *logWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
+// Destination implements cli.Relay.
+func (l *logWriter) Destination() io.Writer { return l.w }
+
 func (l *logWriter) run() {
 	defer close(l.done)
 	failed := 0 // consecutive lines that could not be written

@@ -2,7 +2,6 @@ package serve
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -137,8 +136,8 @@ func (p *policyFlags) tellTeam(w io.Writer, dir string) {
 			list = append(list, s.Name+" "+s.Value)
 		}
 	}
-	fmt.Fprintf(w, "settings for a team: %s; parleyd set changes them\n", strings.Join(list, ", "))
+	cli.Printf(w, "settings for a team: %s; parleyd set changes them\n", strings.Join(list, ", "))
 	if plan, _ := storage.LastKnownPlan(dir, nil); plan.Dir != "" {
-		fmt.Fprintf(w, "this server's backups go to %s; serve takes another folder with --backups DIR, best on another disk\n", plan.Dir)
+		cli.Printf(w, "this server's backups go to %s; serve takes another folder with --backups DIR, best on another disk\n", plan.Dir)
 	}
 }

@@ -93,7 +93,7 @@ only to the current run.`,
 				f.password = -1 // see ServerConfig.Password
 			}
 			f.progress = progress.From(cmd.Context())
-			io := cli.Stdio{In: io.In, Out: f.progress.Above(io.Out), Err: f.progress.Above(io.Err)}
+			io := cli.Stdio{In: io.In, Out: cli.Through(f.progress.Above, io.Out), Err: cli.Through(f.progress.Above, io.Err)}
 			return unhurried(io, f.missing, func(io cli.Stdio) error { return cli.CompleteHints(cmd, f.run(cmd.Context(), io)) })
 		},
 	}
@@ -293,7 +293,7 @@ func noDirectoryRemedy() string {
 	if dir, _ := cli.FindServer(); dir != "" {
 		return "there is a server here: " + cli.DirOf(dir).StartCommand()
 	}
-	return "parleyd init makes a directory; parleyd dev runs three servers at once"
+	return "create a data directory with parleyd init, or try a local cluster with parleyd dev"
 }
 
 // live is one life of the server. When a disk does not answer, or something has run out, there is another.

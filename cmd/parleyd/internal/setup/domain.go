@@ -112,13 +112,13 @@ func (f *DomainFlags) AfterCreating(
 }
 
 func printCANotice(w io.Writer, domain, directory string) {
-	fmt.Fprintf(w, "the page is https://%s. The servers order its certificates at %s, under that CA's terms\n",
+	cli.Printf(w, "the page is https://%s. The servers order its certificates at %s, under that CA's terms\n",
 		domain, directory)
 }
 
 // printDNSRecords prints the DNS records that the given servers need.
 func printDNSRecords(w io.Writer, domain string, servers []realnet.Member) {
-	fmt.Fprintln(w, "create these DNS records, and open port 443:")
+	cli.Println(w, "create these DNS records, and open port 443:")
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	private := false
 	for _, server := range servers {
@@ -130,7 +130,7 @@ func printDNSRecords(w io.Writer, domain string, servers []realnet.Member) {
 	}
 	_ = t.Flush()
 	if private {
-		fmt.Fprintln(w, "if browsers and the CA reach a machine at another address, such as a public one, use that")
+		cli.Println(w, "if browsers and the CA reach a machine at another address, such as a public one, use that")
 	}
 }
 
@@ -190,7 +190,7 @@ the CA.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := operateDomain(cmd.Context(), data, chat.RenewCertificates{})
 			if err == nil {
-				fmt.Fprintf(io.Out, "the servers order new certificates; this shows the result: %s\n",
+				cli.Printf(io.Out, "the servers order new certificates; this shows the result: %s\n",
 					cli.DirOf(data).Command("parleyd domain"))
 			}
 			return err
@@ -234,7 +234,7 @@ func revokeDomain(ctx context.Context, io cli.Stdio, data string) error {
 	switch {
 	case errors.Is(err, realnet.ErrUnconfirmed):
 		return cli.Fail(cli.ExitNo, fmt.Errorf("nothing was revoked: %w", err),
-			"never revoke in a drill. If this cluster replaces the other one: parleyd confirm-restore")
+			"never revoke certificates during a test restore. If this cluster replaces the other one: parleyd confirm-restore")
 	case err != nil:
 		return cli.Fail(cli.ExitNo, err,
 			"the domain and its keys stay, so you can give this command again. To forget the keys without the CA: parleyd domain off")
@@ -263,9 +263,9 @@ func (f *DomainFlags) change(ctx context.Context, io cli.Stdio, data string) err
 	defer warnOfPasskeys(ctx, io.Err, data, f.command.Name) // printed last, so that it is noticed
 	defer warnOfRedirect(ctx, io.Err, data, f.command.Name)
 	if f.command.Name == "" {
-		fmt.Fprintln(io.Out,
+		cli.Println(io.Out,
 			"the domain is off, and the cluster has forgotten its keys. Its DNS records can be deleted")
-		fmt.Fprintln(io.Err,
+		cli.Println(io.Err,
 			"webhooks and pages under its name no longer work. A server that starts with --domain NAME turns it on again")
 		return nil
 	}
@@ -284,6 +284,6 @@ func (f *DomainFlags) change(ctx context.Context, io cli.Stdio, data string) err
 	cluster := status.AskWithKeys(ctx, status.AddressesOf(home), keys)
 	cluster.PrintOldNames(io.Out, f.command.Name)
 	cluster.PrintExposure(cli.Remarks(io))
-	fmt.Fprintf(io.Out, "this shows how far it is: %s\n", cli.DirOf(data).Command("parleyd domain"))
+	cli.Printf(io.Out, "this shows how far it is: %s\n", cli.DirOf(data).Command("parleyd domain"))
 	return nil
 }

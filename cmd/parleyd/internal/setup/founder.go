@@ -70,14 +70,14 @@ func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
 	if err := realnet.MakeKey(dir); err != nil {
 		return cli.ExplainDataError(dir, err)
 	}
-	fmt.Fprintf(io.Err, "made %s for %s of cluster %s\n", dir, f.Name, birth.Name)
+	cli.Printf(io.Err, "made %s for %s of cluster %s\n", dir, f.Name, birth.Name)
 	if f.Token == "" {
 		if len(birth.Members) == 1 { // scripts may still read the token
-			fmt.Fprintln(io.Err, "the cluster has no other founders, so nobody needs this token. It is a secret:")
+			cli.Println(io.Err, "the cluster has no other founders, so nobody needs this token. It is a secret:")
 		} else {
 			printMinVersion(io, birth.Token())
 			sameData := cli.Either(f.Data == "", "", " --data DIR")
-			fmt.Fprintf(io.Err,
+			cli.Printf(io.Err,
 				"on the other founders run  %s%s --cluster -  and paste this token, which is a secret:\n",
 				how.Command, sameData)
 		}
@@ -87,7 +87,7 @@ func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
 		}
 	}
 	WarnOfAddress(cmd.Context(), io.Err, birth.Address(id), home.Listen)
-	fmt.Fprintf(io.Err, "run it with:  %s\n", cli.DirOf(dir).StartCommand())
+	cli.Printf(io.Err, "run it with:  %s\n", cli.DirOf(dir).StartCommand())
 	return nil
 }
 
@@ -99,7 +99,7 @@ var minVersionByPrefix = map[string]string{"parley2": "0.2", "parley3": "0.3", "
 func printMinVersion(io cli.Stdio, token string) {
 	prefix, _, _ := strings.Cut(token, "-")
 	if version := minVersionByPrefix[prefix]; version != "" {
-		fmt.Fprintf(io.Err, "the other founders need parleyd %s or later: older versions say \"not a cluster token\"\n",
+		cli.Printf(io.Err, "the other founders need parleyd %s or later: older versions say \"not a cluster token\"\n",
 			version)
 	}
 }
@@ -129,7 +129,7 @@ func birthOfToken(token string, io cli.Stdio) (realnet.Birth, error) {
 	}
 	b, err := realnet.ParseToken(token)
 	if err != nil {
-		return b, cli.Fail(cli.ExitUsage, err, "it is the one line that the first founder's init printed")
+		return b, cli.Fail(cli.ExitUsage, err, "use the token that init printed on the first server")
 	}
 	return b, nil
 }
@@ -162,24 +162,22 @@ func TellFirstInvite(io cli.Stdio, dir string, birth *realnet.Birth) error {
 	}
 	code := birth.FirstInvite()
 	what := "people run  parley join  and paste this invite"
+	text, isLink := firstInviteText(dir, cli.Invitation(keys, code))
+	if isLink {
+		what = "people open this link in a browser"
+	}
 	switch {
 	case code != nil:
-		what += fmt.Sprintf(", a secret for %d people and %v. The first becomes administrator",
-			chat.FirstInviteUses, realnet.Lifetime(chat.FirstInviteLifeNs))
-		if cli.Exists(dir, "lives") { // a server has run here, so another invite may have created an administrator
-			what += " if the team has none"
-		}
+		// If a server has run here, another invite may have created an administrator.
+		condition := cli.Either(cli.Exists(dir, "lives"), " if the team has none", "")
+		what = fmt.Sprintf("%s, a secret for %d people and %v. The first becomes administrator%s",
+			what, chat.FirstInviteUses, realnet.Lifetime(chat.FirstInviteLifeNs), condition)
 	case birth.Backup != "":
 		what = "to log in on another device, people run  parley join --login  and paste this"
 	case birth.Settings.ClosedRegistration:
 		return nil
 	}
-	text, isLink := firstInviteText(dir, cli.Invitation(keys, code))
-	if isLink {
-		what = strings.Replace(what, "people run  parley join  and paste this invite",
-			"people open this link in a browser", 1)
-	}
-	fmt.Fprintf(io.Err, "%s:\n  %s\n", what, text)
+	fmt.Fprintf(io.Err, "%s:\n  %s\n", cli.Reword(io.Err, what), text)
 	return nil
 }
 

@@ -36,7 +36,7 @@ func WriteToken(io cli.Stdio, file string, token realnet.JoinToken) error {
 		return cli.Misconfigured(fmt.Errorf("write the token to %s: %w", file, err),
 			"name a --token-file in a directory that this user may write to")
 	}
-	fmt.Fprintf(io.Err, "wrote a token for new servers to %s. It is a secret, and good for an hour\n", file)
+	cli.Printf(io.Err, "wrote a token for new servers to %s. It is a secret, and good for an hour\n", file)
 	return nil
 }
 
@@ -72,7 +72,7 @@ func TellToken(io cli.Stdio, dir cli.ServerDir, where string, token realnet.Join
 	if dir.Service && !OnlyLoopback(token) {
 		join = cli.AsService + "parleyd join --no-serve --data " + cli.ServiceData
 	}
-	fmt.Fprintf(io.Err, "within an hour, run  %s  on %s and paste this token, which is a secret:\n", join, where)
+	cli.Printf(io.Err, "within an hour, run  %s  on %s and paste this token, which is a secret:\n", join, where)
 	fmt.Fprintln(io.Out, token)
 }
 

@@ -114,13 +114,13 @@ func (e *exportCommand) checkTarget(io cli.Stdio) (string, error) {
 	}
 	if cli.OnScreen(io) {
 		return "", cli.Fail(cli.ExitUsage, errors.New("standard output is a terminal, which would spoil the export"),
-			"name a file, or use a pipe. With ssh, leave out -t")
+			"specify a file or redirect the output. With ssh, leave out -t")
 	}
 	return storage.TempDir(e.scratch), nil
 }
 
 func (e *exportCommand) existsError() error {
-	return cli.Misconfigured(fmt.Errorf("%s exists", e.file), "exports are never written over; choose another name")
+	return cli.Misconfigured(fmt.Errorf("%s exists", e.file), "exports are never overwritten, so choose another name")
 }
 
 // write takes a snapshot, records the export in the audit log and writes the zip to draft.
@@ -213,7 +213,7 @@ func (e *exportCommand) publish(ctx context.Context, io cli.Stdio, draft string)
 	defer f.Close()
 	if err := storage.CopyUntil(ctx, io.Out, f); err != nil {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("write the export to standard output: %w", err),
-			"what was written is not a whole export: delete it")
+			"the output is incomplete, so delete it")
 	}
 	return nil
 }
@@ -226,12 +226,12 @@ func (e *exportCommand) report(io cli.Stdio) error {
 			return err
 		}
 	case e.file == "-":
-		fmt.Fprintf(io.Err, "exported position %d to standard output: %v\n", e.result.Position, e.result.Summary)
+		cli.Printf(io.Err, "exported position %d to standard output: %v\n", e.result.Position, e.result.Summary)
 	default:
-		fmt.Fprintf(io.Out, "exported position %d to %s: %v\n", e.result.Position, shell.Path(e.file), e.result.Summary)
+		cli.Printf(io.Out, "exported position %d to %s: %v\n", e.result.Position, shell.Path(e.file), e.result.Summary)
 	}
 	if e.skippedPrivate > 0 {
-		fmt.Fprintf(io.Err, "left out %d private %s; --private adds private rooms, groups and direct conversations\n",
+		cli.Printf(io.Err, "left out %d private %s; --private adds private rooms, groups and direct conversations\n",
 			e.skippedPrivate, cli.Either(e.skippedPrivate == 1, "conversation", "conversations"))
 	}
 	for _, f := range e.result.Missing {
@@ -239,7 +239,7 @@ func (e *exportCommand) report(io cli.Stdio) error {
 	}
 	if n := e.result.Unexpected(); n > 0 {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("the export was written, but it lacks %s", cli.CountOfFiles(int64(n))),
-			"it has all else. Start the servers that are down, and make another. parleyd files shows who has each file")
+			"everything else is included. Start the servers that are down, and export again. parleyd files shows who has each file")
 	}
 	return nil
 }

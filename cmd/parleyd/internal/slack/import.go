@@ -205,7 +205,7 @@ func confirm(ctx context.Context, io cli.Stdio, warning string, yes bool) error 
 	}
 	if _, terminal := cli.TerminalOf(io); !terminal {
 		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed: this needs a confirmation"),
-			"add --yes to go on")
+			"add --yes to confirm")
 	}
 	answer, err := cli.PromptLine(ctx, io, "Type yes to go on: ", false)
 	if err == nil && !strings.EqualFold(strings.TrimSpace(answer), "yes") {
@@ -298,7 +298,7 @@ func importHint(err error) string {
 	return ""
 }
 
-const importResumeHint = "the same command goes on from here, and doubles nothing"
+const importResumeHint = "run the same command again to continue without creating duplicates"
 
 func (f *importFlags) explainError(ctx context.Context, err error) error {
 	refused, isRefusal := errors.AsType[*realnet.RefusedError](err)

@@ -23,7 +23,7 @@ func (f *importFlags) checkClaims(site chat.ImportSite) error {
 		return cli.Usage("this cluster has no passwords, and so no company sign-in: leave out --claim-by-email")
 	case site.Level < chat.Upkeep:
 		return cli.Fail(cli.ExitNo, errors.New("--claim-by-email needs feature level 8. Nothing was imported"),
-			"parleyd upgrade puts it in force")
+			"to activate it, run parleyd upgrade")
 	}
 	return nil
 }

@@ -11,13 +11,14 @@ import (
 
 	"parley/cmd/internal/overview"
 	"parley/cmd/internal/slackimport"
+	"parley/cmd/parleyd/internal/cli"
 )
 
 // print writes the human-readable import report. The most important parts, the totals and the invites, come last.
 func (r importResult) print(to io.Writer, openAuth bool) error {
 	w := bufio.NewWriter(to)
 	if r.DryRun {
-		fmt.Fprintln(w, "A dry run: nothing was changed. An import would do the following.")
+		cli.Println(w, "A dry run: nothing was changed. An import would do the following.")
 		fmt.Fprintln(w)
 	}
 	if words := relationWords[r.Changes.Export]; words != "" {
@@ -160,11 +161,11 @@ func (r importResult) printInvites(w io.Writer, openAuth bool) {
 	case openAuth:
 		fmt.Fprintln(w, "\nThis cluster has no passwords, so people need no invites: they log in with their names.")
 	case r.DryRun && waiting > 0:
-		fmt.Fprintf(w, "\nIt would end with %s.\n", overview.Count(waiting, "personal invite"))
+		cli.Printf(w, "\nIt would end with %s.\n", overview.Count(waiting, "personal invite"))
 	case len(r.Invites) > 0:
-		fmt.Fprintln(w,
+		cli.Println(w,
 			"\nPersonal invites. Send each person only their own: whoever has it takes the account. It works once, within 30 days,")
-		fmt.Fprintln(w, "in a browser or with parley join. Invites of an earlier run have ended.")
+		cli.Println(w, "in a browser or with parley join. Invites of an earlier run have ended.")
 		var rows [][]string
 		for _, in := range r.Invites {
 			rows = append(rows, []string{in.Name, cmp.Or(in.Email, "-"), in.Link})

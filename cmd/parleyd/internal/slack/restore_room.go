@@ -109,7 +109,7 @@ func (r *roomRestore) run(ctx context.Context, room string) error {
 		i := slices.IndexFunc(site.Living, func(a chat.Account) bool { return chat.Key(a.Name) == chat.Key(name) })
 		if i < 0 || site.Living[i].Guest || site.Living[i].Bot || site.Living[i].Suspended {
 			return cli.Fail(cli.ExitNo, fmt.Errorf("%q cannot own the room: no active member has that name", name),
-				"parleyd user list shows all names")
+				"to see all accounts, run parleyd user list")
 		}
 		owners = append(owners, site.Living[i].UID)
 	}
@@ -133,7 +133,7 @@ func (r *roomRestore) run(ctx context.Context, room string) error {
 				if !r.isSameCluster(&b.Head) {
 					return cli.Fail(cli.ExitNo,
 						errors.New("the backup is of another cluster, or of a history that a restore has ended"),
-						"give a backup of this cluster")
+						"use a backup of this cluster")
 				}
 				if err := r.findDeletedRoom(room); err != nil {
 					return err
@@ -164,7 +164,7 @@ func (r *roomRestore) findDeletedRoom(name string) error {
 	key := chat.Key(wire.NormalRoomName(wanted.Name))
 	var found []string
 	problem := cli.Fail(cli.ExitNo, fmt.Errorf("the backup has no room %q", wanted.Name),
-		"give a backup from before the room was deleted")
+		"use a backup from before the room was deleted")
 	for _, c := range r.backupRows.state.Exportable().Conversations {
 		switch last := r.liveRows.state.RoomName(c.ID); {
 		case !chat.IsRoom(c.Name), last == "", chat.Key(c.Name) != key && chat.Key(last) != key,

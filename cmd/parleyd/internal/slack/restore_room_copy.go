@@ -59,7 +59,7 @@ func (c *roomCopy) write(ctx context.Context, begin chat.BeginImport, record str
 	switch {
 	case did.Code == chat.Suspended:
 		return cli.Fail(cli.ExitNo, errors.New("a member was suspended meanwhile"),
-			"give the command again: it goes on from here")
+			"run the command again to continue")
 	case err != nil:
 		return (&importFlags{data: c.data}).explainError(ctx, err)
 	}

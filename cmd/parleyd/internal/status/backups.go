@@ -44,7 +44,7 @@ func (v *View) printBackups(w io.Writer) {
 		}
 	}
 	if !slices.ContainsFunc(v.Members, func(m MemberView) bool { return m.Backups != nil }) {
-		fmt.Fprintf(w, "no server %smakes backups; start one with --backups DIR, or have all make them: parleyd set backup-every 1d\n",
+		cli.Printf(w, "no server %smakes backups; start one with --backups DIR, or have all make them: parleyd set backup-every 1d\n",
 			cli.Either(v.Up < v.Size, "that is up ", ""))
 	}
 }
@@ -58,13 +58,13 @@ func (v *View) printBackupsBriefly(w io.Writer) {
 			ages = append(ages, m.ID+" "+cli.Either(b.AgeMs < 0, "none", b.age().String()+" old"))
 		}
 		for _, note := range m.backupNotes() {
-			notes.add(m.ID, note)
+			notes.add(m.ID, cli.Reword(w, note))
 		}
 	}
 	if len(ages) > 0 {
-		fmt.Fprintln(w, "last good backups:", strings.Join(ages, "   "))
+		fmt.Fprintln(w, "Latest backups:", strings.Join(ages, "   "))
 	}
-	notes.print(w, "backups of %s: %s\n")
+	notes.print(w, "Backups of %s: %s\n")
 }
 
 func (b *backupView) age() time.Duration {
@@ -82,11 +82,11 @@ func (m *MemberView) printBackup(w io.Writer) {
 	switch b := m.Backups; {
 	case b == nil:
 	case b.AgeMs < 0:
-		fmt.Fprintf(w, "%s has no good backup\n", m.ID)
+		cli.Printf(w, "%s has no good backup\n", m.ID)
 	default:
-		fmt.Fprintf(w, "the last good backup of %s is %v old\n", m.ID, b.age())
+		cli.Printf(w, "the last good backup of %s is %v old\n", m.ID, b.age())
 	}
 	for _, note := range m.backupNotes() {
-		fmt.Fprintf(w, "backups of %s: %s\n", m.ID, note)
+		cli.Printf(w, "backups of %s: %s\n", m.ID, note)
 	}
 }

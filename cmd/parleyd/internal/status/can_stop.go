@@ -101,15 +101,14 @@ func (f *statusFlags) runCanStop(ctx context.Context, io cli.Stdio, q stopQuesti
 	if err != nil {
 		return err
 	}
-	text := fmt.Sprintf("%s %s: %s", answer.Server, cli.Either(answer.CanStop, "may stop", "may not stop"),
-		answer.Reason)
+	text := fmt.Sprintf(cli.Either(answer.CanStop, "%s may stop: %s", "%s may not stop: %s"), answer.Server, answer.Reason)
 	switch {
 	case f.json:
 		err = json.NewEncoder(io.Out).Encode(answer)
 	case answer.CanStop:
-		fmt.Fprintln(io.Out, text)
+		cli.Println(io.Out, text)
 	case f.canStop.insist:
-		fmt.Fprintf(io.Out, "%s. Going on, because of --insist\n", text)
+		cli.Printf(io.Out, "%s. Going on, because of --insist\n", text)
 	}
 	switch {
 	case err != nil || answer.CanStop || f.canStop.insist:

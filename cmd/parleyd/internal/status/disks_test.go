@@ -79,9 +79,9 @@ func TestHealthyStatusIsShortAtATerminal(t *testing.T) {
 		Notes: []string{"on the own disk", "one is damaged"}}
 	screen, _ := printed(judgeReplies(replies), true)
 	for _, line := range []string{
-		"last good backups: n1 5s old   n2 5s old   n3 none", "backups of n1, n2, n3: on the own disk",
-		"backups of n3: one is damaged",
-		"page: n1, n2, n3 https://chat.test",
+		"Latest backups: n1 5s old   n2 5s old   n3 none", "Backups of n1, n2, n3: on the own disk",
+		"Backups of n3: one is damaged",
+		"Web app: n1, n2, n3 https://chat.test",
 	} {
 		if !strings.Contains(screen, "\n"+line+"\n") || strings.Count(screen, "\n") != 2+5+6 {
 			t.Errorf("want %q among 6 lines below the table:\n%s", line, screen)

@@ -109,10 +109,10 @@ func (v *siteView) addCertificate(server string, c *wire.CertificateStatus) {
 // printDomain prints the domain, DNS records and certificates. It omits correct records unless all is set.
 func (v *siteView) printDomain(w io.Writer, all bool) {
 	if d := v.Domain; d != nil {
-		fmt.Fprintf(w, "domain %s, %s\n", d.Name,
+		cli.Printf(w, "domain %s, %s\n", d.Name,
 			cli.Either(d.Directory == "", "not in force yet", "with certificates from "+d.Directory))
 		for _, server := range d.PageOff {
-			fmt.Fprintf(w, "%s does not serve the domain, because its page is off; a start with --web default turns it on\n", server)
+			cli.Printf(w, "%s does not serve the domain, because its page is off; a start with --web default turns it on\n", server)
 		}
 		for _, r := range d.Records {
 			if all || r.State != "ok" {
@@ -123,7 +123,7 @@ func (v *siteView) printDomain(w io.Writer, all bool) {
 		}
 	}
 	for _, c := range v.Certificates {
-		fmt.Fprintf(w, "certificate of %s on %s: %s\n", c.Name, strings.Join(c.Servers, ", "), c.describe(time.Now()))
+		cli.Printf(w, "certificate of %s on %s: %s\n", c.Name, strings.Join(c.Servers, ", "), c.describe(time.Now()))
 	}
 	if v.Domain != nil {
 		v.PrintOldNames(w, v.Domain.Name)

@@ -30,6 +30,8 @@ type Holding struct {
 	Server string `json:"server"`
 	Reason string `json:"reason"` // one of the codes in docs/reference/administration.md
 	Text   string `json:"text"`
+
+	isRoutine bool // the server is erasing the data at the normal pace
 }
 
 // memberErasure is one server's progress with erasing data.
@@ -85,11 +87,25 @@ func erasureOf(members ...MemberView) *erasureView {
 	for _, m := range members {
 		// A server that has discarded its data for a repair doesn't know what was erased.
 		if v.Last > 0 || newest.isRepairing() {
-			m.listHoldings(v.Last, func(reason, text string) { v.MayHold = append(v.MayHold, Holding{m.ID, reason, text}) })
+			m.listHoldings(v.Last, func(reason, text string) {
+				v.MayHold = append(v.MayHold, Holding{m.ID, reason, text, m.isErasingNormally(reason)})
+			})
 		}
 	}
 	v.Done = len(v.MayHold) == 0
 	return v
+}
+
+func (m *MemberView) isErasingNormally(reason string) bool {
+	switch reason {
+	case "behind", "sweeping":
+		return true
+	case "purging":
+		return m.Erasure.Why == ""
+	case "files":
+		return m.Files == nil || !m.Files.DiskAway
+	}
+	return false
 }
 
 func (m *MemberView) isRepairing() bool { return m.State == "quarantined" || m.State == "mending" }
@@ -162,15 +178,19 @@ func (v *erasureView) print(w io.Writer, where string) {
 	if v == nil {
 		return
 	}
-	if v.RetentionSec > 0 {
-		fmt.Fprintln(w, "retention:", overview.RetentionIs("", v.RetentionSec))
-	}
+	v.printRetention(w)
 	if !v.Done {
 		fmt.Fprintln(w, "erasure: these servers may still hold erased data:")
 	} else if v.Last > 0 {
 		fmt.Fprintf(w, "erasure: done on %s, up to entry %d\n", where, v.Last)
 	}
 	for _, h := range v.MayHold {
-		fmt.Fprintf(w, "  %s %s\n", h.Server, h.Text)
+		fmt.Fprintf(w, "  %s %s\n", h.Server, cli.Reword(w, h.Text))
+	}
+}
+
+func (v *erasureView) printRetention(w io.Writer) {
+	if v.RetentionSec > 0 {
+		cli.Printf(w, "retention: %s\n", overview.RetentionIs("", v.RetentionSec))
 	}
 }

@@ -160,7 +160,7 @@ func (v *View) printFiles(w io.Writer) {
 		}
 	}
 	if len(free) > 0 {
-		fmt.Fprintln(w, "free on the disks for files:", strings.Join(free, "   "))
+		fmt.Fprintln(w, "Free space for files:", strings.Join(free, "   "))
 	}
 	v.printKeptVersions(w)
 	fmt.Fprint(w, v.changeWaitsText())

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
 	"parley/realnet"
 	"parley/realnet/wire"
@@ -43,8 +44,8 @@ func (v *View) printKeys(w io.Writer) {
 			exposed = append(exposed, "clients at "+origin)
 		}
 	}
-	if len(keys) > 0 {
-		fmt.Fprintf(w, "keys: %s\n", strings.Join(keys, "   "))
+	if len(keys) > 0 && !v.isBrief() {
+		cli.Printf(w, "keys: %s\n", strings.Join(keys, "   "))
 	}
 	slices.Sort(exposed)
 	if len(exposed) > 0 {

@@ -99,9 +99,11 @@ func (v *View) upgradeAdvice() string {
 // lines that scripts expect.
 func (v *View) printLevel(w io.Writer) (err error) {
 	switch {
-	case v.onScreen && v.Leader != "" && v.upgradeAdvice() == "": // printMargin has already printed the level
+	case v.onScreen && v.Leader != "" && v.upgradeAdvice() == "": // the level follows the table
+	case v.isBrief():
+		_, err = fmt.Fprintln(w, v.upgradeAdvice())
 	case v.onScreen:
-		text := fmt.Sprintf("feature level %d is in force. %s", v.Level, v.upgradeAdvice())
+		text := fmt.Sprintf("Feature level: %d. %s", v.Level, v.upgradeAdvice())
 		_, err = fmt.Fprintln(w, strings.TrimSuffix(text, ". "))
 	case len(v.Older) > 0:
 		_, err = fmt.Fprintf(w, "older version, or not heard yet: %s. New features wait until all run the new one\n",

@@ -69,7 +69,7 @@ func TestStatusNamesNextStepOfUpgrade(t *testing.T) {
 	} {
 		v := judgeReplies(mixedReplies(chat.Upkeep, servers))
 		if out, notes := printed(v, true); !strings.Contains(out, want) ||
-			!strings.Contains(out, "not compared") || notes != "" {
+			(!v.isBrief() && !strings.Contains(out, "not compared")) || notes != "" {
 			t.Errorf("%s at a terminal:\n%s%s", servers, out, notes)
 		}
 		out, notes := printed(v, false)
@@ -84,7 +84,8 @@ func TestStatusNamesNextStepOfUpgrade(t *testing.T) {
 func TestStatusAfterUpgrade(t *testing.T) {
 	for servers, warns := range map[string]bool{"nnn": false, "ppp": false, "ppd": false, "ppo": false, "pnp": true} {
 		out, notes := printed(judgeReplies(mixedReplies(chat.NewestLevel, servers)), true)
-		if !strings.Contains(out, fmt.Sprintf("level %d is in force\n", chat.NewestLevel)) || (notes != "") != warns {
+		showsLevel := strings.Contains(strings.ReplaceAll(out, "level:", "level"), fmt.Sprintf("level %d\n", chat.NewestLevel))
+		if !showsLevel || (notes != "") != warns {
 			t.Errorf("%s:\n%s%s", servers, out, notes)
 		}
 	}

@@ -58,10 +58,13 @@ func ShowMembers(ctx context.Context, io cli.Stdio, data string, asJSON bool) er
 	for _, m := range v.Members {
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", m.ID, m.Address, m.Role, m.State+v.stateSuffix(&m))
 	}
-	fmt.Fprintln(t, QuorumText(v.voters()))
-	AdviseOdd(t, v.voters())
-	fmt.Fprint(t, cli.DirOf(data).Complete(v.changeWaitsText()))
-	return t.Flush()
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	cli.Println(io.Out, QuorumText(v.voters()))
+	AdviseOdd(io.Out, v.voters())
+	_, writeErr := fmt.Fprint(io.Out, cli.DirOf(data).Complete(v.changeWaitsText()))
+	return writeErr
 }
 
 // QuorumText returns a text such as "2 of 3 needed".
@@ -70,7 +73,7 @@ func QuorumText(voters int) string { return fmt.Sprintf("%d of %d needed", voter
 // AdviseOdd recommends adding a server if the number of voters is even.
 func AdviseOdd(w io.Writer, voters int) {
 	if voters%2 == 0 {
-		fmt.Fprintf(w, "%d voters survive no more failures than %d: parleyd invite server adds one\n", voters, voters-1)
+		cli.Printf(w, "%d voters survive no more failures than %d: parleyd invite server adds one\n", voters, voters-1)
 	}
 }
 

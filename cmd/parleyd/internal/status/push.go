@@ -79,10 +79,10 @@ func (v *pushView) print(w io.Writer) {
 	case v == nil:
 		return
 	case v.Off:
-		fmt.Fprintln(w, "notifications: Web Push is off; parleyd set push on turns it on")
+		cli.Println(w, "notifications: Web Push is off; parleyd set push on turns it on")
 		return
 	case v.Unconfirmed:
-		fmt.Fprintln(w,
+		cli.Println(w,
 			"notifications: none are sent, because this cluster was made from another one. If it replaces that one: parleyd confirm-restore")
 	}
 	if v.hidden || len(v.Services) == 0 {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/health"
@@ -103,13 +102,13 @@ func (v *ServerView) print(w io.Writer, asJSON bool) error {
 	m.printClock(w)
 	v.printDomain(w, false)
 	if m.DetailsHidden {
-		fmt.Fprintln(w, detailsHint)
+		cli.Println(w, detailsHint)
 	}
 	return err
 }
 
 func (v *ServerView) verdict() error {
-	err := errors.New(strings.Join(v.Wrong, "; "))
+	err := cli.Problems(v.Wrong)
 	switch v.Health {
 	case "ok":
 		return nil

@@ -26,6 +26,7 @@ import (
 type statusFlags struct {
 	data, servers     string
 	json, watch, only bool
+	verbose           bool
 	serversGiven      bool
 	onScreen          bool
 	canStop           canStopFlags
@@ -43,6 +44,9 @@ healthy, 1 if it works but needs attention, and 2 if there is no majority.
 At a terminal, the first lines say whether the cluster accepts messages, what is wrong and what to
 do next. With --json, they are in the verdict field. Slow disks, unreliable links, DNS failures,
 crash loops and lagging servers appear there without changing the exit code.
+
+While the cluster is healthy, a terminal shows only a summary and any warnings. Pass --verbose for
+log positions, sync times, digests and statistics. Redirected output always includes them.
 
 The DIGEST column compares the data on servers that are at the same log entry. Only DIFFERS
 indicates a mismatch. In a busy cluster, the servers are often at different entries, so the column
@@ -78,6 +82,7 @@ data directory. Without --data, the command looks in $PARLEYD_DATA, ./parley-dat
 	cli.JSONFlag(fl, &f.json)
 	fl.BoolVar(&f.only, "only", false, "query only the server specified by --server or --data")
 	fl.BoolVar(&f.watch, "watch", false, "refresh every second until you press Ctrl+C")
+	fl.BoolVar(&f.verbose, "verbose", false, "at a terminal, show all details even if the cluster is healthy")
 	f.canStop.add(fl)
 	return cmd
 }
@@ -194,6 +199,7 @@ func (f *statusFlags) look(ctx context.Context, addresses []string, keys realnet
 		return v
 	}
 	v := AskWithKeys(ctx, addresses, keys)
+	v.verbose = f.verbose
 	v.ifNobody, v.onScreen, v.dir = hint, f.onScreen, cli.DirOf(cmp.Or(f.data, "DIR"))
 	return v
 }

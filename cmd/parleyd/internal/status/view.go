@@ -80,6 +80,7 @@ type View struct {
 
 	dir      cli.ServerDir // used to complete the commands in hints
 	onScreen bool          // output goes to a terminal, so its wording needn't be stable for scripts
+	verbose  bool          // a terminal shows every detail, even if the cluster is healthy
 }
 
 // MemberView is one server in a View.
@@ -418,9 +419,9 @@ func (v *View) verdict() error {
 	case v.Health == "no majority":
 		problems := append([]string{"no leader that a majority follows: nothing is acknowledged until there is one"},
 			v.shortProblems()...)
-		return cli.Fail(cli.ExitNoQuorum, errors.New(strings.Join(problems, "; ")), cli.Either(v.onScreen, "", v.remedy()))
+		return cli.Fail(cli.ExitNoQuorum, cli.Problems(problems), cli.Either(v.onScreen, "", v.remedy()))
 	case v.Health == "degraded":
-		return cli.Fail(cli.ExitNo, errors.New(strings.Join(v.shortProblems(), "; ")),
+		return cli.Fail(cli.ExitNo, cli.Problems(v.shortProblems()),
 			cli.Either(v.onScreen && v.hasCause(health.DiskFull), "", v.diskRemedy()))
 	}
 	return nil
@@ -452,6 +453,17 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 	if v.Size == 0 {
 		return nil
 	}
+	printTable := v.printTable
+	if v.isBrief() {
+		printTable = v.printBriefTable
+	}
+	if err := printTable(w); err != nil {
+		return err
+	}
+	return v.printNotes(w)
+}
+
+func (v *View) printTable(w io.Writer) error {
 	leader := "no leader"
 	if v.Leader != "" {
 		leader = fmt.Sprintf("leader %s, term %d, for %s", v.Leader, v.Term, v.leaderDuration().Round(time.Second))
@@ -480,42 +492,50 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 		return err
 	}
 	v.printMargin(w)
+	return nil
+}
+
+func (v *View) printNotes(w io.Writer) error {
 	v.printTasks(w)
 	if v.onScreen && !v.hasCause(health.SlowDisk) {
 		v.printSlowDisks(w)
 	}
-	v.printFiles(w)
-	v.WebPush.print(w)
-	v.printIndexBuilds(w)
-	v.Scheduled.print(w)
-	v.Mail.print(w)
-	v.Erasure.print(w, "all servers")
+	v.printActivity(w)
+	if v.onScreen && !v.verbose {
+		v.Erasure.printBriefly(w)
+	} else {
+		v.Erasure.print(w, "all servers")
+	}
 	v.printBackups(w)
 	v.printClocks(w)
 	if v.NoAdministrator {
-		fmt.Fprintln(w,
+		cli.Println(w,
 			"administrators: none can sign in, so warnings and reports reach nobody. To appoint one: parleyd user role NAME admin")
 	}
 	v.printKeys(w)
 	v.printRollbacks(w)
 	v.printPages(w)
-	v.printDomain(w, false)
+	if v.isBrief() {
+		v.withoutRoutineCertificates(time.Now()).printDomain(w, false)
+	} else {
+		v.printDomain(w, false)
+	}
 	if slices.ContainsFunc(v.Members, func(m MemberView) bool { return m.DetailsHidden }) {
-		fmt.Fprintln(w, detailsHint)
+		cli.Println(w, detailsHint)
 	}
 	return v.printLevel(w)
 }
 
 func (v *View) leaderDuration() time.Duration { return time.Duration(v.LeadsMs) * time.Millisecond }
 
-// printMargin prints how many more servers can fail. At a terminal it adds the feature level to the same line, unless
-// there is upgrade advice.
+// printMargin prints how many more servers can fail. At a terminal the verdict has already said so, and the line shows
+// the feature level instead, unless printLevel will show it with upgrade advice.
 func (v *View) printMargin(w io.Writer) {
 	switch {
 	case v.Leader == "":
 	case v.onScreen && v.upgradeAdvice() == "":
-		fmt.Fprintf(w, "%s; feature level %d is in force\n", v.margin(), v.Level)
-	default:
+		fmt.Fprintf(w, "Feature level: %d\n", v.Level)
+	case !v.onScreen:
 		fmt.Fprintln(w, v.margin())
 	}
 }

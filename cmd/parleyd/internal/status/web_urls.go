@@ -69,10 +69,10 @@ func (v *View) printPagesBriefly(w io.Writer) {
 		list = append(list, strings.Join(url.servers, ", ")+" "+url.text)
 	}
 	if len(list) > 0 {
-		fmt.Fprintln(w, "page:", strings.Join(list, "   "))
+		fmt.Fprintln(w, "Web app:", strings.Join(list, "   "))
 	}
 	if len(own) > 0 {
-		fmt.Fprintln(w, "  through", strings.Join(own, "   "))
+		fmt.Fprintln(w, "  Direct addresses:", strings.Join(own, "   "))
 	}
 }
 

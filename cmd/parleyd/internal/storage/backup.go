@@ -45,22 +45,22 @@ from the cluster does not remove it from existing backups.`,
 
 func describeBackup(w io.Writer, file string, b *backup.Backup) {
 	h := &b.Head
-	fmt.Fprintf(w, "%s: cluster %s %.8s, epoch %d, by %s at %s\n", file, h.Name, h.Cluster, h.Epoch, h.Node,
+	cli.Printf(w, "%s: cluster %s %.8s, epoch %d, by %s at %s\n", file, h.Name, h.Cluster, h.Epoch, h.Node,
 		h.Taken.Format(time.RFC3339))
-	fmt.Fprintf(w, "index %d, digest %v, backup %.12s\n", h.Index, h.Digest, b.Sum)
+	cli.Printf(w, "index %d, digest %v, backup %.12s\n", h.Index, h.Digest, b.Sum)
 	var parts []string
 	for i, t := range replica.Catalogue() {
 		if !t.Later || b.Rows[i] > 0 {
 			parts = append(parts, fmt.Sprintf("%s %d", t.Name, b.Rows[i]))
 		}
 	}
-	fmt.Fprintf(w, "rows: %s\n", strings.Join(parts, ", "))
-	fmt.Fprintln(w, "verified: restored into a scratch directory, with the same digest")
+	cli.Printf(w, "rows: %s\n", strings.Join(parts, ", "))
+	cli.Println(w, "verified: restored into a scratch directory, with the same digest")
 }
 
 // reportLevel tells whether a backup serves for going back to an older version.
 func reportLevel(w io.Writer, b *backup.Backup) {
-	fmt.Fprintf(w, "the backup has feature level %d: to restore it, a version must know that level\n", b.Level)
+	cli.Printf(w, "the backup has feature level %d: to restore it, a version must know that level\n", b.Level)
 }
 
 // creation is how a backup is made.
@@ -135,7 +135,7 @@ func (c *creation) run(ctx context.Context, io cli.Stdio) error {
 	}
 	if c.file == "-" {
 		if cli.OnScreen(io) {
-			return cli.Fail(cli.ExitUsage, errors.New("standard output is a terminal, which would spoil the backup"), "name a file, or use a pipe. With ssh, leave out -t")
+			return cli.Fail(cli.ExitUsage, errors.New("standard output is a terminal, which would spoil the backup"), "specify a file or redirect the output. With ssh, leave out -t")
 		}
 		return InScratch(ctx, ScratchRemedy, []string{TempDir(c.scratch)}, func(own string) error {
 			if err := c.create(ctx, io, home, own, c.standardOutput(ctx, io)); err != nil {
@@ -252,7 +252,7 @@ func mustNotExist(file string) error {
 	_, err := os.Lstat(file)
 	switch {
 	case err == nil:
-		return cli.Misconfigured(fmt.Errorf("%s exists", file), "backups are never written over; choose another name")
+		return cli.Misconfigured(fmt.Errorf("%s exists", file), "backups are never overwritten, so choose another name")
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
@@ -301,5 +301,5 @@ func explainUnwritten(err error) error {
 		return nil
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("write the backup to standard output: %w", err),
-		"what was written is not a whole backup: delete it")
+		"the output is incomplete, so delete it")
 }

@@ -85,7 +85,7 @@ func (c *creation) cat(ctx context.Context, std cli.Stdio, name string) error {
 	fmt.Fprint(std.Err, c.files.list())
 	if n := c.files.unexpected(); n > 0 {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("the backup was written, but it lacks %s", cli.CountOfFiles(n)),
-			"keep it: it has all else")
+			"keep it, because everything else is included")
 	}
 	return nil
 }

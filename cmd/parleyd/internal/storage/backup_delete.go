@@ -80,9 +80,9 @@ func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
 		}
 	}
 	if found == 0 {
-		fmt.Fprintln(io.Err, "there are no such backups")
+		cli.Println(io.Err, "there are no such backups")
 	} else if !d.yes {
-		fmt.Fprintf(io.Err, "nothing was deleted; add %s--yes to delete them for good\n",
+		cli.Printf(io.Err, "nothing was deleted; add %s--yes to delete them for good\n",
 			cli.Either(named, "", "their flag and "))
 		if otherHistory {
 			fmt.Fprintln(io.Err,
@@ -105,7 +105,7 @@ func (d *deleteFlags) checkRestoreConfirmed(ctx context.Context) error {
 	if o.KeysInherited || o.DomainInherited || o.PushInherited { // a 0.3 server doesn't report KeysInherited
 		return cli.Fail(cli.ExitNo,
 			errors.New("nothing was deleted: this cluster was made from another one, which may still need its backups"),
-			"never delete them in a drill. If this cluster replaces the other one: parleyd confirm-restore")
+			"never delete them during a test restore. If this cluster replaces the other one: parleyd confirm-restore")
 	}
 	return nil
 }
@@ -163,7 +163,7 @@ func (d *deleteFlags) findFolders(ctx context.Context, io cli.Stdio) ([]*backupF
 	})
 	if d.yes && (b == nil || (*d.kinds[leftoverUnencrypted] && f.isUnencrypted[b.name])) {
 		return nil, cli.Fail(cli.ExitNo, errors.New("nothing was deleted: no good backup of this server would stay"),
-			"parleyd status says why. Try again after the next backup")
+			"run parleyd status to see why, and try again after the next backup")
 	}
 	return append(folders, f), nil
 }

@@ -268,7 +268,7 @@ func (c *creation) reportFiles(std cli.Stdio) error {
 		return nil
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("the backup was written, but it lacks %s", cli.CountOfFiles(n)),
-		"keep it: it has all else. Start the servers that are down, and make another. parleyd files shows who has each file")
+		"keep it, because everything else is included. Start the servers that are down, and make another. parleyd files shows who has each file")
 }
 
 // backupSources returns the attachment sources for a backup opened from file, followed by the sources that the operator
@@ -389,7 +389,7 @@ func reportRestored(w io.Writer, dir string, b *backup.Backup, t fileTally) {
 		fmt.Fprintf(w, "restored %v\n%s", t, t.list())
 	}
 	if n := t.unexpected(); n > 0 {
-		fmt.Fprintf(w, "warning: this server lacks %s. The cluster declares lost what none of its servers has. To add copies later:  %s\n",
+		cli.Printf(w, "warning: this server lacks %s. The cluster declares lost what none of its servers has. To add copies later:  %s\n",
 			cli.CountOfFiles(n), cli.DirOf(dir).Command("parleyd files import SOURCE"))
 		if b.Contents == backup.Beside {
 			fmt.Fprintf(w, "this is a scheduled backup: its files are in the folder %s that was beside it\n",

@@ -32,7 +32,7 @@ func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]l
 		return nil, cli.ErrNoData
 	}
 	if _, err := os.ReadDir(data); err != nil {
-		return nil, cli.Misconfigured(err, "name a server's directory with --data DIR")
+		return nil, cli.Misconfigured(err, "specify the server's data directory with --data DIR")
 	}
 	remembered, unread := setup.Recall(data)
 	dirs := []string{remembered["backups"], remembered["last-backup-folder"], defaultBackupFolder(data)}
@@ -101,10 +101,10 @@ func findScheduled(ctx context.Context, warnings io.Writer, data, name string) (
 	}
 	if name == "" {
 		return listedBackup{}, cli.Fail(cli.ExitNo, fmt.Errorf("%s has no scheduled backups", data),
-			"parleyd backup schedule says why")
+			"to see why, run parleyd backup schedule")
 	}
 	return listedBackup{}, cli.Fail(cli.ExitNo, fmt.Errorf("there is no scheduled backup %q", name),
-		"parleyd backup list shows all names")
+		"to see the names, run parleyd backup list")
 }
 
 // backupView is one line of parleyd backup list.

@@ -105,9 +105,9 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoreFlags, file strin
 				}
 				if err != nil {
 					return setup.ExplainNotMade(dir, err,
-						"restore never touches existing data, and nothing was changed; choose another --data, or move the data away yourself")
+						"nothing was changed, because restore never overwrites data; choose another --data, or move the data away yourself")
 				}
-				fmt.Fprintf(io.Err, "restored index %d of %s\n", b.Head.Index, file)
+				cli.Printf(io.Err, "restored index %d of %s\n", b.Head.Index, file)
 				warnErasuresUndone(io.Err, dir, b)
 				warnAccessRestored(io.Err, dir, b)
 				if f.withoutFiles {
@@ -124,13 +124,13 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoreFlags, file strin
 						"the server will serve the backup's domain on port 443. For a drill, start it with --web off")
 				}
 				if f.Token == "" && !cmd.Flags().Changed("peers") {
-					fmt.Fprintf(io.Err,
+					cli.Printf(io.Err,
 						"warning: without --peers the founders are %s, which only this machine reaches.\n"+
 							"For other machines remove %s, and restore again with --peers %s=HOST:PORT\n",
 						setup.DefaultPeers, shell.Path(dir), f.Name)
 				}
 				if f.Token == "" {
-					fmt.Fprintln(io.Err,
+					cli.Println(io.Err,
 						"the servers have new keys. People who use the terminal stay logged in if they run  parley join  and paste what  "+
 							cli.DirOf(dir).Command("parleyd invite --no-code")+"  prints")
 				}
@@ -160,7 +160,7 @@ func reportNextBackups(ctx context.Context, w io.Writer, file string, b *backup.
 // warnErasuresUndone warns that a restore brings back erased data. The warning is unconditional, because a backup can't
 // know what was erased after it.
 func warnErasuresUndone(w io.Writer, dir string, b *backup.Backup) {
-	fmt.Fprintf(w,
+	cli.Printf(w,
 		"warning: this brings back all that was erased after %s: messages that were taken back, edited or removed,\n"+
 			"deleted rooms, and erased accounts. Erase them again; see docs/operating/erasure.md\n",
 		b.Head.Taken.Format(time.RFC3339))
@@ -172,7 +172,7 @@ func warnErasuresUndone(w io.Writer, dir string, b *backup.Backup) {
 
 // warnAccessRestored warns that a restore brings back revoked access, and lists the secrets that must be entered again.
 func warnAccessRestored(w io.Writer, dir string, b *backup.Backup) {
-	fmt.Fprintf(w, "warning: whoever was shut out since then is back, with the roles, passwords, devices and tokens of that time. Repeat each\n"+
+	cli.Printf(w, "warning: whoever was shut out since then is back, with the roles, passwords, devices and tokens of that time. Repeat each\n"+
 		"offboarding, suspension, sign-out and revocation as soon as the server runs. This shows the accounts: %s\n",
 		cli.DirOf(dir).Command("parleyd user list"))
 	if hasRows(b, "mail_relay") {
@@ -180,7 +180,7 @@ func warnAccessRestored(w io.Writer, dir string, b *backup.Backup) {
 			cli.DirOf(dir).Command("parleyd mail set --password-file FILE"))
 	}
 	if hasRows(b, "provider") {
-		fmt.Fprintf(w, "no backup has the client secret of company sign-in. Once the server runs:  %s\n",
+		cli.Printf(w, "no backup has the client secret of company sign-in. Once the server runs:  %s\n",
 			cli.DirOf(dir).Command("parleyd sso set --client-secret-file FILE"))
 	}
 }

@@ -345,19 +345,19 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 		return err
 	}
 	if plan.Dir == "" {
-		fmt.Fprintf(io.Out, "%s makes no backups; %s\n",
+		cli.Printf(io.Out, "%s makes no backups; %s\n",
 			realnet.NodeName(home.ID), cli.DirOf(data).Complete(cli.Either(plan.fromFlags.dir == setup.Off,
 				"it remembers --backups off: start it once with --backups DIR or --backups default",
 				"start it once with --backups DIR, or have all servers make them: parleyd set backup-every 1d")))
 		return nil
 	}
-	fmt.Fprintf(io.Out, "%s makes a backup every %v in %s, and keeps %d\n",
+	cli.Printf(io.Out, "%s makes a backup every %v in %s, and keeps %d\n",
 		realnet.NodeName(home.ID), plan.every, plan.Dir, plan.keep)
 	recipients, err := parseRecipients(plan.recipient)
 	if err != nil {
 		return err
 	} else if recipients != nil {
-		fmt.Fprintf(io.Out, "it encrypts them for %v\n", recipients)
+		cli.Printf(io.Out, "it encrypts them for %v\n", recipients)
 	}
 	folder := newBackupFolder(plan.Dir, data, home)
 	if err := folder.readAll(ctx, true); err != nil {
@@ -365,7 +365,7 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 	}
 	t := tabwriter.NewWriter(io.Out, 0, 0, 2, ' ', 0)
 	now := time.Now()
-	remedy := "parleyd status says why"
+	remedy := "to see why, run parleyd status"
 	for _, b := range folder.files {
 		good := "good"
 		if b.recipients != recipients.Fingerprint() {

@@ -63,7 +63,7 @@ func condemn(ctx context.Context, io cli.Stdio, data string) error {
 		if _, err := s.Save(replica.Save{Seq: rec.Seq + 1, Condemn: true}); err != nil {
 			return err
 		}
-		fmt.Fprintf(io.Out, "%s is condemned: started again, it takes its data from the others. %s has all of it\n", realnet.NodeName(h.ID), heir)
+		cli.Printf(io.Out, "%s is condemned: started again, it takes its data from the others. %s has all of it\n", realnet.NodeName(h.ID), heir)
 		return nil
 	})
 	return cli.ExplainDataError(data, err)

@@ -47,7 +47,7 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 	holdsBack := o.PushInherited || o.ProviderInherited || o.ScheduledInherited || o.MailInherited
 	if !o.BucketInherited && !o.DomainInherited && !holdsBack {
 		if !o.KeysInherited {
-			fmt.Fprintln(io.Out, "nothing waits for a confirmation")
+			cli.Println(io.Out, "nothing waits for a confirmation")
 			return nil
 		}
 		if !yes { // the cluster is fully functional, so don't fail a script
@@ -69,14 +69,14 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 	if err := cli.Operate(ctx, data, chat.ConfirmRestore{Epoch: home.Epoch}); err != nil {
 		return err
 	}
-	fmt.Fprintln(io.Out, "confirmed: this cluster replaces the old one")
+	cli.Println(io.Out, "confirmed: this cluster replaces the old one")
 	return nil
 }
 
 // promptForReplacement lists the effects of confirming a restore, and fails unless the operator confirms. given is true
 // if the named flag was passed, which skips the prompt.
 func promptForReplacement(ctx context.Context, io cli.Stdio, o realnet.Outside, given bool, flag string) error {
-	fmt.Fprintln(io.Err, "This cluster was made from another one. Once you confirm that it replaces that one, it")
+	cli.Println(io.Err, "This cluster was made from another one. Once you confirm that it replaces that one, it")
 	if o.BucketInherited {
 		fmt.Fprintf(io.Err,
 			"  - DELETES each file in %s that it does not know. That includes all that the old cluster got after the backup\n",

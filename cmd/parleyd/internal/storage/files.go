@@ -128,7 +128,7 @@ func listFiles(ctx context.Context, io cli.Stdio, data string, all, asJSON bool)
 		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "files": views})
 	}
 	if len(views) == 0 {
-		_, err := fmt.Fprintln(io.Out, "no file is lost, and no server lacks one")
+		_, err := cli.Println(io.Out, "no file is lost, and no server lacks one")
 		return err
 	}
 	// While a server is down, every attachment is listed, so show those with the fewest copies first.
@@ -203,7 +203,7 @@ func markFilesLost(ctx context.Context, io cli.Stdio, data string, args []string
 			s.home.Configuration().Quorum(func(id raft.ID) bool { return slices.Contains(s.list[i].Holders, id) })) {
 			return cli.Fail(cli.ExitNo,
 				fmt.Errorf("nothing was changed: there is no file %d, or a majority or the bucket has it", id),
-				"parleyd files shows who has what")
+				"to see which servers have each file, run parleyd files")
 		}
 		chosen = append(chosen, s.list[i])
 	}

@@ -120,7 +120,7 @@ func setBucket(ctx context.Context, io cli.Stdio, data, url string, yes bool) er
 		return err
 	}
 	fmt.Fprintf(io.Out, "files are kept in the bucket %s\n", url)
-	fmt.Fprintf(io.Err, "files that exist move there now; this shows how far that is: %s\n",
+	cli.Printf(io.Err, "files that exist move there now; this shows how far that is: %s\n",
 		cli.DirOf(data).Command("parleyd files bucket"))
 	if o.Bucket.URL != "" && o.Bucket.URL != url {
 		fmt.Fprintf(io.Err, "keep %s until all have moved. Its objects are not deleted\n", o.Bucket.Place())
@@ -160,7 +160,7 @@ func showBucket(ctx context.Context, io cli.Stdio, data string) error {
 		return err
 	}
 	if o.Bucket.URL == "" {
-		fmt.Fprintf(io.Out, "%s; this moves them to a bucket: %s\n",
+		cli.Printf(io.Out, "%s; this moves them to a bucket: %s\n",
 			filesOnDisksMessage, cli.DirOf(data).Command("parleyd files bucket URL"))
 		return nil
 	}

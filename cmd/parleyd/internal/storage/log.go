@@ -56,7 +56,7 @@ func inspectLog(io cli.Stdio, data string, from uint64, limit int) error {
 	if err := checkLog(rec); err != nil {
 		return cli.ExplainDataError(data, err)
 	}
-	fmt.Fprintf(io.Out, "no gap, chain intact: %d entries from %d to %d\n", len(rec.Raft.Entries), rec.Raft.Compact.Index+1, realnet.LogEnd(rec).Index)
+	cli.Printf(io.Out, "no gap, chain intact: %d entries from %d to %d\n", len(rec.Raft.Entries), rec.Raft.Compact.Index+1, realnet.LogEnd(rec).Index)
 	fmt.Fprint(io.Err, describeEnd(home, realnet.LogEnd(rec), rec.Raft.Hard.Commit, "in its log"))
 	return nil
 }

@@ -223,7 +223,7 @@ func (r *recovery) finishReport(next string, b *backup.Backup, home *realnet.Hom
 	if !r.trial {
 		r.report.WriteString(confirmRestoreAdvice(r.data, b))
 	}
-	fmt.Fprintf(&r.report, "recovered: %s at %s is the only server of cluster %s, epoch %d\n",
+	cli.Printf(&r.report, "recovered: %s at %s is the only server of cluster %s, epoch %d\n",
 		realnet.NodeName(home.ID), address, home.Name, home.Epoch)
 	f, err := os.OpenFile(filepath.Join(next, recoveryReportFile), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -382,7 +382,7 @@ func (r *recovery) checkOtherServers(ctx context.Context, home *realnet.Home,
 			strings.Join(running, ", ")), cli.Either(hasLeader,
 			"they have a leader, so --force would split the cluster. To bring this server back, "+start,
 			"if they are a majority with this one, "+start+"; then parleyd members remove NAME drops a lost one. "+
-				"If not, stop them, and recover the one whose log ends latest (parleyd log inspect --data EACH_DIR). --force goes on all the same"))
+				"If not, stop them, and recover the one whose log ends latest (parleyd log inspect --data EACH_DIR). To skip this check, pass --force"))
 	}
 	for _, m := range home.Servers() {
 		if slices.Contains(running, m.Address) {

@@ -55,7 +55,7 @@ func cleanAfterRecover(ctx context.Context, std cli.Stdio, data string, yes bool
 			path := filepath.Join(data, e.Name())
 			fmt.Fprintf(std.Out, "%s  %s\n", path, cli.Size(DirSize(path)).Rounded())
 		}
-		fmt.Fprintln(std.Err, "nothing was deleted; add --yes to delete them for good")
+		cli.Println(std.Err, "nothing was deleted; add --yes to delete them for good")
 		return nil
 	}
 	if _, err := cli.ReadSettings(ctx, data); err != nil { // first make sure that the new cluster works

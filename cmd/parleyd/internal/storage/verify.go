@@ -85,7 +85,7 @@ func (v *verification) run(ctx context.Context, io cli.Stdio) error {
 	if err := v.checkFiles(ctx, io, home); err != nil {
 		return err
 	}
-	fmt.Fprintln(io.Out, "sound, but the log was not replayed; --deep does that")
+	cli.Println(io.Out, "sound, but the log was not replayed; --deep does that")
 	return nil
 }
 
@@ -125,7 +125,7 @@ func (v *verification) rows(ctx context.Context, io cli.Stdio, s *sqlite.Store, 
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(io.Out, "sound: %d rows read, each as it was written, together with digest %v\n", rows, snap.Digest)
+	cli.Printf(io.Out, "sound: %d rows read, each as it was written, together with digest %v\n", rows, snap.Digest)
 	return nil
 }
 
@@ -179,7 +179,7 @@ func followsFrom(ctx context.Context, io cli.Stdio, w *realnet.Whole, from realn
 	case err != nil:
 		return err
 	case digest == w.Found.Digest:
-		fmt.Fprintf(io.Out, "right: the rows match the log, replayed on %s\n", origin)
+		cli.Printf(io.Out, "right: the rows match the log, replayed on %s\n", origin)
 		return nil
 	}
 	hint := "parleyd condemn --data DIR makes it fetch the rows from the other servers"

@@ -119,7 +119,7 @@ func verifyRunning(ctx context.Context, io cli.Stdio, data string, before *wire.
 		return cli.ExplainCallError(ctx, data, err)
 	}
 	fmt.Fprintf(io.Out, "files: %s, each with the right SHA-256\n", cli.AmountOfFiles(good, bytes))
-	fmt.Fprintln(io.Out, "the rows were not checked, because the server runs; it checks them itself")
+	cli.Println(io.Out, "the rows were not checked, because the server runs; it checks them itself")
 	if bad == 0 {
 		return nil
 	}

@@ -1,0 +1,53 @@
+package e2e
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"parley/internal/proctest"
+)
+
+// Each output stream gets the new wording only if that stream is a terminal.
+func TestOnlyATerminalIsReworded(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "n1")
+	proctest.Output(t, parleyd("init", "--data", dir, "--advertise", "127.0.0.1:1"))
+	for _, c := range []struct {
+		line, released, reworded string
+		toStdout                 bool
+	}{
+		{"user list", "no server runs there", "the server is not running", false},
+		{"serve --metrics off --log xml", `--log is "xml"`, "--log must be text or json", false},
+		{"verify", "sound, but the log was not replayed", "No corruption found.", true},
+	} {
+		for _, stdoutIsTerminal := range []bool{false, true} {
+			screen, terminal := proctest.OpenPTY(t)
+			var pipe strings.Builder
+			cmd := parleyd(append(strings.Fields(c.line), "--data", dir)...)
+			cmd.Stdout = &pipe
+			cmd.Stderr = terminal
+			if stdoutIsTerminal {
+				cmd.Stdout = terminal
+				cmd.Stderr = &pipe
+			}
+			_ = cmd.Run() // only the output matters
+			got, want := pipe.String(), c.released
+			if stdoutIsTerminal == c.toStdout {
+				got = readScreen(screen, terminal)
+				want = c.reworded
+			}
+			if !strings.Contains(got, want) {
+				t.Errorf("%s (stdout is a terminal: %v) prints %q, want %q", c.line, stdoutIsTerminal, got, want)
+			}
+		}
+	}
+}
+
+func readScreen(screen, terminal *os.File) string {
+	terminal.Close()
+	text, _ := io.ReadAll(screen) // ends with an error, because the terminal is closed
+	return string(text)
+}

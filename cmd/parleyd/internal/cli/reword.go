@@ -1,0 +1,71 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"parley/cmd/parleyd/internal/wording"
+)
+
+// Scripts may match a released message, so only a terminal gets its new wording. Never pass these functions text that a
+// user wrote, except as a value inside a message.
+
+// Reword returns the wording of message that suits w.
+func Reword(w io.Writer, message string) string {
+	if relay, ok := w.(Relay); ok {
+		return Reword(relay.Destination(), message)
+	}
+	if isTerminal(w) {
+		return wording.Reword(message)
+	}
+	return message
+}
+
+// Relay is a writer that passes its text on to another writer, which may be a terminal.
+type Relay interface {
+	Destination() io.Writer
+}
+
+// Through returns a Relay that writes to wrap(w).
+func Through(wrap func(io.Writer) io.Writer, w io.Writer) io.Writer { return wrapped{wrap(w), w} }
+
+type wrapped struct {
+	io.Writer
+	destination io.Writer
+}
+
+func (w wrapped) Destination() io.Writer { return w.destination }
+
+// Printf is like fmt.Fprintf, but rewords the message if w is a terminal.
+func Printf(w io.Writer, format string, args ...any) (int, error) {
+	return io.WriteString(w, Reword(w, fmt.Sprintf(format, args...)))
+}
+
+// Println is like fmt.Fprintln, but rewords the message if w is a terminal.
+func Println(w io.Writer, message string) (int, error) {
+	return fmt.Fprintln(w, Reword(w, message))
+}
+
+// Problems is an error that lists several messages, each of which is reworded separately.
+type Problems []string
+
+// Error joins the messages.
+func (p Problems) Error() string { return strings.Join(p, "; ") }
+
+// rewordError returns the text of err that suits w. A wording may end with a hint, which is dropped if hasHint is set.
+func rewordError(w io.Writer, err error, hasHint bool) string {
+	if problems, ok := errors.AsType[Problems](err); ok && problems.Error() == err.Error() {
+		var reworded Problems
+		for _, problem := range problems {
+			reworded = append(reworded, Reword(w, problem))
+		}
+		return reworded.Error()
+	}
+	text := Reword(w, err.Error())
+	if at := strings.LastIndex(text, "\nhint: "); at >= 0 && hasHint && !strings.Contains(err.Error(), "\nhint: ") {
+		return text[:at]
+	}
+	return text
+}

@@ -1,0 +1,42 @@
+package wording
+
+import "parley/cmd/internal/plaintext"
+
+// statusWordings rewords the notes in parleyd status.
+var statusWordings = []plaintext.Wording{
+	{Released: "no server %smakes backups; start one with --backups DIR, or have all make them: parleyd set backup-every 1d\n",
+		Terminal: "Backups are off{1:running}. To enable them: parleyd set backup-every 1d\n"},
+	{Released: "they are on the server's own disk, and are lost with it. --backups takes another disk, or a bucket",
+		Terminal: "stored on the same disk as the data. Pass --backups to use another disk or a bucket"},
+	{Released: "whoever can read the bucket can read all messages. parleyd set backup-recipient KEY encrypts them",
+		Terminal: "not encrypted, so anyone with access to the bucket can read all messages. To encrypt them: parleyd set backup-recipient KEY"},
+	{Released: "administrators: none can sign in, so warnings and reports reach nobody. To appoint one: parleyd user role NAME admin",
+		Terminal: "No administrator can sign in, so nobody receives warnings or reports. To appoint one: parleyd user role NAME admin"},
+	{Released: "versions, free disk, erasure and reasons are hidden: parleyd status --data DIR on a server shows them",
+		Terminal: "To see versions, free space and erasure progress, run parleyd status --data DIR on a server."},
+	{Released: "notifications: Web Push is off; parleyd set push on turns it on",
+		Terminal: "Push notifications are off. To enable them: parleyd set push on"},
+	{Released: "notifications: none are sent, because this cluster was made from another one. If it replaces that one: parleyd confirm-restore",
+		Terminal: "Push notifications are paused because this cluster was restored. If it replaces the original, run parleyd confirm-restore"},
+	{Released: "the last good backup of %s is %v old\n", Terminal: "The latest backup of {1} is {2} old.\n"},
+	{Released: "%s has no good backup\n", Terminal: "{1} has no valid backup.\n"},
+	{Released: "%d voters survive no more failures than %d: parleyd invite server adds one\n",
+		Terminal: "{1} voters tolerate no more failures than {2}. To add a server, run parleyd invite server.\n"},
+	{Released: "%d of %d needed", Terminal: "The cluster needs {1} of its {2|voter|voters} to be running."},
+	{Released: "does not answer, and erases when it returns",
+		Terminal: "is not responding, and will erase the data when it returns"},
+	{Released: "does not tell how far it is", Terminal: "doesn't report its progress"},
+	{Released: "is being repaired, and erases afterwards",
+		Terminal: "is being repaired, and will erase the data afterwards"},
+	{Released: "is behind, and erases when it has caught up", Terminal: "will erase the data once it has caught up"},
+	{Released: "backups of %s: %s\n", Terminal: "Backups of {1}: {2:message}\n"},
+	{Released: "keys: %s\n", Terminal: "Keys: {1}\n"},
+	{Released: "retention: %s\n", Terminal: "Retention: {1}\n"},
+	{Released: "no schedule prunes the %s, so they keep what is erased: %s",
+		Terminal: "{1} are not pruned automatically, so they keep erased data: {2}"},
+	{Released: "domain %s, %s\n", Terminal: "Domain: {1}, {2:message}\n"},
+	{Released: "not in force yet", Terminal: "not active yet"},
+	{Released: "certificate of %s on %s: %s\n", Terminal: "Certificate for {1} on {2}: {3}\n"},
+	{Released: "%s does not serve the domain, because its page is off; a start with --web default turns it on\n",
+		Terminal: "{1} doesn't serve the domain because its web app is off. To enable it, pass --web default.\n"},
+}

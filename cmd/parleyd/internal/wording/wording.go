@@ -1,0 +1,68 @@
+// Package wording lists what a terminal shows in place of parleyd's released messages. Package cli applies it.
+//
+// Write new messages clearly in the first place. Only a message that has been released needs an entry here.
+package wording
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/internal/plaintext"
+)
+
+// Reword returns the terminal wording of a message, or the message itself if it has none.
+func Reword(message string) string {
+	return catalog(slices.Concat(composedWordings, sourceWordings)).Reword(message)
+}
+
+// sourceWordings holds the entries whose released text appears as one string in the source code.
+var sourceWordings = slices.Concat(usageWordings, serverWordings, statusWordings, peopleWordings, dataWordings)
+
+// composedWordings holds the entries whose released text is assembled from several strings or comes from a library. The
+// tests produce each of these errors.
+var composedWordings = []plaintext.Wording{
+	{Released: "%s: there is data already: %s", Terminal: "{1} is not empty: it contains {2}"},
+	{Released: "open %s: no such file or directory", Terminal: "{1} doesn't exist\nhint: check the path"},
+	{Released: "stat %s: no such file or directory", Terminal: "the file doesn't exist"},
+	{Released: "rpc error: code = %s desc = %s", Terminal: "{2:cause}"},
+}
+
+func catalog(wordings []plaintext.Wording) plaintext.Catalog {
+	return plaintext.Catalog{Wordings: wordings, Filters: map[string]func(string) string{
+		"cause":    describeCause,
+		"duration": spellDuration,
+		"interval": func(text string) string { return strings.TrimPrefix(spellDuration(text), "1 ") },
+		"running":  strings.NewReplacer("that is up ", " on all running servers").Replace,
+	}}
+}
+
+var dialError = regexp.MustCompile(`^connection error: desc = "transport: Error while dialing: dial \w+ \S+ (?:connect: )?(.*)"$`)
+
+// describeCause removes gRPC's wrapping from a connection error.
+func describeCause(cause string) string {
+	if parts := dialError.FindStringSubmatch(cause); parts != nil {
+		return "cannot connect: " + parts[1]
+	}
+	return Reword(cause)
+}
+
+// spellDuration turns a duration such as 7d or 1h0m0s into words. It leaves mixed units such as 1m30s unchanged.
+func spellDuration(text string) string {
+	if days, err := strconv.Atoi(strings.TrimSuffix(text, "d")); err == nil && strings.HasSuffix(text, "d") {
+		return overview.Count(days, "day")
+	}
+	d, err := time.ParseDuration(text)
+	switch {
+	case err != nil:
+		return text
+	case d%time.Hour == 0:
+		return overview.Count(int(d/time.Hour), "hour")
+	case d%time.Minute == 0:
+		return overview.Count(int(d/time.Minute), "minute")
+	}
+	return text
+}
