@@ -34,7 +34,7 @@ func (l *loop) noteAwaitedPeers(isAlone bool) {
 	if wait.NeedsLearner(l.roster.now()) {
 		l.log.Error("this server is missing messages that a learner has, probably because its disk was rolled back. "+
 			"A learner cannot be elected, so start any voter that is down. Otherwise stop all servers, and run "+
-			"parleyd recover on the learner: see docs/operating/recovery.md", "learners", wait.Ahead)
+			"parleyd recover --data LEARNER_DIR on the learner: see docs/operating/recovery.md", "learners", wait.Ahead)
 		return
 	}
 	if awaited, _ := l.machine.Rejoining(); len(awaited) > 0 && !isAlone {

@@ -9,6 +9,6 @@ func restartWaitStep(awaited string) string {
 
 func learnerAheadStep(learners string) string {
 	return "start any voter that is down, because it may have the messages too. Otherwise stop all servers, and run " +
-		"parleyd recover on the learner " + learners + ": see \"Recover from a surviving server\" in " +
+		"parleyd recover --data LEARNER_DIR on the learner " + learners + ": see \"Recover from a surviving server\" in " +
 		"docs/operating/recovery.md"
 }

@@ -103,7 +103,7 @@ func TestNextStepDuringARestartWait(t *testing.T) {
 			{Id: 1, Address: "a:1", Members: members, AwaitedPeers: []uint64{2}, PeersAhead: []uint64{2}},
 			{Id: 2, Address: "b:1", Members: members},
 		}})
-		want := cli.Either(isLearner, "parleyd recover on the learner n2", "within ten seconds, and check n2")
+		want := cli.Either(isLearner, "parleyd recover --data LEARNER_DIR on the learner n2", "within ten seconds, and check n2")
 		if next := v.remedy(); !strings.Contains(next, want) || strings.Contains(next, "parleyd recover") != isLearner {
 			t.Errorf("n2 is a learner: %t, next step: %s", isLearner, next)
 		}
