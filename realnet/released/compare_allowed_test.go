@@ -62,8 +62,7 @@ var allowances = allowanceTable{
 	}},
 	{"these errors have better words for people. Scripts read the code, the class and the exit code", []allowance{
 		{releases: "0.1 0.2 0.3", commands: "parley check", both: `[\w/]+\.md has the format`},
-		{releases: "0.1", commands: "bob history => 64", both: `("(msg|hint)":")[^"]+`, with: "$1"},
-		{releases: "0.3", commands: "bob reports => 77", both: `("hint":")[^":]+`, with: "$1"},
+		{releases: "0.1", commands: "bob history => 64", both: `("msg":")[^"]+`, with: "$1"},
 	}},
 	{"real warnings: somebody who leaves has a way back in, and a stopped server may lack what others have", []allowance{
 		{releases: "0.4", commands: offboarding, stderr: waysBackIn},

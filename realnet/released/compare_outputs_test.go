@@ -55,9 +55,13 @@ type mask struct{ commands, pattern, with string }
 // notesOfDelays are what parley says on standard error if a busy machine holds up a server.
 const notesOfDelays = `^parley: (.*; trying for \w+|the index is at position .*|the servers could not note yet .*)\n`
 
+// errorHint matches the hint of a JSON error. Its wording may change in any release.
+const errorHint = `("hint":")([^"\\]|\\.)*`
+
 func masked(outputs []output, masks []mask) (list []output) {
 	for _, o := range outputs {
 		o.stderr = rewrite(o.stderr, notesOfDelays, "")
+		o.text = rewrite(o.text, errorHint, "$1")
 		for _, m := range masks {
 			if o.isOf(m.commands) {
 				o.text = rewrite(o.text, m.pattern, m.with)

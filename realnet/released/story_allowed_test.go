@@ -57,15 +57,9 @@ var storyAllowances = allowanceTable{
 		{releases: "0.1", commands: "parley login", both: `,"queued":\d+`},
 	}},
 	{"these texts have better words for people. Scripts read the code, the class, the value and the verdict", []allowance{
-		{releases: "0.1 0.2", commands: "parley signup", both: errorHint, with: "$1"},
-		{releases: "0.1 0.2", commands: "parley send", both: errorHint, with: "$1"},
-		{releases: "0.2", commands: "parley room create", both: errorHint, with: "$1"},
 		{releases: "0.1 0.2", commands: "ada send => 64", both: errorText, with: "$1"},
 		{releases: "0.1", commands: "parley delete-account", both: errorText, with: "$1"},
 		{releases: "0.3", commands: "parley me", both: `at most 5[02] million pixels`},
-		{releases: "0.2 0.3", commands: "parley invite, parley user suspend", both: askAnAdministrator},
-		{releases: "0.3", commands: "parley settings, parley room clean, parley retention, parley reports dismiss",
-			both: askAnAdministrator},
 		{releases: "0.2", commands: "parleyd set", both: `("meaning":")[^"]+`, with: "$1"},
 		{releases: "0.1", commands: "parleyd verify", both: `^right: .*an empty cluster$`, with: "right"},
 	}},
@@ -89,11 +83,9 @@ var storyAllowances = allowanceTable{
 }
 
 const (
-	backupRows         = "parleyd backup create, parleyd backup verify"
-	errorText          = `("msg":")([^"\\]|\\.)*`
-	errorHint          = `("hint":")([^"\\]|\\.)*`
-	askAnAdministrator = `(ask one to do it\. W|w)hoever runs a server can (appoint|make) one`
-	waysBackIn         = `^parleyd?: (\w+ may know \d open invite|  \w{8}  uses|to end all, |the setting registration is open).*\n`
+	backupRows = "parleyd backup create, parleyd backup verify"
+	errorText  = `("msg":")([^"\\]|\\.)*`
+	waysBackIn = `^parleyd?: (\w+ may know \d open invite|  \w{8}  uses|to end all, |the setting registration is open).*\n`
 )
 
 const (

@@ -137,13 +137,13 @@ func signInMethod(a chat.Account) string {
 	case a.Unclaimed:
 		return "unclaimed"
 	case a.Removed:
-		return "company sign-in ended by the provider"
+		return "SSO, ended by the provider"
 	case a.InDoubt:
-		return "company sign-in, in doubt"
+		return "SSO, unconfirmed"
 	case a.OutsideRules:
-		return "company sign-in outside the rules"
+		return "SSO, outside the access rules"
 	case a.Linked:
-		return "company sign-in"
+		return "SSO"
 	}
 	return factorsOf(a)
 }

@@ -18,9 +18,9 @@ func TestEmojiAtTerminal(t *testing.T) {
 	ada.press(p.path("Sh") + "\t")
 	ada.see(`It.png `)
 	ada.press("\r")
-	ada.see(":ship_it: is added.")
+	ada.see("Added :ship_it:.")
 	ada.press("\\emoji remove sh\t")
 	ada.see("remove ship_it ")
 	ada.press("\r")
-	ada.see(":ship_it: is removed.")
+	ada.see("Removed :ship_it:.")
 }

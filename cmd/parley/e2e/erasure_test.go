@@ -182,7 +182,7 @@ func TestErasingADeletedAccountTwice(t *testing.T) {
 		p.does("eve delete-account --yes", 0)
 	}
 	p.operate(chat.SetRole{Name: "ada", Admin: true})
-	_, rest, _ := strings.Cut(p.does("ada user erase eve --deleted --confirm eve", exit.Data), "give --confirm ")
+	_, rest, _ := strings.Cut(p.does("ada user erase eve --deleted --confirm eve", exit.Data), "pass --confirm ")
 	line := "ada user erase eve --deleted --confirm " + strings.Trim(strings.Fields(rest)[0], "'")
 	p.does(line, 0, "eve is erased")
 	p.does(line, exit.Data, "nothing was changed")
@@ -288,7 +288,7 @@ func TestTooLateSaysWhatElse(t *testing.T) {
 	p.wrap = func(link app.Link) app.Link { return tooLate{link} }
 	p.does("bob unsend #ops 2", exit.Refused, "parley remove '#ops' 2", "take-back")
 	p.does("bob unsend ada 1", exit.Refused, "to report it")
-	p.does("bob edit ada 1 new", exit.Refused, "the setting edit, which operators change")
+	p.does("bob edit ada 1 new", exit.Refused, "lift this limit with the edit setting")
 	p.operate(chat.Set{Name: "take-back", Value: "always"})
 	p.does("bob edit ada 1 new", exit.Refused, "parley unsend ada 1")
 }

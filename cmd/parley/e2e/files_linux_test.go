@@ -31,7 +31,7 @@ func TestFilesAtTerminal(t *testing.T) {
 	bob.press("\\download #ops\r")
 	bob.see("Saved as ")
 	p.saved("my notes.txt", strings.Repeat("x", 1536))
-	p.sit("bob", "download", "#ops", "2", "-o", "-").see("a file could take control of this terminal")
+	p.sit("bob", "download", "#ops", "2", "-o", "-").see("refusing to write a file to the terminal")
 }
 
 // A download that cannot be written to its end says so, and leaves nothing.

@@ -58,22 +58,22 @@ func TestHintsWork(t *testing.T) {
 		mended           bool // the first command works afterwards
 	}{
 		{"ada", "list", exit.Refused, "parley signup", "Signup successful", true},
-		{"ada", "send nobody hi", exit.NoSuch, "parley list .* shows", "bob", false},
-		{"ada", "send #nowhere hi", exit.NoSuch, "parley room list .* shows", "#ops", false},
-		{"ada", "send #ops hi", exit.Refused, "parley room join .* joins", "#ops", true},
-		{"ada", "room topic #ops mine", exit.Refused, "parley room members .* shows", "bob", false},
-		{"ada", "edit #ops 2 mine", exit.Refused, "parley history .* shows", "hello", false},
+		{"ada", "send nobody hi", exit.NoSuch, "parley list .* to", "bob", false},
+		{"ada", "send #nowhere hi", exit.NoSuch, "parley room list .* to", "#ops", false},
+		{"ada", "send #ops hi", exit.Refused, "parley room join .* to", "#ops", true},
+		{"ada", "room topic #ops mine", exit.Refused, "parley room members .* to", "bob", false},
+		{"ada", "edit #ops 2 mine", exit.Refused, "parley history .* to", "hello", false},
 		{"ada", "send #ops $HOME `is` it's -", exit.Usage, "parley send", "", false},
 		{"ada", "send #ops -h", exit.OK, "parley send --profile .* sends", "", false},
-		{"eve", "room create ops", exit.Taken, "parley room join .* joins", "#ops", false},
+		{"eve", "room create ops", exit.Taken, "parley room join .* to", "#ops", false},
 		{"eve", "room leave #ops", exit.OK, "", "", false},
 		{"eve", "join #ops", exit.Data, "parley room join", "#ops", false},
 		{"ada", "block bob", exit.OK, "", "", false},
-		{"ada", "send bob hi", exit.Refused, "parley unblock", "bob", true},
+		{"ada", "send bob hi", exit.Refused, "parley unblock .* to", "bob", true},
 		{"eve", "login carl", exit.Refused, "parley logout .* first", "", false},
-		{"eve", "signup eve", exit.Taken, "parley login", "Login successful", false},
-		{"phone", "login ada", exit.Elsewhere, "parley login .* ends", "Login successful", false},
-		{"ada", "send bob again", exit.Refused, "parley login .* takes", "Login successful", true},
+		{"eve", "signup eve", exit.Taken, "parley login .* if", "Login successful", false},
+		{"phone", "login ada", exit.Elsewhere, "parley login .* to", "Login successful", false},
+		{"ada", "send bob again", exit.Refused, "parley login .* to", "Login successful", true},
 	} {
 		printed := as(c.profile, c.code, c.trouble)
 		if c.hint == "" {

@@ -62,7 +62,7 @@ func TestSendLater(t *testing.T) {
 		{"ada", 0, "later edit " + second + " one line", `one line\n.*plan.txt`},
 		{"ada", 0, "later move " + second + " mon 2pm --zone UTC", `Mon .* 14:00 \(UTC\)`},
 		{"ada", exit.Data, "later move " + second + " every day", "only a reminder can repeat"},
-		{"ada", exit.Data, "later put-off " + second, "for your own reminders"},
+		{"ada", exit.Data, "later put-off " + second, "only on your own reminders"},
 		{"ada", 0, "later send " + second + " --json", `"state":"sent".*"seq":4`},
 		{"bob", 0, "history #ops --thread 2 --json", `"body":"one line\\n\[file: plan.txt\]"`},
 		{"ada", exit.NoSuch, "later cancel " + second, "it has been sent"},

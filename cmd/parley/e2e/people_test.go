@@ -85,8 +85,8 @@ func TestRenamingRooms(t *testing.T) {
 	p := newTeam(t)
 	p.says("bob", exit.Refused, "room rename ops dev", "only an owner of #ops")
 	p.says("ada", exit.Refused, "room rename ops general", "#general keeps its name")
-	p.says("ada", exit.Data, "room rename ops a\u200bb", "no invisible characters")
-	p.says("ada", exit.Data, "room rename ops "+strings.Repeat("長", 81), "1 to 80 characters")
+	p.says("ada", exit.Data, "room rename ops a\u200bb", "cannot contain invisible characters")
+	p.says("ada", exit.Data, "room rename ops "+strings.Repeat("長", 81), "up to 80 characters")
 	p.says("ada", 0, "room rename ops A\u0308rger", "The room is now #ärger. #ops still leads there.")
 	p.says("ada", 0, "room rename ops 運用 --json", `"state":"renamed"`)
 	p.says("bob", 0, "room info ops", "#運用: 2 members, joined\nowners:    ada\nold names: #ops, #ärger\n")
@@ -115,8 +115,8 @@ func TestUnarchivingRooms(t *testing.T) {
 	p.says("ada", exit.Taken, "room unarchive ops", "another room has the name #ops")
 	p.as("ada", 0, "room archive ops")
 	_, said := p.as("ada", exit.Usage, "room unarchive ops")
-	_, hint, _ := strings.Cut(said, "hint: parley ")
-	p.says("ada", 0, strings.ReplaceAll(strings.TrimSuffix(hint, " opens the newest\n"), "'", ""),
+	_, hint, _ := strings.Cut(said, "hint: run parley ")
+	p.says("ada", 0, strings.ReplaceAll(strings.TrimSuffix(hint, " to restore the newest\n"), "'", ""),
 		"#ops is open again.")
 	p.says("ada", 0, "room info ops", "1 member,")
 

@@ -208,7 +208,7 @@ func TestT9TerminalAfterLogout(t *testing.T) {
 	r.want("Ctrl+C on an empty line", r.ada.see(askDoor), "\r\n"+render.LogoutDone+"\r\n"+askDoor)
 	r.bob("send", "ada", "are you there?")
 	r.ada.press("x\r")
-	r.want("a terminal that is logged out", r.ada.see(askDoor), "x\r\n"+invalidInput+"\r\n-- 1|x signs up, 2|x logs in\r\n"+askDoor)
+	r.want("a terminal that is logged out", r.ada.see(askDoor), "x\r\n"+invalidInput+"\r\n-- type 1|x to sign up or 2|x to sign in\r\n"+askDoor)
 	r.ada.press("\x03")
 	r.want("Ctrl+C at the first prompt", r.ada.exits(exit.Interrupted), "\r\n"+modesOff)
 }
@@ -371,8 +371,8 @@ func TestT8TerminalTakenOver(t *testing.T) {
 	}
 	r.want("a takeover", r.ada.see(askDoor), "\r\x1b[J-- taken over by \"phone\"; 2|ada! takes it back\r\n[@bob] \r\n"+askDoor)
 	r.ada.press("2|ada\r")
-	r.ada.see(elsewhere + "\r\n-- in use on \"phone\" since ")
-	r.ada.see("; 2|ada! takes over\r\n-- This cluster allows one device at a time.")
+	r.ada.see(elsewhere + "\r\n-- signed in on \"phone\" since ")
+	r.ada.see("; type 2|ada! to sign in here instead\r\n-- This cluster allows one device at a time.")
 	r.ada.see(askDoor)
 	r.ada.press("2|ada!\r")
 	r.ada.see(render.LoginDone + "\r\n" + commands + "\r\n")

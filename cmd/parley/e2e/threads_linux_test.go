@@ -30,7 +30,7 @@ func TestThreadAtTerminal(t *testing.T) {
 	if seen := history.see("R[#ops Zoë) (bob)] later\r\n"); strings.Contains(seen, "hidden") {
 		t.Errorf("the history has a reply: %q", seen)
 	}
-	p.sit("ada", "unread").see("#ops  1 unread\r\nparley: news in 1 thread that you follow: parley threads")
+	p.sit("ada", "unread").see("#ops  1 unread\r\nparley: new replies in 1 thread that you follow; run parley threads")
 
 	ada := p.sit("ada")
 	ada.see(`R[#ops Zoë) (bob)] (thread 2, ada: "deploy?") hidden`)

@@ -241,7 +241,7 @@ func TestRenamedRoom(t *testing.T) {
 		{"ada", 0, "room rename ops " + name, ""},
 		{"ada", 0, "send #" + strings.Repeat("A\u0308", 80) + " after", ""},
 		{"bob", 0, "read #ops", `R\[` + name + ` ada\] before\n(.*\n)*R\[` + name + ` ada\] after\n\z`},
-		{"bob", exit.Data, "send " + name + "ä hi", "1 to 80 characters"},
+		{"bob", exit.Data, "send " + name + "ä hi", "up to 80 characters"},
 	})
 	p.completes("bob", "history #Ä", "#Ä"+strings.Repeat("ä", 79))
 }

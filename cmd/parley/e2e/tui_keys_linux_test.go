@@ -78,7 +78,7 @@ func (w window) asksBeforeEndingAccess() {
 	w.line("/remove bob")
 	w.see("Type y and press Enter")
 	w.line("y")
-	w.see("bob is removed")
+	w.see("Removed bob")
 	w.press("M-o")
 	w.see("Message bob")
 }
@@ -98,7 +98,7 @@ func TestTUIWithdrawsThroughAKill(t *testing.T) {
 	ok(t, err)
 	ok(t, c.Kill(second))
 	w.press("Up", "+", "tada", "Enter")
-	w.see("no majority")
+	w.see("lost its quorum")
 	w.see("pending: react")
 	w.line("mistake")
 	w.line("kept")

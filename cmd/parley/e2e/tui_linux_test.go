@@ -170,7 +170,7 @@ func TestTUIThroughKills(t *testing.T) {
 	second, err := c.Leader(t.Context(), first.Term)
 	ok(t, err)
 	ok(t, c.Kill(second))
-	w.see("no majority")
+	w.see("lost its quorum")
 	w.press("C-o", "modes", "Enter")
 	w.see("^C stop")
 	w.press("C-c")
@@ -178,7 +178,7 @@ func TestTUIThroughKills(t *testing.T) {
 	w.line("text-4")
 	w.see("ada  pending")
 	w.until("the outbox has it", func(string) bool { return strings.Contains(w.as("ada", "outbox"), "text-4") })
-	if screen := w.tmux("capture-pane", "-p"); !strings.Contains(screen, "no majority") {
+	if screen := w.tmux("capture-pane", "-p"); !strings.Contains(screen, "lost its quorum") {
 		t.Errorf("a lone server counts as a majority:\n%s", screen)
 	}
 	w.signal(syscall.SIGKILL)

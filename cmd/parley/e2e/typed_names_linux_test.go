@@ -15,7 +15,7 @@ func TestTypedNamesAtTerminal(t *testing.T) {
 	p := newInProcess(t)
 	p.as("bob", 0, "me --name Борис")
 	send := p.sit("ada", "send", "#general", "@Борис one @Иван")
-	send.see("@Иван reaches nobody")
+	send.see("@Иван does not notify anyone")
 	send.see("@bob one")
 	p.sit("ada", "send", "ada", "＠bob").see("@bob is not in this conversation")
 	p.as("ada", 0, "send #general ＠bob @Борис two")
@@ -26,7 +26,7 @@ func TestTypedNamesAtTerminal(t *testing.T) {
 	line := p.sit("ada")
 	line.see("ada")
 	line.press("#general ＠Борис four @Joël\r")
-	line.see("@Joël reaches nobody")
+	line.see("@Joël does not notify anyone")
 	realnettest.Until(t, "the mention", func() bool {
 		mentions, _ := p.as("bob", 0, "mentions")
 		return strings.Contains(mentions, "@bob four")

@@ -46,6 +46,6 @@ func TestUnreadListsAddedRoom(t *testing.T) {
 	p.typesLines("bob", 0, "\\create #new\n\\invite #new ada\n", "")
 	p.play([]step{{"ada", 0, "unread", `\Aparley: nothing is unread\n\z`}})
 	p.sit("ada", "unread").see("#new  0 unread (you were added)")
-	p.sit("ada", "mark", "read", "#new").see("nothing is unread")
-	p.sit("ada", "unread").see("nothing is unread")
+	p.sit("ada", "mark", "read", "#new").see("You have no unread messages.")
+	p.sit("ada", "unread").see("You have no unread messages.")
 }

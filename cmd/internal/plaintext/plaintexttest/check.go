@@ -7,6 +7,7 @@ import (
 	"go/token"
 	"io/fs"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -25,7 +26,7 @@ func Check(t *testing.T, c plaintext.Catalog, dirs ...string) {
 		}
 	}
 	for i, w := range c.Wordings {
-		if !messages[shape(w.Released)] {
+		if !isAssembled(number.ReplaceAllString(shape(w.Released), "%s"), messages, maxParts) {
 			t.Errorf("no message in the source code matches %q", w.Released)
 		}
 		count := len(plaintext.Placeholder.FindAllString(strings.ReplaceAll(w.Released, "%%", ""), -1))
@@ -42,6 +43,34 @@ func Check(t *testing.T, c plaintext.Catalog, dirs ...string) {
 			t.Errorf("an earlier entry rewords %q as %q, want %q", sample, got, want)
 		}
 	}
+}
+
+// number matches a value that an entry spells out, such as the 1 of a singular.
+var number = regexp.MustCompile(`\b[01]\b`)
+
+// maxParts is the number of strings from which the source code may assemble a message.
+const maxParts = 3
+
+// isAssembled reports whether text is one of messages, or results from inserting them into each other or joining them.
+func isAssembled(text string, messages map[string]bool, parts int) bool {
+	if messages[text] || parts == 1 {
+		return messages[text]
+	}
+	const minPart = 4 // shorter strings could spell anything
+	for start := range len(text) {
+		for end := start + minPart; end <= len(text); end++ {
+			if !messages[text[start:end]] {
+				continue
+			}
+			before := text[:start]
+			after := text[end:]
+			isAtEdge := before == "" || after == ""
+			if isAssembled(before+"%s"+after, messages, parts-1) || (isAtEdge && isAssembled(before+after, messages, parts-1)) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // Sample returns an instance of a released message.
@@ -73,7 +102,7 @@ func collect(dir string, messages map[string]bool) error {
 			case *ast.CompositeLit:
 				return !isWordingList(node)
 			case *ast.BasicLit, *ast.BinaryExpr:
-				messages[shape(flatten(node))] = true
+				messages[number.ReplaceAllString(shape(flatten(node)), "%s")] = true
 			}
 			return true
 		})

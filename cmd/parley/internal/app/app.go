@@ -34,6 +34,9 @@ type App struct {
 	Getenv func(string) string
 	Dial   dialer
 
+	// StderrIsTerminal is set by Run, and by line mode when it starts showing errors on its own terminal.
+	StderrIsTerminal bool
+
 	Settings Settings
 	Dirs     profile.Dirs
 	// Keyring holds the trusted public keys of the servers in Settings.
@@ -58,6 +61,8 @@ type App struct {
 // Run runs a command, reports its error and returns the exit code. The first SIGINT, SIGTERM or SIGHUP cancels the
 // command's context, and the second terminates the process.
 func (a *App) Run(ctx context.Context, command func(context.Context) error) int {
+	stderr, isFile := a.Stderr.(*os.File)
+	a.StderrIsTerminal = isFile && term.IsTerminal(int(stderr.Fd()))
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	signals := make(chan os.Signal, 1)
@@ -103,7 +108,7 @@ func (a *App) reportError(ctx context.Context, err error) int {
 		p.Text = limit.Error()
 		p.Hint = fewerFeeds
 	}
-	if strings.HasPrefix(p.Hint, "parley status") {
+	if strings.HasPrefix(p.Hint, "run parley status") {
 		p.Hint += a.serverSourceHint()
 	}
 	p.Hint = a.Complete(p.Hint)
@@ -113,7 +118,17 @@ func (a *App) reportError(ctx context.Context, err error) int {
 	if a.Settings.JSON && !p.Quiet {
 		_ = render.PrintJSON(a.Stdout, render.ProblemObject(p))
 	}
-	return problem.Report(a.Stderr, p)
+	return a.Report(p)
+}
+
+// Report prints p and its hint to standard error, and returns the exit code.
+func (a *App) Report(p *problem.Error) int {
+	shown := *p
+	if a.RewordsErrors() {
+		shown.Text = p.TerminalText()
+		shown.Hint = a.RewordNote(p.Hint)
+	}
+	return problem.Report(a.Stderr, &shown)
 }
 
 // Terminal returns stdin and stdout. ok is true if both are terminals that can redraw a line.
@@ -157,9 +172,15 @@ func (a *App) Print(format string, args ...any) error {
 // Note writes an informational message to standard error, unless -q is set. Any parley commands in the format string
 // are completed with this invocation's flags, as in Complete.
 func (a *App) Note(format string, args ...any) {
-	if !a.Settings.Quiet {
-		fmt.Fprintf(a.Stderr, "parley: "+a.complete(format, "%%")+"\n", args...)
+	if a.Settings.Quiet {
+		return
 	}
+	released := fmt.Sprintf(a.complete(format, "%%"), args...)
+	text := a.RewordNote(released)
+	if isSentence := text != released && strings.HasSuffix(text, "."); !isSentence {
+		text = "parley: " + text
+	}
+	fmt.Fprintln(a.Stderr, text)
 }
 
 // Show prints object if --json is set. Otherwise it prints line, unless line is empty.
@@ -184,7 +205,7 @@ func (a *App) ShowDone(object any, line string) {
 // Warn prints a warning about a local error that does not affect the command's outcome. It does nothing if err is nil.
 func (a *App) Warn(what string, err error) {
 	if err != nil {
-		fmt.Fprintf(a.Stderr, "parley: warning: %s: %s\n", what, safe.Text(err.Error()))
+		fmt.Fprintf(a.Stderr, "parley: warning: %s: %s\n", a.RewordNote(what), safe.Text(a.RewordNote(err.Error())))
 	}
 }
 

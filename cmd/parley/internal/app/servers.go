@@ -96,11 +96,11 @@ func (a *App) KeepServers(login bool, members []string) error {
 func (a *App) NoServerHint() string {
 	switch from := a.Settings.ServersFrom; from {
 	case "":
-		return "parleyd dev starts three on this machine; --server HOST:PORT names others"
+		return "start a local cluster with parleyd dev, or pass --server HOST:PORT"
 	case FromLastLogin:
-		return "check the network, or ask whoever runs them" + a.serverSourceHint()
+		return "check your network connection, or contact the server operator" + a.serverSourceHint()
 	default:
-		return "check the network and the addresses in " + from + ", or ask whoever runs the servers"
+		return "check your network connection and the addresses in " + from + ", or contact the server operator"
 	}
 }
 
@@ -109,7 +109,7 @@ func (a *App) NoServerHint() string {
 func (a *App) serverSourceHint() string {
 	switch a.Settings.ServersFrom {
 	case FromLastLogin:
-		return "; they are those of the last login, and --server HOST:PORT names others"
+		return ". To use other servers than at your last sign-in, pass --server HOST:PORT"
 	case "":
 		return "; the default is the local cluster that parleyd dev starts. Pass --server HOST:PORT to use another"
 	}

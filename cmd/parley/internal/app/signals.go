@@ -77,11 +77,11 @@ func (u *Unsettled) Error() string {
 func (u *Unsettled) hint() string {
 	switch c := u.Lines[0].Command.(type) {
 	case chat.Signup:
-		return "parley signup " + c.Name + " again finds out"
+		return "run parley signup " + c.Name + " again to find out"
 	case chat.Login:
-		return "parley login " + c.Name + " again finds out"
+		return "run parley login " + c.Name + " again to find out"
 	case chat.UseReset:
-		return "parley reset again, with the same link and password, finds out"
+		return "run parley reset again with the same link and password to find out"
 	}
-	return "parley outbox void gives it up, parley outbox retry waits for the answer"
+	return "run parley outbox retry to complete it now, or parley outbox void to cancel it"
 }

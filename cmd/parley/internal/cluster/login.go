@@ -134,11 +134,11 @@ func (s *Session) addPasswordHint(ctx context.Context, err error) {
 		p.Hint = "if you forgot it, run parley reset --email NAME or ask an administrator for a reset link; an imported account first needs its personal invite"
 	}
 	if policy.SignInPage != "" {
-		p.Hint = "an account with company sign-in has no password, and needs parley login --browser. Otherwise, " +
+		p.Hint = "if you use SSO, run parley login --browser. Otherwise, " +
 			p.Hint
 	}
 	if policy.Contact != "" {
-		p.Hint += ". Whom to ask: " + policy.Contact
+		p.Hint += ". Contact: " + policy.Contact
 	}
 }
 
@@ -172,7 +172,7 @@ func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Repl
 		if c.Name != "" && !format.SameName(me.Identity.Name, c.Name) {
 			return reply, false, &problem.Error{Exit: exit.Refused,
 				Text: fmt.Sprintf("an earlier command logged in as %q", me.Identity.Name),
-				Hint: "parley logout first, or use another --profile"}
+				Hint: "run parley logout first, or use another --profile"}
 		}
 		me.Result.UID = me.Identity.UID
 		me.Result.Cursor = me.Identity.Cursor
@@ -200,7 +200,7 @@ func isCommand[C chat.Command](line client.PendingLine) bool {
 // AlreadyLoggedIn returns the error for signing up or in with a profile that belongs to another account.
 func AlreadyLoggedIn(d *profile.Device) *problem.Error {
 	return &problem.Error{Exit: exit.Refused, Text: fmt.Sprintf("already logged in as %q", d.Account),
-		Hint: "parley logout first, or use another --profile"}
+		Hint: "run parley logout first, or use another --profile"}
 }
 
 func (s *Session) newDevice(c Login) error {

@@ -35,7 +35,7 @@ func (s *Session) EachPending(yield func(client.PendingLine) bool) {
 // result.
 func (s *Session) ShowSettled(line client.PendingLine, reply replica.Reply, err error) error {
 	if err != nil {
-		s.Note("%d %s: %s", line.DSeq, safe.Text(render.Describe(line.Command)), safe.Text(problem.From(err).Text))
+		s.Note("%d %s: %s", line.DSeq, safe.Text(render.Describe(line.Command)), safe.Text(s.RewordNote(problem.From(err).Text)))
 		// Its due time may have passed while it was in the outbox.
 		if c, ok := line.Command.(chat.Schedule); ok && c.Body != "" {
 			s.Note("its text was: %s", safe.Text(c.Body))

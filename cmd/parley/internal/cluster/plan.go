@@ -62,14 +62,14 @@ func (p Plan) Check(given Consent, canAsk bool) (ask bool, _ error) {
 	}
 	switch {
 	case p.Name != "" && given.Name != "" && !p.matchesName(given.Name):
-		return false, &problem.Error{Exit: exit.Data, Code: string(chat.NotConfirmed), Hint: "to do it, give " + flag,
+		return false, &problem.Error{Exit: exit.Data, Code: string(chat.NotConfirmed), Hint: "to confirm, pass " + flag,
 			Text: fmt.Sprintf("--confirm %.100q is not the name %s: nothing was changed", given.Name, p.Name)}
 	case len(p.Warning) == 0, p.Name != "" && given.Name != "", p.Name == "" && given.Yes, p.Scripted && !canAsk:
 		return false, nil
 	case !canAsk:
 		return false, &problem.Error{Exit: exit.Usage,
 			Text: "this needs a confirmation, and there is no terminal to ask at: nothing was changed",
-			Hint: "to do it, add " + flag}
+			Hint: "to confirm, add " + flag}
 	}
 	return true, nil
 }

@@ -23,7 +23,7 @@ import (
 )
 
 // AuditHint tells the user what to do about lost messages.
-const AuditHint = "parley audit --resend sends them again, parley audit --dismiss forgets them"
+const AuditHint = "run parley audit --resend to send them again, or parley audit --dismiss to ignore them"
 
 // Audit is the result of comparing the profile's receipts with the cluster's history.
 type Audit struct {

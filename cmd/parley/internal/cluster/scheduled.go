@@ -44,7 +44,7 @@ func (s *Session) ScheduledItem(ctx context.Context, id chat.ScheduledID) (chat.
 		return chat.Scheduled{}, err
 	}
 	if len(page.List) == 0 || page.List[0].ID != id {
-		return chat.Scheduled{}, problem.Refusal(session.Rejected, string(chat.Gone), problem.Details{})
+		return chat.Scheduled{}, problem.NoScheduledItem(id)
 	}
 	return page.List[0], nil
 }

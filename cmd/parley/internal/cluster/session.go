@@ -94,7 +94,7 @@ func OpenLoggedIn(a *app.App, news func(client.Note)) (*Session, error) {
 			return nil, &problem.Error{Exit: exit.Unknown, Class: "unknown",
 				Text: fmt.Sprintf("an earlier command (%s) is not settled, and waits for its password",
 					render.Describe(line.Command)),
-				Hint: "parley outbox retry asks for it, parley outbox void gives it up"}
+				Hint: "run parley outbox retry to enter it, or parley outbox void to cancel the command"}
 		}
 	}
 	s.initialOutbox = s.Link.Pending()
@@ -287,7 +287,7 @@ func (s *Session) Await(
 		if o.Err == nil && o.Reply.Code == "" {
 			s.authenticated.Store(true)
 		}
-		return o.Reply, s.ExplainClosed(ctx, d.Name, problem.OfOutcome(o, d))
+		return o.Reply, s.explainUnconfirmed(ctx, r.Command, s.ExplainClosed(ctx, d.Name, problem.OfOutcome(o, d)))
 	case <-ctx.Done():
 		err := s.Stopped(ctx)
 		select {

@@ -50,7 +50,7 @@ func (c *terminalConsole) redo() bool {
 
 func (c *terminalConsole) fail(words string, p *problem.Error) error {
 	if words == "" {
-		words = "-- " + safe.Text(p.Text)
+		words = "-- " + safe.Text(p.TerminalText())
 	}
 	return c.editor.Say(words)
 }
@@ -119,7 +119,7 @@ func (c *pipeConsole) fail(words string, p *problem.Error) error {
 	case c.prompts:
 		return c.say("-- " + safe.Text(p.Text))
 	}
-	problem.Report(c.app.Stderr, p)
+	c.app.Report(p)
 	return nil
 }
 

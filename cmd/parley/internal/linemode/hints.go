@@ -51,7 +51,7 @@ Ctrl+C    leave
 	nextSteps = `@NAME TEXT writes to NAME, \help shows all commands, Ctrl+D quits`
 
 	// OneDevice explains why a second sign-in is rejected.
-	OneDevice = "This cluster allows one device at a time. Whoever runs it can allow several: parleyd set login-policy multi"
+	OneDevice = "This cluster allows one device at a time. An operator can allow several: parleyd set login-policy multi"
 )
 
 // welcome returns the hints shown at startup. name is the account that was last signed in, if any.
@@ -73,12 +73,12 @@ func (d *Dialogue) lost(line string) []Action {
 			return []Action{quit{exit.OK}}
 		}
 	}
-	how := "1|NAME signs up, 2|NAME logs in"
+	how := "type 1|NAME to sign up or 2|NAME to sign in"
 	refused := []Action{fail{invalidInput, &problem.Error{Exit: exit.Usage, Text: invalidInput, Hint: how}}}
 	what, name, cut := strings.Cut(line, "|")
 	switch {
 	case format.ValidName(line):
-		how = fmt.Sprintf("1|%s signs up, 2|%s logs in", line, line)
+		how = fmt.Sprintf("type 1|%s to sign up or 2|%s to sign in", line, line)
 	case strings.Contains(line, "/reset#"), strings.Contains(line, "/rescue#"):
 		return append(refused, d.shellHint("that is a reset link. In a shell: parley reset")...)
 	case secretLink.MatchString(line):
@@ -92,23 +92,23 @@ func (d *Dialogue) lost(line string) []Action {
 // remedy returns the hint for an error. If the hint names a shell command that has a line-mode equivalent, it names the
 // equivalent instead.
 func (d *Dialogue) remedy(p *problem.Error) []Action {
-	hintedCommand, _ := CutWord(strings.TrimPrefix(p.Hint, "parley "))
+	hintedCommand := p.HintedCommand()
 	switch {
 	case d.fullScreen && d.lastCall.Verb == "join" && p.Code == "E_NO_SUCH_ROOM":
 		room := safe.Text(format.Room(strings.TrimSpace(d.lastCall.Rest)))
 		return d.hint(`\create %s makes it, and \rooms lists the others; a private room needs an invitation`, room)
-	case !strings.HasPrefix(p.Hint, "parley "):
+	case hintedCommand == "":
 		return d.shellHint(p.Hint)
 	case slices.Contains([]string{"room", "device", "settings", "later"}, hintedCommand):
 		return d.hint("%s", safe.Text(d.verbs.shortHint(p.Hint)))
 	case p.Code == "E_NO_SUCH_MESSAGE", p.Code == "E_NOT_ALLOWED":
-		return d.hint(`\reply or \edit alone shows the numbers`)
+		return d.hint(`type \reply or \edit on its own to see message numbers`)
 	case p.Exit == exit.NotApplied && d.me == "" && d.hints != nil:
 		return d.shellHint(d.hints.NoServerHint())
 	case p.Exit == exit.NotApplied:
-		return d.hint(`\status shows the servers`)
+		return d.hint(`type \status to check the servers`)
 	case p.Code == "E_BLOCKED":
-		return d.shellHint("in a shell: " + p.Hint)
+		return d.shellHint("in a shell, " + p.Hint)
 	}
 	return nil
 }
@@ -139,7 +139,7 @@ func (d *Dialogue) toWhom(text string) []Action {
 		text = "TEXT"
 	}
 	name := cmp.Or(d.heard, "NAME")
-	return d.Invalid(text, fmt.Sprintf("name the recipient once, and later lines go there too: %s %s",
+	return d.Invalid(text, fmt.Sprintf("choose a recipient first: %s %s",
 		d.address(name), safe.Text(text)))
 }
 

@@ -3,6 +3,7 @@ package linemode
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"parley/cmd/parley/internal/app"
@@ -98,8 +99,11 @@ func (m *shell) heard(n client.Note) {
 		n.Kept = 0
 	}
 	text := render.ConnectionLine(n)
+	if m.dialogue.terminal {
+		text = m.Reword(text)
+	}
 	if hint := m.noteKeys(n); hint != "" && m.dialogue.terminal {
-		text += "; " + hint
+		text = strings.TrimSuffix(text, ".") + "; " + hint
 	}
 	switch {
 	case n.Kind == client.FeedRefused:

@@ -53,10 +53,10 @@ func TestRoomAtTerminal(t *testing.T) {
 		{came{inOps(1, 1, "hi")}, "", "[#ops] "},
 		{came{inOps(2, 2, "hi @adam")}, "09:00 R[#ops bob] hi @adam", "[#ops] "},
 		{came{inOps(2, 3, "hi @ada")}, "09:00 R[#ops bob] hi @ada\n<alert bob in #ops>", "[#ops] "},
-		{typed{`\archive`}, invalidCommand + "\n-- it is \\archive #ROOM", "[#ops] "},
+		{typed{`\archive`}, invalidCommand + "\n-- usage: \\archive #ROOM", "[#ops] "},
 		{typed{"more"}, `<send #ops "more">`, "[#ops] "},
 		{sendDone{id: 2, err: no("E_NOT_MEMBER", problem.Details{Name: "#ops"})},
-			"-- you are not a member of #ops\n-- \\join #ops joins it\n-- not sent to #ops: more", ""},
+			"-- you are not a member of #ops\n-- run \\join #ops to join it\n-- not sent to #ops: more", ""},
 	})
 	if got, _ := printedMarks(d); got != 3 {
 		t.Errorf("seen up to message %d, want 3", got)

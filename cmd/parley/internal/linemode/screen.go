@@ -154,6 +154,7 @@ func (s *Screen) Run(view View) error {
 	s.tell = view.Tell
 	m.console = console
 	m.App.Stderr = console
+	m.StderrIsTerminal = true
 	view.Open()
 	return m.finish(m.atConsole())
 }

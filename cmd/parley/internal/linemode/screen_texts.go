@@ -67,7 +67,7 @@ func TooLarge(text string) error {
 	p := problem.Refusal(0, string(chat.TooLarge), problem.Details{}).Local()
 	p.Text = fmt.Sprintf("this text is too large for a message: %s in %s",
 		format.Size(int64(len(text))), format.Count(1+strings.Count(text, "\n"), "line"))
-	p.Hint = fmt.Sprintf("the usual limit is %s (the setting max-body); /upload sends a file",
+	p.Hint = fmt.Sprintf("the default limit is %s (max-body); use /upload to send it as a file",
 		format.Size(int64(chat.DefaultSettings().MaxBody)))
 	return p
 }

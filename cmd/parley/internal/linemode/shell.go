@@ -153,6 +153,7 @@ func (m *shell) openConsole() error {
 	}
 	m.console = &terminalConsole{e}
 	m.App.Stderr = &aside{e, m.App.Stderr}
+	m.StderrIsTerminal = true
 	m.dialogue.terminal, m.reader.MaxCatchUp, m.reader.Live = true, catchUpAtTerminal, true
 	return nil
 }
@@ -323,7 +324,7 @@ func (m *shell) act(a Action) error {
 			m.failed = a.problem.Exit
 		}
 		if a.words == "" && m.columns() > 0 {
-			m.tell(safe.Text(a.problem.Text))
+			m.tell(safe.Text(a.problem.TerminalText()))
 			return nil
 		}
 		return m.console.fail(a.words, a.problem)
@@ -394,6 +395,9 @@ func (m *shell) act(a Action) error {
 // tell prints what is not data.
 func (m *shell) tell(list ...string) {
 	for _, text := range list {
+		if m.dialogue.terminal {
+			text = m.Reword(text)
+		}
 		if width := m.columns(); width > 0 {
 			text = editor.Wrap("-- "+text, width, len("-- "))[len("-- "):]
 		}

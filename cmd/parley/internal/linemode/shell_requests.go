@@ -104,7 +104,7 @@ func (m *shell) lookUp(ctx context.Context, a Action) input {
 		}
 	case showStatus:
 		for _, s := range m.Link.Status(ctx) {
-			add(render.StatusLine(&s), render.StatusObject(&s))
+			add(render.StatusLine(&s, m.Reword), render.StatusObject(&s))
 		}
 	}
 	return workDone{acts, told, err}

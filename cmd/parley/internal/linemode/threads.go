@@ -145,7 +145,7 @@ func (d *Dialogue) showThread(t cluster.Thread) []Action {
 	if !whole {
 		acts = append(acts, d.hint(`some of those are unread; \mark read marks the thread as read`)...)
 	}
-	return slices.Concat(acts, d.pastLines(replies), d.hint(`what you type is a reply; \thread leaves the thread`))
+	return slices.Concat(acts, d.pastLines(replies), d.hint(`you are replying in the thread; type \thread to leave it`))
 }
 
 // hasAllUnread reports whether replies includes all of the thread's unread replies. a is the root's activity, and may

@@ -95,7 +95,7 @@ func TestOwnMessagesStandOnce(t *testing.T) {
 		{sendDone{3, sent, nil}, "-- 2 pending messages are sent", "[@bob] "},
 		{typed{"four"}, `<send bob "four">`, "[@bob] "},
 		{sendDone{4, sent, no("E_QUEUE_FULL", problem.Details{Name: "bob"})},
-			"-- the queue of \"bob\" is full\n-- it takes messages again when some are read; the setting max-queue is its length, of which one sender gets a part\n-- not sent to bob: four",
+			"-- the queue of \"bob\" is full\n-- try again after they have read some; the max-queue setting controls the limit\n-- not sent to bob: four",
 			"[@bob] "},
 		{typed{"five"}, `<send bob "five">`, "[@bob] "},
 		{sendDone{5, queued, nil}, "09:00 S[bob] five\n-- bob is offline and will receive it later", "[@bob] "},

@@ -31,7 +31,7 @@ func (s sentence) aboutEmoji(code string, d Details) sentence {
 			"remove one first: parley emoji remove NAME"}
 	case code == string(chat.NotAllowed):
 		return sentence{exit.Refused, "only the member who added {emoji} and administrators may remove it",
-			"parley emoji list shows who added it"}
+			"run parley emoji list to see who added it"}
 	case code == string(chat.BadEmojiName) && d.Why != nil:
 		return sentence{exit.Data, s.text + ": {why}", "choose another name; to add several files, give their folder"}
 	case code == string(chat.BadFile) && d.Why != nil:

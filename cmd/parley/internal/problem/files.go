@@ -13,16 +13,16 @@ import (
 // fileSentences overrides sentences for errors from an upload or download.
 var fileSentences = map[string]sentence{
 	"E_EMPTY":     {exit.Data, "{file} is empty", ""},
-	"E_TOO_LARGE": {exit.Data, "{file} is larger than the cluster takes", "the limit is the setting max-file"},
+	"E_TOO_LARGE": {exit.Data, "{file} is larger than the cluster takes", "compress or split it; the max-file setting controls the limit"},
 	"E_NO_SPACE": {exit.NotApplied, "the servers have no space left for {file}",
 		diskRemedy + ". Messages without files may still work"},
-	"E_NO_SUCH_FILE": {exit.NoSuch, "{file} is gone, or is not for you", "its message may have been taken back"},
+	"E_NO_SUCH_FILE": {exit.NoSuch, "{file} is gone, or is not for you", "its message may have been deleted"},
 	"E_FILE_LOST": {exit.NoSuch, "{file} is lost: no server has it",
-		"ask its sender for it, or whoever runs the servers for a backup"},
+		"ask the sender to upload it again, or the server operator to restore it from a backup"},
 	"E_STALLED": {exit.NotApplied, "{file} moved too slowly, and the servers gave up",
 		"run the command again on a faster connection"},
 	"E_DISK": {exit.NotApplied, "the servers' disks failed for {file}",
-		"try again later, or tell whoever runs the servers"},
+		"try again later, or contact the server operator"},
 	"E_BAD_FILE": {exit.Data, "{file} did not arrive as it was announced", "run the command again"},
 }
 
@@ -30,17 +30,17 @@ var fileSentences = map[string]sentence{
 // value.
 var fileLimits = map[string]struct{ text, hint string }{
 	"max-file": {"{file} is too large: a file may have {n} (limit max-file)",
-		"compress or split it, or an administrator raises the limit: parley settings max-file SIZE"},
+		"compress or split it, or ask an administrator to raise the limit: parley settings max-file SIZE"},
 	"file-quota": {"no room for {file}: your files may have {n} in all (limit file-quota)",
-		"a file frees its space when its message is taken back; or an administrator raises the limit: parley settings file-quota SIZE"},
+		"delete messages with attachments to free space, or ask an administrator to raise the limit: parley settings file-quota SIZE"},
 	"file-quota-cluster": {"no room for {file}: the cluster's files may have {n} in all (limit file-quota-cluster)",
-		"an administrator raises the limit: parley settings file-quota-cluster SIZE"},
+		"ask an administrator to raise the limit: parley settings file-quota-cluster SIZE"},
 	"guest-daily-files": {"no room for {file}: a guest may upload {n} in a day (limit guest-daily-files)",
-		"try again in 24 hours, or an administrator raises the limit: parley settings guest-daily-files SIZE"},
+		"try again in 24 hours, or ask an administrator to raise the limit: parley settings guest-daily-files SIZE"},
 	"cluster-files": {"no room for {file}: the cluster has {n} files, and can have no more",
-		"a file goes when its message is taken back"},
+		"delete messages with attachments to make room"},
 	"waiting-files": {"no room for {file}: you have {n} uploads that no message names",
-		"each of them expires a day after its upload"},
+		"try again later; unsent uploads expire after a day"},
 }
 
 // aboutFile adapts s to an error from an upload or download.

@@ -16,9 +16,9 @@ import (
 func BadLink(err error, hint string) *Error {
 	switch {
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		hint = "this machine does not trust the page's certificate. Check its clock. For a private CA, install its root, or on Linux name it in SSL_CERT_FILE"
+		hint = "this machine does not trust the web app's certificate. Check its clock. For a private CA, install its root, or on Linux name it in SSL_CERT_FILE"
 	case errors.As(err, new(*url.Error)):
-		hint = "the link's page must be reachable from here: try the link in a browser. If you need a proxy, set HTTPS_PROXY"
+		hint = "check that the link opens in a browser on this machine. If you need a proxy, set HTTPS_PROXY"
 	}
 	return &Error{Exit: exit.Data, Text: err.Error(), Hint: hint}
 }
@@ -27,17 +27,17 @@ func BadLink(err error, hint string) *Error {
 // servers responded.
 func InviteUnreachable(err error, servers []string) error {
 	p, ok := errors.AsType[*Error](err)
-	if !ok || !strings.HasPrefix(p.Text, noServerPrefix) {
+	if !ok || !strings.HasPrefix(p.Text, noServerText("")) {
 		return err
 	}
 	isPublic := func(server string) bool {
 		a, err := netip.ParseAddrPort(server)
 		return err != nil || (a.Addr().IsGlobalUnicast() && !a.Addr().IsPrivate())
 	}
-	p.Hint = "the terminal connects to the servers' own port, and not to the page. So " + strings.Join(servers, ", ") +
-		" must run, and be reachable from here. "
+	p.Hint = "this client connects directly to the servers, not through the web app, so " + strings.Join(servers, ", ") +
+		" must be running and reachable from here. "
 	if slices.ContainsFunc(servers, isPublic) {
-		p.Hint += "Ask whoever runs them to open that port, or use a browser"
+		p.Hint += "Ask the server operator to open that port, or use a browser"
 	} else {
 		p.Hint += "A private address works only in its own network or a VPN. From elsewhere use a browser, " +
 			"or have the server started with:  parleyd serve --data DIR --advertise PUBLIC_NAME:PORT --listen 0.0.0.0:PORT"

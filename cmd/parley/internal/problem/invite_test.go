@@ -19,9 +19,9 @@ func TestHintsForInvites(t *testing.T) {
 			[]string{server}).(*Error)
 	}
 	for want, p := range map[string]*Error{
-		"10.0.0.1:2056 must run, and be reachable from here. A private address": unreachable("10.0.0.1:2056"),
-		"open that port":            unreachable("chat.example.test:2056"),
-		"try the link in a browser": BadLink(&url.Error{Err: errors.New("refused")}, "copy it"),
+		"10.0.0.1:2056 must be running and reachable from here. A private address": unreachable("10.0.0.1:2056"),
+		"open that port":              unreachable("chat.example.test:2056"),
+		"the link opens in a browser": BadLink(&url.Error{Err: errors.New("refused")}, "copy it"),
 		"SSL_CERT_FILE": BadLink(
 			&url.Error{Err: &tls.CertificateVerificationError{Err: errors.New("unknown")}}, "copy it",
 		),

@@ -61,7 +61,7 @@ func TestRefusalsSayTheirCause(t *testing.T) {
 		{chat.Result{Code: chat.TooManyReactions, Label: "reactions-in-all=5000"}, Details{Seq: 3}, 77,
 			"5000 reactions in all"},
 		{chat.Result{Code: chat.TooManyNames, Label: "old-names=20"}, Details{Room: "#ops"}, 77, "20 old names"},
-		{chat.Result{Code: chat.IsReply, Seq: 2}, Details{Name: "#ops", Seq: 5}, 65, "begins with message 2"},
+		{chat.Result{Code: chat.IsReply, Seq: 2}, Details{Name: "#ops", Seq: 5}, 65, "starts at message 2"},
 		{chat.Result{Code: chat.TooLarge, Label: "status=140"}, Details{}, 65, "a status may have 140 characters"},
 		{chat.Result{Code: chat.BadText, Label: "title=80"}, Details{}, 65, "cannot be a title"},
 		{chat.Result{Code: chat.BadTime, Label: "past"}, Details{}, 65, "this machine's clock"},
@@ -73,7 +73,7 @@ func TestRefusalsSayTheirCause(t *testing.T) {
 		{chat.Result{Code: chat.NotAllowed}, Details{Name: "bob,cy"}, 77, `one of "bob,cy" takes no messages`},
 		{chat.Result{Code: chat.NotAllowed}, Details{Name: "bob,cy", Seq: 2}, 77, "not a text that you wrote"},
 		{chat.Result{Code: chat.NoSuchUser}, Details{Name: "bob,cy"}, 67, "feature level 7"},
-		{chat.Result{Code: chat.BadName}, Details{Room: "#a b"}, 65, `"#a b" is not a name; a room's name is 1 to 80`},
+		{chat.Result{Code: chat.BadName}, Details{Room: "#a b"}, 65, `"#a b" is not a name; try a-b; a room name has up to 80`},
 		{chat.Result{Code: chat.BadName}, Details{Room: "#ärger"}, 65, "parleyd upgrade"},
 		{chat.Result{Code: chat.BadName}, Details{Room: "#system"}, 65, "reserved"},
 	} {

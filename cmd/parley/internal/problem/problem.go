@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/safe"
+	"parley/cmd/parley/internal/wording"
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/realnet/client"
@@ -28,9 +30,39 @@ type Error struct {
 
 	Where string          // for E_LOGGED_IN_ELSEWHERE: which device, and since when
 	TLS   *trust.TLSError // set if the cause is a TLS failure
+
+	// terminal is the terminal wording of the text rewordedText. It is ignored once Text has changed.
+	terminal     string
+	rewordedText string
 }
 
 func (p *Error) Error() string { return p.Text }
+
+// AtTerminal sets the terminal wording of p's current text and returns p. Use it only for a wording that needs facts
+// which are missing from the released text, and package wording otherwise.
+func (p *Error) AtTerminal(text string) *Error {
+	p.terminal = text
+	p.rewordedText = p.Text
+	return p
+}
+
+// TerminalText returns the message to show at a terminal.
+func (p *Error) TerminalText() string {
+	if p.terminal != "" && p.rewordedText == p.Text {
+		return p.terminal
+	}
+	return wording.ForTerminal(p.Text)
+}
+
+// HintedCommand returns the parley command that the hint starts by suggesting, such as "room", or "" if there is none.
+func (p *Error) HintedCommand() string {
+	rest, ok := strings.CutPrefix(strings.TrimPrefix(p.Hint, "run "), "parley ")
+	if !ok {
+		return ""
+	}
+	command, _, _ := strings.Cut(rest, " ")
+	return command
+}
 
 // HasCode reports whether err has one of the given error codes.
 func HasCode(err error, codes ...string) bool {
@@ -65,15 +97,15 @@ func From(err error) *Error {
 	case errors.As(err, &unknown) && unknown.Code == string(session.NoSession):
 		return &Error{Exit: exit.Unknown, Class: "unknown",
 			Text: "this device is not logged in any more, and " + unknown.Error(),
-			Hint: "parley login NAME; messages without an answer are kept, and shown then"}
+			Hint: "run parley login NAME to sign in and see your unconfirmed messages"}
 	case errors.As(err, &unknown) && unknown.Code == "E_BAD_PASSWORD":
 		// This happens if a busy server took so long that the client retried.
 		return &Error{Exit: exit.Unknown, Class: "unknown",
 			Text: "the password was refused, but an earlier attempt got no answer, so " + unknown.Error(),
-			Hint: "parley outbox retry asks for the password again, and settles it"}
+			Hint: "run parley outbox retry to enter the password again and find out"}
 	case errors.As(err, &unknown):
 		return &Error{Exit: exit.Unknown, Class: "unknown", Text: unknown.Error(),
-			Hint: "parley outbox retry settles it; running the command again would do it twice"}
+			Hint: "run parley outbox retry instead of repeating the command, which could apply it twice"}
 	case errors.As(err, &none):
 		return Refusal(session.NotApplied, none.Code, Details{retryAfterMs: none.AfterMs, Why: none.Cause})
 	case errors.As(err, &gap):
@@ -81,10 +113,10 @@ func From(err error) *Error {
 	case errors.As(err, &ended) && ended.Why == replica.OtherHistory:
 		return &Error{Exit: exit.Refused, Class: "rejected", Text: ended.Error(), Hint: otherHistoryHint}
 	case errors.As(err, &ended):
-		return &Error{Exit: exit.Refused, Class: "rejected", Text: ended.Error(), Hint: "parley login NAME"}
+		return &Error{Exit: exit.Refused, Class: "rejected", Text: ended.Error(), Hint: "run parley login NAME to sign in again"}
 	case errors.Is(err, context.DeadlineExceeded):
 		return &Error{Exit: exit.NotApplied, Class: "not applied", Text: "no answer in time",
-			Hint: "parley status shows all servers"}
+			Hint: "run parley status to check the servers"}
 	case errors.Is(err, context.Canceled):
 		return &Error{Exit: exit.Interrupted, Text: "interrupted", Quiet: true}
 	}

@@ -88,7 +88,7 @@ func TestExitCodes(t *testing.T) {
 func TestReport(t *testing.T) {
 	var out strings.Builder
 	exit := Report(&out, Refusal(session.Rejected, "E_NO_SUCH_USER", Details{Name: "bob"}))
-	if want := "parley: no such user \"bob\"\nhint: parley list shows all names\n"; out.String() != want || exit != 67 {
+	if want := "parley: no such user \"bob\"\nhint: run parley list to see all users\n"; out.String() != want || exit != 67 {
 		t.Errorf("got %q, exit %d; want %q, exit 67", out.String(), exit, want)
 	}
 }
@@ -113,7 +113,7 @@ func TestAnOlderServerIsNamed(t *testing.T) {
 func TestMissingUpgradeIsNotAnOldServer(t *testing.T) {
 	for why, hint := range map[string]string{
 		"this needs feature level 7, which waits for parleyd upgrade on one of the servers": "parleyd upgrade --data DIR",
-		"n3 did not say yet which version runs there: start it first":                       "can do that",
+		"n3 did not say yet which version runs there: start it first":                       "to do that",
 	} {
 		p := From(&client.NotAppliedError{Code: "E_OLDER_SERVER", Cause: errors.New(why)})
 		if p.Exit != exit.NotApplied || p.Text != why || !strings.HasSuffix(p.Hint, hint) {

@@ -7,16 +7,16 @@ func (s sentence) aboutTime(label string) sentence {
 	switch name, value, _ := strings.Cut(label, "="); name {
 	case "past":
 		s.text = "that time has passed, by the servers' clock"
-		s.hint = "give a later one. If it lies ahead, check this machine's clock"
+		s.hint = "choose a later time, or check this machine's clock"
 	case "max-ahead":
 		s.text = "that time is too far ahead: the limit is " + strings.TrimSuffix(value, "d") + " days"
-		s.hint = "give an earlier one"
+		s.hint = "choose an earlier time"
 	case "repeat":
 		s.text = "only a reminder can repeat"
-		s.hint = "give a single time"
+		s.hint = "use a single date and time"
 	case "zone":
 		s.text = "the servers do not know the time zone of this repeat"
-		s.hint = "give the time again in another zone, or have the servers upgraded"
+		s.hint = "use another time zone, or ask the operator to upgrade the servers"
 	}
 	return s
 }

@@ -38,7 +38,7 @@ func Reason(err error) string {
 	return text
 }
 
-const noServerPrefix = "no server can be reached; "
+func noServerText(reasons string) string { return "no server can be reached; " + reasons }
 
 // Reasons lists the unreachable servers, grouped by reason.
 func Reasons(list []client.Unreachable) string {
@@ -54,7 +54,7 @@ func Reasons(list []client.Unreachable) string {
 	for i, why := range reasons {
 		reasons[i] = strings.Join(servers[why], ", ") + ": " + why
 	}
-	return noServerPrefix + strings.Join(reasons, "; ")
+	return noServerText(strings.Join(reasons, "; "))
 }
 
 // NoServer returns the error to report when no server responds.
@@ -93,16 +93,16 @@ func Obstacle(err error) *Error {
 	case errors.As(err, &p.TLS):
 	case errors.Is(err, client.ErrOlderEpoch):
 		p.Text = err.Error()
-		p.Hint = "start the restored cluster, or give parley join its invite. For another cluster, use another --profile"
+		p.Hint = "start the restored cluster, or run parley join with an invite to it. For another cluster, use another --profile"
 		return p
 	case errors.Is(err, client.ErrCutOff):
 		p.Text = err.Error()
-		p.Hint = "parley status shows all servers"
+		p.Hint = "run parley status to check the servers"
 		return p
 	case errors.As(err, &leader):
 		p.Text = fmt.Sprintf("the servers name %s as their leader, and it cannot be reached from here: %s",
 			leader.Server, Reason(leader.Err))
-		p.Hint = "clients must reach each server at the address that the cluster has for it; parley status shows all servers"
+		p.Hint = "every server must be reachable at its advertised address; run parley status to check"
 		return p
 	default:
 		return nil
@@ -111,18 +111,18 @@ func Obstacle(err error) *Error {
 	accept := fmt.Sprintf("parley join '%v'", InvitationTo(p.TLS))
 	switch p.TLS.Problem {
 	case trust.NoTLS:
-		p.Hint = "it is not Parley, or an older version: upgrade it. Without an invite, on a network that you trust, --insecure allows clear text"
+		p.Hint = "this is not a Parley server, or it needs an upgrade. On a trusted network and without an invite, --insecure allows an unencrypted connection"
 		if p.TLS.Want != (trust.Key{}) {
-			p.Hint = "an older version was put back there, or somebody poses as the server. Ask whoever runs it"
+			p.Hint = "the server was downgraded, or someone is impersonating it. Contact the server operator"
 		}
 	case trust.UnknownKey:
 		p.Hint = "if parleyd status shows this key on that server, run  " + accept
 	case trust.OtherCluster:
 		p.Exit = exit.Protocol
-		p.Hint = "the address is wrong, the cluster was made anew or restored, or somebody poses as it. Ask whoever runs it for an invite, and run parley join"
+		p.Hint = "the address is wrong, the cluster was recreated or restored, or someone is impersonating it. Ask the operator for an invite, then run parley join"
 	case trust.ChangedKey:
 		p.Exit = exit.Protocol
-		p.Hint = "the server was set up anew, or somebody poses as it. Only if parleyd status shows the new key on that server, run  " + accept
+		p.Hint = "the server was reinstalled, or someone is impersonating it. Only if parleyd status shows the new key on that server, run  " + accept
 	}
 	return p
 }

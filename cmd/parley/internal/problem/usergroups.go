@@ -13,9 +13,9 @@ import (
 var userGroupSentences = map[string]sentence{
 	"E_NO_SUCH_USER_GROUP": {exit.NoSuch, "no such user group @{group}", sentences["E_NO_SUCH_USER_GROUP"].hint},
 	"E_NAME_TAKEN":         {exit.Taken, "an account or a user group has the name {name}", "choose another one"},
-	"E_NO_SUCH_USER":       {exit.NoSuch, "no such user {label}: nothing was changed", "parley list shows all names"},
+	"E_NO_SUCH_USER":       {exit.NoSuch, "no such user {label}: nothing was changed", "run parley list to see all users"},
 	"E_NOT_ALLOWED": {exit.Refused, "you may not change the members of @{group}",
-		"parley usergroup show {group} says who may"},
+		"run parley usergroup show {group} to see who can"},
 }
 
 // aboutUserGroup adapts s to an error from a command that changes a user group.

@@ -212,19 +212,19 @@ func RoomLine(c chat.Summary) string {
 }
 
 // StatusLine formats a server's status, or the reason why it is unavailable.
-func StatusLine(s *client.ServerStatus) string {
+func StatusLine(s *client.ServerStatus, reword func(string) string) string {
 	if problem.Obstacle(s.Err) != nil {
 		return fmt.Sprintf("%-21s  not used: %s", s.Address, problem.Reason(s.Err))
 	}
 	if s.Err != nil {
-		return fmt.Sprintf("%-21s  down: %s", s.Address, safe.Text(problem.Cause(s.Err)))
+		return fmt.Sprintf("%-21s  %s", s.Address, reword("down: "+safe.Text(problem.Cause(s.Err))))
 	}
 	leader := "nobody leads"
 	if s.Leader != 0 {
 		leader = format.Node(s.Leader) + " leads"
 	}
 	return fmt.Sprintf("%-21s  %s  %-9s  %s, term %d, applied %d",
-		s.Address, format.Node(s.Node), safe.Text(s.Role), leader, s.Term, s.Applied)
+		s.Address, format.Node(s.Node), safe.Text(s.Role), reword(leader), s.Term, s.Applied)
 }
 
 // PendingLine formats an outbox entry.

@@ -296,7 +296,7 @@ func (m *model) openNamed(name string, open func(*conversation)) {
 		case !slices.Contains(m.dialogs, waiting):
 		case err != nil:
 			m.close(waiting)
-			m.offerDestinations("Go to: "+oneLine(problem.From(err).Text), format.WithoutMe(name, m.paint.Me))
+			m.offerDestinations("Go to: "+oneLine(problem.From(err).TerminalText()), format.WithoutMe(name, m.paint.Me))
 		default:
 			m.close(waiting)
 			open(m.merge(s))

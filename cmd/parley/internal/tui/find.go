@@ -209,7 +209,7 @@ func (m *model) loadMessageList(d *dialog, h *hits, empty string, request func()
 			d.note += " " + capitalized(h.advice) + "."
 		}
 		if err != nil {
-			d.note = safe.Text(problem.From(err).Text)
+			d.note = safe.Text(problem.From(err).TerminalText())
 			if h.stoppedAt != 0 { // the note is hidden while there are rows
 				m.flash(d.note)
 			}

@@ -263,7 +263,7 @@ func (m *model) fillLater(d *dialog) {
 		" sends a draft later, and /remind sets a reminder."
 	switch {
 	case m.later.failure != nil:
-		d.note = safe.Text(problem.From(m.later.failure).Text)
+		d.note = safe.Text(problem.From(m.later.failure).TerminalText())
 	case m.later.displayZone == nil:
 		d.note = faint("Loading…")
 	}

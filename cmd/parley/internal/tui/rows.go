@@ -82,7 +82,7 @@ func (m *model) layOutRows(p *pane) {
 func (m *model) historyHeader(p *pane) string {
 	switch {
 	case p.failure != nil:
-		return safe.Text(problem.From(p.failure).Text)
+		return safe.Text(problem.From(p.failure).TerminalText())
 	case p.in.Name == "" && m.list.loaded:
 		return m.keys.keyName("go-to") + " finds people and rooms."
 	case p.in.Name == "" && m.startsOffline():

@@ -40,7 +40,7 @@ func Check(a *app.App, first string) error {
 	switch _, _, ok := a.Terminal(); {
 	case !ok || a.Settings.JSON || a.Settings.Plain:
 		return &problem.Error{Exit: exit.Usage, Text: "tui needs a terminal, and has no plain or JSON output",
-			Hint: "parley watch prints messages as they arrive"}
+			Hint: "run parley watch to print messages as they arrive"}
 	case !newPainter(a.Getenv).Formats():
 		return &problem.Error{Exit: exit.Usage, Text: "tui needs UTF-8, and the locale has another encoding",
 			Hint: "set LC_ALL=C.UTF-8 if the terminal can show it, or use line mode"}

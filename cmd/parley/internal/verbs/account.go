@@ -128,7 +128,7 @@ func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) erro
 			queued = n
 		}
 	}
-	a.ShowDone(s.AccountObject(state, queued), text)
+	a.ShowDone(s.AccountObject(state, queued), a.Reword(text))
 	if c.Enrolment != nil {
 		fmt.Fprintf(a.Stderr, "%s\n%s\n", render.RecoveryNote, strings.Join(c.Enrolment.Recovery, "\n"))
 	}
@@ -202,6 +202,9 @@ func whoamiCommand(a *app.App) *cobra.Command {
 			}
 			if me.Bot {
 				out.Bot, text = true, text+", bot"
+			}
+			if a.RewordsResults() {
+				text = describeIdentity(me, waiting, more)
 			}
 			remind(s, me)
 			return a.Show(out, text)

@@ -19,6 +19,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/settingtext"
 )
 
 // This file implements the administrators' cluster-wide lists of accounts, rooms and settings.
@@ -166,8 +167,12 @@ func settings(words []string) cluster.Job {
 		}
 		if len(words) == 0 {
 			for _, v := range list.Settings {
+				meaning := v.Meaning
+				if s.RewordsResults() {
+					meaning = settingtext.Meaning(v.Name, v.Meaning)
+				}
 				r.Add(settingJSON{1, "setting", v},
-					safe.Text(fmt.Sprintf("%-20s  %-10s  %s (%s)", v.Name, v.Value, v.Meaning, v.Allowed)))
+					safe.Text(fmt.Sprintf("%-20s  %-10s  %s (%s)", v.Name, v.Value, meaning, v.Allowed)))
 			}
 			return r, nil
 		}
@@ -185,7 +190,7 @@ func settings(words []string) cluster.Job {
 
 func badSetting(err error) error {
 	return &problem.Error{Exit: exit.Data, Code: string(chat.BadSetting), Text: err.Error(),
-		Hint: "parley settings shows them all"}
+		Hint: "run parley settings to see all settings and their allowed values"}
 }
 
 func changeSetting(ctx context.Context, s *cluster.Session, v chat.Setting, value string) (cluster.JobResult, error) {

@@ -11,6 +11,7 @@ import (
 
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/wording"
 )
 
 // takesText is the annotation key for commands whose last arguments are free text. Its value is the usage of the
@@ -103,12 +104,27 @@ func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 		text := "too many arguments"
 		switch {
 		case strings.Contains(cmd.Use, " ") && tooFew(check, cmd, len(list)):
-			text = "something is missing"
+			return wrongArguments(cmd, "something is missing").AtTerminal(withUsage(cmd, missingArgument(cmd, len(list))))
 		case len(list) == 1:
 			text = fmt.Sprintf("%q is one argument too many", list[0])
 		}
 		return wrongArguments(cmd, text)
 	}
+}
+
+// missingArgument names the required argument that follows the first n.
+func missingArgument(cmd *cobra.Command, n int) string {
+	required := slices.DeleteFunc(strings.Fields(cmd.Use)[1:], func(word string) bool {
+		return strings.ContainsAny(word, "[]")
+	})
+	if n >= len(required) {
+		return "missing argument"
+	}
+	return "missing argument " + strings.TrimSuffix(required[n], "…")
+}
+
+func withUsage(cmd *cobra.Command, text string) string {
+	return fmt.Sprintf("%s\nusage: %s %s", text, cmd.Parent().CommandPath(), cmd.Use)
 }
 
 // rejectEmptyArgs is a validator for commands in which an omitted argument selects a default or a wider scope. An empty
@@ -120,10 +136,11 @@ func rejectEmptyArgs(cmd *cobra.Command, list []string) error {
 	return nil
 }
 
-func wrongArguments(cmd *cobra.Command, text string) error {
-	return &problem.Error{Exit: exit.Usage,
+func wrongArguments(cmd *cobra.Command, text string) *problem.Error {
+	p := &problem.Error{Exit: exit.Usage,
 		Text: fmt.Sprintf("%s: it is %s %s", text, cmd.Parent().CommandPath(), cmd.Use),
 		Hint: cmd.CommandPath() + " --help"}
+	return p.AtTerminal(withUsage(cmd, wording.ForTerminal(text)))
 }
 
 // tooFew reports whether a command that rejects n arguments would accept up to three more.
@@ -151,7 +168,7 @@ func badFlag(cmd *cobra.Command, err error) error {
 		return p
 	}
 	if cmd.Annotations[takesText] != "" {
-		p.Hint = "behind -- everything is text: " + cmd.CommandPath() + " " + cmd.Annotations[takesText] + " -- TEXT"
+		p.Hint = "to pass text that starts with a dash, put -- before it: " + cmd.CommandPath() + " " + cmd.Annotations[takesText] + " -- TEXT"
 	}
 	if unknown {
 		p.Hint = problem.DidYouMean("--", problem.SimilarFlags(name, cmd.Flags()), p.Hint)

@@ -84,7 +84,7 @@ func audit(ctx context.Context, s *cluster.Session, resend, dismiss bool) error 
 func resendMessage(ctx context.Context, s *cluster.Session, r profile.Receipt, resent cluster.Resent) error {
 	if r.Body == "" {
 		return &problem.Error{Exit: exit.No, Class: "rejected", Text: "the version that sent it kept no text",
-			Hint: "parley audit --dismiss forgets it"}
+			Hint: "run parley audit --dismiss to ignore it"}
 	}
 	if r.Files > 0 {
 		return &problem.Error{Exit: exit.No, Class: "rejected", Text: "the profile keeps no files",

@@ -127,7 +127,7 @@ func typedBot(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		return d.Run(job)
 	}
 	return d.Invalid(c.Line,
-		`it is \bot create NAME, \bot list, \bot set NAME SETTING VALUE, \bot token NAME or \bot revoke NAME`)
+		`usage: \bot create NAME, \bot list, \bot set NAME SETTING VALUE, \bot token NAME or \bot revoke NAME`)
 }
 
 func listBots(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
@@ -185,7 +185,7 @@ func revokeToken(name string) cluster.Job {
 		reply, err := administer(ctx, s, chat.SetBotToken{Name: name}, problem.Details{Name: name, Bot: true})
 		revoked := botJSON{V: 1, T: "bot", State: "revoked", Name: name, UID: reply.Result.UID,
 			Pos: uint64(reply.Pos.Index)}
-		return cluster.Decided(reply, revoked, "The token of "+name+" is revoked, and it is logged out everywhere."),
+		return cluster.Decided(reply, revoked, s.Reword("The token of "+name+" is revoked, and it is logged out everywhere.")),
 			err
 	}
 }

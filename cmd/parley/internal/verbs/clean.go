@@ -46,7 +46,7 @@ parley user offboard instead.`,
 			}
 			if !yes {
 				return &problem.Error{Exit: exit.Usage, Text: "cleaning up rooms can be undone only room by room",
-					Hint: "add --yes to do it"}
+					Hint: "add --yes to confirm"}
 			}
 			return runSingle(cmd.Context(), a, cleanUp(chat.CleanRooms{Name: name, Deleted: deleted,
 				Spam: spam}, name, overview.SparedNote, func(did cleanedJSON) string {

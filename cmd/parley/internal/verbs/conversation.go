@@ -16,7 +16,7 @@ import (
 // Commands address a conversation as alice, #ops, ada,bob (a group DM) or #ops:ID (an archived room whose name has been
 // released). shellCommentHint is shown when the shell may have dropped an unquoted #ops as a comment.
 
-const shellCommentHint = "a shell takes #ops for a comment: write '#ops' or --room ops"
+const shellCommentHint = "the shell treats #ops as a comment: write '#ops' or --room ops"
 
 // withRoomFlag adds --room NAME as an alternative to a first argument of '#NAME', which a shell treats as a comment
 // unless it is quoted.

@@ -88,21 +88,21 @@ func typedDevices(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case 1:
 		return d.Run(withUserName(words[0], listDevices))
 	}
-	return d.Invalid(c.Line, `it is \devices, or for administrators \devices NAME`)
+	return d.Invalid(c.Line, `usage: \devices, or for administrators \devices NAME`)
 }
 
 func typedEndDevice(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if words, hold := cutHold(c.Rest); len(words) == 1 {
 		return d.Run(hold.wrap("", endDevices("", words[0])))
 	}
-	return d.Invalid(c.Line, `it is \end ID or \end others; \devices shows the ids`)
+	return d.Invalid(c.Line, `usage: \end ID or \end others; \devices lists the IDs`)
 }
 
 func typedLogOutUser(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if words, hold := cutHold(c.Rest); len(words) == 1 || len(words) == 2 {
 		return d.Run(hold.wrap(words[0], logOutUser(words)))
 	}
-	return d.Invalid(c.Line, `it is \kick NAME, or \kick NAME ID for one device; \devices NAME shows the ids`)
+	return d.Invalid(c.Line, `usage: \kick NAME, or \kick NAME ID for one device; \devices NAME lists the IDs`)
 }
 
 // withUserName strips any leading @ from a typed account name and returns job(name). If the name is invalid, it returns
@@ -161,18 +161,18 @@ func endDevices(name, id string) cluster.Job {
 			d, err := overview.FindDevice(list.Devices, id)
 			switch {
 			case err != nil && name == "":
-				return r, &problem.Error{Exit: exit.NoSuch, Text: err.Error(), Hint: "parley device list shows the ids"}
+				return r, &problem.Error{Exit: exit.NoSuch, Text: err.Error(), Hint: "run parley device list to see device IDs"}
 			case err != nil:
 				return r, &problem.Error{Exit: exit.NoSuch, Text: err.Error(),
-					Hint: "parley user devices " + name + " shows the ids"}
+					Hint: "run parley user devices " + name + " to see device IDs"}
 			case d.Current:
 				return r, &problem.Error{Exit: exit.Refused, Code: string(chat.Yourself), Text: "that is this device",
-					Hint: "parley logout ends it"}
+					Hint: "run parley logout to sign out here"}
 			}
 			cmd.Device = d.ID
 		}
 		reply, err := s.Decide(ctx, cmd, problem.Details{Name: name})
 		return cluster.Decided(reply, devicesEndedJSON{1, "devices", list.Name, reply.Result.Discarded},
-			overview.Ended(reply.Result.Discarded)), err
+			s.Reword(overview.Ended(reply.Result.Discarded))), err
 	}
 }

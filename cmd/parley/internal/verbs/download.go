@@ -88,7 +88,7 @@ func typedDownload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case m.name == "":
 		return d.Invalid(c.Line, noConversationHint)
 	case err != nil || !whole:
-		return d.Invalid(c.Line, `it is \download N, or \download alone for the last files; \files shows the numbers`)
+		return d.Invalid(c.Line, `usage: \download N, or \download alone for the last files; \files shows the numbers`)
 	}
 	return d.Transfer(func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
 		if err := requireTerminal(s, `\download`); err != nil {
@@ -192,7 +192,7 @@ func choiceHint(e *event.Event) string {
 	for i, f := range e.Files {
 		list = append(list, fmt.Sprintf("%d is %q", i+1, f.Name))
 	}
-	return "choose a file by its place or its name, behind the message's number: " + strings.Join(list, ", ")
+	return "add the file's position or name after the message number: " + strings.Join(list, ", ")
 }
 
 // parseOutputPath splits the value of --output. name is empty if the value is a directory.
@@ -246,7 +246,7 @@ func fetchAttachment(ctx context.Context, s *cluster.Session, f event.File, to i
 func writeError(path string, err error) error {
 	if errors.Is(err, fs.ErrExist) {
 		return &problem.Error{Exit: exit.Taken, Text: fmt.Sprintf("%q exists, and is not replaced", path),
-			Hint: "remove it, or give --output another path"}
+			Hint: "remove it, or choose another path with --output"}
 	}
 	return &problem.Error{Exit: exit.IO, Text: fmt.Sprintf("write %q: %s", path, problem.Cause(err))}
 }

@@ -75,9 +75,9 @@ backups until they are pruned.`,
 // lists recent messages with their numbers.
 func typedAboutMessage(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	rest := strings.TrimLeft(c.Rest, " ")
-	how := `\` + c.Verb + " N TEXT; without N, or with . for it, the last message is meant"
+	how := `\` + c.Verb + " N TEXT; omit N or use . for the latest message"
 	if c.Verb == "unsend" {
-		how = `\unsend N takes message N back, \unsend . your last one`
+		how = `\unsend N deletes message N, and \unsend . deletes your latest message`
 	}
 	first, text := linemode.CutWord(rest)
 	seq, err := strconv.ParseUint(first, 10, 63)
@@ -129,7 +129,7 @@ func parseSeq(word string) (uint64, error) {
 	seq, err := strconv.ParseUint(word, 10, 63)
 	if err != nil || seq == 0 {
 		return 0, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%q is not the number of a message", word),
-			Hint: "parley history CONV shows the numbers; last is the last message"}
+			Hint: "run parley history CONV to see message numbers, or pass last for the latest message"}
 	}
 	return seq, nil
 }
@@ -201,8 +201,11 @@ func editOrDelete(m messageRef, body string) cluster.Job {
 			Conv: format.Address(name), Seq: seq}
 		receipt.UnreachedFields = render.UnreachedOf(reply.Result)
 		s.TellUnreached(name, reply.Result)
-		r := cluster.Decided(reply, receipt,
-			fmt.Sprintf("Message %d to %s %s", seq, s.Painter().WithoutNameColours().Conversation(name), text))
+		text = fmt.Sprintf("Message %d to %s %s", seq, s.Painter().WithoutNameColours().Conversation(name), text)
+		if body == "" { // an edit's confirmation ends with user text
+			text = s.Reword(text)
+		}
+		r := cluster.Decided(reply, receipt, text)
 		r.Notes = notes
 		return r, err
 	}
@@ -210,7 +213,7 @@ func editOrDelete(m messageRef, body string) cluster.Job {
 
 // explainTooLate updates p with the remaining options for a message that is more than a day old.
 func explainTooLate(ctx context.Context, s *cluster.Session, p *problem.Error, m messageRef, unsend bool) {
-	const always = "; the setting take-back, which operators change, can allow it at any age"
+	const always = "; an operator can lift this limit with the take-back setting"
 	if unsend {
 		p.Text = "a message can be taken back only for a day"
 	}
@@ -218,10 +221,10 @@ func explainTooLate(ctx context.Context, s *cluster.Session, p *problem.Error, m
 	case err != nil: // older cluster: keep the default hint
 	case !unsend && rules.UnsendAlways:
 		p.Text = "a message can be changed only for a day"
-		p.Hint = fmt.Sprintf("send a correction as a reply, or take it back: parley unsend %s %d",
+		p.Hint = fmt.Sprintf("send a correction as a reply, or delete it: parley unsend %s %d",
 			shell.Word(m.name), m.seq)
 	case !unsend:
-		p.Hint += "; the setting edit, which operators change, can allow it at any age"
+		p.Hint += "; an operator can lift this limit with the edit setting"
 	case unsend && chat.IsRoom(m.name):
 		p.Hint = fmt.Sprintf("an owner of the room or an administrator can remove it: parley remove %s %d",
 			shell.Word(m.name), m.seq) + always

@@ -124,7 +124,7 @@ func typedEmoji(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		return d.Run(removeEmoji(names[0]))
 	case what != "add" || !arePaths || len(paths) < 1 || len(paths) > 2:
 		return d.Invalid(c.Line,
-			`it is \emoji list, add NAME FILE, add FOLDER or remove NAME; put a path with spaces in quotes`)
+			`usage: \emoji list, add NAME FILE, add FOLDER or remove NAME; put a path with spaces in quotes`)
 	}
 	return d.Transfer(func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		// A script may pipe in untrusted lines, which must not be able to upload local files.
@@ -166,7 +166,7 @@ func removeEmoji(word string) cluster.Job {
 		}
 		reply, err := s.Decide(ctx, chat.RemoveEmoji{Name: name}, d)
 		object := emojiJSON{V: 1, T: "emoji", State: "removed", Name: name, Pos: uint64(reply.Pos.Index)}
-		return cluster.Decided(reply, object, emojiCode(name)+" is removed."), err
+		return cluster.Decided(reply, object, s.Reword(emojiCode(name)+" is removed.")), err
 	}
 }
 
@@ -315,7 +315,7 @@ func (a *emojiAdder) add(ctx context.Context, name, path string) error {
 		a.unchanged++
 	}
 	object.Path = path
-	a.result.Add(object, text)
+	a.result.Add(object, a.session.Reword(text))
 	return nil
 }
 

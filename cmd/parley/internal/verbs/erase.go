@@ -77,7 +77,7 @@ func confirmed(
 	isForPerson := !p.Scripted && !s.Settings.JSON
 	if ask || (isForPerson && (refusal != nil || !s.Settings.Quiet)) {
 		for _, line := range p.Warning {
-			fmt.Fprintln(s.Stderr, line)
+			fmt.Fprintln(s.Stderr, s.RewordNote(line))
 		}
 	}
 	if !ask {
@@ -132,7 +132,7 @@ func previewErasure(ctx context.Context, s *cluster.Session, q replica.PreviewEr
 	p, err := requireList(reply.Preview, err)
 	if err != nil {
 		if p := problem.From(err); p.Code == string(chat.NoSuchRoom) {
-			p.Hint = "parley room list --all shows all rooms; an archived one needs its id"
+			p.Hint = "run parley room list --all to see all rooms; include the ID for an archived room"
 		}
 		return chat.Preview{}, previewJSON{}, err
 	}
@@ -172,7 +172,7 @@ To delete an archived room, include its ID as shown by parley room list --all.`,
 func typedDeleteRoom(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words, given := cutConsent(c.Rest)
 	if len(words) != 1 {
-		return d.Invalid(c.Line, `it is \delete-room #ROOM`)
+		return d.Invalid(c.Line, `usage: \delete-room #ROOM`)
 	}
 	return d.RunPlanAndLeave(planRoomDeletion(words[0]), given)
 }
@@ -187,7 +187,7 @@ func planRoomDeletion(room string) cluster.Planner {
 		if problem.HasCode(err, string(chat.NotAllowed)) {
 			refusal := problem.From(err)
 			refusal.Text = chat.General + " cannot be deleted: new accounts begin there"
-			refusal.Hint = "a retention erases its old messages: parley retention --help"
+			refusal.Hint = "to erase its old messages, set a retention period: parley retention --help"
 		}
 		return cluster.Plan{Warning: warningLines(overview.RoomWarning(p)), Object: object, Name: p.Name,
 			Do: deleteRoom(p)}, err
@@ -210,7 +210,7 @@ func deleteRoom(p chat.Preview) cluster.Job {
 		out := roomDeletedJSON{render.RoomJSON{V: 1, T: "room", Conv: p.Name, ID: uint64(p.Room), State: "deleted",
 			Pos: uint64(reply.Pos.Index)}, reply.Result.Discarded}
 		return cluster.Decided(reply, out,
-			fmt.Sprintf("%s is deleted, with %s.", safe.Text(p.Name), overview.Count(out.Messages, "message"))), nil
+			s.Reword(fmt.Sprintf("%s is deleted, with %s.", safe.Text(p.Name), overview.Count(out.Messages, "message")))), nil
 	}
 }
 
@@ -239,7 +239,7 @@ func typedEraseUser(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words, given := cutConsent(c.Rest)
 	words, deleted := cutFlag(words, "--deleted")
 	if len(words) != 1 {
-		return d.Invalid(c.Line, `it is \erase NAME; with --deleted it means an earlier account of that name`)
+		return d.Invalid(c.Line, `usage: \erase NAME; with --deleted it means an earlier account of that name`)
 	}
 	return d.RunPlan(planErasure(words[0], deleted), given)
 }
@@ -255,7 +255,7 @@ func planErasure(name string, deleted bool) cluster.Planner {
 		if err != nil {
 			switch refusal := problem.From(err); chat.Code(refusal.Code) {
 			case chat.Yourself:
-				refusal.Hint = "you erase your own account with parley delete-account --erase"
+				refusal.Hint = "to erase your own account, run parley delete-account --erase"
 			case chat.NoSuchUser:
 				refusal.Text += ", or it is erased already"
 			}
@@ -290,7 +290,7 @@ func eraseUser(p chat.Preview) cluster.Job {
 		}
 		s.DropErased(ctx)
 		return cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: p.Name, UID: uint64(p.UID),
-			State: "erased"}, safe.Text(p.Name)+" is erased."), nil
+			State: "erased"}, s.Reword(safe.Text(p.Name)+" is erased.")), nil
 	}
 }
 
@@ -299,13 +299,13 @@ func eraseUser(p chat.Preview) cluster.Job {
 func typedDelete(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if !strings.Contains(c.Rest, "--") && !strings.Contains(c.Rest, "erase") {
 		if d.FullScreen() && strings.TrimSpace(c.Rest) != "" {
-			return d.Invalid(c.Line, `\unsend N takes a message back; \delete alone deletes your account`)
+			return d.Invalid(c.Line, `use \unsend N to delete a message; \delete on its own deletes your account`)
 		}
 		return d.RunAndDelete(warnOfOwnDeletion, c)
 	}
 	words, given := cutConsent(c.Rest)
 	if !slices.Equal(words, []string{"--erase"}) {
-		return d.Invalid(c.Line, `it is \delete, or \delete --erase to erase all that you wrote, too`)
+		return d.Invalid(c.Line, `usage: \delete, or \delete --erase to erase all that you wrote, too`)
 	}
 	return d.DeleteAndErase(planOwnErasure, given)
 }

@@ -89,7 +89,7 @@ func exportTo(file string) cluster.Job {
 		if n := sum.Unexpected(); n > 0 {
 			r.Failed = &problem.Error{Exit: exit.No,
 				Text: fmt.Sprintf("the export was saved, but it lacks %d of its files", n),
-				Hint: "it has all else; make another one later"}
+				Hint: "everything else was exported; try again later for a complete export"}
 		}
 		return r, nil
 	}

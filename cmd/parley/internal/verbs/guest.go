@@ -10,7 +10,7 @@ import (
 
 const (
 	guestAccessNote     = "you are a guest: you see only the rooms that you were added to, and the people in them"
-	guestPermissionHint = "ask somebody who is no guest to do it, or an administrator for the role member"
+	guestPermissionHint = "ask a member to do it, or ask an administrator to make you a member"
 )
 
 // isGuest reports whether the account is a guest. The result only selects a note or hint, so the query has a short

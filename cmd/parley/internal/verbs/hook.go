@@ -181,7 +181,7 @@ func typedHook(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	hasStrayFlag := newURL && words[0] != "take"
 	if job == nil || !chat.IsRoom(room) || hasExtraWords || hasStrayFlag {
 		return d.Invalid(c.Line,
-			`it is \hook create #ROOM [NAME], \hook list #ROOM, \hook set #ROOM ID|NAME SETTING VALUE, `+
+			`usage: \hook create #ROOM [NAME], \hook list #ROOM, \hook set #ROOM ID|NAME SETTING VALUE, `+
 				`\hook take #ROOM [ID|NAME] [--new-url] or \hook revoke #ROOM [ID|NAME]`)
 	}
 	do, err := job.bind(append([]string{room}, words[1:]...))
@@ -264,7 +264,7 @@ func hookBaseURL(ctx context.Context, s *cluster.Session) (string, error) {
 	if page == "" {
 		return "", &problem.Error{Exit: exit.NotApplied, Class: "not applied",
 			Text: "no server serves the page, so none takes webhooks",
-			Hint: "whoever runs the servers can turn it on: parleyd serve --help"}
+			Hint: "ask the server operator to turn it on: parleyd serve --help"}
 	}
 	return strings.TrimSuffix(page, "/"), nil
 }
@@ -377,7 +377,7 @@ func takeHook(newURL bool) hookJob {
 				return showURL(taken, err)
 			}
 			return cluster.Decided(reply, taken,
-				safe.Text(fmt.Sprintf("The webhook %s of %s is yours, with the same URL.", h.Name, h.RoomName))), err
+				s.Reword(safe.Text(fmt.Sprintf("The webhook %s of %s is yours, with the same URL.", h.Name, h.RoomName)))), err
 		}
 	}
 }
@@ -413,7 +413,7 @@ func revokeHook(room chat.Where, which string) cluster.Job {
 		revoked := hookObject(h, "revoked")
 		revoked.Pos = uint64(reply.Pos.Index)
 		return cluster.Decided(reply, revoked,
-			safe.Text(fmt.Sprintf("The webhook %s of %s is revoked.", h.Name, h.RoomName))), err
+			s.Reword(safe.Text(fmt.Sprintf("The webhook %s of %s is revoked.", h.Name, h.RoomName)))), err
 	}
 }
 
@@ -444,5 +444,5 @@ func findHook(hooks []chat.Hook, room chat.Where, which string) (chat.Hook, erro
 	return chat.Hook{}, &problem.Error{Exit: exit.Usage,
 		Text: fmt.Sprintf("that fits %d webhooks of %s, so nothing was changed: give the id of one",
 			len(named), room.Name),
-		Hint: d.Fill("parley hook list {conv} shows their ids")}
+		Hint: d.Fill("run parley hook list {conv} to see their IDs")}
 }

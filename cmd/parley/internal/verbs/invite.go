@@ -161,7 +161,7 @@ func revokeInvite(name string) cluster.Job {
 		meant, err := invites.Find(open, name)
 		if err != nil {
 			return r, &problem.Error{Exit: exit.NoSuch, Code: string(chat.NoSuchInvite), Text: err.Error(),
-				Hint: "parley invite list shows the open ones"}
+				Hint: "run parley invite list to see the open invites"}
 		}
 		for _, v := range meant {
 			reply, err := s.Decide(ctx, chat.RevokeInvite{Hash: v.Hash}, problem.Details{})
@@ -260,7 +260,7 @@ func readInvitation(ctx context.Context, text string) (in trust.Invitation, err 
 			Hint: "parley room join " + shell.Word(text)}
 	}
 	if in, err = trust.ResolveInvitation(ctx, text); err != nil {
-		return in, problem.BadLink(err, "it is the one line that parley invite or parleyd init has printed")
+		return in, problem.BadLink(err, "paste the whole line printed by parley invite or parleyd init")
 	}
 	return in, nil
 }

@@ -111,7 +111,7 @@ Use "last" as the ID to select the most recently delivered reminder.` + roomsHel
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if err.Error() == "unknown flag: --at" {
 			return &problem.Error{Exit: exit.Usage, Text: err.Error(),
-				Hint: "parley later move ID TIME gives it another time"}
+				Hint: "run parley later move ID TIME to reschedule it"}
 		}
 		return badFlag(cmd, err)
 	})
@@ -185,10 +185,10 @@ func typedLater(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case word == "hold" && strings.TrimSpace(rest) == "":
 		return d.Run(holdNamed(strings.Fields(id)))
 	case i < 0:
-		return d.Invalid(c.Line, `it is \later alone, or with edit, move, send, cancel, put-off or done, and an ID`)
+		return d.Invalid(c.Line, `usage: \later alone, or with edit, move, send, cancel, put-off or done, and an ID`)
 	case id == "" || !laterActions[i].acceptsArgs(strings.TrimSpace(rest) != ""):
 		return d.Invalid(c.Line,
-			`it is \later `+word+" ID"+laterActions[i].argUsage+"; last is the reminder that came last")
+			`usage: \later `+word+" ID"+laterActions[i].argUsage+"; last is the reminder that came last")
 	}
 	at := typedTime{text: rest}
 	job := func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
@@ -270,7 +270,7 @@ func (step laterStep) job(id string, at typedTime) cluster.Job {
 }
 
 func findScheduled(ctx context.Context, s *cluster.Session, word string) (found chat.Scheduled, _ error) {
-	const hint = "parley later shows the IDs"
+	const hint = "run parley later to see the IDs"
 	if word != "last" {
 		id, err := strconv.ParseUint(word, 10, 63)
 		if err != nil || id == 0 {
@@ -296,7 +296,7 @@ func findScheduled(ctx context.Context, s *cluster.Session, word string) (found 
 // unknown ID.
 func errReminderOver(id chat.ScheduledID) error {
 	return &problem.Error{Exit: exit.NoSuch, Code: string(chat.Gone), Text: "that reminder has come already",
-		Hint: fmt.Sprintf("parley later put-off %d TIME has it come again", id)}
+		Hint: fmt.Sprintf("run parley later put-off %d TIME to snooze it", id)}
 }
 
 func moveScheduled(

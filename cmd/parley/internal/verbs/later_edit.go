@@ -88,7 +88,7 @@ func typedLaterEdit(d *linemode.Dialogue, c linemode.Call, id, rest string) []li
 	ok := e.parseLine(rest)
 	if !ok {
 		return d.Invalid(c.Line,
-			`it is \later edit ID TEXT, or \later edit ID [--remove-file NAME…] [--file FILE…] [-- TEXT]`)
+			`usage: \later edit ID TEXT, or \later edit ID [--remove-file NAME…] [--file FILE…] [-- TEXT]`)
 	}
 	if len(e.paths) == 0 {
 		return d.Run(e.job)
@@ -166,7 +166,7 @@ func (e *scheduledEdit) keptFiles(item render.Scheduled) ([]event.File, error) {
 		i := slices.IndexFunc(files, func(f event.File) bool { return f.Name == name })
 		if i < 0 {
 			return nil, &problem.Error{Exit: exit.NoSuch, Text: fmt.Sprintf("it has no file %.100q", name),
-				Hint: "parley later shows its files"}
+				Hint: "run parley later to see its attachments"}
 		}
 		files = slices.Delete(files, i, i+1)
 	}

@@ -130,7 +130,7 @@ func resumeScheduled(
 ) (chat.Command, string, error) {
 	if !item.IsInReview() {
 		return nil, "", &problem.Error{Exit: exit.Data, Text: "that item is not held for review",
-			Hint: "parley later shows its state"}
+			Hint: "run parley later to see its state"}
 	}
 	due, err := resumeTime(item)
 	if err != nil {

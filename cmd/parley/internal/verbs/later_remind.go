@@ -170,7 +170,7 @@ func (o *scheduleRequest) checkArguments(cmd *cobra.Command, words []string) err
 		return problem.Usage("--id: a key has at most 200 bytes")
 	case o.at.text == "list" && len(words) == 0:
 		return &problem.Error{Exit: exit.Usage, Text: "remind has no list of its own",
-			Hint: "parley later shows your reminders"}
+			Hint: "run parley later to see your reminders"}
 	case o.at.text == "", !isAbout && len(words) == 0:
 		return wrongArguments(cmd, "a reminder needs a time and a text")
 	case cmd.Flags().Changed("at"):
@@ -227,7 +227,7 @@ func typedRemind(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	o.at, o.Body = splitInLineMode(d, rest, grammar.splitReminder, true)
 	if o.at.text == "" || o.Body == "" {
 		return d.Invalid(c.Line,
-			`it is \remind TIME TEXT, as in \remind in 20 minutes tea; \remind #ROOM TIME TEXT reminds a room`)
+			`usage: \remind TIME TEXT, as in \remind in 20 minutes tea; \remind #ROOM TIME TEXT reminds a room`)
 	}
 	if err := o.check(true); err != nil {
 		return d.Refuse(err)

@@ -121,7 +121,7 @@ func (o *scheduleRequest) check(needsText bool) error {
 
 // typedSchedule handles \schedule [#ROOM|@NAME] TIME [--file FILE…] [--] TEXT.
 func typedSchedule(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	const usage = `it is \schedule TIME TEXT, or \schedule TIME --file FILE… -- TEXT; TIME is such as tomorrow 9:00`
+	const usage = `usage: \schedule TIME TEXT, or \schedule TIME --file FILE… -- TEXT; TIME is such as tomorrow 9:00`
 	o := &scheduleRequest{Schedule: scheduledSend(d.Draft())}
 	to, rest := cutRecipient(c.Rest)
 	if to != "" {

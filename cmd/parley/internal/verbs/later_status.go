@@ -30,7 +30,7 @@ func statusUntil(at typedTime, text string) cluster.Job {
 			}
 			if len(page.List) == 0 || page.List[0].Status == "" {
 				return r, &problem.Error{Exit: exit.Usage, Text: "you have no status that could end",
-					Hint: "give its text too"}
+					Hint: "add the status text"}
 			}
 			o.Body = page.List[0].Status
 		}
@@ -45,7 +45,7 @@ func statusUntil(at typedTime, text string) cluster.Job {
 func typedStatusUntil(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	at, text := splitInLineMode(d, c.Rest, grammar.cutTime, false)
 	if at.text == "" {
-		return d.Invalid(c.Line, `it is \status-until TIME [TEXT], as in \status-until 14:00 at lunch`)
+		return d.Invalid(c.Line, `usage: \status-until TIME [TEXT], as in \status-until 14:00 at lunch`)
 	}
 	return at.confirmAmPm(d, func(d *linemode.Dialogue) []linemode.Action {
 		jobFor := func(split timedText) cluster.Job { return statusUntil(split.at, split.text) }

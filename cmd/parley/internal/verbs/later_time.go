@@ -166,7 +166,7 @@ func (t typedTime) location(s *cluster.Session) (*time.Location, error) {
 	if !known {
 		return time.UTC, &problem.Error{Exit: exit.Usage,
 			Text: fmt.Sprintf("--zone: there is no time zone %.60q", t.zone),
-			Hint: "give a name such as Europe/Berlin, America/New_York or UTC"}
+			Hint: "use a name such as Europe/Berlin, America/New_York or UTC"}
 	}
 	return zone, nil
 }
@@ -206,7 +206,7 @@ func needsZone(text string, now time.Time) bool {
 	return err != nil || !here.At.Equal(there.At)
 }
 
-const dashesHint = "to show where the time ends, write TIME -- TEXT"
+const dashesHint = "to separate the time from the text, write TIME -- TEXT"
 
 func (t typedTime) explainError(refusal *when.Error) error {
 	hint := "write a time such as " + refusal.Example
@@ -215,9 +215,14 @@ func (t typedTime) explainError(refusal *when.Error) error {
 	case t.separator == sepInferred:
 		hint = dashesHint + "; " + hint
 	case t.separator == sepDashes:
-		hint = "all before the first -- is the time; " + hint
+		hint = "everything before the first -- is read as the time; " + hint
 	}
-	return badTime(refusal.Msg, hint)
+	err := badTime(refusal.Msg, hint)
+	if refusal.Cause == when.Unknown && t.separator == sepInferred && !strings.ContainsAny(t.text, " 0123456789") {
+		// The parser only tried the first word of the text.
+		problem.From(err).AtTerminal(`no time found; add one, such as "in 20 minutes"`)
+	}
+	return err
 }
 
 func badTime(text, hint string) error {
@@ -238,7 +243,7 @@ func (t typedTime) checkQuoted(words []string) error {
 		return nil
 	}
 	return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("--at takes one argument, so it got only %q", t.text),
-		Hint: fmt.Sprintf("write --at %s, or put the text in quotes if it begins behind %q", shell.Text(whole), t.text)}
+		Hint: fmt.Sprintf("write --at %s, or quote the text if it starts after %q", shell.Text(whole), t.text)}
 }
 
 // isTime reports whether text is a valid time, even if it is in the past.

@@ -89,7 +89,7 @@ const noConversationHint = "in which conversation? Type @NAME or #ROOM first"
 func runOnMessage(
 	d *linemode.Dialogue, c linemode.Call, more string, job func(messageRef, []string) cluster.Job,
 ) []linemode.Action {
-	how := `\` + c.Verb + " N" + more + "; with . for N the last message is meant"
+	how := `\` + c.Verb + " N" + more + "; use . as N for the latest message"
 	words := strings.Fields(c.Rest)
 	switch m, rest, ok := parseTypedMessage(d, words, len(strings.Fields(more))); {
 	case m.name == "":

@@ -55,7 +55,7 @@ For messages in DMs and group DMs, use parley report.`,
 }
 
 func typedRemove(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	const how = `\remove-message N; with . for N the last message is meant`
+	const how = `\remove-message N; use . as N for the latest message`
 	words, given := cutConsent(c.Rest)
 	switch m, _, ok := parseTypedMessage(d, words, 0); {
 	case m.name == "":
@@ -120,7 +120,7 @@ func planRemoveEvent(s *cluster.Session, e *event.Event, name string) (cluster.P
 func messageResult(s *cluster.Session, reply replica.Reply, state, name string, seq uint64, words string) cluster.JobResult {
 	receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
 		Conv: format.Address(name), Seq: seq}
-	return cluster.Decided(reply, receipt, fmt.Sprintf("Message %d in %s %s.", seq, s.Painter().Address(name), words))
+	return cluster.Decided(reply, receipt, s.Reword(fmt.Sprintf("Message %d in %s %s.", seq, s.Painter().Address(name), words)))
 }
 
 func reportCommand(a *app.App) *cobra.Command {
@@ -148,7 +148,7 @@ so quote anything important in your reason.`,
 }
 
 func typedReport(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	const how = `\report N REASON; with . for N the last message from others is meant`
+	const how = `\report N REASON; use . as N for the latest message from someone else`
 	words := strings.Fields(c.Rest)
 	n := 1
 	if name, _ := cutConversation(words); name != "" {
@@ -189,7 +189,7 @@ func report(m messageRef, reason string) cluster.Job {
 			switch p := problem.From(err); chat.Code(p.Code) {
 			case chat.Yourself:
 				p.Text = fmt.Sprintf("message %d is your own", cmd.Seq)
-				p.Hint = "you can take it back: parley unsend --help"
+				p.Hint = "to delete it, see parley unsend --help"
 			case chat.TooLarge, chat.BadText:
 				p.Text = fmt.Sprintf("a reason is one line of up to %d bytes", chat.MaxReason)
 				p.Hint = "shorten it, or leave it out"
@@ -235,7 +235,7 @@ func resolveReportCommand(remove bool) func(*app.App) *cobra.Command {
 				id, err := strconv.ParseUint(list[0], 10, 63)
 				if err != nil {
 					return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%q is not the id of a report", list[0]),
-						Hint: "the open reports have their ids: parley reports"}
+						Hint: "to see report IDs, run parley reports"}
 				}
 				return runPlan(cmd.Context(), a, planResolveReport(id, remove), given)
 			},
@@ -394,7 +394,7 @@ func listActions(limit int, all string) cluster.Job {
 		for _, a := range actions {
 			r.Add(actionJSON{1, "action", a.Index, render.TimeJSON(a.Date), a.By, a.By == "", a.Kind, a.Text}, "")
 			by := cmp.Or(safe.Text(a.By), "an operator") // unambiguous: account names have no spaces
-			rows = append(rows, []string{time.UnixMilli(a.Date).Format("2006-01-02 15:04"), by, safe.Text(a.Text)})
+			rows = append(rows, []string{time.UnixMilli(a.Date).Format("2006-01-02 15:04"), by, safe.Text(s.Reword(a.Text))})
 		}
 		if err != nil {
 			return r, err

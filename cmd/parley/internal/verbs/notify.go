@@ -132,7 +132,7 @@ func typedNotifications(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 	}
 	switch {
 	case len(words) > 2:
-		return d.Invalid(c.Line, `it is \notifications #ROOM LEVEL, or \notifications @NAME LEVEL`)
+		return d.Invalid(c.Line, `usage: \notifications #ROOM LEVEL, or \notifications @NAME LEVEL`)
 	case len(words) == 2 && words[0] == "":
 		return d.Invalid(c.Line, noConversationHint)
 	}

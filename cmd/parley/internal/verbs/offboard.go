@@ -164,7 +164,7 @@ func (f *offboarding) job(endInvites bool) cluster.Job {
 			return cluster.JobResult{}, err
 		}
 		account := render.AccountJSON{V: 1, T: "account", Name: cmd.Name, UID: uint64(cmd.UID), State: "offboarded"}
-		r := cluster.Decided(reply, offboardedJSON{account, reply.Result.Discarded}, safe.Text(cmd.Name)+" is offboarded.")
+		r := cluster.Decided(reply, offboardedJSON{account, reply.Result.Discarded}, s.Reword(safe.Text(cmd.Name)+" is offboarded."))
 		notes := append(f.botHooks.Notes(cmd.Name, parleyCommandLine), dismissFromWarningRoom(ctx, s, cmd.Name)...)
 		if held := reply.Result.Discarded; held > 0 && s.Painter().People {
 			notes = append(notes, departure.HeldNote(held))

@@ -162,7 +162,7 @@ func voidLine(ctx context.Context, s *cluster.Session, line client.PendingLine) 
 	case errors.Is(err, context.Canceled):
 		return false, &problem.Error{Exit: exit.Unknown, Class: "unknown",
 			Text: fmt.Sprintf("no answer in time: %s is not given up yet", render.Describe(line.Command)),
-			Hint: "parley status shows all servers; then parley outbox void again"}
+			Hint: "run parley status to check the servers, then run parley outbox void again"}
 	}
 	var none *client.NotAppliedError
 	var p *problem.Error

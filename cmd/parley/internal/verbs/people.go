@@ -199,7 +199,7 @@ func typedMe(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case word == photoWord && text != "":
 		return typedPhoto(d, c, text)
 	case text == "" || !slices.ContainsFunc(profileFields, func(part profileField) bool { return part.word == word }):
-		hint := `it is \me name TEXT, \me title TEXT, \me status TEXT or \me photo FILE; '' removes one`
+		hint := `usage: \me name TEXT, \me title TEXT, \me status TEXT or \me photo FILE; '' removes one`
 		if d.FullScreen() {
 			hint = `\me sends no action; write _waves_ for italics. It changes your profile:` + "\n" +
 				`\me name TEXT, \me title TEXT, \me status TEXT or \me photo FILE`
@@ -214,7 +214,7 @@ func typedMe(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 func typedPhoto(d *linemode.Dialogue, c linemode.Call, text string) []linemode.Action {
 	paths, _, whole := linemode.CutPaths(text)
 	if len(paths) != 1 || !whole || paths[0] == "-" {
-		return d.Invalid(c.Line, `it is \me photo FILE; put a path with spaces in quotes`)
+		return d.Invalid(c.Line, `usage: \me photo FILE; put a path with spaces in quotes`)
 	}
 	return d.Transfer(func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		if err := requireTerminal(s, `\me photo`); err != nil {

@@ -56,7 +56,7 @@ func setPin(m messageRef, remove bool) cluster.Job {
 			receipt.State = "unpinned"
 		}
 		return cluster.Decided(reply, receipt,
-			fmt.Sprintf("Message %d in %s is %s.", seq, s.Painter().Address(in.Name), receipt.State)), err
+			s.Reword(fmt.Sprintf("Message %d in %s is %s.", seq, s.Painter().Address(in.Name), receipt.State))), err
 	}
 }
 

@@ -146,7 +146,7 @@ func setPreference(name, state, text string, choice func(*chat.Summary) chat.Set
 		}
 		reply, err := s.Choose(ctx, choice(c))
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: address}
-		r = cluster.Decided(reply, receipt, fmt.Sprintf(text, s.Painter().Address(c.FullName())))
+		r = cluster.Decided(reply, receipt, s.Reword(fmt.Sprintf(text, s.Painter().Address(c.FullName()))))
 		if state == "closed" && s.Painter().People && unreadFor(s, *c) > 0 {
 			r.Notes = []string{"it stays on the list while something in it is unread"}
 		}
@@ -240,7 +240,7 @@ func onlyUnread(word string) (cluster.Job, error) {
 		if choices.OnlyUnread {
 			text = "Your list has only what is unread."
 		}
-		return cluster.Decided(reply, onlyUnreadJSON{1, "only_unread", choices.OnlyUnread, uint64(reply.Pos.Index)}, text),
+		return cluster.Decided(reply, onlyUnreadJSON{1, "only_unread", choices.OnlyUnread, uint64(reply.Pos.Index)}, s.Reword(text)),
 			err
 	}, nil
 }
@@ -287,7 +287,7 @@ func setSaved(m messageRef, saved bool) cluster.Job {
 			receipt.State = "unsaved"
 			text = "Message %d in %s is not saved."
 		}
-		return cluster.Decided(reply, receipt, fmt.Sprintf(text, seq, s.Painter().Address(c.FullName()))), err
+		return cluster.Decided(reply, receipt, s.Reword(fmt.Sprintf(text, seq, s.Painter().Address(c.FullName())))), err
 	}
 }
 

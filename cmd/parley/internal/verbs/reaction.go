@@ -83,7 +83,7 @@ func react(m messageRef, word string, remove bool) cluster.Job {
 		}
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
 			Conv: format.Address(in.Name), Seq: seq, Emoji: emoji}
-		return cluster.Decided(reply, receipt, fmt.Sprintf(text, safe.Text(emoji), seq, s.Painter().Address(in.Name))),
+		return cluster.Decided(reply, receipt, s.Reword(fmt.Sprintf(text, safe.Text(emoji), seq, s.Painter().Address(in.Name)))),
 			err
 	}
 }
@@ -92,5 +92,5 @@ func unknownEmoji(word string) error {
 	similar := problem.Similar(strings.Trim(word, ":"), render.EmojiNames(""))
 	return &problem.Error{Exit: exit.Data, Code: string(chat.BadEmoji), Class: problem.ClassName(session.Rejected),
 		Text: "no emoji is called " + strconv.Quote(word),
-		Hint: problem.DidYouMean("", similar, "give the emoji itself, or its name, such as :tada:")}
+		Hint: problem.DidYouMean("", similar, "pass the emoji itself or its name, such as :tada:")}
 }

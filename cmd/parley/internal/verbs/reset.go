@@ -59,7 +59,7 @@ func typedResetLink(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if words := strings.Fields(c.Rest); len(words) == 1 {
 		return d.Run(makeResetLink(words[0], overview.ResetLife))
 	}
-	return d.Invalid(c.Line, `it is \reset NAME`)
+	return d.Invalid(c.Line, `usage: \reset NAME`)
 }
 
 func makeResetLink(name string, life trust.Lifetime) cluster.Job {
@@ -88,15 +88,15 @@ func makeResetLink(name string, life trust.Lifetime) cluster.Job {
 func explainResetRefusal(err error, name string) error {
 	switch p := problem.From(err); chat.Code(p.Code) {
 	case chat.Yourself:
-		p.Hint = "another administrator can make you one; parley passwd changes a password that you know"
+		p.Hint = "ask another administrator for a reset link, or run parley passwd if you know your password"
 		return p
 	case chat.CompanySignIn:
 		p.Text = name + " uses the company's sign-in, and has no password here"
-		p.Hint = "parley user unlink " + name + " comes first"
+		p.Hint = "run parley user unlink " + name + " first"
 		return p
 	case chat.Suspended:
 		p.Text = name + " is suspended"
-		p.Hint = "parley user resume " + name + " comes first"
+		p.Hint = "run parley user resume " + name + " first"
 		return p
 	}
 	return err
@@ -167,7 +167,7 @@ func useResetLink(ctx context.Context, a *app.App, text string, c cluster.Login,
 
 func readResetLink(ctx context.Context, text string) (link trust.ResetLink, err error) {
 	if link, err = trust.ResolveResetLink(ctx, text); err != nil {
-		return link, problem.BadLink(err, "an administrator makes one with parley user reset NAME")
+		return link, problem.BadLink(err, "an administrator can create one with parley user reset NAME")
 	}
 	return link, nil
 }

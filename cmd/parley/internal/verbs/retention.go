@@ -61,7 +61,7 @@ and asks for confirmation. In a script, pass --yes. Erasure cannot be undone.`,
 func typedRetention(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words, given := cutConsent(c.Rest)
 	if len(words) > 2 {
-		return d.Invalid(c.Line, `it is \retention [#ROOM] [DAYS|off|cluster]`)
+		return d.Invalid(c.Line, `usage: \retention [#ROOM] [DAYS|off|cluster]`)
 	}
 	planner, err := planRetention(words, given)
 	if err != nil {

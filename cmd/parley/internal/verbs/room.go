@@ -98,14 +98,11 @@ func (v roomVerb) command(a *app.App) *cobra.Command {
 	if v.maxArgs > v.minArgs {
 		cmd.Annotations = map[string]string{takesText: "ROOM"}
 	}
-	// Print this note after every invitation, so that it doesn't reveal a block.
+	// The output must be the same whether or not the user has blocked the caller, so only the help mentions blocks.
 	if v.op == chat.InviteMember {
-		cmd.PostRun = func(_ *cobra.Command, list []string) {
-			if !a.Settings.JSON && a.StdoutIsTerminal() { // stay silent in scripts
-				a.Note("an invitation adds nobody who blocks you; parley room members '%s' shows who is in",
-					format.Room(list[0]))
-			}
-		}
+		cmd.Long = `Add a user to a room you belong to. A user who has blocked you is not added, and
+the command does not tell you so. Run parley room members ROOM to see who is in
+the room.`
 	}
 	return cmd
 }
@@ -161,7 +158,7 @@ func (v roomVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 	}
 	switch {
 	case !chat.IsRoom(room) || len(words) < v.minArgs || len(words) > v.maxArgs:
-		return d.Invalid(c.Line, `it is \`+c.Verb+" #ROOM"+v.arguments)
+		return d.Invalid(c.Line, `usage: \`+c.Verb+" #ROOM"+v.arguments)
 	case v.op == chat.CreateRoom && !private && len(words) == 1 && strings.TrimLeft(words[0], "-") == "private":
 		return d.Invalid(c.Line, `\create `+safe.Text(room)+" --private makes a private room")
 	case v.op == chat.SetTopic && slices.Equal(words, []string{"''"}):
@@ -222,7 +219,7 @@ func (v roomVerb) job(room string, words []string, private bool) (func(meant clu
 	if v.op == chat.SetMemberRole {
 		if c.Owner = words[1] == "owner"; words[1] != format.Role(c.Owner) {
 			return nil, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%q is not a role", words[1]),
-				Hint: "the roles in a room are owner and member"}
+				Hint: "choose owner or member"}
 		}
 	}
 	return change, nil
@@ -264,7 +261,7 @@ func (v roomVerb) change(c chat.ChangeRoom, meant cluster.Person) cluster.Job {
 			text += " Everybody can read it."
 		}
 		warning, notes := reusedNameWarning(s, c.User, namesake)
-		result := cluster.Decided(reply, roomChangeJSON{out, warning}, text)
+		result := cluster.Decided(reply, roomChangeJSON{out, warning}, s.Reword(text))
 		if !s.Settings.JSON {
 			result.Notes = slices.Concat(notes, lost, roomNotes(ctx, s, c, reply.Result.Conversation))
 		}
@@ -312,7 +309,7 @@ func explainRoomRefusal(ctx context.Context, s *cluster.Session, c chat.ChangeRo
 		} else { // an administrator need not be a member
 			p.Text = fmt.Sprintf("you or %s are not a member of %s", c.User, c.Room.Name)
 		}
-		p.Hint = fmt.Sprintf("parley room members '%s' shows who is", c.Room.Name)
+		p.Hint = fmt.Sprintf("run parley room members '%s' to see its members", c.Room.Name)
 	}
 	return err
 }

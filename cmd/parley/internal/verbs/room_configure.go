@@ -187,7 +187,7 @@ func configureRoom(c chat.ConfigureRoom) cluster.Job {
 			return format.SameName(old, c.Name)
 		}) {
 			return r, &problem.Error{Exit: exit.NoSuch, Text: c.Name + " is not an old name",
-				Hint: "parley room info " + shell.Word(room.FullName()) + " shows the old names"}
+				Hint: "run parley room info " + shell.Word(room.FullName()) + " to see its former names"}
 		}
 		// Pin the ID, because the name may refer to another room by the time the command is applied.
 		c.Room.ID = room.ID
@@ -197,7 +197,7 @@ func configureRoom(c chat.ConfigureRoom) cluster.Job {
 		}
 		out, text := describeConfigured(c, room)
 		out.Pos = uint64(reply.Pos.Index)
-		return cluster.Decided(reply, out, safe.Text(text)), nil
+		return cluster.Decided(reply, out, s.Reword(safe.Text(text))), nil
 	}
 }
 
@@ -257,7 +257,7 @@ func findArchived(ctx context.Context, s *cluster.Session, name string) (chat.Co
 	}
 	return 0, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%d archived rooms are called %s: %s",
 		len(names), name, strings.Join(names, ", ")),
-		Hint: "parley room unarchive " + shell.Word(names[len(names)-1]) + " opens the newest"}
+		Hint: "run parley room unarchive " + shell.Word(names[len(names)-1]) + " to restore the newest"}
 }
 
 // archivedRooms returns the archived rooms with the given name that the account belongs to, and those that it manages.
@@ -307,7 +307,7 @@ func explainConfigureRefusal(
 		p.Hint = "its owner must archive that room, or rename it and free the name"
 	case code == chat.NoSuchRoom && room.Archived:
 		p.Text = room.FullName() + " is archived"
-		p.Hint = "parley room unarchive " + shell.Word(room.FullName()) + " opens it again"
+		p.Hint = "run parley room unarchive " + shell.Word(room.FullName()) + " to restore it"
 	case code != chat.NotAllowed:
 	case isGuest(ctx, s):
 		p.Text = "a guest cannot change " + room.Name + " in this way"
@@ -317,7 +317,7 @@ func explainConfigureRefusal(
 		p.Hint = ""
 	case renames && (format.SameName(room.Name, chat.General) || format.SameName(c.Name, chat.General)):
 		p.Text = chat.General + " keeps its name, and no other room can take it"
-		p.Hint = "new accounts begin there"
+		p.Hint = "new users join it automatically"
 	case shares && !room.Private:
 		p.Text = room.Name + " is public, so its history is open already"
 		p.Hint = "only a private room can share or hide its history"

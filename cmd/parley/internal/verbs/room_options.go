@@ -49,7 +49,7 @@ func setRoomOption(c chat.SetRoomOption) cluster.Job {
 		state, text := optionWords(c)
 		out := render.RoomJSON{V: 1, T: "room", Conv: room.Name, ID: uint64(room.ID), State: state,
 			Pos: uint64(reply.Pos.Index)}
-		return cluster.Decided(reply, out, safe.Text(fmt.Sprintf(text, room.Name))), nil
+		return cluster.Decided(reply, out, s.Reword(safe.Text(fmt.Sprintf(text, room.Name)))), nil
 	}
 }
 
@@ -75,6 +75,6 @@ func explainAutoJoin(p *problem.Error, room chat.Summary, on bool) {
 		p.Hint = "they can leave it"
 	default:
 		p.Text = "only an administrator chooses the rooms that newcomers join"
-		p.Hint = "parley people shows the administrators"
+		p.Hint = "run parley people to find an administrator"
 	}
 }

@@ -184,7 +184,7 @@ func (p *reauthenticator) administer(
 		return err
 	})
 	return cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID),
-		State: state}, name+" "+text+"."), err
+		State: state}, s.Reword(name+" "+text+".")), err
 }
 
 func resetFactorsCommand(a *app.App) *cobra.Command {

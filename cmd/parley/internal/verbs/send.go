@@ -253,7 +253,7 @@ func (o sending) command(body string) chat.Send {
 
 func sendOne(ctx context.Context, s *cluster.Session, o sending, body string) error {
 	if err := textinput.CheckBody(body); err != nil {
-		return err
+		return explainTooLarge(ctx, s, body, err)
 	}
 	var due when.Time
 	if o.later {
@@ -271,7 +271,8 @@ func sendOne(ctx context.Context, s *cluster.Session, o sending, body string) er
 		if o.later {
 			c = withTime(scheduledSend(o.command(body)), due)
 		}
-		return s.Await(ctx, client.Request{Command: c, Key: o.id}, problem.Details{Name: o.to}, nil)
+		reply, err := s.Await(ctx, client.Request{Command: c, Key: o.id}, problem.Details{Name: o.to}, nil)
+		return reply, explainTooLarge(ctx, s, body, err)
 	}
 	_, reply, err := cluster.InThread(o.thread, await)
 	if errors.Is(err, client.ErrKeyUsed) && o.thread != 0 { // an earlier run may have sent it to the root of that reply

@@ -207,7 +207,7 @@ func (l *lineSender) finalError() error {
 	if len(l.unknown) > 0 {
 		p.Exit = exit.Unknown
 		p.Class = "unknown"
-		p.Hint = "parley outbox retry settles what is not known; to send those lines again would be new messages"
+		p.Hint = "run parley outbox retry to complete the unconfirmed lines; sending them again could create duplicates"
 	}
 	return &p
 }

@@ -41,7 +41,7 @@ func checkLoginName(a *app.App, c cluster.Login, pw *passwords) (cluster.Login, 
 	case c.Signup:
 		p.Hint += "; after the signup, run parley me --name " + shell.Word(personal)
 	case proposal != "":
-		p.Hint = fmt.Sprintf("log in with the account's name, perhaps %s; %s", proposal, p.Hint)
+		p.Hint = fmt.Sprintf("sign in with your account name, which may be %s; %s", proposal, p.Hint)
 	}
 	return c, p
 }

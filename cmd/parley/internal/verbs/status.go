@@ -35,7 +35,7 @@ func statusCommand(a *app.App) *cobra.Command {
 func printStatus(a *app.App, list []client.ServerStatus) error {
 	up := 0
 	for i := range list {
-		if err := a.Show(render.StatusObject(&list[i]), render.StatusLine(&list[i])); err != nil {
+		if err := a.Show(render.StatusObject(&list[i]), render.StatusLine(&list[i], a.Reword)); err != nil {
 			return err
 		}
 		if list[i].Err == nil {

@@ -32,7 +32,7 @@ func threadFlag(cmd *cobra.Command, usage string) func() (uint64, error) {
 		if cmd.Flags().Changed("thread") && (err != nil || root == 0) {
 			return 0, &problem.Error{Exit: exit.Usage,
 				Text: fmt.Sprintf("--thread: %q is not the number of a message", *word),
-				Hint: "parley history CONV shows the numbers"}
+				Hint: "run parley history CONV to see message numbers"}
 		}
 		return root, nil
 	}
@@ -104,7 +104,7 @@ func setFollowing(m messageRef, stop bool) cluster.Job {
 		}
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
 			Conv: format.Address(in.Name), Thread: root}
-		return cluster.Decided(reply, receipt, fmt.Sprintf(text, root, s.Painter().Address(in.Name))), err
+		return cluster.Decided(reply, receipt, s.Reword(fmt.Sprintf(text, root, s.Painter().Address(in.Name)))), err
 	}
 }
 

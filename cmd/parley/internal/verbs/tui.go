@@ -67,7 +67,7 @@ func openOrLogIn(ctx context.Context, a *app.App) (*cluster.Session, error) {
 	login.SetContext(ctx)
 	err = login.RunE(login, []string{name})
 	for tries := 1; tries < passwordTries && problem.HasCode(err, "E_BAD_PASSWORD"); tries++ {
-		a.Note("%s; try again", safe.Text(problem.From(err).Text))
+		a.Note("%s; try again", safe.Text(a.RewordNote(problem.From(err).Text)))
 		err = login.RunE(login, []string{name})
 	}
 	if err != nil {

@@ -375,7 +375,7 @@ func typedUpload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case to == "":
 		return d.Invalid(c.Line, noConversationHint)
 	case len(paths) == 0 || !whole || slices.Contains(paths, "-"):
-		return d.Invalid(c.Line, `it is \upload FILE… [-- TEXT]; put a path with spaces in quotes`)
+		return d.Invalid(c.Line, `usage: \upload FILE… [-- TEXT]; put a path with spaces in quotes`)
 	}
 	list, err := outgoingFiles(paths, "", removeLocation)
 	if err != nil {
@@ -399,7 +399,7 @@ func uploadTyped(
 	}
 	err := prepareUpload(ctx, s, to, text, list)
 	if p, ok := err.(*problem.Error); ok && p.Exit == exit.NoInput && p.Hint == "" && len(list) > 1 {
-		p.Hint = "a text goes behind --, as in " + verb + " a.png -- look at this"
+		p.Hint = "put a path with spaces in quotes, and any message text after --: " + verb + ` "my photo.png" -- look at this`
 	}
 	if err != nil {
 		return nil, err

@@ -150,7 +150,7 @@ func promote(ctx context.Context, s *cluster.Session, name string) error {
 		render.AccountJSON
 		reusedNameJSON
 	}{render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID), State: "role set",
-		Role: "admin"}, warning}, name+" has the role admin.")
+		Role: "admin"}, warning}, s.Reword(name+" has the role admin."))
 	noteAll(s, notes)
 	return nil
 }
@@ -167,7 +167,7 @@ func withUser(a *app.App, name string, do func(s *cluster.Session, name string) 
 	defer s.Close()
 	err = do(s, name)
 	if p := (*problem.Error)(nil); errors.As(err, &p) && p.Code == string(chat.Yourself) {
-		p.Hint = "another administrator can do it; parley passwd changes your own password"
+		p.Hint = "ask another administrator, or run parley passwd to change your own password"
 	}
 	return err
 }
@@ -183,7 +183,7 @@ func changeUser(
 	out.V = 1
 	out.T = "account"
 	out.UID = uint64(reply.Result.UID)
-	s.ShowDone(out, out.Name+" "+text)
+	s.ShowDone(out, s.Reword(out.Name+" "+text))
 	return nil
 }
 

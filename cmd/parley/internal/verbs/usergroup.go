@@ -150,7 +150,7 @@ func userGroupCommand(name string) func(*app.App) *cobra.Command {
 	}
 }
 
-const userGroupUsage = `it is \usergroup [NAME], \usergroup create|add|remove|set|managers NAME PERSON…, ` +
+const userGroupUsage = `usage: \usergroup [NAME], \usergroup create|add|remove|set|managers NAME PERSON…, ` +
 	`\usergroup rename NAME NEW, \usergroup describe NAME TEXT or \usergroup delete NAME`
 
 func typedUserGroup(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
@@ -398,7 +398,7 @@ func changeUserGroup(cmd chat.ChangeUserGroup, state string) cluster.Job {
 		reply, err := s.Decide(ctx, cmd, render.DetailsOf(cmd))
 		done := userGroupChangeJSON{V: 1, T: "usergroup_change", State: state, ID: chat.UserGroupID(reply.Result.Seq),
 			Name: reply.Result.Label, Pos: uint64(reply.Pos.Index)}
-		return cluster.Decided(reply, done, safe.Text(describeUserGroupChange(cmd, "@"+done.Name))), err
+		return cluster.Decided(reply, done, s.Reword(safe.Text(describeUserGroupChange(cmd, "@"+done.Name)))), err
 	}
 }
 

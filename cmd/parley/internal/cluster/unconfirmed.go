@@ -1,0 +1,63 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"parley/cmd/parley/internal/problem"
+	"parley/core/chat"
+	"parley/realnet/client"
+)
+
+// diagnosisTimeout limits the status request that explains an unconfirmed command.
+const diagnosisTimeout = time.Second
+
+// explainUnconfirmed adds the state of the servers to the terminal wording of a command that timed out. It returns
+// other errors unchanged.
+func (s *Session) explainUnconfirmed(ctx context.Context, cmd chat.Command, err error) error {
+	unknown, ok := errors.AsType[*client.UnknownError](err)
+	if !ok || !s.RewordsErrors() {
+		return err
+	}
+	p := problem.From(err)
+	if p.Text != unknown.Error() || problem.Obstacle(unknown.Cause) != nil { // there is a more specific explanation
+		return err
+	}
+	outcome := "the command may or may not have taken effect"
+	if _, isSend := cmd.(chat.Send); isSend {
+		outcome = "the message may or may not have been sent"
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(diagnosisTimeout))
+	defer cancel()
+	return unconfirmedError{p.AtTerminal(outcome + ": " + diagnose(s.Link.Status(ctx))), err}
+}
+
+// unconfirmedError reports as shown, and still matches the client's error.
+type unconfirmedError struct{ shown, cause error }
+
+func (e unconfirmedError) Error() string   { return e.cause.Error() }
+func (e unconfirmedError) Unwrap() []error { return []error{e.shown, e.cause} }
+
+// diagnose says why servers in the given state did not confirm a command.
+func diagnose(list []client.ServerStatus) string {
+	var down []string
+	hasLeader := false
+	for _, server := range list {
+		if server.Err != nil {
+			down = append(down, server.Address)
+		}
+		hasLeader = hasLeader || (server.Err == nil && server.Leader == server.Node)
+	}
+	switch {
+	case len(down) == len(list):
+		return "no server is responding"
+	case hasLeader:
+		return "the servers did not confirm it in time"
+	case len(down) == 0:
+		return "the cluster has no leader"
+	}
+	return fmt.Sprintf("the cluster has no leader (cannot reach %s)", strings.Join(down, " or "))
+}

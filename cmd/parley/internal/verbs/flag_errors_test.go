@@ -1,0 +1,31 @@
+package verbs
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/problem"
+)
+
+// A terminal shows no internals of cobra, pflag or strconv, and a usage error names the missing argument.
+func TestFlagErrorsAtTerminal(t *testing.T) {
+	for line, want := range map[string]string{
+		"history bob --limit x":                    `invalid value "x" for "--limit": expected a whole number`,
+		"history bob --limit 99999999999999999999": `invalid value "99999999999999999999" for "--limit": the number is too large`,
+		"invite --admin=maybe":                     `invalid value "maybe" for "--admin": expected true or false`,
+		"invite --expires soon":                    `invalid value "soon" for "--expires": expected a duration such as 12h or 7d, up to 365d`,
+		"status --timeout 5":                       `invalid value "5" for "--timeout": expected a duration such as 10s or 2m`,
+		"audit --resend --dismiss":                 "--dismiss cannot be combined with --resend",
+		"history":                                  "missing argument CONV\nusage: parley history CONV",
+		"room invite ops":                          "missing argument NAME\nusage: parley room invite ROOM NAME",
+	} {
+		root := newRoot(&app.App{Stdout: io.Discard, Stderr: io.Discard})
+		root.PersistentPreRunE = nil
+		root.SetArgs(strings.Fields(line))
+		if got := problem.From(root.Execute()).TerminalText(); got != want {
+			t.Errorf("parley %s: got %q, want %q", line, got, want)
+		}
+	}
+}

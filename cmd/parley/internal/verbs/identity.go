@@ -1,0 +1,31 @@
+package verbs
+
+import (
+	"fmt"
+
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+)
+
+// describeIdentity returns the output of whoami at a terminal. waiting and upTo are the results of countWaiting.
+func describeIdentity(me chat.Identity, waiting uint64, upTo string) string {
+	role := ""
+	switch {
+	case me.Bot && me.Admin:
+		role = " (administrator, bot)"
+	case me.Bot && me.Guest:
+		role = " (guest, bot)"
+	case me.Bot:
+		role = " (bot)"
+	case me.Admin:
+		role = " (administrator)"
+	case me.Guest:
+		role = " (guest)"
+	}
+	text := fmt.Sprintf("Signed in as %s%s on device %q", safe.Text(me.Name), role, safe.Text(me.Label))
+	if waiting > 0 {
+		text += fmt.Sprintf(", with %s%s waiting", upTo, format.Count(int(waiting), "new message"))
+	}
+	return text
+}

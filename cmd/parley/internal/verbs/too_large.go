@@ -1,0 +1,29 @@
+package verbs
+
+import (
+	"context"
+	"fmt"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/core/chat"
+)
+
+// explainTooLarge adds the size of body and the cluster's limit to the terminal wording of err, if body exceeds the limit.
+func explainTooLarge(ctx context.Context, s *cluster.Session, body string, err error) error {
+	if !problem.HasCode(err, string(chat.TooLarge)) || !s.RewordsErrors() {
+		return err
+	}
+	policy, unknown := s.Policy(ctx)
+	if unknown != nil || policy.MaxBody == 0 || len(body) <= policy.MaxBody {
+		return err
+	}
+	size := format.Size(int64(len(body)))
+	limit := format.Size(int64(policy.MaxBody))
+	if size == limit {
+		size = format.Count(len(body), "byte")
+		limit = format.Count(policy.MaxBody, "byte")
+	}
+	return problem.From(err).AtTerminal(fmt.Sprintf("the message is too large: it is %s, and the limit is %s", size, limit))
+}
