@@ -37,8 +37,9 @@ func (s *Store) Purge(ctx context.Context, through raft.Index) error {
 		return fmt.Errorf("purge the store: %w", err)
 	}
 	// Run every step even if an earlier one fails, because it may free the disk space that the failed step needs.
-	err := cmp.Or(s.rewriteIfStale(ctx), s.shrink(ctx), s.emptyWAL(ctx), ending(s.purgeStage(through)),
-		ending(s.disk.Sync(s.dir)))
+	// A failed rewrite may have been unable to remove its draft, which contains rows.
+	err := cmp.Or(ending(clearDraft(s.disk, s.dir)), s.rewriteIfStale(ctx), s.shrink(ctx), s.emptyWAL(ctx),
+		ending(s.purgeStage(through)), ending(s.disk.Sync(s.dir)))
 	if err == nil {
 		err = s.repack(ctx)
 	}

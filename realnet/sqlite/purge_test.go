@@ -352,6 +352,29 @@ func TestPurgeRepacks(t *testing.T) {
 	}
 }
 
+// A purge removes the copy of the database that a failed rewrite couldn't remove, and fails until it has done so.
+func TestPurgeRemovesLeftoverDraft(t *testing.T) {
+	t.Parallel()
+	p, s, _ := onPlatter(t)
+	defer s.Close()
+	const name = "node.db.new"
+	draft, err := p.Process(sqlite.PlatterDir).Open(filepath.Join(sqlite.PlatterDir, name), os.O_RDWR|os.O_CREATE)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := draft.Close(); err != nil {
+		t.Fatal(err)
+	}
+	p.Fail(platter.Failure{Kind: platter.Removing, Nth: 1})
+	if s.Purge(t.Context(), 0) == nil {
+		t.Error("the purge succeeds although the draft is still there")
+	}
+	err = s.Purge(t.Context(), 0)
+	if _, isLeft := p.Files()[name]; err != nil || isLeft {
+		t.Errorf("the second purge returns %v, and the draft is left: %v", err, isLeft)
+	}
+}
+
 // A purge, with or without a rewrite, runs beside saves, an install, readers and exports. It loses none of their
 // changes, and forgets what was dead when it began.
 func TestPurgeBesideSaves(t *testing.T) {

@@ -64,6 +64,7 @@ type Store struct {
 	durableDirs     sync.Map // set of directories whose creation has been synced
 	undeletedDrafts sync.Map // set of paths of temporary files whose removal failed
 	unsyncedDirs    sync.Map // set of directories whose sync failed after a removal
+	uncleanedDirs   sync.Map // set of directories in which removeLeftovers must run again
 	sums            checksumCache
 
 	mu disk.Mutex // held while a copy is renamed or removed; also guards pendingRemovals
@@ -141,13 +142,10 @@ func (s *Store) List() ([]Copy, error) { return s.list(context.Background(), fal
 // startup or later. It removes other processes' temporary files and orphaned previews. It also syncs the directories
 // that contain copies, because a process may have been killed between a rename and its sync.
 func (s *Store) Recover(ctx context.Context) ([]Copy, error) {
-	drafts, _ := s.disk.Names(filepath.Join(s.dir, tempName)) // after an error, the next call tries again
-	for _, name := range drafts {
-		if !strings.HasPrefix(name, s.draftPrefix) {
-			s.removeDraft(filepath.Join(s.dir, tempName, name))
-		}
+	s.removeLeftovers(filepath.Join(s.dir, tempName))
+	for shard := uint64(0); shard < shards && ctx.Err() == nil; shard++ {
+		s.removeLeftovers(s.previewDir(shard))
 	}
-	s.removeAllStrayPreviews(ctx)
 	return s.list(ctx, true)
 }
 

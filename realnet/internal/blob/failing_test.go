@@ -3,6 +3,7 @@ package blob
 import (
 	"bytes"
 	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -103,5 +104,52 @@ func TestScanReportsUnreadableEntries(t *testing.T) {
 	s.only = key.String()
 	if found, err := s.List(); !errors.Is(err, syscall.EIO) {
 		t.Errorf("List returns %v, %v", found, err)
+	}
+}
+
+// A leftover that can't be listed or removed counts as a pending removal and is retried, because it may contain an
+// erased picture.
+func TestFailedCleanupIsRetried(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		failing []platter.Kind
+		only    string
+		byCheck bool // a check finds that the copy is gone, instead of a scan
+	}{
+		{"scan removes a preview", []platter.Kind{platter.Removing}, ".small", false},
+		{"scan lists previews", platter.Kinds, "previews/01", false},
+		{"scan removes a draft", []platter.Kind{platter.Removing}, "old-1", false},
+		{"scan lists drafts", platter.Kinds, tempName, false},
+		{"check removes a preview", []platter.Kind{platter.Removing}, ".small", true},
+		{"check lists previews", platter.Kinds, "previews/01", true},
+	} {
+		s := newFailingStore(t)
+		gone, _ := put(t, s.Store, 1, 10)
+		stays, _ := put(t, s.Store, 1+shards, 10)
+		preview := s.previewPath(gone, "small")
+		err := errors.Join(os.MkdirAll(filepath.Dir(preview), 0o700), os.WriteFile(preview, nil, 0o600),
+			os.WriteFile(s.previewPath(stays, "small"), nil, 0o600), s.disk.Remove(s.Path(gone)))
+		if !c.byCheck {
+			err = errors.Join(err, os.WriteFile(filepath.Join(s.dir, tempName, "old-1"), nil, 0o600))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.failing = c.failing
+		s.only = c.only
+		if c.byCheck {
+			_ = s.Check(t.Context(), gone, 10)
+		} else if _, err := s.Recover(t.Context()); err != nil {
+			t.Errorf("%s: the copies are readable, but Recover returns %v", c.name, err)
+		}
+		s.RemoveHeldBack() // fails again
+		if s.HeldBack() == 0 {
+			t.Errorf("%s: the removal counts as done", c.name)
+		}
+		s.heal()
+		left := filesIn(s.dir)
+		if !slices.Equal(left, []string{stays.String(), stays.String() + ".small"}) || s.HeldBack() != 0 {
+			t.Errorf("%s: %d files and %d removals are left", c.name, len(left), s.HeldBack())
+		}
 	}
 }

@@ -2,7 +2,6 @@ package blob
 
 import (
 	"bytes"
-	"context"
 	"crypto/sha256"
 	"errors"
 	"io/fs"
@@ -16,8 +15,12 @@ import (
 // Previews can be regenerated, so they are not synced. Each preview file ends with the SHA-256 of its data, to detect
 // corruption caused by a crash or by the disk.
 
+func (s *Store) previewDir(id uint64) string {
+	return filepath.Join(s.dir, previewsName, shardName(id))
+}
+
 func (s *Store) previewPath(key chat.FileKey, kind string) string {
-	return filepath.Join(s.dir, previewsName, shardName(uint64(key.ID)), key.String()+"."+kind)
+	return filepath.Join(s.previewDir(uint64(key.ID)), key.String()+"."+kind)
 }
 
 // Preview returns the data that KeepPreview stored. It returns fs.ErrNotExist if the preview is missing or corrupt.
@@ -72,26 +75,13 @@ func (s *Store) removePreviews(key chat.FileKey) error {
 }
 
 // removeStrayPreviews removes a file's previews if the store has no copy of the file. The replica requests the removal
-// only of copies that it knows about, so such previews would otherwise outlive their file. A failure is retried at the
-// next start.
+// only of copies that it knows about, so such previews would otherwise outlive their file. RemoveHeldBack retries after
+// a failure.
 func (s *Store) removeStrayPreviews(key chat.FileKey) {
 	defer s.IO.Begin()()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.exists(s.Path(key)) {
-		_ = s.removePreviews(key)
-	}
-}
-
-// removeAllStrayPreviews calls removeStrayPreviews for every file that has a preview. This also covers removed previews
-// that reappear after a power failure.
-func (s *Store) removeAllStrayPreviews(ctx context.Context) {
-	for shard := uint64(0); shard < shards && ctx.Err() == nil; shard++ {
-		names, _ := s.disk.Names(filepath.Join(s.dir, previewsName, shardName(shard)))
-		for _, name := range names {
-			if key, ok := chat.ParseFileKey(strings.TrimSuffix(name, filepath.Ext(name))); ok {
-				s.removeStrayPreviews(key)
-			}
-		}
+	if !s.exists(s.Path(key)) && s.removePreviews(key) != nil {
+		s.uncleanedDirs.Store(s.previewDir(uint64(key.ID)), true)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"parley/core/chat"
 	"parley/realnet/internal/filelock"
@@ -64,6 +65,9 @@ func (s *Store) HeldBack() int {
 	for range s.unsyncedDirs.Range {
 		n++
 	}
+	for range s.uncleanedDirs.Range {
+		n++
+	}
 	// Count running retries too, because a retry takes its removal off the lists before the sync.
 	return max(n, int(s.retrying.Load()))
 }
@@ -75,7 +79,7 @@ func (s *Store) cancelRemoval(key chat.FileKey) {
 }
 
 // RemoveHeldBack attempts one deferred or failed removal, and reports whether it succeeded. It also retries failed
-// removals of temporary files and failed directory syncs.
+// removals of temporary files and orphaned previews, and failed directory syncs.
 func (s *Store) RemoveHeldBack() bool {
 	if s.HeldBack() == 0 {
 		return false
@@ -84,6 +88,9 @@ func (s *Store) RemoveHeldBack() bool {
 	defer s.retrying.Add(-1)
 	for path := range s.undeletedDrafts.Range {
 		s.removeDraft(path.(string))
+	}
+	for dir := range s.uncleanedDirs.Range {
+		s.removeLeftovers(dir.(string))
 	}
 	for dir := range s.unsyncedDirs.Range {
 		if s.syncRemovals(dir.(string)) != nil {
@@ -102,6 +109,26 @@ func (s *Store) RemoveHeldBack() bool {
 	}
 	tried, err := s.removeDurably(key)
 	return tried && err == nil
+}
+
+// removeLeftovers removes other processes' temporary files from the temporary directory, or orphaned previews from a
+// directory of previews. That includes removed files that reappear after a power failure. It records a failure for a
+// retry, because the files may belong to an erased attachment.
+func (s *Store) removeLeftovers(dir string) {
+	s.uncleanedDirs.Delete(dir)
+	names, err := s.disk.Names(dir)
+	if ignoreMissing(err) != nil {
+		s.uncleanedDirs.Store(dir, true)
+	}
+	for _, name := range names {
+		if filepath.Base(dir) == tempName {
+			if !strings.HasPrefix(name, s.draftPrefix) {
+				s.removeDraft(filepath.Join(dir, name))
+			}
+		} else if key, ok := chat.ParseFileKey(strings.TrimSuffix(name, filepath.Ext(name))); ok {
+			s.removeStrayPreviews(key)
+		}
+	}
 }
 
 // removeDraft removes a temporary file. It records a failure for a retry, because the file may contain an attachment
