@@ -310,6 +310,7 @@ func (s *Server) recover() error {
 		cfg.SoftSpace = cmp.Or(cfg.SoftSpace, s.space.soft)
 		cfg.UseReserve = true
 		cfg.GuardBallast = true
+		cfg.RetryOnSpace = true
 		cfg.StallAfter = s.stallAfter()
 		tuneLog(&cfg)
 		s.recallContact(&cfg)

@@ -148,6 +148,7 @@ func (m *Machine) staged(now time.Duration, in Staged, out *Output) {
 	switch {
 	case a == nil || a.snap != in.Snapshot: // another has taken its place
 	case in.Bad:
+		m.noteRejection(a)
 		c.arriving = nil
 		m.endArriving(a.snap, ChunkAck{Refused: true, By: a.from}, out)
 	case in.Next < a.snap.Size:

@@ -95,6 +95,10 @@ type Config struct {
 	AbsentAfter time.Duration
 	Absent      []raft.ID // the last result of Machine.AbsentToStore that the shell saved
 	StartDate   int64     // the wall clock at this start, in Unix milliseconds
+
+	// RetryOnSpace resets the backoff between snapshots when disk space returns: see snapshot_backoff.go. Input logs
+	// before format 10 are replayed without it.
+	RetryOnSpace bool
 }
 
 func (c Config) withDefaults() Config {

@@ -37,6 +37,8 @@ type courier struct {
 	members  *raft.Members // … with which configuration …
 	term     raft.Term     // … in which term, at most
 	tellAt   time.Duration // when others than the sender hear of it again
+
+	rejection rejection // see snapshot_backoff.go
 }
 
 type spool struct {
@@ -326,6 +328,9 @@ func (m *Machine) loaded(now time.Duration, in Loaded, out *Output) {
 }
 
 func (m *Machine) chunkAck(now time.Duration, from raft.ID, a *ChunkAck, out *Output) {
+	if *a == (ChunkAck{}) {
+		m.resetBackoff()
+	}
 	t := m.courier.find(from)
 	if a.By != 0 && a.By != m.cfg.Raft.ID {
 		m.heardElsewhere(now, from, a)

@@ -449,7 +449,8 @@ type Chunk struct {
 	Members *raft.Members // as of the snapshot; nil: as the cluster began
 }
 
-// ChunkAck says how much of the snapshot at Mark has arrived without gaps.
+// ChunkAck says how much of the snapshot at Mark has arrived without gaps. An empty one announces free space: see
+// snapshot_backoff.go.
 type ChunkAck struct {
 	Mark    raft.Mark
 	Whole   [32]byte

@@ -196,6 +196,7 @@ func (w *World) config(s *Server) replica.Config {
 		cfg.Raft.Adaptive = w.Plan.Knobs.Adaptive && (s.levelsBehind() == 0 || w.degradation != nil)
 		cfg.UseReserve = true
 		cfg.GuardBallast = true
+		cfg.RetryOnSpace = true
 		cfg.CheckResetLinks = true
 		cfg.CompareRenewals = true
 		cfg.BroadcastBytes = w.Plan.Knobs.BroadcastBytes
