@@ -37,6 +37,8 @@ type storm struct {
 	// recoveryDeadline is the time at which every wait after a fault fails, regardless of --patience. It is zero unless
 	// the test runs in virtual time.
 	recoveryDeadline time.Time
+	// extendWait, if set, is called when a wait is overdue. It reports whether an injected fault explains the delay.
+	extendWait func() bool
 	// noRetries requires operator commands to succeed at the first attempt.
 	noRetries bool
 	single    bool // bootstrap creates one server instead of three
@@ -305,7 +307,8 @@ func (s *storm) await(what string, obstacle func() error) error {
 		}
 		waited += min(time.Since(begin), time.Second)
 		overdue := !s.recoveryDeadline.IsZero() && time.Now().After(s.recoveryDeadline)
-		if overdue || (waited >= s.patience && polls >= 10) {
+		overdue = overdue || (waited >= s.patience && polls >= 10)
+		if overdue && (s.extendWait == nil || !s.extendWait()) {
 			return &waitError{s.patience, what, err}
 		}
 	}

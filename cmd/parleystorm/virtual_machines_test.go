@@ -76,6 +76,8 @@ type machines struct {
 
 	hasGlitches atomic.Bool // see machine.glitches
 	glitches    atomic.Int64
+	// snapshotFailedAt is the time of the last glitch in a write of a snapshot, or nil.
+	snapshotFailedAt atomic.Pointer[time.Time]
 
 	mu      sync.Mutex // of devices: people make new ones
 	devices map[string]*device
@@ -92,6 +94,7 @@ func newMachines(s *storm, p plan, unit virtual.Unit) (*machines, error) {
 	c := &machines{storm: s, plan: p, unit: unit, net: virtual.NewNetwork(p.linkDelay),
 		byServer: map[*server]*machine{}, devices: map[string]*device{}}
 	s.platform = c
+	s.extendWait = c.allowSnapshotRetry
 	c.net.Inspect = c.inspect
 	return c, c.makeCertificate()
 }

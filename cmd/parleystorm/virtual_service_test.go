@@ -66,6 +66,9 @@ type life struct {
 	die       context.CancelFunc
 	killed    atomic.Bool
 	server    atomic.Pointer[realnet.Server] // the last one that the process has opened
+
+	openFiles sync.Map // the set of paths of open drafts and staged snapshots
+	unremoved sync.Map // path to *temporaryFile, for staged snapshots that their owner hasn't tried to remove
 }
 
 type exit struct {
@@ -150,7 +153,7 @@ func (m *machine) live(service context.Context) (code int, err error) {
 	date := func() int64 { return time.Now().UnixMilli() + m.clockSkew.Load() }
 	mirror := m.mirror.Load()
 	mirror.Adopt(smallFiles...)
-	ctx := host.With(service, host.Host{Network: l.sockets, Disk: stagingDisk{mirror.Process(m.storeDir()), m},
+	ctx := host.With(service, host.Host{Network: l.sockets, Disk: watchedDisk{mirror.Process(m.storeDir()), m, l},
 		Date: date, RunSelf: runSelf, SharesProcess: true})
 	ctx, l.terminate = context.WithCancel(parleydtest.OnOpened(ctx, l.server.Store))
 	l.dead, l.die = context.WithCancel(context.Background())

@@ -200,6 +200,9 @@ func (c *machines) playPlanned(p plannedRound, others []company) error {
 	if err := c.awaitCleanStatus(); err != nil {
 		return err
 	}
+	if err := c.checkLeftovers(); err != nil {
+		return err
+	}
 	return c.leadAndVisit(victim)
 }
 
