@@ -85,8 +85,11 @@ func (t *Table) Recorded(r Request) (Verdict, bool) {
 // by that very command.
 func (t *Table) Record(r Request, result []byte, pos uint64) {
 	s := t.find(r.Device)
-	if s == nil || r.DSeq != s.last+1 {
-		violated("record %d of device %x, which has %+v", r.DSeq, r.Device, s)
+	if s == nil {
+		violated("recording the result of command %d of device %x, which has no session", r.DSeq, r.Device)
+	}
+	if r.DSeq != s.last+1 {
+		violated("recording the result of command %d, but expected command %d, of device %x", r.DSeq, s.last+1, r.Device)
 	}
 	through := max(s.through, r.through())
 	if r.DSeq > through+MaxAhead {

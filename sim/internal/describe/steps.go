@@ -190,6 +190,8 @@ func Reply(r *replica.Reply) string {
 	text := "done"
 	if r.Code != "" {
 		text = r.Code
+	} else if r.Class == session.Unknown {
+		text = "no error code, but Class is Unknown, so the client must retry"
 	}
 	switch {
 	case r.Page != nil:

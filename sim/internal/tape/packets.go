@@ -51,6 +51,8 @@ func (f *Fact) Packet() string {
 		fields = append(fields, fmt.Sprintf("entries %d-%d", s.Index+1, f.Last))
 	case f.Last > 0:
 		fields = append(fields, fmt.Sprint("entry ", f.Last))
+	case s.Kind == "heartbeat" && s.Index != 0:
+		fields = append(fields, fmt.Sprintf("previous index %d", s.Index))
 	case s.Index != 0 && s.Term != 0:
 		fields = append(fields, fmt.Sprintf("index %d", s.Index))
 	}
