@@ -39,10 +39,6 @@ type Plan struct {
 	Faults   []Fault    `json:"faults"`
 	Ops      []Op       `json:"ops"` // each client performs its operations in this order
 
-	// RandomSeed, if set, replaces Seed as the source of the run's random values. Shrinking sets it when other random
-	// values allow a smaller plan, so that Seed still names the original run.
-	RandomSeed *uint64 `json:"random_seed,omitempty"`
-
 	// Still disables random link and disk behaviour. Packets and saves take the minimum time, and only the packets
 	// listed in Deviations are lost, duplicated or delayed.
 	Still      bool        `json:"still,omitempty"`
@@ -69,6 +65,10 @@ type Plan struct {
 	// Unstruck lists the fault kinds that a run planned but never injected. The run's pinned plan keeps them, because
 	// merely planning some kinds changes the run by adding spare machines, operators or an epilogue scenario.
 	Unstruck []FaultKind `json:"unstruck,omitempty"`
+
+	// RandomSeed, if set, replaces Seed as the source of the run's random values. Shrinking sets it when other random
+	// values allow a smaller plan, so that Seed still names the original run.
+	RandomSeed *uint64 `json:"random_seed,omitempty"`
 }
 
 // planFormat is the version of the plan format. Increment it when the meaning of existing plans changes.

@@ -7,6 +7,16 @@ import (
 	"parley/sim/internal/describe"
 )
 
+// dumpWording converts a client's state to the fixed wording that parleysim replay writes to a pipe.
+var dumpWording = strings.NewReplacer(
+	"has finished all its operations", "has done all its operations",
+	"is waiting for the response to: ", "waits for the answer to: ",
+	"is waiting for an upload", "waits for an upload",
+	"cannot sign in", "cannot log in",
+	"; its last response was ", "; the last answer that it heard was ",
+	" (cached response to a retry)", ", as before",
+)
+
 // dump returns a human-readable description of all servers and clients.
 func (w *World) dump() string {
 	var b strings.Builder
@@ -15,7 +25,8 @@ func (w *World) dump() string {
 		s.dump(&b)
 	}
 	for _, c := range w.Clients {
-		fmt.Fprintf(&b, "c%d: %s\n", c.Number, strings.TrimPrefix(c.state(), string(c.Name)+" "))
+		state := dumpWording.Replace(c.state())
+		fmt.Fprintf(&b, "c%d: %s\n", c.Number, strings.TrimPrefix(state, string(c.Name)+" "))
 		for _, l := range c.box.Lines {
 			fmt.Fprintf(&b, "   outbox %d: %s\n", l.DSeq, describe.Encoded(l.Command))
 		}
