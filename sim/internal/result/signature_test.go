@@ -21,7 +21,7 @@ func TestSignatures(t *testing.T) {
 			t.Errorf("%q and %q", a, b)
 		}
 	}
-	state := "stuck after all healed: c%d waits, logged in: %t, with %d commands"
+	state := "clients are stuck although all faults have ended: c%d waits, logged in: %t, with %d commands"
 	if a, b := RuleOf("liveness", fmt.Sprintf(state, 1, true, 3)),
 		RuleOf("liveness", fmt.Sprintf(state, 2, false, 4)); a != b {
 		t.Errorf("%q and %q", a, b)

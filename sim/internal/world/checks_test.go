@@ -127,7 +127,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			w.strike(plan.Fault{ID: 1, Kind: plan.BackupRestore, On: plan.TheLeader})
 			w.epilogue()
 		}},
-		{"disks never finish again", "liveness", "stuck after all healed", func(w *World) {
+		{"disks never finish again", "liveness", "clients are stuck", func(w *World) {
 			w.Plan.Knobs.SaveMin = plan.Span(time.Hour)
 			w.Plan.Knobs.SaveMax = plan.Span(2 * time.Hour)
 		}},

@@ -70,7 +70,7 @@ func TestStuckWorldSaysWhyAndEndsEarly(t *testing.T) {
 	w.exiles.cut[2][1] = true
 	began := w.now
 	w.recover()
-	wantInFailure(t, w, "liveness", "stuck after all healed: nobody leads",
+	wantInFailure(t, w, "liveness", "clients are stuck although all faults have ended: there is no leader",
 		"n1 can vote, but cannot win: only [n1] could vote for it",
 		"n3 can neither vote nor lead: it has halted permanently (its machine is dead)")
 	if took := w.now - began; took > idleLimit+10*time.Second {

@@ -224,7 +224,7 @@ func (w *World) unsettled() string {
 	lead := w.leader()
 	switch {
 	case lead == nil:
-		return "nobody leads"
+		return "there is no leader"
 	case w.now < l.began+w.patience():
 		return "a leader may still resign because of messages that it missed before the faults healed"
 	case w.exiles.holds(lead.ID):

@@ -179,7 +179,7 @@ func TestDebtsOfTheCoreAreNamed(t *testing.T) {
 		{"a leader that stops for no reason", "unnecessary election", func(w *World) {
 			w.server(w.living.leader).Paused = true
 		}},
-		{"nobody can talk to anybody", "nobody leads", func(w *World) {
+		{"nobody can talk to anybody", "there is no leader", func(w *World) {
 			w.living.leader = 0
 			cutAll(w)
 			w.run(w.now + time.Second)

@@ -141,18 +141,18 @@ func (w *World) recover() {
 	w.finishChanges()
 	w.Checks.Looked("liveness")
 	if !w.awaitClients() {
-		w.fail("liveness", "stuck after all healed: %s", w.describeUnfinished())
+		w.fail("liveness", "clients are stuck although all faults have ended: %s", w.describeUnfinished())
 		return
 	}
 	if !w.runUntil(60*time.Second, func() bool { return w.describeOutdated() == "" }) {
-		w.fail("levels", "a minute after all run the new version: %s", w.describeOutdated())
+		w.fail("levels", "the upgrade is incomplete a minute after every server got the new version: %s", w.describeOutdated())
 		return
 	}
 	w.settleImports()
 	w.settleSignIns()
 	w.settleItems()
 	if !w.runUntil(60*time.Second, func() bool { return w.behind() == "" }) {
-		w.fail("liveness", "a minute after the last command: %s", w.behind())
+		w.fail("liveness", "the cluster has not caught up a minute after the last command: %s", w.behind())
 		return
 	}
 	if w.atlas.excused() { // corruption exceeded what the cluster tolerates, so nothing has to drain
@@ -163,7 +163,7 @@ func (w *World) recover() {
 	w.history.phase("drained")
 	w.finalReads()
 	if !w.runUntil(60*time.Second, func() bool { return w.converged() == "" }) {
-		w.fail("liveness", "after the final reads: %s", w.converged())
+		w.fail("liveness", "the replicas have not converged a minute after the final reads: %s", w.converged())
 		return
 	}
 	w.findAll(w.lost)
@@ -256,7 +256,7 @@ func (w *World) describeUnfinished() string {
 		switch {
 		case c.finished:
 		case w.leader() == nil:
-			return "nobody leads"
+			return "there is no leader"
 		default:
 			return c.state()
 		}
@@ -271,7 +271,7 @@ func (w *World) behind() string {
 	}
 	s := w.leader()
 	if s == nil {
-		return "nobody leads"
+		return "there is no leader"
 	}
 	for _, c := range w.Clients {
 		if !c.member || c.feed.ended {
@@ -279,7 +279,7 @@ func (w *World) behind() string {
 		}
 		a, _ := s.Machine.Chat().Attach(chat.DeviceID(c.dev.id))
 		if due, reads := c.eventsDue(); reads && (c.feed.sub == 0 || c.cursor < due || a.Cursor < due) {
-			return fmt.Sprintf("c%d has read %d of %d events, %d of them are acknowledged, attached: %t",
+			return fmt.Sprintf("c%d has read %d of %d events and acknowledged %d (subscribed: %t)",
 				c.Number, c.cursor, due, a.Cursor, c.feed.sub != 0)
 		}
 	}
@@ -304,7 +304,7 @@ func (w *World) finalReads() {
 		c.readAll(c.finalReads())
 	}
 	if !w.runUntil(60*time.Second, w.finished) {
-		w.fail("liveness", "the final reads: %s", w.describeUnfinished())
+		w.fail("liveness", "the final reads did not finish within a minute: %s", w.describeUnfinished())
 	}
 }
 
@@ -366,7 +366,7 @@ func (w *World) checkHistory(r *result.Result) *lin.History {
 // mustConverge fails the run unless all replicas have applied the whole log within a minute.
 func (w *World) mustConverge(after string) {
 	if !w.runUntil(time.Minute, func() bool { return w.converged() == "" }) {
-		w.fail("liveness", "after %s: %s", after, w.converged())
+		w.fail("liveness", "the replicas have not converged a minute after %s: %s", after, w.converged())
 	}
 }
 
@@ -380,8 +380,8 @@ func (w *World) converged() string {
 			return fmt.Sprintf("n%d is down", s.ID)
 		}
 		if st := &s.Status; int(st.Applied) != len(w.Checks.Log) || int(st.Durable) < w.old() {
-			return fmt.Sprintf("n%d has applied %d (durable %d) of %d committed entries",
-				s.ID, st.Applied, st.Durable, len(w.Checks.Log))
+			return fmt.Sprintf("n%d has applied %d of %d committed entries, and saved its state up to entry %d",
+				s.ID, st.Applied, len(w.Checks.Log), st.Durable)
 		}
 	}
 	return ""

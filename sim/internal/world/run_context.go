@@ -123,12 +123,14 @@ func (w *World) valuesOf(e raft.Entry) (values []string) {
 		return nil
 	}
 	evidence, _ := replica.EvidenceOf(e.Data) // on error, the evidence is empty
+	// An all-zero hash means that the field is unset.
+	isNonZero := func(b byte) bool { return b != 0 }
 	describe.Walk([]any{req.Command, evidence.Invite, evidence.Proof}, func(field any) {
 		if text, ok := field.(string); ok {
 			if !chat.IsRoom(text) && w.model().Named(text, uint64(e.Index)) == nil {
 				values = append(values, fmt.Sprintf("%q", chatmodel.Lower(text)))
 			}
-		} else if key, ok := describe.KeyBytes(field); ok {
+		} else if key, ok := describe.KeyBytes(field); ok && slices.ContainsFunc(key, isNonZero) {
 			values = append(values, describe.Hash(key))
 		}
 	})
