@@ -29,11 +29,13 @@ type Activity struct {
 
 	// These fields are zero unless the account follows the thread.
 	Following bool
-	Read      uint64 // the account's read mark in the thread
-	Unread    uint64 // others' replies after Read, among the last KeptNumbers replies
+	// Read is the sequence number up to which the account has read the thread's replies.
+	Read uint64
+	// Unread counts the replies by other users that come after Read. Only the last KeptNumbers replies are considered.
+	Unread uint64
 }
 
-// activity is the decoded content of an activity row.
+// activity holds a message's reactions, pin and thread summary, decoded from its database row.
 type activity struct {
 	changed   uint64
 	reactions []reaction
@@ -41,7 +43,8 @@ type activity struct {
 	threadOfReplies
 }
 
-// StoredActivity is the row of one message's activity. State.Activity converts it to an account's view.
+// StoredActivity is the database row that holds one message's reactions, pin and thread summary. State.Activity
+// converts it to what a particular account sees.
 type StoredActivity struct {
 	Conversation ConversationID
 	Seq          uint64
@@ -51,8 +54,8 @@ type StoredActivity struct {
 	activity activity
 }
 
-// Activity returns an account's view of a stored activity. The caller must have checked that the account may read the
-// message.
+// Activity returns a message's stored reactions, pin and thread summary as the viewer sees them. The caller must have
+// checked that the viewer may read the message.
 func (s *State) Activity(viewer UID, stored *StoredActivity) *Activity {
 	a := &stored.activity
 	shown := &Activity{Changed: a.changed, Reactions: s.showReactions(viewer, s.withoutErased(a.reactions))}
@@ -63,16 +66,20 @@ func (s *State) Activity(viewer UID, stored *StoredActivity) *Activity {
 	return shown
 }
 
-// activityTarget is the message whose activity a command changes, with the caller's view of its conversation.
+// activityTarget is the message whose reactions, pin or thread a command changes, together with the caller's view of
+// its conversation.
 type activityTarget struct {
 	view
 	message  *Message
 	activity        // the activity as modified by the command
 	stored   string // encoding in the stored row; empty if there is no row
-	original string // encoding of the pruned activity before the command
+	// original is the encoded activity before the command changed it, but after erased content was pruned. Comparing
+	// with it shows whether anything needs saving.
+	original string
 }
 
-// findTarget finds message seq of a conversation that the caller is in, and reads its activity from the evidence.
+// findActivityTarget finds message seq in a conversation that the caller belongs to. It decodes the message's
+// reactions, pin and thread summary from the rows that the leader attached to the log entry.
 func (s *State) findTarget(x execution, in Where, seq uint64) (*activityTarget, Code) {
 	v, code := s.memberView(x.caller(), in)
 	if code != OK {
@@ -87,22 +94,24 @@ func (s *State) findTarget(x execution, in Where, seq uint64) (*activityTarget, 
 	return s.targetFromEvidence(v, x.evidence), OK
 }
 
-// hasMessage reports whether the evidence contains message seq of c and a valid activity. The message is missing if it
-// did not exist yet when the leader read the store.
+// hasMessage reports whether the data that the leader attached to the log entry contains message seq of the
+// conversation and a decodable activity row. The message is missing if it did not exist yet when the leader read the
+// store.
 func (ev Evidence) hasMessage(c *conversation, seq uint64) bool {
 	_, err := decodeActivity(ev.Activity)
 	return ev.Message != nil && ev.Message.Conversation == c.id && ev.Message.Seq == seq && err == nil
 }
 
-// targetFromEvidence builds an activityTarget from evidence that has passed hasMessage.
+// targetFromEvidence builds an activityTarget from the message and activity row that the leader attached to the log
+// entry. The caller must have validated them with hasMessage.
 func (s *State) targetFromEvidence(v view, ev Evidence) *activityTarget {
 	a, _ := decodeActivity(ev.Activity)
 	a = s.prunedActivity(a, s.erasureOwner(ev.Message))
 	return &activityTarget{v, ev.Message, a, ev.Activity, string(a.appendTo(nil))}
 }
 
-// findWritableTarget is like findTarget, for a change that other users see. It fails if the room is archived, the
-// caller blocks the other user, or the message was deleted.
+// findWritableTarget is like findActivityTarget, for a change that other users see. It fails if the room is archived,
+// the caller blocks the other user, or the message was deleted.
 func (s *State) findWritableTarget(x execution, in Where, seq uint64) (*activityTarget, Code) {
 	sub, code := s.findTarget(x, in, seq)
 	if code != OK {
@@ -111,7 +120,8 @@ func (s *State) findWritableTarget(x execution, in Where, seq uint64) (*activity
 	return sub, cmp.Or(sub.refuseWriting(), s.refuseUnsent(x.evidence))
 }
 
-// saveActivity writes the target's rows, if the command has changed its activity.
+// saveActivity writes a message's reactions, pin and thread summary, and their index rows, if the command has changed
+// them.
 func (s *State) saveActivity(x execution, sub *activityTarget) {
 	if string(sub.activity.appendTo(nil)) == sub.original {
 		return
@@ -133,7 +143,7 @@ func (s *State) saveActivity(x execution, sub *activityTarget) {
 	s.cacheActivity(msg, stored.Bytes)
 }
 
-// listRows returns the index rows (followed threads and pins) for a message with this activity, sorted as
+// indexRows returns the index rows (followed threads and pins) for a message with this activity, sorted as
 // appendDifference requires.
 func (a *activity) listRows(msg *Message) []row.Row {
 	rows := a.followedRows(msg)
@@ -162,9 +172,8 @@ func appendDifference(effects []row.Effect, before, after []row.Row) []row.Effec
 	return effects
 }
 
-// Readers returns the members of a conversation who may read message seq, and so should be told about a change to it.
-// The parameter of is the account that made the change. In a direct conversation, a member who blocks that account is
-// omitted.
+// Readers returns the members of a conversation who may read message seq, and so should be told when the account "of"
+// changes it. In a direct conversation, a member who blocks that account is omitted.
 func (s *State) Readers(id ConversationID, seq uint64, of UID) (list []UID) {
 	if r := s.roomByID(id); r != nil {
 		for _, m := range r.members {
@@ -239,8 +248,8 @@ func activityOf(r row.Row) (a StoredActivity, err error) {
 	return a, nil
 }
 
-// ActivityRanges selects the activities of messages from…to of a conversation. The first range contains the activities,
-// and the second their keys.
+// ActivityRanges returns the database ranges that hold the reactions, pins and thread summaries of a conversation's
+// messages from…to. The second range holds copies of the keys, which reveal a lost row.
 func ActivityRanges(id ConversationID, from, to uint64) []row.Range {
 	rows := row.Range{Table: activityTable, Eq: int64(id), From: int64(from), To: int64(to)}
 	keys := rows

@@ -49,7 +49,8 @@ func (x execution) by() UID {
 }
 
 // SetRole makes an account an administrator, a guest or, if neither flag is set, a member. The account stays in its
-// rooms, except as described at dismissFromWarningRooms.
+// rooms, but a former administrator may be removed from the rooms that receive server warnings (see
+// dismissFromWarningRooms).
 type SetRole struct {
 	Name  string
 	Admin bool
@@ -137,8 +138,8 @@ func (c Resume) apply(s *State, x execution) {
 
 func (c Resume) audit(*Outcome) string { return "resumed " + c.Name }
 
-// ResetPassword replaces an account's password hash with the one in the evidence, and signs out its devices. From level
-// Teams on, it also revokes the account's invites.
+// ResetPassword replaces an account's password hash with one that the leader computed and attached to the log entry,
+// and signs out the account's devices. From feature level Teams on, it also revokes the account's invites.
 type ResetPassword struct{ Name string }
 
 func (ResetPassword) info() Info {
@@ -281,8 +282,10 @@ type Account struct {
 	UID       UID    `json:"uid"`
 	Admin     bool   `json:"admin"`
 	Suspended bool   `json:"suspended"`
-	Devices   int    `json:"devices"` // signed in and not fenced
-	Online    bool   `json:"online"`  // a device holds a lease
+	// Devices counts the signed-in devices, except those that are fenced because another device took over the account.
+	Devices int `json:"devices"`
+	// Online is true if one of the account's devices holds a session lease.
+	Online    bool   `json:"online"`
 	Queued    uint64 `json:"queued"`
 	Recreated int64  `json:"recreated_ms,omitempty"` // deletion date of an earlier account with this name
 	Guest     bool   `json:"guest,omitempty"`
@@ -291,9 +294,10 @@ type Account struct {
 	Unclaimed bool   `json:"unclaimed,omitempty"` // a user account that has no password yet
 
 	// TokenHolder is the name of the user who received a bot's token, as returned by ShownName, or "an operator". It is
-	// empty if there is no token, or the token was issued below level Upkeep.
+	// empty if there is no token, or if the token was issued before feature level Upkeep.
 	TokenHolder string `json:"token_holder,omitempty"`
-	FileBytes   int64  `json:"file_bytes,omitempty"` // bytes charged to file-quota
+	// FileBytes is the size of the account's uploads that counts towards the file-quota limit.
+	FileBytes int64 `json:"file_bytes,omitempty"`
 
 	Linked  bool `json:"linked,omitempty"`  // signs in with SSO
 	Removed bool `json:"removed,omitempty"` // signed out by the identity provider, and not signed in since
@@ -302,7 +306,9 @@ type Account struct {
 	Passkeys    int    `json:"passkeys,omitempty"`
 	PasskeyHost string `json:"passkey_host,omitempty"` // host name of the newest passkey
 
-	OutsideRules bool `json:"outside_rules,omitempty"` // linked, but never matched by an allowed domain or group
+	// OutsideRules is true if the account signs in with SSO but has never matched one of the allowed email domains or
+	// groups.
+	OutsideRules bool `json:"outside_rules,omitempty"`
 
 	InDoubt bool `json:"in_doubt,omitempty"` // the last SSO token refresh failed
 

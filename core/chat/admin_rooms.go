@@ -7,14 +7,16 @@ import "fmt"
 type RoomOverview struct {
 	ID   ConversationID `json:"id"`
 	Name string         `json:"name"`
-	// Owners lists up to MaxShownOwners owners, oldest account first. From level Upkeep on, it omits suspended owners.
+	// Owners lists up to MaxShownOwners of the room's owners, oldest account first. From feature level Upkeep on, it
+	// omits suspended owners.
 	Owners   []string `json:"owners"`
 	Members  int      `json:"members"`
 	Private  bool     `json:"private"`
 	Archived bool     `json:"archived"`
 
-	RetentionSec int64 `json:"retention_sec,omitempty"` // the room's own setting; see SetRetention
-	Importing    bool  `json:"importing,omitempty"`     // hidden until its import finishes
+	// RetentionSec is the room's own message retention period, as set by SetRetention.
+	RetentionSec int64 `json:"retention_sec,omitempty"`
+	Importing    bool  `json:"importing,omitempty"` // hidden until its import finishes
 }
 
 // MaxShownOwners is the maximum length of RoomOverview.Owners.
@@ -35,7 +37,7 @@ func (s *State) AllRooms(after ConversationID, limit int) (list []RoomOverview, 
 	return list, false
 }
 
-// overview describes a room. If the parameter but is not nil, that account is omitted from the owners.
+// roomOverview summarises a room for administrators. The list of owners leaves out the account "but", which may be nil.
 func (s *State) overview(r *room, but *account) RoomOverview {
 	shown := RoomOverview{ID: r.thread.id, Name: r.name, Members: len(r.members), Private: r.private,
 		Archived: r.archived, RetentionSec: r.retention}
@@ -92,7 +94,7 @@ func (s *State) manageRoom(at Stamp, c ManageRoom, out *Outcome) Code {
 	return OK
 }
 
-// appoint promotes a member to owner.
+// appointOwner promotes a room member to owner.
 func (s *State) appoint(at Stamp, m *membership, out *Outcome) {
 	m.owner = true
 	s.touchMembership(m)
@@ -106,7 +108,8 @@ func (c ManageRoom) audit(out *Outcome) string {
 	return describeRoomChange(out.Name, c.Owner)
 }
 
-// audit describes a change that the caller could make only as an administrator.
+// audit returns the audit log text for a room change that the caller could make only as an administrator, and "" for
+// any other change.
 func (c ChangeRoom) audit(out *Outcome) string {
 	switch {
 	case out.Name == "":

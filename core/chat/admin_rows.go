@@ -12,12 +12,19 @@ import (
 // Invites, roles and suspensions are stored in the setting table, like blocks, so that stores of all versions have the
 // same tables. Numbers in row names are hexadecimal. Rows with the value 0 are omitted.
 const (
-	invitePrefix    = "invite:"      // followed by hash:by:expires; the value is guests<<62 | admins<<32 | uses
-	inviteOnlyName  = "invite_only"  // the value is 1
-	longestBodyName = "longest_body" // see LongestBody
-	operatorSeqName = "operator_seq" // see ByOperator
-	rolePrefix      = "role:"        // followed by the UID; 1 means administrator
-	suspendedPrefix = "suspended:"   // followed by the UID; the value is 1
+	// An invite's row is named invitePrefix + "hash:creator:expiry". Its value packs the invite's counters as
+	// guests<<62 | admins<<32 | uses.
+	invitePrefix = "invite:"
+	// This row has the value 1 if signing up requires an invite.
+	inviteOnlyName = "invite_only"
+	// This row stores the highest message size limit that was ever in effect (see LongestBody).
+	longestBodyName = "longest_body"
+	// This row stores the sequence number that deduplicates operator commands (see ByOperator).
+	operatorSeqName = "operator_seq"
+	// rolePrefix is followed by a UID. The value 1 makes that account an administrator.
+	rolePrefix = "role:"
+	// suspendedPrefix is followed by a UID. The value 1 marks that account as suspended.
+	suspendedPrefix = "suspended:"
 )
 
 func settingRow(name string, value int64) row.Row {
@@ -43,8 +50,8 @@ func (v *invite) row() row.Row {
 }
 
 // GenesisWithInvite returns the rows of Genesis plus the founding invite. The invite's first user becomes an
-// administrator, but from level Oversight on only if the team has no administrator who can sign in. settings.InviteOnly
-// must be set.
+// administrator, but from feature level Oversight on only if the team has no administrator who can sign in.
+// settings.InviteOnly must be set.
 func GenesisWithInvite(settings Settings, hash InviteHash) []row.Row {
 	first := invite{hash: hash, expires: FirstInviteLifeNs, uses: FirstInviteUses, admins: 1}
 	return genesis(settings, first.row())
@@ -105,7 +112,8 @@ func isAdminRow(r row.Row) bool {
 	})
 }
 
-// splitAdmin separates the rows that match isAdminRow from the other setting rows.
+// splitAdmin separates the rows that store invites, roles and suspensions (see isAdminRow) from the other rows of the
+// setting table.
 func splitAdmin(settings []row.Row) (admin, rest []row.Row) {
 	for _, r := range settings {
 		if isAdminRow(r) {
@@ -117,8 +125,8 @@ func splitAdmin(settings []row.Row) (admin, rest []row.Row) {
 	return admin, rest
 }
 
-// loadAdmin loads the rows that match isAdminRow. The accounts must already be loaded. It continues after an invalid
-// row, so that salvage keeps the others.
+// loadAdmin loads invites, roles and suspensions from their rows in the setting table. The accounts must already be
+// loaded. It continues after an invalid row, so that salvaging a corrupt store keeps the valid ones.
 func (s *State) loadAdmin(rows []row.Row) (err error) {
 	for _, r := range slices.Backward(rows) { // invites load last because they refer to administrators
 		if bad := s.loadAdminRow(r.Values[0].Str, r.Values[1].Int); bad != nil {

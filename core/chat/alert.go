@@ -8,9 +8,9 @@ import (
 	"parley/core/row"
 )
 
-// Alert is an unread message that is waiting to be pushed to an account's subscriptions. Apply creates it in the same
-// entry as the message, so it is equally durable. It is removed when the message is read or deleted, when the account
-// leaves the conversation, or when every Subscription.Through has passed it.
+// Alert is a pending push notification for one unread message and one account. Apply creates it in the same log entry
+// as the message, so it is equally durable. It is removed when the message is read or deleted, when the account leaves
+// the conversation, or when all of the account's push subscriptions have handled it (see Subscription.Through).
 type Alert struct {
 	Message      uint64 // log index of the message
 	Time         int64  // cluster time at which the message was sent
@@ -31,13 +31,14 @@ const (
 // AlertLifeNs is how long an alert may wait for a push service to accept it, or for paused notifications to resume.
 const AlertLifeNs = 7 * dayNs
 
-// Alerts returns an account's alerts, oldest first. The slice is valid only until the next entry is applied.
+// Alerts returns an account's pending push notifications, oldest first. The slice is valid only until the next log
+// entry is applied.
 func (s *State) Alerts(uid UID) []Alert { return s.byUID(uid).notifying().alerts }
 
-// AlertCount returns the total number of alerts of all accounts.
+// AlertCount returns the number of pending push notifications across all accounts.
 func (s *State) AlertCount() int { return s.alertCount }
 
-// Notifies reports whether an alert may be sent to a device, at a cluster time.
+// Notifies reports whether a pending push notification may still be sent to a device at cluster time now.
 func (s *State) Notifies(dev DeviceID, alert *Alert, now int64) bool {
 	d := s.devices[dev]
 	return d != nil && !s.fenced(d) && now-alert.Time < AlertLifeNs && s.wantsAlert(d.owner, alert)
@@ -49,7 +50,8 @@ func (s *State) wantsAlert(a *account, alert *Alert) bool {
 		a.notifyLevel(alert.Conversation).Notifies(alert.Reasons)
 }
 
-// updateAlerts updates alerts and missed-message records after an entry has changed messages or read marks.
+// updateAlerts updates the pending push notifications and the missed-message emails after a log entry has changed
+// messages or read markers.
 func (s *State) updateAlerts(out *Outcome) {
 	s.Mail().update(out)
 	if len(s.subscribers) == 0 || s.webPush.Off || out.Result.Code != OK {
@@ -65,8 +67,8 @@ func (s *State) updateAlerts(out *Outcome) {
 	s.dropReadAlerts(out.Reader, out.Result.Conversation)
 }
 
-// dropReadAlerts removes the alerts at or before an account's read mark in a conversation. It skips replies in followed
-// threads, which have their own read mark.
+// dropReadAlerts removes the pending push notifications for messages that an account has read in a conversation. It
+// skips replies in followed threads, which have their own read marker.
 func (s *State) dropReadAlerts(uid UID, id ConversationID) {
 	a := lookup(s.subscribers, uid, compareUID)
 	if a == nil || len(a.notifying().alerts) == 0 {
@@ -80,7 +82,7 @@ func (s *State) dropReadAlerts(uid UID, id ConversationID) {
 	}
 }
 
-// subscribersIn returns the members of a conversation who have a subscription.
+// subscribersIn returns the members of a conversation who have a push subscription.
 func (s *State) subscribersIn(id ConversationID) (list []view) {
 	if r := s.roomByID(id); r != nil {
 		for _, m := range r.members {
@@ -153,9 +155,10 @@ func (s *State) addAlert(a *account, alert Alert) {
 	s.alertCount++
 }
 
-// alertToEvict returns the message whose alert should be evicted from a full list. It prefers the oldest alert that has
-// a newer one in the same conversation. It never picks the oldest alert, or the oldest that no subscription has passed,
-// because a steady stream of messages could otherwise keep any alert from becoming due.
+// alertToEvict chooses the pending notification to evict from a full list, and returns its message's log index. It
+// prefers the oldest alert that has a newer one in the same conversation. It never picks the oldest alert, or the
+// oldest that no subscription has handled, because a steady stream of messages could otherwise keep any alert from
+// becoming due.
 func (n *notifying) alertToEvict(alerts []Alert) uint64 {
 	var through, first uint64
 	for _, sub := range n.subscriptions {
@@ -176,7 +179,8 @@ func (n *notifying) alertToEvict(alerts []Alert) uint64 {
 	return first
 }
 
-// reviseAlerts updates alerts after an Edit or Unsend. An edit can remove a mention, but never creates an alert.
+// reviseAlerts updates the pending push notifications after a message is edited or deleted. An edit can remove a
+// mention, but never creates a notification.
 func (s *State) reviseAlerts(msg *Message, mentions *StoredMentions) {
 	for _, v := range s.subscribersIn(msg.Conversation) {
 		switch alert := v.viewer.alert(msg.Index); {
@@ -209,7 +213,7 @@ func (s *State) stopNotifying(a *account, id ConversationID, out *Outcome) {
 	s.Mail().dropMissed(a.email(), func(alert *Alert) bool { return alert.Conversation == id })
 }
 
-// dropSettledAlerts removes the alerts that all of an account's subscriptions have passed.
+// dropSettledAlerts removes the pending notifications that every push subscription of the account has already handled.
 func (s *State) dropSettledAlerts(a *account) {
 	through := ^uint64(0)
 	for _, sub := range a.notifying().subscriptions {
@@ -265,12 +269,14 @@ func (s *State) touchAlert(a *account, message uint64) {
 	}
 }
 
-// alertTable stores the alerts that belong to a single account. See alert_shared.go for the others.
+// alertTable stores pending push notifications, one row per account and message. When a message notifies several
+// accounts, they may share a row in sharedAlertTable instead.
 var alertTable = &row.Table{Name: "alert", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(storedAlert))}
 
 var alertState = &table{
 	Table: alertTable, loadRow: (*State).loadAlert, salvage: (*mender).alerts,
-	check:  checkedElsewhere, // validated when created or loaded
+	// Rows are validated when they are created or loaded, so the consistency check skips this table.
+	check:  checkedElsewhere,
 	forget: func(s *State, d deletion) { s.dropSettledAlerts(d.account) },
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if alert := s.byUID(UID(key[1])).alert(key[0]); alert != nil {
@@ -335,8 +341,8 @@ func (m *mender) alerts(rows []row.Row) {
 	salvagedAtTeams((*State).loadAlert)(m, standing)
 }
 
-// hasMessageOf reports whether an alert's message was salvaged. An alert is kept only then, because the leader reads
-// the message to send it.
+// hasMessageOf reports whether the message of a pending notification was recovered from the corrupt store. Otherwise
+// the notification must be dropped, because the leader reads the message to send it.
 func (m *mender) hasMessageOf(alert Alert) bool {
 	msg := m.salvagedMessage(alert.Message)
 	return msg != nil && !msg.Unsent() && msg.Conversation == alert.Conversation && msg.Seq == alert.Seq

@@ -7,8 +7,8 @@ import (
 	"parley/core/row"
 )
 
-// From level Upkeep on, the alerts of a message that notifies several accounts are stored as one row. In memory, each
-// account still has its own Alert.
+// From feature level Upkeep on, the pending push notifications (alerts) of a message that notifies several accounts are
+// stored as one database row. In memory, each account still has its own Alert.
 
 // sharedAlert lists the accounts that still have an alert for one message. It is removed with the last of those alerts.
 type sharedAlert struct {
@@ -62,8 +62,10 @@ var sharedAlertTable = &row.Table{
 
 var sharedAlertState = &table{
 	Table: sharedAlertTable, salvage: (*mender).sharedAlerts,
-	loadRow: (*State).loadSharedAlert, check: checkedElsewhere, // validated when created or loaded
-	forget: outlivesAccounts, // alertState removes the account
+	// Rows are validated when they are created or loaded, so the consistency check skips this table.
+	loadRow: (*State).loadSharedAlert, check: checkedElsewhere,
+	// Deleting an account needs no work here, because alertState removes it from the shared rows.
+	forget: outlivesAccounts,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if shared := s.sharedAlert(key[0]); shared != nil {
 			return s.sharedAlertRow(shared), true
@@ -87,8 +89,8 @@ func (s *State) sharedAlertRow(shared *sharedAlert) row.Row {
 	return rowOf(sharedAlertTable, &storedSharedAlert{*alert, string(setOf(list, len(list)))})
 }
 
-// loadSharedAlert skips accounts for which the alert is invalid. Load still detects them, because the row no longer
-// round-trips.
+// loadSharedAlert loads one row into a pending notification for each listed account. It skips accounts for which the
+// notification is invalid. Load still detects that, because encoding the state no longer reproduces the row.
 func (s *State) loadSharedAlert(v []row.Value) error {
 	var stored storedSharedAlert
 	readRow(v, &stored)

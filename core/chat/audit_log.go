@@ -14,7 +14,8 @@ type Action struct {
 	Date  int64  `json:"date_ms"`
 	By    string `json:"by"`   // account name; empty for an operator
 	Kind  string `json:"kind"` // Info.Name of the command
-	Text  string `json:"text"` // the result of Audit
+	// Text describes what was done, such as "suspended eve". See Audit.
+	Text string `json:"text"`
 }
 
 // record appends a command to the audit log if Audit describes it. Background commands are omitted.

@@ -8,15 +8,18 @@ type Way uint8
 
 // The authentication methods. The leader's shell verifies the first five and the last, and Apply verifies the others.
 const (
-	ByPassword       Way = iota // also used for a bot's token, a sign-up and a reset link
-	ByProvider                  // SSO
-	ByCode                      // a one-time code, with a password or a reset link
-	ByRecoveryCode              // a recovery code, with a password or a reset link
-	ByPasskey                   // a passkey, with WebAuthn user verification
-	ByApproval                  // approval from a signed-in device; see ApproveDevice
-	ByRescue                    // an operator's rescue link; see CreateRescue
-	ByFreshProof                // the device's recent authentication; see Prove
-	BySinglePassword            // see CreateSinglePassword. Clients send an ordinary Login instead of naming it
+	ByPassword     Way = iota // also used for a bot's token, a sign-up and a reset link
+	ByProvider                // SSO
+	ByCode                    // a one-time code, with a password or a reset link
+	ByRecoveryCode            // a recovery code, with a password or a reset link
+	ByPasskey                 // a passkey, with WebAuthn user verification
+	ByApproval                // approval from a signed-in device; see ApproveDevice
+	ByRescue                  // an operator's rescue link; see CreateRescue
+	// ByFreshProof relies on the device having authenticated again recently, with a Prove command.
+	ByFreshProof
+	// BySinglePassword is a single-use password from CreateSinglePassword. Clients send it in an ordinary Login without
+	// naming this method.
+	BySinglePassword
 	// ByNewFactor is the first code of a new app, or a new passkey (see AddFactor). An account without 2FA can sign in
 	// with it and its password.
 	ByNewFactor
@@ -57,7 +60,8 @@ func (s *State) checkAuthMethod(a *account, way Way) Code {
 		return OK
 	case s.isLinked(a):
 		return CompanySignIn
-	case way == ByProvider: // the proof predates turning SSO off
+	case way == ByProvider:
+		// The identity provider's confirmation was obtained before SSO was turned off.
 		return NoProvider
 	case a.hasFactors() && !way.isFactor():
 		return CodeNeeded
@@ -78,8 +82,8 @@ func (s *State) checkAuthBeforeLinking(a *account, way Way) Code {
 	return OK
 }
 
-// refuseEntry returns an error code unless the caller's proof may sign a device in to a. Any password has already been
-// checked.
+// refuseEntry returns an error code unless the caller's credentials are valid and strong enough to sign a device in to
+// the account. Any password has already been checked.
 func (s *State) refuseEntry(x execution, a *account) Code {
 	if code := s.refuseProof(x, a); code != OK {
 		return code
@@ -87,7 +91,8 @@ func (s *State) refuseEntry(x execution, a *account) Code {
 	return s.checkAuthMethod(a, s.originOf(x, a).way)
 }
 
-// refuseNewcomer is like refuseEntry, for a Signup, whose account does not exist yet.
+// refuseNewcomer returns an error code unless the caller's authentication method is strong enough to sign up. It checks
+// against a blank account, because the real one does not exist yet.
 func (s *State) refuseNewcomer(x execution) Code {
 	blank := &account{}
 	if i := s.findInvite(x.evidence.Invite); i >= 0 {
@@ -119,8 +124,8 @@ func (s *State) removeCredentials(at Stamp, a *account) {
 	}
 }
 
-// setCredential sets an account's password hash. It also revokes the other ways to access the account: grants, the
-// claim address, SSO links and tokens, and emailed links.
+// setCredential sets an account's password hash. It also revokes the other ways to access the account: pending sign-in
+// grants, the email address that could claim it, SSO links and tokens, and emailed links.
 func (s *State) setCredential(at Stamp, a *account, hash string) {
 	a.hash = hash
 	a.version = at.Index

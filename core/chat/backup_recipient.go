@@ -56,7 +56,7 @@ func (s *State) describeBackupRecipient() Setting {
 		"public keys of age for which scheduled backups are encrypted; only operators set it"}
 }
 
-// The keys are stored like a textSetting, but are not shown to unauthenticated clients.
+// The backup encryption keys are stored like any other text setting, but are not shown to unauthenticated clients.
 var (
 	backupRecipientText = &textSetting{
 		name: backupRecipientName, maxBytes: 63 * maxBackupRecipients, level: Upkeep,

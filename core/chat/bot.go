@@ -124,8 +124,8 @@ func (s *State) replaceToken(x execution, bot *program, hash InviteHash) {
 	s.closeAll(bot.account, nil, DeviceClosed, x.out)
 }
 
-// recordTokenHolder records the caller as the recipient of a bot's new token. If the caller is itself a bot, the
-// account responsible for the caller's own token is recorded instead.
+// recordTokenHolder records which user received a bot's new token, which is normally the caller. If the caller is
+// itself a bot, the account responsible for the caller's own token is recorded instead.
 func (s *State) recordTokenHolder(x execution, bot *program) {
 	holder := cmp.Or(x.by(), bot.account.uid)
 	if caller := s.program(x.by()); caller != nil {

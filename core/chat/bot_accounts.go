@@ -18,7 +18,7 @@ import (
 // Rejected: retry with a new random token.
 const BadToken Code = "E_BAD_TOKEN"
 
-// program is the additional state of a bot or label account.
+// program is the extra state of a non-human account: a bot, or the author label of a webhook or imported integration.
 type program struct {
 	account *account
 	hash    InviteHash // hash of the token; zero if there is none
@@ -36,29 +36,31 @@ type program struct {
 	lastEvicted uint64 // log index of the newest post that was evicted from posts
 }
 
-// programs holds all bots and labels, including revoked and deleted ones.
+// programs holds all non-human accounts (bots, webhooks and imported integrations), including revoked and deleted ones.
 type programs struct {
-	all    []*program              // by UID
-	byHash map[InviteHash]*program // never iterated
+	all []*program // by UID
+	// byHash finds a bot or webhook by the hash of its token. It is never iterated, so map order cannot affect
+	// determinism.
+	byHash map[InviteHash]*program
 }
 
 func compareProgram(p *program, uid UID) int { return compareUID(p.account, uid) }
 
 func (s *State) program(uid UID) *program { return lookup(s.programs.all, uid, compareProgram) }
 
-// IsProgram reports whether an account is a bot or a label.
+// IsProgram reports whether an account is non-human: a bot, a webhook or an imported integration.
 func (s *State) IsProgram(uid UID) bool { return s.program(uid) != nil }
 
 // HasToken reports whether an account is a bot or a webhook whose token is not revoked.
 func (s *State) HasToken(uid UID) bool { return s.IsProgram(uid) && s.program(uid).hasToken() }
 
-// neverLived reports whether the account was created only to be the author of messages. It is then a label, or a user
-// who had left before an import.
+// neverLived reports whether the account was created only to be the author of messages. Such an account stands for a
+// webhook, an imported integration, or a user who had left before an import.
 func (a *account) neverLived() bool { return a.ended == uint64(a.uid) }
 
 func (a *account) isLabel() bool { return a.program && a.neverLived() }
 
-// addAuthor creates an account that is never live and only appears as an author.
+// addAuthor creates a placeholder account that can never sign in and only appears as the author of messages.
 func (s *State) addAuthor(at Stamp, name string) *account {
 	a := &account{uid: UID(at.Index), name: name, key: fold(name), ended: at.Index}
 	s.accounts = append(s.accounts, a)
@@ -66,7 +68,8 @@ func (s *State) addAuthor(at Stamp, name string) *account {
 	return a
 }
 
-// markProgram marks a as a bot or label. a must be the newest account, which keeps the list sorted.
+// markProgram marks an account as non-human (a bot, webhook or imported integration). It must be the newest account,
+// which keeps the list sorted.
 func (s *State) markProgram(a *account) *program {
 	p := &program{account: a}
 	s.addProgram(p)
@@ -87,7 +90,8 @@ func (s *State) addProgram(p *program) {
 
 func (p *program) hasToken() bool { return p.hash != InviteHash{} }
 
-// isHeldBy reports whether the program has a token for which a, a different account, is responsible.
+// isHeldBy reports whether this bot or webhook has a valid token for which the given account is responsible. A bot
+// never counts as holding its own token.
 func (p *program) isHeldBy(a *account) bool {
 	return p.hasToken() && p.responsible == a.uid && p.account != a
 }
@@ -101,7 +105,7 @@ func (s *State) isFreeToken(hash InviteHash) bool {
 	return hash != InviteHash{} && s.programs.byHash[hash] == nil
 }
 
-// setToken replaces a program's token, or revokes it if hash is zero.
+// setToken replaces the token of a bot or webhook, or revokes it if hash is zero.
 func (s *State) setToken(p *program, hash InviteHash) {
 	delete(s.programs.byHash, p.hash)
 	p.hash = hash
@@ -111,8 +115,8 @@ func (s *State) setToken(p *program, hash InviteHash) {
 	s.touchProgram(p)
 }
 
-// endProgram permanently revokes an account's token and drops its post keys and options. It does nothing unless the
-// account is a bot or label.
+// retireProgram permanently revokes the token of a bot or webhook, and drops its idempotency keys and options. It does
+// nothing for a human account.
 func (s *State) endProgram(a *account) {
 	if p := s.program(a.uid); p != nil {
 		s.setToken(p, InviteHash{})
@@ -124,7 +128,8 @@ func (s *State) endProgram(a *account) {
 var programTable = &row.Table{Name: "program", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(storedProgram))}
 
 var programState = &table{
-	Table: programTable, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: programTable, check: checkedElsewhere,
 	forget:  func(s *State, d deletion) { s.endProgram(d.account) },
 	loadRow: (*State).loadProgram, salvage: (*mender).programs,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.program(UID(key[0])).row(), true },
@@ -137,7 +142,7 @@ var programState = &table{
 
 func (s *State) touchProgram(p *program) { s.touchRow(programTable, rowKey{uint64(p.account.uid)}) }
 
-// storedProgram is the row of a program, which refers to its account by UID.
+// storedProgram is the database row of a bot or webhook. It refers to the account by UID instead of by pointer.
 type storedProgram struct {
 	uid UID
 	program
@@ -175,8 +180,8 @@ func (s *State) mayHaveToken(p *program) bool {
 		s.byUID(p.responsible) != nil
 }
 
-// programs salvages the program rows. If a token is invalid, it drops the token but keeps the account marked as a
-// program.
+// programs recovers the rows of bots and webhooks from a corrupt store. If a token is invalid, it drops the token but
+// keeps the account marked as non-human.
 func (m *mender) programs(rows []row.Row) {
 	salvagedAtTeams(func(s *State, v []row.Value) error {
 		if s.loadProgram(v) == nil {

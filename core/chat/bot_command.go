@@ -17,7 +17,8 @@ func (s *State) BotOf(hash InviteHash) (UID, Code) {
 	}
 }
 
-// Carried decodes c.Command. It returns nil unless a Post may wrap that command at the newest feature level.
+// Carried decodes the command that this Post wraps. It returns nil if bots may not submit that command, even at the
+// newest feature level.
 func (c Post) Carried() Command {
 	if cmd, _ := DecodeCommand([]byte(c.Command)); isBotCommand(cmd, NewestLevel) {
 		return cmd
@@ -74,8 +75,8 @@ func (s *State) WaitingFile(owner UID, key uint64) *File {
 	return nil
 }
 
-// FileOfUpload returns the ID of the file that a bot uploaded with this key, or 0. Unlike WaitingFile, it also finds
-// attached files, which keep their key from level Continuity on.
+// FileOfUpload returns the ID of the file that a bot uploaded with this idempotency key, or 0. Unlike WaitingFile, it
+// also finds files that are already attached to a message, which keep their key from feature level Continuity on.
 func (s *State) FileOfUpload(bot UID, key uint64) FileID {
 	if sent := s.files.byUpload[uploadKey{bot, key}]; len(sent) > 0 {
 		return sent[0].ID

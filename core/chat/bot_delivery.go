@@ -26,11 +26,13 @@ import (
 // MaxOpenEnvelopes is the maximum number of unacknowledged envelopes per bot.
 const MaxOpenEnvelopes = 1024
 
-// EnvelopePlace is the position of an envelope in a bot's feed. A place with only After set lies between two events.
+// EnvelopePlace is the position of a Socket Mode event (an envelope) in a bot's event feed. A position with only After
+// set lies between two feed events.
 type EnvelopePlace struct {
-	After   uint64 // number of feed events before the envelope's event
-	Seq     uint64 // sequence number of the message; one event can cover many
-	Mention bool   // the app_mention envelope, which follows the message envelope
+	After uint64 // number of feed events before the envelope's event
+	Seq   uint64 // sequence number of the message; one event can cover many
+	// Mention is true for a message's app_mention envelope, which is ordered after its message envelope.
+	Mention bool
 }
 
 // Compare returns -1, 0 or 1, as cmp.Compare does.
@@ -47,13 +49,14 @@ type Envelope struct {
 	Timeouts     uint64 // number of acknowledgement timeouts while the bot was connected
 }
 
-// BotDelivery is a bot's delivery progress. Up to Through, only the envelopes in Open need redelivery.
+// BotDelivery records how far Socket Mode events have been delivered to a bot. Of the events up to Through, only the
+// unacknowledged ones in Open need redelivery.
 type BotDelivery struct {
 	Through EnvelopePlace
 	Open    []Envelope // unacknowledged envelopes, sorted by place
 }
 
-// Find returns the open envelope at a place.
+// Find returns the unacknowledged envelope at a position in the bot's event feed.
 func (d BotDelivery) Find(place EnvelopePlace) (e Envelope, found bool) {
 	i, found := slices.BinarySearchFunc(d.Open, place, func(e Envelope, p EnvelopePlace) int {
 		return e.Place.Compare(p)
@@ -64,9 +67,10 @@ func (d BotDelivery) Find(place EnvelopePlace) (e Envelope, found bool) {
 	return e, found
 }
 
-// merge returns the delivery state after a note, and the number of envelopes that the note newly abandons. cursor is
-// the feed cursor of the sockets' device. An envelope stays open only while every note that covers it lists it, so
-// notes may be duplicated, delayed or sent by several sockets.
+// merge combines the stored delivery progress with a socket's progress report. It returns the result and the number of
+// envelopes that the report newly abandons. cursor is the feed cursor of the sockets' device. An envelope stays
+// unacknowledged only while every report that covers it lists it, so reports may be duplicated, delayed or sent by
+// several sockets.
 func (d BotDelivery) merge(c NoteDelivery, cursor uint64) (merged BotDelivery, givenUp uint64) {
 	isNew := func(p EnvelopePlace) bool { return p.Compare(d.Through) > 0 && p.After >= cursor }
 	merged.Through = slices.MaxFunc([]EnvelopePlace{d.Through, c.Delivery.Through}, EnvelopePlace.Compare)
@@ -121,8 +125,8 @@ type GivenUp struct {
 
 func (g GivenUp) isValid() bool { return BotRefusal{Error: g.Event, Channel: g.Channel}.isValid() }
 
-// NoteDelivery records the delivery progress of one of a bot's sockets. An envelope stays open only while every note
-// that covers it lists it.
+// NoteDelivery reports how far one of a bot's Socket Mode connections has delivered events, and which are
+// unacknowledged. An event stays unacknowledged only while every report that covers its position lists it.
 type NoteDelivery struct {
 	Device   DeviceID // the device that the bot's sockets share
 	Delivery BotDelivery
@@ -249,8 +253,8 @@ func (r *deliveryRecord) columns(c *columns) {
 
 func (r deliveryRecord) row() row.Row { return rowOf(deliveryTable, &r) }
 
-// canHaveDelivery validates a row. It rejects a place beyond the end of the feed, which can occur after a salvage and
-// would make sockets skip the next events.
+// canHaveDelivery validates a stored row of bot delivery progress. It rejects a position beyond the end of the bot's
+// event feed, which can occur after salvaging a corrupt store and would make sockets skip the next events.
 func (s *State) canHaveDelivery(r deliveryRecord) bool {
 	bytes := reader{rest: []byte(r.delivery)}
 	d := bytes.botDelivery()

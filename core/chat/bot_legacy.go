@@ -57,7 +57,7 @@ func ParseLegacySet(list string) (set LegacySet, _ error) {
 	return set, nil
 }
 
-// legacy returns the legacy settings that are on for an account.
+// legacy returns the backward-compatibility settings that are on for a bot or webhook.
 func (l *laterBotOptions) legacy(s *State, uid UID) (set LegacySet) {
 	if s.level < Everyday {
 		return defaultLegacy(s.program(uid), s.level)
@@ -70,10 +70,11 @@ func (l *laterBotOptions) legacy(s *State, uid UID) (set LegacySet) {
 	return set
 }
 
-// defaultLegacy returns the legacy settings of a bot or webhook at a level below Everyday. p may be nil.
+// defaultLegacy returns the backward-compatibility settings of a bot or webhook while the feature level is below
+// Everyday and they cannot be stored. p may be nil.
 //
-// LegacyAPI is for bots that predate level Continuity. No row records when the cluster reached that level, so from then
-// on a bot counts as old only if its token has no recorded holder. Holders are recorded from level Upkeep on.
+// LegacyAPI is for bots that predate feature level Continuity. No row records when the cluster reached that level, so
+// from then on a bot counts as old only if its token has no recorded holder. Holders are recorded from level Upkeep on.
 func defaultLegacy(p *program, level uint8) LegacySet {
 	switch {
 	case p == nil:
@@ -88,8 +89,8 @@ func defaultLegacy(p *program, level uint8) LegacySet {
 	return LegacyMentions | LegacyRetries
 }
 
-// storeLegacy stores each integration's current legacy settings during a Raise. It skips the settings that the new
-// level does not support, and those in c.NoLegacy.
+// storeLegacy persists the backward-compatibility settings of every bot and webhook when the cluster's feature level is
+// raised. It skips the settings that the new level does not support, and those listed in the command's NoLegacy.
 func (l *laterBotOptions) storeLegacy(s *State, c Raise) {
 	for _, p := range s.programs.all {
 		kept := defaultLegacy(p, s.level) &^ c.NoLegacy

@@ -2,8 +2,8 @@ package chat
 
 import "parley/core/row"
 
-// laterBotOptions holds the options introduced from level Everyday on, for which the bot table has no columns. Each
-// non-zero value has its own row, so a new option needs no new table.
+// laterBotOptions holds the bot options that were added at feature level Everyday or later, for which the bot table has
+// no columns. Each non-zero value has its own row, so a new option needs no new table.
 type laterBotOptions struct{ rows rowSet[botOptionValue] }
 
 type botOptionValue struct {
@@ -17,7 +17,8 @@ func (l *laterBotOptions) value(bot UID, option BotOption) uint64 {
 	return v.value
 }
 
-// change applies a command whose value is in range. It rejects an option that is newer than the entry's feature level.
+// change sets one bot option to a value that the caller has already range-checked. It rejects an option that is newer
+// than the log entry's feature level.
 func (l *laterBotOptions) change(s *State, x execution, bot *account, c SetBotOption) {
 	if x.at.Level < c.Option.level() {
 		x.out.Result = Result{Code: BadSetting}
@@ -68,7 +69,7 @@ func readBotOption(s *State, values []row.Value) (botOptionValue, bool) {
 	return v, p != nil && p.hasOption(v.option) && isLater && inRange
 }
 
-// hasOption reports whether an option applies to the program.
+// hasOption reports whether a bot option applies to this bot or webhook.
 func (p *program) hasOption(o BotOption) bool {
 	return p.account.isLiving() || (p.isHook() && o == BotLegacyMentions)
 }

@@ -8,19 +8,23 @@ import (
 
 // BotOptions are the settings of one bot. They affect its HTTP calls and its sockets.
 type BotOptions struct {
-	RepeatSec  uint64 `json:"repeat_window_sec,omitempty"` // deduplication window (see DerivedKey); 0: off
-	BacklogSec uint64 `json:"backlog_sec,omitempty"`       // a new socket skips older events; 0: no limit
-	EditEvents bool   `json:"edit_events,omitempty"`       // sockets report edits and deletions
+	// RepeatSec is the window in which identical calls are treated as retries (see DerivedKey). Zero turns this
+	// deduplication off.
+	RepeatSec uint64 `json:"repeat_window_sec,omitempty"`
+	// BacklogSec is the maximum age of the events that a newly opened socket delivers. Zero means no limit.
+	BacklogSec uint64 `json:"backlog_sec,omitempty"`
+	EditEvents bool   `json:"edit_events,omitempty"` // sockets report edits and deletions
 
 	// LegacyAPI makes conversations.history and chat.update behave as in release 0.4: history starts with the newest
-	// message, and an update replaces the whole text. Setting it requires level Everyday.
+	// message, and an update replaces the whole text. Setting it requires feature level Everyday.
 	LegacyAPI bool `json:"legacy_api,omitempty"`
 
-	// Setting these options also requires level Everyday.
-	Events       EventSet `json:"events,omitempty"`        // event types that sockets deliver
-	RetryForever bool     `json:"retry_forever,omitempty"` // sockets never abandon an envelope
+	// The next two options can be set only from feature level Everyday on.
+	Events EventSet `json:"events,omitempty"` // event types that sockets deliver
+	// RetryForever makes sockets keep redelivering an unacknowledged event instead of abandoning it.
+	RetryForever bool `json:"retry_forever,omitempty"`
 
-	// These two options restore the behaviour of release 0.5. Setting them requires level Safeguards.
+	// These two options restore the behaviour of release 0.5. Setting them requires feature level Safeguards.
 	LegacyMentions bool `json:"legacy_mentions,omitempty"` // the parse and link_names arguments do not disable mentions
 	LegacyRetries  bool `json:"legacy_retries,omitempty"`  // envelopes are abandoned only to make room for new ones
 }
@@ -176,7 +180,8 @@ func (s *State) BotOptions(bot UID) BotOptions {
 // botRecord holds a live bot's options and last error. It has no row until either is set.
 type botRecord struct {
 	account UID
-	options BotOptions // only the options of level Continuity
+	// options holds only the options that existed at feature level Continuity. Newer ones are in laterBotOptions.
+	options BotOptions
 	refusal BotRefusal // the most recent rejected call
 }
 

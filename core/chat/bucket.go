@@ -96,7 +96,8 @@ var bucketTable = &row.Table{
 }
 
 var bucketState = &table{
-	Table: bucketTable, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
+	// Rows are validated when they are set or loaded, so the consistency check skips this table.
+	Table: bucketTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: (*State).loadBucket, salvage: salvagedAtTeams((*State).loadBucket),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.BucketSince(key[0]).row(), true },
 	rows: func(s *State, each func(row.Row)) {
@@ -113,7 +114,7 @@ func (b Bucket) row() row.Row {
 	return r
 }
 
-// BucketsOf decodes the buckets from among rows of any tables.
+// BucketsOf decodes the object storage buckets from a list of database rows, ignoring rows of other tables.
 func BucketsOf(rows []row.Row) ([]Bucket, error) {
 	var s State
 	err := loadAll(slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool { return r.Table != bucketTable }),

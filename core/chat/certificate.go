@@ -34,20 +34,24 @@ type Certificate struct {
 	Chain, Key              string // PEM; empty until a certificate is issued
 	NotBeforeMs, NotAfterMs int64  // validity period, in Unix milliseconds
 	Directory               string // directory URL of the issuing CA
-	Proven                  string // Addresses of the last order that the CA validated
-	Wanted                  bool   // an operator has requested renewal
+	// Proven holds the IP addresses that the name resolved to when the CA last validated it.
+	Proven string
+	Wanted bool // an operator has requested renewal
 
 	// The remaining fields describe the last order.
 
 	Order, Server, Up uint64 // Up is the number of reachable servers when the order began
-	Addresses         string // see BeginOrder.Addresses
-	Open              bool
-	Token             string // the challenge token, while the order is open
-	Time              int64  // cluster time at which the order began or ended
-	Error             string
-	Away              bool   // the order failed without a response from the CA
-	Failures          uint64 // consecutive failures with the same value of Away
-	HoldNs            int64  // retry delay requested by the CA
+	// Addresses holds the name's IP addresses as the ordering server resolved them.
+	Addresses string
+	Open      bool
+	Token     string // the challenge token, while the order is open
+	Time      int64  // cluster time at which the order began or ended
+	Error     string
+	Away      bool // the order failed without a response from the CA
+	// Failures counts consecutive failed orders. It restarts when failures change between a CA error and no response
+	// (Away).
+	Failures uint64
+	HoldNs   int64 // retry delay requested by the CA
 
 	id          uint64 // row key
 	validations validations
@@ -88,7 +92,8 @@ const (
 	OrderEnded Code = "E_ORDER_ENDED"
 )
 
-// BeginOrder opens a server's order for a name's certificate, if an order is due according to Domain.Wait.
+// BeginOrder starts a server's ACME certificate order for a DNS name. It is rejected unless Domain.Wait says that an
+// order is due.
 type BeginOrder struct {
 	Name      string
 	Server    uint64
@@ -96,7 +101,8 @@ type BeginOrder struct {
 	DateMs    int64  // the server's wall clock
 	Addresses string // the name's addresses as the server resolves them; empty if none or unknown
 	Up        uint64 // number of servers that it is connected to, including itself
-	Down      uint64 // the server of the name's last order if that is unreachable, otherwise 0
+	// Down is the server that placed the name's last order, if that server is now unreachable. Otherwise it is 0.
+	Down uint64
 
 	BadRecords bool // DNS records are missing or wrong, so the order is likely to fail
 }
@@ -176,7 +182,8 @@ const OrderWithin = 90 * time.Second
 var retryBackoff = [...]time.Duration{15 * time.Second, 2 * time.Minute, 10 * time.Minute, 50 * time.Minute, time.Hour,
 	2 * time.Hour, 4 * time.Hour}
 
-// Wait returns the time from cluster time now until an order is due. It is 0 or less if an order is due.
+// Wait returns how long a server must wait, from cluster time now, before it may order a certificate. The result is 0
+// or less if an order is due.
 func (d *Domain) Wait(c BeginOrder, now int64) time.Duration {
 	cert := d.Certificate(c.Name)
 	if cert.Name == "" {
@@ -242,7 +249,8 @@ func milliseconds(ms int64) time.Duration {
 	return time.Duration(min(max(ms, -1e12), 1e12)) * time.Millisecond
 }
 
-// UpdateOrder advances an open order. It closes the order if Chain or Error is set, and otherwise publishes Token.
+// UpdateOrder reports progress on an open certificate order. It closes the order if Chain or Error is set, and
+// otherwise publishes the ACME challenge Token to all servers.
 type UpdateOrder struct {
 	Name  string
 	Order uint64
@@ -306,7 +314,8 @@ func (c UpdateOrder) apply(s *State, x execution) {
 		cert.Directory = s.domain.Directory
 		cert.Wanted = false
 		cert.Failures = 0
-		if cert.Token != "" { // otherwise the CA reused an earlier validation
+		// Without a challenge token, the CA reused an earlier validation and did not check these addresses.
+		if cert.Token != "" {
 			cert.Proven = cert.Addresses
 		}
 		cert.end(x.at.Time, UpdateOrder{})
@@ -406,7 +415,8 @@ func (s *State) loadCertificate(values []row.Value) error {
 }
 
 var certificateState = &table{
-	Table: certificateTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: certificateTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: (*State).loadCertificate,
 	rows: func(s *State, each func(row.Row)) {
 		for _, c := range s.certificates() {

@@ -17,8 +17,8 @@ func (list runeRanges) has(r rune) bool {
 }
 
 var (
-	// hidden contains control characters, line separators, bidirectional controls, invisible characters and characters
-	// without a standard glyph.
+	// hiddenRunes contains control characters, line separators, bidirectional controls, invisible characters and
+	// characters without a standard glyph.
 	hidden = runeRanges{
 		{0, 0x1f}, {0x7f, 0x9f}, {0xad, 0xad}, {0x34f, 0x34f}, {0x61c, 0x61c}, {0x115f, 0x1160},
 		{0x17b4, 0x17b5}, {0x180b, 0x180f},
@@ -27,11 +27,12 @@ var (
 		{0xfdd0, 0xfdef}, {0xfeff, 0xfeff}, {0xffa0, 0xffa0}, {0xfff0, 0xffff}, {0x1bca0, 0x1bca3}, {0x1d173, 0x1d17a},
 		{0xe0000, 0xe001f}, {0xe0080, 0xe00ff}, {0xe01f0, 0x10ffff},
 	}
-	// shaping contains invisible characters that emoji and some scripts need: joiners, variation selectors and tags.
+	// shapingRunes contains invisible characters that emoji and some scripts need: joiners, variation selectors and
+	// tags.
 	shaping = runeRanges{{0x200c, 0x200d}, {0xfe00, 0xfe0f}, {0xe0020, 0xe007f}, {0xe0100, 0xe01ef}}
 	spaces  = runeRanges{{' ', ' '}, {0xa0, 0xa0}, {0x1680, 0x1680}, {0x2000, 0x200a}, {0x202f, 0x202f},
 		{0x205f, 0x205f}, {0x3000, 0x3000}}
-	// latin contains the non-ASCII Latin letters and the combining accents. The web app's markup.js has a copy.
+	// latinRunes contains the non-ASCII Latin letters and the combining accents. The web app's markup.js has a copy.
 	latin = runeRanges{
 		{0xaa, 0xaa}, {0xba, 0xba}, {0xc0, 0xd6}, {0xd8, 0xf6}, {0xf8, 0x2bb}, {0x300, 0x36f}, {0x1ab0, 0x1aff},
 		{0x1d00, 0x1eff}, {0x2c60, 0x2c7f}, {0xa720, 0xa7ff}, {0xab30, 0xab6f}, {0xfb00, 0xfb06}, {0xfe20, 0xfe2f},

@@ -69,7 +69,8 @@ func readRow(values []row.Value, v storedValue) (arraysFit bool) {
 	return !c.wrongLength
 }
 
-// readIf returns a row decoder for a rowSet. canStand reports whether a decoded value is valid in the given state.
+// validatingDecoder returns a function that decodes a database row for a rowSet. The function also reports whether
+// canStand accepts the decoded value in the given state.
 func readIf[T any, P storedPointer[T]](canStand func(*State, T) bool) func(*State, []row.Value) (T, bool) {
 	return func(s *State, values []row.Value) (T, bool) {
 		var v T
@@ -124,7 +125,8 @@ func (c *columns) blob(name string, field *string) { c.stringColumn(name, row.Bl
 
 func (c *columns) stringColumn(name string, kind row.Kind, field *string) {
 	if v := c.next(name, kind); c.pass == readingColumns {
-		*field = strings.Clone(v.Str) // the string may alias a large block; see texts
+		// Copy the string, because it may point into a large buffer that it would otherwise keep alive.
+		*field = strings.Clone(v.Str)
 	} else {
 		v.Str = *field
 	}

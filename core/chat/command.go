@@ -82,8 +82,9 @@ type Info struct {
 	// Bytes is the total size of the strings that may be longer than a name. It counts towards the server's memory
 	// limit while the command is pending.
 	Bytes int
-	// In is the conversation that the command targets. In a room, the command is charged one event per member unless it
-	// is Quiet. From level Teams on, a ChangeRoom in a private room is charged even then, because it may post a notice.
+	// In is the conversation that the command targets. In a room, rate limiting charges the command one feed event per
+	// member unless it is Quiet. From feature level Teams on, a ChangeRoom in a private room is charged even then,
+	// because it may post a notice.
 	In    Where
 	Quiet bool
 	// If NeedsMessage is set, the leader reads message Seq of In and passes it to Apply as Evidence.Message.
@@ -104,8 +105,8 @@ type Info struct {
 	WhenDiskIsShort bool
 	Background      bool // sent automatically, so it never triggers a feature level upgrade
 
-	// If NeedsActivity is set, the leader also reads the activity of message Seq, which the command may change. See
-	// activity.go.
+	// If NeedsActivity is set, the leader also reads the reactions, pin and thread summary of message Seq, which the
+	// command may change. See activity.go.
 	NeedsActivity bool
 
 	Ways Ways // authentication methods accepted in addition to or instead of a password
@@ -148,9 +149,11 @@ const (
 
 // execution is the context in which a command is applied. It is passed by value so that it stays off the heap.
 type execution struct {
-	at       Stamp
-	id       DeviceID // ID of the calling device
-	device   *device  // nil for a new device's first command, for operators and for the leader
+	at Stamp
+	id DeviceID // ID of the calling device
+	// device is the calling device. It is nil for a new device's first command, and for commands from operators and the
+	// leader.
+	device   *device
 	evidence Evidence
 	out      *Outcome
 }
@@ -158,7 +161,7 @@ type execution struct {
 // caller returns the account of the calling device.
 func (x execution) caller() *account { return x.device.owner }
 
-// Void is a no-op that only consumes its command number.
+// Void is a no-op command that only uses up its sequence number in the client's session.
 type Void struct{}
 
 func (Void) info() Info {

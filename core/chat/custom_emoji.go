@@ -140,8 +140,9 @@ func (c RemoveEmoji) audit(*Outcome) string { return "removed the emoji :" + c.N
 
 // emojiIndex indexes the custom emoji files by name. Only files.index and files.unindex change it.
 type emojiIndex struct {
-	byName  []*file
-	version uint64 // see EmojiSet.Version
+	byName []*file
+	// version is the XOR of all emoji fingerprints. Clients use it to detect a change in the set.
+	version uint64
 }
 
 func compareFileName(f *file, name string) int { return strings.Compare(f.Name, name) }
@@ -177,7 +178,8 @@ func (e *emojiIndex) hasReaction(emoji string) bool {
 type CustomEmoji struct {
 	Name string // without colons
 	File File   // File.Type is the media type without the suffix that EmojiType adds
-	// Who added the emoji; empty if that was an operator or an erased account, or if the viewer is a guest.
+	// By names the user who added the emoji. It is empty if that was an operator or an erased account, or if the viewer
+	// is a guest.
 	By        string
 	MayRemove bool // the viewer may remove the emoji
 }

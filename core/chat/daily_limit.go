@@ -27,8 +27,8 @@ const (
 // webhooks, that usage outlives the account.
 const hookUsageBit UID = 1 << 62
 
-// writingDay is an account's usage in a 24-hour window. A window starts with the first write after the previous one
-// ended.
+// writingDay counts the bytes that an account has written in its current 24-hour window, for the daily limit. A window
+// starts with the first write after the previous one ended.
 type writingDay struct {
 	start int64 // cluster time at which the window started
 	bytes int64
@@ -88,7 +88,8 @@ var writingDayTable = &row.Table{Name: "writing_day", Key: 1, Hot: true, Later: 
 	Columns: numberColumns("account", "since", "bytes")}
 
 var writingDayState = &table{
-	Table: writingDayTable, rowAt: (*State).dayAt, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: writingDayTable, rowAt: (*State).dayAt, check: checkedElsewhere,
 	loadRow: (*State).loadDay, salvage: salvagedAtTeams((*State).loadDay),
 	rows: func(s *State, each func(row.Row)) {
 		for _, kind := range [...]UID{0, uploadUsageBit, hookUsageBit} {

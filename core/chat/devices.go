@@ -95,7 +95,8 @@ func (c EndDevices) apply(s *State, x execution) {
 			s.endDevice(x.at, d, x.signOutActor(a), x.out)
 		}
 	}
-	if c.All || len(x.out.Closed) > 0 { // otherwise an attacker could return with a grant that the device created
+	// Also revoke the pending sign-in grants, or an attacker could return with one that the signed-out device created.
+	if c.All || len(x.out.Closed) > 0 {
 		s.endGrants(a)
 	}
 	if a.uid != x.by() && len(x.out.Closed) > 0 {
@@ -126,8 +127,8 @@ func (x execution) signOutActor(a *account) string {
 	return `your device "` + x.device.label + `"`
 }
 
-// endDevice signs out a device and ends its feed with the reason by. It also keeps a tombstone, in case the device is
-// offline.
+// endDevice signs out a device and closes its event feed, telling it who signed it out (by). It also keeps a tombstone
+// with that information, in case the device is offline.
 func (s *State) endDevice(at Stamp, d *device, by string, out *Outcome) {
 	if !s.fenced(d) {
 		out.Endings = append(out.Endings, Ending{Device: d.id, Reason: DeviceClosed, By: by})
@@ -183,7 +184,8 @@ var endedDeviceTable = &row.Table{
 }
 
 var endedDeviceState = &table{
-	Table: endedDeviceTable, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: endedDeviceTable, check: checkedElsewhere,
 	loadRow: (*State).loadEnded, salvage: salvagedAtTeams((*State).loadEnded),
 	rows: func(s *State, each func(row.Row)) {
 		for i := range s.ended {

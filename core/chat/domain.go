@@ -29,8 +29,8 @@ type Domain struct {
 // Domain returns the cluster's domain, or nil.
 func (s *State) Domain() *Domain { return s.domain }
 
-// Inherited reports whether the domain was inherited from the cluster whose log this cluster shares up to index fork. A
-// fork of 0 means that the cluster was not restored.
+// Inherited reports whether the domain was configured in the original cluster, from whose backup this one was restored.
+// fork is the last log index that the two clusters share, or 0 if this cluster was not restored.
 func (d *Domain) Inherited(fork uint64) bool { return d != nil && fork != 0 && d.Since <= fork }
 
 // ServerName returns the name of one server.
@@ -118,8 +118,8 @@ func (c SetDomain) apply(s *State, x execution) {
 	}
 }
 
-// changedBy returns the domain after c. It keeps all certificates, so the web app stays reachable until the new name or
-// CA works.
+// changedBy returns a copy of the domain with a SetDomain command applied. It keeps all certificates, so the web app
+// stays reachable until the new name or CA works.
 func (d *Domain) changedBy(c SetDomain, index uint64) *Domain {
 	next := d.clone()
 	if c.Name != d.Name { // an unchanged name must not confirm a restore: a test restore may use the same --domain
@@ -183,7 +183,8 @@ func blobColumns(names ...string) (list []row.Column) {
 }
 
 var domainState = &table{
-	Table: domainTable, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
+	// The row is validated when it is set or loaded, so the consistency check skips this table.
+	Table: domainTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rowAt: (*State).domainRow, loadRow: (*State).loadDomain, salvage: salvagedAtTeams((*State).loadDomain),
 	rows: singleRow((*State).domainRow),
 }

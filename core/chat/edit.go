@@ -9,8 +9,8 @@ import (
 )
 
 // The current text of an edited message is stored in the edit table. The message's own row then contains ReplacedBody
-// or, below level Teams, the original text that the hash chain covers. Unsend clears both. Apply cannot read rows, so
-// the leader passes the message as evidence.
+// or, below feature level Teams, the original text that the hash chain covers. Unsend clears both. Apply cannot read
+// rows, so the leader passes the message as evidence.
 
 // Edit replaces the text of one of the caller's messages.
 type Edit struct {
@@ -57,11 +57,13 @@ func (c Unsend) apply(s *State, x execution) {
 	s.applyRevision(x, Edit{In: c.In, Seq: c.Seq}, true)
 }
 
-// unsent is a tombstone for a deleted message. It is kept while an edit could still be allowed, or evidence read before
-// the deletion could still be in flight.
+// unsent is a tombstone for a deleted message. It is kept while the message could still be edited, or while a log entry
+// may be in flight with a copy of the message that the leader read before the deletion.
 type unsent struct {
 	index uint64
-	time  int64 // time of sending, or from level Teams on, of deletion
+	// time is the cluster time at which the message was deleted. Below feature level Teams, it is when the message was
+	// sent.
+	time int64
 }
 
 func compareUnsent(u unsent, index uint64) int { return cmp.Compare(u.index, index) }
@@ -106,7 +108,8 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 	if at.Level >= Teams {
 		s.noteErasure(at)
 	} else if s.level >= Teams {
-		// The entry was proposed before the Raise was applied, so the Raise's blanking walk may miss it.
+		// This edit was proposed before the feature level was raised to Teams. The background pass that blanks old
+		// message texts started then and may miss it, so start another.
 		s.startBlankingWalk(at)
 	}
 	out.Edited.Files = s.Attachments(msg.Index)
@@ -200,7 +203,8 @@ func (s *State) revisesAtAnyAge(at Stamp, unsend bool) bool {
 	return s.settings.EditAlways && at.Level >= Upkeep
 }
 
-// refuseEvidence checks that the evidence contains message seq, and that the message has not been deleted.
+// refuseEvidence returns an error code unless the leader attached message seq to the log entry and that message has not
+// been deleted.
 func (s *State) refuseEvidence(x execution, c *conversation, seq uint64) Code {
 	if !x.evidence.hasMessage(c, seq) {
 		return Retry
@@ -208,7 +212,8 @@ func (s *State) refuseEvidence(x execution, c *conversation, seq uint64) Code {
 	return s.refuseUnsent(x.evidence)
 }
 
-// refuseUnsent returns Unsent if the message in the evidence was deleted or erased, before or after the leader read it.
+// refuseUnsent returns the error Unsent if the message that the leader attached to the log entry was deleted or erased,
+// either before or after the leader read it.
 func (s *State) refuseUnsent(ev Evidence) Code {
 	if ev.Unsent || s.wasJustUnsent(ev.Message.Index) || s.IsErased(ev.Message.Author) {
 		return Unsent
@@ -282,7 +287,8 @@ func (s *State) HasEdits(id ConversationID) bool {
 var unsentTable = &row.Table{Name: "unsent", Key: 1, Hot: true, Later: true, Columns: numberColumns("message", "time")}
 
 var unsentState = &table{
-	Table: unsentTable, forget: outlivesAccounts, check: checkedElsewhere, // their order is validated on load
+	// The order of the rows is validated on load, so the consistency check skips this table.
+	Table: unsentTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rows: func(s *State, each func(row.Row)) {
 		for _, u := range s.unsent {
 			each(u.row())
@@ -447,7 +453,8 @@ func (s *State) Revised(msg Message, revisions []Revision) Message {
 	return msg
 }
 
-// EditLogRange selects the revisions at the log indexes from…to, without their bodies.
+// EditLogRange returns the database range of the edits and deletions at log indexes from…to. The rows do not contain
+// the message text.
 func EditLogRange(from, to uint64) row.Range {
 	return row.Range{Table: editLogTable, From: int64(from), To: int64(to)}
 }

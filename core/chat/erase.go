@@ -28,18 +28,22 @@ import (
 // (room_delete.go) do. A message in the middle of a conversation keeps its number and loses only its content: see
 // edit.go, moderation.go and erase_account.go.
 
-// erasure is the replicated state of all erasures, sweeps and cluster-wide retention.
+// erasure is the replicated state of data erasure: what has been erased, how far the background deletion of its rows
+// has progressed, and the cluster-wide retention period.
 type erasure struct {
-	last          uint64          // log index of the last entry that erased or swept data
-	conversations []*conversation // conversations with an erasedPart, by ID
-	toDelete      uint64          // number of messages that are erased but not yet swept
-	accounts      []erasedAccount // by UID
-	walk          walk
-	retention     int64 // the cluster's retention in seconds; 0: none
-	calendar      calendar
+	last uint64 // log index of the last entry that erased or swept data
+	// conversations lists the conversations whose oldest messages have been erased, sorted by ID.
+	conversations []*conversation
+	// unsweptMessages counts the messages that are erased but whose database rows have not been deleted yet.
+	toDelete  uint64
+	accounts  []erasedAccount // by UID
+	walk      walk
+	retention int64 // the cluster's retention in seconds; 0: none
+	calendar  calendar
 }
 
-// erasedPart is the erased prefix of a conversation. Invariant: swept ≤ through ≤ the last sequence number.
+// erasedPart describes the oldest messages of a conversation that have been erased, and how many of their rows have
+// been deleted. Invariant: swept ≤ through ≤ the last sequence number.
 type erasedPart struct {
 	through uint64 // sequence number of the last erased message
 	swept   uint64 // sequence number of the last message whose rows are deleted
@@ -104,8 +108,8 @@ func (s *State) markErasedRead(c *conversation, through uint64) {
 	}
 }
 
-// advanceTo advances the mark to at least seq, and reports whether it moved. The sequence numbers of the messages
-// counted in m.older are unknown, so the mark moves past all of them.
+// advanceTo advances the read marker to at least seq, and reports whether it moved. The user's own messages that are
+// only counted in olderOwnCount have unknown sequence numbers, so the marker moves past all of them.
 func (m *readMark) advanceTo(seq, last uint64) bool {
 	if m.read >= seq {
 		return false
@@ -136,7 +140,7 @@ func (s *State) ErasedThrough(id ConversationID) uint64 {
 	return 0
 }
 
-// ErasedCount returns the number of conversations with an erased prefix.
+// ErasedCount returns the number of conversations whose oldest messages have been erased.
 func (s *State) ErasedCount() int { return len(s.erasure.conversations) }
 
 // ErasedEvent replaces a feed event whose message lies in the erased prefix of its conversation. From and To are that
@@ -184,7 +188,8 @@ func (s *State) Erasures(uid UID, after uint64) (list Erasures) {
 	return list
 }
 
-// ErasureRanges selects the rows that ErasuresOf decodes.
+// ErasureRanges returns the database ranges that record erased conversations and accounts. ErasuresOf decodes their
+// rows.
 func ErasureRanges() []row.Range {
 	return []row.Range{{Table: erasedTable, To: maxKey}, {Table: erasedAccountTable, To: maxKey}}
 }
@@ -203,10 +208,10 @@ func ErasuresOf(rows []row.Row) (list Erasures, err error) {
 	return list, nil
 }
 
-// LastErasureRange selects the row that LastErasureOf reads.
+// LastErasureRange returns the database range that stores the log index of the last erasure. LastErasureOf decodes it.
 func LastErasureRange() row.Range { return row.Range{Table: erasureTable} }
 
-// LastErasureOf returns the same value as State.LastErasure, but reads it from the rows of LastErasureRange.
+// LastErasureOf returns the log index of the last entry that erased data, or 0, given the rows of LastErasureRange.
 func LastErasureOf(rows []row.Row) uint64 {
 	if len(rows) == 0 {
 		return 0
@@ -281,8 +286,8 @@ func (m *mender) learnErased(r row.Row) {
 	m.noteMessage(t, t.erased.through, 0)
 }
 
-// isSwept reports whether a message's rows were deleted by a sweep. Any remaining row that refers to the message is
-// dropped too.
+// isSwept reports whether an erased message's rows were already deleted in the background. Salvage drops any remaining
+// row that refers to such a message.
 func (m *mender) isSwept(id ConversationID, seq uint64) bool {
 	return m.threads[id] != nil && seq <= m.threads[id].erased.swept
 }
@@ -304,7 +309,8 @@ var erasureTable = &row.Table{
 }
 
 var erasureState = &table{
-	Table: erasureTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
+	// The row is validated on load, so the consistency check skips this table.
+	Table: erasureTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: (*State).loadErasure, salvage: (*mender).erasure,
 	rowAt: func(s *State, _ rowKey) (row.Row, bool) { return s.erasure.row(), true },
 	rows: func(s *State, each func(row.Row)) {
@@ -328,8 +334,8 @@ func (s *State) loadErasure(v []row.Value) error {
 	return nil
 }
 
-// erasure salvages the erasure row. It restarts the blanking walk if a message had to be rebuilt, possibly from the
-// log, or if the walk's progress was lost.
+// erasure recovers the erasure progress from a corrupt store. It restarts the background pass that blanks erased text
+// if a message had to be rebuilt, possibly from the log, or if the pass's progress was lost.
 func (m *mender) erasure(rows []row.Row) {
 	s := m.s
 	salvagedAtTeams((*State).loadErasure)(m, rows)

@@ -55,8 +55,8 @@ func (EraseUser) audit(out *Outcome) string {
 }
 
 // erasureOwner returns the account whose erasure also erases a message: its author, or the recipient of a system
-// reminder. The placeholder for a lost message also has no author, and below level Everyday it must be treated as older
-// servers treat it.
+// reminder. The placeholder for a lost message also has no author, and below feature level Everyday it must be treated
+// as older servers treat it.
 func (s *State) erasureOwner(msg *Message) UID {
 	if msg.Author != 0 || s.level < Everyday {
 		return msg.Author
@@ -96,8 +96,8 @@ func (s *State) eraseAccount(at Stamp, a *account, out *Outcome) {
 	out.ErasedChanged = true
 }
 
-// WithErasedAuthors adds an empty revision for each of the messages whose author is erased. The result is sorted as by
-// RevisionsOf.
+// WithErasedAuthors hides the text of messages whose author has been erased, by adding an empty revision for each of
+// them. The result is sorted by message, like that of RevisionsOf.
 func (s *State) WithErasedAuthors(messages []row.Row, revisions []Revision) []Revision {
 	if len(s.erasure.accounts) == 0 {
 		return revisions
@@ -131,8 +131,9 @@ func (s *State) withoutErased(reactions []reaction) (left []reaction) {
 	return left
 }
 
-// prunedActivity returns a message's activity as the sweep would leave it. Commands start from this value, so their
-// results do not depend on the sweep's progress.
+// prunedActivity removes the reactions of erased accounts from a message's activity, and all reactions and the pin if
+// the message's owner is erased. The background erasure sweep does the same to the stored rows. Commands start from
+// this value, so their results do not depend on the sweep's progress.
 func (s *State) prunedActivity(a activity, owner UID) activity {
 	a.reactions = s.withoutErased(a.reactions)
 	if s.IsErased(owner) {
@@ -146,7 +147,8 @@ var erasedAccountTable = &row.Table{Name: "erased_account", Key: 1, Hot: true, L
 	Columns: numberColumns("account", "entry")}
 
 var erasedAccountState = &table{
-	Table: erasedAccountTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: erasedAccountTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: (*State).loadErasedAccount, salvage: salvagedAtTeams((*State).loadErasedAccount),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return numberRow(erasedAccountTable, key[0], s.erasedAt(UID(key[0]))), true

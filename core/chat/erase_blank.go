@@ -8,7 +8,7 @@ import (
 )
 
 // The blanking sweep removes content from rows in the middle of conversations (see erase.go). It covers the messages
-// and reactions of erased accounts, and the original text of messages that were edited below level Teams.
+// and reactions of erased accounts, and the original text of messages that were edited below feature level Teams.
 //
 // No index lists those rows, so the leader walks through every conversation that may contain one. Each BlankErased
 // carries the rows that the leader read and advances a replicated cursor. A step names the walk that it belongs to, and
@@ -20,15 +20,18 @@ import (
 // imports wait until the walk ends. Commands prune an activity in the same way before they change it, so a later
 // command cannot bring erased reactions back.
 
-// walk is the progress of the blanking sweep.
+// walk is the progress of the background pass over all conversations that blanks erased text and reactions in the
+// stored rows.
 type walk struct {
-	began uint64 // log index of the entry that started the walk; 0 if none is running
+	// began is the log index of the entry that started the pass, or 0 if none is running.
+	began uint64
 	done  Cursor
-	again bool // an account was erased during the walk, so another walk follows
+	// needsAnotherWalk is set if an account was erased during this pass, which may already have gone past its messages.
+	again bool
 }
 
-// Cursor is the position of a walk. All conversations with lower IDs are done, and so are the messages of Conversation
-// up to Seq.
+// Cursor is the position of the background pass that blanks erased content. All conversations with lower IDs are done,
+// and so are the messages of Conversation up to Seq.
 type Cursor struct {
 	Conversation ConversationID
 	Seq          uint64
@@ -62,7 +65,8 @@ func (s *State) nextBlankingPiece(walked Piece, n uint64) Piece {
 		}
 		p := Piece{Conversation: c.id, From: done + 1, To: min(done+n, c.last), Walk: w.began}
 		p.Done = Cursor{c.id, p.To}
-		if p.To == c.last { // later messages never need blanking
+		// Messages that are sent from now on never need blanking, so move to the next conversation.
+		if p.To == c.last {
 			p.Done = Cursor{Conversation: c.id + 1}
 		}
 		return p
@@ -83,26 +87,29 @@ func (s *State) threadFrom(id ConversationID) (first *conversation) {
 }
 
 func (s *State) mayNeedBlanking(c *conversation) bool {
-	// A room's former members are unknown, and so are the users who reacted in an imported conversation.
+	// Any erased account may have left content here, because neither a room's former members nor the users who reacted
+	// in an imported conversation are known.
 	if c.members[0] == nil || (s.imported(c.id) != nil && s.HasActivity(c.id)) {
 		return c.edited || len(s.erasure.accounts) > 0
 	}
 	return c.edited || s.IsErased(c.members[0].uid) || s.IsErased(c.members[1].uid)
 }
 
-// BlankErased is the leader command for one step of a walk. It contains the rows that the leader read, because Apply
-// cannot read them.
+// BlankErased is the leader command for one step of the background pass (a walk) that blanks erased text and reactions.
+// It contains the rows that the leader read, because Apply cannot read them.
 type BlankErased struct {
 	Walk     uint64    // log index at which the walk began
 	Done     Cursor    // the cursor after this step; zero ends the walk
 	Messages []Blanked // only the messages that need blanking
 }
 
-// Blanked is a message whose text or activity a walk must erase.
+// Blanked is a message whose stored text or reactions a BlankErased command must erase.
 type Blanked struct {
-	Message Message // without its text, like Evidence.Message
-	Text    bool    // the message's row contains text that must be erased
-	// Activity is the encoded activity, or empty if it needs no pruning. No earlier unapplied entry may change it.
+	// Message holds the message's metadata. Its text is left out.
+	Message Message
+	Text    bool // the message's row contains text that must be erased
+	// Activity holds the message's encoded reactions, pin and thread summary, or is empty if they contain nothing to
+	// erase. No earlier log entry that is still unapplied may change them.
 	Activity string
 }
 
@@ -179,8 +186,8 @@ func (s *State) blank(b *Blanked, out *Outcome) {
 	}
 }
 
-// Blanking builds the step for a piece of a walk from its messages and the rows of its SweepRanges. The step may cover
-// only a prefix of the piece.
+// Blanking builds the command that blanks the erased content in a range of messages, given those messages and the rows
+// that SweepRanges selects. To bound its size, the command may cover only the start of the range.
 func (s *State) Blanking(p Piece, messages []Message, rows []row.Row) (BlankErased, error) {
 	activities, others, err := ActivitiesOf(rows)
 	if err != nil {

@@ -16,28 +16,36 @@ import (
 // the erased ones. A duplicate or late step from a former leader therefore cannot skip messages or advance into
 // messages that are still visible.
 
-// Piece is the range of messages that the leader reads for one step of a sweep.
+// Piece is the range of messages that the leader reads for one step of a sweep, the background job that deletes or
+// blanks the rows of erased messages.
 type Piece struct {
-	Conversation ConversationID // 0 if no messages remain and the step ends the walk
+	// Conversation is 0 if no messages remain, in which case the step ends the blanking pass.
+	Conversation ConversationID
 	From, To     uint64
-	Walk         uint64 // log index at which the blanking walk began; 0 for a deleting sweep
-	Done         Cursor // the walk's cursor after this piece
+	// Walk is the log index at which the blanking pass began. It is 0 if the step deletes rows instead of blanking
+	// them.
+	Walk uint64
+	// Done is the position of the blanking pass after these messages.
+	Done Cursor
 
 	// referencesFrom is the log index from which to read referenceTable. The references before it all belong to
 	// messages after the piece (see SkipReferences).
 	referencesFrom uint64
-	rows           int // Sizes.SweptRows; 0: maxSweepStepRows
+	// rowLimit is roughly the number of rows that one step may delete. Zero means maxSweepStepRows.
+	rows int
 }
 
 func (p Piece) maxRows() int { return cmp.Or(p.rows, maxSweepStepRows) }
 
-// Sweeps returns the number of erased messages that still have rows, and whether a blanking walk is running.
+// Sweeps reports the pending background erasure work: the number of erased messages whose rows are not deleted yet, and
+// whether a pass that blanks erased text is running.
 func (s *State) Sweeps() (toDelete uint64, walking bool) {
 	return s.erasure.toDelete, s.erasure.walk.began != 0
 }
 
-// NextPiece returns up to n messages to sweep. A sweep must be pending. walked is the last piece of a walk that needed
-// no step.
+// NextPiece returns the next range of up to n messages whose erased rows the leader should delete or blank. Some such
+// work must be pending. walked is the last range that the leader read and found nothing to blank in, so the search
+// resumes after it.
 func (s *State) NextPiece(walked Piece, n uint64) Piece {
 	n = min(n, uint64(s.sizes.SweptMessages))
 	for i := 0; s.erasure.toDelete > 0; i++ {
@@ -49,14 +57,15 @@ func (s *State) NextPiece(walked Piece, n uint64) Piece {
 	return s.nextBlankingPiece(walked, n)
 }
 
-// Outdated reports whether rows of a piece may already be deleted, because an earlier step was in flight when the piece
-// was chosen.
+// Outdated reports whether some rows of a message range may already have been deleted, because an earlier deletion step
+// was in flight when the range was chosen.
 func (s *State) Outdated(p Piece) bool {
 	return p.From <= s.threadOf(p.Conversation).erasedPart().swept
 }
 
-// SweepRanges selects the rows that a step needs besides its messages. If two tables share a key, it selects both, so
-// that a row that the leader has lost does not leave erased text on the other replicas.
+// SweepRanges returns the database ranges, other than the messages themselves, that the leader must read to erase a
+// range of messages. If two tables share a key, it selects both, so that a row that the leader has lost does not leave
+// erased text on the other replicas.
 func (s *State) SweepRanges(p Piece) (ranges []row.Range) {
 	c := s.threadOf(p.Conversation)
 	if c.edited {
@@ -84,30 +93,30 @@ func (s *State) SweepRanges(p Piece) (ranges []row.Range) {
 	return ranges
 }
 
-// DeleteErased is the leader command that deletes the rows of the erased messages From…To, which must be the first
-// unswept messages. If To is From-1, it deletes only rows that refer to erased messages.
+// DeleteErased is the leader command that deletes the database rows of the erased messages From…To, which must be the
+// oldest ones that still have rows. If To is From-1, it deletes only rows that refer to erased messages.
 type DeleteErased struct {
 	Conversation ConversationID
 	From, To     uint64
 	Rows         []RowKey
 }
 
-// RowKey identifies a row that a sweep can delete.
+// RowKey identifies a database row that a DeleteErased command deletes.
 type RowKey struct {
 	Table uint8 // index into sweptTables
 	Key   [2]uint64
 }
 
-// sweptTables lists the cold tables that have per-message rows. Log entries refer to them by index, so new tables must
-// be appended.
+// sweptTables lists the on-disk tables whose rows are deleted along with an erased message. Log entries refer to them
+// by index, so new tables must be appended.
 var sweptTables = []*row.Table{
 	messageTable, editTable, editedTable, editLogTable, removalTable, referenceTable,
 	activityTable, activityKeyTable, pinTable, followedTable, replyTable, runTable, mentionTable,
 	messageNoteTable, sharedMentionTable, layoutTable, mentionedTable, layoutKeyTable, mentionedKeyTable,
 }
 
-// maxSweepStepRows is roughly the number of rows that one step deletes. All replicas apply a step at the same time, and
-// it delays other messages.
+// maxSweepStepRows is roughly the number of rows that one DeleteErased command deletes. It is small because all
+// replicas apply the command at the same time, and it delays other messages.
 const maxSweepStepRows = 512
 
 func (DeleteErased) info() Info {
@@ -166,14 +175,15 @@ func (s *State) deleteRow(t *row.Table, key rowKey, out *Outcome) {
 	out.Effects = append(out.Effects, row.Effect{Op: row.Delete, Row: row.Row{Table: t, Values: v}})
 }
 
-// Deletion builds the step for a piece from its messages and the rows of its SweepRanges. The step may cover only a
-// prefix of the piece. References are deleted first, in separate steps if necessary, because a message can have any
-// number of them.
+// Deletion builds the command that deletes a range of erased messages, given those messages and the rows that
+// SweepRanges selects. The command may cover only the start of the range. Rows of referenceTable are deleted first, in
+// separate commands if necessary, because a message can have any number of them.
 func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error) {
 	c := DeleteErased{Conversation: p.Conversation, From: p.From, To: p.From - 1}
 	d := deletionBatch{messages: messages}
 	references := 0
-	// A missing activity row is an error, because only the activity shows which lists contain its message.
+	// A missing activity row is an error, because only that row shows which pin and followed-thread lists contain its
+	// message.
 	_, _, err := ActivitiesOf(rows)
 	for _, r := range rows {
 		if r.Table != referenceTable {
@@ -204,17 +214,18 @@ func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error)
 	return c, nil
 }
 
-// references returns the maximum number of reference rows to read with a piece.
+// maxReferenceRows returns how many rows of referenceTable the leader reads along with this range of messages.
 func (p Piece) references() int {
 	if p.referencesFrom != 0 {
-		return 8 * p.maxRows() // read more while skipping, because most rows are not deleted
+		// Read more rows while skipping references to later messages, because most of them are not deleted.
+		return 8 * p.maxRows()
 	}
 	return int(max(p.To+1-p.From, uint64(min(threadBlock, p.maxRows()))))
 }
 
-// SkipReferences reports whether the piece must be read again before Deletion, and if so advances it to the next
-// references. References are ordered by log index, so the reference of a late edit can follow any number of references
-// to later messages.
+// SkipReferences reports whether the leader must read further rows of referenceTable before it can call Deletion, and
+// if so advances the piece to those rows. They are ordered by log index, so the row for a late edit of an old message
+// can follow any number of rows for newer messages.
 func (p *Piece) SkipReferences(messages []Message, rows []row.Row) bool {
 	var references int
 	var lastRead, lastEdit uint64
@@ -242,7 +253,8 @@ func sweptKey(t *row.Table, key rowKey) RowKey {
 	return RowKey{uint8(slices.Index(sweptTables, t)), key}
 }
 
-// addReferred adds a reference row and the rows that it points to.
+// addReferencedRows schedules the deletion of a referenceTable row, and of the edit log and mention rows that it points
+// to.
 func (c *DeleteErased) addReferred(r row.Row) error {
 	entry := uint64(r.Values[1].Int)
 	message := uint64(r.Values[2].Int)
@@ -282,7 +294,8 @@ func (d *deletionBatch) add(message uint64, t *row.Table, key rowKey) {
 
 func (d *deletionBatch) addRow(message uint64, r row.Row) { d.add(message, r.Table, keyOf(r)) }
 
-// addRelated adds a row from SweepRanges, and the related rows that can be derived from it.
+// addRelatedRows schedules the deletion of a row that SweepRanges selected, and of the rows whose keys can be derived
+// from it.
 func (d *deletionBatch) addRelated(r row.Row) error {
 	key := keyOf(r)
 	first := d.messages[0].Seq
@@ -296,7 +309,8 @@ func (d *deletionBatch) addRelated(r row.Row) error {
 		for _, t := range []*row.Table{editTable, editedTable, removalTable} {
 			d.add(rev.Message, t, key)
 		}
-		d.add(rev.Message, editLogTable, rowKey{rev.Index}) // an edit below level Teams has no reference row
+		// An edit made below feature level Teams has no row in referenceTable, so delete its edit log row here.
+		d.add(rev.Message, editLogTable, rowKey{rev.Index})
 	case activityTable:
 		a, err := activityOf(r)
 		if err != nil {
@@ -315,9 +329,9 @@ func (d *deletionBatch) addRelated(r row.Row) error {
 	return nil
 }
 
-// referenceTable lets a sweep find a message's rows whose keys do not start with the conversation. It has a row for
-// each entry that edited a message, which points to edit_log, or that added the message to mention lists. Account 0
-// stands for the room's shared list.
+// referenceTable lets erasure find those rows of a message whose keys do not start with the conversation. It has a row
+// for each log entry that edited a message (pointing to edit_log) or added it to mention lists. Account 0 stands for
+// the room's shared mention list.
 var referenceTable = &row.Table{
 	Name: "reference", Key: 2, Later: true,
 	Columns: append(numberColumns("conversation", "entry", "message"), blobColumns("mentioned")...),
@@ -328,7 +342,8 @@ var referenceState = &table{
 	salvage: func(m *mender, rows []row.Row) { m.keepWithMessage(rows, 2) },
 }
 
-// noteReferences writes the reference row for an entry's outcome, if it needs one.
+// noteReferences writes a referenceTable row if a log entry edited a message or added it to mention lists, so that
+// erasure can later find the resulting rows.
 func noteReferences(at Stamp, out *Outcome) {
 	msg := cmp.Or(out.Message, out.Edited)
 	if msg == nil {

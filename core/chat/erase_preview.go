@@ -8,22 +8,28 @@ import (
 // Preview describes what an erasure would remove, so that a client can ask for confirmation. It also contains the ID
 // that the command needs.
 type Preview struct {
-	Room          ConversationID // 0 for the whole cluster or an account
-	UID           UID
-	Name          string // canonical name of the room or account
-	Deleted       bool   // the account is already deleted
-	Messages      uint64 // 0 for an account, because only the sweep finds its messages
+	Room    ConversationID // 0 for the whole cluster or an account
+	UID     UID
+	Name    string // canonical name of the room or account
+	Deleted bool   // the account is already deleted
+	// Messages is the number of messages that would be erased. It is 0 when erasing an account, whose messages can be
+	// found only by scanning the store.
+	Messages      uint64
 	Conversations uint64 // number of conversations that would lose messages
 	Files         FileCount
 	Seconds       int64 // current retention of the room or cluster, as in SetRetention
 
-	ByDate   bool   // for retention: imported messages age by their original dates
-	Imported uint64 // unless ByDate: imported messages that are kept although their dates are too old
+	// ByDate is true if retention measures the age of imported messages from their original dates.
+	ByDate bool
+	// Imported counts the imported messages that retention keeps although their original dates are too old. It applies
+	// only if ByDate is false.
+	Imported uint64
 
-	Pins uint64 // for retention, if requested: how many of Messages are pinned
+	// Pins is the number of pinned messages that a retention change would erase. It is filled in only on request.
+	Pins uint64
 }
 
-// PreviewRoom previews a DeleteRoom.
+// PreviewRoom reports what deleting a room would erase, without changing anything.
 func (s *State) PreviewRoom(w Where) (Preview, Code) {
 	r := s.room(w)
 	if code := refuseDeletion(r); code != OK {
@@ -34,9 +40,9 @@ func (s *State) PreviewRoom(w Where) (Preview, Code) {
 	return p, OK
 }
 
-// PreviewAccount previews an EraseUser by an administrator, or by an operator if by is 0. name means the most recent
-// account with that name, so a script that runs twice does not hit another account. If deleted is set, it means the
-// most recent deleted account that is not erased.
+// PreviewAccount reports what erasing an account would remove. by is the requesting administrator, or 0 for an
+// operator. name means the most recent account with that name, so a script that runs twice does not hit another
+// account. If deleted is set, it means the most recent deleted account that is not erased.
 func (s *State) PreviewAccount(by UID, name string, deleted bool) (Preview, Code) {
 	bearers := slices.DeleteFunc(s.authorsNamed(name), func(a *account) bool {
 		return deleted && (a.ended == 0 || s.IsErased(a.uid))
@@ -57,8 +63,8 @@ func (s *State) PreviewAccount(by UID, name string, deleted bool) (Preview, Code
 	return p, OK
 }
 
-// PreviewRetention previews a SetRetention at cluster time now. The zero Where means the cluster. The caller must find
-// the expired messages in the returned conversations and pass them to CountExpiries.
+// PreviewRetention reports what a new retention period would erase at cluster time now. The zero Where means the whole
+// cluster. The caller must find the expired messages in the returned conversations and pass them to CountExpiries.
 func (s *State) PreviewRetention(w Where, seconds, now int64) (Preview, []Aging, Code) {
 	c := SetRetention{Cluster: w == Where{}, Seconds: seconds}
 	if named := s.room(w); named != nil {
@@ -83,7 +89,8 @@ func (s *State) PreviewRetention(w Where, seconds, now int64) (Preview, []Aging,
 	}), OK
 }
 
-// CountExpiries adds the messages, conversations and files that the expiries would erase to p.
+// CountExpiries adds to a preview the numbers of messages, conversations and files that would be erased if the listed
+// messages expired.
 func (s *State) CountExpiries(p *Preview, list []Expiry) {
 	through := map[ConversationID]uint64{}
 	for _, e := range list {
@@ -100,7 +107,8 @@ func (s *State) CountExpiries(p *Preview, list []Expiry) {
 	}
 }
 
-// isErasedFile reports whether a file's message is erased, so that its row is only waiting for the sweep.
+// isErasedFile reports whether a file belongs to an erased message, so that it only remains until the background
+// deletion reaches it.
 func (s *State) isErasedFile(f *file) bool {
 	return f.use == inMessage && (f.seq <= s.ErasedThrough(f.conversation) || s.IsErased(f.owner))
 }

@@ -56,15 +56,17 @@ type ExportedAccount struct {
 
 // ExportedConversation is a room, a group DM or a direct conversation.
 type ExportedConversation struct {
-	ID          ConversationID
-	Name        string // name of the room or group DM; empty for a direct conversation
-	Topic       string
-	Group       bool
-	Private     bool // also true for group DMs and direct conversations
-	Archived    bool
-	Members     []UID // includes a group DM's deleted members; a conversation with oneself has one
-	Owners      []UID
-	First, Last uint64 // sequence numbers of the messages after the erased prefix
+	ID       ConversationID
+	Name     string // name of the room or group DM; empty for a direct conversation
+	Topic    string
+	Group    bool
+	Private  bool // also true for group DMs and direct conversations
+	Archived bool
+	// Members includes the deleted members of a group DM. A user's conversation with themselves has one member.
+	Members []UID
+	Owners  []UID
+	// First and Last are the sequence numbers of the oldest message that is not erased and of the newest message.
+	First, Last uint64
 }
 
 // Exportable returns the accounts and conversations that an export can include.
@@ -129,8 +131,8 @@ func (s *State) originalGroupMembers(r *room) (list []UID) {
 	return list
 }
 
-// ExportedMessage is the current state of a message. Message.Activity is nil, and the other fields contain the parts of
-// the activity that do not depend on the reader.
+// ExportedMessage is a message as it appears in an export, with its current text. Its reactions, pin and reply count
+// are in separate fields instead of Message.Activity, because an export has no particular reader.
 type ExportedMessage struct {
 	Message
 	Reactions []ImportedReaction

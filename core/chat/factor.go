@@ -45,7 +45,7 @@ func (k Passkey) wellFormed() bool {
 
 func validSeed(seed string) bool { return 16 <= len(seed) && len(seed) <= 64 }
 
-// NewFactor is the payload of a ByNewFactor proof: an app or a passkey, recovery codes, or both.
+// NewFactor is the 2FA method that a user is enrolling: an authenticator app or a passkey, recovery codes, or both.
 type NewFactor struct {
 	Seed     string // the authenticator app's secret
 	Passkey  Passkey
@@ -86,11 +86,12 @@ type factors struct {
 
 	failures    uint64 // wrong codes since the last accepted factor
 	lockedUntil int64  // cluster time until which the app's codes are rejected
-	// Log index at which a passkey was last used or added; challenges issued before it are invalid.
+	// lastChallengeIndex is the log index at which a passkey was last used or added. WebAuthn challenges issued before
+	// it are invalid.
 	lastChallengeIndex uint64
 }
 
-// factorUse holds the fields that apps and passkeys share.
+// factorUse records when a 2FA method, either an authenticator app or a passkey, was added and last used.
 type factorUse struct {
 	id          uint64 // log index of the entry that added the factor
 	added, used int64  // dates of creation and last use
@@ -133,8 +134,9 @@ func (s *State) editFactors(a *account) *factors {
 	return a.extra.factors
 }
 
-// AddFactor adds the factor in the caller's ByNewFactor proof to the caller's account. A new app or new recovery codes
-// replace the old ones. The device must have authenticated recently.
+// AddFactor adds a 2FA method to the caller's account. The method arrives in the ByNewFactor proof that the leader
+// attaches to the log entry. A new app or new recovery codes replace the old ones. The device must have authenticated
+// recently.
 type AddFactor struct{}
 
 func (AddFactor) info() Info {
@@ -160,11 +162,14 @@ func (AddFactor) apply(s *State, x execution) {
 		return
 	}
 	if n := x.evidence.Proof.Factor; (n.Seed != "" && a.factors().app.id != 0) || (n.Recovery != "" && a.hasFactors()) {
-		s.endGrants(a) // otherwise a holder of the replaced factors could replace the new ones
+		// Revoke pending sign-in grants, or whoever holds the replaced 2FA methods could use one to replace the new
+		// methods.
+		s.endGrants(a)
 		s.endOtherProofs(x.device)
 	}
 	s.spendProof(x, a)
-	// Otherwise the next sensitive command would ask for a code, and the current code is spent.
+	// Count the device as signed in with 2FA. Otherwise its next sensitive command would ask for a one-time code, and
+	// the current code has just been used.
 	if in.way == ByPassword {
 		in.way = ByNewFactor
 		s.signIns.put(s, in)
@@ -287,7 +292,8 @@ func (c ResetFactors) apply(s *State, x execution) {
 		x.out.Result.Discarded = a.factors().count()
 		s.dropFactors(a)
 		s.endGrants(a)
-		s.endOtherProofs(&device{owner: a}) // otherwise the lost phone could add a new factor
+		// Make all devices authenticate again, or the lost phone could add a new 2FA method.
+		s.endOtherProofs(&device{owner: a})
 	}
 }
 
@@ -346,7 +352,7 @@ func (s *State) Factors(uid UID) FactorList {
 // HasPasskeys reports whether any account has a passkey.
 func (s *State) HasPasskeys() bool { return len(s.passkeyOwners) > 0 }
 
-// describe fills in the 2FA fields of the administrators' view of an account.
+// describeInAccount fills in the 2FA fields of the administrators' view of an account.
 func (f factors) describe(shown *Account) {
 	shown.App = f.app.id != 0
 	shown.Passkeys = len(f.passkeys)

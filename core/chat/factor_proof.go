@@ -57,8 +57,8 @@ func (s *State) needsFactor(a *account) bool {
 
 func (s *State) mustEnrol(a *account) bool { return s.needsFactor(a) && !a.hasFactors() }
 
-// AppSeed returns the secret and ID of an account's authenticator app, so that the leader's shell can verify a code.
-// Both are zero if there is no app.
+// AppSeed returns the secret and ID of an account's authenticator app, so that the leader can verify a one-time code
+// outside the state machine. Both are zero if there is no app.
 func (s *State) AppSeed(uid UID) (seed string, id uint64) {
 	if a := s.byUID(uid); a != nil {
 		return a.factors().app.seed, a.factors().app.id
@@ -66,7 +66,8 @@ func (s *State) AppSeed(uid UID) (seed string, id uint64) {
 	return "", 0
 }
 
-// FindPasskey looks up a passkey by credential ID for the leader's shell. It returns zero values if there is none.
+// FindPasskey looks up a passkey by credential ID, so that the leader can verify a signature outside the state machine.
+// It returns zero values if there is none.
 func (s *State) FindPasskey(credential string) (key Passkey, owner UID, id uint64) {
 	if a := s.passkeyOwners[credential]; a != nil {
 		for _, k := range a.factors().passkeys {
@@ -78,14 +79,16 @@ func (s *State) FindPasskey(credential string) (key Passkey, owner UID, id uint6
 	return Passkey{}, 0, 0
 }
 
-// refuseFactorProof checks a 2FA proof. It changes nothing except the count of wrong codes and the lockout.
+// refuseFactorProof returns an error code unless a one-time code, recovery code, passkey signature or newly enrolled
+// 2FA method is acceptable. It changes nothing except the count of wrong codes and the lockout.
 func (s *State) refuseFactorProof(at Stamp, a *account, p *Proof) Code {
 	switch f := a.factors(); {
 	case p.Way == ByCode:
 		return s.refuseCode(at, a, p)
 	case p.Way == ByPasskey:
 		return f.refusePasskey(at, p)
-	case p.Way == ByNewFactor && a.hasFactors(): // otherwise the password alone could replace the factors
+	case p.Way == ByNewFactor && a.hasFactors():
+		// The account already has 2FA, and the password alone must not be enough to replace it.
 		return CodeNeeded
 	case p.Way == ByNewFactor:
 		return cmp.Or(s.refuseFactors(a), s.refuseEnrolment(at, a, p))
@@ -119,7 +122,8 @@ func (f *factors) countFailure(at Stamp) {
 	}
 }
 
-// refusal converts an error code from refuseProof to a Result, adding the remaining lockout time.
+// refusal converts a sign-in error code to a Result. If one-time codes are locked, it adds the remaining lockout time
+// in seconds.
 func (a *account) refusal(at Stamp, code Code) Result {
 	if code == CodesLocked {
 		return Result{Code: code, Seq: uint64((a.factors().lockedUntil - at.Time + second - 1) / second)}
@@ -149,7 +153,7 @@ func (f factors) isChallengeSpent(at Stamp, issued uint64) bool {
 	return issued < f.lastChallengeIndex || issued >= at.Index
 }
 
-// findRecovery returns the offset of a hash in f.recovery, or -1.
+// findRecovery returns the offset of a recovery code's hash in f.recoveryHashes, or -1.
 func (f factors) findRecovery(hash string) int {
 	for i := 0; i < len(f.recovery); i += recoveryHashLen {
 		if f.recovery[i:i+recoveryHashLen] == hash {
@@ -159,7 +163,8 @@ func (f factors) findRecovery(hash string) int {
 	return -1
 }
 
-// spendFactorProof consumes an accepted proof after its command has succeeded.
+// spendFactorProof marks a one-time code, recovery code or passkey challenge as used, or enrols the new 2FA method,
+// after the command that presented it has succeeded.
 func (s *State) spendFactorProof(at Stamp, a *account, p *Proof) {
 	f := s.editFactors(a)
 	f.failures = 0

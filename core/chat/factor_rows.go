@@ -12,7 +12,8 @@ var factorTable = &row.Table{
 }
 
 var factorState = &table{
-	Table: factorTable, check: checkedElsewhere, // validated when added or loaded
+	// Rows are validated when they are added or loaded, so the consistency check skips this table.
+	Table: factorTable, check: checkedElsewhere,
 	rowAt: (*State).factorRow, loadRow: (*State).loadFactors, salvage: salvagedAt(Upkeep, (*State).loadFactors),
 	forget: func(s *State, d deletion) { s.dropFactors(d.account) },
 	rows: func(s *State, each func(row.Row)) {
@@ -65,7 +66,8 @@ func (s *State) loadFactors(v []row.Value) error {
 var passkeyTable = &row.Table{Name: "passkey", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(ownedPasskey))}
 
 var passkeyState = &table{
-	Table: passkeyTable, check: checkedElsewhere, // validated when added or loaded
+	// Rows are validated when they are added or loaded, so the consistency check skips this table.
+	Table: passkeyTable, check: checkedElsewhere,
 	loadRow: (*State).loadPasskey, salvage: (*mender).passkeys,
 	forget: func(s *State, d deletion) { s.dropFactors(d.account) },
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
@@ -115,8 +117,8 @@ func (s *State) loadPasskey(v []row.Value) error {
 	return nil
 }
 
-// passkeys salvages passkeys, recreating their account's row in factorTable if it was lost. Otherwise the password
-// alone would be enough to sign in.
+// passkeys recovers passkeys from a corrupt store, recreating their account's row in factorTable if it was lost.
+// Otherwise the password alone would be enough to sign in.
 func (m *mender) passkeys(rows []row.Row) {
 	for _, r := range rows {
 		var k ownedPasskey

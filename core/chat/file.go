@@ -137,10 +137,12 @@ func FileName(raw string) string {
 type FileRow struct {
 	File
 	Changed uint64 // log index of the last change to State or Bucket
-	Bucket  uint64 // Bucket.Since of the last bucket that acknowledged the content; 0 if none, or it has moved out
+	// Bucket identifies, by its Bucket.Since, the last object storage bucket that acknowledged the content. It is 0 if
+	// none has, or if the content has moved back to the servers' disks.
+	Bucket uint64
 }
 
-// file is the complete row of a file.
+// file is everything that the state stores about an uploaded file: its metadata, its owner and what it is attached to.
 type file struct {
 	FileRow
 	owner   UID
@@ -148,8 +150,10 @@ type file struct {
 	givenUp bool // an operator has declared the file lost
 
 	// These fields are set while the file is unattached.
-	upload uint64 // Upload.Key. A bot's file keeps it after attachment, because the Web API uses it as the file ID
-	until  int64  // cluster time at which the file expires
+	// upload is the idempotency key that the client chose for the upload. A bot's file keeps it after attachment,
+	// because the Web API uses it as the file ID.
+	upload uint64
+	until  int64 // cluster time at which the file expires
 
 	// These fields are set once the file is attached to a message.
 	conversation ConversationID
@@ -171,15 +175,18 @@ const (
 
 // files holds all files and their indexes. Only index and unindex update the secondary indexes.
 type files struct {
-	all       []*file               // by ID
-	waiting   []*file               // unattached files, by expiry time
-	byMessage map[uint64][]*file    // sorted by place. None of these four maps is iterated
-	byUpload  map[uploadKey][]*file // files in bots' messages, by ID
-	photos    map[UID]*file
-	bytesOf   map[UID]int64
-	emoji     emojiIndex
-	totals    FileTotals
-	buckets   []Bucket // all buckets that were ever set, oldest first
+	all     []*file // by ID
+	waiting []*file // unattached files, by expiry time
+	// byMessage maps a message's log index to its attachments, in order. None of these four maps is iterated, so map
+	// order cannot affect determinism.
+	byMessage map[uint64][]*file
+	// byUpload finds the attachments of bots' messages by their upload key. Each list is sorted by file ID.
+	byUpload map[uploadKey][]*file
+	photos   map[UID]*file
+	bytesOf  map[UID]int64
+	emoji    emojiIndex
+	totals   FileTotals
+	buckets  []Bucket // all buckets that were ever set, oldest first
 }
 
 type uploadKey struct {

@@ -118,8 +118,8 @@ func (s *State) filesOfSend(from *account, c *Send) ([]*file, Code) {
 	return namedFiles(c.Body, c.Files, func(id FileID) *file { return s.attachableFile(from, id) })
 }
 
-// namedFiles resolves file IDs and checks that body ends with the lines that name those files. usable returns nil for a
-// file that may not be attached.
+// resolveAttachments looks up a message's files by ID, and checks that the body ends with the lines that name them.
+// usable returns nil for a file that may not be attached.
 func namedFiles(body string, files FileIDs, usable func(FileID) *file) (list []*file, code Code) {
 	ids := files.List()
 	if len(ids) > MaxFiles || FileIDsOf(ids...) != files {
@@ -221,5 +221,6 @@ func (s *State) MayReadFile(uid UID, id FileID) bool {
 	return (code == OK && f.seq >= v.first()) || (a.admin && s.reportOn(f.conversation, f.seq) != nil)
 }
 
-// FileList selects the messages with attachments that an account may read in a conversation, newest first.
+// FileList returns the database range of a conversation's messages that have attachments, newest first, limited to
+// those that the account may read.
 func FileList(in Summary) row.Range { return listRange(sharedFileTable, uint64(in.ID), in.First) }

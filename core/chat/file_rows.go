@@ -13,7 +13,7 @@ var (
 	sharedFileTable = &row.Table{Name: "shared_file", Key: 2, Later: true,
 		Columns: numberColumns("conversation", "seq", "message")}
 
-	// These rows are rebuilt when the files are salvaged.
+	// A corrupt store's rows of this table are not kept, because recovering the files rebuilds them.
 	sharedFileState = &table{Table: sharedFileTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
 )
 
@@ -152,7 +152,8 @@ func (m *mender) learnFile(r row.Row) {
 	}
 }
 
-// files salvages the files whose message or account was salvaged, and rebuilds the per-conversation file lists.
+// files recovers from a corrupt store the files whose message or account survived, and rebuilds the per-conversation
+// file lists.
 func (m *mender) files(rows []row.Row) {
 	salvagedAtTeams((*State).loadFile)(m, slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
 		f, err := fileOf(r.Values)

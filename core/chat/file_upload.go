@@ -44,7 +44,8 @@ type ReserveFile struct {
 	Upload
 	Type          string
 	Width, Height uint32
-	LifeNs        int64 // time until the row expires unless the file is stored
+	// LifeNs is how long the reservation lasts if the file's content is never stored durably.
+	LifeNs int64
 }
 
 // Upload identifies an upload. It stays the same when the client retries at another server.
@@ -104,7 +105,8 @@ func (f *File) wellFormed() bool {
 	return validSize && validType && f.Name == FileName(f.Name)
 }
 
-// Uploaded returns the file of an upload while it is unattached, or nil.
+// Uploaded returns the file that an upload created, as long as it is not attached to anything yet. Otherwise it returns
+// nil.
 func (s *State) Uploaded(u Upload) *FileRow {
 	for _, f := range s.files.waiting {
 		if (Upload{f.owner, f.upload, f.Size, f.Sum, f.Name}) == u {
@@ -157,9 +159,11 @@ func (s *State) refuseFile(owner UID, size int64, isAttempt func(*file) bool) Re
 // StoreFiles is the leader command that records that a majority of voters has synced these files, or that a bucket has
 // acknowledged them. While no bucket is set, a sync to the disks also completes a file's move out of an earlier bucket.
 type StoreFiles struct {
-	Files  FileIDs
-	Bucket uint64 // Bucket.Since, or 0 for the disks. The command is ignored if the bucket has changed
-	LifeNs int64  // time until a new file expires unless it is attached
+	Files FileIDs
+	// Bucket identifies the bucket that stored the files by its Bucket.Since, or is 0 for the servers' disks. The
+	// command is ignored if the cluster has since switched buckets.
+	Bucket uint64
+	LifeNs int64 // time until a new file expires unless it is attached
 }
 
 func (StoreFiles) info() Info {
@@ -252,7 +256,8 @@ func (ExpireFiles) apply(s *State, x execution) {
 	}
 }
 
-// FilesExpire reports whether an ExpireFiles would remove a file at that cluster time.
+// FilesExpire reports whether any unattached upload has expired by the given cluster time, so that the leader should
+// propose an ExpireFiles.
 func (s *State) FilesExpire(at int64) bool {
 	return len(s.files.waiting) > 0 && s.files.waiting[0].until <= at
 }

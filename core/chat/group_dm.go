@@ -29,8 +29,8 @@ func (r *room) isGroup() bool { return IsGroup(r.name) }
 
 func (r *room) isOpenGroup() bool { return r.isGroup() && !r.archived }
 
-// groupOf resolves a list of names as seen by a. It returns the accounts, including a and sorted by key, and their
-// group DM, which is nil if it does not exist yet.
+// resolveGroupDM resolves a comma-separated list of user names as the given account sees them. It returns the accounts,
+// including that one and sorted by name, and their group DM, which is nil if it does not exist yet.
 func (s *State) groupOf(a *account, names string) ([]*account, *room, Code) {
 	people := []*account{a}
 	for name := range strings.SplitSeq(names, ",") {
@@ -63,8 +63,8 @@ func validGroupName(name string) bool {
 	})
 }
 
-// groupView is like view, for a list of names. A group without messages yields NoSuchMessage, like a direct
-// conversation.
+// groupView returns an account's view of the group DM with the listed users. A group without messages yields
+// NoSuchMessage, like a direct conversation.
 func (s *State) groupView(a *account, names string) (view, Code) {
 	switch _, r, code := s.groupOf(a, names); {
 	case code != OK:
@@ -95,8 +95,8 @@ func (s *State) sendToGroup(at Stamp, from *account, c Send, out *Outcome) {
 	}
 }
 
-// refuseGroup checks the first message of a group DM. For the limits, the sender creates a room and invites the other
-// members.
+// refuseGroup returns an error result unless the sender may start a group DM with this message. For the room limits,
+// that counts as creating a room and inviting the other members.
 func (s *State) refuseGroup(at Stamp, from *account, people []*account, c *Send) Result {
 	switch {
 	case c.ToUID != 0:
@@ -139,8 +139,8 @@ func (s *State) openGroup(at Stamp, from *account, people []*account) *room {
 	return r
 }
 
-// memberships salvages the memberships. It archives group DMs that have lost a member, because their names would no
-// longer work for that user.
+// memberships recovers the room memberships from a corrupt store. It archives group DMs that have lost a member,
+// because their names would no longer work for that user.
 func (m *mender) memberships(rows []row.Row) {
 	for _, r := range rows {
 		_ = m.s.loadMembership(r.Values) // a membership of a lost room or account is dropped

@@ -27,7 +27,8 @@ func (s *State) checkGuests() error {
 	return nil
 }
 
-// isGuestOf reports whether the member is a guest whom a invited, and whom a may therefore remove. m may be nil.
+// isGuestOf reports whether this room member is a guest whom the given account invited, and may therefore remove. The
+// membership may be nil.
 func (m *membership) isGuestOf(a *account, level uint8) bool {
 	if level < Upkeep || m == nil {
 		return false
@@ -55,8 +56,9 @@ const uploadUsageBit UID = 1 << 61
 // row in every server's memory.
 const maxGuestUploads = 1000
 
-// uploadDay returns a guest's daily upload usage including one more file, or an error result. The usage is zero if no
-// limit applies. Removing a file does not refund it, because backups may already contain it.
+// guestUploadUsage returns a guest's daily upload usage including one more file, or an error result if that exceeds the
+// limit. The usage is zero if no limit applies. Removing a file does not refund it, because backups may already contain
+// it.
 func (s *State) uploadDay(at Stamp, owner UID, size int64) (writingDay, Result) {
 	most := s.settings.GuestDailyFiles
 	if at.Level < Upkeep || most == 0 || owner == 0 || !s.IsGuest(owner) {

@@ -28,18 +28,22 @@ import (
 // Rejected: report it as a bug, with the output of `parleyd import`.
 const BadImport Code = "E_BAD_IMPORT"
 
-const maxSource = 200 // maximum bytes of a source ID or a mark
+// maxSource is the maximum size in bytes of an account, conversation or message ID from the exporting system.
+const maxSource = 200
 
 // imports is the replicated state of all imports.
 type imports struct {
 	accounts      []importedAccount // by log index
 	conversations []*imported       // by ID
 
-	accountOf      map[string]UID // by source; this map and the next are never iterated
+	// accountBySource maps an ID in the exporting system to its account. This map and the next are never iterated, so
+	// map order cannot affect determinism.
+	accountOf      map[string]UID
 	conversationOf map[string]*imported
 
-	notes  []*importNote          // by log index
-	noteOf map[string]*importNote // by key; never iterated
+	notes []*importNote // by log index
+	// noteByKey indexes the importer's notes. It is never iterated, so map order cannot affect determinism.
+	noteOf map[string]*importNote
 	update update
 
 	restored []*RestoredRoom // by ID
@@ -47,13 +51,18 @@ type imports struct {
 
 // imported is a conversation whose import has started, and may have finished.
 type imported struct {
-	id       ConversationID
-	source   string
-	pair     [2]UID // sorted members of a direct conversation; otherwise zero
-	done     bool
-	messages uint64        // messages imported while the conversation was hidden; see also FinishRestore.Origin
-	mark     string        // Mark of the last message that was not part of an update
-	threads  []*openThread // by the root's sequence number
+	id     ConversationID
+	source string
+	pair   [2]UID // sorted members of a direct conversation; otherwise zero
+	done   bool
+	// messages counts the messages that were imported before the conversation became visible. For a restored room, it
+	// comes from FinishRestore.Origin.
+	messages uint64
+	// mark is the ID, in the export, of the last message of the initial import. Messages from later updates do not
+	// change it.
+	mark string
+	// threads holds the threads whose replies are still being imported, sorted by the root message's sequence number.
+	threads []*openThread
 	importUpdates
 }
 
@@ -87,8 +96,8 @@ func (c RecordImport) audit(*Outcome) string {
 		countOf(int64(c.Accounts), "account"), countOf(int64(c.Conversations), "conversation"))
 }
 
-// BeginImport creates the hidden room for a conversation, unless its source already has one. Result.Conversation is the
-// room's ID. DeleteRoom abandons the import.
+// BeginImport creates the hidden room into which a conversation is imported, unless that conversation (Source) already
+// has one. Result.Conversation is the room's ID. DeleteRoom abandons the import.
 type BeginImport struct {
 	Source  string
 	Name    string // shown to administrators until the import finishes; need not be unique
@@ -133,8 +142,8 @@ func (c BeginImport) apply(s *State, x execution) {
 	}
 }
 
-// canBeMembers reports whether all of these accounts exist and are not labels, so that they can be current or former
-// members of a conversation.
+// canBeMembers reports whether all of these accounts can be current or former members of a conversation. Each must
+// exist, and must not merely be the author label of a webhook or integration.
 func (s *State) canBeMembers(uids ...UID) bool {
 	return !slices.ContainsFunc(uids, func(uid UID) bool { return s.byUID(uid) == nil || s.byUID(uid).isLabel() })
 }
@@ -182,7 +191,8 @@ var importedTable = &row.Table{
 }
 
 var importedState = &table{
-	Table: importedTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: importedTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: (*State).loadImported, salvage: (*mender).imports,
 	rows: func(s *State, each func(row.Row)) {
 		for _, c := range s.imports.conversations {
@@ -226,8 +236,8 @@ func (s *State) loadImported(v []row.Value) error {
 	return nil
 }
 
-// imports salvages the finished imports. Unfinished imports are abandoned, because their threads may have lost replies.
-// Their rooms remain archived.
+// imports recovers the records of finished imports from a corrupt store. Unfinished imports are abandoned, because
+// their threads may have lost replies. Their rooms remain archived.
 func (m *mender) imports(rows []row.Row) {
 	salvagedAtTeams((*State).loadImported)(m, rowsWhere(rows, func(c imported) bool { return c.done }))
 }

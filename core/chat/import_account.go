@@ -9,8 +9,8 @@ import (
 	"parley/core/row"
 )
 
-// ImportAccount creates an account without a password, unless its source is already mapped to an account. Result.UID is
-// the account. The user claims it with a reset link.
+// ImportAccount creates an account without a password for a user of another chat system, unless that user's ID (Source)
+// is already mapped to an account. Result.UID is the account. The user claims it with a reset link.
 type ImportAccount struct {
 	Source      string
 	Name        string
@@ -23,7 +23,8 @@ type ImportAccount struct {
 // ImportRole is the kind of an imported account.
 type ImportRole uint8
 
-// The import roles. Accounts with the last two are never live, so their names need not be available.
+// The kinds of imported account. The last two only appear as message authors and can never sign in, so their names need
+// not be available.
 const (
 	AsMember ImportRole = iota + 1
 	AsGuest
@@ -32,10 +33,12 @@ const (
 	AsLabel   // an integration that had no account
 )
 
-// Lives reports whether an account with this role is live, and therefore reserves its name.
+// Lives reports whether an imported account of this kind is a real account that reserves its name, as opposed to a
+// placeholder for a message author.
 func (r ImportRole) Lives() bool { return r < AsDeleted }
 
-// importedAccount maps a source ID to an account. Several sources may map to the same account.
+// importedAccount maps a user's ID in the exporting system (the source) to an account. Several sources may map to the
+// same account.
 type importedAccount struct {
 	entry  uint64
 	uid    UID
@@ -129,8 +132,10 @@ var importedAccountTable = &row.Table{
 }
 
 var importedAccountState = &table{
-	Table: importedAccountTable, check: checkedElsewhere, // validated on load
-	forget:  outlivesAccounts, // otherwise a second import would recreate the account
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: importedAccountTable, check: checkedElsewhere,
+	// The mapping must outlive a deleted account, or a second import would recreate it.
+	forget:  outlivesAccounts,
 	loadRow: (*State).loadImportedAccount, salvage: salvagedAtTeams((*State).loadImportedAccount),
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.imports.accounts {

@@ -47,7 +47,8 @@ type claimAddress struct {
 	address string
 }
 
-// claimedBy returns the account that an address can claim, or nil unless there is exactly one.
+// accountClaimableBy returns the imported account that the owner of an email address may claim, or nil unless there is
+// exactly one.
 func (s *State) claimedBy(address string) (a *account) {
 	address = fold(address)
 	for _, c := range s.addresses {

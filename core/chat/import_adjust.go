@@ -61,7 +61,7 @@ func (c AdjustImport) apply(s *State, x execution) {
 	}
 }
 
-// audit uses the description that apply left in Outcome.Name.
+// audit returns the audit log text, using the description of the change that apply left in Outcome.Name.
 func (c AdjustImport) audit(out *Outcome) string {
 	if out.Name == "" || c.Op == AdjustRecordRestore {
 		return out.Name
@@ -138,7 +138,8 @@ func (s *State) makePrivate(r *room) {
 	}
 }
 
-// HiddenFrom returns HiddenRooms plus the formerly public rooms that an account may no longer read.
+// HiddenFrom returns the rooms to hide from an account: those in HiddenRooms, plus the imported rooms that have changed
+// from public to private and that the account is not in.
 func (s *State) HiddenFrom(uid UID) []ConversationID {
 	list := s.HiddenRooms()
 	for _, c := range s.imports.conversations {
@@ -150,8 +151,9 @@ func (s *State) HiddenFrom(uid UID) []ConversationID {
 	return list
 }
 
-// RematchImport maps a source to a live account instead of the account that an import created for it. The created
-// account must be unclaimed, or a departed user who is not erased. Its messages stay attributed to it.
+// RematchImport maps a user of the exporting system (Source) to an existing account, instead of the account that an
+// import created for that user. The created account must be unclaimed, or a departed user who is not erased. Its
+// messages stay attributed to it.
 type RematchImport struct {
 	Source string
 	UID    UID

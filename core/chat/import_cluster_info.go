@@ -26,26 +26,32 @@ type ImportSite struct {
 	MaxMembers int64
 
 	// The fields needed to update conversations. Servers of release 0.3 leave them empty.
-	States  []ImportedState // one per element of Conversations
-	Notes   []NoteImport
-	Deleted []string // sources of the imported rooms that were deleted, from level Upkeep on
+	// States holds the current state of each element of Conversations, in the same order.
+	States []ImportedState
+	Notes  []NoteImport
+	// Deleted lists the export IDs of the imported rooms that were deleted. They are recorded from feature level Upkeep
+	// on.
+	Deleted []string
 
-	UserGroups []UserGroup // only IDs and names; accounts cannot use these names
-	Emoji      []string    // sorted names of the custom emoji
+	// UserGroups contains only the IDs and names of the user groups. Imported accounts cannot use these names.
+	UserGroups []UserGroup
+	Emoji      []string // sorted names of the custom emoji
 }
 
-// ImportedAccount is the current state of the account that a source maps to.
+// ImportedAccount is the current state of the account to which a user of the exporting system is mapped.
 type ImportedAccount struct {
-	Source    string
-	UID       UID
-	Name      string
-	Role      ImportRole
-	Existing  bool // the import did not create the account
-	Unclaimed bool // see Account.Unclaimed
+	Source   string
+	UID      UID
+	Name     string
+	Role     ImportRole
+	Existing bool // the import did not create the account
+	// Unclaimed is true for a user account that has no password yet.
+	Unclaimed bool
 
 	Erased     bool
-	MayRematch bool   // a RematchImport may map the source to another account
-	Former     UID    // the account that the import created, before a RematchImport
+	MayRematch bool // a RematchImport may map the source to another account
+	// Former is the account that the import created, if a RematchImport has since mapped the user to another one.
+	Former     UID
 	FormerName string // name of Former
 }
 
@@ -56,17 +62,20 @@ type ImportedConversation struct {
 	Name     string // current name of the room or group DM; empty for a direct conversation
 	Done     bool
 	Messages uint64 // number of messages imported before the conversation became visible
-	Mark     string // Mark of the last message that was not part of an update
-	Public   bool   // the room is public, or is being imported as public
+	// Mark is the ID, in the export, of the last message of the initial import. Messages from later updates do not
+	// change it.
+	Mark   string
+	Public bool // the room is public, or is being imported as public
 }
 
 // ImportedState is the current state of an imported conversation.
 type ImportedState struct {
-	Total    uint64 // number of imported messages, including those from updates
-	Expired  uint64 // how many of Total retention has erased
-	Newest   int64  // latest date of the messages added by updates
-	Used     bool   // the conversation has messages or notices that were not imported
-	Pair     [2]UID // see BeginImport.Pair
+	Total   uint64 // number of imported messages, including those from updates
+	Expired uint64 // how many of Total retention has erased
+	Newest  int64  // latest date of the messages added by updates
+	Used    bool   // the conversation has messages or notices that were not imported
+	// Pair holds the two members of a direct conversation, and is zero otherwise.
+	Pair     [2]UID
 	Topic    string
 	Archived bool
 	Members  []ImportedMember
@@ -105,7 +114,8 @@ func (s *State) ImportSite() ImportSite {
 		}
 	}
 	for _, c := range s.imports.conversations {
-		r := s.roomByID(c.id) // nil if the hidden room has become a direct conversation
+		// The room is nil if the import turned it into a direct conversation.
+		r := s.roomByID(c.id)
 		site.Conversations = append(site.Conversations,
 			ImportedConversation{c.source, c.id, s.RoomName(c.id), c.done, c.messages, c.mark, r != nil && !r.private})
 		site.States = append(site.States, s.importedState(c))

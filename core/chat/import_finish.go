@@ -131,7 +131,8 @@ func (s *State) liveAccounts(uids []UID) (list []*account) {
 	return list
 }
 
-// limitImported checks the cluster-wide limits for a room with these members. Per-account limits do not apply.
+// checkImportLimits returns an error result if an imported room with these members would exceed a cluster-wide limit.
+// Per-account limits do not apply.
 func (s *State) limitImported(members []*account) Result {
 	switch {
 	case s.reached(limitMembers, len(members)-1):
@@ -156,7 +157,8 @@ func (s *State) publishImportedRoom(r *room, name string, archived bool, members
 	if r.shared {
 		s.touchRow(sharedHistoryTable, rowKey{uint64(r.thread.id)})
 	}
-	if r.hasCreatorRow = r.thread.last == 0; r.hasCreatorRow { // otherwise its first member would count as its creator
+	// An empty room needs a creator row, or its first member would count as its creator.
+	if r.hasCreatorRow = r.thread.last == 0; r.hasCreatorRow {
 		s.touchRow(roomCreatorTable, rowKey{uint64(r.thread.id)})
 	}
 	for _, a := range members {
@@ -165,8 +167,8 @@ func (s *State) publishImportedRoom(r *room, name string, archived bool, members
 	}
 }
 
-// finishDirect converts the hidden room to a direct conversation. Message rows refer only to the conversation ID, so
-// they need no change.
+// finishDirectImport converts the hidden room that an import filled into a direct conversation. Message rows refer only
+// to the conversation ID, so they need no change.
 func (s *State) finishDirect(r *room, pair [2]UID, out *Outcome) Code {
 	if s.pairs[pair] != nil {
 		return NameTaken

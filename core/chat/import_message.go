@@ -37,7 +37,7 @@ type ImportMessage struct {
 	PinnedBy  UID
 	Files     FileIDs // stored files that an operator uploaded. Body must name them; see WithFiles
 
-	// The remaining fields require level Upkeep.
+	// The remaining fields require feature level Upkeep.
 	Note string // opaque importer data; see import_note.go
 	// Time is set for a message from a backup. It is the cluster time from which the message's age is measured, and
 	// must not decrease within a conversation.
@@ -49,7 +49,8 @@ func (c *ImportMessage) hasLaterFields() bool {
 	return c.Note != "" || c.Time != 0 || c.Late.Update != 0
 }
 
-// timeAt returns the Message.Time for an entry at cluster time now.
+// timeAt returns the Message.Time of the imported message: the time from the backup if there is one, but never later
+// than cluster time now.
 func (c *ImportMessage) timeAt(now int64) int64 { return min(cmp.Or(c.Time, now), now) }
 
 // ImportedReaction is an emoji and the users who reacted with it, in order.
@@ -149,12 +150,12 @@ func (s *State) HasImported(id ConversationID, seq uint64) bool {
 	return c != nil && 1 <= seq && seq <= c.messages
 }
 
-// ImportWaits reports whether imports must wait for a blanking walk. A walk writes back activities as the leader read
-// them, and would undo a reply imported in between.
+// ImportWaits reports whether imports must pause because the background pass that blanks erased content is running.
+// That pass writes back thread summaries as the leader read them, and would undo a reply imported in between.
 func (s *State) ImportWaits() bool { return s.erasure.walk.began != 0 }
 
-// WithoutErased returns c without content that must not be stored, because an export may contain more messages by an
-// erased account. Servers call it before the message enters the log.
+// WithoutErased returns the import command without content that must not be stored, because an export may contain more
+// messages by an erased account. Servers call it before the message enters the log.
 func (s *State) WithoutErased(c ImportMessage) ImportMessage {
 	if c.Late.Update != 0 {
 		return s.stepWithoutErased(c)
@@ -223,7 +224,8 @@ func (s *State) importMessage(x execution, to *imported, c ImportMessage) Code {
 	return OK
 }
 
-// completeImported writes the remaining rows of the message that was just imported.
+// completeImported writes the remaining rows of the message that was just imported: its importer note, edit,
+// attachments, reactions and pin.
 func (s *State) completeImported(x execution, v view, c *ImportMessage, files []*file, attached activity) {
 	msg := x.out.Message
 	if c.Note != "" {
@@ -312,8 +314,9 @@ func bytesOf(a *StoredActivity) string {
 	return a.Bytes
 }
 
-// openThread is a thread whose replies are not all imported yet. It caches the evidence that a reply needs, so that
-// replies do not wait for store reads. An update caches other activities in the same way (see cacheActivity).
+// openThread is a thread whose replies are not all imported yet. It caches the root message and its activity row, so
+// that importing a reply does not wait for a store read. An import update caches other messages in the same way (see
+// cacheActivity).
 type openThread struct {
 	root     Message // only Index, Conversation, Seq and Author are set
 	activity string  // the root's encoded activity, as stored in its row
@@ -321,7 +324,8 @@ type openThread struct {
 
 func compareOpenThread(t *openThread, seq uint64) int { return cmp.Compare(t.root.Seq, seq) }
 
-// pruneOpenThreads removes erased accounts from the cached activities, as the blanking walk will do for their rows.
+// pruneOpenThreads removes the reactions of erased accounts from the threads that imports have cached in memory, as the
+// background erasure will do for the stored rows.
 func (s *State) pruneOpenThreads() {
 	for _, c := range s.imports.conversations {
 		for _, t := range c.threads {
@@ -340,7 +344,8 @@ var openThreadTable = &row.Table{
 }
 
 var openThreadState = &table{
-	Table: openThreadTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: openThreadTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: (*State).loadOpenThread, salvage: salvagedElsewhere, // salvage abandons unfinished imports
 	rows: func(s *State, each func(row.Row)) {
 		for _, c := range s.imports.conversations {

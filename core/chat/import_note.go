@@ -25,7 +25,7 @@ const (
 // contains the group's UserGroupID in decimal, which ImportedNumbers reads.
 const UserGroupNote = "usergroup "
 
-// NoteImport stores a note under a key, replacing any previous note.
+// NoteImport stores an opaque note for the importer under a key, replacing any previous note.
 type NoteImport struct{ Key, Note string }
 
 type importNote struct {
@@ -66,7 +66,7 @@ func (s *State) putImportNote(entry uint64, c NoteImport) *importNote {
 	return n
 }
 
-// rememberDeleted stores a note that tells importers that a room was deleted. Deleting an unfinished import only
+// noteDeletedRoom stores a note that tells importers that a room was deleted. Deleting an unfinished import only
 // abandons it, and leaves no note.
 func (s *State) rememberDeleted(at Stamp, r *room) {
 	if c := s.imported(r.thread.id); c != nil && c.done && at.Level >= Upkeep {
@@ -82,7 +82,8 @@ var importNoteTable = &row.Table{
 }
 
 var importNoteState = &table{
-	Table: importNoteTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: importNoteTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: (*State).loadImportNote, salvage: salvagedAt(Upkeep, (*State).loadImportNote),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return lookup(s.imports.notes, key[0], func(n *importNote, entry uint64) int {
@@ -111,7 +112,8 @@ func (s *State) loadImportNote(v []row.Value) error {
 	return nil
 }
 
-// messageNoteTable stores ImportMessage.Note and ImportBasis.Written. Most messages need no row.
+// messageNoteTable stores the importer's note for an imported message, and the log index at which an import last set
+// its text. Most messages need no row.
 var messageNoteTable = &row.Table{
 	Name: "imported_message", Key: 2, Later: true,
 	Columns: append(numberColumns("conversation", "seq", "message", "written"), blobColumns("note")...),

@@ -17,12 +17,14 @@ type ImportedMessage struct {
 	Basis   ImportBasis
 	Note    string
 
-	Body      string // empty if Basis.Revised
+	// Body is empty if the message was edited or deleted in Parley after it was imported (Basis.Revised).
+	Body      string
 	Edited    bool
 	Files     []File
 	Reactions []ImportedReaction
 	PinnedBy  UID
-	Touched   bool // the activity has changed since the first import
+	// Touched is true if the message's reactions, pin or thread have changed since the first import.
+	Touched bool
 }
 
 // ReadImported returns the messages with the given ascending ordinals, except those that retention has erased. look
@@ -42,12 +44,14 @@ func ReadImported(
 }
 
 type importReader struct {
-	id     ConversationID
-	first  uint64 // number of messages from the first import
-	list   []ImportedMessage
-	spans  []run    // sequence numbers of the messages in list
-	places []uint64 // log indexes of the messages after stored
-	stored uint64   // the last message whose log index must be read from the store
+	id    ConversationID
+	first uint64 // number of messages from the first import
+	list  []ImportedMessage
+	spans []run // sequence numbers of the messages in list
+	// recentIndexes holds the log indexes of the messages after lastStoredSeq, which the state has in memory.
+	places []uint64
+	// lastStoredSeq is the last message whose log index must be read from the store.
+	stored uint64
 }
 
 func (r *importReader) plan(s *State, ordinals []uint64) {
@@ -73,7 +77,8 @@ func (r *importReader) plan(s *State, ordinals []uint64) {
 	}
 }
 
-// ranges returns one range per message, followed by the ranges of their revisions, notes and activities.
+// ranges returns the database ranges to read: one per message, followed by the ranges of their edits, importer notes
+// and activity rows.
 func (r *importReader) ranges(fetch func([]row.Range) ([][]row.Row, error)) (messages []row.Range, _ error) {
 	var blocks, others []row.Range
 	for _, span := range r.spans {
@@ -161,7 +166,8 @@ func (r *importReader) takeChanges(bySeq map[uint64]*ImportedMessage, rows []row
 	return err
 }
 
-// applyCurrentState adds the attachments, and removes content that is erased but not yet swept.
+// applyCurrentState adds the attachments to the messages that were read, and removes content that is erased but still
+// present in the stored rows.
 func (r *importReader) applyCurrentState(s *State) {
 	for i := range r.list {
 		m := &r.list[i]

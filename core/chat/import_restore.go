@@ -22,16 +22,19 @@ type FinishRestore struct {
 	// First contains the first sequence number that each of Finish.Members may read. If it is empty, a private room
 	// shares its history with all members.
 	First []uint64
-	// If Origin has a Source, later exports can update the room, unless another room now has that source.
+	// Origin describes the import that the deleted room came from. If it has a Source, later exports can update the
+	// restored room, unless another room now has that source.
 	Origin ImportOrigin
 }
 
 // ImportOrigin identifies the messages of a room that came from an export, as opposed to being written in Parley.
 type ImportOrigin struct {
-	Source, Mark string   // see ImportedConversation
+	// Source and Mark are the export's IDs of the conversation and of the last message in the initial import.
+	Source, Mark string
 	Messages     uint64   // number of imported messages at the start of the room
 	Late         []uint64 // first and last sequence number of each later imported run
-	Newest       int64    // see ImportedState.Newest
+	// Newest is the latest date of the messages that import updates have added.
+	Newest int64
 }
 
 // RestoredRoom links a restored room to the deleted room that it is a copy of. It remains after the copy is deleted.
@@ -150,8 +153,8 @@ func (s *State) takeOrigin(c *imported, o ImportOrigin) {
 	s.touchRow(continuedTable, rowKey{uint64(c.id)})
 }
 
-// ImportOrigin returns the origin for a copy of a room that omits the first skipped messages. It is zero if the room
-// was not imported.
+// ImportOrigin describes which messages came from an export, for a copy of a room that omits the first skipped
+// messages. It returns the zero value if the room was not imported.
 func (s *State) ImportOrigin(id ConversationID, skipped uint64) ImportOrigin {
 	c := s.imported(id)
 	if c == nil {
@@ -174,7 +177,8 @@ func (s *State) ImportedThrough(id ConversationID, seq uint64) uint64 {
 // RoomAccess describes who may read a room. A deleted room keeps Private and Shared.
 type RoomAccess struct {
 	Private, Shared bool
-	// First message that each member may read unless the history is shared; never iterated.
+	// First maps each member to the first message that the member may read, unless the history is shared. It is never
+	// iterated, so map order cannot affect determinism.
 	First map[UID]uint64
 }
 
@@ -223,7 +227,8 @@ var restoredRoomTable = &row.Table{
 }
 
 var restoredRoomState = &table{
-	Table: restoredRoomTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: restoredRoomTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: (*State).loadRestoredRoom, salvage: salvagedAt(Continuity, (*State).loadRestoredRoom),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return lookup(s.imports.restored, ConversationID(key[0]), compareRestored).row(), true
@@ -248,15 +253,17 @@ func (s *State) loadRestoredRoom(v []row.Value) error {
 	return nil
 }
 
-// restoredMemberTable stores membership.earlier. It duplicates membership.joined, so that salvage cannot apply a row to
-// a later membership.
+// restoredMemberTable stores how many messages from before joining each member of a restored room may read
+// (membership.restoredHistory). It duplicates membership.joined, so that salvaging a corrupt store cannot apply a row
+// to a later membership.
 var restoredMemberTable = &row.Table{
 	Name: "restored_member", Key: 2, Hot: true, Later: true,
 	Columns: numberColumns("room", "account", "joined", "earlier"),
 }
 
 var restoredMemberState = &table{
-	Table: restoredMemberTable, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: restoredMemberTable, check: checkedElsewhere,
 	forget:  outlivesAccounts, // the rows are deleted with their memberships
 	loadRow: (*State).loadRestoredMember, salvage: salvagedAt(Continuity, (*State).loadRestoredMember),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.membership(key).restoredRow() },

@@ -24,14 +24,15 @@ import (
 //     to activities in that conversation (core/replica/evidence.go). Those commands therefore cannot overwrite a step
 //     either.
 
-// update is the progress of the open import update.
+// update is the progress of the running import update, which applies a newer export to conversations that were imported
+// earlier.
 type update struct {
 	since uint64 // log index at which the update was opened; 0 if none is open
 	steps uint64 // number of applied steps
 }
 
-// UpdateImport opens an update, closing any previous one. Result.Seq identifies the update. If End is set, the command
-// only closes that update.
+// UpdateImport opens an import update, which applies a newer export to imported conversations, and closes any previous
+// one. Result.Seq identifies the update. If End is set, the command only closes that update.
 type UpdateImport struct{ End uint64 }
 
 func (UpdateImport) info() Info {
@@ -66,7 +67,8 @@ func (s *State) endUpdate() {
 	s.putUpdate(update{})
 }
 
-// updatableImport returns a conversation that the open update may change, or nil.
+// updatableImport returns the import record of a conversation if the running import update may change it, and nil
+// otherwise.
 func (s *State) updatableImport(id ConversationID) *imported {
 	if uint64(id) >= s.imports.update.since {
 		return nil
@@ -74,15 +76,16 @@ func (s *State) updatableImport(id ConversationID) *imported {
 	return s.imported(id)
 }
 
-// invalidateUpdate closes the open update if message seq was imported, so that the importer reads it again. A seq of 0
-// means that the whole conversation has changed.
+// invalidateUpdate aborts the running import update if the changed message seq was imported, so that the importer reads
+// it again. A seq of 0 means that the whole conversation has changed.
 func (s *State) invalidateUpdate(id ConversationID, seq uint64) {
 	if c := s.updatableImport(id); c != nil && (seq == 0 || c.has(seq)) {
 		s.endUpdate()
 	}
 }
 
-// cacheActivity caches the current activity of an imported message for the later steps of the open update.
+// cacheActivity keeps the current reactions, pin and thread summary of an imported message in memory, so that later
+// steps of the running import update do not overwrite them with a stale copy.
 func (s *State) cacheActivity(msg *Message, activity string) {
 	c := s.updatableImport(msg.Conversation)
 	if c == nil || !c.has(msg.Seq) {
@@ -107,11 +110,13 @@ func (s *State) releaseActivity(c *imported, seq uint64) {
 	}
 }
 
-// LateImport turns an ImportMessage into a step of an update. Seq, Root and Quote are then ordinals, which count only
-// the conversation's imported messages, so the importer knows them in advance. OpensThread means that later steps may
-// refer to the message, and EndsThread that no later step refers to its root.
+// LateImport turns an ImportMessage into one step of an import update, which applies a newer export. Seq, Root and
+// Quote are then ordinals, which count only the conversation's imported messages, so the importer knows them in
+// advance. OpensThread means that later steps may refer to the message, and EndsThread that no later step refers to its
+// root.
 type LateImport struct {
-	Update uint64 // from UpdateImport. If that update is closed, the result is E_RETRY
+	// Update identifies the update, as returned by UpdateImport. If that update is closed, the result is E_RETRY.
+	Update uint64
 	Step   uint64 // starts at 1. A step that was already applied is ignored
 
 	// Amends means that message Seq already exists. The step sets its Note, adds the Reactions, and sets the Body and
@@ -120,8 +125,10 @@ type LateImport struct {
 	Withdrawn []ImportedReaction
 	Unpins    bool
 
-	Basis ImportBasis // the amended message, or a reply's root unless this update imported it
-	Shows bool        // push the new summary to the members, so that open browser tabs reload it
+	// Basis is the stored message that this step amends. For a reply, it is the thread's root, unless this update
+	// imported that root.
+	Basis ImportBasis
+	Shows bool // push the new summary to the members, so that open browser tabs reload it
 }
 
 func (l *LateImport) isZero() bool {
@@ -129,14 +136,16 @@ func (l *LateImport) isZero() bool {
 	return l.Update == 0 && l.Step == 0 && changesNothing && l.Basis == ImportBasis{}
 }
 
-// ImportBasis is the stored state of a message that a step depends on. It must have been read after the update was
-// opened.
+// ImportBasis is a stored message as the importer read it, on which a step of an import update depends. It must have
+// been read after the update was opened.
 type ImportBasis struct {
-	Message  Message // without its text, like Evidence.Message
-	Activity string  // the encoded activity, like Evidence.Activity
-	Written  uint64  // log index at which an import last set the text
-	Revised  bool    // the text was edited or deleted since Written
-	Unsent   bool    // the message has no text
+	// Message holds the message's metadata. Its text is left out.
+	Message Message
+	// Activity holds the message's encoded reactions, pin and thread summary.
+	Activity string
+	Written  uint64 // log index at which an import last set the text
+	Revised  bool   // the text was edited or deleted since Written
+	Unsent   bool   // the message has no text
 }
 
 func (l *LateImport) appendTo(b []byte) []byte {
@@ -163,7 +172,7 @@ func (r *reader) lateImport() (l LateImport) {
 	return l
 }
 
-// HasApplied reports whether an imported message, or a step of the open update, has already been applied.
+// HasApplied reports whether an ImportMessage is a retry, because its message or update step has already been applied.
 func (s *State) HasApplied(c *ImportMessage) bool {
 	if c.Late.Update == 0 {
 		return s.HasImported(c.Conversation, c.Seq)
@@ -171,8 +180,8 @@ func (s *State) HasApplied(c *ImportMessage) bool {
 	return c.Late.Update == s.imports.update.since && c.Late.Step <= s.imports.update.steps
 }
 
-// stepWithoutErased is WithoutErased for a step. An outdated step loses its content, because a user may just have
-// deleted that text.
+// stepWithoutErased removes erased content from a step of an import update before it enters the log. A step of a closed
+// update loses all its content, because a user may just have deleted that text.
 func (s *State) stepWithoutErased(c ImportMessage) ImportMessage {
 	basis := &c.Late.Basis
 	outdated := c.Late.Update != s.imports.update.since
@@ -202,7 +211,7 @@ func (s *State) stepWithoutErased(c ImportMessage) ImportMessage {
 	return c
 }
 
-// applyUpdateStep applies the next step of an update.
+// applyUpdateStep applies the next step of an import update, which either appends a message or amends an imported one.
 func (s *State) applyUpdateStep(x execution, to *imported, c ImportMessage) (code Code) {
 	switch u := s.imports.update; {
 	case c.Late.Update != u.since || c.Late.Step != u.steps+1 || s.updatableImport(to.id) == nil || s.ImportWaits():
@@ -240,7 +249,7 @@ func (s *State) findImportedTarget(to *imported, seq uint64, basis *ImportBasis)
 	return s.targetFromEvidence(v, ev)
 }
 
-// addLate appends a message from an update to the end of the conversation.
+// appendUpdateMessage appends a message from a newer export to the end of an imported conversation.
 func (s *State) addLate(x execution, to *imported, c ImportMessage) Code {
 	t := s.threadOf(to.id)
 	root := s.findImportedTarget(to, to.seqOfOrdinal(c.Root), &c.Late.Basis)
@@ -310,9 +319,9 @@ func (s *State) writeQuietly(x execution, v view, msg Message) {
 	}
 }
 
-// followLate makes the author of a reply from an update follow the thread. The root's author follows from the first
-// reply on, and in a hidden room so do all recent repliers. Users who have unfollowed stay unfollowed. The reply counts
-// as read for followers who had read all other replies.
+// followUpdateThread updates a thread's followers after an import update adds a reply. The reply's author follows the
+// thread. The root's author follows from the first reply on, and in a hidden room so do all recent repliers. Users who
+// have unfollowed stay unfollowed. The reply counts as read for followers who had read all other replies.
 func (s *State) followLate(root *activityTarget, msg *Message, hidden bool) {
 	authors := []reply{{author: msg.Author}}
 	if hidden || root.replies == 0 {
@@ -330,7 +339,7 @@ func (s *State) followLate(root *activityTarget, msg *Message, hidden bool) {
 	}
 }
 
-// amend applies a step that changes an existing message.
+// amendImported changes the text, files, reactions or pin of an imported message to match a newer export.
 func (s *State) amend(x execution, to *imported, c ImportMessage) Code {
 	basis := &c.Late.Basis
 	sub := s.findImportedTarget(to, to.seqOfOrdinal(c.Seq), basis)
@@ -352,7 +361,8 @@ func (s *State) amend(x execution, to *imported, c ImportMessage) Code {
 		basis.Written = x.at.Index
 	}
 	for _, f := range files {
-		f.place += MaxFiles // keeps places unique while the files are reordered
+		// Move the old positions out of the way, so that they stay unique while the files are reordered.
+		f.place += MaxFiles
 	}
 	s.attachFiles(files, &msg, x.out)
 	sub.amend(&added, &c.Late)
@@ -420,9 +430,11 @@ func (s *State) rewriteQuietly(x execution, t *conversation, msg *Message) {
 	}
 }
 
-// importUpdates records the changes that updates have made to an imported conversation.
+// importUpdates records the changes that newer exports have made to an imported conversation.
 type importUpdates struct {
-	late      []run // sequence numbers of the messages imported after it became visible
+	// lateRuns holds the sequence number ranges of the messages that were imported after the conversation became
+	// visible.
+	late      []run
 	newest    int64 // latest date of the messages that updates have added
 	wasPublic bool  // search indexes may still treat the room as public
 }
@@ -446,7 +458,7 @@ func (c *imported) has(seq uint64) bool {
 	return seq <= c.messages || slices.ContainsFunc(c.late, func(r run) bool { return r.first <= seq && seq <= r.last })
 }
 
-// total returns how many messages are imported.
+// totalImported returns the number of imported messages in the conversation, including those from updates.
 func (c *imported) total() uint64 { return c.countThrough(maxKey) }
 
 // countThrough returns the number of imported messages up to sequence number seq.
@@ -460,7 +472,7 @@ func (c *imported) countThrough(seq uint64) uint64 {
 	return n
 }
 
-// seqOfOrdinal returns the sequence number of the imported message with this ordinal, or 0.
+// seqOfOrdinal returns the sequence number of the conversation's nth imported message, or 0 if there is none.
 func (c *imported) seqOfOrdinal(ordinal uint64) uint64 {
 	if ordinal <= c.messages {
 		return ordinal
@@ -481,7 +493,8 @@ var continuedTable = &row.Table{
 }
 
 var continuedState = &table{
-	Table: continuedTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: continuedTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: (*State).loadContinued, salvage: salvagedAt(Upkeep, (*State).loadContinued),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.imported(ConversationID(key[0])).continuedRow() },
 	rows: func(s *State, each func(row.Row)) {
@@ -524,12 +537,13 @@ func (s *State) loadContinued(v []row.Value) error {
 	return nil
 }
 
-// updateTable has one row while an update is open.
+// updateTable stores the progress of the running import update in a single row. It is empty if none is running.
 var updateTable = &row.Table{Name: "import_update", Key: 1, Hot: true, Later: true,
 	Columns: numberColumns("zero", "since", "steps")}
 
 var updateState = &table{
-	Table: updateTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: updateTable, forget: outlivesAccounts, check: checkedElsewhere,
 	salvage: salvagedElsewhere, // salvage closes the open update
 	rowAt:   (*State).updateRow, rows: singleRow((*State).updateRow),
 	loadRow: func(s *State, v []row.Value) error {

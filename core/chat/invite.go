@@ -89,7 +89,8 @@ type invite struct {
 	by      UID   // creator: an administrator who is not suspended, or 0 for an operator
 	expires int64 // cluster time
 	uses    uint64
-	// Number of upcoming uses that create an administrator, but see adminUses. Invariant: admins ≤ uses, 0 < uses.
+	// remainingAdminUses is the number of upcoming uses that create an administrator, although State.adminUses may
+	// override it. It never exceeds uses, which is always positive.
 	admins uint64
 	guests bool // every use creates a guest
 }
@@ -139,12 +140,14 @@ func (s *State) reachedInviteLimit(by UID) bool {
 	return by != 0 && s.reached(limitInvites, count(s.invites, func(v invite) bool { return v.by == by }))
 }
 
-// isFounding reports whether v came from GenesisWithInvite. Stored invites have no flag for this, but no command can
-// run at cluster time 0, when this invite's life began. The counts alone would not tell: once SSO users have claimed
-// imported accounts with all uses but one, they equal those of a single-use administrator invite.
+// isFounding reports whether this is the invite that was created with the cluster (GenesisWithInvite). Stored invites
+// have no flag for this, but only that invite's lifetime can have begun at cluster time 0. The use counts would not
+// tell: once SSO users have claimed imported accounts with all uses but one, they equal those of a single-use
+// administrator invite.
 func (v *invite) isFounding() bool { return v.by == 0 && v.expires == FirstInviteLifeNs }
 
-// adminUses returns how many of an invite's next uses create an administrator under the rules of a level.
+// adminUses returns how many of an invite's next uses create an administrator at the given feature level. From level
+// Oversight on, the cluster's founding invite creates none if an administrator can already sign in.
 func (s *State) adminUses(v *invite, level uint8) uint64 {
 	if level >= Oversight && v.admins == 1 && v.isFounding() && slices.ContainsFunc(s.byKey, s.canSignInAsAdmin) {
 		return 0
@@ -152,13 +155,15 @@ func (s *State) adminUses(v *invite, level uint8) uint64 {
 	return v.admins
 }
 
-// canSignInAsAdmin is isActiveAdmin, but excludes an SSO-only account after SSO is turned off or its issuer changes.
+// canSignInAsAdmin reports whether an account is an active administrator with a working credential. That excludes an
+// SSO-only account after SSO is turned off or its issuer changes.
 func (s *State) canSignInAsAdmin(a *account) bool {
 	return s.isActiveAdmin(a) && (s.isLinked(a) || s.hasLocalCredential(a))
 }
 
-// useInvite consumes one use for the new account a. The founding invite's administrator use is spent even if a becomes
-// a member, so that a widely shared invite cannot create an administrator later.
+// useInvite consumes one use of an invite for a new account, and gives the account its role. The founding invite's
+// administrator use is spent even if the account becomes an ordinary member, so that a widely shared invite cannot
+// create an administrator later.
 func (s *State) useInvite(at Stamp, hash InviteHash, a *account) {
 	i := s.findInvite(hash)
 	v := &s.invites[i]

@@ -8,11 +8,11 @@ import (
 )
 
 // Most messages have no layout and mention no user group, so a reader could not tell that such a row was lost. From
-// level Safeguards on, a second table therefore duplicates the keys of those rows. A key without its row indicates
-// corruption. A row without its key is valid, because it may have been written at an earlier level.
+// feature level Safeguards on, a second table therefore duplicates the keys of those rows. A key without its row
+// indicates corruption. A row without its key is valid, because it may have been written at an earlier level.
 
-// keyCopy pairs a table (of) with the table that duplicates its first three columns (keys): conversation, seq and
-// message.
+// keyCopy pairs a table (original) with a second table (keys) that duplicates its first three columns, so that a reader
+// can detect a lost row. The columns are conversation, seq and message.
 type keyCopy struct{ keys, of *row.Table }
 
 var (
@@ -29,8 +29,8 @@ func (c keyCopy) state() *table {
 	return &table{Table: c.keys, forget: outlivesAccounts, salvage: c.salvage}
 }
 
-// salvage keeps only the keys whose rows were salvaged. The recovered cluster would treat any other key as corruption
-// and stop.
+// salvage recovers duplicated keys from a corrupt store, keeping only those whose original rows survived. The recovered
+// cluster would treat any other key as corruption and stop.
 func (c keyCopy) salvage(m *mender, keys []row.Row) {
 	salvaged := map[rowKey]bool{}
 	for _, r := range m.cold {
@@ -57,8 +57,8 @@ func (c keyCopy) drop(s *State, msg *Message, out *Outcome) {
 	}
 }
 
-// sweepCounterpart deletes the key that belongs to a swept row, or the row that belongs to a swept key. The step does
-// not list that counterpart if the leader's store has lost it.
+// sweepCounterpart completes the deletion of an erased row by also deleting its duplicated key, or the other way round.
+// The deletion command does not list that counterpart if the leader's store has lost it.
 func sweepCounterpart(s *State, swept RowKey, out *Outcome) {
 	if s.level < Safeguards {
 		return
@@ -73,8 +73,8 @@ func sweepCounterpart(s *State, swept RowKey, out *Outcome) {
 	}
 }
 
-// WithKeyCopies returns r, which is a LayoutRange or MentionRange. From level Safeguards on, it also returns the range
-// of the duplicated keys.
+// WithKeyCopies returns the given database range, which must be a LayoutRange or MentionRange. From feature level
+// Safeguards on, it adds the range of the duplicated keys, which reveal a lost row.
 func WithKeyCopies(r row.Range, level uint8) []row.Range {
 	for _, c := range keyCopies {
 		if level >= Safeguards && c.of == r.Table {
@@ -86,8 +86,8 @@ func WithKeyCopies(r row.Range, level uint8) []row.Range {
 	return []row.Range{r}
 }
 
-// CheckKeyCopy returns an error if rows contains a key without its row. rows must be what WithKeyCopies selects for one
-// message.
+// CheckKeyCopy detects a lost row: it returns an error if rows contains a duplicated key without the original. rows
+// must be what WithKeyCopies selects for one message.
 func CheckKeyCopy(rows []row.Row) error {
 	for _, c := range keyCopies {
 		if len(rows) == 1 && rows[0].Table == c.keys {

@@ -50,7 +50,7 @@ const (
 	NewestLevel = Oversight
 )
 
-// LevelOf returns the level that a command needs: see Info.Level.
+// LevelOf returns the lowest feature level whose log entries may contain a command.
 func LevelOf(cmd Command) uint8 {
 	if cmd == nil {
 		return FirstLevel
@@ -61,8 +61,8 @@ func LevelOf(cmd Command) uint8 {
 // Raise is the leader command that enables a feature level, starting with the next entry. The level never decreases.
 type Raise struct {
 	Level uint8
-	// NoLegacy lists the legacy settings to turn off for existing bots and webhooks. It requires level Safeguards, and
-	// affects only a cluster that is still below level Everyday.
+	// NoLegacy lists the backward-compatibility settings to turn off for existing bots and webhooks. It requires
+	// feature level Safeguards, and affects only a cluster that is still below level Everyday.
 	NoLegacy LegacySet
 }
 
@@ -103,7 +103,8 @@ func (s *State) raise(at Stamp, level uint8) {
 	if level >= Rooms && s.level < Rooms {
 		s.openGeneral(at)
 	}
-	// Edited and deleted text is still in the servers' files, and must now be erased.
+	// From feature level Teams on, edited and deleted text must be erased from the servers' files, so start blanking
+	// what earlier levels left there.
 	if level >= Teams && s.level < Teams && s.anyEdited() {
 		s.startBlankingWalk(at)
 	}
@@ -124,7 +125,8 @@ func levelRow(level uint8) row.Row {
 	return row.Row{Table: settingTable, Values: []row.Value{row.S(levelName), row.I(int64(level))}}
 }
 
-// StoredLevel returns the feature level in a list of hot rows. The other rows may come from an unknown version.
+// StoredLevel returns the feature level that is recorded in a store's in-memory (hot) rows. The other rows may come
+// from an unknown version.
 func StoredLevel(hot []row.Row) uint8 {
 	for _, r := range hot {
 		if r.Table == settingTable && len(r.Values) == len(settingTable.Columns) && r.Values[0].Str == levelName {

@@ -34,8 +34,8 @@ const (
 	limitCount
 )
 
-// limitRules describes each limit. A limit with onWriting set rejects commands that level Rooms allowed, so it is
-// disabled if Settings.SendPerSec is 0.
+// limitRules gives the name, default and maximum of each limit. A limit with onWriting set rejects commands that
+// feature level Rooms allowed, so it is disabled when rate limiting is off (Settings.SendPerSec is 0).
 var limitRules = [limitCount]struct {
 	name           string
 	standard, most int64
@@ -76,7 +76,8 @@ func (l limit) level() uint8 {
 	return Teams
 }
 
-// maxMembersBound is the upper bound of max-members, and therefore of the events per message.
+// maxMembersBound is the highest allowed value of the max-members setting. It therefore also bounds the feed events
+// that one message creates.
 const maxMembersBound = 10_000
 
 // limits holds the configured values. 0 means the default.
@@ -97,10 +98,10 @@ func (s *State) limit(l limit) int64 {
 	return s.limits.value(l)
 }
 
-// reached reports whether a count of n is at or above the limit.
+// isAtLimit reports whether a count of n is at or above the limit.
 func (s *State) reached(l limit, n int) bool { return int64(n) >= s.limit(l) }
 
-// refusedBy returns an error result whose Label names the limit and its value, such as "max-rooms=1000".
+// limitError returns an error result whose Label names the limit and its value, such as "max-rooms=1000".
 func (s *State) refusedBy(l limit, code Code) Result {
 	return Result{Code: code, Label: fmt.Sprintf("%s=%d", limitRules[l].name, s.limit(l))}
 }
@@ -135,7 +136,7 @@ func (s *State) setLimit(l limit, value string) Code {
 }
 
 // DescribeSettings lists the current settings for display: those of Settings.Describe, then the text and push settings,
-// then the limits. Settings introduced after level Teams are moved to the end, so released settings keep their
+// then the limits. Settings introduced after feature level Teams are moved to the end, so released settings keep their
 // positions.
 func (s *State) DescribeSettings() []Setting {
 	var list []Setting
@@ -171,7 +172,8 @@ func (s *State) ConversationCount(uid UID) int {
 var limitTable = &row.Table{Name: "limit_value", Key: 1, Hot: true, Later: true, Columns: numberColumns("id", "value")}
 
 var limitState = &table{
-	Table: limitTable, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
+	// Rows are validated when they are set or loaded, so the consistency check skips this table.
+	Table: limitTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rows: func(s *State, each func(row.Row)) {
 		for l, n := range s.limits {
 			if n != 0 {
@@ -198,13 +200,15 @@ func (s *State) loadLimit(v []row.Value) error {
 	return nil
 }
 
-// salvagedAtTeams is salvagedAt for a hot table of level Teams.
+// salvagedAtTeams returns the function that recovers an in-memory table from a corrupt store, for a table that was
+// introduced at feature level Teams.
 func salvagedAtTeams(load func(*State, []row.Value) error) func(*mender, []row.Row) {
 	return salvagedAt(Teams, load)
 }
 
-// salvagedAt returns a salvage function that loads every valid row. A valid row proves that the cluster had reached
-// level, so it also raises the state's level.
+// salvagedAt returns a function that recovers a table from a corrupt store by loading every valid row. A valid row
+// proves that the cluster had reached the feature level that introduced the table, so the function also raises the
+// state to that level.
 func salvagedAt(level uint8, load func(*State, []row.Value) error) func(*mender, []row.Row) {
 	return func(m *mender, rows []row.Row) {
 		for _, r := range rows {

@@ -25,7 +25,8 @@ import (
 // miss a rollback that keeps the leader, if the date moves by less than dateJumpMs or the first new entries have no
 // date.
 
-// stretch is a run of entries from one term with no jump in the date.
+// stretch is a run of log entries from one Raft term during which the wall clock did not jump. Its bounds and checksum
+// outlive compaction, so that a rollback of the log can be detected.
 type stretch struct {
 	first, last uint64 // log indexes of the first and last entry passed to Pass
 	term        uint64
@@ -34,13 +35,16 @@ type stretch struct {
 }
 
 const (
-	maxStretches = 1024   // an election starts one or two
-	dateJumpMs   = 30_000 // allows for the delay between dating a call and appending its entry
+	// maxStretches is the default number of log stretches that are kept. An election starts one or two.
+	maxStretches = 1024
+	// dateJumpMs is the wall-clock jump that starts a new stretch. It allows for the delay between dating a call and
+	// appending its entry.
+	dateJumpMs = 30_000
 )
 
-// Pass adds an entry to the stretches. It must be called for each client command and each entry that produces events,
-// before the result is published. at.Date is 0 unless a client submitted the entry. sum is the checksum of the log up
-// to the entry.
+// Pass records a log entry in the compact log summary (the stretches) that is used to detect rollbacks. It must be
+// called for each client command and each entry that produces events, before the result is published. at.Date is 0
+// unless a client submitted the entry. sum is the checksum of the log up to the entry.
 func (s *State) Pass(at Stamp, term, sum uint64) {
 	if s.Level() < Teams {
 		return
@@ -70,8 +74,8 @@ func (a stretch) continuesWith(b stretch) bool {
 		(b.offset == 0 || (a.offset != 0 && max(a.offset-b.offset, b.offset-a.offset) < dateJumpMs))
 }
 
-// StretchAt returns the last entry up to index that lies in a stretch, and the checksum of that stretch. Both are 0 if
-// none is known.
+// StretchAt returns the last log entry up to index that the log summary covers, and the checksum of the stretch (run of
+// entries) that contains it. Both are 0 if none is known.
 func (s *State) StretchAt(index uint64) (entry, sum uint64) {
 	i, found := slices.BinarySearchFunc(s.stretches, index, compareStretch)
 	if !found {
@@ -83,9 +87,9 @@ func (s *State) StretchAt(index uint64) (entry, sum uint64) {
 	return min(index, s.stretches[i].last), s.stretches[i].sum
 }
 
-// LacksStretch reports whether the entry at index is certainly not in a stretch with this checksum. For an entry before
-// the oldest stretch, that is certain only if the list is not full, because its stretch may otherwise have been
-// dropped.
+// LacksStretch reports whether the log summary proves that this log has no entry at index in a stretch with this
+// checksum, which indicates a rollback. For an entry before the oldest stretch, that is certain only if the list is not
+// full, because its stretch may otherwise have been dropped.
 func (s *State) LacksStretch(index, sum uint64) bool {
 	entry, have := s.StretchAt(index)
 	if entry == 0 {
@@ -100,7 +104,8 @@ var stretchTable = &row.Table{Name: "stretch", Key: 1, Hot: true, Later: true,
 	Columns: numberColumns("first_entry", "last_entry", "term", "ahead_ms", "chain")}
 
 var stretchState = &table{
-	Table: stretchTable, forget: outlivesAccounts, check: checkedElsewhere, // their order is validated on load
+	// The order of the rows is validated on load, so the consistency check skips this table.
+	Table: stretchTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.stretches {
 			each(a.row())

@@ -22,14 +22,17 @@ type mailState struct {
 	config   mailConfig
 	accounts []*emailAccount // by UID
 	queue    rowSet[queuedLetter]
-	unsent   int // total number of missed messages and open batches
+	// unsent counts, across all accounts, the missed messages and the batches of them that are waiting to be emailed.
+	unsent int
 }
 
 // mailConfig is zero until a relay is first configured.
 type mailConfig struct {
 	MailRelay
 	since uint64 // log index of the first SetMailRelay
-	epoch uint64 // epoch of the cluster that may send; see restore.go
+	// epoch identifies the cluster that may send email. A cluster restored from a backup has another epoch, and sends
+	// nothing until the restore is confirmed.
+	epoch uint64
 }
 
 // MailRelay is the cluster's SMTP configuration. If Server is empty, email is off and no field except NoResets may be
@@ -38,9 +41,10 @@ type MailRelay struct {
 	Server    string // host:port
 	From      string // the sender's address
 	PublicURL string // base URL of all emailed links
-	Options   string // settings that only the shell interprets; never includes the password
-	NoResets  bool   // password resets by email are turned off
-	DelayNs   int64  // how long a message must stay unread before it is emailed; 0: 15 minutes
+	// Options holds settings that only the server's mail sender interprets. It never includes the password.
+	Options  string
+	NoResets bool  // password resets by email are turned off
+	DelayNs  int64 // how long a message must stay unread before it is emailed; 0: 15 minutes
 }
 
 const (
@@ -94,8 +98,8 @@ func (m Mail) IsUnconfirmed(epoch uint64) bool {
 // SetMailRelay configures email. Turning it off discards unsent emails, but keeps the accounts' addresses.
 type SetMailRelay struct {
 	Relay MailRelay
-	// Epoch is the cluster's epoch. Only that of the first SetMailRelay is recorded, so reconfiguring email does not
-	// confirm a restore.
+	// Epoch identifies the cluster, and changes when it is restored from a backup. Only the epoch of the first
+	// SetMailRelay is recorded, so reconfiguring email does not confirm a restore.
 	Epoch uint64
 }
 
@@ -182,7 +186,8 @@ func (r *mailConfig) columns(c *columns) {
 var mailRelayTable = &row.Table{Name: "mail_relay", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(mailConfig))}
 
 var mailRelayState = &table{
-	Table: mailRelayTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: mailRelayTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: loadMailRelay, salvage: salvagedAt(Safeguards, loadMailRelay),
 	rowAt: mailRelayRow, rows: singleRow(mailRelayRow),
 }

@@ -25,8 +25,11 @@ type emailAccount struct {
 	confirm, reset emailedLink
 
 	missed []Alert // unread mentions and direct messages that have not been emailed, by log index
-	batch  uint64  // log index of the entry that opened a batch of all earlier missed messages; 0: none is open
-	nextAt int64   // cluster time before which no batch is opened
+	// batch is the log index at which the pending missed-message email was created. That email covers all earlier
+	// missed messages. It is 0 if none is pending.
+	batch uint64
+	// nextBatchAt is the earliest cluster time for the next missed-message email.
+	nextAt int64
 }
 
 // Email returns an account's email status, or the zero value if the account does not exist or has never used email.
@@ -49,7 +52,7 @@ func (a *account) email() *emailAccount {
 	return a.extra.email
 }
 
-// edit finds or creates an account's email state, and marks its row as changed.
+// editAccount finds or creates an account's email state, and marks its row as changed.
 func (m Mail) edit(a *account) *emailAccount {
 	if a.email() == nil {
 		m.add(a, &emailAccount{account: a.uid})

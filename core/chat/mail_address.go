@@ -199,7 +199,8 @@ func (m Mail) subscribe(a *account, on bool, out *Outcome) {
 // effect.
 type StopMail struct {
 	Account UID
-	Version uint64 // see Email.Version
+	// Version is the Email.Version of the address to which the unsubscribe link was sent.
+	Version uint64
 }
 
 func (StopMail) info() Info {

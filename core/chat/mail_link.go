@@ -14,9 +14,10 @@ func (r *reader) mailLink() MailLink { return MailLink{r.token(), InviteHash(r.t
 
 // emailedLink is an account's newest link of one kind. A token bucket that gains one token per hour limits new links.
 type emailedLink struct {
-	hash     InviteHash // kept after cancellation, so that a retried request cannot revive the link
-	expires  int64      // cluster time of expiry; 0 if cancelled
-	refilled int64      // cluster time at which the bucket is full again
+	hash    InviteHash // kept after cancellation, so that a retried request cannot revive the link
+	expires int64      // cluster time of expiry; 0 if cancelled
+	// bucketFullAt is the cluster time at which the rate limiter's token bucket is full again.
+	refilled int64
 }
 
 func (l *emailedLink) accepts(hash InviteHash, now int64) bool {
@@ -172,7 +173,8 @@ func (c MailInvite) apply(s *State, x execution) {
 		return
 	}
 	if a != nil {
-		// This only records the hash for KeepOpen. It has no expiry time, so accepts rejects it.
+		// Record the link's hash, so that a later MailInvite with KeepOpen can see that it was sent. Without an expiry
+		// time, this record does not itself work as a reset link.
 		s.Mail().edit(a).reset = emailedLink{hash: c.Link.Hash}
 	}
 	letter := queuedLetter{kind: InviteMail, account: result.UID, by: x.by(), to: c.Address, link: c.Link}
@@ -180,7 +182,8 @@ func (c MailInvite) apply(s *State, x execution) {
 	result.Sent = true
 }
 
-// isRedundant reports whether the command is a retry, or KeepOpen applies. a is the account named by c.Name, or nil.
+// isRedundant reports whether the invitation need not be sent, because the command is a retry or KeepOpen is set and an
+// earlier link is still valid. a is the account named by c.Name, or nil.
 func (c MailInvite) isRedundant(s *State, a *account, now int64) bool {
 	if a == nil {
 		return s.findInvite(c.Link.Hash) >= 0
@@ -189,8 +192,8 @@ func (c MailInvite) isRedundant(s *State, a *account, now int64) bool {
 	return s.HasReset(a.name, c.Link.Hash, now) || (c.KeepOpen && wasEmailed)
 }
 
-// forgetInvitation clears the record of an invitation that was never delivered, so that KeepOpen does not skip its
-// account.
+// forgetInvitation clears the record of an invitation that was never delivered, so that a later MailInvite with
+// KeepOpen does not skip its account.
 func (m Mail) forgetInvitation(l *queuedLetter) {
 	if e := m.find(l.account); l.kind == InviteMail && e != nil && e.reset.hash == l.link.Hash {
 		e.reset = emailedLink{}

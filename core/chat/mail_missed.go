@@ -25,7 +25,8 @@ type Missed struct {
 	Mentioned    bool
 }
 
-// update updates the missed-message records after an entry has changed messages or read marks.
+// update updates the messages that are waiting for a missed-message email, after a log entry has changed messages or
+// read markers.
 func (m Mail) update(out *Outcome) {
 	if !m.s.mail.config.IsOn() || out.Result.Code != OK {
 		return
@@ -104,14 +105,15 @@ func (m Mail) isMissed(e *emailAccount, alert *Alert, now int64) bool {
 	return !m.isRead(v, alert) && m.s.wantsAlert(v.viewer, alert)
 }
 
-// isRead reports whether the conversation's read mark covers an alert. A followed thread has its own mark (see
-// dropThreadAlerts).
+// isRead reports whether the viewer has read a missed message, according to the conversation's read marker. That marker
+// does not cover replies in a followed thread, which has its own (see dropThreadAlerts).
 func (m Mail) isRead(v view, alert *Alert) bool {
 	return alert.Seq <= m.s.mark(v).read && !(alert.Reasons.InThread && alert.Reasons.Followed)
 }
 
-// addMissed adds a record, subject to the same limits as push alerts. A full list keeps its oldest records, which
-// determine when the email is due, and the new record, which will stay unread the longest.
+// addMissed records a message for an account's next missed-message email, subject to the same limits as push
+// notifications. A full list keeps its oldest records, which determine when the email is due, and the new record, which
+// will stay unread the longest.
 func (m Mail) addMissed(e *emailAccount, alert Alert) {
 	isNeighbour := func(other Alert) bool {
 		return other.Conversation == alert.Conversation && other.Root == alert.Root
@@ -142,7 +144,8 @@ func (m Mail) dropRead(uid UID, id ConversationID) {
 	}
 }
 
-// revise updates the records after an edit or deletion. An edit can remove a mention, but never causes an email.
+// reviseMissed updates the missed-message records after a message is edited or deleted. An edit can remove a mention,
+// but never causes an email.
 func (m Mail) revise(msg *Message, mentions *StoredMentions) {
 	m.eachMember(msg.Conversation, func(v view, e *emailAccount) {
 		switch i, found := slices.BinarySearchFunc(e.missed, msg.Index, compareAlert); {
@@ -158,7 +161,8 @@ func (m Mail) revise(msg *Message, mentions *StoredMentions) {
 
 func everyAlert(*Alert) bool { return true }
 
-// dropMissed removes the records for which drops returns true. e may be nil.
+// dropMissed removes an account's missed-message records for which drops returns true. The account's email state may be
+// nil.
 func (m Mail) dropMissed(e *emailAccount, drops func(*Alert) bool) {
 	if e == nil {
 		return
@@ -178,8 +182,8 @@ func (m Mail) dropMissed(e *emailAccount, drops func(*Alert) bool) {
 	}
 }
 
-// Due lists the accounts for which a batch can be opened at a cluster time. Quiet hours depend on the wall clock, so
-// the leader checks those.
+// Due lists the accounts whose missed-message email is due at cluster time now. Quiet hours depend on the wall clock,
+// so the leader checks those.
 func (m Mail) Due(now int64) (list []UID) {
 	for _, e := range m.s.mail.accounts {
 		if m.isDue(e, now) {
@@ -201,8 +205,8 @@ func (m Mail) openBatch(x execution, e *emailAccount) {
 	}
 }
 
-// closeBatch closes the open batch and starts the minimum interval until the next one. It does so even for an obsolete
-// batch, because an earlier attempt may have been delivered.
+// closeBatch finishes an account's pending missed-message email and starts the minimum interval until the next one. It
+// does so even if the email became obsolete, because an earlier attempt may have been delivered.
 func (m Mail) closeBatch(x execution, e *emailAccount, bounced bool) {
 	// If the address is newer than the batch, the bounce may have come from the previous address.
 	if bounced && e.Address != "" && e.Version < e.batch {
@@ -220,7 +224,7 @@ func (m Mail) setBatch(e *emailAccount, batch uint64) {
 	m.touch(e)
 }
 
-// batchOwner returns the account whose open batch has this ID, or nil.
+// batchOwner returns the account whose pending missed-message email has this ID, or nil.
 func (m Mail) batchOwner(id LetterID) *emailAccount {
 	if e := m.find(id.Account); e != nil && e.batch != 0 && e.batch == id.Entry {
 		return e
@@ -244,7 +248,8 @@ func (m Mail) describeBatch(e *emailAccount, now int64) (list []Missed) {
 			i = len(list)
 			list = append(list, place)
 		}
-		author := "Parley" // a reminder or a warning
+		// A message without an author is a reminder or a server warning.
+		author := "Parley"
 		if alert.Author != 0 {
 			author = m.s.AuthorLabel(alert.Author)
 		}

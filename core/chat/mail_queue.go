@@ -133,7 +133,8 @@ func (m Mail) Letter(id LetterID, now int64) (Letter, bool) {
 	return letter, true
 }
 
-// isCurrent reports whether a letter's link, if it has one, is still valid. name is the name of the letter's account.
+// hasValidLink reports whether the link in a queued email is still valid, or the email has no link. name is the name of
+// the recipient's account.
 func (m Mail) isCurrent(l *queuedLetter, name string, now int64) bool {
 	switch e := m.find(l.account); {
 	case l.kind == ChangedMail:
@@ -146,11 +147,12 @@ func (m Mail) isCurrent(l *queuedLetter, name string, now int64) bool {
 	return m.s.HasReset(name, l.link.Hash, now)
 }
 
-// Mailed is the leader command that records finished emails and opens batches of missed messages. Apply checks every
-// item again, so a late or duplicate entry is harmless.
+// Mailed is the leader command that records which emails are finished, and creates the missed-message emails that have
+// become due. Apply checks every item again, so a late or duplicate entry is harmless.
 type Mailed struct {
 	Done []MailedItem // emails that need no further attempt
-	Due  []UID        // accounts for which to open a batch of missed messages: see Mail.Due
+	// Due lists the accounts for which to create a missed-message email, as reported by Mail.Due.
+	Due []UID
 }
 
 // MailedItem is an email that the relay accepted or permanently rejected, or that has become obsolete.
@@ -220,7 +222,8 @@ var mailQueueTable = &row.Table{
 	Name: "mail_queue", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(queuedLetter)),
 }
 
-// mailQueueState leaves the letters of a deleted account to forgetEmail, which deletes them.
+// mailQueueState defines how the email queue is stored. It does nothing when an account is deleted, because forgetEmail
+// removes that account's emails.
 var mailQueueState = unownedRowSetTable(mailQueueTable, Safeguards,
 	func(s *State) *rowSet[queuedLetter] { return &s.mail.queue },
 	readIf(func(s *State, l queuedLetter) bool {

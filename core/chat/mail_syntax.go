@@ -40,7 +40,7 @@ func emailProblem(address string) string {
 	return ""
 }
 
-// isDotted reports whether an ASCII string consists of words separated by single dots. The words may contain only
+// isDotSeparated reports whether an ASCII string consists of words separated by single dots. The words may contain only
 // letters, digits and the given symbols.
 func isDotted(text, symbols string) bool {
 	isInvalid := func(r rune) bool { return !alphanumeric(byte(r)) && !strings.ContainsRune(symbols, r) }

@@ -22,8 +22,8 @@ func mentionsAt(level uint8, body, name string) bool {
 }
 
 // mentionedNames iterates over the names that follow '@' in a body. Trailing punctuation may belong to the name or to
-// the sentence, so it yields both forms. From level Teams on it skips code and links, and from Continuity on it skips a
-// name that is the prefix of a longer word.
+// the sentence, so it yields both forms. From feature level Teams on it skips code and links, and from Continuity on it
+// skips a name that is the prefix of a longer word.
 func mentionedNames(body string, level uint8) func(yield func(string) bool) {
 	return func(yield func(string) bool) {
 		mentionOffsets(body, level)(func(_ int, name string) bool { return yield(name) })
@@ -120,8 +120,8 @@ func labelledLinkLength(s string) int {
 	return 0
 }
 
-// addressLength returns the length of the URL at the start of s, including trailing punctuation. The URL ends before an
-// '@' that follows a non-ASCII character, because Chinese and Japanese put no space after a URL.
+// urlLength returns the length of the URL at the start of s, including trailing punctuation. The URL ends before an '@'
+// that follows a non-ASCII character, because Chinese and Japanese put no space after a URL.
 func addressLength(s string) int {
 	n := 1
 	for n < len(s) && s[n] > ' ' && !oneOf(s[n], "<>\"`") {

@@ -6,8 +6,9 @@ package chat
 
 import "strings"
 
-// Disarm truncates text to most bytes, like CutText, and escapes each @ at the ascending offsets in literals if it
-// would mention someone. mentions reports whether a name after an @ would notify anyone.
+// Disarm keeps text that is meant literally from mentioning anyone, and truncates it to "most" bytes like CutText.
+// literals holds the ascending offsets of the @ signs to check. Each is replaced with a full-width ＠ if mentions
+// reports that the name after it would notify someone.
 func Disarm(text string, literals []int, most int, mentions func(name string) bool) string {
 	for { // ＠ is longer than @, and each truncation may shorten a name or cut off the end of a code span or link
 		text, literals = escapeMentionsOnce(CutText(text, most), literals, mentions)
@@ -17,8 +18,9 @@ func Disarm(text string, literals []int, most int, mentions func(name string) bo
 	}
 }
 
-// escapeMentionsOnce makes one escaping pass, parsing text like mentionedNames. It also returns the new offsets of the
-// literals that it did not escape. It ignores what follows a name, because @adaé mentions ada below level Continuity.
+// escapeMentionsOnce replaces each literal @ that would mention someone with a full-width ＠, parsing text like
+// mentionedNames. It also returns the new offsets of the literals that it did not escape. It ignores what follows a
+// name, because @adaé mentions ada below feature level Continuity.
 func escapeMentionsOnce(text string, literals []int, mentions func(string) bool) (_ string, kept []int) {
 	var out strings.Builder
 	at := 0
@@ -59,8 +61,9 @@ func mentionLength(text string, at int) int {
 	return end - at
 }
 
-// Mentionable returns the name predicate that Disarm needs for a Post with this Hash and To. The predicate does not
-// access the state, so any goroutine may call it.
+// Mentionable returns a predicate that reports whether @name would notify anyone, in a message that the bot or webhook
+// with this token hash sends to the given destination. The predicate does not access the state, so any goroutine may
+// call it.
 func (s *State) Mentionable(hash InviteHash, to string) func(name string) bool {
 	r := s.room(Where{Name: to})
 	keys := map[string]bool{}

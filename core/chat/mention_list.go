@@ -8,9 +8,9 @@ import (
 )
 
 // This file handles mentions other than plain names (@here, @channel and quotes), and each account's list of mentions.
-// All of these were introduced at level Teams.
+// All of these were introduced at feature level Teams.
 
-// Reach is the part of a room that a text mentions collectively.
+// Reach is how much of a room a text mentions through @here, @channel or @everyone.
 type Reach uint8
 
 // The values of Reach, from narrowest to widest.
@@ -20,7 +20,8 @@ const (
 	ReachesEveryone       // @channel, @everyone
 )
 
-// ReachOf returns the reach of a body, under the rules of the newest feature level.
+// ReachOf reports whether a message body contains @here, @channel or @everyone, under the rules of the newest feature
+// level.
 func ReachOf(body string) Reach { return reachOf(body, NewestLevel) }
 
 func reachOf(body string, level uint8) (reach Reach) {
@@ -38,8 +39,8 @@ func reachOf(body string, level uint8) (reach Reach) {
 	return reach
 }
 
-// mentionedMembers returns the members other than from that a body mentions by name, by user group or collectively,
-// sorted by UID. groups are the user groups in the body.
+// mentionedMembers returns the room members, except the sender, whom a message body mentions by name, by user group or
+// with @here or @channel. They are sorted by UID. groups are the user groups in the body.
 func (s *State) mentionedMembers(at Stamp, r *room, from *account, body string, groups groupMentions) []*membership {
 	named := groups.addTo(s.namedMembers(at, r, from, body), r)
 	reach := reachOf(body, at.Level)
@@ -108,9 +109,9 @@ type mentionChange struct {
 	mentioned, changed bool
 }
 
-// listMentions updates the mention lists for a new text. changes contains all members whom the message mentions now or
-// mentioned before, sorted by UID. Apply cannot read whether the message is in the individual lists or the shared list,
-// so a removed mention is deleted from both.
+// updateMentionLists updates the members' mention lists after a message is sent or edited. changes contains all members
+// whom the message mentions now or mentioned before, sorted by UID. Apply cannot read whether the message is in the
+// individual lists or the room's shared list, so a removed mention is deleted from both.
 func (s *State) listMentions(at Stamp, msg *Message, changes []mentionChange, out *Outcome) {
 	if !slices.ContainsFunc(changes, func(c mentionChange) bool { return c.changed }) {
 		return
@@ -142,7 +143,8 @@ var (
 	mentionState = &table{Table: mentionTable, forget: outlivesAccounts, salvage: (*mender).mentions}
 )
 
-// MentionList selects an account's own mention list, newest first. State.MentionLists also includes the shared lists.
+// MentionList returns the database range of an account's own mention list, newest first. State.MentionLists also
+// includes the lists that rooms share.
 func MentionList(uid UID) row.Range { return listRange(mentionTable, uint64(uid), 0) }
 
 func (m *mender) mentions(rows []row.Row) { m.keepWithMessage(rows, 1) }

@@ -9,10 +9,10 @@ import (
 	"parley/core/row"
 )
 
-// From level Everyday on, the server tells each reader whether a message mentions them. The text alone does not show
-// who was in a user group or the room, who was online, or whom the message quotes. Every text that may mention someone
-// therefore gets a row that lists the mentioned accounts, even if there are none. Without a row, clients fall back to
-// parsing the text.
+// From feature level Everyday on, the server tells each reader whether a message mentions them. The text alone does not
+// show who was in a user group or the room, who was online, or whom the message quotes. Every text that may mention
+// someone therefore gets a row that lists the mentioned accounts, even if there are none. Without a row, clients fall
+// back to parsing the text.
 
 // Mention indicates whether a message mentions its reader.
 type Mention uint8
@@ -20,7 +20,7 @@ type Mention uint8
 // The values of Message.Mention.
 const (
 	// MentionUntold means that the server has no information. It is used for messages that cannot mention anyone, were
-	// imported or were written below level Everyday, and by older servers for all messages.
+	// imported or were written below feature level Everyday, and by older servers for all messages.
 	MentionUntold Mention = iota
 	NotMentioned
 	Mentioned
@@ -37,7 +37,7 @@ func (m *Message) MayMention() bool {
 
 func (m *Message) quotes() bool { return m.ReplyTo != 0 && m.Placement == InConversation }
 
-// hasName reports whether a text contains an @name.
+// containsAtName reports whether a text contains an @name.
 func hasName(body string) bool {
 	if strings.IndexByte(body, '@') < 0 { // much faster than parsing the text
 		return false
@@ -72,7 +72,8 @@ type StoredMentions struct {
 	groups       groupMentions
 }
 
-// For returns Message.Mention and Message.MentionedAs for a reader. t may be nil.
+// For reports whether a message mentions the reader, and through which user groups (comma-separated). The results are
+// the values for Message.Mention and Message.MentionedAs. The receiver may be nil.
 func (t *StoredMentions) For(reader UID, msg *Message) (Mention, string) {
 	if t == nil || t.written != max(msg.Index, msg.Edited) {
 		return MentionUntold, ""
@@ -99,10 +100,12 @@ func (t *StoredMentions) userGroups() groupMentions {
 	return t.groups
 }
 
-// UserGroups encodes the user groups in the text and the accounts mentioned through them, for Evidence.UserGroups.
+// UserGroups encodes the user groups that the message mentions, and the accounts mentioned through them, so that the
+// leader can attach them to a log entry (Evidence.UserGroups).
 func (t *StoredMentions) UserGroups() string { return t.userGroups().encode() }
 
-// saveMentions writes the row for a new text, which mentions these accounts. They are sorted.
+// saveMentions writes the row that lists the accounts and user groups that a new or edited message mentions. The
+// accounts must be sorted.
 func saveMentions(at Stamp, msg *Message, accounts []uint64, groups groupMentions, out *Outcome) {
 	t := &StoredMentions{Message: msg.Index, conversation: msg.Conversation, seq: msg.Seq, written: at.Index,
 		accounts: accounts}
@@ -119,7 +122,8 @@ func saveMentions(at Stamp, msg *Message, accounts []uint64, groups groupMention
 	}
 }
 
-// saveRoomMentions is saveMentions for a room, if the text needs a row. changes are sorted by UID.
+// saveRoomMentions writes the row that lists whom a room message mentions, unless the message cannot mention anyone.
+// changes must be sorted by UID.
 func saveRoomMentions(at Stamp, msg *Message, changes []mentionChange, groups groupMentions, out *Outcome) {
 	if at.Level < Everyday || !msg.MayMention() {
 		return
@@ -133,8 +137,9 @@ func saveRoomMentions(at Stamp, msg *Message, changes []mentionChange, groups gr
 	saveMentions(at, msg, accounts, groups, out)
 }
 
-// mentionPartner records the mentions in a text that the viewer writes in a direct conversation. Such a mention is
-// reported and notifies, but is not counted or added to a mention list. earlier is as in userGroups.mentionedIn.
+// mentionPartner records whether a message that the viewer writes in a direct conversation mentions the other user.
+// Such a mention is reported and notifies, but is not counted or added to a mention list. For an edit, earlier holds
+// the user groups in the previous text.
 func mentionPartner(s *State, at Stamp, v view, msg *Message, earlier groupMentions, out *Outcome) {
 	if at.Level < Everyday || !hasName(msg.Body) {
 		return
@@ -149,8 +154,8 @@ func mentionPartner(s *State, at Stamp, v view, msg *Message, earlier groupMenti
 	saveMentions(at, msg, accounts, groups, out)
 }
 
-// add adds an account to the row that the current entry has written. It does nothing if t is nil, which means that the
-// entry wrote no row.
+// add adds an account to the list of mentioned accounts that the current log entry has written. It does nothing on a
+// nil receiver, which means that the entry wrote no such row.
 func (t *StoredMentions) add(uid UID, out *Outcome) {
 	if t != nil {
 		t.accounts = sortedSet(append(t.accounts, uint64(uid)))
@@ -159,7 +164,8 @@ func (t *StoredMentions) add(uid UID, out *Outcome) {
 	}
 }
 
-// dropMentions deletes the row of an edited or deleted message, unless the entry has written a new row.
+// dropMentions deletes the row that lists whom an edited or deleted message mentioned, unless the log entry has written
+// a replacement.
 func dropMentions(s *State, msg *Message, out *Outcome) {
 	if s.level >= Everyday && out.Mentions == nil {
 		s.deleteRow(mentionedTable, rowKey{uint64(msg.Conversation), msg.Seq}, out)
@@ -215,7 +221,7 @@ func storedMentionsOf(r row.Row) (StoredMentions, error) {
 	return stored.StoredMentions, err
 }
 
-// MentionRange selects the StoredMentions of messages from…to of a conversation.
+// MentionRange returns the database range that lists whom the messages from…to of a conversation mention.
 func MentionRange(id ConversationID, from, to uint64) row.Range {
 	return row.Range{Table: mentionedTable, Eq: int64(id), From: int64(from), To: int64(to)}
 }

@@ -7,15 +7,16 @@ import (
 	"parley/core/row"
 )
 
-// Adding a row to each member's mention list writes one disk page per member. From level Upkeep on, a message that
-// mentions many members therefore gets a single row, which lists them, in the room's shared list. Each account records
-// which shared lists it appears in, and reads them along with its own.
+// Adding a row to each member's mention list writes one disk page per member. From feature level Upkeep on, a message
+// that mentions many members therefore gets a single row, which lists them, in the room's shared list. Each account
+// records which shared lists it appears in, and reads them along with its own.
 
-// manyMentioned is the number of mentioned members from which a message uses the shared list.
+// manyMentioned is the number of mentioned members from which a message is recorded once in the room's shared mention
+// list, instead of in each member's own list.
 const manyMentioned = 64
 
-// mentionSource is the range of a room's shared list in which an account may appear. Like the account's own list, it
-// outlives the membership.
+// mentionSource is the part of a room's shared mention list in which an account may appear. Like the account's own
+// mention list, it outlives the membership.
 type mentionSource struct {
 	room     ConversationID
 	from, to uint64 // log indexes; to is maxKey until the account leaves
@@ -36,7 +37,8 @@ func (s *State) touchMentionSource(a *account, id ConversationID) {
 	s.touchRow(mentionSourceTable, rowKey{uint64(a.uid), uint64(id)})
 }
 
-// shareMention writes the row of a message that mentions these members, who are sorted by UID.
+// shareMention adds a message that mentions many members to the room's shared mention list, as a single row. The
+// members must be sorted by UID.
 func (s *State) shareMention(msg *Message, members []*membership, out *Outcome) {
 	uids := make([]uint64, len(members))
 	for i, m := range members {
@@ -56,8 +58,8 @@ func (s *State) shareMention(msg *Message, members []*membership, out *Outcome) 
 	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: r})
 }
 
-// closeMentionSource ends the range when an account leaves a room, so that it does not read later rows of the shared
-// list.
+// closeMentionSource records that an account has left a room, so that it does not read later rows of the room's shared
+// mention list.
 func (s *State) closeMentionSource(at Stamp, a *account, id ConversationID) {
 	if src := a.mentionSource(id); src != nil && src.to == maxKey {
 		src.to = at.Index
@@ -77,8 +79,8 @@ func (s *State) MentionLists(uid UID) []row.Range {
 	return lists
 }
 
-// ListedFor is like Listed, but also decodes the shared rows of MentionLists. For a row that mentions only other
-// accounts, message is 0.
+// ListedFor decodes a row of MentionLists into its position in the list and its message's log index. For a shared row
+// that mentions only other accounts, message is 0.
 func ListedFor(uid UID, r row.Row) (place, message uint64) {
 	if r.Table != sharedMentionTable {
 		return Listed(r)
@@ -109,7 +111,8 @@ var mentionSourceTable = &row.Table{Name: "mention_source", Key: 2, Hot: true, L
 	Columns: numberColumns("account", "room", "since", "until")}
 
 var mentionSourceState = &table{
-	Table: mentionSourceTable, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: mentionSourceTable, check: checkedElsewhere,
 	loadRow: (*State).loadMentionSource, salvage: salvagedAt(Upkeep, (*State).loadMentionSource),
 	forget: func(s *State, d deletion) {
 		for _, src := range d.account.extras().mentionSources {

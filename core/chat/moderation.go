@@ -75,8 +75,9 @@ func (s *State) viewForModeration(a *account, in Where, seq uint64) (view, Code)
 	return v, OK
 }
 
-// Locate returns the conversation from which the leader must read message seq as evidence for an account's command. It
-// returns 0 if the account may neither read nor remove that message, in which case Apply rejects the command.
+// Locate returns the conversation from which the leader must read message seq, in order to attach it to an account's
+// command. It returns 0 if the account may neither read nor remove that message, in which case Apply rejects the
+// command.
 func (s *State) Locate(uid UID, in Where, seq uint64) ConversationID {
 	a := s.byUID(uid)
 	if a == nil {
@@ -115,7 +116,8 @@ var removalState = &table{
 	salvage: func(m *mender, rows []row.Row) { m.keepWithMessage(rows, 2) },
 }
 
-// RemovalRange selects the removals of the messages in an EditRange. RevisionsOf decodes its rows too.
+// RemovalRange returns the database range that records which moderators removed the messages in an EditRange.
+// RevisionsOf decodes its rows too.
 func RemovalRange(edits row.Range) row.Range {
 	edits.Table = removalTable
 	return edits

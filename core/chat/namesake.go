@@ -18,8 +18,8 @@ func (s *State) Namesake(viewer, account UID) int64 {
 	return other.recreated
 }
 
-// mayHaveWritten reports whether a has written in c, or may have. The authors of messages from before level Rooms are
-// unknown.
+// mayHaveWritten reports whether an account has written in this direct conversation, or may have. The authors of
+// messages from before feature level Rooms are unknown.
 func (c *conversation) mayHaveWritten(a *account) bool {
 	unknown := c.marks == nil && c.last > c.notedAuthors()
 	return unknown || len(c.markOf(c.sideOf(a), 1).own) > 0

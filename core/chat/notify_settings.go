@@ -64,7 +64,8 @@ const (
 	maxZone      = 64 // bytes
 )
 
-// HasQuietHours reports whether Silent needs the offset of Zone.
+// HasQuietHours reports whether any quiet hours or quiet days are set. Only then does Silent need the time zone's UTC
+// offset.
 func (n NotifySettings) HasQuietHours() bool { return n.QuietFrom != n.QuietTo || n.QuietDays != 0 }
 
 // Silent reports whether a pause or quiet time applies at a date in Unix milliseconds, given that Zone is offsetMin
@@ -197,8 +198,8 @@ type Reasons struct {
 	InThread  bool // the message is shown only in its thread
 }
 
-// Notifies reports whether a message notifies at this level. The caller must already have excluded the reader's own
-// messages, notices and blocked authors.
+// Notifies reports whether a message triggers a notification at this notification level. The caller must already have
+// excluded the reader's own messages, notices and blocked authors.
 func (l NotifyLevel) Notifies(r Reasons) bool {
 	everything := l == NotifyEverything || (l == NotifyDefault && !r.InRoom)
 	concernsReader := r.Mentioned || r.Followed
@@ -310,7 +311,8 @@ var notifySettingTable = &row.Table{
 }
 
 var notifySettingState = &table{
-	Table: notifySettingTable, check: checkedElsewhere, // validated when set or loaded
+	// Rows are validated when they are set or loaded, so the consistency check skips this table.
+	Table: notifySettingTable, check: checkedElsewhere,
 	forget:  func(s *State, d deletion) { s.putNotifySettings(d.account, NotifySettings{}) },
 	loadRow: (*State).loadNotifySettings, salvage: salvagedAtTeams((*State).loadNotifySettings),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.byUID(UID(key[0])).notifySettingRow() },
@@ -362,7 +364,8 @@ var notifyLevelTable = &row.Table{Name: "notify_level", Key: 2, Hot: true, Later
 	Columns: numberColumns("account", "conversation", "level")}
 
 var notifyLevelState = &table{
-	Table: notifyLevelTable, check: checkedElsewhere, // validated when set or loaded
+	// Rows are validated when they are set or loaded, so the consistency check skips this table.
+	Table: notifyLevelTable, check: checkedElsewhere,
 	loadRow: (*State).loadNotifyLevel, salvage: salvagedAtTeams((*State).loadNotifyLevel),
 	forget: func(s *State, d deletion) {
 		for _, l := range s.NotifyLevels(d.account.uid) {
@@ -394,8 +397,8 @@ func (s *State) loadNotifyLevel(v []row.Value) error {
 	return nil
 }
 
-// livingMember is memberView for a UID and conversation ID from a stored row. It reports false unless the account is
-// live and a member.
+// livingMember returns an account's view of a conversation, given their IDs. It reports false if the account is
+// missing, deleted or not a member.
 func (s *State) livingMember(uid UID, id ConversationID) (view, bool) {
 	a := s.byUID(uid)
 	if a == nil || a.ended != 0 || id == 0 {

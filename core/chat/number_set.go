@@ -6,7 +6,7 @@ import "slices"
 // number.
 type numberSet string
 
-// setOf encodes the last n numbers of an ascending list.
+// encodeNumberSet encodes the last n numbers of an ascending list.
 func setOf(list []uint64, n int) numberSet {
 	b := make([]byte, 0, 2*keptMentions)
 	before := uint64(0)

@@ -4,17 +4,17 @@ import "strings"
 
 // Offboard handles a user's departure in one entry. It suspends the account and removes its administrator role, which
 // revokes its devices, invites and reset links. It hands the account's rooms and webhooks to a successor, revokes the
-// bot tokens that the account received, and removes the account from its user groups. From level Safeguards on, the
-// scheduled messages of those bots are held for review, and Result.Discarded counts them. From level Oversight on, To
-// is notified of the hold, or the administrators are if To is empty.
+// bot tokens that the account received, and removes the account from its user groups. From feature level Safeguards on,
+// the scheduled messages of those bots are held for review, and Result.Discarded counts them. From level Oversight on,
+// To is notified of the hold, or the administrators are if To is empty.
 //
 // The command adds nobody to a room and creates no token, so it grants no access to private rooms. It posts no notices.
 // It is idempotent, and repeating it with another To hands over what remains. State.Belongings lists what it affects.
 type Offboard struct {
 	Name string
 	UID  UID // keeps a retry from hitting a newer account with this name. The account may be deleted
-	// To is the optional successor. It takes over the webhooks, whose URLs do not change, and becomes an owner of the
-	// rooms that it is a member of and that have no other owner.
+	// To optionally names the user who takes over from the departing user. That user gets the webhooks, whose URLs do
+	// not change, and becomes an owner of the rooms that the user is a member of and that have no other owner.
 	To string
 
 	EndHooks     bool // revoke the webhooks instead
@@ -23,7 +23,7 @@ type Offboard struct {
 
 	// Refuse is a comma-separated list of the user's addresses at the identity provider. No identity with one of these
 	// addresses can be linked until the account is resumed or deleted. A non-empty list replaces the previous list. An
-	// invalid list, or a list for a deleted account, is rejected with BadText. It requires level Continuity.
+	// invalid list, or a list for a deleted account, is rejected with BadText. It requires feature level Continuity.
 	Refuse string
 }
 
@@ -116,10 +116,12 @@ func (s *State) refuseOffboard(by UID, a, to *account, c Offboard) Code {
 	return OK
 }
 
-// mayTakeOver reports whether an account can be a departing user's successor. a may be nil.
+// mayTakeOver reports whether an account can inherit the rooms and webhooks of a departing user. The account may be
+// nil.
 func (a *account) mayTakeOver() bool { return a != nil && !a.suspended && !a.program && !a.isGuest() }
 
-// isOrphanedBy reports whether the suspended account a is the only owner of the active room r.
+// isOrphanedBy reports whether an active room is left without an owner because the given account, which owns it, has
+// been suspended.
 func (s *State) isOrphanedBy(a *account, r *room) bool {
 	return !r.archived && r.ownedBy(a) && !s.hasOwner(r)
 }

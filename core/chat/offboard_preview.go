@@ -15,8 +15,8 @@ type Belongings struct {
 	Rooms []RoomOverview // active rooms that the account owns; Owners omits the account
 	Hooks []Hook
 	Bots  []string // bots whose token the account received
-	// OtherBots have a token from below level Upkeep, whose holder is unknown. Only administrators and operators see
-	// them.
+	// OtherBots lists the bots whose token holder is unknown, because the token was issued before feature level Upkeep.
+	// Only administrators and operators see them.
 	OtherBots []string
 	Invites   []OpenInvite
 	Devices   []Device
@@ -28,7 +28,8 @@ type Belongings struct {
 	// administrators and operators.
 	Reports int
 
-	// WithTo lists the Rooms in which the successor is a member, and WithoutTo the others. See CheckHandover.
+	// WithTo lists the account's rooms in which the user who takes over is already a member, and WithoutTo lists the
+	// others. CheckHandover fills them in.
 	WithTo, WithoutTo []string
 
 	UserGroups []string // user groups that the account belongs to or manages
@@ -37,8 +38,8 @@ type Belongings struct {
 	EmptiedGroups []string
 	Reminders     []LeftReminder
 
-	// BotItems counts the scheduled items that an Offboard without KeepTokens would hold for review, including the
-	// items of bots whose token is already revoked. It is set only for administrators and operators.
+	// BotItems counts the bots' scheduled messages that an Offboard without KeepTokens would hold for review, including
+	// those of bots whose token is already revoked. It is set only for administrators and operators.
 	BotItems []BotItems
 }
 
@@ -104,8 +105,9 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 	return b, OK
 }
 
-// CheckHandover fills in WithTo and WithoutTo for the successor to. A private room appears in neither list unless the
-// asker is a member of it or is the successor.
+// CheckHandover splits a departing user's rooms by whether the user named "to", who would take them over, is a member
+// (WithTo) or not (WithoutTo). A private room appears in neither list unless the asker is a member of it or is that
+// user.
 func (s *State) CheckHandover(b *Belongings, asker UID, to string) {
 	by := s.byUID(asker)
 	next := s.recipient(to)

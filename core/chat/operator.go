@@ -5,10 +5,11 @@ import "cmp"
 // ByOperator is the leader command that wraps an operator's command. Operator commands are numbered consecutively
 // across the cluster, and only the next number is applied, so a delayed duplicate cannot undo a later command.
 type ByOperator struct {
-	Seq     uint64
-	Command Command // see OperatorMay
-	// Date comes from the operator's server, from level Teams on, because a leader without client calls does not know
-	// the date.
+	Seq uint64
+	// Command is the operator's command. It must be one that OperatorMay allows.
+	Command Command
+	// Date is the wall-clock time on the operator's server, and is set from feature level Teams on. It is needed
+	// because the leader learns the date only from client calls.
 	Date int64
 }
 

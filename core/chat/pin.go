@@ -37,12 +37,13 @@ func (c Pin) apply(s *State, x execution) {
 
 var (
 	pinTable = &row.Table{Name: "pin", Key: 2, Later: true, Columns: numberColumns("conversation", "seq", "message")}
-	pinState = &table{Table: pinTable, forget: outlivesAccounts, salvage: salvagedElsewhere} // salvaged with the activities
+	// Recovery from a corrupt store rebuilds the pin rows from the activity rows.
+	pinState = &table{Table: pinTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
 )
 
 func pinRow(msg *Message) row.Row {
 	return numberRow(pinTable, uint64(msg.Conversation), msg.Seq, msg.Index)
 }
 
-// PinList selects the pins that an account may read in a conversation, newest message first.
+// PinList returns the database range of the pinned messages that an account may read in a conversation, newest first.
 func PinList(in Summary) row.Range { return listRange(pinTable, uint64(in.ID), in.First) }

@@ -35,17 +35,21 @@ type PostKey [16]byte
 type Post struct {
 	Hash InviteHash
 	Key  PostKey
-	To   string // as in Send; a webhook always posts to its own room
+	// To names the recipient, room or group DM. It is ignored for a webhook, which always posts to its own room.
+	To   string
 	Body string
-	Date int64 // from the receiving server, because a leader without client calls does not know the date
+	// Date is the wall-clock time on the receiving server. It is needed because the leader learns the date only from
+	// client calls.
+	Date int64
 	// Since is a log index at which no post had this key. If a key stored after Since has been forgotten, it may have
 	// been this one, and the result is E_RETRY. A duplicate is therefore never stored, however late it arrives.
 	Since uint64
 
 	// Command is an encoded bot command that is applied instead of To and Body (see Carried). The first attempt returns
 	// that command's own result.
-	Command  string
-	Evidence string // the leader's encoded Evidence for Command
+	Command string
+	// Evidence holds the encoded rows that the leader read for Command, such as the message to edit.
+	Evidence string
 
 	// AttachmentsLine is the 1-based line at which the Slack attachments start or would start, or 0 if unknown. It
 	// counts lines because CutText and Disarm do not change line numbers.
@@ -151,9 +155,9 @@ func (c Post) apply(s *State, x execution) {
 	}
 }
 
-// quotaKey returns the key of the daily limit that a post is charged to. All webhooks of one creator share a limit that
-// is separate from the creator's own, so creating more webhooks gains nothing, and a flooding webhook does not silence
-// its creator.
+// quotaKey returns the key of the daily write limit that this bot's or webhook's posts are charged to. All webhooks of
+// one creator share a limit that is separate from the creator's own, so creating more webhooks gains nothing, and a
+// flooding webhook does not silence its creator.
 func (p *program) quotaKey() UID {
 	if p.room == 0 {
 		return p.account.uid
@@ -212,7 +216,7 @@ func (s *State) savePost(x execution, p *program, c *Post) {
 	s.forgetPosts(p, max(len(p.posts)-s.sizes.KeptPosts, 0))
 }
 
-// forgetPosts evicts a program's n oldest idempotency keys.
+// evictPostKeys evicts the n oldest idempotency keys of a bot or webhook.
 func (s *State) forgetPosts(p *program, n int) {
 	for _, old := range p.posts[:n] {
 		p.lastEvicted = old.index
@@ -222,7 +226,8 @@ func (s *State) forgetPosts(p *program, n int) {
 	s.touchProgram(p)
 }
 
-// CutText truncates text to no more than most bytes, including an ellipsis that marks the cut.
+// CutText truncates text so that its length in bytes, including an ellipsis that marks the cut, does not exceed the
+// given maximum.
 func CutText(text string, most int) string {
 	mark := "…"
 	if len(text) <= most {
@@ -244,8 +249,10 @@ var postTable = &row.Table{
 }
 
 var postState = &table{
-	Table: postTable, check: checkedElsewhere, // validated on load
-	forget:  outlivesAccounts, // endProgram deletes the rows
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: postTable, check: checkedElsewhere,
+	// Deleting an account needs no work here, because retireProgram deletes its rows.
+	forget:  outlivesAccounts,
 	loadRow: (*State).loadPost, salvage: salvagedAtTeams((*State).loadPost),
 	rows: func(s *State, each func(row.Row)) {
 		for _, p := range s.programs.all {

@@ -47,7 +47,8 @@ func (s *State) findPost(p *program, key PostKey) *post {
 	return nil
 }
 
-// Repeats reports whether c is a duplicate of first within the bot's deduplication window, although their keys differ.
+// Repeats reports whether a post duplicates an earlier one (first) within the bot's deduplication window, although
+// their idempotency keys differ.
 func (s *State) Repeats(c, first *Post) bool {
 	if c.Hash != first.Hash || c.Key == first.Key {
 		return false

@@ -10,11 +10,14 @@ import (
 // so each text that it posts gets a row that records the boundary. The row contains no text, and is deleted with the
 // message.
 
-// Layout records where the attachments begin in the text of a bot's message.
+// Layout records where the Slack-style attachments begin in the text of a bot's message.
 type Layout struct {
-	Author          UID
-	Written         uint64 // log index of the text that it describes. An edit from a device makes it stale
-	AttachmentsLine uint64 // as in Post
+	Author UID
+	// Written is the log index of the text that the layout describes. An edit from a signed-in device makes the layout
+	// stale.
+	Written uint64
+	// AttachmentsLine is the 1-based line at which the attachments start, or would start.
+	AttachmentsLine uint64
 }
 
 var layoutTable = &row.Table{
@@ -32,7 +35,8 @@ var layoutState = &table{
 	},
 }
 
-// saveLayout writes the layout row for the text that a post has just written, if any.
+// saveLayout records the line at which the Slack-style attachments start in the message that a bot or webhook has just
+// sent or edited, if any.
 func saveLayout(x execution, attachmentsLine uint64) {
 	msg := cmp.Or(x.out.Message, x.out.Edited)
 	if attachmentsLine == 0 || msg == nil || msg.Unsent() || msg.Notice {

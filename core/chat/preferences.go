@@ -20,7 +20,7 @@ const (
 	maxChoiceValue = 32
 )
 
-// The errors for a SetChoice.
+// The errors for setting a user preference with SetChoice.
 const (
 	// BadChoice means that the key or value of a preference, such as a star, is invalid.
 	// Rejected: use printable ASCII, with 1 to 48 bytes for the key and at most 32 for the value.
@@ -107,7 +107,8 @@ var choiceTable = &row.Table{
 }
 
 var choiceState = &table{
-	Table: choiceTable, check: checkedElsewhere, // validated when set or loaded
+	// Rows are validated when they are set or loaded, so the consistency check skips this table.
+	Table: choiceTable, check: checkedElsewhere,
 	loadRow: (*State).loadChoice, salvage: salvagedAt(Upkeep, (*State).loadChoice),
 	forget: func(s *State, d deletion) {
 		for _, c := range slices.Backward(d.account.extras().choices) {

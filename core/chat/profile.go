@@ -116,8 +116,8 @@ func (p profile) refusal() Result {
 		refuse("status", p.status, MaxStatus))
 }
 
-// sees reports whether a may know that another account exists. A guest sees only accounts that share a room or a direct
-// conversation with the guest.
+// sees reports whether an account may know that the other account exists. A guest sees only accounts that share a room
+// or a direct conversation with the guest.
 func (s *State) sees(a, other *account) bool {
 	if !a.isGuest() || a == other || s.pairs[pairOf(a.uid, other.uid)] != nil {
 		return true
@@ -136,7 +136,8 @@ func (s *State) Sees(viewer, other UID) bool {
 	return a != nil && b != nil && s.sees(a, b)
 }
 
-// seen returns the live account with this name, or nil if there is none that a may see.
+// seen looks up a name on behalf of an account. It returns nil if no existing account has that name, or if that account
+// is hidden from the one that asks.
 func (s *State) seen(a *account, name string) *account {
 	if other := s.recipient(name); other != nil && s.sees(a, other) {
 		return other

@@ -8,8 +8,9 @@ import (
 // Proof is the leader's verification result for a call that used credentials other than, or in addition to, a password.
 // Clients never supply it.
 type Proof struct {
-	Way     Way
-	Refusal Code   // why the leader's shell rejected the credential
+	Way Way
+	// Refusal is the error with which the leader rejected the credential before proposing the entry, or OK.
+	Refusal Code
 	Version uint64 // version of the state that it was checked against, such as Provider.Version
 	Claims  Claims // only with ByProvider
 
@@ -21,7 +22,7 @@ type Proof struct {
 	Factor    NewFactor // only with ByNewFactor
 }
 
-// The errors for proofs.
+// The errors for credentials other than passwords, and for commands that need a recent authentication.
 const (
 	// BadProof means that a credential other than a password is invalid or does not match the command. For SSO, the
 	// leader's log shows the cause.
@@ -41,7 +42,8 @@ const (
 // valid.
 const recentAuthNs = 600 * second
 
-// proof returns the evidence's proof, or the zero value if only a password was used.
+// proof returns the leader's verification result for the caller's credentials, or the zero value if only a password was
+// used.
 func (ev Evidence) proof() Proof {
 	if ev.Proof == nil {
 		return Proof{}
@@ -49,8 +51,8 @@ func (ev Evidence) proof() Proof {
 	return *ev.Proof
 }
 
-// refuseProof returns an error code if the caller's proof is invalid for an account. checkAuthMethod decides whether
-// the method is strong enough.
+// refuseProof returns an error code if the credential that the caller presented is invalid for an account.
+// checkAuthMethod decides separately whether the method is strong enough.
 func (s *State) refuseProof(x execution, a *account) Code {
 	switch p := x.evidence.proof(); p.Way {
 	case ByPassword, ByApproval, ByRescue: // approvals and rescue links were checked when they identified the account
@@ -68,7 +70,8 @@ func (s *State) refuseProof(x execution, a *account) Code {
 	return BadProof
 }
 
-// spendProof prevents a proof from being reused. It is called after the command has succeeded.
+// spendProof prevents the caller's single-use credential from being reused, or records an SSO sign-in. It is called
+// after the command has succeeded.
 func (s *State) spendProof(x execution, a *account) {
 	switch p := x.evidence.proof(); p.Way {
 	case ByApproval, ByRescue, BySinglePassword:
@@ -80,7 +83,8 @@ func (s *State) spendProof(x execution, a *account) {
 	}
 }
 
-// authOrigin is the original authentication that a device or grant derives from.
+// authOrigin describes the original authentication behind a signed-in device, or behind an approval or single-use
+// password that such a device created.
 type authOrigin struct {
 	way        Way
 	session    string // the identity provider's session ID, if any
@@ -88,8 +92,8 @@ type authOrigin struct {
 	freshUntil int64  // cluster time until which the authentication counts as recent; 0: never
 }
 
-// originOf returns the origin of the caller's proof. For an approval or single-use password, that is the origin of the
-// device that created it.
+// authOriginOf describes how and when the caller authenticated. For an approval or single-use password, it describes
+// the authentication of the device that created it.
 func (s *State) originOf(x execution, a *account) authOrigin {
 	switch p := x.evidence.proof(); p.Way {
 	case ByApproval, BySinglePassword:
@@ -161,7 +165,8 @@ func (s *State) requireRecentAuth(x execution) Code {
 	return OK
 }
 
-// refuseHolder checks a command that accepts either the current password or a recent authentication.
+// refuseHolder checks the caller of a sensitive command, who must either have supplied the current password or have
+// authenticated recently on this device.
 func (s *State) refuseHolder(at Stamp, d *device, ev Evidence) Code {
 	switch {
 	case ev.proof().Way == ByFreshProof:
@@ -172,8 +177,8 @@ func (s *State) refuseHolder(at Stamp, d *device, ev Evidence) Code {
 	return OK
 }
 
-// proofMark is the prefix of encoded evidence that contains a proof. It is a non-canonical varint, so no other evidence
-// starts with it.
+// proofMark marks that the data which the leader attached to a log entry (Evidence) starts with a Proof. It is a
+// non-canonical varint, so no other encoded Evidence starts with it.
 const proofMark = "\x80\x00"
 
 func (p *Proof) appendTo(b []byte) []byte {

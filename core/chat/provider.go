@@ -23,14 +23,17 @@ type Provider struct {
 	Groups    []string
 	Everybody bool
 
-	Options    string // settings that only the shell interprets
-	RefreshSec int64  // interval between token refreshes for one account; 0: an hour
+	// Options holds settings that the state machine stores but only the server's SSO client interprets.
+	Options    string
+	RefreshSec int64 // interval between token refreshes for one account; 0: an hour
 
-	Epoch   uint64 // epoch of the cluster that may refresh tokens; see ConfirmRestore
+	// Epoch identifies the cluster that may refresh tokens. A cluster restored from a backup has another epoch, and
+	// must wait for ConfirmRestore.
+	Epoch   uint64
 	Version uint64 // log index of the entry that set this configuration
 }
 
-// Claims is the identity provider's information about a user, as verified by the leader's shell.
+// Claims is the identity provider's information about a user, which the leader has verified outside the state machine.
 type Claims struct {
 	Subject       string
 	Address       string // empty unless the provider has verified it
@@ -47,12 +50,12 @@ type Claims struct {
 	RefreshToken string // empty if the provider issued none
 	OldSession   bool   // the provider reused a browser session without recent authentication
 
-	// TokenLifeSec is the refresh token's lifetime, or 0 if the provider does not state it. It requires level
+	// TokenLifeSec is the refresh token's lifetime, or 0 if the provider does not state it. It requires feature level
 	// Continuity.
 	TokenLifeSec uint64
 
 	// Aliases are additional, unverified usernames and addresses. They can block a departed user, but never admit
-	// anyone. They require level Continuity.
+	// anyone. They require feature level Continuity.
 	Aliases []string
 }
 
@@ -154,7 +157,8 @@ func (p Provider) Trim(c Claims) Claims {
 	return c
 }
 
-// refuseClaims returns an error code unless p contains valid claims from the current provider.
+// refuseClaims returns an error code unless the proof contains valid SSO claims from the currently configured identity
+// provider.
 func (s *State) refuseClaims(p Proof) Code {
 	switch {
 	case !s.provider.isOn():
@@ -250,7 +254,7 @@ func (s *State) confirmProvider(epoch uint64) {
 
 const requireProviderName = "company-sign-in"
 
-// refuseRequirement prevents making SSO mandatory before it has worked for an administrator.
+// refuseMandatorySSO prevents making SSO mandatory before it has worked for an administrator.
 func (s *State) refuseRequirement(next Settings) Code {
 	hasUsedIt := func(a *account) bool {
 		l, linked := s.linkOf(a)
@@ -335,7 +339,8 @@ var providerTable = &row.Table{Name: "provider", Key: 1, Hot: true, Later: true,
 	Columns: append(numberColumns("id"), blobColumns("config")...)}
 
 var providerState = &table{
-	Table: providerTable, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
+	// Rows are validated when they are set or loaded, so the consistency check skips this table.
+	Table: providerTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rowAt: (*State).providerRow, loadRow: (*State).loadProvider, salvage: salvagedAt(Upkeep, (*State).loadProvider),
 	rows: singleRow((*State).providerRow),
 }

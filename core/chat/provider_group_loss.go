@@ -15,10 +15,10 @@ import (
 // cannot show whether the user was removed from the group or the group was renamed. Treating a rename as a departure
 // would revoke the invites of everyone in the group and report them all as removed.
 //
-// From level Everyday on, the report therefore waits for witnesses, which are other accounts that the same rules
-// admitted. Apply makes their tokens due, so that the leader refreshes them, and evaluates the losses again after each
-// result. If enough witnesses still pass, the users have left. If several users lost the rule and the witnesses that
-// pass are too few, administrators receive a single warning about the rule instead. See classifyLosses for the
+// From feature level Everyday on, the report therefore waits for witnesses, which are other accounts that the same
+// rules admitted. Apply makes their tokens due, so that the leader refreshes them, and evaluates the losses again after
+// each result. If enough witnesses still pass, the users have left. If several users lost the rule and the witnesses
+// that pass are too few, administrators receive a single warning about the rule instead. See classifyLosses for the
 // thresholds.
 //
 // A witness counts only if its refresh was requested after the latest loss, because an earlier response may predate the
@@ -29,12 +29,12 @@ import (
 const RuleWarningTopic = "cluster provider rules"
 
 const (
-	// fewestWitnesses is the number of passing witnesses that Apply seeks before it trusts that a rule still admits
-	// users. If more accounts than that have lost the rule, it seeks one for each. If too few witnesses exist, it
-	// decides with those that it has.
+	// minWitnesses is how many other users of an SSO rule (witnesses) should pass a token refresh before Apply trusts
+	// that the rule still admits people. If more accounts than that have lost the rule, it seeks one witness for each.
+	// If too few exist, it decides with those that it has.
 	fewestWitnesses = 3
-	// fewestOutnumbering is the minimum number of losses at which the rule counts as changed although some witnesses
-	// pass. The losses must also outnumber those witnesses.
+	// minLossesForRuleChange is how many users must have lost an SSO rule before that counts as a change to the rule,
+	// although it still admits some users. They must also outnumber the users who were checked and still pass.
 	fewestOutnumbering = 3
 
 	witnessesAtOnce  = 4 // the number of tokens that the leader refreshes concurrently
@@ -47,26 +47,31 @@ type signOutState uint8
 const (
 	noPendingSignOut signOutState = iota // not signed out, or known to be removed
 	awaitsWitnesses                      // no rule admits the user any more, and administrators have not been told
-	lostWithOthers                       // reported as part of a rule change, and no affected user has signed in since
-	unexplained                          // signed out without evidence that the user has left
+	// lostWithOthers means that the sign-out was reported as part of a change to an SSO rule, and no affected user has
+	// signed in since.
+	lostWithOthers
+	unexplained // signed out without evidence that the user has left
 	// notSignedInAgain follows lostWithOthers once another affected user has signed in. The warning's resolution lists
 	// these accounts.
 	notSignedInAgain
 )
 
-// standing is a linked account's status with respect to the SSO admission rules.
+// standing records which SSO admission rules (allowed domains and groups) last admitted an account, and whether it has
+// since lost them.
 type standing struct {
 	account UID
 	state   signOutState
 	rules   string // the rules that last admitted the user, one per line; see rulesMatching
 
-	// after is the log index of the loss. For an account that passes, the last refresh was requested after this index.
+	// after is the log index at which the account stopped matching the rules. If it still matches, its last token
+	// refresh was requested after this index.
 	after uint64
 	cause string // the likely cause, reported if other users have the same loss
 }
 
-// withoutRules returns the placeholder rule for a user who passes without matching a domain or group. Invited users
-// pass regardless of the rules, so they get a separate placeholder and are not witnesses for the others.
+// placeholderRule returns the rule name to record for an SSO user who is admitted without matching a domain or group.
+// Invited users pass regardless of the rules, so they get a separate placeholder and their refreshes say nothing about
+// other users.
 func (l providerLink) withoutRules() string {
 	if l.matched {
 		return "anybody"
@@ -100,8 +105,8 @@ func (p *Provider) allRules() (rules []string) {
 	return rules
 }
 
-// ruleStatusOf returns the rule status of a linked account. An account that was last confirmed below level Everyday may
-// have matched any rule.
+// ruleStatusOf returns which SSO rules last admitted a linked account. An account that was last confirmed below feature
+// level Everyday may have matched any rule.
 func (s *State) ruleStatusOf(l providerLink) standing {
 	if st, found := s.standings.find(l.key()); found {
 		return st
@@ -123,7 +128,8 @@ func (st standing) sharesRule(other standing) bool {
 	return false
 }
 
-// ruleStatusesIn returns the linked accounts that are in a state, which must not be noPendingSignOut.
+// ruleStatusesIn returns the SSO-linked accounts that are in the given sign-out state, which must not be
+// noPendingSignOut.
 func (s *State) ruleStatusesIn(state signOutState) (list []standing) {
 	for _, st := range s.standings {
 		if st.state == state && s.isLinked(s.byUID(st.account)) {
@@ -162,8 +168,8 @@ func (s *State) isKnownRemoved(l providerLink) bool {
 	return l.removed && st.state == noPendingSignOut
 }
 
-// loseRules immediately signs out a user whose claims no longer match a rule. Revoking the user's invites is left to
-// reportRuleLosses.
+// signOutForLostRules immediately signs out an SSO user who is no longer in an allowed domain or group. Revoking the
+// user's invites is left to reportRuleLosses.
 func (s *State) loseRules(x execution, a *account, c Claims) {
 	l, _ := s.linkOf(a)
 	st := s.ruleStatusOf(l)
@@ -206,9 +212,11 @@ func quoteName(name string) string {
 	return fmt.Sprintf("`%.60s`", strings.Map(safe, name))
 }
 
-// groupPeers summarises the accounts that have a refresh token and were last admitted by one of a set of rules.
+// ruleWitnesses summarises the other accounts that the same SSO rules last admitted and that have a refresh token.
+// Refreshing them shows whether those rules still admit anyone.
 type groupPeers struct {
-	passed    int        // passed a refresh that was requested after the last loss
+	// passed counts the accounts that passed a refresh requested after a user last lost the rules.
+	passed    int
 	inDoubt   int        // have not passed, and their last refresh failed
 	unchecked []*account // still have to be refreshed
 }
@@ -230,12 +238,14 @@ func (s *State) witnessesFor(of standing, lastLoss uint64) (w groupPeers) {
 	return w
 }
 
-// nextToRefresh returns the next batch of accounts to refresh in order to reach the wanted number of passing witnesses.
+// nextToRefresh returns the next accounts whose SSO tokens should be refreshed, so that the wanted number of them can
+// confirm that a rule still admits users.
 func (w groupPeers) nextToRefresh(wanted int) []*account {
 	return w.unchecked[:max(0, min(wanted-w.passed, witnessesAtOnce, len(w.unchecked)))]
 }
 
-// lossVerdict classifies the losses that are waiting for witnesses. It is final only if ask is empty.
+// lossVerdict says, for users who stopped matching the SSO rules, whether they left or the rule changed. It is final
+// only if no more accounts need refreshing (toRefresh is empty).
 type lossVerdict struct {
 	ask      []*account
 	leavers  []standing // departed users: their rules still admit others
@@ -266,10 +276,14 @@ func (s *State) classifyLosses(rest []standing) (v lossVerdict) {
 	if v.ask != nil || v.together == nil {
 		return v
 	}
-	for _, rule := range s.provider.allRules() { // a dropped claim breaks several rules, and should produce one warning
+	// Check the other rules too, because a claim that the provider has dropped breaks several and should produce one
+	// warning.
+	for _, rule := range s.provider.allRules() {
 		v.ask = append(v.ask, s.witnessesFor(standing{rules: rule}, lastLoss).nextToRefresh(1)...)
 	}
-	if len(v.together) == 1 { // a single loss is a departure, once no unconfirmed witness can contradict that
+	// If only one user lost the rule, treat that as a departure, but only once no failing refresh of another user could
+	// contradict it.
+	if len(v.together) == 1 {
 		if inDoubt == 0 {
 			v.leavers = append(v.leavers, v.together[0])
 		}
@@ -278,9 +292,10 @@ func (s *State) classifyLosses(rest []standing) (v lossVerdict) {
 	return v
 }
 
-// reportRuleLosses runs after each response from the provider, and reports the losses once their witnesses have been
-// refreshed. If mayAsk is set, it schedules refreshes for more witnesses. An entry writes at most one message, so if it
-// already has one, the report waits for the next response.
+// reportRuleLosses tells administrators about users who stopped matching the SSO rules, once enough other users' tokens
+// have been refreshed to explain why. It runs after each response from the provider. If mayAsk is set, it schedules the
+// refreshes that are still needed. A log entry writes at most one message, so if it already has one, the report waits
+// for the next response.
 func (s *State) reportRuleLosses(x execution, mayAsk bool) {
 	lost := s.ruleStatusesIn(awaitsWitnesses)
 	if lost == nil {
@@ -305,8 +320,8 @@ func (s *State) reportRuleLosses(x execution, mayAsk bool) {
 	}
 }
 
-// makeDue schedules an immediate refresh for each account. Tokens from below level Continuity keep their normal
-// interval.
+// scheduleRefreshes schedules an immediate SSO token refresh for each account. Tokens from before feature level
+// Continuity keep their normal interval.
 func (s *State) makeDue(at Stamp, accounts []*account) {
 	for _, a := range accounts {
 		if t := s.newestToken(a); t.text != "" && (t.renewBy == 0 || t.renewBy > at.Time) {
@@ -342,8 +357,8 @@ func (s *State) reportLeavers(lost []standing) (reports []string) {
 	return reports
 }
 
-// openRuleWarning returns the text of the warning. It also stores the warning as open, so that WarningWatch reports
-// only its resolution.
+// openRuleWarning returns the warning that an SSO rule has stopped admitting several users. It also stores the warning
+// as open, so that WarningWatch reports only its resolution.
 func (s *State) openRuleWarning(at Stamp, lost []standing) string {
 	w := warning{at.Index, RuleWarningTopic, s.describeLoss(lost)}
 	if s.findWarning(w.topic) < 0 && s.refuseWarning(w) == OK && slices.ContainsFunc(s.byKey, (*account).receivesWarnings) {
@@ -353,8 +368,8 @@ func (s *State) openRuleWarning(at Stamp, lost []standing) string {
 	return "Warning: " + w.text
 }
 
-// RuleWarning returns the text for RuleWarningTopic, or "". The warning lasts until one of the listed users signs in
-// again, or all of them are suspended.
+// RuleWarning returns the warning that an SSO rule has stopped admitting several users, or "" if there is none. The
+// warning lasts until one of those users signs in again, or all of them are suspended.
 func (s *State) RuleWarning() string {
 	lost := slices.DeleteFunc(s.ruleStatusesIn(lostWithOthers), func(st standing) bool {
 		return s.byUID(st.account).suspended
@@ -365,8 +380,8 @@ func (s *State) RuleWarning() string {
 	return s.describeLoss(lost)
 }
 
-// closeRuleWarning returns the text to append to the warning's resolution. It lists the users who have not signed in
-// again, because one user's return does not show that the others still belong to the team.
+// closeRuleWarning returns the text to append when the warning about a broken SSO rule is resolved. It lists the users
+// who have not signed in again, because one user's return does not show that the others still belong to the team.
 func (s *State) closeRuleWarning() string {
 	var absent []standing
 	for _, st := range s.ruleStatusesIn(notSignedInAgain) {

@@ -9,7 +9,7 @@ import (
 )
 
 // An account that is not linked has no known identity at the provider, so its departed user could sign up again with
-// SSO. From level Continuity on, Offboard can therefore block addresses, and administrators are notified of new
+// SSO. From feature level Continuity on, Offboard can therefore block addresses, and administrators are notified of new
 // accounts that may belong to a departed user.
 
 const (
@@ -24,7 +24,8 @@ type refusedAddresses struct {
 	list    string // case-folded and comma-separated
 }
 
-// CheckAddresses returns an error if the cluster would reject the list in Refuse.
+// CheckAddresses returns an error if the cluster would reject the list of email addresses that this Offboard blocks
+// from SSO (the Refuse field).
 func (c Offboard) CheckAddresses() error {
 	if c.Refuse == "" {
 		return nil
@@ -40,7 +41,7 @@ func (c Offboard) CheckAddresses() error {
 	return nil
 }
 
-// knownAs returns the usernames and addresses by which a departed user may be recognised.
+// allIdentifiers returns the usernames and addresses by which a departed user may be recognised.
 func (c Claims) knownAs() []string { return append([]string{c.Address, c.Username}, c.Aliases...) }
 
 // leaverWithAddress returns the offboarded account that has blocked one of the addresses in the claims, or nil.
@@ -94,7 +95,7 @@ func (s *State) announceAdmission(x execution, a *account, who admission) {
 	}
 }
 
-// reviewReason returns the reason why administrators should review an admission, or "".
+// reviewReason returns the reason why administrators should review a user's first SSO sign-in, or "" if there is none.
 func (s *State) reviewReason(a *account, who admission, c Claims) string {
 	var leavers []string
 	for _, other := range s.byKey {

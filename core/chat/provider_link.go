@@ -18,15 +18,20 @@ type providerLink struct {
 	account         UID
 	issuer, subject string
 
-	matched bool // a rule once admitted the user, so the rules keep applying. False for users admitted only by invite
+	// matchedRule is true if an allowed domain or group once admitted the user, in which case the rules keep applying.
+	// It is false for users who were admitted only by an invite.
+	matched bool
 	removed bool // the provider signed the user out, and the user has not signed in since
 
-	token   string // the refresh token, if any. From level Continuity on, sessionToken replaces it
+	// token is the SSO refresh token, if any. From feature level Continuity on, tokens are stored per session in
+	// sessionToken instead.
+	token   string
 	version uint64 // log index of the entry that stored or refreshed the token
-	checked int64  // cluster time of that entry
+	// checked is the cluster time at which the token was last stored or refreshed.
+	checked int64
 }
 
-// linkOf finds an account's link to the current provider.
+// linkOf returns the SSO identity that an account is linked to, if it belongs to the current identity provider.
 func (s *State) linkOf(a *account) (providerLink, bool) {
 	if l, found := s.links.find(rowKey{uint64(a.uid)}); found && l.issuer == s.provider.Issuer {
 		return l, true
@@ -39,7 +44,7 @@ func (s *State) isLinked(a *account) bool {
 	return linked
 }
 
-// linkedTo returns the account that is linked to this subject of the current provider, or nil.
+// accountOfSubject returns the account that is linked to this subject of the current identity provider, or nil.
 func (s *State) linkedTo(subject string) *account {
 	if i := slices.IndexFunc(s.links, func(l providerLink) bool {
 		return l.subject == subject && l.issuer == s.provider.Issuer
@@ -60,8 +65,8 @@ func (s *State) refuseIdentity(a *account, c Claims) Code {
 	return OK
 }
 
-// link makes SSO an account's only authentication method. It restarts the session ages of the account's devices, which
-// now have a limit.
+// linkIdentity links an account to an SSO identity, and makes that its only authentication method. It restarts the
+// session ages of the account's devices, which now have a limit.
 func (s *State) link(at Stamp, a *account, subject string) {
 	s.removeCredentials(at, a)
 	s.standings.removeAll(s, a)
@@ -91,9 +96,9 @@ func (s *State) dropToken(uid UID) {
 	}
 }
 
-// LinkProvider links the caller's account to the identity in the evidence. The device must have authenticated recently,
-// or a thief with the device could take over the account. The admission rules apply, or a user could link a personal
-// identity that outlasts their employment.
+// LinkProvider links the caller's account to the SSO identity that the leader has verified. The device must have
+// authenticated recently, or a thief with the device could take over the account. The admission rules apply, or a user
+// could link a personal identity that outlasts their employment.
 type LinkProvider struct{}
 
 func (LinkProvider) info() Info {

@@ -27,7 +27,7 @@ func (f TokenFailure) IsRefusal() bool { return f > TokenUnanswered }
 
 const defaultUnconfirmedSec = 3 * daySec // long enough to cover a weekend
 
-// UnconfirmedNs returns how long an account may stay unconfirmed.
+// UnconfirmedNs returns how long an account's SSO token refreshes may keep failing before it is signed out.
 func (s Settings) UnconfirmedNs() int64 {
 	return int64(cmp.Or(s.UnconfirmedMaxSec, defaultUnconfirmedSec)) * second
 }
@@ -37,13 +37,15 @@ func (s *State) isUnconfirmed(a *account) bool { return s.newestToken(a).failing
 // RefreshFailed is the leader command that records a token refresh that did not confirm the user. It does nothing if
 // the token has changed since.
 type RefreshFailed struct {
-	Account      UID
-	TokenVersion uint64 // RefreshToken.Version
+	Account UID
+	// TokenVersion is the RefreshToken.Version of the token that the leader tried to refresh.
+	TokenVersion uint64
 	Failure      TokenFailure
 	Final        bool   // the leader has concluded that the rejection is not an outage
 	Token        string // the new token, if the provider rotated it but returned no claims
 	Reason       string // the provider's error description
-	Date         int64  // as in Refreshed
+	// Date is the wall-clock time, which the leader otherwise learns only from client calls.
+	Date int64
 }
 
 func (RefreshFailed) info() Info {
@@ -117,12 +119,13 @@ func (c RefreshFailed) endToken(s *State, x execution, a *account, t sessionToke
 	}
 }
 
-// isDeparture reports whether a failure shows that the user has left. Below level Everyday, TokenDisowned is treated
-// like any other rejection.
+// isDeparture reports whether a failure shows that the user has left. Below feature level Everyday, TokenDisowned is
+// treated like any other rejection.
 func (s *State) isDeparture(f TokenFailure) bool { return s.level >= Everyday && f == TokenDisowned }
 
-// markUnexplained revokes the same things as markRemoved, because many providers reject a departed user with the same
-// error as an expired token. From level Everyday on, the account is not shown as removed.
+// markUnexplained revokes the invites, reset links and grants of a user whom the identity provider rejected without a
+// clear reason, because many providers use the same error for a departed user and an expired token. From feature level
+// Everyday on, the account is not shown as removed.
 func (s *State) markUnexplained(a *account) {
 	s.markRemoved(a)
 	if l, _ := s.linkOf(a); s.level >= Everyday {
@@ -130,8 +133,9 @@ func (s *State) markUnexplained(a *account) {
 	}
 }
 
-// expireUnconfirmed signs out an account that has been unconfirmed for too long. Administrators were already warned
-// once for all such accounts. A user whom the provider rejected may have left, so that user's invites are revoked too.
+// expireUnconfirmed signs out an account whose SSO token refreshes have been failing for too long. Administrators were
+// already warned once for all such accounts. A user whom the provider rejected may have left, so that user's invites
+// are revoked too.
 func (c RefreshFailed) expireUnconfirmed(s *State, x execution, a *account, t sessionToken) {
 	s.askForSignIn(x, a)
 	if s.isDeparture(c.Failure) {

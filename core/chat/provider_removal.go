@@ -24,12 +24,15 @@ func (p Provider) RefreshNs() int64 { return cmp.Or(p.RefreshSec, 3600) * second
 // Refreshed is the leader command that records the provider's response to a token refresh. It does nothing if a sign-in
 // has replaced the token since.
 type Refreshed struct {
-	Account      UID
-	TokenVersion uint64 // RefreshToken.Version
-	Version      uint64 // Provider.Version
-	Revoked      bool
-	Claims       Claims // if Subject is empty, only the refresh token is used
-	Date         int64  // from the shell, because a leader without client calls does not know the date
+	Account UID
+	// TokenVersion is the RefreshToken.Version of the token that was refreshed.
+	TokenVersion uint64
+	// Version is the Provider.Version of the SSO configuration that the leader used.
+	Version uint64
+	Revoked bool
+	Claims  Claims // if Subject is empty, only the refresh token is used
+	// Date is the wall-clock time, which the leader otherwise learns only from client calls.
+	Date int64
 }
 
 func (c Refreshed) info() Info {
@@ -50,7 +53,8 @@ func (Refreshed) decode(r *reader) Command {
 }
 
 func (c Refreshed) apply(s *State, x execution) {
-	// The claims were trimmed for other rules, so ignore them. The old token is spent regardless.
+	// The SSO configuration has changed since the leader filtered these claims, so ignore them. The old refresh token
+	// is used up regardless.
 	if c.Version != s.provider.Version {
 		c.Claims.Subject = ""
 	}
@@ -62,11 +66,14 @@ func (c Refreshed) apply(s *State, x execution) {
 		RefreshFailed{Account: c.Account, TokenVersion: c.TokenVersion, Failure: TokenInvalid, Final: true}.apply(s, x)
 	default:
 		c.applyToSession(s, x)
-		s.reportRuleLosses(x, c.Claims.Subject != "") // a witness that returns no claims would be refreshed endlessly
+		// Request further refreshes only if this one returned claims. Otherwise the same account could be refreshed
+		// endlessly.
+		s.reportRuleLosses(x, c.Claims.Subject != "")
 	}
 }
 
-// applyToLink applies the response with the rules of level Upkeep, where an account has one token.
+// applyToLink applies a token refresh under the rules of feature level Upkeep, where an account has a single refresh
+// token that is stored in its SSO link.
 func (c Refreshed) applyToLink(s *State, x execution) {
 	l, _ := s.links.find(rowKey{uint64(c.Account)})
 	if l.token == "" || l.version != c.TokenVersion {
@@ -156,7 +163,8 @@ func (s *State) markRemoved(a *account) {
 // from a sign-in of Subject in Session. Either of those may be empty. Sign-ins after IssuedAt are unaffected, so a
 // replay is harmless. Result.Discarded counts the devices.
 type EndProviderSession struct {
-	Version  uint64 // Provider.Version
+	// Version is the Provider.Version of the SSO configuration against which the logout was verified.
+	Version  uint64
 	Subject  string
 	Session  string
 	IssuedAt int64
@@ -200,7 +208,8 @@ func (c EndProviderSession) endFor(s *State, x execution, a *account) {
 	s.endSignIns(x, a, ends)
 }
 
-// endSignIns revokes an account's devices and grants whose origin matches ends.
+// endSignIns signs out an account's devices, and revokes its pending approvals and single-use passwords, if ends
+// returns true for the authentication that they derive from.
 func (s *State) endSignIns(x execution, a *account, ends func(authOrigin) bool) {
 	for _, d := range slices.Clone(a.devices) {
 		if in, _ := s.signInOf(d); ends(in.authOrigin) {

@@ -7,19 +7,23 @@ import (
 	"parley/core/row"
 )
 
-// From level Continuity on, an account has one refresh token for each of its sessions at the provider, because a token
-// may expire with its session. The newest token determines the user's status. The others are spares that take over if
-// it is rejected.
+// From feature level Continuity on, an account has one refresh token for each of its sessions at the provider, because
+// a token may expire with its session. The newest token determines the user's status. The others are spares that take
+// over if it is rejected.
 
 // sessionToken is the refresh token of one session at the provider. Except for issuedAt, its times are cluster times,
 // and 0 means unset.
 type sessionToken struct {
 	account UID
-	place   uint64 // log index of the sign-in that issued the token; 0 if from below level Continuity
+	// signInIndex is the log index of the sign-in that issued the token. It is 0 for a token from before feature level
+	// Continuity.
+	place   uint64
 	version uint64 // log index of the sign-in, or of the provider's last response
 	text    string
 
-	session   string // session and issuedAt match the origin of the session's devices
+	// session and issuedAt identify the sign-in at the provider. The devices of that session have the same values in
+	// their authOrigin.
+	session   string
 	issuedAt  int64
 	loggedOut bool // the provider has ended the session, and has not renewed the token since
 
@@ -27,8 +31,10 @@ type sessionToken struct {
 	renewBy int64 // refresh deadline, if earlier than the normal interval
 	expires int64 // expiry announced by the provider
 
-	failingSince int64 // time of the first failed refresh since checked
-	refusedSince int64 // time of the first rejected refresh since checked
+	// failingSince is the time of the first failed refresh since the provider last accepted the token.
+	failingSince int64
+	// refusedSince is the time of the first rejected refresh since the provider last accepted the token.
+	refusedSince int64
 }
 
 // RefreshToken contains what the leader needs to confirm a user with the provider.
@@ -41,7 +47,7 @@ type RefreshToken struct {
 
 	Name string // account name
 
-	// The remaining fields are zero below level Continuity. Times are cluster times, and 0 means unset.
+	// The remaining fields are zero below feature level Continuity. Times are cluster times, and 0 means unset.
 	Place        uint64 // distinguishes the tokens of one account
 	Spare        bool   // the account has a newer token
 	LoggedOut    bool   // the provider has sent a logout for its session
@@ -114,8 +120,8 @@ func (t *sessionToken) accept(at Stamp, c Claims) {
 	}
 }
 
-// covers reports whether a sign-in belongs to the token's session. If the provider sends no session ID, each sign-in is
-// its own session.
+// coversSignIn reports whether a sign-in belongs to the token's session. If the provider sends no session ID, each
+// sign-in is its own session.
 func (t sessionToken) covers(o authOrigin) bool {
 	return o.way == ByProvider && o.session == t.session && (t.session != "" || o.issuedAt == t.issuedAt)
 }
@@ -128,9 +134,9 @@ func (l providerLink) sessionToken() sessionToken {
 	return sessionToken{account: l.account, version: l.version, text: l.token, checked: l.checked}
 }
 
-// adoptTokens returns a copy of an account's tokens, oldest first. It first migrates a token from below level
-// Continuity out of the link. That token's session was not stored, so it is assigned to the latest sign-in that could
-// have issued it.
+// migrateAndListTokens returns a copy of an account's SSO refresh tokens, oldest first. If the account's SSO link still
+// holds a token from before feature level Continuity, it first moves that token to the list. Its session was not
+// stored, so it is assigned to the latest sign-in that could have issued it.
 func (s *State) adoptTokens(a *account) []sessionToken {
 	if l, _ := s.linkOf(a); l.token != "" {
 		t := l.sessionToken()
@@ -192,8 +198,8 @@ func (s *State) signedInAtProvider(at Stamp, a *account, c Claims) {
 	s.recordAdmittingRules(a, c, 0)
 }
 
-// retireToken drops one of several tokens. The user may have left, so the newest remaining token is refreshed
-// immediately.
+// retireToken drops one of an account's several SSO refresh tokens. The user may have left, so the newest remaining
+// token is refreshed immediately.
 func (s *State) retireToken(at Stamp, a *account, t sessionToken) {
 	s.tokens.remove(s, t.key())
 	next := s.newestToken(a)

@@ -38,7 +38,8 @@ var quietDaysTable = &row.Table{Name: "quiet_days", Key: 1, Hot: true, Later: tr
 	Columns: numberColumns("account", "days")}
 
 var quietDaysState = &table{
-	Table: quietDaysTable, forget: notifySettingState.forget, check: checkedElsewhere, // validated when set or loaded
+	// Rows are validated when they are set or loaded, so the consistency check skips this table.
+	Table: quietDaysTable, forget: notifySettingState.forget, check: checkedElsewhere,
 	loadRow: (*State).loadQuietDays, salvage: salvagedAt(Upkeep, (*State).loadQuietDays),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		days := s.NotifySettings(UID(key[0])).QuietDays

@@ -66,7 +66,8 @@ const (
 const (
 	// MaxShownReactors is the maximum length of Reaction.Names.
 	MaxShownReactors = 20
-	// maxTotalReactions bounds the size of an activity row, regardless of the limits on emoji and members.
+	// maxTotalReactions caps the reactions on one message. It bounds the size of the row that stores them, regardless
+	// of the limits on emoji and members.
 	maxTotalReactions = 5000
 	maxEmoji          = 64 // bytes
 )

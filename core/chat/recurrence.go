@@ -11,14 +11,15 @@ type Repeat struct {
 	MonthDay int // used instead of Days. A shorter month uses its last day
 
 	// Interval limits the recurrence to every nth week or, with MonthDay, every nth month, so 12 months means yearly.
-	// It is 0 for every week or month. Otherwise it is at least 2, and requires level Safeguards.
+	// It is 0 for every week or month. Otherwise it is at least 2, and requires feature level Safeguards.
 	Interval uint8
 	// Phase selects the weeks or months whose number modulo Interval equals it. Week 0 begins on Monday, 29 December
 	// 1969, and month 0 is January 1970. Use the method Including to set it.
 	Phase uint8
 }
 
-// The maximum values of Repeat.Interval. Both equal a year, which is how far ahead an item can be scheduled.
+// The maximum values of Repeat.Interval. Both equal a year, which is how far ahead a message or reminder can be
+// scheduled.
 const (
 	MaxWeeksApart  = 52
 	MaxMonthsApart = 12
@@ -38,7 +39,8 @@ const (
 	dayMs    = dayMin * minuteMs
 )
 
-// isValid reports whether r is a well-formed recurrence. Only a server's shell can check whether the zone exists.
+// isValid reports whether the recurrence is well formed. It cannot check that the time zone exists, so the server does
+// that outside the state machine.
 func (r Repeat) isValid() bool {
 	validZone := r.Zone != "" && len(r.Zone) <= maxZone && printableASCII(r.Zone)
 	weekly := r.MonthDay == 0 && 0 < r.Days && r.Days <= EveryDay && r.Interval <= MaxWeeksApart
@@ -60,7 +62,7 @@ func (r Repeat) Including(day time.Time) Repeat {
 	return r
 }
 
-// level returns the feature level that a command with r needs.
+// level returns the feature level required by a command that contains this recurrence.
 func (r Repeat) level() uint8 {
 	if r.Interval != 0 || r.Phase != 0 {
 		return Safeguards
@@ -128,8 +130,8 @@ func (r *reader) repeat() Repeat {
 		MonthDay: int(unzigzag(r.number()))}
 }
 
-// appendInterval encodes Interval and Phase at the end of a command that contains r. Like appendLater, it leaves the
-// encoding of older commands unchanged.
+// appendInterval encodes Interval and Phase at the end of a command that contains this recurrence. It appends nothing
+// if both are zero, so the encoding of older commands is unchanged.
 func (r Repeat) appendInterval(b []byte) []byte {
 	if r.level() < Safeguards {
 		return b
@@ -146,8 +148,8 @@ func (r *reader) withInterval(repeat Repeat) Repeat {
 	return repeat
 }
 
-// ZoneOf returns the time zone of a command's recurrence, or "". The leader's shell checks that the zone exists (see
-// Evidence.UnknownZone).
+// ZoneOf returns the time zone of a command's recurrence, or "". The leader checks that the zone exists before it
+// proposes the command (see Evidence.UnknownZone).
 func ZoneOf(cmd Command) string {
 	switch c := cmd.(type) {
 	case Schedule:
@@ -158,5 +160,6 @@ func ZoneOf(cmd Command) string {
 	return ""
 }
 
-// unknownZoneMark is the prefix of encoded evidence with UnknownZone set. Like proofMark, it is a non-canonical varint.
+// unknownZoneMark starts the encoding of an Evidence value when the leader did not recognise the command's time zone.
+// It is a non-canonical varint, so no other encoded Evidence starts with it.
 const unknownZoneMark = "\x81\x00"

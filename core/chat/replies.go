@@ -41,7 +41,8 @@ const (
 	maxReplySeq = 1<<31 - 1
 )
 
-// threadOfReplies is the thread state in the activity of a root.
+// threadOfReplies summarises a reply thread: its size, latest replies and followers. It is stored in the activity row
+// of the thread's first message (the root).
 type threadOfReplies struct {
 	replies   uint64
 	lastIndex uint64 // the log index of the last reply
@@ -56,9 +57,11 @@ type reply struct {
 }
 
 type follower struct {
-	uid     UID
-	read    uint64
-	stopped bool // unfollowed before the first reply, which would otherwise subscribe the user
+	uid  UID
+	read uint64
+	// Unfollowed is set if the user unfollowed the thread before its first reply. The record is kept so that the first
+	// reply does not subscribe the user again.
+	stopped bool
 }
 
 func (f follower) hasNotRead(r reply) bool { return r.seq > f.read && r.author != f.uid }
@@ -73,7 +76,7 @@ func (t *threadOfReplies) follower(uid UID) *follower {
 	return nil
 }
 
-// follow makes an account follow the thread with its read mark at read, unless it already follows.
+// follow makes an account follow the thread with its read marker at read, unless it already follows.
 func (t *threadOfReplies) follow(uid UID, read uint64) {
 	if f := t.follower(uid); f == nil {
 		t.followers = insert(t.followers, follower{uid: uid, read: read}, uid, compareFollower)
@@ -97,7 +100,8 @@ func (t *threadOfReplies) count(msg *Message, kept int) {
 	t.recent = append(t.recent[max(len(t.recent)+1-kept, 0):], reply{msg.Seq, msg.Author})
 }
 
-// root is like findTarget, but fails with IsReply if the message is a reply and so cannot be a thread's root.
+// root finds the message that starts a thread, like findActivityTarget. It fails with IsReply if that message is itself
+// a reply.
 func (s *State) root(x execution, in Where, seq uint64) (*activityTarget, Result) {
 	sub, code := s.findTarget(x, in, seq)
 	if code == OK && sub.message.Placement != InConversation {
@@ -180,10 +184,12 @@ func (s *State) firstFollowers(x execution, root *activityTarget) []UID {
 	return list
 }
 
-// NamedIn is like State.NamedIn, with the rules that applied below level Continuity.
+// NamedIn returns the @names in a message body, like State.NamedIn, but with the parsing rules that applied below
+// feature level Continuity.
 func NamedIn(body string) string { return namedIn(body, Teams) }
 
-// NamedIn returns Evidence.Named for the text of a root, using the rules of the current feature level.
+// NamedIn returns the @names in the body of a thread's first message, under the rules of the current feature level. The
+// leader attaches them to a reply as Evidence.Named, so that the mentioned users follow the thread.
 func (s *State) NamedIn(body string) string { return namedIn(body, max(s.level, Teams)) }
 
 func namedIn(body string, level uint8) string {
@@ -244,14 +250,14 @@ func (c Follow) apply(s *State, x execution) {
 	x.out.Unseen = true
 }
 
-// MarkThread advances the caller's read mark in the thread of message Root to Seq. Result.Seq is the new mark, or 0 if
-// the caller does not follow the thread and so has no mark.
+// MarkThread advances the caller's read marker in the thread of message Root to Seq. Result.Seq is the new mark, or 0
+// if the caller does not follow the thread and so has no mark.
 type MarkThread struct {
 	In        Where
 	Root, Seq uint64
 
 	// Back moves the mark back to Seq instead ("mark as unread"). This also makes the caller follow the thread, because
-	// only followers have a mark. It requires level Continuity.
+	// only followers have a mark. It requires feature level Continuity.
 	Back bool
 }
 
@@ -363,9 +369,9 @@ var (
 	followedTable = &row.Table{Name: "followed", Key: 2, Later: true,
 		Columns: numberColumns("account", "last_entry", "message")}
 
-	// These rows are rebuilt when the activities are salvaged.
+	// Recovery from a corrupt store rebuilds these rows from the messages.
 	replyState = &table{Table: replyTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
-	// These rows are rebuilt when the activities are salvaged.
+	// Recovery from a corrupt store rebuilds these rows from the threads' followers.
 	followedState = &table{Table: followedTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
 )
 

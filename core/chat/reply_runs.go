@@ -12,17 +12,18 @@ import (
 // between two runs, so reading n+1 runs is enough to find n top-level messages, however long the threads are.
 type run struct{ first, last uint64 }
 
-// keptRuns is the number of a conversation's latest runs that are kept in memory for unread counts. More than 200
-// messages by other users lie between them, so counts up to 200 are exact.
+// keptRuns is how many of a conversation's latest runs of consecutive thread replies are kept in memory, for computing
+// unread counts. More than 200 messages by other users lie between them, so counts up to 200 are exact.
 const keptRuns = 256
 
-// active is the in-memory state of a conversation in which at least one message has an activity.
+// active is the in-memory state of a conversation in which at least one message has a reaction, pin or thread.
 type active struct {
-	runs []run // the last keptRuns runs, oldest first
+	// runs holds the last keptRuns ranges of consecutive thread-only replies, oldest first.
+	runs []run
 }
 
-// HasActivity reports whether any message of a conversation has an activity. If none has, readers need no
-// ActivityRanges or RunRanges.
+// HasActivity reports whether any message of a conversation has ever had a reaction, pin or thread. If not, readers can
+// skip ActivityRanges and RunRanges.
 func (s *State) HasActivity(id ConversationID) bool {
 	c := s.threadOf(id)
 	return c != nil && c.active != nil
@@ -35,7 +36,8 @@ func (s *State) markActive(c *conversation) {
 	}
 }
 
-// extendRun records that the last message of c is shown only in its thread.
+// extendRun records that the conversation's last message is shown only in its thread, by extending or starting a run of
+// such replies.
 func (s *State) extendRun(c *conversation, out *Outcome) {
 	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: c.active.add(c.last, s.sizes.KeptRuns).row(c.id)})
 	s.touchRow(activeTable, rowKey{uint64(c.id)})
@@ -72,7 +74,8 @@ func (c *conversation) unreadReplies(m readMark) (n uint64) {
 var (
 	runTable = &row.Table{Name: "reply_run", Key: 2, Later: true,
 		Columns: numberColumns("conversation", "first", "last")}
-	runState = &table{Table: runTable, forget: outlivesAccounts, salvage: salvagedElsewhere} // salvaged with the activities
+	// Recovery from a corrupt store rebuilds these rows from the messages.
+	runState = &table{Table: runTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
 )
 
 func (r run) row(id ConversationID) row.Row { return numberRow(runTable, uint64(id), r.first, r.last) }
@@ -85,7 +88,8 @@ type Window struct {
 	Limit    int
 }
 
-// RunRanges selects the runs that WithoutReplies needs.
+// RunRanges returns the database ranges that list the runs of thread-only replies in the window. WithoutReplies uses
+// their rows to skip those replies.
 func (w Window) RunRanges(id ConversationID) []row.Range {
 	upTo := func(seq uint64, n int) row.Range {
 		return row.Range{Table: runTable, Eq: int64(id), To: int64(seq), Desc: true, Limit: n}
@@ -126,16 +130,18 @@ func (w Window) WithoutReplies(rows []row.Row) (seqs []uint64) {
 	return seqs
 }
 
-// activeTable has a row for each conversation with an activity. The runs column stores two numbers per run: its
-// distance from the previous run, and its length minus one.
+// activeTable has a row for each conversation in which a message has a reaction, pin or thread. The runs column stores
+// two numbers for each run of thread-only replies: its distance from the previous run, and its length minus one.
 var activeTable = &row.Table{
 	Name: "active_conversation", Key: 1, Hot: true, Later: true,
 	Columns: append(numberColumns("conversation"), blobColumns("runs")...),
 }
 
 var activeState = &table{
-	Table: activeTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
-	loadRow: (*State).loadActive, salvage: salvagedElsewhere, // salvaged with the activities
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: activeTable, forget: outlivesAccounts, check: checkedElsewhere,
+	// Recovery from a corrupt store rebuilds these rows from the messages and their activity rows.
+	loadRow: (*State).loadActive, salvage: salvagedElsewhere,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return s.threadOf(ConversationID(key[0])).activeRow(), true
 	},

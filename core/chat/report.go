@@ -132,7 +132,7 @@ func (c DismissReport) apply(s *State, x execution) {
 
 func (DismissReport) audit(out *Outcome) string { return "dismissed the reports on " + out.Name }
 
-// report is an open report. It is immutable.
+// report is a user's unresolved report of a message to the administrators. It is immutable.
 type report struct {
 	index        uint64 // log index of the entry that created it
 	conversation ConversationID
@@ -188,7 +188,8 @@ func (s *State) OpenReports() int { return len(s.reports) }
 var reportTable = &row.Table{Name: "report", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(report))}
 
 var reportState = &table{
-	Table: reportTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: reportTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: (*State).loadReport, salvage: (*mender).reports,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if r := lookup(s.reports, key[0], compareReport); r != nil {
@@ -227,7 +228,7 @@ func (s *State) loadReport(v []row.Value) error {
 	return nil
 }
 
-// reports salvages the reports whose message was salvaged.
+// reports recovers from a corrupt store the moderation reports whose message survived.
 func (m *mender) reports(rows []row.Row) {
 	standing := rowsWhere(rows, func(r report) bool { return m.salvagedMessage(r.message) != nil })
 	salvagedAtTeams((*State).loadReport)(m, standing)

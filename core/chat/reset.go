@@ -64,7 +64,8 @@ func (c CreateReset) apply(s *State, x execution) {
 	}
 }
 
-// linkTarget returns the account for a new reset link or rescue link, or sets an error result and returns nil.
+// resetLinkTarget returns the account for a new password reset link or rescue link, or sets an error result and returns
+// nil.
 func (s *State) linkTarget(x execution, c CreateReset, maxLifeNs int64) *account {
 	switch a := s.targetAccount(x.by(), c.Name, x.out); {
 	case a == nil:
@@ -87,9 +88,9 @@ func (c CreateReset) audit(*Outcome) string {
 	return fmt.Sprintf("made a reset link for %s, good for %v", c.Name, time.Duration(c.LifeNs))
 }
 
-// UseReset sets an account's password to the hash in the evidence, signs out its devices and signs in the calling
-// device, which must be new. The link's code is passed like an invite's (see Evidence.Invite). The result is the same
-// as for Login.
+// UseReset redeems a password reset link. It sets the account's password to the hash that the leader attached to the
+// log entry, signs out its devices and signs in the calling device, which must be new. The link's code is passed like
+// an invite's (see Evidence.Invite). The result is the same as for Login.
 type UseReset struct {
 	Name  string
 	Token Token
@@ -164,7 +165,8 @@ func (s *State) putReset(l *resetLink) {
 	}
 }
 
-// endResets revokes the reset links that a created and, if own is set, the link for a itself.
+// endResets revokes the password reset links that an account created for others. If own is set, it also revokes the
+// link for the account itself.
 func (s *State) endResets(a *account, own bool) {
 	s.resets = slices.DeleteFunc(s.resets, func(l *resetLink) bool {
 		ends := l.by == a.uid || (own && l.account == a.uid)
@@ -227,8 +229,8 @@ func (s *State) checkResets() error {
 	return nil
 }
 
-// resets salvages the links whose account and creator are still valid. Roles and suspensions are not loaded yet, so it
-// reads their rows.
+// resets recovers from a corrupt store the password reset links whose account and creator are still valid. Roles and
+// suspensions are not loaded yet, so it reads their rows.
 func (m *mender) resets(rows []row.Row) {
 	is := func(prefix string, uid UID) bool {
 		return slices.ContainsFunc(m.rowsByTable[settingTable], func(r row.Row) bool {

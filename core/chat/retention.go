@@ -101,7 +101,7 @@ func (s *State) retentionTarget(c SetRetention) (*room, Code) {
 	return nil, NoSuchRoom
 }
 
-// ownRetention returns a pointer to a room's own setting, or to the cluster's if r is nil.
+// ownRetention returns a pointer to a room's own retention setting, or to the cluster's if the room is nil.
 func (s *State) ownRetention(r *room) *int64 {
 	if r == nil {
 		return &s.erasure.retention
@@ -124,8 +124,8 @@ func (s *State) putRetention(r *room, seconds int64) bool {
 	return true
 }
 
-// retentionIn returns the effective retention in seconds of a room, or of direct conversations if r is nil. 0 means
-// none. Retention does not apply while a room is being imported.
+// effectiveRetention returns the retention period in seconds that applies to a room, or to direct conversations if the
+// room is nil. 0 means none. Retention does not apply while a room is being imported.
 func (s *State) retentionIn(r *room) int64 {
 	if r != nil && r.importing {
 		return 0
@@ -155,11 +155,12 @@ type Aging struct {
 	ByDate       bool   // the messages up to Last are imported, and Cutoff is a date in Unix milliseconds
 }
 
-// Aging returns an item for each conversation that has a retention period and unerased messages. The cutoffs are
-// relative to cluster time now.
+// Aging lists the conversations in which the leader should look for expired messages: those that have a retention
+// period and unerased messages. The cutoffs are relative to cluster time now.
 func (s *State) Aging(now int64) []Aging { return s.aging(now, s.retentionIn) }
 
-// aging is like Aging, with the retention periods that retention returns. It passes nil for direct conversations.
+// agingWith is like Aging, but takes each room's retention period from a function, so that a change can be previewed.
+// It passes nil to that function for direct conversations.
 func (s *State) aging(now int64, retention func(*room) int64) (list []Aging) {
 	add := func(c *conversation, seconds int64) {
 		if seconds > 0 && c.kept() > 0 {
@@ -217,8 +218,8 @@ func (c ExpireMessages) apply(s *State, x execution) {
 	}
 }
 
-// FirstExpiries returns the prefix of list that fits in one entry, given that each item may move the read marks of all
-// members.
+// FirstExpiries returns as many expiries from the start of the list as one log entry can apply, given that each may
+// move the read markers of all members of its conversation.
 func (s *State) FirstExpiries(list []Expiry) []Expiry {
 	for i, marks := 0, 0; i < len(list); i++ {
 		if r := s.roomByID(list[i].Conversation); r != nil {
@@ -236,7 +237,8 @@ var retentionTable = &row.Table{Name: "retention", Key: 1, Hot: true, Later: tru
 	Columns: numberColumns("room", "seconds")}
 
 var retentionState = &table{
-	Table: retentionTable, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
+	// Rows are validated when they are set or loaded, so the consistency check skips this table.
+	Table: retentionTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: (*State).loadRetention, salvage: (*mender).retentions,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		r := s.roomByID(ConversationID(key[0]))
@@ -265,8 +267,8 @@ func (s *State) loadRetention(v []row.Value) error {
 	return nil
 }
 
-// retentions salvages the rooms' settings and turns the cluster's retention off, because a row that exempted a room may
-// have been lost undetectably.
+// retentions recovers the rooms' retention settings from a corrupt store. It turns the cluster's retention off, because
+// a row that exempted a room may have been lost undetectably.
 func (m *mender) retentions(rows []row.Row) {
 	salvagedAtTeams((*State).loadRetention)(m, rows)
 	if m.s.putRetention(nil, 0) {

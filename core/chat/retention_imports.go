@@ -59,7 +59,7 @@ func (s *State) ImportsDateMs(now int64) int64 {
 	return 0
 }
 
-// importedFront returns the number of imported messages at the start of a conversation.
+// leadingImportedCount returns the number of imported messages at the start of a conversation.
 func (s *State) importedFront(id ConversationID) uint64 {
 	if c := s.imported(id); c != nil {
 		return c.messages
@@ -67,8 +67,8 @@ func (s *State) importedFront(id ConversationID) uint64 {
 	return 0
 }
 
-// WithImports extends the result of Aging(now) with a ByDate item for each conversation that has imported messages.
-// dateMs is the date at cluster time now. If it is 0, nothing is added.
+// WithImports extends the retention candidates that Aging(now) returned with a ByDate entry for each conversation that
+// has imported messages. dateMs is the date at cluster time now. If it is 0, nothing is added.
 func (s *State) WithImports(list []Aging, now, dateMs int64) []Aging {
 	for _, a := range list {
 		if last := s.importedFront(a.Conversation); dateMs > 0 && last > s.ErasedThrough(a.Conversation) {
@@ -135,7 +135,8 @@ var calendarTable = &row.Table{Name: "import_calendar", Key: 1, Hot: true, Later
 	Columns: numberColumns("id", "date", "time")}
 
 var calendarState = &table{
-	Table: calendarTable, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
+	// Rows are validated when they are set or loaded, so the consistency check skips this table.
+	Table: calendarTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rowAt: (*State).calendarRow, loadRow: (*State).loadCalendar, salvage: salvagedAt(Upkeep, (*State).loadCalendar),
 	rows: singleRow((*State).calendarRow),
 }

@@ -19,14 +19,17 @@ type room struct {
 	members  []*membership // sorted by UID
 	guests   int           // number of members who are guests
 
-	creator       UID  // 0 if unknown; see findCreator
-	hasCreatorRow bool // the creator cannot be derived from the members; see roomCreatorTable
+	// creator is the account that created the room, or 0 if that is unknown (see findCreator).
+	creator UID
+	// hasCreatorRow is set if the creator is stored in roomCreatorTable, because it cannot be derived from the members.
+	hasCreatorRow bool
 
 	shared   bool       // members of this private room can read its whole history
 	oldNames []*oldName // oldest first
 
-	retention int64 // the room's own setting; see SetRetention
-	importing bool  // hidden, archived and without members during an import; see import.go
+	// retention is the room's own message retention period in seconds, as set by SetRetention.
+	retention int64
+	importing bool // hidden, archived and without members during an import; see import.go
 
 	options [AutoJoin + 1]bool // indexed by RoomOption
 }
@@ -36,14 +39,17 @@ type membership struct {
 	room    *room
 	account *account
 	joined  uint64 // the room's last sequence number when the member joined
-	earlier uint64 // number of messages up to joined that the member could read before the room was restored
-	// deferred, if not 0, is the first message that has not been added to the member's feed. All later messages are
-	// deferred too. Invariant: joined < deferred ≤ last, or deferred = joined+1 while unannounced.
-	deferred    uint64
-	unannounced bool // the JoinedEvent is deferred too
+	// restoredHistory is the number of messages up to joined that the member may also read. It preserves the access
+	// that the member had before the room was restored from a backup.
+	earlier uint64
+	// deferred is the first message whose event has been held back from the member's event feed, or 0 if none has. All
+	// later messages are held back too. Invariant: joined < deferred ≤ last, or deferred = joined+1 while unannounced.
+	deferred uint64
+	// unannounced is set while the member's JoinedEvent is also held back from the feed.
+	unannounced bool
 	owner       bool
-	// by is the member, if the member joined, or else the inviter. It is 0 if that is not recorded, for example for a
-	// room's creator, for #general at sign-up, and below level Teams.
+	// by is the account that created the membership: the inviter, or the member for a self-join. It is 0 if that is not
+	// recorded, for example for a room's creator, for #general at sign-up, and below feature level Teams.
 	by UID
 	readMark
 }
@@ -104,7 +110,7 @@ func (r *room) readableBy(a *account) bool {
 	return (!r.private && !a.isGuest() && !r.importing) || r.member(a) != nil
 }
 
-// manages reports whether an account owns a room, or is an administrator while the room has no owner.
+// managesRoom reports whether an account owns a room, or is an administrator while the room has no owner.
 func (s *State) manages(a *account, r *room) bool {
 	if r.ownedBy(a) {
 		return true
@@ -114,7 +120,8 @@ func (s *State) manages(a *account, r *room) bool {
 
 func (s *State) hasOwner(r *room) bool { return slices.ContainsFunc(r.members, s.countsAsOwner) }
 
-// countsAsOwner reports whether m is an effective owner. From level Upkeep on, an owner does not count while suspended.
+// countsAsOwner reports whether a member is an effective owner of the room. From feature level Upkeep on, an owner does
+// not count while suspended.
 func (s *State) countsAsOwner(m *membership) bool {
 	return m.owner && (!m.account.suspended || s.level < Upkeep)
 }
@@ -266,8 +273,8 @@ func topicNotice(topic string) string {
 	return "set the topic: " + topic
 }
 
-// refuseChange checks a command by caller that affects user. To a non-member, a private room is indistinguishable from
-// a missing room.
+// refuseRoomChange returns an error code unless the caller may make a ChangeRoom change that affects the given user. To
+// a non-member, a private room is indistinguishable from a missing room.
 func (s *State) refuseChange(at Stamp, r *room, caller, user *account, c ChangeRoom) Code {
 	if r == nil || (r.archived && c.Op != LeaveRoom) {
 		return NoSuchRoom
@@ -360,7 +367,7 @@ func (s *State) markArchived(r *room) {
 	s.touchRoom(r)
 }
 
-// openGeneral creates #general and adds the live accounts to it. It runs when level Rooms is enabled.
+// openGeneral creates #general and adds the live accounts to it. It runs when feature level Rooms is enabled.
 func (s *State) openGeneral(at Stamp) {
 	if s.room(Where{Name: General}) == nil {
 		s.openRoom(at, General)

@@ -2,9 +2,9 @@ package chat
 
 import "slices"
 
-// From level Teams on, a private room posts a notice when a member is added, is removed or leaves, because members need
-// to know who can read their messages. An entry writes at most one message, so commands that remove memberships in many
-// rooms post no notices.
+// From feature level Teams on, a private room posts a notice when a member is added, is removed or leaves, because
+// members need to know who can read their messages. An entry writes at most one message, so commands that remove
+// memberships in many rooms post no notices.
 
 // postMembershipNotice posts the notice for a membership change, if the command made one. It runs after the change, so
 // a new member sees the notice and a former member does not. The command's result is unchanged, except that it gets the
@@ -37,9 +37,9 @@ func (s *State) postMembershipNotice(at Stamp, r *room, caller, user *account, w
 	out.Result = result
 }
 
-// announcementCost returns what an invitation to a private room is charged to the daily limit: its own notice and the
-// notice that will end the membership. Leaving and removing are therefore free but still bounded. Non-members are not
-// charged, because a limit error would reveal the room.
+// announcementCost returns the bytes that an invitation to a private room counts towards the daily write limit: its own
+// notice and the notice that will end the membership. Leaving and removing are therefore free but still bounded.
+// Non-members are not charged, because a limit error would reveal the room.
 func (s *State) announcementCost(d *device, cmd Command) int64 {
 	if c, ok := cmd.(ChangeRoom); ok && c.Op == InviteMember {
 		if r := s.room(c.Room); r != nil && r.private && r.member(d.owner) != nil {

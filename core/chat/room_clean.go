@@ -18,8 +18,8 @@ const (
 // account invited to those rooms and who never wrote there. Result.Seq counts the rooms, and Result.Discarded the
 // memberships. One command does a bounded amount of work, so repeat it until both are 0.
 //
-// From level Upkeep on, it makes no irreversible changes unless Spam is set: group DMs are left alone, and a private
-// room with a history keeps its members. Result.Queued counts the group DMs and rooms that were skipped.
+// From feature level Upkeep on, it makes no irreversible changes unless Spam is set: group DMs are left alone, and a
+// private room with a history keeps its members. Result.Queued counts the group DMs and rooms that were skipped.
 type CleanRooms struct {
 	// Name selects the live account with that name, or else all deleted accounts with it. If it is empty, the command
 	// archives the rooms without members whose creator is deleted or unknown.
@@ -96,7 +96,7 @@ func (r *room) hasPrivateHistory() bool { return r.isGroup() || (r.private && r.
 // LeaveRooms removes the caller from the rooms to which an account invited the caller, except rooms in which the caller
 // has written. Result.Discarded counts them. One command does a bounded amount of work, so repeat it until that is 0.
 //
-// From level Upkeep on, the caller stays in open group DMs, because leaving would close them for everyone.
+// From feature level Upkeep on, the caller stays in open group DMs, because leaving would close them for everyone.
 // Result.Queued counts those.
 type LeaveRooms struct {
 	// InvitedBy selects every account that has or had this name. If it is empty, the caller leaves all archived rooms
@@ -131,7 +131,8 @@ func (c LeaveRooms) apply(s *State, x execution) {
 	x.out.Result.Discarded = s.removeMemberships(x, unwanted, s.sizes.Cleaned, false)
 }
 
-// accountsNamed returns the live and deleted accounts with this name, by UID. It omits accounts that were never live.
+// accountsNamed returns the existing and deleted accounts with this name, sorted by UID. It omits placeholder accounts
+// that only appear as message authors.
 func (s *State) accountsNamed(name string) (list []*account) {
 	key := fold(name)
 	for _, a := range s.accounts {
@@ -143,8 +144,8 @@ func (s *State) accountsNamed(name string) (list []*account) {
 }
 
 // createdBy reports whether one of the given accounts, which share a name, is known to have created the room. If the
-// creator left below level Teams, the hash chain still identifies the creator, provided that the room contains only its
-// creation and archive notices.
+// creator left below feature level Teams, the hash chain still identifies the creator, provided that the room contains
+// only its creation and archive notices.
 func (r *room) createdBy(bearers []*account) bool {
 	t := &r.thread
 	i, _ := slices.BinarySearchFunc(bearers, UID(t.id), compareUID)
@@ -159,8 +160,8 @@ func (r *room) createdBy(bearers []*account) bool {
 	return t.chain == created || (r.archived && t.chain == created.Next(2, uid, archivedNotice))
 }
 
-// appendUnwanted appends the memberships in from that one of the accounts in bearers created and whose member has never
-// written. If a membership's inviter is not recorded, the room's creator is assumed.
+// appendUnusedMemberships appends to list those memberships in "from" whose member was invited by one of the given
+// accounts (bearers) and has never written in the room. If the inviter is not recorded, the room's creator is assumed.
 func appendUnwanted(list, from []*membership, bearers []*account) []*membership {
 	for _, m := range from {
 		if !m.hasWritten() &&
@@ -171,7 +172,8 @@ func appendUnwanted(list, from []*membership, bearers []*account) []*membership 
 	return list
 }
 
-// removeMemberships removes up to most memberships from the start of list, and returns how many it removed.
+// removeMemberships ends the memberships at the start of the list, up to the given maximum, and returns how many it
+// ended.
 func (s *State) removeMemberships(x execution, list []*membership, most int, removed bool) uint64 {
 	list = list[:min(len(list), most)]
 	for _, m := range list {
@@ -181,7 +183,8 @@ func (s *State) removeMemberships(x execution, list []*membership, most int, rem
 	return uint64(len(list))
 }
 
-// archiveWhere archives up to most active rooms for which due is true, in name order, and returns how many it archived.
+// archiveWhere archives the active rooms for which due returns true, in name order and up to the given maximum. It
+// returns how many it archived.
 func (s *State) archiveWhere(most uint64, due func(*room) bool) (n uint64) {
 	s.rooms.live = slices.DeleteFunc(s.rooms.live, func(r *room) bool {
 		if n == most || !due(r) {
@@ -194,9 +197,9 @@ func (s *State) archiveWhere(most uint64, due func(*room) bool) (n uint64) {
 	return n
 }
 
-// archiveExcess runs when an account is deleted. If the account has more active rooms than max-rooms, which is possible
-// when that limit is disabled, its rooms without members are archived. Other empty rooms stay active, because users can
-// read them without joining.
+// archiveExcessRooms runs when an account is deleted. If the account has more active rooms than max-rooms, which is
+// possible when that limit is disabled, its rooms without members are archived. Other empty rooms stay active, because
+// users can read them without joining.
 func (s *State) archiveExcess(d deletion) {
 	if uid := d.account.uid; d.at.Level >= Teams && int64(s.rooms.tallies[uid].active) > s.limits.value(limitRooms) {
 		s.archiveWhere(excessBatch, func(r *room) bool { return r.creator == uid && len(r.members) == 0 })

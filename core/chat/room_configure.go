@@ -7,7 +7,7 @@ import (
 )
 
 // ConfigureRoom renames or reopens a room, or changes access to its history. The caller must manage the room, as an
-// owner or as an administrator if it has no owner. The command requires level Teams and is idempotent.
+// owner or as an administrator if it has no owner. The command requires feature level Teams and is idempotent.
 type ConfigureRoom struct {
 	Op   ConfigureOp
 	Room Where
@@ -81,7 +81,8 @@ func (c ConfigureRoom) apply(s *State, x execution) {
 	}
 }
 
-// audit describes a change that the caller could make only as an administrator.
+// audit returns the audit log text for a room change that the caller could make only as an administrator, and "" for
+// any other change.
 func (c ConfigureRoom) audit(out *Outcome) string {
 	switch {
 	case out.Name == "":
@@ -114,7 +115,7 @@ func (s *State) refuseConfiguring(r *room, caller *account, op ConfigureOp) Code
 	return OK
 }
 
-// configure makes the change and returns the notice to post, if any.
+// configureRoom applies a ConfigureRoom command and returns the notice to post in the room, if any.
 func (s *State) configure(at Stamp, r *room, c ConfigureRoom) (notice string, refusal Result) {
 	switch shared := c.Op == ShareHistory; {
 	case c.Op == RenameRoom:
@@ -154,7 +155,8 @@ var sharedHistoryTable = &row.Table{Name: "shared_history", Key: 1, Hot: true, L
 	Columns: numberColumns("room")}
 
 var sharedHistoryState = &table{
-	Table: sharedHistoryTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: sharedHistoryTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: (*State).loadShared, salvage: salvagedAtTeams((*State).loadShared),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return numberRow(sharedHistoryTable, key[0]), s.roomByID(ConversationID(key[0])).shared

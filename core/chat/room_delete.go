@@ -67,7 +67,7 @@ func refuseDeletion(r *room) Code {
 
 func (r *room) isDeleted() bool { return r.thread.erasedPart().deleted }
 
-// kept returns the number of messages after the conversation's erased prefix.
+// kept returns the number of messages in the conversation that retention or room deletion has not erased.
 func (c *conversation) kept() uint64 { return c.last - c.erasedPart().through }
 
 func (s *State) deleteRoom(at Stamp, r *room, out *Outcome) {

@@ -53,7 +53,8 @@ func (s *State) write(at Stamp, t *conversation, from *account, msg Message, out
 	out.Effects = append(out.Effects, s.insertMessage(out.Message))
 }
 
-// post appends msg to a room, and adds or defers an event for each member.
+// postToRoom appends a message to a room. It adds an event to each member's feed, or defers that event if the feed is
+// too full.
 func (s *State) post(at Stamp, r *room, from *account, msg Message, out *Outcome) {
 	t := &r.thread
 	s.write(at, t, from, msg, out)
@@ -79,8 +80,8 @@ func (r *room) event(at Stamp, kind EventKind, from, to uint64) Event {
 	return Event{Kind: kind, Index: at.Index, Conversation: r.thread.id, From: from, To: to}
 }
 
-// feedHasSpace reports whether a's feed has space for room and edit events. Those may use at most half of the queue,
-// which leaves the rest for direct messages.
+// feedHasSpace reports whether an account's event feed has space for room and edit events. Those may use at most half
+// of the queue, which leaves the rest for direct messages.
 func (s *State) feedHasSpace(a *account) bool {
 	return a.queued() < min(uint64(s.sizes.RoomQueue), (s.queueLimit()+1)/2)
 }
@@ -91,7 +92,8 @@ func (s *State) receivesLiveEvents(m *membership) bool {
 	return m.deferred == 0 && s.feedHasSpace(m.account)
 }
 
-// deferFrom sets m.deferred and updates the account's count of deferred rooms.
+// deferFrom records that the room's events from message seq on are held back from the member's feed, or that none are
+// if seq is 0. It also updates the account's count of rooms with held-back events.
 func (m *membership) deferFrom(seq uint64) {
 	if m.deferred != 0 {
 		m.account.roomsDeferred--

@@ -7,8 +7,8 @@ import (
 	"parley/core/row"
 )
 
-// From level Teams on, a room counts towards its creator's limits, and a membership towards the limits of the user who
-// joined or invited. One user therefore cannot exhaust another user's limits.
+// From feature level Teams on, a room counts towards its creator's limits, and a membership towards the limits of the
+// user who joined or invited. One user therefore cannot exhaust another user's limits.
 
 // tally is an account's usage of the room limits. It is derived from the room and membership rows, at every feature
 // level.
@@ -35,7 +35,7 @@ func count[T any](list []T, counts func(T) bool) (n int) {
 	return n
 }
 
-// limitCreating checks the limits for a new room.
+// checkCreateLimits returns an error result if creating a room would exceed a limit of the caller or the cluster.
 func (s *State) limitCreating(at Stamp, caller *account) Result {
 	switch t := s.rooms.tallies[caller.uid]; {
 	case at.Level < Teams:
@@ -52,7 +52,8 @@ func (s *State) limitCreating(at Stamp, caller *account) Result {
 	return s.limitJoining(at, &room{}, caller, caller)
 }
 
-// limitJoining checks the limits for a membership that caller creates for user.
+// checkJoinLimits returns an error result if the caller would exceed a limit by adding a user, who may be the caller,
+// to a room.
 func (s *State) limitJoining(at Stamp, r *room, caller, user *account) Result {
 	if at.Level < Teams {
 		switch {
@@ -105,10 +106,11 @@ func (m *membership) isSelfJoined() bool {
 }
 
 // A room's creator is the member who joined before its first message. A room therefore needs a creator row only after
-// its creator has left, and rooms from level Rooms need no migration. If the creator left below level Teams, the room
-// counts towards nobody's limits.
+// its creator has left, and rooms from feature level Rooms need no migration. If the creator left below level Teams,
+// the room counts towards nobody's limits.
 
-// findCreator recomputes the creator after a change to the members who joined before the first message.
+// findCreator recomputes a room's creator, who is the member that joined before the first message, after such a member
+// has joined or left.
 func (s *State) findCreator(r *room) {
 	if r.hasCreatorRow || r.isSystemRoom() {
 		return
@@ -133,7 +135,7 @@ func (s *State) setCreator(r *room, uid UID) {
 	s.addToTally(r.creator, tally{created: 1, active: active})
 }
 
-// noteMaker records who created a new membership.
+// recordAddedBy records who created a new membership.
 func (s *State) noteMaker(at Stamp, m *membership, by *account) {
 	if at.Level >= Teams {
 		m.by = by.uid
@@ -142,7 +144,8 @@ func (s *State) noteMaker(at Stamp, m *membership, by *account) {
 	}
 }
 
-// noteLeft updates the tallies and the creator after a membership has ended.
+// recordMemberLeft updates the inviter's usage of the room limits, and the room's creator, after a membership has
+// ended.
 func (s *State) noteLeft(at Stamp, m *membership) {
 	r := m.room
 	if m.by != 0 {
@@ -158,7 +161,7 @@ func (s *State) noteLeft(at Stamp, m *membership) {
 	}
 }
 
-// checkTallies recomputes the tallies and compares them with the cached values.
+// checkTallies recomputes each account's usage of the room limits, and compares it with the cached values.
 func (s *State) checkTallies() error {
 	counted := State{rooms: rooms{tallies: map[UID]tally{}}}
 	for _, r := range s.rooms.all {
@@ -181,8 +184,8 @@ func (s *State) checkTallies() error {
 	return nil
 }
 
-// roomCreatorTable has a row for each room whose creator left it at level Teams or later, and for each group DM that a
-// message created. A room that was imported without messages has a row with account 0.
+// roomCreatorTable has a row for each room whose creator left it at feature level Teams or later, and for each group DM
+// that a message created. A room that was imported without messages has a row with account 0.
 var roomCreatorTable = &row.Table{Name: "room_creator", Key: 1, Hot: true, Later: true,
 	Columns: numberColumns("room", "account")}
 
@@ -216,7 +219,7 @@ func (s *State) loadCreator(v []row.Value) error {
 	return nil
 }
 
-// membershipMakerTable has a row for each membership that a join or invitation created at level Teams or later.
+// membershipMakerTable has a row for each membership that a join or invitation created at feature level Teams or later.
 var membershipMakerTable = &row.Table{
 	Name: "membership_maker", Key: 2, Hot: true, Later: true, Columns: numberColumns("room", "account", "maker"),
 }

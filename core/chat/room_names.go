@@ -13,7 +13,7 @@ import (
 // the Unicode tables, so the server's shell does that before a name enters the log (realnet/wire/room_names.go).
 
 const (
-	// MaxRoomName is the maximum number of characters after the '#' of a room name, from level Teams on.
+	// MaxRoomName is the maximum number of characters after the '#' of a room name, from feature level Teams on.
 	MaxRoomName = 80
 	// MaxOldNames is the maximum number of former names that resolve to one room.
 	MaxOldNames = 20
@@ -23,8 +23,8 @@ const (
 // Rejected: release a name with `parley room free OLD`.
 const TooManyNames Code = "E_TOO_MANY_NAMES"
 
-// validRoomName reports whether name is a valid room name. From level Teams on, it may be longer than an account name
-// and contain any visible non-ASCII character.
+// validRoomName reports whether name is a valid room name. From feature level Teams on, it may be longer than an
+// account name and contain any visible non-ASCII character.
 func validRoomName(name string, level uint8) bool {
 	if !IsRoom(name) || level < Teams {
 		return IsRoom(name) && validName(name[1:])
@@ -119,7 +119,8 @@ var oldNameTable = &row.Table{
 }
 
 var oldNameState = &table{
-	Table: oldNameTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: oldNameTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: (*State).loadOldName, salvage: salvagedAtTeams((*State).loadOldName),
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range s.rooms.all {

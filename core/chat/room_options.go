@@ -88,7 +88,8 @@ func (c SetRoomOption) refuse(s *State, r *room, caller *account) Code {
 	return OK
 }
 
-// audit describes a change that only an administrator or operator could make.
+// audit returns the audit log text for a change that only an administrator or operator could make, and "" for any other
+// change.
 func (c SetRoomOption) audit(out *Outcome) string {
 	switch {
 	case out.Name == "":
@@ -106,7 +107,7 @@ func (s *State) putRoomOption(r *room, o RoomOption, on bool) {
 	s.touchRow(roomOptionTable, rowKey{uint64(r.thread.id), uint64(o)})
 }
 
-// repliesOnly reports whether OwnersOnly restricts an account to thread replies.
+// mayOnlyReply reports whether the room's OwnersOnly option restricts an account to thread replies.
 func (s *State) repliesOnly(a *account, r *room) bool {
 	return r.options[OwnersOnly] && !s.manages(a, r)
 }
@@ -131,7 +132,8 @@ var roomOptionTable = &row.Table{Name: "room_option", Key: 2, Hot: true, Later: 
 	Columns: numberColumns("room", "kind")}
 
 var roomOptionState = &table{
-	Table: roomOptionTable, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
+	// Rows are validated when they are set or loaded, so the consistency check skips this table.
+	Table: roomOptionTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: (*State).loadRoomOption, salvage: salvagedAt(Upkeep, (*State).loadRoomOption),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return numberRow(roomOptionTable, key[:]...), s.roomByID(ConversationID(key[0])).options[key[1]]

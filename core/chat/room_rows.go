@@ -12,7 +12,8 @@ var roomTable = &row.Table{Name: "room", Key: 1, Hot: true, Later: true, Columns
 var roomState = &table{
 	Table: roomTable, rows: (*State).roomRows, rowAt: (*State).roomAt, loadRow: (*State).loadRoom,
 	check: (*State).checkRooms, forget: outlivesAccounts,
-	learn: (*mender).learnRoom, salvage: salvagedElsewhere, // salvaged with the conversations
+	// Recovery from a corrupt store rebuilds the rooms together with the direct conversations.
+	learn: (*mender).learnRoom, salvage: salvagedElsewhere,
 }
 
 var membershipTable = &row.Table{

@@ -27,7 +27,8 @@ func ParseWhere(name string) Where {
 // General is the room that new accounts join.
 const General = "#general"
 
-// The limits on rooms, edits and read marks. From level Teams on, the first four are only the defaults of settings.
+// The limits on rooms, edits and read markers. From feature level Teams on, the first four are only the defaults of
+// settings.
 const (
 	MaxMembers     = 1000      // per room
 	MaxMemberships = 1_000_000 // per cluster
@@ -35,7 +36,9 @@ const (
 	MaxRoomsEach   = 1000      // memberships per account
 	MaxTopic       = 512       // bytes
 	RoomQueue      = 256       // room events are deferred once a feed has this many queued events
-	KeptNumbers    = 32        // a read mark stores this many own messages and mentions
+	// KeptNumbers is how many of a user's own messages, and how many mentions, a read marker remembers by sequence
+	// number.
+	KeptNumbers = 32
 
 	EditWindowNs int64 = 24 * 3600 * second
 )
@@ -91,11 +94,13 @@ type Summary struct {
 	LastIndex uint64 // log index of the last message, for sorting; 0 if none is readable
 
 	// The following fields are zero unless the account is a member.
-	Member   bool
-	Owner    bool
-	Read     uint64 // the read mark
-	Unread   uint64
-	Mentions uint64 // unread mentions; KeptNumbers means that many or more
+	Member bool
+	Owner  bool
+	// Read is the sequence number up to which the account has read the conversation.
+	Read   uint64
+	Unread uint64
+	// Mentions counts the unread mentions. It is capped, so the value KeptNumbers means that many or more.
+	Mentions uint64
 
 	// The following fields are set only for rooms and group DMs.
 	Topic    string
@@ -109,17 +114,19 @@ type Summary struct {
 	Group         bool
 	SharedHistory bool // members of this private room can read messages from before they joined
 
-	Erased       uint64 // sequence number of the last message in the erased prefix
-	RetentionSec int64  // effective retention; 0: none
+	// Erased is the sequence number up to which the conversation's oldest messages have been erased.
+	Erased       uint64
+	RetentionSec int64 // effective retention; 0: none
 
-	OwnersOnly, AutoJoin bool // see RoomOption
+	// OwnersOnly limits top-level messages to the room's managers, and AutoJoin adds new accounts to the room.
+	OwnersOnly, AutoJoin bool
 	RepliesOnly          bool // OwnersOnly restricts this account to thread replies
 	Added                bool // another user added the account to this room, and it has read nothing since
 
 	Guests int // number of members who are guests
 }
 
-// FullName is the inverse of ParseWhere.
+// FullName returns the conversation's name in the form that ParseWhere accepts, with the ID appended if it is archived.
 func (sum *Summary) FullName() string {
 	if sum.Archived {
 		return sum.Name + ":" + strconv.FormatUint(uint64(sum.ID), 10)

@@ -69,8 +69,9 @@ func (l *rowSet[T]) removeAll(s *State, a *account) {
 	}
 }
 
-// rowSetTable describes a table of level Upkeep whose rows are deleted with their account. read decodes a row and
-// reports whether it is valid.
+// rowSetTable defines how to load, store and recover a table that is held in a rowSet and whose rows are deleted with
+// their account. It assumes that the table was introduced at feature level Upkeep. read decodes a row and reports
+// whether it is valid.
 func rowSetTable[T keyedRow](
 	t *row.Table, set func(*State) *rowSet[T], read func(*State, []row.Value) (T, bool),
 ) *table {
@@ -102,7 +103,8 @@ func unownedRowSetTable[T keyedRow](
 		return nil
 	}
 	return &table{
-		Table: t, check: checkedElsewhere, // validated on load
+		// Rows are validated on load, so the consistency check skips this table.
+		Table: t, check: checkedElsewhere,
 		loadRow: load, salvage: salvagedAt(level, load), forget: outlivesAccounts,
 		rowAt: func(s *State, key rowKey) (row.Row, bool) {
 			v, found := set(s).find(key)
@@ -116,7 +118,7 @@ func unownedRowSetTable[T keyedRow](
 	}
 }
 
-// withTexts returns r with its last columns set to texts.
+// withTextColumns returns the row with its last columns set to the given strings.
 func withTexts(r row.Row, texts ...string) row.Row {
 	for i, text := range texts {
 		r.Values[len(r.Values)-len(texts)+i].Str = text

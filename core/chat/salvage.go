@@ -36,7 +36,8 @@ func SaidIn(cmd Command, dev DeviceID, time, date int64) (Said, bool) {
 		}
 		return Said{dev, Send{Body: c.Body}, time, c.Date}, true
 	case ImportMessage:
-		if c.Late.Update != 0 { // Root and Quote are ordinals here, not sequence numbers
+		// In an import update, Root and Quote count only imported messages, so they cannot serve as sequence numbers.
+		if c.Late.Update != 0 {
 			return Said{dev, Send{Body: c.Body}, time, c.Date}, !c.Late.Amends
 		}
 		return Said{dev, Send{Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, c.timeAt(time), c.Date},
@@ -45,7 +46,7 @@ func SaidIn(cmd Command, dev DeviceID, time, date int64) (Said, bool) {
 	return Said{}, false
 }
 
-// Lost describes something that is missing from the remains, although other rows refer to it.
+// Lost describes data that could not be recovered from a corrupt store, although surviving rows refer to it.
 type Lost struct {
 	What         LostKind
 	Account      string         // for LostAccount and LostFeed
@@ -139,7 +140,8 @@ func Reached(rows []row.Row) (at uint64) {
 		at = max(at, uint64(r.Values[1].Int))
 	}
 	for _, r := range by[scheduledTable] {
-		at = max(at, uint64(r.Values[2].Int)) // the item's version
+		// This column holds the log index of the last change to the scheduled message or reminder.
+		at = max(at, uint64(r.Values[2].Int))
 	}
 	for _, r := range by[activityTable] {
 		stored, _ := activityOf(r)
@@ -148,7 +150,8 @@ func Reached(rows []row.Row) (at uint64) {
 	return at
 }
 
-// newMender returns a mender that has sorted the remains by table and collected what they show about conversations.
+// newMender prepares to salvage a corrupt store. It sorts the surviving rows by table, and collects what they show
+// about conversations.
 func newMender(left Remains) *mender {
 	m := &mender{s: New(left.Settings), remains: left, threads: map[ConversationID]*salvagedConversation{},
 		messages: map[uint64]*Message{}, messageIndexes: map[uint64]bool{}, guessed: map[uint64]bool{},
@@ -192,7 +195,8 @@ type salvagedConversation struct {
 	last    uint64
 	places  map[uint64]uint64 // log index of each message, by sequence number
 	members []UID             // accounts that wrote in it or have feed events for it
-	authors uint64            // see conversation.authors
+	// authors is the bit mask from the conversation's row that records which member wrote each recent message.
+	authors uint64
 	edited  bool
 	erased  erasedPart
 	isRoom  bool
@@ -285,7 +289,8 @@ func (m *mender) learnEvents(r row.Row) {
 	}
 }
 
-// settings salvages the settings and the feature level. Blocks and roles are salvaged later, after their accounts.
+// settings recovers the settings and the feature level from a corrupt store. Blocks and roles are recovered later,
+// after their accounts.
 func (m *mender) settings(rows []row.Row) {
 	_, rows = splitBlocks(rows)
 	_, rows = splitAdmin(rows)
@@ -385,7 +390,8 @@ func (m *mender) rebuildMessages(c *conversation, t *salvagedConversation) {
 	var before Message
 	var places []byte
 	swept := t.erased.swept
-	// The log indexes of these swept messages share a row with those of later messages.
+	// These erased messages have no rows any more, but their log indexes are still needed because they share a row with
+	// those of later messages.
 	for seq := min(swept/threadBlock*threadBlock, placesStart(t.last)) + 1; seq <= swept; seq++ {
 		places = appendNumber(places, max(t.places[seq], uint64(c.id))-uint64(c.id))
 	}
@@ -513,7 +519,8 @@ func (m *mender) keepWithMessage(rows []row.Row, column int) {
 	m.keepAtTeams(m.withSalvagedMessage(rows, column))
 }
 
-// keepAtTeams keeps rows of a cold table of level Teams. Any such row proves that the cluster had reached that level.
+// keepAtTeams keeps the surviving rows of an on-disk table that was introduced at feature level Teams. Any such row
+// proves that the cluster had reached that level.
 func (m *mender) keepAtTeams(rows []row.Row) {
 	m.cold = append(m.cold, rows...)
 	if len(rows) > 0 {

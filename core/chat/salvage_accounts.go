@@ -58,7 +58,8 @@ func (m *mender) accountOrPlaceholder(uid UID) *account {
 	return a
 }
 
-// mailboxes salvages the feeds. An incomplete feed restarts empty, above any event number that it may have used.
+// mailboxes recovers the accounts' event feeds from a corrupt store. An incomplete feed restarts empty, above any event
+// number that it may have used.
 func (m *mender) mailboxes(rows []row.Row) {
 	slices.SortFunc(m.s.byKey, func(a, b *account) int { return compareKey(a, b.key) })
 	l := loader{s: m.s}

@@ -45,13 +45,15 @@ func (m *mender) salvagedMessage(index uint64) *Message {
 	return nil
 }
 
-// countReplies rebuilds the reply counts in the roots' activities, the reply index and the reply runs.
+// countReplies rebuilds the thread data from the recovered messages: each thread's reply count, the reply index, and
+// the runs of thread-only replies.
 func (m *mender) countReplies(byMessage map[uint64]*activity) {
 	for _, id := range m.order {
 		c := m.s.threadOf(id)
 		places := m.threads[id].places
 		runs := map[uint64]run{}
-		orphans := map[uint64]*activity{} // activities of swept roots, by sequence number
+		// orphans holds the thread summaries of root messages whose rows have been erased, by sequence number.
+		orphans := map[uint64]*activity{}
 		for seq := m.threads[id].erased.swept + 1; c != nil && seq <= c.last; seq++ {
 			msg := m.messages[places[seq]]
 			if msg.Placement == InConversation {

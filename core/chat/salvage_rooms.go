@@ -27,7 +27,8 @@ func (m *mender) learnMembership(r row.Row) {
 	t := m.thread(ConversationID(v[0].Int))
 	t.isRoom = true
 	t.members = append(t.members, UID(v[1].Int))
-	// For an unannounced join, deferred is a message that may not exist yet.
+	// If the member's join event is still held back, the deferred column names a message that may not exist yet, so
+	// subtract one.
 	m.noteMessage(t, uint64(max(v[2].Int, v[3].Int-v[4].Int)), 0)
 }
 

@@ -16,7 +16,7 @@ import (
 // the item.
 type ScheduledID uint64
 
-// ScheduledKind is what an item does when it is due.
+// ScheduledKind says whether a scheduled item is a message, a reminder or a status expiry.
 type ScheduledKind uint8
 
 // The kinds of scheduled item.
@@ -28,15 +28,16 @@ const (
 	StatusEnd // clears the author's status
 )
 
-// ScheduledState is the outcome of an item's last occurrence. Scheduled.Due shows whether there is another.
+// ScheduledState is the outcome of the last occurrence of a scheduled message or reminder. Scheduled.Due shows whether
+// there is another.
 type ScheduledState uint8
 
-// The states of an item.
+// The states of a scheduled message or reminder.
 const (
 	Pending ScheduledState = iota + 1
 	Failed                 // rejected when it was due
-	// Held means that the item was due in a restored cluster and may already have been sent, or that it is held for
-	// review (see ReviewLabel).
+	// Held means that sending was withheld, either because the cluster was restored from a backup and the message may
+	// already have been sent, or for review (see ReviewLabel).
 	Held
 	Reminded // a personal reminder that was delivered but not marked as done
 	SentLate // sent, and kept only until its author is told about the delay
@@ -44,10 +45,11 @@ const (
 
 // Scheduled is a scheduled message, reminder or status expiry, as its author sees it. Dates are Unix milliseconds.
 type Scheduled struct {
-	ID      ScheduledID
-	Kind    ScheduledKind
-	State   ScheduledState
-	Due     int64 // 0 if it will not be due again unless its author acts
+	ID    ScheduledID
+	Kind  ScheduledKind
+	State ScheduledState
+	// Due is when the item is next sent. It is 0 if nothing more will be sent unless its author acts.
+	Due     int64
 	Repeat  Repeat
 	Created int64
 
@@ -65,7 +67,8 @@ type Scheduled struct {
 	About    Where
 	AboutSeq uint64
 
-	Cause Code // if Failed, Cause and Label come from the error result
+	// If State is Failed, Cause and Label are the code and label of the error that rejected the message.
+	Cause Code
 	Label string
 
 	LastDue int64          // due time of the last occurrence that was sent, failed or held
@@ -75,16 +78,17 @@ type Scheduled struct {
 	Author string // set only by State.RoomReminders
 }
 
-// The limits on items, in addition to the max-scheduled and cluster-scheduled settings.
+// The limits on scheduled messages and reminders, in addition to the max-scheduled and cluster-scheduled settings.
 const (
 	maxAheadMs  int64 = 366 * dayMs
 	maxReminder       = 4000 // maximum bytes of a personal reminder's text
 
-	// bytesPerItem bounds the average text size of an account's items, because every server keeps them in memory.
+	// bytesPerItem bounds the average text size of an account's scheduled messages and reminders, because every server
+	// keeps them in memory.
 	bytesPerItem = 4096
 )
 
-// The errors for items.
+// The errors for scheduled messages and reminders.
 const (
 	// BadTime means that the scheduled time is invalid. `Result.Label` is `past`, `max-ahead=366d` (too far ahead),
 	// `repeat` (invalid recurrence) or `zone` (unknown time zone).
@@ -110,7 +114,8 @@ type Schedule struct {
 	Due    int64  // Unix milliseconds of the first occurrence; see Repeat.Next
 	Repeat Repeat // only for a Reminder
 
-	// The following fields are as in Send. A Reminder uses only To, ToUID and Body.
+	// The following fields describe the message to send, and mean the same as in a Send command. A Reminder uses only
+	// To, ToUID and Body.
 	To        string
 	ToUID     UID
 	Body      string
@@ -128,7 +133,8 @@ func (c Schedule) info() Info {
 		Bytes: len(c.Body), Account: c.To}
 	info.In = c.About
 	info.Quiet = true
-	// Only the stored root shows whether it is itself a reply.
+	// For a thread reply, have the leader read the root message, because only its stored row shows whether it is itself
+	// a reply.
 	if c.Placement != InConversation && c.About == (Where{}) {
 		info.In = Where{Name: c.To}
 		info.Seq = c.ReplyTo
@@ -154,7 +160,7 @@ func (Schedule) decode(r *reader) Command {
 	return c
 }
 
-// fitsKind reports whether c sets only the fields that its kind allows.
+// hasValidFieldsForKind reports whether the command sets only the fields that its Kind allows.
 func (c Schedule) fitsKind() bool {
 	isAbout := c.About != Where{}
 	hasTarget := c.To != "" || c.ToUID != 0
@@ -203,7 +209,7 @@ func (c Schedule) apply(s *State, x execution) {
 	x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}
 }
 
-// setTime validates and sets an item's due time and recurrence.
+// setTime validates and sets the due time and recurrence of a scheduled message or reminder.
 func (it *scheduledItem) setTime(x execution, due int64, repeat Repeat) Result {
 	why := ""
 	switch repeats := repeat != (Repeat{}); {
@@ -227,8 +233,8 @@ func (it *scheduledItem) setTime(x execution, due int64, repeat Repeat) Result {
 	return Result{}
 }
 
-// bind checks the target and text of a new item. It resolves names to IDs, so that a later holder of a name receives
-// nothing.
+// resolveItem checks the recipient and text of a new scheduled message or reminder. It resolves names to IDs, so that a
+// later holder of a name receives nothing.
 func (l Schedules) bind(x execution, it *scheduledItem) Result {
 	if it.Kind == ScheduledMessage || it.To != "" {
 		return l.bindTarget(x, it)
@@ -243,7 +249,8 @@ func (l Schedules) bind(x execution, it *scheduledItem) Result {
 	return l.refuseText(it)
 }
 
-// bindTarget applies the checks of an immediate Send, except for a full queue, which may have drained by the due time.
+// resolveTarget resolves the destination of a scheduled message and applies the checks of an immediate Send. It ignores
+// a full recipient queue, which may have drained by the due time.
 func (l Schedules) bindTarget(x execution, it *scheduledItem) Result {
 	s := l.s
 	from := x.caller()
@@ -334,8 +341,8 @@ func (l Schedules) refuseBytes(a *account, more int) Result {
 	return Result{}
 }
 
-// retainFiles attaches an item's files to it, so that they do not expire. It removes the files in had that the item no
-// longer lists.
+// retainFiles attaches a scheduled message's files to it, so that they do not expire. had lists its previous files, and
+// any that it no longer lists are removed.
 func (l Schedules) retainFiles(it *scheduledItem, had FileIDs, out *Outcome) {
 	ids := it.files.List()
 	for _, id := range had.List() {
@@ -354,8 +361,8 @@ func (l Schedules) retainFiles(it *scheduledItem, had FileIDs, out *Outcome) {
 	}
 }
 
-// fileOf returns a file that is attached to an item. It returns nil if the file is not attached to it, or a corrupt
-// store has lost the row.
+// attachedFile returns a file that is attached to a scheduled message. It returns nil if the file is not attached to
+// it, or a corrupt store has lost the row.
 func (l Schedules) fileOf(it *scheduledItem, id FileID) *file {
 	if f := l.s.files.byID(id); f != nil && f.use == isScheduled && f.message == uint64(it.ID) {
 		return f
@@ -385,7 +392,8 @@ func (l Schedules) setStatus(a *account, status string) {
 	l.s.putProfile(a, p)
 }
 
-// ChangeScheduled replaces the parts of an item selected by Parts. The result is the same as for Schedule.
+// ChangeScheduled edits the text or time of a scheduled message or reminder, as selected by Parts. The result is the
+// same as for Schedule.
 type ChangeScheduled struct {
 	ID    ScheduledID
 	Parts ScheduledParts
@@ -464,8 +472,8 @@ func (c ChangeScheduled) change(l Schedules, x execution, it *scheduledItem) Res
 	return cmp.Or(Result{Code: code}, l.refuseText(it), l.refuseBytes(x.caller(), grown))
 }
 
-// reschedule stores an item that its author has changed. The new version invalidates leader commands that are in
-// flight.
+// reschedule stores a scheduled message or reminder that its author has changed. Its new version makes Apply ignore any
+// Fire for the old one that is still in flight.
 func (l Schedules) reschedule(x execution, it scheduledItem) {
 	it.version = x.at.Index
 	it.unreported = 0

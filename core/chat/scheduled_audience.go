@@ -9,13 +9,15 @@ import (
 	"parley/core/row"
 )
 
-// Scheduled messages and posts by bots and webhooks are sent unattended. From level Safeguards on, either everyone whom
-// they mention is notified as their settings allow, or a responsible user is told why not (see rules/later.md).
+// Scheduled messages and posts by bots and webhooks are sent unattended. From feature level Safeguards on, either
+// everyone whom they mention is notified as their settings allow, or a responsible user is told why not (see
+// rules/later.md).
 
-// maxMissed is the maximum number of reasons in one notice.
+// maxMissedReasons is the maximum number of reasons that one notice gives for mentions that notified nobody.
 const maxMissed = 10
 
-// checkAudience reports the mentions that notified nobody, after a Fire has sent an item.
+// reportMissedMentions runs after a scheduled message has been sent, and tells the responsible users about mentions in
+// it that notified nobody.
 func (l Schedules) checkAudience(at Stamp, it *scheduledItem, out *Outcome) {
 	if at.Level < Safeguards || it.isOwnReminder() {
 		return
@@ -44,8 +46,8 @@ func (l Schedules) checkAudience(at Stamp, it *scheduledItem, out *Outcome) {
 	}
 }
 
-// mentionsAuthor reports whether an item mentions its own author. In a scheduled message only the author's name counts,
-// because an announcement with @channel is meant for others.
+// mentionsAuthor reports whether a scheduled message or reminder mentions its own author. In a scheduled message only
+// the author's name counts, because an announcement with @channel is meant for others.
 func (it *scheduledItem) mentionsAuthor(s *State, v view) bool {
 	if it.Kind != Reminder {
 		return Mentions(it.Body, v.viewer.name)
@@ -191,9 +193,9 @@ var toldMissState = unownedRowSetTable(missedMentionTable, Safeguards,
 		return v, s.IsProgram(v.program)
 	})
 
-// renameGroupMentions updates the items that mention a user group that is being renamed, or deleted if name is empty.
-// If an item cannot be updated, its author is notified now, because the old name will not be recognisable as a group
-// when the item is due.
+// renameGroupMentions updates the scheduled messages and reminders that mention a user group that is being renamed, or
+// deleted if name is empty. If one cannot be updated, its author is notified now, because the old name will not be
+// recognisable as a group when it is due.
 func (l Schedules) renameGroupMentions(at Stamp, g *userGroup, name string, out *Outcome) {
 	if at.Level < Safeguards || fold(name) == g.key {
 		return
@@ -221,7 +223,8 @@ func (l Schedules) renameGroupMentions(at Stamp, g *userGroup, name string, out 
 	}
 }
 
-// renamed returns the item's body with each mention of key replaced by name. The attachment lines are unchanged.
+// bodyWithRenamedGroup returns the scheduled text with each mention of the user group "key" replaced by its new name.
+// The attachment lines are unchanged.
 func (it *scheduledItem) renamed(s *State, key, name string) string {
 	text := it.Body
 	for range it.files.List() {

@@ -10,7 +10,8 @@ type Schedules struct{ s *State }
 // Schedules returns the scheduled messages, reminders and status expiries.
 func (s *State) Schedules() Schedules { return Schedules{s} }
 
-// DueWriters iterates over the accounts that have an item due at a date, most overdue first.
+// DueWriters iterates over the accounts that have a scheduled message, reminder or status expiry due at a date, most
+// overdue first.
 func (l Schedules) DueWriters(date int64) func(yield func(UID) bool) {
 	return func(yield func(UID) bool) {
 		for _, g := range l.s.agendas.byDue {
@@ -21,8 +22,9 @@ func (l Schedules) DueWriters(date int64) func(yield func(UID) bool) {
 	}
 }
 
-// DueOf yields a Fire and the recurrence for up to most of an account's items that are due at a date, ordered by due
-// time and ID. The leader still has to set Next, Fork and Evidence.
+// DueOf iterates over an account's scheduled items that are due at a date, ordered by due time and ID, up to the given
+// maximum. For each, it yields the Fire command that sends it and its recurrence. The leader still has to set Next,
+// Fork and Evidence.
 func (l Schedules) DueOf(uid UID, date int64, most int) func(yield func(Fire, Repeat) bool) {
 	return func(yield func(Fire, Repeat) bool) {
 		for i, it := range l.agenda(uid).due {
@@ -34,19 +36,21 @@ func (l Schedules) DueOf(uid UID, date int64, most int) func(yield func(Fire, Re
 	}
 }
 
-// HasDue reports whether an account has an item that is due at a date.
+// HasDue reports whether an account has a scheduled message, reminder or status expiry that is due at a date.
 func (l Schedules) HasDue(uid UID, date int64) bool {
 	due := l.agenda(uid).due
 	return len(due) > 0 && due[0].Due <= date
 }
 
-// FiredAtOnce returns how many Fire and TellWriter entries the leader may have in flight.
+// FiredAtOnce returns how many log entries that send scheduled messages or their notices (Fire and TellWriter) the
+// leader may have in flight.
 func (l Schedules) FiredAtOnce() int { return l.s.sizes.FiredAtOnce }
 
-// FirstDue returns the earliest due time of any item, or 0 if there is none.
+// FirstDue returns the earliest due time of any scheduled message, reminder or status expiry, or 0 if there is none.
 func (l Schedules) FirstDue() int64 { return l.NextWriterDue(0) }
 
-// NextWriterDue returns the first date after date at which DueWriters yields another account, or 0.
+// NextWriterDue returns the next time after date at which another account's first scheduled item becomes due, or 0 if
+// there is none.
 func (l Schedules) NextWriterDue(date int64) int64 {
 	if later := sortedAfter(l.s.agendas.byDue, dueKey{date, maxKey}, compareFirstDue); len(later) > 0 {
 		return later[0].due[0].Due
@@ -54,12 +58,12 @@ func (l Schedules) NextWriterDue(date int64) int64 {
 	return 0
 }
 
-// Untold returns the accounts for which a TellWriter has something to report. The slice is valid only until the next
-// entry is applied.
+// Untold returns the accounts that have yet to be told about failed, held or late scheduled messages, or that have
+// queued notices. The leader proposes a TellWriter for each. The slice is valid only until the next entry is applied.
 func (l Schedules) Untold() []UID { return l.s.agendas.accountsToNotify }
 
-// AwaitsConfirmation reports whether a cluster that was restored at log index fork has items that it would hold until a
-// ConfirmRestore.
+// AwaitsConfirmation reports whether a cluster that was restored from a backup at log index fork has inherited
+// scheduled messages or reminders that it would withhold until a ConfirmRestore.
 func (l Schedules) AwaitsConfirmation(fork uint64) bool {
 	if fork == 0 || l.s.agendas.confirmed.index > fork {
 		return false
@@ -74,8 +78,8 @@ func (l Schedules) AwaitsConfirmation(fork uint64) bool {
 	return false
 }
 
-// SendOf returns the Send that an item would submit now, without its files, so that the leader can read the evidence
-// for it. It returns nil if the item would send none.
+// SendOf returns the Send command that a scheduled message would submit now, without its files, so that the leader can
+// read the rows that it needs. It returns nil if nothing would be sent.
 func (l Schedules) SendOf(uid UID, id ScheduledID) Command {
 	if it := l.find(uid, id); it != nil && it.To != "" {
 		if c, code := l.sendOf(it); code == OK {
@@ -85,7 +89,7 @@ func (l Schedules) SendOf(uid UID, id ScheduledID) Command {
 	return nil
 }
 
-// ScheduledTotals counts the items of all accounts.
+// ScheduledTotals counts the scheduled messages, reminders and status expiries of all accounts.
 type ScheduledTotals struct {
 	Waiting      int // items with a due time
 	Failed, Held int // Held excludes items that are held for review
@@ -93,7 +97,7 @@ type ScheduledTotals struct {
 	all int
 }
 
-// Totals returns the item counts of all accounts.
+// Totals returns the numbers of waiting, failed and held scheduled items across all accounts.
 func (l Schedules) Totals() ScheduledTotals { return l.s.agendas.totals }
 
 func (t *ScheduledTotals) count(it *scheduledItem, sign int) {

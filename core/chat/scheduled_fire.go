@@ -34,9 +34,10 @@ type Fire struct {
 	Version uint64 // log index of the author's last change to the item
 	Due     int64
 
-	Next     int64  // next occurrence after the entry's date; 0 if the leader does not know the zone
-	Fork     uint64 // last log index inherited in a restore; 0 if the cluster was not restored
-	Evidence string // the leader's encoded Evidence for the item's Send
+	Next int64  // next occurrence after the entry's date; 0 if the leader does not know the zone
+	Fork uint64 // last log index inherited in a restore; 0 if the cluster was not restored
+	// Evidence holds the encoded rows that the leader read for the message being sent, such as its thread's root.
+	Evidence string
 }
 
 func (Fire) info() Info {
@@ -104,8 +105,9 @@ func (c Fire) apply(s *State, x execution) {
 	}
 }
 
-// recordFailure stores an item that was rejected. A recurring item keeps its next due time if the cause is temporary.
-// Its author is then told only about the first consecutive failure, because notices are written even to a full feed.
+// recordFailure stores a scheduled message or reminder that was rejected when it was due. A recurring one keeps its
+// next due time if the cause is temporary. Its author is then told only about the first consecutive failure, because
+// notices are written even to a full feed.
 func (l Schedules) recordFailure(it scheduledItem, refusal Result, out *Outcome) {
 	passes := isTemporary(refusal.Code)
 	if !passes {
@@ -122,7 +124,8 @@ func (l Schedules) recordFailure(it scheduledItem, refusal Result, out *Outcome)
 
 func isTemporary(cause Code) bool { return cause == QueueFull || cause == DailyLimit }
 
-// notifyResponsible reports a rejected item to the users responsible for it, if its author may never read a notice.
+// notifyResponsible reports a rejected scheduled message to the users responsible for it, for cases where its author
+// may never read a notice, such as a bot.
 func (l Schedules) notifyResponsible(at Stamp, it *scheduledItem, refusal Result) {
 	writer := l.s.byUID(it.account)
 	isOldNews := isTemporary(refusal.Code) && it.State == Failed
@@ -136,7 +139,8 @@ func (l Schedules) notifyResponsible(at Stamp, it *scheduledItem, refusal Result
 	}
 }
 
-// deliver sends an item as if one of its author's devices had submitted it, but takes no lease.
+// deliver sends a scheduled message or reminder as if one of its author's devices had submitted it, but takes no
+// session lease.
 func (c Fire) deliver(l Schedules, x execution, it *scheduledItem) {
 	a := l.s.byUID(it.account)
 	// A link to a former provider counts too, so that changing the provider does not readmit a removed user.
@@ -149,7 +153,8 @@ func (c Fire) deliver(l Schedules, x execution, it *scheduledItem) {
 		x.out.Result = Result{Code: Suspended, Label: "provider"}
 	case a.program && !l.s.HasToken(a.uid): // the token's holder may have left
 		x.out.Result = Result{Code: Suspended, Label: "token"}
-	case err != nil: // see EvidenceTooLarge
+	case err != nil:
+		// The leader marks rows that do not fit in the log entry with EvidenceTooLarge, which fails to decode.
 		x.out.Result = Result{Code: TooLarge}
 	default:
 		x.device = &device{owner: a}
@@ -158,17 +163,18 @@ func (c Fire) deliver(l Schedules, x execution, it *scheduledItem) {
 	}
 }
 
-// EvidenceTooLarge is the Fire.Evidence for evidence that does not fit in an entry. The item then fails.
+// EvidenceTooLarge replaces Fire.Evidence when the rows that the leader read do not fit in a log entry. The scheduled
+// message then fails.
 const EvidenceTooLarge = "\xff"
 
-// isHeld reports whether the original of this restored cluster may have sent the item's current occurrence, or may
-// still send it.
+// isHeld reports whether a scheduled message must be withheld because this cluster was restored from a backup, and the
+// original cluster may have sent it or may still send it.
 func (l Schedules) isHeld(it *scheduledItem, fork uint64) bool {
 	confirmed := l.s.agendas.confirmed
 	return it.version <= fork && (confirmed.index <= fork || it.Due <= confirmed.date)
 }
 
-// deliver sends an item's message as the caller. The result is the same as for Send.
+// deliver sends a scheduled message or reminder as the calling account. The result is the same as for Send.
 func (l Schedules) deliver(x execution, it *scheduledItem) {
 	s := l.s
 	if it.isOwnReminder() {
@@ -194,7 +200,7 @@ func (l Schedules) deliver(x execution, it *scheduledItem) {
 	}
 }
 
-// remind delivers a personal reminder, subject to the limits on a message to oneself.
+// deliverReminder delivers a personal reminder, subject to the limits on a message to oneself.
 func (l Schedules) remind(x execution, text string) {
 	s := l.s
 	a := x.caller()
@@ -225,7 +231,8 @@ func (l Schedules) filesOf(it *scheduledItem) (list []*file, code Code) {
 	return list, OK
 }
 
-// send returns an item's Send with the names that it was scheduled with, and without its files.
+// originalSend returns the Send command for a scheduled message, with the destination name that it was scheduled with
+// and without its files.
 func (it *scheduledItem) send() Send {
 	c := Send{To: it.To, ToUID: it.ToUID, Body: it.Body, ReplyTo: it.ReplyTo, Placement: it.Placement}
 	if it.Kind == Reminder && it.Body != "" {
@@ -234,8 +241,8 @@ func (it *scheduledItem) send() Send {
 	return c
 }
 
-// sendOf is like send, but uses the target's current name. It fails if the target no longer exists or the author may no
-// longer read it.
+// currentSend returns the Send command for a scheduled message, with the destination's current name. It fails if the
+// destination no longer exists or the author may no longer read it.
 func (l Schedules) sendOf(it *scheduledItem) (Send, Code) {
 	c := it.send()
 	people := it.people.list()
@@ -254,7 +261,8 @@ func (l Schedules) sendOf(it *scheduledItem) (Send, Code) {
 	return c, OK
 }
 
-// roomOf returns the room or group DM that an item is sent to, or nil if there is none or it is deleted.
+// targetRoom returns the room or group DM that a scheduled message is sent to, or nil if there is none or it is
+// deleted.
 func (l Schedules) roomOf(it *scheduledItem) *room {
 	if !it.namesRoom() {
 		return nil
@@ -262,7 +270,7 @@ func (l Schedules) roomOf(it *scheduledItem) *room {
 	return l.s.room(Where{ID: ConversationID(it.ToUID)})
 }
 
-// recordSent updates or removes an item after the entry has sent its message.
+// recordSent updates or removes a scheduled message or reminder after the log entry has sent it.
 func (l Schedules) recordSent(it scheduledItem, out *Outcome) {
 	it.SentIn = out.Message.Conversation
 	it.SentSeq = out.Message.Seq
@@ -318,19 +326,20 @@ func (l Schedules) writeToSelf(at Stamp, a *account, text string, out *Outcome) 
 	out.Result = Result{Conversation: c.id, Members: c.uids(), Seq: c.last, Date: at.Date, Chain: c.chain}
 }
 
-// markUnreported records what the item's author must be told. It does nothing for a bot, which can read its list of
-// items instead. notifyResponsible reports a bot's failed items to a user.
+// markUnreported records that the author must be told that this scheduled message failed, was held or was late. It does
+// nothing for a bot, which can list its scheduled messages instead. notifyResponsible reports a bot's failures to a
+// user.
 func (it *scheduledItem) markUnreported(writer *account, news ScheduledState) {
 	if !writer.program {
 		it.unreported = news
 	}
 }
 
-// TellWriter is the leader command that sends an account one message about all its failed, held and late items, and its
-// oldest queued notices. It needs its own entry, because an entry writes at most one message.
+// TellWriter is the leader command that sends an account one message about all its failed, held and late scheduled
+// messages, and its oldest queued notices. It needs its own log entry, because an entry writes at most one message.
 type TellWriter struct{ Account UID }
 
-// maxNoticeItems is the maximum number of items, and of queued notices, in the message of a TellWriter.
+// maxNoticeItems is the maximum number of scheduled messages, and of queued notices, that one TellWriter reports.
 const maxNoticeItems = 5
 
 func (TellWriter) info() Info {
@@ -373,7 +382,8 @@ func (l Schedules) notice(untold []*scheduledItem) (lines []string) {
 	return lines
 }
 
-// heading returns the start of a notice about an item's occurrence at due, which may be 0. Clients parse this format.
+// noticeHeading returns the start of a notice about a scheduled message or reminder. It includes the due time unless
+// that is 0. Clients parse this format.
 func (l Schedules) heading(it *scheduledItem, due int64) string {
 	text := fmt.Sprint("Scheduled message ", it.ID)
 	if it.Kind == Reminder {
@@ -443,7 +453,8 @@ func causeInWords(cause Code) string {
 	return "it was refused"
 }
 
-// confirmRestore allows a restored cluster to send the inherited items that become due from now on.
+// confirmRestore allows a cluster that was restored from a backup to send the inherited scheduled messages that become
+// due from now on.
 func (l Schedules) confirmRestore(at Stamp, epoch uint64) {
 	all := &l.s.agendas
 	if all.totals.all > 0 && (all.confirmed.index == 0 || all.confirmed.epoch != epoch) {

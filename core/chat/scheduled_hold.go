@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// ReviewLabel is the Scheduled.Label of an item that is Held because someone's access to the account was revoked. Such
-// an item has no Due, and its LastDue is the time for which it was scheduled.
+// ReviewLabel is the Scheduled.Label of a scheduled message that is withheld for review because someone's access to the
+// account was revoked. Such a message has no Due, and its LastDue is the time for which it was scheduled.
 const ReviewLabel = "review"
 
 // HoldScheduled holds an account's scheduled messages and reminders until their author sends, reschedules or cancels
@@ -54,8 +54,8 @@ func (HoldScheduled) audit(out *Outcome) string {
 	return "held the scheduled messages of " + out.Name + " for review"
 }
 
-// holdForReview holds an account's items by clearing their due times, which also invalidates any Fire in flight. It
-// skips a status expiry, because that sends nothing.
+// holdForReview withholds an account's scheduled messages and reminders by clearing their due times, which also
+// invalidates any Fire in flight. It skips a status expiry, because that sends nothing.
 func (l Schedules) holdForReview(a *account, out *Outcome) (held uint64) {
 	for _, waiting := range slices.Clone(l.agenda(a.uid).due) {
 		if waiting.Kind == StatusEnd {
@@ -73,8 +73,8 @@ func (l Schedules) holdForReview(a *account, out *Outcome) (held uint64) {
 	return held
 }
 
-// holdBotItems holds the items of the bots whose latest token was issued to a departing user, even if that token is
-// already revoked. Otherwise the items would be sent once the bot has a new token.
+// holdLeaversBotItems withholds the scheduled messages of the bots whose latest token was issued to a departing user,
+// even if that token is already revoked. Otherwise they would be sent once the bot has a new token.
 func (l Schedules) holdBotItems(x execution, leaver, successor *account) (held uint64) {
 	for _, p := range l.s.programs.all {
 		if !p.wasIssuedTo(leaver) {
@@ -88,7 +88,8 @@ func (l Schedules) holdBotItems(x execution, leaver, successor *account) (held u
 	return held
 }
 
-// wasIssuedTo is like isHeldBy, except that the token may have been revoked since.
+// wasIssuedTo reports whether the given account, other than the bot itself, received this bot's latest token. Unlike
+// isHeldBy, it ignores whether that token has been revoked since.
 func (p *program) wasIssuedTo(a *account) bool { return p.responsible == a.uid && p.account != a }
 
 // successorOrAdmins returns the users who are responsible for a departing user's bots until those have new tokens.
@@ -105,8 +106,8 @@ func (s *State) successorOrAdmins(successor *account) (list []*account) {
 	return list
 }
 
-// announceHold notifies the users in to if a bot has items that are held for review, because the bot itself receives no
-// notices.
+// announceHold tells the given users if a bot has scheduled messages that are withheld for review, because the bot
+// itself receives no notices.
 func (l Schedules) announceHold(at Stamp, to []*account, bot *account, why string) {
 	if at.Level < Oversight {
 		return
@@ -125,7 +126,8 @@ type BotItems struct {
 	Items uint64
 }
 
-// botItemsOf lists what holdBotItems would hold.
+// botItemsOf counts, for each bot whose token a departing user received, the scheduled messages that offboarding would
+// withhold for review.
 func (l Schedules) botItemsOf(leaver *account) (list []BotItems) {
 	sends := func(it *scheduledItem) bool { return it.Kind != StatusEnd }
 	for _, p := range l.s.programs.all {

@@ -9,7 +9,7 @@ import (
 // scheduledTable was released without columns for Repeat.Interval and Repeat.Phase. An item that has an interval
 // therefore has a second row in intervalTable, which is written and deleted together with the first.
 
-// storedInterval is a row of intervalTable.
+// storedInterval is the database row that makes a reminder recur only every nth week or month.
 type storedInterval struct {
 	account         UID
 	id              ScheduledID
@@ -27,8 +27,10 @@ var intervalTable = &row.Table{Name: "scheduled_interval", Key: 2, Hot: true, La
 	Columns: columnsOf(new(storedInterval))}
 
 var intervalState = &table{
-	Table: intervalTable, check: checkedElsewhere, // validated with the items
-	forget:  func(*State, deletion) {}, // the rows are deleted with their items
+	// These rows are validated together with their reminders.
+	Table: intervalTable, check: checkedElsewhere,
+	// Deleting an account needs no work here, because these rows are deleted with their reminders.
+	forget:  func(*State, deletion) {},
 	loadRow: loadInterval, salvage: salvagedAt(Safeguards, loadInterval),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return intervalRow(s.Schedules().find(UID(key[0]), ScheduledID(key[1])))
@@ -51,8 +53,8 @@ func intervalRow(it *scheduledItem) (_ row.Row, exists bool) {
 	return rowOf(intervalTable, &storedInterval{it.account, it.ID, it.Repeat.Interval, it.Repeat.Phase}), true
 }
 
-// loadInterval adds the interval to an item that was just loaded. Modifying the item in place is safe, because it is
-// not shared yet.
+// loadInterval adds the recurrence interval to a reminder that was just loaded. Modifying the reminder in place is
+// safe, because it is not shared yet.
 func loadInterval(s *State, values []row.Value) error {
 	var v storedInterval
 	readRow(values, &v)
@@ -70,8 +72,8 @@ func loadInterval(s *State, values []row.Value) error {
 	return nil
 }
 
-// touchInterval marks an item's interval row as changed. It skips items without an interval, so that the table is not
-// created below level Safeguards.
+// touchInterval marks a reminder's interval row as changed. It skips reminders without an interval, so that the table
+// is not created below feature level Safeguards.
 func (l Schedules) touchInterval(it *scheduledItem) {
 	if it.Repeat.Interval != 0 {
 		l.s.touchRow(intervalTable, rowKey{uint64(it.account), uint64(it.ID)})

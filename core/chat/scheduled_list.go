@@ -1,9 +1,9 @@
 package chat
 
-// MaxScheduledPage is the approximate limit on the bytes of text in a page of items.
+// MaxScheduledPage is the approximate limit on the bytes of text in one page of scheduled messages and reminders.
 const MaxScheduledPage = 256 << 10
 
-// ScheduledOf returns a page of an account's items, sorted by ID.
+// ScheduledOf returns a page of an account's scheduled messages, reminders and status expiries, sorted by ID.
 func (s *State) ScheduledOf(uid UID, after ScheduledID, limit int) (list []Scheduled, more bool) {
 	l := s.Schedules()
 	bytes := 0
@@ -63,7 +63,7 @@ func (s *State) RoomReminders(uid UID, in Where, after ScheduledID, limit int) (
 	return list, false, OK
 }
 
-// showToManager returns a room manager's view of a reminder. It hides why the reminder stopped, because the cause
+// managerView returns a room manager's view of a reminder. It hides why the reminder stopped, because the cause
 // concerns the author's account.
 func (l Schedules) showToManager(it *scheduledItem, a *account) Scheduled {
 	r := l.roomOf(it)
@@ -79,7 +79,8 @@ func (l Schedules) showToManager(it *scheduledItem, a *account) Scheduled {
 	return shown
 }
 
-// CountRoomReminders returns how many items RoomReminders has to examine.
+// CountRoomReminders returns the number of recurring room reminders in the cluster, all of which RoomReminders may have
+// to examine.
 func (s *State) CountRoomReminders() int { return len(s.agendas.ofRooms) }
 
 // LeftReminder is a recurring room reminder that stops when its author leaves.
@@ -88,7 +89,8 @@ type LeftReminder struct {
 	Room string      // empty for a private room whose members the asker may not know
 }
 
-// roomRemindersOf lists an account's reminders for Belongings. asker is nil for an operator.
+// roomRemindersOf lists the recurring room reminders that would stop if an account left, for the offboarding preview.
+// asker is nil for an operator.
 func (l Schedules) roomRemindersOf(a, asker *account) (list []LeftReminder) {
 	for _, it := range l.agenda(a.uid).items {
 		r := l.roomOf(it)

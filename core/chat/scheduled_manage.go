@@ -1,11 +1,12 @@
 package chat
 
-// ManageScheduled cancels an item, sends it now, snoozes it or marks it as done. The result of SendScheduledNow is the
-// same as for Send. Otherwise Result.Seq is the item's ID.
+// ManageScheduled cancels a scheduled message or reminder, sends it now, snoozes it or marks it as done. The result of
+// SendScheduledNow is the same as for Send. Otherwise Result.Seq is its ScheduledID.
 type ManageScheduled struct {
-	ID  ScheduledID
-	Op  ScheduledOp
-	Due int64 // for PutOffReminder
+	ID ScheduledID
+	Op ScheduledOp
+	// Due is the time until which PutOffReminder snoozes the reminder.
+	Due int64
 }
 
 // ScheduledOp is the operation of a ManageScheduled.
@@ -89,7 +90,7 @@ func (c ManageScheduled) refusal(it *scheduledItem) Code {
 	return OK
 }
 
-// erase removes an item and its files, and makes the servers purge its text from disk.
+// eraseItem removes a scheduled message or reminder and its files, and makes the servers purge its text from disk.
 func (l Schedules) erase(at Stamp, it *scheduledItem, out *Outcome) {
 	for _, id := range it.files.List() {
 		if f := l.fileOf(it, id); f != nil {

@@ -8,14 +8,15 @@ import (
 	"parley/core/row"
 )
 
-// From level Safeguards on, a TellWriter also delivers queued notices ("news") to the user responsible for an
-// unattended action that did not go as planned. Unlike scheduledItem.unreported, these notices do not depend on an item
-// in the recipient's list.
+// From feature level Safeguards on, a TellWriter command also delivers queued notices to the user responsible for a
+// scheduled message or bot post that did not go as planned. Unlike scheduledItem.unreported, these notices do not
+// depend on the recipient having a scheduled item of their own.
 
 // maxNotifiedManagers bounds how many of a room's managers receive the same notice.
 const maxNotifiedManagers = 10
 
-// queuedNotice is a notice that is queued for its account's next TellWriter. It contains names, but no message text.
+// queuedNotice is a system notice that is waiting for the leader to deliver it to an account with a TellWriter command.
+// It contains names, but no message text.
 type queuedNotice struct {
 	account UID
 	n       uint64 // orders the notices of one account
@@ -46,7 +47,8 @@ func (l Schedules) takeNotices(uid UID, most int) (texts []string) {
 	return texts
 }
 
-// updateAccountsToNotify updates agendas.accountsToNotify for one account.
+// updateAccountsToNotify adds an account to the list of those with undelivered notices, or removes it if it has none
+// left.
 func (l Schedules) updateAccountsToNotify(uid UID) {
 	all := &l.s.agendas
 	waits := len(l.agenda(uid).unreported)+len(all.news.withPrefix(uint64(uid))) > 0
@@ -75,8 +77,8 @@ func (s *State) responsibleUsers(a *account) []*account {
 	return []*account{holder}
 }
 
-// responsibleUsersIn is like responsibleUsers, for a message that was posted. If there is no token holder, it returns
-// the room's managers.
+// responsibleUsersIn returns the users to notify about a message that the viewer has posted. For a bot or webhook
+// without an active token holder, those are the room's managers.
 func (s *State) responsibleUsersIn(v view) []*account {
 	if list := s.responsibleUsers(v.viewer); list != nil || v.room == nil {
 		return list
@@ -109,7 +111,8 @@ func (v queuedNotice) row() row.Row { return rowOf(newsTable, &v) }
 var newsTable = &row.Table{Name: "scheduled_news", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(queuedNotice))}
 
 var newsState = &table{
-	Table: newsTable, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: newsTable, check: checkedElsewhere,
 	loadRow: loadNews, salvage: salvagedAt(Safeguards, loadNews),
 	forget: func(s *State, d deletion) { s.Schedules().takeNotices(d.account.uid, len(s.agendas.news)) },
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {

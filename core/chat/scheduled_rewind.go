@@ -7,8 +7,9 @@ import (
 )
 
 // If most clocks jump ahead, a recurring reminder is sent and advances to an occurrence that is too far in the future.
-// Until the clocks are corrected, the jump looks like a long outage. From level Safeguards on, a reminder therefore
-// records a suspected jump (scheduledItem.leap), and the leader proposes a Rewind if the date moves back.
+// Until the clocks are corrected, the jump looks like a long outage. From feature level Safeguards on, a reminder
+// therefore records a suspected jump (scheduledItem.suspectedJump), and the leader proposes a Rewind if the date moves
+// back.
 //
 // A Rewind also requires a date that is at most clockJumpMs earlier than the date before the jump. Clocks that are far
 // behind, as after a boot without a hardware clock, therefore rewind nothing, and cause no duplicate when they are
@@ -25,7 +26,8 @@ type clockJump struct {
 	latest int64 // date of the last Fire
 }
 
-// leapAfter returns the item's clock jump record after a Fire.
+// clockJumpAfter returns the suspected clock jump that a reminder should record after it has been sent at the given
+// time, or the zero value if there is none.
 func (it *scheduledItem) leapAfter(at Stamp) clockJump {
 	switch {
 	case it.leap != clockJump{}:
@@ -101,8 +103,8 @@ func (l Schedules) Rewinds(date int64) func(yield func(Rewind, Repeat) bool) {
 	}
 }
 
-// storedClockJump is a row of leapTable. It has its own table because scheduledTable was released without these
-// columns.
+// storedClockJump is the database row of a reminder's suspected clock jump. It has its own table because scheduledTable
+// was released without these columns.
 type storedClockJump struct {
 	account UID
 	id      ScheduledID
@@ -119,8 +121,10 @@ func (v *storedClockJump) columns(c *columns) {
 var leapTable = &row.Table{Name: "scheduled_leap", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(storedClockJump))}
 
 var leapState = &table{
-	Table: leapTable, check: checkedElsewhere, // validated on load
-	forget:  func(*State, deletion) {}, // the rows are deleted with their items
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: leapTable, check: checkedElsewhere,
+	// Deleting an account needs no work here, because these rows are deleted with their reminders.
+	forget:  func(*State, deletion) {},
 	loadRow: loadLeap, salvage: salvagedAt(Safeguards, loadLeap),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return leapRow(s.Schedules().find(UID(key[0]), ScheduledID(key[1])))
@@ -143,8 +147,8 @@ func leapRow(it *scheduledItem) (_ row.Row, exists bool) {
 	return rowOf(leapTable, &storedClockJump{it.account, it.ID, it.leap}), true
 }
 
-// loadLeap adds the clock jump to an item that was just loaded. Modifying the item in place is safe, because only the
-// indexes refer to it so far.
+// loadClockJump adds the suspected clock jump to a reminder that was just loaded. Modifying the reminder in place is
+// safe, because only the indexes refer to it so far.
 func loadLeap(s *State, values []row.Value) error {
 	var v storedClockJump
 	readRow(values, &v)
@@ -159,8 +163,8 @@ func loadLeap(s *State, values []row.Value) error {
 	return nil
 }
 
-// touchLeap marks an item's clock jump row as changed. It skips items without a jump, so that the table is not created
-// below level Safeguards.
+// touchClockJump marks a reminder's clock jump row as changed. It skips reminders without a jump, so that the table is
+// not created below feature level Safeguards.
 func (l Schedules) touchLeap(it *scheduledItem) {
 	if it.leap != (clockJump{}) {
 		l.s.touchRow(leapTable, rowKey{uint64(it.account), uint64(it.ID)})

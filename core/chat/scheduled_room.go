@@ -90,8 +90,8 @@ func (c ManageReminder) target(l Schedules, by *account) *scheduledItem {
 	return it
 }
 
-// skip postpones a reminder. It keeps the item's version, so that a restored cluster still holds the item. The new due
-// time invalidates any Fire in flight.
+// skip postpones a recurring reminder. It keeps the reminder's version, so that a cluster restored from a backup still
+// treats it as inherited and withholds it. The new due time invalidates any Fire in flight.
 func (c ManageReminder) skip(l Schedules, x execution, it scheduledItem) {
 	switch {
 	case !it.repeats() || it.Due == 0:
@@ -124,8 +124,9 @@ func (c ManageReminder) takeOver(l Schedules, x execution, old *scheduledItem) {
 func (it *scheduledItem) repeatsInRoom() bool { return it.repeats() && IsRoom(it.To) }
 func (it *scheduledItem) belongsToRoom() bool { return it.repeatsInRoom() && it.SentSeq != 0 }
 
-// isManagedBy reports whether a manages a reminder that belongs to a room. Administrators also manage a suspended
-// author's reminders in the rooms that they can read, so that they can keep those reminders running after offboarding.
+// isManagedBy reports whether an account may manage a recurring room reminder. Besides the room's managers,
+// administrators manage a suspended author's reminders in the rooms that they can read, so that they can keep those
+// reminders running after offboarding.
 func (l Schedules) isManagedBy(it *scheduledItem, a *account) bool {
 	r := l.roomOf(it)
 	if r == nil || r.archived {

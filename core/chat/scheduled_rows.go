@@ -8,15 +8,20 @@ import (
 	"parley/core/row"
 )
 
-// scheduledItem is the stored form of a scheduled item. It is immutable: commands replace it. Its Files and About.Name
-// are empty.
+// scheduledItem is the stored form of a scheduled message, reminder or status expiry. It is immutable: commands replace
+// it. Its Files and About.Name are empty.
 type scheduledItem struct {
 	Scheduled
-	account    UID
-	version    uint64    // see Fire.Version
-	people     numberSet // members of a group DM that did not exist yet
-	files      FileIDs
-	unreported ScheduledState // Failed, Held or SentLate, until the author is notified
+	account UID
+	// version is the log index of the author's last change. Apply ignores a leader command that names another version.
+	version uint64
+	// groupMembers holds the UIDs of a group DM's members if that group DM did not exist yet when the message was
+	// scheduled. Otherwise it is empty.
+	people numberSet
+	files  FileIDs
+	// unreported is the outcome (Failed, Held or SentLate) that the author has yet to be told about, or 0 if there is
+	// none.
+	unreported ScheduledState
 	leap       clockJump
 }
 
@@ -24,7 +29,8 @@ func (it *scheduledItem) isOwnReminder() bool { return it.Kind == Reminder && it
 func (it *scheduledItem) repeats() bool       { return it.Repeat != Repeat{} }
 func (it *scheduledItem) namesRoom() bool     { return it.ToUID != 0 && (IsRoom(it.To) || IsGroup(it.To)) }
 
-// isFinished reports whether an item has sent its last message, so that it can no longer be changed or cancelled.
+// isFinished reports whether a scheduled message or reminder has been sent for the last time, so that it can no longer
+// be changed or cancelled.
 func (it *scheduledItem) isFinished() bool {
 	return it.State == SentLate || (it.State == Reminded && it.Due == 0)
 }
@@ -35,7 +41,7 @@ func (it *scheduledItem) setState(state ScheduledState) {
 	it.Label = ""
 }
 
-// agenda holds the scheduled items of one account.
+// agenda holds the scheduled messages, reminders and status expiry of one account.
 type agenda struct {
 	account    UID
 	items      []*scheduledItem // all items, sorted by ID
@@ -53,7 +59,8 @@ type agendas struct {
 	totals           ScheduledTotals
 
 	ofRooms []*scheduledItem // reminders that belong to a room, by ID
-	leapt   []*scheduledItem // reminders that may be rewound, by leapKey
+	// Rewindable lists the recurring reminders with a suspected clock jump, sorted by clockJumpKey.
+	leapt []*scheduledItem
 
 	news   rowSet[queuedNotice]
 	misses rowSet[missedMentionNotice]
@@ -79,7 +86,7 @@ func compareDue(it *scheduledItem, key dueKey) int      { return it.dueKey().com
 func compareAgenda(g *agenda, uid UID) int              { return cmp.Compare(g.account, uid) }
 func compareFirstDue(g *agenda, k dueKey) int           { return g.dueKey().compare(k) }
 
-// agenda returns an account's agenda, which may be empty.
+// agenda returns an account's scheduled messages and reminders. The result is never nil, but may be empty.
 func (l Schedules) agenda(uid UID) *agenda {
 	if g := lookup(l.s.agendas.all, uid, compareAgenda); g != nil {
 		return g
@@ -91,7 +98,7 @@ func (l Schedules) find(uid UID, id ScheduledID) *scheduledItem {
 	return lookup(l.agenda(uid).items, id, compareItem)
 }
 
-// put adds or replaces an item.
+// put adds or replaces a scheduled message, reminder or status expiry.
 func (l Schedules) put(it scheduledItem, out *Outcome) {
 	if old := l.find(it.account, it.ID); old != nil {
 		l.touchLeap(old)
@@ -251,8 +258,8 @@ func (it *scheduledItem) wellFormed() bool {
 	return made.fitsKind() && validState && validTime && validTexts
 }
 
-// salvageItems salvages the scheduled items, and removes the files whose item is lost. An item that has lost a file
-// stays, and fails when it is due.
+// salvageScheduledItems recovers the scheduled messages and reminders from a corrupt store, and removes the files of
+// those that are lost. A message that has lost a file stays, and fails when it is due.
 func salvageItems(m *mender, rows []row.Row) {
 	salvagedAt(Everyday, loadItem)(m, rows)
 	for _, f := range slices.Clone(m.s.files.all) {
@@ -294,7 +301,7 @@ func (l Schedules) check() error {
 	return nil
 }
 
-// forget erases the items of a deleted account.
+// forget erases the scheduled messages and reminders of a deleted account.
 func (l Schedules) forget(d deletion) {
 	items := slices.Clone(l.agenda(d.account.uid).items)
 	if len(items) == 0 {
@@ -309,10 +316,11 @@ func (l Schedules) forget(d deletion) {
 	l.s.noteErasure(d.at)
 }
 
-// confirmation records the last ConfirmRestore at which scheduled items existed. Its table has one row, unless index is
-// 0.
+// confirmation records when an operator last confirmed a restore from a backup while scheduled messages or reminders
+// existed. Its table has one row, or none if index is 0.
 type confirmation struct {
-	id           int64 // always 0
+	// id is the key of the table's only row, and is always 0.
+	id           int64
 	index, epoch uint64
 	date         int64
 }
@@ -328,7 +336,8 @@ var confirmationTable = &row.Table{Name: "scheduled_restore", Key: 1, Hot: true,
 	Columns: columnsOf(new(confirmation))}
 
 var confirmationState = &table{
-	Table: confirmationTable, forget: outlivesAccounts, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: confirmationTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rowAt: confirmationRow, rows: singleRow(confirmationRow),
 	loadRow: loadConfirmation, salvage: salvagedAt(Everyday, loadConfirmation),
 }

@@ -78,7 +78,8 @@ var deviceTable = &row.Table{
 }
 
 var deviceState = &table{
-	Table: deviceTable, rows: (*State).deviceRows, check: checkedElsewhere, // validated with their accounts
+	// Devices are validated together with their accounts.
+	Table: deviceTable, rows: (*State).deviceRows, check: checkedElsewhere,
 	salvage: (*mender).devices,
 	forget:  func(s *State, d deletion) { s.closeAll(d.account, nil, AccountDeleted, d.out) },
 	fast: &fastPath{
@@ -123,7 +124,8 @@ var messageTable = &row.Table{
 
 var messageState = &table{
 	Table: messageTable, forget: outlivesAccounts,
-	learn: (*mender).learnMessage, salvage: salvagedElsewhere, // salvaged with their conversations
+	// Recovery from a corrupt store rebuilds the messages together with their conversations.
+	learn: (*mender).learnMessage, salvage: salvagedElsewhere,
 }
 
 // threadTable stores the log indexes of a conversation's older messages, one block per row (see thread.go).
@@ -137,10 +139,11 @@ var threadTable = &row.Table{
 
 var threadState = &table{
 	Table: threadTable, forget: outlivesAccounts,
-	learn: (*mender).learnPlaces, salvage: salvagedElsewhere, // salvaged with their conversations
+	// Recovery from a corrupt store rebuilds these rows together with their conversations.
+	learn: (*mender).learnPlaces, salvage: salvagedElsewhere,
 }
 
-// feedTable stores feed events, one block per row (see block.go).
+// feedTable stores the older events of each account's event feed, one block of events per row (see block.go).
 var feedTable = &row.Table{
 	Name: "feed",
 	Columns: []row.Column{
@@ -151,5 +154,6 @@ var feedTable = &row.Table{
 
 var feedState = &table{
 	Table: feedTable, forget: func(s *State, d deletion) { s.drop(d.account, d.account.length, d.out) },
-	learn: (*mender).learnEvents, salvage: salvagedElsewhere, // salvaged with their mailboxes
+	// Recovery from a corrupt store handles these rows together with the accounts' mailbox rows.
+	learn: (*mender).learnEvents, salvage: salvagedElsewhere,
 }

@@ -73,8 +73,8 @@ func (s *State) HiddenRooms() (list []ConversationID) {
 }
 
 // AuthorsMeant returns the accounts that match an author name in a search, among those that the viewer may see. The
-// first is the result of lastAccountNamed. Unless that is a live user, it is followed by all never-live accounts with
-// the name, because several webhooks often share a name.
+// first is the result of lastAccountNamed. Unless that is an existing human user, it is followed by all author-only
+// placeholder accounts with the name, because several webhooks often share a name.
 func (s *State) AuthorsMeant(viewer UID, name string) (list []UID) {
 	last, known := s.lastAccountNamed(name)
 	if !known {
@@ -111,8 +111,8 @@ func (s *State) lastAccountNamed(name string) (UID, bool) {
 	return 0, false
 }
 
-// authorsNamed returns all accounts with a name: labels, then other never-live accounts, then real accounts. Callers
-// pick the last, so a webhook cannot displace a user.
+// authorsNamed returns all accounts with a name: first webhooks and imported integrations, then other author-only
+// placeholders, then real accounts. Callers pick the last, so a webhook cannot displace a user.
 func (s *State) authorsNamed(name string) (list []*account) {
 	key := fold(name)
 	for _, labels := range [...]bool{true, false} {

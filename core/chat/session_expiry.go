@@ -7,7 +7,7 @@ import "parley/core/row"
 
 const (
 	linkedMaxNs = 30 * dayNs // session limit for SSO accounts, unless session-max is set
-	// uncheckedMaxNs is the session limit for SSO accounts without a refresh token, which only a new sign-in can
+	// noTokenSessionMaxNs is the session limit for SSO accounts without a refresh token, which only a new sign-in can
 	// confirm.
 	uncheckedMaxNs = dayNs
 	minIdleSec     = 60 // a connected device reports its use only every few seconds
@@ -19,9 +19,10 @@ const (
 // session ages are limited.
 type deviceSignIn struct {
 	account UID
-	place   uint64 // an arbitrary number that is unique among the account's devices
-	device  DeviceID
-	since   int64 // cluster time from which the session's age is measured
+	// Slot is an arbitrary number that is unique among the account's devices. It completes the row's key.
+	place  uint64
+	device DeviceID
+	since  int64 // cluster time from which the session's age is measured
 	authOrigin
 }
 
@@ -115,7 +116,8 @@ func (s *State) giveTimeToLink(at Stamp, a *account) {
 	}
 }
 
-// seenEveryNs returns how often a device's last use is stored.
+// seenEveryNs returns how often the time of a device's last use is stored. It is more frequent when the session-idle
+// limit is short.
 func (s *Settings) seenEveryNs() int64 {
 	if s.SessionIdleSec == 0 {
 		return seenNs
@@ -123,8 +125,8 @@ func (s *Settings) seenEveryNs() int64 {
 	return min(seenNs, int64(s.SessionIdleSec)*second/4)
 }
 
-// advanceLastUses prepares for a shorter session-idle. A device's stored last use may lag by up to seenEveryNs, so it
-// advances each by that amount. An active device could otherwise expire immediately.
+// advanceLastUses keeps active devices from expiring immediately when the session-idle limit is shortened. A device's
+// stored time of last use may lag by up to seenEveryNs, so it advances each by that amount.
 func (s *State) advanceLastUses(at Stamp, next Settings) {
 	was := s.settings.seenEveryNs()
 	if next.seenEveryNs() >= was {
@@ -138,7 +140,7 @@ func (s *State) advanceLastUses(at Stamp, next Settings) {
 	}
 }
 
-// maxAgeNs returns the maximum session age of an account's devices, or 0 if there is no limit.
+// maxSessionAgeNs returns the maximum session age of an account's devices, or 0 if there is no limit.
 func (s *State) maxAgeNs(a *account) int64 {
 	most := int64(s.settings.SessionMaxSec) * second
 	l, linked := s.linkOf(a)
@@ -167,15 +169,15 @@ func (s *State) sessionEnd(d *device) int64 {
 	return end
 }
 
-// scheduleExpiryCheck brings the next Idle scan forward after a change that may make an account's sessions expire
-// sooner.
+// scheduleExpiryCheck brings the next scan for expired sessions (State.Idle) forward, after a change that may make an
+// account's sessions expire sooner.
 func (s *State) scheduleExpiryCheck(a *account) {
 	for _, d := range a.devices {
 		s.idleFrom = min(s.idleFrom, s.sessionEnd(d))
 	}
 }
 
-// NextSessionEnd returns a cluster time before which no session expires. Idle advances it.
+// NextSessionEnd returns a cluster time before which no session expires. Each scan by State.Idle advances it.
 func (s *State) NextSessionEnd() int64 {
 	if !s.limitsSessionAge() && s.settings.SessionIdleSec == 0 {
 		return Never

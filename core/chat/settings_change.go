@@ -43,7 +43,8 @@ func (c Set) Check() (err error) {
 	return err
 }
 
-// LimitsWriting reports whether the command changes one of the limits that are disabled while Settings.SendPerSec is 0.
+// LimitsWriting reports whether the command changes one of the limits that apply only while rate limiting is on, that
+// is, while Settings.SendPerSec is not 0.
 func (c Set) LimitsWriting() bool {
 	l, ok := limitNamed(c.Name)
 	return ok && limitRules[l].onWriting
@@ -92,7 +93,9 @@ type Setting struct {
 type option struct {
 	name, meaning string
 
-	words []string // words[0] clears all flags, and words[i] sets only flags[i-1]
+	// words lists the allowed values of an enumerated setting. Choosing words[0] clears all flags, and words[i] sets
+	// only flags[i-1].
+	words []string
 	flags []*bool
 
 	number setting
@@ -268,8 +271,8 @@ func (s *State) switchToMultiLogin(a *account, out *Outcome) {
 	}
 }
 
-// fenceAll migrates an account with several devices to the login policy exclusive. The user chooses a device by signing
-// in on it.
+// fenceAll locks out all of an account's devices when the login policy changes to exclusive (one device at a time). The
+// user then chooses a device by signing in on it.
 func (s *State) fenceAll(a *account, out *Outcome) {
 	for _, d := range a.devices {
 		s.release(d)

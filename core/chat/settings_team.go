@@ -8,7 +8,7 @@ import (
 	"parley/core/row"
 )
 
-// This file defines the team settings of level Teams and later, such as the minimum password length, the backup
+// This file defines the team settings of feature level Teams and later, such as the minimum password length, the backup
 // schedule, file sizes and the time limit for deleting messages. A cluster can be created with them, so their rows may
 // exist before that level is enabled. Older versions reject such a store, because they do not know the table.
 
@@ -176,7 +176,8 @@ var teamSettingTable = &row.Table{Name: "team_setting", Key: 1, Hot: true, Later
 	Columns: numberColumns("id", "value")}
 
 var teamSettingState = &table{
-	Table: teamSettingTable, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
+	// Rows are validated when they are set or loaded, so the consistency check skips this table.
+	Table: teamSettingTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range teamRows(s.settings) {
 			each(r)

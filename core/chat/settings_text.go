@@ -85,7 +85,8 @@ var textColumns = append(numberColumns("id"), row.Column{Name: "text", Kind: row
 
 func (t *textSetting) state() *table {
 	return &table{
-		Table: t.table, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
+		// Rows are validated when they are set or loaded, so the consistency check skips this table.
+		Table: t.table, forget: outlivesAccounts, check: checkedElsewhere,
 		rowAt: t.row, rows: singleRow(t.row), loadRow: t.load, salvage: salvagedAt(t.level, t.load),
 	}
 }

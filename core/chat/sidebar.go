@@ -149,7 +149,7 @@ func moveSection(list []storedSection, i int, before SectionID) []storedSection 
 	return append(list, moved)
 }
 
-// sidebar reads and changes the rows of one account.
+// sidebar reads and changes the database rows of one account's sidebar.
 type sidebar struct {
 	s       *State
 	account *account
@@ -240,7 +240,7 @@ func (b sidebar) place(id ConversationID, in SectionID) {
 	}
 }
 
-// notify tells the account's devices about a change, once per command.
+// notifyDevices tells the account's devices about a change to the sidebar, once per command.
 func (b sidebar) notify() {
 	if !slices.Contains(b.out.NotifyChanged, b.account.uid) {
 		b.out.notifyChanged(b.account)
@@ -286,7 +286,7 @@ func (v *storedSection) columns(c *columns) {
 func (v storedSection) key() rowKey  { return rowKey{uint64(v.account), uint64(v.id)} }
 func (v storedSection) row() row.Row { return rowOf(sectionTable, &v) }
 
-// sectionPlace is the row of a conversation in a custom section.
+// sectionPlace is the database row that assigns a conversation to a custom sidebar section.
 type sectionPlace struct {
 	account      UID
 	conversation ConversationID
@@ -323,7 +323,7 @@ var (
 		}))
 )
 
-// sidebarTable is like rowSetTable, for a table of level Safeguards.
+// sidebarTable is like rowSetTable, for a table of feature level Safeguards.
 func sidebarTable[T keyedRow](
 	t *row.Table, set func(*State) *rowSet[T], read func(*State, []row.Value) (T, bool),
 ) *table {

@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// SignIn is a Login without a password, in which the proof identifies the account. With an SSO proof, it may also link
-// or create an account, and Evidence.Invite may be an invite or a reset link. A rejected SignIn changes nothing.
+// SignIn signs a device in without a password. The credential (SSO, passkey, approval or rescue link) identifies the
+// account. With SSO, it may also link or create an account, and Evidence.Invite may be an invite or a reset link. A
+// rejected SignIn changes nothing.
 //
 // The result is the same as for Login. Result.Label is the account's name, and Result.Sent means that the account is
 // new.
@@ -63,7 +64,7 @@ type admission struct {
 	invited bool     // consumes one use of the invite
 }
 
-// identify resolves the account that a SignIn is for, without changing the state.
+// identifySignIn resolves the account that a SignIn is for, without changing the state.
 func (s *State) identify(c SignIn, ev Evidence, now int64) (admission, Result) {
 	var a *account
 	p := ev.proof()
@@ -165,7 +166,7 @@ func (s *State) refuseSignIn(x execution, c SignIn, who admission) Result {
 	return s.refuseDevice(x, who.account, c.Takeover)
 }
 
-// admit links an account to the caller's identity, creating the account if necessary.
+// admitIdentity links an account to the caller's SSO identity, creating the account if necessary.
 func (s *State) admit(x execution, c SignIn, who admission) *account {
 	a := who.account
 	claims := x.evidence.Proof.Claims
@@ -191,8 +192,8 @@ func (s *State) admit(x execution, c SignIn, who admission) *account {
 	return a
 }
 
-// nameFor picks an available name for a new account. It never fails, because the provider's authorisation code is
-// already spent.
+// pickAccountName picks an available name for a new SSO account. It never fails, because the provider's authorisation
+// code is already spent.
 func (s *State) nameFor(wish string, c Claims) string {
 	base := cmp.Or(nameIn(wish), nameIn(c.Username), nameIn(c.Address), "user")
 	name := base
@@ -203,7 +204,7 @@ func (s *State) nameFor(wish string, c Claims) string {
 	return name
 }
 
-// nameIn returns the characters before the first @ that are allowed in an account name.
+// accountNameFrom returns the characters before the first @ that are allowed in an account name.
 func nameIn(text string) string {
 	var name []byte
 	for i := 0; i < len(text) && text[i] != '@' && len(name) < maxName; i++ {

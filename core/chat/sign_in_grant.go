@@ -45,8 +45,9 @@ func (s *State) endGrants(a *account) {
 	s.grants.remove(s, grantKey(a.uid, BySinglePassword))
 }
 
-// createGrant creates a grant with which one device can sign in to the caller's account. The calling device must have
-// authenticated recently, and the grant inherits its authOrigin.
+// createGrant creates a single-use credential (an approval or single-use password) with which one device can sign in to
+// the caller's account. The calling device must have authenticated recently, and the credential inherits its
+// authOrigin.
 func (s *State) createGrant(x execution, kind Way, hash InviteHash) Code {
 	switch code := s.requireRecentAuth(x); {
 	case x.caller().program:
@@ -130,7 +131,8 @@ func (c CreateSinglePassword) apply(s *State, x execution) {
 	x.out.Result.Code = s.createGrant(x, BySinglePassword, c.Hash)
 }
 
-// SinglePassword is like Credential, for an account's single-use password that is valid at cluster time now.
+// SinglePassword returns the hash and version of an account's single-use password, if it has one that is valid at
+// cluster time now. The leader checks a Login against it as it does against Credential.
 func (s *State) SinglePassword(name string, now int64) (credential string, version uint64, ok bool) {
 	if a := s.names[fold(name)]; a != nil {
 		if g, ok := s.grantOf(a, BySinglePassword, now); ok {

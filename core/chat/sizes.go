@@ -6,45 +6,58 @@ import "fmt"
 // maximum. Sizes affect results and rows, so all replicas must use the same values for the lifetime of a cluster.
 // parleyd uses the defaults.
 type Sizes struct {
-	KeptPosts     int `json:"kept_posts,omitempty"`     // idempotency keys per bot or webhook
-	KeptNumbers   int `json:"kept_numbers,omitempty"`   // own messages per read mark; replies per thread
-	KeptMentions  int `json:"kept_mentions,omitempty"`  // per read mark, from level Teams on
-	KeptRuns      int `json:"kept_runs,omitempty"`      // reply runs per conversation
-	KeptStretches int `json:"kept_stretches,omitempty"` // log stretches
-	KeptEndings   int `json:"kept_endings,omitempty"`   // tombstones of signed-out devices
-	// Direct messages whose authors are buffered before the read marks are updated.
-	NotedAuthors  int `json:"noted_authors,omitempty"`
-	Alerts        int `json:"alerts,omitempty"`          // per account
-	AlertsInPlace int `json:"alerts_in_place,omitempty"` // per account and conversation or thread
-	RoomQueue     int `json:"room_queue,omitempty"`      // queued feed events at which room events are deferred
-	ManyMentioned int `json:"many_mentioned,omitempty"`  // mentioned members at which a message uses the shared list
+	KeptPosts int `json:"kept_posts,omitempty"` // idempotency keys per bot or webhook
+	// KeptNumbers is how many of a user's own messages a read marker remembers, and how many recent replies a thread
+	// does.
+	KeptNumbers int `json:"kept_numbers,omitempty"`
+	// KeptMentions is how many mentions a read marker remembers, from feature level Teams on.
+	KeptMentions int `json:"kept_mentions,omitempty"`
+	// KeptRuns is how many ranges of consecutive thread-only replies each conversation keeps in memory.
+	KeptRuns int `json:"kept_runs,omitempty"`
+	// KeptStretches is how many runs of log entries the log summary keeps for detecting rollbacks.
+	KeptStretches int `json:"kept_stretches,omitempty"`
+	KeptEndings   int `json:"kept_endings,omitempty"` // tombstones of signed-out devices
+	// NotedAuthors is the number of direct messages whose authors are buffered in the conversation's row before the
+	// read markers are updated.
+	NotedAuthors int `json:"noted_authors,omitempty"`
+	// Alerts is the maximum number of pending push notifications per account.
+	Alerts int `json:"alerts,omitempty"`
+	// AlertsInPlace is the maximum number of pending push notifications per account and conversation or thread.
+	AlertsInPlace int `json:"alerts_in_place,omitempty"`
+	RoomQueue     int `json:"room_queue,omitempty"`     // queued feed events at which room events are deferred
+	ManyMentioned int `json:"many_mentioned,omitempty"` // mentioned members at which a message uses the shared list
 
 	ShownReactors int `json:"shown_reactors,omitempty"`
 	ShownRepliers int `json:"shown_repliers,omitempty"`
 	ShownOwners   int `json:"shown_owners,omitempty"`
 
 	// These limit the work of one step.
-	TrimmedBlocks int `json:"trimmed_blocks,omitempty"` // feed blocks
+	// TrimmedBlocks is how many blocks of events are dropped from an event feed at a time.
+	TrimmedBlocks int `json:"trimmed_blocks,omitempty"`
 	SweptMessages int `json:"swept_messages,omitempty"`
 	SweptRows     int `json:"swept_rows,omitempty"`
-	Cleaned       int `json:"cleaned,omitempty"` // rooms and memberships
-	Counted       int `json:"counted,omitempty"` // messages that the leader reads for a MarkRead
+	// Cleaned is how many rooms and memberships one clean-up command may change.
+	Cleaned int `json:"cleaned,omitempty"`
+	// Counted is how many messages the leader may read to count a user's own messages for a MarkRead.
+	Counted int `json:"counted,omitempty"`
 
 	// Commands that would exceed these limits are rejected.
-	OldNames     int `json:"old_names,omitempty"` // per room
-	Choices      int `json:"choices,omitempty"`   // per account
-	Passkeys     int `json:"passkeys,omitempty"`  // per account
-	Invites      int `json:"invites,omitempty"`
-	RoomHooks    int `json:"room_hooks,omitempty"`
-	OwnHooks     int `json:"own_hooks,omitempty"`
-	OwnReports   int `json:"own_reports,omitempty"`
-	Reports      int `json:"reports,omitempty"`
-	Warnings     int `json:"warnings,omitempty"`
-	WaitingFiles int `json:"waiting_files,omitempty"` // per account
+	OldNames int `json:"old_names,omitempty"` // per room
+	// Choices is the maximum number of preferences per account.
+	Choices    int `json:"choices,omitempty"`
+	Passkeys   int `json:"passkeys,omitempty"` // per account
+	Invites    int `json:"invites,omitempty"`
+	RoomHooks  int `json:"room_hooks,omitempty"`
+	OwnHooks   int `json:"own_hooks,omitempty"`
+	OwnReports int `json:"own_reports,omitempty"`
+	Reports    int `json:"reports,omitempty"`
+	Warnings   int `json:"warnings,omitempty"`
+	// WaitingFiles is the maximum number of unattached uploads per account.
+	WaitingFiles int `json:"waiting_files,omitempty"`
 
 	// LateAfterMs is the delay after which the author of a scheduled message is told that it was sent late.
 	LateAfterMs int `json:"late_after_ms,omitempty"`
-	// FiredAtOnce is the number of scheduled items that the leader may have in flight.
+	// FiredAtOnce is the number of log entries for scheduled messages and reminders that the leader may have in flight.
 	FiredAtOnce int `json:"fired_at_once,omitempty"`
 
 	UserGroups       int `json:"user_groups,omitempty"`
@@ -110,7 +123,8 @@ func (z Sizes) Check() error {
 			return fmt.Errorf("size %s is %d, want 1 to %d, or 0 for the default", f.name, *f.value, f.most)
 		}
 	}
-	// See alertToEvict, which protects two alerts.
+	// A list of pending notifications needs room for at least three, because alertToEvict protects two of them from
+	// eviction.
 	if z.Alerts == 1 || z.Alerts == 2 || z.AlertsInPlace == 1 || z.AlertsInPlace == 2 {
 		return fmt.Errorf("sizes alerts and alerts_in_place are %d and %d, want at least 3", z.Alerts, z.AlertsInPlace)
 	}

@@ -15,8 +15,8 @@ type Subscription struct {
 	ID     uint64 // log index of the Subscribe
 	Device DeviceID
 
-	// Through is the log index up to which alerts are settled: the push service has accepted them, or they were
-	// skipped. Only Notified advances it. A new leader resumes from here.
+	// Through is the log index up to which notifications have been handled: the push service has accepted them, or they
+	// were skipped. Only a Notified command advances it. A new leader resumes from here.
 	Through uint64
 
 	Endpoint        string
@@ -42,8 +42,10 @@ const (
 // Subscribe sets or replaces the calling device's subscription. It removes any other subscription with this endpoint,
 // because a browser has one endpoint regardless of who signs in.
 type Subscribe struct {
-	Endpoint        string
-	PublicKey, Auth string // raw bytes. The shell omits a PublicKey that is not on the curve
+	Endpoint string
+	// PublicKey and Auth are the browser's encryption keys as raw bytes. The server omits a PublicKey that is not a
+	// point on the curve.
+	PublicKey, Auth string
 	ServerKey       string // the key that the browser subscribed with; see AskPushKey
 	Page            string
 }

@@ -6,8 +6,8 @@ import (
 	"parley/core/row"
 )
 
-// ThreadIndex finds an account's unread threads without reading all the threads that it follows. From level Safeguards,
-// every change to an activity also updates unreadThreadTable.
+// ThreadIndex finds an account's unread threads without reading all the threads that it follows. From feature level
+// Safeguards, every change to an activity also updates unreadThreadTable.
 //
 // Older threads form a backlog, because Apply cannot read their rows. The leader reads them in windows, from the end of
 // each conversation, and proposes an IndexThreads for each window. Readers use the index once the backlog is empty.
@@ -16,10 +16,11 @@ type ThreadIndex struct{ s *State }
 // ThreadIndex returns the index of unread threads.
 func (s *State) ThreadIndex() ThreadIndex { return ThreadIndex{s} }
 
-// HasBacklog reports whether threads from before level Safeguards still have to be indexed.
+// HasBacklog reports whether threads from before feature level Safeguards still have to be indexed.
 func (x ThreadIndex) HasBacklog() bool { return len(x.s.threadBacklog) > 0 }
 
-// Candidates selects a subset of FollowedList that includes all of an account's unread threads.
+// Candidates returns a database range of the threads that an account follows, which includes all its unread threads.
+// Until the index is complete, that is the whole FollowedList.
 func (x ThreadIndex) Candidates(uid UID) row.Range {
 	if x.s.level < Safeguards || x.HasBacklog() {
 		return FollowedList(uid)
@@ -27,8 +28,9 @@ func (x ThreadIndex) Candidates(uid UID) row.Range {
 	return listRange(unreadThreadTable, uint64(uid), 0)
 }
 
-// update records a change to the thread that starts with root. It uses the level in effect instead of the entry's,
-// because an entry that was proposed before the Raise can be applied after it.
+// update updates the unread-thread index after a change to the thread that starts with root. It uses the feature level
+// in effect instead of the log entry's, because an entry that was proposed before the level was raised can be applied
+// afterwards.
 func (x ThreadIndex) update(e execution, root *Message, before, after *activity) {
 	if x.s.level < Safeguards {
 		return
@@ -43,14 +45,15 @@ func (x ThreadIndex) update(e execution, root *Message, before, after *activity)
 	}
 }
 
-// sweep deletes the index row that corresponds to a swept row of followedTable.
+// deleteErasedRow deletes the index row that corresponds to a followedTable row that erasure has just deleted.
 func (x ThreadIndex) sweep(swept RowKey, out *Outcome) {
 	if x.s.level >= Safeguards && sweptTables[swept.Table] == followedTable {
 		x.s.deleteRow(unreadThreadTable, swept.Key, out)
 	}
 }
 
-// startBacklog adds the conversations that may have threads to the backlog. It runs when level Safeguards is enabled.
+// startBacklog adds the conversations that may have threads to the backlog. It runs when feature level Safeguards is
+// enabled.
 func (x ThreadIndex) startBacklog() {
 	for c := x.s.threadFrom(0); c != nil; c = x.s.threadFrom(c.id + 1) {
 		if x.s.HasActivity(c.id) && c.last > c.erasedPart().through {
@@ -59,12 +62,13 @@ func (x ThreadIndex) startBacklog() {
 	}
 }
 
-// windowStart returns the first sequence number of the backlog's next window.
+// windowStart returns the first sequence number of the next range of older messages whose threads must be indexed.
 func (x ThreadIndex) windowStart(b threadBacklog) uint64 {
 	return b.through - min(b.through, uint64(x.s.sizes.SweptMessages)) + 1
 }
 
-// NextWindow returns the ranges that Step needs, or nil if there is no backlog.
+// NextWindow returns the database ranges of the next older threads to index, whose rows Step needs. It returns nil if
+// all threads are indexed.
 func (x ThreadIndex) NextWindow() []row.Range {
 	if !x.HasBacklog() {
 		return nil
@@ -98,8 +102,10 @@ func (x ThreadIndex) Step(rows []row.Row) (IndexThreads, error) {
 type IndexThreads struct {
 	Conversation ConversationID
 	From, To     uint64
-	Changed      uint64 // threadBacklog.changed at the time when the leader read the threads
-	Threads      []UnreadThread
+	// Changed is the value of threadBacklog.changed when the leader read the threads. Apply compares it to detect a
+	// concurrent change.
+	Changed uint64
+	Threads []UnreadThread
 }
 
 // UnreadThread is a thread with the followers who have unread replies in it.
@@ -170,7 +176,7 @@ func (t UnreadThread) rows() (rows []row.Row) {
 	return rows
 }
 
-// threadBacklog is the part of a conversation that is not indexed yet.
+// threadBacklog is the part of a conversation whose threads have not been added to the unread-thread index yet.
 type threadBacklog struct {
 	conversation ConversationID
 	through      uint64 // the last message that is not indexed

@@ -14,23 +14,23 @@ import (
 type readMark struct {
 	read          uint64
 	own, mentions numberSet
-	// older is the number of own messages after the mark that are not in own (see unread_own_count.go). Invariant:
-	// older = 0, or all of own is after the mark.
+	// olderOwnCount is the number of the user's own messages after the read position that are too old to be listed in
+	// own (see unread_own_count.go). If it is not 0, all of own is after the read position.
 	older uint64
 }
 
-// keptMentions is how many mentions a read mark stores from level Teams on. The count must be exact up to KeptNumbers,
-// even if many of the newest mentions are deleted.
+// keptMentions is how many mentions a read marker stores from feature level Teams on. The count must be exact up to
+// KeptNumbers, even if many of the newest mentions are deleted.
 const keptMentions = 4 * KeptNumbers
 
-// unread counts other users' messages after the mark, up to sequence number last.
+// unread counts other users' messages after the read position, up to sequence number last.
 func (m *readMark) unread(last uint64) uint64 {
 	return last - m.read - m.own.countAfter(m.read) - m.older
 }
 
-// recordOwn records the user's own messages. The mark advances past those that are evicted from own, which would
-// otherwise count as unread. If the mark already counts older own messages, it counts the evicted ones too and does not
-// move.
+// recordOwn records the user's own messages, so that they do not count as unread. Only the last few are remembered, so
+// the read position advances past those that are evicted. If olderOwnCount is already in use, the evicted ones are
+// added to it instead and the position does not move.
 func (m *readMark) recordOwn(kept int, seqs ...uint64) {
 	list := append(m.own.list(), seqs...)
 	switch dropped := len(list) - kept; {
@@ -43,7 +43,7 @@ func (m *readMark) recordOwn(kept int, seqs ...uint64) {
 }
 
 // Sending a direct message must not write an extra row. Its author is therefore recorded as one bit in the
-// conversation's row, which is written anyway. After maxAuthors messages, the bits are folded into the read marks.
+// conversation's row, which is written anyway. After maxAuthors messages, the bits are folded into the read markers.
 const maxAuthors = 62
 
 // noteAuthor records the author of the last message of a direct conversation.
@@ -63,8 +63,8 @@ func (c *conversation) sideOf(a *account) int {
 	return 1
 }
 
-// markOf returns the current read mark of one member, including the buffered author bits. Messages from before level
-// Rooms count as read.
+// markOf returns the current read marker of one member, including the buffered author bits. Messages from before
+// feature level Rooms count as read.
 func (c *conversation) markOf(side, kept int) readMark {
 	settled := c.last - c.notedAuthors()
 	m := readMark{read: settled}
@@ -90,7 +90,7 @@ func (s *State) flushAuthorBits(c *conversation) {
 	}
 }
 
-// MarkRead advances the caller's read mark to Seq. If Back is set, it moves the mark back to Seq instead ("mark as
+// MarkRead advances the caller's read marker to Seq. If Back is set, it moves the mark back to Seq instead ("mark as
 // unread").
 type MarkRead struct {
 	In   Where
@@ -141,7 +141,7 @@ func (s *State) markRead(at Stamp, a *account, c MarkRead, own OwnCount, out *Ou
 	out.Reader = a.uid
 }
 
-// mention records the mentions in the room message that the entry has just written.
+// recordMentions records the mentions in the room message that the log entry has just written.
 func (s *State) mention(at Stamp, r *room, from *account, out *Outcome) {
 	if !out.Message.quotes() && strings.IndexByte(out.Message.Body, '@') < 0 { // fast path for most messages
 		return
@@ -207,9 +207,9 @@ func (s *State) setMention(at Stamp, m *membership, seq uint64, mentions bool) b
 	return true
 }
 
-// readMarkTable has no row for a member whose mark is unchanged since joining. A direct conversation has rows for all
-// of its members or for none. If readMark.older is not 0, the own column starts with a 0, which is never a valid delta,
-// followed by that count.
+// readMarkTable stores how far each member has read each conversation. It has no row for a room member whose marker is
+// unchanged since joining. A direct conversation has rows for all of its members or for none. If readMark.olderOwnCount
+// is not 0, the own column starts with a 0, which is never a valid delta, followed by that count.
 var readMarkTable = &row.Table{
 	Name: "read_mark", Key: 2, Hot: true, Later: true,
 	Columns: append(numberColumns("account", "conversation", "read"),

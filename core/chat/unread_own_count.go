@@ -1,22 +1,24 @@
 package chat
 
-// A read mark stores the sequence numbers of only the user's last KeptNumbers own messages, and none from before the
+// A read marker stores the sequence numbers of only the user's last KeptNumbers own messages, and none from before the
 // user joined. When the mark is moved to before those, the leader counts the user's own messages after it in the store,
 // and the mark keeps that count.
 
-// maxCounted is the maximum number of messages that the leader reads for one MarkRead. A mark that needs this count
-// cannot be moved back further than that from the last message.
+// maxCountedMessages is the maximum number of messages that the leader reads to count a user's own messages for one
+// MarkRead. A read marker that needs this count cannot be moved back further than that from the last message.
 const maxCounted = 10_000
 
-// OwnCount is the evidence for a MarkRead. The caller wrote Own of the messages After+1…To of a conversation.
+// OwnCount is the leader's count of how many of the messages After+1…To of a conversation the caller wrote. The leader
+// attaches it to a MarkRead, so that those messages do not count as unread.
 type OwnCount struct {
 	Conversation ConversationID
 	After, To    uint64
 	Own          uint64
 }
 
-// ToCount returns the range that the leader must count for a MarkRead, or the zero value if there is none. The range
-// includes messages that the mark still stores, because unapplied commands may evict them.
+// ToCount returns the range in which the leader must count the user's own messages for a MarkRead, or the zero value if
+// there is none. The range includes messages that the read marker still remembers, because unapplied commands may evict
+// them.
 func (s *State) ToCount(uid UID, c MarkRead) OwnCount {
 	a := s.byUID(uid)
 	if a == nil || s.level < Teams {
@@ -31,8 +33,9 @@ func (s *State) ToCount(uid UID, c MarkRead) OwnCount {
 		After: max(v.clamp(c.Seq), last-min(last, uint64(s.sizes.Counted))), To: last}
 }
 
-// placeMark moves m to seq, and uses the evidence to count the user's own later messages that m does not store. It
-// returns false if the evidence is insufficient because too much has changed since the leader read the store.
+// moveReadMark moves a read marker to seq. It uses the leader's count for those of the user's own later messages that
+// the marker does not remember. It returns false if that count is unusable because too much has changed since the
+// leader read the store.
 func (s *State) placeMark(v view, m *readMark, seq uint64, back bool, ev OwnCount) bool {
 	last := v.thread.last
 	if (!back && m.older == 0) || s.keepsOwnAfter(v, m, seq) {
@@ -48,7 +51,7 @@ func (s *State) placeMark(v view, m *readMark, seq uint64, back bool, ev OwnCoun
 	if ev.Own < kept || ev.Own > ev.To-ev.After {
 		return false
 	}
-	// Unstored own messages must all precede the stored ones.
+	// The user's own messages that the marker does not remember must all precede those that it does.
 	if ev.Own > kept && m.own.countAfter(ev.After) < m.own.countAfter(0) {
 		return false
 	}
@@ -59,16 +62,16 @@ func (s *State) placeMark(v view, m *readMark, seq uint64, back bool, ev OwnCoun
 	return true
 }
 
-// keepsOwnAfter reports whether m stores the sequence numbers of all own messages after seq. A direct conversation may
-// contain an unknown number of messages from before read marks existed.
+// knowsOwnMessagesAfter reports whether a read marker remembers the sequence numbers of all the user's own messages
+// after seq. A direct conversation may contain an unknown number of messages from before read markers existed.
 func (s *State) keepsOwnAfter(v view, m *readMark, seq uint64) bool {
 	own := m.own.list()
 	keptReachBack := len(own) > 0 && own[0] <= seq+1
 	return seq == v.thread.last || keptReachBack || (v.room != nil && s.keptSince(v, m, seq))
 }
 
-// keptSince is like keepsOwnAfter, for a seq that was the conversation's last message at some time after read marks
-// were introduced.
+// knowsOwnMessagesSince is like knowsOwnMessagesAfter, for a seq that was the conversation's last message at some time
+// after read markers were introduced.
 func (s *State) keptSince(v view, m *readMark, seq uint64) bool {
 	own := m.own.list()
 	return (v.room == nil || seq >= v.member.joined) && (len(own) < s.sizes.KeptNumbers || own[0] <= seq+1)

@@ -202,7 +202,8 @@ func (c ChangeUserGroup) setManagers(s *State, g *userGroup) Result {
 	return Result{}
 }
 
-// people returns the ascending UIDs of c.People. An error result has the first unknown name as its Label.
+// resolvePeople converts the account names in c.People to ascending UIDs. An error result has the first unknown name as
+// its Label.
 func (c ChangeUserGroup) people(s *State) (uids []uint64, refusal Result) {
 	if c.People == "" {
 		return nil, Result{}

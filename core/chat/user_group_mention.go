@@ -13,7 +13,8 @@ const (
 	// maxMentionedUserGroups is the maximum number of different user groups that one text can mention. Further groups
 	// are ignored, which bounds the size of a StoredMentions row.
 	maxMentionedUserGroups = 20
-	// maxUnreached is the maximum number of names in Result.Unreached.
+	// maxUnreached is the maximum number of names that Result.Unreached lists for group members whom a mention did not
+	// reach.
 	maxUnreached = 20
 )
 
@@ -38,8 +39,8 @@ func (l groupMentions) reached() (uids []uint64) {
 	return sortedSet(uids)
 }
 
-// mentionedIn finds the user groups in a text that the viewer writes, and records the members that are not reached in
-// result. earlier contains the groups of the text that it replaces.
+// mentionedIn finds the user groups that are mentioned in a text that the viewer writes, and records in result the
+// group members whom the message does not reach. For an edit, earlier contains the groups of the previous text.
 func (u userGroups) mentionedIn(
 	s *State, at Stamp, v view, body string, earlier groupMentions, result *Result,
 ) (list groupMentions) {
@@ -63,9 +64,9 @@ func (u userGroups) mentionedIn(
 	return list
 }
 
-// reach returns the members other than the viewer whom a message in the conversation reaches, and those whom it misses.
-// A suspended member of the conversation is in both lists, because the mention is stored for later, like a mention by
-// name.
+// splitByReach returns the group's members, other than the viewer, whom a message in the conversation reaches, and
+// those whom it misses. A suspended member of the conversation is in both lists, because the mention is stored for
+// later, like a mention by name.
 func (g *userGroup) reach(s *State, v view) (reached, missed []uint64) {
 	for _, uid := range g.members.list() {
 		a := s.byUID(UID(uid))
@@ -89,7 +90,7 @@ func noteUnreached(people []UserGroupMember, result *Result) {
 	result.UnreachedCount = uint64(len(people))
 }
 
-// addTo adds the members of r whom the groups reach to list, which is sorted by UID.
+// addTo adds to a list the members of the room whom these user group mentions reach. The list is sorted by UID.
 func (l groupMentions) addTo(list []*membership, r *room) []*membership {
 	for _, uid := range l.reached() {
 		if m := lookup(r.members, UID(uid), compareMember); m != nil && lookup(list, UID(uid), compareMember) == nil {
@@ -124,7 +125,8 @@ func decodeGroupMentions(bytes string) (list groupMentions, err error) {
 	return list, nil
 }
 
-// userGroups returns the user groups that the message in the evidence mentions. An invalid encoding counts as none.
+// userGroups returns the user groups mentioned by the message that the leader attached to the log entry. An invalid
+// encoding counts as none.
 func (ev Evidence) userGroups() groupMentions {
 	list, _ := decodeGroupMentions(ev.UserGroups)
 	return list

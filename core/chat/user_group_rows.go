@@ -60,7 +60,7 @@ func (u userGroups) of(a *account) []*userGroup {
 	})
 }
 
-// dismiss removes a departing account from all groups.
+// removeAccount removes a departing account from all user groups.
 func (u *userGroups) dismiss(s *State, at Stamp, a *account, out *Outcome) {
 	for _, g := range u.of(a) {
 		u.put(s, at, g.filtered(func(uid UID) bool { return uid != a.uid }), out)
@@ -134,8 +134,10 @@ func (s *State) IdentifyUserGroup(viewer UID, id UserGroupID, name string) (User
 // userGroupViewer filters user groups to what one account may see.
 type userGroupViewer struct {
 	s       *State
-	account *account        // nil for an operator
-	seen    map[uint64]bool // a guest's visibility cache, by UID; nil for other viewers. Never iterated
+	account *account // nil for an operator
+	// seen caches which accounts a guest may see, by UID, and is nil for other viewers. It is never iterated, so map
+	// order cannot affect determinism.
+	seen map[uint64]bool
 }
 
 func newUserGroupViewer(s *State, uid UID) userGroupViewer {
@@ -177,7 +179,7 @@ func (v userGroupViewer) show(g *userGroup) UserGroup {
 	return shown
 }
 
-// people returns the accounts among uids that the viewer may see, sorted by name.
+// visibleMembers returns the accounts among uids that the viewer may see, sorted by name.
 func (v userGroupViewer) people(uids []uint64) (list []UserGroupMember) {
 	var seen []*account
 	for _, uid := range uids {

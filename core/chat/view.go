@@ -13,8 +13,8 @@ type view struct {
 	member *membership // nil for a direct conversation, or a room that the viewer has not joined
 }
 
-// view resolves a conversation for a. A conversation that a may not read yields the same error as one that does not
-// exist.
+// view resolves a conversation on behalf of an account. A conversation that the account may not read yields the same
+// error as one that does not exist.
 func (s *State) view(a *account, w Where) (view, Code) {
 	if w.ID == 0 && IsGroup(w.Name) && s.level >= Teams {
 		return s.groupView(a, w.Name)
@@ -74,7 +74,7 @@ func (v view) clamp(seq uint64) uint64 {
 	return min(max(seq, v.firstUnread()-1, v.thread.erasedPart().through), v.thread.last)
 }
 
-// mark returns the viewer's read mark. The viewer must be a member.
+// mark returns the viewer's read marker. The viewer must be a member.
 func (s *State) mark(v view) readMark {
 	if v.room != nil {
 		return v.member.readMark
@@ -134,8 +134,8 @@ func (a *account) shownName() string {
 	return a.name
 }
 
-// ShownName returns an author's display name: "alice", "alice (deleted)", "alerts (bot)" for a label, or "system" if
-// the account never existed.
+// ShownName returns an author's display name: "alice", "alice (deleted)", "alerts (bot)" for a webhook or imported
+// integration, or "system" if the account never existed.
 func (s *State) ShownName(uid UID) string {
 	if a := s.byUID(uid); a != nil {
 		return a.shownName()

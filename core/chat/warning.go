@@ -39,7 +39,9 @@ type warning struct {
 type Warn struct {
 	Topic string // identifies the problem, and stays the same when numbers in the text change
 	Text  string
-	Date  int64 // from the server, because a leader without client calls does not know the date
+	// Date is the wall-clock time on the reporting server. It is needed because the leader learns the date only from
+	// client calls.
+	Date int64
 }
 
 func (Warn) info() Info {
@@ -116,8 +118,9 @@ func (s *State) endWarning(at Stamp, i int, out *Outcome) {
 	s.notifyAdmins(at, "Resolved: "+w.text, out)
 }
 
-// repeatWarnings posts the open warnings again if a has just become an active administrator, because the room hides its
-// history from new members. An entry writes at most one message, so warnings that do not fit are only counted.
+// repeatWarnings posts the open server warnings again if the account has just become an active administrator, because
+// the warning room hides its history from new members. A log entry writes at most one message, so warnings that do not
+// fit are only counted.
 func (s *State) repeatWarnings(x execution, a *account) {
 	if x.at.Level < Upkeep || !a.receivesWarnings() || len(s.warnings) == 0 {
 		return
@@ -141,7 +144,7 @@ func (a *account) receivesWarnings() bool { return a.admin && !a.suspended }
 
 // notifyAdmins posts to WarningRoom, and reports whether there is an administrator to read it. It first makes the
 // unsuspended administrators the room's only members. That removes invited users, and also former administrators, whom
-// a demotion does not remove below level Continuity.
+// a demotion does not remove below feature level Continuity.
 func (s *State) notifyAdmins(at Stamp, text string, out *Outcome) bool {
 	if !slices.ContainsFunc(s.byKey, (*account).receivesWarnings) {
 		return false
@@ -170,8 +173,8 @@ func (s *State) notifyAdmins(at Stamp, text string, out *Outcome) bool {
 	return true
 }
 
-// dismissFromWarningRooms removes all non-administrators from WarningRoom and its archived predecessors, from level
-// Continuity on. It removes all of them because a demoted user may have invited a second account or a bot.
+// dismissFromWarningRooms removes all non-administrators from WarningRoom and its archived predecessors, from feature
+// level Continuity on. It removes all of them because a demoted user may have invited a second account or a bot.
 func (s *State) dismissFromWarningRooms(x execution) {
 	if s.level < Continuity {
 		return
@@ -196,7 +199,8 @@ var warningTable = &row.Table{
 }
 
 var warningState = &table{
-	Table: warningTable, check: checkedElsewhere, // validated on load
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: warningTable, check: checkedElsewhere,
 	forget:  outlivesAccounts,
 	loadRow: (*State).loadWarning, salvage: salvagedAtTeams((*State).loadWarning),
 	rows: func(s *State, each func(row.Row)) {

@@ -47,8 +47,9 @@ type WarningLook struct {
 // Interval returns how often Look should be called.
 func (w *WarningWatch) Interval() time.Duration { return min(w.After/40, maxLookGap/4) }
 
-// Look returns the commands that are due. A command that has no effect is returned again: a warning after another
-// period of After, and a resolution at the next call.
+// Look takes one observation of the cluster's status, and returns the Warn commands that should now be submitted to
+// post or resolve warnings. A command that has no effect is returned again: a warning after another period of After,
+// and a resolution at the next call.
 func (w *WarningWatch) Look(l WarningLook) (due []Warn) {
 	if !w.watching || l.Now-w.lastLook > maxLookGap { // earlier observations are missing or too old
 		w.problems = nil

@@ -12,8 +12,10 @@ import (
 
 // WebPush is the cluster's Web Push state: its key and the settings push, push-delay and push-hosts.
 type WebPush struct {
-	Key   PushKey // zero until a device requests it. No query returns Private to a client
-	Epoch uint64  // epoch of the cluster that may send; see ConfirmRestore
+	Key PushKey // zero until a device requests it. No query returns Private to a client
+	// Epoch identifies the cluster that may send notifications. A cluster restored from a backup has another epoch, and
+	// must wait for ConfirmRestore.
+	Epoch uint64
 
 	Off      bool
 	delaySec int64  // 0 means defaultPushDelaySec
@@ -270,14 +272,16 @@ func (s *State) setWebPush(x execution, c Set) Code {
 var webPushTable = &row.Table{Name: "web_push", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(storedWebPush))}
 
 var webPushState = &table{
-	Table: webPushTable, forget: outlivesAccounts, check: checkedElsewhere, // validated when set or loaded
+	// Rows are validated when they are set or loaded, so the consistency check skips this table.
+	Table: webPushTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rowAt: (*State).webPushRow, loadRow: (*State).loadWebPush, salvage: salvagedAtTeams((*State).loadWebPush),
 	rows: singleRow((*State).webPushRow),
 }
 
 // storedWebPush is the table's only row.
 type storedWebPush struct {
-	id int64 // always 0
+	// id is the key of the table's only row, and is always 0.
+	id int64
 	WebPush
 }
 

@@ -67,7 +67,7 @@ func (c CreateHook) apply(s *State, x execution) {
 	}
 }
 
-// audit describes a webhook that the caller could create only as an administrator.
+// audit returns the audit log text if the caller could create the webhook only as an administrator, and otherwise "".
 func (CreateHook) audit(out *Outcome) string {
 	if out.Name == "" {
 		return ""
@@ -132,7 +132,7 @@ func (c RevokeHook) apply(s *State, x execution) {
 	}
 }
 
-// audit describes a revocation that the caller could make only as an administrator.
+// audit returns the audit log text if the caller could revoke the webhook only as an administrator, and otherwise "".
 func (RevokeHook) audit(out *Outcome) string {
 	if out.Name == "" {
 		return ""
@@ -140,7 +140,7 @@ func (RevokeHook) audit(out *Outcome) string {
 	return "revoked the webhook " + out.Name
 }
 
-// managedHook returns a webhook if a owns its room or is an administrator, and otherwise nil.
+// managedHook returns a webhook if the account owns its room or is an administrator, and otherwise nil.
 func (s *State) managedHook(a *account, id UID) *program {
 	if p := s.program(id); p != nil && p.isHook() && (a.admin || s.roomByID(p.room).ownedBy(a)) {
 		return p
@@ -192,7 +192,8 @@ func (c TakeHook) apply(s *State, x execution) {
 	}
 }
 
-// audit describes a takeover that the caller could make only as an administrator.
+// audit returns the audit log text if the caller could take over the webhook only as an administrator, and otherwise
+// "".
 func (c TakeHook) audit(out *Outcome) string {
 	switch {
 	case out.Name == "":
@@ -240,7 +241,7 @@ func (c SetHookOption) apply(s *State, x execution) {
 	}
 }
 
-// audit describes a change that the caller could make only as an administrator.
+// audit returns the audit log text if the caller could change the webhook only as an administrator, and otherwise "".
 func (c SetHookOption) audit(out *Outcome) string {
 	if out.Name == "" {
 		return ""
@@ -271,7 +272,8 @@ type Hook struct {
 	MakerSuspended bool
 	RoomArchived   bool
 
-	// LegacyMentions is as in BotOptions. Only replica.ListHooks sets it, because it can depend on the server.
+	// LegacyMentions is true if the parse and link_names arguments of a post do not disable mentions, as in release
+	// 0.5. Only replica.ListHooks sets it, because it can depend on the server.
 	LegacyMentions bool
 }
 
