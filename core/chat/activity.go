@@ -73,14 +73,14 @@ type activityTarget struct {
 	message  *Message
 	activity        // the activity as modified by the command
 	stored   string // encoding in the stored row; empty if there is no row
-	// original is the encoded activity before the command changed it, but after erased content was pruned. Comparing
+	// originalEncoding is the encoded activity before the command changed it, but after erased content was pruned. Comparing
 	// with it shows whether anything needs saving.
-	original string
+	originalEncoding string
 }
 
 // findActivityTarget finds message seq in a conversation that the caller belongs to. It decodes the message's
 // reactions, pin and thread summary from the rows that the leader attached to the log entry.
-func (s *State) findTarget(x execution, in Where, seq uint64) (*activityTarget, Code) {
+func (s *State) findActivityTarget(x execution, in Where, seq uint64) (*activityTarget, Code) {
 	v, code := s.memberView(x.caller(), in)
 	if code != OK {
 		return nil, code
@@ -113,7 +113,7 @@ func (s *State) targetFromEvidence(v view, ev Evidence) *activityTarget {
 // findWritableTarget is like findActivityTarget, for a change that other users see. It fails if the room is archived,
 // the caller blocks the other user, or the message was deleted.
 func (s *State) findWritableTarget(x execution, in Where, seq uint64) (*activityTarget, Code) {
-	sub, code := s.findTarget(x, in, seq)
+	sub, code := s.findActivityTarget(x, in, seq)
 	if code != OK {
 		return nil, code
 	}
@@ -123,7 +123,7 @@ func (s *State) findWritableTarget(x execution, in Where, seq uint64) (*activity
 // saveActivity writes a message's reactions, pin and thread summary, and their index rows, if the command has changed
 // them.
 func (s *State) saveActivity(x execution, sub *activityTarget) {
-	if string(sub.activity.appendTo(nil)) == sub.original {
+	if string(sub.activity.appendTo(nil)) == sub.originalEncoding {
 		return
 	}
 	before, _ := decodeActivity(sub.stored) // already validated by hasMessage
@@ -137,7 +137,7 @@ func (s *State) saveActivity(x execution, sub *activityTarget) {
 	if sub.stored == "" {
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: stored.keyRow()})
 	}
-	out.Effects = appendDifference(out.Effects, before.listRows(msg), sub.listRows(msg))
+	out.Effects = appendDifference(out.Effects, before.indexRows(msg), sub.indexRows(msg))
 	s.ThreadIndex().update(x, msg, &before, &sub.activity)
 	s.markActive(sub.thread)
 	s.cacheActivity(msg, stored.Bytes)
@@ -145,7 +145,7 @@ func (s *State) saveActivity(x execution, sub *activityTarget) {
 
 // indexRows returns the index rows (followed threads and pins) for a message with this activity, sorted as
 // appendDifference requires.
-func (a *activity) listRows(msg *Message) []row.Row {
+func (a *activity) indexRows(msg *Message) []row.Row {
 	rows := a.followedRows(msg)
 	if a.pinnedBy != 0 {
 		rows = append(rows, pinRow(msg))

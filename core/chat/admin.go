@@ -32,8 +32,8 @@ func roleName(admin, guest bool) string {
 	return "member"
 }
 
-// roleLevel returns the feature level required by a command that assigns a role.
-func roleLevel(guest bool) uint8 {
+// featureLevelForRole returns the feature level required by a command that assigns a role.
+func featureLevelForRole(guest bool) uint8 {
 	if guest {
 		return Teams
 	}
@@ -58,7 +58,7 @@ type SetRole struct {
 }
 
 func (c SetRole) info() Info {
-	return Info{Kind: 11, Name: "setrole", Level: roleLevel(c.Guest), From: FromAdmins | FromOperators, Rate: Unlimited}
+	return Info{Kind: 11, Name: "setrole", Level: featureLevelForRole(c.Guest), From: FromAdmins | FromOperators, Rate: Unlimited}
 }
 
 func (c SetRole) appendTo(b []byte) []byte {
@@ -339,11 +339,11 @@ func (s *State) Accounts(from string, limit int) (list []Account) {
 		shown.Options = s.BotOptions(a.uid)
 		shown.LastRefusal = s.botRecord(a.uid).refusal
 		shown.GivenUp = s.deliveryRecord(a.uid).givenUp
-		a.factors().describe(&shown)
+		a.factors().describeInAccount(&shown)
 		link, linked := s.linkOf(a)
 		shown.Linked = linked
 		shown.Removed = s.isKnownRemoved(link)
-		shown.OutsideRules = linked && !link.matched && !s.provider.Passes(Claims{})
+		shown.OutsideRules = linked && !link.matchedRule && !s.provider.Passes(Claims{})
 		shown.InDoubt = s.isUnconfirmed(a)
 		shown.Email = s.Mail().Email(a.uid).Address
 		shown.FileBytes = s.files.bytesOf[a.uid]

@@ -32,13 +32,13 @@ func (s *State) AllRooms(after ConversationID, limit int) (list []RoomOverview, 
 		if len(list) == limit {
 			return list, true
 		}
-		list = append(list, s.overview(r, nil))
+		list = append(list, s.roomOverview(r, nil))
 	}
 	return list, false
 }
 
 // roomOverview summarises a room for administrators. The list of owners leaves out the account "but", which may be nil.
-func (s *State) overview(r *room, but *account) RoomOverview {
+func (s *State) roomOverview(r *room, but *account) RoomOverview {
 	shown := RoomOverview{ID: r.thread.id, Name: r.name, Members: len(r.members), Private: r.private,
 		Archived: r.archived, RetentionSec: r.retention}
 	shown.Importing = r.importing
@@ -86,7 +86,7 @@ func (s *State) manageRoom(at Stamp, c ManageRoom, out *Outcome) Code {
 	case s.hasOwner(r):
 		return NotAllowed
 	case appoints:
-		s.appoint(at, r.member(user), out)
+		s.appointOwner(at, r.member(user), out)
 	default:
 		s.archive(r)
 	}
@@ -95,7 +95,7 @@ func (s *State) manageRoom(at Stamp, c ManageRoom, out *Outcome) Code {
 }
 
 // appointOwner promotes a room member to owner.
-func (s *State) appoint(at Stamp, m *membership, out *Outcome) {
+func (s *State) appointOwner(at Stamp, m *membership, out *Outcome) {
 	m.owner = true
 	s.touchMembership(m)
 	s.emitRoleChange(at, m, out)

@@ -86,7 +86,7 @@ func (s *State) sharedAlertRow(shared *sharedAlert) row.Row {
 		alert = s.byUID(uid).alert(shared.message)
 		list[i] = uint64(uid)<<2 | bit(alert.Reasons.Mentioned)<<1 | bit(alert.Reasons.Followed)
 	}
-	return rowOf(sharedAlertTable, &storedSharedAlert{*alert, string(setOf(list, len(list)))})
+	return rowOf(sharedAlertTable, &storedSharedAlert{*alert, string(encodeNumberSet(list, len(list)))})
 }
 
 // loadSharedAlert loads one row into a pending notification for each listed account. It skips accounts for which the

@@ -88,7 +88,7 @@ func (s *State) refuseEntry(x execution, a *account) Code {
 	if code := s.refuseProof(x, a); code != OK {
 		return code
 	}
-	return s.checkAuthMethod(a, s.originOf(x, a).way)
+	return s.checkAuthMethod(a, s.authOriginOf(x, a).way)
 }
 
 // refuseNewcomer returns an error code unless the caller's authentication method is strong enough to sign up. It checks

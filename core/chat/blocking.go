@@ -43,7 +43,7 @@ func (s *State) block(d *device, name string, out *Outcome) {
 		out.Result.Code = Yourself
 		return
 	case a.blocks(other):
-	case s.reached(limitBlocked, len(a.extras().blocked)):
+	case s.isAtLimit(limitBlocked, len(a.extras().blocked)):
 		out.Result.Code = TooManyBlocked
 		return
 	default:

@@ -132,7 +132,7 @@ func (s *State) recordTokenHolder(x execution, bot *program) {
 		holder = cmp.Or(caller.responsible, holder)
 	}
 	if x.at.Level >= Upkeep {
-		s.setMaker(bot, holder)
+		s.setResponsibleUser(bot, holder)
 	}
 }
 

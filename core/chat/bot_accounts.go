@@ -31,9 +31,9 @@ type program struct {
 	room ConversationID
 	date int64
 
-	lastDate    int64  // date of the last post
-	posts       []post // idempotency records of the last KeptPosts posts, oldest first
-	lastEvicted uint64 // log index of the newest post that was evicted from posts
+	lastDate        int64  // date of the last post
+	posts           []post // idempotency records of the last KeptPosts posts, oldest first
+	lastEvictedPost uint64 // log index of the newest post that was evicted from posts
 }
 
 // programs holds all non-human accounts (bots, webhooks and imported integrations), including revoked and deleted ones.
@@ -96,7 +96,7 @@ func (p *program) isHeldBy(a *account) bool {
 	return p.hasToken() && p.responsible == a.uid && p.account != a
 }
 
-func (s *State) setMaker(p *program, maker UID) {
+func (s *State) setResponsibleUser(p *program, maker UID) {
 	p.responsible = maker
 	s.touchProgram(p)
 }
@@ -117,10 +117,10 @@ func (s *State) setToken(p *program, hash InviteHash) {
 
 // retireProgram permanently revokes the token of a bot or webhook, and drops its idempotency keys and options. It does
 // nothing for a human account.
-func (s *State) endProgram(a *account) {
+func (s *State) retireProgram(a *account) {
 	if p := s.program(a.uid); p != nil {
 		s.setToken(p, InviteHash{})
-		s.forgetPosts(p, len(p.posts))
+		s.evictPostKeys(p, len(p.posts))
 		s.botOptions.rows.removeAll(s, a)
 	}
 }
@@ -130,7 +130,7 @@ var programTable = &row.Table{Name: "program", Key: 1, Hot: true, Later: true, C
 var programState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: programTable, check: checkedElsewhere,
-	forget:  func(s *State, d deletion) { s.endProgram(d.account) },
+	forget:  func(s *State, d deletion) { s.retireProgram(d.account) },
 	loadRow: (*State).loadProgram, salvage: (*mender).programs,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.program(UID(key[0])).row(), true },
 	rows: func(s *State, each func(row.Row)) {
@@ -154,7 +154,7 @@ func (p *storedProgram) columns(c *columns) {
 	numberColumn(c, "maker", &p.responsible)
 	numberColumn(c, "date", &p.date)
 	numberColumn(c, "last_date", &p.lastDate)
-	numberColumn(c, "forgotten", &p.lastEvicted)
+	numberColumn(c, "forgotten", &p.lastEvictedPost)
 	c.array("hash", p.hash[:])
 }
 

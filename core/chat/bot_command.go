@@ -67,7 +67,7 @@ func (s *State) applyBotCommand(x execution, p *program, c *Post) {
 
 // WaitingFile returns the stored but unattached file that an account uploaded with this key, or nil.
 func (s *State) WaitingFile(owner UID, key uint64) *File {
-	for _, f := range s.files.waiting {
+	for _, f := range s.files.unattached {
 		if f.owner == owner && f.upload == key && f.State == FileStored {
 			return new(f.File)
 		}

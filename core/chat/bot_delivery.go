@@ -234,7 +234,7 @@ var deliveryTable = &row.Table{Name: "bot_delivery", Key: 1, Hot: true, Later: t
 
 var deliveryState = func() *table {
 	t := rowSetTable(deliveryTable, func(s *State) *rowSet[deliveryRecord] { return &s.deliveries },
-		readIf((*State).canHaveDelivery))
+		validatingDecoder((*State).canHaveDelivery))
 	t.salvage = salvagedAt(Everyday, t.loadRow)
 	return t
 }()

@@ -22,12 +22,12 @@ func (l *laterBotOptions) value(bot UID, option BotOption) uint64 {
 func (l *laterBotOptions) change(s *State, x execution, bot *account, c SetBotOption) {
 	if x.at.Level < c.Option.level() {
 		x.out.Result = Result{Code: BadSetting}
-	} else if l.store(s, botOptionValue{bot.uid, c.Option, c.Value}) {
+	} else if l.storeOption(s, botOptionValue{bot.uid, c.Option, c.Value}) {
 		x.out.Name = bot.name
 	}
 }
 
-func (l *laterBotOptions) store(s *State, v botOptionValue) (changed bool) {
+func (l *laterBotOptions) storeOption(s *State, v botOptionValue) (changed bool) {
 	switch v.value {
 	case l.value(v.bot, v.option):
 		return false

@@ -194,7 +194,7 @@ func (s *State) botRecord(uid UID) botRecord {
 var botTable = &row.Table{Name: "bot", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(botRecord))}
 
 var botState = func() *table {
-	t := rowSetTable(botTable, func(s *State) *rowSet[botRecord] { return &s.bots }, readIf((*State).canHaveBotRecord))
+	t := rowSetTable(botTable, func(s *State) *rowSet[botRecord] { return &s.bots }, validatingDecoder((*State).canHaveBotRecord))
 	t.salvage = salvagedAt(Continuity, t.loadRow)
 	return t
 }()

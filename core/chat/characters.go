@@ -19,7 +19,7 @@ func (list runeRanges) has(r rune) bool {
 var (
 	// hiddenRunes contains control characters, line separators, bidirectional controls, invisible characters and
 	// characters without a standard glyph.
-	hidden = runeRanges{
+	hiddenRunes = runeRanges{
 		{0, 0x1f}, {0x7f, 0x9f}, {0xad, 0xad}, {0x34f, 0x34f}, {0x61c, 0x61c}, {0x115f, 0x1160},
 		{0x17b4, 0x17b5}, {0x180b, 0x180f},
 		{0x200b, 0x200b}, {0x200e, 0x200f}, {0x2028, 0x202e}, {0x2060, 0x206f}, {0x2800, 0x2800},
@@ -29,23 +29,25 @@ var (
 	}
 	// shapingRunes contains invisible characters that emoji and some scripts need: joiners, variation selectors and
 	// tags.
-	shaping = runeRanges{{0x200c, 0x200d}, {0xfe00, 0xfe0f}, {0xe0020, 0xe007f}, {0xe0100, 0xe01ef}}
-	spaces  = runeRanges{{' ', ' '}, {0xa0, 0xa0}, {0x1680, 0x1680}, {0x2000, 0x200a}, {0x202f, 0x202f},
+	shapingRunes = runeRanges{{0x200c, 0x200d}, {0xfe00, 0xfe0f}, {0xe0020, 0xe007f}, {0xe0100, 0xe01ef}}
+	spaceRunes   = runeRanges{{' ', ' '}, {0xa0, 0xa0}, {0x1680, 0x1680}, {0x2000, 0x200a}, {0x202f, 0x202f},
 		{0x205f, 0x205f}, {0x3000, 0x3000}}
 	// latinRunes contains the non-ASCII Latin letters and the combining accents. The web app's markup.js has a copy.
-	latin = runeRanges{
+	latinRunes = runeRanges{
 		{0xaa, 0xaa}, {0xba, 0xba}, {0xc0, 0xd6}, {0xd8, 0xf6}, {0xf8, 0x2bb}, {0x300, 0x36f}, {0x1ab0, 0x1aff},
 		{0x1d00, 0x1eff}, {0x2c60, 0x2c7f}, {0xa720, 0xa7ff}, {0xab30, 0xab6f}, {0xfb00, 0xfb06}, {0xfe20, 0xfe2f},
 	}
 )
 
-func visible(r rune) bool { return !hidden.has(r) && !shaping.has(r) && !spaces.has(r) }
+func isVisibleRune(r rune) bool {
+	return !hiddenRunes.has(r) && !shapingRunes.has(r) && !spaceRunes.has(r)
+}
 
 // validLine reports whether text is empty, or is one line of UTF-8 that starts with a visible character and contains no
 // hidden characters.
 func validLine(text string) bool {
 	first, _ := utf8.DecodeRuneInString(text)
-	return text == "" || (utf8.ValidString(text) && visible(first) && !strings.ContainsFunc(text, hidden.has))
+	return text == "" || (utf8.ValidString(text) && isVisibleRune(first) && !strings.ContainsFunc(text, hiddenRunes.has))
 }
 
 // printableASCII reports whether text contains only ASCII letters, digits and punctuation. Spaces are not allowed.

@@ -18,7 +18,7 @@ import (
 //	}
 //
 // Then declare the table with Columns: columnsOf(new(report)), write a row with rowOf(reportTable, r), and read one
-// with readRow(values, r). Use readIf to decode the rows of a rowSet, and rowsWhere to filter rows during salvage.
+// with readRow(values, r). Use validatingDecoder to decode the rows of a rowSet, and rowsWhere to filter rows during salvage.
 //
 // The method must only list columns, without conditions, computation or validation. If a row contains more than the
 // value, such as its owner, wrap both in a struct like storedAlert. Once a table has been released, its columns must
@@ -71,7 +71,7 @@ func readRow(values []row.Value, v storedValue) (arraysFit bool) {
 
 // validatingDecoder returns a function that decodes a database row for a rowSet. The function also reports whether
 // canStand accepts the decoded value in the given state.
-func readIf[T any, P storedPointer[T]](canStand func(*State, T) bool) func(*State, []row.Value) (T, bool) {
+func validatingDecoder[T any, P storedPointer[T]](canStand func(*State, T) bool) func(*State, []row.Value) (T, bool) {
 	return func(s *State, values []row.Value) (T, bool) {
 		var v T
 		readRow(values, P(&v)) // Load detects a wrong array length because the row does not round-trip

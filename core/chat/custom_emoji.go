@@ -37,16 +37,16 @@ const (
 )
 
 const (
-	addEmojiName = "add-emoji"
-	emojiMark    = ";use=emoji"
+	addEmojiName    = "add-emoji"
+	emojiTypeSuffix = ";use=emoji"
 )
 
 // EmojiType returns the File.Type of an upload that a server has checked for use as a custom emoji.
-func EmojiType(mediaType string) string { return mediaType + emojiMark }
+func EmojiType(mediaType string) string { return mediaType + emojiTypeSuffix }
 
 // EmojiMediaType is the reverse of EmojiType. For any other file it returns the unchanged type and false.
 func (f *File) EmojiMediaType() (mediaType string, forEmoji bool) {
-	return strings.CutSuffix(f.Type, emojiMark)
+	return strings.CutSuffix(f.Type, emojiTypeSuffix)
 }
 
 // ValidEmojiName reports whether a name, without its colons, is syntactically valid for a custom emoji. It accepts
@@ -55,7 +55,7 @@ func (f *File) EmojiMediaType() (mediaType string, forEmoji bool) {
 func ValidEmojiName(name string) bool {
 	isForeign := func(r rune) bool {
 		if r >= utf8.RuneSelf {
-			return !visible(r)
+			return !isVisibleRune(r)
 		}
 		return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyz0123456789_-+'", r)
 	}
@@ -94,7 +94,7 @@ func (c AddEmoji) apply(s *State, x execution) {
 		x.out.Result = refusal
 	case !ValidEmojiName(c.Name):
 		x.out.Result.Code = BadEmojiName
-	case s.files.emoji.named(c.Name) != nil:
+	case s.files.emoji.findByName(c.Name) != nil:
 		x.out.Result.Code = EmojiTaken
 	case !isReady:
 		x.out.Result.Code = NoSuchFile
@@ -126,7 +126,7 @@ func (c RemoveEmoji) appendTo(b []byte) []byte { return appendText(b, c.Name) }
 func (RemoveEmoji) decode(r *reader) Command { return RemoveEmoji{r.text()} }
 
 func (c RemoveEmoji) apply(s *State, x execution) {
-	switch f := s.files.emoji.named(c.Name); {
+	switch f := s.files.emoji.findByName(c.Name); {
 	case f == nil:
 		x.out.Result.Code = NoSuchEmoji
 	case !s.Emoji().mayRemove(x.by(), f):
@@ -147,7 +147,7 @@ type emojiIndex struct {
 
 func compareFileName(f *file, name string) int { return strings.Compare(f.Name, name) }
 
-func (e *emojiIndex) named(name string) *file { return lookup(e.byName, name, compareFileName) }
+func (e *emojiIndex) findByName(name string) *file { return lookup(e.byName, name, compareFileName) }
 
 func (e *emojiIndex) add(f *file) {
 	e.byName = insert(e.byName, f, f.Name, compareFileName)
@@ -171,7 +171,7 @@ func (f *File) fingerprint() uint64 {
 // hasReaction reports whether a reaction such as :partyparrot: names a custom emoji.
 func (e *emojiIndex) hasReaction(emoji string) bool {
 	name := strings.Trim(emoji, ":")
-	return emoji == ":"+name+":" && e.named(name) != nil
+	return emoji == ":"+name+":" && e.findByName(name) != nil
 }
 
 // CustomEmoji describes a custom emoji to a viewer.
@@ -199,15 +199,15 @@ func (e EmojiSet) Version() uint64 { return e.s.files.emoji.version }
 func (e EmojiSet) After(viewer UID, name string, limit int) (list []CustomEmoji, more bool) {
 	rest := sortedAfter(e.s.files.emoji.byName, name, compareFileName)
 	for _, f := range rest[:min(limit, len(rest))] {
-		list = append(list, e.show(viewer, f))
+		list = append(list, e.describeEmoji(viewer, f))
 	}
 	return list, len(rest) > limit
 }
 
 // Named looks up an emoji by its name, without colons.
 func (e EmojiSet) Named(viewer UID, name string) (CustomEmoji, bool) {
-	if f := e.s.files.emoji.named(name); f != nil {
-		return e.show(viewer, f), true
+	if f := e.s.files.emoji.findByName(name); f != nil {
+		return e.describeEmoji(viewer, f), true
 	}
 	return CustomEmoji{}, false
 }
@@ -231,7 +231,7 @@ func (e EmojiSet) mayRemove(uid UID, f *file) bool {
 	return uid == 0 || a.admin || (f.owner == uid && !a.isGuest())
 }
 
-func (e EmojiSet) show(viewer UID, f *file) CustomEmoji {
+func (e EmojiSet) describeEmoji(viewer UID, f *file) CustomEmoji {
 	shown := CustomEmoji{Name: f.Name, File: f.File, MayRemove: e.mayRemove(viewer, f)}
 	shown.File.Type, _ = f.EmojiMediaType()
 	isGuest := viewer != 0 && e.s.IsGuest(viewer)

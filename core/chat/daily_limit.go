@@ -68,7 +68,7 @@ func (s *State) currentDailyUsage(key UID, now int64) writingDay {
 func (s *State) dailyUsageWith(x execution, uid UID, cost int64) (day writingDay, ok bool) {
 	day = s.currentDailyUsage(uid, x.at.Time)
 	if day.bytes += cost; day.bytes > s.limit(limitDailyBytes) {
-		x.out.Result = s.refusedBy(limitDailyBytes, DailyLimit)
+		x.out.Result = s.limitError(limitDailyBytes, DailyLimit)
 		return day, false
 	}
 	return day, true

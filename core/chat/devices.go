@@ -175,7 +175,7 @@ func (s *State) EndedBy(dev DeviceID, now int64) string {
 	return ""
 }
 
-func compareEnded(e endedDevice, key rowKey) int { return slices.Compare(e.key[:], key[:]) }
+func compareEndedDevice(e endedDevice, key rowKey) int { return slices.Compare(e.key[:], key[:]) }
 
 var endedDeviceTable = &row.Table{
 	Name: "ended_device", Key: 2, Hot: true, Later: true,
@@ -186,14 +186,14 @@ var endedDeviceTable = &row.Table{
 var endedDeviceState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: endedDeviceTable, check: checkedElsewhere,
-	loadRow: (*State).loadEnded, salvage: salvagedAtTeams((*State).loadEnded),
+	loadRow: (*State).loadEndedDevice, salvage: salvagedAtTeams((*State).loadEndedDevice),
 	rows: func(s *State, each func(row.Row)) {
 		for i := range s.ended {
 			each(s.ended[i].row())
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		if i, found := slices.BinarySearchFunc(s.ended, key, compareEnded); found {
+		if i, found := slices.BinarySearchFunc(s.ended, key, compareEndedDevice); found {
 			return s.ended[i].row(), true
 		}
 		return row.Row{}, false
@@ -215,10 +215,10 @@ func (e *endedDevice) row() row.Row {
 	return r
 }
 
-func (s *State) loadEnded(v []row.Value) error {
+func (s *State) loadEndedDevice(v []row.Value) error {
 	e := endedDevice{key: rowKey{uint64(v[0].Int), uint64(v[1].Int)}, owner: UID(v[2].Int), time: v[3].Int,
 		by: strings.Clone(v[5].Str)}
-	i, found := slices.BinarySearchFunc(s.ended, e.key, compareEnded)
+	i, found := slices.BinarySearchFunc(s.ended, e.key, compareEndedDevice)
 	if found || !s.byUID(e.owner).isLiving() || len(v[4].Str) != len(e.id) || len(e.by) > 2*maxLabel {
 		return fmt.Errorf("no living account %d whose device entry %d can have ended", v[2].Int, v[0].Int)
 	}

@@ -190,13 +190,13 @@ func (s *State) refuseRevision(x execution, v view, seq uint64, unsend bool) Cod
 		return Retry
 	case msg.Author != v.viewer.uid || msg.Notice:
 		return NotAllowed
-	case x.at.Time-msg.Time >= EditWindowNs && !s.revisesAtAnyAge(x.at, unsend):
+	case x.at.Time-msg.Time >= EditWindowNs && !s.ignoresEditWindow(x.at, unsend):
 		return TooLate
 	}
 	return s.refuseUnsent(x.evidence)
 }
 
-func (s *State) revisesAtAnyAge(at Stamp, unsend bool) bool {
+func (s *State) ignoresEditWindow(at Stamp, unsend bool) bool {
 	if unsend {
 		return s.settings.UnsendAlways && at.Level >= Teams
 	}

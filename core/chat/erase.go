@@ -35,11 +35,11 @@ type erasure struct {
 	// conversations lists the conversations whose oldest messages have been erased, sorted by ID.
 	conversations []*conversation
 	// unsweptMessages counts the messages that are erased but whose database rows have not been deleted yet.
-	toDelete  uint64
-	accounts  []erasedAccount // by UID
-	walk      walk
-	retention int64 // the cluster's retention in seconds; 0: none
-	calendar  calendar
+	unsweptMessages uint64
+	accounts        []erasedAccount // by UID
+	walk            walk
+	retention       int64 // the cluster's retention in seconds; 0: none
+	calendar        calendar
 }
 
 // erasedPart describes the oldest messages of a conversation that have been erased, and how many of their rows have
@@ -63,7 +63,7 @@ func (s *State) putErasedPart(c *conversation, p erasedPart) {
 		s.erasure.conversations = insert(s.erasure.conversations, c, c.id, compareConversation)
 	}
 	before := c.erasedPart()
-	s.erasure.toDelete += p.through - p.swept - (before.through - before.swept)
+	s.erasure.unsweptMessages += p.through - p.swept - (before.through - before.swept)
 	c.erased = &p
 }
 
@@ -115,9 +115,9 @@ func (m *readMark) advanceTo(seq, last uint64) bool {
 		return false
 	}
 	m.read = seq
-	if m.older > 0 {
+	if m.olderOwnCount > 0 {
 		m.read = max(seq, append(m.own.list(), last+1)[0]-1)
-		m.older = 0
+		m.olderOwnCount = 0
 	}
 	return true
 }
@@ -273,8 +273,8 @@ func (s *State) checkErased() error {
 			return fmt.Errorf("conversation %d with %d messages cannot be erased so: %+v", c.id, c.last, *c.erased)
 		}
 	}
-	if toDelete != s.erasure.toDelete {
-		return fmt.Errorf("%d messages wait for the sweep, counted were %d", toDelete, s.erasure.toDelete)
+	if toDelete != s.erasure.unsweptMessages {
+		return fmt.Errorf("%d messages wait for the sweep, counted were %d", toDelete, s.erasure.unsweptMessages)
 	}
 	return nil
 }
@@ -322,7 +322,7 @@ var erasureState = &table{
 
 func (e *erasure) row() row.Row {
 	w := &e.walk
-	return numberRow(erasureTable, 0, e.last, w.began, uint64(w.done.Conversation), w.done.Seq, bit(w.again))
+	return numberRow(erasureTable, 0, e.last, w.began, uint64(w.cursor.Conversation), w.cursor.Seq, bit(w.needsAnotherWalk))
 }
 
 func (s *State) loadErasure(v []row.Value) error {

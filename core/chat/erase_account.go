@@ -90,7 +90,7 @@ func (s *State) eraseAccount(at Stamp, a *account, out *Outcome) {
 		s.dropAlerts(other, func(alert *Alert) bool { return alert.Author == a.uid })
 	}
 	s.closeReports(func(r *report) bool { return r.author == a.uid || r.by == a.uid })
-	s.endProgram(a)
+	s.retireProgram(a)
 	s.pruneOpenThreads()
 	s.startBlankingWalk(at)
 	out.ErasedChanged = true

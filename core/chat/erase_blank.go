@@ -24,10 +24,10 @@ import (
 // stored rows.
 type walk struct {
 	// began is the log index of the entry that started the pass, or 0 if none is running.
-	began uint64
-	done  Cursor
+	began  uint64
+	cursor Cursor
 	// needsAnotherWalk is set if an account was erased during this pass, which may already have gone past its messages.
-	again bool
+	needsAnotherWalk bool
 }
 
 // Cursor is the position of the background pass that blanks erased content. All conversations with lower IDs are done,
@@ -45,20 +45,20 @@ func (s *State) startBlankingWalk(at Stamp) {
 	if w := &s.erasure.walk; w.began == 0 {
 		*w = walk{began: at.Index}
 	} else {
-		w.again = true
+		w.needsAnotherWalk = true
 	}
 	s.noteErasure(at)
 }
 
 func (s *State) nextBlankingPiece(walked Piece, n uint64) Piece {
 	w := s.erasure.walk
-	if walked.Walk == w.began && w.done.before(walked.Done) {
-		w.done = walked.Done
+	if walked.Walk == w.began && w.cursor.before(walked.Done) {
+		w.cursor = walked.Done
 	}
-	for c := s.threadFrom(w.done.Conversation); c != nil; c = s.threadFrom(c.id + 1) {
+	for c := s.threadFrom(w.cursor.Conversation); c != nil; c = s.threadFrom(c.id + 1) {
 		done := c.erasedPart().through
-		if c.id == w.done.Conversation {
-			done = max(done, w.done.Seq)
+		if c.id == w.cursor.Conversation {
+			done = max(done, w.cursor.Seq)
 		}
 		if done >= c.last || !s.mayNeedBlanking(c) {
 			continue
@@ -142,12 +142,12 @@ func (c BlankErased) apply(s *State, x execution) {
 		return
 	}
 	for i := range c.Messages {
-		s.blank(&c.Messages[i], x.out)
+		s.blankMessage(&c.Messages[i], x.out)
 	}
 	switch {
 	case c.Done != Cursor{}:
-		w.done = c.Done
-	case w.again:
+		w.cursor = c.Done
+	case w.needsAnotherWalk:
 		*w = walk{began: x.at.Index}
 	default:
 		*w = walk{}
@@ -156,7 +156,7 @@ func (c BlankErased) apply(s *State, x execution) {
 	x.out.Swept = true
 }
 
-func (s *State) blank(b *Blanked, out *Outcome) {
+func (s *State) blankMessage(b *Blanked, out *Outcome) {
 	msg := b.Message
 	c := s.threadOf(msg.Conversation)
 	if c == nil || msg.Seq <= c.erasedPart().through || msg.Seq > c.last {
@@ -167,7 +167,7 @@ func (s *State) blank(b *Blanked, out *Outcome) {
 		stored := StoredActivity{Conversation: c.id, Seq: msg.Seq, Message: msg.Index,
 			Bytes: string(left.appendTo(nil))}
 		out.Effects = appendDifference(append(out.Effects, row.Effect{Op: row.Put, Row: stored.row()}),
-			a.listRows(&msg), left.listRows(&msg))
+			a.indexRows(&msg), left.indexRows(&msg))
 	}
 	switch {
 	case !b.Text:

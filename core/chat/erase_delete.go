@@ -32,15 +32,15 @@ type Piece struct {
 	// messages after the piece (see SkipReferences).
 	referencesFrom uint64
 	// rowLimit is roughly the number of rows that one step may delete. Zero means maxSweepStepRows.
-	rows int
+	rowLimit int
 }
 
-func (p Piece) maxRows() int { return cmp.Or(p.rows, maxSweepStepRows) }
+func (p Piece) maxRows() int { return cmp.Or(p.rowLimit, maxSweepStepRows) }
 
 // Sweeps reports the pending background erasure work: the number of erased messages whose rows are not deleted yet, and
 // whether a pass that blanks erased text is running.
 func (s *State) Sweeps() (toDelete uint64, walking bool) {
-	return s.erasure.toDelete, s.erasure.walk.began != 0
+	return s.erasure.unsweptMessages, s.erasure.walk.began != 0
 }
 
 // NextPiece returns the next range of up to n messages whose erased rows the leader should delete or blank. Some such
@@ -48,10 +48,10 @@ func (s *State) Sweeps() (toDelete uint64, walking bool) {
 // resumes after it.
 func (s *State) NextPiece(walked Piece, n uint64) Piece {
 	n = min(n, uint64(s.sizes.SweptMessages))
-	for i := 0; s.erasure.toDelete > 0; i++ {
+	for i := 0; s.erasure.unsweptMessages > 0; i++ {
 		if c := s.erasure.conversations[i]; c.erased.swept < c.erased.through {
 			return Piece{Conversation: c.id, From: c.erased.swept + 1, To: min(c.erased.swept+n, c.erased.through),
-				rows: s.sizes.SweptRows}
+				rowLimit: s.sizes.SweptRows}
 		}
 	}
 	return s.nextBlankingPiece(walked, n)
@@ -88,7 +88,7 @@ func (s *State) SweepRanges(p Piece) (ranges []row.Range) {
 		ranges = append(ranges,
 			row.Range{Table: runTable, Eq: int64(c.id), To: int64(p.To)},
 			row.Range{Table: referenceTable, Eq: int64(c.id), From: int64(p.referencesFrom), To: maxKey,
-				Limit: p.references()})
+				Limit: p.maxReferenceRows()})
 	}
 	return ranges
 }
@@ -153,7 +153,7 @@ func (c DeleteErased) apply(s *State, x execution) {
 		}
 		s.deleteRow(sweptTables[k.Table], k.Key, x.out)
 		sweepCounterpart(s, k, x.out)
-		s.ThreadIndex().sweep(k, x.out)
+		s.ThreadIndex().deleteErasedRow(k, x.out)
 		if sweptTables[k.Table] == messageTable {
 			s.removeFilesOf(k.Key[0]>>placeBits, x.out)
 		}
@@ -187,15 +187,15 @@ func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error)
 	_, _, err := ActivitiesOf(rows)
 	for _, r := range rows {
 		if r.Table != referenceTable {
-			err = cmp.Or(err, d.addRelated(r))
+			err = cmp.Or(err, d.addRelatedRows(r))
 		} else {
 			references++
 			if len(c.Rows) < p.maxRows() && uint64(r.Values[2].Int) <= messages[len(messages)-1].Index {
-				err = cmp.Or(err, c.addReferred(r))
+				err = cmp.Or(err, c.addReferencedRows(r))
 			}
 		}
 	}
-	if err != nil || (references == p.references() && len(c.Rows) > 0) {
+	if err != nil || (references == p.maxReferenceRows() && len(c.Rows) > 0) {
 		return c, err
 	}
 	for i := range messages {
@@ -215,7 +215,7 @@ func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error)
 }
 
 // maxReferenceRows returns how many rows of referenceTable the leader reads along with this range of messages.
-func (p Piece) references() int {
+func (p Piece) maxReferenceRows() int {
 	if p.referencesFrom != 0 {
 		// Read more rows while skipping references to later messages, because most of them are not deleted.
 		return 8 * p.maxRows()
@@ -242,7 +242,7 @@ func (p *Piece) SkipReferences(messages []Message, rows []row.Row) bool {
 			lastEdit = max(lastEdit, rev.Index)
 		}
 	}
-	if references < p.references() || lastEdit <= lastRead {
+	if references < p.maxReferenceRows() || lastEdit <= lastRead {
 		return false
 	}
 	p.referencesFrom = lastRead + 1
@@ -255,7 +255,7 @@ func sweptKey(t *row.Table, key rowKey) RowKey {
 
 // addReferencedRows schedules the deletion of a referenceTable row, and of the edit log and mention rows that it points
 // to.
-func (c *DeleteErased) addReferred(r row.Row) error {
+func (c *DeleteErased) addReferencedRows(r row.Row) error {
 	entry := uint64(r.Values[1].Int)
 	message := uint64(r.Values[2].Int)
 	c.Rows = append(c.Rows, sweptKey(referenceTable, keyOf(r)))
@@ -278,9 +278,9 @@ func (c *DeleteErased) addReferred(r row.Row) error {
 
 // deletionBatch collects the rows to delete together with a range of consecutive messages.
 type deletionBatch struct {
-	messages []Message
-	rows     []batchRow
-	edited   []uint64 // sequence numbers of the messages whose edit rows were added
+	messages   []Message
+	rows       []batchRow
+	editedSeqs []uint64 // sequence numbers of the messages whose edit rows were added
 }
 
 type batchRow struct {
@@ -296,16 +296,16 @@ func (d *deletionBatch) addRow(message uint64, r row.Row) { d.add(message, r.Tab
 
 // addRelatedRows schedules the deletion of a row that SweepRanges selected, and of the rows whose keys can be derived
 // from it.
-func (d *deletionBatch) addRelated(r row.Row) error {
+func (d *deletionBatch) addRelatedRows(r row.Row) error {
 	key := keyOf(r)
 	first := d.messages[0].Seq
 	switch r.Table {
 	case editedTable, editTable:
 		rev, err := RevisionOf(r)
-		if err != nil || slices.Contains(d.edited, rev.Seq) {
+		if err != nil || slices.Contains(d.editedSeqs, rev.Seq) {
 			return err
 		}
-		d.edited = append(d.edited, rev.Seq)
+		d.editedSeqs = append(d.editedSeqs, rev.Seq)
 		for _, t := range []*row.Table{editTable, editedTable, removalTable} {
 			d.add(rev.Message, t, key)
 		}
@@ -316,7 +316,7 @@ func (d *deletionBatch) addRelated(r row.Row) error {
 		if err != nil {
 			return err
 		}
-		for _, listed := range append(a.activity.listRows(&d.messages[a.Seq-first]), r, a.keyRow()) {
+		for _, listed := range append(a.activity.indexRows(&d.messages[a.Seq-first]), r, a.keyRow()) {
 			d.addRow(a.Message, listed)
 		}
 	case messageNoteTable, layoutTable, mentionedTable, layoutKeyTable, mentionedKeyTable:
@@ -339,7 +339,7 @@ var referenceTable = &row.Table{
 
 var referenceState = &table{
 	Table: referenceTable, forget: outlivesAccounts,
-	salvage: func(m *mender, rows []row.Row) { m.keepWithMessage(rows, 2) },
+	salvage: func(m *mender, rows []row.Row) { m.keepRowsWithMessage(rows, 2) },
 }
 
 // noteReferences writes a referenceTable row if a log entry edited a message or added it to mention lists, so that

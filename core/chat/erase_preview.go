@@ -77,7 +77,7 @@ func (s *State) PreviewRetention(w Where, seconds, now int64) (Preview, []Aging,
 		return Preview{}, nil, code
 	}
 	p := Preview{Room: c.Room, Name: s.RoomName(c.Room), Seconds: *s.ownRetention(r), ByDate: s.ImportsDateMs(now) != 0}
-	return p, s.aging(now, func(in *room) int64 {
+	return p, s.agingWith(now, func(in *room) int64 {
 		switch {
 		case in != nil && in.importing:
 		case c.Cluster && (in == nil || in.retention == 0):

@@ -149,7 +149,7 @@ func (s *State) ReadMessages(
 	if err != nil {
 		return nil, fmt.Errorf("read messages %d to %d of conversation %d: %w", from, to, id, err)
 	}
-	revisions, activities, err := s.changesOf(id, from, to, fetch)
+	revisions, activities, err := s.readRevisionsAndActivities(id, from, to, fetch)
 	if err != nil {
 		return nil, fmt.Errorf("read edits and activities of conversation %d: %w", id, err)
 	}
@@ -201,7 +201,7 @@ func (s *State) messageRows(
 	return rows, err
 }
 
-func (s *State) changesOf(
+func (s *State) readRevisionsAndActivities(
 	id ConversationID, from, to uint64, fetch func([]row.Range) ([]row.Row, error),
 ) ([]Revision, []StoredActivity, error) {
 	var ranges []row.Range

@@ -80,9 +80,9 @@ func (r *reader) newFactor() NewFactor {
 // factors holds the 2FA methods of one account. An account that has this value cannot sign in with only its password.
 // It has an app or a passkey, unless they were lost in a salvage.
 type factors struct {
-	app      authenticator // zero if there is no app
-	passkeys []*storedPasskey
-	recovery string // concatenated hashes of the unused recovery codes
+	app            authenticator // zero if there is no app
+	passkeys       []*storedPasskey
+	recoveryHashes string // concatenated hashes of the unused recovery codes
 
 	failures    uint64 // wrong codes since the last accepted factor
 	lockedUntil int64  // cluster time until which the app's codes are rejected
@@ -207,7 +207,7 @@ func (s *State) refuseEnrolment(at Stamp, a *account, p *Proof) Code {
 	return OK
 }
 
-func (s *State) enrol(at Stamp, a *account, p *Proof) {
+func (s *State) enrolFactor(at Stamp, a *account, p *Proof) {
 	f := s.editFactors(a)
 	use := factorUse{id: at.Index, added: at.Date, counter: p.Counter}
 	if p.Factor.Seed != "" {
@@ -218,7 +218,7 @@ func (s *State) enrol(at Stamp, a *account, p *Proof) {
 		s.putPasskey(a, use, p.Factor.Passkey)
 		s.touchRow(passkeyTable, rowKey{uint64(a.uid), use.id})
 	}
-	f.recovery = cmp.Or(strings.Clone(p.Factor.Recovery), f.recovery)
+	f.recoveryHashes = cmp.Or(strings.Clone(p.Factor.Recovery), f.recoveryHashes)
 }
 
 func (s *State) putPasskey(a *account, use factorUse, k Passkey) {
@@ -339,7 +339,7 @@ type FactorList struct {
 // Factors lists the second factors of a live account.
 func (s *State) Factors(uid UID) FactorList {
 	f := s.byUID(uid).factors()
-	l := FactorList{Recovery: len(f.recovery) / recoveryHashLen}
+	l := FactorList{Recovery: len(f.recoveryHashes) / recoveryHashLen}
 	if f.app.id != 0 {
 		l.List = append(l.List, Factor{ID: f.app.id, Added: f.app.added, Used: f.app.used})
 	}
@@ -353,7 +353,7 @@ func (s *State) Factors(uid UID) FactorList {
 func (s *State) HasPasskeys() bool { return len(s.passkeyOwners) > 0 }
 
 // describeInAccount fills in the 2FA fields of the administrators' view of an account.
-func (f factors) describe(shown *Account) {
+func (f factors) describeInAccount(shown *Account) {
 	shown.App = f.app.id != 0
 	shown.Passkeys = len(f.passkeys)
 	if shown.Passkeys > 0 {

@@ -155,8 +155,8 @@ func (f factors) isChallengeSpent(at Stamp, issued uint64) bool {
 
 // findRecovery returns the offset of a recovery code's hash in f.recoveryHashes, or -1.
 func (f factors) findRecovery(hash string) int {
-	for i := 0; i < len(f.recovery); i += recoveryHashLen {
-		if f.recovery[i:i+recoveryHashLen] == hash {
+	for i := 0; i < len(f.recoveryHashes); i += recoveryHashLen {
+		if f.recoveryHashes[i:i+recoveryHashLen] == hash {
 			return i
 		}
 	}
@@ -175,7 +175,7 @@ func (s *State) spendFactorProof(at Stamp, a *account, p *Proof) {
 		f.app.used = at.Date
 	case ByRecoveryCode:
 		for i := f.findRecovery(p.Data); i >= 0; i = f.findRecovery(p.Data) {
-			f.recovery = f.recovery[:i] + f.recovery[i+recoveryHashLen:]
+			f.recoveryHashes = f.recoveryHashes[:i] + f.recoveryHashes[i+recoveryHashLen:]
 		}
 	case ByPasskey:
 		k := f.passkey(p.Version)
@@ -184,6 +184,6 @@ func (s *State) spendFactorProof(at Stamp, a *account, p *Proof) {
 		f.lastChallengeIndex = at.Index
 		s.touchRow(passkeyTable, rowKey{uint64(a.uid), k.id})
 	case ByNewFactor:
-		s.enrol(at, a, p)
+		s.enrolFactor(at, a, p)
 	}
 }

@@ -42,7 +42,7 @@ func (f *storedFactors) columns(c *columns) {
 	numberColumn(c, "locked_until", &f.lockedUntil)
 	numberColumn(c, "challenged", &f.lastChallengeIndex)
 	c.blob("seed", &f.app.seed)
-	c.blob("recovery", &f.recovery)
+	c.blob("recovery", &f.recoveryHashes)
 }
 
 func (s *State) factorRow(key rowKey) (row.Row, bool) {
@@ -56,7 +56,7 @@ func (s *State) loadFactors(v []row.Value) error {
 	a := s.byUID(stored.account)
 	f := &stored.factors
 	badApp := f.app != authenticator{} && (f.app.id == 0 || !validSeed(f.app.seed))
-	if !a.isLiving() || a.hasFactors() || badApp || len(f.recovery)%recoveryHashLen != 0 {
+	if !a.isLiving() || a.hasFactors() || badApp || len(f.recoveryHashes)%recoveryHashLen != 0 {
 		return fmt.Errorf("account %d cannot have these second factors", stored.account)
 	}
 	a.editExtras().factors = f

@@ -111,7 +111,7 @@ func FileName(raw string) string {
 		switch {
 		case r == '\t' || r == '\n' || r == '\r':
 			return ' '
-		case hidden.has(r):
+		case hiddenRunes.has(r):
 			return -1
 		}
 		return r
@@ -145,9 +145,9 @@ type FileRow struct {
 // file is everything that the state stores about an uploaded file: its metadata, its owner and what it is attached to.
 type file struct {
 	FileRow
-	owner   UID
-	use     fileUse
-	givenUp bool // an operator has declared the file lost
+	owner        UID
+	use          fileUse
+	declaredLost bool // an operator has declared the file lost
 
 	// These fields are set while the file is unattached.
 	// upload is the idempotency key that the client chose for the upload. A bot's file keeps it after attachment,
@@ -175,8 +175,8 @@ const (
 
 // files holds all files and their indexes. Only index and unindex update the secondary indexes.
 type files struct {
-	all     []*file // by ID
-	waiting []*file // unattached files, by expiry time
+	all        []*file // by ID
+	unattached []*file // unattached files, by expiry time
 	// byMessage maps a message's log index to its attachments, in order. None of these four maps is iterated, so map
 	// order cannot affect determinism.
 	byMessage map[uint64][]*file
@@ -233,13 +233,13 @@ func (fs *files) add(f *file) {
 }
 
 func (fs *files) index(f *file) {
-	fs.count(f, 1)
+	fs.adjustTotals(f, 1)
 	if key := (uploadKey{f.owner, f.upload}); f.use == inMessage && key.key != 0 {
 		fs.byUpload[key] = insert(fs.byUpload[key], f, f.ID, compareFileID)
 	}
 	switch f.use {
 	case unattached:
-		fs.waiting = insert(fs.waiting, f, f, compareExpiry)
+		fs.unattached = insert(fs.unattached, f, f, compareExpiry)
 	case inMessage:
 		fs.byMessage[f.message] = insert(fs.byMessage[f.message], f, f, comparePlace)
 	case isPhoto:
@@ -250,7 +250,7 @@ func (fs *files) index(f *file) {
 }
 
 func (fs *files) unindex(f *file) {
-	fs.count(f, -1)
+	fs.adjustTotals(f, -1)
 	if key := (uploadKey{f.owner, f.upload}); f.use == inMessage && key.key != 0 {
 		fs.byUpload[key] = without(fs.byUpload[key], f.ID, compareFileID)
 		if len(fs.byUpload[key]) == 0 {
@@ -259,7 +259,7 @@ func (fs *files) unindex(f *file) {
 	}
 	switch {
 	case f.use == unattached:
-		fs.waiting = without(fs.waiting, f, compareExpiry)
+		fs.unattached = without(fs.unattached, f, compareExpiry)
 	case f.use == isPhoto:
 		delete(fs.photos, f.owner)
 	case f.use == isScheduled:
@@ -272,7 +272,7 @@ func (fs *files) unindex(f *file) {
 	}
 }
 
-func (fs *files) count(f *file, sign int64) {
+func (fs *files) adjustTotals(f *file, sign int64) {
 	t := &fs.totals
 	if f.use != isEmoji { // emoji count towards no user's quota
 		fs.bytesOf[f.owner] += sign * f.Size
@@ -283,7 +283,7 @@ func (fs *files) count(f *file, sign int64) {
 		t.Reserved.add(sign, f.Size)
 	case f.State == FileLost:
 		t.Lost.add(sign, f.Size)
-		t.GivenUp.add(sign*int64(bit(f.givenUp)), f.Size)
+		t.GivenUp.add(sign*int64(bit(f.declaredLost)), f.Size)
 	case f.Bucket != 0 && f.Bucket == fs.bucket().Since:
 		t.InBucket.add(sign, f.Size)
 	}

@@ -79,7 +79,7 @@ func (s *State) attachableFile(a *account, id FileID) *file {
 
 // sendFiles applies a Send that has attachments.
 func (s *State) sendFiles(x execution, c Send) {
-	list, code := s.filesOfSend(x.caller(), &c)
+	list, code := s.attachmentsOfSend(x.caller(), &c)
 	x.out.Result.Code = code
 	if code != OK {
 		return
@@ -114,13 +114,13 @@ func (s *State) attachFiles(list []*file, msg *Message, out *Outcome) {
 	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: list[0].listRow()})
 }
 
-func (s *State) filesOfSend(from *account, c *Send) ([]*file, Code) {
-	return namedFiles(c.Body, c.Files, func(id FileID) *file { return s.attachableFile(from, id) })
+func (s *State) attachmentsOfSend(from *account, c *Send) ([]*file, Code) {
+	return resolveAttachments(c.Body, c.Files, func(id FileID) *file { return s.attachableFile(from, id) })
 }
 
 // resolveAttachments looks up a message's files by ID, and checks that the body ends with the lines that name them.
 // usable returns nil for a file that may not be attached.
-func namedFiles(body string, files FileIDs, usable func(FileID) *file) (list []*file, code Code) {
+func resolveAttachments(body string, files FileIDs, usable func(FileID) *file) (list []*file, code Code) {
 	ids := files.List()
 	if len(ids) > MaxFiles || FileIDsOf(ids...) != files {
 		return nil, BadFile

@@ -49,7 +49,7 @@ func (f *file) columns(c *columns) {
 	numberColumn(c, "seq", &f.seq)
 	numberColumn(c, "message", &f.message)
 	numberColumn(c, "place", &f.place)
-	c.flag("given_up", &f.givenUp)
+	c.flag("given_up", &f.declaredLost)
 	c.array("sha256", f.Sum[:])
 	c.text("name", &f.Name)
 	c.text("type", &f.Type)
@@ -79,7 +79,7 @@ func (s *State) loadFile(v []row.Value) error {
 		return err
 	}
 	hasTwin := (f.use == isPhoto && s.files.photos[f.owner] != nil) ||
-		(f.use == isEmoji && s.files.emoji.named(f.Name) != nil)
+		(f.use == isEmoji && s.files.emoji.findByName(f.Name) != nil)
 	if s.files.byID(f.ID) != nil || hasTwin || !s.hasFileOwner(f) {
 		return fmt.Errorf("file %d is there twice, or belongs to no message or living account", f.ID)
 	}
@@ -108,16 +108,16 @@ func (s *State) checkFiles() error {
 		all.add(1, f.Size)
 		waiting += int(bit(f.use == unattached))
 	}
-	if all != s.files.totals.All || waiting != len(s.files.waiting) {
+	if all != s.files.totals.All || waiting != len(s.files.unattached) {
 		return fmt.Errorf("files come to %v with %d waiting, counted were %v with %d",
-			all, waiting, s.files.totals.All, len(s.files.waiting))
+			all, waiting, s.files.totals.All, len(s.files.unattached))
 	}
 	return nil
 }
 
 // forgetFiles removes a deleted account's photo and unattached uploads. Its emoji and attachments remain.
 func (s *State) forgetFiles(d deletion) {
-	for _, f := range append(slices.Clone(s.files.waiting), s.files.photos[d.account.uid]) {
+	for _, f := range append(slices.Clone(s.files.unattached), s.files.photos[d.account.uid]) {
 		if f != nil && f.owner == d.account.uid {
 			s.removeFile(f, d.out)
 		}
@@ -148,7 +148,7 @@ func (m *mender) learnFile(r row.Row) {
 		m.noteMessage(m.thread(f.conversation), f.seq, f.message)
 	}
 	if err == nil {
-		m.lastFile = max(m.lastFile, f.Changed)
+		m.lastFileChange = max(m.lastFileChange, f.Changed)
 	}
 }
 

@@ -236,7 +236,7 @@ func FuzzFileName(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, raw string) {
 		name := FileName(raw)
-		isShortLine := len(name) <= maxFileName && utf8.ValidString(name) && !strings.ContainsFunc(name, hidden.has)
+		isShortLine := len(name) <= maxFileName && utf8.ValidString(name) && !strings.ContainsFunc(name, hiddenRunes.has)
 		if FileName(name) != name || !isShortLine || strings.ContainsAny(name, `/\`) {
 			t.Fatalf("%q becomes %q, and then %q", raw, name, FileName(name))
 		}

@@ -81,7 +81,7 @@ func (c ReserveFile) apply(s *State, x execution) {
 	if s.Uploaded(c.Upload) != nil {
 		return
 	}
-	f := &file{owner: c.Owner, upload: c.Key, until: expiry(x.at, c.LifeNs)}
+	f := &file{owner: c.Owner, upload: c.Key, until: fileExpiryTime(x.at, c.LifeNs)}
 	f.File = File{FileID(x.at.Index), c.Sum, c.Size, strings.Clone(c.Name), strings.Clone(c.Type), c.Width,
 		c.Height, FileReserved}
 	if x.out.Result = s.refuseFile(c.Owner, c.Size, nil); x.out.Result.Code == OK && !f.wellFormed() {
@@ -97,7 +97,9 @@ func (c ReserveFile) apply(s *State, x execution) {
 	}
 }
 
-func expiry(at Stamp, lifeNs int64) int64 { return at.Time + min(max(lifeNs, 0), maxFileWaitNs) }
+func fileExpiryTime(at Stamp, lifeNs int64) int64 {
+	return at.Time + min(max(lifeNs, 0), maxFileWaitNs)
+}
 
 func (f *File) wellFormed() bool {
 	validSize := f.Size > 0 && f.Size <= maxFileSize
@@ -108,7 +110,7 @@ func (f *File) wellFormed() bool {
 // Uploaded returns the file that an upload created, as long as it is not attached to anything yet. Otherwise it returns
 // nil.
 func (s *State) Uploaded(u Upload) *FileRow {
-	for _, f := range s.files.waiting {
+	for _, f := range s.files.unattached {
 		if (Upload{f.owner, f.upload, f.Size, f.Sum, f.Name}) == u {
 			return &f.FileRow
 		}
@@ -119,10 +121,10 @@ func (s *State) Uploaded(u Upload) *FileRow {
 // RefuseUpload returns an error result if an account cannot upload a file of this size now. A retry with the same key
 // and size is exempt from the quotas.
 func (s *State) RefuseUpload(owner UID, key uint64, size int64) Result {
-	return s.refuseFile(owner, size, isAttemptOf(owner, key, size))
+	return s.refuseFile(owner, size, matchesUpload(owner, key, size))
 }
 
-func isAttemptOf(owner UID, key uint64, size int64) func(*file) bool {
+func matchesUpload(owner UID, key uint64, size int64) func(*file) bool {
 	return func(f *file) bool { return f.owner == owner && f.upload == key && f.Size == size }
 }
 
@@ -141,14 +143,14 @@ func (s *State) refuseFile(owner UID, size int64, isAttempt func(*file) bool) Re
 		return Result{Code: NoSuchUser}
 	case size <= 0:
 		return Result{Code: Empty}
-	case isAttempt != nil && slices.ContainsFunc(fs.waiting, isAttempt):
+	case isAttempt != nil && slices.ContainsFunc(fs.unattached, isAttempt):
 	case size > settings.LargestFile():
 		return Result{Code: TooLarge, Label: "max-file=" + formatSize(settings.LargestFile())}
 	case over(quota, fs.bytesOf[owner]):
 		return Result{Code: Quota, Label: "file-quota=" + formatSize(settings.FileQuota)}
 	case over(settings.ClusterFileQuota, fs.totals.All.Bytes):
 		return Result{Code: Quota, Label: "file-quota-cluster=" + formatSize(settings.ClusterFileQuota)}
-	case count(fs.waiting, func(f *file) bool { return f.owner == owner }) >= mayWait:
+	case count(fs.unattached, func(f *file) bool { return f.owner == owner }) >= mayWait:
 		return Result{Code: Quota, Label: fmt.Sprint("waiting-files=", mayWait)}
 	case len(fs.all) >= maxClusterFiles:
 		return Result{Code: Quota, Label: fmt.Sprint("cluster-files=", maxClusterFiles)}
@@ -190,11 +192,11 @@ func (c StoreFiles) apply(s *State, x execution) {
 		}
 		s.changeFile(f, x.out, func() {
 			if f.State == FileReserved {
-				f.until = expiry(x.at, c.LifeNs)
+				f.until = fileExpiryTime(x.at, c.LifeNs)
 			}
 			if f.State == FileLost || movesOut { // the bucket may have lost the file
 				f.Bucket = 0
-				f.givenUp = false
+				f.declaredLost = false
 			}
 			f.State = FileStored
 			f.Changed = x.at.Index
@@ -229,10 +231,10 @@ func (c LoseFiles) apply(s *State, x execution) {
 			s.changeFile(f, x.out, func() {
 				f.State = FileLost
 				f.Changed = x.at.Index
-				f.givenUp = c.GiveUp
+				f.declaredLost = c.GiveUp
 			})
-		} else if f.State == FileLost && c.GiveUp && !f.givenUp {
-			s.changeFile(f, x.out, func() { f.givenUp = true })
+		} else if f.State == FileLost && c.GiveUp && !f.declaredLost {
+			s.changeFile(f, x.out, func() { f.declaredLost = true })
 		}
 	}
 }
@@ -252,14 +254,14 @@ func (ExpireFiles) decode(*reader) Command   { return ExpireFiles{} }
 
 func (ExpireFiles) apply(s *State, x execution) {
 	for n := 0; n < MaxItems && s.FilesExpire(x.at.Time); n++ {
-		s.removeFile(s.files.waiting[0], x.out)
+		s.removeFile(s.files.unattached[0], x.out)
 	}
 }
 
 // FilesExpire reports whether any unattached upload has expired by the given cluster time, so that the leader should
 // propose an ExpireFiles.
 func (s *State) FilesExpire(at int64) bool {
-	return len(s.files.waiting) > 0 && s.files.waiting[0].until <= at
+	return len(s.files.unattached) > 0 && s.files.unattached[0].until <= at
 }
 
 // DropFile removes an unattached file that the caller has uploaded.

@@ -244,7 +244,7 @@ func (g *generator) nextOfImport() Command {
 		}
 		return finish
 	}
-	msg := ImportMessage{Conversation: to.id, Seq: to.messages + 1, Author: cmp.Or(to.pair[0], g.anyUID()),
+	msg := ImportMessage{Conversation: to.id, Seq: to.messages + 1, Author: cmp.Or(to.directMembers[0], g.anyUID()),
 		Body: g.text("Body"), OpensThread: true,
 		Edited: g.draw(4) == 0, PinnedBy: pick(g, 0, g.anyUID()),
 		Reactions: pick(g, nil, []ImportedReaction{{":party:", []UID{g.anyUID()}}})}
@@ -263,10 +263,10 @@ func (g *generator) nextOfUpdate(to *imported) Command {
 		g.give(DeviceID{}, UpdateImport{})
 	}
 	u := g.s.imports.update
-	step := ImportMessage{Conversation: to.id, Seq: to.total() + 1, Author: cmp.Or(to.pair[0], g.anyUID()),
+	step := ImportMessage{Conversation: to.id, Seq: to.totalImported() + 1, Author: cmp.Or(to.directMembers[0], g.anyUID()),
 		Body: g.text("Body"), Note: "n",
 		Reactions: pick(g, nil, []ImportedReaction{{":party:", []UID{g.anyUID()}}}),
-		Late:      LateImport{Update: u.since, Step: u.steps + 1}}
+		Late:      LateImport{Update: u.since, Step: u.appliedSteps + 1}}
 	rows := g.store.sorted()
 	read, err := ReadImported(to.id, []uint64{uint64(g.draw(int(step.Seq)))}, func(look func(*State)) error {
 		look(g.s)

@@ -31,7 +31,7 @@ func (r *room) isOpenGroup() bool { return r.isGroup() && !r.archived }
 
 // resolveGroupDM resolves a comma-separated list of user names as the given account sees them. It returns the accounts,
 // including that one and sorted by name, and their group DM, which is nil if it does not exist yet.
-func (s *State) groupOf(a *account, names string) ([]*account, *room, Code) {
+func (s *State) resolveGroupDM(a *account, names string) ([]*account, *room, Code) {
 	people := []*account{a}
 	for name := range strings.SplitSeq(names, ",") {
 		other := s.seen(a, name)
@@ -66,7 +66,7 @@ func validGroupName(name string) bool {
 // groupView returns an account's view of the group DM with the listed users. A group without messages yields
 // NoSuchMessage, like a direct conversation.
 func (s *State) groupView(a *account, names string) (view, Code) {
-	switch _, r, code := s.groupOf(a, names); {
+	switch _, r, code := s.resolveGroupDM(a, names); {
 	case code != OK:
 		return view{}, code
 	case r == nil || r.member(a) == nil:
@@ -77,7 +77,7 @@ func (s *State) groupView(a *account, names string) (view, Code) {
 }
 
 func (s *State) sendToGroup(at Stamp, from *account, c Send, out *Outcome) {
-	people, r, code := s.groupOf(from, c.To)
+	people, r, code := s.resolveGroupDM(from, c.To)
 	out.Result.Code = code
 	if code != OK {
 		return
@@ -86,7 +86,7 @@ func (s *State) sendToGroup(at Stamp, from *account, c Send, out *Outcome) {
 		if out.Result = s.refuseGroup(at, from, people, &c); out.Result.Code != OK {
 			return
 		}
-		r = s.openGroup(at, from, people)
+		r = s.createGroupDM(at, from, people)
 	}
 	c.To = r.name
 	s.sendToRoom(at, from, &c, out)
@@ -110,23 +110,23 @@ func (s *State) refuseGroup(at Stamp, from *account, people []*account, c *Send)
 	case c.ReplyTo != 0:
 		return Result{Code: NoSuchMessage}
 	}
-	refusal := s.limitCreating(at, from)
+	refusal := s.checkCreateLimits(at, from)
 	for _, a := range people {
 		if refusal.Code == OK && a != from {
-			refusal = s.limitJoining(at, &room{}, from, a)
+			refusal = s.checkJoinLimits(at, &room{}, from, a)
 		}
 	}
-	switch { // limitJoining checked each membership separately, so check their sum
+	switch { // checkJoinLimits checked each membership separately, so check their sum
 	case refusal.Code != OK:
-	case s.reached(limitAdded, s.rooms.tallies[from.uid].added+len(people)-2):
-		return s.refusedBy(limitAdded, TooManyRooms)
-	case s.reached(limitClusterMemberships, s.rooms.memberships+len(people)-1):
-		return s.refusedBy(limitClusterMemberships, TooManyRooms)
+	case s.isAtLimit(limitAdded, s.rooms.tallies[from.uid].added+len(people)-2):
+		return s.limitError(limitAdded, TooManyRooms)
+	case s.isAtLimit(limitClusterMemberships, s.rooms.memberships+len(people)-1):
+		return s.limitError(limitClusterMemberships, TooManyRooms)
 	}
 	return refusal
 }
 
-func (s *State) openGroup(at Stamp, from *account, people []*account) *room {
+func (s *State) createGroupDM(at Stamp, from *account, people []*account) *room {
 	r := s.openRoom(at, groupName(people))
 	r.private = true
 	// All members join before the first message, so the creator cannot be inferred and must be stored in a row.
@@ -134,7 +134,7 @@ func (s *State) openGroup(at Stamp, from *account, people []*account) *room {
 	s.setCreator(r, from.uid)
 	s.touchRow(roomCreatorTable, rowKey{uint64(r.thread.id)})
 	for _, a := range people {
-		s.noteMaker(at, s.join(r, a), from)
+		s.recordAddedBy(at, s.join(r, a), from)
 	}
 	return r
 }

@@ -59,7 +59,7 @@ const maxGuestUploads = 1000
 // guestUploadUsage returns a guest's daily upload usage including one more file, or an error result if that exceeds the
 // limit. The usage is zero if no limit applies. Removing a file does not refund it, because backups may already contain
 // it.
-func (s *State) uploadDay(at Stamp, owner UID, size int64) (writingDay, Result) {
+func (s *State) guestUploadUsage(at Stamp, owner UID, size int64) (writingDay, Result) {
 	most := s.settings.GuestDailyFiles
 	if at.Level < Upkeep || most == 0 || owner == 0 || !s.IsGuest(owner) {
 		return writingDay{}, Result{}
@@ -73,7 +73,7 @@ func (s *State) uploadDay(at Stamp, owner UID, size int64) (writingDay, Result) 
 
 // countUpload charges a new file to its owner's daily upload limit, or returns an error result.
 func (s *State) countUpload(at Stamp, owner UID, size int64) Result {
-	day, refusal := s.uploadDay(at, owner, size)
+	day, refusal := s.guestUploadUsage(at, owner, size)
 	if day.bytes > 0 {
 		s.days[owner|uploadUsageBit] = day
 		s.touchRow(writingDayTable, rowKey{uint64(owner | uploadUsageBit)})
@@ -84,8 +84,8 @@ func (s *State) countUpload(at Stamp, owner UID, size int64) Result {
 // RefuseUploadAt is like RefuseUpload, but also checks a guest's daily limit at cluster time now.
 func (s *State) RefuseUploadAt(now int64, owner UID, key uint64, size int64) Result {
 	refusal := s.RefuseUpload(owner, key, size)
-	if refusal.Code == OK && !slices.ContainsFunc(s.files.waiting, isAttemptOf(owner, key, size)) {
-		_, refusal = s.uploadDay(Stamp{Time: now, Level: s.Level()}, owner, size)
+	if refusal.Code == OK && !slices.ContainsFunc(s.files.unattached, matchesUpload(owner, key, size)) {
+		_, refusal = s.guestUploadUsage(Stamp{Time: now, Level: s.Level()}, owner, size)
 	}
 	return refusal
 }

@@ -38,23 +38,23 @@ type imports struct {
 
 	// accountBySource maps an ID in the exporting system to its account. This map and the next are never iterated, so
 	// map order cannot affect determinism.
-	accountOf      map[string]UID
-	conversationOf map[string]*imported
+	accountBySource      map[string]UID
+	conversationBySource map[string]*imported
 
 	notes []*importNote // by log index
 	// noteByKey indexes the importer's notes. It is never iterated, so map order cannot affect determinism.
-	noteOf map[string]*importNote
-	update update
+	noteByKey map[string]*importNote
+	update    update
 
 	restored []*RestoredRoom // by ID
 }
 
 // imported is a conversation whose import has started, and may have finished.
 type imported struct {
-	id     ConversationID
-	source string
-	pair   [2]UID // sorted members of a direct conversation; otherwise zero
-	done   bool
+	id            ConversationID
+	source        string
+	directMembers [2]UID // sorted members of a direct conversation; otherwise zero
+	done          bool
 	// messages counts the messages that were imported before the conversation became visible. For a restored room, it
 	// comes from FinishRestore.Origin.
 	messages uint64
@@ -121,7 +121,7 @@ func (BeginImport) decode(r *reader) Command {
 
 func (c BeginImport) apply(s *State, x execution) {
 	direct := c.Pair != [2]UID{}
-	switch known := s.imports.conversationOf[c.Source]; {
+	switch known := s.imports.conversationBySource[c.Source]; {
 	case known != nil:
 		x.out.Result.Conversation = known.id
 	case !validSource(c.Source):
@@ -136,7 +136,7 @@ func (c BeginImport) apply(s *State, x execution) {
 			private: c.Private || direct, archived: true}
 		s.addRoom(r)
 		s.touchRoom(r)
-		s.addImported(&imported{id: r.thread.id, source: strings.Clone(c.Source), pair: pairOf(c.Pair[0], c.Pair[1])})
+		s.addImported(&imported{id: r.thread.id, source: strings.Clone(c.Source), directMembers: pairOf(c.Pair[0], c.Pair[1])})
 		s.touchImported(r.thread.id)
 		x.out.Result.Conversation = r.thread.id
 	}
@@ -149,11 +149,11 @@ func (s *State) canBeMembers(uids ...UID) bool {
 }
 
 func (s *State) addImported(c *imported) {
-	if s.imports.conversationOf == nil {
-		s.imports.conversationOf = map[string]*imported{}
+	if s.imports.conversationBySource == nil {
+		s.imports.conversationBySource = map[string]*imported{}
 	}
 	s.imports.conversations = append(s.imports.conversations, c)
-	s.imports.conversationOf[c.source] = c
+	s.imports.conversationBySource[c.source] = c
 	if !c.done {
 		s.roomByID(c.id).importing = true
 	}
@@ -167,7 +167,7 @@ func (s *State) forgetImport(r *room) {
 			s.touchRow(continuedTable, rowKey{uint64(c.id)})
 		}
 		s.imports.conversations = without(s.imports.conversations, c.id, compareImported)
-		delete(s.imports.conversationOf, c.source)
+		delete(s.imports.conversationBySource, c.source)
 	}
 }
 
@@ -213,8 +213,8 @@ func (im *imported) columns(c *columns) {
 	numberColumn(c, "conversation", &im.id)
 	c.flag("done", &im.done)
 	numberColumn(c, "messages", &im.messages)
-	numberColumn(c, "low", &im.pair[0])
-	numberColumn(c, "high", &im.pair[1])
+	numberColumn(c, "low", &im.directMembers[0])
+	numberColumn(c, "high", &im.directMembers[1])
 	c.text("source", &im.source)
 	c.text("mark", &im.mark)
 }
@@ -226,9 +226,9 @@ func (s *State) loadImported(v []row.Value) error {
 	readRow(v, c)
 	r := s.roomByID(c.id)
 	isClosedRoom := r != nil && r.archived && len(r.members) == 0
-	validPair := c.pair == [2]UID{} || s.canBeMembers(c.pair[:]...)
+	validPair := c.directMembers == [2]UID{} || s.canBeMembers(c.directMembers[:]...)
 	hidden := isClosedRoom && r.thread.last == c.messages && validPair
-	if s.threadOf(c.id) == nil || (!c.done && !hidden) || s.imports.conversationOf[c.source] != nil {
+	if s.threadOf(c.id) == nil || (!c.done && !hidden) || s.imports.conversationBySource[c.source] != nil {
 		return fmt.Errorf("no conversation %d with %d imported messages, or its source %q has another",
 			c.id, c.messages, c.source)
 	}

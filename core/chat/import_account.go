@@ -59,11 +59,11 @@ func (ImportAccount) decode(r *reader) Command {
 }
 
 func (c ImportAccount) apply(s *State, x execution) {
-	if x.out.Result.UID = s.imports.accountOf[c.Source]; x.out.Result.UID != 0 {
+	if x.out.Result.UID = s.imports.accountBySource[c.Source]; x.out.Result.UID != 0 {
 		return
 	}
 	p := profile{displayName: strings.Clone(c.DisplayName), title: strings.Clone(c.Title), guest: c.Role == AsGuest}
-	if x.out.Result = s.refuseAccount(c, p); x.out.Result.Code != OK {
+	if x.out.Result = s.refuseImportedAccount(c, p); x.out.Result.Code != OK {
 		return
 	}
 	x.out.Result.UID = c.Existing
@@ -84,7 +84,7 @@ func (c ImportAccount) audit(out *Outcome) string {
 	return fmt.Sprintf("gave %s the history of %q in an import", out.Name, c.Source)
 }
 
-func (s *State) refuseAccount(c ImportAccount, p profile) Result {
+func (s *State) refuseImportedAccount(c ImportAccount, p profile) Result {
 	switch bearer := s.recipient(c.Name); {
 	case !validSource(c.Source):
 		return Result{Code: BadImport}
@@ -119,11 +119,11 @@ func (s *State) importAccount(at Stamp, name string, role ImportRole, p profile)
 }
 
 func (s *State) addImportedAccount(a importedAccount) {
-	if s.imports.accountOf == nil {
-		s.imports.accountOf = map[string]UID{}
+	if s.imports.accountBySource == nil {
+		s.imports.accountBySource = map[string]UID{}
 	}
 	s.imports.accounts = append(s.imports.accounts, a)
-	s.imports.accountOf[a.source] = a.uid
+	s.imports.accountBySource[a.source] = a.uid
 }
 
 var importedAccountTable = &row.Table{
@@ -158,7 +158,7 @@ func (a importedAccount) row() row.Row {
 
 func (s *State) loadImportedAccount(v []row.Value) error {
 	a := importedAccount{uint64(v[0].Int), UID(v[1].Int), strings.Clone(v[2].Str)}
-	if s.byUID(a.uid) == nil || s.imports.accountOf[a.source] != 0 {
+	if s.byUID(a.uid) == nil || s.imports.accountBySource[a.source] != 0 {
 		return fmt.Errorf("no account %d, or its source %q has another", a.uid, a.source)
 	}
 	s.addImportedAccount(a)

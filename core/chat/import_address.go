@@ -49,7 +49,7 @@ type claimAddress struct {
 
 // accountClaimableBy returns the imported account that the owner of an email address may claim, or nil unless there is
 // exactly one.
-func (s *State) claimedBy(address string) (a *account) {
+func (s *State) accountClaimableBy(address string) (a *account) {
 	address = fold(address)
 	for _, c := range s.addresses {
 		if c.address != address {
@@ -77,5 +77,5 @@ var claimAddressState = rowSetTable(claimAddressTable, func(s *State) *rowSet[cl
 func (c claimAddress) key() rowKey { return rowKey{uint64(c.account)} }
 
 func (c claimAddress) row() row.Row {
-	return withTexts(numberRow(claimAddressTable, uint64(c.account)), c.address)
+	return withTextColumns(numberRow(claimAddressTable, uint64(c.account)), c.address)
 }

@@ -80,10 +80,10 @@ func (s *State) adjustMember(x execution, r *room, c AdjustImport) Result {
 		s.emitLeft(x.at, m, true, x.out)
 		s.leave(x.at, m, x.out)
 		x.out.Name = fmt.Sprintf("removed %s from %s", a.name, r.name)
-	case s.reached(limitMembers, len(r.members)):
-		return s.refusedBy(limitMembers, RoomFull)
-	case s.reached(limitClusterMemberships, s.rooms.memberships):
-		return s.refusedBy(limitClusterMemberships, TooManyRooms)
+	case s.isAtLimit(limitMembers, len(r.members)):
+		return s.limitError(limitMembers, RoomFull)
+	case s.isAtLimit(limitClusterMemberships, s.rooms.memberships):
+		return s.limitError(limitClusterMemberships, TooManyRooms)
 	default:
 		m = s.join(r, a)
 		m.owner = c.Op == AdjustAddOwner
@@ -121,7 +121,7 @@ func (s *State) makePrivate(r *room) {
 	id := r.thread.id
 	s.imported(id).wasPublic = true
 	r.private = true
-	r.shared = true
+	r.sharesHistory = true
 	s.touchRow(sharedHistoryTable, rowKey{uint64(id)})
 	s.touchRow(continuedTable, rowKey{uint64(id)})
 	if r.options[AutoJoin] {
@@ -180,7 +180,7 @@ func (c RematchImport) apply(s *State, x execution) {
 	default:
 		known := &s.imports.accounts[i]
 		known.uid = c.UID
-		s.imports.accountOf[known.source] = c.UID
+		s.imports.accountBySource[known.source] = c.UID
 		x.out.Name = a.name
 		s.touchRow(importedAccountTable, rowKey{known.entry})
 	}

@@ -141,8 +141,8 @@ func (s *State) ImportSite() ImportSite {
 
 func (s *State) importedState(c *imported) ImportedState {
 	t := s.threadOf(c.id)
-	state := ImportedState{Total: c.total(), Expired: c.countThrough(t.erasedPart().through), Newest: c.newest,
-		Used: t.last > c.total(), Pair: c.pair}
+	state := ImportedState{Total: c.totalImported(), Expired: c.countThrough(t.erasedPart().through), Newest: c.newest,
+		Used: t.last > c.totalImported(), Pair: c.directMembers}
 	if r := s.roomByID(c.id); r != nil {
 		state.Topic = r.topic
 		state.Archived = r.archived
@@ -231,8 +231,8 @@ func ValidRoomName(name string) bool { return validRoomName(name, NewestLevel) }
 // characters.
 func CleanLine(text string, most int) string {
 	runes := []rune(strings.Join(strings.Fields(strings.ToValidUTF8(text, "?")), " "))
-	runes = slices.DeleteFunc(runes, hidden.has)
-	line := strings.TrimLeftFunc(string(runes), func(r rune) bool { return !visible(r) })
+	runes = slices.DeleteFunc(runes, hiddenRunes.has)
+	line := strings.TrimLeftFunc(string(runes), func(r rune) bool { return !isVisibleRune(r) })
 	if runes = []rune(line); len(runes) > most {
 		line = string(runes[:most])
 	}

@@ -45,13 +45,13 @@ func (c FinishImport) apply(s *State, x execution) {
 	case !s.canBeMembers(c.Members...):
 		out.Result.Code = NoSuchUser
 	case c.Name != "":
-		out.Result = s.finishRoom(x.at, r, c, out)
+		out.Result = s.finishRoomImport(x.at, r, c, out)
 	case r.thread.last == 0:
 		out.Result.Code = Empty
-	case from.pair != [2]UID{}:
-		out.Result.Code = s.finishDirect(r, from.pair, out)
+	case from.directMembers != [2]UID{}:
+		out.Result.Code = s.finishDirectImport(r, from.directMembers, out)
 	default:
-		out.Result = s.finishGroup(r, c, out)
+		out.Result = s.finishGroupImport(r, c, out)
 	}
 	if out.Result.Code == OK && !from.done {
 		s.endImport(r, from)
@@ -60,7 +60,7 @@ func (c FinishImport) apply(s *State, x execution) {
 	out.Result.Conversation = c.Conversation
 }
 
-func (s *State) finishRoom(at Stamp, r *room, c FinishImport, out *Outcome) Result {
+func (s *State) finishRoomImport(at Stamp, r *room, c FinishImport, out *Outcome) Result {
 	if !validRoomName(c.Name, Teams) {
 		return Result{Code: BadName}
 	}
@@ -78,7 +78,7 @@ func (s *State) finishRoom(at Stamp, r *room, c FinishImport, out *Outcome) Resu
 	if old != nil && !c.Archived && !replaces {
 		return Result{Code: NameTaken}
 	}
-	if refusal := s.limitImported(members); refusal.Code != OK {
+	if refusal := s.checkImportLimits(members); refusal.Code != OK {
 		return refusal
 	}
 	if replaces {
@@ -96,7 +96,7 @@ func (s *State) finishRoom(at Stamp, r *room, c FinishImport, out *Outcome) Resu
 	return Result{}
 }
 
-func (s *State) finishGroup(r *room, c FinishImport, out *Outcome) Result {
+func (s *State) finishGroupImport(r *room, c FinishImport, out *Outcome) Result {
 	var people []*account
 	for _, uid := range c.Members {
 		a := s.byUID(uid)
@@ -113,7 +113,7 @@ func (s *State) finishGroup(r *room, c FinishImport, out *Outcome) Result {
 	case !archived && s.room(Where{Name: groupName(people)}) != nil:
 		return Result{Code: NameTaken}
 	}
-	refusal := s.limitImported(members)
+	refusal := s.checkImportLimits(members)
 	if refusal.Code == OK {
 		s.putRetention(r, 0)
 		s.publishImportedRoom(r, groupName(people), archived, members, out)
@@ -133,14 +133,14 @@ func (s *State) liveAccounts(uids []UID) (list []*account) {
 
 // checkImportLimits returns an error result if an imported room with these members would exceed a cluster-wide limit.
 // Per-account limits do not apply.
-func (s *State) limitImported(members []*account) Result {
+func (s *State) checkImportLimits(members []*account) Result {
 	switch {
-	case s.reached(limitMembers, len(members)-1):
-		return s.refusedBy(limitMembers, RoomFull)
-	case s.reached(limitClusterRooms, len(s.rooms.live)):
-		return s.refusedBy(limitClusterRooms, TooManyRooms)
-	case s.reached(limitClusterMemberships, s.rooms.memberships+len(members)-1):
-		return s.refusedBy(limitClusterMemberships, TooManyRooms)
+	case s.isAtLimit(limitMembers, len(members)-1):
+		return s.limitError(limitMembers, RoomFull)
+	case s.isAtLimit(limitClusterRooms, len(s.rooms.live)):
+		return s.limitError(limitClusterRooms, TooManyRooms)
+	case s.isAtLimit(limitClusterMemberships, s.rooms.memberships+len(members)-1):
+		return s.limitError(limitClusterMemberships, TooManyRooms)
 	}
 	return Result{}
 }
@@ -149,12 +149,12 @@ func (s *State) publishImportedRoom(r *room, name string, archived bool, members
 	r.name = name
 	r.key = fold(name)
 	r.archived = archived
-	r.shared = r.private
+	r.sharesHistory = r.private
 	if !archived {
 		s.rooms.live = insert(s.rooms.live, r, r.key, compareRoomKey)
 	}
 	s.touchRoom(r)
-	if r.shared {
+	if r.sharesHistory {
 		s.touchRow(sharedHistoryTable, rowKey{uint64(r.thread.id)})
 	}
 	// An empty room needs a creator row, or its first member would count as its creator.
@@ -169,7 +169,7 @@ func (s *State) publishImportedRoom(r *room, name string, archived bool, members
 
 // finishDirectImport converts the hidden room that an import filled into a direct conversation. Message rows refer only
 // to the conversation ID, so they need no change.
-func (s *State) finishDirect(r *room, pair [2]UID, out *Outcome) Code {
+func (s *State) finishDirectImport(r *room, pair [2]UID, out *Outcome) Code {
 	if s.pairs[pair] != nil {
 		return NameTaken
 	}

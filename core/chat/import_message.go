@@ -45,7 +45,7 @@ type ImportMessage struct {
 	Late LateImport
 }
 
-func (c *ImportMessage) hasLaterFields() bool {
+func (c *ImportMessage) hasUpkeepFields() bool {
 	return c.Note != "" || c.Time != 0 || c.Late.Update != 0
 }
 
@@ -72,15 +72,15 @@ const (
 func ValidImportedEmoji(emoji string) bool {
 	name := strings.TrimSuffix(strings.TrimPrefix(emoji, ":"), ":")
 	betweenColons := name != "" && len(name) == len(emoji)-2
-	custom := betweenColons && len(emoji) <= maxEmoji && validLine(name) &&
-		!strings.ContainsFunc(name, func(r rune) bool { return !visible(r) || r == ':' })
+	custom := betweenColons && len(emoji) <= maxReactionBytes && validLine(name) &&
+		!strings.ContainsFunc(name, func(r rune) bool { return !isVisibleRune(r) || r == ':' })
 	return custom || validEmoji(emoji)
 }
 
 // Size returns an upper bound on the command's encoded size.
 func (c *ImportMessage) Size() int {
 	n := 100 + len(c.Mark) + len(c.Body) + len(c.Files)
-	if c.hasLaterFields() {
+	if c.hasUpkeepFields() {
 		n += 150 + len(c.Note) + len(c.Late.Basis.Activity)
 	}
 	for _, r := range append(slices.Clip(c.Reactions), c.Late.Withdrawn...) {
@@ -91,7 +91,7 @@ func (c *ImportMessage) Size() int {
 
 func (c ImportMessage) info() Info {
 	info := Info{Kind: 77, Name: "importmessage", Level: Teams, From: FromLeader, Rate: Unlimited, Bytes: len(c.Body)}
-	if c.hasLaterFields() || !c.Late.isZero() {
+	if c.hasUpkeepFields() || !c.Late.isZero() {
 		info.Level = Upkeep
 	}
 	return info
@@ -103,7 +103,7 @@ func (c ImportMessage) appendTo(b []byte) []byte {
 	b = appendNumber(appendFlag(appendFlag(b, c.Notice), c.Edited), c.Quote)
 	b = appendFlag(appendFlag(append(appendNumber(b, c.Root), byte(c.Placement)), c.OpensThread), c.EndsThread)
 	b = appendText(appendNumber(appendImportedReactions(b, c.Reactions), uint64(c.PinnedBy)), string(c.Files))
-	if c.hasLaterFields() {
+	if c.hasUpkeepFields() {
 		b = c.Late.appendTo(appendNumber(appendText(appendLater(b, 1), c.Note), zigzag(c.Time)))
 	}
 	return b
@@ -129,7 +129,7 @@ func (ImportMessage) decode(r *reader) Command {
 		c.Note = r.text()
 		c.Time = unzigzag(r.number())
 		c.Late = r.lateImport()
-		if !c.hasLaterFields() {
+		if !c.hasUpkeepFields() {
 			r.fail(errCanonical)
 		}
 	}
@@ -198,14 +198,14 @@ func (c ImportMessage) apply(s *State, x execution) {
 func (s *State) importMessage(x execution, to *imported, c ImportMessage) Code {
 	root := lookup(to.threads, c.Root, compareOpenThread)
 	attached, refusedActivity := s.importedActivity(&c)
-	files, refusedFiles := s.filesOfSend(&account{}, &Send{Body: c.Body, Files: c.Files})
+	files, refusedFiles := s.attachmentsOfSend(&account{}, &Send{Body: c.Body, Files: c.Files})
 	if code := cmp.Or(s.refuseImported(to, &c, root != nil), refusedActivity, refusedFiles); code != OK {
 		return code
 	}
 	s.invalidateUpdate(to.id, 0)
 	x.at.Time = c.timeAt(x.at.Time)
 	v := view{viewer: cmp.Or(s.byUID(c.Author), &account{}), thread: &s.roomByID(to.id).thread}
-	s.post(x.at, s.roomByID(to.id), v.viewer,
+	s.postToRoom(x.at, s.roomByID(to.id), v.viewer,
 		Message{Notice: c.Notice, Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, x.out)
 	msg := x.out.Message
 	to.messages = c.Seq
@@ -244,7 +244,7 @@ func (s *State) completeImported(x execution, v view, c *ImportMessage, files []
 }
 
 func (s *State) refuseImported(to *imported, c *ImportMessage, hasRoot bool) Code {
-	direct := to.pair != [2]UID{}
+	direct := to.directMembers != [2]UID{}
 	switch reply := c.Root != 0; {
 	case len(c.Mark) > maxSource || !validText(c.Mark) || len(c.Note) > maxMessageNote, !c.Placement.Known(),
 		reply != (c.Placement != InConversation),
@@ -252,7 +252,7 @@ func (s *State) refuseImported(to *imported, c *ImportMessage, hasRoot bool) Cod
 		return BadImport
 	case c.Author != 0 && s.byUID(c.Author) == nil:
 		return NoSuchUser
-	case direct && !slices.Contains(to.pair[:], c.Author):
+	case direct && !slices.Contains(to.directMembers[:], c.Author):
 		return NotMember
 	case reply && !hasRoot, c.Quote >= c.Seq:
 		return NoSuchMessage

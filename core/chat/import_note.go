@@ -53,14 +53,14 @@ func (c NoteImport) apply(s *State, x execution) {
 
 func (s *State) putImportNote(entry uint64, c NoteImport) *importNote {
 	im := &s.imports
-	if im.noteOf == nil {
-		im.noteOf = map[string]*importNote{}
+	if im.noteByKey == nil {
+		im.noteByKey = map[string]*importNote{}
 	}
-	n := im.noteOf[c.Key]
+	n := im.noteByKey[c.Key]
 	if n == nil {
 		n = &importNote{entry, NoteImport{Key: strings.Clone(c.Key)}}
 		im.notes = append(im.notes, n)
-		im.noteOf[n.Key] = n
+		im.noteByKey[n.Key] = n
 	}
 	n.Note = strings.Clone(c.Note)
 	return n
@@ -68,7 +68,7 @@ func (s *State) putImportNote(entry uint64, c NoteImport) *importNote {
 
 // noteDeletedRoom stores a note that tells importers that a room was deleted. Deleting an unfinished import only
 // abandons it, and leaves no note.
-func (s *State) rememberDeleted(at Stamp, r *room) {
+func (s *State) noteDeletedRoom(at Stamp, r *room) {
 	if c := s.imported(r.thread.id); c != nil && c.done && at.Level >= Upkeep {
 		s.touchRow(importNoteTable,
 			rowKey{s.putImportNote(at.Index, NoteImport{Key: deletedRoomNote + c.source}).entry})
@@ -105,7 +105,7 @@ func (n *importNote) row() row.Row {
 }
 
 func (s *State) loadImportNote(v []row.Value) error {
-	if s.imports.noteOf[v[1].Str] != nil {
+	if s.imports.noteByKey[v[1].Str] != nil {
 		return fmt.Errorf("two notes have the key %q", v[1].Str)
 	}
 	s.putImportNote(uint64(v[0].Int), NoteImport{v[1].Str, v[2].Str})
@@ -122,7 +122,7 @@ var messageNoteTable = &row.Table{
 var messageNoteState = &table{
 	Table: messageNoteTable, forget: outlivesAccounts,
 	salvage: func(m *mender, rows []row.Row) {
-		m.keepWithMessage(rows, 2)
+		m.keepRowsWithMessage(rows, 2)
 		if len(rows) > 0 {
 			m.s.level = max(m.s.level, Upkeep)
 		}

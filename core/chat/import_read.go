@@ -34,7 +34,7 @@ func ReadImported(
 	id ConversationID, ordinals []uint64, look func(func(*State)) error, fetch func([]row.Range) ([][]row.Row, error),
 ) ([]ImportedMessage, error) {
 	r := importReader{id: id}
-	if err := look(func(s *State) { r.plan(s, ordinals) }); err != nil || len(r.list) == 0 {
+	if err := look(func(s *State) { r.planReads(s, ordinals) }); err != nil || len(r.list) == 0 {
 		return nil, err
 	}
 	if err := r.read(fetch); err != nil {
@@ -44,25 +44,25 @@ func ReadImported(
 }
 
 type importReader struct {
-	id    ConversationID
-	first uint64 // number of messages from the first import
-	list  []ImportedMessage
-	spans []run // sequence numbers of the messages in list
+	id           ConversationID
+	initialCount uint64 // number of messages from the first import
+	list         []ImportedMessage
+	spans        []run // sequence numbers of the messages in list
 	// recentIndexes holds the log indexes of the messages after lastStoredSeq, which the state has in memory.
-	places []uint64
+	recentIndexes []uint64
 	// lastStoredSeq is the last message whose log index must be read from the store.
-	stored uint64
+	lastStoredSeq uint64
 }
 
-func (r *importReader) plan(s *State, ordinals []uint64) {
+func (r *importReader) planReads(s *State, ordinals []uint64) {
 	c := s.imported(r.id)
 	t := s.threadOf(r.id)
 	if c == nil {
 		return
 	}
-	r.first = c.messages
-	r.stored = placesStart(t.last)
-	r.places = s.Places(r.id, 1, t.last)
+	r.initialCount = c.messages
+	r.lastStoredSeq = placesStart(t.last)
+	r.recentIndexes = s.Places(r.id, 1, t.last)
 	r.list = make([]ImportedMessage, 0, len(ordinals))
 	for _, ordinal := range ordinals {
 		switch seq, n := c.seqOfOrdinal(ordinal), len(r.spans); {
@@ -82,8 +82,8 @@ func (r *importReader) plan(s *State, ordinals []uint64) {
 func (r *importReader) ranges(fetch func([]row.Range) ([][]row.Row, error)) (messages []row.Range, _ error) {
 	var blocks, others []row.Range
 	for _, span := range r.spans {
-		if span.first <= r.stored {
-			blocks = append(blocks, ThreadRange(r.id, span.first, min(span.last, r.stored)))
+		if span.first <= r.lastStoredSeq {
+			blocks = append(blocks, ThreadRange(r.id, span.first, min(span.last, r.lastStoredSeq)))
 		}
 		others = append(append(others, RevisionRanges(r.id, span.first, span.last)...),
 			messageNoteRange(r.id, span.first, span.last))
@@ -94,10 +94,10 @@ func (r *importReader) ranges(fetch func([]row.Range) ([][]row.Row, error)) (mes
 		span := r.spans[i]
 		places := []uint64(nil)
 		if i < len(sets) {
-			places, err = PlacesOf(sets[i], r.id, span.first, min(span.last, r.stored))
+			places, err = PlacesOf(sets[i], r.id, span.first, min(span.last, r.lastStoredSeq))
 		}
-		if span.last > r.stored {
-			places = append(places, r.places[max(span.first-1, r.stored)-r.stored:span.last-r.stored]...)
+		if span.last > r.lastStoredSeq {
+			places = append(places, r.recentIndexes[max(span.first-1, r.lastStoredSeq)-r.lastStoredSeq:span.last-r.lastStoredSeq]...)
 		}
 		for _, index := range places {
 			messages = append(messages, MessageAt(index))
@@ -130,10 +130,10 @@ func (r *importReader) read(fetch func([]row.Range) ([][]row.Row, error)) error 
 		m.Basis = ImportBasis{Message: msg, Written: msg.Index}
 		bySeq[msg.Seq] = m
 	}
-	return r.takeChanges(bySeq, slices.Concat(sets[len(r.list):]...))
+	return r.applyChangeRows(bySeq, slices.Concat(sets[len(r.list):]...))
 }
 
-func (r *importReader) takeChanges(bySeq map[uint64]*ImportedMessage, rows []row.Row) error {
+func (r *importReader) applyChangeRows(bySeq map[uint64]*ImportedMessage, rows []row.Row) error {
 	if slices.ContainsFunc(rows, func(stored row.Row) bool { return bySeq[keyOf(stored)[1]] == nil }) {
 		return fmt.Errorf("one of the messages %d to %d is not in its place",
 			r.spans[0].first, r.spans[len(r.spans)-1].last)
@@ -148,7 +148,7 @@ func (r *importReader) takeChanges(bySeq map[uint64]*ImportedMessage, rows []row
 		m.Basis.Activity = activities[i].Bytes
 		m.Reactions = importedReactions(a.reactions)
 		m.PinnedBy = a.pinnedBy
-		m.Touched = a.changed != m.Basis.Message.Index && (a.changed != a.lastIndex || a.lastReply() > r.first)
+		m.Touched = a.changed != m.Basis.Message.Index && (a.changed != a.lastIndex || a.lastReply() > r.initialCount)
 	}
 	revisions, err := RevisionsOf(slices.DeleteFunc(rows, func(stored row.Row) bool {
 		if m := bySeq[keyOf(stored)[1]]; stored.Table == messageNoteTable {
@@ -201,7 +201,7 @@ func (s *State) OutOfOrder(id ConversationID) (runs [][2]uint64, newest int64) {
 		runs = append(runs, [2]uint64{1, c.messages})
 		newest = maxKey
 	}
-	for _, r := range c.late {
+	for _, r := range c.lateRuns {
 		runs = append(runs, [2]uint64{r.first, r.last})
 	}
 	return runs, newest

@@ -86,10 +86,10 @@ func (c FinishRestore) apply(s *State, x execution) {
 	s.imports.restored = insert(s.imports.restored, &RestoredRoom{id, c.Former, c.Backup}, id, compareRestored)
 	s.touchRow(restoredRoomTable, rowKey{uint64(id)})
 	if len(c.First) > 0 {
-		s.limitReading(r, c.Finish.Members, c.First)
+		s.restrictHistory(r, c.Finish.Members, c.First)
 	}
-	if c.Origin.Source != "" && s.imports.conversationOf[c.Origin.Source] == nil {
-		s.takeOrigin(s.imported(id), c.Origin)
+	if c.Origin.Source != "" && s.imports.conversationBySource[c.Origin.Source] == nil {
+		s.adoptImportOrigin(s.imported(id), c.Origin)
 	}
 }
 
@@ -128,27 +128,27 @@ func (o ImportOrigin) fits(last uint64) bool {
 	return before <= last
 }
 
-func (s *State) limitReading(r *room, members []UID, first []uint64) {
-	r.shared = false
+func (s *State) restrictHistory(r *room, members []UID, first []uint64) {
+	r.sharesHistory = false
 	s.touchRow(sharedHistoryTable, rowKey{uint64(r.thread.id)})
 	for i, uid := range members {
 		if m := r.member(s.byUID(uid)); m != nil {
-			m.earlier = m.joined + 1 - first[i]
+			m.restoredHistory = m.joined + 1 - first[i]
 			s.touchRow(restoredMemberTable, m.key())
 		}
 	}
 }
 
-func (s *State) takeOrigin(c *imported, o ImportOrigin) {
-	delete(s.imports.conversationOf, c.source)
+func (s *State) adoptImportOrigin(c *imported, o ImportOrigin) {
+	delete(s.imports.conversationBySource, c.source)
 	c.source = strings.Clone(o.Source)
 	c.mark = strings.Clone(o.Mark)
 	c.messages = o.Messages
 	c.newest = o.Newest
 	for late := range slices.Chunk(o.Late, 2) {
-		c.late = append(c.late, run{late[0], late[1]})
+		c.lateRuns = append(c.lateRuns, run{late[0], late[1]})
 	}
-	s.imports.conversationOf[c.source] = c
+	s.imports.conversationBySource[c.source] = c
 	s.touchImported(c.id)
 	s.touchRow(continuedTable, rowKey{uint64(c.id)})
 }
@@ -161,7 +161,7 @@ func (s *State) ImportOrigin(id ConversationID, skipped uint64) ImportOrigin {
 		return ImportOrigin{}
 	}
 	o := ImportOrigin{Source: c.source, Mark: c.mark, Messages: max(c.messages, skipped) - skipped, Newest: c.newest}
-	for _, late := range c.late {
+	for _, late := range c.lateRuns {
 		if late.last > skipped {
 			o.Late = append(o.Late, max(late.first, skipped+1)-skipped, late.last-skipped)
 		}
@@ -188,9 +188,9 @@ func (s *State) RoomAccess(id ConversationID) RoomAccess {
 	if r == nil {
 		return RoomAccess{}
 	}
-	access := RoomAccess{r.private, r.shared, map[UID]uint64{}}
+	access := RoomAccess{r.private, r.sharesHistory, map[UID]uint64{}}
 	for _, m := range r.members {
-		access.First[m.account.uid] = m.firstUnread() - m.earlier
+		access.First[m.account.uid] = m.firstUnread() - m.restoredHistory
 	}
 	return access
 }
@@ -279,10 +279,10 @@ var restoredMemberState = &table{
 }
 
 func (m *membership) restoredRow() (row.Row, bool) {
-	if m == nil || m.earlier == 0 {
+	if m == nil || m.restoredHistory == 0 {
 		return row.Row{}, false
 	}
-	return numberRow(restoredMemberTable, uint64(m.room.thread.id), uint64(m.account.uid), m.joined, m.earlier), true
+	return numberRow(restoredMemberTable, uint64(m.room.thread.id), uint64(m.account.uid), m.joined, m.restoredHistory), true
 }
 
 func (s *State) loadRestoredMember(v []row.Value) error {
@@ -293,6 +293,6 @@ func (s *State) loadRestoredMember(v []row.Value) error {
 	if !isRestored || !isPrivateMember || m.joined != uint64(v[2].Int) || earlier > m.joined {
 		return fmt.Errorf("account %d cannot read %d earlier messages of room %d", v[1].Int, earlier, v[0].Int)
 	}
-	m.earlier = earlier
+	m.restoredHistory = earlier
 	return nil
 }

@@ -27,8 +27,8 @@ import (
 // update is the progress of the running import update, which applies a newer export to conversations that were imported
 // earlier.
 type update struct {
-	since uint64 // log index at which the update was opened; 0 if none is open
-	steps uint64 // number of applied steps
+	since        uint64 // log index at which the update was opened; 0 if none is open
+	appliedSteps uint64 // number of applied steps
 }
 
 // UpdateImport opens an import update, which applies a newer export to imported conversations, and closes any previous
@@ -177,7 +177,7 @@ func (s *State) HasApplied(c *ImportMessage) bool {
 	if c.Late.Update == 0 {
 		return s.HasImported(c.Conversation, c.Seq)
 	}
-	return c.Late.Update == s.imports.update.since && c.Late.Step <= s.imports.update.steps
+	return c.Late.Update == s.imports.update.since && c.Late.Step <= s.imports.update.appliedSteps
 }
 
 // stepWithoutErased removes erased content from a step of an import update before it enters the log. A step of a closed
@@ -214,14 +214,14 @@ func (s *State) stepWithoutErased(c ImportMessage) ImportMessage {
 // applyUpdateStep applies the next step of an import update, which either appends a message or amends an imported one.
 func (s *State) applyUpdateStep(x execution, to *imported, c ImportMessage) (code Code) {
 	switch u := s.imports.update; {
-	case c.Late.Update != u.since || c.Late.Step != u.steps+1 || s.updatableImport(to.id) == nil || s.ImportWaits():
+	case c.Late.Update != u.since || c.Late.Step != u.appliedSteps+1 || s.updatableImport(to.id) == nil || s.ImportWaits():
 		return Retry
 	case len(c.Note) > maxMessageNote:
 		return BadImport
 	case c.Late.Amends:
-		code = s.amend(x, to, c)
+		code = s.amendImported(x, to, c)
 	default:
-		code = s.addLate(x, to, c)
+		code = s.appendUpdateMessage(x, to, c)
 	}
 	if code == OK && s.imports.update.since != 0 {
 		s.putUpdate(update{c.Late.Update, c.Late.Step})
@@ -250,14 +250,14 @@ func (s *State) findImportedTarget(to *imported, seq uint64, basis *ImportBasis)
 }
 
 // appendUpdateMessage appends a message from a newer export to the end of an imported conversation.
-func (s *State) addLate(x execution, to *imported, c ImportMessage) Code {
+func (s *State) appendUpdateMessage(x execution, to *imported, c ImportMessage) Code {
 	t := s.threadOf(to.id)
 	root := s.findImportedTarget(to, to.seqOfOrdinal(c.Root), &c.Late.Basis)
-	if c.Seq != to.total()+1 {
+	if c.Seq != to.totalImported()+1 {
 		return Retry
 	}
 	attached, refusedActivity := s.importedActivity(&c)
-	files, refusedFiles := s.filesOfSend(&account{}, &Send{Body: c.Body, Files: c.Files})
+	files, refusedFiles := s.attachmentsOfSend(&account{}, &Send{Body: c.Body, Files: c.Files})
 	hasRoot := root != nil && root.message.Placement == InConversation && t.last < maxReplySeq
 	if code := cmp.Or(s.refuseImported(to, &c, hasRoot), refusedActivity, refusedFiles); code != OK {
 		return code
@@ -266,7 +266,7 @@ func (s *State) addLate(x execution, to *imported, c ImportMessage) Code {
 	s.writeQuietly(x, v, Message{Notice: c.Notice, Body: c.Body, ReplyTo: to.seqOfOrdinal(c.Root + c.Quote),
 		Placement: c.Placement})
 	msg := x.out.Message
-	s.countLate(to, msg)
+	s.recordUpdateMessage(to, msg)
 	s.dropReadAlerts(c.Author, to.id) // sending many messages can advance the author's read mark
 	s.completeImported(x, v, &c, files, attached)
 	s.releaseActivity(to, msg.Seq)
@@ -275,7 +275,7 @@ func (s *State) addLate(x execution, to *imported, c ImportMessage) Code {
 	}
 	x.out.Activity = nil
 	if c.Root != 0 {
-		s.followLate(root, msg, !to.done)
+		s.followUpdateThread(root, msg, !to.done)
 		s.saveReply(x, root, msg)
 		if c.EndsThread {
 			s.releaseActivity(to, msg.ReplyTo)
@@ -290,7 +290,7 @@ func (s *State) writeQuietly(x execution, v view, msg Message) {
 	note := func(a *account, m *readMark) {
 		if m.read == t.last-1 || m.unread(t.last-1) == 0 {
 			m.read = t.last
-			m.older = 0
+			m.olderOwnCount = 0
 		}
 		s.touchMark(a, t.id)
 		if a == v.viewer {
@@ -322,7 +322,7 @@ func (s *State) writeQuietly(x execution, v view, msg Message) {
 // followUpdateThread updates a thread's followers after an import update adds a reply. The reply's author follows the
 // thread. The root's author follows from the first reply on, and in a hidden room so do all recent repliers. Users who
 // have unfollowed stay unfollowed. The reply counts as read for followers who had read all other replies.
-func (s *State) followLate(root *activityTarget, msg *Message, hidden bool) {
+func (s *State) followUpdateThread(root *activityTarget, msg *Message, hidden bool) {
 	authors := []reply{{author: msg.Author}}
 	if hidden || root.replies == 0 {
 		authors = append(append(authors, reply{author: root.message.Author}), root.recent...)
@@ -340,7 +340,7 @@ func (s *State) followLate(root *activityTarget, msg *Message, hidden bool) {
 }
 
 // amendImported changes the text, files, reactions or pin of an imported message to match a newer export.
-func (s *State) amend(x execution, to *imported, c ImportMessage) Code {
+func (s *State) amendImported(x execution, to *imported, c ImportMessage) Code {
 	basis := &c.Late.Basis
 	sub := s.findImportedTarget(to, to.seqOfOrdinal(c.Seq), basis)
 	if sub == nil || sub.message != &basis.Message {
@@ -434,20 +434,20 @@ func (s *State) rewriteQuietly(x execution, t *conversation, msg *Message) {
 type importUpdates struct {
 	// lateRuns holds the sequence number ranges of the messages that were imported after the conversation became
 	// visible.
-	late      []run
+	lateRuns  []run
 	newest    int64 // latest date of the messages that updates have added
 	wasPublic bool  // search indexes may still treat the room as public
 }
 
-func (s *State) countLate(c *imported, msg *Message) {
-	switch n := len(c.late); {
+func (s *State) recordUpdateMessage(c *imported, msg *Message) {
+	switch n := len(c.lateRuns); {
 	case !c.done:
 		c.messages++
 		s.touchImported(c.id)
-	case n > 0 && c.late[n-1].last == msg.Seq-1:
-		c.late[n-1].last++
+	case n > 0 && c.lateRuns[n-1].last == msg.Seq-1:
+		c.lateRuns[n-1].last++
 	default:
-		c.late = append(c.late, run{msg.Seq, msg.Seq})
+		c.lateRuns = append(c.lateRuns, run{msg.Seq, msg.Seq})
 	}
 	c.newest = max(c.newest, msg.Date)
 	s.touchRow(continuedTable, rowKey{uint64(c.id)})
@@ -455,16 +455,16 @@ func (s *State) countLate(c *imported, msg *Message) {
 
 // has reports whether message seq is an imported one.
 func (c *imported) has(seq uint64) bool {
-	return seq <= c.messages || slices.ContainsFunc(c.late, func(r run) bool { return r.first <= seq && seq <= r.last })
+	return seq <= c.messages || slices.ContainsFunc(c.lateRuns, func(r run) bool { return r.first <= seq && seq <= r.last })
 }
 
 // totalImported returns the number of imported messages in the conversation, including those from updates.
-func (c *imported) total() uint64 { return c.countThrough(maxKey) }
+func (c *imported) totalImported() uint64 { return c.countThrough(maxKey) }
 
 // countThrough returns the number of imported messages up to sequence number seq.
 func (c *imported) countThrough(seq uint64) uint64 {
 	n := min(c.messages, seq)
-	for _, r := range c.late {
+	for _, r := range c.lateRuns {
 		if r.first <= seq {
 			n += min(r.last, seq) + 1 - r.first
 		}
@@ -478,7 +478,7 @@ func (c *imported) seqOfOrdinal(ordinal uint64) uint64 {
 		return ordinal
 	}
 	ordinal -= c.messages + 1
-	for _, r := range c.late {
+	for _, r := range c.lateRuns {
 		if ordinal <= r.last-r.first {
 			return r.first + ordinal
 		}
@@ -507,12 +507,12 @@ var continuedState = &table{
 }
 
 func (c *imported) continuedRow() (row.Row, bool) {
-	if c == nil || (c.late == nil && c.newest == 0 && !c.wasPublic) {
+	if c == nil || (c.lateRuns == nil && c.newest == 0 && !c.wasPublic) {
 		return row.Row{}, false
 	}
 	r := numberRow(continuedTable, uint64(c.id), uint64(c.newest), bit(c.wasPublic))
 	b := []byte(nil)
-	for _, late := range c.late {
+	for _, late := range c.lateRuns {
 		b = appendNumber(appendNumber(b, late.first), late.last)
 	}
 	r.Values[3].Str = string(b)
@@ -530,7 +530,7 @@ func (s *State) loadContinued(v []row.Value) error {
 		if late.first <= before || late.last < late.first || late.last > s.threadOf(c.id).last {
 			return fmt.Errorf("conversation %d cannot have the late messages %d to %d", c.id, late.first, late.last)
 		}
-		loaded.late = append(loaded.late, late)
+		loaded.lateRuns = append(loaded.lateRuns, late)
 		before = late.last
 	}
 	c.importUpdates = loaded
@@ -554,5 +554,5 @@ var updateState = &table{
 
 func (s *State) updateRow(rowKey) (row.Row, bool) {
 	u := s.imports.update
-	return numberRow(updateTable, 0, u.since, u.steps), u.since != 0
+	return numberRow(updateTable, 0, u.since, u.appliedSteps), u.since != 0
 }

@@ -26,7 +26,7 @@ type CreateInvite struct {
 }
 
 func (c CreateInvite) info() Info {
-	return Info{Kind: 10, Name: "createinvite", Level: roleLevel(c.Guest),
+	return Info{Kind: 10, Name: "createinvite", Level: featureLevelForRole(c.Guest),
 		From: FromAdmins | FromOperators, Rate: Unlimited}
 }
 
@@ -137,7 +137,7 @@ func (s *State) createInvite(at Stamp, by UID, c CreateInvite) Code {
 // reachedInviteLimit reports whether an account has reached max-invites. The limit does not apply to operators, or if
 // the send rate is unlimited.
 func (s *State) reachedInviteLimit(by UID) bool {
-	return by != 0 && s.reached(limitInvites, count(s.invites, func(v invite) bool { return v.by == by }))
+	return by != 0 && s.isAtLimit(limitInvites, count(s.invites, func(v invite) bool { return v.by == by }))
 }
 
 // isFounding reports whether this is the invite that was created with the cluster (GenesisWithInvite). Stored invites
@@ -174,10 +174,10 @@ func (s *State) useInvite(at Stamp, hash InviteHash, a *account) {
 		v.admins--
 	}
 	s.setGuest(a, v.guests)
-	s.countInvite(i)
+	s.decrementInviteUses(i)
 }
 
-func (s *State) countInvite(i int) {
+func (s *State) decrementInviteUses(i int) {
 	v := &s.invites[i]
 	v.uses--
 	v.admins = min(v.admins, v.uses)

@@ -13,7 +13,7 @@ import (
 
 // keyCopy pairs a table (original) with a second table (keys) that duplicates its first three columns, so that a reader
 // can detect a lost row. The columns are conversation, seq and message.
-type keyCopy struct{ keys, of *row.Table }
+type keyCopy struct{ keys, original *row.Table }
 
 var (
 	keyCopyColumns    = numberColumns("conversation", "seq", "message")
@@ -34,11 +34,11 @@ func (c keyCopy) state() *table {
 func (c keyCopy) salvage(m *mender, keys []row.Row) {
 	salvaged := map[rowKey]bool{}
 	for _, r := range m.cold {
-		if r.Table == c.of {
+		if r.Table == c.original {
 			salvaged[keyOf(r)] = true
 		}
 	}
-	m.keepWithMessage(slices.DeleteFunc(slices.Clone(keys), func(r row.Row) bool { return !salvaged[keyOf(r)] }), 2)
+	m.keepRowsWithMessage(slices.DeleteFunc(slices.Clone(keys), func(r row.Row) bool { return !salvaged[keyOf(r)] }), 2)
 	if len(keys) > 0 {
 		m.s.level = max(m.s.level, Safeguards)
 	}
@@ -65,10 +65,10 @@ func sweepCounterpart(s *State, swept RowKey, out *Outcome) {
 	}
 	for _, c := range keyCopies {
 		switch sweptTables[swept.Table] {
-		case c.of:
+		case c.original:
 			s.deleteRow(c.keys, swept.Key, out)
 		case c.keys:
-			s.deleteRow(c.of, swept.Key, out)
+			s.deleteRow(c.original, swept.Key, out)
 		}
 	}
 }
@@ -77,7 +77,7 @@ func sweepCounterpart(s *State, swept RowKey, out *Outcome) {
 // Safeguards on, it adds the range of the duplicated keys, which reveal a lost row.
 func WithKeyCopies(r row.Range, level uint8) []row.Range {
 	for _, c := range keyCopies {
-		if level >= Safeguards && c.of == r.Table {
+		if level >= Safeguards && c.original == r.Table {
 			keys := r
 			keys.Table = c.keys
 			return []row.Range{r, keys}
@@ -91,7 +91,7 @@ func WithKeyCopies(r row.Range, level uint8) []row.Range {
 func CheckKeyCopy(rows []row.Row) error {
 	for _, c := range keyCopies {
 		if len(rows) == 1 && rows[0].Table == c.keys {
-			return fmt.Errorf("its row in table %s is missing", c.of.Name)
+			return fmt.Errorf("its row in table %s is missing", c.original.Name)
 		}
 	}
 	return nil

@@ -47,11 +47,11 @@ func TestSalvageDropsTheKeyOfALostRow(t *testing.T) {
 	for _, lost := range keyCopies {
 		g, _, _ := withKeyCopies(t, Safeguards)
 		rows, _ := Sound(
-			Remains{Rows: slices.DeleteFunc(g.store.all(), func(r row.Row) bool { return r.Table == lost.of })},
+			Remains{Rows: slices.DeleteFunc(g.store.all(), func(r row.Row) bool { return r.Table == lost.original })},
 		)
 		for _, c := range keyCopies {
 			kept := slices.ContainsFunc(rows, func(r row.Row) bool { return r.Table == c.keys })
-			equal(t, c.keys.Name+" without "+lost.of.Name, kept, c != lost)
+			equal(t, c.keys.Name+" without "+lost.original.Name, kept, c != lost)
 		}
 	}
 }

@@ -99,10 +99,10 @@ func (s *State) limit(l limit) int64 {
 }
 
 // isAtLimit reports whether a count of n is at or above the limit.
-func (s *State) reached(l limit, n int) bool { return int64(n) >= s.limit(l) }
+func (s *State) isAtLimit(l limit, n int) bool { return int64(n) >= s.limit(l) }
 
 // limitError returns an error result whose Label names the limit and its value, such as "max-rooms=1000".
-func (s *State) refusedBy(l limit, code Code) Result {
+func (s *State) limitError(l limit, code Code) Result {
 	return Result{Code: code, Label: fmt.Sprintf("%s=%d", limitRules[l].name, s.limit(l))}
 }
 

@@ -29,12 +29,12 @@ type emailAccount struct {
 	// missed messages. It is 0 if none is pending.
 	batch uint64
 	// nextBatchAt is the earliest cluster time for the next missed-message email.
-	nextAt int64
+	nextBatchAt int64
 }
 
 // Email returns an account's email status, or the zero value if the account does not exist or has never used email.
 func (m Mail) Email(uid UID) Email {
-	if e := m.find(uid); e != nil {
+	if e := m.findAccount(uid); e != nil {
 		return e.Email
 	}
 	return Email{}
@@ -42,7 +42,9 @@ func (m Mail) Email(uid UID) Email {
 
 func compareEmailAccount(e *emailAccount, uid UID) int { return cmp.Compare(e.account, uid) }
 
-func (m Mail) find(uid UID) *emailAccount { return lookup(m.s.mail.accounts, uid, compareEmailAccount) }
+func (m Mail) findAccount(uid UID) *emailAccount {
+	return lookup(m.s.mail.accounts, uid, compareEmailAccount)
+}
 
 // email returns the account's email state, or nil if it has never used email.
 func (a *account) email() *emailAccount {
@@ -53,7 +55,7 @@ func (a *account) email() *emailAccount {
 }
 
 // editAccount finds or creates an account's email state, and marks its row as changed.
-func (m Mail) edit(a *account) *emailAccount {
+func (m Mail) editAccount(a *account) *emailAccount {
 	if a.email() == nil {
 		m.add(a, &emailAccount{account: a.uid})
 	}
@@ -73,17 +75,17 @@ func (e *emailAccount) columns(c *columns) {
 	numberColumn(c, "account", &e.account)
 	numberColumn(c, "version", &e.Version)
 	numberColumn(c, "batch", &e.batch)
-	numberColumn(c, "next_at", &e.nextAt)
+	numberColumn(c, "next_at", &e.nextBatchAt)
 	c.flag("from_sso", &e.FromSSO)
 	c.flag("unsubscribed", &e.Off)
 	c.flag("bounced", &e.Bounced)
 	c.text("address", &e.Address)
 	c.text("pending", &e.Pending)
 	numberColumn(c, "confirm_expires", &e.confirm.expires)
-	numberColumn(c, "confirm_refilled", &e.confirm.refilled)
+	numberColumn(c, "confirm_refilled", &e.confirm.bucketFullAt)
 	c.array("confirm_hash", e.confirm.hash[:])
 	numberColumn(c, "reset_expires", &e.reset.expires)
-	numberColumn(c, "reset_refilled", &e.reset.refilled)
+	numberColumn(c, "reset_refilled", &e.reset.bucketFullAt)
 	c.array("reset_hash", e.reset.hash[:])
 }
 
@@ -93,7 +95,7 @@ var emailState = &table{
 	Table: emailTable, check: checkUnsentMail,
 	loadRow: loadEmail, salvage: salvagedAt(Safeguards, loadEmail), forget: forgetEmail,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		if e := s.Mail().find(UID(key[0])); e != nil {
+		if e := s.Mail().findAccount(UID(key[0])); e != nil {
 			return rowOf(emailTable, e), true
 		}
 		return row.Row{}, false

@@ -42,7 +42,7 @@ func (c SetEmail) apply(s *State, x execution) {
 	if x.out.Result.Code != OK {
 		return
 	}
-	e := m.edit(a)
+	e := m.editAccount(a)
 	e.Pending = strings.Clone(c.Address)
 	e.confirm.issue(c.Link, x.at.Time, confirmLifeNs)
 	m.enqueue(x, queuedLetter{kind: ConfirmMail, account: a.uid, to: c.Address, link: c.Link}, confirmLifeNs)
@@ -85,7 +85,7 @@ func (c ConfirmEmail) apply(s *State, x execution) {
 	if e.Pending != e.Address {
 		m.notifyOldAddress(x, a)
 	}
-	m.edit(a).Email = Email{Address: e.Pending, Off: e.Off && e.Address != "", Version: x.at.Index}
+	m.editAccount(a).Email = Email{Address: e.Pending, Off: e.Off && e.Address != "", Version: x.at.Index}
 	m.cancelLinks(a)
 	x.out.notifyChanged(a)
 }
@@ -141,7 +141,7 @@ func (m Mail) removeAddress(a *account, out *Outcome) {
 	if a.email() == nil {
 		return
 	}
-	e := m.edit(a)
+	e := m.editAccount(a)
 	// The next sign-in restores an SSO address, but must not resume the missed-message emails.
 	e.Email = Email{Off: e.Off || e.FromSSO}
 	m.cancelLinks(a)
@@ -152,7 +152,7 @@ func (m Mail) removeAddress(a *account, out *Outcome) {
 // cancelLinks cancels the confirmation link and the reset link that were emailed for an account.
 func (m Mail) cancelLinks(a *account) {
 	if a.email() != nil {
-		e := m.edit(a)
+		e := m.editAccount(a)
 		e.Pending = ""
 		e.confirm.cancel()
 		e.reset.cancel()
@@ -164,7 +164,7 @@ func (m Mail) adoptSSOAddress(at Stamp, a *account, address string) {
 	old := m.Email(a.uid)
 	isReplaceable := old.Address == "" || old.FromSSO
 	if m.Relay().IsOn() && isReplaceable && address != old.Address && CheckEmail(address) == nil {
-		m.edit(a).Email = Email{
+		m.editAccount(a).Email = Email{
 			Address: strings.Clone(address), Pending: old.Pending, FromSSO: true, Off: old.Off, Version: at.Index,
 		}
 	}
@@ -179,12 +179,14 @@ func (SetEmailNotify) info() Info {
 		WhenDiskIsShort: true}
 }
 
-func (c SetEmailNotify) appendTo(b []byte) []byte    { return appendFlag(b, c.On) }
-func (SetEmailNotify) decode(r *reader) Command      { return SetEmailNotify{r.flag()} }
-func (c SetEmailNotify) apply(s *State, x execution) { s.Mail().subscribe(x.caller(), c.On, x.out) }
+func (c SetEmailNotify) appendTo(b []byte) []byte { return appendFlag(b, c.On) }
+func (SetEmailNotify) decode(r *reader) Command   { return SetEmailNotify{r.flag()} }
+func (c SetEmailNotify) apply(s *State, x execution) {
+	s.Mail().setMissedEmails(x.caller(), c.On, x.out)
+}
 
-func (m Mail) subscribe(a *account, on bool, out *Outcome) {
-	e := m.edit(a)
+func (m Mail) setMissedEmails(a *account, on bool, out *Outcome) {
+	e := m.editAccount(a)
 	e.Off = !on
 	if on {
 		e.Bounced = false
@@ -216,7 +218,7 @@ func (StopMail) decode(r *reader) Command { return StopMail{UID(r.number()), r.n
 
 func (c StopMail) apply(s *State, x execution) {
 	if e := s.Mail().Email(c.Account); e.Address != "" && e.Version == c.Version {
-		s.Mail().subscribe(s.byUID(c.Account), false, x.out)
+		s.Mail().setMissedEmails(s.byUID(c.Account), false, x.out)
 		x.out.Result.Sent = true
 	}
 }

@@ -17,17 +17,17 @@ type emailedLink struct {
 	hash    InviteHash // kept after cancellation, so that a retried request cannot revive the link
 	expires int64      // cluster time of expiry; 0 if cancelled
 	// bucketFullAt is the cluster time at which the rate limiter's token bucket is full again.
-	refilled int64
+	bucketFullAt int64
 }
 
 func (l *emailedLink) accepts(hash InviteHash, now int64) bool {
 	return l.hash == hash && now < l.expires
 }
-func (l *emailedLink) mayIssue(now, burst int64) bool { return l.refilled-now <= (burst-1)*hourNs }
+func (l *emailedLink) mayIssue(now, burst int64) bool { return l.bucketFullAt-now <= (burst-1)*hourNs }
 func (l *emailedLink) cancel()                        { l.expires = 0 }
 
 func (l *emailedLink) issue(link MailLink, now, lifeNs int64) {
-	*l = emailedLink{hash: link.Hash, expires: now + lifeNs, refilled: max(l.refilled, now) + hourNs}
+	*l = emailedLink{hash: link.Hash, expires: now + lifeNs, bucketFullAt: max(l.bucketFullAt, now) + hourNs}
 }
 
 const (
@@ -66,7 +66,7 @@ func (c RequestReset) apply(s *State, x execution) {
 	m := s.Mail()
 	now := x.at.Time
 	isOpen := func(e *emailAccount) bool { return now < e.reset.expires }
-	switch e := m.find(c.Account); {
+	switch e := m.findAccount(c.Account); {
 	case !m.mayReset(e), e.Address != c.Address, m.refuseLetter(c.Address, c.Link) != OK:
 	case e.reset.hash == c.Link.Hash: // a retry
 	case !e.reset.mayIssue(now, mailResetBurst), count(s.mail.accounts, isOpen) >= maxMailResets:
@@ -95,7 +95,7 @@ func (m Mail) mayReset(e *emailAccount) bool {
 }
 
 func (m Mail) hasReset(uid UID, hash InviteHash, now int64) bool {
-	e := m.find(uid)
+	e := m.findAccount(uid)
 	return m.mayReset(e) && e.reset.accepts(hash, now)
 }
 
@@ -175,7 +175,7 @@ func (c MailInvite) apply(s *State, x execution) {
 	if a != nil {
 		// Record the link's hash, so that a later MailInvite with KeepOpen can see that it was sent. Without an expiry
 		// time, this record does not itself work as a reset link.
-		s.Mail().edit(a).reset = emailedLink{hash: c.Link.Hash}
+		s.Mail().editAccount(a).reset = emailedLink{hash: c.Link.Hash}
 	}
 	letter := queuedLetter{kind: InviteMail, account: result.UID, by: x.by(), to: c.Address, link: c.Link}
 	s.Mail().enqueue(x, letter, c.LifeNs)
@@ -195,7 +195,7 @@ func (c MailInvite) isRedundant(s *State, a *account, now int64) bool {
 // forgetInvitation clears the record of an invitation that was never delivered, so that a later MailInvite with
 // KeepOpen does not skip its account.
 func (m Mail) forgetInvitation(l *queuedLetter) {
-	if e := m.find(l.account); l.kind == InviteMail && e != nil && e.reset.hash == l.link.Hash {
+	if e := m.findAccount(l.account); l.kind == InviteMail && e != nil && e.reset.hash == l.link.Hash {
 		e.reset = emailedLink{}
 		m.touch(e)
 	}

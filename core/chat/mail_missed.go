@@ -33,12 +33,12 @@ func (m Mail) update(out *Outcome) {
 	}
 	if msg := out.Message; msg != nil {
 		m.recordMissed(msg, out)
-		m.dropRead(msg.Author, msg.Conversation) // sending many messages can advance the author's read mark
+		m.dropReadMissed(msg.Author, msg.Conversation) // sending many messages can advance the author's read mark
 	}
 	if out.Edited != nil {
-		m.revise(out.Edited, out.Mentions)
+		m.reviseMissed(out.Edited, out.Mentions)
 	}
-	m.dropRead(out.Reader, out.Result.Conversation)
+	m.dropReadMissed(out.Reader, out.Result.Conversation)
 	if out.ErasedChanged {
 		for _, e := range m.s.mail.accounts {
 			m.dropMissed(e, m.isErased)
@@ -134,8 +134,8 @@ func (m Mail) addMissed(e *emailAccount, alert Alert) {
 	m.touchMissed(e, &alert)
 }
 
-func (m Mail) dropRead(uid UID, id ConversationID) {
-	e := m.find(uid)
+func (m Mail) dropReadMissed(uid UID, id ConversationID) {
+	e := m.findAccount(uid)
 	if e == nil || len(e.missed) == 0 {
 		return
 	}
@@ -146,7 +146,7 @@ func (m Mail) dropRead(uid UID, id ConversationID) {
 
 // reviseMissed updates the missed-message records after a message is edited or deleted. An edit can remove a mention,
 // but never causes an email.
-func (m Mail) revise(msg *Message, mentions *StoredMentions) {
+func (m Mail) reviseMissed(msg *Message, mentions *StoredMentions) {
 	m.eachMember(msg.Conversation, func(v view, e *emailAccount) {
 		switch i, found := slices.BinarySearchFunc(e.missed, msg.Index, compareAlert); {
 		case !found:
@@ -194,7 +194,7 @@ func (m Mail) Due(now int64) (list []UID) {
 }
 
 func (m Mail) isDue(e *emailAccount, now int64) bool {
-	return e.batch == 0 && len(e.missed) > 0 && now >= max(e.nextAt, e.missed[0].Time+m.Relay().delayNs())
+	return e.batch == 0 && len(e.missed) > 0 && now >= max(e.nextBatchAt, e.missed[0].Time+m.Relay().delayNs())
 }
 
 func (m Mail) openBatch(x execution, e *emailAccount) {
@@ -214,7 +214,7 @@ func (m Mail) closeBatch(x execution, e *emailAccount, bounced bool) {
 		x.out.notifyChanged(m.s.byUID(e.account))
 	}
 	m.dropMissed(e, func(alert *Alert) bool { return alert.Message < e.batch || e.Bounced })
-	e.nextAt = x.at.Time + m.Relay().intervalNs()
+	e.nextBatchAt = x.at.Time + m.Relay().intervalNs()
 	m.setBatch(e, 0)
 }
 
@@ -226,7 +226,7 @@ func (m Mail) setBatch(e *emailAccount, batch uint64) {
 
 // batchOwner returns the account whose pending missed-message email has this ID, or nil.
 func (m Mail) batchOwner(id LetterID) *emailAccount {
-	if e := m.find(id.Account); e != nil && e.batch != 0 && e.batch == id.Entry {
+	if e := m.findAccount(id.Account); e != nil && e.batch != 0 && e.batch == id.Entry {
 		return e
 	}
 	return nil
@@ -276,7 +276,7 @@ var missedState = &table{
 		salvagedAt(Safeguards, loadMissed)(m, rowsWhere(rows, func(a storedAlert) bool { return m.hasMessageOf(a.Alert) }))
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		if e := s.Mail().find(UID(key[1])); e != nil {
+		if e := s.Mail().findAccount(UID(key[1])); e != nil {
 			if i, found := slices.BinarySearchFunc(e.missed, key[0], compareAlert); found {
 				return rowOf(missedTable, &storedAlert{e.account, e.missed[i]}), true
 			}
@@ -295,7 +295,7 @@ var missedState = &table{
 func loadMissed(s *State, v []row.Value) error {
 	var stored storedAlert
 	readRow(v, &stored)
-	e := s.Mail().find(stored.account)
+	e := s.Mail().findAccount(stored.account)
 	in, isMember := s.livingMember(stored.account, stored.Conversation)
 	if e == nil || !isMember {
 		return fmt.Errorf("account %d cannot have missed a message in conversation %d",

@@ -120,7 +120,7 @@ func (m Mail) Letter(id LetterID, now int64) (Letter, bool) {
 		return letter, len(letter.Missed) > 0
 	}
 	l, found := m.s.mail.queue.find(rowKey{id.Entry})
-	if !found || now >= l.expires || !m.isCurrent(&l, letter.Name, now) {
+	if !found || now >= l.expires || !m.hasValidLink(&l, letter.Name, now) {
 		return Letter{}, false
 	}
 	letter.Kind = l.kind
@@ -135,8 +135,8 @@ func (m Mail) Letter(id LetterID, now int64) (Letter, bool) {
 
 // hasValidLink reports whether the link in a queued email is still valid, or the email has no link. name is the name of
 // the recipient's account.
-func (m Mail) isCurrent(l *queuedLetter, name string, now int64) bool {
-	switch e := m.find(l.account); {
+func (m Mail) hasValidLink(l *queuedLetter, name string, now int64) bool {
+	switch e := m.findAccount(l.account); {
 	case l.kind == ChangedMail:
 		return true
 	case l.kind == ConfirmMail:
@@ -198,7 +198,7 @@ func (c Mailed) apply(s *State, x execution) {
 	}
 	m.dropLetters(func(l *queuedLetter) bool { return done[l.entry] })
 	for _, uid := range c.Due {
-		if e := m.find(uid); e != nil {
+		if e := m.findAccount(uid); e != nil {
 			m.openBatch(x, e)
 		}
 	}
@@ -226,7 +226,7 @@ var mailQueueTable = &row.Table{
 // removes that account's emails.
 var mailQueueState = unownedRowSetTable(mailQueueTable, Safeguards,
 	func(s *State) *rowSet[queuedLetter] { return &s.mail.queue },
-	readIf(func(s *State, l queuedLetter) bool {
+	validatingDecoder(func(s *State, l queuedLetter) bool {
 		hasAccounts := (l.account == 0 || s.byUID(l.account).isLiving()) && (l.by == 0 || s.byUID(l.by) != nil)
 		return hasAccounts && l.kind >= ConfirmMail && l.kind < MissedMail && CheckEmail(l.to) == nil
 	}))

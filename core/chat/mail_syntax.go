@@ -26,7 +26,7 @@ func emailProblem(address string) string {
 	case strings.ContainsFunc(address, func(r rune) bool { return r >= 0x80 }):
 		return "only ASCII is supported, so write an international domain in its xn-- form"
 	// %, ! and ? are excluded, because some relays route by % and !, and some decode =?…?= even inside an address.
-	case !isDotted(local, "#$&'*+-/=^_`{|}~"), !isDotted(domain, "-"), local[0] == '-':
+	case !isDotSeparated(local, "#$&'*+-/=^_`{|}~"), !isDotSeparated(domain, "-"), local[0] == '-':
 		return "expected one address like ada@example.com, without a name or spaces"
 	}
 	for label := range strings.SplitSeq(domain, ".") {
@@ -42,7 +42,7 @@ func emailProblem(address string) string {
 
 // isDotSeparated reports whether an ASCII string consists of words separated by single dots. The words may contain only
 // letters, digits and the given symbols.
-func isDotted(text, symbols string) bool {
+func isDotSeparated(text, symbols string) bool {
 	isInvalid := func(r rune) bool { return !alphanumeric(byte(r)) && !strings.ContainsRune(symbols, r) }
 	for word := range strings.SplitSeq(text, ".") {
 		if word == "" || strings.ContainsFunc(word, isInvalid) {

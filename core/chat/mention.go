@@ -57,7 +57,7 @@ func mentionOffsets(body string, level uint8) func(yield func(int, string) bool)
 // character is not a mention: @João does not mention Jo. Letters of other scripts end a name, as in @aikoさん.
 func ContinuesWord(text string) bool {
 	r, _ := utf8.DecodeRuneInString(text)
-	return (r < utf8.RuneSelf && alphanumeric(byte(r))) || latin.has(r)
+	return (r < utf8.RuneSelf && alphanumeric(byte(r))) || latinRunes.has(r)
 }
 
 // codeOrLinkLength returns the length of the code span or link that starts at body[at], or 0. Mentions inside it are
@@ -76,7 +76,7 @@ func codeOrLinkLength(body string, at int, level uint8) int {
 		return labelledLinkLength(rest)
 	case alphanumeric(before):
 	case prefixLength(rest, "http://", "https://") > 0, prefixLength(rest, "www.") > 0 && !oneOf(before, "./-"):
-		return addressLength(rest)
+		return urlLength(rest)
 	}
 	return 0
 }
@@ -122,7 +122,7 @@ func labelledLinkLength(s string) int {
 
 // urlLength returns the length of the URL at the start of s, including trailing punctuation. The URL ends before an '@'
 // that follows a non-ASCII character, because Chinese and Japanese put no space after a URL.
-func addressLength(s string) int {
+func urlLength(s string) int {
 	n := 1
 	for n < len(s) && s[n] > ' ' && !oneOf(s[n], "<>\"`") {
 		if s[n] == '@' && s[n-1] >= 0x80 {

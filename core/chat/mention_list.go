@@ -112,7 +112,7 @@ type mentionChange struct {
 // updateMentionLists updates the members' mention lists after a message is sent or edited. changes contains all members
 // whom the message mentions now or mentioned before, sorted by UID. Apply cannot read whether the message is in the
 // individual lists or the room's shared list, so a removed mention is deleted from both.
-func (s *State) listMentions(at Stamp, msg *Message, changes []mentionChange, out *Outcome) {
+func (s *State) updateMentionLists(at Stamp, msg *Message, changes []mentionChange, out *Outcome) {
 	if !slices.ContainsFunc(changes, func(c mentionChange) bool { return c.changed }) {
 		return
 	}
@@ -147,4 +147,4 @@ var (
 // includes the lists that rooms share.
 func MentionList(uid UID) row.Range { return listRange(mentionTable, uint64(uid), 0) }
 
-func (m *mender) mentions(rows []row.Row) { m.keepWithMessage(rows, 1) }
+func (m *mender) mentions(rows []row.Row) { m.keepRowsWithMessage(rows, 1) }

@@ -32,13 +32,13 @@ func (m *Message) MayMention() bool {
 	if m.Notice || m.Unsent() {
 		return false
 	}
-	return m.quotes() || hasName(m.Body)
+	return m.quotes() || containsAtName(m.Body)
 }
 
 func (m *Message) quotes() bool { return m.ReplyTo != 0 && m.Placement == InConversation }
 
 // containsAtName reports whether a text contains an @name.
-func hasName(body string) bool {
+func containsAtName(body string) bool {
 	if strings.IndexByte(body, '@') < 0 { // much faster than parsing the text
 		return false
 	}
@@ -141,7 +141,7 @@ func saveRoomMentions(at Stamp, msg *Message, changes []mentionChange, groups gr
 // Such a mention is reported and notifies, but is not counted or added to a mention list. For an edit, earlier holds
 // the user groups in the previous text.
 func mentionPartner(s *State, at Stamp, v view, msg *Message, earlier groupMentions, out *Outcome) {
-	if at.Level < Everyday || !hasName(msg.Body) {
+	if at.Level < Everyday || !containsAtName(msg.Body) {
 		return
 	}
 	groups := s.userGroups.mentionedIn(s, at, v, msg.Body, earlier, &out.Result)
@@ -193,7 +193,7 @@ var mentionedTable = &row.Table{Name: "mentioned", Key: 2, Later: true, Columns:
 var mentionedState = &table{
 	Table: mentionedTable, forget: outlivesAccounts,
 	salvage: func(m *mender, rows []row.Row) {
-		m.keepWithMessage(slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
+		m.keepRowsWithMessage(slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
 			_, err := storedMentionsOf(r)
 			return err != nil
 		}), 2)
@@ -204,7 +204,7 @@ var mentionedState = &table{
 }
 
 func (t *StoredMentions) row() row.Row {
-	return rowOf(mentionedTable, &mentionedRow{*t, string(setOf(t.accounts, len(t.accounts))), t.groups.encode()})
+	return rowOf(mentionedTable, &mentionedRow{*t, string(encodeNumberSet(t.accounts, len(t.accounts))), t.groups.encode()})
 }
 
 func storedMentionsOf(r row.Row) (StoredMentions, error) {

@@ -54,7 +54,7 @@ func (s *State) shareMention(msg *Message, members []*membership, out *Outcome) 
 		s.touchMentionSource(m.account, msg.Conversation)
 	}
 	r := numberRow(sharedMentionTable, uint64(msg.Conversation), msg.Index)
-	r.Values[2].Str = string(setOf(uids, len(uids)))
+	r.Values[2].Str = string(encodeNumberSet(uids, len(uids)))
 	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: r})
 }
 
@@ -100,7 +100,7 @@ var sharedMentionTable = &row.Table{
 var sharedMentionState = &table{
 	Table: sharedMentionTable, forget: outlivesAccounts,
 	salvage: func(m *mender, rows []row.Row) {
-		m.keepWithMessage(rows, 1)
+		m.keepRowsWithMessage(rows, 1)
 		if len(rows) > 0 {
 			m.s.level = max(m.s.level, Upkeep)
 		}

@@ -212,11 +212,13 @@ type ConversationLevel struct {
 	Level        NotifyLevel
 }
 
-func compareLevel(l ConversationLevel, id ConversationID) int { return cmp.Compare(l.Conversation, id) }
+func compareConversationLevel(l ConversationLevel, id ConversationID) int {
+	return cmp.Compare(l.Conversation, id)
+}
 
 func (a *account) notifyLevel(id ConversationID) NotifyLevel {
 	levels := a.notifying().levels
-	if i, found := slices.BinarySearchFunc(levels, id, compareLevel); found {
+	if i, found := slices.BinarySearchFunc(levels, id, compareConversationLevel); found {
 		return levels[i].Level
 	}
 	return NotifyDefault
@@ -262,10 +264,10 @@ func (s *State) putNotifyLevel(a *account, id ConversationID, level NotifyLevel)
 	}
 	n := a.editNotifying()
 	if was != NotifyDefault {
-		n.levels = without(n.levels, id, compareLevel)
+		n.levels = without(n.levels, id, compareConversationLevel)
 	}
 	if level != NotifyDefault {
-		n.levels = insert(n.levels, ConversationLevel{id, level}, id, compareLevel)
+		n.levels = insert(n.levels, ConversationLevel{id, level}, id, compareConversationLevel)
 	}
 	s.touchRow(notifyLevelTable, rowKey{uint64(a.uid), uint64(id)})
 	return true
@@ -393,7 +395,7 @@ func (s *State) loadNotifyLevel(v []row.Value) error {
 		return fmt.Errorf("account %d cannot have the level %d in conversation %d", v[0].Int, v[2].Int, v[1].Int)
 	}
 	n := in.viewer.editNotifying()
-	n.levels = insert(n.levels, l, l.Conversation, compareLevel)
+	n.levels = insert(n.levels, l, l.Conversation, compareConversationLevel)
 	return nil
 }
 

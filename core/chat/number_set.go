@@ -7,7 +7,7 @@ import "slices"
 type numberSet string
 
 // encodeNumberSet encodes the last n numbers of an ascending list.
-func setOf(list []uint64, n int) numberSet {
+func encodeNumberSet(list []uint64, n int) numberSet {
 	b := make([]byte, 0, 2*keptMentions)
 	before := uint64(0)
 	for _, seq := range list[max(len(list)-n, 0):] {

@@ -77,7 +77,7 @@ func (c Offboard) apply(s *State, x execution) {
 	}
 	for _, m := range a.rooms {
 		if to != nil && s.isOrphanedBy(a, m.room) && m.room.member(to) != nil {
-			s.appoint(x.at, m.room.member(to), x.out)
+			s.appointOwner(x.at, m.room.member(to), x.out)
 		}
 	}
 	if c.ArchiveRooms {
@@ -87,18 +87,18 @@ func (c Offboard) apply(s *State, x execution) {
 		switch {
 		case !p.isHeldBy(a):
 		case p.isHook() && c.EndHooks:
-			s.endProgram(p.account)
+			s.retireProgram(p.account)
 		case p.isHook() && to != nil:
-			s.setMaker(p, to.uid)
+			s.setResponsibleUser(p, to.uid)
 		case !p.isHook() && !c.KeepTokens:
 			s.replaceToken(x, p, InviteHash{})
 		}
 	}
 	if x.at.Level >= Safeguards && !c.KeepTokens {
-		x.out.Result.Discarded = s.Schedules().holdBotItems(x, a, to)
+		x.out.Result.Discarded = s.Schedules().holdLeaversBotItems(x, a, to)
 	}
 	s.dismissFromWarningRooms(x)
-	s.userGroups.dismiss(s, x.at, a, x.out)
+	s.userGroups.removeAccount(s, x.at, a, x.out)
 	s.Mail().removeAddress(a, x.out)
 }
 

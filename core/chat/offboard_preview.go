@@ -72,7 +72,7 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 	_, b.Devices, _ = s.Devices(nil, a.name, now)
 	for _, m := range a.rooms {
 		if m.owner && !m.room.archived {
-			b.Rooms = appendBelonging(b, b.Rooms, s.overview(m.room, a))
+			b.Rooms = appendBelonging(b, b.Rooms, s.roomOverview(m.room, a))
 		}
 	}
 	for _, p := range s.programs.all {

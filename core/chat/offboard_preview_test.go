@@ -147,7 +147,7 @@ var fates = []struct {
 	{"++++ +++ ++++ ++", "room_creator", "account", nil},
 	{"++++ +++ ---- --", "read_mark", "account", nil},
 	{"++++ -++ ---+ --", "membership", "her room has an owner", func(w *leaver) bool {
-		return !w.s.manages(w.s.recipient("cy"), w.s.room(w.board))
+		return !w.s.managesRoom(w.s.recipient("cy"), w.s.room(w.board))
 	}},
 	{"++++ +++ ++++ ++", "room", "bob reads her room, and cy does not", func(w *leaver) bool {
 		return w.reads("bob") && !w.reads("cy")

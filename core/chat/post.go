@@ -85,7 +85,7 @@ func (c Post) info() Info {
 func (c Post) appendTo(b []byte) []byte {
 	b = appendText(appendText(append(append(b, c.Hash[:]...), c.Key[:]...), c.To), c.Body)
 	b = appendNumber(appendNumber(b, zigzag(c.Date)), c.Since)
-	later := c.laterFields()
+	later := c.optionalFieldBits()
 	b = appendLater(b, later)
 	if later&postHasCommand != 0 {
 		b = appendText(appendText(b, c.Command), c.Evidence)
@@ -96,7 +96,7 @@ func (c Post) appendTo(b []byte) []byte {
 	return b
 }
 
-func (c Post) laterFields() byte {
+func (c Post) optionalFieldBits() byte {
 	return byte(postHasCommand*bit(c.Command != "" || c.Evidence != "") | postHasLayout*bit(c.AttachmentsLine != 0))
 }
 
@@ -111,7 +111,7 @@ func (Post) decode(r *reader) Command {
 	if later&postHasLayout != 0 {
 		c.AttachmentsLine = r.number()
 	}
-	if later != c.laterFields() {
+	if later != c.optionalFieldBits() {
 		r.fail(errCanonical)
 	}
 	return c
@@ -139,7 +139,7 @@ func (c Post) apply(s *State, x execution) {
 	p := s.programs.byHash[c.Hash]
 	x.at.Date = c.Date
 	switch answerable := s.byUID(p.quotaKey() &^ hookUsageBit); {
-	case c.Since < p.lastEvicted:
+	case c.Since < p.lastEvictedPost:
 		x.out.Result = Result{Code: Retry}
 	case answerable.suspended:
 		x.out.Result = Result{Code: Suspended}
@@ -193,8 +193,8 @@ func (s *State) sendPost(x execution, p *program, c *Post) {
 	} else if r.archived {
 		out.Result = Result{Code: NoSuchRoom, Label: "archived"}
 	} else if out.Result = (Result{Code: s.refuseBody(c.Body)}); out.Result.Code == OK {
-		s.post(x.at, r, p.account, Message{Body: c.Body}, out)
-		s.mention(x.at, r, p.account, out)
+		s.postToRoom(x.at, r, p.account, Message{Body: c.Body}, out)
+		s.recordMentions(x.at, r, p.account, out)
 	}
 	if out.Result.Code != OK {
 		return
@@ -213,13 +213,13 @@ func (s *State) savePost(x execution, p *program, c *Post) {
 	p.posts = append(p.posts, post{x.at.Index, x.out.Result.Conversation, max(x.out.Result.Seq, 1), c.Key})
 	p.lastDate = c.Date
 	s.touchRow(postTable, rowKey{uint64(p.account.uid), x.at.Index})
-	s.forgetPosts(p, max(len(p.posts)-s.sizes.KeptPosts, 0))
+	s.evictPostKeys(p, max(len(p.posts)-s.sizes.KeptPosts, 0))
 }
 
 // evictPostKeys evicts the n oldest idempotency keys of a bot or webhook.
-func (s *State) forgetPosts(p *program, n int) {
+func (s *State) evictPostKeys(p *program, n int) {
 	for _, old := range p.posts[:n] {
-		p.lastEvicted = old.index
+		p.lastEvictedPost = old.index
 		s.touchRow(postTable, rowKey{uint64(p.account.uid), old.index})
 	}
 	p.posts = p.posts[n:]

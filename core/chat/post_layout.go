@@ -28,7 +28,7 @@ var layoutTable = &row.Table{
 var layoutState = &table{
 	Table: layoutTable, forget: outlivesAccounts,
 	salvage: func(m *mender, rows []row.Row) {
-		m.keepWithMessage(rows, 2)
+		m.keepRowsWithMessage(rows, 2)
 		if len(rows) > 0 {
 			m.s.level = max(m.s.level, Continuity)
 		}

@@ -177,7 +177,7 @@ type Person struct {
 	Unclaimed   bool // an imported account whose owner has not signed in yet
 }
 
-func (s *State) person(a *account) Person {
+func (s *State) directoryEntry(a *account) Person {
 	p := a.profile()
 	return Person{a.uid, a.name, p.displayName, p.title, p.status, a.holder() != nil, a.admin, p.guest, s.photo(a),
 		a.program, a.suspended, s.isUnclaimed(a)}
@@ -193,7 +193,7 @@ func (s *State) People(viewer UID, after string, limit int) (list []Person, more
 		if len(list) == limit {
 			return list, true
 		}
-		list = append(list, s.person(other))
+		list = append(list, s.directoryEntry(other))
 	}
 	return list, false
 }
@@ -201,7 +201,7 @@ func (s *State) People(viewer UID, after string, limit int) (list []Person, more
 // Person returns the directory entry of the live account with this name, if the viewer may see it.
 func (s *State) Person(viewer UID, name string) (Person, bool) {
 	if other := s.seen(s.byUID(viewer), name); other != nil {
-		return s.person(other), true
+		return s.directoryEntry(other), true
 	}
 	return Person{}, false
 }

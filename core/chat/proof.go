@@ -94,7 +94,7 @@ type authOrigin struct {
 
 // authOriginOf describes how and when the caller authenticated. For an approval or single-use password, it describes
 // the authentication of the device that created it.
-func (s *State) originOf(x execution, a *account) authOrigin {
+func (s *State) authOriginOf(x execution, a *account) authOrigin {
 	switch p := x.evidence.proof(); p.Way {
 	case ByApproval, BySinglePassword:
 		g, _ := s.grantOf(a, p.Way, x.at.Time)
@@ -144,7 +144,7 @@ func (Prove) apply(s *State, x execution) {
 		return
 	}
 	in, hasAge := s.signInOf(x.device)
-	in.authOrigin = s.originOf(x, a)
+	in.authOrigin = s.authOriginOf(x, a)
 	if !hasAge || s.checkAuthMethod(a, way) == OK {
 		in.since = x.at.Time
 	}

@@ -255,7 +255,7 @@ func (s *State) confirmProvider(epoch uint64) {
 const requireProviderName = "company-sign-in"
 
 // refuseMandatorySSO prevents making SSO mandatory before it has worked for an administrator.
-func (s *State) refuseRequirement(next Settings) Code {
+func (s *State) refuseMandatorySSO(next Settings) Code {
 	hasUsedIt := func(a *account) bool {
 		l, linked := s.linkOf(a)
 		return a.admin && !a.suspended && linked && !l.removed
@@ -346,7 +346,7 @@ var providerState = &table{
 }
 
 func (s *State) providerRow(rowKey) (row.Row, bool) {
-	return withTexts(numberRow(providerTable), string(s.provider.appendTo(nil))), s.provider.isOn()
+	return withTextColumns(numberRow(providerTable), string(s.provider.appendTo(nil))), s.provider.isOn()
 }
 
 func (s *State) loadProvider(v []row.Value) error {

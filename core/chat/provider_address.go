@@ -7,11 +7,11 @@ import "slices"
 // account. Only the first reason delays an invited user, because an invite is the fallback if the provider never
 // verifies the address.
 func (s *State) NeedsAddress(c Claims, unverified string, invited bool) bool {
-	if c.Address != "" || s.linkedTo(c.Subject) != nil {
+	if c.Address != "" || s.accountOfSubject(c.Subject) != nil {
 		return false
 	}
 	mayClaim := slices.ContainsFunc(s.addresses, func(a claimAddress) bool {
-		return (unverified == "" || a.address == fold(unverified)) && s.claimedBy(a.address) != nil
+		return (unverified == "" || a.address == fold(unverified)) && s.accountClaimableBy(a.address) != nil
 	})
 	mayBeRefused := unverified == "" && len(s.refused) > 0 // Apply checks a known address through Claims.Aliases
 	return mayBeRefused || (mayClaim && !invited)

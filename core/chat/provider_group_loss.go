@@ -32,13 +32,13 @@ const (
 	// minWitnesses is how many other users of an SSO rule (witnesses) should pass a token refresh before Apply trusts
 	// that the rule still admits people. If more accounts than that have lost the rule, it seeks one witness for each.
 	// If too few exist, it decides with those that it has.
-	fewestWitnesses = 3
+	minWitnesses = 3
 	// minLossesForRuleChange is how many users must have lost an SSO rule before that counts as a change to the rule,
 	// although it still admits some users. They must also outnumber the users who were checked and still pass.
-	fewestOutnumbering = 3
+	minLossesForRuleChange = 3
 
-	witnessesAtOnce  = 4 // the number of tokens that the leader refreshes concurrently
-	maxNamedAccounts = 10
+	maxConcurrentWitnesses = 4 // the number of tokens that the leader refreshes concurrently
+	maxNamedAccounts       = 10
 )
 
 // signOutState is what is known about why the provider signed an account out.
@@ -72,8 +72,8 @@ type standing struct {
 // placeholderRule returns the rule name to record for an SSO user who is admitted without matching a domain or group.
 // Invited users pass regardless of the rules, so they get a separate placeholder and their refreshes say nothing about
 // other users.
-func (l providerLink) withoutRules() string {
-	if l.matched {
+func (l providerLink) placeholderRule() string {
+	if l.matchedRule {
 		return "anybody"
 	}
 	return "invite"
@@ -111,10 +111,10 @@ func (s *State) ruleStatusOf(l providerLink) standing {
 	if st, found := s.standings.find(l.key()); found {
 		return st
 	}
-	if all := s.provider.allRules(); l.matched && all != nil {
+	if all := s.provider.allRules(); l.matchedRule && all != nil {
 		return standing{account: l.account, rules: strings.Join(all, "\n")}
 	}
-	return standing{account: l.account, rules: l.withoutRules()}
+	return standing{account: l.account, rules: l.placeholderRule()}
 }
 
 func (st standing) sharesRule(other standing) bool {
@@ -153,7 +153,7 @@ func (s *State) recordAdmittingRules(a *account, c Claims, askedAfter uint64) {
 		}
 	}
 	l, _ := s.linkOf(a)
-	s.standings.put(s, standing{account: a.uid, rules: cmp.Or(s.provider.rulesMatching(c), l.withoutRules()),
+	s.standings.put(s, standing{account: a.uid, rules: cmp.Or(s.provider.rulesMatching(c), l.placeholderRule()),
 		after: askedAfter})
 }
 
@@ -170,7 +170,7 @@ func (s *State) isKnownRemoved(l providerLink) bool {
 
 // signOutForLostRules immediately signs out an SSO user who is no longer in an allowed domain or group. Revoking the
 // user's invites is left to reportRuleLosses.
-func (s *State) loseRules(x execution, a *account, c Claims) {
+func (s *State) signOutForLostRules(x execution, a *account, c Claims) {
 	l, _ := s.linkOf(a)
 	st := s.ruleStatusOf(l)
 	st.after = x.at.Index
@@ -214,14 +214,14 @@ func quoteName(name string) string {
 
 // ruleWitnesses summarises the other accounts that the same SSO rules last admitted and that have a refresh token.
 // Refreshing them shows whether those rules still admit anyone.
-type groupPeers struct {
+type ruleWitnesses struct {
 	// passed counts the accounts that passed a refresh requested after a user last lost the rules.
 	passed    int
 	inDoubt   int        // have not passed, and their last refresh failed
 	unchecked []*account // still have to be refreshed
 }
 
-func (s *State) witnessesFor(of standing, lastLoss uint64) (w groupPeers) {
+func (s *State) witnessesFor(of standing, lastLoss uint64) (w ruleWitnesses) {
 	for _, l := range s.links {
 		a := s.byUID(l.account)
 		hasToken := l.token != "" || len(s.tokens.of(a)) > 0
@@ -240,17 +240,17 @@ func (s *State) witnessesFor(of standing, lastLoss uint64) (w groupPeers) {
 
 // nextToRefresh returns the next accounts whose SSO tokens should be refreshed, so that the wanted number of them can
 // confirm that a rule still admits users.
-func (w groupPeers) nextToRefresh(wanted int) []*account {
-	return w.unchecked[:max(0, min(wanted-w.passed, witnessesAtOnce, len(w.unchecked)))]
+func (w ruleWitnesses) nextToRefresh(wanted int) []*account {
+	return w.unchecked[:max(0, min(wanted-w.passed, maxConcurrentWitnesses, len(w.unchecked)))]
 }
 
 // lossVerdict says, for users who stopped matching the SSO rules, whether they left or the rule changed. It is final
 // only if no more accounts need refreshing (toRefresh is empty).
 type lossVerdict struct {
-	ask      []*account
-	leavers  []standing // departed users: their rules still admit others
-	together []standing // a rule change: the rules admit nobody, or fewer users than have lost them
-	late     []standing // part of a rule change that was already reported
+	toRefresh       []*account
+	leavers         []standing // departed users: their rules still admit others
+	ruleChanges     []standing // a rule change: the rules admit nobody, or fewer users than have lost them
+	alreadyReported []standing // part of a rule change that was already reported
 }
 
 func (s *State) classifyLosses(rest []standing) (v lossVerdict) {
@@ -262,32 +262,32 @@ func (s *State) classifyLosses(rest []standing) (v lossVerdict) {
 		lost := slices.DeleteFunc(slices.Clone(rest), func(st standing) bool { return !st.sharesRule(first) })
 		rest = slices.DeleteFunc(rest, first.sharesRule)
 		w := s.witnessesFor(first, lastLoss)
-		v.ask = append(v.ask, w.nextToRefresh(max(fewestWitnesses, len(lost)))...)
-		switch outnumbered := len(lost) > w.passed && len(lost) >= fewestOutnumbering; {
+		v.toRefresh = append(v.toRefresh, w.nextToRefresh(max(minWitnesses, len(lost)))...)
+		switch outnumbered := len(lost) > w.passed && len(lost) >= minLossesForRuleChange; {
 		case w.passed == 0 && slices.ContainsFunc(warned, first.sharesRule):
-			v.late = append(v.late, lost...)
+			v.alreadyReported = append(v.alreadyReported, lost...)
 		case w.passed == 0 || outnumbered:
-			v.together = append(v.together, lost...)
+			v.ruleChanges = append(v.ruleChanges, lost...)
 			inDoubt += w.inDoubt
 		default:
 			v.leavers = append(v.leavers, lost...)
 		}
 	}
-	if v.ask != nil || v.together == nil {
+	if v.toRefresh != nil || v.ruleChanges == nil {
 		return v
 	}
 	// Check the other rules too, because a claim that the provider has dropped breaks several and should produce one
 	// warning.
 	for _, rule := range s.provider.allRules() {
-		v.ask = append(v.ask, s.witnessesFor(standing{rules: rule}, lastLoss).nextToRefresh(1)...)
+		v.toRefresh = append(v.toRefresh, s.witnessesFor(standing{rules: rule}, lastLoss).nextToRefresh(1)...)
 	}
 	// If only one user lost the rule, treat that as a departure, but only once no failing refresh of another user could
 	// contradict it.
-	if len(v.together) == 1 {
+	if len(v.ruleChanges) == 1 {
 		if inDoubt == 0 {
-			v.leavers = append(v.leavers, v.together[0])
+			v.leavers = append(v.leavers, v.ruleChanges[0])
 		}
-		v.together = nil
+		v.ruleChanges = nil
 	}
 	return v
 }
@@ -303,17 +303,17 @@ func (s *State) reportRuleLosses(x execution, mayAsk bool) {
 	}
 	v := s.classifyLosses(lost)
 	if mayAsk {
-		s.makeDue(x.at, v.ask)
+		s.scheduleRefreshes(x.at, v.toRefresh)
 	}
-	if v.ask != nil || x.out.Message != nil {
+	if v.toRefresh != nil || x.out.Message != nil {
 		return
 	}
-	for _, st := range slices.Concat(v.together, v.late) {
+	for _, st := range slices.Concat(v.ruleChanges, v.alreadyReported) {
 		s.setSignOutState(st, lostWithOthers)
 	}
 	reports := s.reportLeavers(v.leavers)
-	if v.together != nil {
-		reports = append(reports, s.openRuleWarning(x.at, v.together))
+	if v.ruleChanges != nil {
+		reports = append(reports, s.openRuleWarning(x.at, v.ruleChanges))
 	}
 	if reports != nil {
 		s.notifyAdmins(x.at, strings.Join(reports, "\n\n"), x.out)
@@ -322,7 +322,7 @@ func (s *State) reportRuleLosses(x execution, mayAsk bool) {
 
 // scheduleRefreshes schedules an immediate SSO token refresh for each account. Tokens from before feature level
 // Continuity keep their normal interval.
-func (s *State) makeDue(at Stamp, accounts []*account) {
+func (s *State) scheduleRefreshes(at Stamp, accounts []*account) {
 	for _, a := range accounts {
 		if t := s.newestToken(a); t.text != "" && (t.renewBy == 0 || t.renewBy > at.Time) {
 			t.renewBy = at.Time
@@ -420,7 +420,7 @@ var ruleStatusTable = &row.Table{
 
 var standingState = func() *table {
 	t := rowSetTable(ruleStatusTable, func(s *State) *rowSet[standing] { return &s.standings },
-		readIf(func(_ *State, st standing) bool { return st.state <= notSignedInAgain && st.rules != "" }))
+		validatingDecoder(func(_ *State, st standing) bool { return st.state <= notSignedInAgain && st.rules != "" }))
 	t.salvage = salvagedAt(Everyday, t.loadRow)
 	return t
 }()

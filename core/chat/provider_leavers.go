@@ -42,11 +42,13 @@ func (c Offboard) CheckAddresses() error {
 }
 
 // allIdentifiers returns the usernames and addresses by which a departed user may be recognised.
-func (c Claims) knownAs() []string { return append([]string{c.Address, c.Username}, c.Aliases...) }
+func (c Claims) allIdentifiers() []string {
+	return append([]string{c.Address, c.Username}, c.Aliases...)
+}
 
 // leaverWithAddress returns the offboarded account that has blocked one of the addresses in the claims, or nil.
 func (s *State) leaverWithAddress(c Claims) *account {
-	for _, address := range c.knownAs() {
+	for _, address := range c.allIdentifiers() {
 		for _, r := range s.refused {
 			if slices.Contains(strings.Split(r.list, ","), fold(address)) {
 				return s.byUID(r.account)
@@ -76,7 +78,7 @@ func (s *State) FitAliases(c Claims, code InviteHash) Claims {
 // reject. Removing the user's company account would then not revoke access.
 func (s *State) ResetEvadesRules(c Claims, code InviteHash, now int64) bool {
 	opens := func(l *resetLink) bool { return l.hash == code && now < l.expires }
-	return !s.provider.Passes(c) && s.linkedTo(c.Subject) == nil && slices.ContainsFunc(s.resets, opens)
+	return !s.provider.Passes(c) && s.accountOfSubject(c.Subject) == nil && slices.ContainsFunc(s.resets, opens)
 }
 
 // announceAdmission records a new account in the audit log, and notifies administrators if the newly linked identity
@@ -137,5 +139,5 @@ var refusedAddressState = func() *table {
 func (r refusedAddresses) key() rowKey { return rowKey{uint64(r.account)} }
 
 func (r refusedAddresses) row() row.Row {
-	return withTexts(numberRow(refusedAddressTable, uint64(r.account)), r.list)
+	return withTextColumns(numberRow(refusedAddressTable, uint64(r.account)), r.list)
 }

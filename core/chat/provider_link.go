@@ -20,8 +20,8 @@ type providerLink struct {
 
 	// matchedRule is true if an allowed domain or group once admitted the user, in which case the rules keep applying.
 	// It is false for users who were admitted only by an invite.
-	matched bool
-	removed bool // the provider signed the user out, and the user has not signed in since
+	matchedRule bool
+	removed     bool // the provider signed the user out, and the user has not signed in since
 
 	// token is the SSO refresh token, if any. From feature level Continuity on, tokens are stored per session in
 	// sessionToken instead.
@@ -45,7 +45,7 @@ func (s *State) isLinked(a *account) bool {
 }
 
 // accountOfSubject returns the account that is linked to this subject of the current identity provider, or nil.
-func (s *State) linkedTo(subject string) *account {
+func (s *State) accountOfSubject(subject string) *account {
 	if i := slices.IndexFunc(s.links, func(l providerLink) bool {
 		return l.subject == subject && l.issuer == s.provider.Issuer
 	}); i >= 0 {
@@ -59,7 +59,7 @@ func (s *State) refuseIdentity(a *account, c Claims) Code {
 	switch l, linked := s.linkOf(a); {
 	case !linked || l.subject != c.Subject:
 		return OtherIdentity
-	case l.matched && !s.provider.Passes(c):
+	case l.matchedRule && !s.provider.Passes(c):
 		return NotAdmitted
 	}
 	return OK
@@ -67,7 +67,7 @@ func (s *State) refuseIdentity(a *account, c Claims) Code {
 
 // linkIdentity links an account to an SSO identity, and makes that its only authentication method. It restarts the
 // session ages of the account's devices, which now have a limit.
-func (s *State) link(at Stamp, a *account, subject string) {
+func (s *State) linkIdentity(at Stamp, a *account, subject string) {
 	s.removeCredentials(at, a)
 	s.standings.removeAll(s, a)
 	s.links.put(s, providerLink{account: a.uid, issuer: s.provider.Issuer, subject: strings.Clone(subject)})
@@ -76,7 +76,7 @@ func (s *State) link(at Stamp, a *account, subject string) {
 
 // renewLink records that the provider has just accepted the user. Claims without a subject only update the token.
 func (s *State) renewLink(at Stamp, l providerLink, c Claims) {
-	l.matched = l.matched || (c.Subject != "" && s.provider.matches(c))
+	l.matchedRule = l.matchedRule || (c.Subject != "" && s.provider.matches(c))
 	l.removed = false
 	if c.RefreshToken != "" { // otherwise keep the version, so that an in-flight refresh of the old token still counts
 		l.token = strings.Clone(c.RefreshToken)
@@ -122,14 +122,14 @@ func (LinkProvider) apply(s *State, x execution) {
 		x.out.Result.Code = s.refuseClaims(p)
 	case s.isLinked(a): // a retry, unless the identity differs
 		Prove{}.apply(s, x)
-	case s.linkedTo(p.Claims.Subject) != nil:
+	case s.accountOfSubject(p.Claims.Subject) != nil:
 		x.out.Result.Code = OtherIdentity
 	case s.leaverWithAddress(p.Claims) != nil:
 		x.out.Result = Result{Code: NotAdmitted, Label: refusedAddress}
 	case !s.provider.Passes(p.Claims):
 		x.out.Result = s.provider.notAdmitted(p.Claims)
 	default:
-		s.link(x.at, a, p.Claims.Subject)
+		s.linkIdentity(x.at, a, p.Claims.Subject)
 		s.entered(x, a)
 		x.out.Name = "linked the account to company sign-in"
 	}
@@ -176,13 +176,13 @@ var providerLinkTable = &row.Table{
 }
 
 var providerLinkState = rowSetTable(providerLinkTable, func(s *State) *rowSet[providerLink] { return &s.links },
-	readIf(func(_ *State, l providerLink) bool { return l.issuer != "" && l.subject != "" }))
+	validatingDecoder(func(_ *State, l providerLink) bool { return l.issuer != "" && l.subject != "" }))
 
 func (l providerLink) key() rowKey { return rowKey{uint64(l.account)} }
 
 func (l *providerLink) columns(c *columns) {
 	numberColumn(c, "account", &l.account)
-	c.flag("rule_matched", &l.matched)
+	c.flag("rule_matched", &l.matchedRule)
 	c.flag("removed", &l.removed)
 	numberColumn(c, "version", &l.version)
 	numberColumn(c, "checked", &l.checked)

@@ -42,7 +42,7 @@ func (c MoveProvider) apply(s *State, x execution) {
 	for _, l := range slices.Clone(s.links) {
 		switch {
 		case l.issuer != c.From:
-		case s.linkedTo(l.subject) != nil:
+		case s.accountOfSubject(l.subject) != nil:
 			x.out.Result.Queued++
 		default:
 			l.issuer = s.provider.Issuer

@@ -79,7 +79,7 @@ func (c RefreshFailed) apply(s *State, x execution) {
 	}
 	s.tokens.put(s, t)
 	switch overdue := now-t.failingSince >= s.settings.UnconfirmedNs(); {
-	case t.place != s.newestToken(a).place:
+	case t.signInIndex != s.newestToken(a).signInIndex:
 		if c.Final || overdue { // sign out no devices, because some providers keep only a user's newest token
 			s.retireToken(x.at, a, t)
 		}
@@ -98,7 +98,7 @@ func (c RefreshFailed) endToken(s *State, x execution, a *account, t sessionToke
 	switch {
 	case len(s.tokens.of(a)) > 1:
 		s.retireToken(x.at, a, t)
-		s.endSignIns(x, a, t.covers)
+		s.endSignIns(x, a, t.coversSignIn)
 	case t.loggedOut: // the session's devices are signed out. Any others now have no token, so they expire in a day
 		s.dropToken(a.uid)
 		s.resetSessionAges(x.at, a)

@@ -100,13 +100,13 @@ func (c Refreshed) applyToSession(s *State, x execution) {
 		l, _ := s.linkOf(a)
 		c.Claims.RefreshToken = ""
 		s.renewLink(x.at, l, c.Claims)
-		if c.Claims.Subject != "" && t.place == s.newestToken(a).place {
+		if c.Claims.Subject != "" && t.signInIndex == s.newestToken(a).signInIndex {
 			s.recordAdmittingRules(a, c.Claims, c.TokenVersion)
 		}
-	case t.place != s.newestToken(a).place: // an older token may have outdated scopes or claims
+	case t.signInIndex != s.newestToken(a).signInIndex: // an older token may have outdated scopes or claims
 		s.retireToken(x.at, a, t)
 	case s.level >= Everyday:
-		s.loseRules(x, a, c.Claims)
+		s.signOutForLostRules(x, a, c.Claims)
 	default:
 		s.removeByProvider(x, a, reasonOutsideRules)
 	}
@@ -191,12 +191,12 @@ func (c EndProviderSession) apply(s *State, x execution) {
 	}
 	for _, l := range s.links {
 		if l.issuer == s.provider.Issuer && (c.Subject == "" || c.Subject == l.subject) {
-			c.endFor(s, x, s.byUID(l.account))
+			c.logOutAccount(s, x, s.byUID(l.account))
 		}
 	}
 }
 
-func (c EndProviderSession) endFor(s *State, x execution, a *account) {
+func (c EndProviderSession) logOutAccount(s *State, x execution, a *account) {
 	ends := func(o authOrigin) bool {
 		return o.issuedAt <= c.IssuedAt && (c.Session == "" || c.Session == o.session)
 	}

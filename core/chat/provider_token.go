@@ -17,9 +17,9 @@ type sessionToken struct {
 	account UID
 	// signInIndex is the log index of the sign-in that issued the token. It is 0 for a token from before feature level
 	// Continuity.
-	place   uint64
-	version uint64 // log index of the sign-in, or of the provider's last response
-	text    string
+	signInIndex uint64
+	version     uint64 // log index of the sign-in, or of the provider's last response
+	text        string
 
 	// session and issuedAt identify the sign-in at the provider. The devices of that session have the same values in
 	// their authOrigin.
@@ -27,9 +27,9 @@ type sessionToken struct {
 	issuedAt  int64
 	loggedOut bool // the provider has ended the session, and has not renewed the token since
 
-	checked int64 // time at which the provider last accepted the token
-	renewBy int64 // refresh deadline, if earlier than the normal interval
-	expires int64 // expiry announced by the provider
+	lastAccepted int64 // time at which the provider last accepted the token
+	renewBy      int64 // refresh deadline, if earlier than the normal interval
+	expires      int64 // expiry announced by the provider
 
 	// failingSince is the time of the first failed refresh since the provider last accepted the token.
 	failingSince int64
@@ -69,13 +69,13 @@ func (s *State) RefreshTokens(yield func(RefreshToken) bool) {
 			list = []sessionToken{l.sessionToken()}
 		}
 		for i, t := range list {
-			due := t.checked + every
+			due := t.lastAccepted + every
 			if t.renewBy != 0 {
 				due = min(due, t.renewBy)
 			}
 			if !yield(RefreshToken{
 				Account: l.account, Subject: l.subject, Token: t.text, Version: t.version, Due: due, Name: a.name,
-				Place: t.place, Spare: i < len(list)-1, LoggedOut: t.loggedOut,
+				Place: t.signInIndex, Spare: i < len(list)-1, LoggedOut: t.loggedOut,
 				Expires: t.expires, DoubtSince: t.failingSince, RefusedSince: t.refusedSince,
 			}) {
 				return
@@ -106,7 +106,7 @@ func (t *sessionToken) accept(at Stamp, c Claims) {
 		t.text = strings.Clone(c.RefreshToken)
 	}
 	t.version = at.Index
-	t.checked = at.Time
+	t.lastAccepted = at.Time
 	t.renewBy = 0
 	t.loggedOut = false
 	t.failingSince = 0
@@ -122,7 +122,7 @@ func (t *sessionToken) accept(at Stamp, c Claims) {
 
 // coversSignIn reports whether a sign-in belongs to the token's session. If the provider sends no session ID, each
 // sign-in is its own session.
-func (t sessionToken) covers(o authOrigin) bool {
+func (t sessionToken) coversSignIn(o authOrigin) bool {
 	return o.way == ByProvider && o.session == t.session && (t.session != "" || o.issuedAt == t.issuedAt)
 }
 
@@ -131,13 +131,13 @@ func (t sessionToken) origin() authOrigin {
 }
 
 func (l providerLink) sessionToken() sessionToken {
-	return sessionToken{account: l.account, version: l.version, text: l.token, checked: l.checked}
+	return sessionToken{account: l.account, version: l.version, text: l.token, lastAccepted: l.checked}
 }
 
 // migrateAndListTokens returns a copy of an account's SSO refresh tokens, oldest first. If the account's SSO link still
 // holds a token from before feature level Continuity, it first moves that token to the list. Its session was not
 // stored, so it is assigned to the latest sign-in that could have issued it.
-func (s *State) adoptTokens(a *account) []sessionToken {
+func (s *State) migrateAndListTokens(a *account) []sessionToken {
 	if l, _ := s.linkOf(a); l.token != "" {
 		t := l.sessionToken()
 		for _, in := range s.signIns.of(a) {
@@ -155,7 +155,7 @@ func (s *State) adoptTokens(a *account) []sessionToken {
 // tokenForResponse returns the token that a provider's response refers to, unless the token has changed since.
 func (s *State) tokenForResponse(uid UID, version uint64) (sessionToken, bool) {
 	if a := s.byUID(uid); a != nil && s.level >= Continuity && s.isLinked(a) {
-		for _, t := range s.adoptTokens(a) {
+		for _, t := range s.migrateAndListTokens(a) {
 			if t.version == version {
 				return t, true
 			}
@@ -176,11 +176,11 @@ func (s *State) newestToken(a *account) sessionToken {
 // for other sessions that still have a device.
 func (s *State) signedInAtProvider(at Stamp, a *account, c Claims) {
 	if s.level >= Continuity {
-		next := sessionToken{account: a.uid, place: at.Index, session: strings.Clone(c.Session), issuedAt: c.IssuedAt}
+		next := sessionToken{account: a.uid, signInIndex: at.Index, session: strings.Clone(c.Session), issuedAt: c.IssuedAt}
 		next.accept(at, c)
-		for _, t := range s.adoptTokens(a) {
-			inUse := slices.ContainsFunc(s.signIns.of(a), func(in deviceSignIn) bool { return t.covers(in.authOrigin) })
-			if next.text != "" && (!inUse || t.covers(next.origin()) || t.text == next.text) {
+		for _, t := range s.migrateAndListTokens(a) {
+			inUse := slices.ContainsFunc(s.signIns.of(a), func(in deviceSignIn) bool { return t.coversSignIn(in.authOrigin) })
+			if next.text != "" && (!inUse || t.coversSignIn(next.origin()) || t.text == next.text) {
 				s.tokens.remove(s, t.key())
 			} else if t.failingSince != 0 {
 				t.failingSince = 0
@@ -209,7 +209,7 @@ func (s *State) retireToken(at Stamp, a *account, t sessionToken) {
 
 // logOutToken handles the logout of one session. An account's only token is kept, because it may outlive its session.
 func (s *State) logOutToken(at Stamp, a *account, ends func(authOrigin) bool) {
-	list := s.adoptTokens(a)
+	list := s.migrateAndListTokens(a)
 	switch i := slices.IndexFunc(list, func(t sessionToken) bool { return ends(t.origin()) }); {
 	case i < 0:
 	case len(list) > 1:
@@ -226,7 +226,7 @@ var sessionTokenTable = &row.Table{
 
 var sessionTokenState = func() *table {
 	t := rowSetTable(sessionTokenTable, func(s *State) *rowSet[sessionToken] { return &s.tokens },
-		readIf((*State).canHaveSessionToken))
+		validatingDecoder((*State).canHaveSessionToken))
 	t.salvage = salvagedAt(Continuity, t.loadRow)
 	return t
 }()
@@ -236,15 +236,15 @@ func (s *State) canHaveSessionToken(t sessionToken) bool {
 	return linked && l.token == "" && t.text != ""
 }
 
-func (t sessionToken) key() rowKey { return rowKey{uint64(t.account), t.place} }
+func (t sessionToken) key() rowKey { return rowKey{uint64(t.account), t.signInIndex} }
 
 func (t *sessionToken) columns(c *columns) {
 	numberColumn(c, "account", &t.account)
-	numberColumn(c, "place", &t.place)
+	numberColumn(c, "place", &t.signInIndex)
 	numberColumn(c, "version", &t.version)
 	numberColumn(c, "issued_at", &t.issuedAt)
 	c.flag("logged_out", &t.loggedOut)
-	numberColumn(c, "checked", &t.checked)
+	numberColumn(c, "checked", &t.lastAccepted)
 	numberColumn(c, "renew_by", &t.renewBy)
 	numberColumn(c, "expires", &t.expires)
 	numberColumn(c, "doubt_since", &t.failingSince)

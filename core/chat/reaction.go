@@ -69,7 +69,7 @@ const (
 	// maxTotalReactions caps the reactions on one message. It bounds the size of the row that stores them, regardless
 	// of the limits on emoji and members.
 	maxTotalReactions = 5000
-	maxEmoji          = 64 // bytes
+	maxReactionBytes  = 64 // bytes
 )
 
 // Reaction is one emoji on a message, as an account sees it.
@@ -99,8 +99,8 @@ func (s *State) addReaction(a *activity, emoji string, by UID) Result {
 	}
 	switch {
 	case i >= 0 && slices.Contains(a.reactions[i].by, by):
-	case i < 0 && s.reached(limitReactions, len(a.reactions)):
-		return s.refusedBy(limitReactions, TooManyReactions)
+	case i < 0 && s.isAtLimit(limitReactions, len(a.reactions)):
+		return s.limitError(limitReactions, TooManyReactions)
 	case total >= maxTotalReactions:
 		return Result{Code: TooManyReactions, Label: fmt.Sprintf("reactions-in-all=%d", maxTotalReactions)}
 	}
@@ -152,9 +152,9 @@ func (r *reader) reactions() []reaction {
 
 // The code points that modify or combine emoji (Unicode Technical Standard 51).
 const (
-	emojiStyle = '\ufe0f'
-	joiner     = '\u200d'
-	keycap     = '\u20e3'
+	emojiStyle      = '\ufe0f'
+	zeroWidthJoiner = '\u200d'
+	keycap          = '\u20e3'
 )
 
 // emojiKey returns the form in which emoji are compared. It drops the variation selector, which only some keyboards
@@ -164,13 +164,13 @@ func emojiKey(emoji string) string { return strings.ReplaceAll(emoji, string(emo
 // validEmoji reports whether a string has the form of a single emoji. It checks only Unicode blocks, which are stable,
 // so it accepts future emoji and also some symbols that are not emoji.
 func validEmoji(emoji string) bool {
-	if emoji == "" || len(emoji) > maxEmoji || !utf8.ValidString(emoji) {
+	if emoji == "" || len(emoji) > maxReactionBytes || !utf8.ValidString(emoji) {
 		return false
 	}
 	if oneOf(emoji[0], "#*0123456789") {
 		return emojiKey(emoji[1:]) == string(keycap)
 	}
-	for part := range strings.SplitSeq(emoji, string(joiner)) {
+	for part := range strings.SplitSeq(emoji, string(zeroWidthJoiner)) {
 		if !isSingleEmoji([]rune(part)) {
 			return false
 		}
@@ -184,13 +184,13 @@ func isSingleEmoji(runes []rune) bool {
 	if len(runes) == 2 && flagLetter(runes[0]) && flagLetter(runes[1]) {
 		return true
 	}
-	return len(runes) > 0 && symbols.has(runes[0]) && !slices.ContainsFunc(runes[1:], func(r rune) bool {
+	return len(runes) > 0 && emojiSymbols.has(runes[0]) && !slices.ContainsFunc(runes[1:], func(r rune) bool {
 		return !emojiModifiers.has(r)
 	})
 }
 
 var (
-	symbols = runeRanges{
+	emojiSymbols = runeRanges{
 		{0xa9, 0xa9}, {0xae, 0xae}, {0x203c, 0x203c}, {0x2049, 0x2049}, {0x2122, 0x2122}, {0x2139, 0x2139},
 		{0x2190, 0x27bf}, {0x2900, 0x2bff},
 		{0x3030, 0x3030}, {0x303d, 0x303d}, {0x3297, 0x3297}, {0x3299, 0x3299}, {0x1f000, 0x1faff},

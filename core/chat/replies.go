@@ -93,7 +93,7 @@ func (t *threadOfReplies) lastReply() uint64 {
 	return t.recent[len(t.recent)-1].seq
 }
 
-func (t *threadOfReplies) count(msg *Message, kept int) {
+func (t *threadOfReplies) recordReply(msg *Message, kept int) {
 	t.replies++
 	t.lastIndex = msg.Index
 	t.lastDate = msg.Date
@@ -103,7 +103,7 @@ func (t *threadOfReplies) count(msg *Message, kept int) {
 // root finds the message that starts a thread, like findActivityTarget. It fails with IsReply if that message is itself
 // a reply.
 func (s *State) root(x execution, in Where, seq uint64) (*activityTarget, Result) {
-	sub, code := s.findTarget(x, in, seq)
+	sub, code := s.findActivityTarget(x, in, seq)
 	if code == OK && sub.message.Placement != InConversation {
 		return nil, Result{Code: IsReply, Seq: sub.message.ReplyTo}
 	}
@@ -129,7 +129,7 @@ func (s *State) sendReply(x execution, c *Send) {
 
 // saveReply adds msg, which must be the conversation's last message, to its thread.
 func (s *State) saveReply(x execution, root *activityTarget, msg *Message) {
-	root.threadOfReplies.count(msg, s.sizes.KeptNumbers)
+	root.threadOfReplies.recordReply(msg, s.sizes.KeptNumbers)
 	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put, Row: replyRow(msg, root.replies)})
 	s.saveActivity(x, root)
 	if msg.Placement == InThread {

@@ -91,13 +91,13 @@ type Window struct {
 // RunRanges returns the database ranges that list the runs of thread-only replies in the window. WithoutReplies uses
 // their rows to skip those replies.
 func (w Window) RunRanges(id ConversationID) []row.Range {
-	upTo := func(seq uint64, n int) row.Range {
+	runsUpTo := func(seq uint64, n int) row.Range {
 		return row.Range{Table: runTable, Eq: int64(id), To: int64(seq), Desc: true, Limit: n}
 	}
 	if w.Last {
-		return []row.Range{upTo(w.To, w.Limit+1)}
+		return []row.Range{runsUpTo(w.To, w.Limit+1)}
 	}
-	return []row.Range{upTo(w.From, 1),
+	return []row.Range{runsUpTo(w.From, 1),
 		{Table: runTable, Eq: int64(id), From: int64(w.From) + 1, To: int64(w.To), Limit: w.Limit + 1}}
 }
 

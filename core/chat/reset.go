@@ -54,7 +54,7 @@ func (CreateReset) decode(r *reader) Command {
 }
 
 func (c CreateReset) apply(s *State, x execution) {
-	switch a := s.linkTarget(x, c, MaxClaimLifeNs); {
+	switch a := s.resetLinkTarget(x, c, MaxClaimLifeNs); {
 	case a == nil:
 	case s.isLinked(a):
 		x.out.Result = Result{Code: CompanySignIn}
@@ -66,7 +66,7 @@ func (c CreateReset) apply(s *State, x execution) {
 
 // resetLinkTarget returns the account for a new password reset link or rescue link, or sets an error result and returns
 // nil.
-func (s *State) linkTarget(x execution, c CreateReset, maxLifeNs int64) *account {
+func (s *State) resetLinkTarget(x execution, c CreateReset, maxLifeNs int64) *account {
 	switch a := s.targetAccount(x.by(), c.Name, x.out); {
 	case a == nil:
 	case s.settings.OpenAuth:

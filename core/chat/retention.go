@@ -126,7 +126,7 @@ func (s *State) putRetention(r *room, seconds int64) bool {
 
 // effectiveRetention returns the retention period in seconds that applies to a room, or to direct conversations if the
 // room is nil. 0 means none. Retention does not apply while a room is being imported.
-func (s *State) retentionIn(r *room) int64 {
+func (s *State) effectiveRetention(r *room) int64 {
 	if r != nil && r.importing {
 		return 0
 	}
@@ -157,11 +157,11 @@ type Aging struct {
 
 // Aging lists the conversations in which the leader should look for expired messages: those that have a retention
 // period and unerased messages. The cutoffs are relative to cluster time now.
-func (s *State) Aging(now int64) []Aging { return s.aging(now, s.retentionIn) }
+func (s *State) Aging(now int64) []Aging { return s.agingWith(now, s.effectiveRetention) }
 
 // agingWith is like Aging, but takes each room's retention period from a function, so that a change can be previewed.
 // It passes nil to that function for direct conversations.
-func (s *State) aging(now int64, retention func(*room) int64) (list []Aging) {
+func (s *State) agingWith(now int64, retention func(*room) int64) (list []Aging) {
 	add := func(c *conversation, seconds int64) {
 		if seconds > 0 && c.kept() > 0 {
 			list = append(list, Aging{Conversation: c.id, Last: c.last, Cutoff: now - seconds*second})
@@ -209,7 +209,7 @@ func (ExpireMessages) decode(r *reader) Command {
 func (c ExpireMessages) apply(s *State, x execution) {
 	for _, e := range c.Items {
 		t := s.threadOf(e.Conversation)
-		seconds := s.retentionIn(s.roomByID(e.Conversation))
+		seconds := s.effectiveRetention(s.roomByID(e.Conversation))
 		isKept := t != nil && t.erasedPart().through < e.Through && e.Through <= t.last
 		hasExpired := seconds > 0 && e.Time <= x.at.Time-seconds*second
 		if isKept && hasExpired {

@@ -60,7 +60,7 @@ func (s *State) ImportsDateMs(now int64) int64 {
 }
 
 // leadingImportedCount returns the number of imported messages at the start of a conversation.
-func (s *State) importedFront(id ConversationID) uint64 {
+func (s *State) leadingImportedCount(id ConversationID) uint64 {
 	if c := s.imported(id); c != nil {
 		return c.messages
 	}
@@ -71,7 +71,7 @@ func (s *State) importedFront(id ConversationID) uint64 {
 // has imported messages. dateMs is the date at cluster time now. If it is 0, nothing is added.
 func (s *State) WithImports(list []Aging, now, dateMs int64) []Aging {
 	for _, a := range list {
-		if last := s.importedFront(a.Conversation); dateMs > 0 && last > s.ErasedThrough(a.Conversation) {
+		if last := s.leadingImportedCount(a.Conversation); dateMs > 0 && last > s.ErasedThrough(a.Conversation) {
 			list = append(list,
 				Aging{Conversation: a.Conversation, Last: last, Cutoff: dateMs - (now-a.Cutoff)/1e6, ByDate: true})
 		}
@@ -121,10 +121,10 @@ func (c ExpireImported) apply(s *State, x execution) {
 	today := s.ImportsDateMs(x.at.Time)
 	for _, e := range c.Items {
 		t := s.threadOf(e.Conversation)
-		seconds := s.retentionIn(s.roomByID(e.Conversation))
+		seconds := s.effectiveRetention(s.roomByID(e.Conversation))
 		old := today != 0 && seconds > 0 && e.Time <= today-seconds*1000
 		if old && t != nil && t.erasedPart().through < e.Through &&
-			e.Through <= min(t.last, s.importedFront(e.Conversation)) {
+			e.Through <= min(t.last, s.leadingImportedCount(e.Conversation)) {
 			s.eraseThrough(x.at, t, e.Through, x.out)
 		}
 	}

@@ -24,8 +24,8 @@ type room struct {
 	// hasCreatorRow is set if the creator is stored in roomCreatorTable, because it cannot be derived from the members.
 	hasCreatorRow bool
 
-	shared   bool       // members of this private room can read its whole history
-	oldNames []*oldName // oldest first
+	sharesHistory bool       // members of this private room can read its whole history
+	oldNames      []*oldName // oldest first
 
 	// retention is the room's own message retention period in seconds, as set by SetRetention.
 	retention int64
@@ -41,7 +41,7 @@ type membership struct {
 	joined  uint64 // the room's last sequence number when the member joined
 	// restoredHistory is the number of messages up to joined that the member may also read. It preserves the access
 	// that the member had before the room was restored from a backup.
-	earlier uint64
+	restoredHistory uint64
 	// deferred is the first message whose event has been held back from the member's event feed, or 0 if none has. All
 	// later messages are held back too. Invariant: joined < deferred ≤ last, or deferred = joined+1 while unannounced.
 	deferred uint64
@@ -63,10 +63,12 @@ type rooms struct {
 	tallies     map[UID]tally // never iterated, so map order cannot affect determinism
 }
 
-func compareRoomKey(r *room, key string) int             { return strings.Compare(r.key, key) }
-func compareRoomID(r *room, id ConversationID) int       { return cmp.Compare(r.thread.id, id) }
-func compareMember(m *membership, uid UID) int           { return cmp.Compare(m.account.uid, uid) }
-func compareJoined(m *membership, id ConversationID) int { return cmp.Compare(m.room.thread.id, id) }
+func compareRoomKey(r *room, key string) int       { return strings.Compare(r.key, key) }
+func compareRoomID(r *room, id ConversationID) int { return cmp.Compare(r.thread.id, id) }
+func compareMember(m *membership, uid UID) int     { return cmp.Compare(m.account.uid, uid) }
+func compareMembershipRoom(m *membership, id ConversationID) int {
+	return cmp.Compare(m.room.thread.id, id)
+}
 
 // lookup, insert and without operate on a sorted slice. lookup returns nil if the key is missing, and without requires
 // it to be present.
@@ -111,7 +113,7 @@ func (r *room) readableBy(a *account) bool {
 }
 
 // managesRoom reports whether an account owns a room, or is an administrator while the room has no owner.
-func (s *State) manages(a *account, r *room) bool {
+func (s *State) managesRoom(a *account, r *room) bool {
 	if r.ownedBy(a) {
 		return true
 	}
@@ -131,10 +133,10 @@ func (r *room) ownedBy(a *account) bool { return r.member(a) != nil && r.member(
 // first returns the first sequence number that the member may read.
 func (m *membership) first() uint64 {
 	kept := m.room.thread.erasedPart().through + 1
-	if m.room.shared {
+	if m.room.sharesHistory {
 		return kept
 	}
-	return max(kept, m.firstUnread()-m.earlier)
+	return max(kept, m.firstUnread()-m.restoredHistory)
 }
 
 // firstUnread returns the lowest sequence number that can count as unread for the member. Messages from there on stay
@@ -220,16 +222,16 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 	if c.Op.namesUser() {
 		user = s.seen(caller, c.User)
 	}
-	if out.Result.Code = s.refuseChange(at, r, caller, user, c); out.Result.Code != OK {
+	if out.Result.Code = s.refuseRoomChange(at, r, caller, user, c); out.Result.Code != OK {
 		return
 	}
 	if (c.Op == JoinRoom || c.Op == InviteMember) && r.member(user) == nil {
-		if out.Result = s.limitJoining(at, r, caller, user); out.Result.Code != OK {
+		if out.Result = s.checkJoinLimits(at, r, caller, user); out.Result.Code != OK {
 			return
 		}
 	}
 	out.Result = Result{Conversation: r.thread.id, UID: user.uid, Seq: r.thread.last}
-	if at.Level >= Teams && c.Op.needsManager() && !r.ownedBy(caller) && s.manages(caller, r) {
+	if at.Level >= Teams && c.Op.needsManager() && !r.ownedBy(caller) && s.managesRoom(caller, r) {
 		out.Name = r.name
 	}
 	wasMember := r.member(user) != nil
@@ -237,14 +239,14 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 	switch m := r.member(user); c.Op {
 	case SetTopic:
 		r.topic = strings.Clone(c.Topic)
-		s.post(at, r, caller, Message{Notice: true, Body: topicNotice(c.Topic)}, out)
+		s.postToRoom(at, r, caller, Message{Notice: true, Body: topicNotice(c.Topic)}, out)
 	case ArchiveRoom:
 		s.archive(r)
-		s.post(at, r, caller, Message{Notice: true, Body: archivedNotice}, out)
+		s.postToRoom(at, r, caller, Message{Notice: true, Body: archivedNotice}, out)
 	case JoinRoom, InviteMember:
 		if m == nil && !user.blocks(caller) { // ignore it silently, because an error would reveal the block
 			m = s.join(r, user)
-			s.noteMaker(at, m, caller)
+			s.recordAddedBy(at, m, caller)
 			s.emitJoined(at, m, out)
 		}
 	case LeaveRoom, RemoveMember:
@@ -275,11 +277,11 @@ func topicNotice(topic string) string {
 
 // refuseRoomChange returns an error code unless the caller may make a ChangeRoom change that affects the given user. To
 // a non-member, a private room is indistinguishable from a missing room.
-func (s *State) refuseChange(at Stamp, r *room, caller, user *account, c ChangeRoom) Code {
+func (s *State) refuseRoomChange(at Stamp, r *room, caller, user *account, c ChangeRoom) Code {
 	if r == nil || (r.archived && c.Op != LeaveRoom) {
 		return NoSuchRoom
 	}
-	manages := c.Op.needsManager() && s.manages(caller, r)
+	manages := c.Op.needsManager() && s.managesRoom(caller, r)
 	joins := c.Op == JoinRoom || c.Op == InviteMember
 	switch {
 	case !manages && !r.readableBy(caller):
@@ -317,7 +319,7 @@ func (s *State) createRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 	r.topic = strings.Clone(c.Topic)
 	r.private = c.Private
 	s.join(r, caller).owner = true
-	s.post(at, r, caller, Message{Notice: true, Body: createdNotice}, out)
+	s.postToRoom(at, r, caller, Message{Notice: true, Body: createdNotice}, out)
 	if at.Level >= Teams && r.key == General { // audited, because only an administrator may create #general
 		out.Name = r.name
 	}
@@ -334,7 +336,7 @@ func (s *State) refuseCreate(at Stamp, caller *account, c ChangeRoom) Result {
 	case fold(name) == General && !caller.admin: // its owner would reach every new user
 		return Result{Code: NotAllowed}
 	}
-	return cmp.Or(s.limitCreating(at, caller), Result{Code: refuseTopic(c.Topic)})
+	return cmp.Or(s.checkCreateLimits(at, caller), Result{Code: refuseTopic(c.Topic)})
 }
 
 func (s *State) openRoom(at Stamp, name string) *room {
@@ -385,7 +387,7 @@ func (s *State) joinGeneral(a *account) { s.joinIfOpen(s.room(Where{Name: Genera
 // nil.
 func (s *State) joinIfOpen(r *room, a *account) {
 	mayJoin := r != nil && r.readableBy(a) && r.member(a) == nil
-	if mayJoin && !s.reached(limitMembers, len(r.members)) && !s.reached(limitClusterMemberships, s.rooms.memberships) {
+	if mayJoin && !s.isAtLimit(limitMembers, len(r.members)) && !s.isAtLimit(limitClusterMemberships, s.rooms.memberships) {
 		s.join(r, a)
 	}
 }
@@ -399,7 +401,7 @@ func (s *State) join(r *room, a *account) *membership {
 func (s *State) addMembership(r *room, a *account, joined uint64) *membership {
 	m := &membership{room: r, account: a, joined: joined, readMark: readMark{read: joined}}
 	r.members = insert(r.members, m, a.uid, compareMember)
-	a.rooms = insert(a.rooms, m, r.thread.id, compareJoined)
+	a.rooms = insert(a.rooms, m, r.thread.id, compareMembershipRoom)
 	s.rooms.memberships++
 	r.guests += int(bit(a.isGuest()))
 	if joined == 0 {
@@ -413,15 +415,15 @@ func (s *State) leave(at Stamp, m *membership, out *Outcome) {
 	a := m.account
 	m.deferFrom(0)
 	r.members = without(r.members, a.uid, compareMember)
-	a.rooms = without(a.rooms, r.thread.id, compareJoined)
+	a.rooms = without(a.rooms, r.thread.id, compareMembershipRoom)
 	s.rooms.memberships--
 	r.guests -= int(bit(a.isGuest()))
 	s.touchMembership(m)
-	if m.earlier != 0 {
+	if m.restoredHistory != 0 {
 		s.touchRow(restoredMemberTable, m.key())
 	}
 	s.touchMark(a, r.thread.id)
-	s.noteLeft(at, m)
+	s.recordMemberLeft(at, m)
 	s.stopNotifying(a, r.thread.id, out)
 	s.closeMentionSource(at, a, r.thread.id)
 	if r.private && !r.archived && (len(r.members) == 0 || r.isGroup()) { // nobody could join it again

@@ -27,12 +27,12 @@ func (s *State) postMembershipNotice(at Stamp, r *room, caller, user *account, w
 	for _, m := range r.members {
 		if m.unread(r.thread.last) == 0 { // the notice alone should not make the room unread
 			m.read = r.thread.last + 1
-			m.older = 0
+			m.olderOwnCount = 0
 			s.touchMark(m.account, r.thread.id)
 		}
 	}
 	result := out.Result
-	s.post(at, r, caller, Message{Notice: true, Body: text}, out)
+	s.postToRoom(at, r, caller, Message{Notice: true, Body: text}, out)
 	result.Date = at.Date
 	out.Result = result
 }

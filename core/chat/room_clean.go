@@ -80,9 +80,9 @@ func (c CleanRooms) apply(s *State, x execution) {
 		switch {
 		case len(r.members) == 0 || !r.createdBy(bearers):
 		case spares && r.hasPrivateHistory():
-			spared += bit(r.isOpenGroup() || len(appendUnwanted(nil, r.members, bearers)) > 0)
+			spared += bit(r.isOpenGroup() || len(appendUnusedMemberships(nil, r.members, bearers)) > 0)
 		case len(unwanted) < s.sizes.Cleaned && r.archived:
-			unwanted = appendUnwanted(unwanted, r.members, bearers)
+			unwanted = appendUnusedMemberships(unwanted, r.members, bearers)
 		}
 	}
 	x.out.Result = Result{Seq: archived, Queued: spared,
@@ -120,7 +120,7 @@ func (c LeaveRooms) apply(s *State, x execution) {
 		})
 	} else if bearers := s.accountsNamed(c.InvitedBy); len(bearers) > 0 || x.caller().isGuest() {
 		// A guest must not learn which names exist.
-		unwanted = appendUnwanted(nil, mine, bearers)
+		unwanted = appendUnusedMemberships(nil, mine, bearers)
 	} else {
 		x.out.Result.Code = NoSuchUser
 	}
@@ -162,7 +162,7 @@ func (r *room) createdBy(bearers []*account) bool {
 
 // appendUnusedMemberships appends to list those memberships in "from" whose member was invited by one of the given
 // accounts (bearers) and has never written in the room. If the inviter is not recorded, the room's creator is assumed.
-func appendUnwanted(list, from []*membership, bearers []*account) []*membership {
+func appendUnusedMemberships(list, from []*membership, bearers []*account) []*membership {
 	for _, m := range from {
 		if !m.hasWritten() &&
 			(lookup(bearers, m.inviter(), compareUID) != nil || (m.by == 0 && m.room.createdBy(bearers))) {
@@ -200,7 +200,7 @@ func (s *State) archiveWhere(most uint64, due func(*room) bool) (n uint64) {
 // archiveExcessRooms runs when an account is deleted. If the account has more active rooms than max-rooms, which is
 // possible when that limit is disabled, its rooms without members are archived. Other empty rooms stay active, because
 // users can read them without joining.
-func (s *State) archiveExcess(d deletion) {
+func (s *State) archiveExcessRooms(d deletion) {
 	if uid := d.account.uid; d.at.Level >= Teams && int64(s.rooms.tallies[uid].active) > s.limits.value(limitRooms) {
 		s.archiveWhere(excessBatch, func(r *room) bool { return r.creator == uid && len(r.members) == 0 })
 	}

@@ -67,14 +67,14 @@ func (c ConfigureRoom) apply(s *State, x execution) {
 	}
 	name := r.name
 	oldNames := len(r.oldNames)
-	notice, refusal := s.configure(x.at, r, c)
+	notice, refusal := s.configureRoom(x.at, r, c)
 	x.out.Result = refusal
 	if refusal.Code != OK {
 		return
 	}
 	x.out.Result = Result{Conversation: r.thread.id, Seq: r.thread.last}
 	if notice != "" {
-		s.post(x.at, r, caller, Message{Notice: true, Body: notice}, x.out)
+		s.postToRoom(x.at, r, caller, Message{Notice: true, Body: notice}, x.out)
 	}
 	if changed := notice != "" || len(r.oldNames) != oldNames; changed && !r.ownedBy(caller) {
 		x.out.Name = name
@@ -97,7 +97,7 @@ func (s *State) refuseConfiguring(r *room, caller *account, op ConfigureOp) Code
 	if r == nil || (r.archived && op != UnarchiveRoom) {
 		return NoSuchRoom
 	}
-	manages := s.manages(caller, r)
+	manages := s.managesRoom(caller, r)
 	member := r.member(caller) != nil
 	shares := op == ShareHistory || op == HideHistory
 	switch {
@@ -116,7 +116,7 @@ func (s *State) refuseConfiguring(r *room, caller *account, op ConfigureOp) Code
 }
 
 // configureRoom applies a ConfigureRoom command and returns the notice to post in the room, if any.
-func (s *State) configure(at Stamp, r *room, c ConfigureRoom) (notice string, refusal Result) {
+func (s *State) configureRoom(at Stamp, r *room, c ConfigureRoom) (notice string, refusal Result) {
 	switch shared := c.Op == ShareHistory; {
 	case c.Op == RenameRoom:
 		return s.rename(at, r, c.Name)
@@ -124,8 +124,8 @@ func (s *State) configure(at Stamp, r *room, c ConfigureRoom) (notice string, re
 		s.freeOldName(r, fold(c.Name))
 	case c.Op == UnarchiveRoom:
 		return s.unarchive(r)
-	case shared != r.shared:
-		r.shared = shared
+	case shared != r.sharesHistory:
+		r.sharesHistory = shared
 		s.touchRow(sharedHistoryTable, rowKey{uint64(r.thread.id)})
 		return [...]string{noticeHidden, noticeShared}[bit(shared)], Result{}
 	}
@@ -138,10 +138,10 @@ func (s *State) unarchive(r *room) (notice string, refusal Result) {
 		return "", Result{}
 	case s.room(Where{Name: r.name}) != nil:
 		return "", Result{Code: NameTaken}
-	case s.reached(limitRooms, s.rooms.tallies[r.creator].active):
-		return "", s.refusedBy(limitRooms, TooManyRooms)
-	case s.reached(limitClusterRooms, len(s.rooms.live)):
-		return "", s.refusedBy(limitClusterRooms, TooManyRooms)
+	case s.isAtLimit(limitRooms, s.rooms.tallies[r.creator].active):
+		return "", s.limitError(limitRooms, TooManyRooms)
+	case s.isAtLimit(limitClusterRooms, len(s.rooms.live)):
+		return "", s.limitError(limitClusterRooms, TooManyRooms)
 	}
 	r.archived = false
 	s.rooms.live = insert(s.rooms.live, r, r.key, compareRoomKey)
@@ -157,24 +157,24 @@ var sharedHistoryTable = &row.Table{Name: "shared_history", Key: 1, Hot: true, L
 var sharedHistoryState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: sharedHistoryTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadShared, salvage: salvagedAtTeams((*State).loadShared),
+	loadRow: (*State).loadSharedHistory, salvage: salvagedAtTeams((*State).loadSharedHistory),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		return numberRow(sharedHistoryTable, key[0]), s.roomByID(ConversationID(key[0])).shared
+		return numberRow(sharedHistoryTable, key[0]), s.roomByID(ConversationID(key[0])).sharesHistory
 	},
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range s.rooms.all {
-			if r.shared {
+			if r.sharesHistory {
 				each(numberRow(sharedHistoryTable, uint64(r.thread.id)))
 			}
 		}
 	},
 }
 
-func (s *State) loadShared(v []row.Value) error {
+func (s *State) loadSharedHistory(v []row.Value) error {
 	r := s.roomByID(ConversationID(v[0].Int))
 	if r == nil || !r.private {
 		return fmt.Errorf("no private room %d", v[0].Int)
 	}
-	r.shared = true
+	r.sharesHistory = true
 	return nil
 }

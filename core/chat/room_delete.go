@@ -43,7 +43,7 @@ func (c DeleteRoom) apply(s *State, x execution) {
 	if !r.isDeleted() {
 		x.out.Name = r.name
 		x.out.Result.Discarded = r.thread.kept()
-		s.rememberDeleted(x.at, r)
+		s.noteDeletedRoom(x.at, r)
 		s.deleteRoom(x.at, r, x.out)
 	}
 }

@@ -9,11 +9,11 @@ func (s *State) sendToRoom(at Stamp, from *account, c *Send, out *Outcome) {
 	r := s.room(Where{Name: c.To})
 	switch out.Result.Code = s.refuseRoomSend(r, from, c); {
 	case out.Result.Code != OK:
-	case c.Placement != InThread && s.repliesOnly(from, r):
+	case c.Placement != InThread && s.mayOnlyReply(from, r):
 		out.Result = Result{Code: NotAllowed, Label: OwnersOnlyLabel}
 	default:
-		s.post(at, r, from, Message{Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement}, out)
-		s.mention(at, r, from, out)
+		s.postToRoom(at, r, from, Message{Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement}, out)
+		s.recordMentions(at, r, from, out)
 	}
 }
 
@@ -55,7 +55,7 @@ func (s *State) write(at Stamp, t *conversation, from *account, msg Message, out
 
 // postToRoom appends a message to a room. It adds an event to each member's feed, or defers that event if the feed is
 // too full.
-func (s *State) post(at Stamp, r *room, from *account, msg Message, out *Outcome) {
+func (s *State) postToRoom(at Stamp, r *room, from *account, msg Message, out *Outcome) {
 	t := &r.thread
 	s.write(at, t, from, msg, out)
 	s.touchRoom(r)

@@ -36,25 +36,25 @@ func count[T any](list []T, counts func(T) bool) (n int) {
 }
 
 // checkCreateLimits returns an error result if creating a room would exceed a limit of the caller or the cluster.
-func (s *State) limitCreating(at Stamp, caller *account) Result {
+func (s *State) checkCreateLimits(at Stamp, caller *account) Result {
 	switch t := s.rooms.tallies[caller.uid]; {
 	case at.Level < Teams:
 		if len(s.rooms.live) >= MaxRooms {
 			return Result{Code: TooManyRooms}
 		}
-	case s.reached(limitRooms, t.active):
-		return s.refusedBy(limitRooms, TooManyRooms)
-	case s.reached(limitCreated, t.created):
-		return s.refusedBy(limitCreated, TooManyRooms)
-	case s.reached(limitClusterRooms, len(s.rooms.live)):
-		return s.refusedBy(limitClusterRooms, TooManyRooms)
+	case s.isAtLimit(limitRooms, t.active):
+		return s.limitError(limitRooms, TooManyRooms)
+	case s.isAtLimit(limitCreated, t.created):
+		return s.limitError(limitCreated, TooManyRooms)
+	case s.isAtLimit(limitClusterRooms, len(s.rooms.live)):
+		return s.limitError(limitClusterRooms, TooManyRooms)
 	}
-	return s.limitJoining(at, &room{}, caller, caller)
+	return s.checkJoinLimits(at, &room{}, caller, caller)
 }
 
 // checkJoinLimits returns an error result if the caller would exceed a limit by adding a user, who may be the caller,
 // to a room.
-func (s *State) limitJoining(at Stamp, r *room, caller, user *account) Result {
+func (s *State) checkJoinLimits(at Stamp, r *room, caller, user *account) Result {
 	if at.Level < Teams {
 		switch {
 		case len(r.members) >= MaxMembers:
@@ -66,22 +66,22 @@ func (s *State) limitJoining(at Stamp, r *room, caller, user *account) Result {
 	}
 	// Most lists are shorter than the limit, so they need not be scanned.
 	full := func(l limit, list []*membership, counts func(*membership) bool) bool {
-		return s.reached(l, len(list)) && s.reached(l, count(list, counts))
+		return s.isAtLimit(l, len(list)) && s.isAtLimit(l, count(list, counts))
 	}
 	byCaller := func(m *membership) bool { return m.inviter() == caller.uid }
 	switch invites := caller != user; {
-	case s.reached(limitMembers, len(r.members)):
-		return s.refusedBy(limitMembers, RoomFull)
+	case s.isAtLimit(limitMembers, len(r.members)):
+		return s.limitError(limitMembers, RoomFull)
 	case !invites && full(limitJoined, user.rooms, (*membership).isSelfJoined):
-		return s.refusedBy(limitJoined, TooManyRooms)
+		return s.limitError(limitJoined, TooManyRooms)
 	case invites && full(limitAddedPerson, user.rooms, byCaller):
-		return s.refusedBy(limitAddedPerson, TooManyRooms)
-	case invites && full(limitAddedRoom, r.members, byCaller) && !s.manages(caller, r):
-		return s.refusedBy(limitAddedRoom, TooManyRooms)
-	case invites && s.reached(limitAdded, s.rooms.tallies[caller.uid].added):
-		return s.refusedBy(limitAdded, TooManyRooms)
-	case s.reached(limitClusterMemberships, s.rooms.memberships):
-		return s.refusedBy(limitClusterMemberships, TooManyRooms)
+		return s.limitError(limitAddedPerson, TooManyRooms)
+	case invites && full(limitAddedRoom, r.members, byCaller) && !s.managesRoom(caller, r):
+		return s.limitError(limitAddedRoom, TooManyRooms)
+	case invites && s.isAtLimit(limitAdded, s.rooms.tallies[caller.uid].added):
+		return s.limitError(limitAdded, TooManyRooms)
+	case s.isAtLimit(limitClusterMemberships, s.rooms.memberships):
+		return s.limitError(limitClusterMemberships, TooManyRooms)
 	}
 	return Result{}
 }
@@ -136,21 +136,21 @@ func (s *State) setCreator(r *room, uid UID) {
 }
 
 // recordAddedBy records who created a new membership.
-func (s *State) noteMaker(at Stamp, m *membership, by *account) {
+func (s *State) recordAddedBy(at Stamp, m *membership, by *account) {
 	if at.Level >= Teams {
 		m.by = by.uid
 		s.addToTally(m.inviter(), tally{added: 1})
-		s.touchMaker(m)
+		s.touchMembershipMaker(m)
 	}
 }
 
 // recordMemberLeft updates the inviter's usage of the room limits, and the room's creator, after a membership has
 // ended.
-func (s *State) noteLeft(at Stamp, m *membership) {
+func (s *State) recordMemberLeft(at Stamp, m *membership) {
 	r := m.room
 	if m.by != 0 {
 		s.addToTally(m.inviter(), tally{added: -1})
-		s.touchMaker(m)
+		s.touchMembershipMaker(m)
 	}
 	if at.Level >= Teams && r.creator == m.account.uid {
 		r.hasCreatorRow = true
@@ -190,7 +190,7 @@ var roomCreatorTable = &row.Table{Name: "room_creator", Key: 1, Hot: true, Later
 	Columns: numberColumns("room", "account")}
 
 var roomCreatorState = &table{
-	Table: roomCreatorTable, check: (*State).checkTallies, forget: (*State).archiveExcess,
+	Table: roomCreatorTable, check: (*State).checkTallies, forget: (*State).archiveExcessRooms,
 	loadRow: (*State).loadCreator, salvage: salvagedAtTeams((*State).loadCreator),
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range s.rooms.all {
@@ -227,7 +227,7 @@ var membershipMakerTable = &row.Table{
 var membershipMakerState = &table{
 	Table: membershipMakerTable, check: checkedElsewhere, // validated by checkTallies
 	forget:  outlivesAccounts, // a row outlives the inviter, and is deleted with its membership
-	loadRow: (*State).loadMaker, salvage: salvagedAtTeams((*State).loadMaker),
+	loadRow: (*State).loadMembershipMaker, salvage: salvagedAtTeams((*State).loadMembershipMaker),
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range s.rooms.all {
 			for _, m := range r.members {
@@ -245,13 +245,13 @@ var membershipMakerState = &table{
 	},
 }
 
-func (s *State) touchMaker(m *membership) { s.touchRow(membershipMakerTable, m.key()) }
+func (s *State) touchMembershipMaker(m *membership) { s.touchRow(membershipMakerTable, m.key()) }
 
 func (m *membership) makerRow() row.Row {
 	return numberRow(membershipMakerTable, uint64(m.room.thread.id), uint64(m.account.uid), uint64(m.by))
 }
 
-func (s *State) loadMaker(v []row.Value) error {
+func (s *State) loadMembershipMaker(v []row.Value) error {
 	m := s.membership(rowKey{uint64(v[0].Int), uint64(v[1].Int)})
 	by := s.byUID(UID(v[2].Int))
 	if m == nil || m.by != 0 || by == nil {

@@ -31,7 +31,7 @@ func validRoomName(name string, level uint8) bool {
 	}
 	name = name[1:]
 	foreign := func(r rune) bool {
-		return !visible(r) || (r < utf8.RuneSelf && !alphanumeric(byte(r)) && !oneOf(byte(r), "._-"))
+		return !isVisibleRune(r) || (r < utf8.RuneSelf && !alphanumeric(byte(r)) && !oneOf(byte(r), "._-"))
 	}
 	beginsWell := name != "" && !oneOf(name[0], "._-")
 	return beginsWell && utf8.RuneCountInString(name) <= MaxRoomName &&

@@ -67,7 +67,7 @@ func (c SetRoomOption) apply(s *State, x execution) {
 	}
 	s.putRoomOption(r, c.Option, c.On)
 	if c.Option == OwnersOnly {
-		s.post(x.at, r, caller, Message{Notice: true, Body: [...]string{noticeAllWrite, noticeOwnersOnly}[bit(c.On)]},
+		s.postToRoom(x.at, r, caller, Message{Notice: true, Body: [...]string{noticeAllWrite, noticeOwnersOnly}[bit(c.On)]},
 			x.out)
 	}
 	if c.Option == AutoJoin || !r.ownedBy(caller) {
@@ -108,8 +108,8 @@ func (s *State) putRoomOption(r *room, o RoomOption, on bool) {
 }
 
 // mayOnlyReply reports whether the room's OwnersOnly option restricts an account to thread replies.
-func (s *State) repliesOnly(a *account, r *room) bool {
-	return r.options[OwnersOnly] && !s.manages(a, r)
+func (s *State) mayOnlyReply(a *account, r *room) bool {
+	return r.options[OwnersOnly] && !s.managesRoom(a, r)
 }
 
 // joinAsNewcomer adds a new account to #general, and then to the rooms with AutoJoin, in name order.
@@ -121,7 +121,7 @@ func (s *State) joinAsNewcomer(a *account) {
 			// Record a self-join. Otherwise the account would count as invited by the room's creator.
 			if m := r.member(a); m != nil {
 				m.by = a.uid
-				s.touchMaker(m)
+				s.touchMembershipMaker(m)
 			}
 		}
 	}

@@ -38,7 +38,7 @@ func (m *membership) key() rowKey { return rowKey{uint64(m.room.thread.id), uint
 // membership returns the membership with this row key, or nil.
 func (s *State) membership(key rowKey) *membership {
 	if a := s.byUID(UID(key[1])); a != nil {
-		return lookup(a.rooms, ConversationID(key[0]), compareJoined)
+		return lookup(a.rooms, ConversationID(key[0]), compareMembershipRoom)
 	}
 	return nil
 }
@@ -178,7 +178,7 @@ func (r *room) check() error {
 func (m *membership) check() error {
 	t := &m.room.thread
 	switch {
-	case lookup(m.account.rooms, t.id, compareJoined) != m:
+	case lookup(m.account.rooms, t.id, compareMembershipRoom) != m:
 		return errors.New("its account does not list the room")
 	case m.joined > t.last, m.unannounced && m.deferred != m.joined+1,
 		!m.unannounced && m.deferred != 0 && (m.deferred <= m.joined || m.deferred > t.last):

@@ -308,8 +308,8 @@ func BenchmarkMillionMemberships(b *testing.B) {
 				}
 				for _, a := range s.accounts[1:] {
 					m := s.join(s.room(in), a)
-					m.own = setOf(seqs, kept)
-					m.mentions = setOf(seqs, kept)
+					m.own = encodeNumberSet(seqs, kept)
+					m.mentions = encodeNumberSet(seqs, kept)
 				}
 				s.Flush(nil)
 			}

@@ -123,7 +123,7 @@ func Reached(rows []row.Row) (at uint64) {
 		at = max(at, index)
 	}
 	messages := uint64(0)
-	for _, id := range m.order {
+	for _, id := range m.conversationIDs {
 		t := m.threads[id]
 		messages += t.last
 		at = max(at, uint64(id))
@@ -131,7 +131,7 @@ func Reached(rows []row.Row) (at uint64) {
 			at = max(at, uint64(uid))
 		}
 	}
-	at = max(at, messages, m.lastFile)
+	at = max(at, messages, m.lastFileChange)
 	for _, r := range slices.Concat(by[accountTable], by[mailboxTable], by[editLogTable], by[bucketTable],
 		by[reportTable], by[actionTable], by[importedAccountTable]) {
 		at = max(at, uint64(r.Values[0].Int))
@@ -154,7 +154,7 @@ func Reached(rows []row.Row) (at uint64) {
 // about conversations.
 func newMender(left Remains) *mender {
 	m := &mender{s: New(left.Settings), remains: left, threads: map[ConversationID]*salvagedConversation{},
-		messages: map[uint64]*Message{}, messageIndexes: map[uint64]bool{}, guessed: map[uint64]bool{},
+		messages: map[uint64]*Message{}, messageIndexes: map[uint64]bool{}, guessedIndexes: map[uint64]bool{},
 		feeds: map[UID]map[uint64]row.Row{}, rowsByTable: map[*row.Table][]row.Row{}}
 	for _, r := range left.Rows {
 		m.rowsByTable[r.Table] = append(m.rowsByTable[r.Table], r)
@@ -166,27 +166,27 @@ func newMender(left Remains) *mender {
 			t.learn(m, rows[i])
 		}
 	}
-	m.order = slices.Sorted(maps.Keys(m.threads))
+	m.conversationIDs = slices.Sorted(maps.Keys(m.threads))
 	return m
 }
 
 // mender rebuilds a valid state from the remains of a corrupt store.
 type mender struct {
-	s              *State
-	remains        Remains
-	rowsByTable    map[*row.Table][]row.Row // the surviving rows of each table, sorted by key
-	lost           []Lost
-	threads        map[ConversationID]*salvagedConversation
-	order          []ConversationID    // sorted keys of threads
-	messages       map[uint64]*Message // by log index
-	feeds          map[UID]map[uint64]row.Row
-	leases         []leasesOf
-	brokenFeeds    []*account // accounts whose feeds are incomplete
-	cold           []row.Row
-	messageIndexes map[uint64]bool // log indexes that are known to have created messages
-	guessed        map[uint64]bool // log indexes that were guessed for messages whose real index is lost
-	lastFile       uint64          // log index of the last change to a file
-	rebuiltMessage bool            // at least one message had to be rebuilt
+	s               *State
+	remains         Remains
+	rowsByTable     map[*row.Table][]row.Row // the surviving rows of each table, sorted by key
+	lost            []Lost
+	threads         map[ConversationID]*salvagedConversation
+	conversationIDs []ConversationID    // sorted keys of threads
+	messages        map[uint64]*Message // by log index
+	feeds           map[UID]map[uint64]row.Row
+	leases          []leasesOf
+	brokenFeeds     []*account // accounts whose feeds are incomplete
+	cold            []row.Row
+	messageIndexes  map[uint64]bool // log indexes that are known to have created messages
+	guessedIndexes  map[uint64]bool // log indexes that were guessed for messages whose real index is lost
+	lastFileChange  uint64          // log index of the last change to a file
+	rebuiltMessage  bool            // at least one message had to be rebuilt
 }
 
 // salvagedConversation is what the surviving rows show about one conversation.
@@ -321,7 +321,7 @@ func (m *mender) blocksAndRoles() {
 // conversations rebuilds all conversations and rooms, including those whose row is lost.
 func (m *mender) conversations([]row.Row) {
 	maps.DeleteFunc(m.messages, func(_ uint64, msg *Message) bool { return m.isSwept(msg.Conversation, msg.Seq) })
-	for _, id := range m.order {
+	for _, id := range m.conversationIDs {
 		m.conversation(id, m.threads[id])
 	}
 }
@@ -374,7 +374,7 @@ func (m *mender) hasSelfConversation(uid UID) bool {
 
 // hasRowFor reports whether the row of a direct conversation between these sorted members has survived.
 func (m *mender) hasRowFor(members []UID) bool {
-	return slices.ContainsFunc(m.order, func(id ConversationID) bool {
+	return slices.ContainsFunc(m.conversationIDs, func(id ConversationID) bool {
 		return m.threads[id].row != nil && slices.Equal(m.threads[id].members, members)
 	})
 }
@@ -402,7 +402,7 @@ func (m *mender) rebuildMessages(c *conversation, t *salvagedConversation) {
 		index := t.places[seq]
 		if index == 0 {
 			index = m.unusedIndex(max(before.Index, uint64(c.id)))
-			m.guessed[index] = true
+			m.guessedIndexes[index] = true
 			m.noteMessage(t, seq, index)
 		}
 		msg := m.messages[index]
@@ -456,7 +456,7 @@ func (m *mender) rebuildMessage(c *conversation, msg Message, before Chain, next
 		return &msg
 	}
 	said, known := m.remains.Said[msg.Index]
-	isGuess := m.guessed[msg.Index]
+	isGuess := m.guessedIndexes[msg.Index]
 	if known && !isGuess {
 		msg.ReplyTo = said.Send.ReplyTo
 		msg.Time = said.Time
@@ -515,7 +515,7 @@ func (m *mender) withSalvagedMessage(rows []row.Row, column int) []row.Row {
 	})
 }
 
-func (m *mender) keepWithMessage(rows []row.Row, column int) {
+func (m *mender) keepRowsWithMessage(rows []row.Row, column int) {
 	m.keepAtTeams(m.withSalvagedMessage(rows, column))
 }
 

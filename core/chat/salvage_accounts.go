@@ -25,7 +25,7 @@ func (m *mender) accounts(rows []row.Row) {
 		}
 	}
 	slices.SortFunc(m.s.accounts, byUID)
-	for _, id := range m.order {
+	for _, id := range m.conversationIDs {
 		t := m.threads[id]
 		if t.row != nil {
 			t.members = []UID{UID(t.row[1].Int), UID(t.row[2].Int)}
@@ -92,7 +92,7 @@ func (m *mender) restartFeed(a *account, blocks map[uint64]row.Row) {
 	for _, b := range slices.Sorted(maps.Keys(blocks)) {
 		n = max(n, (b+1)*blockEvents)
 	}
-	for _, id := range m.order {
+	for _, id := range m.conversationIDs {
 		if t := m.threads[id]; slices.Contains(t.members, a.uid) {
 			n += t.last // each message may have had its own event
 		}

@@ -30,7 +30,7 @@ func (m *mender) activities(rows []row.Row) {
 		msg := m.messages[index]
 		stored := StoredActivity{Conversation: msg.Conversation, Seq: msg.Seq, Message: index,
 			Bytes: string(a.appendTo(nil))}
-		m.cold = append(append(m.cold, stored.row(), stored.keyRow()), a.listRows(msg)...)
+		m.cold = append(append(m.cold, stored.row(), stored.keyRow()), a.indexRows(msg)...)
 		m.s.markActive(m.s.threadOf(msg.Conversation))
 		m.s.level = max(m.s.level, Teams)
 	}
@@ -39,7 +39,7 @@ func (m *mender) activities(rows []row.Row) {
 // salvagedMessage returns the message at a log index, or nil if the message or its conversation was not salvaged. It
 // ignores guessed indexes, because a row that refers to such an entry may belong to a message in another conversation.
 func (m *mender) salvagedMessage(index uint64) *Message {
-	if msg := m.messages[index]; msg != nil && !m.guessed[index] && m.s.threadOf(msg.Conversation) != nil {
+	if msg := m.messages[index]; msg != nil && !m.guessedIndexes[index] && m.s.threadOf(msg.Conversation) != nil {
 		return msg
 	}
 	return nil
@@ -48,7 +48,7 @@ func (m *mender) salvagedMessage(index uint64) *Message {
 // countReplies rebuilds the thread data from the recovered messages: each thread's reply count, the reply index, and
 // the runs of thread-only replies.
 func (m *mender) countReplies(byMessage map[uint64]*activity) {
-	for _, id := range m.order {
+	for _, id := range m.conversationIDs {
 		c := m.s.threadOf(id)
 		places := m.threads[id].places
 		runs := map[uint64]run{}
@@ -69,7 +69,7 @@ func (m *mender) countReplies(byMessage map[uint64]*activity) {
 				roots[root] = &activity{}
 			}
 			a := roots[root]
-			a.count(msg, KeptNumbers)
+			a.recordReply(msg, KeptNumbers)
 			a.changed = max(a.changed, msg.Index)
 			m.cold = append(m.cold, replyRow(msg, a.replies))
 			m.s.markActive(c)

@@ -161,7 +161,7 @@ func (Schedule) decode(r *reader) Command {
 }
 
 // hasValidFieldsForKind reports whether the command sets only the fields that its Kind allows.
-func (c Schedule) fitsKind() bool {
+func (c Schedule) hasValidFieldsForKind() bool {
 	isAbout := c.About != Where{}
 	hasTarget := c.To != "" || c.ToUID != 0
 	isPlain := c.ReplyTo == 0 && c.Placement == InConversation && c.Files == ""
@@ -185,16 +185,16 @@ func (c Schedule) apply(s *State, x execution) {
 		Body:    strings.Clone(c.Body),
 		ReplyTo: c.ReplyTo, Placement: c.Placement, About: c.About, AboutSeq: c.AboutSeq,
 	}
-	if !c.fitsKind() {
+	if !c.hasValidFieldsForKind() {
 		x.out.Result.Code = BadSchedule
 		return
 	}
 	refusal := it.setTime(x, c.Due, c.Repeat)
 	if refusal.Code == OK {
-		refusal = l.bind(x, &it)
+		refusal = l.resolveItem(x, &it)
 	}
-	if refusal.Code == OK && (c.Kind != StatusEnd || l.statusEnd(a) == nil) {
-		refusal = cmp.Or(l.checkItemLimits(a), l.refuseBytes(a, len(c.Body)))
+	if refusal.Code == OK && (c.Kind != StatusEnd || l.findStatusExpiry(a) == nil) {
+		refusal = cmp.Or(l.checkItemLimits(a), l.checkByteLimit(a, len(c.Body)))
 	}
 	x.out.Result = refusal
 	if refusal.Code != OK {
@@ -228,16 +228,16 @@ func (it *scheduledItem) setTime(x execution, due int64, repeat Repeat) Result {
 	it.Due = due
 	it.Repeat = repeat
 	it.Repeat.Zone = strings.Clone(repeat.Zone)
-	it.leap = clockJump{}
+	it.suspectedJump = clockJump{}
 	it.setState(Pending)
 	return Result{}
 }
 
 // resolveItem checks the recipient and text of a new scheduled message or reminder. It resolves names to IDs, so that a
 // later holder of a name receives nothing.
-func (l Schedules) bind(x execution, it *scheduledItem) Result {
+func (l Schedules) resolveItem(x execution, it *scheduledItem) Result {
 	if it.Kind == ScheduledMessage || it.To != "" {
-		return l.bindTarget(x, it)
+		return l.resolveTarget(x, it)
 	}
 	if it.AboutSeq != 0 {
 		v, code := l.s.view(x.caller(), it.About)
@@ -251,12 +251,12 @@ func (l Schedules) bind(x execution, it *scheduledItem) Result {
 
 // resolveTarget resolves the destination of a scheduled message and applies the checks of an immediate Send. It ignores
 // a full recipient queue, which may have drained by the due time.
-func (l Schedules) bindTarget(x execution, it *scheduledItem) Result {
+func (l Schedules) resolveTarget(x execution, it *scheduledItem) Result {
 	s := l.s
 	from := x.caller()
-	c := it.send()
+	c := it.originalSend()
 	c.Files = it.files
-	if _, code := s.filesOfSend(from, &c); code != OK {
+	if _, code := s.attachmentsOfSend(from, &c); code != OK {
 		return Result{Code: code}
 	}
 	if c.Placement != InConversation {
@@ -266,9 +266,9 @@ func (l Schedules) bindTarget(x execution, it *scheduledItem) Result {
 	}
 	switch {
 	case IsRoom(c.To):
-		return l.bindRoom(from, s.room(Where{Name: c.To}), &c, it)
+		return l.resolveRoomTarget(from, s.room(Where{Name: c.To}), &c, it)
 	case IsGroup(c.To):
-		return l.bindGroup(x.at, from, &c, it)
+		return l.resolveGroupTarget(x.at, from, &c, it)
 	}
 	to := s.seen(from, c.To)
 	if refusal := s.refuseSend(x.at, from, to, &c); refusal.Code != OK && refusal.Code != QueueFull {
@@ -279,11 +279,11 @@ func (l Schedules) bindTarget(x execution, it *scheduledItem) Result {
 	return Result{}
 }
 
-func (l Schedules) bindRoom(from *account, r *room, c *Send, it *scheduledItem) Result {
+func (l Schedules) resolveRoomTarget(from *account, r *room, c *Send, it *scheduledItem) Result {
 	if code := l.s.refuseRoomSend(r, from, c); code != OK {
 		return Result{Code: code}
 	}
-	if c.Placement != InThread && l.s.repliesOnly(from, r) {
+	if c.Placement != InThread && l.s.mayOnlyReply(from, r) {
 		return Result{Code: NotAllowed, Label: OwnersOnlyLabel}
 	}
 	it.To = r.name
@@ -291,13 +291,13 @@ func (l Schedules) bindRoom(from *account, r *room, c *Send, it *scheduledItem) 
 	return Result{}
 }
 
-func (l Schedules) bindGroup(at Stamp, from *account, c *Send, it *scheduledItem) Result {
-	people, r, code := l.s.groupOf(from, c.To)
+func (l Schedules) resolveGroupTarget(at Stamp, from *account, c *Send, it *scheduledItem) Result {
+	people, r, code := l.s.resolveGroupDM(from, c.To)
 	switch {
 	case code != OK:
 		return Result{Code: code}
 	case r != nil:
-		return l.bindRoom(from, r, c, it)
+		return l.resolveRoomTarget(from, r, c, it)
 	}
 	var uids []uint64
 	for _, a := range people {
@@ -305,7 +305,7 @@ func (l Schedules) bindGroup(at Stamp, from *account, c *Send, it *scheduledItem
 	}
 	slices.Sort(uids)
 	it.To = groupName(people)
-	it.people = setOf(uids, len(uids))
+	it.groupMembers = encodeNumberSet(uids, len(uids))
 	return l.s.refuseGroup(at, from, people, c)
 }
 
@@ -314,7 +314,7 @@ func (l Schedules) refuseText(it *scheduledItem) Result {
 	case it.Kind == StatusEnd && it.Body != "":
 		return profile{status: it.Body}.refusal()
 	case !it.isOwnReminder():
-		return Result{Code: l.s.refuseBody(it.send().Body)}
+		return Result{Code: l.s.refuseBody(it.originalSend().Body)}
 	case it.Body == "" && it.AboutSeq != 0:
 		return Result{}
 	}
@@ -326,15 +326,15 @@ func (l Schedules) refuseText(it *scheduledItem) Result {
 
 func (l Schedules) checkItemLimits(a *account) Result {
 	switch {
-	case l.s.reached(limitScheduled, len(l.agenda(a.uid).items)):
-		return l.s.refusedBy(limitScheduled, TooManyScheduled)
-	case l.s.reached(limitClusterScheduled, l.s.agendas.totals.all):
-		return l.s.refusedBy(limitClusterScheduled, TooManyScheduled)
+	case l.s.isAtLimit(limitScheduled, len(l.agenda(a.uid).items)):
+		return l.s.limitError(limitScheduled, TooManyScheduled)
+	case l.s.isAtLimit(limitClusterScheduled, l.s.agendas.totals.all):
+		return l.s.limitError(limitClusterScheduled, TooManyScheduled)
 	}
 	return Result{}
 }
 
-func (l Schedules) refuseBytes(a *account, more int) Result {
+func (l Schedules) checkByteLimit(a *account, more int) Result {
 	if most := bytesPerItem * l.s.limit(limitScheduled); more > 0 && l.agenda(a.uid).bytes+int64(more) > most {
 		return Result{Code: TooManyScheduled, Label: fmt.Sprint("scheduled-bytes=", most)}
 	}
@@ -346,7 +346,7 @@ func (l Schedules) refuseBytes(a *account, more int) Result {
 func (l Schedules) retainFiles(it *scheduledItem, had FileIDs, out *Outcome) {
 	ids := it.files.List()
 	for _, id := range had.List() {
-		if f := l.fileOf(it, id); f != nil && !slices.Contains(ids, id) {
+		if f := l.attachedFile(it, id); f != nil && !slices.Contains(ids, id) {
 			l.s.removeFile(f, out)
 		}
 	}
@@ -363,14 +363,14 @@ func (l Schedules) retainFiles(it *scheduledItem, had FileIDs, out *Outcome) {
 
 // attachedFile returns a file that is attached to a scheduled message. It returns nil if the file is not attached to
 // it, or a corrupt store has lost the row.
-func (l Schedules) fileOf(it *scheduledItem, id FileID) *file {
+func (l Schedules) attachedFile(it *scheduledItem, id FileID) *file {
 	if f := l.s.files.byID(id); f != nil && f.use == isScheduled && f.message == uint64(it.ID) {
 		return f
 	}
 	return nil
 }
 
-func (l Schedules) statusEnd(a *account) *scheduledItem {
+func (l Schedules) findStatusExpiry(a *account) *scheduledItem {
 	due := l.agenda(a.uid).due
 	if i := slices.IndexFunc(due, func(it *scheduledItem) bool { return it.Kind == StatusEnd }); i >= 0 {
 		return due[i]
@@ -381,7 +381,7 @@ func (l Schedules) statusEnd(a *account) *scheduledItem {
 // dropStatusEnd cancels the status expiry when an account sets its status, so that the new status does not expire at
 // the old time.
 func (l Schedules) dropStatusEnd(a *account, out *Outcome) {
-	if it := l.statusEnd(a); it != nil {
+	if it := l.findStatusExpiry(a); it != nil {
 		l.remove(it, out)
 	}
 }
@@ -464,12 +464,12 @@ func (c ChangeScheduled) change(l Schedules, x execution, it *scheduledItem) Res
 	if !changesText {
 		return Result{}
 	}
-	usable := func(id FileID) *file { return cmp.Or(l.fileOf(it, id), l.s.attachableFile(x.caller(), id)) }
-	_, code := namedFiles(c.Body, c.Files, usable)
+	usable := func(id FileID) *file { return cmp.Or(l.attachedFile(it, id), l.s.attachableFile(x.caller(), id)) }
+	_, code := resolveAttachments(c.Body, c.Files, usable)
 	grown := len(c.Body) - len(it.Body)
 	it.Body = strings.Clone(c.Body)
 	it.files = FileIDs(strings.Clone(string(c.Files)))
-	return cmp.Or(Result{Code: code}, l.refuseText(it), l.refuseBytes(x.caller(), grown))
+	return cmp.Or(Result{Code: code}, l.refuseText(it), l.checkByteLimit(x.caller(), grown))
 }
 
 // reschedule stores a scheduled message or reminder that its author has changed. Its new version makes Apply ignore any

@@ -14,17 +14,17 @@ import (
 // rules/later.md).
 
 // maxMissedReasons is the maximum number of reasons that one notice gives for mentions that notified nobody.
-const maxMissed = 10
+const maxMissedReasons = 10
 
 // reportMissedMentions runs after a scheduled message has been sent, and tells the responsible users about mentions in
 // it that notified nobody.
-func (l Schedules) checkAudience(at Stamp, it *scheduledItem, out *Outcome) {
+func (l Schedules) reportMissedMentions(at Stamp, it *scheduledItem, out *Outcome) {
 	if at.Level < Safeguards || it.isOwnReminder() {
 		return
 	}
 	s := l.s
 	v, _ := s.view(s.byUID(it.account), Where{ID: out.Message.Conversation})
-	heading := l.heading(it, it.LastDue)
+	heading := l.noticeHeading(it, it.LastDue)
 	missed := missedInGroups(s, v, out.Message.Body)
 	missed = append(missed, missedByName(s, v, out.Message.Body)...)
 	// Label lists the suspended recipients; see noteSuspended.
@@ -34,7 +34,7 @@ func (l Schedules) checkAudience(at Stamp, it *scheduledItem, out *Outcome) {
 		}
 	}
 	if len(missed) > 0 {
-		l.queueNotice(s.responsibleUsersIn(v), heading+"was sent, but did not notify everyone: "+listMissed(missed)+".")
+		l.queueNotice(s.responsibleUsersIn(v), heading+"was sent, but did not notify everyone: "+formatMissedReasons(missed)+".")
 	}
 	// A message never notifies its own author, and released clients rely on that, so send the author a notice instead.
 	switch writer := []*account{v.viewer}; {
@@ -53,7 +53,7 @@ func (it *scheduledItem) mentionsAuthor(s *State, v view) bool {
 		return Mentions(it.Body, v.viewer.name)
 	}
 	for name := range mentionedNames(it.Body, Safeguards) {
-		g := s.userGroups.named(fold(name))
+		g := s.userGroups.findByKey(fold(name))
 		if fold(name) == v.viewer.key || (g != nil && g.members.has(uint64(it.account))) {
 			return true
 		}
@@ -68,7 +68,7 @@ func missedInGroups(s *State, v view, body string) (reasons []string) {
 	viewer := newUserGroupViewer(s, v.viewer.uid)
 	var seen []*userGroup
 	for name := range mentionedNames(body, Safeguards) {
-		g := s.userGroups.named(fold(name))
+		g := s.userGroups.findByKey(fold(name))
 		if g == nil || slices.Contains(seen, g) {
 			continue
 		}
@@ -79,9 +79,9 @@ func missedInGroups(s *State, v view, body string) (reasons []string) {
 		if g.members == "" && viewer.seesGroup(g) {
 			reasons = append(reasons, "@"+g.name+" has no members")
 		}
-		_, missed := g.reach(s, v)
-		for _, p := range viewer.people(missed) {
-			reasons = append(reasons, whyMissed(s.byUID(p.UID)))
+		_, missed := g.splitByReach(s, v)
+		for _, p := range viewer.visibleMembers(missed) {
+			reasons = append(reasons, missedReason(s.byUID(p.UID)))
 		}
 	}
 	return reasons
@@ -97,7 +97,7 @@ func missedByName(s *State, v view, body string) (reasons []string) {
 		_, wasDeleted := s.deleted[fold(name)]
 		switch a := s.seen(v.viewer, name); {
 		case a != nil && (a.suspended || v.room.member(a) == nil):
-			reasons = append(reasons, whyMissed(a))
+			reasons = append(reasons, missedReason(a))
 		case wasDeleted && !s.isTaken(name) && !v.viewer.isGuest():
 			reasons = append(reasons, "the account "+fold(name)+" was deleted")
 		}
@@ -105,18 +105,18 @@ func missedByName(s *State, v view, body string) (reasons []string) {
 	return reasons
 }
 
-func whyMissed(a *account) string {
+func missedReason(a *account) string {
 	if a.suspended {
 		return a.name + " is suspended"
 	}
 	return a.name + " is not in the conversation"
 }
 
-func listMissed(reasons []string) string {
+func formatMissedReasons(reasons []string) string {
 	slices.Sort(reasons)
 	reasons = slices.Compact(reasons)
-	if more := len(reasons) - maxMissed; more > 0 {
-		reasons = append(reasons[:maxMissed], fmt.Sprintf("and %d more", more))
+	if more := len(reasons) - maxMissedReasons; more > 0 {
+		reasons = append(reasons[:maxMissedReasons], fmt.Sprintf("and %d more", more))
 	}
 	return strings.Join(reasons, "; ")
 }
@@ -126,7 +126,7 @@ func listMissed(reasons []string) string {
 // from other systems.
 func (s *State) MissedByPost(program UID, in ConversationID, body string) string {
 	if v, found := s.viewOfPost(program, in); found {
-		return listMissed(missedInGroups(s, v, body))
+		return formatMissedReasons(missedInGroups(s, v, body))
 	}
 	return ""
 }
@@ -146,7 +146,7 @@ func (l Schedules) checkPost(at Stamp, p *program, out *Outcome) {
 	}
 	s := l.s
 	v, _ := s.viewOfPost(p.account.uid, out.Message.Conversation)
-	missed := listMissed(missedInGroups(s, v, out.Message.Body))
+	missed := formatMissedReasons(missedInGroups(s, v, out.Message.Body))
 	if missed == "" {
 		return
 	}
@@ -161,8 +161,8 @@ func (l Schedules) checkPost(at Stamp, p *program, out *Outcome) {
 	text += ", but did not notify everyone: " + missed + "."
 	sum := checksum.Of([]byte(text)).Bytes()
 	told := missedMentionNotice{p.account.uid, at.Time, string(sum[:])}
-	if last, _ := s.agendas.misses.find(told.key()); last.sum != told.sum || at.Time-last.time >= dayNs {
-		s.agendas.misses.put(s, told)
+	if last, _ := s.agendas.missedMentionNotices.find(told.key()); last.sum != told.sum || at.Time-last.time >= dayNs {
+		s.agendas.missedMentionNotices.put(s, told)
 		l.queueNotice(s.responsibleUsersIn(v), text)
 	}
 }
@@ -187,7 +187,7 @@ var missedMentionTable = &row.Table{Name: "missed_mention", Key: 1, Hot: true, L
 	Columns: columnsOf(new(missedMentionNotice))}
 
 var toldMissState = unownedRowSetTable(missedMentionTable, Safeguards,
-	func(s *State) *rowSet[missedMentionNotice] { return &s.agendas.misses },
+	func(s *State) *rowSet[missedMentionNotice] { return &s.agendas.missedMentionNotices },
 	func(s *State, values []row.Value) (v missedMentionNotice, ok bool) {
 		readRow(values, &v)
 		return v, s.IsProgram(v.program)
@@ -210,7 +210,7 @@ func (l Schedules) renameGroupMentions(at Stamp, g *userGroup, name string, out 
 	}
 	for _, old := range affected {
 		it := *old
-		it.Body = it.renamed(l.s, g.key, name)
+		it.Body = it.bodyWithRenamedGroup(l.s, g.key, name)
 		what := "renamed to @" + name + ". The text is too long for the new name, so"
 		if name == "" {
 			what = "deleted, so"
@@ -219,13 +219,13 @@ func (l Schedules) renameGroupMentions(at Stamp, g *userGroup, name string, out 
 			continue
 		}
 		l.queueNotice(l.s.responsibleUsers(l.s.byUID(it.account)), fmt.Sprintf(
-			"%smentions @%s, which was %s the mention will notify nobody.", l.heading(old, old.Due), g.name, what))
+			"%smentions @%s, which was %s the mention will notify nobody.", l.noticeHeading(old, old.Due), g.name, what))
 	}
 }
 
 // bodyWithRenamedGroup returns the scheduled text with each mention of the user group "key" replaced by its new name.
 // The attachment lines are unchanged.
-func (it *scheduledItem) renamed(s *State, key, name string) string {
+func (it *scheduledItem) bodyWithRenamedGroup(s *State, key, name string) string {
 	text := it.Body
 	for range it.files.List() {
 		text = text[:max(strings.LastIndexByte(text, '\n'), 0)]

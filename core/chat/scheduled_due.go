@@ -82,7 +82,7 @@ func (l Schedules) AwaitsConfirmation(fork uint64) bool {
 // read the rows that it needs. It returns nil if nothing would be sent.
 func (l Schedules) SendOf(uid UID, id ScheduledID) Command {
 	if it := l.find(uid, id); it != nil && it.To != "" {
-		if c, code := l.sendOf(it); code == OK {
+		if c, code := l.currentSend(it); code == OK {
 			return c
 		}
 	}

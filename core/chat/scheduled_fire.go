@@ -70,7 +70,7 @@ func (c Fire) apply(s *State, x execution) {
 		return
 	}
 	it := *found
-	it.leap = found.leapAfter(x.at)
+	it.suspectedJump = found.clockJumpAfter(x.at)
 	it.LastDue = c.Due
 	it.Due = 0
 	if it.repeats() {
@@ -83,7 +83,7 @@ func (c Fire) apply(s *State, x execution) {
 		it.setState(Held)
 		it.markUnreported(a, Held)
 		if x.at.Level >= Oversight && a.program {
-			l.queueNotice(s.responsibleUsers(a), l.heading(&it, it.LastDue)+heldAfterRestore)
+			l.queueNotice(s.responsibleUsers(a), l.noticeHeading(&it, it.LastDue)+heldAfterRestore)
 		}
 		l.put(it, x.out)
 		return
@@ -96,7 +96,7 @@ func (c Fire) apply(s *State, x execution) {
 		if x.at.Date-c.Due > int64(s.sizes.LateAfterMs) {
 			it.markUnreported(a, SentLate)
 		}
-		l.checkAudience(x.at, &it, x.out)
+		l.reportMissedMentions(x.at, &it, x.out)
 		l.recordSent(it, x.out)
 		noteReferences(x.at, x.out)
 	default:
@@ -131,7 +131,7 @@ func (l Schedules) notifyResponsible(at Stamp, it *scheduledItem, refusal Result
 	isOldNews := isTemporary(refusal.Code) && it.State == Failed
 	if at.Level >= Safeguards && writer.program && !isOldNews {
 		cause := strings.TrimSpace(string(refusal.Code) + " " + refusal.Label)
-		l.queueNotice(l.s.responsibleUsers(writer), fmt.Sprintf("%swas not sent (%s).", l.heading(it, it.LastDue), cause))
+		l.queueNotice(l.s.responsibleUsers(writer), fmt.Sprintf("%swas not sent (%s).", l.noticeHeading(it, it.LastDue), cause))
 	}
 	if !isTemporary(refusal.Code) {
 		l.notifyRoomManagers(at, it, fmt.Sprintf("it can no longer be posted in that name. "+
@@ -171,20 +171,20 @@ const EvidenceTooLarge = "\xff"
 // original cluster may have sent it or may still send it.
 func (l Schedules) isHeld(it *scheduledItem, fork uint64) bool {
 	confirmed := l.s.agendas.confirmed
-	return it.version <= fork && (confirmed.index <= fork || it.Due <= confirmed.date)
+	return it.version <= fork && (confirmed.index <= fork || it.Due <= confirmed.confirmedDate)
 }
 
 // deliver sends a scheduled message or reminder as the calling account. The result is the same as for Send.
 func (l Schedules) deliver(x execution, it *scheduledItem) {
 	s := l.s
 	if it.isOwnReminder() {
-		l.remind(x, l.reminderText(it))
+		l.deliverReminder(x, l.reminderText(it))
 		return
 	}
-	c, code := l.sendOf(it)
+	c, code := l.currentSend(it)
 	var files []*file
 	if code == OK {
-		files, code = l.filesOf(it)
+		files, code = l.attachmentsToSend(it)
 	}
 	x.out.Result = Result{Code: code}
 	if code != OK {
@@ -201,7 +201,7 @@ func (l Schedules) deliver(x execution, it *scheduledItem) {
 }
 
 // deliverReminder delivers a personal reminder, subject to the limits on a message to oneself.
-func (l Schedules) remind(x execution, text string) {
+func (l Schedules) deliverReminder(x execution, text string) {
 	s := l.s
 	a := x.caller()
 	switch {
@@ -217,9 +217,9 @@ func (l Schedules) remind(x execution, text string) {
 	}
 }
 
-func (l Schedules) filesOf(it *scheduledItem) (list []*file, code Code) {
+func (l Schedules) attachmentsToSend(it *scheduledItem) (list []*file, code Code) {
 	for _, id := range it.files.List() {
-		switch f := l.fileOf(it, id); {
+		switch f := l.attachedFile(it, id); {
 		case f == nil:
 			return nil, NoSuchFile
 		case f.State == FileLost:
@@ -233,7 +233,7 @@ func (l Schedules) filesOf(it *scheduledItem) (list []*file, code Code) {
 
 // originalSend returns the Send command for a scheduled message, with the destination name that it was scheduled with
 // and without its files.
-func (it *scheduledItem) send() Send {
+func (it *scheduledItem) originalSend() Send {
 	c := Send{To: it.To, ToUID: it.ToUID, Body: it.Body, ReplyTo: it.ReplyTo, Placement: it.Placement}
 	if it.Kind == Reminder && it.Body != "" {
 		c.Body = "Reminder: " + it.Body
@@ -243,11 +243,11 @@ func (it *scheduledItem) send() Send {
 
 // currentSend returns the Send command for a scheduled message, with the destination's current name. It fails if the
 // destination no longer exists or the author may no longer read it.
-func (l Schedules) sendOf(it *scheduledItem) (Send, Code) {
-	c := it.send()
-	people := it.people.list()
-	if it.namesRoom() {
-		r := l.roomOf(it)
+func (l Schedules) currentSend(it *scheduledItem) (Send, Code) {
+	c := it.originalSend()
+	people := it.groupMembers.list()
+	if it.targetsRoom() {
+		r := l.targetRoom(it)
 		if r == nil || r.archived || !r.readableBy(l.s.byUID(it.account)) {
 			return Send{}, NoSuchRoom
 		}
@@ -263,8 +263,8 @@ func (l Schedules) sendOf(it *scheduledItem) (Send, Code) {
 
 // targetRoom returns the room or group DM that a scheduled message is sent to, or nil if there is none or it is
 // deleted.
-func (l Schedules) roomOf(it *scheduledItem) *room {
-	if !it.namesRoom() {
+func (l Schedules) targetRoom(it *scheduledItem) *room {
+	if !it.targetsRoom() {
 		return nil
 	}
 	return l.s.room(Where{ID: ConversationID(it.ToUID)})
@@ -298,7 +298,7 @@ func (l Schedules) recordSent(it scheduledItem, out *Outcome) {
 // later.
 func (l Schedules) reminderText(it *scheduledItem) string {
 	text := "Reminder"
-	switch name := l.show(it).About.Name; {
+	switch name := l.authorView(it).About.Name; {
 	case it.AboutSeq == 0:
 	case name == "":
 		text += " about a message that you cannot read any more"
@@ -351,7 +351,7 @@ func (TellWriter) decode(r *reader) Command   { return TellWriter{UID(r.number()
 func (c TellWriter) apply(s *State, x execution) {
 	l := s.Schedules()
 	untold := slices.Clone(l.agenda(c.Account).unreported)
-	lines := append(l.notice(untold), l.takeNotices(c.Account, maxNoticeItems)...)
+	lines := append(l.noticeLines(untold), l.takeNotices(c.Account, maxNoticeItems)...)
 	if len(lines) == 0 {
 		return
 	}
@@ -368,9 +368,9 @@ func (c TellWriter) apply(s *State, x execution) {
 	}
 }
 
-func (l Schedules) notice(untold []*scheduledItem) (lines []string) {
+func (l Schedules) noticeLines(untold []*scheduledItem) (lines []string) {
 	for _, it := range untold[:min(len(untold), maxNoticeItems)] {
-		lines = append(lines, l.describe(it))
+		lines = append(lines, l.describeOutcome(it))
 	}
 	if more := len(untold) - len(lines); more > 0 {
 		lines = append(lines, fmt.Sprintf("And %d more.", more))
@@ -384,13 +384,13 @@ func (l Schedules) notice(untold []*scheduledItem) (lines []string) {
 
 // noticeHeading returns the start of a notice about a scheduled message or reminder. It includes the due time unless
 // that is 0. Clients parse this format.
-func (l Schedules) heading(it *scheduledItem, due int64) string {
+func (l Schedules) noticeHeading(it *scheduledItem, due int64) string {
 	text := fmt.Sprint("Scheduled message ", it.ID)
 	if it.Kind == Reminder {
 		text = fmt.Sprint("Scheduled reminder ", it.ID)
 	}
 	if it.To != "" {
-		text += " to " + l.show(it).To
+		text += " to " + l.authorView(it).To
 	}
 	if writer := l.s.byUID(it.account); writer.program {
 		text += ", set by " + writer.name
@@ -403,8 +403,8 @@ func (l Schedules) heading(it *scheduledItem, due int64) string {
 
 const heldAfterRestore = "is held: the servers were restored from a backup, so it may have been sent or cancelled already."
 
-func (l Schedules) describe(it *scheduledItem) string {
-	text := l.heading(it, it.LastDue)
+func (l Schedules) describeOutcome(it *scheduledItem) string {
+	text := l.noticeHeading(it, it.LastDue)
 	switch it.unreported {
 	case SentLate:
 		return text + "was sent late."
@@ -458,7 +458,7 @@ func causeInWords(cause Code) string {
 func (l Schedules) confirmRestore(at Stamp, epoch uint64) {
 	all := &l.s.agendas
 	if all.totals.all > 0 && (all.confirmed.index == 0 || all.confirmed.epoch != epoch) {
-		all.confirmed = confirmation{index: at.Index, epoch: epoch, date: at.Date}
+		all.confirmed = confirmation{index: at.Index, epoch: epoch, confirmedDate: at.Date}
 		l.s.touchRow(confirmationTable, rowKey{})
 	}
 }

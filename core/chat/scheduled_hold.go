@@ -75,7 +75,7 @@ func (l Schedules) holdForReview(a *account, out *Outcome) (held uint64) {
 
 // holdLeaversBotItems withholds the scheduled messages of the bots whose latest token was issued to a departing user,
 // even if that token is already revoked. Otherwise they would be sent once the bot has a new token.
-func (l Schedules) holdBotItems(x execution, leaver, successor *account) (held uint64) {
+func (l Schedules) holdLeaversBotItems(x execution, leaver, successor *account) (held uint64) {
 	for _, p := range l.s.programs.all {
 		if !p.wasIssuedTo(leaver) {
 			continue

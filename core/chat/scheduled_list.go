@@ -7,20 +7,20 @@ const MaxScheduledPage = 256 << 10
 func (s *State) ScheduledOf(uid UID, after ScheduledID, limit int) (list []Scheduled, more bool) {
 	l := s.Schedules()
 	bytes := 0
-	for _, it := range sortedAfter(l.agenda(uid).items, after, compareItem) {
+	for _, it := range sortedAfter(l.agenda(uid).items, after, compareScheduledID) {
 		if len(list) == limit || bytes >= MaxScheduledPage {
 			return list, true
 		}
-		list = append(list, l.show(it))
+		list = append(list, l.authorView(it))
 		bytes += len(it.Body)
 	}
 	return list, false
 }
 
-func (l Schedules) show(it *scheduledItem) Scheduled {
+func (l Schedules) authorView(it *scheduledItem) Scheduled {
 	shown := it.Scheduled
 	a := l.s.byUID(it.account)
-	if r := l.roomOf(it); r != nil && r.readableBy(a) {
+	if r := l.targetRoom(it); r != nil && r.readableBy(a) {
 		shown.To = r.name
 	}
 	if it.AboutSeq != 0 {
@@ -30,7 +30,7 @@ func (l Schedules) show(it *scheduledItem) Scheduled {
 	}
 	var files []File
 	for _, id := range it.files.List() {
-		if f := l.fileOf(it, id); f != nil {
+		if f := l.attachedFile(it, id); f != nil {
 			files = append(files, f.File)
 		}
 	}
@@ -48,25 +48,25 @@ func (s *State) RoomReminders(uid UID, in Where, after ScheduledID, limit int) (
 	l := s.Schedules()
 	a := s.byUID(uid)
 	only := s.room(in)
-	if in != (Where{}) && (only == nil || (!only.readableBy(a) && !s.manages(a, only))) {
+	if in != (Where{}) && (only == nil || (!only.readableBy(a) && !s.managesRoom(a, only))) {
 		return nil, false, NoSuchRoom
 	}
-	for _, it := range sortedAfter(s.agendas.ofRooms, after, compareItem) {
+	for _, it := range sortedAfter(s.agendas.roomReminders, after, compareScheduledID) {
 		if (only != nil && it.ToUID != UID(only.thread.id)) || !l.isManagedBy(it, a) {
 			continue
 		}
 		if len(list) == limit {
 			return list, true, OK
 		}
-		list = append(list, l.showToManager(it, a))
+		list = append(list, l.managerView(it, a))
 	}
 	return list, false, OK
 }
 
 // managerView returns a room manager's view of a reminder. It hides why the reminder stopped, because the cause
 // concerns the author's account.
-func (l Schedules) showToManager(it *scheduledItem, a *account) Scheduled {
-	r := l.roomOf(it)
+func (l Schedules) managerView(it *scheduledItem, a *account) Scheduled {
+	r := l.targetRoom(it)
 	shown := Scheduled{ID: it.ID, Kind: it.Kind, State: Pending, Due: it.Due, Repeat: it.Repeat, Created: it.Created,
 		To: r.name, ToUID: it.ToUID, LastDue: it.LastDue, Author: l.s.byUID(it.account).name}
 	if it.Due == 0 {
@@ -81,7 +81,7 @@ func (l Schedules) showToManager(it *scheduledItem, a *account) Scheduled {
 
 // CountRoomReminders returns the number of recurring room reminders in the cluster, all of which RoomReminders may have
 // to examine.
-func (s *State) CountRoomReminders() int { return len(s.agendas.ofRooms) }
+func (s *State) CountRoomReminders() int { return len(s.agendas.roomReminders) }
 
 // LeftReminder is a recurring room reminder that stops when its author leaves.
 type LeftReminder struct {
@@ -93,7 +93,7 @@ type LeftReminder struct {
 // asker is nil for an operator.
 func (l Schedules) roomRemindersOf(a, asker *account) (list []LeftReminder) {
 	for _, it := range l.agenda(a.uid).items {
-		r := l.roomOf(it)
+		r := l.targetRoom(it)
 		if !it.repeatsInRoom() || r == nil || r.archived {
 			continue
 		}

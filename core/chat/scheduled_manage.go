@@ -63,7 +63,7 @@ func (c ManageScheduled) apply(s *State, x execution) {
 		l.put(it, x.out) // it stays held, because only a new time ends the review
 		x.out.Result.Seq = uint64(c.ID)
 	default:
-		l.erase(x.at, found, x.out)
+		l.eraseItem(x.at, found, x.out)
 		x.out.Result.Seq = uint64(c.ID)
 	}
 }
@@ -91,9 +91,9 @@ func (c ManageScheduled) refusal(it *scheduledItem) Code {
 }
 
 // eraseItem removes a scheduled message or reminder and its files, and makes the servers purge its text from disk.
-func (l Schedules) erase(at Stamp, it *scheduledItem, out *Outcome) {
+func (l Schedules) eraseItem(at Stamp, it *scheduledItem, out *Outcome) {
 	for _, id := range it.files.List() {
-		if f := l.fileOf(it, id); f != nil {
+		if f := l.attachedFile(it, id); f != nil {
 			l.s.removeFile(f, out)
 		}
 	}

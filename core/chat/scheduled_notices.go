@@ -19,16 +19,16 @@ const maxNotifiedManagers = 10
 // It contains names, but no message text.
 type queuedNotice struct {
 	account UID
-	n       uint64 // orders the notices of one account
+	seq     uint64 // orders the notices of one account
 	text    string
 }
 
 func (l Schedules) queueNotice(to []*account, text string) {
-	all := &l.s.agendas.news
+	all := &l.s.agendas.queuedNotices
 	for _, a := range to {
 		line := queuedNotice{a.uid, 1, text}
 		if earlier := all.of(a); len(earlier) > 0 {
-			line.n = earlier[len(earlier)-1].n + 1
+			line.seq = earlier[len(earlier)-1].seq + 1
 		}
 		all.put(l.s, line)
 		l.updateAccountsToNotify(a.uid)
@@ -37,7 +37,7 @@ func (l Schedules) queueNotice(to []*account, text string) {
 
 // takeNotices removes up to most of an account's oldest notices, and returns their texts.
 func (l Schedules) takeNotices(uid UID, most int) (texts []string) {
-	all := &l.s.agendas.news
+	all := &l.s.agendas.queuedNotices
 	lines := all.withPrefix(uint64(uid))
 	for _, line := range slices.Clone(lines[:min(len(lines), most)]) {
 		texts = append(texts, line.text)
@@ -51,7 +51,7 @@ func (l Schedules) takeNotices(uid UID, most int) (texts []string) {
 // left.
 func (l Schedules) updateAccountsToNotify(uid UID) {
 	all := &l.s.agendas
-	waits := len(l.agenda(uid).unreported)+len(all.news.withPrefix(uint64(uid))) > 0
+	waits := len(l.agenda(uid).unreported)+len(all.queuedNotices.withPrefix(uint64(uid))) > 0
 	switch _, isListed := slices.BinarySearch(all.accountsToNotify, uid); {
 	case waits && !isListed:
 		all.accountsToNotify = insert(all.accountsToNotify, uid, uid, cmp.Compare[UID])
@@ -101,38 +101,38 @@ func (s *State) managersOf(r *room, except *account) (list []*account) {
 
 func (v *queuedNotice) columns(c *columns) {
 	numberColumn(c, "account", &v.account)
-	numberColumn(c, "n", &v.n)
+	numberColumn(c, "n", &v.seq)
 	c.blob("line", &v.text)
 }
 
-func (v queuedNotice) key() rowKey  { return rowKey{uint64(v.account), v.n} }
-func (v queuedNotice) row() row.Row { return rowOf(newsTable, &v) }
+func (v queuedNotice) key() rowKey  { return rowKey{uint64(v.account), v.seq} }
+func (v queuedNotice) row() row.Row { return rowOf(queuedNoticeTable, &v) }
 
-var newsTable = &row.Table{Name: "scheduled_news", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(queuedNotice))}
+var queuedNoticeTable = &row.Table{Name: "scheduled_news", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(queuedNotice))}
 
 var newsState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
-	Table: newsTable, check: checkedElsewhere,
-	loadRow: loadNews, salvage: salvagedAt(Safeguards, loadNews),
-	forget: func(s *State, d deletion) { s.Schedules().takeNotices(d.account.uid, len(s.agendas.news)) },
+	Table: queuedNoticeTable, check: checkedElsewhere,
+	loadRow: loadQueuedNotice, salvage: salvagedAt(Safeguards, loadQueuedNotice),
+	forget: func(s *State, d deletion) { s.Schedules().takeNotices(d.account.uid, len(s.agendas.queuedNotices)) },
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		line, found := s.agendas.news.find(key)
+		line, found := s.agendas.queuedNotices.find(key)
 		return line.row(), found
 	},
 	rows: func(s *State, each func(row.Row)) {
-		for _, line := range s.agendas.news {
+		for _, line := range s.agendas.queuedNotices {
 			each(line.row())
 		}
 	},
 }
 
-func loadNews(s *State, values []row.Value) error {
+func loadQueuedNotice(s *State, values []row.Value) error {
 	var line queuedNotice
 	readRow(values, &line)
 	if !s.byUID(line.account).isLiving() || line.text == "" || !validText(line.text) {
 		return fmt.Errorf("account %d cannot wait for the news %q", line.account, line.text)
 	}
-	s.agendas.news.set(line)
+	s.agendas.queuedNotices.set(line)
 	s.Schedules().updateAccountsToNotify(line.account)
 	return nil
 }

@@ -28,10 +28,10 @@ type clockJump struct {
 
 // clockJumpAfter returns the suspected clock jump that a reminder should record after it has been sent at the given
 // time, or the zero value if there is none.
-func (it *scheduledItem) leapAfter(at Stamp) clockJump {
+func (it *scheduledItem) clockJumpAfter(at Stamp) clockJump {
 	switch {
-	case it.leap != clockJump{}:
-		return clockJump{it.leap.before, at.Date}
+	case it.suspectedJump != clockJump{}:
+		return clockJump{it.suspectedJump.before, at.Date}
 	case at.Level < Safeguards || !it.repeats() || at.Date-it.Due < clockJumpMs:
 		return clockJump{}
 	case it.LastDue < it.Due:
@@ -44,9 +44,9 @@ func (v clockJump) isUndoneAt(date int64) bool {
 	return v.before-clockJumpMs <= date && date <= v.latest-clockJumpMs
 }
 
-func (it *scheduledItem) mayRewind() bool         { return it.leap != clockJump{} && it.Due != 0 }
-func (it *scheduledItem) leapKey() dueKey         { return dueKey{it.leap.latest, uint64(it.ID)} }
-func compareLeap(it *scheduledItem, k dueKey) int { return it.leapKey().compare(k) }
+func (it *scheduledItem) mayRewind() bool              { return it.suspectedJump != clockJump{} && it.Due != 0 }
+func (it *scheduledItem) clockJumpKey() dueKey         { return dueKey{it.suspectedJump.latest, uint64(it.ID)} }
+func compareClockJump(it *scheduledItem, k dueKey) int { return it.clockJumpKey().compare(k) }
 
 // Rewind is the leader command that moves a recurring reminder back to its first occurrence after the entry's date. It
 // does nothing unless the item still has this Version and Due, and the date shows that the clock jump was undone.
@@ -77,11 +77,11 @@ func (c Rewind) apply(s *State, x execution) {
 	l := s.Schedules()
 	found := l.find(c.Account, c.ID)
 	isCurrent := found != nil && found.version == c.Version && found.Due == c.Due
-	if !isCurrent || !found.mayRewind() || !found.leap.isUndoneAt(x.at.Date) {
+	if !isCurrent || !found.mayRewind() || !found.suspectedJump.isUndoneAt(x.at.Date) {
 		return
 	}
 	it := *found
-	it.leap = clockJump{}
+	it.suspectedJump = clockJump{}
 	if c.Next > max(x.at.Date, 0) {
 		it.Due = min(it.Due, c.Next)
 	} else { // a Fire fails for an unknown zone, which notifies the author
@@ -94,9 +94,9 @@ func (c Rewind) apply(s *State, x execution) {
 // has to set Next.
 func (l Schedules) Rewinds(date int64) func(yield func(Rewind, Repeat) bool) {
 	return func(yield func(Rewind, Repeat) bool) {
-		for _, it := range sortedAfter(l.s.agendas.leapt, dueKey{date + clockJumpMs, 0}, compareLeap) {
+		for _, it := range sortedAfter(l.s.agendas.rewindable, dueKey{date + clockJumpMs, 0}, compareClockJump) {
 			c := Rewind{Account: it.account, ID: it.ID, Version: it.version, Due: it.Due}
-			if it.leap.isUndoneAt(date) && !yield(c, it.Repeat) {
+			if it.suspectedJump.isUndoneAt(date) && !yield(c, it.Repeat) {
 				return
 			}
 		}
@@ -118,21 +118,21 @@ func (v *storedClockJump) columns(c *columns) {
 	numberColumn(c, "latest", &v.latest)
 }
 
-var leapTable = &row.Table{Name: "scheduled_leap", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(storedClockJump))}
+var clockJumpTable = &row.Table{Name: "scheduled_leap", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(storedClockJump))}
 
 var leapState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
-	Table: leapTable, check: checkedElsewhere,
+	Table: clockJumpTable, check: checkedElsewhere,
 	// Deleting an account needs no work here, because these rows are deleted with their reminders.
 	forget:  func(*State, deletion) {},
-	loadRow: loadLeap, salvage: salvagedAt(Safeguards, loadLeap),
+	loadRow: loadClockJump, salvage: salvagedAt(Safeguards, loadClockJump),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		return leapRow(s.Schedules().find(UID(key[0]), ScheduledID(key[1])))
+		return clockJumpRow(s.Schedules().find(UID(key[0]), ScheduledID(key[1])))
 	},
 	rows: func(s *State, each func(row.Row)) {
 		for _, g := range s.agendas.all {
 			for _, it := range g.items {
-				if r, ok := leapRow(it); ok {
+				if r, ok := clockJumpRow(it); ok {
 					each(r)
 				}
 			}
@@ -140,16 +140,16 @@ var leapState = &table{
 	},
 }
 
-func leapRow(it *scheduledItem) (_ row.Row, exists bool) {
-	if it == nil || it.leap == (clockJump{}) {
+func clockJumpRow(it *scheduledItem) (_ row.Row, exists bool) {
+	if it == nil || it.suspectedJump == (clockJump{}) {
 		return row.Row{}, false
 	}
-	return rowOf(leapTable, &storedClockJump{it.account, it.ID, it.leap}), true
+	return rowOf(clockJumpTable, &storedClockJump{it.account, it.ID, it.suspectedJump}), true
 }
 
 // loadClockJump adds the suspected clock jump to a reminder that was just loaded. Modifying the reminder in place is
 // safe, because only the indexes refer to it so far.
-func loadLeap(s *State, values []row.Value) error {
+func loadClockJump(s *State, values []row.Value) error {
 	var v storedClockJump
 	readRow(values, &v)
 	l := s.Schedules()
@@ -158,15 +158,15 @@ func loadLeap(s *State, values []row.Value) error {
 		return fmt.Errorf("account %d has no recurring reminder %d that can have leapt", v.account, v.id)
 	}
 	l.unindex(it)
-	it.leap = v.clockJump
+	it.suspectedJump = v.clockJump
 	l.index(it)
 	return nil
 }
 
 // touchClockJump marks a reminder's clock jump row as changed. It skips reminders without a jump, so that the table is
 // not created below feature level Safeguards.
-func (l Schedules) touchLeap(it *scheduledItem) {
-	if it.leap != (clockJump{}) {
-		l.s.touchRow(leapTable, rowKey{uint64(it.account), uint64(it.ID)})
+func (l Schedules) touchClockJump(it *scheduledItem) {
+	if it.suspectedJump != (clockJump{}) {
+		l.s.touchRow(clockJumpTable, rowKey{uint64(it.account), uint64(it.ID)})
 	}
 }

@@ -64,7 +64,7 @@ func (c ManageReminder) apply(s *State, x execution) {
 		c.skip(l, x, *it)
 		news = fmt.Sprintf("was skipped by %s. It comes again at its next time.", by.name)
 	case CancelReminder:
-		l.erase(x.at, it, x.out)
+		l.eraseItem(x.at, it, x.out)
 		x.out.Result.Seq = uint64(it.ID)
 		news = fmt.Sprintf("was cancelled by %s, who manages the room.", by.name)
 	case TakeOverReminder:
@@ -74,7 +74,7 @@ func (c ManageReminder) apply(s *State, x execution) {
 		x.out.Result.Code = BadSchedule
 	}
 	if writer := s.byUID(it.account); x.out.Result.Code == OK && writer != by {
-		l.queueNotice(s.responsibleUsers(writer), l.heading(it, it.Due)+news)
+		l.queueNotice(s.responsibleUsers(writer), l.noticeHeading(it, it.Due)+news)
 	}
 }
 
@@ -83,8 +83,8 @@ func (c ManageReminder) target(l Schedules, by *account) *scheduledItem {
 	if own := l.find(by.uid, c.ID); own != nil && c.Op == SkipReminder {
 		return own
 	}
-	it := lookup(l.s.agendas.ofRooms, c.ID, compareItem)
-	if it == nil || !l.isManagedBy(it, by) || l.s.room(Where{Name: c.Room}) != l.roomOf(it) {
+	it := lookup(l.s.agendas.roomReminders, c.ID, compareScheduledID)
+	if it == nil || !l.isManagedBy(it, by) || l.s.room(Where{Name: c.Room}) != l.targetRoom(it) {
 		return nil
 	}
 	return it
@@ -110,7 +110,7 @@ func (c ManageReminder) skip(l Schedules, x execution, it scheduledItem) {
 // takeOver replaces a reminder with one of the caller's own. The new reminder inherits the old one's SentIn and
 // SentSeq, so that it belongs to the room from the start.
 func (c ManageReminder) takeOver(l Schedules, x execution, old *scheduledItem) {
-	Schedule{Kind: Reminder, Due: c.Due, Repeat: old.Repeat, To: l.roomOf(old).name, Body: c.Body}.apply(l.s, x)
+	Schedule{Kind: Reminder, Due: c.Due, Repeat: old.Repeat, To: l.targetRoom(old).name, Body: c.Body}.apply(l.s, x)
 	if x.out.Result.Code != OK {
 		return
 	}
@@ -118,7 +118,7 @@ func (c ManageReminder) takeOver(l Schedules, x execution, old *scheduledItem) {
 	it.SentIn = old.SentIn
 	it.SentSeq = old.SentSeq
 	l.put(it, x.out)
-	l.erase(x.at, old, x.out)
+	l.eraseItem(x.at, old, x.out)
 }
 
 func (it *scheduledItem) repeatsInRoom() bool { return it.repeats() && IsRoom(it.To) }
@@ -128,17 +128,17 @@ func (it *scheduledItem) belongsToRoom() bool { return it.repeatsInRoom() && it.
 // administrators manage a suspended author's reminders in the rooms that they can read, so that they can keep those
 // reminders running after offboarding.
 func (l Schedules) isManagedBy(it *scheduledItem, a *account) bool {
-	r := l.roomOf(it)
+	r := l.targetRoom(it)
 	if r == nil || r.archived {
 		return false
 	}
-	return l.s.manages(a, r) || (a.admin && l.s.byUID(it.account).suspended && r.readableBy(a))
+	return l.s.managesRoom(a, r) || (a.admin && l.s.byUID(it.account).suspended && r.readableBy(a))
 }
 
 // notifyRoomManagers notifies a room's managers that one of its reminders has stopped, because its author may never
 // read the notice.
 func (l Schedules) notifyRoomManagers(at Stamp, it *scheduledItem, why string) {
-	r := l.roomOf(it)
+	r := l.targetRoom(it)
 	if at.Level < Safeguards || !it.belongsToRoom() || r == nil || r.archived {
 		return
 	}

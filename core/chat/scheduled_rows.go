@@ -17,17 +17,19 @@ type scheduledItem struct {
 	version uint64
 	// groupMembers holds the UIDs of a group DM's members if that group DM did not exist yet when the message was
 	// scheduled. Otherwise it is empty.
-	people numberSet
-	files  FileIDs
+	groupMembers numberSet
+	files        FileIDs
 	// unreported is the outcome (Failed, Held or SentLate) that the author has yet to be told about, or 0 if there is
 	// none.
-	unreported ScheduledState
-	leap       clockJump
+	unreported    ScheduledState
+	suspectedJump clockJump
 }
 
 func (it *scheduledItem) isOwnReminder() bool { return it.Kind == Reminder && it.To == "" }
 func (it *scheduledItem) repeats() bool       { return it.Repeat != Repeat{} }
-func (it *scheduledItem) namesRoom() bool     { return it.ToUID != 0 && (IsRoom(it.To) || IsGroup(it.To)) }
+func (it *scheduledItem) targetsRoom() bool {
+	return it.ToUID != 0 && (IsRoom(it.To) || IsGroup(it.To))
+}
 
 // isFinished reports whether a scheduled message or reminder has been sent for the last time, so that it can no longer
 // be changed or cancelled.
@@ -58,12 +60,12 @@ type agendas struct {
 	accountsToNotify []UID     // sorted accounts with pending notices; see updateAccountsToNotify
 	totals           ScheduledTotals
 
-	ofRooms []*scheduledItem // reminders that belong to a room, by ID
+	roomReminders []*scheduledItem // reminders that belong to a room, by ID
 	// Rewindable lists the recurring reminders with a suspected clock jump, sorted by clockJumpKey.
-	leapt []*scheduledItem
+	rewindable []*scheduledItem
 
-	news   rowSet[queuedNotice]
-	misses rowSet[missedMentionNotice]
+	queuedNotices        rowSet[queuedNotice]
+	missedMentionNotices rowSet[missedMentionNotice]
 
 	confirmed confirmation
 }
@@ -81,10 +83,10 @@ func (k dueKey) compare(other dueKey) int {
 func (it *scheduledItem) dueKey() dueKey { return dueKey{it.Due, uint64(it.ID)} }
 func (g *agenda) dueKey() dueKey         { return dueKey{g.due[0].Due, uint64(g.account)} }
 
-func compareItem(it *scheduledItem, id ScheduledID) int { return cmp.Compare(it.ID, id) }
-func compareDue(it *scheduledItem, key dueKey) int      { return it.dueKey().compare(key) }
-func compareAgenda(g *agenda, uid UID) int              { return cmp.Compare(g.account, uid) }
-func compareFirstDue(g *agenda, k dueKey) int           { return g.dueKey().compare(k) }
+func compareScheduledID(it *scheduledItem, id ScheduledID) int { return cmp.Compare(it.ID, id) }
+func compareDue(it *scheduledItem, key dueKey) int             { return it.dueKey().compare(key) }
+func compareAgenda(g *agenda, uid UID) int                     { return cmp.Compare(g.account, uid) }
+func compareFirstDue(g *agenda, k dueKey) int                  { return g.dueKey().compare(k) }
 
 // agenda returns an account's scheduled messages and reminders. The result is never nil, but may be empty.
 func (l Schedules) agenda(uid UID) *agenda {
@@ -95,13 +97,13 @@ func (l Schedules) agenda(uid UID) *agenda {
 }
 
 func (l Schedules) find(uid UID, id ScheduledID) *scheduledItem {
-	return lookup(l.agenda(uid).items, id, compareItem)
+	return lookup(l.agenda(uid).items, id, compareScheduledID)
 }
 
 // put adds or replaces a scheduled message, reminder or status expiry.
 func (l Schedules) put(it scheduledItem, out *Outcome) {
 	if old := l.find(it.account, it.ID); old != nil {
-		l.touchLeap(old)
+		l.touchClockJump(old)
 		l.unindex(old)
 		l.touchInterval(old)
 	}
@@ -115,7 +117,7 @@ func (l Schedules) remove(it *scheduledItem, out *Outcome) {
 }
 
 func (l Schedules) touch(it *scheduledItem, out *Outcome) {
-	l.touchLeap(it)
+	l.touchClockJump(it)
 	l.s.touchRow(scheduledTable, rowKey{uint64(it.account), uint64(it.ID)})
 	l.touchInterval(it)
 	if !slices.Contains(out.NotifyChanged, it.account) {
@@ -126,18 +128,18 @@ func (l Schedules) touch(it *scheduledItem, out *Outcome) {
 func (l Schedules) index(it *scheduledItem) {
 	all := &l.s.agendas
 	if it.belongsToRoom() {
-		all.ofRooms = insert(all.ofRooms, it, it.ID, compareItem)
+		all.roomReminders = insert(all.roomReminders, it, it.ID, compareScheduledID)
 	}
 	if it.mayRewind() {
-		all.leapt = insert(all.leapt, it, it.leapKey(), compareLeap)
+		all.rewindable = insert(all.rewindable, it, it.clockJumpKey(), compareClockJump)
 	}
 	l.changeAgenda(it, 1, func(g *agenda) {
-		g.items = insert(g.items, it, it.ID, compareItem)
+		g.items = insert(g.items, it, it.ID, compareScheduledID)
 		if it.Due != 0 {
 			g.due = insert(g.due, it, it.dueKey(), compareDue)
 		}
 		if it.unreported != 0 {
-			g.unreported = insert(g.unreported, it, it.ID, compareItem)
+			g.unreported = insert(g.unreported, it, it.ID, compareScheduledID)
 		}
 	})
 }
@@ -145,18 +147,18 @@ func (l Schedules) index(it *scheduledItem) {
 func (l Schedules) unindex(it *scheduledItem) {
 	all := &l.s.agendas
 	if it.belongsToRoom() {
-		all.ofRooms = without(all.ofRooms, it.ID, compareItem)
+		all.roomReminders = without(all.roomReminders, it.ID, compareScheduledID)
 	}
 	if it.mayRewind() {
-		all.leapt = without(all.leapt, it.leapKey(), compareLeap)
+		all.rewindable = without(all.rewindable, it.clockJumpKey(), compareClockJump)
 	}
 	l.changeAgenda(it, -1, func(g *agenda) {
-		g.items = without(g.items, it.ID, compareItem)
+		g.items = without(g.items, it.ID, compareScheduledID)
 		if it.Due != 0 {
 			g.due = without(g.due, it.dueKey(), compareDue)
 		}
 		if it.unreported != 0 {
-			g.unreported = without(g.unreported, it.ID, compareItem)
+			g.unreported = without(g.unreported, it.ID, compareScheduledID)
 		}
 	})
 }
@@ -190,7 +192,7 @@ var scheduledState = &table{
 	Table:   scheduledTable,
 	check:   func(s *State) error { return s.Schedules().check() },
 	forget:  func(s *State, d deletion) { s.Schedules().forget(d) },
-	loadRow: loadItem, salvage: salvageItems,
+	loadRow: loadScheduledItem, salvage: salvageScheduledItems,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if it := s.Schedules().find(UID(key[0]), ScheduledID(key[1])); it != nil {
 			return rowOf(scheduledTable, it), true
@@ -228,14 +230,14 @@ func (it *scheduledItem) columns(c *columns) {
 	numberColumn(c, "sent_seq", &it.SentSeq)
 	c.blob("zone", &it.Repeat.Zone)
 	c.blob("target_name", &it.To)
-	c.blob("people", (*string)(&it.people))
+	c.blob("people", (*string)(&it.groupMembers))
 	c.blob("files", (*string)(&it.files))
 	c.blob("cause", (*string)(&it.Cause))
 	c.blob("label", &it.Label)
 	c.text("body", &it.Body)
 }
 
-func loadItem(s *State, v []row.Value) error {
+func loadScheduledItem(s *State, v []row.Value) error {
 	it := new(scheduledItem)
 	readRow(v, it)
 	l := s.Schedules()
@@ -255,21 +257,21 @@ func (it *scheduledItem) wellFormed() bool {
 	validTime := it.Due >= 0 && (!it.repeats() || (it.Kind == Reminder && it.Repeat.isValid()))
 	validTexts := validText(it.Body) && validText(it.To) && validText(it.Label) &&
 		FileIDsOf(it.files.List()...) == it.files
-	return made.fitsKind() && validState && validTime && validTexts
+	return made.hasValidFieldsForKind() && validState && validTime && validTexts
 }
 
 // salvageScheduledItems recovers the scheduled messages and reminders from a corrupt store, and removes the files of
 // those that are lost. A message that has lost a file stays, and fails when it is due.
-func salvageItems(m *mender, rows []row.Row) {
-	salvagedAt(Everyday, loadItem)(m, rows)
+func salvageScheduledItems(m *mender, rows []row.Row) {
+	salvagedAt(Everyday, loadScheduledItem)(m, rows)
 	for _, f := range slices.Clone(m.s.files.all) {
-		if m.s.Schedules().isOrphan(f) {
+		if m.s.Schedules().isOrphanedFile(f) {
 			m.s.removeFile(f, new(Outcome))
 		}
 	}
 }
 
-func (l Schedules) isOrphan(f *file) bool {
+func (l Schedules) isOrphanedFile(f *file) bool {
 	if f.use != isScheduled {
 		return false
 	}
@@ -295,7 +297,7 @@ func (l Schedules) check() error {
 		return fmt.Errorf("scheduled items come to %+v, counted were %+v, and %d are listed by time",
 			totals, l.Totals(), waiting)
 	}
-	if i := slices.IndexFunc(l.s.files.all, l.isOrphan); i >= 0 {
+	if i := slices.IndexFunc(l.s.files.all, l.isOrphanedFile); i >= 0 {
 		return fmt.Errorf("file %d belongs to no scheduled message", l.s.files.all[i].ID)
 	}
 	return nil
@@ -310,7 +312,7 @@ func (l Schedules) forget(d deletion) {
 	told := len(d.out.NotifyChanged)
 	for _, it := range slices.Backward(items) {
 		l.notifyRoomManagers(d.at, it, "that account was deleted. To keep the reminder, set a new one.")
-		l.erase(d.at, it, d.out)
+		l.eraseItem(d.at, it, d.out)
 	}
 	d.out.NotifyChanged = d.out.NotifyChanged[:told] // the account's feeds are ending, so do not notify it
 	l.s.noteErasure(d.at)
@@ -320,16 +322,16 @@ func (l Schedules) forget(d deletion) {
 // existed. Its table has one row, or none if index is 0.
 type confirmation struct {
 	// id is the key of the table's only row, and is always 0.
-	id           int64
-	index, epoch uint64
-	date         int64
+	id            int64
+	index, epoch  uint64
+	confirmedDate int64
 }
 
 func (v *confirmation) columns(c *columns) {
 	numberColumn(c, "id", &v.id)
 	numberColumn(c, "entry", &v.index)
 	numberColumn(c, "epoch", &v.epoch)
-	numberColumn(c, "date", &v.date)
+	numberColumn(c, "date", &v.confirmedDate)
 }
 
 var confirmationTable = &row.Table{Name: "scheduled_restore", Key: 1, Hot: true, Later: true,

@@ -6,11 +6,11 @@ import "parley/core/row"
 // been unused for session-idle.
 
 const (
-	linkedMaxNs = 30 * dayNs // session limit for SSO accounts, unless session-max is set
+	ssoSessionMaxNs = 30 * dayNs // session limit for SSO accounts, unless session-max is set
 	// noTokenSessionMaxNs is the session limit for SSO accounts without a refresh token, which only a new sign-in can
 	// confirm.
-	uncheckedMaxNs = dayNs
-	minIdleSec     = 60 // a connected device reports its use only every few seconds
+	noTokenSessionMaxNs = dayNs
+	minIdleSec          = 60 // a connected device reports its use only every few seconds
 
 	byTimeLimit = "the time limit for sessions"
 )
@@ -20,7 +20,7 @@ const (
 type deviceSignIn struct {
 	account UID
 	// Slot is an arbitrary number that is unique among the account's devices. It completes the row's key.
-	place  uint64
+	slot   uint64
 	device DeviceID
 	since  int64 // cluster time from which the session's age is measured
 	authOrigin
@@ -33,8 +33,8 @@ func (s *State) signInOf(d *device) (in deviceSignIn, found bool) {
 		if other.device == d.id {
 			return other, true
 		}
-		if other.place == in.place {
-			in.place++
+		if other.slot == in.slot {
+			in.slot++
 		}
 	}
 	return in, false
@@ -50,7 +50,7 @@ func (s *State) entered(x execution, a *account) {
 	way := x.evidence.proof().Way
 	if in, found := s.signInOf(s.devices[x.id]); found || way != ByPassword || s.limitsSessionAge() {
 		in.since = x.at.Time
-		in.authOrigin = s.originOf(x, a)
+		in.authOrigin = s.authOriginOf(x, a)
 		if way == ByPassword || way == BySinglePassword || (way == ByApproval && x.device == nil) {
 			in.freshUntil = 0
 		}
@@ -141,14 +141,14 @@ func (s *State) advanceLastUses(at Stamp, next Settings) {
 }
 
 // maxSessionAgeNs returns the maximum session age of an account's devices, or 0 if there is no limit.
-func (s *State) maxAgeNs(a *account) int64 {
+func (s *State) maxSessionAgeNs(a *account) int64 {
 	most := int64(s.settings.SessionMaxSec) * second
 	l, linked := s.linkOf(a)
 	if most == 0 && (linked || s.mustLink(a)) {
-		most = linkedMaxNs
+		most = ssoSessionMaxNs
 	}
 	if linked && l.token == "" && len(s.tokens.of(a)) == 0 {
-		most = min(most, uncheckedMaxNs)
+		most = min(most, noTokenSessionMaxNs)
 	}
 	return most
 }
@@ -162,7 +162,7 @@ func (s *State) sessionEnd(d *device) int64 {
 	if idle := int64(s.settings.SessionIdleSec) * second; idle != 0 {
 		end = d.seen + idle + s.settings.seenEveryNs()
 	}
-	if most := s.maxAgeNs(d.owner); most != 0 {
+	if most := s.maxSessionAgeNs(d.owner); most != 0 {
 		in, _ := s.signInOf(d)
 		end = min(end, in.since+most)
 	}
@@ -190,7 +190,7 @@ var deviceSignInTable = &row.Table{
 }
 
 var deviceSignInState = rowSetTable(deviceSignInTable, func(s *State) *rowSet[deviceSignIn] { return &s.signIns },
-	readIf((*State).canHaveSignIn))
+	validatingDecoder((*State).canHaveSignIn))
 
 func (s *State) canHaveSignIn(in deviceSignIn) bool {
 	d := s.devices[in.device]
@@ -201,11 +201,11 @@ func (s *State) canHaveSignIn(in deviceSignIn) bool {
 	return !twice
 }
 
-func (in deviceSignIn) key() rowKey { return rowKey{uint64(in.account), in.place} }
+func (in deviceSignIn) key() rowKey { return rowKey{uint64(in.account), in.slot} }
 
 func (in *deviceSignIn) columns(c *columns) {
 	numberColumn(c, "account", &in.account)
-	numberColumn(c, "place", &in.place)
+	numberColumn(c, "place", &in.slot)
 	numberColumn(c, "since", &in.since)
 	in.originColumns(c)
 	c.array("device", in.device[:])

@@ -98,11 +98,11 @@ type option struct {
 	words []string
 	flags []*bool
 
-	number setting
-	unit   int64 // stored value per displayed unit
-	unset  int64 // the value that a stored 0 means
-	period bool  // the number is in seconds, formatted like 6h or off
-	size   bool  // the number is in bytes, formatted like 100MiB or off
+	number       setting
+	unit         int64 // stored value per displayed unit
+	defaultValue int64 // the value that a stored 0 means
+	isPeriod     bool  // the number is in seconds, formatted like 6h or off
+	isSize       bool  // the number is in bytes, formatted like 100MiB or off
 }
 
 // minLeaseNs covers two renewal intervals, so that a connected device keeps its lease.
@@ -142,20 +142,20 @@ func (o *option) describe() Setting {
 	if last := len(o.words) - 1; last > 0 {
 		d.Value = o.words[1+slices.IndexFunc(o.flags, func(f *bool) bool { return *f })]
 		d.Allowed = strings.Join(o.words[:last], ", ") + " or " + o.words[last]
-	} else if o.period && o.unset != 0 {
-		d.Value = formatPeriod(cmp.Or(o.number.value(), o.unset))
+	} else if o.isPeriod && o.defaultValue != 0 {
+		d.Value = formatPeriod(cmp.Or(o.number.value(), o.defaultValue))
 		d.Allowed = formatPeriod(o.number.min) + " to " + formatPeriod(o.number.max)
-	} else if o.period {
+	} else if o.isPeriod {
 		d.Value = formatPeriod(o.number.value())
 		d.Allowed = "off or " + formatPeriod(max(1, o.number.min)) + " to " + formatPeriod(o.number.max)
-	} else if o.size {
-		d.Value = formatSize(cmp.Or(o.number.value(), o.unset))
+	} else if o.isSize {
+		d.Value = formatSize(cmp.Or(o.number.value(), o.defaultValue))
 		d.Allowed = "1B to " + formatSize(o.number.max)
 		if o.number.min == 0 {
 			d.Allowed = "off or " + d.Allowed
 		}
 	} else {
-		d.Value = strconv.FormatInt(cmp.Or(o.number.value(), o.unset)/o.unit, 10)
+		d.Value = strconv.FormatInt(cmp.Or(o.number.value(), o.defaultValue)/o.unit, 10)
 		d.Allowed = fmt.Sprintf("%d to %d", o.number.min/o.unit, o.number.max/o.unit)
 	}
 	return d
@@ -170,15 +170,15 @@ func (o *option) set(value string) bool {
 		return true
 	}
 	n, err := strconv.ParseInt(value, 10, 64)
-	if o.period {
+	if o.isPeriod {
 		n, err = parsePeriod(value)
-	} else if o.size {
+	} else if o.isSize {
 		n, err = parseSize(value)
 	}
 	if o.words != nil || err != nil {
 		return false
 	}
-	turnsOff := o.period && n == 0 && o.unset == 0
+	turnsOff := o.isPeriod && n == 0 && o.defaultValue == 0
 	if (n < o.number.min/o.unit && !turnsOff) || n > o.number.max/o.unit {
 		return false
 	}

@@ -65,12 +65,12 @@ func (s *Settings) teamOptions() []option {
 	file.min = 1
 	return []option{
 		{name: password.name, meaning: "characters that a new password must have", number: password, unit: 1},
-		{name: every.name, meaning: "time between the backups of each server", number: every, unit: 1, period: true},
-		{name: keep.name, meaning: "backups that each server keeps", number: keep, unit: 1, unset: DefaultBackupKeep},
-		{name: file.name, meaning: "size that one file may have", number: file, unit: 1, size: true,
-			unset: defaultMaxFile},
-		{name: own.name, meaning: "size that one person's files may have together", number: own, unit: 1, size: true},
-		{name: all.name, meaning: "size that all files may have together", number: all, unit: 1, size: true},
+		{name: every.name, meaning: "time between the backups of each server", number: every, unit: 1, isPeriod: true},
+		{name: keep.name, meaning: "backups that each server keeps", number: keep, unit: 1, defaultValue: DefaultBackupKeep},
+		{name: file.name, meaning: "size that one file may have", number: file, unit: 1, isSize: true,
+			defaultValue: defaultMaxFile},
+		{name: own.name, meaning: "size that one person's files may have together", number: own, unit: 1, isSize: true},
+		{name: all.name, meaning: "size that all files may have together", number: all, unit: 1, isSize: true},
 		{name: takeBackName, meaning: "how long authors can take a message back; only operators set it",
 			words: []string{"day", "always"}, flags: []*bool{&s.UnsendAlways}},
 		{name: editName, meaning: "how long authors can edit a message; only operators set it",
@@ -78,21 +78,21 @@ func (s *Settings) teamOptions() []option {
 		{name: names.name, meaning: "whether an unknown name gets the same answer as a wrong password",
 			words: []string{"off", "on"}, flags: []*bool{names.flag}},
 		{name: guests.name, meaning: "size of the files that one guest may upload per day", number: guests,
-			unit: 1, size: true},
+			unit: 1, isSize: true},
 		{name: requireProviderName,
 			meaning: "whether members must sign in through the identity provider; guests and bots never must",
 			words:   []string{"optional", "required"}, flags: []*bool{&s.RequireProvider}},
 		{name: idle.name, meaning: "time after which a person's unused device is signed out; off means 90 days",
-			number: idle, unit: 1, period: true},
+			number: idle, unit: 1, isPeriod: true},
 		{name: age.name,
 			meaning: "time after which a person must sign in again; off means never, or 30 days with company sign-in",
-			number:  age, unit: 1, period: true},
+			number:  age, unit: 1, isPeriod: true},
 		{name: "second-factor",
 			meaning: "whether people without company sign-in need a one-time code or a passkey to sign in",
 			words:   []string{"optional", "required"}, flags: []*bool{&s.RequireFactor}},
 		{name: doubt.name,
 			meaning: "time for which people stay signed in while the identity provider does not confirm them",
-			number:  doubt, unit: 1, period: true, unset: defaultUnconfirmedSec},
+			number:  doubt, unit: 1, isPeriod: true, defaultValue: defaultUnconfirmedSec},
 		{name: addEmojiName, meaning: "who can add custom emoji; guests never can",
 			words: []string{"members", "admins"},
 			flags: []*bool{&s.AdminsAddEmoji}},
@@ -119,7 +119,7 @@ func (s *State) setTeamSetting(at Stamp, id int, c Set) Code {
 	if err != nil || at.Level < teamSettingLevel(c.Name) {
 		return BadSetting
 	}
-	if code := s.refuseRequirement(next); code != OK {
+	if code := s.refuseMandatorySSO(next); code != OK {
 		return code
 	}
 	s.advanceLastUses(at, next)

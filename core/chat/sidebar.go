@@ -115,7 +115,7 @@ func (c ChangeSidebar) apply(s *State, x execution) {
 	case CreateSection:
 		list[i].name = strings.Clone(c.Name)
 		list = moveSection(list, i, c.Before)
-		bar.place(c.Conversation, c.Section)
+		bar.moveConversation(c.Conversation, c.Section)
 		x.out.Result.Seq = uint64(c.Section)
 	case RenameSection:
 		list[i].name = strings.Clone(c.Name)
@@ -127,7 +127,7 @@ func (c ChangeSidebar) apply(s *State, x execution) {
 		bar.remove(list[i])
 		list = slices.Delete(list, i, i+1)
 	case MoveToSection:
-		bar.place(c.Conversation, c.Section)
+		bar.moveConversation(c.Conversation, c.Section)
 	}
 	bar.save(list)
 }
@@ -213,7 +213,7 @@ func (b sidebar) save(list []storedSection) {
 		section.rank = rank
 		if !slices.Contains(before, section) {
 			b.s.sections.put(b.s, section)
-			b.notify()
+			b.notifyDevices()
 		}
 	}
 }
@@ -225,23 +225,23 @@ func (b sidebar) remove(section storedSection) {
 		}
 	}
 	b.s.sections.remove(b.s, section.key())
-	b.notify()
+	b.notifyDevices()
 }
 
-func (b sidebar) place(id ConversationID, in SectionID) {
+func (b sidebar) moveConversation(id ConversationID, in SectionID) {
 	p := sectionPlace{b.account.uid, id, in}
 	switch old, found := b.s.sectionPlaces.find(p.key()); {
 	case in.IsBuiltIn() && found:
 		b.s.sectionPlaces.remove(b.s, p.key())
-		b.notify()
+		b.notifyDevices()
 	case !in.IsBuiltIn() && id != 0 && old != p:
 		b.s.sectionPlaces.put(b.s, p)
-		b.notify()
+		b.notifyDevices()
 	}
 }
 
 // notifyDevices tells the account's devices about a change to the sidebar, once per command.
-func (b sidebar) notify() {
+func (b sidebar) notifyDevices() {
 	if !slices.Contains(b.out.NotifyChanged, b.account.uid) {
 		b.out.notifyChanged(b.account)
 	}
@@ -309,7 +309,7 @@ var (
 		Columns: columnsOf(new(sectionPlace))}
 
 	sectionState = sidebarTable(sectionTable, func(s *State) *rowSet[storedSection] { return &s.sections },
-		readIf(func(_ *State, v storedSection) bool {
+		validatingDecoder(func(_ *State, v storedSection) bool {
 			if v.id.IsBuiltIn() {
 				return v.name == ""
 			}
@@ -317,7 +317,7 @@ var (
 		}))
 	sectionPlaceState = sidebarTable(sectionPlaceTable,
 		func(s *State) *rowSet[sectionPlace] { return &s.sectionPlaces },
-		readIf(func(s *State, v sectionPlace) bool {
+		validatingDecoder(func(s *State, v sectionPlace) bool {
 			_, exists := s.sections.find(rowKey{uint64(v.account), uint64(v.section)})
 			return exists && !v.section.IsBuiltIn() && 0 < v.conversation && v.conversation <= maxKey
 		}))

@@ -34,7 +34,7 @@ func (c SignIn) appendTo(b []byte) []byte { return Login(c).appendTo(b) }
 func (SignIn) decode(r *reader) Command { return SignIn(Login{}.decode(r).(Login)) }
 
 func (c SignIn) apply(s *State, x execution) {
-	who, refusal := s.identify(c, x.evidence, x.at.Time)
+	who, refusal := s.identifySignIn(c, x.evidence, x.at.Time)
 	if refusal.Code == OK {
 		refusal = s.refuseSignIn(x, c, who)
 	}
@@ -43,8 +43,8 @@ func (c SignIn) apply(s *State, x execution) {
 		return
 	}
 	a := who.account
-	if who.links {
-		a = s.admit(x, c, who)
+	if who.needsLink {
+		a = s.admitIdentity(x, c, who)
 		s.announceAdmission(x, a, who)
 	}
 	s.enter(x, a, c.Label)
@@ -59,13 +59,13 @@ func (SignIn) audit(out *Outcome) string { return out.Name }
 
 // admission is the account that a SignIn resolves to, and how it is admitted.
 type admission struct {
-	account *account // nil if a new account is created
-	links   bool     // the SSO identity must be linked
-	invited bool     // consumes one use of the invite
+	account   *account // nil if a new account is created
+	needsLink bool     // the SSO identity must be linked
+	invited   bool     // consumes one use of the invite
 }
 
 // identifySignIn resolves the account that a SignIn is for, without changing the state.
-func (s *State) identify(c SignIn, ev Evidence, now int64) (admission, Result) {
+func (s *State) identifySignIn(c SignIn, ev Evidence, now int64) (admission, Result) {
 	var a *account
 	p := ev.proof()
 	refusal := BadProof
@@ -91,7 +91,7 @@ func (s *State) identify(c SignIn, ev Evidence, now int64) (admission, Result) {
 
 // AccountFor returns the existing account that a SignIn would be for at a cluster time, or 0.
 func (s *State) AccountFor(c SignIn, ev Evidence, now int64) UID {
-	if who, refusal := s.identify(c, ev, now); refusal.Code == OK && who.account != nil {
+	if who, refusal := s.identifySignIn(c, ev, now); refusal.Code == OK && who.account != nil {
 		return who.account.uid
 	}
 	return 0
@@ -101,7 +101,7 @@ func (s *State) AccountFor(c SignIn, ev Evidence, now int64) UID {
 // link, or zero.
 func (s *State) admissionOf(c Claims, code InviteHash, now int64) (admission, Result) {
 	p := &s.provider
-	if a := s.linkedTo(c.Subject); a != nil {
+	if a := s.accountOfSubject(c.Subject); a != nil {
 		if s.refuseIdentity(a, c) != OK {
 			return admission{}, p.notAdmitted(c)
 		}
@@ -115,14 +115,14 @@ func (s *State) admissionOf(c Claims, code InviteHash, now int64) (admission, Re
 	}
 	if i := slices.IndexFunc(s.resets, func(l *resetLink) bool { return l.hash == code && now < l.expires }); i >= 0 {
 		a := s.byUID(s.resets[i].account) // a reset link is only as strong as a password
-		return admission{account: a, links: true}, Result{Code: s.checkAuthBeforeLinking(a, ByPassword)}
+		return admission{account: a, needsLink: true}, Result{Code: s.checkAuthBeforeLinking(a, ByPassword)}
 	}
 	invited := code != InviteHash{}
-	switch a := s.claimedBy(c.Address); {
+	switch a := s.accountClaimableBy(c.Address); {
 	case invited && s.findInvite(code) < 0:
 		return admission{}, Result{Code: NoSuchInvite}
 	case a != nil && (invited || p.Passes(c)):
-		return admission{account: a, links: true, invited: !p.Passes(c)}, Result{}
+		return admission{account: a, needsLink: true, invited: !p.Passes(c)}, Result{}
 	case !invited && !p.matches(c):
 		return admission{}, p.notAdmitted(c)
 	case s.settings.ClosedRegistration:
@@ -130,7 +130,7 @@ func (s *State) admissionOf(c Claims, code InviteHash, now int64) (admission, Re
 	case !invited && s.suspendedNamesake(c) != nil:
 		return admission{}, Result{Code: NotAdmitted, Label: suspendedName}
 	}
-	return admission{links: true, invited: invited}, Result{}
+	return admission{needsLink: true, invited: invited}, Result{}
 }
 
 const suspendedName = "suspended-name" // a Result.Label for NotAdmitted
@@ -138,10 +138,10 @@ const suspendedName = "suspended-name" // a Result.Label for NotAdmitted
 // suspendedNamesake returns a suspended, unlinked user whose name matches the claims, or nil. Names prove nothing, so a
 // match never grants access. It only defers the decision to an administrator, who can invite the user.
 func (s *State) suspendedNamesake(c Claims) *account {
-	names := c.knownAs()
+	names := c.allIdentifiers()
 	shown := fold(c.DisplayName)
 	for i, text := range names {
-		names[i] = fold(nameIn(text))
+		names[i] = fold(accountNameFrom(text))
 	}
 	for _, a := range s.byKey {
 		if !a.suspended || a.program || s.isLinked(a) {
@@ -156,18 +156,18 @@ func (s *State) suspendedNamesake(c Claims) *account {
 
 func (s *State) refuseSignIn(x execution, c SignIn, who admission) Result {
 	switch a := who.account; {
-	case x.device != nil && (who.links || x.caller() != a):
+	case x.device != nil && (who.needsLink || x.caller() != a):
 		return Result{Code: DeviceInUse}
 	case a != nil && a.suspended:
 		return Result{Code: Suspended}
-	case who.links: // the account will have no other device or authentication method
+	case who.needsLink: // the account will have no other device or authentication method
 		return Result{}
 	}
 	return s.refuseDevice(x, who.account, c.Takeover)
 }
 
 // admitIdentity links an account to the caller's SSO identity, creating the account if necessary.
-func (s *State) admit(x execution, c SignIn, who admission) *account {
+func (s *State) admitIdentity(x execution, c SignIn, who admission) *account {
 	a := who.account
 	claims := x.evidence.Proof.Claims
 	if a != nil {
@@ -175,10 +175,10 @@ func (s *State) admit(x execution, c SignIn, who admission) *account {
 		s.endAllDevices(x.at, a, signedOutByProvider, x.out)
 		x.out.Name = "claimed the account with company sign-in"
 		if who.invited {
-			s.countInvite(s.findInvite(x.evidence.Invite))
+			s.decrementInviteUses(s.findInvite(x.evidence.Invite))
 		}
 	} else {
-		a = s.newAccount(x.at, s.nameFor(c.Name, claims), noPassword)
+		a = s.newAccount(x.at, s.pickAccountName(c.Name, claims), noPassword)
 		if p := (profile{displayName: strings.Clone(claims.DisplayName)}); p.refusal().Code == OK {
 			s.putProfile(a, p)
 		}
@@ -188,14 +188,14 @@ func (s *State) admit(x execution, c SignIn, who admission) *account {
 		s.joinAsNewcomer(a)
 		s.repeatWarnings(x, a)
 	}
-	s.link(x.at, a, claims.Subject)
+	s.linkIdentity(x.at, a, claims.Subject)
 	return a
 }
 
 // pickAccountName picks an available name for a new SSO account. It never fails, because the provider's authorisation
 // code is already spent.
-func (s *State) nameFor(wish string, c Claims) string {
-	base := cmp.Or(nameIn(wish), nameIn(c.Username), nameIn(c.Address), "user")
+func (s *State) pickAccountName(wish string, c Claims) string {
+	base := cmp.Or(accountNameFrom(wish), accountNameFrom(c.Username), accountNameFrom(c.Address), "user")
 	name := base
 	for n := 2; s.isTaken(name) || !validName(name); n++ {
 		number := strconv.Itoa(n)
@@ -205,7 +205,7 @@ func (s *State) nameFor(wish string, c Claims) string {
 }
 
 // accountNameFrom returns the characters before the first @ that are allowed in an account name.
-func nameIn(text string) string {
+func accountNameFrom(text string) string {
 	var name []byte
 	for i := 0; i < len(text) && text[i] != '@' && len(name) < maxName; i++ {
 		if c := text[i]; alphanumeric(c) || (len(name) > 0 && oneOf(c, "._-")) {
@@ -228,7 +228,7 @@ type Verdict struct {
 // Verdict evaluates the claims of a test sign-in without changing the state.
 func (s *State) Verdict(c Claims) Verdict {
 	c = s.provider.Trim(c)
-	switch who, refusal := s.identify(
+	switch who, refusal := s.identifySignIn(
 		SignIn{}, Evidence{Proof: &Proof{Way: ByProvider, Version: s.provider.Version, Claims: c}}, 0,
 	); {
 	case refusal.Label == refusedAddress:
@@ -238,10 +238,10 @@ func (s *State) Verdict(c Claims) Verdict {
 	case refusal.Code != OK:
 		return Verdict{Code: refusal.Code, Why: refusal.Label}
 	case who.account == nil:
-		return Verdict{Account: s.nameFor("", c), New: true}
+		return Verdict{Account: s.pickAccountName("", c), New: true}
 	case who.account.suspended:
-		return Verdict{Code: Suspended, Account: who.account.name, Linked: !who.links}
+		return Verdict{Code: Suspended, Account: who.account.name, Linked: !who.needsLink}
 	default:
-		return Verdict{Account: who.account.name, Linked: !who.links}
+		return Verdict{Account: who.account.name, Linked: !who.needsLink}
 	}
 }

@@ -10,15 +10,15 @@ import (
 // NameToConfirm reports whether a SignIn would create an account with a name other than c.Name. proposal is that name,
 // or "" if neither c.Name nor the username in the claims yields one.
 func (s *State) NameToConfirm(c SignIn, ev Evidence, now int64) (proposal string, needed bool) {
-	who, refusal := s.identify(c, ev, now)
+	who, refusal := s.identifySignIn(c, ev, now)
 	if refusal.Code != OK || who.account != nil {
 		return "", false
 	}
 	claims := ev.proof().Claims
-	if cmp.Or(nameIn(c.Name), nameIn(claims.Username)) == "" {
+	if cmp.Or(accountNameFrom(c.Name), accountNameFrom(claims.Username)) == "" {
 		return "", true
 	}
-	proposal = s.nameFor(c.Name, claims)
+	proposal = s.pickAccountName(c.Name, claims)
 	return proposal, proposal != c.Name
 }
 

@@ -165,7 +165,7 @@ func (CreateRescue) decode(r *reader) Command {
 }
 
 func (c CreateRescue) apply(s *State, x execution) {
-	if a := s.linkTarget(x, CreateReset(c), MaxRescueLifeNs); a != nil {
+	if a := s.resetLinkTarget(x, CreateReset(c), MaxRescueLifeNs); a != nil {
 		s.grants.put(s, signInGrant{account: a.uid, kind: ByRescue, entry: x.at.Index,
 			expires: x.at.Time + c.LifeNs, hash: c.Hash})
 	}
@@ -189,7 +189,7 @@ var signInGrantTable = &row.Table{
 }
 
 var signInGrantState = rowSetTable(signInGrantTable, func(s *State) *rowSet[signInGrant] { return &s.grants },
-	readIf(func(_ *State, g signInGrant) bool {
+	validatingDecoder(func(_ *State, g signInGrant) bool {
 		return g.hash != InviteHash{} && waysOf(ByApproval, ByRescue, BySinglePassword).Has(g.kind)
 	}))
 

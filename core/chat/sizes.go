@@ -95,7 +95,7 @@ func (z *Sizes) fields() []sizeField {
 		{"swept_messages", &z.SweptMessages, MaxItems},
 		{"swept_rows", &z.SweptRows, maxSweepStepRows},
 		{"cleaned", &z.Cleaned, cleanBatch},
-		{"counted", &z.Counted, maxCounted},
+		{"counted", &z.Counted, maxCountedMessages},
 		{"old_names", &z.OldNames, MaxOldNames},
 		{"choices", &z.Choices, MaxChoices},
 		{"passkeys", &z.Passkeys, maxPasskeys},

@@ -33,10 +33,10 @@ const BadSubscription Code = "E_BAD_SUBSCRIPTION"
 
 // The sizes of a subscription's fields, in bytes.
 const (
-	maxEndpoint    = 2000
-	maxPage        = 300
-	publicKeyBytes = 65
-	authBytes      = 16
+	maxEndpointBytes   = 2000
+	maxPageOriginBytes = 300
+	publicKeyBytes     = 65
+	authBytes          = 16
 )
 
 // Subscribe sets or replaces the calling device's subscription. It removes any other subscription with this endpoint,
@@ -107,7 +107,7 @@ func validOrigin(page string) bool {
 	scheme, host, _ := strings.Cut(page, "://")
 	isHTTP := scheme == "https" || scheme == "http"
 	isOnlyHost := host != "" && printableASCII(host) && !strings.ContainsAny(host, `/\?#@"<>`)
-	return isHTTP && isOnlyHost && len(page) <= maxPage
+	return isHTTP && isOnlyHost && len(page) <= maxPageOriginBytes
 }
 
 func (s *State) subscribe(a *account, sub Subscription, out *Outcome) {

@@ -60,7 +60,7 @@ func TestEndpoints(t *testing.T) {
 			"https://example.org#.push.apple.com/a",
 			`https://example.org\.push.apple.com/a`, "https://fcm.googleapis.com/a b",
 			"https://fcm.googleapis.com/a\r\n", "https://.push.apple.com/a",
-			"http://127.0.0.1:9@example.org/a", "https://fcm.googleapis.com/" + strings.Repeat("a", maxEndpoint),
+			"http://127.0.0.1:9@example.org/a", "https://fcm.googleapis.com/" + strings.Repeat("a", maxEndpointBytes),
 		},
 	} {
 		for _, endpoint := range endpoints {

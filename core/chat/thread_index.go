@@ -46,7 +46,7 @@ func (x ThreadIndex) update(e execution, root *Message, before, after *activity)
 }
 
 // deleteErasedRow deletes the index row that corresponds to a followedTable row that erasure has just deleted.
-func (x ThreadIndex) sweep(swept RowKey, out *Outcome) {
+func (x ThreadIndex) deleteErasedRow(swept RowKey, out *Outcome) {
 	if x.s.level >= Safeguards && sweptTables[swept.Table] == followedTable {
 		x.s.deleteRow(unreadThreadTable, swept.Key, out)
 	}
@@ -202,7 +202,7 @@ var (
 		Columns: columnsOf(new(threadBacklog))}
 	threadBacklogState = unownedRowSetTable(threadBacklogTable, Safeguards,
 		func(s *State) *rowSet[threadBacklog] { return &s.threadBacklog },
-		readIf(func(s *State, b threadBacklog) bool { return s.threadOf(b.conversation) != nil && b.through > 0 }))
+		validatingDecoder(func(s *State, b threadBacklog) bool { return s.threadOf(b.conversation) != nil && b.through > 0 }))
 )
 
 // indexThreads rebuilds the whole index from the salvaged activities. It runs last, when the feature level is known.

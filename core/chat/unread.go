@@ -16,7 +16,7 @@ type readMark struct {
 	own, mentions numberSet
 	// olderOwnCount is the number of the user's own messages after the read position that are too old to be listed in
 	// own (see unread_own_count.go). If it is not 0, all of own is after the read position.
-	older uint64
+	olderOwnCount uint64
 }
 
 // keptMentions is how many mentions a read marker stores from feature level Teams on. The count must be exact up to
@@ -25,7 +25,7 @@ const keptMentions = 4 * KeptNumbers
 
 // unread counts other users' messages after the read position, up to sequence number last.
 func (m *readMark) unread(last uint64) uint64 {
-	return last - m.read - m.own.countAfter(m.read) - m.older
+	return last - m.read - m.own.countAfter(m.read) - m.olderOwnCount
 }
 
 // recordOwn records the user's own messages, so that they do not count as unread. Only the last few are remembered, so
@@ -34,12 +34,12 @@ func (m *readMark) unread(last uint64) uint64 {
 func (m *readMark) recordOwn(kept int, seqs ...uint64) {
 	list := append(m.own.list(), seqs...)
 	switch dropped := len(list) - kept; {
-	case dropped > 0 && m.older > 0:
-		m.older += uint64(dropped)
+	case dropped > 0 && m.olderOwnCount > 0:
+		m.olderOwnCount += uint64(dropped)
 	case dropped > 0:
 		m.read = max(m.read, list[dropped-1])
 	}
-	m.own = setOf(list, kept)
+	m.own = encodeNumberSet(list, kept)
 }
 
 // Sending a direct message must not write an extra row. Its author is therefore recorded as one bit in the
@@ -131,7 +131,7 @@ func (s *State) markRead(at Stamp, a *account, c MarkRead, own OwnCount, out *Ou
 	if seq := v.clamp(c.Seq); c.Back == (seq < m.read) {
 		if at.Level < Teams {
 			m.read = seq
-		} else if seq != m.read && !s.placeMark(v, m, seq, c.Back, own) {
+		} else if seq != m.read && !s.moveReadMark(v, m, seq, c.Back, own) {
 			out.Result.Code = Retry
 			return
 		}
@@ -142,7 +142,7 @@ func (s *State) markRead(at Stamp, a *account, c MarkRead, own OwnCount, out *Ou
 }
 
 // recordMentions records the mentions in the room message that the log entry has just written.
-func (s *State) mention(at Stamp, r *room, from *account, out *Outcome) {
+func (s *State) recordMentions(at Stamp, r *room, from *account, out *Outcome) {
 	if !out.Message.quotes() && strings.IndexByte(out.Message.Body, '@') < 0 { // fast path for most messages
 		return
 	}
@@ -153,7 +153,7 @@ func (s *State) mention(at Stamp, r *room, from *account, out *Outcome) {
 			changes = append(changes, mentionChange{m, true, s.setMention(at, m, out.Message.Seq, true)})
 		}
 	}
-	s.listMentions(at, out.Message, changes, out)
+	s.updateMentionLists(at, out.Message, changes, out)
 	saveRoomMentions(at, out.Message, changes, groups, out)
 }
 
@@ -173,7 +173,7 @@ func (s *State) reviseMentions(at Stamp, r *room, from *account, msg *Message, e
 			changes = append(changes, mentionChange{m, true, s.setMention(at, m, msg.Seq, true)})
 		}
 	}
-	s.listMentions(at, msg, changes, out)
+	s.updateMentionLists(at, msg, changes, out)
 	saveRoomMentions(at, msg, changes, groups, out)
 }
 
@@ -199,9 +199,9 @@ func (s *State) setMention(at Stamp, m *membership, seq uint64, mentions bool) b
 	case found == mentions:
 		return false
 	case mentions:
-		m.mentions = setOf(slices.Insert(list, i, seq), kept)
+		m.mentions = encodeNumberSet(slices.Insert(list, i, seq), kept)
 	default:
-		m.mentions = setOf(slices.Delete(list, i, i+1), kept)
+		m.mentions = encodeNumberSet(slices.Delete(list, i, i+1), kept)
 	}
 	s.touchMark(m.account, m.room.thread.id)
 	return true
@@ -249,7 +249,7 @@ func (s *State) markAt(key rowKey) (row.Row, bool) {
 	if c := s.byID[id]; c != nil {
 		return markRow(a, id, c.marks[c.sideOf(a)]), true
 	}
-	if m := lookup(a.rooms, id, compareJoined); m != nil && m.hasMarkRow() {
+	if m := lookup(a.rooms, id, compareMembershipRoom); m != nil && m.hasMarkRow() {
 		return markRow(a, id, m.readMark), true
 	}
 	return row.Row{}, false
@@ -261,8 +261,8 @@ func markRow(a *account, id ConversationID, m readMark) row.Row {
 	r := numberRow(readMarkTable, uint64(a.uid), uint64(id), m.read)
 	r.Values[3].Str = string(m.own)
 	r.Values[4].Str = string(m.mentions)
-	if m.older > 0 {
-		r.Values[3].Str = string(appendNumber([]byte{0}, m.older)) + string(m.own)
+	if m.olderOwnCount > 0 {
+		r.Values[3].Str = string(appendNumber([]byte{0}, m.olderOwnCount)) + string(m.own)
 	}
 	return r
 }
@@ -281,7 +281,7 @@ func (s *State) loadMark(v []row.Value) error {
 	t := in.thread
 	if rest, counts := strings.CutPrefix(v[3].Str, "\x00"); counts {
 		r := reader{rest: []byte(rest)}
-		if m.older = r.number(); m.older == 0 {
+		if m.olderOwnCount = r.number(); m.olderOwnCount == 0 {
 			return fmt.Errorf("kept numbers %x begin with no count", v[3].Str)
 		}
 		m.own = numberSet(r.rest)
@@ -309,17 +309,17 @@ func (m *readMark) check(first, last uint64) error {
 			continue
 		}
 		list := slices.Compact(set.list())
-		if setOf(list, [...]int{KeptNumbers, keptMentions}[i]) != set || !slices.IsSorted(list) || list[0] < first ||
+		if encodeNumberSet(list, [...]int{KeptNumbers, keptMentions}[i]) != set || !slices.IsSorted(list) || list[0] < first ||
 			list[len(list)-1] > last {
 			return fmt.Errorf("kept numbers %x, messages %d to %d", string(set), first, last)
 		}
 	}
-	if m.older == 0 {
+	if m.olderOwnCount == 0 {
 		return nil
 	}
-	if kept := m.own.countAfter(0); m.own.countAfter(m.read) != kept || m.older > last-m.read-kept {
+	if kept := m.own.countAfter(0); m.own.countAfter(m.read) != kept || m.olderOwnCount > last-m.read-kept {
 		return fmt.Errorf("%d older own messages and %d kept ones behind read mark %d, last %d",
-			m.older, kept, m.read, last)
+			m.olderOwnCount, kept, m.read, last)
 	}
 	return nil
 }

@@ -6,7 +6,7 @@ package chat
 
 // maxCountedMessages is the maximum number of messages that the leader reads to count a user's own messages for one
 // MarkRead. A read marker that needs this count cannot be moved back further than that from the last message.
-const maxCounted = 10_000
+const maxCountedMessages = 10_000
 
 // OwnCount is the leader's count of how many of the messages After+1…To of a conversation the caller wrote. The leader
 // attaches it to a MarkRead, so that those messages do not count as unread.
@@ -25,7 +25,7 @@ func (s *State) ToCount(uid UID, c MarkRead) OwnCount {
 		return OwnCount{}
 	}
 	v, code := s.memberView(a, c.In)
-	if code != OK || (!c.Back && s.mark(v).older == 0) {
+	if code != OK || (!c.Back && s.mark(v).olderOwnCount == 0) {
 		return OwnCount{}
 	}
 	last := v.thread.last
@@ -36,15 +36,15 @@ func (s *State) ToCount(uid UID, c MarkRead) OwnCount {
 // moveReadMark moves a read marker to seq. It uses the leader's count for those of the user's own later messages that
 // the marker does not remember. It returns false if that count is unusable because too much has changed since the
 // leader read the store.
-func (s *State) placeMark(v view, m *readMark, seq uint64, back bool, ev OwnCount) bool {
+func (s *State) moveReadMark(v view, m *readMark, seq uint64, back bool, ev OwnCount) bool {
 	last := v.thread.last
-	if (!back && m.older == 0) || s.keepsOwnAfter(v, m, seq) {
+	if (!back && m.olderOwnCount == 0) || s.knowsOwnMessagesAfter(v, m, seq) {
 		m.read = seq
-		m.older = 0
+		m.olderOwnCount = 0
 		return true
 	}
 	inRange := seq <= ev.After && ev.After <= ev.To && ev.To <= last
-	if ev.Conversation != v.thread.id || !inRange || !s.keptSince(v, m, ev.To) {
+	if ev.Conversation != v.thread.id || !inRange || !s.knowsOwnMessagesSince(v, m, ev.To) {
 		return false
 	}
 	kept := m.own.countAfter(ev.After) - m.own.countAfter(ev.To)
@@ -57,22 +57,22 @@ func (s *State) placeMark(v view, m *readMark, seq uint64, back bool, ev OwnCoun
 	}
 	if !back || ev.After <= m.read {
 		m.read = ev.After
-		m.older = ev.Own - kept
+		m.olderOwnCount = ev.Own - kept
 	}
 	return true
 }
 
 // knowsOwnMessagesAfter reports whether a read marker remembers the sequence numbers of all the user's own messages
 // after seq. A direct conversation may contain an unknown number of messages from before read markers existed.
-func (s *State) keepsOwnAfter(v view, m *readMark, seq uint64) bool {
+func (s *State) knowsOwnMessagesAfter(v view, m *readMark, seq uint64) bool {
 	own := m.own.list()
 	keptReachBack := len(own) > 0 && own[0] <= seq+1
-	return seq == v.thread.last || keptReachBack || (v.room != nil && s.keptSince(v, m, seq))
+	return seq == v.thread.last || keptReachBack || (v.room != nil && s.knowsOwnMessagesSince(v, m, seq))
 }
 
 // knowsOwnMessagesSince is like knowsOwnMessagesAfter, for a seq that was the conversation's last message at some time
 // after read markers were introduced.
-func (s *State) keptSince(v view, m *readMark, seq uint64) bool {
+func (s *State) knowsOwnMessagesSince(v view, m *readMark, seq uint64) bool {
 	own := m.own.list()
 	return (v.room == nil || seq >= v.member.joined) && (len(own) < s.sizes.KeptNumbers || own[0] <= seq+1)
 }

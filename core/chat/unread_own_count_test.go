@@ -94,7 +94,7 @@ func TestMarkNeedsACountThatHolds(t *testing.T) {
 	equal(t, "mark and unread", [2]uint64{got.Read, got.Unread}, [2]uint64{0, 1})
 }
 
-// The leader reads at most maxCounted messages. The mark stops there only if it needs the count.
+// The leader reads at most maxCountedMessages messages. The mark stops there only if it needs the count.
 func TestMarkStopsWhereCountingDoes(t *testing.T) {
 	s, ids, at := town(2, 0)
 	var out Outcome
@@ -107,16 +107,16 @@ func TestMarkStopsWhereCountingDoes(t *testing.T) {
 		s.Apply(at, ids[who], cmd, ev, &out)
 		return out.Result
 	}
-	for range maxCounted + 5 {
+	for range maxCountedMessages + 5 {
 		do(0, Send{To: General, Body: "x"}, Evidence{})
 	}
 	back := MarkRead{In: general, Back: true}
-	for who, want := range [][2]uint64{{5, 0}, {0, maxCounted + 5}} {
+	for who, want := range [][2]uint64{{5, 0}, {0, maxCountedMessages + 5}} {
 		uid := s.Whoami(ids[who]).UID
-		do(who, MarkRead{In: general, Seq: maxCounted + 5}, Evidence{})
+		do(who, MarkRead{In: general, Seq: maxCountedMessages + 5}, Evidence{})
 		own := s.ToCount(uid, back)
-		equal(t, "messages to read", own.To-own.After, maxCounted)
-		own.Own = maxCounted * bit(who == 0)
+		equal(t, "messages to read", own.To-own.After, maxCountedMessages)
+		own.Own = maxCountedMessages * bit(who == 0)
 		do(who, back, Evidence{Own: own})
 		got, _ := s.Find(uid, general)
 		equal(t, "mark and unread", [2]uint64{got.Read, got.Unread}, want)

@@ -166,7 +166,7 @@ func (c ChangeUserGroup) create(s *State, g *userGroup) Result {
 }
 
 func (c ChangeUserGroup) changeMembers(s *State, g *userGroup) Result {
-	people, refusal := c.people(s)
+	people, refusal := c.resolvePeople(s)
 	if refusal.Code != OK {
 		return refusal
 	}
@@ -180,12 +180,12 @@ func (c ChangeUserGroup) changeMembers(s *State, g *userGroup) Result {
 	if len(members) > s.sizes.UserGroupMembers {
 		return Result{Code: UserGroupFull, Label: fmt.Sprintf("user-group-members=%d", s.sizes.UserGroupMembers)}
 	}
-	g.members = setOf(members, len(members))
+	g.members = encodeNumberSet(members, len(members))
 	return Result{}
 }
 
 func (c ChangeUserGroup) setManagers(s *State, g *userGroup) Result {
-	people, refusal := c.people(s)
+	people, refusal := c.resolvePeople(s)
 	if refusal.Code != OK {
 		return refusal
 	}
@@ -197,14 +197,14 @@ func (c ChangeUserGroup) setManagers(s *State, g *userGroup) Result {
 	if len(people) > MaxUserGroupManagers {
 		return Result{Code: UserGroupFull, Label: fmt.Sprintf("user-group-managers=%d", MaxUserGroupManagers)}
 	}
-	g.managers = setOf(people, len(people))
+	g.managers = encodeNumberSet(people, len(people))
 	g.membersManage = c.MembersManage
 	return Result{}
 }
 
 // resolvePeople converts the account names in c.People to ascending UIDs. An error result has the first unknown name as
 // its Label.
-func (c ChangeUserGroup) people(s *State) (uids []uint64, refusal Result) {
+func (c ChangeUserGroup) resolvePeople(s *State) (uids []uint64, refusal Result) {
 	if c.People == "" {
 		return nil, Result{}
 	}
@@ -224,7 +224,7 @@ func (g *userGroup) setName(name string) {
 }
 
 func (g *userGroup) refuseName(s *State) Code {
-	switch other := s.userGroups.named(g.key); {
+	switch other := s.userGroups.findByKey(g.key); {
 	case !validName(g.name) || ReachOf("@"+g.name) != ReachesNamed:
 		return BadName
 	case s.names[g.key] != nil, other != nil && other.id != g.id:
@@ -254,7 +254,7 @@ func (g *userGroup) mayBeChangedBy(a *account) bool {
 
 // isTaken reports whether a live account or a user group has a name.
 func (s *State) isTaken(name string) bool {
-	return s.recipient(name) != nil || s.userGroups.named(fold(name)) != nil
+	return s.recipient(name) != nil || s.userGroups.findByKey(fold(name)) != nil
 }
 
 func (ChangeUserGroup) audit(out *Outcome) string { return out.Name }

@@ -50,24 +50,24 @@ func (u userGroups) mentionedIn(
 	var unreached []uint64
 	for word := range mentionedNames(body, at.Level) {
 		name := fold(word)
-		switch kept, g := earlier.index(name), u.named(name); {
+		switch kept, g := earlier.index(name), u.findByKey(name); {
 		case len(list) == maxMentionedUserGroups || list.index(name) >= 0:
 		case kept >= 0:
 			list = append(list, earlier[kept])
 		case g != nil:
-			reached, missed := g.reach(s, v)
+			reached, missed := g.splitByReach(s, v)
 			list = append(list, groupMention{g.key, reached})
 			unreached = append(unreached, missed...)
 		}
 	}
-	noteUnreached(newUserGroupViewer(s, v.viewer.uid).people(sortedSet(unreached)), result)
+	noteUnreached(newUserGroupViewer(s, v.viewer.uid).visibleMembers(sortedSet(unreached)), result)
 	return list
 }
 
 // splitByReach returns the group's members, other than the viewer, whom a message in the conversation reaches, and
 // those whom it misses. A suspended member of the conversation is in both lists, because the mention is stored for
 // later, like a mention by name.
-func (g *userGroup) reach(s *State, v view) (reached, missed []uint64) {
+func (g *userGroup) splitByReach(s *State, v view) (reached, missed []uint64) {
 	for _, uid := range g.members.list() {
 		a := s.byUID(UID(uid))
 		isIn := v.thread.has(a) || (v.room != nil && v.room.member(a) != nil)
@@ -105,7 +105,7 @@ func (l groupMentions) addTo(list []*membership, r *room) []*membership {
 func (l groupMentions) encode() string {
 	var b []byte
 	for _, g := range l {
-		b = appendText(appendText(b, g.name), string(setOf(g.reached, len(g.reached))))
+		b = appendText(appendText(b, g.name), string(encodeNumberSet(g.reached, len(g.reached))))
 	}
 	return string(b)
 }

@@ -26,12 +26,12 @@ type userGroups []*userGroup
 
 func compareUserGroup(g *userGroup, key string) int { return strings.Compare(g.key, key) }
 
-func (u userGroups) named(key string) *userGroup { return lookup(u, key, compareUserGroup) }
+func (u userGroups) findByKey(key string) *userGroup { return lookup(u, key, compareUserGroup) }
 
 // find returns the group with this ID, or with this name if id is 0. It returns nil if there is none.
 func (u userGroups) find(id UserGroupID, name string) *userGroup {
 	if id == 0 {
-		return u.named(fold(name))
+		return u.findByKey(fold(name))
 	}
 	if i := slices.IndexFunc(u, func(g *userGroup) bool { return g.id == id }); i >= 0 {
 		return u[i]
@@ -61,7 +61,7 @@ func (u userGroups) of(a *account) []*userGroup {
 }
 
 // removeAccount removes a departing account from all user groups.
-func (u *userGroups) dismiss(s *State, at Stamp, a *account, out *Outcome) {
+func (u *userGroups) removeAccount(s *State, at Stamp, a *account, out *Outcome) {
 	for _, g := range u.of(a) {
 		u.put(s, at, g.filtered(func(uid UID) bool { return uid != a.uid }), out)
 	}
@@ -71,7 +71,7 @@ func (u *userGroups) dismiss(s *State, at Stamp, a *account, out *Outcome) {
 func (g userGroup) filtered(keeps func(UID) bool) userGroup {
 	for _, set := range []*numberSet{&g.members, &g.managers} {
 		left := slices.DeleteFunc(sortedSet(set.list()), func(uid uint64) bool { return !keeps(UID(uid)) })
-		*set = setOf(left, len(left))
+		*set = encodeNumberSet(left, len(left))
 	}
 	return g
 }
@@ -168,8 +168,8 @@ func (v userGroupViewer) seesGroup(g *userGroup) bool {
 
 func (v userGroupViewer) show(g *userGroup) UserGroup {
 	shown := UserGroup{
-		ID: g.id, Name: g.name, Description: g.description, Members: v.people(g.members.list()),
-		Managers:      v.people(g.managers.list()),
+		ID: g.id, Name: g.name, Description: g.description, Members: v.visibleMembers(g.members.list()),
+		Managers:      v.visibleMembers(g.managers.list()),
 		MembersManage: g.membersManage, MayChange: g.mayBeChangedBy(v.account), Created: g.created,
 	}
 	if !v.isGuest() {
@@ -180,7 +180,7 @@ func (v userGroupViewer) show(g *userGroup) UserGroup {
 }
 
 // visibleMembers returns the accounts among uids that the viewer may see, sorted by name.
-func (v userGroupViewer) people(uids []uint64) (list []UserGroupMember) {
+func (v userGroupViewer) visibleMembers(uids []uint64) (list []UserGroupMember) {
 	var seen []*account
 	for _, uid := range uids {
 		if v.seesAccount(uid) {
@@ -210,7 +210,7 @@ var userGroupTable = &row.Table{Name: "user_group", Key: 1, Hot: true, Later: tr
 
 var userGroupState = &table{
 	Table: userGroupTable, check: checkUserGroups, loadRow: loadUserGroup, salvage: salvagedAt(Everyday, loadUserGroup),
-	forget: func(s *State, d deletion) { s.userGroups.dismiss(s, d.at, d.account, d.out) },
+	forget: func(s *State, d deletion) { s.userGroups.removeAccount(s, d.at, d.account, d.out) },
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if g := s.userGroups.find(UserGroupID(key[0]), ""); g != nil {
 			return rowOf(userGroupTable, g), true

@@ -85,7 +85,7 @@ func (s *State) mark(v view) readMark {
 func (s *State) summary(v view) Summary {
 	t := v.thread
 	sum := Summary{ID: t.id, First: v.first(), Last: t.last, Erased: t.erasedPart().through,
-		RetentionSec: s.retentionIn(v.room)}
+		RetentionSec: s.effectiveRetention(v.room)}
 	if sum.First <= t.last {
 		sum.LastIndex = t.lastIndex()
 	}
@@ -96,14 +96,14 @@ func (s *State) summary(v view) Summary {
 		sum.Private = r.private
 		sum.Archived = r.archived
 		sum.Group = r.isGroup()
-		sum.SharedHistory = r.shared
+		sum.SharedHistory = r.sharesHistory
 		sum.OwnersOnly = r.options[OwnersOnly]
 		sum.AutoJoin = r.options[AutoJoin]
-		sum.RepliesOnly = s.repliesOnly(v.viewer, r)
+		sum.RepliesOnly = s.mayOnlyReply(v.viewer, r)
 		sum.Guests = r.guests
 		if v.member != nil {
 			sum.Owner = v.member.owner
-			sum.count(t, s.mark(v))
+			sum.setUnreadCounts(t, s.mark(v))
 			// A private room also has a notice about the join (see postMembershipNotice).
 			sum.Added = !sum.Group && v.member.inviter() != 0 && sum.Read <= v.member.joined+bit(r.private)
 		}
@@ -112,11 +112,11 @@ func (s *State) summary(v view) Summary {
 	p := t.partner(v.viewer)
 	sum.Name = p.shownName()
 	sum.Partner = p.uid
-	sum.count(t, s.mark(v))
+	sum.setUnreadCounts(t, s.mark(v))
 	return sum
 }
 
-func (sum *Summary) count(c *conversation, m readMark) {
+func (sum *Summary) setUnreadCounts(c *conversation, m readMark) {
 	sum.Member = true
 	sum.Read = m.read
 	sum.UnreadReplies = c.unreadReplies(m)
@@ -185,7 +185,7 @@ func (s *State) Conversations(uid UID, after ConversationID, limit int) (list []
 func (s *State) ListConversations(uid UID, after ConversationID, limit int, groups bool) (list []Summary, more bool) {
 	a := s.byUID(uid)
 	direct := sortedAfter(a.conversations, after, compareConversation)
-	rooms := sortedAfter(a.rooms, after, compareJoined)
+	rooms := sortedAfter(a.rooms, after, compareMembershipRoom)
 	for len(direct)+len(rooms) > 0 {
 		v := view{viewer: a}
 		if len(direct) == 0 || (len(rooms) > 0 && rooms[0].room.thread.id < direct[0].id) {
@@ -250,9 +250,9 @@ func (s *State) RoomMembers(uid UID, w Where) (Summary, []RoomMember, Code) {
 	a := s.byUID(uid)
 	r := s.room(w)
 	if w.ID == 0 && IsGroup(w.Name) {
-		_, r, _ = s.groupOf(a, w.Name)
+		_, r, _ = s.resolveGroupDM(a, w.Name)
 	}
-	if r == nil || (!r.readableBy(a) && !s.manages(a, r)) {
+	if r == nil || (!r.readableBy(a) && !s.managesRoom(a, r)) {
 		return Summary{}, nil, NoSuchRoom
 	}
 	var list []RoomMember

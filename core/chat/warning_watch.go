@@ -15,10 +15,10 @@ import (
 type WarningWatch struct {
 	After time.Duration
 
-	watching bool
-	lastLook time.Duration
-	problems []observedProblem
-	outage   time.Duration // how long the latest calls to Look have seen no majority
+	watching       bool
+	lastLook       time.Duration
+	problems       []observedProblem
+	outageDuration time.Duration // how long the latest calls to Look have seen no majority
 }
 
 // maxLookGap is the longest gap between calls to Look across which a problem counts as continuous.
@@ -89,12 +89,12 @@ const minReportedOutage = 10 * time.Second
 // Any server may report it, because the new leader may have been down. If the leader has led for more than half of that
 // period, only this server was disconnected, and nothing is reported.
 func (w *WarningWatch) reportOutage(l WarningLook) []Warn {
-	lasted := w.outage
+	lasted := w.outageDuration
 	if l.NoMajority {
-		w.outage += l.Now - w.lastLook
+		w.outageDuration += l.Now - w.lastLook
 		return nil
 	}
-	w.outage = 0
+	w.outageDuration = 0
 	if lasted < max(w.After, minReportedOutage) || l.LeaderFor > lasted/2 {
 		return nil
 	}

@@ -169,7 +169,7 @@ func pushHostOf(endpoint string) (host string, ok bool) {
 	}
 	isHTTP := scheme == "https" || scheme == "http"
 	isUnambiguous := hasPath && printableASCII(endpoint) && !strings.ContainsAny(endpoint, `\#`)
-	return host, isHTTP && isUnambiguous && len(endpoint) <= maxEndpoint && validPushHost(host)
+	return host, isHTTP && isUnambiguous && len(endpoint) <= maxEndpointBytes && validPushHost(host)
 }
 
 // validPushHost reports whether host is a lower-case DNS name or IPv4 address with an optional port, or loopbackPush

@@ -60,7 +60,7 @@ func (c CreateHook) apply(s *State, x execution) {
 	p.responsible = caller.uid
 	p.date = x.at.Date
 	s.setToken(p, c.Hash)
-	s.post(x.at, r, caller, Message{Notice: true, Body: hookNotice + c.Name}, x.out)
+	s.postToRoom(x.at, r, caller, Message{Notice: true, Body: hookNotice + c.Name}, x.out)
 	x.out.Result.UID = p.account.uid
 	if !r.ownedBy(caller) {
 		x.out.Name = c.Name + " of " + r.name
@@ -87,9 +87,9 @@ func (s *State) refuseHook(r *room, caller *account, c CreateHook) Result {
 	switch {
 	case r == nil || r.archived || !r.readableBy(caller):
 		return Result{Code: NoSuchRoom}
-	case !s.manages(caller, r) && r.member(caller) == nil:
+	case !s.managesRoom(caller, r) && r.member(caller) == nil:
 		return Result{Code: NotMember}
-	case !s.manages(caller, r) || caller.isGuest():
+	case !s.managesRoom(caller, r) || caller.isGuest():
 		return Result{Code: NotAllowed}
 	case !validName(c.Name):
 		return Result{Code: BadName}
@@ -125,7 +125,7 @@ func (c RevokeHook) apply(s *State, x execution) {
 		x.out.Result.Code = NoSuchHook
 		return
 	}
-	s.endProgram(p.account)
+	s.retireProgram(p.account)
 	x.out.Result = Result{UID: c.ID, Conversation: p.room}
 	if r := s.roomByID(p.room); !r.ownedBy(caller) {
 		x.out.Name = p.account.name + " of " + r.name
@@ -181,7 +181,7 @@ func (c TakeHook) apply(s *State, x execution) {
 	case p.responsible != caller.uid && s.reachedHookLimit(caller):
 		x.out.Result = tooManyHooks("own-hooks", s.sizes.OwnHooks)
 	default:
-		s.setMaker(p, caller.uid)
+		s.setResponsibleUser(p, caller.uid)
 		if renews {
 			s.setToken(p, c.Hash)
 		}
@@ -234,7 +234,7 @@ func (c SetHookOption) apply(s *State, x execution) {
 		x.out.Result.Code = BadSetting
 	default:
 		x.out.Result = Result{UID: c.ID, Conversation: p.room}
-		changed := s.botOptions.store(s, botOptionValue{c.ID, c.Option, c.Value})
+		changed := s.botOptions.storeOption(s, botOptionValue{c.ID, c.Option, c.Value})
 		if r := s.roomByID(p.room); changed && !r.ownedBy(x.caller()) {
 			x.out.Name = p.account.name + " of " + r.name
 		}
@@ -253,7 +253,7 @@ func (c SetHookOption) audit(out *Outcome) string {
 func (s *State) endHooks(ends func(*program) bool) {
 	for _, p := range s.programs.all {
 		if p.isHook() && ends(p) {
-			s.endProgram(p.account)
+			s.retireProgram(p.account)
 		}
 	}
 }
