@@ -13,13 +13,14 @@ package raft
 // covers only the election timeout. The caller must also drop the messages that would start or complete a campaign
 // (TimeoutNow and responses to vote requests), as core/replica/rejoin.go does.
 
-// abstention is the state behind the Abstain input.
+// abstention records whether the caller has suspended this server's election campaigns with the Abstain input.
 type abstention struct {
 	on      bool
 	skipped bool // an election timeout expired during the abstention
 }
 
-// abstain starts or ends an abstention. A skipped campaign starts promptly, in the usual order of ranks.
+// abstain suspends or resumes this server's election campaigns. If a campaign was skipped in the meantime, it starts
+// promptly, after the server's usual staggered delay.
 func (m *Machine) abstain(on bool) {
 	if !on && m.abstention.skipped && m.leader == 0 {
 		m.election.at = m.now + m.turn(0)

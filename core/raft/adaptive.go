@@ -44,7 +44,7 @@ const (
 	longestSaveWait = 75
 )
 
-// peakMemory is how long a slow period affects timeouts after it has ended.
+// peakDecayTime is how long a slow period affects timeouts after it has ended.
 const peakMemory = 50 * time.Second
 
 // peak is the longest recent measurement of a delay. Its value decays linearly to zero within peakMemory.
@@ -66,7 +66,9 @@ type stopwatch struct {
 	request uint64 // the log index or read ID being timed; 0 if the stopwatch is stopped
 	since   time.Duration
 	latest  time.Duration // the last measurement
-	partial bool          // the running measurement omits a silence, so it is only a lower bound
+	// isLowerBound is true if a period in which the peer was unreachable has been subtracted from the running
+	// measurement.
+	partial bool
 }
 
 // estimate returns the latency to expect. A single fast request ends a slow period. The factor of two allows for a save
@@ -100,16 +102,19 @@ func (s *stopwatch) hash(h *hasher) {
 // delays holds the latencies that a server has measured for its adaptive timeouts. They stay zero without
 // Config.Adaptive.
 type delays struct {
-	votedAt  time.Duration // when this server last sent its vote or requested votes
-	roundEnd time.Duration // the earliest time at which this server abandons that election
-	rounds   pace          // durations of failed election rounds, and latencies of responses to vote requests
-	quorum   peak          // the longest recent wait for a quorum, including waits that expired
-	reads    stopwatch
-	gaps     heartbeatGaps
-	lag      commitLag
+	votedAt time.Duration // when this server last sent its vote or requested votes
+	// roundEnd is the earliest time at which this server abandons the election in which it last voted.
+	roundEnd time.Duration
+	// rounds tracks how long recent failed elections lasted, and how long responses to vote requests took.
+	rounds pace
+	quorum peak // the longest recent wait for a quorum, including waits that expired
+	reads  stopwatch
+	gaps   heartbeatGaps
+	lag    commitLag
 }
 
-// voteSent starts the election round, which excludes the time that saving the vote took.
+// voteSent starts the timeout of the current election once this server's vote is durable and has been sent, so the time
+// spent saving the vote doesn't count.
 func (m *Machine) voteSent() {
 	if !m.awaitsWinner() {
 		return
@@ -140,7 +145,7 @@ func (m *Machine) withholdsPreVote(from ID) bool {
 	return m.isVoting() || (keepsFailing && m.now < m.delays.roundEnd+2*m.shortestRound())
 }
 
-// backOff doubles the election round if the term that is ending had no winner.
+// backOff doubles the time allowed for the next election if the term that is ending had no winner.
 func (m *Machine) backOff() {
 	if m.awaitsWinner() {
 		m.note(&m.delays.rounds, m.shortestRound())
@@ -215,7 +220,7 @@ func (m *Machine) slowDiskQuorumWait() time.Duration {
 	return min(m.lately(&m.disk.pace), m.lately(&m.commits), mostPatience*m.cfg.Base)
 }
 
-// timeAppend starts to measure how long p takes to save and acknowledge entries.
+// timeAppend starts to measure how long a peer takes to save and acknowledge entries.
 func (m *Machine) timeAppend(p *peer, entries []Entry) {
 	if m.cfg.Adaptive && len(entries) > 0 {
 		p.latency.start(m.now, uint64(entries[0].Index))
@@ -248,8 +253,9 @@ func (m *Machine) transferWait(to ID) time.Duration {
 	return min(max(m.cfg.Base, 2*m.peer(to).latency.estimate(m.now)), longestSaveWait*m.cfg.Base)
 }
 
-// watchCampaign opens a read round after sending TimeoutNow to a slow transfer target. The target echoes the round only
-// if it declines to campaign, which lets the leader abort the transfer early.
+// watchCampaign lets the leader notice if a slow leadership transfer target declines to campaign after TimeoutNow. It
+// starts a new heartbeat round (as for a read index), which the target echoes only if it declines. The leader can then
+// abort the transfer early.
 func (m *Machine) watchCampaign() {
 	l := &m.leading
 	l.transfer.since = m.now
@@ -265,7 +271,8 @@ func (t *transfer) noteResponse(msg *Message) {
 	}
 }
 
-// transferHasFailed reports whether the successor is silent or has declined, so that waiting for its disk is pointless.
+// transferHasFailed reports whether the target of a leadership transfer is silent or has declined, so that waiting for
+// its disk is pointless.
 func (m *Machine) transferHasFailed() bool {
 	t := &m.leading.transfer
 	return m.cfg.Adaptive && m.now >= t.since+m.cfg.Base && (t.declined || !m.alive(m.peer(t.to)))
@@ -286,7 +293,7 @@ func (m *Machine) tooSlowToSucceed() bool {
 	return m.diskHung() && !isUsual
 }
 
-// isSlow reports whether p saves entries so slowly that another voter could take over as leader much sooner.
+// isSlow reports whether a peer saves entries so slowly that another voter could take over as leader much sooner.
 func (m *Machine) isSlow(p *peer) bool {
 	latency := p.latency.estimate(m.now)
 	return latency > m.cfg.Base/2 && slices.ContainsFunc(m.leading.peers, func(o peer) bool {
@@ -295,8 +302,8 @@ func (m *Machine) isSlow(p *peer) bool {
 	})
 }
 
-// outpacedAt returns the time at which the leader's pending Save will have taken so long that p would be a better
-// leader.
+// outpacedByPeerAt returns the time at which the leader's pending disk write will have taken so long that the given
+// peer would be a better leader.
 func (m *Machine) outpacedAt(p *peer) time.Duration {
 	if p.match <= m.disk.saved || p.full || !m.Members().Votes(p.id) {
 		return never
@@ -331,7 +338,8 @@ func (m *Machine) fasterHeir() ID {
 	return m.heir(faster)
 }
 
-// timeReads ends the measurement of read latency if the read being timed is among grants.
+// timeReads ends the measurement of read index latency if the request being timed is among those that have just been
+// decided.
 func (m *Machine) timeReads(grants []Grant) {
 	s := &m.delays.reads
 	for _, g := range grants {

@@ -138,7 +138,7 @@ func (m *Machine) Answers(id ID) bool {
 	return followsLog && !p.full
 }
 
-// nextTowards returns the configuration that follows c in a change to the configuration to. The result is a joint
+// nextConfigTowards returns the next configuration on the way from the current one to the target. The result is a joint
 // configuration if the voters differ.
 func (c *Members) nextTowards(to *Members) *Members {
 	next := to.Clone()
@@ -155,7 +155,7 @@ func (c *Members) nextTowards(to *Members) *Members {
 	return next
 }
 
-// final returns the configuration that follows the joint configuration c.
+// finalConfig returns the configuration that follows this joint configuration, which has only the new voters.
 func (c *Members) final() *Members {
 	next := c.Clone()
 	next.Old = nil

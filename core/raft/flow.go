@@ -26,17 +26,20 @@ import "time"
 type flow struct {
 	rate       uint64        // bytes per second; 0 if not measured
 	measuredAt time.Duration // when rate was last measured
-	// minRoundTrip is the lowest latency of any receipt, which approximates the round-trip time.
+	// minRoundTrip is the shortest time in which the peer has confirmed that an append arrived, which approximates the
+	// round-trip time.
 	minRoundTrip time.Duration
-	// grownRoundTrip is the current round-trip time, if receipts suggest that it has grown beyond minRoundTrip.
+	// grownRoundTrip is the current round-trip time, if the peer's confirmations suggest that it has grown beyond
+	// minRoundTrip.
 	grownRoundTrip time.Duration
 	received       Index // entries up to this index have reached the peer
 	receipts       [receiptsPerWindow]receipt
 	numReceipts    int // number of outstanding receipts, which are stored oldest first
 }
 
-// receipt is a read round that was opened with an append. The peer's echo of the round shows that the entries up to
-// last have arrived.
+// receipt is a request for a peer to confirm that the entries up to last have arrived, without waiting for its disk.
+// The leader starts a heartbeat round (as for a read index) with the append, and the peer's echo of that round is the
+// confirmation.
 type receipt struct {
 	round  uint64
 	last   Index
@@ -48,13 +51,17 @@ type receipt struct {
 const (
 	receiptsPerWindow = 4
 
-	lowestRate  = 64 << 10 // bytes per second, as for two peers sharing a 1 Mbit/s uplink
+	// lowestRate is the lowest link rate that is assumed, in bytes per second. It corresponds to two peers sharing a 1
+	// Mbit/s uplink.
+	lowestRate  = 64 << 10
 	highestRate = 1 << 30
 
-	messageTime       = 100 * time.Millisecond // how long one append may occupy the link
-	queueTime         = 400 * time.Millisecond // how long a full window may delay a heartbeat to a nearby peer
-	longestRoundTrip  = 2 * time.Second        // a slower receipt was delayed by something other than distance
-	maxGrownRoundTrip = time.Second            // the longest supported round trip
+	messageTime = 100 * time.Millisecond // how long one append may occupy the link
+	queueTime   = 400 * time.Millisecond // how long a full window may delay a heartbeat to a nearby peer
+	// longestRoundTrip caps the measured round-trip time. A slower response was delayed by something other than
+	// distance.
+	longestRoundTrip  = 2 * time.Second
+	maxGrownRoundTrip = time.Second // the longest supported round trip
 	rateLifetime      = 5 * time.Second
 )
 
@@ -62,15 +69,15 @@ func (f *flow) bytesIn(d time.Duration) uint64 {
 	return max(f.rate, lowestRate) * uint64(d) / uint64(time.Second)
 }
 
-// expireRate forgets a rate that no recent receipt has confirmed, because the link may have become slower since.
+// expireRate forgets a link rate that has not been measured recently, because the link may have become slower since.
 func (f *flow) expireRate(now time.Duration) {
 	if now-f.measuredAt > rateLifetime {
 		f.rate = 0
 	}
 }
 
-// receiptThreshold returns how many bytes must be in transit before the leader requests a receipt. The threshold drops
-// before the rate expires, so that steady traffic keeps the rate measured.
+// receiptThreshold returns how many bytes must be in transit before the leader asks the peer to confirm their arrival.
+// The threshold drops before the rate estimate expires, so that steady traffic keeps the rate measured.
 func (f *flow) receiptThreshold(now time.Duration) uint64 {
 	if now-f.measuredAt > rateLifetime/2 {
 		return uint64(lowestRate * messageTime / time.Second)
@@ -88,7 +95,7 @@ func (f *flow) window() uint64 {
 	return max(f.bytesIn(f.minRoundTrip*3/2+queueTime), distant)
 }
 
-// appendSize returns the size limit of the next append to p.
+// appendSize returns the size limit of the next append message to a peer, in bytes.
 func (m *Machine) appendSize(p *peer) int {
 	if !m.cfg.Adaptive {
 		return m.cfg.MaxAppendBytes
@@ -96,7 +103,7 @@ func (m *Machine) appendSize(p *peer) int {
 	return min(m.cfg.MaxAppendBytes, int(p.flow.bytesIn(messageTime)))
 }
 
-// inTransit returns the size of the entries up to last that p is not known to have received.
+// inTransit returns the size of the entries up to last that the peer is not known to have received.
 func (m *Machine) inTransit(p *peer, last Index) uint64 {
 	return m.log.bytes(max(p.match, p.flow.received), last)
 }
@@ -105,7 +112,8 @@ func (m *Machine) isCongested(p *peer) bool {
 	return m.cfg.Adaptive && m.inTransit(p, p.next-1) >= p.flow.window()
 }
 
-// requestReceipt opens a round for the append that ends with last, if enough data was sent since the previous request.
+// requestReceipt asks the peer to confirm the arrival of the append that ends with last, if enough data was sent since
+// the previous request. It does so by starting a heartbeat round, which the peer echoes.
 func (m *Machine) requestReceipt(p *peer, last Index) {
 	f := &p.flow
 	bytes := m.inTransit(p, last)
@@ -119,8 +127,9 @@ func (m *Machine) requestReceipt(p *peer, last Index) {
 	}
 }
 
-// noteEcho completes the receipts up to the echoed round, and updates the estimates of rate and round-trip time. The
-// rate at most doubles per round trip, because traffic shapers let a short burst pass at full speed.
+// noteEcho handles a peer's echo of a heartbeat round, which confirms that earlier appends have arrived, and updates
+// the estimates of rate and round-trip time. The rate at most doubles per round trip, because traffic shapers let a
+// short burst pass at full speed.
 func (f *flow) noteEcho(now time.Duration, round uint64) {
 	for f.numReceipts > 0 && f.receipts[0].round <= round {
 		r := f.receipts[0]
@@ -131,7 +140,7 @@ func (f *flow) noteEcho(now time.Duration, round uint64) {
 			f.minRoundTrip = min(took, longestRoundTrip)
 		}
 		f.grownRoundTrip = min(f.grownRoundTrip, took)
-		// Any delay that the lowest rate doesn't explain is attributed to distance.
+		// Treat any delay beyond the transmission time at the lowest rate as a longer round trip.
 		if r.rate <= lowestRate {
 			sending := time.Duration(r.bytes) * time.Second / lowestRate
 			f.grownRoundTrip = max(f.grownRoundTrip, min(took-sending, maxGrownRoundTrip))

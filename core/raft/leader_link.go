@@ -22,8 +22,10 @@ import "time"
 // would disconnect this follower's clients.
 type heartbeatGaps struct {
 	peak
-	count    int
-	steadyAt time.Duration // when the gaps are forgotten, unless another heartbeat is late
+	count int
+	// steadyAt is when the link counts as steady again and the gaps are forgotten, unless another heartbeat is late
+	// before then.
+	steadyAt time.Duration
 }
 
 // timeHeartbeat measures the silence that preceded an append or heartbeat from the leader.
@@ -50,12 +52,14 @@ func (m *Machine) timeHeartbeat(from ID) {
 
 // commitLag is a period in which a follower has committed nothing, although its leader's commit index is ahead.
 type commitLag struct {
-	term   Term // 0 if the follower has caught up
+	// term is the term in which the lag began, or 0 if the follower has caught up.
+	term   Term
 	commit Index
 	since  time.Duration
 }
 
-// timeLag starts or ends the lag period after each append.
+// timeLag tracks how long this follower's commit index has been stuck behind the leader's. It is called after each
+// append.
 func (m *Machine) timeLag(msg *Message) {
 	switch l := &m.delays.lag; {
 	case !m.cfg.Adaptive || msg.Term != m.hard.Term:

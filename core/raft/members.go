@@ -23,10 +23,12 @@ type Members struct {
 
 // Server is a member of the cluster, either a voter or a learner.
 type Server struct {
-	ID        ID
-	Address   string // empty for an initial member that has not announced itself yet
-	Key       Key    // zero for an initial member that has not announced itself yet
-	InsteadOf ID     // the voter that this learner will replace, or 0
+	ID ID
+	// Address is the server's network address. It is empty for a founding member that has not announced itself yet.
+	Address string
+	// Key identifies the server's public key. It is zero for a founding member that has not announced itself yet.
+	Key       Key
+	InsteadOf ID // the voter that this learner will replace, or 0
 }
 
 // Key identifies a server's public key.

@@ -17,14 +17,15 @@ import "time"
 // that has just failed is skipped, unless it voted for the winner. And after a handover, a server does not try again
 // for preferEvery election timeouts, unless it has seen a lower voter lead in the meantime.
 
-// preference is a server's state for leader preference.
+// preference is a server's state for handing leadership to the running voter with the lowest ID (Config.Prefer).
 type preference struct {
 	// last is the leader from which this server most recently received a message.
 	last ID
-	// until is the end of the period in which this leader hands over to a lower voter. It is 0 if the leader stays.
+	// until is the end of the period in which this leader hands over to a voter with a lower ID. It is 0 if the leader
+	// stays.
 	until time.Duration
-	// again is the earliest time for another handover. It keeps a lower voter that cannot win from disrupting the
-	// cluster repeatedly.
+	// again is the earliest time for another handover. It keeps a voter that has a lower ID but cannot win from
+	// disrupting the cluster repeatedly.
 	again time.Duration
 }
 
@@ -44,8 +45,8 @@ func (p *preference) heard(leader, self ID) {
 	}
 }
 
-// beginPreference starts the handover period after this server has won an election. A leader that was chosen by a
-// leadership transfer does not hand over.
+// beginPreference starts the period in which a newly elected leader hands over to a voter with a lower ID. A leader
+// that was chosen by a leadership transfer does not hand over.
 func (m *Machine) beginPreference() {
 	p := &m.preference
 	p.until = 0
@@ -58,8 +59,8 @@ func (m *Machine) beginPreference() {
 	}
 }
 
-// prefer transfers leadership to the lowest responsive voter, except to the leader that has just failed. During the
-// first election timeout, it waits for the lowest voter instead of settling for a higher one.
+// prefer transfers leadership to the responsive voter with the lowest ID, except to the leader that has just failed.
+// During the first election timeout, it waits for the lowest ID instead of settling for a higher one.
 func (m *Machine) prefer(out *Output) {
 	p := &m.preference
 	if m.now >= p.until || m.leading.transfer.to != 0 {
