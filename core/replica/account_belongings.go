@@ -20,7 +20,7 @@ func (ListBelongings) price(*Machine) (messages, bytes int) {
 }
 
 func (q ListBelongings) answer(m *Machine, a asking) {
-	// The query scans all accounts.
+	// Charge the caller's read quota for every account, because the query scans them all.
 	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(m.chat.Len())*costOfName)
 	b, code := m.chat.Belongings(a.uid, q.Name, m.clusterNow(m.now))
 	if code != chat.OK {
@@ -31,7 +31,8 @@ func (q ListBelongings) answer(m *Machine, a asking) {
 	m.answerList(a, Reply{Belongings: b})
 }
 
-// Belongings returns the result of ListBelongings for an operator, as of the last Step.
+// Belongings returns the rooms, bots and other resources that an account would leave behind if it were offboarded. It
+// is the operator's version of ListBelongings, and reflects the state after the last Step.
 func (m *Machine) Belongings(name string) (*chat.Belongings, chat.Code) {
 	return m.chat.Belongings(0, name, m.clusterNow(m.now))
 }

@@ -17,7 +17,8 @@ type ActivityChange struct {
 	Activity     chat.Activity
 }
 
-// pushActivity pushes the activity that the last applied entry changed, if any, to the accounts that may see it.
+// pushActivity sends the reactions, pin or thread summary that the last applied entry changed, if any, to the connected
+// accounts that may see the message.
 func (m *Machine) pushActivity(out *Output) {
 	changed := m.outcome.Activity
 	if changed == nil || !m.feeds.anyLive {
@@ -35,7 +36,7 @@ func (m *Machine) pushActivity(out *Output) {
 	}
 }
 
-// pushLive sends p to each of the account's subscriptions that set Attach.Live.
+// pushLive sends a push to each of the account's event feeds that asked for live updates (Attach.Live).
 func (m *Machine) pushLive(uid chat.UID, p Push, out *Output) {
 	for _, sub := range m.feeds.hub.Subs(uint64(uid)) {
 		if s := m.feeds.find(sub); s.live {
@@ -47,8 +48,8 @@ func (m *Machine) pushLive(uid chat.UID, p Push, out *Output) {
 	}
 }
 
-// activityRanges returns the ranges that contain the activities of the given message rows. Nearby messages share a
-// range, because each range costs the store a statement.
+// activityRanges returns the database row ranges that contain the reactions, pins and thread summaries of the given
+// messages. Nearby messages share a range, because each range costs the store one SQL statement.
 func (m *Machine) activityRanges(messages []row.Row) (ranges []row.Range) {
 	const nearby = 16
 	type span struct {

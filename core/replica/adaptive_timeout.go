@@ -20,12 +20,12 @@ import (
 // Waiting longer does not weaken any guarantee. A read still needs its read index, and a command that times out is
 // reported as Unknown. The one read that starts a lease does not get a longer lease (see readUntil).
 
-// maxOvertime limits a timeout extension. It is long enough for a commit that is queued behind several five-second
-// saves.
+// maxTimeoutExtension limits how much longer a request may wait in a slow cluster. It is long enough for a commit that
+// is queued behind several five-second disk writes.
 const maxOvertime = 30 * time.Second
 
-// overtime extends the wait for a command that was forwarded to the leader. When the usual timeout expires, the command
-// is probably in the log, so the replica waits until it has applied the entries that it has at that moment.
+// timeoutExtension extends the wait for a command that was forwarded to the leader. When the usual timeout expires, the
+// command is probably in the log, so the replica waits until it has applied the entries that it has at that moment.
 type overtime struct {
 	// waitForIndex is the last log index when the usual timeout expired, or 0 until then.
 	waitForIndex raft.Index
@@ -48,8 +48,8 @@ func (o *overtime) deadline(m *Machine, until time.Duration) time.Duration {
 // path as a read index, so the timeout is at least as long as that of a read.
 func (m *Machine) forwardTimeout() time.Duration { return max(operationTimeout, m.raft.ReadWait()) }
 
-// readUntil returns when a pending read times out. The notifier's read starts a lease that must not be extended, so it
-// waits only until that lease would expire.
+// readUntil returns when a request for a read index times out. The push notifier uses its read index to start a leader
+// lease, which must not be extended, so that request waits only until the lease would expire.
 func (m *Machine) readUntil(p *pendingRead) time.Duration {
 	if p.forNotifier && m.cfg.Raft.Adaptive {
 		return p.until + m.cfg.HoldCalls
@@ -76,8 +76,9 @@ func (m *Machine) oldestChangeTimeoutAt() time.Duration {
 	return m.readUntil(&pendingRead{until: m.changes.pending[0].until})
 }
 
-// isProposed reports whether this leader's log has an unapplied operator command with the number seq. More copies would
-// have no effect, and on slow disks they would reach maxOperatorEntries and block the next command.
+// isOperatorCommandProposed reports whether this leader's log has an unapplied operator command with the sequence
+// number seq. More copies would have no effect, and on slow disks they would reach maxOperatorEntries and block the
+// next command.
 func (m *Machine) isProposed(seq uint64) bool {
 	return m.cfg.Raft.Adaptive && len(m.operatorEntries) > 0 && m.operatorSeq == seq
 }

@@ -29,7 +29,8 @@ type (
 	// AccountList is the response to ListAccounts.
 	AccountList struct {
 		Accounts []chat.Account
-		Next     string // the From of the next page, or empty on the last page
+		// Next is the account name to pass as ListAccounts.From to get the next page. It is empty on the last page.
+		Next string
 	}
 	// RoomList is the response to ListAllRooms.
 	RoomList struct {
@@ -66,7 +67,7 @@ func (q ListAccounts) answer(m *Machine, a asking) {
 	if m.requireAdmin(a) {
 		list := m.Accounts(q.From)
 		for i := range list.Accounts {
-			// The queue length would reveal how many messages the user receives.
+			// Hide the length of the user's event queue, which would reveal how many messages the user receives.
 			list.Accounts[i].Queued = 0
 		}
 		m.answerList(a, Reply{Accounts: list})
@@ -108,7 +109,8 @@ func (m *Machine) answerList(a asking, r Reply) {
 
 func costOfListItems(r *Reply) time.Duration { return time.Duration(r.listItems()) * costOfName }
 
-// Devices returns the result of ListDevices for an operator, as of the last Step.
+// Devices returns an account's devices for an operator, without a permission check. It reflects the state after the
+// last Step.
 func (m *Machine) Devices(name string) (*DeviceList, chat.Code) { return m.devices(nil, name) }
 
 func (m *Machine) devices(asker *chat.DeviceID, name string) (*DeviceList, chat.Code) {
@@ -119,7 +121,8 @@ func (m *Machine) devices(asker *chat.DeviceID, name string) (*DeviceList, chat.
 	return &DeviceList{owner, list}, chat.OK
 }
 
-// Accounts returns the result of ListAccounts for an operator, as of the last Step.
+// Accounts returns a page of accounts for an operator, sorted by name and starting at the name from. It reflects the
+// state after the last Step.
 func (m *Machine) Accounts(from string) *AccountList {
 	list := m.chat.Accounts(from, maxListItems+1)
 	for i := range list {
@@ -131,7 +134,8 @@ func (m *Machine) Accounts(from string) *AccountList {
 	return &AccountList{Accounts: list}
 }
 
-// Rooms returns the result of ListAllRooms for an operator, as of the last Step.
+// Rooms returns a page of all rooms for an operator, starting after the given ID. It reflects the state after the last
+// Step.
 func (m *Machine) Rooms(after chat.ConversationID) *RoomList {
 	list, more := m.chat.AllRooms(after, maxListItems)
 	return &RoomList{list, more}

@@ -22,23 +22,30 @@ import (
 // A proof that the shell rejects goes into the log too. An earlier attempt with the same command number may have
 // succeeded under another leader, so only the log can give the client a final response.
 
-// CheckProof asks the shell to verify the proof that it holds for the call identified by Conn and Call.
+// CheckProof asks the I/O layer to verify a credential, such as an SSO code, one-time code or passkey signature. The
+// I/O layer holds the credential for the call identified by Conn and Call.
 type CheckProof struct {
-	ID       uint64
-	Conn     Conn
-	Call     uint64
-	Way      chat.Way
-	Provider chat.Provider // for chat.ByProvider
-	Seed     string        // for chat.ByCode; empty if the account has no authenticator app
-	Passkey  chat.Passkey  // for chat.ByPasskey; zero if no account has Call.Passkey
+	ID   uint64
+	Conn Conn
+	Call uint64
+	Way  chat.Way
+	// Provider is the SSO identity provider. It is set only if Way is chat.ByProvider.
+	Provider chat.Provider
+	// Seed is the secret of the account's authenticator app, if Way is chat.ByCode. It is empty if the account has no
+	// such app.
+	Seed string
+	// Passkey is the stored passkey that the call names, if Way is chat.ByPasskey. It is zero if no account has that
+	// passkey.
+	Passkey chat.Passkey
 }
 
-// ProofChecked is the response to CheckProof. Busy means that the shell did not verify the proof, so it has not been
-// consumed.
+// ProofChecked is the result of verifying a credential for CheckProof. Busy means that the I/O layer did not attempt
+// the verification, so a single-use credential is still valid.
 type ProofChecked struct {
-	ID    uint64
-	Busy  bool
-	Proof chat.Proof // the replica fills in its Way, Version and Account
+	ID   uint64
+	Busy bool
+	// Proof is the outcome of the verification. The replica fills in its Way, Version and Account fields.
+	Proof chat.Proof
 
 	// ConfirmName means that the user must confirm the name before a new account is created (see NameNeeded).
 	ConfirmName bool
@@ -55,7 +62,8 @@ const NotApproved Code = "E_NOT_APPROVED"
 // Not applied: sign in again with an available name. The web app prompts for one.
 const NameNeeded Code = "E_NAME_NEEDED"
 
-// pendingProof is a command whose proof the shell is verifying.
+// pendingProof is a command that is waiting for the I/O layer to verify its credential, such as an SSO code or a
+// passkey signature.
 type pendingProof struct {
 	request CheckProof
 	waiting
@@ -76,11 +84,12 @@ func (m *Machine) admitWay(now time.Duration, w *waiting, out *Output) bool {
 	w.evidence.Proof = &chat.Proof{Way: way}
 	switch {
 	case !info.Ways.Has(way) || way == chat.BySinglePassword || m.chat.Settings().OpenAuth:
-		// Apply rejects this proof before it looks up any account name.
+		// This authentication method is not allowed here. Apply rejects the command before it looks up any account
+		// name.
 		w.evidence.Proof = &chat.Proof{Refusal: chat.BadProof}
 		m.enqueue(*w, out)
 	case way == chat.ByNewFactor && !info.FirstContact:
-		// A recent authentication takes the place of the password.
+		// No password is needed to add a second factor, because a recent authentication takes its place.
 		m.askProof(*w, out)
 	case isSecondFactor(way) || info.SetsPassword:
 		return false
@@ -105,8 +114,9 @@ func (m *Machine) passwordPassed(w waiting, out *Output) {
 	}
 }
 
-// askProof asks the shell to verify a proof. A retry must wait for the first attempt, because an identity provider
-// accepts each code only once and may revoke its tokens if it sees the code again.
+// askProof asks the I/O layer to verify a command's credential, such as an SSO code. A retry must wait for the first
+// attempt, because an identity provider accepts each code only once and may revoke its tokens if it sees the code
+// again.
 func (m *Machine) askProof(w waiting, out *Output) {
 	d := &m.door
 	if d.waiting[w.ask()].some || slices.ContainsFunc(d.proofs, func(p pendingProof) bool {
@@ -115,7 +125,7 @@ func (m *Machine) askProof(w waiting, out *Output) {
 		m.busy(&w, out)
 		return
 	}
-	// Don't consume the proof on a replica that couldn't propose the entry.
+	// Don't use up a single-use credential on a replica that isn't the leader and so couldn't propose the entry.
 	if !m.leads() {
 		d.traceless(w.origin())
 		m.redirect(&w.call, out)
@@ -153,7 +163,8 @@ func (m *Machine) proofChecked(in ProofChecked, out *Output) {
 		proof.Claims = asked.Provider.Trim(proof.Claims)
 		proof.Claims = m.refresher.SignedIn(m.refreshHost(), proof.Claims)
 	}
-	// A quarantined server may have discarded its state.
+	// Consult the chat state only if this server is not quarantined, because a quarantined server may have discarded
+	// it.
 	if proof.Way == chat.ByProvider && !m.unfit() {
 		proof.Claims = m.chat.FitAliases(proof.Claims, w.call.Invite)
 		if m.refusesResetLink(&w, proof) {
@@ -174,8 +185,8 @@ func (m *Machine) proofChecked(in ProofChecked, out *Output) {
 	}
 }
 
-// confirmName keeps a sign-in out of the log until the user has accepted the new account's name, which can never
-// change. If the name is taken before the entry is applied, Apply appends a number.
+// requireNameConfirmation keeps an SSO sign-in out of the log until the user has accepted the new account's name, which
+// can never change. If the name is taken before the entry is applied, Apply appends a number.
 func (m *Machine) confirmName(w waiting, out *Output) {
 	c, signsIn := w.call.Command.(chat.SignIn)
 	evidence := chat.Evidence{Proof: w.evidence.Proof, Invite: w.call.Invite}
@@ -210,7 +221,8 @@ func (m *Machine) finishAuthentication(w waiting, out *Output) {
 	}
 }
 
-// signInAccount returns the account that a chat.SignIn with a valid proof would sign in to, or 0.
+// signInAccount returns the account that a chat.SignIn command would sign in to. It returns 0 for any other command, or
+// if the credential has not been verified successfully.
 func (m *Machine) signInAccount(w *waiting) chat.UID {
 	if c, ok := w.call.Command.(chat.SignIn); ok && w.evidence.Proof != nil && w.evidence.Proof.Refusal == chat.OK {
 		return m.chat.AccountFor(c, w.evidence, m.clusterNow(m.now))

@@ -31,7 +31,8 @@ func (q Post) needsNoRead(m *Machine) bool {
 	return known.Code == chat.OK && stored == 0
 }
 
-// addCommand checks the feature level, size and rate limits for a bot's command, and starts relaying it.
+// relayBotCommand checks the feature level, size and rate limits for a bot's command, and starts forwarding it to the
+// leader.
 func (rs *relays) addCommand(m *Machine, a asking, q Post, bot chat.UID) {
 	post := &chat.Post{Hash: q.Hash, Key: q.Key, Date: a.call.Date, Since: uint64(m.applied),
 		Command: string(chat.EncodeCommand(q.Command))}
@@ -41,7 +42,8 @@ func (rs *relays) addCommand(m *Machine, a asking, q Post, bot chat.UID) {
 	case m.chat.Level() < chat.Upkeep:
 		m.rejectBelowLevel(chat.Upkeep, a.call, a.out)
 	case chat.LevelOf(q.Command) >= chat.Everyday && m.chat.Level() < chat.LevelOf(q.Command):
-		// Commands from levels below Everyday are left for Apply to reject.
+		// Only commands that need feature level Everyday or higher are rejected here. Apply rejects those that need a
+		// lower level.
 		m.rejectBelowLevel(chat.LevelOf(q.Command), a.call, a.out)
 	case len(post.Command) > maxBotCommandBytes:
 		m.refuse(a.call, string(chat.TooLarge), a.out)
@@ -58,7 +60,8 @@ func (rs *relays) addCommand(m *Machine, a asking, q Post, bot chat.UID) {
 	}
 }
 
-// commandRateDelay returns how long a bot must wait to stay within send-rate, or 0 if its command may proceed.
+// commandRateDelay returns how long a bot must wait to stay within the send-rate setting, or 0 if its command may
+// proceed.
 func (rs *relays) commandRateDelay(m *Machine, bot chat.UID, hash chat.InviteHash) time.Duration {
 	set := m.chat.Settings()
 	if set.SendPerSec == 0 {
@@ -109,13 +112,13 @@ func (rs *relays) admitCommand(m *Machine, post *chat.Post) {
 		return
 	}
 	if !rs.wasReceivedHere(post) {
-		// The bot's devices share this bucket, so the command delays them too.
+		// Charge the bot's rate limit. The bot's devices share this token bucket, so the command delays them too.
 		chargeAdmittedCommand(m, m.now, usage{known.UID, writing})
 	}
 	if m.door.waiting == nil {
 		m.door.waiting = map[ask]callers{}
 	}
-	// No caller waits here, because postApplied sends the response.
+	// Record the command as in progress, but with no waiting callers, because postApplied sends the response.
 	m.door.waiting[w.ask()] = callers{}
 	if _, code := m.chat.BotOf(post.Hash); code == chat.OK {
 		w.lookup = m.lookupFor(&w.call)
@@ -133,7 +136,8 @@ func (rs *relays) wasReceivedHere(post *chat.Post) bool {
 	return false
 }
 
-// entryOf encodes the log entry for a post whose evidence has been read.
+// entryOf encodes the log entry for a bot's command, including the stored data that the leader has read for Apply (the
+// evidence).
 func (*relays) entryOf(m *Machine, w *waiting) []byte {
 	post := *w.post
 	post.Evidence = ""

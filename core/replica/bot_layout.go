@@ -6,9 +6,9 @@ import (
 	"parley/core/session"
 )
 
-// FindAttachments asks for the chat.Post.AttachmentsLine of one of the caller's own messages. Only the shell sends this
-// query, on behalf of a bot. Result.Seq contains the line number, or 0 if it is unknown. The query fails with E_RETRY
-// if a later post has replaced the text.
+// FindAttachments asks at which line the attachments start in a message that a bot has posted
+// (chat.Post.AttachmentsLine). Only the I/O layer sends this query, on behalf of that bot. Result.Seq contains the line
+// number, or 0 if it is unknown. The query fails with E_RETRY if a later post has replaced the text.
 type FindAttachments struct {
 	Conversation chat.ConversationID
 	Seq          uint64
@@ -17,7 +17,7 @@ type FindAttachments struct {
 
 func (FindAttachments) fromShell() {}
 
-// level returns the first level, so that the query never raises the feature level.
+// level returns the lowest feature level, so that the query never causes the cluster to raise its level.
 func (FindAttachments) level() uint8                         { return chat.FirstLevel }
 func (FindAttachments) price(*Machine) (messages, bytes int) { return 1, 0 }
 

@@ -2,7 +2,8 @@ package replica
 
 import "parley/core/chat"
 
-// BotOptions returns the settings that this server applies to a bot or webhook: see Config.NoLegacy.
+// BotOptions returns the options of a bot or webhook as this server applies them. Below feature level Everyday, it
+// turns off the legacy behaviours that Config.NoLegacy lists.
 func (m *Machine) BotOptions(program chat.UID) chat.BotOptions {
 	o := m.chat.BotOptions(program)
 	if m.chat.Level() < chat.Everyday {

@@ -17,18 +17,20 @@ import (
 // more slowly during them.
 
 const (
-	deliveryOverheadBytes = 4096 // the cost of one delivery, in addition to its text
+	// deliveryOverheadBytes is the fixed cost of delivering a message to one room member, which is added to the size of
+	// the text.
+	deliveryOverheadBytes = 4096
 	// A command that delivers less than Config.BroadcastBytes divided by this number is not a broadcast.
 	minBroadcastDivisor = 10
-	// An account waits only once its pauses add up to more than this.
+	// An account that sends to large rooms has to wait only once its accumulated pauses exceed broadcastSlack.
 	broadcastSlack    = 100 * time.Millisecond
 	maxBroadcastPause = 2 * time.Second
 	// This caps the pauses that an account can accumulate, for example while a replica catches up with the log.
 	maxBroadcastDebt = 3 * maxBroadcastPause
 )
 
-// broadcastPause returns the pause that must follow delivering bytes to each of members. It returns 0 if pacing is off
-// or the delivery is too small to count as a broadcast.
+// broadcastPause returns how long an account must pause after sending a message of the given size to this many room
+// members. It returns 0 if pacing is off or the delivery is too small to count as a broadcast.
 func (m *Machine) broadcastPause(members, bytes int) time.Duration {
 	work := time.Duration(members) * time.Duration(deliveryOverheadBytes+bytes)
 	unit := time.Duration(m.cfg.BroadcastBytes)
@@ -39,9 +41,9 @@ func (m *Machine) broadcastPause(members, bytes int) time.Duration {
 	return min(work*1e6/unit/rate*time.Microsecond, maxBroadcastPause)
 }
 
-// pace returns how long a command must wait. A broadcast (pause > 0) waits first for the account's earlier pauses and
-// then for the rate limit, and any other command waits only for the rate limit. If pace returns 0, the command is
-// admitted and its own pause begins. A command that has to wait is not charged for either.
+// broadcastDelay returns how long a command must wait. A broadcast to a large room (pause > 0) waits first for the
+// account's earlier pauses and then for the rate limit. Any other command waits only for the rate limit. If the result
+// is 0, the command is admitted and its own pause begins. A command that has to wait is not charged.
 func (d *door) pace(now time.Duration, uid chat.UID, pause time.Duration, rate func() time.Duration) time.Duration {
 	if pause == 0 {
 		return rate()
@@ -56,8 +58,8 @@ func (d *door) pace(now time.Duration, uid chat.UID, pause time.Duration, rate f
 	return after
 }
 
-// admitBroadcast returns how long a command must wait, as door.pace does. With Config.TakeBursts, it records the pause
-// but doesn't wait for earlier ones.
+// admitBroadcast returns how long a command must wait because of the account's rate limit and its earlier broadcasts to
+// large rooms. With Config.TakeBursts, it records the command's pause but applies only the rate limit.
 func (m *Machine) admitBroadcast(uid chat.UID, pause time.Duration, rate func() time.Duration) time.Duration {
 	if !m.cfg.TakeBursts {
 		return m.door.pace(m.now, uid, pause, rate)
@@ -69,8 +71,8 @@ func (m *Machine) admitBroadcast(uid chat.UID, pause time.Duration, rate func() 
 	return after
 }
 
-// InBurst reports whether some account's pauses have accumulated to more than a single broadcast could cause. An
-// overloaded shell calls it to report the likely cause.
+// InBurst reports whether some account has just sent several messages to large rooms, so that its pauses add up to more
+// than one broadcast could cause. An overloaded server calls it to report the likely cause.
 func (m *Machine) InBurst() bool {
 	return m.cfg.TakeBursts && m.door.broadcastUntil > m.now+maxBroadcastPause
 }

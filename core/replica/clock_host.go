@@ -7,12 +7,12 @@ import (
 	"parley/core/replica/internal/wallclock"
 )
 
-// ClockQuery asks the shell for the wall clock and for the offsets of Zones. If Around is not 0, the response must also
-// contain each zone's rules around that date. Only one query is open at a time.
+// ClockQuery asks the I/O layer for the wall-clock time and for the UTC offsets of the time zones in Zones. If Around
+// is not 0, the response must also contain each zone's rules around that date. Only one query is open at a time.
 type ClockQuery = wallclock.ClockQuery
 
-// ZonesBeforeMs and ZonesAfterMs are how far ZoneRules must extend from ClockQuery.Around: 3 days back and 375 days
-// ahead, which covers a yearly repetition.
+// ZonesBeforeMs and ZonesAfterMs define the period around ClockQuery.Around that a time zone's rules must cover: 3 days
+// back and 375 days ahead, which is enough for a yearly repetition.
 const (
 	ZonesBeforeMs = wallclock.ZonesBeforeMs
 	ZonesAfterMs  = wallclock.ZonesAfterMs
@@ -24,14 +24,16 @@ type ClockRead wallclock.ClockRead
 
 func (ClockRead) isInput() {}
 
-// ZoneOffset states how many Minutes a Zone is currently east of UTC. Rules is nil without ClockQuery.Around.
+// ZoneOffset states how many Minutes the time zone Zone is currently east of UTC. Its Rules field is nil unless the
+// query set ClockQuery.Around.
 type ZoneOffset = wallclock.ZoneOffset
 
 // ZoneRules contains a zone's offsets over a period, as one or more Spans in order. The first span also applies to all
 // earlier dates.
 type ZoneRules = wallclock.ZoneRules
 
-// ZoneSpan states how many Seconds a zone is east of UTC, starting at the date From.
+// ZoneSpan is a period in which a time zone has a constant UTC offset. It starts at the date From, and the offset is
+// Seconds east of UTC.
 type ZoneSpan = wallclock.ZoneSpan
 
 // ClockMessage is the leader's request for a voter's wall clock, or the voter's response. The shell only transports it.
@@ -41,7 +43,7 @@ func newWallClock(cfg *raft.Config) wallclock.Clock {
 	return wallclock.New(wallclock.Config{ID: cfg.ID, Base: cfg.Base, Adaptive: cfg.Adaptive})
 }
 
-// askClock passes the clock's next query to the shell, if there is one.
+// askClock passes any pending request for the wall-clock time or time zone offsets to the I/O layer.
 func (m *Machine) askClock(_ time.Duration, out *Output) {
 	if query := m.wall.Ask(); query != nil {
 		out.Clock = query
@@ -55,7 +57,7 @@ func (m *Machine) clockRead(in ClockRead) {
 	m.wall.Read(m.clockHost(), wallclock.ClockRead(in))
 }
 
-// clockHost implements wallclock.Host.
+// clockHost gives the wallclock package access to the replica, by implementing wallclock.Host.
 type clockHost struct{ host }
 
 func (m *Machine) clockHost() clockHost { return clockHost{host{m}} }

@@ -24,7 +24,8 @@ type Crowd[T any] struct {
 
 // Guest is one connection or session in a Crowd. It is unrelated to guest accounts.
 type Guest[T any] struct {
-	Of         T // the shell's handle for the connection or session
+	// Of is the caller's own handle for the connection or session.
+	Of         T
 	origin     string
 	counted    bool
 	signedIn   bool
@@ -34,15 +35,16 @@ type Guest[T any] struct {
 // Excess identifies the limit of a Crowd that was exceeded.
 type Excess uint8
 
-// TooMany refers to Crowd.Most, and TooManyOfOne to Crowd.MostOfOne.
+// TooMany means that the total limit (Crowd.Most) was exceeded, and TooManyOfOne that the limit per source address
+// (Crowd.MostOfOne) was.
 const (
 	NoExcess Excess = iota
 	TooMany
 	TooManyOfOne
 )
 
-// Arrive adds a client. If that exceeds a limit, it evicts and returns a client, together with the limit. The evicted
-// client is g itself if all other candidates are authenticated.
+// Arrive adds a client. If that exceeds a limit, it evicts a client and returns it, together with the limit that was
+// exceeded. The new client itself is evicted if all other candidates are authenticated.
 func (c *Crowd[T]) Arrive(g *Guest[T], origin string) (goes *Guest[T], why Excess) {
 	if c.countByOrigin == nil {
 		c.countByOrigin = map[string]int{}
@@ -62,7 +64,7 @@ func (c *Crowd[T]) Arrive(g *Guest[T], origin string) (goes *Guest[T], why Exces
 		return nil, NoExcess
 	}
 	goes = c.oldest
-	// The loop terminates, because g is last in the list and has this origin.
+	// Find the oldest client from the same address. The loop terminates, because the new client is last in the list.
 	for ofOne && goes.origin != origin {
 		goes = goes.next
 	}
@@ -122,7 +124,8 @@ func (c *Crowd[T]) remove(g *Guest[T]) {
 
 // Holder describes a connection that is using the server's memory.
 type Holder[T any] struct {
-	Of     T // the shell's handle for the connection
+	// Of is the caller's own handle for the connection.
+	Of     T
 	Origin string
 	Known  bool // whether the connection is authenticated
 	Bytes  int

@@ -24,18 +24,21 @@ import (
 // diskWatch measures how long the current Save has been pending, counting only time during which the process was
 // running.
 type diskWatch struct {
-	limit     time.Duration // the stall threshold for the current Save, or 0 if none is watched
+	// stallThreshold is how long the current Save may be pending before the disk counts as stalled. It is 0 if no Save
+	// is being timed.
+	limit     time.Duration
 	waited    time.Duration
 	checkedAt time.Duration
 	stalled   bool
 	grace     time.Duration // extra time for the next Save, because the previous one was slow
 }
 
-// maxSyncsPerSave is an upper bound on the syncs in one Save. An ordinary Save needs one or two, and one that coincides
-// with a checkpoint needs six.
+// maxSyncsPerSave is an upper bound on the fsync calls in one Save. An ordinary Save needs one or two, and one that
+// coincides with a SQLite checkpoint needs six.
 const maxSyncsPerSave = 7
 
-// stallChecksPerLimit is how many Steps the replica requests per Config.StallAfter while a Save is pending.
+// stallChecksPerLimit is how many times the replica checks a pending disk write within the stall timeout
+// (Config.StallAfter).
 const stallChecksPerLimit = 20
 
 func (m *Machine) stallCheckInterval() time.Duration { return m.cfg.StallAfter / stallChecksPerLimit }

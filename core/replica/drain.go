@@ -22,14 +22,17 @@ import (
 // DrainWithin is the maximum time from a Drain input until the replica resigns.
 const DrainWithin = 5 * time.Second
 
-// draining is the schedule for closing the feeds of one connection after another.
+// draining is the schedule on which a server that is shutting down closes its clients' event feeds, one connection at a
+// time.
 type draining struct {
-	// interval is the time between connections. It is 0 if there was no Drain, or if the replica resigned immediately.
+	// interval is the delay between closing one connection's feeds and the next. It is 0 if the replica is not
+	// draining, or if it resigned immediately.
 	interval time.Duration
 	nextAt   time.Duration
 }
 
-// Draining reports whether the replica has started closing its feeds gradually. It then rejects new feeds.
+// Draining reports whether the replica has started closing its clients' event feeds gradually before a shutdown. It
+// then rejects new feeds.
 func (m *Machine) Draining() bool { return m.draining.interval != 0 }
 
 func (m *Machine) drain(now time.Duration, out *Output) {
@@ -45,7 +48,8 @@ func (m *Machine) drain(now time.Duration, out *Output) {
 	}
 }
 
-// drainFeeds closes the feeds of the connections that are due, and resigns after the last one.
+// drainFeeds closes the event feeds of the connections that are due to move to another server. After the last one, the
+// replica resigns so that it can shut down.
 func (m *Machine) drainFeeds(now time.Duration, out *Output) {
 	d := &m.draining
 	f := &m.feeds
@@ -72,7 +76,8 @@ func (m *Machine) drainDeadline() time.Duration {
 	return m.draining.nextAt
 }
 
-// takesNoFeeds reports whether an Attach should be rejected immediately, because waiting would not help it.
+// rejectsNewFeeds reports whether a request to open an event feed (Attach) should be rejected immediately, because
+// waiting would not help it.
 func (m *Machine) takesNoFeeds() bool {
 	return m.resigning || m.Draining() || m.unfit() || m.isStalled()
 }

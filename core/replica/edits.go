@@ -12,7 +12,7 @@ import (
 // are stored apart from its row, in other tables. After the message rows, a fetch reads all of these in one further
 // request to the store.
 
-// fetchEdits starts the third step of a fetch, which reads the edits, activities and mentions of the messages in f.got.
+// fetchEdits starts reading the edits, reactions and mentions of the messages that a fetch has already loaded (f.got).
 // It returns false and does nothing if none of the messages can have such rows.
 func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 	if m.chat.Level() < chat.Rooms {
@@ -42,7 +42,7 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 			ranges = append(ranges, chat.RemovalRange(ranges[i]))
 		}
 	}
-	// Only queries include activities. Feeds don't.
+	// Only responses to queries include reactions, pins and thread summaries. Events in a feed don't.
 	if f.call != nil {
 		activities := m.activityRanges(f.got)
 		ranges = append(ranges, activities...)
@@ -56,7 +56,8 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 }
 
 func (m *Machine) editsFetched(f fetch, rows []row.Row, out *Output) {
-	// The level was raised during the read, so a message may have a removal that wasn't requested. Read again.
+	// The feature level was raised during the read, so a message may now have a removal row that the read didn't
+	// request. Read again.
 	if !f.withRemovals && m.chat.Level() >= chat.Teams {
 		if !m.fetchEdits(f, out) {
 			m.found(f, f.got, out)
@@ -86,7 +87,8 @@ func (m *Machine) editsFetched(f fetch, rows []row.Row, out *Output) {
 // edits holds the latest revisions of some messages, sorted by the log index of the message.
 type edits []chat.Revision
 
-// after reports whether any revision was made after pos. A response for that position must not include it.
+// hasRevisionAfter reports whether any message was edited after the log position pos. A response for that position must
+// not include the edit.
 func (e edits) after(pos Pos) bool {
 	return slices.ContainsFunc(e, func(r chat.Revision) bool { return r.Index > uint64(pos.Index) })
 }
@@ -132,9 +134,9 @@ func (m *Machine) nameResolvesTo(uid chat.UID, name string, id chat.Conversation
 	return in.ID == id
 }
 
-// shown returns the message of an event as the event's account should see it. If the text was edited after the event
-// and the account may not see that edit, the body is chat.ReplacedBody, or the original text below level Teams.
-// Intermediate revisions are not stored.
+// messageForEvent returns the message of an event as the event's account should see it. If the text was edited after
+// the event and the account may not see that edit, the body is chat.ReplacedBody, or the original text below feature
+// level Teams. Intermediate revisions are not stored.
 func (m *Machine) shown(e *chat.Event, first chat.Message, edits edits, mentions mentions) *chat.Message {
 	msg := m.chat.Revised(first, edits)
 	switch {

@@ -13,16 +13,18 @@ import (
 // leader therefore periodically runs a survey, which searches each conversation in the store for its last expired
 // message, and proposes entries that erase the conversation up to that message.
 
-// expirer runs the retention surveys on the leader, and proposes the erasure of the expired messages that they find.
+// expirer enforces retention periods on the leader. It periodically searches the store for expired messages and
+// proposes entries that erase them.
 type expirer struct {
-	survey       survey
-	read         storeRead
-	entry        raft.Index    // the last entry that the expirer proposed
-	nextSurveyAt time.Duration // when the next survey begins
+	survey survey
+	read   storeRead
+	// proposedIndex is the log index of the last entry that the expirer proposed.
+	entry        raft.Index
+	nextSurveyAt time.Duration // when the next search for expired messages begins
 }
 
-// The interval between surveys is the shortest retention period divided by surveysPerRetention, clamped to these
-// bounds.
+// The interval between searches for expired messages is the shortest retention period divided by surveysPerRetention,
+// clamped to these bounds.
 const (
 	surveysPerRetention = 20
 	minSurveyInterval   = time.Second
@@ -82,37 +84,41 @@ func (e *expirer) expireDeadline(m *Machine) time.Duration {
 	return never
 }
 
-// The expirer implements reader. It declares no overall need, because each probe's rows are validated separately.
+// These methods implement the reader interface for reads from the store. needs returns no requirement, because the rows
+// of each conversation are validated separately.
 func (e *expirer) pending() *storeRead                { return &e.read }
 func (e *expirer) needs() need                        { return need{} }
 func (e *expirer) overtaken(*Machine, raft.Index)     {}
 func (e *expirer) take(m *Machine, v view, _ *Output) { e.survey = e.survey.withResults(m, v) }
 
-// survey finds the last expired message in each of a list of conversations. Cluster time never decreases within a
-// conversation, so it can use binary search. Its slices are never modified in place.
+// retentionSurvey finds the last expired message in each of a list of conversations. Cluster time never decreases
+// within a conversation, so it can use binary search. Its slices are never modified in place.
 type survey struct {
 	remaining []chat.Aging // conversations whose search hasn't started
 	probes    []probe
 	found     []chat.Expiry
-	// foundByDate holds the results for imported messages, which expire by their dates instead of cluster time.
+	// importedExpiries holds the results for imported messages, which expire by their dates instead of cluster time.
 	foundByDate []chat.Expiry
 
-	// erases is false for a preview. Dates are not monotonic, so a survey that erases reads imported messages one by
-	// one and stops at the first that has not expired. A preview must be fast and uses binary search anyway, which may
-	// overcount but never undercounts.
+	// isForErasure is true if the messages found will be erased, and false for a preview. The dates of imported
+	// messages are not monotonic, so an erasure reads them one by one and stops at the first that has not expired. A
+	// preview must be fast and uses binary search anyway, which may overcount but never undercounts.
 	erases bool
 }
 
 // maxProbes is the number of conversations that are searched concurrently.
 const maxProbes = loadingEach
 
-// probe is the state of the search in one conversation.
+// expirySearch is the state of the binary search for the last expired message in one conversation.
 type probe struct {
 	chat.Aging
-	lastExpired   chat.Expiry // the last message known to be expired, or zero
-	firstRetained uint64      // the first message known not to be expired, or Last+1
-	seq           uint64      // the sequence number of the message to read next
-	index         uint64      // that message's log index, or 0 if it must be looked up first
+	lastExpired chat.Expiry // the last message known to be expired, or zero
+	// firstRetained is the sequence number of the first message known not to be expired. It starts at one past the
+	// conversation's last message.
+	firstRetained uint64
+	seq           uint64 // the sequence number of the message to read next
+	// index is the log index of the message to read next, or 0 if it must be looked up first.
+	index uint64
 }
 
 func (v *survey) isFinished() bool {
@@ -133,8 +139,8 @@ func (v *survey) nextCommand(s *chat.State) chat.Command {
 	return nil
 }
 
-// nextRanges collects the results of finished probes, starts new probes, and returns one range to read for each active
-// probe. It returns no ranges once all conversations have been searched.
+// nextRanges collects the results of the conversations whose search has finished, starts searching further ones, and
+// returns one row range to read for each active search. It returns no ranges once all conversations have been searched.
 func (v *survey) nextRanges(s *chat.State) (ranges []row.Range) {
 	probes := v.probes
 	v.probes = nil
@@ -181,11 +187,12 @@ func (v survey) withResults(m *Machine, answer view) survey {
 	for i := range v.probes {
 		p := &v.probes[i]
 		own, ok := answer.splitOff(m, 1, need{conversation: p.Conversation, from: p.seq})
-		// The message was erased during the read, and nextRanges will restart this probe.
+		// The message was erased during the read, and nextRanges will restart the search in this conversation.
 		if !ok {
 			continue
 		}
-		// A message's log index and time never change, so the overlay is needed only if the row is not stored yet.
+		// A message's log index and time never change, so the in-memory overlay of unsaved rows is needed only if the
+		// row is not in the database yet.
 		rows := own.stored(0)
 		if len(rows) == 0 {
 			rows = own.current()

@@ -20,21 +20,22 @@ type ListErased struct{ After raft.Index }
 type ErasedList struct {
 	chat.Erasures
 	RetentionSec int64 // the cluster's retention period, or 0 if there is none
-	UnsendAlways bool  // as in chat.Settings
+	// UnsendAlways is true if the cluster's settings let authors delete their messages at any age.
+	UnsendAlways bool
 }
 
 func (ListErased) level() uint8                         { return chat.FirstLevel }
 func (ListErased) price(*Machine) (messages, bytes int) { return 0, maxListingBytes }
 
 func (q ListErased) answer(m *Machine, a asking) {
-	// The query scans all erasures.
+	// Charge the caller's read quota in proportion to the number of erasures, because the query scans them all.
 	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(m.chat.ErasedCount()/8)*costOfName)
 	m.answerList(a, Reply{Erased: &ErasedList{m.chat.Erasures(a.uid, uint64(q.After)), m.chat.RetentionSec(),
 		m.chat.Settings().UnsendAlways}})
 }
 
-// pushErased notifies live subscriptions if the last applied entry may have changed the result of ListErased or a
-// retention period.
+// notifyFeedsOfErasure notifies live event feeds if the last applied entry may have changed the result of ListErased or
+// a retention period.
 func pushErased(m *Machine, out *Output) {
 	for i := 0; m.outcome.ErasedChanged && i < len(m.feeds.subs); i++ {
 		if s := &m.feeds.subs[i]; s.live {
@@ -49,13 +50,18 @@ type PreviewErasure struct {
 	Kind PreviewKind
 	// Name is a room in the syntax of chat.ParseWhere, or an account. For PreviewRetention, empty means the whole
 	// cluster.
-	Name    string
-	Seconds int64 // for PreviewRetention, as in chat.SetRetention
-	Deleted bool  // for PreviewAccount: see chat.State.PreviewAccount
+	Name string
+	// Seconds is the retention period to preview, if Kind is PreviewRetention. It has the same meaning as in
+	// chat.SetRetention.
+	Seconds int64
+	// Deleted makes a PreviewAccount refer to the most recent deleted account with this name that has not been erased
+	// yet.
+	Deleted bool
 	// DateMs is the current Unix time, which PreviewRetention needs for chat.Preview.Imported. If it is 0, imported
 	// messages may not be counted.
 	DateMs int64
-	Pins   bool // for PreviewRetention, also count the pinned messages
+	// Pins asks a PreviewRetention to also count the pinned messages that would be erased.
+	Pins bool
 }
 
 // PreviewKind identifies the command that a PreviewErasure previews.
@@ -63,9 +69,9 @@ type PreviewKind uint8
 
 // The kinds of previews.
 const (
-	PreviewRetention PreviewKind = iota + 1 // chat.SetRetention
-	PreviewRoom                             // chat.DeleteRoom
-	PreviewAccount                          // chat.EraseUser
+	PreviewRetention PreviewKind = iota + 1 // previews setting a retention period (chat.SetRetention)
+	PreviewRoom                             // previews deleting a room (chat.DeleteRoom)
+	PreviewAccount                          // previews erasing an account (chat.EraseUser)
 )
 
 // Known reports whether k is a valid PreviewKind.
@@ -125,13 +131,13 @@ func (q PreviewErasure) preview(m *Machine, a asking) {
 	continuePreview(m, f, survey{remaining: aging}, a.out)
 }
 
-// previewFetched handles the rows that continuePreview requested.
+// previewFetched continues an erasure preview with the database rows that its search for expired messages requested.
 func previewFetched(m *Machine, f fetch, v view, out *Output) {
 	continuePreview(m, f, f.survey.withResults(m, v), out)
 }
 
-// continuePreview issues the next read of a preview's survey. When the survey is finished, it moves on to counting
-// pins.
+// continuePreview issues the next read of an erasure preview's search for expired messages. When the search is
+// finished, it moves on to counting the pinned messages among them.
 func continuePreview(m *Machine, f fetch, v survey, out *Output) {
 	if ranges := v.nextRanges(m.chat); len(ranges) > 0 {
 		f.step = readsAges
@@ -148,7 +154,7 @@ func continuePreview(m *Machine, f fetch, v survey, out *Output) {
 	countPins(m, f, pins, out)
 }
 
-// pinCount is the state of the search for pinned messages among those that a survey found. Its slices are never
+// pinCount is the state of an erasure preview's search for pinned messages among the expired ones. Its slices are never
 // modified in place.
 type pinCount struct {
 	remaining []row.Range
@@ -179,7 +185,7 @@ func (v *survey) pinRanges(byDate bool) (ranges []row.Range) {
 	return ranges
 }
 
-// pinsFetched handles the rows that countPins requested.
+// pinsFetched records the pinned messages that were read for an erasure preview, and continues counting.
 func pinsFetched(m *Machine, f fetch, v view, out *Output) {
 	pins := pinCount{f.pins.remaining, slices.Clip(f.pins.found)}
 	for i, asked := range v.ranges {

@@ -17,32 +17,39 @@ import (
 // then pauses for as long as the piece took, up to maxSweepPause, to leave disk time for other work. A walk is a sweep
 // that scans conversations to blank out the data of erased accounts.
 
-// sweeper is the state of the sweep on the leader.
+// sweeper is the leader's state for deleting the database rows of erased messages in the background. It works on one
+// piece, a short range of a conversation's messages, at a time.
 type sweeper struct {
 	piece chat.Piece
-	// places holds the log indexes of the piece's messages. Until they have all been read, it covers only the last
-	// messages.
-	places        []uint64
-	read          storeRead
-	entry         raft.Index    // the proposed step that is not stored yet, or 0
-	startedAt     time.Duration // when work on the current piece started
-	nextAt        time.Duration
-	nextPieceSize uint64 // in messages; 0 means firstPieceSize
+	// logIndexes holds the log index of each message in the current piece. Until they have all been read, it covers
+	// only the last messages.
+	places []uint64
+	read   storeRead
+	// proposedIndex is the log index of the sweep entry that has been proposed but not stored yet, or 0 if there is
+	// none.
+	entry     raft.Index
+	startedAt time.Duration // when work on the current piece started
+	nextAt    time.Duration
+	// nextPieceSize is the number of messages to sweep next. 0 means firstPieceSize.
+	nextPieceSize uint64
 
-	lastSkipped chat.Piece // the last piece of a walk that needed no step
-	skips       int        // how many consecutive pieces needed no step
+	// lastSkipped is the last range of messages that was scanned for an erased account's data and needed no log entry.
+	lastSkipped chat.Piece
+	// consecutiveSkips counts the ranges of messages in a row that needed no log entry.
+	skips int
 }
 
 const (
 	firstPieceSize = 64
 	maxPieceSize   = 256
-	// maxSkips limits the pieces that a walk passes without recording its progress, which a new leader has to read
-	// again.
+	// maxSkips limits how many ranges of messages a scan for an erased account's data may pass without recording its
+	// progress in the log. A new leader has to read those ranges again.
 	maxSkips      = 64
 	maxSweepPause = 250 * time.Millisecond
 )
 
-// canStartPiece reports whether this replica is the leader, has rows to sweep and has no read or step in progress.
+// canStartPiece reports whether the sweeper can start on the next range of messages. This replica must be the leader,
+// have rows to sweep, and have no read or proposal in progress.
 func (w *sweeper) canStartPiece(m *Machine) bool {
 	toDelete, walking := m.chat.Sweeps()
 	isIdle := w.read.id == 0 && w.entry == 0
@@ -76,8 +83,8 @@ func (w *sweeper) sweep(m *Machine, out *Output) {
 // lastWithoutIndex returns the sequence number of the piece's last message whose log index is not known yet.
 func (w *sweeper) lastWithoutIndex() uint64 { return w.piece.To - uint64(len(w.places)) }
 
-// pause delays the next piece by as long as the last one took, up to maxSweepPause. It waits even if the clock has not
-// advanced, because a piece that must be reread would otherwise be retried in a busy loop.
+// delayNextPiece makes the sweep wait for as long as the last range of messages took, up to maxSweepPause. It waits
+// even if the clock has not advanced, because a range that must be reread would otherwise be retried in a busy loop.
 func (w *sweeper) pause(now time.Duration) {
 	w.entry = 0
 	w.nextAt = now + min(cmp.Or(now-w.startedAt, time.Millisecond), maxSweepPause)
@@ -104,8 +111,8 @@ func (w *sweeper) needs() need {
 	return need{conversation: w.piece.Conversation, from: w.piece.From, allowErased: true}
 }
 
-// overtaken is called if an earlier step has deleted rows that the read needed. The next piece is read once that step
-// is stored or, if step is 0, after a pause.
+// overtaken is called if an earlier sweep entry has deleted rows that the read needed. step is that entry's log index.
+// The sweep continues once the entry is stored or, if step is 0, after a pause.
 func (w *sweeper) overtaken(m *Machine, step raft.Index) {
 	w.entry = step
 	if step == 0 {
@@ -130,7 +137,8 @@ func (w *sweeper) take(m *Machine, v view, out *Output) {
 	}
 }
 
-// processRows builds and proposes the step for the current piece, and adapts the size of the next piece.
+// processRows builds and proposes the log entry that sweeps the current range of messages, and adapts the size of the
+// next range.
 func (w *sweeper) processRows(m *Machine, answer view, out *Output) (err error) {
 	p := w.piece
 	messages := make([]chat.Message, len(w.places))
@@ -162,7 +170,7 @@ func (w *sweeper) processRows(m *Machine, answer view, out *Output) (err error) 
 		return nil
 	}
 	step, err := chat.Deletion(p, messages, others)
-	// The step covers only part of the piece, so read less next time.
+	// The entry deletes only some of the messages that were read, so read fewer next time.
 	if step.To < p.To {
 		w.nextPieceSize = max(min(w.nextPieceSize, uint64(len(messages))/2), rangesAtLeast)
 	}
@@ -172,8 +180,9 @@ func (w *sweeper) processRows(m *Machine, answer view, out *Output) (err error) 
 	return err
 }
 
-// proposeBlanking proposes a step of a walk. The activities in the step must still be current when it is applied (see
-// evidence.go), so the piece is reread if an unapplied entry may change one of them.
+// proposeBlanking proposes an entry that removes erased accounts' data from the current range of messages. The
+// reactions and threads in the entry must still be current when it is applied, so the range is reread if an unapplied
+// entry may change one of them.
 func (w *sweeper) proposeBlanking(m *Machine, messages []chat.Message, others []row.Row, out *Output) error {
 	step, err := m.chat.Blanking(w.piece, messages, others)
 	changing := m.door.changing()

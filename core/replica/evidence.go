@@ -29,33 +29,37 @@ import (
 // Changes to one message are therefore serialised, at one commit each. While a command waits for its evidence, later
 // commands from the same device wait too, because the session table requires them in order.
 
-// lookup tracks the leader's progress in reading the evidence for one command.
+// lookup tracks the leader's progress in reading the stored data that Apply needs for one command (its evidence), such
+// as the message that the command edits.
 type lookup struct {
-	conversation  chat.ConversationID
-	seq           uint64
-	index         uint64        // the message's log index, or 0 if it must be looked up first
-	read          storeRead     // the read in progress
-	needsActivity bool          // whether to read the activity after the message
-	awaitingText  *chat.Message // the message, while its current text is being read
-	isThreadReply bool          // whether the command replies in the message's thread
+	conversation chat.ConversationID
+	seq          uint64
+	index        uint64    // the message's log index, or 0 if it must be looked up first
+	read         storeRead // the read in progress
+	// needsActivity is true if the message's reactions, pin and thread must be read after the message itself.
+	needsActivity bool
+	// awaitingText holds the message while its current, edited text is being read.
+	awaitingText  *chat.Message
+	isThreadReply bool // whether the command replies in the message's thread
 	// awaitingUserGroups holds the message while the user groups that it mentions are being read.
 	awaitingUserGroups *chat.Message
 
-	count counting // used instead of a single message for a chat.MarkRead
+	// count is used for a chat.MarkRead, which needs a count of the account's own messages instead of a single message.
+	count counting
 }
 
 // maxLookups limits the commands whose messages are read concurrently.
 const maxLookups = 16
 
-// lookupFor returns the lookup that a command needs. The result is zero if Apply needs no evidence for the command or
-// will reject it anyway.
+// lookupFor returns what the leader must read from the store before it proposes a command. The result is zero if Apply
+// needs no stored data for the command or will reject it anyway.
 func (m *Machine) lookupFor(c *Call) lookup {
 	manage, _ := c.Command.(chat.ManageScheduled)
 	sendsNow := manage.Op == chat.SendScheduledNow
 	if !sendsNow && !chat.InfoOf(c.Command).NeedsMessage {
 		return lookup{count: m.countingFor(c)}
 	}
-	// Below level Teams, a quoted reply mentions nobody and so needs no evidence.
+	// Below feature level Teams, a quoted reply mentions nobody, so the quoted message need not be read.
 	if _, send := c.Command.(chat.Send); send && m.chat.Level() < chat.Teams {
 		return lookup{}
 	}
@@ -93,7 +97,7 @@ func (m *Machine) lookupOfMessage(uid chat.UID, cmd chat.Command) lookup {
 // command numbers that are out of order.
 func (m *Machine) withEvidence(batch []waiting, out *Output) (ready, later []waiting) {
 	first := 0
-	// Most batches need no evidence at all, and are returned without being copied.
+	// Most batches need no data from the store at all, and are returned without being copied.
 	for first < len(batch) && batch[first].needsNoEvidence() {
 		first++
 	}
@@ -121,16 +125,17 @@ func (w *waiting) needsNoEvidence() bool {
 
 // evidencePass tracks the resources that the earlier commands in a batch have claimed.
 type evidencePass struct {
-	// These count the commands that are waiting for a message, and for a count of own messages.
+	// These count the commands that are waiting for a message to be read, and those that are waiting for a count of the
+	// account's own messages.
 	fetches, countings int
-	// changing is the set of messages whose activity earlier commands or unapplied entries may change. It is built on
-	// first use.
+	// messagesBeingChanged is the set of messages whose reactions, pin or thread may be changed by earlier commands or
+	// unapplied entries. It is built on first use.
 	changing map[uint64]bool
 }
 
-// advance gathers as much of a command's evidence as it can, and reports whether the command can be proposed now.
-// deviceWaits means that an earlier command from the same device is blocked, in which case advance only prefetches the
-// message.
+// gatherEvidence reads as much as it can of the stored data that a command needs, and reports whether the command can
+// be proposed now. deviceWaits means that an earlier command from the same device is blocked, in which case the message
+// is only prefetched.
 func (p *evidencePass) advance(m *Machine, w *waiting, deviceWaits bool, out *Output) bool {
 	if p.fetches < maxLookups {
 		m.continueLookup(w, out)
@@ -152,8 +157,8 @@ func (p *evidencePass) advance(m *Machine, w *waiting, deviceWaits bool, out *Ou
 	return p.reserveMessage(m, w)
 }
 
-// reserveMessage reserves the message whose activity a command may change, if there is one. It returns false while
-// another change to that activity is in progress, because that change would invalidate the evidence.
+// reserveMessage reserves the message whose reactions, pin or thread a command may change, if there is one. It returns
+// false while another change to them is in progress, because the copy that the leader has read would become stale.
 func (p *evidencePass) reserveMessage(m *Machine, w *waiting) bool {
 	message := w.changes()
 	if message == 0 {
@@ -170,8 +175,8 @@ func (p *evidencePass) reserveMessage(m *Machine, w *waiting) bool {
 	return free
 }
 
-// changes returns the log index of the message whose activity the command may change. It returns 0 if there is no such
-// message or it has not been read yet.
+// changes returns the log index of the message whose reactions, pin or thread the command may change. It returns 0 if
+// there is no such message or it has not been read yet.
 func (w *waiting) changes() uint64 {
 	if !w.lookup.needsActivity || w.evidence.Message == nil {
 		return 0
@@ -179,7 +184,8 @@ func (w *waiting) changes() uint64 {
 	return w.evidence.Message.Index
 }
 
-// changing returns the log indexes of the messages whose activity may be changed by proposed but unapplied entries.
+// messagesBeingChanged returns the log indexes of the messages whose reactions, pin or thread may be changed by
+// proposed but unapplied entries.
 func (d *door) changing() map[uint64]bool {
 	set := map[uint64]bool{}
 	for i := range d.placed {
@@ -188,7 +194,7 @@ func (d *door) changing() map[uint64]bool {
 	return set
 }
 
-// changers returns the accounts whose commands in this batch change a message's activity.
+// changers returns the accounts whose commands in this batch change a message's reactions, pin or thread.
 func (m *Machine) changers(batch []waiting) (list []chat.UID) {
 	for i := range batch {
 		if batch[i].changes() != 0 {
@@ -215,8 +221,8 @@ func (m *Machine) lastInLine(line []waiting, accounts []chat.UID) []waiting {
 	return append(first, last...)
 }
 
-// activityChanged passes a newly applied activity to the queued commands that refer to its message. It replaces any
-// version that they have read or are reading.
+// activityChanged passes a message's newly applied reactions, pin and thread to the queued commands that refer to that
+// message. It replaces any version that they have read or are reading.
 func (d *door) activityChanged(changed *chat.StoredActivity) {
 	for i := 0; changed != nil && i < len(d.batch); i++ {
 		if w := &d.batch[i]; w.changes() == changed.Message {
@@ -230,8 +236,8 @@ func (w *waiting) takeActivity(bytes string) {
 	w.lookup = lookup{needsActivity: true}
 }
 
-// continueLookup advances a lookup with rows from the overlay, until the evidence is complete or a read from the store
-// has started.
+// continueLookup gathers the stored data that a command needs from the in-memory overlay of recent rows, until the data
+// is complete or a read from the store has started.
 func (m *Machine) continueLookup(w *waiting, out *Output) {
 	for l := &w.lookup; l.seq != 0 && l.read.id == 0 && m.fatal == ""; {
 		// An edit may have deleted the row, so this read merges the overlay into the store's result.
@@ -272,7 +278,8 @@ func (w *waiting) needs() need {
 	return need{conversation: w.lookup.conversation, from: w.lookup.seq}
 }
 
-// overtaken lets the command proceed without evidence, because Apply needs none for an erased message.
+// overtaken is called if the message was erased during the read. The command then proceeds without it, because Apply
+// needs no stored data for an erased message.
 func (w *waiting) overtaken(*Machine, raft.Index) { w.lookup = lookup{} }
 
 func (w *waiting) take(m *Machine, v view, _ *Output) {
@@ -325,7 +332,8 @@ func (w *waiting) advanceLookup(rows []row.Row, s *chat.State) error {
 
 func (w *waiting) isReply() bool { return w.lookup.isThreadReply }
 
-// takeText continues the lookup once msg.Body holds as much of the text as the command needs.
+// handleMessageText continues reading the data for a command once msg.Body holds as much of the message's text as the
+// command needs.
 func (w *waiting) takeText(msg chat.Message, s *chat.State) {
 	if w.needsUserGroups(&msg, s) {
 		w.lookup.awaitingUserGroups = &msg

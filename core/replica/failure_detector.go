@@ -28,7 +28,9 @@ type losses struct {
 	lost []raft.ID // the members that appear to be down, sorted
 	// expiresAt is when a follower discards the list, unless the leader has sent it again.
 	expiresAt time.Duration
-	noSpare   bool // the result of lacksSpare, as last passed to Raft
+	// noSpare is true if some members are down and the rest form a quorum only with this replica. It is the value that
+	// was last passed to Raft.
+	noSpare bool
 
 	heard      []lastHeard
 	lastLeader raft.ID       // the last leader that this replica followed
@@ -46,7 +48,8 @@ const (
 	lostAfterTimeouts      = 2
 	announceLostTimeouts   = 5
 	lostListExpiryTimeouts = 3 * announceLostTimeouts
-	// Without a spare or during an election, feeds stay open for this long after the last contact with a majority.
+	// During an election, or if the quorum depends on this replica, clients' event feeds stay open for this many
+	// election timeouts after the last contact with a majority.
 	holdFeedsTimeouts = 12
 )
 
@@ -71,7 +74,7 @@ func (l *losses) heardAt(id raft.ID, now time.Duration) *time.Duration {
 	return &l.heard[i].at
 }
 
-// markLost adds a member to the list of lost members.
+// markLost adds a member to the list of members that appear to be down.
 func (m *Machine) markLost(id raft.ID) {
 	if l := &m.losses; m.cfg.TrackLost && !l.has(id) {
 		m.setLost(append(slices.Clip(l.lost), id))
@@ -145,9 +148,9 @@ func (m *Machine) lostTold(from raft.ID, lost []raft.ID) {
 	}
 }
 
-// announceLost tells Raft whether the quorum has a spare member. On the leader, it also sends the list of lost members
-// to the followers, periodically and whenever it changes. It needs no deadline, because a leader's heartbeats trigger a
-// Step often enough.
+// announceLost tells Raft whether the quorum depends on this replica. On the leader, it also sends the followers the
+// list of members that appear to be down, periodically and whenever it changes. It needs no deadline, because a
+// leader's heartbeats trigger a Step often enough.
 func (m *Machine) announceLost(now time.Duration, out *Output) {
 	l := &m.losses
 	if noSpare := m.lacksSpare(); noSpare != l.noSpare {
@@ -169,8 +172,8 @@ func (m *Machine) announceLost(now time.Duration, out *Output) {
 	}
 }
 
-// lacksSpare reports whether some members are lost and the rest form a quorum only with this replica. It returns false
-// if they don't form a quorum even then, because this replica is probably the isolated one.
+// isNeededForQuorum reports whether some members appear to be down and the rest form a quorum only with this replica.
+// It returns false if they don't form a quorum even then, because this replica is probably the isolated one.
 func (m *Machine) lacksSpare() bool {
 	l := &m.losses
 	return len(l.lost) > 0 && !m.hasQuorumWithoutSelf() && m.raft.Members().Quorum(func(id raft.ID) bool { return !l.has(id) })
@@ -191,7 +194,7 @@ func (m *Machine) feedsEndAt() time.Duration {
 	return at
 }
 
-// electionUnderWay reports whether a quorum has been heard from since shortly before the leader was lost. If so, this
+// isElectionUnderWay reports whether a quorum has been heard from since shortly before the leader was lost. If so, this
 // replica is not isolated, and a vote may simply be waiting for a slow disk.
 func (m *Machine) electionUnderWay() bool {
 	l := &m.losses

@@ -19,14 +19,17 @@ import (
 // Scheduling: reads wait in one queue per user, and the queues are served round-robin in small pieces. A user with a
 // single query therefore waits for a few milliseconds of other users' reads, not for their whole backlog.
 
-// turns holds the per-user read queues and the accounting for the limits. A user's place is their index in people.
+// turns shares the server fairly between users. It holds a read queue for each user, and counts the calls and memory
+// that each user has in use. A user's index in the people slice is called their place.
 type turns struct {
-	people     []userQueue // a place is reused once its user has nothing in progress
-	freePlaces []int       // unused indexes in people
+	// people holds the queue and counters of each active user. A slot is reused once its user has nothing in progress.
+	people     []userQueue
+	freePlaces []int // unused indexes in people
 	// places maps each user to their index in people. It is never iterated, so map order can't affect determinism.
-	places    map[who]int
-	openCalls map[key]openCall // calls that have no response yet; never iterated
-	ring      []int            // the users with a read to serve, in round-robin order
+	places map[who]int
+	// openCalls holds the calls that have no response yet. It is never iterated, so map order can't affect determinism.
+	openCalls map[key]openCall
+	ring      []int // the users with a read to serve, in round-robin order
 
 	open         int // the number of calls that have no response yet
 	commandBytes int // the total size of the commands in those calls
@@ -34,9 +37,11 @@ type turns struct {
 	// owed is the memory for large responses, in bytes. It includes both reads in progress and undelivered responses.
 	owed int
 
-	undelivered     []undeliveredResponse // large responses that clients haven't consumed, oldest first
-	stuck           bool                  // the ring is blocked until the store or memory has capacity
-	blockedOnMemory bool                  // while stuck, some user in the ring is waiting for memory
+	undelivered []undeliveredResponse // large responses that clients haven't consumed, oldest first
+	// stuck is true while no queued read can start until the store or the response memory has capacity again.
+	stuck bool
+	// blockedOnMemory is true if reads are stuck and at least one queued user is waiting for response memory.
+	blockedOnMemory bool
 }
 
 // who identifies a user for fair queuing: an account, or the address of an unauthenticated client.
@@ -47,18 +52,24 @@ type who struct {
 
 // userQueue holds one user's queued reads and resource counters.
 type userQueue struct {
-	who                               who
-	open, commandBytes, loading, owed int // this user's part of the totals in turns
+	who who
+	// These fields count this user's open calls, the bytes of their commands, the messages being read and the reserved
+	// response memory.
+	open, commandBytes, loading, owed int
 	queue                             []turn
-	inRing                            bool // whether the user is in turns.ring
-	uncommittedBytes                  int  // the size of the user's proposed commands that have no response yet
-	// commandsDeferred is set while a batch is split. Once one command has to wait, the user's later commands wait too.
+	// inRing is true if the user is in the round-robin list of users with a read to serve (turns.ring).
+	inRing           bool
+	uncommittedBytes int // the size of the user's proposed commands that have no response yet
+	// commandsDeferred is used while the leader decides which commands of a batch to propose now. Once one of the
+	// user's commands has to wait, their later commands wait too.
 	commandsDeferred bool
-	throttled        bool // reads are waiting for the user's time quota
-	pendingHashes    int  // open calls that have a password to hash
+	// isOverTimeQuota is true while the user's reads are waiting because the user has used up their share of server
+	// time.
+	throttled     bool
+	pendingHashes int // open calls that have a password to hash
 }
 
-// key identifies a call.
+// key identifies a client's call by its connection and its ID on that connection.
 type key struct {
 	conn Conn
 	id   uint64
@@ -66,8 +77,10 @@ type key struct {
 
 // openCall is the accounting record of a call that has no response yet.
 type openCall struct {
-	place      int
-	bytes      int  // the size of the call's command, if any, including its fanOut
+	place int
+	// bytes is the size of the call's command, if it has one, including the cost of delivering it to its recipients
+	// (fanOut).
+	bytes      int
 	proposed   bool // the command is counted in userQueue.uncommittedBytes
 	hashQueued bool // the password is counted in userQueue.pendingHashes
 }
@@ -81,7 +94,8 @@ type undeliveredResponse struct {
 	disconnecting bool // the shell has been told to close the connection
 }
 
-// turn is a queued read. Exactly one field is set: a query, a load of events for a feed, or the remainder of either.
+// turn is a read that is waiting in a user's queue. Exactly one field is set: call for a query, load for the stored
+// events of an event feed, or rest for the remainder of a read that has started.
 type turn struct {
 	call *Call
 	load *load
@@ -92,12 +106,14 @@ type turn struct {
 const (
 	// This limits the messages being read from the store for one user. A single larger page may run alone.
 	loadingEach = 64
-	loadingAll  = 1024 // the same limit for all users together
+	// loadingAll limits the messages being read from the store for all users together.
+	loadingAll = 1024
 	// This limits one user's proposed but uncommitted commands. A single larger command may be proposed alone.
 	loggedEach = 256 << 10
 
 	pieceBytes = 256 << 10
-	// This is roughly the microseconds of reading in one Step, during which all other inputs wait.
+	// readEffortPerStep limits the reading done in one Step, during which all other inputs wait. Its unit is roughly a
+	// microsecond.
 	readEffortPerStep    = 512
 	perUserMemoryDivisor = 8   // one user gets at most this fraction of a memory budget
 	perName              = 64  // the approximate size of a name in a response
@@ -129,7 +145,7 @@ func (t *turns) person(w who) int {
 	return i
 }
 
-// releaseIfIdle frees a user's place if the user has nothing queued or in progress.
+// releaseIfIdle frees the slot of the user at index i if the user has nothing queued or in progress.
 func (t *turns) releaseIfIdle(i int) {
 	p := &t.people[i]
 	isIdle := p.open == 0 && len(p.queue) == 0 && !p.hasReadUnderWay() && !p.inRing
@@ -143,8 +159,8 @@ func (t *turns) releaseIfIdle(i int) {
 // hasReadUnderWay reports whether the store is reading for the user, or a large response has not been consumed yet.
 func (p *userQueue) hasReadUnderWay() bool { return p.loading != 0 || p.owed != 0 }
 
-// asks registers a new call. If the user is at a limit, it returns the reason instead. known means that the call is
-// already open, so that one response will serve both attempts.
+// asks registers a new call against its user's limits. If the user is at a limit, it returns the reason instead. The
+// result known means that the call is already open, so that one response will serve both attempts.
 func (t *turns) asks(w who, k key, bytes int, cfg *Config) (why string, known bool) {
 	if _, known = t.openCalls[k]; known {
 		return "", true
@@ -202,7 +218,7 @@ func (t *turns) line(i int, r turn) {
 	t.enter(i)
 }
 
-// enter adds a user to the ring if the user has queued reads and is not already in it.
+// enter adds a user to the round-robin list if the user has queued reads and is not already in it.
 func (t *turns) enter(i int) {
 	if p := &t.people[i]; !p.inRing && len(p.queue) > 0 {
 		p.inRing = true
@@ -238,7 +254,8 @@ type readDecision uint8
 
 const (
 	readAllowed readDecision = iota
-	// The user leaves the ring, and re-enters it when one of their reads or responses completes.
+	// userAtLimit means that the user has reached a per-user limit. The user leaves the round-robin list until one of
+	// their reads or responses completes.
 	userAtLimit
 	storeAtLimit  // too many messages are being read for all users together
 	memoryAtLimit // there is no memory left for the response
@@ -281,7 +298,7 @@ func (m *Machine) who(c *Call) who {
 func (m *Machine) serveReads(now time.Duration, out *Output) {
 	t := &m.turns
 	short := false
-	// The users before position at in the ring are waiting for memory.
+	// at is the current position in the round-robin list. The users before it are waiting for memory.
 	at := 0
 	for effort := 0; !t.stuck && m.fatal == ""; {
 		if at == len(t.ring) {
@@ -549,7 +566,7 @@ func (t *turns) restart() {
 		for j := range line {
 			if f := line[j].rest; f != nil {
 				t.owes(i, -f.reserved)
-				// If this is a feed's load, the feed has already been closed.
+				// If this read was loading events for an event feed, that feed has already been closed.
 				line[j] = turn{call: f.call, load: f.load}
 			}
 		}

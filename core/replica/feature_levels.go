@@ -36,10 +36,13 @@ const maxOnDemandLevel = chat.Rooms
 
 // levels tracks the feature levels that the members support, and any pending request to raise the level.
 type levels struct {
-	// known holds each member's latest report. It is never modified in place, so clones can share it.
+	// known holds the highest feature level that each member has most recently reported supporting. It is never
+	// modified in place, so clones can share it.
 	known []Knows
-	asked uint8 // the level that has been requested, or 0
-	// askAt is when the leader next proposes the raise, or a follower next repeats its request to the leader.
+	// asked is the feature level that the cluster has been asked to move to, or 0 if there is no request.
+	asked uint8
+	// askAt is when the leader next proposes raising the feature level, or when a follower next repeats its request to
+	// the leader.
 	askAt time.Duration
 }
 
@@ -82,13 +85,16 @@ func (m *Machine) modern() bool { return m.levels.known != nil }
 // when replaying the input logs of older versions, which must produce their original outputs.
 func (m *Machine) knowsTeams() bool { return m.levels.supportedBy(m.cfg.Raft.ID) >= chat.Teams }
 
-// knowsUpkeep reports whether the running version supports level Upkeep (see knowsTeams).
+// knowsUpkeep reports whether the running version supports feature level Upkeep, regardless of the level in effect. It
+// is false when replaying the input logs of older versions.
 func (m *Machine) knowsUpkeep() bool { return m.levels.supportedBy(m.cfg.Raft.ID) >= chat.Upkeep }
 
-// knowsEveryday reports whether the running version supports level Everyday (see knowsTeams).
+// knowsEveryday reports whether the running version supports feature level Everyday, regardless of the level in effect.
+// It is false when replaying the input logs of older versions.
 func (m *Machine) knowsEveryday() bool { return m.levels.supportedBy(m.cfg.Raft.ID) >= chat.Everyday }
 
-// knowsSafeguards reports whether the running version supports level Safeguards (see knowsTeams).
+// knowsSafeguards reports whether the running version supports feature level Safeguards, regardless of the level in
+// effect. It is false when replaying the input logs of older versions.
 func (m *Machine) knowsSafeguards() bool {
 	return m.levels.supportedBy(m.cfg.Raft.ID) >= chat.Safeguards
 }
@@ -153,7 +159,7 @@ func (m *Machine) levelIfSupported(level uint8) uint8 {
 	return level
 }
 
-// behind returns the members that are not known to support a feature level.
+// membersBelowLevel returns the members that are not known to support a feature level.
 func (m *Machine) behind(level uint8) (list []raft.ID) {
 	for _, s := range m.raft.Members().Servers {
 		if m.levels.supportedBy(s.ID) < level {
@@ -212,11 +218,12 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 	}
 	if c.Command != nil && !chat.InfoOf(c.Command).FirstContact &&
 		m.sessions.Authenticate(c.Device, c.Token) != session.Known {
-		// An unauthenticated client must not raise the level, and identify will reject its call.
+		// An unauthenticated client must not cause the feature level to be raised. Its call is rejected later, by
+		// identify.
 		return false
 	}
 	if _, operator := c.Query.(Operate); operator && level > maxOnDemandLevel {
-		// Operate checks the level once the state is known to be current.
+		// An operator's command checks the feature level itself, once the state is known to be current.
 		return false
 	}
 	if (c.Command != nil && level > maxOnDemandLevel) || chat.InfoOf(c.Command).Background {
@@ -241,7 +248,8 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 		return true
 	}
 	m.demand(level)
-	// Redirect to the leader, which may be missing some members' reports and can then name those members.
+	// Redirect to the leader. If some members haven't reported their feature level to the leader, it can name them in
+	// its error.
 	if c.Command != nil && m.role.Leader != 0 && !m.leads() {
 		m.redirect(c, out)
 		return true
@@ -250,8 +258,8 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 	return true
 }
 
-// recheckLevel continues with a command whose level was missing, once a read index has confirmed that the state is
-// current.
+// recheckLevel continues with a command that needed a higher feature level than the one in effect, once a read index
+// has confirmed that the state is current.
 func (m *Machine) recheckLevel(now time.Duration, w *waiting, out *Output) {
 	if level := requiredLevel(&w.call); m.leads() && level > m.chat.Level() {
 		m.rejectBelowLevel(level, &w.call, out)
@@ -268,8 +276,8 @@ func (m *Machine) rejectBelowLevel(level uint8, c *Call, out *Output) {
 		if m.leads() {
 			m.refuseFor(c, Busy, busyAfter, out)
 		} else {
-			// The leader may be missing some members' reports. It then won't raise the level, and can name those
-			// members.
+			// Redirect to the leader. If some members haven't reported their feature level to it, it won't raise the
+			// level and can name them in its error.
 			m.redirect(c, out)
 		}
 		return

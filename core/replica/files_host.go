@@ -33,7 +33,8 @@ func (m *Machine) filesDiskChanged(in Input) {
 	}
 }
 
-// filesHost implements files.Host. A files.Call is always a *Call.
+// filesHost gives the attachment package access to the replica, by implementing files.Host. Every files.Call that it
+// receives is a *Call.
 type filesHost struct{ host }
 
 func (m *Machine) filesHost() filesHost { return filesHost{host{m}} }

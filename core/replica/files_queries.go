@@ -12,11 +12,13 @@ import (
 // MayUpload asks whether an upload would be accepted, before any data is sent. In the responses to MayUpload and
 // OpenFile, Result.UID identifies the caller.
 type MayUpload struct {
-	Key       uint64 // as in Upload
+	// Key is the idempotency key that the client has chosen for the upload.
+	Key       uint64
 	Size      int64
 	Receiving int64 // bytes that other uploads at this server have yet to write
 
-	ByOperator bool // as in Upload
+	// ByOperator is true if the upload is part of an operator's import and so needs no device.
+	ByOperator bool
 }
 
 // Upload reports that the shell has received and synced a file. The response, Reply.File, is sent once the cluster has
@@ -24,8 +26,9 @@ type MayUpload struct {
 type Upload struct {
 	// Key is a random idempotency key chosen by the client. Uploads with the same key, name and contents yield the same
 	// file on any server.
-	Key  uint64
-	Temp uint64 // identifies the shell's temporary file: see KeepFile
+	Key uint64
+	// Temp identifies the temporary file that holds the upload. A KeepFile job turns it into this server's copy.
+	Temp uint64
 
 	Size          int64
 	Sum           [32]byte
@@ -38,10 +41,12 @@ type Upload struct {
 
 // OpenFile asks for a file that the user may read. The response, Reply.File, is sent once this server has a local copy.
 type OpenFile struct {
-	ID       chat.FileID
-	Describe bool // respond immediately, because the contents may not be needed
+	ID chat.FileID
+	// Describe asks for the file's metadata immediately, without waiting for a local copy of its contents.
+	Describe bool
 
-	ByOperator bool // needs no device, and may open any file
+	// ByOperator is true for an operator's request, which needs no device and may open any file.
+	ByOperator bool
 }
 
 // SurveyFiles asks for the files with IDs above After that are lost, or that some member is not known to hold. It needs
@@ -79,7 +84,7 @@ func (SurveyFiles) fromShell()                           {}
 func (SurveyFiles) level() uint8                         { return chat.FirstLevel }
 func (SurveyFiles) price(*Machine) (messages, bytes int) { return 0, 0 }
 
-// servesFiles reports whether a query about files can be served now. If not, it responds with an error.
+// canServeFiles reports whether a query about attachments can be served now. If not, it responds with an error.
 func (m *Machine) servesFiles(a asking) bool {
 	switch {
 	case m.chat.Level() < chat.Teams:

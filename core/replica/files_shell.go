@@ -8,8 +8,9 @@ import (
 // This file defines the types that the replica and its shell exchange about attachments. The shell moves the bytes and
 // makes no decisions.
 
-// FilesFound lists the copies that are durably on the disk. After a start, the replica does nothing about files until
-// it receives the first list. A later list can only add copies, such as an operator's, which count after a check.
+// FilesFound lists the attachments that are durably on this server's disk. After a start, the replica does nothing
+// about attachments until it receives the first list. A later list can only add copies, such as those that an operator
+// has put there, which count once they have been verified.
 type FilesFound struct{ List []FoundFile }
 
 // FileDone is the result of the FileJob with the same ID. If Failure is zero, the job's effect is durable. Otherwise
@@ -34,8 +35,8 @@ func (FileDone) isInput()    {}
 func (FileDamaged) isInput() {}
 func (FilesDisk) isInput()   {}
 
-// FoundFile is the Key and Size of a copy on the disk or in the bucket. Damaged means that the copy was set aside and
-// that there is no good one.
+// FoundFile is the Key and Size of an attachment's copy on the disk or in the S3 bucket. Damaged means that the copy
+// was corrupt and has been set aside, and that there is no good one.
 type FoundFile = files.FoundFile
 
 // FileJob asks the shell to perform the operation Kind on the file with Key and Size. The shell responds with a
@@ -50,13 +51,16 @@ type FileJobKind = files.FileJobKind
 
 // The kinds of FileJob. A new copy replaces a corrupt one.
 const (
-	KeepFile         = files.KeepFile         // turns an upload into this server's copy
-	PullFile         = files.PullFile         // fetches a copy and verifies it
-	CheckFile        = files.CheckFile        // rehashes the copy. A corrupt copy is set aside, never deleted
-	RemoveFile       = files.RemoveFile       // deletes the copy, whether or not it is corrupt
-	PutInBucket      = files.PutInBucket      // FileMissing and FileWrong refer to the local copy
-	RemoveFromBucket = files.RemoveFromBucket // also succeeds if the object does not exist
-	ListBucket       = files.ListBucket       // lists all files in the bucket, or fails
+	KeepFile   = files.KeepFile   // turns an upload into this server's copy
+	PullFile   = files.PullFile   // fetches a copy and verifies it
+	CheckFile  = files.CheckFile  // rehashes the copy. A corrupt copy is set aside, never deleted
+	RemoveFile = files.RemoveFile // deletes the copy, whether or not it is corrupt
+	// PutInBucket uploads the local copy to the S3 bucket. The failures FileMissing and FileWrong then refer to the
+	// local copy.
+	PutInBucket = files.PutInBucket
+	// RemoveFromBucket deletes the object from the S3 bucket. It also succeeds if the object does not exist.
+	RemoveFromBucket = files.RemoveFromBucket
+	ListBucket       = files.ListBucket // lists all files in the bucket, or fails
 )
 
 // FileFailure is the reason why a FileJob failed.

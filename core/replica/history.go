@@ -86,7 +86,8 @@ func (m *Machine) directHistory(f fetch, c *Call, q History, uid chat.UID, out *
 	}
 	id, last, _ := m.chat.Conversation(members[0], members[1])
 	t := &Thread{Conversation: id, Members: members, Names: m.names(members), Last: last}
-	// An account that reuses a name is newer than the viewer, so it is the second member.
+	// Only the second member can be an account that reuses an earlier name, because such an account is newer than the
+	// viewer.
 	t.Namesake = m.chat.Namesake(uid, members[1])
 	if m.chat.IsGuest(uid) && !(m.chat.Sees(uid, members[0]) && m.chat.Sees(uid, members[1])) {
 		m.rejectQuery(c, chat.NoSuchUser, out)
@@ -99,7 +100,8 @@ func (m *Machine) directHistory(f fetch, c *Call, q History, uid chat.UID, out *
 	m.fetchPage(f, c, q, t, out)
 }
 
-// fetchPage fetches the messages of t that q asks for. The selection is fixed here, at the current applied index.
+// fetchPage fetches the messages of a conversation that a History query asks for. The selection is fixed here, at the
+// current applied index.
 func (m *Machine) fetchPage(f fetch, c *Call, q History, t *Thread, out *Output) {
 	if q.hasGaps() {
 		m.pageWithGaps(f, c, q, t, out)
@@ -132,7 +134,7 @@ func (m *Machine) pageLimit(q History) uint64 {
 	return uint64(clampPage(q.Limit, 50, m.chat.Settings().PageMessages))
 }
 
-// span returns the sequence numbers that the query asks for, given the conversation's last sequence number. The
+// seqRange returns the sequence numbers that the query asks for, given the conversation's last sequence number. The
 // range is empty if from > to.
 func (q History) span(last, limit uint64) (from, to uint64) {
 	switch {

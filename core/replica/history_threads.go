@@ -18,20 +18,21 @@ type indexStep uint8
 
 const (
 	noIndexStep  indexStep = iota
-	readsRuns              // runs of consecutive replies, in order to skip them
-	readsReplies           // the replies in one thread
-	readsPlaces            // the log indexes of fetch.seqs
-	readsList              // the list rows for a ListMessages
-	readsReports           // the messages for a ListReports
-	readsActions           // the audit log for a ListActions
-	readsAges              // message ages for fetch.survey
-	readsPins              // pins for fetch.pins
-	readsLayout            // the message layout for a FindAttachments
+	readsRuns              // reading the runs of consecutive thread replies, to skip them
+	readsReplies           // reading the index of one thread's replies
+	readsPlaces            // reading the log indexes of the messages in fetch.seqs
+	readsList              // reading the index rows for a ListMessages query
+	readsReports           // reading the reported messages for a ListReports query
+	readsActions           // reading the audit log for a ListActions query
+	readsAges              // reading message ages for a retention preview
+	readsPins              // reading pinned messages for a retention preview
+	readsLayout            // reading a message's layout for a FindAttachments query
 )
 
 func (q History) hasGaps() bool { return q.Root != 0 || q.WithoutReplies }
 
-// window returns the part of t that q asks for. Its limit is one more than the page size, to detect a further page.
+// window returns the range of the conversation's sequence numbers that the query asks for. Its limit is one more than
+// the page size, to detect a further page.
 func (q History) window(t *Thread, limit uint64) chat.Window {
 	w := chat.Window{From: max(t.First, 1), To: t.Last, Last: q.Before != 0 || q.Latest, Limit: int(limit) + 1}
 	if q.Before != 0 {
@@ -42,7 +43,8 @@ func (q History) window(t *Thread, limit uint64) chat.Window {
 	return w
 }
 
-// pageWithGaps is the variant of fetchPage for a History whose sequence numbers have gaps.
+// pageWithGaps starts fetching a page of history that shows only one thread or omits thread replies, so that its
+// sequence numbers have gaps.
 func (m *Machine) pageWithGaps(f fetch, c *Call, q History, t *Thread, out *Output) {
 	f.call = new(*c)
 	f.reply = &Reply{Conn: c.Conn, ID: c.ID, Class: session.Applied, Pos: m.pos(m.applied), Thread: t}

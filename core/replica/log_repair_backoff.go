@@ -30,7 +30,8 @@ type sentRepair struct {
 	until time.Duration // when the response will have crossed even the slowest link
 }
 
-// notePrematureRestart doubles the wait for responses if this response continues entries that the repair has discarded.
+// notePrematureRestart doubles the time that log repair waits for a peer, if this response shows that the repair
+// started over too early. That is the case if the response continues entries that the repair has already discarded.
 func (m *Machine) notePrematureRestart(in *Entries) {
 	d := m.mending
 	isAnchor := d.lacksApplied() && in.From == d.rec.Raft.Applied
@@ -39,8 +40,9 @@ func (m *Machine) notePrematureRestart(in *Entries) {
 	}
 }
 
-// reserveLink reports whether a repair response may be sent to peer, and records it if it is large. It returns false
-// while an earlier copy of the same entries may still be in transit.
+// reserveLinkForRepair reports whether a response with log entries may be sent to a peer that is repairing its log, and
+// records the response if it is large. It returns false while an earlier copy of the same entries may still be in
+// transit.
 func (m *Machine) reserveLink(peer raft.ID, response *Entries) bool {
 	size := 0
 	for i := range response.List {

@@ -6,12 +6,12 @@ import (
 	"parley/core/replica/internal/notify"
 )
 
-// Mail asks the shell for one attempt to deliver a chat.Letter through Relay. Team is the team's name, or empty. The
-// shell starts immediately, because permissions have just been checked. It responds with a MailDone, and leaves retries
-// to the replica.
+// Mail asks the I/O layer for one attempt to deliver an email through the SMTP server in Relay. Team is the team's
+// name, or empty. The attempt must start immediately, because permissions have just been checked. The I/O layer
+// responds with a MailDone, and leaves retries to the replica.
 type Mail = mailer.Mail
 
-// MaxOpenMails is how many Mails can be waiting for their MailDone.
+// MaxOpenMails is the maximum number of email delivery attempts in progress at once.
 const MaxOpenMails = mailer.MaxOpen
 
 // MailDone reports the Outcome of the Mail with the same ID. Why explains a failure, and never contains the recipient.
@@ -38,7 +38,8 @@ const (
 // the last reason.
 type MailStatus = mailer.Status
 
-// MailStatus describes email as of the last step. It is zero while the log is being repaired, when there is no chat.
+// MailStatus returns the state of email delivery after the last Step. It is zero while the log is being repaired,
+// because the chat state is not loaded then.
 func (m *Machine) MailStatus() MailStatus {
 	if m.mending != nil {
 		return MailStatus{}
@@ -51,8 +52,11 @@ type ShowEmail struct{}
 
 // EmailState is the response to ShowEmail. Push.NotifyChanged tells the client when to ask again.
 type EmailState struct {
-	Address, Pending      string // as in chat.Email
-	FromSSO, Off, Bounced bool   // as in chat.Email
+	// Address is the account's email address, and Pending is a new address that has not been confirmed yet.
+	Address, Pending string
+	// These fields say whether the identity provider verified the address, whether the user has turned off
+	// missed-message emails, and whether the SMTP relay has permanently rejected the address.
+	FromSSO, Off, Bounced bool
 
 	Available bool // whether the cluster has an SMTP relay
 	Resets    bool // the cluster offers password resets by email
@@ -70,7 +74,8 @@ func (ShowEmail) answer(m *Machine, a asking) {
 	}})
 }
 
-// mailHost implements mailer.Host. The mailer shares the notifier's lease and its rule for quiet hours.
+// mailHost gives the mailer access to the replica, by implementing mailer.Host. The mailer shares the push notifier's
+// leader lease and its rule for quiet hours.
 type mailHost struct{ host }
 
 func (m *Machine) mailHost() mailHost { return mailHost{host{m}} }

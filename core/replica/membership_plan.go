@@ -22,9 +22,11 @@ import (
 //
 // If the response refers to no configuration, Reply.Pos is the replica's applied position.
 type Change struct {
-	Kind   ChangeKind
-	IDs    []raft.ID   // for Remove, the servers to remove; for Lead, the new leader
-	Ticket raft.Ticket // for Invite, all fields except UsedBy; for Join, only Hash
+	Kind ChangeKind
+	// IDs lists the servers to remove if Kind is Remove, or the new leader if Kind is Lead.
+	IDs []raft.ID
+	// Ticket describes a join token. Invite sets all of its fields except UsedBy, and Join sets only Hash.
+	Ticket raft.Ticket
 	Server raft.Server // for Join and Announce, the server's Address and Key
 	Level  uint8       // for Join, the highest feature level that the new server supports
 	Ready  bool        // for Announce, whether the sender is a learner that is not quarantined
@@ -40,7 +42,7 @@ type ChangeKind uint8
 
 // The kinds of Change.
 const (
-	Invite   ChangeKind = iota + 1 // adds a ticket, which lets a new server join
+	Invite   ChangeKind = iota + 1 // registers a join token, which lets a new server join
 	Join                           // adds a learner, which the leader promotes when it is ready
 	Remove                         // removes voters or learners
 	Lead                           // transfers leadership
@@ -52,8 +54,8 @@ const (
 // Rejected: check the request against `parleyd status`.
 const BadChange Code = "E_BAD_CHANGE"
 
-// plan returns the configuration that results from c, or the reason why c is impossible. If it returns neither, c is
-// already in effect.
+// nextConfiguration returns the Raft configuration that results from the change, or the reason why the change is
+// impossible. If it returns neither, the change is already in effect.
 func (c *Change) plan(from *raft.Members, dateMs int64) (to *raft.Members, why string) {
 	switch c.Kind {
 	case Invite:
@@ -66,7 +68,8 @@ func (c *Change) plan(from *raft.Members, dateMs int64) (to *raft.Members, why s
 	return nil, "the leader does not know this kind of change: upgrade it"
 }
 
-// departingMembers returns the members that c removes or replaces. They don't have to support the feature level.
+// departingMembers returns the members that the change removes or replaces. They don't have to support the feature
+// level that the change needs.
 func (c *Change) departingMembers() []raft.ID {
 	if c.Kind == Invite {
 		return []raft.ID{c.Ticket.InsteadOf}

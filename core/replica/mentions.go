@@ -71,9 +71,9 @@ func (f *fetch) mentionRanges(s *chat.State) (ranges []row.Range) {
 	return ranges
 }
 
-// missesMentions reports whether the third step of a fetch must be repeated because a message was edited after it was
-// read. The edit may have added a mention row that wasn't requested, or replaced a requested row with the mentions of a
-// revision that wasn't requested.
+// missesMentions reports whether a fetch must read the edits and mentions again, because a message was edited after it
+// was read. The edit may have added a mention row that wasn't requested, or replaced a requested row with the mentions
+// of a revision that wasn't requested.
 func (f *fetch) missesMentions(s *chat.State) bool {
 	if s.Level() < chat.Everyday {
 		return false
@@ -111,7 +111,7 @@ func (w *waiting) needsUserGroups(msg *chat.Message, s *chat.State) bool {
 	return w.isReply() || strings.Contains(edit.Body, "@")
 }
 
-// takeUserGroups handles the result of reading the chat.MentionRange of the command's message.
+// handleUserGroupRows records which user groups the command's message mentions, from the rows that were read for it.
 func (w *waiting) takeUserGroups(rows []row.Row, s *chat.State) error {
 	if err := chat.CheckKeyCopy(rows); err != nil {
 		return err

@@ -16,9 +16,10 @@ import (
 // ListMessages asks for a page of one of the account's message lists. The response is Reply.Found. It contains only
 // messages that the account may currently read, so a page can be short or empty and still have a Next.
 type ListMessages struct {
-	Kind   ListKind
-	In     chat.Where // the conversation, for Pins and Files
-	Before uint64     // Found.Next of the previous page, or 0 for the first page
+	Kind ListKind
+	// In is the conversation to list, if Kind is Pins or Files.
+	In     chat.Where
+	Before uint64 // Found.Next of the previous page, or 0 for the first page
 	Limit  int
 
 	// Unread limits FollowedThreads to those with unread replies. Servers up to version 0.6 ignore it, so also check
@@ -118,8 +119,9 @@ func mergeListPage(uid chat.UID, v view, limit int) (messages []uint64, next uin
 	var items []item
 	for i, list := range v.ranges {
 		rows := v.currentOf(i)
-		// If a range hit its limit, either as stored or after merging the overlay, nothing is known beyond its last
-		// row. This holds even if the overlay has removed rows.
+		// If a range returned as many rows as its limit, later rows may be missing, so the page must end at its last
+		// row. This applies both to the stored rows and to the rows merged with unsaved changes, even if those changes
+		// have removed rows.
 		for _, read := range [][]row.Row{v.stored(i), rows} {
 			if len(read) == list.Limit {
 				place, _ := chat.ListedFor(uid, read[len(read)-1])
@@ -179,8 +181,8 @@ func (m *Machine) listedFetched(f fetch, rows []row.Row, out *Output) {
 	m.reply(f.call, r, out)
 }
 
-// mayHaveSwept reports whether the sweep may have deleted a message that the list refers to. Per-account lists don't
-// record the conversation, so any erasure counts for them.
+// mayHaveSwept reports whether a message that the list refers to may have been erased and deleted from the database.
+// Per-account lists don't record the conversation, so any erasure counts for them.
 func (m *Machine) mayHaveSwept(q ListMessages, uid chat.UID) bool {
 	if in, code := m.chat.Find(uid, q.In); code == chat.OK && (q.Kind == Pins || q.Kind == Files) {
 		return in.Erased > 0

@@ -18,10 +18,15 @@ type NotifyState struct {
 	Settings chat.NotifySettings
 	Levels   []chat.ConversationLevel
 
-	ServerKey   string // empty until the first chat.AskPushKey
-	Endpoint    string // empty if this device has no subscription
-	Off         bool
-	Unconfirmed bool // as in WebPushStatus
+	// ServerKey is the cluster's public Web Push key. It is empty until a client first requests one with
+	// chat.AskPushKey.
+	ServerKey string
+	// Endpoint is the URL of this device's push subscription, or empty if it has none.
+	Endpoint string
+	Off      bool
+	// Unconfirmed is true if the cluster was restored from a backup and sends no notifications until an operator
+	// confirms the restore.
+	Unconfirmed bool
 	DelayMs     int64
 }
 
@@ -54,8 +59,8 @@ func pushNotifyChanged(m *Machine, out *Output) {
 	}
 }
 
-// offerPushKey proposes the shell's spare key as the cluster's push key, if the cluster has none and a command in the
-// batch asks for one. The key's entry then precedes those commands in the log.
+// offerPushKey proposes a pre-generated random key as the cluster's Web Push key, if the cluster has none and a command
+// in the batch asks for one. The key's entry then precedes those commands in the log.
 func (m *Machine) offerPushKey(batch []waiting) {
 	if !m.notifier.NeedsKey(m.notifyHost()) {
 		return

@@ -10,13 +10,14 @@ import (
 	"parley/core/row"
 )
 
-// notifier is the notify.Notifier together with its read of the store. It implements reader.
+// notifier combines the push notifier with the store read that fetches the texts of its notifications. It implements
+// the reader interface.
 type notifier struct {
 	notify.Notifier
 	texts textRead
 }
 
-// textRead is the read that fetches the messages of some alerts.
+// alertTextRead is a read from the store that fetches the message texts for pending push notifications.
 type textRead struct {
 	storeRead
 	alerts []chat.Alert // never modified, so clones can share it
@@ -41,8 +42,8 @@ func (n *notifier) summary() string {
 	return ""
 }
 
-// The notifier declares no overall need, because take validates each message separately. Any texts that are still
-// missing are requested again in the next round.
+// These methods implement the reader interface. needs returns no requirement, because take validates each message
+// separately. Any texts that are still missing are requested again in the next round.
 func (n *notifier) pending() *storeRead            { return &n.texts.storeRead }
 func (n *notifier) needs() need                    { return need{} }
 func (n *notifier) overtaken(*Machine, raft.Index) {}
@@ -81,7 +82,7 @@ func revisedMessage(m *Machine, rows []row.Row) (chat.Message, error) {
 	return m.chat.Revised(msg, revisions), cmp.Or(err, revisionErr)
 }
 
-// notifyHost implements notify.Host.
+// notifyHost gives the push notifier access to the replica, by implementing notify.Host.
 type notifyHost struct{ host }
 
 func (m *Machine) notifyHost() notifyHost { return notifyHost{host{m}} }

@@ -34,13 +34,13 @@ func (p *Push) level() uint8 {
 // client would treat the missing event number as a gap. Clients of versions 0.1 and 0.2 also close their stream when
 // they see an unknown kind of event.
 func (m *Machine) forClient(p Push, knows uint8) Push {
-	// Deliver a rename notice under the room's former name. Such a client watches a room by name, and would otherwise
-	// stop showing its messages without explanation.
+	// A client that supports only feature level Rooms watches a room by name. Deliver a rename notice under the room's
+	// former name, or the client would stop showing the room's messages without explanation.
 	if knows == chat.Rooms && p.Message != nil {
 		p.Room = cmp.Or(p.Message.RenamedFrom(), p.Room)
 	}
-	// Exclude erased messages from the range. Such a client fetches them by sequence number, and stops permanently if
-	// one is missing.
+	// For clients older than feature level Teams, exclude erased messages from the event's range. Those clients fetch
+	// each message by sequence number, and stop permanently if one is missing.
 	if e := &p.Event; knows < chat.Teams && p.isDirectMessageRange() {
 		first := m.chat.ErasedThrough(e.Conversation) + 1
 		if first > e.To {

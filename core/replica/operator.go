@@ -54,8 +54,8 @@ const (
 	maxOperatorEntries = 32
 )
 
-// operate assigns the next sequence number to an operator's command and queues it for forwarding. It runs after a read
-// index, so the state is at least as recent as the call.
+// queueOperatorCommand assigns the next sequence number to an operator's command and queues it for forwarding to the
+// leader. It runs after a read index, so the state is at least as recent as the call.
 func (m *Machine) operate(c *Call, cmd chat.Command, out *Output) {
 	numbered := chat.ByOperator{Seq: m.chat.OperatorSeq() + 1, Command: cmd}
 	if m.chat.Level() >= chat.Teams {
@@ -133,7 +133,7 @@ func (m *Machine) proposeOperation(now time.Duration, cmd chat.ByOperator, out *
 // operated responds to the callers that are waiting for the sequence number of the operator entry that was just
 // applied.
 func (m *Machine) operated(cmd chat.ByOperator, out *Output) {
-	if m.outcome.Result.Code == chat.Retry { // a late copy, which had no effect
+	if m.outcome.Result.Code == chat.Retry { // a late duplicate of the command, which had no effect
 		return
 	}
 	if did := chat.Audit(cmd.Command, &m.outcome); did != "" && chat.InfoOf(cmd.Command).Background {

@@ -11,24 +11,27 @@ import (
 	"parley/core/row"
 )
 
-// This file gathers the evidence for chat.MarkRead. A user's own messages don't count as unread, but a read mark
-// remembers only the most recent ones. If the mark is placed before those, the leader counts the user's messages in the
-// store before it proposes the command (see evidence.go).
+// This file gathers the stored data that Apply needs for chat.MarkRead. A user's own messages don't count as unread,
+// but a read marker remembers only the most recent ones. If the marker is placed before those, the leader counts the
+// user's messages in the store before it proposes the command (see evidence.go).
 
-// counting tracks the leader's progress in counting a user's own messages. Each piece takes two reads: first the log
-// indexes of the messages, then the messages. The counted data is immutable, so later entries can't invalidate it.
+// ownMessageCounter tracks the leader's progress in counting a user's own messages, which don't count as unread. It
+// counts one batch of messages (a piece) at a time, with two reads: first the log indexes of the messages, then the
+// messages. The counted data is immutable, so later entries can't invalidate it.
 type counting struct {
 	chat.OwnCount
 	author         chat.UID
 	cost           time.Duration
-	countedThrough uint64    // the last sequence number that has been counted
-	storedThrough  uint64    // the last sequence number whose log index is being read
-	places         []uint64  // the log indexes of the next piece, or nil until they are read
-	overlayRows    []row.Row // rows for the current read that were found in the overlay
+	countedThrough uint64 // the last sequence number that has been counted
+	storedThrough  uint64 // the last sequence number whose log index is being read
+	// logIndexes holds the log indexes of the next batch of messages to count. It is nil until they have been read.
+	places []uint64
+	// overlayRows holds the rows for the current read that were found in memory and need not come from the store.
+	overlayRows []row.Row
 }
 
-// maxConcurrentCounts limits the commands that are counted concurrently. It is separate from maxLookups, so that
-// counting doesn't delay edits.
+// maxConcurrentCounts limits the mark-as-read commands for which the leader counts the user's own messages
+// concurrently. It is separate from maxLookups, so that counting doesn't delay edits.
 const maxConcurrentCounts = 2
 
 func (m *Machine) countingFor(c *Call) counting {
@@ -43,10 +46,11 @@ func (m *Machine) countingFor(c *Call) counting {
 
 func (c *counting) inProgress() bool { return c.countedThrough < c.To }
 
-// pieceEnd returns the sequence number of the last message in the next piece.
+// pieceEnd returns the sequence number of the last message in the next batch to count.
 func (c *counting) pieceEnd() uint64 { return min(c.To, c.countedThrough+loadingEach) }
 
-// continueCount advances a count with rows from memory, until it is complete or a read from the store has started.
+// continueCount counts a user's own messages from rows in memory, until the count is complete or a read from the store
+// has started.
 func (m *Machine) continueCount(w *waiting, out *Output) {
 	for l := &w.lookup; l.count.inProgress() && l.read.id == 0 && m.fatal == ""; {
 		if w.needs().isLost(m.chat) {
@@ -80,8 +84,8 @@ func (m *Machine) nextCountRanges(c *counting) (ranges []row.Range) {
 		c.places = recent
 		return m.nextCountRanges(c)
 	}
-	// End the piece with the last stored block of log indexes. The more recent indexes are left for the next piece,
-	// whether they are still in memory by then or not.
+	// End this batch of messages with the last block of log indexes that is in the store. The more recent indexes are
+	// left for the next batch, whether they are still in memory by then or not.
 	blocks := chat.ThreadRange(c.Conversation, from, to-uint64(len(recent)))
 	for r := blocks; r.From <= blocks.To; r.From++ {
 		r.To = r.From
@@ -95,7 +99,7 @@ func (m *Machine) nextCountRanges(c *counting) (ranges []row.Range) {
 	return ranges
 }
 
-// handleCountRows advances a count with the rows of one step.
+// handleCountRows advances the count of a user's own messages with the rows of one read.
 func (m *Machine) handleCountRows(w *waiting, rows []row.Row) {
 	c := &w.lookup.count
 	rows = slices.Concat(rows, c.overlayRows)

@@ -13,17 +13,18 @@ import (
 // correct password costs nothing. Two rules keep an attacker from locking out the owner: a device that is signed in to
 // the account has its own bucket, and every address gets a few attempts even when the account's bucket is empty.
 
-// guessLimit is the refill interval and capacity of a token bucket.
+// bucketLimit is the refill interval and capacity of a token bucket for password attempts.
 type guessLimit struct {
 	refillEvery time.Duration
 	burst       int
 }
 
-// attemptsPerAddress is how many attempts an address gets at a name even if the name's bucket is empty.
+// attemptsPerAddress is how many password attempts a source address gets for an account name, even if other addresses
+// have emptied that name's token bucket.
 const attemptsPerAddress = 3
 
-// guesser identifies a token bucket by account name and by source (an address or a device). An empty field covers all
-// names or all sources.
+// guesser identifies a token bucket for password attempts, by account name and by source (an address or a device). An
+// empty field covers all names or all sources.
 type guesser struct{ name, source string }
 
 // limit returns the bucket's parameters, given the number of attempts that one source may make at one name.
@@ -38,10 +39,12 @@ func (g guesser) limit(burst int) guessLimit {
 	return guessLimit{30 * time.Second, burst}
 }
 
-// guessed is the state of one token bucket.
+// guessed is the state of one token bucket that limits password attempts.
 type guessed struct {
-	fullAt   time.Duration // when the bucket will be full again
-	inFlight int           // attempts that are being checked, and are refunded if correct
+	fullAt time.Duration // when the bucket will be full again
+	// inFlight counts the attempts whose passwords are still being checked. Their tokens are refunded if they are
+	// correct.
+	inFlight int
 }
 
 // guess charges a password attempt before the password is checked, so that concurrent attempts can't exceed the limit.
@@ -87,7 +90,8 @@ func (m *Machine) guess(now time.Duration, w *waiting) (Code, time.Duration) {
 	return "", 0
 }
 
-// guessed settles a charged attempt. It refunds the attempt unless the password was checked and found to be wrong.
+// guessed finishes a password attempt that was charged to the token buckets. It refunds the tokens unless the password
+// was checked and found to be wrong.
 func (d *door) guessed(w *waiting, wrong bool) {
 	for _, g := range w.guesses {
 		b, ok := d.guesses[g]
@@ -103,7 +107,8 @@ func (d *door) guessed(w *waiting, wrong bool) {
 	w.guesses = nil
 }
 
-// countGuess settles an attempt whose secret has been checked, and logs it if the secret was wrong.
+// countGuess finishes the rate limiting of an attempt whose password or reset code has been checked, and logs the
+// attempt if it was wrong.
 func (m *Machine) countGuess(w *waiting, wrong bool, out *Output) {
 	m.door.guessed(w, wrong)
 	if wrong {

@@ -8,8 +8,9 @@ type ListChoices struct{}
 
 // ChoiceList is the response to ListChoices.
 type ChoiceList struct {
-	List     []chat.Choice  // ordered by the age of the key, oldest first
-	Sections []chat.Section // see chat.State.Sections
+	// List contains the preferences, ordered by the age of their keys, oldest first.
+	List     []chat.Choice
+	Sections []chat.Section // the account's sidebar sections
 }
 
 func (ListChoices) level() uint8                         { return chat.Upkeep }

@@ -40,14 +40,15 @@ var queries = []Query{
 // Queries returns the zero value of each query type.
 func Queries() []Query { return slices.Clone(queries) }
 
-// shellQuery is a query that only the shell may send. It needs no device unless needsCaller says so, and it may raise
-// the feature level that it requires (see lacks).
+// shellQuery is a query that only the server's own I/O layer may send, never a client. It needs no device unless
+// needsCaller says so, and it may cause the cluster to raise its feature level to the one that it requires.
 type shellQuery interface {
 	Query
 	fromShell()
 }
 
-// needsCaller reports whether a shell query is made on behalf of a user or bot, who must be authenticated.
+// needsCaller reports whether a query from the server's own I/O layer is made on behalf of a user or bot, who must be
+// authenticated.
 func needsCaller(q Query) bool {
 	switch q := q.(type) {
 	case MayUpload:
@@ -62,7 +63,7 @@ func needsCaller(q Query) bool {
 	return false
 }
 
-// forBots reports whether a bot may send a query with only its token, without a device.
+// isAllowedForBots reports whether a bot may send a query with only its token, without a device.
 func forBots(q Query) bool {
 	switch q := q.(type) {
 	case History, ListConversations, ListRooms, ListMembers, ListPeople, ListScheduled, ListUserGroups, ListEmoji:
@@ -83,9 +84,10 @@ func (m *Machine) access(c *Call) (chat.UID, chat.Code) {
 
 // asking is the context in which a query is served.
 type asking struct {
-	call  *Call
-	uid   chat.UID // the caller's account, or 0 if the query needs none
-	fetch fetch    // the query's reservation for reading from the store
+	call *Call
+	uid  chat.UID // the caller's account, or 0 if the query needs none
+	// fetch holds the read capacity and response memory that have been reserved for the query.
+	fetch fetch
 	out   *Output
 }
 

@@ -47,7 +47,8 @@ func AcceptPause(p Pressure, waited time.Duration) time.Duration {
 
 const (
 	reconnectTimePerFeed = 2 * time.Millisecond
-	// Feeds beyond this number count twice, because the other servers are equally busy with their own feeds.
+	// When the reconnect window is computed, event feeds beyond this number count twice, because the other servers are
+	// equally busy with their own feeds.
 	reconnectSurgeFeeds = 700
 	reconnectWindowStep = 100 * time.Millisecond
 	maxReconnectWindow  = 10 * time.Second

@@ -5,8 +5,8 @@ import (
 	"parley/core/replica/internal/refresh"
 )
 
-// Refresh asks the shell to exchange the refresh token Token of the user Subject at Provider.
-// The shell responds with a RefreshDone that has the same ID.
+// Refresh asks the I/O layer to redeem a user's SSO refresh token (Token) at the identity provider. Subject identifies
+// the user at that provider. The response is a RefreshDone with the same ID.
 type Refresh = refresh.Refresh
 
 // RefreshDone is the response to the Refresh with the same ID.
@@ -28,7 +28,7 @@ func (m *Machine) refreshApplied(cmd chat.Command, out *Output) {
 	}
 }
 
-// refreshHost implements refresh.Host.
+// refreshHost gives the SSO session refresher access to the replica, by implementing refresh.Host.
 type refreshHost struct{ host }
 
 func (m *Machine) refreshHost() refreshHost { return refreshHost{host{m}} }

@@ -16,7 +16,8 @@ import (
 // yet, which Raft treats as message loss, and suspends its own campaigns with raft.Abstain. A report must echo the ID
 // in the request, which is the Raft seed of this start, so a delayed response to an earlier survey is ignored.
 
-// DefaultSurveyWait is the Config.SurveyWait of real servers.
+// DefaultSurveyWait is the default for Config.SurveyWait, which limits how long a restarted server waits for its peers
+// to describe their logs.
 const DefaultSurveyWait = 10 * time.Second
 
 // LogSurvey asks a peer to describe its log, or responds to that request.
@@ -24,7 +25,8 @@ type LogSurvey struct {
 	ID     uint64     // identifies the requesting replica's current run
 	Report *LogReport // nil in a request; immutable
 
-	// If Notice is set, the message is neither a request nor a response (see rejoin_pledges.go).
+	// Notice, if set, renews or withdraws the sender's promise to ignore long-absent voters. The message is then
+	// neither a survey request nor a response.
 	Notice *PledgeNotice
 }
 
@@ -40,31 +42,36 @@ type Dialed struct {
 
 func (Dialed) isInput() {}
 
-// DialResult is how far a connection got. A timeout is reported only if it follows a refusal.
+// DialResult is how far an attempt to connect to a peer got. A timeout is reported only if the peer was refusing
+// connections before.
 type DialResult uint8
 
 // The results of a dial.
 const (
 	DialRefused  DialResult = iota + 1 // no server is listening
 	DialAccepted                       // the peer's process has responded, and the handshake is starting
-	DialLinked                         // the handshake is complete, and Knows has reported the peer's version
-	DialSilent                         // a peer that refused connections has stopped responding
+	// DialLinked means that the handshake is complete, and that a Knows input has reported the peer's feature level.
+	DialLinked
+	DialSilent // a peer that refused connections has stopped responding
 )
 
-// rejoining is the state of the log survey that a replica runs after it starts.
+// rejoining is the state of the log survey, in which a replica that has just started compares its log with its peers'
+// logs before it takes part in elections.
 type rejoining struct {
-	// refusing lists the peers that refuse connections. It is reported to other servers' surveys, so it outlasts this
-	// one. It is never modified in place.
+	// refusingPeers lists the peers that refuse connections. This replica reports it to other servers that survey its
+	// log, so the list is kept after its own survey ends. It is never modified in place.
 	refusing []raft.ID
 
-	active           bool
-	survey           logsurvey.Survey
-	roundAt          time.Duration
-	roundsWithLeader int // consecutive rounds with a leader
+	active  bool
+	survey  logsurvey.Survey
+	roundAt time.Duration
+	// roundsWithLeader counts the consecutive rounds of survey requests during which this replica had a leader.
+	roundsWithLeader int
 	// mayFollow is false while Raft must not see appends or vote requests. It is true if this replica has a leader, is
 	// a learner, or has enough reports to know the highest term.
-	mayFollow  bool
-	abstaining bool // the value last passed to Raft in raft.Abstain
+	mayFollow bool
+	// abstaining is true while Raft has been told not to campaign (raft.Abstain).
+	abstaining bool
 }
 
 func newRejoining(cfg *Config) rejoining {
@@ -80,10 +87,12 @@ func (m *Machine) Rejoining() (awaited []raft.ID, active bool) {
 	return m.rejoin.survey.Objectors(m.raft.Status().Last, m.raft.Members()), true
 }
 
-// answersSurveys reports whether a peer understands LogSurvey and HistoryCheck. An older one would close the link.
+// supportsLogSurveys reports whether a peer understands the LogSurvey and HistoryCheck messages. An older peer would
+// close the connection.
 func (m *Machine) answersSurveys(id raft.ID) bool { return m.levels.supportedBy(id) >= chat.Safeguards }
 
-// take handles the survey's inputs. It also runs while the disk is stalled or the log is being repaired.
+// take handles connection results and peers' messages for the log survey that follows a start. It also runs while the
+// disk is stalled or the log is being repaired.
 func (r *rejoining) take(m *Machine, now time.Duration, in Input, out *Output) {
 	switch in := in.(type) {
 	case Dialed:
@@ -145,7 +154,8 @@ func (m *Machine) logReport() *LogReport {
 	return &r
 }
 
-// admits reports whether Raft may see a message. Dropping one is always safe, because its sender retries.
+// admits reports whether Raft may see a peer's message while this replica is still comparing logs after a start.
+// Dropping a message is always safe, because its sender retries.
 func (r *rejoining) admits(m *Machine, msg *raft.Message) bool {
 	if !r.active {
 		return true
@@ -195,7 +205,7 @@ func (r *rejoining) tend(m *Machine, now time.Duration, out *Output) {
 	isLearner := !members.Votes(status.ID)
 	r.mayFollow = m.role.Leader != 0 || isLearner || r.survey.KnowsTerm(members)
 	if term, from := r.survey.Term(); r.mayFollow && term > status.Role.Term {
-		// A rejected pre-vote is Raft's own way to learn a term.
+		// Tell Raft about the higher term by passing it a rejected pre-vote, which is its usual way to learn a term.
 		news := raft.Message{Kind: raft.PreVoteReply, From: from, To: status.ID, Term: term, Reject: true}
 		m.stepRaft(now, raft.Received{Message: &news}, out)
 	}

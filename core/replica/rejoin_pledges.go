@@ -11,11 +11,12 @@ import (
 // This file connects logsurvey.Pledges to the replica, so that a quick restart needn't wait for a voter that has long
 // been absent. It also tells the shells of all servers when such a wait does delay an election.
 
-// DefaultAbsentAfter is the Config.AbsentAfter of real servers. It leaves time for pledges to be in place after a minute.
+// DefaultAbsentAfter is how long a voter must be silent by default before other servers promise to ignore it
+// (Config.AbsentAfter). It leaves time for those promises to be in place after a minute.
 const DefaultAbsentAfter = 50 * time.Second
 
-// UnknownAbsent is what the shell puts in Config.Absent if it can't read the saved list. The replica then ignores all
-// peers until every voter has responded, or for Config.SurveyWait.
+// UnknownAbsent is the value to put in Config.Absent if the saved list of absent voters can't be read. The replica then
+// ignores all peers until every voter has responded, or for Config.SurveyWait.
 const UnknownAbsent = logsurvey.UnknownAbsent
 
 // Pledge is a server's promise to ignore voters that have long been silent.
@@ -24,8 +25,8 @@ type Pledge = logsurvey.Pledge
 // PledgeNotice renews or withdraws a Pledge, and tells a peer whom the sender is waiting for.
 type PledgeNotice = logsurvey.Notice
 
-// AbsentStored reports that a result of AbsentToStore is durable. The shell repeats it about once a second while that
-// list is not empty, with its wall clock in Unix milliseconds.
+// AbsentStored reports that the list of absent voters from AbsentToStore has been saved durably. The I/O layer repeats
+// it about once a second while that list is not empty. Date is its wall clock in Unix milliseconds.
 type AbsentStored struct {
 	Absent []raft.ID
 	Date   int64
@@ -39,7 +40,8 @@ type RestartWait struct {
 	Ahead   []raft.ID // the awaited servers that have commits missing from this log
 }
 
-// reportWaitAfter is the shortest wait that is reported. Shorter waits are part of every normal start.
+// reportWaitAfter is how long a restarted replica must delay an election before it reports the delay. Shorter waits are
+// part of every normal start.
 const reportWaitAfter = 500 * time.Millisecond
 
 // pledging holds the replica's pledges to ignore absent voters, and tracks delayed elections.
@@ -48,7 +50,8 @@ type pledging struct {
 	pledges logsurvey.Pledges
 
 	hadLeaderAt time.Duration // when this replica last had a leader, or started
-	waitedAt    time.Duration // see LastRestartWait
+	// waitedAt is when this or another server was last known to be delaying an election after a restart.
+	waitedAt time.Duration
 }
 
 func newPledging(cfg *Config, now time.Duration) pledging {
@@ -61,8 +64,8 @@ func newPledging(cfg *Config, now time.Duration) pledging {
 	}, now)}
 }
 
-// AbsentToStore returns what the shell must save and pass to the next start as Config.Absent. The shell calls it about
-// once a second, and responds with AbsentStored.
+// AbsentToStore returns the list of absent voters that the I/O layer must save and pass to the next start as
+// Config.Absent. The I/O layer calls it about once a second, and responds with AbsentStored.
 func (m *Machine) AbsentToStore() []raft.ID { return m.pledging.pledges.ToStore() }
 
 // RestartWait returns the servers that this replica is waiting for before it takes part in an election. These are the
@@ -85,7 +88,8 @@ func (m *Machine) RestartWait(now time.Duration) RestartWait {
 // Requests that their senders can't retry should count their timeouts from then.
 func (m *Machine) LastRestartWait() time.Duration { return m.pledging.waitedAt }
 
-// take handles the inputs that concern pledges. Like the survey, it also runs while the disk is stalled.
+// take handles the inputs that concern promises to ignore absent voters (pledges). It also runs while the disk is
+// stalled.
 func (p *pledging) take(m *Machine, now time.Duration, in Input, out *Output) {
 	if !p.on {
 		return
@@ -117,7 +121,7 @@ func (p *pledging) receive(m *Machine, now time.Duration, from raft.ID, s *LogSu
 	}
 }
 
-// previousPledge returns the pledge that a restarted peer made in its previous run, or nil.
+// previousPledge returns the promise to ignore absent voters that a restarted peer made in its previous run, or nil.
 func (p *pledging) previousPledge(to raft.ID, run uint64, now time.Duration) *Pledge {
 	if !p.on {
 		return nil
@@ -125,7 +129,7 @@ func (p *pledging) previousPledge(to raft.ID, run uint64, now time.Duration) *Pl
 	return p.pledges.Return(to, run, now)
 }
 
-// tend sends the notices that are due.
+// tend sends peers the notices that are due, which renew or withdraw this replica's promise to ignore absent voters.
 func (p *pledging) tend(m *Machine, now time.Duration, out *Output) {
 	if !p.on {
 		return
@@ -137,7 +141,8 @@ func (p *pledging) tend(m *Machine, now time.Duration, out *Output) {
 		return
 	}
 	lost := m.losses.lost
-	// Don't pledge during the survey, because this replica's own log may have been rolled back.
+	// Don't promise to ignore any voter while still comparing logs after a start, because this replica's own log may
+	// have been rolled back.
 	if m.rejoin.active {
 		lost = nil
 	}
@@ -164,8 +169,8 @@ func (w RestartWait) NeedsLearner(members *raft.Members) bool {
 	return len(w.Ahead) > 0 && !slices.ContainsFunc(w.Ahead, members.Votes)
 }
 
-// sendNotice sends a notice inside a LogSurvey. Version 0.7 treats that as a survey request, and so never receives a
-// pledge.
+// sendNotice sends a PledgeNotice to a peer, wrapped in a LogSurvey message. Version 0.7 treats that message as an
+// ordinary survey request, and so never receives a pledge.
 func (m *Machine) sendNotice(to raft.ID, n *PledgeNotice, out *Output) {
 	survey := &LogSurvey{ID: m.cfg.Raft.Seed, Notice: n}
 	out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: to, Survey: survey})

@@ -30,14 +30,16 @@ type Relay struct {
 	Messages []chat.ImportMessage
 }
 
-// relays holds the relays that are in progress on this replica.
+// relays holds the bot posts, webhook posts and imported messages that this replica is forwarding to the leader or, as
+// the leader, has proposed.
 type relays struct {
 	waiting  []relayWaiter
 	proposed []proposedRelay // relays that this leader has proposed; some may already be applied
 }
 
 type relayWaiter struct {
-	Relay    // excludes imported messages that have been applied
+	// Relay is the request to forward. Imported messages are removed from it as they are applied.
+	Relay
 	call     *Call
 	sendAt   time.Duration
 	until    time.Duration
@@ -72,9 +74,10 @@ func (r *resendBackoff) isForFormerLeader(m *Machine) bool {
 }
 
 type proposedRelay struct {
-	id      relayID
-	index   raft.Index            // the index of the relay's last log entry
-	updates []chat.ConversationID // the conversations that its import update steps change
+	id    relayID
+	index raft.Index // the index of the relay's last log entry
+	// updatedConversations lists the conversations that the batch changes as part of updating an earlier import.
+	updates []chat.ConversationID
 }
 
 // relayID identifies a Relay, and is the same for all of its copies.
@@ -106,8 +109,8 @@ func (r *Relay) updatedConversations() (list []chat.ConversationID) {
 	return list
 }
 
-// updating reports whether unapplied import entries may change any message's activity in a conversation (see
-// evidence.go).
+// hasPendingImportUpdate reports whether unapplied import entries may change the reactions, pin or thread of any
+// message in a conversation.
 func (rs *relays) updating(m *Machine, id chat.ConversationID) bool {
 	return slices.ContainsFunc(rs.proposed, func(p proposedRelay) bool {
 		return p.index > m.applied && slices.Contains(p.updates, id)
@@ -115,13 +118,15 @@ func (rs *relays) updating(m *Machine, id chat.ConversationID) bool {
 }
 
 const (
-	// maxRelays limits both the relays that wait on a replica and those that a leader has proposed but not applied.
+	// maxRelays limits both the posts and import batches that a replica is forwarding, and those that a leader has
+	// proposed but not applied.
 	maxRelays = 256
 	// maxImportBatches limits the unapplied import batches, so that interactive messages queue behind few entries.
 	maxImportBatches = 2
 )
 
-// canAccept reports whether a new relay can be accepted now. If not, it responds to the query with an error.
+// canAccept reports whether another post or import batch can be accepted for forwarding to the leader. If not, it
+// responds to the query with an error.
 func (rs *relays) canAccept(m *Machine, a asking) bool {
 	switch {
 	case a.call.Stale:
@@ -144,7 +149,8 @@ func (rs *relays) add(m *Machine, c *Call, r Relay) {
 	rs.waiting = append(rs.waiting, relayWaiter{r, new(*c), m.now, m.now + m.forwardTimeout(), overtime{}, resendBackoff{}})
 }
 
-// tend fails the relays whose outcome this replica can no longer report, and sends those that are due to the leader.
+// tend fails the forwarded posts and imports whose outcome this replica can no longer report, and sends those that are
+// due to the leader.
 func (rs *relays) tend(m *Machine, out *Output) {
 	if len(rs.waiting) == 0 {
 		return
@@ -180,13 +186,14 @@ func (rs *relays) tend(m *Machine, out *Output) {
 			out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: m.role.Leader, Relay: &due[i]})
 		}
 	}
-	// Bot commands were queued after this Step's proposal, so propose again.
+	// The loop above queued bot commands after this Step had already proposed its batch, so propose again.
 	if len(m.door.batch) > inLine {
 		m.propose(m.now, out)
 	}
 }
 
-// propose proposes a relay on the leader. It drops a relay that it can't accept now, because the sender will resend it.
+// propose proposes a forwarded post or import batch on the leader. It drops a request that it can't accept now, because
+// the sender will resend it.
 func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 	rs.proposed = slices.DeleteFunc(rs.proposed, func(p proposedRelay) bool { return p.index <= m.applied })
 	isEmpty := r.Post == nil && len(r.Messages) == 0
@@ -224,7 +231,8 @@ func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 		if _, stored := m.chat.Posted(r.Post.Hash, r.Post.Key); stored != 0 || m.applied > m.store.durable+maxBehind {
 			return nil
 		}
-		// The sending replica has already applied the level raise, and this one has not.
+		// The post needs a higher feature level, which the sending replica has already reached and this one has not.
+		// Wait for a resend.
 		if r.Post.AttachmentsLine != 0 && m.chat.Level() < chat.Continuity {
 			return nil
 		}
@@ -243,8 +251,8 @@ func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 	return list
 }
 
-// answer responds to and removes each waiter for which decided returns true. decided may modify a waiter for which it
-// returns false, and the change is kept.
+// answer calls decided for each waiting post or import. If decided returns true, it sends the returned response and
+// removes the waiter. Otherwise it keeps the waiter, including any changes that decided made.
 func (rs *relays) answer(m *Machine, out *Output, decided func(*relayWaiter) (Reply, bool)) {
 	left := rs.waiting[:0]
 	for _, w := range rs.waiting {

@@ -35,11 +35,13 @@ func (m *Machine) setAside(now time.Duration, upTo raft.Index) {
 	m.aside = aside{kept: true, upTo: max(m.aside.upTo, upTo), askAt: now}
 }
 
-// isRepaired reports whether the repair is complete but the copy has not been released yet.
+// isRepaired reports whether a repair of the store is complete, but the backup copy made before the repair has not been
+// released yet.
 func (m *Machine) isRepaired() bool { return m.aside.kept && !m.unfit() && m.scrubbing.rotten == 0 }
 
-// awaitsComparison reports whether any data is being kept until the replicas have compared digests. That data is either
-// the pre-repair copy, or attachments that the rows from an unverified snapshot don't refer to.
+// awaitsComparison reports whether any data is being kept until the replicas have compared digests of their rows. That
+// data is either the copy of the store made before a repair, or attachments that appear unused according to an
+// unverified snapshot.
 func (m *Machine) awaitsComparison() bool {
 	return m.isRepaired() || (m.comparing.copy && !m.unfit() && m.files.HasOrphans())
 }

@@ -28,12 +28,14 @@ import (
 // Detection is best effort: the checksums have 20 bits, and an anchor that is too old to verify is accepted. A device
 // can also lie, so a rejection changes no state and only notifies the operator.
 
-// logChecksum is the unpacked form of the check in an anchor. Its three fields pack into 52 bits, so JavaScript can
-// represent the value exactly. The last two fields are used when the entry has been compacted.
+// logChecksum is the unpacked form of the checksum that a client keeps with its log position to detect a cluster-wide
+// rollback. Its three fields pack into 52 bits, so JavaScript can represent the value exactly. The last two fields are
+// used when the entry has been compacted.
 type logChecksum struct {
-	entry         uint64 // derived from the entry's hash chain, or 0 if unknown
-	stretch       uint64 // the checksum of a log summary (stretch), or 0 if unknown
-	stretchOffset uint64 // how many entries earlier that summary's last entry is
+	entry   uint64 // derived from the entry's hash chain, or 0 if unknown
+	stretch uint64 // the checksum of a log summary (stretch), or 0 if unknown
+	// stretchOffset is the distance from the last entry of that log summary to the position that is being checked.
+	stretchOffset uint64
 }
 
 const (
@@ -50,11 +52,12 @@ func unpackLogChecksum(n uint64) logChecksum {
 	return logChecksum{n & sumMask, n >> sumBits & sumMask, n >> (2 * sumBits)}
 }
 
-// chainSum shortens a hash chain value to a checksum. It never returns 0, which means unknown.
+// shortChainChecksum shortens a log entry's hash chain value to a 20-bit checksum. It never returns 0, which means
+// unknown.
 func chainSum(chain raft.Chain) uint64 { return max(1, binary.BigEndian.Uint64(chain[:])&sumMask) }
 
 // checkAt returns the packed checksum of the log up to an applied entry, or 0 if there is none. It also returns 0 after
-// a long period without messages, so that devices keep their existing anchors.
+// a long period without messages, so that clients keep the position and checksum that they already have.
 func (m *Machine) checkAt(i raft.Index) uint64 {
 	if i == 0 || i > m.applied || m.unfit() {
 		return 0
@@ -73,9 +76,9 @@ func (m *Machine) checkAt(i raft.Index) uint64 {
 	return c.pack()
 }
 
-// markAt returns the mark of the log entry at an index, if it is known. Calls are served from an installed snapshot's
-// state just before Raft discards its old log. That log may end with entries that were never committed, so markAt
-// returns false during that window.
+// markAt returns the index, term and hash of the log entry at an index, if they are known. Calls are served from an
+// installed snapshot's state just before Raft discards its old log. That log may end with entries that were never
+// committed, so markAt returns false during that window.
 func (m *Machine) markAt(i raft.Index) (raft.Mark, bool) {
 	if m.store.install != nil && !m.store.out {
 		return raft.Mark{}, false
@@ -89,18 +92,20 @@ func (m *Machine) passed(e *raft.Entry, date int64) {
 	m.chat.Pass(chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Date: date}, uint64(e.Term), chainSum(e.Chain))
 }
 
-// anchorVerdict is the result of comparing a device's anchor with this replica's log.
+// anchorVerdict is the result of comparing a client's last known log position and checksum (its anchor) with this
+// replica's log.
 type anchorVerdict uint8
 
 const (
 	anchorHolds anchorVerdict = iota // the anchor matches, or can't be disproved
-	// anchorAhead means that the anchor is beyond the applied index. This replica may just be lagging, unless it has
-	// applied a later read index.
+	// anchorAhead means that the client has seen a log position beyond the applied index. This replica may just be
+	// lagging, unless it has applied a later read index.
 	anchorAhead
 	anchorLost
 )
 
-// judge compares a device's anchor with this replica's log and log summaries.
+// judge compares a client's last known log position and checksum (its anchor) with this replica's log and log
+// summaries, to detect a rollback.
 func (m *Machine) judge(a session.Anchor) anchorVerdict {
 	index := raft.Index(a.Index)
 	c := unpackLogChecksum(a.Check)
@@ -122,7 +127,8 @@ func (m *Machine) judge(a session.Anchor) anchorVerdict {
 	return anchorHolds
 }
 
-// ahead reports whether a device that sends anchors has seen a position beyond this replica's applied index.
+// ahead reports whether a client has seen a log position beyond this replica's applied index. It returns false for a
+// client that sends no log checksum (anchor).
 func (m *Machine) ahead(a session.Anchor, pos Pos) bool {
 	return a.Index != 0 && max(raft.Index(a.Index), pos.Index) > m.applied
 }
@@ -154,15 +160,16 @@ func (m *Machine) declineLost(in Attach, current bool, out *Output) bool {
 	return true
 }
 
-// confirmAttach requests a read index for a waiting feed that is ahead of this replica, to find out whether it is ahead
-// of the whole cluster.
+// confirmAttach requests a read index if a client that wants to open an event feed has seen a later log position than
+// this replica. That shows whether the client is ahead of the whole cluster, which means a rollback.
 func (m *Machine) confirmAttach(now time.Duration, in Attach) {
 	if m.ahead(in.Anchor, in.Pos) && len(m.reads.pending) < maxWaiting {
 		m.askRead(now, pendingRead{attach: &in})
 	}
 }
 
-// attachConfirmed is called once a feed's read index has been applied. It rejects the feed if it is still ahead.
+// attachConfirmed is called once the read index for a waiting event feed has been applied. It rejects the feed if its
+// client has still seen entries that this replica lacks.
 func (m *Machine) attachConfirmed(in Attach, out *Output) {
 	f := &m.feeds
 	if i := slices.IndexFunc(f.waiting, func(w attaching) bool { return w.in == in }); i >= 0 &&

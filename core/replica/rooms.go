@@ -120,7 +120,8 @@ func NeedsRooms(cmd chat.Command, q Query) bool {
 	return !own && LevelOf(cmd, q) == chat.Rooms
 }
 
-// perEvent is the cost of one room event, expressed in entry bytes. It is used for quotas and for sizing saves.
+// perEvent is the cost of delivering an event to one room member, expressed as an equivalent number of log entry bytes.
+// It is used for quotas and for sizing saves.
 const perEvent = 16
 
 // fanOut returns the cost in bytes of the events that a command creates for a room's members, in addition to the size

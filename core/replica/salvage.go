@@ -88,12 +88,15 @@ func lastDSeqs(rows []row.Row) map[session.DeviceID]uint64 {
 	return last
 }
 
-// salvagedLog is the log that Behind builds.
+// salvagedLog is the log that is being rebuilt from the intact entries of a corrupt store, with placeholders for the
+// missing ones.
 type salvagedLog struct {
-	from     raft.Index // the index before the first entry
-	entries  []raft.Entry
-	missing  []raft.Index // the indexes of the placeholder entries
-	voided   int          // how many placeholders are now Void commands instead of no-ops
+	from    raft.Index // the index before the first entry
+	entries []raft.Entry
+	missing []raft.Index // the indexes of the placeholder entries
+	// voidCount is how many placeholders have been turned from no-ops into Void commands, which use up a device's
+	// command number.
+	voided   int
 	lastDSeq map[session.DeviceID]uint64
 }
 
@@ -105,8 +108,8 @@ func (l *salvagedLog) fillGap(before raft.Mark, next raft.Index) {
 	}
 }
 
-// voidSkippedNumbers consumes the command numbers that e's device appears to have skipped. For each one, it turns a
-// no-op from fillGap into a chat.Void, for as long as no-ops remain.
+// voidSkippedNumbers uses up the command numbers that the entry's device appears to have skipped because entries were
+// lost. For each one, it turns a placeholder no-op into a chat.Void command, for as long as placeholders remain.
 func (l *salvagedLog) voidSkippedNumbers(e *raft.Entry) {
 	ent, err := decodeEntry(e.Data, chat.NewestLevel)
 	if err != nil || e.Kind != raft.Command || !ent.numbered {

@@ -19,7 +19,8 @@ type ScheduledList struct {
 	More bool
 }
 
-// scheduledItemBytes is the approximate size of an item in a response, excluding its text and attachments.
+// scheduledItemBytes is the approximate size of a scheduled message or reminder in a response, excluding its text and
+// attachments.
 const scheduledItemBytes = 256
 
 func (q ListScheduled) limit() int { return clampPage(q.Limit, 100, 500) }
@@ -49,7 +50,8 @@ func (l *ScheduledList) size() (n int) {
 type ListRoomReminders struct {
 	Room  chat.Where // zero means all rooms
 	After chat.ScheduledID
-	Limit int // as in ListScheduled
+	// Limit is the page size. It is at most 500, and the default is 100.
+	Limit int
 }
 
 func (q ListRoomReminders) limit() int { return ListScheduled{Limit: q.Limit}.limit() }

@@ -29,9 +29,12 @@ import (
 
 // scheduler is the leader's in-memory scheduling state. None of it is persisted.
 type scheduler struct {
-	inFlight    []pendingDelivery // may include entries that have already finished
+	// inFlight lists the entries that the scheduler has queued or proposed. It may include entries that have already
+	// finished.
+	inFlight    []pendingDelivery
 	nextCheckAt time.Duration
-	// From notifyBy onwards, authors are notified even if more of their items are due.
+	// notifyBy is the deadline for notifying authors about their scheduled messages, for example of a failure. Until
+	// then, a notification waits while more of the author's messages are due.
 	notifyBy time.Duration
 }
 
@@ -50,11 +53,16 @@ type ownEntry struct {
 
 const (
 	maxInFlightPerAccount = 64
-	maxInFlightWeight     = 4096 // the limit on the total weight, which the last entry may exceed
-	bytesPerRow           = 256
+	// maxInFlightWeight limits the approximate number of rows that the scheduler's unapplied entries write. The last
+	// entry may exceed it.
+	maxInFlightWeight = 4096
+	bytesPerRow       = 256
 
-	maxNotifyDelay = 10 * time.Second      // see scheduler.notifyBy
-	minRetryDelay  = 20 * time.Millisecond // used when the store is far behind or send-rate is exceeded
+	// maxNotifyDelay is how long a notification to an author may wait for more of their scheduled messages to be sent.
+	maxNotifyDelay = 10 * time.Second
+	// minRetryDelay is the shortest wait before the scheduler tries again, when the store is far behind or a rate limit
+	// is exceeded.
+	minRetryDelay = 20 * time.Millisecond
 )
 
 func (s *scheduler) deadline(m *Machine) time.Duration {
@@ -66,7 +74,8 @@ func (s *scheduler) deadline(m *Machine) time.Duration {
 
 func (s *scheduler) checkBy(at time.Duration) { s.nextCheckAt = min(s.nextCheckAt, at) }
 
-// tend queues the items that are due, and polls the voters' clocks when more items may be due.
+// tend queues the scheduled messages and reminders that are due, and polls the voters' wall clocks when more may be
+// due.
 func (s *scheduler) tend(m *Machine) {
 	if m.now < s.deadline(m) {
 		return
@@ -91,7 +100,8 @@ func (s *scheduler) tend(m *Machine) {
 func (s *scheduler) nextRoundAt(m *Machine, date int64) time.Duration {
 	l := m.chat.Schedules()
 	at := m.wall.NextRoundAt(m.clockHost(), l.NextWriterDue(date))
-	// Work is pending, so the majority's date must be refreshed before it expires.
+	// Work is pending, so poll the voters' clocks again before the date that a majority has confirmed becomes too old
+	// to use.
 	if l.FirstDue() <= date || len(l.Untold()) > 0 {
 		at = min(at, m.wall.NextRoundAt(m.clockHost(), 0))
 	}
@@ -100,7 +110,8 @@ func (s *scheduler) nextRoundAt(m *Machine, date int64) time.Duration {
 
 // enqueueDue queues as many due entries as the in-flight limits allow.
 func (s *scheduler) enqueueDue(m *Machine, date int64) {
-	// Leave the other half of the store's backlog for interactive messages.
+	// Wait if half of the allowed backlog of unsaved entries is in use. The other half is left for interactive
+	// messages.
 	if m.applied > m.store.durable+maxBehind/2 {
 		s.checkBy(m.now + minRetryDelay)
 		return
@@ -123,8 +134,9 @@ func (s *scheduler) enqueueDue(m *Machine, date int64) {
 	s.rewind(m, busy, &room)
 }
 
-// rewind reschedules recurring reminders after the clocks have returned from a forward jump. It uses the upper bound of
-// the majority's date, so that a slow clock in a minority can't cause a reminder to repeat.
+// rewindReminders reschedules recurring reminders after the wall clocks have jumped forward and been corrected. It uses
+// an upper bound on the date that a majority of the voters has reached, so that a slow clock in a minority can't cause
+// a reminder to repeat.
 func (s *scheduler) rewind(m *Machine, busy map[chat.UID]bool, room *deliveryBudget) {
 	date := m.wall.MajorityDateAtMost(m.clockHost())
 	for c, repeat := range m.chat.Schedules().Rewinds(date) {
@@ -154,8 +166,9 @@ func (r *deliveryBudget) take(f pendingDelivery) {
 	r.weight -= f.weight
 }
 
-// notifyAuthors queues a chat.TellWriter for each account that must be notified. It waits up to maxNotifyDelay until
-// the account has no more due items, so that one notification covers them all.
+// notifyAuthors queues a chat.TellWriter for each account that must be told about its scheduled messages, for example
+// that one has failed. It waits up to maxNotifyDelay until the account has no more messages due, so that one
+// notification covers them all.
 func (s *scheduler) notifyAuthors(m *Machine, date int64, busy map[chat.UID]bool, room *deliveryBudget) {
 	l := m.chat.Schedules()
 	if len(l.Untold()) == 0 {
@@ -177,7 +190,8 @@ func (s *scheduler) notifyAuthors(m *Machine, date int64, busy map[chat.UID]bool
 	}
 }
 
-// enqueueForAccount queues an account's due items in order, as far as its rate limit and the budget allow.
+// enqueueForAccount queues an account's scheduled messages and reminders that are due, in order, as far as its rate
+// limit and the in-flight budget allow.
 func (s *scheduler) enqueueForAccount(m *Machine, uid chat.UID, date int64, room *deliveryBudget) {
 	l := m.chat.Schedules()
 	for c, repeat := range l.DueOf(uid, date, maxInFlightPerAccount) {
@@ -236,7 +250,8 @@ func (s *scheduler) enqueue(m *Machine, uid chat.UID, w waiting, weight int) pen
 	return f
 }
 
-// entryOf encodes the log entry for a scheduler command whose evidence has been read.
+// entryOf encodes the log entry for a scheduler command, including the stored data that the leader has read for Apply
+// (the evidence).
 func (*scheduler) entryOf(m *Machine, w *waiting) []byte {
 	e := entry{level: m.chat.Level(), date: w.own.date, command: chat.EncodeCommand(w.own.Command)}
 	if c, fires := w.own.Command.(chat.Fire); fires && w.evidence != (chat.Evidence{}) {
@@ -249,7 +264,8 @@ func (*scheduler) entryOf(m *Machine, w *waiting) []byte {
 	return e.encode()
 }
 
-// applied triggers another check if the applied entry may have changed a scheduled item or completed a delivery.
+// applied makes the scheduler check for due work again if the applied entry may have changed a scheduled message or
+// reminder, or completed a delivery.
 func (s *scheduler) applied(m *Machine) {
 	if len(m.outcome.NotifyChanged) > 0 || len(s.inFlight) > 0 || len(m.chat.Schedules().Untold()) > 0 {
 		s.nextCheckAt = 0
@@ -277,12 +293,16 @@ func (s *scheduler) summary() string {
 
 // ScheduledStatus summarises the scheduled messages, reminders and status expiries.
 type ScheduledStatus struct {
-	Waiting      int // items that are waiting for their due time
+	// Waiting is the number of scheduled messages, reminders and status expiries that are not due yet or have yet to be
+	// sent.
+	Waiting      int
 	Failed, Held int
 
-	// Unconfirmed means that the cluster was restored, and holds the items from the backup until chat.ConfirmRestore.
+	// Unconfirmed means that the cluster was restored from a backup. It doesn't send the scheduled messages and
+	// reminders from that backup until an operator confirms the restore.
 	Unconfirmed bool
-	// OverdueMs is how long the oldest item has been due by this server's clock. It is set only on the leader.
+	// OverdueMs is how long the oldest unsent scheduled message or reminder has been due, by this server's clock. It is
+	// set only on the leader.
 	OverdueMs int64
 }
 

@@ -18,9 +18,11 @@ import (
 // Search asks for the messages that contain all of the given words and that the device's account may read. Words may be
 // empty if In or a filter is set. The server never parses filters out of Words, which is the job of client.ParseSearch.
 type Search struct {
-	Words  string // "two words" is a phrase, and dep* is a prefix
-	In     string // a conversation for chat.ParseWhere, or empty for all
-	Before uint64 // Found.Next of the previous page, or 0 for the first page
+	Words string // "two words" is a phrase, and dep* is a prefix
+	// In limits the search to one conversation, in the syntax of chat.ParseWhere. Empty means all conversations.
+	In string
+	// Before is the pagination cursor: Found.Next of the previous page, or 0 for the first page.
+	Before uint64
 	Limit  int
 
 	// The following fields are filters. A filter's zero value matches all messages.
@@ -68,8 +70,9 @@ func (q Search) answer(m *Machine, a asking)            { m.search(a.fetch, a.ca
 
 // Found is a page of results for a Search or a ListMessages.
 type Found struct {
-	Hits []Hit  // newest first
-	Next uint64 // the Before of the next page, or 0 on the last page
+	Hits []Hit // newest first
+	// Next is the cursor to pass as Before to get the next page. It is 0 on the last page.
+	Next uint64
 	// Indexed is the log position that the search index has reached. If it is below the position of the response, hits
 	// may be missing.
 	Indexed raft.Index
@@ -112,17 +115,23 @@ type Match struct {
 	Through raft.Index
 	Filter  Filter
 
-	Namesakes []chat.UID            // further accounts that match Filter.Author
+	// Namesakes lists further accounts that the author's name refers to. Their messages match as well as those of
+	// Filter.Author.
+	Namesakes []chat.UID
 	Hidden    []chat.ConversationID // public rooms to exclude
 
-	Forgiving bool   // see Search
-	Aliases   string // see Search
+	// Forgiving makes words also match their inflections and longer words that start with them.
+	Forgiving bool
+	// Aliases lists alternative words for parts of Words, in the format of Search.Aliases.
+	Aliases string
 
 	NotFrom []chat.UID            // authors to exclude
 	NotIn   []chat.ConversationID // conversations to exclude
 
-	ExcludeForms bool // see Search
-	Partial      bool // see Search
+	// ExcludeForms makes -word exclude the word and its inflections, instead of every word that starts with it.
+	ExcludeForms bool
+	// Partial makes a search that runs out of time return its hits so far instead of failing.
+	Partial bool
 }
 
 // Filter contains the filters of a Search, with the author's name resolved to an ID.
@@ -160,8 +169,8 @@ type exclusions struct {
 // maxExcluded limits the number of names in each of Search.NotFrom and Search.NotIn.
 const maxExcluded = 16
 
-// resolve fills x from the query. It rejects a name that the user can't resolve, because a typo would otherwise
-// silently exclude nothing.
+// resolve looks up the authors and conversations that a search excludes. It rejects a name that the user can't resolve,
+// because a typo would otherwise silently exclude nothing.
 func (x *exclusions) resolve(s *chat.State, reader chat.UID, q Search) (code chat.Code, why string) {
 	if max(strings.Count(q.NotFrom, "\n"), strings.Count(q.NotIn, "\n")) >= maxExcluded {
 		return BadSearch, "a search leaves out at most 16 people and 16 conversations"
@@ -270,8 +279,8 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 	out.Matches = append(out.Matches, match)
 }
 
-// awaitingIndex is the storeRead.at of a fetch that is waiting for Matched. As the highest possible index, it doesn't
-// keep any rows in the overlay.
+// awaitingIndex marks a fetch that is waiting for the search index, when used as its storeRead.at. It is the highest
+// possible log index, so the fetch doesn't keep any saved rows in the in-memory overlay.
 const awaitingIndex = ^raft.Index(0)
 
 func (m *Machine) canStartMatch(place int) bool {
@@ -296,7 +305,8 @@ func (m *Machine) storeNow() {
 }
 
 func (m *Machine) matched(in Matched, out *Output) {
-	// A snapshot has replaced the rows in the meantime.
+	// Ignore the search result if its query is no longer waiting, because a snapshot has replaced the rows in the
+	// meantime.
 	if _, waits := m.readerOf(in.ID).(*fetch); !waits {
 		return
 	}

@@ -36,15 +36,16 @@ func (m *Machine) usesReserve() bool {
 	return m.needsReserve() && m.room.free+m.room.released >= m.cfg.HardSpace/reserveFloorDivisor
 }
 
-// askForBallast asks the shell to release some ballast if there is little space left for cmd. If cmd is rejected in the
-// meantime, its sender retries it.
+// askForBallast asks the I/O layer to free part of the file that reserves disk space (the ballast), if there is little
+// space left for the command. If the command is rejected in the meantime, its sender retries it.
 func (m *Machine) askForBallast(cmd chat.Command, out *Output) {
 	r := &m.room
 	if !m.needsReserve() || r.ballast == 0 || r.asked {
 		return
 	}
 	if _, isBotError := cmd.(chat.NoteRefusal); isBotError && m.cfg.GuardBallast {
-		// The server submits this command as an operator, but any bot can trigger it.
+		// Don't release reserved space to record a bot's error. The server submits this command as an operator, but any
+		// bot can trigger it.
 		return
 	}
 	if r.free+r.released < m.cfg.HardSpace && r.hasBallastFor(chat.InfoOf(cmd)) {
@@ -53,14 +54,15 @@ func (m *Machine) askForBallast(cmd chat.Command, out *Output) {
 	}
 }
 
-// hasBallastFor reports whether a command may release ballast. Ordinary users' commands may release only the first
-// part. Each browser tab sends a Void when it connects, so a few reloads would otherwise leave nothing for the operator
-// or for a restart.
+// hasBallastFor reports whether a command may release reserved disk space (ballast). Ordinary users' commands may
+// release only the first part. Each browser tab sends a no-op command when it connects, so a few reloads would
+// otherwise leave nothing for the operator or for a restart.
 func (r *room) hasBallastFor(cmd chat.Info) bool {
 	return !cmd.Background && (cmd.From != chat.FromAccounts || r.released == 0)
 }
 
-// reserveIsSpent reports whether no entry can be accepted until space is freed outside Parley.
+// isReserveExhausted reports whether the disk is full and the reserved space has been used up, so that no entry can be
+// accepted until space is freed outside Parley.
 func (m *Machine) reserveIsSpent() bool {
 	return m.needsReserve() && !m.usesReserve() && m.room.ballast == 0
 }

@@ -16,7 +16,7 @@ type Ending uint8
 // The classes of failure. Corruption is not among them, because a store that opens despite corruption returns a
 // Verdict.
 const (
-	StayOff Ending = iota // an operator must intervene
+	StayOff Ending = iota // an operator must intervene before a restart
 	// TryAgain means that the disk did not respond. Its data may be intact, so no repair may be attempted.
 	TryAgain
 	// AwaitRoom means that a resource ran out, such as disk space, a quota, file descriptors or memory.

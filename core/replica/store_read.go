@@ -61,13 +61,15 @@ func (m *Machine) readers(yield func(reader) bool) {
 	}
 }
 
-// storeRead is a Fetch that is in progress. A reader cancels it by discarding it, and the result is then ignored.
+// storeRead is a read from the store (a Fetch) that is in progress. A reader cancels it by discarding it, and the
+// result is then ignored.
 type storeRead struct {
 	id uint64 // 0 if no read is in progress
-	// at is the durable index when the read started. The overlay keeps all later changes until the result arrives.
+	// at is the last log index that had been saved when the read started. The in-memory overlay keeps all later row
+	// changes until the result arrives.
 	at raft.Index
-	// asStored means that the reader learns of changes in another way and never calls view.current, so the overlay need
-	// not keep them.
+	// asStored means that the reader uses the rows exactly as the store returns them and learns of later changes in
+	// another way. The in-memory overlay then need not keep those changes for it.
 	asStored bool
 	ranges   []row.Range
 }
@@ -78,9 +80,10 @@ type need struct {
 	// from is the sequence number of the first message that must not be erased, or 0 if the reader depends on no
 	// message.
 	from uint64
-	// allowErased accepts erased messages, as long as the sweep has not deleted their rows.
+	// allowErased accepts erased messages, as long as their database rows have not been deleted yet.
 	allowErased bool
-	mayEndEarly bool // accept a short result for a range with a limit
+	// mayEndEarly accepts a result that is shorter than a range's limit because rows were deleted during the read.
+	mayEndEarly bool
 }
 
 func (m *Machine) startRead(ranges []row.Range, out *Output) storeRead {
@@ -126,7 +129,8 @@ func (m *Machine) readerOf(id uint64) reader {
 	return nil
 }
 
-// validate passes the rows to the reader if they are still valid, and otherwise tells it that it was overtaken.
+// validate passes the rows from the store to their reader if they are still valid. Otherwise it tells the reader that a
+// later entry has invalidated them.
 func (m *Machine) validate(r reader, v view, out *Output) {
 	if after, ok := v.satisfies(m, r.needs()); ok {
 		r.take(m, v, out)
@@ -163,17 +167,21 @@ func (m *Machine) dropOverlay() {
 	m.overlay.drop(upTo)
 }
 
-// view is the result of reading some ranges. It is valid only until the reader's take method returns.
+// view is the result of reading some row ranges from the store, with access to the changes applied since. It is valid
+// only until the reader's take method returns.
 type view struct {
-	ranges  []row.Range
-	rows    Rows
-	overlay *overlay // nil if the read is asStored
+	ranges []row.Range
+	rows   Rows
+	// overlay holds the row changes that the store's result may be missing. It is nil if the reader wants the rows as
+	// stored.
+	overlay *overlay
 }
 
 // viewOf wraps rows that were found in memory without reading the store.
 func viewOf(rows []row.Row) view { return view{rows: Rows{Sets: [][]row.Row{rows}}} }
 
-// satisfies reports whether the rows are still valid for a reader with need n. For after, see reader.overtaken.
+// isValidFor reports whether the rows still meet a reader's conditions. If they don't and after is not 0, retrying is
+// pointless until the store has saved the entry at that index.
 func (v view) satisfies(m *Machine, n need) (after raft.Index, ok bool) {
 	if n.isLost(m.chat) {
 		return 0, false
@@ -184,8 +192,8 @@ func (v view) satisfies(m *Machine, n need) (after raft.Index, ok bool) {
 	return after, after == 0
 }
 
-// splitOff removes the first count ranges from the view, validates them separately and returns them. It is for reads of
-// unrelated messages, where one may be overtaken while the others are still valid.
+// splitOffRanges removes the first count ranges from the view, validates them separately and returns them. It is for
+// reads of unrelated messages, where one may have been erased while the others are still valid.
 func (v *view) splitOff(m *Machine, count int, n need) (first view, ok bool) {
 	first = view{v.ranges[:count], Rows{v.rows.Index, v.rows.Sets[:count]}, v.overlay}
 	v.ranges = v.ranges[count:]

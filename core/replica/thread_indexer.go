@@ -11,9 +11,10 @@ import (
 // entry that indexes them, and waits until that entry is applied. It then pauses for as long as this took, up to 250
 // ms, to leave time for other work.
 type threadIndexer struct {
-	read      storeRead
-	entry     raft.Index    // the proposed entry that is not applied yet, or 0
-	startedAt time.Duration // when the window's read started
+	read storeRead
+	// proposedIndex is the log index of the entry that has been proposed but not applied yet, or 0 if there is none.
+	entry     raft.Index
+	startedAt time.Duration // when the current read of rows to index started
 	nextAt    time.Duration
 }
 

@@ -43,7 +43,8 @@ const (
 	// time.
 	clusterBotCommands
 	broadcasting
-	sendingScheduled // an account's scheduled messages, when they are due
+	// sendingScheduled limits the rate at which an account's scheduled messages are sent when they are due.
+	sendingScheduled
 )
 
 type lastRequest struct {
@@ -60,8 +61,10 @@ const (
 	costOfWriting  = 80 * time.Nanosecond // per byte written
 	costOfPassword = 30 * time.Millisecond
 
-	freeCostBelow = time.Millisecond // cheaper work is free if the account has no other requests
-	// An account may use its share of this period in one burst. It is also the longest single wait.
+	// Work that costs less than freeCostBelow is not charged if the account has no other requests in progress.
+	freeCostBelow = time.Millisecond
+	// quotaWindow is the period over which time quotas apply. An account may use its share of this period in one burst,
+	// and never has to wait longer than this.
 	quotaWindow          = time.Second
 	activeAccountTimeout = time.Minute // an account counts as active for this long after a request
 )

@@ -10,15 +10,15 @@ type ListFactors struct{}
 
 func (ListFactors) level() uint8 { return chat.Upkeep }
 
-// price allows for 20 passkeys with IDs of the maximum length.
+// price estimates the maximum size of the response, allowing for 20 passkeys with IDs of the maximum length.
 func (ListFactors) price(*Machine) (messages, bytes int) { return 0, 32 << 10 }
 
 func (ListFactors) answer(m *Machine, a asking) {
 	m.answerList(a, Reply{Factors: new(m.chat.Factors(a.uid))})
 }
 
-// findFactor looks up the authenticator seed or passkey that the shell needs to verify a proof, and records its ID and
-// owner. Apply rejects the proof if the factor has been removed from the account in the meantime.
+// findFactor looks up the authenticator app's secret or the passkey that is needed to verify a second factor, and
+// records its ID and owner. Apply rejects the command if that factor has been removed from the account in the meantime.
 func (m *Machine) findFactor(p *pendingProof) {
 	switch info := chat.InfoOf(p.call.Command); p.call.Way {
 	case chat.ByPasskey:

@@ -24,7 +24,9 @@ type UserGroupList struct {
 const (
 	userGroupsPerPage       = 200
 	userGroupMembersPerPage = 4000
-	userGroupOverheadBytes  = 2 * perName // excludes the description, members and managers
+	// userGroupOverheadBytes is the approximate size of a user group in a response, excluding its description, members
+	// and managers.
+	userGroupOverheadBytes = 2 * perName
 )
 
 func (ListUserGroups) level() uint8 { return chat.Everyday }

@@ -48,7 +48,8 @@ type Post struct {
 	// Command is a bot's command, which replaces To and Body (see chat.Post.Carried). It is never truncated.
 	Command chat.Command
 
-	AttachmentsLine uint64 // see chat.Post
+	// AttachmentsLine is the 1-based line of the text at which Slack-style attachments start, or 0 if that is unknown.
+	AttachmentsLine uint64
 }
 
 // attachmentsLine returns q.AttachmentsLine, or 0 if it wouldn't be stored: below level Continuity, or for a webhook,
@@ -113,20 +114,23 @@ func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 			m.noteAdministered(m.chat.ShownName(bot), did, out)
 		}
 	}
-	// Clear the evidence so that c can be compared with the waiting posts, which have none.
+	// Clear the data that the leader added to the post (its evidence), so that it can be compared with the waiting
+	// posts, which have none.
 	c.Evidence = ""
 	result := m.outcome.Result
 	_, stored := m.chat.Posted(c.Hash, c.Key)
 	rs.answer(m, out, func(w *relayWaiter) (r Reply, decided bool) {
 		switch {
 		case w.Post != nil && m.chat.Repeats(w.Post, c):
-			// This post duplicates c under another key, so the leader drops it once c is stored.
+			// The waiting post duplicates the applied one under another idempotency key, so the leader drops it once
+			// the applied one is stored.
 			known, at := m.chat.Posted(w.Post.Hash, w.Post.Key)
 			return postReply(m, known, at, true), at == uint64(m.applied)
 		case w.Post == nil || w.Post.Hash != c.Hash || w.Post.Key != c.Key:
 			return r, false
 		case result.Code != chat.OK && *w.Post != *c:
-			// Resend now. The leader accepts only one post per key at a time, so it may have dropped this one.
+			// A different post with the same idempotency key was rejected. Resend the waiting post now, because the
+			// leader accepts only one post per key at a time and may have dropped it.
 			if m.knowsUpkeep() {
 				w.sendAt = m.now
 			}
@@ -153,8 +157,8 @@ func (w *relayWaiter) becameDuplicate(m *Machine) bool {
 	return stored != 0
 }
 
-// countPost starts the broadcast pause for an applied post that another replica received, so that a sender gains
-// nothing by using several servers.
+// pauseAfterRemotePost starts the sender's pause after a post to a large room, if another replica received that post. A
+// sender therefore can't avoid the pause by using several servers.
 func (rs *relays) countPost(m *Machine, post *chat.Post) {
 	own := func(w relayWaiter) bool { return w.Post != nil && w.Post.Hash == post.Hash && w.Post.Key == post.Key }
 	if payer, pause := m.broadcastPauseForPost(post); pause > 0 && !slices.ContainsFunc(rs.waiting, own) {
