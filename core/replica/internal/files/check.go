@@ -26,7 +26,7 @@ func (fs *State) Damaged(h Host, key chat.FileKey) {
 	}
 }
 
-// queueCheck schedules an urgent check of a copy.
+// queueCheck schedules an urgent checksum verification of this server's copy of a file.
 func (fs *State) queueCheck(key chat.FileKey) {
 	fs.tendAt = 0
 	if !slices.Contains(fs.suspects, key) {
@@ -71,7 +71,8 @@ func (fs *State) checkCopy(h Host, key chat.FileKey, urgent bool) {
 	}
 }
 
-// copyChecked updates the state of a copy from the result of a job that has read it.
+// handleCheckResult marks this server's copy of a file as intact, corrupt or missing, from the result of a job that has
+// read it.
 func (fs *State) copyChecked(h Host, j *fileJob, failure FileFailure) {
 	c := fs.copyOf(j.Key)
 	// A read error may be transient, and the scrubber would take days to return to this copy, so schedule another
