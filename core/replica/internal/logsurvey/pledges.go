@@ -7,20 +7,24 @@ import (
 	"parley/core/raft"
 )
 
-// Pledges is one server's side of the protocol that the package comment describes under "Skipping the wait": it makes
-// pledges, honours them, and holds those of its peers. It lasts for the whole run of the server, unlike a Survey.
+// Pledges lets a server restart without waiting for voters that have long been absent. A pledge is a time-limited
+// promise to ignore those voters. Pledges makes and honours this server's pledges and holds those of its peers, for the
+// whole run of the server. The package comment describes the protocol under "Skipping the wait".
 type Pledges struct {
 	cfg      PledgeConfig
 	contacts []contact
 	roundAt  time.Duration
 
-	// current is the pledge that this server is ready to make. Its Absent list is empty if there is none.
+	// currentPledge is the promise to ignore absent voters that this server is ready to make. Its Absent list is empty
+	// if there is none.
 	current     Pledge
 	obligations []obligation // the pledges that this server has sent and must still honour
 	stored      []raft.ID    // the absent servers that are saved on disk for the next start
 	dateMs      int64        // the wall clock, as of the latest call of Stored
 
-	inherited      []raft.ID // PledgeConfig.Inherited, until it expires or all possible holders have responded
+	// inheritedAbsent lists the voters that the previous run may have promised to ignore. It is cleared when that
+	// promise expires or all peers that may hold it have responded.
+	inherited      []raft.ID
 	inheritedUntil time.Duration
 }
 
@@ -29,9 +33,11 @@ type PledgeConfig struct {
 	Self        raft.ID
 	Run         uint64        // identifies this run of the server
 	AbsentAfter time.Duration // how long a voter must be silent before it counts as absent
-	Duration    time.Duration // how long a pledge binds its sender
-	Inherited   []raft.ID     // the servers that the previous run may have pledged to ignore
-	StartedMs   int64         // the wall clock at some time after the previous run ended
+	// Duration is how long a promise to ignore absent voters binds the server that made it.
+	Duration  time.Duration
+	Inherited []raft.ID // the servers that the previous run may have pledged to ignore
+	// StartedMs is the wall clock, in Unix milliseconds, at some time after the previous run of this server ended.
+	StartedMs int64
 }
 
 // UnknownAbsent in PledgeConfig.Inherited means that the saved list was unreadable, so any peer may have been on it.
@@ -42,15 +48,18 @@ type Pledge struct {
 	Absent []raft.ID
 	// Term and Last are the sender's term and last log entry at some moment, since which it has heard nothing from the
 	// absent voters.
-	Term   raft.Term
-	Last   raft.Mark
-	DateMs int64 // the sender's wall clock, no later than the start of the pledge's duration
+	Term raft.Term
+	Last raft.Mark
+	// DateMs is the sender's wall clock at or before the moment from which the pledge's duration counts.
+	DateMs int64
 }
 
-// Notice renews or withdraws a pledge, and tells a peer whom the sender is waiting for. It is immutable.
+// Notice is a message that renews or withdraws the sender's promise to ignore absent voters (its pledge). It also tells
+// the peer which servers the sender is waiting for. It is immutable.
 type Notice struct {
 	Clock time.Duration // the sender's monotonic clock
-	// EchoRun and Echo are the run and the Clock of the latest notice that the sender has received from this peer.
+	// EchoRun and Echo acknowledge the latest notice that the sender has received from this peer. They repeat that
+	// notice's run ID and Clock.
 	EchoRun  uint64
 	Echo     time.Duration
 	Pledge   *Pledge   // replaces the previous pledge; nil withdraws it
@@ -58,25 +67,29 @@ type Notice struct {
 	Response bool
 }
 
-// obligation requires this server to ignore an absent voter until it expires, or until the pledge's holder confirms a
-// later notice.
+// obligation requires this server to ignore an absent voter, because it has promised that to a peer (the holder). It
+// ends when it expires or when the holder acknowledges a later notice.
 type obligation struct {
 	holder, absent raft.ID
 	sentAt, until  time.Duration
 }
 
-// contact is what this server knows about one peer.
+// peerContact is what this server knows about one peer's liveness, restarts and pledges.
 type contact struct {
-	id               raft.ID
-	earliestAbsentAt time.Duration // AbsentAfter after the peer's last message
+	id raft.ID
+	// earliestAbsentAt is the earliest time at which the peer can count as absent, which is AbsentAfter after its last
+	// message.
+	earliestAbsentAt time.Duration
 
 	// While the failure detector lists the peer, absentAt is when it starts to count as absent. That time is kept until
 	// suspectUntil, because the detector's list briefly empties when the leader changes.
 	absentAt, suspectUntil time.Duration
 
-	run      uint64        // the peer's current run
+	// run identifies the peer's current run, and changes whenever the peer restarts.
+	run      uint64
 	runSince time.Duration // when this server first heard from that run
-	// previousPledge is the pledge of the peer's previous run, if it was still in force at runSince.
+	// previousPledge is the promise to ignore absent voters that the peer made before its last restart. It is nil
+	// unless that promise was still in force when the new run first made contact.
 	previousPledge *Pledge
 
 	latestNotice   *Notice // the latest notice from the current run
@@ -86,12 +99,13 @@ type contact struct {
 
 // Each of these constants divides PledgeConfig.Duration to give a period.
 const (
-	roundsPerDuration   = 40
-	suspicionsPerPledge = 4  // see contact.suspectUntil
+	roundsPerDuration = 40
+	// A peer stays suspected for this fraction of the duration after the failure detector last listed it.
+	suspicionsPerPledge = 4
 	driftAllowance      = 10 // a pledge is trusted for one tenth less time than it binds its sender
 )
 
-// NewPledges starts the protocol.
+// NewPledges returns the pledge state of a server that has just started.
 func NewPledges(cfg PledgeConfig, now time.Duration) Pledges {
 	return Pledges{cfg: cfg, inherited: cfg.Inherited, inheritedUntil: now + cfg.Duration}
 }
@@ -154,7 +168,8 @@ func (p *Pledges) Round(now time.Duration, members *raft.Members, lost, refusing
 	mayHold := func(id raft.ID) bool { return members.Votes(id) && len(absent) > 0 && !slices.Contains(absent, id) }
 	switch {
 	case !slices.ContainsFunc(p.contacts, func(c contact) bool { return mayHold(c.id) && c.latestNotice != nil }):
-		// The peers may be too old to hold a pledge, and one that is never sent must not bind the next run.
+		// Make no pledge until a peer that could hold it has sent a notice. The peers' versions may be too old to hold
+		// one, and a pledge that is never sent must not bind the next run.
 		p.current = Pledge{}
 	case !slices.Equal(absent, p.current.Absent):
 		p.current = Pledge{Absent: absent, Term: term, Last: last}
@@ -180,7 +195,8 @@ func (p *Pledges) findAbsent(now time.Duration, members *raft.Members, lost, ref
 	}
 	quorumWithAbsent := members.Quorum(func(id raft.ID) bool { return id == p.cfg.Self || slices.Contains(absent, id) })
 	surveyWouldWait := members.Votes(p.cfg.Self) && quorumWithAbsent && !containsAll(refusing, absent)
-	// Without this quorum, a later run could finish its survey without contacting any holder.
+	// The remaining voters must form a quorum. Otherwise a later run could finish comparing logs without contacting any
+	// peer that holds the pledge.
 	quorumWithHolders := members.Quorum(func(id raft.ID) bool { return !slices.Contains(absent, id) })
 	if !surveyWouldWait || !quorumWithHolders {
 		return nil
@@ -211,7 +227,8 @@ func (p *Pledges) unconfirmedHolders(members *raft.Members) (ids []raft.ID) {
 	return ids
 }
 
-// Blockers returns the peers that have yet to release this server from a pledge about a voter that has returned.
+// Blockers returns the peers that must still confirm the withdrawal of this server's promise to ignore a voter that has
+// now returned.
 func (p *Pledges) Blockers(now time.Duration, members *raft.Members) (ids []raft.ID) {
 	hasReturned := func(id raft.ID) bool { return now < p.contact(id).earliestAbsentAt }
 	if slices.Contains(p.inherited, UnknownAbsent) || slices.ContainsFunc(p.inherited, hasReturned) {
@@ -225,7 +242,8 @@ func (p *Pledges) Blockers(now time.Duration, members *raft.Members) (ids []raft
 	return ids
 }
 
-// ToStore returns the servers that the next run must inherit.
+// ToStore returns the absent servers that must be saved on disk, so that the next run keeps this run's promise to
+// ignore them.
 func (p *Pledges) ToStore() []raft.ID {
 	ids := slices.Concat(p.current.Absent, p.inherited)
 	for _, b := range p.obligations {
@@ -235,8 +253,8 @@ func (p *Pledges) ToStore() []raft.ID {
 	return slices.Compact(ids)
 }
 
-// Stored records that the disk holds an earlier result of ToStore. Servers that ToStore no longer returns are left out,
-// because the caller may be removing them from the disk.
+// Stored records that a list of absent servers from an earlier call to ToStore is now on disk. Servers that ToStore no
+// longer returns are left out, because the caller may be removing them from the disk.
 func (p *Pledges) Stored(ids []raft.ID, dateMs int64) {
 	p.stored = slices.DeleteFunc(p.ToStore(), func(id raft.ID) bool { return !slices.Contains(ids, id) })
 	p.dateMs = dateMs
@@ -275,7 +293,8 @@ func (p *Pledges) Receive(from raft.ID, run uint64, n *Notice, now time.Duration
 	if n.EchoRun == p.cfg.Run {
 		p.obligations = slices.DeleteFunc(p.obligations, func(b obligation) bool { return b.holder == from && n.Echo > b.sentAt })
 	}
-	// Adopt the peer's list, so that a server that has just restarted needn't wait for AbsentAfter again.
+	// Adopt the peer's list of absent voters, so that a server that has just restarted needn't wait for AbsentAfter
+	// again.
 	if n.Pledge != nil {
 		for _, id := range n.Pledge.Absent {
 			p.suspect(p.contact(id), now, now)
@@ -283,14 +302,15 @@ func (p *Pledges) Receive(from raft.ID, run uint64, n *Notice, now time.Duration
 	}
 }
 
-// Return returns the pledge that a peer made in the run before the given one, or nil.
+// Return returns the promise to ignore absent voters that a restarted peer made in the run before the given one, or
+// nil.
 func (p *Pledges) Return(to raft.ID, run uint64, now time.Duration) *Pledge {
 	return p.enterRun(to, run, now).previousPledge
 }
 
-// enterRun returns a peer's contact, and resets it if the peer has restarted. Messages from an earlier run can arrive
-// late and look like another restart, so a pledge counts only if it responds to a notice that was sent after the latest
-// change of run.
+// contactForRun returns the state for a peer, and resets it if the peer has restarted. Messages from an earlier run can
+// arrive late and look like another restart, so a pledge counts only if it responds to a notice that was sent after the
+// latest change of run.
 func (p *Pledges) enterRun(id raft.ID, run uint64, now time.Duration) *contact {
 	c := p.contact(id)
 	if c.run == run {
@@ -306,7 +326,8 @@ func (p *Pledges) enterRun(id raft.ID, run uint64, now time.Duration) *contact {
 	return c
 }
 
-// OutlastedRun reports whether a returned pledge was also in force at this start according to the wall clock.
+// OutlastedRun reports whether a pledge that this server made before its restart, and that a peer has returned, was
+// still in force at this start according to the wall clock.
 func (p *Pledges) OutlastedRun(returned *Pledge) bool {
 	if returned == nil {
 		return false

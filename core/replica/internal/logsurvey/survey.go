@@ -12,10 +12,10 @@ const Interval = 25 * time.Millisecond
 
 // These limits are multiples of the wait for a silent peer.
 const (
-	// handshakeWaits applies to a peer that has accepted a connection, because both sides sync their disks before they
-	// exchange messages.
+	// handshakeWaitFactor extends the wait for a peer that has accepted a connection, because both sides sync their
+	// disks before they exchange messages.
 	handshakeWaits = 3
-	// tailWaits is the time that a peer with uncommitted entries gets to win an election.
+	// uncommittedTailWaitFactor sets the time that a peer with additional uncommitted entries gets to win an election.
 	tailWaits = 6
 )
 
@@ -26,10 +26,12 @@ type Report struct {
 	Committed raft.Mark
 	Members   *raft.Members // the newest configuration in the log; nil for the founding one
 	Refusing  []raft.ID     // the peers that refused the server's latest connection attempt
-	Pledge    *Pledge       // the pledge of the requester's previous run, or nil
+	// Pledge is the promise to ignore absent voters that the requesting server made before its restart, or nil.
+	Pledge *Pledge
 }
 
-// Survey is what one start of a server has learned about its peers.
+// Survey collects the terms and log positions that peers report to a server after it starts. They determine which
+// candidates the server may support without risking a lost commit.
 type Survey struct {
 	self  raft.ID
 	wait  time.Duration
@@ -54,9 +56,10 @@ type peer struct {
 	last, committed raft.Mark
 	// membersAt is the log index of the peer's configuration, if that is newer than this server's.
 	membersAt raft.Index
-	refusing  []raft.ID // Report.Refusing from the peer's latest report
-	// pledge is the pledge of this server's previous run, as returned by the peer. Its Absent list is empty if there is
-	// none.
+	// refusingPeers lists the servers that refuse this peer's connections, according to its latest report.
+	refusing []raft.ID
+	// pledge is the promise to ignore absent voters that this server made before its restart, as returned by the peer.
+	// Its Absent list is empty if there is none.
 	pledge Pledge
 }
 
@@ -98,7 +101,7 @@ func (s *Survey) Connected() { s.connected = true }
 // Refused records that a peer has refused a connection.
 func (s *Survey) Refused(id raft.ID) { s.peer(id).refuses = true }
 
-// TooOld records that a peer runs a version that can't respond.
+// TooOld records that a peer runs a version that is too old to report its log.
 func (s *Survey) TooOld(id raft.ID) { s.peer(id).tooOld = true }
 
 // isDown reports whether a peer refuses connections, and either a second server confirms that or none could.
@@ -145,7 +148,8 @@ func (s *Survey) Record(id raft.ID, r *Report, own *raft.Members) {
 	}
 }
 
-// RecordPledge records a pledge that a peer has returned with its report.
+// RecordPledge records a promise to ignore absent voters that this server made before its restart, and that a peer has
+// returned with its report.
 func (s *Survey) RecordPledge(id raft.ID, pledge *Pledge) {
 	p := s.peer(id)
 	p.pledge = *pledge
@@ -200,7 +204,8 @@ func (s *Survey) Objectors(candidate raft.Mark, members *raft.Members) (ids []ra
 	return ids
 }
 
-// pledgesCover reports whether pledges prove that the silent peers hold no commit that the candidate is missing.
+// pledgesCover reports whether this server's promises to ignore absent voters, made before its restart, prove that the
+// silent peers hold no commit that the candidate is missing.
 func (s *Survey) pledgesCover(candidate raft.Mark, members *raft.Members) bool {
 	var silent []raft.ID
 	var holders []peer
