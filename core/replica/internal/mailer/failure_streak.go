@@ -13,7 +13,8 @@ type failureStreak struct {
 	first, last time.Duration
 	firstEmail  chat.LetterID // the email that failed first
 	affectsAll  bool          // the relay itself has failed, or two different emails have failed
-	gaveUp      bool          // a Rejected email was dropped
+	// gaveUp is true if an email was dropped because the SMTP relay kept rejecting it.
+	gaveUp bool
 }
 
 func (s *failureStreak) add(now time.Duration, id chat.LetterID, in MailDone) {

@@ -7,7 +7,7 @@ import (
 	"parley/core/replica/internal/part"
 )
 
-// Host is the replica as the mailer sees it.
+// Host is the interface through which the mailer reads the replica's state, proposes entries and sends emails.
 type Host interface {
 	part.Host
 
@@ -22,14 +22,15 @@ type Host interface {
 	// IsSilent reports whether an account has paused its notifications or is in quiet hours. It also returns true if
 	// the clock has to be read first.
 	IsSilent(chat.UID) bool
-	// EndLocalTimes reads the clock if IsSilent needed it, and then calls Wake.
+	// EndLocalTimes requests a reading of the wall clock if an earlier call to IsSilent needed one. The host calls Wake
+	// when the reading arrives.
 	EndLocalTimes()
 
 	// Send passes a request to the shell, which responds with a MailDone.
 	Send(Mail)
 }
 
-// Mail asks the shell for one delivery attempt.
+// Mail asks the I/O layer for one attempt to deliver an email through the SMTP relay.
 type Mail struct {
 	ID    uint64
 	Relay chat.MailRelay
@@ -47,7 +48,7 @@ type MailDone struct {
 // Outcome is the result of a delivery attempt.
 type Outcome uint8
 
-// The outcomes of a delivery attempt. Package replica documents each one.
+// The outcomes of an attempt to deliver an email. Package replica documents each one.
 const (
 	Accepted Outcome = iota + 1
 	Bounced

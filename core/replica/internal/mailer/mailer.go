@@ -25,13 +25,17 @@ type Mailer struct {
 type leaderState struct {
 	// attempts holds the retry state of queued emails. It is never iterated, so map order can't affect determinism.
 	attempts map[chat.LetterID]attempt
-	// ready lists the emails to attempt, as of the last scan. Its elements are never modified, so clones can share it.
-	ready    []chat.LetterID
-	scanAt   time.Duration
-	sendAt   time.Duration // when to continue sending the emails in ready
-	proposed uint64        // log index of the last proposed chat.Mailed
+	// readyEmails lists the emails to attempt, as of the last scan of the queue. Its elements are never modified, so
+	// clones can share it.
+	ready  []chat.LetterID
+	scanAt time.Duration
+	sendAt time.Duration // when to continue sending readyEmails
+	// proposedIndex is the log index of the last entry that this leader proposed to record delivery progress
+	// (chat.Mailed).
+	proposed uint64
 
-	relay  chat.MailRelay // the configuration to which the backoffs apply
+	// relay is the SMTP configuration at the last scan. The backoffs are reset when it changes.
+	relay  chat.MailRelay
 	outage backoff
 
 	streak failureStreak
@@ -43,10 +47,12 @@ type request struct {
 	kind   chat.MailKind
 }
 
-// attempt is what this leader knows about a queued email.
+// deliveryState is this leader's record of its attempts to deliver one queued email.
 type attempt struct {
-	final    Outcome       // 0 if the email still has to be sent
-	giveUpAt time.Duration // when a Rejected email is dropped; 0 if it was never Rejected
+	final Outcome // 0 if the email still has to be sent
+	// giveUpAt is when the email is dropped if the SMTP relay keeps rejecting it. It is 0 if the email was never
+	// rejected.
+	giveUpAt time.Duration
 	backoff
 }
 
@@ -61,11 +67,12 @@ func (b *backoff) fail(now, longest time.Duration) {
 }
 
 const (
-	// MaxOpen limits the concurrent requests to the shell.
+	// MaxOpen limits the email delivery attempts that are in progress at once.
 	MaxOpen = 8
 
 	scanEvery = time.Second
-	// wakeDelay is the time from a Wake to the scan, which lets a burst of entries share one scan.
+	// wakeDelay is the time from a call to Wake until the email queue is scanned, which lets a burst of log entries
+	// share one scan.
 	wakeDelay = 20 * time.Millisecond
 
 	maxOutageBackoff = time.Minute
@@ -104,7 +111,8 @@ func (m *Mailer) Tend(h Host) {
 	}
 }
 
-// scan lists the emails to attempt, and returns the progress that has not been committed yet.
+// scanQueue lists the queued emails that should be attempted now, and returns the delivery progress that has not been
+// committed yet.
 func (m *Mailer) scan(h Host) (progress chat.Mailed) {
 	mail := h.Chat().Mail()
 	reconfigured := m.relay != mail.Relay()
@@ -144,7 +152,7 @@ func (m *Mailer) scan(h Host) (progress chat.Mailed) {
 	return progress
 }
 
-// send starts attempts for the emails in ready, up to the concurrency limit.
+// sendReadyEmails starts delivery attempts for the emails in readyEmails, up to the concurrency limit.
 func (m *Mailer) send(h Host) {
 	m.sendAt = part.Never
 	limit := MaxOpen
