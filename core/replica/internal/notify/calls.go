@@ -6,7 +6,7 @@ import (
 	"parley/core/chat"
 )
 
-// KeepSpare stores a random key from the shell, which ProposeKey can later propose as the cluster's push key.
+// KeepSpare stores a pre-generated random key, which ProposeKey can later propose as the cluster's Web Push key.
 func (n *Notifier) KeepSpare(key chat.PushKey) { n.spareKey = key }
 
 // NeedsKey reports whether the cluster has no push key yet and this replica can propose one.

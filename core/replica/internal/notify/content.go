@@ -58,8 +58,9 @@ func (n *Notifier) contentOf(h Host, uid chat.UID, due []*chat.Alert) (c Content
 
 // textCache holds the message texts that the leader has fetched for notifications. Editing a message evicts its text.
 type textCache struct {
-	list   []cachedText // oldest first
-	wanted []chat.Alert // alerts whose texts were not cached in this round
+	list []cachedText // oldest first
+	// alertsToFetch lists the alerts whose message texts were needed in this round but were not cached.
+	wanted []chat.Alert
 }
 
 type cachedText struct {
@@ -119,5 +120,6 @@ func IsSilent(h Host, uid chat.UID) bool {
 	return !known || settings.Silent(date, offset)
 }
 
-// Wake schedules a round immediately, because texts or local times that alerts were waiting for have arrived.
+// Wake makes the notifier check all subscriptions immediately, because message texts or local times that alerts were
+// waiting for have arrived.
 func (n *Notifier) Wake() { n.roundAt = 0 }

@@ -5,7 +5,8 @@ import (
 	"parley/core/replica/internal/part"
 )
 
-// Host is the replica as the notifier sees it.
+// Host is the interface through which the notifier reads the replica's state, proposes entries and sends push
+// notifications.
 type Host interface {
 	part.Host
 
@@ -19,7 +20,8 @@ type Host interface {
 	// LocalTime returns this server's date and the UTC offset of a zone in minutes, or fallback if the zone is
 	// unknown. If known is false, the clock has to be read first.
 	LocalTime(zone string, fallback int) (date int64, offset int, known bool)
-	// EndLocalTimes ends a round. If any LocalTime was not known, the host reads the clock and then calls Wake.
+	// EndLocalTimes is called after a pass over all subscriptions. If any call to LocalTime had no result, the host
+	// reads the wall clock and then calls Wake.
 	EndLocalTimes()
 	// FetchTexts reads the messages of the alerts from the store, and takes ownership of the slice. The host later
 	// calls Wake, and TextFetched for each message that is still valid. It may ignore the request.

@@ -23,7 +23,7 @@ type Notification struct {
 	Account chat.UID
 	Device  chat.DeviceID
 
-	Service         string // see chat.PushService
+	Service         string // the name of the push service
 	Endpoint        string
 	PublicKey, Auth string
 	Page            string
@@ -50,14 +50,17 @@ type Content struct {
 	// The following fields describe the newest message that the notification covers. A summary sets only Index.
 	Conversation chat.ConversationID
 	Seq          uint64
-	Root         uint64 // 0 unless the message is shown only in its thread
-	Index        uint64
-	Date         int64  // 0 if the text is hidden
-	Room         string // the name of the room or group; empty in a direct conversation
-	Author       string // see chat.State.AuthorLabel
-	Text         string // the start of the message; empty if the text is hidden
+	// Root is the sequence number of the thread's first message if the message appears only in that thread, and 0
+	// otherwise.
+	Root   uint64
+	Index  uint64
+	Date   int64  // 0 if the text is hidden
+	Room   string // the name of the room or group; empty in a direct conversation
+	Author string // the author's name as shown in the notification
+	Text   string // the start of the message; empty if the text is hidden
 
-	Messages, Conversations int // how many of each the notification covers
+	// Messages and Conversations count the messages and conversations that the notification covers.
+	Messages, Conversations int
 	Badge                   uint64
 }
 

@@ -12,7 +12,9 @@ import (
 
 // Notifier decides which notifications to send, and when. Its state is not persisted.
 type Notifier struct {
-	holdCalls time.Duration // see replica.Config.HoldCalls
+	// holdCalls is how long the replica lets a call wait (replica.Config.HoldCalls). The leader lease lasts twice as
+	// long.
+	holdCalls time.Duration
 
 	spareKey chat.PushKey
 	lastID   uint64
@@ -30,14 +32,15 @@ type leaderState struct {
 	leaseUntil time.Duration // end of the lease from the last granted read index
 	roundAt    time.Duration
 	commitAt   time.Duration
-	// nextAccount is where the next round starts, so that all accounts get a turn at a busy service.
+	// nextAccount is the account at which the next pass over the subscriptions starts, so that all accounts get a turn
+	// at a busy push service.
 	nextAccount chat.UID
 }
 
 // New returns a Notifier whose leadership lease lasts twice holdCalls.
 func New(holdCalls time.Duration) Notifier { return Notifier{holdCalls: holdCalls} }
 
-// request is a Notification that the shell has not responded to yet.
+// request is a push notification that has been passed to the I/O layer and has no result yet.
 type request struct {
 	id           uint64
 	service      string
@@ -53,10 +56,11 @@ type request struct {
 type subscriptionState struct {
 	account      chat.UID
 	subscription uint64
-	// through is the position up to which alerts have been handled. It is ahead of Subscription.Through until it is
-	// committed.
-	through  uint64
-	accepted []acceptedAlerts // alerts after through that the service has already accepted
+	// handledThrough is the log index up to which the subscription's alerts have been sent or skipped. It is ahead of
+	// the replicated Subscription.Through until it is committed.
+	through uint64
+	// acceptedAhead records the alerts beyond handledThrough that the push service has already accepted.
+	accepted []acceptedAlerts
 	gone     bool
 
 	request  uint64 // ID of the open request, or 0
@@ -73,19 +77,21 @@ type acceptedAlerts struct {
 }
 
 const (
-	roundEvery = 250 * time.Millisecond // interval between rounds while there are alerts
-	// roundDelay is the time from a response to the next round. A round examines all subscribers, so several responses
-	// should share one.
+	// roundEvery is the interval between passes over all subscriptions while there are pending alerts.
+	roundEvery = 250 * time.Millisecond
+	// roundDelay is the time from a push service's response to the next pass over the subscriptions. A pass examines
+	// all subscribers, so several responses should share one.
 	roundDelay  = 10 * time.Millisecond
 	commitEvery = time.Second
 
-	// sendEvery is the minimum interval between notifications to one device, and the first backoff after a failure.
+	// minSendInterval is the minimum interval between notifications to one device, and the first backoff after a
+	// failure.
 	sendEvery     = time.Second
 	maxBackoff    = 5 * time.Minute
 	maxRetryAfter = time.Hour // upper bound for a service's Retry-After
 
-	// maxRequests limits the open requests per service, so that an unresponsive service ties up no more than that and
-	// doesn't affect the others.
+	// maxRequestsPerService limits the open requests to one push service, so that an unresponsive service ties up no
+	// more than that and doesn't affect the others.
 	maxRequests = 128
 	// maxStartsPerRound limits the requests that one round starts per service, because encrypting a burst of
 	// notifications would delay chat messages.
@@ -113,8 +119,8 @@ func (n *Notifier) Deadline(h Host) time.Duration {
 
 func (n *Notifier) runRoundBy(at time.Duration) { n.roundAt = min(n.roundAt, at) }
 
-// nextRound returns when to continue with the notifications that are due. The delay is longer during a broadcast, which
-// competes for the same CPUs.
+// nextRoundTime returns when to continue with the notifications that are due. The delay is longer while a message is
+// being delivered to a large room, because that competes for the same CPUs.
 func nextRound(h Host) time.Duration {
 	if h.Broadcasting() {
 		return h.Now() + 5*roundDelay
@@ -122,7 +128,7 @@ func nextRound(h Host) time.Duration {
 	return h.Now() + roundDelay
 }
 
-// Tend runs a round through all subscriptions, if one is due.
+// Tend makes a pass over all push subscriptions and sends the notifications that are due, if it is time for one.
 func (n *Notifier) Tend(h Host) {
 	now := h.Now()
 	if now < n.Deadline(h) {
@@ -190,9 +196,9 @@ func (n *Notifier) findOrAddState(uid chat.UID, sub *chat.Subscription) *subscri
 	return t
 }
 
-// dueAlerts returns the alerts to send to a device now, oldest first. It advances t.through to just before the first
-// alert that needs sending. With onlyFirst it stops at that alert, so that a round doesn't scan the whole backlog of an
-// unavailable service.
+// dueAlerts returns the alerts to send to a device now, oldest first. It advances t.handledThrough to just before the
+// first alert that needs sending. With onlyFirst it stops at that alert, so that a round doesn't scan the whole backlog
+// of an unavailable service.
 func dueAlerts(h Host, t *subscriptionState, dev chat.DeviceID, alerts []chat.Alert, onlyFirst bool) (due []*chat.Alert) {
 	now := h.ClusterNow()
 	delay := h.Chat().WebPush().DelayNs()
@@ -236,7 +242,8 @@ func (n *Notifier) LeadConfirmed(askedAt time.Duration) {
 	}
 }
 
-// LeadUnconfirmed notes that Host.ConfirmLead has failed. The next round asks again.
+// LeadUnconfirmed records that the read index for renewing the leader lease has failed. The notifier asks again when it
+// next needs the lease.
 func (n *Notifier) LeadUnconfirmed() { n.confirming = false }
 
 func (n *Notifier) startNotification(
@@ -299,8 +306,8 @@ func (t *subscriptionState) recordResult(r *request, in *NotificationDone, now t
 	}
 }
 
-// commitNotified proposes the positions that have advanced, and discards the state of subscriptions that are idle or
-// deleted.
+// commitNotified proposes an entry that records how far each subscription's alerts have been handled. It also discards
+// the state of subscriptions that are idle or deleted.
 func (n *Notifier) commitNotified(h Host) {
 	if h.Now() < n.commitAt {
 		return

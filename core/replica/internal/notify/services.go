@@ -15,7 +15,7 @@ type serviceStats struct {
 	startedInRound         int
 	accepted, gone, failed uint64
 
-	// The following fields describe the failures since the last success. There were none if failure is empty.
+	// The following fields describe the failures since the last success. There were none if lastFailure is empty.
 	failure                 string
 	firstFailed, lastFailed time.Duration
 	account                 chat.UID // the account that had all the failures; 0 if several accounts did
