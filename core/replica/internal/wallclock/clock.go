@@ -9,7 +9,7 @@ import (
 	"parley/core/replica/internal/part"
 )
 
-// Host is the replica as the clock sees it.
+// Host is the interface through which the Clock reads the replica's state, sends messages and announces new readings.
 type Host interface {
 	// Now returns the monotonic time of the current step.
 	Now() time.Duration
@@ -26,8 +26,8 @@ type Host interface {
 // Config contains the settings that are fixed while a replica runs.
 type Config struct {
 	ID       raft.ID
-	Base     time.Duration // see raft.Config.Base
-	Adaptive bool          // see raft.Config.Adaptive
+	Base     time.Duration // the Raft election timeout
+	Adaptive bool          // whether timeouts grow on slow links
 }
 
 // Clock holds a replica's cached dates and time zones. Its slices are never modified in place, so copying a Clock
@@ -49,16 +49,17 @@ type leaderState struct {
 	timing roundTiming
 	local  localTimeCache
 
-	rules       []ZoneOffset // cached zones; Rules is nil if the shell does not know the zone
+	// zoneRules caches the rules of time zones. An element's Rules field is nil if the system does not know the zone.
+	rules       []ZoneOffset
 	rulesAround int64
 
 	round clockRound
 }
 
-// queryNeeds lists the zones and the leaders' requests that are waiting for a ClockQuery.
+// queryNeeds lists the time zones and the leaders' date requests that are waiting for a reading of the wall clock.
 type queryNeeds struct {
-	local    []string // zones for LocalTime, sorted
-	rules    []string // zones for Zone
+	local    []string // time zones whose current offset is needed, sorted
+	rules    []string // time zones whose full rules are needed
 	around   int64    // the date around which the zones' rules are needed
 	requests []dateRequest
 }
@@ -69,15 +70,16 @@ type dateRequest struct {
 	round  uint64
 }
 
-// roundTiming adapts the lifetime of rounds to slow links. It is used only with raft.Config.Adaptive.
+// roundTiming adapts to slow links how long the leader accepts responses when it polls the voters' clocks. It is used
+// only with raft.Config.Adaptive.
 type roundTiming struct {
 	lifetime time.Duration // lifetime of the current round, if it is longer than the default
 	took     time.Duration // time until a quorum had responded; 0 if none has yet
 	late     bool          // a response arrived after its round had expired
 }
 
-// nextTiming returns the timing for the next round. Only late responses lengthen a round, because missing responses may
-// indicate an outage.
+// nextTiming returns the timing for the next poll of the voters' clocks. Only late responses lengthen a poll, because
+// missing responses may indicate an outage.
 func (c *Clock) nextTiming() roundTiming {
 	p := c.timing
 	switch {
@@ -93,16 +95,19 @@ func (c *Clock) nextTiming() roundTiming {
 
 // localTimeCache holds the last clock reading for LocalTime.
 type localTimeCache struct {
-	read     ClockRead
-	readAt   time.Duration
-	covered  []string // the zones that the reading was requested for; nil before the first reading
+	read   ClockRead
+	readAt time.Duration
+	// coveredZones lists the time zones that the reading was requested for. It is nil before the first reading.
+	covered  []string
 	needed   []string // the zones passed to LocalTime since the last EndLocalTimes
 	outdated bool     // the reading was too old, or did not cover one of the needed zones
 }
 
 // clockRound collects the voters' responses to one request for their dates.
 type clockRound struct {
-	id      uint64 // the term in the high 32 bits, plus a counter; 0 before the first round
+	// id identifies the poll. It consists of the term in the high 32 bits and a counter, and is 0 before the first
+	// poll.
+	id      uint64
 	began   time.Duration
 	answers []clockAnswer
 }
@@ -117,20 +122,25 @@ const (
 	// noticing a daylight saving change or a clock adjustment.
 	readingLifetime = 10 * time.Second
 
-	// roundWait is how long a round waits for the remaining voters, whose clocks may be the correct ones.
-	roundWait   = 100 * time.Millisecond
-	minRoundGap = 20 * time.Millisecond // the shortest time between two rounds
+	// roundWait is how long a poll of the voters' clocks waits for the remaining voters, whose clocks may be the
+	// correct ones.
+	roundWait = 100 * time.Millisecond
+	// minRoundGap is the shortest time between two polls of the voters' clocks.
+	minRoundGap = 20 * time.Millisecond
 
-	longestRound = 8 * time.Second // allows for a one-second round trip with retransmissions
+	// longestRound limits how long a poll accepts responses. It allows for a one-second round trip with
+	// retransmissions.
+	longestRound = 8 * time.Second
 
 	maxKnownZones = 1024 // more than the number of existing time zones
 )
 
-// roundLifetime returns how long the responses of a round count, measured from its start. It grows with the election
-// timeout, because a long timeout indicates slow links.
+// roundLifetime returns how long the responses to a poll of the voters' clocks count, measured from its start. It grows
+// with the election timeout, because a long timeout indicates slow links.
 func (c *Clock) roundLifetime() time.Duration { return max(time.Second, c.cfg.Base, c.timing.lifetime) }
 
-// Ask returns the next query for the shell, or nil if nothing is needed or a query is already open.
+// Ask returns the next request for the wall clock and time zones that the I/O layer should serve. It returns nil if
+// nothing is needed or a request is already open.
 func (c *Clock) Ask() *ClockQuery {
 	w := &c.wanted
 	if c.queryOpen || len(w.local)+len(w.rules)+len(w.requests) == 0 {
@@ -201,8 +211,9 @@ func (c *Clock) EndLocalTimes() {
 	c.local.outdated = false
 }
 
-// ExtendLocalTimes is EndLocalTimes for a second user of LocalTime. Its query also keeps the zones that are already
-// known or wanted, because otherwise the two users would keep replacing each other's zones.
+// ExtendLocalTimes schedules a query for the time zones passed to LocalTime, as EndLocalTimes does, but also keeps the
+// zones that are already known or requested. The mailer uses it, because otherwise the mailer and the notifier would
+// keep replacing each other's zones.
 func (c *Clock) ExtendLocalTimes(now time.Duration) {
 	if l := &c.local; l.outdated {
 		zones := slices.Concat(l.needed, c.wanted.local)
@@ -262,7 +273,8 @@ func (c *Clock) BeginRound(h Host, term raft.Term) {
 	c.Hear(h, self, question)
 }
 
-// Hear handles a request or a response. Any replica responds to any other, because a response only states the time.
+// Hear handles a leader's request for this replica's wall clock, or a voter's response. Any replica responds to any
+// other, because a response only states the time.
 func (c *Clock) Hear(h Host, from raft.ID, msg *ClockMessage) {
 	r := &c.round
 	switch {
@@ -309,8 +321,9 @@ func (r *clockRound) isComplete(members *raft.Members) bool {
 	})
 }
 
-// MajorityDate returns the date of the last round, or 0 if no quorum has responded. usableIn is how long the leader
-// must still wait for the other voters, or part.Never if the round has no date or is too old.
+// MajorityDate returns the date that a majority of the voters' clocks had reached in the last poll, or 0 if no quorum
+// has responded. usableIn is how long the leader must still wait for the other voters, or part.Never if the poll has no
+// date or is too old.
 func (c *Clock) MajorityDate(h Host) (date int64, usableIn time.Duration) {
 	r := &c.round
 	members := h.Members()
@@ -323,8 +336,9 @@ func (c *Clock) MajorityDate(h Host) (date int64, usableIn time.Duration) {
 	return date, max(r.began+roundWait-h.Now(), 0)
 }
 
-// MajorityDateAtMost returns the lowest date that a quorum's clocks had not passed in the last round, or 0. It is later
-// than MajorityDate if voters are missing, and a minority of slow clocks cannot lower it.
+// MajorityDateAtMost returns an upper bound on the current date: the lowest date that a quorum's clocks had not passed
+// in the last poll, or 0. It is later than MajorityDate if voters are missing, and a minority of slow clocks cannot
+// lower it.
 func (c *Clock) MajorityDateAtMost(h Host) (date int64) {
 	r := &c.round
 	for _, a := range r.answers {
@@ -336,8 +350,8 @@ func (c *Clock) MajorityDateAtMost(h Host) (date int64) {
 	return date
 }
 
-// NextRoundAt returns when to ask again whether the majority has reached a date. For date 0, it returns when the last
-// round expires.
+// NextRoundAt returns when to poll the voters' clocks again to see whether a majority has reached the given date. For
+// date 0, it returns when the last poll expires.
 func (c *Clock) NextRoundAt(h Host, date int64) time.Duration {
 	r := &c.round
 	members := h.Members()
