@@ -36,28 +36,34 @@ import (
 // Servers compute and verify the checksum, which is opaque to the device. The zero value identifies no entry.
 type Anchor struct{ Index, Check uint64 }
 
-// History is the device's record of the cluster history that it follows, apart from its log position.
+// History records which cluster history the device follows. The history changes when the cluster is restored from a
+// backup or rolled back.
 type History struct {
-	Anchor     Anchor // the newest anchor that the device has received
-	Crossings  uint64 // how often the device has switched to another history
-	Left       uint64 // the epoch that the device most recently left
-	FalseEpoch bool   // the current epoch was a future date when the device first saw it
+	// Anchor is the newest log position and checksum that the device has received.
+	Anchor Anchor
+	// Crossings counts how often the device has followed a restore or rollback of the cluster.
+	Crossings uint64
+	Left      uint64 // the epoch that the device most recently left
+	// FalseEpoch is true if the current epoch, which is the date of a restore, was in the future when the device first
+	// saw it.
+	FalseEpoch bool
 }
 
-// crossing is the state of a client's switch to a new history, whose position is Client.foreign.
+// crossing is the progress of a client in following a cluster that was restored or rolled back. Client.foreign holds
+// the cluster's new log position.
 type crossing uint8
 
 const (
 	notCrossing crossing = iota
-	probing              // waiting for the response to the probe (step 1 above)
+	probing              // waiting for the cluster to report the next free command number
 	noDevice             // the cluster has no open session for this device
 )
 
 // History returns the client's record of the cluster history that it follows.
 func (c *Client) History() History { return c.history }
 
-// Shown returns the position and the anchor to send with requests. An anchor without a checksum still lets a server
-// detect that its log is too short.
+// Shown returns the log position and checksum (anchor) to send with requests, so that servers can detect a rollback. An
+// anchor without a checksum still lets a server detect that its log is too short.
 func (c *Client) Shown() (Pos, Anchor) {
 	switch {
 	case c.crossing != notCrossing:
@@ -68,9 +74,9 @@ func (c *Client) Shown() (Pos, Anchor) {
 	return c.pos, c.history.Anchor
 }
 
-// FeedPos returns the position with which a feed attaches. After a rollback it returns the old position until the
-// switch to the new history is saved, so that a cluster with a shorter log rejects the feed. Otherwise a crash could
-// restore the old position, and the feed would repeat events.
+// FeedPos returns the log position to send when opening an event feed. After a rollback it returns the old position
+// until the switch to the new history is saved, so that a cluster with a shorter log rejects the feed. Otherwise a
+// crash could restore the old position, and the feed would repeat events.
 func (c *Client) FeedPos() Pos {
 	switch lost := c.outbox.lost; {
 	case c.crossing == noDevice && c.foreign.Epoch == c.pos.Epoch:
@@ -90,7 +96,7 @@ func (c *Client) bypassedAnchor(from int, r Reply) bool {
 	return r.Check != 0 && from != c.anchorServer && r.ID <= c.anchorAttempt
 }
 
-// repeat schedules a retry of the request that r responds to, unless a newer attempt has already been sent.
+// repeat schedules a retry of the request that a response belongs to, unless a newer attempt has already been sent.
 func (c *Client) repeat(r Reply) {
 	if i := c.find(r.DSeq); i >= 0 && c.numbers[i].flying() && c.numbers[i].newest == r.ID {
 		c.numbers[i].due = true
@@ -102,7 +108,7 @@ func (c *Client) repeat(r Reply) {
 	}
 }
 
-// saw updates the client's position and anchor from a response.
+// saw updates the client's latest known log position and log checksum (anchor) from a response.
 func (c *Client) saw(from int, r Reply) {
 	switch {
 	case r.Code == otherHistory, c.crossing != notCrossing && r.Pos.After(c.foreign):
@@ -125,7 +131,8 @@ func (c *Client) saw(from int, r Reply) {
 	}
 }
 
-// enter sets the client's position to pos in a new history, and clears the anchor.
+// enter sets the client's log position after a restore or rollback, and clears the log checksum (anchor) from the old
+// history.
 func (c *Client) enter(pos Pos) {
 	if pos.Epoch != c.pos.Epoch {
 		c.history.Left = c.pos.Epoch
@@ -135,7 +142,7 @@ func (c *Client) enter(pos Pos) {
 	c.history.Anchor = Anchor{}
 }
 
-// clockSlack is how far the clocks of a device and a server may differ.
+// maxClockSkew is how far the clocks of a device and a server may differ.
 const clockSlack = 10 * time.Minute
 
 func (c *Client) inFuture(epoch uint64) bool {
@@ -158,8 +165,8 @@ func (c *Client) Supersedes(a, b uint64) bool {
 	return a > b || (isFalse(b) && !isFalse(a))
 }
 
-// otherHistory handles a response that comes from another history, or that belongs to an attempt made in a history
-// which the client has left. It reports whether it has handled r.
+// otherHistory handles a response that shows that the cluster was restored or rolled back, or that belongs to an
+// attempt from before the client followed such a change. It reports whether it has handled the response.
 func (c *Client) otherHistory(from int, r Reply, out *ClientOutput) bool {
 	shown, _ := c.Shown()
 	late := r.ID <= c.parted
@@ -171,7 +178,7 @@ func (c *Client) otherHistory(from int, r Reply, out *ClientOutput) bool {
 	if wentBack && c.stopped != otherHistory && c.crossing != probing {
 		out.Notes = append(out.Notes, ClientNote{Kind: WentBack})
 	}
-	// A command needs no halt here, because the handling of its rejection stops the client.
+	// Halt only for a query. For a command, the code that handles the rejection stops the client.
 	if wentBack && !c.cfg.FollowRestore && r.DSeq == 0 {
 		c.halt(otherHistory, out)
 	}
@@ -195,7 +202,8 @@ func (c *Client) otherHistory(from int, r Reply, out *ClientOutput) bool {
 	return true
 }
 
-// part starts the switch to the history at pos by queuing a probe (step 1 above).
+// part starts following a cluster that was restored or rolled back and is now at pos. It queues a probe that asks for
+// the device's next free command number.
 func (c *Client) part(pos Pos) {
 	c.crossing = probing
 	c.foreign = pos
@@ -205,7 +213,8 @@ func (c *Client) part(pos Pos) {
 		ask{probe: true, due: true, deadline: Never})
 }
 
-// switchEpoch handles the response to the probe and completes the switch to the new history (steps 2 and 3 above).
+// completeHistorySwitch finishes following a restore or rollback, once the cluster has reported the device's next free
+// command number. It renumbers the pending commands and makes them due again.
 func (c *Client) switchEpoch(from int, r Reply, out *ClientOutput) {
 	c.found(from, out)
 	free := r.Expected
@@ -244,10 +253,10 @@ func (c *Client) switchEpoch(from int, r Reply, out *ClientOutput) {
 	out.Notes = append(out.Notes, ClientNote{Kind: Restored})
 }
 
-// renumber assigns new numbers, starting at free, to the pending commands that the new history has not decided.
-// Commands that the old history had completed are lost, and are dropped. After a rollback, a retry of such a command
-// may still be in the network with a valid anchor, so a Void takes its number. Only the first MaxAhead numbers can have
-// such retries.
+// renumberPending assigns new numbers, starting at free, to the pending commands that the restored or rolled-back
+// cluster has not decided. Commands that the old history had completed are lost, and are dropped. After a rollback, a
+// retry of such a command may still be in the network and be accepted, so a no-op (Void) takes its number. Only the
+// first MaxAhead numbers can have such retries.
 func (c *Client) renumber(free uint64, rollback bool, out *ClientOutput) {
 	safe := free // the first number that no delayed retry can take
 	if rollback {
@@ -288,8 +297,8 @@ func (c *Client) renumber(free uint64, rollback bool, out *ClientOutput) {
 	c.fillWithVoids(safe, true)
 }
 
-// keepNumber reports whether n must keep its number because the new history may still accept one of its attempts. If
-// so, it fills the numbers before n with Voids.
+// keepNumber reports whether a pending command must keep its number after a rollback, because the cluster may still
+// accept one of its earlier attempts. If so, it fills the numbers before it with no-op commands (Voids).
 //
 // Such an attempt is from the same epoch and was sent before any of the lost commands completed, so its anchor may
 // still be valid. Its number is less than MaxAhead above free. For attempts that are not listed individually, such as
@@ -305,21 +314,21 @@ func (c *Client) keepNumber(n *number, free uint64, rollback bool) (kept bool) {
 	return true
 }
 
-// fillWithVoids assigns a Void to each unused number below end.
+// fillWithVoids assigns a no-op command (Void) to each unused command number below end.
 func (c *Client) fillWithVoids(end uint64, persist bool) {
 	for ; c.next < end; c.next++ {
 		c.numbers = append(c.numbers, c.newVoid(c.next, persist))
 	}
 }
 
-// newVoid returns a Void for a number that another command may already have used.
+// newVoid returns a no-op command (Void) for a command number that another command may already have used.
 func (c *Client) newVoid(dseq uint64, persist bool) number {
 	return number{Line: Line{DSeq: dseq, Void: true, Command: c.cfg.Void}, deadline: Never, persist: persist,
 		dirty: persist, maybe: true}
 }
 
-// abandon queues the outcome for a command that is not carried over to the new history. The outcome is reported once
-// the command has been removed from the outbox, even if no caller is waiting for it.
+// abandonCommand queues the outcome for a command that is not resent after a restore or rollback. The outcome is
+// reported once the command has been removed from the outbox, even if no caller is waiting for it.
 func (c *Client) abandon(n *number, mayRun bool) {
 	o := n.outcome(Reply{Class: NotApplied, Code: string(Outdated), Pos: c.pos})
 	if mayRun {

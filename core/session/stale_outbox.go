@@ -17,17 +17,17 @@ package session
 // process may have sent that very command. To preserve order, the client sends new commands one at a time until a
 // response shows that the outbox is current, so a later command cannot overtake one that needs a new number.
 
-// probeNumber is a command number that no device ever reaches. A Void with this number changes nothing, and the cluster
-// responds with E_SEQ_GAP and the device's next free number.
+// probeNumber is a command number that no device ever reaches. A no-op command with this number changes nothing, and
+// the cluster responds with E_SEQ_GAP and the device's next free number.
 const probeNumber = 1 << 62
 
 // Current reports whether the client has confirmed that its outbox accounts for all of the device's command numbers
 // that the cluster has seen.
 func (c *Client) Current() bool { return c.current }
 
-// usedBefore reports whether a response shows that n's number was already used by a command that this outbox doesn't
-// know. It returns false for a number that was loaded from the outbox, because the response may then be about this very
-// command.
+// usedBefore reports whether a response shows that this command's number was already used by another command that this
+// outbox doesn't know. It returns false for a number that was loaded from the outbox, because the response may then be
+// about this very command.
 func (n *number) usedBefore(r Reply) bool {
 	if !n.fresh || n.Void || n.voidFrom != 0 {
 		return false
@@ -54,7 +54,8 @@ func (c *Client) takeBack(i int) {
 	c.fallBehind(n.DSeq)
 }
 
-// fallBehind marks the outbox as stale from dseq on, and queues a probe for the next free number.
+// fallBehind records that the outbox is out of date, because the cluster has already used the command number dseq. It
+// queues a probe that asks for the next free number.
 func (c *Client) fallBehind(dseq uint64) {
 	if c.behind == 0 {
 		c.behind = dseq

@@ -18,8 +18,8 @@ func (c *Client) Withdrawn(dseq uint64) bool {
 	return i >= 0 && c.numbers[i].Withdrawn
 }
 
-// markWithdrawn adds the withdrawal to the next Save. The Void does not wait for that Save, because the outbox already
-// contains the number.
+// markWithdrawn marks a command as cancelled and adds that to the next save of the outbox. The no-op that replaces the
+// command does not wait for that save, because the outbox already contains its number.
 func (n *number) markWithdrawn() {
 	if !n.Withdrawn {
 		n.Withdrawn = true
@@ -27,7 +27,8 @@ func (n *number) markWithdrawn() {
 	}
 }
 
-// needsSecret reports whether the next attempt needs the command's secret. A Void needs none.
+// needsSecret reports whether the next attempt needs the command's secret, such as a password. A withdrawn command is
+// sent as a no-op and needs none.
 func (l *Line) needsSecret() bool { return l.Secret && !l.Withdrawn }
 
 // retriable reports whether a Retry input may wait for this command's outcome.
