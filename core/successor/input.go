@@ -10,8 +10,8 @@ import (
 // Input is an event that the shell passes to Machine.Step.
 type Input interface{ isInput() }
 
-// Proof is a successor's claim to replace a cluster, together with this server's knowledge of the signer. The shell has
-// already verified the signatures.
+// Proof is a signed claim by a restored or recovered cluster (the successor) that it replaces an older cluster,
+// together with this server's knowledge of the signer. The caller has already verified the signatures.
 type Proof struct {
 	// Of is the ID of the cluster that the successor claims to replace, and By is the successor's own cluster ID.
 	Of, By string
@@ -21,18 +21,21 @@ type Proof struct {
 	// the successor was created from a backup or a copy.
 	InPlace *replica.Kept
 
-	Member   bool         // the signer is a member, and has signed with its own key
-	Seen     replica.Seen // the progress of the signer's store that this server has seen
-	AtMember bool         // the successor responds at a member's address
+	Member bool         // the signer is a member, and has signed with its own key
+	Seen   replica.Seen // the progress of the signer's store that this server has seen
+	// AtMember is true if the replacement cluster responds at the address of one of this cluster's members.
+	AtMember bool
 }
 
 // Status is a server's response to a member that probes its address.
 type Status struct {
 	Running bool // the server knows a leader
-	Checked bool // the server has finished its startup check
+	// Checked is true if the server has finished checking, at startup, whether another cluster has replaced its own.
+	Checked bool
 }
 
-// Answer is a member's response to a poll. A member whose version doesn't support polls does not object.
+// Answer is a member's response when asked whether it objects to shutting down in favour of a replacement cluster. A
+// member whose version doesn't support that question does not object.
 type Answer struct {
 	Member  raft.ID
 	Objects bool
@@ -40,7 +43,8 @@ type Answer struct {
 
 // The types that implement Input.
 type (
-	// Tick reports that time has passed. The first Tick starts the startup check.
+	// Tick reports that time has passed. The first Tick starts the startup check, which looks for a cluster that has
+	// replaced this one.
 	Tick struct {
 		Peers int  // number of other members
 		Known bool // this server has been connected to one of the peers at some time
@@ -52,21 +56,24 @@ type (
 	// Dialed reports how long a member's address took to accept or refuse a connection.
 	Dialed struct{ RoundTrip time.Duration }
 
-	// Met is the result of probing a member's address. If a successor responded there, the shell must deliver Shown and
-	// the result of its poll first.
+	// Met is the result of probing a member's address. If a replacement cluster responded there, the caller must first
+	// deliver Shown and the result of the poll that it triggers.
 	Met struct {
 		Member  raft.ID
 		Present bool // the member itself responded
 		Status  Status
 	}
 
-	// Shown delivers a proof, either from the successor or from a member that has stopped because of the proof.
+	// Shown delivers a claim that another cluster has replaced this one. It comes either from that cluster or from a
+	// member that has shut down because of the claim.
 	Shown Proof
 
-	// Asked delivers the poll of a member that is about to stop because of a proof.
+	// Asked delivers a member's question whether this server objects to its shutting down because another cluster
+	// claims to replace this one.
 	Asked Proof
 
-	// Polled ends a poll, and contains the responses that arrived in time.
+	// Polled delivers the members' responses, as far as they arrived in time, to the question whether they object to
+	// this server shutting down.
 	Polled struct {
 		Poll    uint64
 		Answers []Answer
@@ -86,17 +93,19 @@ type Output struct {
 	// Look is set after Tick. It asks the shell to probe each unconnected member and to deliver a Met for it. Once the
 	// server has started, the shell also delivers a Leader.
 	Look bool
-	// Begin means that the startup check has found no successor, so the server may connect to its peers.
+	// Begin means that the startup check has found no cluster that replaces this one, so the server may connect to its
+	// peers.
 	Begin bool
 
-	// Dismiss asks the shell to add the proof's By to Config.Dismissed, and to persist that before it responds.
+	// Dismiss means that the claiming cluster is only a test restore. The caller must add its ID (Proof.By) to
+	// Config.Dismissed, and persist that before it responds.
 	Dismiss bool
 	// Objects is the response to Asked. It is true if this server objects to the shutdown.
 	Objects bool
-	// Poll may be set after Shown. If it is not 0, the shell must ask all other members about the proof, and then
-	// deliver a Polled with this ID.
+	// Poll may be set after Shown. If it is not 0, the caller must ask all other members whether they object to
+	// shutting down, and then deliver their responses in a Polled with this ID.
 	Poll uint64
-	// Stop may be set after Polled. The shell must store the proof, shut the server down permanently, and pass the
-	// proof on to the other members.
+	// Stop means that another cluster has replaced this one, and may be set after Polled. The caller must store the
+	// proof, shut the server down permanently, and pass the proof on to the other members.
 	Stop bool
 }

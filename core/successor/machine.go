@@ -36,13 +36,13 @@ import (
 // agreeing, because the old members are usually gone. Old servers that cannot reach the successor keep running, and so
 // does an old cluster that still has a leader when a successor from a backup appears.
 
-// CallEvery is how often a successor must call an old server that does not respond, so that a call arrives during that
-// server's startup check.
+// CallEvery is how often a restored or recovered cluster must contact an unresponsive server of the cluster that it
+// replaces, so that a call arrives while that server is starting.
 const CallEvery = successorCallWait / 3
 
 const (
-	// successorCallWait is how long a starting server waits for a successor's call if a member is missing and no other
-	// member has finished its own startup check.
+	// successorCallWait is how long a starting server waits to be contacted by a replacement cluster, if a member is
+	// missing and no other member has finished its own startup check.
 	successorCallWait = time.Second
 	// startupCheckTimeout limits how long the startup check waits for an address that does not respond.
 	startupCheckTimeout = 2 * time.Second
@@ -52,7 +52,7 @@ const (
 	maxCallWait    = 6 * time.Second
 
 	probeEvery = time.Second // interval between probes after the startup check
-	// electionWithin is how long a cluster without a leader is assumed to be holding an ordinary election.
+	// maxElectionTime is how long a cluster without a leader is assumed to be holding an ordinary election.
 	electionWithin = 10 * time.Second
 )
 
@@ -63,7 +63,8 @@ type Config struct {
 	Dismissed []string // IDs of the clusters that this server has classified as test restores
 }
 
-// Machine is the state of successor detection in one run of a server.
+// Machine detects that a restored or recovered cluster has replaced this server's cluster. It holds the state for one
+// run of the server.
 type Machine struct {
 	cfg            Config
 	phase          phase
@@ -74,8 +75,10 @@ type Machine struct {
 
 	roundTrip time.Duration // the longest round trip that Dialed has reported
 
-	hasLeader     bool
-	electingUntil time.Duration // 0 if the server has not known a leader since it started
+	hasLeader bool
+	// electingUntil is the time until which a missing leader is attributed to an ordinary election. It is 0 if the
+	// server has not known a leader since it started.
+	electingUntil time.Duration
 
 	polls           []poll // open polls, oldest first
 	lastPoll        uint64
@@ -87,14 +90,18 @@ type phase uint8
 const (
 	starting phase = iota // before the first Tick
 	checking
-	deciding // the startup check is only waiting for its polls
+	// deciding means that the startup check has finished probing, and is waiting for members to say whether they object
+	// to a shutdown.
+	deciding
 	serving
 	stopped
 )
 
 type poll struct {
-	id        uint64
-	recovered raft.ID // the member that the proof claims was recovered in place, or 0
+	id uint64
+	// recovered is the member whose own data directory was supposedly recovered to create the replacement cluster, or
+	// 0.
+	recovered raft.ID
 }
 
 // New returns the Machine for a server that has not been shut down permanently.
@@ -175,8 +182,8 @@ func (m *Machine) checkIsOver(waited time.Duration) bool {
 	return !m.lastTick.Known || running || waited >= max(startupCheckTimeout, call) || heardEnough
 }
 
-// wouldStop reports whether a proof is grounds for shutting down. A proof that is not dismissed is evaluated again each
-// time it arrives.
+// justifiesShutdown reports whether another cluster's claim to replace this one is grounds for shutting down. A claim
+// that is not dismissed is evaluated again each time it arrives.
 //
 // A member whose own data directory was recovered has left the cluster, so its proof counts from any address. In
 // contrast, anyone can test a backup or a copy. Such a proof counts only if the successor has taken over a member's
