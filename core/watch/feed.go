@@ -44,17 +44,21 @@ func BackOff(rounds int) time.Duration {
 	return min(50*time.Millisecond<<min(rounds-1, 5), time.Second)
 }
 
-// feedState is the client's state for one feed.
+// feedState is the client's state for one event feed, including its cursor and its subscription at the current server.
 type feedState struct {
 	id   uint64
 	from From
 
 	Subscription
-	tries    int           // servers tried since the last grant
-	timeouts int           // how many of those tries timed out
-	deadline time.Duration // when the attach times out or the backoff ends
+	// serversTried counts the servers that have been tried since one last granted the subscription.
+	tries int
+	// timeouts counts the subscription attempts that have timed out since the last successful one.
+	timeouts int
+	// deadline is when the current subscription attempt times out, or when the backoff before the next one ends.
+	deadline time.Duration
 
-	begun  bool // the feed was granted in this epoch, so reader has a valid cursor
+	// hasBegun is true once a server has granted the subscription in this epoch, so that the reader's cursor is valid.
+	begun  bool
 	reader feed.Reader
 	skips  feed.Skips
 	acked  uint64

@@ -26,15 +26,17 @@ import (
 // Pos returns the highest log position that the device has seen.
 func (m *Machine) Pos() replica.Pos { return m.pos }
 
-// Crossings returns how often the device has switched to another history, counting only switches that its outbox has
-// saved.
+// Crossings returns how often the device has followed a restore or rollback of the cluster, counting only the switches
+// that its outbox has saved.
 func (m *Machine) Crossings() uint64 { return m.crossings }
 
-// LastFed returns the most recent anchor of any feed. It is used for a reader that resumes with a cursor but no anchor.
+// LastFed returns the most recent log position and checksum (anchor) that any event feed has received. It is used for a
+// reader that resumes with a cursor but no anchor.
 func (m *Machine) LastFed() session.Anchor { return m.lastFed }
 
-// AfterRollback returns the new value of LastFed after the outbox has followed a rollback. An anchor without a checksum
-// could be mistaken for an anchor of the new history, so it is replaced by one that matches no log.
+// AfterRollback returns the log position and checksum (anchor) that event feeds should remember once the device has
+// followed a rollback. An anchor without a checksum could be mistaken for one from the new history, so it is replaced
+// by one that matches no log.
 func AfterRollback(lastFed session.Anchor) session.Anchor {
 	if lastFed.Check == 0 {
 		return session.Anchor{Index: 1 << 62}
@@ -51,8 +53,8 @@ func replicaPos(p session.Pos) replica.Pos {
 	return replica.Pos{Epoch: p.Epoch, Index: raft.Index(p.Index)}
 }
 
-// advancePos raises the device's position to p. With Config.FollowRestore, the device moves to a new epoch only when
-// its outbox does.
+// advancePos raises the highest log position that the device has seen. With Config.FollowRestore, the device moves to a
+// new epoch only when its outbox does.
 func (m *Machine) advancePos(p replica.Pos) {
 	switch {
 	case p.Epoch == m.pos.Epoch:
@@ -63,7 +65,8 @@ func (m *Machine) advancePos(p replica.Pos) {
 	}
 }
 
-// outboxSaved moves the device and its feeds to a new history if the outbox has switched to one.
+// handleOutboxSaved moves the device and its event feeds to the cluster's new history if the saved outbox has followed
+// a restore or rollback.
 func (m *Machine) outboxSaved(in Saved, out *Output) {
 	out.Crossed = in.Crossings > m.crossings || (m.cfg.FollowRestore && m.pos.Epoch != 0 && in.Pos.Epoch > m.pos.Epoch)
 	switch {
@@ -124,7 +127,8 @@ func (m *Machine) handleRollback(f *feedState, c *replica.Closing, out *Output) 
 	m.end(f, c, out)
 }
 
-// attachAnchor returns the anchor that a feed sends when it attaches.
+// anchorForAttach returns the log position and checksum that an event feed sends when it subscribes, so that the server
+// can detect a rollback.
 func (m *Machine) attachAnchor(f *feedState) session.Anchor {
 	pos, ofSession := m.cfg.Session().Shown()
 	switch {
@@ -140,7 +144,7 @@ func (m *Machine) attachAnchor(f *feedState) session.Anchor {
 	return ofSession
 }
 
-// raiseAnchor advances the feed's anchor to the position and checksum of a grant or an event.
+// advanceAnchor records a newer log position and checksum for the feed, taken from a granted subscription or an event.
 func (m *Machine) raiseAnchor(f *feedState, pos replica.Pos, check uint64) {
 	if uint64(pos.Index) > f.anchor.Index && (check != 0 || f.anchor.Check == 0) {
 		m.setAnchor(f, session.Anchor{Index: uint64(pos.Index), Check: check})

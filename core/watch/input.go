@@ -76,8 +76,9 @@ type (
 
 	// Saved reports the durable state of the outbox, which this process or another one may have written.
 	Saved struct {
-		Pos       session.Pos
-		Crossings uint64 // see session.History.Crossings
+		Pos session.Pos
+		// Crossings counts how often the outbox has followed a restore or rollback of the cluster.
+		Crossings uint64
 	}
 )
 
@@ -103,12 +104,13 @@ type Output struct {
 
 	Notes []Note
 
-	// Read asks the shell to send any query through the session, so that the session also detects the new history.
+	// Read asks the caller to send any query through the session client, so that the session also detects the restore
+	// or rollback.
 	Read bool
 	// PassOver may be set after Closing. It asks the shell to close the connection, because that server's cluster was
 	// superseded.
 	PassOver bool
-	// Crossed may be set after Saved. It means that the device has switched to another history.
+	// Crossed may be set after Saved. It means that the device has followed a restore or rollback of the cluster.
 	Crossed bool
 }
 
@@ -117,14 +119,18 @@ type Note struct {
 	Kind   NoteKind
 	Feed   uint64
 	Server int
-	Anchor session.Anchor // covers all events so far; the reader stores it with its cursor
+	// Anchor is a log position and checksum that covers all events so far. The reader stores it with its cursor, to
+	// detect a rollback later.
+	Anchor session.Anchor
 
 	Attached *replica.Attached // set for Began and Resumed
 	Push     replica.Push      // set for Delivered and Skipped
-	N        uint64            // set for Acked
-	Why      string            // set for Left
-	Closing  *replica.Closing  // set for Limited, and for Ended unless Gap is set
-	Gap      *feed.Gap         // set for Ended if events were missing
+	// N is the event number up to which events have been acknowledged. It is set only for Acked.
+	N uint64
+	// Why is the reason why the feed left its server. It is set only for Left.
+	Why     string
+	Closing *replica.Closing // set for Limited, and for Ended unless Gap is set
+	Gap     *feed.Gap        // set for Ended if events were missing
 }
 
 // NoteKind is the type of a Note.

@@ -16,9 +16,13 @@ import (
 
 // Config contains the settings that are fixed for the lifetime of a Machine.
 type Config struct {
-	Servers       int
-	FollowRestore bool           // see session.ClientConfig.FollowRestore
-	LastFed       session.Anchor // the result of Machine.LastFed before the client restarted
+	Servers int
+	// FollowRestore makes feeds continue in a cluster that was restored from a backup, as
+	// session.ClientConfig.FollowRestore does for commands.
+	FollowRestore bool
+	// LastFed is the newest log position and checksum that any feed had received before the client restarted
+	// (Machine.LastFed).
+	LastFed session.Anchor
 
 	// Session returns the device's current session client, which tracks the history that the device follows. The
 	// Machine only reads from it.
@@ -36,9 +40,12 @@ type Machine struct {
 	feeds   []*feedState
 	lastSub uint64
 
-	pos       replica.Pos    // the highest position that the device has seen in responses and feeds
-	crossings uint64         // number of history switches that the outbox has saved
-	lastFed   session.Anchor // the most recently updated feed anchor in the epoch of pos
+	pos replica.Pos // the highest position that the device has seen in responses and feeds
+	// historySwitches counts the restores and rollbacks that the saved outbox has followed.
+	crossings uint64
+	// lastFeedAnchor is the log position and checksum that a feed in the device's current epoch has received most
+	// recently.
+	lastFed session.Anchor
 }
 
 // New returns a Machine without feeds. The session must have just been created from its outbox.
