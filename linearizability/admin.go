@@ -10,7 +10,8 @@ import (
 // administrator nor which invites are valid, because operators don't have to record that. Rejections for those reasons
 // are not checked.
 
-// Kinds of OpAdmin. In this group, all except AdminInvite, AdminRevoke, AdminProfile and AdminDropFile have a Name.
+// These are kinds of administrative command (OpAdmin). All except AdminInvite, AdminRevoke, AdminProfile and
+// AdminDropFile name their target in the Name field.
 const (
 	AdminInvite  = "invite"
 	AdminPromote = "promote"
@@ -19,7 +20,7 @@ const (
 	AdminResume  = "resume"
 	AdminReset   = "reset"  // resets the password and signs out the account's devices
 	AdminDelete  = "delete" // same effect as an OpDelete by the account itself
-	AdminSet     = "set"    // Name is setting=value
+	AdminSet     = "set"    // changes a cluster setting; Name is "setting=value"
 	AdminRevoke  = "revoke" // revokes an invite
 	// AdminProfile changes the caller's own profile, which no recorded response shows. Any account may send it.
 	AdminProfile = "profile"
@@ -54,12 +55,12 @@ func adminKindNo(kind string) uint8 { return uint8(max(0, slices.Index(adminKind
 // adminKind returns the kind of an OpAdmin, or "" for any other operation.
 func (o *operation) adminKind() string { return adminKinds[o.kind] }
 
-// aboutInvites reports whether o changes only invites, which the model does not track.
+// aboutInvites reports whether the operation changes only invites, which the model does not track.
 func (o *operation) aboutInvites() bool {
 	return o.adminKind() == AdminInvite || o.adminKind() == AdminRevoke
 }
 
-// closesNamed reports whether o, if it succeeds, signs out all devices of the account that it names.
+// closesNamed reports whether the operation, if it succeeds, signs out all devices of the account that it names.
 func (o *operation) closesNamed() bool {
 	return o.isKind(AdminSuspend, AdminReset, AdminBotToken, AdminOffboard, AdminUnlink) || o.deletesNamed()
 }

@@ -17,7 +17,7 @@ func (o *operation) changesBlock() bool { return o.op == opBlock || o.op == opUn
 // simulator writes them, and it records every client.
 func (r *record) hasAllChanges() bool { return r.whole || len(r.entries) > 0 }
 
-// modelsBlock reports whether o was rejected with a blocking-related error code that the model can verify.
+// modelsBlock reports whether the operation was rejected with a blocking-related error code that the model can verify.
 func (o *operation) modelsBlock() bool {
 	switch o.code() {
 	case codeBlocked:
@@ -76,8 +76,8 @@ func (sp *spec) unblock(s *state, st *step) outcome {
 	return outcome{account: other}
 }
 
-// blocksPartner reports whether the caller is known to have blocked the other participant of a DM. A block ends when
-// the blocked account is deleted.
+// hasBlockedPartner reports whether the caller is known to have blocked the other participant of a DM. A block ends
+// when the blocked account is deleted.
 func (x *roomStep) blocksPartner() bool {
 	if !x.me.blocks || !x.st.in.hasAllChanges() {
 		return false

@@ -5,8 +5,8 @@ package linearizability
 // position but no timestamp, so a history that contains one can be checked only against the order that the positions
 // claim (the certificate).
 
-// closingSteps returns the recorded device closings as lease expirations that also close the device. Each one sorts
-// after every other operation at the same log position.
+// closingSteps returns an operation for each device that the servers closed without a client call. Each is modelled as
+// a lease expiration that also closes the device, and sorts after every other operation at the same log position.
 func (r *record) closingSteps() (list []*operation) {
 	for _, e := range r.closings {
 		o := r.expire(e)

@@ -20,13 +20,17 @@ import (
 //
 // An item that is merely pending therefore adds nothing to the search.
 
-// scheduledFacts indexes what the calls reveal about scheduled items, independently of the order of the calls.
+// scheduledFacts indexes what a history's calls reveal about scheduled messages and reminders (items), independently of
+// the order of the calls.
 type scheduledFacts struct {
-	list       []*scheduled
-	byID       map[uint64]*scheduled
-	unanswered []*scheduled // items whose creation got no response, so their IDs are unknown
+	list []*scheduled
+	byID map[uint64]*scheduled
+	// unanswered lists the scheduled messages and reminders whose creation got no response, so that their IDs are
+	// unknown.
+	unanswered []*scheduled
 	byText     map[string][]*scheduled
-	// sends has a send for each operation that may have delivered an item, for use by the feed checks and the axioms.
+	// sends has an equivalent send operation for each operation that may have delivered a scheduled message or
+	// reminder. The feed checks and the order-independent checks use them.
 	sends []*operation
 
 	renamesGroups bool // a user group may have been renamed
@@ -34,14 +38,17 @@ type scheduledFacts struct {
 
 // scheduled is a scheduled message or reminder, together with every call that may refer to it.
 type scheduled struct {
-	*operation                 // the call that created the item
-	texts         []*operation // the creating call and the calls that changed the text
-	commands      []*operation // calls on the item that may have taken effect, including deliveries
-	foundGone     uint64       // number of calls that were rejected because the item was gone
-	mayBeObserved bool         // a page or push shows a message that may come from this item
+	*operation              // the call that created the item
+	texts      []*operation // the creating call and the calls that changed the text
+	// commands lists the calls that may have changed or delivered the scheduled message or reminder.
+	commands []*operation
+	// foundGone counts the calls that were rejected because the scheduled message or reminder no longer existed.
+	foundGone uint64
+	// mayBeObserved is true if a page of history or a pushed event shows a message that may be this one's delivery.
+	mayBeObserved bool
 }
 
-// candidatesFor returns the items that a call may refer to.
+// candidatesFor returns the scheduled messages and reminders that a call may refer to.
 func (f *scheduledFacts) candidatesFor(o *operation) []*scheduled {
 	if o.source != nil {
 		return []*scheduled{o.source}
@@ -92,7 +99,7 @@ func (f *scheduledFacts) addCommand(o *operation) {
 	}
 }
 
-// sourcesOf returns the items that may have been delivered as the given message text.
+// sourcesOf returns the scheduled messages and reminders that may have been delivered as the given message text.
 func (f *scheduledFacts) sourcesOf(message string) (list []*scheduled) {
 	list = f.byText[withoutNames(message)]
 	if _, text, _ := strings.Cut(message, ": "); strings.HasPrefix(message, reminderPrefix) ||
@@ -104,7 +111,8 @@ func (f *scheduledFacts) sourcesOf(message string) (list []*scheduled) {
 	})
 }
 
-// mayBeDeliveredAs reports whether the item may have been delivered as the given message text by time t.
+// mayBeDeliveredAs reports whether this scheduled message or reminder may have been delivered as the given message text
+// by time t.
 func (c *scheduled) mayBeDeliveredAs(message string, t uint64) bool {
 	fits := func(o *operation) bool { return o.call <= t && c.isDeliveredAs(message, o.text()) }
 	return c.call <= t && slices.ContainsFunc(c.texts, fits)
@@ -121,16 +129,17 @@ func (c *scheduled) mayRepeat() bool {
 	return c.repeats || c.count(func(o *operation) bool { return o.repeats }) > 0
 }
 
-// usesTime reports whether o definitely consumed a pending delivery of a non-recurring item, by delivering or
-// cancelling it.
+// usesTime reports whether the operation definitely used up the pending delivery of a non-recurring scheduled message
+// or reminder, by delivering or cancelling it.
 func usesTime(o *operation) bool { return o.ok() && o.is(RoomDeliver, RoomSendNow, RoomCancel) }
 
-// times returns how often a non-recurring item can be delivered: once, plus once for each snooze.
+// maxDeliveries returns how often a non-recurring scheduled message or reminder can be delivered: once, plus once for
+// each snooze.
 func (c *scheduled) times() uint64 {
 	return 1 + c.count(func(o *operation) bool { return o.verb == RoomPutOff })
 }
 
-// noticeItemID returns the ID of the first item that a notice mentions, or 0.
+// noticeItemID returns the ID of the first scheduled message or reminder that a system notice mentions, or 0.
 func noticeItemID(notice string) uint64 {
 	words := strings.SplitN(notice, " ", 4)
 	if len(words) < 3 || !isNoticeText(notice) {
@@ -140,7 +149,8 @@ func noticeItemID(notice string) uint64 {
 	return id
 }
 
-// noteScheduled builds r.scheduled and, unless the history already records deliveries, adds the inferred ones to r.ops.
+// noteScheduled indexes the history's scheduled messages and reminders in r.scheduled. Unless the history already
+// records their deliveries, it also infers those and adds them to r.ops.
 func (r *record) noteScheduled() {
 	f := &r.scheduled
 	if !r.rooms.withoutDevice || !slices.ContainsFunc(r.ops, (*operation).concernsItem) {
@@ -171,8 +181,8 @@ func (r *record) noteScheduled() {
 	r.rooms = newRoomFacts(slices.Concat(r.ops, f.sends))
 }
 
-// addSends adds the sends that represent delivery o to f.sends. A send gets an unknown outcome if several items could
-// be its source, or if it goes to a DM that can't be identified.
+// addSends adds the send operations that are equivalent to a scheduled delivery to f.sends. A send gets an unknown
+// outcome if several scheduled messages could be its source, or if it goes to a DM that can't be identified.
 func (f *scheduledFacts) addSends(o *operation) {
 	if o.isStandaloneNotice() {
 		send := o.asSend(o)
@@ -198,34 +208,41 @@ func (f *scheduledFacts) addSends(o *operation) {
 	}
 }
 
-// deliveryInference holds the working state for inferring the deliveries of one history.
+// deliveryInference holds the working state for inferring when scheduled messages and reminders were delivered, which
+// clients can't record.
 type deliveryInference struct {
 	*evidence
 	operator int32 // device number of Operator, the caller of inferred deliveries
 	lastID   uint64
 	end      uint64 // time of the last response or push
 
-	sent       map[uint32][]*operation    // ordinary sends that may have taken effect, by text
-	direct     map[uint64]uint32          // conversation number of each DM, by DM ID
-	highestSeq map[messageLocation]uint64 // highest known sequence number, by conversation (seq is 0)
-	explained  map[messageLocation]bool   // messages that need no delivery with an unknown outcome
-	inferred   []*operation
+	sent map[uint32][]*operation // ordinary sends that may have taken effect, by text
+	// direct maps the ID of each DM to the number that the checker has assigned to its pair of users.
+	direct map[uint64]uint32
+	// highestSeq holds the highest known sequence number of each conversation. The seq field of its keys is 0.
+	highestSeq map[messageLocation]uint64
+	// explained holds the messages that are accounted for, so that no unobserved delivery has to be added for them.
+	explained map[messageLocation]bool
+	inferred  []*operation
 
 	nameAssignments []*operation // operations that may have named an account or a room
-	// unseen lists, for each class, the item of every delivery with an unknown outcome that has been added so far.
+	// unseen tracks the deliveries with an unknown outcome that have been added so far. For each class of
+	// indistinguishable scheduled messages, it lists the source of every such delivery.
 	unseen map[itemClass][]*scheduled
 }
 
-// itemClass identifies a class of items that no response can distinguish. Any message that one of them explains is also
-// explained by an earlier one, so the search tries only the first few, and only in order.
+// itemClass identifies a class of scheduled messages or reminders that no response can distinguish. Any message that
+// one of them explains is also explained by an earlier one, so the search tries only the first few, and only in order.
 type itemClass struct {
-	uniqueID     uint64 // ID of the creating call, if the item is in a class of its own
+	// uniqueID is the ID of the call that created the scheduled message, if that message is in a class of its own.
+	uniqueID     uint64
 	device       int32
 	verb, where  string
 	roomID, size uint64
 	placement
-	body          uint32
-	namesAssigned int    // number of name assignments before the item was created
+	body uint32
+	// namesAssigned counts the operations that named an account or a room before the scheduled message was created.
+	namesAssigned int
 	by            string // RoomDeliver or RoomTell
 }
 
@@ -236,7 +253,7 @@ type messageLocation struct {
 	room, seq uint64
 }
 
-// observedMessage is an unedited message that appears in a page or a push.
+// observedMessage is an unedited message that a client saw in a page of history or in a pushed event.
 type observedMessage struct {
 	messageLocation
 	body                 uint32
@@ -297,7 +314,8 @@ func (in *deliveryInference) observedMessages(yield func(observedMessage) bool) 
 	}
 }
 
-// normalise rewrites a location in a DM to use the conversation number instead of the ID, if the number is known.
+// normaliseLocation rewrites the location of a message in a DM to use the conversation number instead of the ID, if the
+// number is known.
 func (in *deliveryInference) normalise(at messageLocation) messageLocation {
 	if conv := cmp.Or(at.conv, in.direct[at.room]); conv != 0 {
 		return messageLocation{conv: conv, seq: at.seq}
@@ -311,8 +329,8 @@ func (at messageLocation) mayBeSame(other messageLocation) bool {
 	return at.seq == other.seq && !differ(uint64(at.conv), uint64(other.conv)) && !differ(at.room, other.room)
 }
 
-// deliveries returns the delivery calls that are missing from the history: first those for observed messages, then
-// those for unexplained sequence numbers.
+// deliveries returns the deliveries of scheduled messages that are missing from the history: first those for observed
+// messages, then those for unexplained sequence numbers.
 func (in *deliveryInference) deliveries() []*operation {
 	for m := range in.observedMessages {
 		settled := in.explain(m)
@@ -334,8 +352,8 @@ func (in *deliveryInference) deliveries() []*operation {
 	return in.inferred
 }
 
-// explain adds a delivery for an observed message if nothing else can have produced it. It returns false if the message
-// may still need a delivery with an unknown outcome.
+// explainMessage infers a scheduled delivery for an observed message if nothing else can have produced it. It returns
+// false if the message may still need a delivery with an unknown outcome.
 func (in *deliveryInference) explain(m observedMessage) (settled bool) {
 	message := in.words.at(m.body)
 	verb := RoomDeliver
@@ -378,7 +396,7 @@ func (o *operation) location() messageLocation {
 	return messageLocation{cmp.Or(o.ans.conv, o.conv), o.ans.Room, o.ans.Seq}
 }
 
-// responseMayMatch reports whether the response to send o may refer to message m.
+// responseMayMatch reports whether the response to a send may refer to the observed message.
 func (in *deliveryInference) responseMayMatch(o *operation, m observedMessage) bool {
 	samePos := m.pos == o.pos() || min(m.pos, o.pos()) == 0
 	return in.normalise(o.location()).mayBeSame(in.normalise(m.messageLocation)) &&
@@ -402,7 +420,7 @@ func (in *deliveryInference) completeResponse(o *operation, m observedMessage) {
 	}
 }
 
-// add creates a delivery of item c with an unknown outcome.
+// add creates an operation with an unknown outcome that delivers the given scheduled message or reminder.
 func (in *deliveryInference) add(c *scheduled, verb string, body uint32) *operation {
 	in.lastID++
 	call := roomCall{verb: verb, source: c}
@@ -423,8 +441,8 @@ func (in *deliveryInference) mayBeAuthor(o *operation, uid uint64) bool {
 	return uid == 0 || in.deviceUID[o.device] == 0 || in.deviceUID[o.device] == uid
 }
 
-// mayExplain reports whether item c may be the source of message m, given the message's text, author, location and
-// time.
+// mayExplain reports whether a scheduled message or reminder may be the source of an observed message, given that
+// message's text, author, location and time.
 func (in *deliveryInference) mayExplain(c *scheduled, verb string, m observedMessage) bool {
 	isUnsigned := verb == RoomTell || c.verb == RoomRemindMe
 	hasText := c.call <= m.t && (verb == RoomTell || c.mayBeDeliveredAs(in.words.at(m.body), m.t))
@@ -432,8 +450,8 @@ func (in *deliveryInference) mayExplain(c *scheduled, verb string, m observedMes
 	return hasText && hasAuthor && in.mayDeliverTo(c, isUnsigned, in.normalise(m.messageLocation))
 }
 
-// mayDeliverTo reports whether item c may be delivered to the conversation of at. If toWriter is set, the message is a
-// reminder or notice for the item's author alone.
+// mayDeliverTo reports whether a scheduled message or reminder may be delivered to the given conversation. If toWriter
+// is set, the message is a reminder or notice for its author alone.
 func (in *deliveryInference) mayDeliverTo(c *scheduled, toWriter bool, at messageLocation) bool {
 	if at.conv == 0 {
 		name := in.rooms.names[at.room]
@@ -487,11 +505,12 @@ func (in *deliveryInference) collectSeqs() {
 	}
 }
 
-// maxUnseen limits the unobserved deliveries of one item. The search could not finish with that many anyway.
+// maxUnobservedDeliveries limits the deliveries that are assumed for one scheduled message or reminder without any
+// client having seen them. The search could not finish with that many anyway.
 const maxUnseen = 1000
 
-// addUnseen adds the unobserved deliveries and notices that item c may need. open holds the number of unexplained
-// sequence numbers in each conversation.
+// addUnobservedDeliveries adds the deliveries and notices that a scheduled message or reminder may have produced
+// without any client seeing them. open holds the number of unexplained sequence numbers in each conversation.
 func (in *deliveryInference) addUnseen(c *scheduled, open map[messageLocation]uint64) {
 	if c.verb == RoomEndStatus {
 		return
@@ -515,8 +534,8 @@ func (in *deliveryInference) addUnseen(c *scheduled, open map[messageLocation]ui
 	in.addToClass(c, RoomTell, notices, timed)
 }
 
-// addToClass adds deliveries of item c with an unknown outcome until its class has wanted of them. It adds no more than
-// most.
+// addToClass adds deliveries with an unknown outcome for a scheduled message, until the class of messages that are
+// indistinguishable from it has wanted deliveries. It adds no more than most.
 func (in *deliveryInference) addToClass(c *scheduled, verb string, wanted, most uint64) {
 	if wanted == 0 {
 		return

@@ -20,8 +20,8 @@ func (o *operation) endsDevices() bool {
 	return o.adminKind() == AdminEndDevice || o.adminKind() == AdminEndDevices
 }
 
-// ends reports whether o closes the named device, provided that the device belongs to the account. o must satisfy
-// endsDevices.
+// ends reports whether this sign-out command closes the named device, provided that the device belongs to the account.
+// The operation must satisfy endsDevices.
 func (o *operation) ends(device string) bool {
 	return device != o.deviceName() && (o.adminKind() == AdminEndDevices || device == o.text())
 }

@@ -18,7 +18,8 @@ const ReplacedBody = "[This message was edited. Its earlier text is erased.]"
 func (e *push) isErased() bool { return e.Kind == PushErased || e.Kind == PushRoomErased }
 func (e *push) isEdit() bool   { return e.Kind == PushEdit || e.Kind == PushRoomEdit }
 
-// anyErasure reports whether a bulk erasure that satisfies like was called by time t and may have succeeded.
+// hasMatchingErasure reports whether a bulk erasure for which like returns true was called by time t and may have
+// succeeded.
 func (c *feedCheck) anyErasure(t uint64, like func(*operation) bool) bool {
 	return slices.ContainsFunc(c.commands.erasures, func(o *operation) bool { return o.call <= t && like(o) })
 }
@@ -86,8 +87,8 @@ func (w *follower) logRulesOutExpiry(e *push, by instant) bool {
 	return false
 }
 
-// advancePastErased is the equivalent of roomOrder for an erased push, which may replace either the room's next message
-// or an edit of an earlier one.
+// advancePastErased checks and advances a feed's position in a room for an event whose message was erased. Such an
+// event may replace either the room's next message or an edit of an earlier one.
 func (w *follower) advancePastErased(f *feed, e *push) {
 	switch at, known := w.progressIn(e.Room); {
 	case !known || at.isLowerBound:
@@ -113,11 +114,12 @@ func (w *follower) mayBeLeftOut(o *operation) bool {
 	})
 }
 
-// seenErased records what one stream has shown as erased. A stream comes from a single server, whose state never goes
-// backwards.
+// seenErased records the messages that one event stream has shown as erased. A stream comes from a single server, whose
+// state never goes backwards.
 type seenErased struct {
-	texts   map[streamPlace]bool   // messages without text
-	through map[streamPlace]uint64 // highest erased sequence number, by conversation (seq is 0)
+	texts map[streamPlace]bool // messages without text
+	// erasedThrough holds the highest erased sequence number of each conversation. The seq field of its keys is 0.
+	through map[streamPlace]uint64
 	authors map[uint64]bool
 }
 

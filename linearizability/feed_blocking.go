@@ -7,7 +7,7 @@ import (
 
 // This file checks blocks in feeds: a user receives no events for messages from an account that they have blocked.
 
-// blocking is a block (on is true) or an unblock at log position at.
+// blocking records that one user blocked (on is true) or unblocked another, at the log position at.
 type blocking struct {
 	at uint64
 	on bool

@@ -2,8 +2,8 @@ package linearizability
 
 import "fmt"
 
-// atRest reports whether a stream was open when the history reached the drained phase, on a device that was definitely
-// signed in. Such a stream must have received every message.
+// atRest reports whether an event stream was still open, on a device that was definitely signed in, when all activity
+// had stopped and deliveries had time to finish (the drained phase). Such a stream must have received every message.
 func (c *feedCheck) atRest(f *feed) bool {
 	if c.drained == 0 || f.t > c.drained || f.closed < c.drained {
 		return false
@@ -65,9 +65,9 @@ func (c *feedCheck) mayEndSession(o *operation) bool {
 	return false
 }
 
-// unshown finds the first message to the account that was sent before time t and should have appeared on a stream by
-// now, but has not. It returns the send and a description of the message, or nil. Without a ledger, a send that was
-// still in flight at t counts only if underWay is set.
+// unshown finds the first message to the account that was sent before time t and should have appeared on an event
+// stream by now, but has not. It returns the send and a description of the message, or nil. If no verified log order
+// (ledger) is available, a send that was still in flight at t counts only if underWay is set.
 func (w *follower) unshown(t uint64, underWay bool) (*operation, string) {
 	if w.l != nil {
 		if m := w.missing(forever, t); w.known && m != nil {
@@ -90,8 +90,8 @@ func (w *follower) unshown(t uint64, underWay bool) (*operation, string) {
 	return nil, ""
 }
 
-// answered indexes the direct sends whose conversation and sequence number are known without a ledger. It does the work
-// only once.
+// answered indexes the direct messages whose conversation and sequence number are known without a verified log order
+// (ledger). It does the work only once.
 func (c *feedCheck) answered() {
 	if c.messages != nil {
 		return

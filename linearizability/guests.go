@@ -94,8 +94,8 @@ type unknownFact struct {
 	room    int32 // number of the room in question, or nobody if the question is about the role
 }
 
-// resolve records the answer to the question, unless it is already known. As long as no command has changed the
-// account's role or memberships, the answer to one question also determines the others.
+// resolve records whether the account is a guest or a member of the room, unless that is already known. As long as no
+// command has changed the account's role or memberships, the answer to one such question also determines the others.
 func (d unknownFact) resolve(s *state, yes bool) {
 	a := s.accounts[d.account]
 	linked := a.role == maybeGuest
@@ -128,8 +128,8 @@ func (d unknownFact) resolve(s *state, yes bool) {
 	s.setAccount(d.account, a)
 }
 
-// unknownMemberships returns the open questions about an account's membership of #general and of any room that the step
-// may refer to.
+// unknownMemberships returns the account's undetermined memberships of #general and of any room that the step may refer
+// to.
 func (s *state) unknownMemberships(acct int32, st *step) (list []unknownFact) {
 	for r := range s.eachRoom {
 		mayHaveID := st.roomID != 0 && (r.id == st.roomID || r.id == 0)
@@ -142,7 +142,8 @@ func (s *state) unknownMemberships(acct int32, st *step) (list []unknownFact) {
 	return list
 }
 
-// unknownFacts returns the open questions about the caller and about the account that the step names.
+// unknownFacts returns what is still undetermined about the caller and about the account that the step names: whether
+// they are guests, and which rooms they belong to.
 func (sp *spec) unknownFacts(s *state, st *step) (list []unknownFact) {
 	me := int32(nobody)
 	if d := s.devices[st.dev]; d.life == alive {
@@ -162,7 +163,8 @@ func (sp *spec) unknownFacts(s *state, st *step) (list []unknownFact) {
 	return list
 }
 
-// settleDoubts resolves each open question for which only one answer is consistent with the step's response.
+// settleDoubts uses the step's recorded response to determine unknown guest roles and room memberships, wherever only
+// one possibility is consistent with it.
 func (sp *spec) settleDoubts(s *state, st *step) {
 	doubts := sp.unknownFacts(s, st)
 	for i, d := range doubts {
@@ -172,8 +174,8 @@ func (sp *spec) settleDoubts(s *state, st *step) {
 	}
 }
 
-// fitsIf reports whether the step's response is possible if d has the answer yes, for some combination of answers to
-// others. It does not modify s.
+// isResponsePossibleIf reports whether the step's recorded response is possible if the unknown role or membership d has
+// the value yes, for some combination of values for the other unknowns. It does not modify the state.
 func (sp *spec) fitsIf(s *state, st *step, d unknownFact, yes bool, others []unknownFact) bool {
 	s = s.clone()
 	s.journal = nil
@@ -199,7 +201,7 @@ func (x *roomStep) resolveMembers() {
 	x.room = *x.s.room(x.room.no)
 }
 
-// skippedGeneral reports whether the feed's account definitely did not join #general when it was created. For a
+// didNotJoinGeneral reports whether the feed's account definitely did not join #general when it was created. For a
 // possible guest, this requires a certified log in which every command has a position. Otherwise, a command with an
 // unknown outcome might explain the responses that suggested a guest.
 func (w *follower) skippedGeneral() bool {

@@ -6,8 +6,11 @@ package linearizability
 
 // Kinds of OpAdmin for incremental imports.
 const (
-	AdminImportLate = "import-late" // same fields as AdminImportMessage
-	AdminImportEdit = "import-edit" // has Room, Seq and Body
+	// AdminImportLate appends a message to a conversation that was imported earlier. It has the same fields as
+	// AdminImportMessage.
+	AdminImportLate = "import-late"
+	// AdminImportEdit replaces the text of the imported message Seq in Room with Body.
+	AdminImportEdit = "import-edit"
 )
 
 func (o *operation) updatesImport() bool { return o.isKind(AdminImportLate, AdminImportEdit) }

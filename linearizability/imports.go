@@ -26,9 +26,11 @@ const (
 	// call is a retry.
 	AdminImportBegin   = "import-begin"
 	AdminImportPrivate = "import-begin-private" // like AdminImportBegin, but private; also used for DMs
-	// AdminImportMessage has Room, Seq, Body, Root, Both and Edited. UID is the author, or 0 for a system message.
+	// AdminImportMessage imports one message into a hidden room. The call has Room, Seq, Body, Root, Both and Edited.
+	// UID is the author, or 0 for a system message.
 	AdminImportMessage = "import-message"
-	AdminImportNotice  = "import-notice" // same fields as AdminImportMessage
+	// AdminImportNotice imports a system notice, and has the same fields as AdminImportMessage.
+	AdminImportNotice = "import-notice"
 	// AdminImportFinish makes the hidden Room visible. To is its name, unless it becomes a DM or group DM. Names lists
 	// the members' uids, with "@" before each owner's.
 	AdminImportFinish   = "import-finish"
@@ -53,7 +55,7 @@ func (o *operation) importsConversation() bool {
 	return o.beginsImport() || o.importsMessage() || o.finishesImport()
 }
 
-// importCall stores the arguments of an OpAdmin that satisfies importsConversation.
+// importCall stores the arguments of an operator's command that imports a conversation or its messages.
 func (w *recordWriter) importCall(o *operation, l *line) {
 	call := roomCall{roomID: l.Room, seq: l.Seq, placement: placement{l.Root, l.Both && l.Root != 0},
 		spelt: normaliseRoomName(o.text())}
@@ -78,8 +80,8 @@ func (o *operation) eachMember(yield func(uid uint64, part member) bool) {
 	}
 }
 
-// importConversation applies a command that satisfies importsConversation. The model does not verify why such a command
-// was rejected.
+// importConversation applies a command that begins, fills, finishes or updates the import of a conversation. The model
+// does not verify why such a command was rejected.
 func (sp *spec) importConversation(s *state, st *step) outcome {
 	if st.code() != "" {
 		return outcome{code: st.code()}
@@ -180,7 +182,8 @@ func (sp *spec) replaceGeneral(s *state, old room, r *room) {
 	s.setRoom(old)
 }
 
-// finishDirect moves the messages of a hidden room into the DM between accounts a and b.
+// finishDirectImport completes the import of a DM, by moving the messages of the hidden room into the DM between
+// accounts a and b.
 func (sp *spec) finishDirect(s *state, hidden room, a, b int32) string {
 	if a == nobody || b == nobody {
 		return codeNoSuchUser
@@ -247,7 +250,8 @@ func (c imported) hasMember(uid uint64) bool {
 	return false
 }
 
-// noteImport updates the facts from a command that satisfies importsConversation and may have succeeded.
+// noteImport records what a command that imports a conversation or its messages reveals about rooms. The command must
+// not have been rejected.
 func (f *roomFacts) noteImport(o *operation) {
 	c := f.imports[o.roomID]
 	switch {

@@ -39,7 +39,8 @@ func (ev *evidence) checkLeases(h *History, certified bool, r *Report) {
 	}
 }
 
-// renews reports whether o definitely acquired or renewed its device's lease. Some rejected sends also do.
+// renews reports whether the operation definitely acquired or renewed its device's lease on the account. Some rejected
+// sends also do.
 func (o *operation) renews() bool {
 	if o.op == opSend && (o.code() == codeNoSuchUser || o.code() == "E_QUEUE_FULL") {
 		return true
@@ -119,7 +120,7 @@ func (r *record) timeAt(pos uint64) uint64 {
 	return 0
 }
 
-// checkEarlyLogin uses the recorder's clock to check that a sign-in without Takeover succeeded only after the previous
+// checkEarlySignIn uses the recorder's clock to check that a sign-in without Takeover succeeded only after the previous
 // device's lease had expired. Epochs identify the previous device, so no log positions are needed.
 func (ev *evidence) checkEarlyLogin(h *History, r *Report) {
 	index := newLeaseIndex(ev)

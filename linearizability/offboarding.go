@@ -93,8 +93,8 @@ func (sp *spec) successor(s *state, st *step) int32 {
 	return nobody
 }
 
-// handOverRooms transfers the rooms that the offboarded account leaves without an owner. If the successor is not a
-// member of such a room, the option archive-rooms archives it.
+// transferOwnerlessRooms transfers the rooms that the offboarded account leaves without an owner. If the account that
+// takes over is not a member of such a room, the option archive-rooms archives it.
 func handOverRooms(s *state, st *step, from, to int32) {
 	for r := range s.eachRoom {
 		if m, _ := r.member(from); !m.owner || !r.isActive(s) || r.hasOwner(s) {

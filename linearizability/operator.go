@@ -9,8 +9,8 @@ import (
 // This file models operator commands and cluster settings. Meta holds a history's initial settings, and AdminSet
 // changes them.
 
-// Operator is the Dev of an OpAdmin that a server's operator sends. It has no session, and its Dseq serves only to
-// distinguish its commands.
+// Operator is the device name under which a history records the commands of a server's operator. It has no session, and
+// its command numbers (Dseq) serve only to distinguish its commands.
 const Operator = "operator"
 
 // Settings that the model tracks, in addition to those in room_limits.go and setting_limits.go. All other settings only
@@ -32,7 +32,7 @@ type settings struct {
 	settingLimits
 
 	guestInvite   bool // a guest invite has been created
-	importsByDate bool // see AdminAgeByDate
+	importsByDate bool // imported messages age from their original dates
 }
 
 func (v settings) hash() key {

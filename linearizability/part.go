@@ -35,14 +35,18 @@ const noSignupSuffix = "whom nobody signed up here"
 type census struct {
 	ev *evidence
 
-	opened        []bool // by device: it tried to sign up or sign in, or needs no session
-	seenFromStart []bool // by device: the history includes its command number 1
+	// opened is true for each device that tried to sign up or sign in, or that needs no session.
+	opened []bool
+	// seenFromStart is true for each device whose first command is in the history.
+	seenFromStart []bool
 
-	createdNames     map[string]bool  // case-folded names that may have been registered
-	firstSignup      map[int32]uint64 // time of the first sign-up call, by name key
-	suspended        map[int32]bool   // by name key: a suspension or offboarding was attempted
-	hasUnknownSignup bool             // a sign-up got no response, so any uid may belong to its account
-	firstPos         uint64           // log position of the first command that changed state
+	createdNames map[string]bool  // case-folded names that may have been registered
+	firstSignup  map[int32]uint64 // time of the first sign-up call, by name key
+	// suspended holds the keys of the account names for which a suspension or offboarding was attempted.
+	suspended map[int32]bool
+	// hasUnknownSignup is true if a sign-up got no response, so that any uid may belong to its account.
+	hasUnknownSignup bool
+	firstPos         uint64 // log position of the first command that changed state
 
 	hasUserGroups bool // a user group may have been created
 }
@@ -103,8 +107,8 @@ func (c *census) isUnrecordedAuthor(uid uint64) bool {
 	return !c.hasUnknownSignup && uid != 0 && c.ev.signupOf[uid] == nil && c.mayBeUnrecorded(uid)
 }
 
-// missingInCall applies missing to one operation. A rejection contains no uid, so it is never a sign of missing data in
-// a history that is declared whole.
+// missingInCall describes how one operation shows that the history is incomplete, or returns "" if it doesn't. A
+// rejection contains no uid, so it is never such a sign in a history that is declared whole.
 func (c *census) missingInCall(o *operation) string {
 	partial := !c.ev.whole
 	switch {
@@ -142,7 +146,8 @@ func (c *census) findsUnknownSuspension(o *operation) bool {
 	return findsSuspension && !(c.suspended[o.key] && c.signedUp(o.userName()))
 }
 
-// missingNamed applies missing to the account that a successful command names.
+// missingNamedAccount describes an account that a successful command names although the history has no sign-up for it,
+// or returns "".
 func (c *census) missingNamed(o *operation) string {
 	administers := o.op == opAdmin && o.userName() != "" && o.adminKind() != AdminSet // AdminSet names a setting
 	isOutsidePartner := func(uid uint64) bool { return c.mayBeUnrecorded(uid) && c.ev.deviceUID[o.device] != uid }
@@ -162,7 +167,8 @@ func (c *census) missingNamed(o *operation) string {
 	return ""
 }
 
-// missingShown applies missing to the accounts that a successful read returns.
+// missingShownAccount describes an account that a successful read returns although the history has no sign-up for it,
+// or returns "".
 func (c *census) missingShown(o *operation) string {
 	switch o.op {
 	case opList:

@@ -42,8 +42,10 @@ const (
 
 // program is the part of an account's state that is specific to webhooks and bots.
 type program struct {
-	token       uint32 // index of the token in the word table, or 0 if there is no token
-	room, maker int32  // a webhook's room and creator; for a bot, maker is the token's holder
+	token uint32 // index of the token in the word table, or 0 if there is no token
+	// For a webhook, room is the room that it posts to and maker is its creator. For a bot, maker is the user who holds
+	// its token.
+	room, maker int32
 }
 
 func (o *operation) createsHook() bool { return o.verb == RoomCreateHook }
@@ -60,7 +62,8 @@ func (o *operation) asksForAccount() bool {
 	return o.op == opSignup || o.createsHook() || o.createsBot() || o.importsAccount()
 }
 
-// makesAccount is like asksForAccount, but excludes acknowledged retries, whose responses have no uid.
+// makesAccount reports whether the operation creates an account unless it is rejected. Unlike asksForAccount, it
+// excludes acknowledged retries, whose responses have no uid.
 func (o *operation) makesAccount() bool {
 	return o.asksForAccount() && (o.op != opAdmin || !o.ok() || o.ans.UID != 0)
 }
@@ -88,7 +91,7 @@ func (o *operation) modelsProgram() bool {
 
 func (sp *spec) isBot(acct int32) bool { return sp.signups[acct].createsBot() }
 
-// makeAccount applies a command that satisfies asksForAccount and is not a sign-up.
+// makeAccount applies a command other than a sign-up that creates an account: for a bot, a webhook or an imported user.
 func (sp *spec) makeAccount(s *state, st *step, p program) outcome {
 	bearer := s.names[st.key]
 	again := bearer != nobody && st.adminKind() == AdminCreateBot && sp.isBot(bearer) &&
@@ -146,7 +149,7 @@ func (sp *spec) hasValidToken(s *state, acct int32) bool {
 	return !a.erased && !s.room(a.room).deleted && !(maker.suspended && maker.life == dead)
 }
 
-// managedHook returns the webhook that a step is allowed to change, or nobody. Any caller may succeed, because any
+// managedWebhook returns the webhook that a step is allowed to change, or nobody. Any caller may succeed, because any
 // caller may be an administrator. An owner of the room or an operator must succeed.
 func (sp *spec) managedHook(s *state, st *step) int32 {
 	hook := sp.hookByID(s, st)

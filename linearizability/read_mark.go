@@ -54,7 +54,7 @@ func (x *roomStep) mark() {
 	x.room.put(x.me)
 }
 
-// setMark moves the read mark to seq under both rules.
+// setMark moves the member's read marker to seq, under both the old rule (below feature level 7) and the new one.
 func (m *member) setMark(seq uint64) {
 	m.mark = seq
 	m.ownSeqAtMark = 0
@@ -63,8 +63,8 @@ func (m *member) setMark(seq uint64) {
 	m.hasUnkeptOwn = false
 }
 
-// advanceMarkIfRead moves a member's read mark past the room's next message, under each rule by which the member has no
-// unread messages.
+// advanceMarkIfRead moves a member's read marker past the room's next message if the member has no unread messages. It
+// does so separately for the old rule (below feature level 7) and the new one.
 func (r *room) advanceMarkIfRead(st *step, m member) {
 	x := roomStep{st: st, room: *r, me: m}
 	next := r.last.count() + 1
@@ -92,7 +92,7 @@ func (x *roomStep) readMark() (mark, unread uint64) {
 	return mark, unread
 }
 
-// countedMark returns the read mark and unread count under the rule for feature level 7 and later.
+// readMarkFromLevel7 returns the caller's read marker and unread count as servers compute them from feature level 7 on.
 func (x *roomStep) countedMark() (mark, unread uint64) {
 	if !x.me.hasUnkeptOwn {
 		return x.keptMark()
@@ -105,9 +105,9 @@ func (x *roomStep) countedMark() (mark, unread uint64) {
 	return passed.keptMark()
 }
 
-// keptMark returns the read mark and unread count under the rule for levels below 7, which uses only the kept sequence
-// numbers. Each of the member's messages advances the mark to the message that the member sent keptOwn messages
-// earlier.
+// readMarkBelowLevel7 returns the caller's read marker and unread count as servers compute them below feature level 7,
+// where they remember only the member's last keptOwn messages. Each of the member's messages advances the marker to the
+// message that the member sent keptOwn messages earlier.
 func (x *roomStep) keptMark() (mark, unread uint64) {
 	mark = max(x.me.mark, x.me.advancedKept)
 	own := x.recentOwnMessages()

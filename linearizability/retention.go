@@ -42,7 +42,7 @@ func (sp *spec) setRetention(s *state, st *step) outcome {
 	}
 	r, found := sp.byID(s, st)
 	switch {
-	case !found && !r.deleted && sp.rooms.began[st.roomID] == nil: // the room may be warningRoom
+	case !found && !r.deleted && sp.rooms.began[st.roomID] == nil: // the room may be #parley, which is not modelled
 		return outcome{code: st.code()}
 	case !found || r.isDirect() || r.isGroup():
 		return outcome{code: codeNoSuchRoom}

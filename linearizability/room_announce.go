@@ -16,8 +16,8 @@ func (c roomCall) mayAnnounce() bool { return c.is(RoomInvite, RoomRemove, RoomL
 // hasMemberNotice reports whether the response to o includes the sequence number of a membership notice.
 func (o *operation) hasMemberNotice() bool { return o.mayAnnounce() && o.ok() && o.ans.Last != 0 }
 
-// raises returns a roomRaise with an unknown outcome for each command that got no response and may have posted a
-// notice. A valid order may omit them.
+// raises returns a pseudo-operation that raises the feature level to 7, with an unknown outcome, for each command that
+// got no response and may have posted a membership notice. A valid order may omit them.
 func (ev *evidence) raises() (list []*operation) {
 	if !ev.rooms.used {
 		return nil
@@ -42,8 +42,8 @@ func (f *roomFacts) mayBePrivate(o *operation) bool {
 	return f.private[o.where] || ((o.roomID != 0 || f.renamed[o.where]) && len(f.private) > 0)
 }
 
-// announce posts the notice for a membership change, if one is due. Members who had read everything also have the
-// notice marked as read.
+// postMembershipNotice posts the notice for a membership change, if one is due. Members who had read everything also
+// have the notice marked as read.
 func (x *roomStep) announce() {
 	r := &x.room
 	isThird := func(m member) bool { return m.account != x.me.account && m.account != x.concerned }

@@ -15,8 +15,8 @@ const (
 	AdminLeaveRooms = "leave-rooms"
 )
 
-// cleanBatch is the maximum number of changes that one command makes. If there are more, the command skips some, and
-// the history does not show which.
+// maxCleanupChanges is the maximum number of changes that one room cleanup command makes. If there are more, the
+// command skips some, and the history does not show which.
 const cleanBatch = 1000
 
 // administersRooms reports whether o is an OpAdmin that changes rooms.
@@ -93,8 +93,8 @@ func (sp *spec) cleanRooms(s *state, st *step) outcome {
 func (c *cleanup) onlyLeaves() bool { return c.st.adminKind() == AdminLeaveRooms }
 func (c *cleanup) caller() int32    { return c.s.devices[c.st.dev].account }
 
-// clean applies the command to one room. It calls sparesPrivateRooms only if the result matters, because the call may
-// make the verdict imprecise.
+// cleanRoom applies the cleanup command to one room. It calls sparesPrivateRooms only if the result matters, because
+// the call may make the verdict imprecise.
 func (c *cleanup) clean(sp *spec, r room) {
 	live := r.isActive(c.s)
 	archives := c.shouldArchive(&r)

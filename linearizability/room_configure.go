@@ -94,7 +94,8 @@ func (r *room) oldNamesWithout(name string) []string {
 	return slices.DeleteFunc(slices.Clone(r.oldNames), func(old string) bool { return old == name })
 }
 
-// configure applies a command that satisfies configures, from a caller who may manage the room.
+// configure applies a command that renames or unarchives a room, frees an old name, or changes who may read its history
+// or write in it. The caller must be allowed to manage the room.
 func (x *roomStep) configure() string {
 	r := &x.room
 	st := x.st

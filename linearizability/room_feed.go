@@ -9,14 +9,17 @@ import (
 // preceding message, so these checks need neither log positions nor an order. A command without a response can explain
 // any event that it could have caused, but never makes an event mandatory.
 
-// roomCommands indexes the commands that may have succeeded by their effect.
+// roomCommands indexes the room commands that may have succeeded by their effect, so that the feed checks can find the
+// cause of each event.
 type roomCommands struct {
 	messages    map[roomSeq]*operation
 	edits       map[uint64][]*operation    // by the message's sequence number, across all conversations
 	memberships map[[2]uint64][]*operation // joins, invitations, leaves and removals, by room and uid
-	newest      map[uint64]*operation      // each room's last message before the drained phase
-	unanswered  []*operation
-	erasures    []*operation // bulk erasures and retention changes
+	// lastMessages holds, for each room, the last message that was acknowledged before the history's final, quiet
+	// phase.
+	newest     map[uint64]*operation
+	unanswered []*operation
+	erasures   []*operation // bulk erasures and retention changes
 	// notices holds the acknowledged commands whose response has this sequence number. Each may have posted a notice
 	// there, or may have changed nothing.
 	notices             map[roomSeq][]*operation
@@ -117,13 +120,14 @@ func (o *operation) postedSeq() uint64 {
 func (c roomCall) joins() bool  { return c.is(RoomJoin, RoomInvite) }
 func (c roomCall) leaves() bool { return c.is(RoomLeave, RoomRemove) }
 
-// roomProgress is a feed's position in a room. It is valid only while round equals the follower's round.
+// roomProgress is how far an event feed has got in one room. It is valid only while its round field equals the feed
+// checker's current round.
 type roomProgress struct {
 	round  uint32
 	member bool
 	seq    uint64 // the last message shown, or the message before the join or leave
-	// isLowerBound is set if only erased pushes have arrived. They may replace edits, so the feed may be further ahead
-	// than seq.
+	// isLowerBound is set if only events for erased messages have arrived. They may replace edits, so the feed may be
+	// further ahead than seq.
 	isLowerBound bool
 }
 
@@ -304,8 +308,9 @@ func (w *follower) checkRoomMessage(f *feed, e *push, seq uint64) {
 	}
 }
 
-// editShown checks that the message's author made the edit and, in a private room, that the recipient had not left by
-// then. A push contains the text as of the moment it is sent, which may come from a later edit.
+// checkEditPush checks that the message's author made the edit that an event shows and, in a private room, that the
+// recipient had not left by then. An event contains the text as of the moment it is sent, which may come from a later
+// edit.
 func (w *follower) editShown(f *feed, e *push) {
 	var left *operation
 	withheld := w.isTextWithheld(f, e)
@@ -415,8 +420,8 @@ func (w *follower) isExpectedSinceSignup(o *operation) bool {
 	return joinedBefore && foundPlace && isFirstGeneral && !slices.ContainsFunc(w.commands.unanswered, createsGeneral)
 }
 
-// roomsComplete checks that, in the drained phase, the feed contains the last message of each room that the account
-// belongs to.
+// roomsComplete checks that, once all activity has stopped and deliveries have had time to finish, the feed contains
+// the last message of each room that the account belongs to.
 func (w *follower) roomsComplete() {
 	if w.upgrade {
 		return

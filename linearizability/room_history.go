@@ -14,43 +14,47 @@ import (
 // has the ID, except for a page that is read by name before the conversation's first message. The kinds from RoomEdit
 // on also work in a DM, where To is the other participant.
 const (
-	RoomCreate        = "create"         // Body (the topic) → Seq of the notice
-	RoomCreatePrivate = "create-private" // same fields as RoomCreate
-	RoomTopic         = "topic"          // Body → Seq of the notice
-	RoomArchive       = "archive"        // → Seq of the notice
-	RoomSend          = "send"           // Body Root Both → Seq
+	RoomCreate        = "create"         // creates a public room: Body (the topic) → Seq of the notice
+	RoomCreatePrivate = "create-private" // creates a private room; same fields as RoomCreate
+	RoomTopic         = "topic"          // sets the topic: Body → Seq of the notice
+	RoomArchive       = "archive"        // archives the room: → Seq of the notice
+	RoomSend          = "send"           // sends a message: Body Root Both → Seq
 	RoomJoin          = "join"           // → UID of the member, Seq of the room's last message
 	// RoomLeave has the response fields of RoomJoin. If a private room announces the change, Last is the sequence
 	// number of the notice.
 	RoomLeave   = "leave"
-	RoomInvite  = "invite"  // Name → same response as RoomLeave
-	RoomRemove  = "remove"  // Name → same response as RoomLeave
-	RoomPromote = "promote" // Name → same response as RoomJoin
-	RoomDemote  = "demote"  // Name → same response as RoomJoin
+	RoomInvite  = "invite"  // adds the user Name; same response as RoomLeave
+	RoomRemove  = "remove"  // removes the user Name; same response as RoomLeave
+	RoomPromote = "promote" // makes Name an owner; same response as RoomJoin
+	RoomDemote  = "demote"  // makes Name an ordinary member; same response as RoomJoin
 	RoomMembers = "members" // read-only: → Names, with "@" before each owner
 	// RoomRename takes the new Name. The response has the Seq of the room's last message, which is a notice if anything
 	// changed.
-	RoomRename     = "rename"
-	RoomFreeName   = "free-name"     // same fields as RoomRename, but posts no notice
-	RoomUnarchive  = "unarchive"     // same response as RoomRename
-	RoomShare      = "share-history" // same response as RoomRename
-	RoomHide       = "hide-history"  // same response as RoomRename
-	RoomEdit       = "edit"          // Seq Body → Seq
-	RoomUnsend     = "unsend"        // Seq → Seq
-	RoomMarkRead   = "mark-read"     // Seq → Seq (the read mark)
-	RoomMarkUnread = "mark-unread"   // same fields as RoomMarkRead
-	RoomMessages   = "messages"      // read-only: After Limit → Rows First Last
-	RoomSummary    = "summary"       // read-only: → First Last Unread Seq (the read mark)
+	RoomRename = "rename"
+	// RoomFreeName releases one of the room's old names. It has the same fields as RoomRename, but posts no notice.
+	RoomFreeName  = "free-name"
+	RoomUnarchive = "unarchive" // reopens an archived room; same response as RoomRename
+	// RoomShare lets members of a private room read the messages from before they joined. It has the same response as
+	// RoomRename.
+	RoomShare = "share-history"
+	// RoomHide undoes RoomShare, and has the same response as RoomRename.
+	RoomHide       = "hide-history"
+	RoomEdit       = "edit"        // replaces the text of message Seq with Body → Seq
+	RoomUnsend     = "unsend"      // deletes the caller's own message Seq → Seq
+	RoomMarkRead   = "mark-read"   // marks messages up to Seq as read → Seq (the read marker)
+	RoomMarkUnread = "mark-unread" // moves the read marker back; same fields as RoomMarkRead
+	RoomMessages   = "messages"    // reads a page: After Limit → Rows First Last
+	RoomSummary    = "summary"     // reads the unread count: → First Last Unread Seq (the read marker)
 
-	RoomThread         = "thread"          // read-only: Root After Before Limit → Rows First Last More
+	RoomThread         = "thread"          // reads a thread: Root After Before Limit → Rows First Last More
 	RoomWithoutReplies = "without-replies" // read-only: After Before Limit → Rows First Last More
-	RoomReact          = "react"           // Seq Body (the emoji) → Seq
-	RoomUnreact        = "unreact"         // same fields as RoomReact
-	RoomPin            = "pin"             // Seq → Seq
-	RoomUnpin          = "unpin"           // same fields as RoomPin
-	RoomFollow         = "follow"          // Root → Seq of the root
-	RoomUnfollow       = "unfollow"        // same fields as RoomFollow
-	RoomMarkThread     = "mark-thread"     // Root Seq → Seq (the thread's read mark)
+	RoomReact          = "react"           // adds the reaction Body to message Seq → Seq
+	RoomUnreact        = "unreact"         // removes a reaction; same fields as RoomReact
+	RoomPin            = "pin"             // pins message Seq → Seq
+	RoomUnpin          = "unpin"           // unpins a message; same fields as RoomPin
+	RoomFollow         = "follow"          // follows the thread Root → Seq of the root
+	RoomUnfollow       = "unfollow"        // stops following a thread; same fields as RoomFollow
+	RoomMarkThread     = "mark-thread"     // marks thread Root as read up to Seq → Seq (its read marker)
 )
 
 var roomKinds = []string{RoomCreate, RoomCreatePrivate, RoomTopic, RoomArchive, RoomSend, RoomJoin, RoomLeave,
@@ -67,7 +71,7 @@ var roomKinds = []string{RoomCreate, RoomCreatePrivate, RoomTopic, RoomArchive, 
 
 // Kinds of push for rooms and edits, with their fields.
 const (
-	PushRoomMessage = "room-message"  // Room Seq From Body Edited
+	PushRoomMessage = "room-message"  // a new message, with Room, Seq, From, Body and Edited
 	PushRoomEdit    = "room-edit"     // like PushRoomMessage, for an edited or deleted message
 	PushEdit        = "edit"          // like PushRoomEdit, in the DM whose ID is Room
 	PushRoomCatchUp = "room-catch-up" // Room Seq ToSeq: a range of deferred messages
@@ -94,9 +98,13 @@ type roomCall struct {
 	before uint64
 	spelt  string // the normalised room name that the call assigns or releases
 
-	repeats     bool
-	source      *scheduled // the item that an inferred delivery sends
-	predecessor *scheduled // the item of the same class that must be delivered first
+	repeats bool
+	// source is the scheduled message or reminder that this operation delivers, if the checker has inferred the
+	// delivery.
+	source *scheduled
+	// predecessor is an indistinguishable scheduled message that must be delivered first, which keeps the search from
+	// trying both orders.
+	predecessor *scheduled
 
 	// The remaining fields apply to a send that represents a scheduled delivery, for which later is true.
 	later    bool
@@ -205,16 +213,19 @@ func (w *recordWriter) roomCall(o *operation, l *line) {
 
 // roomFacts holds what the responses reveal about rooms, independently of the order of operations.
 type roomFacts struct {
-	used           bool   // the history needs rooms; otherwise the model skips them
+	// used is true if the history involves rooms. Otherwise the model skips them.
+	used           bool
 	edited         bool   // a message may have been edited or erased
 	readMarksSince uint64 // time from which the cluster definitely supported read marks
 	level7Since    uint64 // time from which the cluster was definitely at feature level 7
 
 	erases  bool // a command may have erased in bulk or set a retention period
 	expires bool // a command may have set a retention period
-	warns   bool // warningRoom may exist
+	// warns is true if #parley, the room in which servers warn administrators, may exist.
+	warns bool
 
-	withoutDevice  bool                // there are webhooks, bots, imports, scheduled items or user groups
+	// withoutDevice is true if the history has webhooks, bots, imports, scheduled messages or user groups.
+	withoutDevice  bool
 	imports        map[uint64]imported // by room ID
 	importedDirect map[convID]uint64   // last imported sequence number of each DM
 	late           lateMessages
@@ -224,7 +235,8 @@ type roomFacts struct {
 	private map[string]bool // names that a private room may have had
 	renamed map[string]bool // names that a rename may have assigned
 
-	names map[uint64]string // by ID: a name that resolved to the room or group DM
+	// names maps the ID of each room or group DM to a name that resolved to it.
+	names map[uint64]string
 	// began maps a conversation ID to the operation that created the room or sent the first message of the DM or group
 	// DM.
 	began map[uint64]*operation
@@ -318,8 +330,8 @@ func (o *operation) needsLevel7() bool {
 // mayBeBelowLevel7 reports whether the cluster may have been below feature level 7 when the call took effect.
 func (sp *spec) mayBeBelowLevel7(st *step) bool { return st.call <= sp.rooms.level7Since }
 
-// missingRooms looks for signs that room activity is missing from the history (see missing). made holds the account
-// names that may have been registered.
+// missingRooms describes the first sign that room activity is missing from the history, or returns "". made holds the
+// account names that may have been registered.
 func (ev *evidence) missingRooms(made map[string]bool) string {
 	c := newRoomCensus(ev, made)
 	for _, o := range ev.ops {

@@ -73,8 +73,8 @@ func (o *operation) countsTowardsLimits() bool {
 	return o.creates() || o.joins() || o.verb == RoomUnarchive || o.sendsToGroup()
 }
 
-// refusedByLimit reports whether the call, which would add acct to its room, was rejected with E_TOO_MANY_ROOMS and a
-// limit explains that. For RoomUnarchive, acct is the room's creator.
+// isRejectedByLimit reports whether the call, which would add acct to its room, was rejected with E_TOO_MANY_ROOMS and
+// a limit explains that. For RoomUnarchive, acct is the room's creator.
 func (x *roomStep) refusedByLimit(acct int32) bool {
 	if x.st.code() != codeTooManyRooms {
 		return false
@@ -92,7 +92,7 @@ func (x *roomStep) refusedByLimit(acct int32) bool {
 		places = []int{ofMemberships, ofJoined, ofRooms, ofCreated, ofClusterRooms}
 	}
 	have := x.s.limitUsage(caller, acct, x.room.no)
-	if x.sp.rooms.warns { // warningRoom also counts, and any account may be a member
+	if x.sp.rooms.warns { // the unmodelled room #parley also counts, and any account may be a member
 		have[ofClusterRooms]++
 		have[ofJoined]++
 		have[ofMemberships] += len(x.s.accounts)

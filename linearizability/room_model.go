@@ -11,7 +11,7 @@ const (
 	maxMembers = 1000
 )
 
-// roomStep holds the working state while an OpRoom is applied, and afterwards serves as its outcome.
+// roomStep holds the working state while the model applies one room operation, and afterwards serves as its outcome.
 type roomStep struct {
 	sp    *spec
 	s     *state
@@ -248,7 +248,7 @@ func (sp *spec) joinIfOpen(s *state, named *room, acct int32) {
 	r := *named
 	last := named.last.count()
 	mayBeFull := named.isFull(s, true) || s.isAtMembershipLimit(true)
-	// Memberships of warningRoom also count.
+	// Memberships of #parley, the servers' warning room, also count towards the limit although they are not modelled.
 	mayBeFull = mayBeFull || (sp.rooms.warns && s.settings.limits[ofMemberships] != 0)
 	r.put(member{account: acct, inviter: acct, joined: last, mark: last, uncertain: s.accounts[acct].role == maybeGuest ||
 		mayBeFull, markUnknown: mayBeFull})

@@ -12,8 +12,11 @@ type room struct {
 	name              string // case-folded; empty for a DM
 	id                uint64 // 0 until a response reveals it
 	private, archived bool
-	announces         bool  // the room is private and the cluster is at feature level 7
-	creator           int32 // unused for #general; nobody for an imported room
+	// announces is true if the room posts notices about membership changes, which private rooms do from feature level 7
+	// on.
+	announces bool
+	// creator is the account that created the room. It is nobody for an imported room, and unused for #general.
+	creator int32
 
 	shared    bool     // the room is private and members can read its whole history
 	spelt     string   // the name before case folding
@@ -31,10 +34,12 @@ type room struct {
 
 	importBegin *operation // the command that started the import, while the room is hidden
 
-	deleted      bool
-	retention    uint64 // the room's own period in seconds; 0 uses the cluster's
-	erased       uint64 // messages up to this sequence number are erased
-	maybeExpired uint64 // an earlier retention period may have erased messages up to here
+	deleted   bool
+	retention uint64 // the room's own period in seconds; 0 uses the cluster's
+	erased    uint64 // messages up to this sequence number are erased
+	// maybeExpired is the highest sequence number that an earlier retention period may have erased without any response
+	// showing it.
+	maybeExpired uint64
 }
 
 // member is an account's membership of a room.
@@ -45,22 +50,27 @@ type member struct {
 	inviter int32
 	blocks  bool   // in a DM, the account has blocked the other participant
 	joined  uint64 // the room's last sequence number when the account joined
-	first   uint64 // first readable sequence number of a restored membership, or 0
-	mark    uint64 // the read mark as it was last set
-	// ownSeqAtMark is the member's last own message at the time the mark was set, if more than keptOwn of the member's
-	// messages followed the mark.
+	// first is the first sequence number that the member may read, if the membership was imported from a backup.
+	// Otherwise it is 0.
+	first uint64
+	mark  uint64 // the read mark as it was last set
+	// ownSeqAtMark is the sequence number of the member's last message when the read marker was set. It is set only if
+	// more of the member's messages followed the marker than servers remember (keptOwn).
 	ownSeqAtMark uint64
-	// hasUnkeptOwn is true if, when the mark was set, it was followed by own messages whose sequence numbers the
-	// servers don't keep.
+	// hasUnkeptOwn is true if, when the read marker was set, it was followed by messages from this member whose
+	// sequence numbers the servers no longer remember.
 	hasUnkeptOwn bool
 
-	// advancedKept and advancedCounted hold the position to which advanceMarkIfRead has since moved the mark, if it
-	// moved under only one of the two rules in read_mark.go.
+	// advancedKept and advancedCounted hold the position to which the read marker has since advanced automatically, if
+	// it did so under only one rule: the one below feature level 7 (kept) or the later one (counted).
 	advancedKept, advancedCounted uint64
 
 	// The next two fields apply to rooms that new accounts join automatically unless they are guests (see guests.go).
-	uncertain   bool // the account may not be a member
-	markUnknown bool // the read mark is unknown, and the role alone does not determine membership
+
+	uncertain bool // the account may not be a member
+	// markUnknown is true if the member's read marker is unknown, and the account's role alone does not determine
+	// whether it is a member.
+	markUnknown bool
 }
 
 // edit is a node in a room's linked list of edits, newest first.
@@ -121,8 +131,8 @@ func (r *room) isActive(s *state) bool {
 // hidden returns the highest sequence number that a member may not read.
 func (r *room) hidden(m member) uint64 { return max(r.erased, r.beforeJoin(m)) }
 
-// beforeJoin returns the highest sequence number that is hidden from a member because of when they joined, ignoring
-// erasure.
+// lastSeqBeforeJoin returns the highest sequence number that is hidden from a member because of when they joined,
+// ignoring erasure.
 func (r *room) beforeJoin(m member) uint64 {
 	if r.shared {
 		return 0

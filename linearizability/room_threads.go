@@ -81,8 +81,8 @@ func (x *roomStep) reply() string {
 	return ""
 }
 
-// changeMetadata applies a command that satisfies changesMetadata. The model does not check emoji or reaction limits,
-// so it accepts both of those rejections.
+// changeMetadata applies a command that changes a message's reactions, pin, followers or thread read marker. The model
+// does not check emoji or reaction limits, so it accepts both of those rejections.
 func (x *roomStep) changeMetadata() string {
 	st := x.st
 	if st.follows() {

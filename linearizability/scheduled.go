@@ -17,18 +17,23 @@ import (
 // call and, after the arrow, the fields of the response. The first four kinds create an item and return its ID in Seq.
 // The others identify the item by Seq.
 const (
-	RoomSchedule  = "schedule"   // To Room Body Root Both, as in a send to a room or a DM
-	RoomRemind    = "remind"     // To Room Body Repeats; with Seq, it replaces that reminder
-	RoomRemindMe  = "remind-me"  // Body Repeats, and optionally the Seq of the message that it is about
+	// RoomSchedule schedules a message. Its fields To, Room, Body, Root and Both are those of a send to a room or a DM.
+	RoomSchedule = "schedule"
+	// RoomRemind sets a reminder for a conversation, with To, Room, Body and Repeats. If Seq is set, it replaces that
+	// reminder.
+	RoomRemind = "remind"
+	// RoomRemindMe sets a personal reminder, with Body and Repeats, and optionally the Seq of the message that it is
+	// about.
+	RoomRemindMe  = "remind-me"
 	RoomEndStatus = "end-status" // a status expiration, which posts no message
 
-	RoomChangeText = "change-text" // Seq Body → Seq
-	RoomChangeTime = "change-time" // Seq Repeats → Seq
-	RoomChangeBoth = "change-both" // Seq Body Repeats → Seq
+	RoomChangeText = "change-text" // replaces the text: Seq Body → Seq
+	RoomChangeTime = "change-time" // changes the due time: Seq Repeats → Seq
+	RoomChangeBoth = "change-both" // changes the text and the due time: Seq Body Repeats → Seq
 	RoomCancel     = "cancel"      // Seq → Seq; with To, that room's manager cancels a recurring reminder
 	RoomPutOff     = "put-off"     // snoozes a reminder: Seq → Seq
 	RoomDone       = "done"        // marks a reminder as done: Seq → Seq
-	RoomSendNow    = "send-now"    // Seq → Room Seq of the message
+	RoomSendNow    = "send-now"    // delivers immediately: Seq → Room Seq of the message
 
 	// RoomDeliver is the delivery of an item. The servers perform it automatically, under the device name Operator. The
 	// call has Seq, Conv (for a DM), Body (the message's text) and After (the due date). The response has the message's
@@ -61,14 +66,15 @@ func (c roomCall) changesTime() bool { return c.is(RoomChangeTime, RoomChangeBot
 func (c roomCall) byServers() bool   { return c.is(RoomDeliver, RoomTell) }
 func (c roomCall) delivers() bool    { return c.byServers() || c.verb == RoomSendNow }
 
-// cancelsForRoom reports whether the caller cancels an item as a manager of its room. The model trusts rejections of
-// such a call.
+// cancelsForRoom reports whether the caller cancels a recurring reminder as a manager of its room. The model trusts
+// rejections of such a call.
 func (c roomCall) cancelsForRoom() bool { return c.verb == RoomCancel && c.where != "" }
 
-// isStandaloneNotice reports whether o is a notice that is not about an item.
+// isStandaloneNotice reports whether the operation is a system notice to a user that is not about a scheduled message
+// or reminder.
 func (o *operation) isStandaloneNotice() bool { return o.verb == RoomTell && o.user != 0 }
 
-// namesItem reports whether the call is a user's command on an existing item.
+// namesItem reports whether the call is a user's command on an existing scheduled message or reminder.
 func (c roomCall) namesItem() bool {
 	return c.changesText() || c.changesTime() || c.is(RoomCancel, RoomPutOff, RoomDone, RoomSendNow)
 }
@@ -77,12 +83,13 @@ func (c roomCall) concernsItem() bool {
 	return c.verb != "" && (c.makesItem() || c.namesItem() || c.byServers())
 }
 
-// schedulesDirect reports whether the call creates an item for a DM with the account that it names.
+// schedulesDirect reports whether the call schedules a message or reminder for the DM with the account that it names.
 func (c roomCall) schedulesDirect() bool {
 	return c.is(RoomSchedule, RoomRemind) && !isRoomName(c.where) && !c.namesGroup()
 }
 
-// isDeliveredAs reports whether the item that o creates would be delivered as message if the item had the given text.
+// isDeliveredAs reports whether the scheduled message or reminder that this operation creates would be delivered as
+// message if it had the given text.
 func (o *operation) isDeliveredAs(message, text string) bool {
 	if o.in.scheduled.renamesGroups {
 		message = withoutNames(message)
@@ -110,22 +117,25 @@ func withoutNames(text string) string { return mentionPattern.ReplaceAllString(t
 
 var mentionPattern = regexp.MustCompile(`(@[\w.-]+( [._-]+)* ?)+`)
 
-// item is the model's state for one scheduled item. Steps modify a copy and store it with setItem.
+// item is the model's state for one scheduled message, reminder or status expiration. Steps modify a copy and store it
+// with setItem.
 type item struct {
-	createdBy  *operation
-	no         int32  // index into state.items
-	id         uint64 // 0 until a response reveals it
-	author     int32
-	key        int32  // name key of the DM's recipient
-	room       int32  // nobody for a DM, or for a group DM that had no messages yet
-	recipients string // if there is no room, the accounts that the names resolved to at creation
+	createdBy *operation
+	no        int32  // index into state.items
+	id        uint64 // 0 until a response reveals it
+	author    int32
+	key       int32 // name key of the DM's recipient
+	room      int32 // nobody for a DM, or for a group DM that had no messages yet
+	// recipients lists the accounts that the recipients' names resolved to when the message was scheduled. It is used
+	// only if there is no room.
+	recipients string
 	text       uint32
 
 	stage          itemStage
 	repeats        bool
 	noticeMayBeDue bool
-	// mayHaveEnded is set if the item may be gone although no response showed it, for example a recurring item that a
-	// command ended after it had failed.
+	// mayHaveEnded is set if the scheduled message or reminder may be gone although no response showed it. An example
+	// is a recurring reminder that a command ended after it had failed.
 	mayHaveEnded bool
 
 	scheduledBy *operation // the operation that last set the due time
@@ -166,7 +176,7 @@ func (s *state) setItem(no int32, it *item) {
 
 func (it *item) repeatsInRoom() bool { return it.repeats && it.room != nobody }
 
-// setTime records that the step gave the item a new due time, which makes it pending again.
+// setTime records that the step gave the scheduled message or reminder a new due time, which makes it pending again.
 func (it *item) setTime(st *step) {
 	it.stage = waiting
 	it.noticeMayBeDue = true
@@ -176,8 +186,8 @@ func (it *item) setTime(st *step) {
 	it.lastDue = 0
 }
 
-// findItem returns a copy of the item that a step refers to. If no item is known to have that ID, it may return one
-// whose ID no response has revealed.
+// findItem returns a copy of the scheduled message or reminder that a step refers to. If none is known to have that ID,
+// it may return one whose ID no response has revealed.
 func (sp *spec) findItem(s *state, st *step) (it item, found bool) {
 	if known := cmp.Or(st.source, st.in.scheduled.byID[st.seq]); known != nil {
 		if stored := sp.storedItem(s, known); stored != nil {
@@ -207,7 +217,7 @@ func (sp *spec) findItem(s *state, st *step) (it item, found bool) {
 	return it, true
 }
 
-// storedItem returns the state of item c, or nil if it has not been created yet.
+// storedItem returns the model's state for a scheduled message or reminder, or nil if it has not been created yet.
 func (sp *spec) storedItem(s *state, c *scheduled) *item {
 	if no, made := sp.itemNos[c.ID]; made && int(no) < len(s.items) {
 		return s.items[no]
@@ -215,8 +225,8 @@ func (sp *spec) storedItem(s *state, c *scheduled) *item {
 	return nil
 }
 
-// overtakesPredecessor reports whether an earlier item of the same class (see itemClass) could still perform this step,
-// in which case the search need not try the step.
+// overtakesPredecessor reports whether an earlier, indistinguishable scheduled message could still perform this
+// delivery, in which case the search need not try the step.
 func (sp *spec) overtakesPredecessor(s *state, st *step) bool {
 	if st.predecessor == nil {
 		return false
@@ -228,7 +238,7 @@ func (sp *spec) overtakesPredecessor(s *state, st *step) bool {
 	return first != nil && first.stage == waiting
 }
 
-// handleItem applies a call that satisfies concernsItem.
+// handleItem applies a call that creates, changes or delivers a scheduled message or reminder.
 func (sp *spec) handleItem(s *state, st *step) outcome {
 	if st.makesItem() {
 		return sp.schedule(s, st)
@@ -258,12 +268,12 @@ func (sp *spec) handleItem(s *state, st *step) outcome {
 	return out
 }
 
-// itemOutcome returns the outcome of an item command that posts no message.
+// itemOutcome returns the outcome of a command on a scheduled message or reminder that posts no message.
 func (sp *spec) itemOutcome(s *state, st *step, id uint64) outcome {
 	return outcome{room: &roomStep{sp: sp, s: s, st: st, seq: id, concerned: nobody}}
 }
 
-// schedule creates an item, provided that its message could be sent now.
+// schedule creates a scheduled message or reminder, provided that its message could be sent now.
 func (sp *spec) schedule(s *state, st *step) outcome {
 	it := item{createdBy: st.operation, id: st.at, author: s.devices[st.dev].account, key: st.key, room: nobody,
 		text: st.body, repeats: st.repeats}
@@ -332,7 +342,8 @@ func (sp *spec) accountsNamed(s *state, names string) string {
 	return fmt.Sprint(list)
 }
 
-// change applies a user's item command that posts no message, and returns an error code or "".
+// change applies a user's command that changes or cancels a scheduled message or reminder without posting it, and
+// returns an error code or "".
 func (it *item) change(st *step) (code string) {
 	isOwn := it.createdBy.verb == RoomRemindMe
 	switch {
@@ -356,7 +367,7 @@ func (it *item) change(st *step) (code string) {
 	return ""
 }
 
-// deliver sends the message of a pending item.
+// deliver posts a pending scheduled message or reminder, under the rules for an ordinary send.
 func (sp *spec) deliver(s *state, st *step, it *item) outcome {
 	made := it.createdBy
 	text := st.in.words.at(it.text)
@@ -388,8 +399,8 @@ func (sp *spec) deliver(s *state, st *step, it *item) outcome {
 	return out
 }
 
-// refuseDelivery returns the reason why the item can't be delivered, in addition to the rules for a send, or "".
-// Reasons that are not error codes never match a recorded response.
+// deliveryRejection returns the reason why a scheduled message or reminder can't be delivered, in addition to the rules
+// for a send, or "". Reasons that are not error codes never match a recorded response.
 func (sp *spec) refuseDelivery(s *state, st *step, it *item) string {
 	writer := s.accounts[it.author]
 	mayWrite := writer.life == alive && !writer.suspended && (writer.token != 0 || !sp.isBot(it.author))
@@ -419,7 +430,8 @@ func (it *item) mayBeDueAgain(st *step) bool {
 	return st.in.mayHavePassed(it.sent*minDailyPeriodSec, instant{t: it.scheduledBy.call}, instant{t: st.ret})
 }
 
-// postItemNotice posts the notice about an item to its author's DM with themselves.
+// postItemNotice posts the notice that a scheduled message was late, failed or is held to its author's DM with
+// themselves.
 func (sp *spec) postItemNotice(s *state, st *step, it *item) outcome {
 	if !it.noticeMayBeDue || s.accounts[it.author].life != alive {
 		return outcome{code: "no notice"}
@@ -442,8 +454,8 @@ func (sp *spec) postStandaloneNotice(s *state, st *step) outcome {
 
 func isNoticeText(message string) bool { return strings.HasPrefix(message, noticePrefix) }
 
-// asSend returns the send that o represents, with the times and outcome of o. The destination comes from made, the call
-// that created the item.
+// asSend returns the ordinary send that is equivalent to this scheduled delivery, with the same times and outcome. The
+// destination comes from made, the call that scheduled the message.
 func (o *operation) asSend(made *operation) *operation {
 	send := *o
 	send.callDetails = &callDetails{Pos: o.Pos, in: o.in}
@@ -473,8 +485,8 @@ func (st *step) asSend(made *operation, key int32) *step {
 	return &step{operation: st.operation.asSend(made), at: st.at, dev: st.dev, key: key, optional: st.optional}
 }
 
-// sendAs applies a send on behalf of the account writer. For the duration of the send, the step's device belongs to
-// that account.
+// sendOnBehalfOf applies a send on behalf of the account writer. For the duration of the send, the step's device
+// belongs to that account.
 func (sp *spec) sendAs(s *state, send *step, writer int32) outcome {
 	if d := s.devices[send.dev]; d.account != writer {
 		s.setDevice(send.dev, device{account: writer})
@@ -486,7 +498,8 @@ func (sp *spec) sendAs(s *state, send *step, writer int32) outcome {
 	return sp.send(s, send)
 }
 
-// itemFits reports whether the outcome of a call that satisfies concernsItem matches the recorded response.
+// itemFits reports whether the model's outcome for a call about a scheduled message or reminder matches the recorded
+// response.
 func (sp *spec) itemFits(s *state, st *step, out outcome) bool {
 	ans := &st.ans
 	if out.last != nil {
@@ -497,7 +510,7 @@ func (sp *spec) itemFits(s *state, st *step, out outcome) bool {
 	return ans.Seq == out.room.seq && (!st.delivers() || sp.bindID(s, out.room.room, ans.Room))
 }
 
-// itemAnswer returns the outcome of an item call as an event.
+// itemAnswer converts the model's outcome for a call about a scheduled message or reminder to a history event.
 func (out outcome) itemAnswer() Event {
 	if out.last != nil {
 		return Event{Seq: out.last.count()}
@@ -505,7 +518,7 @@ func (out outcome) itemAnswer() Event {
 	return Event{Room: out.room.room.id, Seq: out.room.seq}
 }
 
-// itemDeed describes a call that satisfies concernsItem for failure reports.
+// itemDeed describes a call about a scheduled message or reminder for failure reports.
 func (o *operation) itemDeed() string {
 	text := map[string]string{
 		RoomSchedule: "schedules BODY for TO" + o.inThread(), RoomRemind: "sets the reminder BODY for TO",

@@ -152,8 +152,9 @@ func (o *operation) maxDailyBytes(accounts uint64) uint64 {
 	return 0
 }
 
-// maxItemDailyBytes is maxDailyBytes for a call that satisfies concernsItem. n is the cost of a message with the call's
-// text. Most histories don't record deliveries, so a delivery is charged to the call that enabled it.
+// maxItemDailyBytes returns an upper bound on what a call about a scheduled message or reminder counts towards the
+// daily limit. n is the cost of a message with the call's text. Most histories don't record deliveries, so a delivery
+// is charged to the call that enabled it.
 func (o *operation) maxItemDailyBytes(n uint64) uint64 {
 	switch {
 	case o.repeats: // every delivery counts

@@ -46,8 +46,8 @@ func (sp *spec) replace(s *state, st *step, open []int32) bool {
 	return i >= 0
 }
 
-// inferReplaced chooses the device to evict, preferring those that are not used after the takeover. Among those, it
-// picks the first to be rejected, or else the first to become inactive.
+// inferEvictedDevice chooses the device that a sign-in at the device limit has evicted, preferring those that are not
+// used afterwards. Among those, it picks the first to be rejected, or else the first to become inactive.
 func (sp *spec) inferReplaced(st *step, open []int32) int32 {
 	usedLater := func(u deviceUse) bool { return u.lastCall > st.ret || (st.at != 0 && u.pos >= st.at) }
 	return slices.MinFunc(open, func(a, b int32) int {

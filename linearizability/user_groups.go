@@ -35,7 +35,7 @@ type userGroup struct {
 	createdBy uint64 // ID of the call that created the group
 	id        uint64 // 0 until a response reveals it
 	name      string // case-folded
-	key       int32  // name key of name
+	key       int32  // the checker's numeric key for name
 }
 
 // setUserGroups replaces the list of user groups. The caller must not modify list afterwards.
@@ -71,8 +71,8 @@ func (sp *spec) findUserGroup(s *state, st *step) int {
 	return at
 }
 
-// changeUserGroup applies a command that satisfies concernsUserGroup. Histories don't record which users the command
-// names, so E_NO_SUCH_USER is trusted.
+// changeUserGroup applies a command that creates, renames, changes or deletes a user group. Histories don't record
+// which users the command names, so E_NO_SUCH_USER is trusted.
 func (sp *spec) changeUserGroup(s *state, st *step) outcome {
 	list := slices.Clone(s.userGroups)
 	at := len(list)
