@@ -84,7 +84,7 @@ func lowerASCII(name string) string {
 	}, name)
 }
 
-// assign adds a call to the partition of the name that it affects.
+// assignToPartition adds a call to the operations that are checked for the account name that it affects.
 func (a *accounts) assign(c *call, all *partitions) {
 	add := func(name string, k kind, uid uint64, optional bool) {
 		if name != "" {
@@ -123,8 +123,8 @@ func (c *call) namesUserGroup() bool {
 // groupID returns the ID of the user group that a call refers to, or 0 if neither the call nor its response has it.
 func (c *call) groupID() uint64 { return cmp.Or(c.answer.Room, c.Room) }
 
-// assignUserGroup is assign for a call that names a user group or releases its name. A call that identifies the group
-// by ID releases every name that the group may have had.
+// assignUserGroup adds a call that names a user group or releases its name to the operations that are checked for that
+// name. A call that identifies the group by ID releases every name that the group may have had.
 func (a *accounts) assignUserGroup(c *call, all *partitions) {
 	done := map[string]bool{"": true}
 	add := func(name string, k kind, optional bool) {
@@ -155,7 +155,8 @@ func (a *accounts) assignUserGroup(c *call, all *partitions) {
 	}
 }
 
-// partner returns the uid that had the name c.To during an acknowledged call, or 0 if that is ambiguous.
+// partnerUID returns the uid of the account that had the recipient's name (c.To) during an acknowledged call, or 0 if
+// that is ambiguous.
 func (a *accounts) partner(c *call) (uid uint64) {
 	signUps := a.signUps[lowerASCII(c.To)]
 	for _, s := range signUps {

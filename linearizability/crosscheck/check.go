@@ -41,19 +41,24 @@ type Report struct {
 	passed, failed []*partition
 	people         *accounts
 	faults         []lin.Event
-	rename         func(string) string // see WithNames
+	// rename, if set, maps each account name to the name that the visualisation shows.
+	rename func(string) string
 }
 
 // Counts reports how much of a history Porcupine checked. Only calls with a response are counted.
 type Counts struct {
-	Checked int `json:"checked"` // operations on objects that got a verdict
-	Unknown int `json:"unknown"` // operations on objects that got none
-	Steps   int `json:"steps"`   // model steps, counted as for Options.Budget
+	// Checked counts the operations on the names and conversations for which the search reached a verdict.
+	Checked int `json:"checked"`
+	// Unknown counts the operations on the names and conversations for which it reached none.
+	Unknown int `json:"unknown"`
+	Steps   int `json:"steps"` // model steps, counted as for Options.Budget
 
-	Sends        int `json:"sends"`         // acknowledged sends in the history
-	SendsChecked int `json:"sends_checked"` // acknowledged sends on objects that got a verdict
-	Pages        int `json:"pages"`         // successful message reads in the history
-	PagesChecked int `json:"pages_checked"` // successful message reads on objects that got a verdict
+	Sends int `json:"sends"` // acknowledged sends in the history
+	// SendsChecked counts the acknowledged sends in conversations for which the search reached a verdict.
+	SendsChecked int `json:"sends_checked"`
+	Pages        int `json:"pages"` // successful message reads in the history
+	// PagesChecked counts the successful message reads in conversations for which the search reached a verdict.
+	PagesChecked int `json:"pages_checked"`
 }
 
 // Add adds the counts of another history.

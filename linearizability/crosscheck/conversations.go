@@ -20,9 +20,10 @@ type conversations struct {
 	finishedImports map[uint64]bool      // IDs of finished imports, whose later commands are retries
 	pageSize        uint64               // the smallest size to which a server may truncate a page
 
-	roomsByName       map[string][]uint64 // IDs of the rooms that each name has resolved to
-	items             []*scheduledItem
-	recordsDeliveries bool // the history has a call for every delivery of a scheduled item
+	roomsByName map[string][]uint64 // IDs of the rooms that each name has resolved to
+	items       []*scheduledItem
+	// recordsDeliveries is true if the history has a call for every delivery of a scheduled message or reminder.
+	recordsDeliveries bool
 	renamesUserGroups bool // the history may rename a user group
 
 	fixedNames map[uint64]string // by ID: the name of each room that was definitely never renamed
@@ -62,7 +63,7 @@ func findConversations(calls []*call, a *accounts, whole bool) *conversations {
 			}
 		}
 	}
-	if whole { // otherwise a rename may be missing
+	if whole { // a partial history may be missing a rename
 		v.fixedNames = findFixedNames(calls)
 	}
 	v.findScheduled(calls)
@@ -83,7 +84,8 @@ func (v *conversations) learnID(c *call) {
 	case c.finishesImport():
 		v.identify(c.Room, object{room: c.Room})
 	case c.Op != lin.OpRoom, c.To == "", lowerASCII(c.To) == "#parley":
-		// This includes #parley, where the servers post messages that are not recorded.
+		// The call identifies no conversation that can be checked. That includes #parley, where the servers post
+		// messages that are not recorded.
 	case c.namesRoom():
 		v.identify(id, object{room: id})
 		v.public[id] = v.public[id] || c.inRoom(lin.RoomCreate)
@@ -116,7 +118,7 @@ func (v *conversations) objectOf(c *call) object {
 	}
 }
 
-// mayBeIn reports whether a command whose conversation is unknown may have changed conversation o.
+// mayBeIn reports whether a command whose conversation is unknown may have changed the given conversation.
 func (v *conversations) mayBeIn(c *call, k kind, o object) bool {
 	if o.room != 0 { // any name matches, because rooms can be renamed
 		mayNameRoom := c.Op == lin.OpRoom && c.Room == 0 && (c.To == "" || c.namesRoom())

@@ -185,7 +185,7 @@ func (o *operation) describePlainly() string {
 	return o.describe()
 }
 
-// describeItem describes an operation on a scheduled item, identifying the item by the call that created it.
+// describeItem describes an operation on a scheduled message or reminder, identifying it by the call that created it.
 func (o *operation) describeItem() string {
 	switch {
 	case o.kind == schedule:

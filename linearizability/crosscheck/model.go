@@ -25,12 +25,12 @@ const (
 	edit // the message with the sequence number has a new text; an empty text deletes it
 	read // a page returned the messages and gave the conversation's last sequence number
 
-	schedule // the item is now pending with the message
-	change   // the item was pending and has a new message or a new time
-	cancel   // the item was pending and is now gone
-	deliver  // the item was pending, and its message was appended with the sequence number
-	putOff   // the item existed and is pending again (snooze)
-	markDone // the item existed and is now gone, unless it recurs
+	schedule // a message was scheduled and is now pending
+	change   // a pending scheduled message got a new text or time
+	cancel   // a pending scheduled message was cancelled
+	deliver  // a pending scheduled message was appended with the sequence number
+	putOff   // a reminder was snoozed and is pending again
+	markDone // a reminder was completed and is gone, unless it recurs
 )
 
 // operation is a call together with its response.
@@ -70,7 +70,7 @@ type state struct {
 	count  uint64            // number of messages in a conversation
 	newest *messageNode      // the messages with their original text, newest first
 	edits  map[uint64]string // current text of the edited messages, by sequence number
-	items  map[uint64]item   // scheduled items that still exist
+	items  map[uint64]item   // scheduled messages and reminders that still exist
 }
 
 type item struct {

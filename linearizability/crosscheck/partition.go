@@ -75,8 +75,8 @@ func (p *partition) add(c *call, op operation, optional bool) {
 // hasGaps reports whether the conversation has sequence numbers that no acknowledged send received.
 func (p *partition) hasGaps() bool { return uint64(len(p.ackedSeqs)) < p.highestSeq }
 
-// isUnneeded reports whether e is an optional operation that no response depends on. If a valid order with it exists,
-// so does one without it.
+// isUnneeded reports whether an operation with an unknown outcome can be left out because no response depends on it. If
+// a valid order with it exists, so does one without it.
 func (p *partition) isUnneeded(e *entry) bool {
 	if !e.optional {
 		return false
@@ -161,7 +161,7 @@ func (p *partition) search(budget int) (result porcupine.CheckResult, steps int)
 		if ok {
 			steps += len(ops) / 1024
 		}
-		// The new state has its own copy of all items.
+		// Charge for the scheduled messages too, because the new state has its own copy of them.
 		if s, running := next.(state); running && input.(*entry).kind >= schedule {
 			steps += len(s.items)
 		}

@@ -15,12 +15,13 @@ import (
 // for a delivery, so this file adds one for each sequence number that no response accounts for. Items that no such
 // number needs are omitted.
 
-// scheduledItem is an item: the call that created it, and the calls that refer to it.
+// scheduledItem is a scheduled message or reminder: the call that created it, and the calls that refer to it.
 type scheduledItem struct {
 	*call
 	commands   []*call
 	partitions []*partition // the partitions that contain the item's calls
-	delivered  int          // number of certain deliveries that have no recorded call
+	// delivered counts the deliveries that definitely happened although the history has no call for them.
+	delivered int
 }
 
 func (c *call) schedules() bool { return c.inRoom(lin.RoomSchedule, lin.RoomRemind, lin.RoomRemindMe) }
@@ -37,8 +38,8 @@ func (c *call) namesItem() bool {
 	return c.delivers() || c.changesText() || c.changesTime() || c.inRoom(lin.RoomCancel, lin.RoomPutOff, lin.RoomDone)
 }
 
-// findScheduled collects the items and their commands. A command whose ID appears in no response may refer to any item
-// whose creation got no response.
+// findScheduled collects the scheduled messages and reminders, and the commands on each. A command whose ID appears in
+// no response may refer to any of them whose creation got no response.
 func (v *conversations) findScheduled(calls []*call) {
 	byID := map[uint64]*scheduledItem{}
 	var unanswered []*scheduledItem
@@ -74,8 +75,8 @@ func (v *conversations) findScheduled(calls []*call) {
 	}
 }
 
-// target returns the conversation of an item, given the conversation ID in a response. It returns the zero object if
-// the history does not reveal the conversation.
+// targetConversation returns the conversation that a scheduled message or reminder goes to, given the conversation ID
+// in a response. It returns the zero object if the history does not reveal the conversation.
 func (v *conversations) target(it *scheduledItem, id uint64) object {
 	switch writer := v.uids[it.Dev]; {
 	case it.inRoom(lin.RoomRemindMe):
@@ -120,14 +121,14 @@ func isPlainRoomName(name string) bool {
 	})
 }
 
-// namesOtherRoom reports whether an item is addressed to a name that room o has never had.
+// namesOtherRoom reports whether a scheduled message is addressed to a name that the given room has never had.
 func (v *conversations) namesOtherRoom(it *scheduledItem, o object) bool {
 	name := v.fixedNames[o.room]
 	return name != "" && isPlainRoomName(it.To) && lowerASCII(it.To) != name
 }
 
-// mayDeliverTo reports whether an item may be addressed to conversation o. Any room name may resolve to a room that may
-// have been renamed.
+// mayDeliverTo reports whether a scheduled message or reminder may be addressed to the given conversation. Any room
+// name may resolve to a room that may have been renamed.
 func (v *conversations) mayDeliverTo(it *scheduledItem, o object) bool {
 	switch {
 	case it.inRoom(lin.RoomRemindMe):
@@ -138,7 +139,7 @@ func (v *conversations) mayDeliverTo(it *scheduledItem, o object) bool {
 	return o.low != 0 && (v.mayBeBetween(it.call, o.low, o.high) || v.mayBeBetween(it.call, o.high, o.low))
 }
 
-// message returns the message that an item with the given text is delivered as.
+// message returns the message that a scheduled message or reminder with the given text is delivered as.
 func (v *conversations) message(it *scheduledItem, text string) message {
 	switch {
 	case it.inRoom(lin.RoomSchedule):
@@ -160,8 +161,8 @@ func (v *conversations) mayBeDeliveredAs(it *scheduledItem, shown message) bool 
 		})
 }
 
-// include adds an item's calls to a partition. Deliveries that may have gone to other conversations are added as
-// optional.
+// addScheduledCalls adds the calls on a scheduled message or reminder to a conversation's operations. Deliveries that
+// may have gone to other conversations are added as optional.
 func (v *conversations) include(it *scheduledItem, p *partition) {
 	if slices.Contains(it.partitions, p) {
 		return
@@ -196,8 +197,8 @@ func (v *conversations) include(it *scheduledItem, p *partition) {
 	}
 }
 
-// assignScheduled adds the items and their deliveries to the partitions, which must already contain all other
-// operations.
+// assignScheduled adds the scheduled messages and reminders, and their deliveries, to the operations of their
+// conversations. All other operations must have been added already.
 func (v *conversations) assignScheduled(all *partitions) {
 	for _, it := range v.items {
 		for _, c := range it.commands {
@@ -220,7 +221,8 @@ func (v *conversations) assignScheduled(all *partitions) {
 	}
 }
 
-// explain adds the delivery or notice that produced a message in a page, if nothing else can have sent it.
+// explainMessage adds the scheduled delivery or system notice that produced a message that a client has read, if
+// nothing else can have sent it.
 func (v *conversations) explain(p *partition, shown message) {
 	by := p.end
 	for _, e := range p.entries {
@@ -248,10 +250,10 @@ func (v *conversations) explain(p *partition, shown message) {
 	}
 }
 
-// notice matches the notice that items were late, failed or are held.
+// notice matches the system notice that scheduled messages were late, failed or are held.
 var notice = message{author: serverAuthor, prefix: "Scheduled "}
 
-// mayBeInNotice reports whether the item may be the first one that a notice mentions.
+// mayBeInNotice reports whether this scheduled message may be the first one that a system notice mentions.
 func (it *scheduledItem) mayBeInNotice(text string) bool {
 	words := append(strings.Fields(text), "", "", "")
 	return it.unknown() || strings.TrimSuffix(words[2], ",") == strconv.FormatUint(it.answer.Seq, 10)
@@ -261,22 +263,24 @@ func (v *conversations) mayBeAuthor(it *scheduledItem, uid uint64) bool {
 	return v.uids[it.Dev] == 0 || v.uids[it.Dev] == uid
 }
 
-// isUnlocatedDelivery reports whether a call may have delivered an item to a conversation that the history does not
-// reveal.
+// isUnlocatedDelivery reports whether a call may have delivered a scheduled message to a conversation that the history
+// does not reveal.
 func (v *conversations) isUnlocatedDelivery(c *call) bool {
 	return c.delivers() && v.objectOf(c) == object{}
 }
 
-// serverCall returns a synthetic call for an action of the servers on the item, which happens between the item's
-// creation and time by.
+// serverCall returns a synthetic call for something that the servers do with a scheduled message, such as delivering
+// it. The call lasts from the message's creation until the time by.
 func (it *scheduledItem) serverCall(by int64) *call {
 	return &call{Event: lin.Event{ID: it.ID, Dev: lin.Operator}, from: it.from, to: by}
 }
 
-// maxUnseen limits the optional deliveries of one item. The search could not finish with that many anyway.
+// maxUnobservedDeliveries limits the deliveries that are assumed for one scheduled message or reminder without any
+// client having seen them. The search could not finish with that many anyway.
 const maxUnseen = 1000
 
-// fillGaps adds optional deliveries and notices for the sequence numbers that are still unexplained.
+// explainSequenceGaps adds optional scheduled deliveries and system notices for a conversation's sequence numbers that
+// no send accounts for.
 func (v *conversations) fillGaps(p *partition) {
 	var shown []message
 	for number, m := range p.observed {
@@ -312,8 +316,8 @@ func (v *conversations) fillGaps(p *partition) {
 	}
 }
 
-// itemClass identifies a class of items that no response can distinguish. Any message that one of them explains is also
-// explained by an earlier one.
+// itemClass identifies a class of scheduled messages or reminders that no response can distinguish. Any message that
+// one of them explains is also explained by an earlier one.
 type itemClass struct {
 	unique                 *scheduledItem // set for an item that is in a class of its own
 	device, kind, to, text string
@@ -330,7 +334,8 @@ func (it *scheduledItem) class(textIsShown bool) itemClass {
 	return f
 }
 
-// deliveriesLeft returns how many more times the item may have been delivered, in addition to its certain deliveries.
+// deliveriesLeft returns how many more times the scheduled message or reminder may have been delivered, in addition to
+// its certain deliveries.
 func (it *scheduledItem) deliveriesLeft() int {
 	left := 1 - it.delivered
 	for _, c := range append([]*call{it.call}, it.commands...) {
