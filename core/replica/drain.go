@@ -76,7 +76,7 @@ func (m *Machine) drainDeadline() time.Duration {
 	return m.draining.nextAt
 }
 
-// rejectsNewFeeds reports whether a request to open an event feed (Attach) should be rejected immediately, because
+// takesNoFeeds reports whether a request to open an event feed (Attach) should be rejected immediately, because
 // waiting would not help it.
 func (m *Machine) takesNoFeeds() bool {
 	return m.resigning || m.Draining() || m.unfit() || m.isStalled()

@@ -87,7 +87,7 @@ func (m *Machine) editsFetched(f fetch, rows []row.Row, out *Output) {
 // edits holds the latest revisions of some messages, sorted by the log index of the message.
 type edits []chat.Revision
 
-// hasRevisionAfter reports whether any message was edited after the log position pos. A response for that position must
+// after reports whether any message was edited after the log position pos. A response for that position must
 // not include the edit.
 func (e edits) after(pos Pos) bool {
 	return slices.ContainsFunc(e, func(r chat.Revision) bool { return r.Index > uint64(pos.Index) })
@@ -134,7 +134,7 @@ func (m *Machine) nameResolvesTo(uid chat.UID, name string, id chat.Conversation
 	return in.ID == id
 }
 
-// messageForEvent returns the message of an event as the event's account should see it. If the text was edited after
+// shown returns the message of an event as the event's account should see it. If the text was edited after
 // the event and the account may not see that edit, the body is chat.ReplacedBody, or the original text below feature
 // level Teams. Intermediate revisions are not stored.
 func (m *Machine) shown(e *chat.Event, first chat.Message, edits edits, mentions mentions) *chat.Message {

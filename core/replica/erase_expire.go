@@ -91,7 +91,7 @@ func (e *expirer) needs() need                        { return need{} }
 func (e *expirer) overtaken(*Machine, raft.Index)     {}
 func (e *expirer) take(m *Machine, v view, _ *Output) { e.survey = e.survey.withResults(m, v) }
 
-// retentionSurvey finds the last expired message in each of a list of conversations. Cluster time never decreases
+// survey finds the last expired message in each of a list of conversations. Cluster time never decreases
 // within a conversation, so it can use binary search. Its slices are never modified in place.
 type survey struct {
 	remaining []chat.Aging // conversations whose search hasn't started

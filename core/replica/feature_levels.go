@@ -159,7 +159,7 @@ func (m *Machine) levelIfSupported(level uint8) uint8 {
 	return level
 }
 
-// membersBelowLevel returns the members that are not known to support a feature level.
+// behind returns the members that are not known to support a feature level.
 func (m *Machine) behind(level uint8) (list []raft.ID) {
 	for _, s := range m.raft.Members().Servers {
 		if m.levels.supportedBy(s.ID) < level {

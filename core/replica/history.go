@@ -134,7 +134,7 @@ func (m *Machine) pageLimit(q History) uint64 {
 	return uint64(clampPage(q.Limit, 50, m.chat.Settings().PageMessages))
 }
 
-// seqRange returns the sequence numbers that the query asks for, given the conversation's last sequence number. The
+// span returns the sequence numbers that the query asks for, given the conversation's last sequence number. The
 // range is empty if from > to.
 func (q History) span(last, limit uint64) (from, to uint64) {
 	switch {

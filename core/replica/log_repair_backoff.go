@@ -40,7 +40,7 @@ func (m *Machine) notePrematureRestart(in *Entries) {
 	}
 }
 
-// reserveLinkForRepair reports whether a response with log entries may be sent to a peer that is repairing its log, and
+// reserveLink reports whether a response with log entries may be sent to a peer that is repairing its log, and
 // records the response if it is large. It returns false while an earlier copy of the same entries may still be in
 // transit.
 func (m *Machine) reserveLink(peer raft.ID, response *Entries) bool {

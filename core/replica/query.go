@@ -63,7 +63,7 @@ func needsCaller(q Query) bool {
 	return false
 }
 
-// isAllowedForBots reports whether a bot may send a query with only its token, without a device.
+// forBots reports whether a bot may send a query with only its token, without a device.
 func forBots(q Query) bool {
 	switch q := q.(type) {
 	case History, ListConversations, ListRooms, ListMembers, ListPeople, ListScheduled, ListUserGroups, ListEmoji:

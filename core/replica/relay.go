@@ -109,7 +109,7 @@ func (r *Relay) updatedConversations() (list []chat.ConversationID) {
 	return list
 }
 
-// hasPendingImportUpdate reports whether unapplied import entries may change the reactions, pin or thread of any
+// updating reports whether unapplied import entries may change the reactions, pin or thread of any
 // message in a conversation.
 func (rs *relays) updating(m *Machine, id chat.ConversationID) bool {
 	return slices.ContainsFunc(rs.proposed, func(p proposedRelay) bool {

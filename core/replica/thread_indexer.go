@@ -12,7 +12,7 @@ import (
 // ms, to leave time for other work.
 type threadIndexer struct {
 	read storeRead
-	// proposedIndex is the log index of the entry that has been proposed but not applied yet, or 0 if there is none.
+	// entry is the log index of the entry that has been proposed but not applied yet, or 0 if there is none.
 	entry     raft.Index
 	startedAt time.Duration // when the current read of rows to index started
 	nextAt    time.Duration
