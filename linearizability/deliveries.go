@@ -133,7 +133,7 @@ func (c *scheduled) mayRepeat() bool {
 // or reminder, by delivering or cancelling it.
 func usesTime(o *operation) bool { return o.ok() && o.is(RoomDeliver, RoomSendNow, RoomCancel) }
 
-// maxDeliveries returns how often a non-recurring scheduled message or reminder can be delivered: once, plus once for
+// times returns how often a non-recurring scheduled message or reminder can be delivered: once, plus once for
 // each snooze.
 func (c *scheduled) times() uint64 {
 	return 1 + c.count(func(o *operation) bool { return o.verb == RoomPutOff })

@@ -308,7 +308,7 @@ func (w *follower) checkRoomMessage(f *feed, e *push, seq uint64) {
 	}
 }
 
-// checkEditPush checks that the message's author made the edit that an event shows and, in a private room, that the
+// editShown checks that the message's author made the edit that an event shows and, in a private room, that the
 // recipient had not left by then. An event contains the text as of the moment it is sent, which may come from a later
 // edit.
 func (w *follower) editShown(f *feed, e *push) {
