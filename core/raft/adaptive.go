@@ -45,13 +45,13 @@ const (
 )
 
 // peakDecayTime is how long a slow period affects timeouts after it has ended.
-const peakMemory = 50 * time.Second
+const peakDecayTime = 50 * time.Second
 
-// peak is the longest recent measurement of a delay. Its value decays linearly to zero within peakMemory.
+// peak is the longest recent measurement of a delay. Its value decays linearly to zero within peakDecayTime.
 type peak struct{ took, at time.Duration }
 
 func (p peak) value(now time.Duration) time.Duration {
-	return p.took / (peakMemory / time.Second) * (max(0, peakMemory-(now-p.at)) / time.Second)
+	return p.took / (peakDecayTime / time.Second) * (max(0, peakDecayTime-(now-p.at)) / time.Second)
 }
 
 func (p *peak) note(now, took time.Duration) {
@@ -68,7 +68,7 @@ type stopwatch struct {
 	latest  time.Duration // the last measurement
 	// isLowerBound is true if a period in which the peer was unreachable has been subtracted from the running
 	// measurement.
-	partial bool
+	isLowerBound bool
 }
 
 // estimate returns the latency to expect. A single fast request ends a slow period. The factor of two allows for a save
@@ -84,7 +84,7 @@ func (s *stopwatch) start(now time.Duration, request uint64) {
 
 func (s *stopwatch) finish(now time.Duration) {
 	took := now - s.since
-	if !s.partial || took > s.latest {
+	if !s.isLowerBound || took > s.latest {
 		s.latest = took
 	}
 	s.note(now, took)
@@ -96,7 +96,7 @@ func (s *stopwatch) cancel() { *s = stopwatch{peak: s.peak, latest: s.latest} }
 func (s *stopwatch) hash(h *hasher) {
 	h.add(s.request)
 	h.times(s.took, s.at, s.since, s.latest)
-	h.bools(s.partial)
+	h.bools(s.isLowerBound)
 }
 
 // delays holds the latencies that a server has measured for its adaptive timeouts. They stay zero without
@@ -116,7 +116,7 @@ type delays struct {
 // voteSent starts the timeout of the current election once this server's vote is durable and has been sent, so the time
 // spent saving the vote doesn't count.
 func (m *Machine) voteSent() {
-	if !m.awaitsWinner() {
+	if !m.isAwaitingElectionResult() {
 		return
 	}
 	round := m.shortestRound()
@@ -129,25 +129,27 @@ func (m *Machine) voteSent() {
 	m.election.at = m.delays.roundEnd + m.random.below(m.shortestRound())
 }
 
-// awaitsWinner reports whether this server has voted in an election whose result it does not know.
-func (m *Machine) awaitsWinner() bool { return m.cfg.Adaptive && m.hard.Vote != 0 && m.termLeader == 0 }
+// isAwaitingElectionResult reports whether this server has voted in an election whose result it does not know.
+func (m *Machine) isAwaitingElectionResult() bool {
+	return m.cfg.Adaptive && m.hard.Vote != 0 && m.termLeader == 0
+}
 
 // isVoting reports whether it is too early to abandon the election in which this server has voted.
 func (m *Machine) isVoting() bool {
-	return m.awaitsWinner() && (!m.voteSaved() || m.now < m.delays.roundEnd)
+	return m.isAwaitingElectionResult() && (!m.voteSaved() || m.now < m.delays.roundEnd)
 }
 
 // withholdsPreVote reports whether this server must withhold its pre-vote from a server for now. When elections keep
 // failing, the previous candidate has to wait until its voters have had a chance to campaign. If that candidate runs
 // without Config.Adaptive, it may always time out before their votes arrive.
 func (m *Machine) withholdsPreVote(from ID) bool {
-	keepsFailing := m.awaitsWinner() && from == m.hard.Vote && m.lately(&m.delays.rounds) >= m.cfg.Base
+	keepsFailing := m.isAwaitingElectionResult() && from == m.hard.Vote && m.lately(&m.delays.rounds) >= m.cfg.Base
 	return m.isVoting() || (keepsFailing && m.now < m.delays.roundEnd+2*m.shortestRound())
 }
 
 // backOff doubles the time allowed for the next election if the term that is ending had no winner.
 func (m *Machine) backOff() {
-	if m.awaitsWinner() {
+	if m.isAwaitingElectionResult() {
 		m.note(&m.delays.rounds, m.shortestRound())
 		m.election.gaveWay = false
 	}
@@ -236,7 +238,7 @@ func (m *Machine) timeAck(p *peer, msg *Message) {
 	}
 	if p.latency.request != 0 && silence >= mostPatience*m.cfg.Base {
 		p.latency.since = min(p.latency.since+silence, m.now)
-		p.latency.partial = true
+		p.latency.isLowerBound = true
 	}
 	switch {
 	case p.latency.request == 0:
@@ -304,7 +306,7 @@ func (m *Machine) isSlow(p *peer) bool {
 
 // outpacedByPeerAt returns the time at which the leader's pending disk write will have taken so long that the given
 // peer would be a better leader.
-func (m *Machine) outpacedAt(p *peer) time.Duration {
+func (m *Machine) outpacedByPeerAt(p *peer) time.Duration {
 	if p.match <= m.disk.saved || p.full || !m.Members().Votes(p.id) {
 		return never
 	}
@@ -318,7 +320,7 @@ func (m *Machine) firstOutpacedAt() time.Duration {
 	}
 	at := m.disk.since + longestSaveWait*m.cfg.Base
 	for i := range m.leading.peers {
-		at = min(at, m.outpacedAt(&m.leading.peers[i]))
+		at = min(at, m.outpacedByPeerAt(&m.leading.peers[i]))
 	}
 	return at
 }
@@ -331,7 +333,7 @@ func (m *Machine) fasterHeir() ID {
 	}
 	var faster []ID
 	for i := range m.leading.peers {
-		if p := &m.leading.peers[i]; m.now >= m.outpacedAt(p) {
+		if p := &m.leading.peers[i]; m.now >= m.outpacedByPeerAt(p) {
 			faster = append(faster, p.id)
 		}
 	}

@@ -15,7 +15,7 @@ import "slices"
 //
 // This is safe because every quorum of one configuration intersects every quorum of the next, and because only one
 // change is in progress at a time. A leader appends a configuration only after the previous configuration and an entry
-// of its own term are committed (see mayChange). The second condition ensures that an uncommitted configuration from an
+// of its own term are committed (see mayChangeMembers). The second condition ensures that an uncommitted configuration from an
 // earlier leader can no longer take effect.
 //
 // Unlike in the dissertation, a leader never appends the configuration that removes it. It transfers leadership to one
@@ -104,12 +104,12 @@ func (m *Machine) change(to *Members) Placed {
 		return Placed{Refused: NotLeader}
 	case m.leading.transfer.to != 0:
 		return Placed{Refused: Transferring}
-	case !m.mayChange() || from.Joint():
+	case !m.mayChangeMembers() || from.Joint():
 		return Placed{Refused: Busy}
 	case !m.roomy():
 		return Placed{Refused: NoRoom}
 	}
-	next := from.nextTowards(to)
+	next := from.nextConfigTowards(to)
 	switch {
 	case next.Check() != nil || next.Next < from.Next || slices.ContainsFunc(next.IDs(), from.Removed):
 		return Placed{Refused: BadChange}
@@ -120,10 +120,10 @@ func (m *Machine) change(to *Members) Placed {
 	return Placed{First: m.log.last.Index, Term: m.hard.Term}
 }
 
-// mayChange reports whether this leader may append a configuration. Its current configuration and an entry of its own
+// mayChangeMembers reports whether this leader may append a configuration. Its current configuration and an entry of its own
 // term must both be committed, so that no configuration unknown to it can still take effect
 // (https://groups.google.com/g/raft-dev/c/t4xj6dJTP6E).
-func (m *Machine) mayChange() bool {
+func (m *Machine) mayChangeMembers() bool {
 	return m.hard.Commit >= m.leading.first && m.hard.Commit >= m.Members().Index
 }
 
@@ -140,7 +140,7 @@ func (m *Machine) Answers(id ID) bool {
 
 // nextConfigTowards returns the next configuration on the way from the current one to the target. The result is a joint
 // configuration if the voters differ.
-func (c *Members) nextTowards(to *Members) *Members {
+func (c *Members) nextConfigTowards(to *Members) *Members {
 	next := to.Clone()
 	next.Old = nil
 	if slices.Equal(c.Voters, to.Voters) {
@@ -156,7 +156,7 @@ func (c *Members) nextTowards(to *Members) *Members {
 }
 
 // finalConfig returns the configuration that follows this joint configuration, which has only the new voters.
-func (c *Members) final() *Members {
+func (c *Members) finalConfig() *Members {
 	next := c.Clone()
 	next.Old = nil
 	next.Servers = slices.DeleteFunc(next.Servers, func(s Server) bool { return c.Votes(s.ID) && !next.Votes(s.ID) })
@@ -175,9 +175,9 @@ func (m *Machine) leaveJoint(out *Output) {
 	l := &m.leading
 	mustWait := l.transfer.to != 0 || m.unfit || m.full
 	switch {
-	case !c.Joint() || !m.mayChange() || mustWait:
+	case !c.Joint() || !m.mayChangeMembers() || mustWait:
 	case slices.Contains(c.Voters, m.cfg.ID):
-		m.appendConfig(c.final())
+		m.appendConfig(c.finalConfig())
 		m.advanceCommit() // the final configuration may need fewer acknowledgements
 	case m.now >= l.leaveAt:
 		if heir := m.heir(c.Voters); heir != 0 {

@@ -7,8 +7,8 @@ import "time"
 // Heartbeats share an ordered stream with entries. On a low-bandwidth link, one large append delays the next heartbeat
 // long enough for the follower to suspect the leader, and a full Config.MaxInflight delays heartbeats and reads by half
 // a minute. Small fixed limits would waste a fast link, so the leader measures each link's delivery rate. It limits an
-// append to what the link delivers in messageTime, and the data in transit to what it delivers in one and a half round
-// trips plus queueTime.
+// append to what the link delivers in maxAppendLinkTime, and the data in transit to what it delivers in one and a half round
+// trips plus maxHeartbeatQueueTime.
 //
 // Acknowledgements cannot measure the link, because they also wait for the follower's disk. However, followers of all
 // versions echo a new read round (read.go) without waiting for the entries to be saved. The leader therefore opens a
@@ -56,8 +56,8 @@ const (
 	lowestRate  = 64 << 10
 	highestRate = 1 << 30
 
-	messageTime = 100 * time.Millisecond // how long one append may occupy the link
-	queueTime   = 400 * time.Millisecond // how long a full window may delay a heartbeat to a nearby peer
+	maxAppendLinkTime     = 100 * time.Millisecond // how long one append may occupy the link
+	maxHeartbeatQueueTime = 400 * time.Millisecond // how long a full window may delay a heartbeat to a nearby peer
 	// longestRoundTrip caps the measured round-trip time. A slower response was delayed by something other than
 	// distance.
 	longestRoundTrip  = 2 * time.Second
@@ -65,7 +65,7 @@ const (
 	rateLifetime      = 5 * time.Second
 )
 
-func (f *flow) bytesIn(d time.Duration) uint64 {
+func (f *flow) bytesDeliveredIn(d time.Duration) uint64 {
 	return max(f.rate, lowestRate) * uint64(d) / uint64(time.Second)
 }
 
@@ -80,9 +80,9 @@ func (f *flow) expireRate(now time.Duration) {
 // The threshold drops before the rate estimate expires, so that steady traffic keeps the rate measured.
 func (f *flow) receiptThreshold(now time.Duration) uint64 {
 	if now-f.measuredAt > rateLifetime/2 {
-		return uint64(lowestRate * messageTime / time.Second)
+		return uint64(lowestRate * maxAppendLinkTime / time.Second)
 	}
-	return f.bytesIn(messageTime)
+	return f.bytesDeliveredIn(maxAppendLinkTime)
 }
 
 // window returns the limit for bytes in transit. It exceeds one round trip of data, so that a higher rate can be
@@ -91,8 +91,8 @@ func (f *flow) receiptThreshold(now time.Duration) uint64 {
 // A link that is slower than lowestRate also looks as if its round-trip time had grown. The grown round-trip time is
 // therefore multiplied by the measured rate, which keeps the queue on such a link short.
 func (f *flow) window() uint64 {
-	distant := f.rate * uint64(f.grownRoundTrip*3/2+queueTime) / uint64(time.Second)
-	return max(f.bytesIn(f.minRoundTrip*3/2+queueTime), distant)
+	distant := f.rate * uint64(f.grownRoundTrip*3/2+maxHeartbeatQueueTime) / uint64(time.Second)
+	return max(f.bytesDeliveredIn(f.minRoundTrip*3/2+maxHeartbeatQueueTime), distant)
 }
 
 // appendSize returns the size limit of the next append message to a peer, in bytes.
@@ -100,7 +100,7 @@ func (m *Machine) appendSize(p *peer) int {
 	if !m.cfg.Adaptive {
 		return m.cfg.MaxAppendBytes
 	}
-	return min(m.cfg.MaxAppendBytes, int(p.flow.bytesIn(messageTime)))
+	return min(m.cfg.MaxAppendBytes, int(p.flow.bytesDeliveredIn(maxAppendLinkTime)))
 }
 
 // inTransit returns the size of the entries up to last that the peer is not known to have received.
@@ -122,7 +122,7 @@ func (m *Machine) requestReceipt(p *peer, last Index) {
 	case f.numReceipts > 0 && m.log.bytes(f.receipts[f.numReceipts-1].last, last) < f.window()/receiptsPerWindow:
 	default:
 		m.leading.round++
-		f.receipts[f.numReceipts] = receipt{m.leading.round, last, m.now, bytes, f.bytesIn(time.Second)}
+		f.receipts[f.numReceipts] = receipt{m.leading.round, last, m.now, bytes, f.bytesDeliveredIn(time.Second)}
 		f.numReceipts++
 	}
 }

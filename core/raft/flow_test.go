@@ -66,13 +66,13 @@ func TestWindowStaysSmallOnAThinLink(t *testing.T) {
 	for now := time.Duration(0); now < 5*time.Minute; {
 		bytes := f.window()
 		if now == 0 {
-			bytes = f.bytesIn(messageTime)
+			bytes = f.bytesDeliveredIn(maxAppendLinkTime)
 		}
 		took := time.Duration(bytes) * time.Second / rate
 		if took > 2500*time.Millisecond {
 			t.Fatalf("after %v, a full window delays a heartbeat by %v", now, took)
 		}
-		f.receipts[0] = receipt{sentAt: now, bytes: bytes, rate: f.bytesIn(time.Second)}
+		f.receipts[0] = receipt{sentAt: now, bytes: bytes, rate: f.bytesDeliveredIn(time.Second)}
 		f.numReceipts = 1
 		now += took
 		f.noteEcho(now, 0)

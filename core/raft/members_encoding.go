@@ -47,15 +47,15 @@ func DecodeMembers(b []byte) (*Members, error) {
 		return nil, nil
 	}
 	r := fieldReader(b[1:])
-	c := &Members{Level: b[0], Index: Index(r.number()), Next: ID(r.number()), Voters: r.ids(), Old: r.ids()}
-	for range r.length(MaxServers) {
+	c := &Members{Level: b[0], Index: Index(r.number()), Next: ID(r.number()), Voters: r.readIDs(), Old: r.readIDs()}
+	for range r.readLength(MaxServers) {
 		c.Servers = append(c.Servers,
-			Server{ID(r.number()), string(r.take(r.length(MaxAddress))), r.key(), ID(r.number())})
+			Server{ID(r.number()), string(r.readBytes(r.readLength(MaxAddress))), r.key(), ID(r.number())})
 	}
-	for range r.length(MaxTickets) {
-		t := Ticket{Hash: [32]byte(r.take(32)), UntilMs: int64(r.number()), InsteadOf: ID(r.number()),
+	for range r.readLength(MaxTickets) {
+		t := Ticket{Hash: [32]byte(r.readBytes(32)), UntilMs: int64(r.number()), InsteadOf: ID(r.number()),
 			Uses: uint8(r.number())}
-		for range r.length(255) {
+		for range r.readLength(255) {
 			t.UsedBy = append(t.UsedBy, r.key())
 		}
 		c.Tickets = append(c.Tickets, t)
@@ -88,18 +88,18 @@ func (r *fieldReader) number() uint64 {
 	return n
 }
 
-func (r *fieldReader) length(most uint64) int { return int(min(r.number(), most)) }
+func (r *fieldReader) readLength(most uint64) int { return int(min(r.number(), most)) }
 
-func (r *fieldReader) take(n int) []byte {
+func (r *fieldReader) readBytes(n int) []byte {
 	b := make([]byte, n)
 	*r = (*r)[copy(b, *r):]
 	return b
 }
 
-func (r *fieldReader) key() Key { return Key(r.take(len(Key{}))) }
+func (r *fieldReader) key() Key { return Key(r.readBytes(len(Key{}))) }
 
-func (r *fieldReader) ids() (ids []ID) {
-	for range r.length(MaxVoters) {
+func (r *fieldReader) readIDs() (ids []ID) {
+	for range r.readLength(MaxVoters) {
 		ids = append(ids, ID(r.number()))
 	}
 	return ids

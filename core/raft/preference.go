@@ -15,7 +15,7 @@ import "time"
 // The handover is an ordinary leadership transfer (transfer.go), so it needs no safety argument of its own. Three rules
 // keep leadership from bouncing between servers. A leader that was chosen by a transfer does not hand over. A leader
 // that has just failed is skipped, unless it voted for the winner. And after a handover, a server does not try again
-// for preferEvery election timeouts, unless it has seen a lower voter lead in the meantime.
+// for handoverBackoffTimeouts election timeouts, unless it has seen a lower voter lead in the meantime.
 
 // preference is a server's state for handing leadership to the running voter with the lowest ID (Config.Prefer).
 type preference struct {
@@ -31,9 +31,9 @@ type preference struct {
 
 // Time limits for leader preference, in multiples of the election timeout Config.Base.
 const (
-	preferWithin        = 2
-	preferEvery         = 50
-	skipFailedLeaderFor = 2 * mostPatience
+	handoverWindowTimeouts  = 2
+	handoverBackoffTimeouts = 50
+	skipFailedLeaderFor     = 2 * mostPatience
 )
 
 // heard records the current leader. If the leader has a lower ID than this server, handovers evidently work, so the
@@ -53,7 +53,7 @@ func (m *Machine) beginPreference() {
 	if !m.cfg.Prefer || m.election.transfer || m.now < p.again {
 		return
 	}
-	p.until = m.now + preferWithin*m.cfg.Base
+	p.until = m.now + handoverWindowTimeouts*m.cfg.Base
 	if m.votedBy(p.last) || m.now-m.election.heard >= skipFailedLeaderFor*m.cfg.Base {
 		p.last = 0
 	}
@@ -72,7 +72,7 @@ func (m *Machine) prefer(out *Output) {
 			return
 		case id == p.last:
 		case m.Answers(id):
-			p.again = m.now + preferEvery*m.cfg.Base
+			p.again = m.now + handoverBackoffTimeouts*m.cfg.Base
 			m.transfer(id, out)
 			return
 		case m.now < p.until-m.cfg.Base:
