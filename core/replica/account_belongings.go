@@ -28,7 +28,7 @@ func (q ListBelongings) answer(m *Machine, a asking) {
 		return
 	}
 	m.chat.CheckHandover(b, a.uid, q.To)
-	m.answerList(a, Reply{Belongings: b})
+	m.respondWithList(a, Reply{Belongings: b})
 }
 
 // Belongings returns the rooms, bots and other resources that an account would leave behind if it were offboarded. It

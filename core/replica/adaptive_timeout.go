@@ -22,20 +22,20 @@ import (
 
 // maxTimeoutExtension limits how much longer a request may wait in a slow cluster. It is long enough for a commit that
 // is queued behind several five-second disk writes.
-const maxOvertime = 30 * time.Second
+const maxTimeoutExtension = 30 * time.Second
 
 // timeoutExtension extends the wait for a command that was forwarded to the leader. When the usual timeout expires, the
 // command is probably in the log, so the replica waits until it has applied the entries that it has at that moment.
-type overtime struct {
+type timeoutExtension struct {
 	// waitForIndex is the last log index when the usual timeout expired, or 0 until then.
 	waitForIndex raft.Index
 }
 
 // deadline returns the request's new deadline. It extends the current one at most once.
-func (o *overtime) deadline(m *Machine, until time.Duration) time.Duration {
+func (o *timeoutExtension) deadline(m *Machine, until time.Duration) time.Duration {
 	if m.cfg.Raft.Adaptive && o.waitForIndex == 0 && m.now >= until {
 		o.waitForIndex = m.raft.Status().Last.Index
-		until += maxOvertime
+		until += maxTimeoutExtension
 	}
 	isCutOff := m.role.Leader == 0 && m.now >= m.contact+m.raft.ReadWait()
 	if o.waitForIndex != 0 && (m.applied >= o.waitForIndex || isCutOff) {
@@ -79,6 +79,6 @@ func (m *Machine) oldestChangeTimeoutAt() time.Duration {
 // isOperatorCommandProposed reports whether this leader's log has an unapplied operator command with the sequence
 // number seq. More copies would have no effect, and on slow disks they would reach maxOperatorEntries and block the
 // next command.
-func (m *Machine) isProposed(seq uint64) bool {
+func (m *Machine) isOperatorCommandProposed(seq uint64) bool {
 	return m.cfg.Raft.Adaptive && len(m.operatorEntries) > 0 && m.operatorSeq == seq
 }

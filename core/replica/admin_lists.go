@@ -60,7 +60,7 @@ func (q ListDevices) answer(m *Machine, a asking) {
 		m.rejectQuery(a.call, code, a.out)
 		return
 	}
-	m.answerList(a, Reply{Devices: list})
+	m.respondWithList(a, Reply{Devices: list})
 }
 
 func (q ListAccounts) answer(m *Machine, a asking) {
@@ -70,13 +70,13 @@ func (q ListAccounts) answer(m *Machine, a asking) {
 			// Hide the length of the user's event queue, which would reveal how many messages the user receives.
 			list.Accounts[i].Queued = 0
 		}
-		m.answerList(a, Reply{Accounts: list})
+		m.respondWithList(a, Reply{Accounts: list})
 	}
 }
 
 func (q ListAllRooms) answer(m *Machine, a asking) {
 	if m.requireAdmin(a) {
-		m.answerList(a, Reply{Rooms: m.Rooms(q.After)})
+		m.respondWithList(a, Reply{Rooms: m.Rooms(q.After)})
 	}
 }
 
@@ -89,7 +89,7 @@ func (ListSettings) answer(m *Machine, a asking) {
 				return chat.LevelOf(chat.Set{Name: s.Name}) > known
 			})
 		}
-		m.answerList(a, Reply{Settings: &SettingList{list}})
+		m.respondWithList(a, Reply{Settings: &SettingList{list}})
 	}
 }
 
@@ -102,7 +102,7 @@ func (m *Machine) requireAdmin(a asking) bool {
 	return admin
 }
 
-func (m *Machine) answerList(a asking, r Reply) {
+func (m *Machine) respondWithList(a asking, r Reply) {
 	m.charge(&m.turns.people[a.fetch.place], reading, costOfListItems(&r))
 	m.respondNow(a, r)
 }

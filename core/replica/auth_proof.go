@@ -67,8 +67,8 @@ const NameNeeded Code = "E_NAME_NEEDED"
 type pendingProof struct {
 	request CheckProof
 	waiting
-	owner  chat.UID // the account that owns the passkey
-	factor uint64   // the ID of the authenticator app or passkey
+	owner    chat.UID // the account that owns the passkey
+	factorID uint64   // the ID of the authenticator app or passkey
 }
 
 // isSecondFactor reports whether an authentication method is used in addition to a password or a reset link.
@@ -156,7 +156,7 @@ func (m *Machine) proofChecked(in ProofChecked, out *Output) {
 	w := m.door.proofs[i].waiting
 	proof := in.Proof
 	proof.Account = m.door.proofs[i].owner
-	proof.Version = m.door.proofs[i].factor
+	proof.Version = m.door.proofs[i].factorID
 	m.door.proofs = slices.Delete(m.door.proofs, i, i+1)
 	if proof.Way = asked.Way; proof.Way == chat.ByProvider {
 		proof.Version = asked.Provider.Version
@@ -179,7 +179,7 @@ func (m *Machine) proofChecked(in ProofChecked, out *Output) {
 	case in.Busy:
 		m.busy(&w, out)
 	case in.ConfirmName:
-		m.confirmName(w, out)
+		m.requireNameConfirmation(w, out)
 	default:
 		m.finishAuthentication(w, out)
 	}
@@ -187,7 +187,7 @@ func (m *Machine) proofChecked(in ProofChecked, out *Output) {
 
 // requireNameConfirmation keeps an SSO sign-in out of the log until the user has accepted the new account's name, which
 // can never change. If the name is taken before the entry is applied, Apply appends a number.
-func (m *Machine) confirmName(w waiting, out *Output) {
+func (m *Machine) requireNameConfirmation(w waiting, out *Output) {
 	c, signsIn := w.call.Command.(chat.SignIn)
 	evidence := chat.Evidence{Proof: w.evidence.Proof, Invite: w.call.Invite}
 	proposal, needed := m.chat.NameToConfirm(c, evidence, m.clusterNow(m.now))

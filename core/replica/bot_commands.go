@@ -33,7 +33,7 @@ func (q Post) needsNoRead(m *Machine) bool {
 
 // relayBotCommand checks the feature level, size and rate limits for a bot's command, and starts forwarding it to the
 // leader.
-func (rs *relays) addCommand(m *Machine, a asking, q Post, bot chat.UID) {
+func (rs *relays) relayBotCommand(m *Machine, a asking, q Post, bot chat.UID) {
 	post := &chat.Post{Hash: q.Hash, Key: q.Key, Date: a.call.Date, Since: uint64(m.applied),
 		Command: string(chat.EncodeCommand(q.Command))}
 	post.AttachmentsLine = q.attachmentsLine(m)

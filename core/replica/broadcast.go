@@ -44,7 +44,7 @@ func (m *Machine) broadcastPause(members, bytes int) time.Duration {
 // broadcastDelay returns how long a command must wait. A broadcast to a large room (pause > 0) waits first for the
 // account's earlier pauses and then for the rate limit. Any other command waits only for the rate limit. If the result
 // is 0, the command is admitted and its own pause begins. A command that has to wait is not charged.
-func (d *door) pace(now time.Duration, uid chat.UID, pause time.Duration, rate func() time.Duration) time.Duration {
+func (d *door) broadcastDelay(now time.Duration, uid chat.UID, pause time.Duration, rate func() time.Duration) time.Duration {
 	if pause == 0 {
 		return rate()
 	}
@@ -53,7 +53,7 @@ func (d *door) pace(now time.Duration, uid chat.UID, pause time.Duration, rate f
 		after = rate()
 	}
 	if after == 0 {
-		d.beginPause(now, uid, pause)
+		d.beginBroadcastPause(now, uid, pause)
 	}
 	return after
 }
@@ -62,11 +62,11 @@ func (d *door) pace(now time.Duration, uid chat.UID, pause time.Duration, rate f
 // large rooms. With Config.TakeBursts, it records the command's pause but applies only the rate limit.
 func (m *Machine) admitBroadcast(uid chat.UID, pause time.Duration, rate func() time.Duration) time.Duration {
 	if !m.cfg.TakeBursts {
-		return m.door.pace(m.now, uid, pause, rate)
+		return m.door.broadcastDelay(m.now, uid, pause, rate)
 	}
 	after := rate()
 	if after == 0 && pause > 0 {
-		m.door.beginPause(m.now, uid, pause)
+		m.door.beginBroadcastPause(m.now, uid, pause)
 	}
 	return after
 }
@@ -77,7 +77,7 @@ func (m *Machine) InBurst() bool {
 	return m.cfg.TakeBursts && m.door.broadcastUntil > m.now+maxBroadcastPause
 }
 
-func (d *door) beginPause(now time.Duration, uid chat.UID, pause time.Duration) {
+func (d *door) beginBroadcastPause(now time.Duration, uid chat.UID, pause time.Duration) {
 	u := usage{uid, broadcasting}
 	d.spend(now, u, pause, int(maxBroadcastDebt/pause))
 	d.broadcastUntil = max(d.broadcastUntil, d.rates[u])

@@ -39,5 +39,5 @@ func (q ListEmoji) answer(m *Machine, a asking) {
 			page.List = append(page.List, e)
 		}
 	}
-	m.answerList(a, Reply{Emoji: &page})
+	m.respondWithList(a, Reply{Emoji: &page})
 }

@@ -26,11 +26,11 @@ import (
 type diskWatch struct {
 	// stallThreshold is how long the current Save may be pending before the disk counts as stalled. It is 0 if no Save
 	// is being timed.
-	limit     time.Duration
-	waited    time.Duration
-	checkedAt time.Duration
-	stalled   bool
-	grace     time.Duration // extra time for the next Save, because the previous one was slow
+	stallThreshold       time.Duration
+	waited               time.Duration
+	checkedAt            time.Duration
+	stalled              bool
+	extraTimeForNextSave time.Duration // extra time for the next Save, because the previous one was slow
 }
 
 // maxSyncsPerSave is an upper bound on the fsync calls in one Save. An ordinary Save needs one or two, and one that
@@ -48,7 +48,8 @@ func (m *Machine) isStalled() bool { return m.watch.stalled }
 // watchSave starts timing a Save that has just been issued. A Save that installs a snapshot gets a longer limit.
 func (m *Machine) watchSave(now time.Duration, save *Save) {
 	if m.cfg.StallAfter != 0 {
-		m.watch = diskWatch{limit: m.cfg.StallAfter + LimitOf(save) - SaveLimit + m.watch.grace, checkedAt: now}
+		m.watch = diskWatch{stallThreshold: m.cfg.StallAfter + LimitOf(save) - SaveLimit + m.watch.extraTimeForNextSave,
+			checkedAt: now}
 	}
 }
 
@@ -57,7 +58,7 @@ func (m *Machine) watchSave(now time.Duration, save *Save) {
 // responded then, so that time is not counted.
 func (m *Machine) watchDisk(now time.Duration, in Input, out *Output) {
 	w := &m.watch
-	if w.limit == 0 {
+	if w.stallThreshold == 0 {
 		return
 	}
 	w.waited += min(now-w.checkedAt, 2*m.stallCheckInterval())
@@ -65,8 +66,8 @@ func (m *Machine) watchDisk(now time.Duration, in Input, out *Output) {
 	switch _, answered := in.(Stored); {
 	case answered:
 		m.endStall(now, out)
-		m.watch = diskWatch{grace: m.graceAfterSave()}
-	case w.waited >= w.limit && !w.stalled:
+		m.watch = diskWatch{extraTimeForNextSave: m.graceAfterSave()}
+	case w.waited >= w.stallThreshold && !w.stalled:
 		m.beginStall(now, out)
 	}
 }
@@ -100,7 +101,7 @@ func (m *Machine) endStall(now time.Duration, out *Output) {
 }
 
 func (m *Machine) watchDeadline() time.Duration {
-	if m.watch.limit == 0 {
+	if m.watch.stallThreshold == 0 {
 		return never
 	}
 	return m.watch.checkedAt + m.stallCheckInterval()

@@ -110,7 +110,7 @@ func (m *Machine) updatePage(f *fetch, r *Reply) bool {
 	case t.Room != "" && (in.Name != t.Room || (q.Conversation == 0 && !m.nameResolvesTo(uid, q.With, in.ID))):
 		// The room was renamed.
 		return false
-	case q.hasGaps():
+	case q.skipsMessages():
 		if f.limit != m.pageLimit(q) || (in.Last != t.Last && (q.Before == 0 || q.Before > t.Last+1)) {
 			return false
 		}

@@ -21,7 +21,7 @@ func (e *erasure) applied(m *Machine, out *Output) {
 	if m.outcome.RetentionChanged {
 		e.expirer.nextSurveyAt = 0
 	}
-	pushErased(m, out)
+	notifyFeedsOfErasure(m, out)
 }
 
 // installed restarts the purge after a snapshot is installed.
@@ -36,6 +36,6 @@ func (e *erasure) summary(m *Machine) string {
 	if m.chat.LastErasure() == 0 && (x.nextSurveyAt == 0 || x.nextSurveyAt == never) {
 		return ""
 	}
-	return fmt.Sprint(e.purging, m.store.compacted, x.survey, x.read.id, x.entry, x.nextSurveyAt, w.piece, w.read.id,
-		w.entry, w.nextAt, w.lastSkipped)
+	return fmt.Sprint(e.purging, m.store.compacted, x.survey, x.read.id, x.proposedIndex, x.nextSurveyAt, w.piece, w.read.id,
+		w.proposedIndex, w.nextAt, w.lastSkipped)
 }

@@ -19,8 +19,8 @@ type expirer struct {
 	survey survey
 	read   storeRead
 	// proposedIndex is the log index of the last entry that the expirer proposed.
-	entry        raft.Index
-	nextSurveyAt time.Duration // when the next search for expired messages begins
+	proposedIndex raft.Index
+	nextSurveyAt  time.Duration // when the next search for expired messages begins
 }
 
 // The interval between searches for expired messages is the shortest retention period divided by surveysPerRetention,
@@ -36,7 +36,7 @@ func (e *expirer) expire(m *Machine, out *Output) {
 		*e = expirer{}
 		return
 	}
-	if e.read.id != 0 || m.applied < e.entry {
+	if e.read.id != 0 || m.applied < e.proposedIndex {
 		return
 	}
 	if e.survey.isFinished() {
@@ -45,14 +45,14 @@ func (e *expirer) expire(m *Machine, out *Output) {
 		}
 		e.beginSurvey(m, out)
 	}
-	if len(e.survey.found)+len(e.survey.foundByDate) < maxProbes {
+	if len(e.survey.expiries)+len(e.survey.importedExpiries) < maxProbes {
 		if ranges := e.survey.nextRanges(m.chat); len(ranges) > 0 {
 			e.read = m.startRead(ranges, out)
 			return
 		}
 	}
 	if step := e.survey.nextCommand(m.chat); step != nil {
-		if e.entry = proposeStep(m, step, out); e.entry == 0 {
+		if e.proposedIndex = proposeBackgroundStep(m, step, out); e.proposedIndex == 0 {
 			*e = expirer{nextSurveyAt: m.now + proposalRetryDelay}
 		}
 	}
@@ -65,7 +65,7 @@ func (e *expirer) beginSurvey(m *Machine, out *Output) {
 		return
 	}
 	now := m.clusterNow(m.now)
-	e.survey = survey{remaining: m.chat.WithImports(m.chat.Aging(now), now, m.chat.ImportsDateMs(now)), erases: true}
+	e.survey = survey{unsearched: m.chat.WithImports(m.chat.Aging(now), now, m.chat.ImportsDateMs(now)), isForErasure: true}
 	e.nextSurveyAt = m.now + min(max(shortest/surveysPerRetention, minSurveyInterval), maxSurveyInterval)
 	// A new leader resumes cluster time from the last entry, so an idle cluster would lose all the time since then. An
 	// empty entry records the current time.
@@ -75,7 +75,7 @@ func (e *expirer) beginSurvey(m *Machine, out *Output) {
 }
 
 func (e *expirer) expireDeadline(m *Machine) time.Duration {
-	if m.decides() && e.read.id == 0 && m.applied >= e.entry {
+	if m.decides() && e.read.id == 0 && m.applied >= e.proposedIndex {
 		if !e.survey.isFinished() {
 			return m.now
 		}
@@ -94,23 +94,23 @@ func (e *expirer) take(m *Machine, v view, _ *Output) { e.survey = e.survey.with
 // survey finds the last expired message in each of a list of conversations. Cluster time never decreases
 // within a conversation, so it can use binary search. Its slices are never modified in place.
 type survey struct {
-	remaining []chat.Aging // conversations whose search hasn't started
-	probes    []probe
-	found     []chat.Expiry
+	unsearched []chat.Aging // conversations whose search hasn't started
+	probes     []expirySearch
+	expiries   []chat.Expiry
 	// importedExpiries holds the results for imported messages, which expire by their dates instead of cluster time.
-	foundByDate []chat.Expiry
+	importedExpiries []chat.Expiry
 
 	// isForErasure is true if the messages found will be erased, and false for a preview. The dates of imported
 	// messages are not monotonic, so an erasure reads them one by one and stops at the first that has not expired. A
 	// preview must be fast and uses binary search anyway, which may overcount but never undercounts.
-	erases bool
+	isForErasure bool
 }
 
 // maxProbes is the number of conversations that are searched concurrently.
 const maxProbes = loadingEach
 
 // expirySearch is the state of the binary search for the last expired message in one conversation.
-type probe struct {
+type expirySearch struct {
 	chat.Aging
 	lastExpired chat.Expiry // the last message known to be expired, or zero
 	// firstRetained is the sequence number of the first message known not to be expired. It starts at one past the
@@ -122,18 +122,18 @@ type probe struct {
 }
 
 func (v *survey) isFinished() bool {
-	return len(v.remaining)+len(v.probes)+len(v.found)+len(v.foundByDate) == 0
+	return len(v.unsearched)+len(v.probes)+len(v.expiries)+len(v.importedExpiries) == 0
 }
 
 // nextCommand removes as many results as one entry should erase, and returns the command that erases them. It returns
 // nil if there are no results.
 func (v *survey) nextCommand(s *chat.State) chat.Command {
-	if items := s.FirstExpiries(v.found); len(items) > 0 {
-		v.found = v.found[len(items):]
+	if items := s.FirstExpiries(v.expiries); len(items) > 0 {
+		v.expiries = v.expiries[len(items):]
 		return chat.ExpireMessages{Items: items}
 	}
-	if items := s.FirstExpiries(v.foundByDate); len(items) > 0 {
-		v.foundByDate = v.foundByDate[len(items):]
+	if items := s.FirstExpiries(v.importedExpiries); len(items) > 0 {
+		v.importedExpiries = v.importedExpiries[len(items):]
 		return chat.ExpireImported{Items: items}
 	}
 	return nil
@@ -144,20 +144,20 @@ func (v *survey) nextCommand(s *chat.State) chat.Command {
 func (v *survey) nextRanges(s *chat.State) (ranges []row.Range) {
 	probes := v.probes
 	v.probes = nil
-	v.found = slices.Clip(v.found)
-	v.foundByDate = slices.Clip(v.foundByDate)
-	for len(probes) > 0 || (len(v.remaining) > 0 && len(v.probes) < maxProbes) {
-		var p probe
+	v.expiries = slices.Clip(v.expiries)
+	v.importedExpiries = slices.Clip(v.importedExpiries)
+	for len(probes) > 0 || (len(v.unsearched) > 0 && len(v.probes) < maxProbes) {
+		var p expirySearch
 		if len(probes) > 0 {
 			p = probes[0]
 			probes = probes[1:]
 		} else {
-			p = probe{Aging: v.remaining[0]}
-			v.remaining = v.remaining[1:]
+			p = expirySearch{Aging: v.unsearched[0]}
+			v.unsearched = v.unsearched[1:]
 		}
 		// Start with the first remaining message, because usually not even that one has expired.
 		if erased := s.ErasedThrough(p.Conversation); p.seq <= erased {
-			p = probe{Aging: p.Aging, firstRetained: p.Last + 1, seq: erased + 1}
+			p = expirySearch{Aging: p.Aging, firstRetained: p.Last + 1, seq: erased + 1}
 		}
 		if p.seq < p.firstRetained {
 			if places := s.Places(p.Conversation, p.seq, p.seq); len(places) > 0 {
@@ -166,15 +166,15 @@ func (v *survey) nextRanges(s *chat.State) (ranges []row.Range) {
 			v.probes = append(v.probes, p)
 			ranges = append(ranges, p.nextRange())
 		} else if p.lastExpired.Through != 0 && p.ByDate {
-			v.foundByDate = append(v.foundByDate, p.lastExpired)
+			v.importedExpiries = append(v.importedExpiries, p.lastExpired)
 		} else if p.lastExpired.Through != 0 {
-			v.found = append(v.found, p.lastExpired)
+			v.expiries = append(v.expiries, p.lastExpired)
 		}
 	}
 	return ranges
 }
 
-func (p probe) nextRange() row.Range {
+func (p expirySearch) nextRange() row.Range {
 	if p.index == 0 {
 		return chat.ThreadRange(p.Conversation, p.seq, p.seq)
 	}
@@ -186,7 +186,7 @@ func (v survey) withResults(m *Machine, answer view) survey {
 	v.probes = slices.Clone(v.probes)
 	for i := range v.probes {
 		p := &v.probes[i]
-		own, ok := answer.splitOff(m, 1, need{conversation: p.Conversation, from: p.seq})
+		own, ok := answer.splitOffRanges(m, 1, need{conversation: p.Conversation, from: p.seq})
 		// The message was erased during the read, and nextRanges will restart the search in this conversation.
 		if !ok {
 			continue
@@ -197,14 +197,14 @@ func (v survey) withResults(m *Machine, answer view) survey {
 		if len(rows) == 0 {
 			rows = own.current()
 		}
-		if err := p.take(rows, v.erases); err != nil {
+		if err := p.handleRows(rows, v.isForErasure); err != nil {
 			m.stop("read message %d of conversation %d: %v; verify the store", p.seq, p.Conversation, err)
 		}
 	}
 	return v
 }
 
-func (p *probe) take(rows []row.Row, erases bool) error {
+func (p *expirySearch) handleRows(rows []row.Row, erases bool) error {
 	if p.index == 0 {
 		places, err := chat.PlacesOf(rows, p.Conversation, p.seq, p.seq)
 		if err == nil {

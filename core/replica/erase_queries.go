@@ -30,13 +30,13 @@ func (ListErased) price(*Machine) (messages, bytes int) { return 0, maxListingBy
 func (q ListErased) answer(m *Machine, a asking) {
 	// Charge the caller's read quota in proportion to the number of erasures, because the query scans them all.
 	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(m.chat.ErasedCount()/8)*costOfName)
-	m.answerList(a, Reply{Erased: &ErasedList{m.chat.Erasures(a.uid, uint64(q.After)), m.chat.RetentionSec(),
+	m.respondWithList(a, Reply{Erased: &ErasedList{m.chat.Erasures(a.uid, uint64(q.After)), m.chat.RetentionSec(),
 		m.chat.Settings().UnsendAlways}})
 }
 
 // notifyFeedsOfErasure notifies live event feeds if the last applied entry may have changed the result of ListErased or
 // a retention period.
-func pushErased(m *Machine, out *Output) {
+func notifyFeedsOfErasure(m *Machine, out *Output) {
 	for i := 0; m.outcome.ErasedChanged && i < len(m.feeds.subs); i++ {
 		if s := &m.feeds.subs[i]; s.live {
 			out.Pushes = append(out.Pushes, Push{Conn: s.conn, Sub: s.client, Pos: m.pos(m.applied), Erased: true})
@@ -82,7 +82,7 @@ func (PreviewErasure) price(*Machine) (messages, bytes int) { return maxProbes, 
 
 func (q PreviewErasure) answer(m *Machine, a asking) {
 	if m.requireAdmin(a) {
-		q.preview(m, a)
+		q.startPreview(m, a)
 	}
 }
 
@@ -99,10 +99,10 @@ func (q PreviewForOperator) answer(m *Machine, a asking) {
 		m.rejectBelowLevel(chat.Teams, a.call, a.out)
 		return
 	}
-	q.preview(m, a)
+	q.startPreview(m, a)
 }
 
-func (q PreviewErasure) preview(m *Machine, a asking) {
+func (q PreviewErasure) startPreview(m *Machine, a asking) {
 	var (
 		p     chat.Preview
 		aging []chat.Aging
@@ -128,7 +128,7 @@ func (q PreviewErasure) preview(m *Machine, a asking) {
 	if q.Pins {
 		f.pins = &pinCount{}
 	}
-	continuePreview(m, f, survey{remaining: aging}, a.out)
+	continuePreview(m, f, survey{unsearched: aging}, a.out)
 }
 
 // previewFetched continues an erasure preview with the database rows that its search for expired messages requested.
@@ -168,9 +168,9 @@ type pinnedMessage struct {
 
 // pinRanges returns a range of pins for each conversation that would lose messages.
 func (v *survey) pinRanges(byDate bool) (ranges []row.Range) {
-	going := slices.Clone(v.found)
+	going := slices.Clone(v.expiries)
 	if byDate {
-		going = append(going, v.foundByDate...)
+		going = append(going, v.importedExpiries...)
 	}
 	slices.SortFunc(going, func(a, b chat.Expiry) int {
 		return cmp.Or(cmp.Compare(a.Conversation, b.Conversation), cmp.Compare(b.Through, a.Through))
@@ -213,7 +213,7 @@ func countPins(m *Machine, f fetch, pins pinCount, out *Output) {
 			p.Pins++
 		}
 	}
-	m.chat.CountWithImports(&p, f.survey.found, f.survey.foundByDate)
+	m.chat.CountWithImports(&p, f.survey.expiries, f.survey.importedExpiries)
 	m.done(&f)
 	m.respondNow(asking{call: f.call, out: out}, Reply{Preview: &p})
 }

@@ -23,20 +23,20 @@ type sweeper struct {
 	piece chat.Piece
 	// logIndexes holds the log index of each message in the current piece. Until they have all been read, it covers
 	// only the last messages.
-	places []uint64
-	read   storeRead
+	logIndexes []uint64
+	read       storeRead
 	// proposedIndex is the log index of the sweep entry that has been proposed but not stored yet, or 0 if there is
 	// none.
-	entry     raft.Index
-	startedAt time.Duration // when work on the current piece started
-	nextAt    time.Duration
+	proposedIndex raft.Index
+	startedAt     time.Duration // when work on the current piece started
+	nextAt        time.Duration
 	// nextPieceSize is the number of messages to sweep next. 0 means firstPieceSize.
 	nextPieceSize uint64
 
 	// lastSkipped is the last range of messages that was scanned for an erased account's data and needed no log entry.
 	lastSkipped chat.Piece
 	// consecutiveSkips counts the ranges of messages in a row that needed no log entry.
-	skips int
+	consecutiveSkips int
 }
 
 const (
@@ -52,15 +52,15 @@ const (
 // have rows to sweep, and have no read or proposal in progress.
 func (w *sweeper) canStartPiece(m *Machine) bool {
 	toDelete, walking := m.chat.Sweeps()
-	isIdle := w.read.id == 0 && w.entry == 0
+	isIdle := w.read.id == 0 && w.proposedIndex == 0
 	return (toDelete > 0 || walking) && m.decides() && isIdle
 }
 
 func (w *sweeper) sweep(m *Machine, out *Output) {
 	if !m.decides() {
 		*w = sweeper{}
-	} else if w.entry != 0 && m.store.durable >= w.entry {
-		w.pause(m.now)
+	} else if w.proposedIndex != 0 && m.store.durable >= w.proposedIndex {
+		w.delayNextPiece(m.now)
 	}
 	if !w.canStartPiece(m) || m.now < w.nextAt {
 		return
@@ -72,7 +72,7 @@ func (w *sweeper) sweep(m *Machine, out *Output) {
 		w.propose(m, chat.BlankErased{Walk: p.Walk}, out)
 		return
 	}
-	w.places = m.chat.Places(p.Conversation, p.From, p.To)
+	w.logIndexes = m.chat.Places(p.Conversation, p.From, p.To)
 	if w.lastWithoutIndex() >= p.From {
 		w.read = m.startRead([]row.Range{chat.ThreadRange(p.Conversation, p.From, w.lastWithoutIndex())}, out)
 		return
@@ -81,12 +81,12 @@ func (w *sweeper) sweep(m *Machine, out *Output) {
 }
 
 // lastWithoutIndex returns the sequence number of the piece's last message whose log index is not known yet.
-func (w *sweeper) lastWithoutIndex() uint64 { return w.piece.To - uint64(len(w.places)) }
+func (w *sweeper) lastWithoutIndex() uint64 { return w.piece.To - uint64(len(w.logIndexes)) }
 
 // delayNextPiece makes the sweep wait for as long as the last range of messages took, up to maxSweepPause. It waits
 // even if the clock has not advanced, because a range that must be reread would otherwise be retried in a busy loop.
-func (w *sweeper) pause(now time.Duration) {
-	w.entry = 0
+func (w *sweeper) delayNextPiece(now time.Duration) {
+	w.proposedIndex = 0
 	w.nextAt = now + min(cmp.Or(now-w.startedAt, time.Millisecond), maxSweepPause)
 }
 
@@ -98,8 +98,8 @@ func (w *sweeper) sweepDeadline(m *Machine) time.Duration {
 }
 
 func (w *sweeper) readPiece(m *Machine, out *Output) {
-	ranges := make([]row.Range, len(w.places))
-	for i, index := range w.places {
+	ranges := make([]row.Range, len(w.logIndexes))
+	for i, index := range w.logIndexes {
 		ranges[i] = chat.MessageAt(index)
 	}
 	w.read = m.startRead(append(ranges, m.chat.SweepRanges(w.piece)...), out)
@@ -114,9 +114,9 @@ func (w *sweeper) needs() need {
 // overtaken is called if an earlier sweep entry has deleted rows that the read needed. step is that entry's log index.
 // The sweep continues once the entry is stored or, if step is 0, after a pause.
 func (w *sweeper) overtaken(m *Machine, step raft.Index) {
-	w.entry = step
+	w.proposedIndex = step
 	if step == 0 {
-		w.pause(m.now)
+		w.delayNextPiece(m.now)
 	}
 }
 
@@ -129,7 +129,7 @@ func (w *sweeper) take(m *Machine, v view, out *Output) {
 	} else if stored, bad := chat.PlacesOf(v.current(), p.Conversation, p.From, w.lastWithoutIndex()); bad != nil {
 		err = bad
 	} else {
-		w.places = slices.Concat(stored, w.places)
+		w.logIndexes = slices.Concat(stored, w.logIndexes)
 		w.readPiece(m, out)
 	}
 	if err != nil {
@@ -141,9 +141,9 @@ func (w *sweeper) take(m *Machine, v view, out *Output) {
 // next range.
 func (w *sweeper) processRows(m *Machine, answer view, out *Output) (err error) {
 	p := w.piece
-	messages := make([]chat.Message, len(w.places))
+	messages := make([]chat.Message, len(w.logIndexes))
 	bytes := 0
-	for i, index := range w.places {
+	for i, index := range w.logIndexes {
 		rows := answer.stored(i)
 		if said, ok := m.overlay.find(chat.MessageAt(index), raft.Index(index)); ok && len(rows) == 0 {
 			rows = []row.Row{said}
@@ -185,26 +185,26 @@ func (w *sweeper) processRows(m *Machine, answer view, out *Output) (err error) 
 // entry may change one of them.
 func (w *sweeper) proposeBlanking(m *Machine, messages []chat.Message, others []row.Row, out *Output) error {
 	step, err := m.chat.Blanking(w.piece, messages, others)
-	changing := m.door.changing()
+	changing := m.door.messagesBeingChanged()
 	switch {
 	case err != nil:
 	case slices.ContainsFunc(step.Messages, func(b chat.Blanked) bool {
 		return b.Activity != "" && changing[b.Message.Index]
 	}):
-		w.pause(m.now)
-	case len(step.Messages) == 0 && w.skips < maxSkips:
+		w.delayNextPiece(m.now)
+	case len(step.Messages) == 0 && w.consecutiveSkips < maxSkips:
 		w.lastSkipped = w.piece
-		w.skips++
-		w.pause(m.now)
+		w.consecutiveSkips++
+		w.delayNextPiece(m.now)
 	default:
-		w.skips = 0
+		w.consecutiveSkips = 0
 		w.propose(m, step, out)
 	}
 	return err
 }
 
 func (w *sweeper) propose(m *Machine, cmd chat.Command, out *Output) {
-	if w.entry = proposeStep(m, cmd, out); w.entry == 0 {
+	if w.proposedIndex = proposeBackgroundStep(m, cmd, out); w.proposedIndex == 0 {
 		w.nextAt = m.now + proposalRetryDelay
 	}
 }

@@ -45,7 +45,7 @@ type lookup struct {
 	awaitingUserGroups *chat.Message
 
 	// count is used for a chat.MarkRead, which needs a count of the account's own messages instead of a single message.
-	count counting
+	count ownMessageCounter
 }
 
 // maxLookups limits the commands whose messages are read concurrently.
@@ -57,7 +57,7 @@ func (m *Machine) lookupFor(c *Call) lookup {
 	manage, _ := c.Command.(chat.ManageScheduled)
 	sendsNow := manage.Op == chat.SendScheduledNow
 	if !sendsNow && !chat.InfoOf(c.Command).NeedsMessage {
-		return lookup{count: m.countingFor(c)}
+		return lookup{count: m.ownMessageCounterFor(c)}
 	}
 	// Below feature level Teams, a quoted reply mentions nobody, so the quoted message need not be read.
 	if _, send := c.Command.(chat.Send); send && m.chat.Level() < chat.Teams {
@@ -106,7 +106,7 @@ func (m *Machine) withEvidence(batch []waiting, out *Output) (ready, later []wai
 	stopped := map[session.DeviceID]bool{}
 	for i := first; i < len(batch); i++ {
 		w := &batch[i]
-		isReady := pass.advance(m, w, stopped[w.call.Device], out)
+		isReady := pass.gatherEvidence(m, w, stopped[w.call.Device], out)
 		if isReady {
 			w.evidence.Own = w.lookup.count.OwnCount
 			ready = append(ready, *w)
@@ -127,16 +127,16 @@ func (w *waiting) needsNoEvidence() bool {
 type evidencePass struct {
 	// These count the commands that are waiting for a message to be read, and those that are waiting for a count of the
 	// account's own messages.
-	fetches, countings int
+	fetches, countsInProgress int
 	// messagesBeingChanged is the set of messages whose reactions, pin or thread may be changed by earlier commands or
 	// unapplied entries. It is built on first use.
-	changing map[uint64]bool
+	messagesBeingChanged map[uint64]bool
 }
 
 // gatherEvidence reads as much as it can of the stored data that a command needs, and reports whether the command can
 // be proposed now. deviceWaits means that an earlier command from the same device is blocked, in which case the message
 // is only prefetched.
-func (p *evidencePass) advance(m *Machine, w *waiting, deviceWaits bool, out *Output) bool {
+func (p *evidencePass) gatherEvidence(m *Machine, w *waiting, deviceWaits bool, out *Output) bool {
 	if p.fetches < maxLookups {
 		m.continueLookup(w, out)
 	}
@@ -147,11 +147,11 @@ func (p *evidencePass) advance(m *Machine, w *waiting, deviceWaits bool, out *Ou
 	if deviceWaits {
 		return false
 	}
-	if w.lookup.count.inProgress() && p.countings < maxConcurrentCounts {
+	if w.lookup.count.inProgress() && p.countsInProgress < maxConcurrentCounts {
 		m.continueCount(w, out)
 	}
 	if w.lookup.count.inProgress() {
-		p.countings++
+		p.countsInProgress++
 		return false
 	}
 	return p.reserveMessage(m, w)
@@ -167,11 +167,11 @@ func (p *evidencePass) reserveMessage(m *Machine, w *waiting) bool {
 	if m.relays.updating(m, w.evidence.Message.Conversation) {
 		return false
 	}
-	if p.changing == nil {
-		p.changing = m.door.changing()
+	if p.messagesBeingChanged == nil {
+		p.messagesBeingChanged = m.door.messagesBeingChanged()
 	}
-	free := !p.changing[message]
-	p.changing[message] = true
+	free := !p.messagesBeingChanged[message]
+	p.messagesBeingChanged[message] = true
 	return free
 }
 
@@ -186,7 +186,7 @@ func (w *waiting) changes() uint64 {
 
 // messagesBeingChanged returns the log indexes of the messages whose reactions, pin or thread may be changed by
 // proposed but unapplied entries.
-func (d *door) changing() map[uint64]bool {
+func (d *door) messagesBeingChanged() map[uint64]bool {
 	set := map[uint64]bool{}
 	for i := range d.placed {
 		set[d.placed[i].changes] = true
@@ -226,12 +226,12 @@ func (m *Machine) lastInLine(line []waiting, accounts []chat.UID) []waiting {
 func (d *door) activityChanged(changed *chat.StoredActivity) {
 	for i := 0; changed != nil && i < len(d.batch); i++ {
 		if w := &d.batch[i]; w.changes() == changed.Message {
-			w.takeActivity(changed.Bytes)
+			w.setActivityEvidence(changed.Bytes)
 		}
 	}
 }
 
-func (w *waiting) takeActivity(bytes string) {
+func (w *waiting) setActivityEvidence(bytes string) {
 	w.evidence.Activity = bytes
 	w.lookup = lookup{needsActivity: true}
 }
@@ -289,7 +289,7 @@ func (w *waiting) take(m *Machine, v view, _ *Output) {
 	case l.count.inProgress():
 		m.handleCountRows(w, v.allStored())
 	case l.awaitingUserGroups != nil:
-		err = w.takeUserGroups(v.current(), m.chat)
+		err = w.handleUserGroupRows(v.current(), m.chat)
 	default:
 		err = w.advanceLookup(v.allStored(), m.chat)
 	}
@@ -311,21 +311,21 @@ func (w *waiting) advanceLookup(rows []row.Row, s *chat.State) error {
 	}
 	if w.evidence.Message != nil {
 		list, _, err := chat.ActivitiesOf(rows)
-		w.takeActivity(append(list, chat.StoredActivity{})[0].Bytes)
+		w.setActivityEvidence(append(list, chat.StoredActivity{})[0].Bytes)
 		return err
 	}
 	if l.awaitingText != nil {
 		msg := *l.awaitingText
 		revisions, err := chat.RevisionsOf(rows)
 		msg.Body = append(revisions, chat.Revision{})[0].Body
-		w.takeText(msg, s)
+		w.handleMessageText(msg, s)
 		return err
 	}
 	msg, err := decodeExpectedMessage(rows, l.conversation, l.seq)
 	if w.isReply() && msg.Body == chat.ReplacedBody {
 		l.awaitingText = &msg
 	} else {
-		w.takeText(msg, s)
+		w.handleMessageText(msg, s)
 	}
 	return err
 }
@@ -334,15 +334,15 @@ func (w *waiting) isReply() bool { return w.lookup.isThreadReply }
 
 // handleMessageText continues reading the data for a command once msg.Body holds as much of the message's text as the
 // command needs.
-func (w *waiting) takeText(msg chat.Message, s *chat.State) {
+func (w *waiting) handleMessageText(msg chat.Message, s *chat.State) {
 	if w.needsUserGroups(&msg, s) {
 		w.lookup.awaitingUserGroups = &msg
 	} else {
-		w.takeMessage(msg, s)
+		w.setMessageEvidence(msg, s)
 	}
 }
 
-func (w *waiting) takeMessage(msg chat.Message, s *chat.State) {
+func (w *waiting) setMessageEvidence(msg chat.Message, s *chat.State) {
 	if w.isReply() && !s.IsErased(msg.Author) {
 		w.evidence.Named = s.NamedIn(msg.Body)
 	}

@@ -32,10 +32,10 @@ type losses struct {
 	// was last passed to Raft.
 	noSpare bool
 
-	heard      []lastHeard
-	lastLeader raft.ID       // the last leader that this replica followed
-	announced  []raft.ID     // the list that this leader last sent to its followers
-	announceAt time.Duration // when this leader sends the list again
+	heard             []lastHeard
+	lastLeader        raft.ID       // the last leader that this replica followed
+	lastAnnouncedLost []raft.ID     // the list that this leader last sent to its followers
+	announceAt        time.Duration // when this leader sends the list again
 }
 
 type lastHeard struct {
@@ -138,7 +138,7 @@ func (m *Machine) detectLost() {
 func (l *losses) elected() {
 	l.heard = slices.DeleteFunc(l.heard, func(h lastHeard) bool { return h.member != l.lastLeader })
 	l.lastLeader = 0
-	l.announced = nil
+	l.lastAnnouncedLost = nil
 }
 
 // lostTold adopts the list of lost members that the leader has sent.
@@ -153,17 +153,17 @@ func (m *Machine) lostTold(from raft.ID, lost []raft.ID) {
 // leader's heartbeats trigger a Step often enough.
 func (m *Machine) announceLost(now time.Duration, out *Output) {
 	l := &m.losses
-	if noSpare := m.lacksSpare(); noSpare != l.noSpare {
+	if noSpare := m.isNeededForQuorum(); noSpare != l.noSpare {
 		l.noSpare = noSpare
 		m.stepRaft(now, raft.NoSpare{On: noSpare}, out)
 	}
 	repeat := len(l.lost) > 0 && now >= l.announceAt
-	if !m.leads() || (!repeat && slices.Equal(l.lost, l.announced)) {
+	if !m.leads() || (!repeat && slices.Equal(l.lost, l.lastAnnouncedLost)) {
 		return
 	}
 	// Drop any members that have been removed from the cluster.
 	m.setLost(l.lost)
-	l.announced = l.lost
+	l.lastAnnouncedLost = l.lost
 	l.announceAt = now + announceLostTimeouts*m.cfg.Raft.Base
 	for _, s := range m.raft.Members().Servers {
 		if s.ID != m.cfg.Raft.ID && !l.has(s.ID) {
@@ -174,7 +174,7 @@ func (m *Machine) announceLost(now time.Duration, out *Output) {
 
 // isNeededForQuorum reports whether some members appear to be down and the rest form a quorum only with this replica.
 // It returns false if they don't form a quorum even then, because this replica is probably the isolated one.
-func (m *Machine) lacksSpare() bool {
+func (m *Machine) isNeededForQuorum() bool {
 	l := &m.losses
 	return len(l.lost) > 0 && !m.hasQuorumWithoutSelf() && m.raft.Members().Quorum(func(id raft.ID) bool { return !l.has(id) })
 }
@@ -188,7 +188,7 @@ func (m *Machine) hasQuorumWithoutSelf() bool {
 // server.
 func (m *Machine) feedsEndAt() time.Duration {
 	at := m.feeds.leaderlessSince + m.cfg.Raft.Base
-	if m.losses.noSpare || m.electionUnderWay() {
+	if m.losses.noSpare || m.isElectionUnderWay() {
 		return max(at, m.contact+holdFeedsTimeouts*m.cfg.Raft.Base)
 	}
 	return at
@@ -196,7 +196,7 @@ func (m *Machine) feedsEndAt() time.Duration {
 
 // isElectionUnderWay reports whether a quorum has been heard from since shortly before the leader was lost. If so, this
 // replica is not isolated, and a vote may simply be waiting for a slow disk.
-func (m *Machine) electionUnderWay() bool {
+func (m *Machine) isElectionUnderWay() bool {
 	l := &m.losses
 	since := m.feeds.leaderlessSince - m.cfg.Raft.Base/2
 	return m.cfg.TrackLost && m.raft.Members().Quorum(func(id raft.ID) bool {

@@ -23,8 +23,8 @@ import (
 // that each user has in use. A user's index in the people slice is called their place.
 type turns struct {
 	// people holds the queue and counters of each active user. A slot is reused once its user has nothing in progress.
-	people     []userQueue
-	freePlaces []int // unused indexes in people
+	people        []userQueue
+	freeUserSlots []int // unused indexes in people
 	// places maps each user to their index in people. It is never iterated, so map order can't affect determinism.
 	places map[who]int
 	// openCalls holds the calls that have no response yet. It is never iterated, so map order can't affect determinism.
@@ -65,8 +65,8 @@ type userQueue struct {
 	commandsDeferred bool
 	// isOverTimeQuota is true while the user's reads are waiting because the user has used up their share of server
 	// time.
-	throttled     bool
-	pendingHashes int // open calls that have a password to hash
+	isOverTimeQuota bool
+	pendingHashes   int // open calls that have a password to hash
 }
 
 // key identifies a client's call by its connection and its ID on that connection.
@@ -109,7 +109,7 @@ const (
 	// loadingAll limits the messages being read from the store for all users together.
 	loadingAll = 1024
 	// This limits one user's proposed but uncommitted commands. A single larger command may be proposed alone.
-	loggedEach = 256 << 10
+	maxUncommittedBytesPerUser = 256 << 10
 
 	pieceBytes = 256 << 10
 	// readEffortPerStep limits the reading done in one Step, during which all other inputs wait. Its unit is roughly a
@@ -134,9 +134,9 @@ func (t *turns) person(w who) int {
 		t.openCalls = map[key]openCall{}
 	}
 	i := len(t.people)
-	if n := len(t.freePlaces); n > 0 {
-		i = t.freePlaces[n-1]
-		t.freePlaces = t.freePlaces[:n-1]
+	if n := len(t.freeUserSlots); n > 0 {
+		i = t.freeUserSlots[n-1]
+		t.freeUserSlots = t.freeUserSlots[:n-1]
 		t.people[i] = userQueue{who: w}
 	} else {
 		t.people = append(t.people, userQueue{who: w})
@@ -152,7 +152,7 @@ func (t *turns) releaseIfIdle(i int) {
 	if at, ok := t.places[p.who]; ok && at == i && isIdle {
 		delete(t.places, p.who)
 		t.people[i] = userQueue{}
-		t.freePlaces = append(t.freePlaces, i)
+		t.freeUserSlots = append(t.freeUserSlots, i)
 	}
 }
 
@@ -314,7 +314,7 @@ func (m *Machine) serveReads(now time.Duration, out *Output) {
 		r := p.queue[0]
 		messages, bytes := m.price(&r)
 		s := memoryAtLimit
-		if p.throttled = m.isOverQuota(p, reading); p.throttled {
+		if p.isOverTimeQuota = m.isOverQuota(p, reading); p.isOverTimeQuota {
 			s = userAtLimit
 		} else if !short || bytes == 0 {
 			s = t.decideRead(i, messages, bytes, &m.cfg)
@@ -377,7 +377,7 @@ func (m *Machine) deliveryDeadline(u *undeliveredResponse) time.Duration {
 		return never
 	case len(t.ring) > 0 && t.stuck && t.blockedOnMemory:
 		return u.since + m.cfg.TakeWithin
-	case len(p.queue) > 0 && !p.inRing && !p.throttled && p.loading == 0:
+	case len(p.queue) > 0 && !p.inRing && !p.isOverTimeQuota && p.loading == 0:
 		return u.since + 6*m.cfg.TakeWithin
 	}
 	return never
@@ -539,7 +539,7 @@ func (m *Machine) dropLine(i int, unwanted func(*turn) bool) {
 func (t *turns) clone() turns {
 	c := *t
 	c.people = slices.Clone(t.people)
-	c.freePlaces = slices.Clone(t.freePlaces)
+	c.freeUserSlots = slices.Clone(t.freeUserSlots)
 	c.ring = slices.Clone(t.ring)
 	c.undelivered = slices.Clone(t.undelivered)
 	c.places = maps.Clone(t.places)
@@ -601,12 +601,12 @@ func (t *turns) check() error {
 		if p.inRing {
 			waiting++
 		}
-		if len(p.queue) > 0 && !p.inRing && !p.throttled && !p.hasReadUnderWay() {
+		if len(p.queue) > 0 && !p.inRing && !p.isOverTimeQuota && !p.hasReadUnderWay() {
 			return fmt.Errorf("replica: %d reads of person %d wait for nothing", len(p.queue), i)
 		}
 	}
-	if len(t.places)+len(t.freePlaces) != len(t.people) {
-		return fmt.Errorf("replica: %d people and %d free places of %d", len(t.places), len(t.freePlaces), len(t.people))
+	if len(t.places)+len(t.freeUserSlots) != len(t.people) {
+		return fmt.Errorf("replica: %d people and %d free places of %d", len(t.places), len(t.freeUserSlots), len(t.people))
 	}
 	sumsAgree := open == t.open && said == t.commandBytes && loading == t.loading && owed == t.owed
 	if !sumsAgree || waiting != len(t.ring) || open != len(t.openCalls) {

@@ -85,7 +85,7 @@ func (SurveyFiles) level() uint8                         { return chat.FirstLeve
 func (SurveyFiles) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 // canServeFiles reports whether a query about attachments can be served now. If not, it responds with an error.
-func (m *Machine) servesFiles(a asking) bool {
+func (m *Machine) canServeFiles(a asking) bool {
 	switch {
 	case m.chat.Level() < chat.Teams:
 		m.rejectBelowLevel(chat.Teams, a.call, a.out)
@@ -98,14 +98,14 @@ func (m *Machine) servesFiles(a asking) bool {
 }
 
 func (q MayUpload) answer(m *Machine, a asking) {
-	if m.servesFiles(a) {
+	if m.canServeFiles(a) {
 		h := m.filesHost()
 		h.Respond(a.call, m.files.MayUpload(h, a.uid, q.Key, q.Size, q.Receiving))
 	}
 }
 
 func (q Upload) answer(m *Machine, a asking) {
-	if !m.servesFiles(a) {
+	if !m.canServeFiles(a) {
 		return
 	}
 	wants := chat.ReserveFile{
@@ -116,7 +116,7 @@ func (q Upload) answer(m *Machine, a asking) {
 }
 
 func (q OpenFile) answer(m *Machine, a asking) {
-	if !m.servesFiles(a) {
+	if !m.canServeFiles(a) {
 		return
 	}
 	switch f := m.chat.File(q.ID); {
@@ -130,7 +130,7 @@ func (q OpenFile) answer(m *Machine, a asking) {
 }
 
 func (q SurveyFiles) answer(m *Machine, a asking) {
-	if m.servesFiles(a) {
+	if m.canServeFiles(a) {
 		m.respondNow(a, Reply{Survey: m.files.Survey(m.filesHost(), q.After, clampPage(q.Limit, 100, 1000))})
 	}
 }

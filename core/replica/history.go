@@ -103,7 +103,7 @@ func (m *Machine) directHistory(f fetch, c *Call, q History, uid chat.UID, out *
 // fetchPage fetches the messages of a conversation that a History query asks for. The selection is fixed here, at the
 // current applied index.
 func (m *Machine) fetchPage(f fetch, c *Call, q History, t *Thread, out *Output) {
-	if q.hasGaps() {
+	if q.skipsMessages() {
 		m.pageWithGaps(f, c, q, t, out)
 		return
 	}

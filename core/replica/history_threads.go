@@ -17,19 +17,19 @@ import (
 type indexStep uint8
 
 const (
-	noIndexStep  indexStep = iota
-	readsRuns              // reading the runs of consecutive thread replies, to skip them
-	readsReplies           // reading the index of one thread's replies
-	readsPlaces            // reading the log indexes of the messages in fetch.seqs
-	readsList              // reading the index rows for a ListMessages query
-	readsReports           // reading the reported messages for a ListReports query
-	readsActions           // reading the audit log for a ListActions query
-	readsAges              // reading message ages for a retention preview
-	readsPins              // reading pinned messages for a retention preview
-	readsLayout            // reading a message's layout for a FindAttachments query
+	noIndexStep    indexStep = iota
+	readsReplyRuns           // reading the runs of consecutive thread replies, to skip them
+	readsReplies             // reading the index of one thread's replies
+	readsPlaces              // reading the log indexes of the messages in fetch.seqs
+	readsList                // reading the index rows for a ListMessages query
+	readsReports             // reading the reported messages for a ListReports query
+	readsActions             // reading the audit log for a ListActions query
+	readsAges                // reading message ages for a retention preview
+	readsPins                // reading pinned messages for a retention preview
+	readsLayout              // reading a message's layout for a FindAttachments query
 )
 
-func (q History) hasGaps() bool { return q.Root != 0 || q.WithoutReplies }
+func (q History) skipsMessages() bool { return q.Root != 0 || q.WithoutReplies }
 
 // window returns the range of the conversation's sequence numbers that the query asks for. Its limit is one more than
 // the page size, to detect a further page.
@@ -61,7 +61,7 @@ func (m *Machine) pageWithGaps(f fetch, c *Call, q History, t *Thread, out *Outp
 		f.step = readsReplies
 		m.fetch(f, []row.Range{replies}, out)
 	default:
-		f.step = readsRuns
+		f.step = readsReplyRuns
 		m.fetch(f, w.RunRanges(t.Conversation), out)
 	}
 }

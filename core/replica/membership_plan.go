@@ -56,7 +56,7 @@ const BadChange Code = "E_BAD_CHANGE"
 
 // nextConfiguration returns the Raft configuration that results from the change, or the reason why the change is
 // impossible. If it returns neither, the change is already in effect.
-func (c *Change) plan(from *raft.Members, dateMs int64) (to *raft.Members, why string) {
+func (c *Change) nextConfiguration(from *raft.Members, dateMs int64) (to *raft.Members, why string) {
 	switch c.Kind {
 	case Invite:
 		return planInvite(from, c.Ticket, dateMs)

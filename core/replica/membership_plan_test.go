@@ -109,7 +109,7 @@ func TestRulesOfChanges(t *testing.T) {
 		{"a kind of a later version", cluster(3), Change{Kind: 99}, 0, "upgrade it"},
 	} {
 		before := string(c.from.Encode())
-		to, got := c.change.plan(c.from, c.dateMs)
+		to, got := c.change.nextConfiguration(c.from, c.dateMs)
 		if got == "" {
 			got = planned(to)
 		}

@@ -112,7 +112,7 @@ func (w *waiting) needsUserGroups(msg *chat.Message, s *chat.State) bool {
 }
 
 // handleUserGroupRows records which user groups the command's message mentions, from the rows that were read for it.
-func (w *waiting) takeUserGroups(rows []row.Row, s *chat.State) error {
+func (w *waiting) handleUserGroupRows(rows []row.Row, s *chat.State) error {
 	if err := chat.CheckKeyCopy(rows); err != nil {
 		return err
 	}
@@ -122,6 +122,6 @@ func (w *waiting) takeUserGroups(rows []row.Row, s *chat.State) error {
 	}
 	msg := *w.lookup.awaitingUserGroups
 	w.lookup.awaitingUserGroups = nil
-	w.takeMessage(msg, s)
+	w.setMessageEvidence(msg, s)
 	return err
 }

@@ -14,23 +14,23 @@ import (
 // the reader interface.
 type notifier struct {
 	notify.Notifier
-	texts textRead
+	texts alertTextRead
 }
 
 // alertTextRead is a read from the store that fetches the message texts for pending push notifications.
-type textRead struct {
+type alertTextRead struct {
 	storeRead
 	alerts []chat.Alert // never modified, so clones can share it
 }
 
 func (n *notifier) deposed() {
 	n.Deposed()
-	n.texts = textRead{}
+	n.texts = alertTextRead{}
 }
 
 func (n *notifier) installed() {
 	n.Installed()
-	n.texts = textRead{}
+	n.texts = alertTextRead{}
 }
 
 func (n *notifier) clone() notifier { return notifier{n.Clone(), n.texts} }
@@ -53,7 +53,7 @@ func (n *notifier) take(m *Machine, v view, _ *Output) {
 	n.texts.alerts = nil
 	n.Wake()
 	for _, alert := range asked {
-		own, ok := v.splitOff(m, len(alertRanges(&alert)), need{conversation: alert.Conversation, from: alert.Seq})
+		own, ok := v.splitOffRanges(m, len(alertRanges(&alert)), need{conversation: alert.Conversation, from: alert.Seq})
 		if !ok {
 			continue
 		}
@@ -105,5 +105,5 @@ func (h notifyHost) FetchTexts(alerts []chat.Alert) {
 	for i := range alerts {
 		ranges = append(ranges, alertRanges(&alerts[i])...)
 	}
-	m.notifier.texts = textRead{m.startRead(ranges, m.out), alerts}
+	m.notifier.texts = alertTextRead{m.startRead(ranges, m.out), alerts}
 }

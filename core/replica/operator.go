@@ -34,15 +34,15 @@ type Operate struct{ Command chat.Command }
 func (Operate) fromShell()                           {}
 func (q Operate) level() uint8                       { return chat.LevelOf(chat.ByOperator{Command: q.Command}) }
 func (Operate) price(*Machine) (messages, bytes int) { return 0, 0 }
-func (q Operate) answer(m *Machine, a asking)        { m.operate(a.call, q.Command, a.out) }
+func (q Operate) answer(m *Machine, a asking)        { m.queueOperatorCommand(a.call, q.Command, a.out) }
 
 // operation is an operator's command that is waiting for its log entry to be applied.
 type operation struct {
-	caller   key
-	command  chat.ByOperator
-	sendAt   time.Duration
-	until    time.Duration
-	overtime overtime
+	caller           key
+	command          chat.ByOperator
+	sendAt           time.Duration
+	until            time.Duration
+	timeoutExtension timeoutExtension
 }
 
 const (
@@ -56,7 +56,7 @@ const (
 
 // queueOperatorCommand assigns the next sequence number to an operator's command and queues it for forwarding to the
 // leader. It runs after a read index, so the state is at least as recent as the call.
-func (m *Machine) operate(c *Call, cmd chat.Command, out *Output) {
+func (m *Machine) queueOperatorCommand(c *Call, cmd chat.Command, out *Output) {
 	numbered := chat.ByOperator{Seq: m.chat.OperatorSeq() + 1, Command: cmd}
 	if m.chat.Level() >= chat.Teams {
 		numbered.Date = c.Date
@@ -70,11 +70,11 @@ func (m *Machine) operate(c *Call, cmd chat.Command, out *Output) {
 		m.refuseFor(c, Differ, time.Second, out)
 	case chat.LevelOf(numbered) > max(m.chat.Level(), maxOnDemandLevel):
 		m.rejectBelowLevel(chat.LevelOf(numbered), c, out)
-	case m.reserveIsSpent() && !chat.InfoOf(cmd).Background:
+	case m.isReserveExhausted() && !chat.InfoOf(cmd).Background:
 		m.refuseFor(c, NoSpace, spaceAfter, out)
 	default:
 		m.operations = append(m.operations,
-			operation{key{c.Conn, c.ID}, numbered, m.now, m.now + m.forwardTimeout(), overtime{}})
+			operation{key{c.Conn, c.ID}, numbered, m.now, m.now + m.forwardTimeout(), timeoutExtension{}})
 	}
 }
 
@@ -86,7 +86,7 @@ func (m *Machine) forwardOperations(now time.Duration, out *Output) {
 	}
 	for i := range m.operations {
 		o := &m.operations[i]
-		o.until = o.overtime.deadline(m, o.until)
+		o.until = o.timeoutExtension.deadline(m, o.until)
 	}
 	m.operations = slices.DeleteFunc(m.operations, func(o operation) bool {
 		over := now >= o.until || m.isOutOfService() || o.command.Seq <= m.chat.OperatorSeq()
@@ -116,7 +116,7 @@ func (m *Machine) isOutOfService() bool { return m.resigning || m.unfit() || m.c
 // the sender will resend it.
 func (m *Machine) proposeOperation(now time.Duration, cmd chat.ByOperator, out *Output) {
 	m.operatorEntries = slices.DeleteFunc(m.operatorEntries, func(i raft.Index) bool { return i <= m.applied })
-	if len(m.operatorEntries) >= maxOperatorEntries || m.isProposed(cmd.Seq) {
+	if len(m.operatorEntries) >= maxOperatorEntries || m.isOperatorCommandProposed(cmd.Seq) {
 		return
 	}
 	if m.leads() && m.ready && !m.isOutOfService() && chat.LevelOf(cmd) <= m.chat.Level() {

@@ -18,14 +18,14 @@ import (
 // ownMessageCounter tracks the leader's progress in counting a user's own messages, which don't count as unread. It
 // counts one batch of messages (a piece) at a time, with two reads: first the log indexes of the messages, then the
 // messages. The counted data is immutable, so later entries can't invalidate it.
-type counting struct {
+type ownMessageCounter struct {
 	chat.OwnCount
 	author         chat.UID
 	cost           time.Duration
 	countedThrough uint64 // the last sequence number that has been counted
 	storedThrough  uint64 // the last sequence number whose log index is being read
 	// logIndexes holds the log indexes of the next batch of messages to count. It is nil until they have been read.
-	places []uint64
+	logIndexes []uint64
 	// overlayRows holds the rows for the current read that were found in memory and need not come from the store.
 	overlayRows []row.Row
 }
@@ -34,20 +34,20 @@ type counting struct {
 // concurrently. It is separate from maxLookups, so that counting doesn't delay edits.
 const maxConcurrentCounts = 2
 
-func (m *Machine) countingFor(c *Call) counting {
+func (m *Machine) ownMessageCounterFor(c *Call) ownMessageCounter {
 	mark, ok := c.Command.(chat.MarkRead)
 	if !ok {
-		return counting{}
+		return ownMessageCounter{}
 	}
 	uid, _, _ := m.chat.DeviceState(chat.DeviceID(c.Device))
 	count := m.chat.ToCount(uid, mark)
-	return counting{OwnCount: count, author: uid, countedThrough: count.After}
+	return ownMessageCounter{OwnCount: count, author: uid, countedThrough: count.After}
 }
 
-func (c *counting) inProgress() bool { return c.countedThrough < c.To }
+func (c *ownMessageCounter) inProgress() bool { return c.countedThrough < c.To }
 
 // pieceEnd returns the sequence number of the last message in the next batch to count.
-func (c *counting) pieceEnd() uint64 { return min(c.To, c.countedThrough+loadingEach) }
+func (c *ownMessageCounter) pieceEnd() uint64 { return min(c.To, c.countedThrough+loadingEach) }
 
 // continueCount counts a user's own messages from rows in memory, until the count is complete or a read from the store
 // has started.
@@ -65,9 +65,9 @@ func (m *Machine) continueCount(w *waiting, out *Output) {
 
 // nextCountRanges returns the ranges that the next step must read from the store. It puts the rows that are available
 // in memory into c.overlayRows.
-func (m *Machine) nextCountRanges(c *counting) (ranges []row.Range) {
+func (m *Machine) nextCountRanges(c *ownMessageCounter) (ranges []row.Range) {
 	c.overlayRows = nil
-	for _, index := range c.places {
+	for _, index := range c.logIndexes {
 		r := chat.MessageAt(index)
 		if said, ok := m.overlay.find(r, raft.Index(index)); ok {
 			c.overlayRows = append(c.overlayRows, said)
@@ -75,13 +75,13 @@ func (m *Machine) nextCountRanges(c *counting) (ranges []row.Range) {
 			ranges = append(ranges, r)
 		}
 	}
-	if c.places != nil {
+	if c.logIndexes != nil {
 		return ranges
 	}
 	from, to := c.countedThrough+1, c.pieceEnd()
 	recent := m.chat.Places(c.Conversation, from, to)
 	if uint64(len(recent)) > to-from {
-		c.places = recent
+		c.logIndexes = recent
 		return m.nextCountRanges(c)
 	}
 	// End this batch of messages with the last block of log indexes that is in the store. The more recent indexes are
@@ -103,7 +103,7 @@ func (m *Machine) nextCountRanges(c *counting) (ranges []row.Range) {
 func (m *Machine) handleCountRows(w *waiting, rows []row.Row) {
 	c := &w.lookup.count
 	rows = slices.Concat(rows, c.overlayRows)
-	if err := c.take(rows); err != nil {
+	if err := c.handleRows(rows); err != nil {
 		m.stop("count messages of conversation %d after %d: %v; verify the store", c.Conversation, c.countedThrough, err)
 	}
 	if !c.inProgress() {
@@ -112,14 +112,14 @@ func (m *Machine) handleCountRows(w *waiting, rows []row.Row) {
 	}
 }
 
-func (c *counting) take(rows []row.Row) (err error) {
-	if c.places == nil {
+func (c *ownMessageCounter) handleRows(rows []row.Row) (err error) {
+	if c.logIndexes == nil {
 		slices.SortFunc(rows, func(a, b row.Row) int { return row.CompareKeys(a.Table, a.Values, b.Values) })
-		c.places, err = chat.PlacesOf(rows, c.Conversation, c.countedThrough+1, c.storedThrough)
+		c.logIndexes, err = chat.PlacesOf(rows, c.Conversation, c.countedThrough+1, c.storedThrough)
 		return err
 	}
-	if len(rows) != len(c.places) {
-		return fmt.Errorf("%d rows where %d belong", len(rows), len(c.places))
+	if len(rows) != len(c.logIndexes) {
+		return fmt.Errorf("%d rows where %d belong", len(rows), len(c.logIndexes))
 	}
 	for _, r := range rows {
 		c.cost += costOfMessage + time.Duration(chat.BodySize(r))*costOfReading
@@ -130,7 +130,7 @@ func (c *counting) take(rows []row.Row) (err error) {
 		}
 	}
 	c.countedThrough += uint64(len(rows))
-	c.places = nil
+	c.logIndexes = nil
 	c.overlayRows = nil
 	return err
 }

@@ -14,7 +14,7 @@ import (
 // the account has its own bucket, and every address gets a few attempts even when the account's bucket is empty.
 
 // bucketLimit is the refill interval and capacity of a token bucket for password attempts.
-type guessLimit struct {
+type bucketLimit struct {
 	refillEvery time.Duration
 	burst       int
 }
@@ -28,15 +28,15 @@ const attemptsPerAddress = 3
 type guesser struct{ name, source string }
 
 // limit returns the bucket's parameters, given the number of attempts that one source may make at one name.
-func (g guesser) limit(burst int) guessLimit {
+func (g guesser) limit(burst int) bucketLimit {
 	switch "" {
 	case g.source:
 		// All unauthenticated clients share this bucket. Once it is empty, each address still gets attemptsPerAddress.
-		return guessLimit{10 * time.Second, 5 * burst}
+		return bucketLimit{10 * time.Second, 5 * burst}
 	case g.name:
-		return guessLimit{10 * time.Second, 10 * burst}
+		return bucketLimit{10 * time.Second, 10 * burst}
 	}
-	return guessLimit{30 * time.Second, burst}
+	return bucketLimit{30 * time.Second, burst}
 }
 
 // guessed is the state of one token bucket that limits password attempts.

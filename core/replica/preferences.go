@@ -17,5 +17,5 @@ func (ListChoices) level() uint8                         { return chat.Upkeep }
 func (ListChoices) price(*Machine) (messages, bytes int) { return 0, chat.MaxChoices * 2 * perName }
 
 func (ListChoices) answer(m *Machine, a asking) {
-	m.answerList(a, Reply{Choices: &ChoiceList{m.chat.Choices(a.uid), m.chat.Sections(a.uid)}})
+	m.respondWithList(a, Reply{Choices: &ChoiceList{m.chat.Choices(a.uid), m.chat.Sections(a.uid)}})
 }

@@ -60,11 +60,11 @@ const (
 type rejoining struct {
 	// refusingPeers lists the peers that refuse connections. This replica reports it to other servers that survey its
 	// log, so the list is kept after its own survey ends. It is never modified in place.
-	refusing []raft.ID
+	refusingPeers []raft.ID
 
-	active  bool
-	survey  logsurvey.Survey
-	roundAt time.Duration
+	active      bool
+	survey      logsurvey.Survey
+	nextRoundAt time.Duration
 	// roundsWithLeader counts the consecutive rounds of survey requests during which this replica had a leader.
 	roundsWithLeader int
 	// mayFollow is false while Raft must not see appends or vote requests. It is true if this replica has a leader, is
@@ -89,7 +89,9 @@ func (m *Machine) Rejoining() (awaited []raft.ID, active bool) {
 
 // supportsLogSurveys reports whether a peer understands the LogSurvey and HistoryCheck messages. An older peer would
 // close the connection.
-func (m *Machine) answersSurveys(id raft.ID) bool { return m.levels.supportedBy(id) >= chat.Safeguards }
+func (m *Machine) supportsLogSurveys(id raft.ID) bool {
+	return m.levels.supportedBy(id) >= chat.Safeguards
+}
 
 // take handles connection results and peers' messages for the log survey that follows a start. It also runs while the
 // disk is stalled or the log is being repaired.
@@ -114,15 +116,15 @@ func (r *rejoining) take(m *Machine, now time.Duration, in Input, out *Output) {
 }
 
 func (r *rejoining) dialed(m *Machine, in Dialed) {
-	r.refusing = slices.DeleteFunc(slices.Clone(r.refusing), func(id raft.ID) bool { return id == in.Peer })
+	r.refusingPeers = slices.DeleteFunc(slices.Clone(r.refusingPeers), func(id raft.ID) bool { return id == in.Peer })
 	if in.Result == DialRefused {
-		r.refusing = append(r.refusing, in.Peer)
+		r.refusingPeers = append(r.refusingPeers, in.Peer)
 	}
 	switch {
 	case !r.active, in.Result == DialSilent:
 	case in.Result == DialRefused:
 		r.survey.Refused(in.Peer)
-	case in.Result == DialLinked && !m.answersSurveys(in.Peer):
+	case in.Result == DialLinked && !m.supportsLogSurveys(in.Peer):
 		r.survey.TooOld(in.Peer)
 	default:
 		r.survey.Accepted(in.Peer)
@@ -150,7 +152,7 @@ func (m *Machine) logReport() *LogReport {
 	if r.Members.Index == 0 {
 		r.Members = nil
 	}
-	r.Refusing = m.rejoin.refusing
+	r.Refusing = m.rejoin.refusingPeers
 	return &r
 }
 
@@ -187,16 +189,16 @@ func (r *rejoining) tend(m *Machine, now time.Duration, out *Output) {
 	r.survey.Include(members)
 	r.survey.Exclude(m.raft.CommittedMembers())
 	if members.Quorum(func(id raft.ID) bool {
-		return id == status.ID || (m.levels.supportedBy(id) != 0 && !m.answersSurveys(id))
+		return id == status.ID || (m.levels.supportedBy(id) != 0 && !m.supportsLogSurveys(id))
 	}) {
 		// Start the timeouts now, because a majority runs older versions and may never send a report.
 		r.survey.Connected()
 	}
-	if now >= r.roundAt {
-		r.roundAt = now + logsurvey.Interval
+	if now >= r.nextRoundAt {
+		r.nextRoundAt = now + logsurvey.Interval
 		asks := r.countRound(m)
 		for _, id := range r.survey.Round(status.Last) {
-			if asks && m.answersSurveys(id) {
+			if asks && m.supportsLogSurveys(id) {
 				out.Sends = append(out.Sends,
 					PeerMessage{From: status.ID, To: id, Survey: &LogSurvey{ID: m.cfg.Raft.Seed}})
 			}
@@ -215,7 +217,7 @@ func (r *rejoining) tend(m *Machine, now time.Duration, out *Output) {
 		m.stepRaft(now, raft.Abstain{On: abstain}, out)
 	}
 	if committed, _ := m.raft.Mark(status.Commit); !abstain && m.role.Leader != 0 && committed.Term == m.role.Term {
-		*r = rejoining{refusing: r.refusing}
+		*r = rejoining{refusingPeers: r.refusingPeers}
 	}
 }
 
@@ -235,5 +237,5 @@ func (r *rejoining) deadline() time.Duration {
 	if !r.active {
 		return never
 	}
-	return r.roundAt
+	return r.nextRoundAt
 }

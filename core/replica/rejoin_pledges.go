@@ -147,7 +147,7 @@ func (p *pledging) tend(m *Machine, now time.Duration, out *Output) {
 		lost = nil
 	}
 	members := m.raft.Members()
-	notify := p.pledges.Round(now, members, lost, m.rejoin.refusing, m.role.Term, m.raft.Status().Last)
+	notify := p.pledges.Round(now, members, lost, m.rejoin.refusingPeers, m.role.Term, m.raft.Status().Last)
 	var awaited []raft.ID
 	if wait := m.RestartWait(now); len(wait.Awaited) > 0 && !wait.NeedsLearner(members) {
 		awaited = wait.Awaited
@@ -155,7 +155,7 @@ func (p *pledging) tend(m *Machine, now time.Duration, out *Output) {
 		p.waitedAt = now
 	}
 	for _, id := range notify {
-		if id != m.cfg.Raft.ID && m.answersSurveys(id) {
+		if id != m.cfg.Raft.ID && m.supportsLogSurveys(id) {
 			notice := p.pledges.Notice(id, now)
 			notice.Awaited = awaited
 			m.sendNotice(id, notice, out)

@@ -40,11 +40,11 @@ type relays struct {
 type relayWaiter struct {
 	// Relay is the request to forward. Imported messages are removed from it as they are applied.
 	Relay
-	call     *Call
-	sendAt   time.Duration
-	until    time.Duration
-	overtime overtime
-	resends  resendBackoff
+	call             *Call
+	sendAt           time.Duration
+	until            time.Duration
+	timeoutExtension timeoutExtension
+	resends          resendBackoff
 }
 
 // resendBackoff spaces out the copies of a Relay that are sent to one leader, so that they don't saturate a slow link.
@@ -77,7 +77,7 @@ type proposedRelay struct {
 	id    relayID
 	index raft.Index // the index of the relay's last log entry
 	// updatedConversations lists the conversations that the batch changes as part of updating an earlier import.
-	updates []chat.ConversationID
+	updatedConversations []chat.ConversationID
 }
 
 // relayID identifies a Relay, and is the same for all of its copies.
@@ -113,7 +113,7 @@ func (r *Relay) updatedConversations() (list []chat.ConversationID) {
 // message in a conversation.
 func (rs *relays) updating(m *Machine, id chat.ConversationID) bool {
 	return slices.ContainsFunc(rs.proposed, func(p proposedRelay) bool {
-		return p.index > m.applied && slices.Contains(p.updates, id)
+		return p.index > m.applied && slices.Contains(p.updatedConversations, id)
 	})
 }
 
@@ -146,7 +146,8 @@ func (rs *relays) canAccept(m *Machine, a asking) bool {
 }
 
 func (rs *relays) add(m *Machine, c *Call, r Relay) {
-	rs.waiting = append(rs.waiting, relayWaiter{r, new(*c), m.now, m.now + m.forwardTimeout(), overtime{}, resendBackoff{}})
+	rs.waiting = append(rs.waiting,
+		relayWaiter{r, new(*c), m.now, m.now + m.forwardTimeout(), timeoutExtension{}, resendBackoff{}})
 }
 
 // tend fails the forwarded posts and imports whose outcome this replica can no longer report, and sends those that are
@@ -157,7 +158,7 @@ func (rs *relays) tend(m *Machine, out *Output) {
 	}
 	for i := range rs.waiting {
 		w := &rs.waiting[i]
-		w.until = w.overtime.deadline(m, w.until)
+		w.until = w.timeoutExtension.deadline(m, w.until)
 		if w.resends.isForFormerLeader(m) {
 			w.sendAt = m.now
 		}

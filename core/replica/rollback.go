@@ -54,7 +54,9 @@ func unpackLogChecksum(n uint64) logChecksum {
 
 // shortChainChecksum shortens a log entry's hash chain value to a 20-bit checksum. It never returns 0, which means
 // unknown.
-func chainSum(chain raft.Chain) uint64 { return max(1, binary.BigEndian.Uint64(chain[:])&sumMask) }
+func shortChainChecksum(chain raft.Chain) uint64 {
+	return max(1, binary.BigEndian.Uint64(chain[:])&sumMask)
+}
 
 // checkAt returns the packed checksum of the log up to an applied entry, or 0 if there is none. It also returns 0 after
 // a long period without messages, so that clients keep the position and checksum that they already have.
@@ -68,7 +70,7 @@ func (m *Machine) checkAt(i raft.Index) uint64 {
 		c.stretchOffset = uint64(i) - entry
 	}
 	if mark, ok := m.markAt(i); ok {
-		c.entry = chainSum(mark.Chain)
+		c.entry = shortChainChecksum(mark.Chain)
 	}
 	if c.stretchOffset > maxStretchOffset {
 		return 0
@@ -89,7 +91,7 @@ func (m *Machine) markAt(i raft.Index) (raft.Mark, bool) {
 // passed records the entry that is being applied in the chat's log summaries. date is the date of the client's call, or
 // 0.
 func (m *Machine) passed(e *raft.Entry, date int64) {
-	m.chat.Pass(chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Date: date}, uint64(e.Term), chainSum(e.Chain))
+	m.chat.Pass(chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Date: date}, uint64(e.Term), shortChainChecksum(e.Chain))
 }
 
 // anchorVerdict is the result of comparing a client's last known log position and checksum (its anchor) with this
@@ -114,7 +116,7 @@ func (m *Machine) judge(a session.Anchor) anchorVerdict {
 	}
 	mark, inLog := m.markAt(index)
 	switch {
-	case inLog && c.entry == chainSum(mark.Chain):
+	case inLog && c.entry == shortChainChecksum(mark.Chain):
 		return anchorHolds
 	case index > m.applied:
 		return anchorAhead

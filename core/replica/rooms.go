@@ -39,11 +39,11 @@ func (ListMembers) price(*Machine) (messages, bytes int)       { return 0, maxLi
 func (q ListConversations) answer(m *Machine, a asking) {
 	if q.Only != (chat.Where{}) {
 		one, code := m.chat.Find(a.uid, q.Only)
-		m.answerListing(a, Listing{Conversations: []chat.Summary{one}}, code)
+		m.respondWithListing(a, Listing{Conversations: []chat.Summary{one}}, code)
 		return
 	}
 	list, more := m.chat.ListConversations(a.uid, q.After, clampPage(q.Limit, maxListItems, maxListItems), q.Groups)
-	m.answerListing(a, Listing{Conversations: list, More: more}, chat.OK)
+	m.respondWithListing(a, Listing{Conversations: list, More: more}, chat.OK)
 }
 
 func (q ListRooms) level() uint8 {
@@ -57,20 +57,20 @@ func (q ListRooms) answer(m *Machine, a asking) {
 	if q.Archived {
 		list, more := m.chat.ListArchivedRooms(a.uid, chat.ParseWhere(q.After).ID,
 			clampPage(q.Limit, maxListItems, maxListItems))
-		m.answerListing(a, Listing{Conversations: list, More: more}, chat.OK)
+		m.respondWithListing(a, Listing{Conversations: list, More: more}, chat.OK)
 		return
 	}
 	list, more := m.chat.ListRooms(a.uid, q.After, clampPage(q.Limit, maxListItems, maxListItems))
-	m.answerListing(a, Listing{Conversations: list, More: more}, chat.OK)
+	m.respondWithListing(a, Listing{Conversations: list, More: more}, chat.OK)
 }
 
 func (q ListMembers) answer(m *Machine, a asking) {
 	room, members, code := m.chat.RoomMembers(a.uid, q.Room)
-	m.answerListing(a, Listing{Conversations: []chat.Summary{room}, Members: members,
+	m.respondWithListing(a, Listing{Conversations: []chat.Summary{room}, Members: members,
 		OldNames: m.chat.OldNames(room.ID)}, code)
 }
 
-func (m *Machine) answerListing(a asking, l Listing, code chat.Code) {
+func (m *Machine) respondWithListing(a asking, l Listing, code chat.Code) {
 	if code != chat.OK {
 		m.rejectQuery(a.call, code, a.out)
 		return

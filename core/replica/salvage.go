@@ -69,7 +69,7 @@ func Behind(from raft.Mark, log []raft.Entry, rows []row.Row) (list []raft.Entry
 		chain = raft.ChainNext(chain, &tail.entries[i])
 		tail.entries[i].Chain = chain
 	}
-	return tail.entries, tail.missing
+	return tail.entries, tail.placeholderIndexes
 }
 
 // lastDSeqs returns the last command number of each device whose session row is intact.
@@ -91,19 +91,19 @@ func lastDSeqs(rows []row.Row) map[session.DeviceID]uint64 {
 // salvagedLog is the log that is being rebuilt from the intact entries of a corrupt store, with placeholders for the
 // missing ones.
 type salvagedLog struct {
-	from    raft.Index // the index before the first entry
-	entries []raft.Entry
-	missing []raft.Index // the indexes of the placeholder entries
+	from               raft.Index // the index before the first entry
+	entries            []raft.Entry
+	placeholderIndexes []raft.Index // the indexes of the placeholder entries
 	// voidCount is how many placeholders have been turned from no-ops into Void commands, which use up a device's
 	// command number.
-	voided   int
-	lastDSeq map[session.DeviceID]uint64
+	voidCount int
+	lastDSeq  map[session.DeviceID]uint64
 }
 
 // fillGap adds a no-op for each index between before and next.
 func (l *salvagedLog) fillGap(before raft.Mark, next raft.Index) {
 	for index := before.Index + 1; index < next; index++ {
-		l.missing = append(l.missing, index)
+		l.placeholderIndexes = append(l.placeholderIndexes, index)
 		l.entries = append(l.entries, raft.Entry{Index: index, Term: before.Term, Time: before.Time, Kind: raft.Noop})
 	}
 }
@@ -116,15 +116,15 @@ func (l *salvagedLog) voidSkippedNumbers(e *raft.Entry) {
 		return
 	}
 	dev := ent.request.Device
-	for n := l.lastDSeq[dev] + 1; n < ent.request.DSeq && l.voided < len(l.missing); n++ {
+	for n := l.lastDSeq[dev] + 1; n < ent.request.DSeq && l.voidCount < len(l.placeholderIndexes); n++ {
 		void := ent
 		void.command = chat.EncodeCommand(chat.Void{})
 		void.request.DSeq = n
 		void.evidence = nil
-		filler := &l.entries[l.missing[l.voided]-l.from-1]
+		filler := &l.entries[l.placeholderIndexes[l.voidCount]-l.from-1]
 		filler.Kind = raft.Command
 		filler.Data = void.encode()
-		l.voided++
+		l.voidCount++
 	}
 	l.lastDSeq[dev] = ent.request.DSeq
 }

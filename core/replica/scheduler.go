@@ -120,7 +120,7 @@ func (s *scheduler) enqueueDue(m *Machine, date int64) {
 	room := deliveryBudget{m.chat.Schedules().FiredAtOnce(), maxInFlightWeight}
 	for _, f := range s.inFlight {
 		busy[f.account] = true
-		room.take(f)
+		room.consume(f)
 	}
 	s.notifyAuthors(m, date, busy, &room)
 	for uid := range m.chat.Schedules().DueWriters(date) {
@@ -131,13 +131,13 @@ func (s *scheduler) enqueueDue(m *Machine, date int64) {
 			s.enqueueForAccount(m, uid, date, &room)
 		}
 	}
-	s.rewind(m, busy, &room)
+	s.rewindReminders(m, busy, &room)
 }
 
 // rewindReminders reschedules recurring reminders after the wall clocks have jumped forward and been corrected. It uses
 // an upper bound on the date that a majority of the voters has reached, so that a slow clock in a minority can't cause
 // a reminder to repeat.
-func (s *scheduler) rewind(m *Machine, busy map[chat.UID]bool, room *deliveryBudget) {
+func (s *scheduler) rewindReminders(m *Machine, busy map[chat.UID]bool, room *deliveryBudget) {
 	date := m.wall.MajorityDateAtMost(m.clockHost())
 	for c, repeat := range m.chat.Schedules().Rewinds(date) {
 		zone, known := m.wall.Zone(repeat.Zone, date)
@@ -152,7 +152,7 @@ func (s *scheduler) rewind(m *Machine, busy map[chat.UID]bool, room *deliveryBud
 		}
 		w := waiting{own: ownEntry{c, date}}
 		w.call.DSeq = uint64(c.ID)
-		room.take(s.enqueue(m, c.Account, w, 1))
+		room.consume(s.enqueue(m, c.Account, w, 1))
 	}
 }
 
@@ -161,7 +161,7 @@ type deliveryBudget struct{ entries, weight int }
 
 func (r *deliveryBudget) isFull() bool { return r.entries <= 0 || r.weight <= 0 }
 
-func (r *deliveryBudget) take(f pendingDelivery) {
+func (r *deliveryBudget) consume(f pendingDelivery) {
 	r.entries--
 	r.weight -= f.weight
 }
@@ -181,7 +181,7 @@ func (s *scheduler) notifyAuthors(m *Machine, date int64, busy map[chat.UID]bool
 			return
 		}
 		if !busy[uid] && (m.now >= s.notifyBy || !l.HasDue(uid, date)) {
-			room.take(s.enqueue(m, uid, waiting{own: ownEntry{chat.TellWriter{Account: uid}, date}}, 1))
+			room.consume(s.enqueue(m, uid, waiting{own: ownEntry{chat.TellWriter{Account: uid}, date}}, 1))
 			busy[uid] = true
 		}
 	}
@@ -213,7 +213,7 @@ func (s *scheduler) enqueueForAccount(m *Machine, uid chat.UID, date int64, room
 		}
 		w := waiting{own: ownEntry{c, date}, lookup: m.lookupOfMessage(uid, send)}
 		w.call.DSeq = uint64(c.ID)
-		room.take(s.enqueue(m, uid, w, 1+members+info.Bytes/bytesPerRow))
+		room.consume(s.enqueue(m, uid, w, 1+members+info.Bytes/bytesPerRow))
 	}
 }
 

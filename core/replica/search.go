@@ -154,7 +154,7 @@ func (f Filter) allowsTraits(m *chat.Message) bool {
 	return has&f.With == f.With && has&f.Without == 0
 }
 
-func (f Filter) passes(m *chat.Message, namesakes []chat.UID) bool {
+func (f Filter) matchesAuthorAndDate(m *chat.Message, namesakes []chat.UID) bool {
 	byAuthor := f.Author == 0 || m.Author == f.Author || slices.Contains(namesakes, m.Author)
 	inPeriod := (f.Since == 0 || m.Date >= f.Since) && (f.Until == 0 || m.Date < f.Until)
 	return byAuthor && inPeriod
@@ -194,7 +194,7 @@ func (x *exclusions) resolve(s *chat.State, reader chat.UID, q Search) (code cha
 	return chat.OK, ""
 }
 
-func (x *exclusions) covers(m *chat.Message) bool {
+func (x *exclusions) excludesMessage(m *chat.Message) bool {
 	return slices.Contains(x.authors, m.Author) || slices.Contains(x.conversations, m.Conversation)
 }
 
@@ -346,7 +346,7 @@ func (m *Machine) hitsFetched(f fetch, rows []row.Row, out *Output) {
 	}
 	for _, stored := range slices.Backward(rows) {
 		msg, err := chat.MessageOf(stored)
-		if !f.filter.passes(&msg, f.namesakes) || f.excluded.covers(&msg) {
+		if !f.filter.matchesAuthorAndDate(&msg, f.namesakes) || f.excluded.excludesMessage(&msg) {
 			continue
 		}
 		msg = m.present(&f, uid, msg)

@@ -63,6 +63,6 @@ func (r *room) hasBallastFor(cmd chat.Info) bool {
 
 // isReserveExhausted reports whether the disk is full and the reserved space has been used up, so that no entry can be
 // accepted until space is freed outside Parley.
-func (m *Machine) reserveIsSpent() bool {
+func (m *Machine) isReserveExhausted() bool {
 	return m.needsReserve() && !m.usesReserve() && m.room.ballast == 0
 }

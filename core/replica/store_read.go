@@ -132,7 +132,7 @@ func (m *Machine) readerOf(id uint64) reader {
 // validate passes the rows from the store to their reader if they are still valid. Otherwise it tells the reader that a
 // later entry has invalidated them.
 func (m *Machine) validate(r reader, v view, out *Output) {
-	if after, ok := v.satisfies(m, r.needs()); ok {
+	if after, ok := v.isValidFor(m, r.needs()); ok {
 		r.take(m, v, out)
 	} else {
 		r.overtaken(m, after)
@@ -182,7 +182,7 @@ func viewOf(rows []row.Row) view { return view{rows: Rows{Sets: [][]row.Row{rows
 
 // isValidFor reports whether the rows still meet a reader's conditions. If they don't and after is not 0, retrying is
 // pointless until the store has saved the entry at that index.
-func (v view) satisfies(m *Machine, n need) (after raft.Index, ok bool) {
+func (v view) isValidFor(m *Machine, n need) (after raft.Index, ok bool) {
 	if n.isLost(m.chat) {
 		return 0, false
 	}
@@ -194,11 +194,11 @@ func (v view) satisfies(m *Machine, n need) (after raft.Index, ok bool) {
 
 // splitOffRanges removes the first count ranges from the view, validates them separately and returns them. It is for
 // reads of unrelated messages, where one may have been erased while the others are still valid.
-func (v *view) splitOff(m *Machine, count int, n need) (first view, ok bool) {
+func (v *view) splitOffRanges(m *Machine, count int, n need) (first view, ok bool) {
 	first = view{v.ranges[:count], Rows{v.rows.Index, v.rows.Sets[:count]}, v.overlay}
 	v.ranges = v.ranges[count:]
 	v.rows.Sets = v.rows.Sets[count:]
-	_, ok = first.satisfies(m, n)
+	_, ok = first.isValidFor(m, n)
 	return first, ok
 }
 

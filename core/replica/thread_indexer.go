@@ -24,7 +24,7 @@ func (x *threadIndexer) tend(m *Machine, out *Output) {
 		return
 	}
 	if x.entry != 0 && m.applied >= x.entry {
-		x.pause(m.now)
+		x.delayNextWindow(m.now)
 	}
 	if m.now >= x.deadline(m) {
 		x.startedAt = m.now
@@ -40,7 +40,7 @@ func (x *threadIndexer) deadline(m *Machine) time.Duration {
 	return never
 }
 
-func (x *threadIndexer) pause(now time.Duration) {
+func (x *threadIndexer) delayNextWindow(now time.Duration) {
 	const longest = 250 * time.Millisecond
 	x.entry = 0
 	x.nextAt = now + min(max(now-x.startedAt, time.Millisecond), longest)
@@ -51,13 +51,13 @@ func (x *threadIndexer) pending() *storeRead { return &x.read }
 // needs declares no conditions, because Apply skips erased threads.
 func (x *threadIndexer) needs() need { return need{} }
 
-func (x *threadIndexer) overtaken(m *Machine, _ raft.Index) { x.pause(m.now) }
+func (x *threadIndexer) overtaken(m *Machine, _ raft.Index) { x.delayNextWindow(m.now) }
 
 func (x *threadIndexer) take(m *Machine, v view, out *Output) {
 	index := m.chat.ThreadIndex()
 	// An earlier entry was applied during the read and has moved the window.
 	if !slices.Equal(v.ranges, index.NextWindow()) {
-		x.pause(m.now)
+		x.delayNextWindow(m.now)
 		return
 	}
 	step, err := index.Step(v.current())
@@ -65,7 +65,7 @@ func (x *threadIndexer) take(m *Machine, v view, out *Output) {
 		m.stop("read activities: %v; verify the store", err)
 		return
 	}
-	if x.entry = proposeStep(m, step, out); x.entry == 0 {
+	if x.entry = proposeBackgroundStep(m, step, out); x.entry == 0 {
 		x.nextAt = m.now + proposalRetryDelay
 	}
 }

@@ -18,9 +18,9 @@ import (
 // shares holds the token buckets of the per-account time quotas.
 type shares struct {
 	// full records when each bucket will be full again. It is never iterated, so map order can't affect determinism.
-	full           map[usage]time.Duration
-	recentAccounts [2]lastRequest // the last two distinct accounts to make a request, latest first
-	wakeAt         time.Duration  // when the first throttled account may continue, or 0 if there is none
+	full            map[usage]time.Duration
+	lastTwoAccounts [2]lastRequest // the last two distinct accounts to make a request, latest first
+	wakeAt          time.Duration  // when the first throttled account may continue, or 0 if there is none
 }
 
 // usage identifies a token bucket. Each kind of work has its own, so an account that reads a lot can still send.
@@ -74,16 +74,16 @@ func (s *shares) saw(uid chat.UID, now time.Duration) {
 	if uid == 0 {
 		return
 	}
-	if s.recentAccounts[0].uid != uid {
-		s.recentAccounts[1] = s.recentAccounts[0]
+	if s.lastTwoAccounts[0].uid != uid {
+		s.lastTwoAccounts[1] = s.lastTwoAccounts[0]
 	}
-	s.recentAccounts[0] = lastRequest{uid, now}
+	s.lastTwoAccounts[0] = lastRequest{uid, now}
 }
 
 func (s *shares) isOnlyActiveAccount(uid chat.UID, now time.Duration) bool {
-	other := s.recentAccounts[0]
+	other := s.lastTwoAccounts[0]
 	if other.uid == uid {
-		other = s.recentAccounts[1]
+		other = s.lastTwoAccounts[1]
 	}
 	return other.uid == 0 || now > other.at+activeAccountTimeout
 }
@@ -130,8 +130,8 @@ func (m *Machine) resumeThrottledReads() {
 	}
 	m.shares.wakeAt = 0
 	for i := range m.turns.people {
-		if p := &m.turns.people[i]; p.throttled {
-			p.throttled = false
+		if p := &m.turns.people[i]; p.isOverTimeQuota {
+			p.isOverTimeQuota = false
 			m.turns.enter(i)
 		}
 	}
@@ -147,7 +147,8 @@ func (m *Machine) share(batch []waiting) (now, later []waiting) {
 		k := key{batch[i].call.Conn, batch[i].call.ID}
 		if c, ok := t.openCalls[k]; ok && !c.proposed {
 			p := &t.people[c.place]
-			if p.commandsDeferred = p.commandsDeferred || (p.uncommittedBytes > 0 && p.uncommittedBytes+c.bytes > loggedEach) ||
+			if p.commandsDeferred = p.commandsDeferred ||
+				(p.uncommittedBytes > 0 && p.uncommittedBytes+c.bytes > maxUncommittedBytesPerUser) ||
 				m.isOverQuota(p, writing); p.commandsDeferred {
 				later = append(later, batch[i])
 				continue

@@ -14,7 +14,7 @@ func (ListFactors) level() uint8 { return chat.Upkeep }
 func (ListFactors) price(*Machine) (messages, bytes int) { return 0, 32 << 10 }
 
 func (ListFactors) answer(m *Machine, a asking) {
-	m.answerList(a, Reply{Factors: new(m.chat.Factors(a.uid))})
+	m.respondWithList(a, Reply{Factors: new(m.chat.Factors(a.uid))})
 }
 
 // findFactor looks up the authenticator app's secret or the passkey that is needed to verify a second factor, and
@@ -22,13 +22,13 @@ func (ListFactors) answer(m *Machine, a asking) {
 func (m *Machine) findFactor(p *pendingProof) {
 	switch info := chat.InfoOf(p.call.Command); p.call.Way {
 	case chat.ByPasskey:
-		p.request.Passkey, p.owner, p.factor = m.chat.FindPasskey(p.call.Passkey)
+		p.request.Passkey, p.owner, p.factorID = m.chat.FindPasskey(p.call.Passkey)
 	case chat.ByCode:
 		uid, _, _ := m.chat.DeviceState(chat.DeviceID(p.call.Device))
 		if info.FirstContact {
 			uid, _ = m.chat.Lookup(info.Account)
 		}
-		p.request.Seed, p.factor = m.chat.AppSeed(uid)
+		p.request.Seed, p.factorID = m.chat.AppSeed(uid)
 	}
 }
 

@@ -28,7 +28,7 @@ func (q ListHooks) answer(m *Machine, a asking) {
 	for i := range list {
 		list[i].LegacyMentions = m.BotOptions(list[i].ID).LegacyMentions
 	}
-	m.answerList(a, Reply{Hooks: &HookList{list[:min(len(list), maxListedHooks)]}})
+	m.respondWithList(a, Reply{Hooks: &HookList{list[:min(len(list), maxListedHooks)]}})
 }
 
 // maxListedHooks limits the list of all webhooks so that it fits in one response.
@@ -78,7 +78,7 @@ func (q Post) answer(m *Machine, a asking) {
 		return
 	}
 	if q.Command != nil {
-		m.relays.addCommand(m, a, q, known.UID)
+		m.relays.relayBotCommand(m, a, q, known.UID)
 		return
 	}
 	set := m.chat.Settings()
@@ -107,7 +107,7 @@ func postRateDelay(m *Machine, program chat.UID) time.Duration {
 // postApplied responds to the callers that are waiting for the post that was just applied. A rejection applies only to
 // an identical post, because another post with the same key may have a different text.
 func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
-	rs.countPost(m, c)
+	rs.pauseAfterRemotePost(m, c)
 	if bot, _ := m.chat.BotOf(c.Hash); c.Command != "" {
 		chargeAdmittedCommand(m, time.Duration(m.clusterNow(m.now)), usage{bot, clusterBotCommands})
 		if did := chat.Audit(c.Carried(), &m.outcome); did != "" {
@@ -159,10 +159,10 @@ func (w *relayWaiter) becameDuplicate(m *Machine) bool {
 
 // pauseAfterRemotePost starts the sender's pause after a post to a large room, if another replica received that post. A
 // sender therefore can't avoid the pause by using several servers.
-func (rs *relays) countPost(m *Machine, post *chat.Post) {
+func (rs *relays) pauseAfterRemotePost(m *Machine, post *chat.Post) {
 	own := func(w relayWaiter) bool { return w.Post != nil && w.Post.Hash == post.Hash && w.Post.Key == post.Key }
 	if payer, pause := m.broadcastPauseForPost(post); pause > 0 && !slices.ContainsFunc(rs.waiting, own) {
-		m.door.beginPause(m.now, payer, pause)
+		m.door.beginBroadcastPause(m.now, payer, pause)
 	}
 }
 
