@@ -22,35 +22,35 @@ func (fs *State) Damaged(h Host, key chat.FileKey) {
 	}
 	if c := fs.copyOf(key); c != nil && !c.damaged {
 		c.damaged = true
-		fs.copyChanged(h, key)
+		fs.handleCopyChange(h, key)
 	}
 }
 
 // queueCheck schedules an urgent checksum verification of this server's copy of a file.
 func (fs *State) queueCheck(key chat.FileKey) {
-	fs.tendAt = 0
-	if !slices.Contains(fs.suspects, key) {
-		fs.suspects = append(fs.suspects, key)
+	fs.nextWorkAt = 0
+	if !slices.Contains(fs.suspectCopies, key) {
+		fs.suspectCopies = append(fs.suspectCopies, key)
 	}
 }
 
 // awaitsCheck reports whether a copy may still prove to be intact, for example after a read error.
 func (fs *State) awaitsCheck(key chat.FileKey) bool {
-	return slices.Contains(fs.suspects, key) || slices.Contains(fs.unreadable, key)
+	return slices.Contains(fs.suspectCopies, key) || slices.Contains(fs.unreadableCopies, key)
 }
 
 // checkCopies verifies the checksums of suspect copies promptly, and scrubs all other copies slowly in the background.
 func (fs *State) checkCopies(h Host) {
-	if len(fs.suspects) == 0 && len(fs.unreadable) > 0 && h.Now() >= fs.recheckAt {
-		fs.suspects = fs.unreadable
-		fs.unreadable = nil
-		fs.rechecks = min(fs.rechecks+1, maxRecheckDoublings)
+	if len(fs.suspectCopies) == 0 && len(fs.unreadableCopies) > 0 && h.Now() >= fs.recheckAt {
+		fs.suspectCopies = fs.unreadableCopies
+		fs.unreadableCopies = nil
+		fs.recheckRounds = min(fs.recheckRounds+1, maxRecheckDoublings)
 	}
-	for len(fs.suspects) > 0 && fs.countJobs(CheckFile, true) == 0 && !fs.hasJobFor(fs.suspects[0]) {
-		fs.checkCopy(h, fs.suspects[0], true)
-		fs.suspects = fs.suspects[1:]
+	for len(fs.suspectCopies) > 0 && fs.countJobs(CheckFile, true) == 0 && !fs.hasJobFor(fs.suspectCopies[0]) {
+		fs.checkCopy(h, fs.suspectCopies[0], true)
+		fs.suspectCopies = fs.suspectCopies[1:]
 	}
-	if len(fs.copies) == 0 || h.Now() < fs.scrubAt || fs.countJobs(CheckFile, false) > 0 {
+	if len(fs.copies) == 0 || h.Now() < fs.nextScrubAt || fs.countJobs(CheckFile, false) > 0 {
 		return
 	}
 	i, found := slices.BinarySearchFunc(fs.copies, fs.lastScrubbed, compareCopy)
@@ -59,35 +59,35 @@ func (fs *State) checkCopies(h Host) {
 	}
 	c := fs.copies[i%len(fs.copies)]
 	fs.lastScrubbed = c.key
-	fs.scrubAt = h.Now() + max(fs.cfg.ScrubEvery/10, time.Duration(c.size/scrubRate)*time.Second)
+	fs.nextScrubAt = h.Now() + max(fs.cfg.ScrubEvery/10, time.Duration(c.size/scrubRate)*time.Second)
 	if !fs.hasJobFor(c.key) {
 		fs.checkCopy(h, c.key, false)
 	}
 }
 
 func (fs *State) checkCopy(h Host, key chat.FileKey, urgent bool) {
-	if f := rowOf(h, key); f != nil && fs.copyOf(key) != nil {
+	if f := fileRowOf(h, key); f != nil && fs.copyOf(key) != nil {
 		fs.startJob(h, fileJob{FileJob: FileJob{Kind: CheckFile, Key: key, Size: f.Size}, urgent: urgent})
 	}
 }
 
 // handleCheckResult marks this server's copy of a file as intact, corrupt or missing, from the result of a job that has
 // read it.
-func (fs *State) copyChecked(h Host, j *fileJob, failure FileFailure) {
+func (fs *State) handleCheckResult(h Host, j *fileJob, failure FileFailure) {
 	c := fs.copyOf(j.Key)
 	// A read error may be transient, and the scrubber would take days to return to this copy, so schedule another
 	// check.
-	if c != nil && failure == FileFailed && !slices.Contains(fs.unreadable, j.Key) {
-		fs.unreadable = append(fs.unreadable, j.Key)
-		fs.recheckAt = h.Now() + recheckAfter<<fs.rechecks
+	if c != nil && failure == FileFailed && !slices.Contains(fs.unreadableCopies, j.Key) {
+		fs.unreadableCopies = append(fs.unreadableCopies, j.Key)
+		fs.recheckAt = h.Now() + recheckAfter<<fs.recheckRounds
 	}
 	if failure != FileFailed && j.urgent {
-		fs.rechecks = 0
+		fs.recheckRounds = 0
 	}
 	switch {
 	case c == nil:
 		return
-	case c.damaged && (j.reportedCorrupt || (failure != 0 && slices.Contains(fs.suspects, j.Key))):
+	case c.damaged && (j.reportedCorrupt || (failure != 0 && slices.Contains(fs.suspectCopies, j.Key))):
 		// A newer report about this copy has made the job's result obsolete, and another check will follow.
 		return
 	case failure == 0 && !c.damaged && c.size == j.Size, failure != 0 && failure != FileMissing && c.damaged:
@@ -99,5 +99,5 @@ func (fs *State) copyChecked(h Host, j *fileJob, failure FileFailure) {
 	default: // an unreadable copy is treated as corrupt
 		c.damaged = true
 	}
-	fs.copyChanged(h, j.Key)
+	fs.handleCopyChange(h, j.Key)
 }
