@@ -11,21 +11,21 @@ import (
 // promise to ignore those voters. Pledges makes and honours this server's pledges and holds those of its peers, for the
 // whole run of the server. The package comment describes the protocol under "Skipping the wait".
 type Pledges struct {
-	cfg      PledgeConfig
-	contacts []contact
-	roundAt  time.Duration
+	cfg         PledgeConfig
+	contacts    []peerContact
+	nextRoundAt time.Duration
 
 	// currentPledge is the promise to ignore absent voters that this server is ready to make. Its Absent list is empty
 	// if there is none.
-	current     Pledge
-	obligations []obligation // the pledges that this server has sent and must still honour
-	stored      []raft.ID    // the absent servers that are saved on disk for the next start
-	dateMs      int64        // the wall clock, as of the latest call of Stored
+	currentPledge Pledge
+	obligations   []obligation // the pledges that this server has sent and must still honour
+	storedAbsent  []raft.ID    // the absent servers that are saved on disk for the next start
+	dateMs        int64        // the wall clock, as of the latest call of Stored
 
 	// inheritedAbsent lists the voters that the previous run may have promised to ignore. It is cleared when that
 	// promise expires or all peers that may hold it have responded.
-	inherited      []raft.ID
-	inheritedUntil time.Duration
+	inheritedAbsent []raft.ID
+	inheritedUntil  time.Duration
 }
 
 // PledgeConfig configures Pledges.
@@ -75,7 +75,7 @@ type obligation struct {
 }
 
 // peerContact is what this server knows about one peer's liveness, restarts and pledges.
-type contact struct {
+type peerContact struct {
 	id raft.ID
 	// earliestAbsentAt is the earliest time at which the peer can count as absent, which is AbsentAfter after its last
 	// message.
@@ -107,7 +107,7 @@ const (
 
 // NewPledges returns the pledge state of a server that has just started.
 func NewPledges(cfg PledgeConfig, now time.Duration) Pledges {
-	return Pledges{cfg: cfg, inherited: cfg.Inherited, inheritedUntil: now + cfg.Duration}
+	return Pledges{cfg: cfg, inheritedAbsent: cfg.Inherited, inheritedUntil: now + cfg.Duration}
 }
 
 // Clone returns an independent copy.
@@ -117,26 +117,28 @@ func (p Pledges) Clone() Pledges {
 	return p
 }
 
-func (p *Pledges) contact(id raft.ID) *contact {
+func (p *Pledges) findOrAddContact(id raft.ID) *peerContact {
 	for i := range p.contacts {
 		if p.contacts[i].id == id {
 			return &p.contacts[i]
 		}
 	}
-	p.contacts = append(p.contacts, contact{id: id})
+	p.contacts = append(p.contacts, peerContact{id: id})
 	return &p.contacts[len(p.contacts)-1]
 }
 
-func (p *Pledges) trustedFor() time.Duration { return p.cfg.Duration - p.cfg.Duration/driftAllowance }
+func (p *Pledges) trustedDuration() time.Duration {
+	return p.cfg.Duration - p.cfg.Duration/driftAllowance
+}
 
 // Heard records any message from a peer. It must be called before the message takes effect.
 func (p *Pledges) Heard(id raft.ID, now time.Duration) {
-	c := p.contact(id)
+	c := p.findOrAddContact(id)
 	c.earliestAbsentAt = now + p.cfg.AbsentAfter
 	c.suspectUntil = 0
-	if slices.Contains(p.current.Absent, id) {
-		p.current = Pledge{}
-		p.roundAt = now
+	if slices.Contains(p.currentPledge.Absent, id) {
+		p.currentPledge = Pledge{}
+		p.nextRoundAt = now
 	}
 }
 
@@ -147,34 +149,34 @@ func (p *Pledges) Ignores(id raft.ID, now time.Duration) bool {
 			return true
 		}
 	}
-	return now < p.inheritedUntil && (slices.Contains(p.inherited, id) || slices.Contains(p.inherited, UnknownAbsent))
+	return now < p.inheritedUntil && (slices.Contains(p.inheritedAbsent, id) || slices.Contains(p.inheritedAbsent, UnknownAbsent))
 }
 
 // RoundAt returns when the next Round is due, and whether there is enough to do to justify a timer.
 func (p *Pledges) RoundAt() (at time.Duration, isBusy bool) {
-	return p.roundAt, len(p.current.Absent)+len(p.obligations)+len(p.inherited) > 0
+	return p.nextRoundAt, len(p.currentPledge.Absent)+len(p.obligations)+len(p.inheritedAbsent) > 0
 }
 
 // Round updates the list of absent voters, and returns the peers that need a notice. lost is the failure detector's
 // list, refusing lists the peers that refuse connections, and term and last describe this server.
 func (p *Pledges) Round(now time.Duration, members *raft.Members, lost, refusing []raft.ID, term raft.Term,
 	last raft.Mark) (notify []raft.ID) {
-	p.roundAt = now + p.cfg.Duration/roundsPerDuration
+	p.nextRoundAt = now + p.cfg.Duration/roundsPerDuration
 	p.obligations = slices.DeleteFunc(p.obligations, func(b obligation) bool { return now >= b.until })
 	if now >= p.inheritedUntil || len(p.unconfirmedHolders(members)) == 0 {
-		p.inherited = nil
+		p.inheritedAbsent = nil
 	}
 	absent := p.findAbsent(now, members, lost, refusing)
 	mayHold := func(id raft.ID) bool { return members.Votes(id) && len(absent) > 0 && !slices.Contains(absent, id) }
 	switch {
-	case !slices.ContainsFunc(p.contacts, func(c contact) bool { return mayHold(c.id) && c.latestNotice != nil }):
+	case !slices.ContainsFunc(p.contacts, func(c peerContact) bool { return mayHold(c.id) && c.latestNotice != nil }):
 		// Make no pledge until a peer that could hold it has sent a notice. The peers' versions may be too old to hold
 		// one, and a pledge that is never sent must not bind the next run.
-		p.current = Pledge{}
-	case !slices.Equal(absent, p.current.Absent):
-		p.current = Pledge{Absent: absent, Term: term, Last: last}
+		p.currentPledge = Pledge{}
+	case !slices.Equal(absent, p.currentPledge.Absent):
+		p.currentPledge = Pledge{Absent: absent, Term: term, Last: last}
 	}
-	p.Stored(p.stored, p.dateMs)
+	p.Stored(p.storedAbsent, p.dateMs)
 	for _, id := range members.IDs() {
 		holds := slices.ContainsFunc(p.obligations, func(b obligation) bool { return b.holder == id })
 		if id != p.cfg.Self && (mayHold(id) || holds || slices.Contains(p.unconfirmedHolders(members), id)) {
@@ -187,8 +189,8 @@ func (p *Pledges) Round(now time.Duration, members *raft.Members, lost, refusing
 // findAbsent returns the absent voters, but only if a pledge about them is both useful and safe.
 func (p *Pledges) findAbsent(now time.Duration, members *raft.Members, lost, refusing []raft.ID) (absent []raft.ID) {
 	for _, id := range lost {
-		c := p.contact(id)
-		p.suspect(c, now, now+p.cfg.AbsentAfter)
+		c := p.findOrAddContact(id)
+		p.markSuspected(c, now, now+p.cfg.AbsentAfter)
 		if members.Votes(id) && now >= max(c.absentAt, c.earliestAbsentAt) {
 			absent = append(absent, id)
 		}
@@ -204,7 +206,7 @@ func (p *Pledges) findAbsent(now time.Duration, members *raft.Members, lost, ref
 	return absent
 }
 
-func (p *Pledges) suspect(c *contact, now, absentAt time.Duration) {
+func (p *Pledges) markSuspected(c *peerContact, now, absentAt time.Duration) {
 	if now >= c.suspectUntil || absentAt < c.absentAt {
 		c.absentAt = absentAt
 	}
@@ -213,14 +215,14 @@ func (p *Pledges) suspect(c *contact, now, absentAt time.Duration) {
 
 // unconfirmedHolders returns the voters that may still hold a pledge of the previous run.
 func (p *Pledges) unconfirmedHolders(members *raft.Members) (ids []raft.ID) {
-	if len(p.inherited) == 0 {
+	if len(p.inheritedAbsent) == 0 {
 		return nil
 	}
 	for _, id := range members.IDs() {
-		if id == p.cfg.Self || !members.Votes(id) || slices.Contains(p.inherited, id) {
+		if id == p.cfg.Self || !members.Votes(id) || slices.Contains(p.inheritedAbsent, id) {
 			continue
 		}
-		if n := p.contact(id).latestNotice; n == nil || n.EchoRun != p.cfg.Run {
+		if n := p.findOrAddContact(id).latestNotice; n == nil || n.EchoRun != p.cfg.Run {
 			ids = append(ids, id)
 		}
 	}
@@ -230,8 +232,8 @@ func (p *Pledges) unconfirmedHolders(members *raft.Members) (ids []raft.ID) {
 // Blockers returns the peers that must still confirm the withdrawal of this server's promise to ignore a voter that has
 // now returned.
 func (p *Pledges) Blockers(now time.Duration, members *raft.Members) (ids []raft.ID) {
-	hasReturned := func(id raft.ID) bool { return now < p.contact(id).earliestAbsentAt }
-	if slices.Contains(p.inherited, UnknownAbsent) || slices.ContainsFunc(p.inherited, hasReturned) {
+	hasReturned := func(id raft.ID) bool { return now < p.findOrAddContact(id).earliestAbsentAt }
+	if slices.Contains(p.inheritedAbsent, UnknownAbsent) || slices.ContainsFunc(p.inheritedAbsent, hasReturned) {
 		ids = p.unconfirmedHolders(members)
 	}
 	for _, b := range p.obligations {
@@ -245,7 +247,7 @@ func (p *Pledges) Blockers(now time.Duration, members *raft.Members) (ids []raft
 // ToStore returns the absent servers that must be saved on disk, so that the next run keeps this run's promise to
 // ignore them.
 func (p *Pledges) ToStore() []raft.ID {
-	ids := slices.Concat(p.current.Absent, p.inherited)
+	ids := slices.Concat(p.currentPledge.Absent, p.inheritedAbsent)
 	for _, b := range p.obligations {
 		ids = append(ids, b.absent)
 	}
@@ -256,25 +258,25 @@ func (p *Pledges) ToStore() []raft.ID {
 // Stored records that a list of absent servers from an earlier call to ToStore is now on disk. Servers that ToStore no
 // longer returns are left out, because the caller may be removing them from the disk.
 func (p *Pledges) Stored(ids []raft.ID, dateMs int64) {
-	p.stored = slices.DeleteFunc(p.ToStore(), func(id raft.ID) bool { return !slices.Contains(ids, id) })
+	p.storedAbsent = slices.DeleteFunc(p.ToStore(), func(id raft.ID) bool { return !slices.Contains(ids, id) })
 	p.dateMs = dateMs
 }
 
 // Notice returns the next notice for a peer, and binds this server to the pledge in it. The pledge's duration starts
 // with the peer's latest notice, so a peer that has stopped responding can't keep this server bound.
 func (p *Pledges) Notice(to raft.ID, now time.Duration) *Notice {
-	c := p.contact(to)
+	c := p.findOrAddContact(to)
 	if c.latestNotice == nil {
 		return &Notice{Clock: now}
 	}
 	n := &Notice{Clock: now, EchoRun: c.run, Echo: c.latestNotice.Clock}
 	until := c.receivedAt + p.cfg.Duration
-	if len(p.current.Absent) == 0 || !containsAll(p.stored, p.current.Absent) || now >= until {
+	if len(p.currentPledge.Absent) == 0 || !containsAll(p.storedAbsent, p.currentPledge.Absent) || now >= until {
 		return n
 	}
-	n.Pledge = new(p.current)
+	n.Pledge = new(p.currentPledge)
 	n.Pledge.DateMs = c.receivedDateMs
-	for _, id := range p.current.Absent {
+	for _, id := range p.currentPledge.Absent {
 		p.obligations = slices.DeleteFunc(p.obligations, func(b obligation) bool { return b.holder == to && b.absent == id })
 		p.obligations = append(p.obligations, obligation{holder: to, absent: id, sentAt: now, until: until})
 	}
@@ -283,7 +285,7 @@ func (p *Pledges) Notice(to raft.ID, now time.Duration) *Notice {
 
 // Receive handles a peer's notice.
 func (p *Pledges) Receive(from raft.ID, run uint64, n *Notice, now time.Duration) {
-	c := p.enterRun(from, run, now)
+	c := p.contactForRun(from, run, now)
 	if c.latestNotice != nil && n.Clock < c.latestNotice.Clock {
 		return
 	}
@@ -297,7 +299,7 @@ func (p *Pledges) Receive(from raft.ID, run uint64, n *Notice, now time.Duration
 	// again.
 	if n.Pledge != nil {
 		for _, id := range n.Pledge.Absent {
-			p.suspect(p.contact(id), now, now)
+			p.markSuspected(p.findOrAddContact(id), now, now)
 		}
 	}
 }
@@ -305,19 +307,19 @@ func (p *Pledges) Receive(from raft.ID, run uint64, n *Notice, now time.Duration
 // Return returns the promise to ignore absent voters that a restarted peer made in the run before the given one, or
 // nil.
 func (p *Pledges) Return(to raft.ID, run uint64, now time.Duration) *Pledge {
-	return p.enterRun(to, run, now).previousPledge
+	return p.contactForRun(to, run, now).previousPledge
 }
 
 // contactForRun returns the state for a peer, and resets it if the peer has restarted. Messages from an earlier run can
 // arrive late and look like another restart, so a pledge counts only if it responds to a notice that was sent after the
 // latest change of run.
-func (p *Pledges) enterRun(id raft.ID, run uint64, now time.Duration) *contact {
-	c := p.contact(id)
+func (p *Pledges) contactForRun(id raft.ID, run uint64, now time.Duration) *peerContact {
+	c := p.findOrAddContact(id)
 	if c.run == run {
 		return c
 	}
 	c.previousPledge = nil
-	if n := c.latestNotice; n != nil && n.EchoRun == p.cfg.Run && n.Echo > c.runSince && now < n.Echo+p.trustedFor() {
+	if n := c.latestNotice; n != nil && n.EchoRun == p.cfg.Run && n.Echo > c.runSince && now < n.Echo+p.trustedDuration() {
 		c.previousPledge = n.Pledge
 	}
 	c.run = run
@@ -333,7 +335,7 @@ func (p *Pledges) OutlastedRun(returned *Pledge) bool {
 		return false
 	}
 	ageMs := p.cfg.StartedMs - returned.DateMs
-	return ageMs >= 0 && ageMs < p.trustedFor().Milliseconds()
+	return ageMs >= 0 && ageMs < p.trustedDuration().Milliseconds()
 }
 
 func containsAll(set, ids []raft.ID) bool {

@@ -14,9 +14,9 @@ const Interval = 25 * time.Millisecond
 const (
 	// handshakeWaitFactor extends the wait for a peer that has accepted a connection, because both sides sync their
 	// disks before they exchange messages.
-	handshakeWaits = 3
+	handshakeWaitFactor = 3
 	// uncommittedTailWaitFactor sets the time that a peer with additional uncommitted entries gets to win an election.
-	tailWaits = 6
+	uncommittedTailWaitFactor = 6
 )
 
 // Report describes a server's log.
@@ -33,9 +33,9 @@ type Report struct {
 // Survey collects the terms and log positions that peers report to a server after it starts. They determine which
 // candidates the server may support without risking a lost commit.
 type Survey struct {
-	self  raft.ID
-	wait  time.Duration
-	peers []peer
+	self           raft.ID
+	silentPeerWait time.Duration
+	peers          []peer
 
 	// The clock advances by rounds, and only after the first contact with any peer. The waits therefore don't expire
 	// while this server is paused or its network is still down.
@@ -45,26 +45,26 @@ type Survey struct {
 }
 
 type peer struct {
-	id            raft.ID
-	unreachableAt time.Duration // when the peer counts as unreachable, unless it responds
-	refuses       bool          // the peer refuses connections from this server
-	tooOld        bool          // the peer's version can't respond to a survey
-	accepted      bool          // the wait has already been extended for a handshake
+	id                 raft.ID
+	unreachableAt      time.Duration // when the peer counts as unreachable, unless it responds
+	refusesConnections bool          // the peer refuses connections from this server
+	tooOld             bool          // the peer's version can't respond to a survey
+	acceptedConnection bool          // the wait has already been extended for a handshake
 
-	reported        bool
+	hasReported     bool
 	term            raft.Term
 	last, committed raft.Mark
-	// membersAt is the log index of the peer's configuration, if that is newer than this server's.
-	membersAt raft.Index
+	// configIndex is the log index of the peer's configuration, if that is newer than this server's.
+	configIndex raft.Index
 	// refusingPeers lists the servers that refuse this peer's connections, according to its latest report.
-	refusing []raft.ID
+	refusingPeers []raft.ID
 	// pledge is the promise to ignore absent voters that this server made before its restart, as returned by the peer.
 	// Its Absent list is empty if there is none.
 	pledge Pledge
 }
 
 // New starts a survey that waits the given time for a silent peer.
-func New(self raft.ID, wait time.Duration) Survey { return Survey{self: self, wait: wait} }
+func New(self raft.ID, wait time.Duration) Survey { return Survey{self: self, silentPeerWait: wait} }
 
 // Clone returns an independent copy.
 func (s Survey) Clone() Survey {
@@ -76,7 +76,7 @@ func (s *Survey) peer(id raft.ID) *peer {
 	i := slices.IndexFunc(s.peers, func(p peer) bool { return p.id == id })
 	if i < 0 {
 		i = len(s.peers)
-		s.peers = append(s.peers, peer{id: id, unreachableAt: s.clock + s.wait})
+		s.peers = append(s.peers, peer{id: id, unreachableAt: s.clock + s.silentPeerWait})
 	}
 	return &s.peers[i]
 }
@@ -99,28 +99,28 @@ func (s *Survey) Exclude(committed *raft.Members) {
 func (s *Survey) Connected() { s.connected = true }
 
 // Refused records that a peer has refused a connection.
-func (s *Survey) Refused(id raft.ID) { s.peer(id).refuses = true }
+func (s *Survey) Refused(id raft.ID) { s.peer(id).refusesConnections = true }
 
 // TooOld records that a peer runs a version that is too old to report its log.
 func (s *Survey) TooOld(id raft.ID) { s.peer(id).tooOld = true }
 
 // isDown reports whether a peer refuses connections, and either a second server confirms that or none could.
 func (s *Survey) isDown(p *peer) bool {
-	couldConfirm := func(o peer) bool { return o.reported && !o.refuses }
-	confirms := func(o peer) bool { return slices.Contains(o.refusing, p.id) }
-	return p.refuses && (slices.ContainsFunc(s.peers, confirms) || !slices.ContainsFunc(s.peers, couldConfirm))
+	couldConfirm := func(o peer) bool { return o.hasReported && !o.refusesConnections }
+	confirms := func(o peer) bool { return slices.Contains(o.refusingPeers, p.id) }
+	return p.refusesConnections && (slices.ContainsFunc(s.peers, confirms) || !slices.ContainsFunc(s.peers, couldConfirm))
 }
 
 // Accepted records that a peer's process has accepted a connection. The wait is extended only once, so that a peer in a
 // crash loop can't block elections.
 func (s *Survey) Accepted(id raft.ID) {
 	p := s.peer(id)
-	if !p.accepted && !p.reported {
-		p.unreachableAt = s.clock + handshakeWaits*s.wait
+	if !p.acceptedConnection && !p.hasReported {
+		p.unreachableAt = s.clock + handshakeWaitFactor*s.silentPeerWait
 	}
-	p.refuses = false
+	p.refusesConnections = false
 	p.tooOld = false
-	p.accepted = true
+	p.acceptedConnection = true
 }
 
 // Record handles a peer's report. Only the log in the first report matters, because this server can't have forgotten
@@ -128,23 +128,23 @@ func (s *Survey) Accepted(id raft.ID) {
 func (s *Survey) Record(id raft.ID, r *Report, own *raft.Members) {
 	s.connected = true
 	p := s.peer(id)
-	p.refusing = r.Refusing
-	p.unreachableAt = s.clock + s.wait
-	if p.reported {
+	p.refusingPeers = r.Refusing
+	p.unreachableAt = s.clock + s.silentPeerWait
+	if p.hasReported {
 		return
 	}
-	p.reported = true
+	p.hasReported = true
 	p.term = r.Term
 	p.last = r.Last
 	p.committed = r.Committed
 	if r.Members != nil && r.Members.Index > own.Index {
-		p.membersAt = r.Members.Index
+		p.configIndex = r.Members.Index
 		s.Include(r.Members)
 	}
 	s.lastNewReportAt = s.clock
 	// Extend all waits, because whatever delayed this peer may also have delayed the others.
 	for i := range s.peers {
-		s.peers[i].unreachableAt = max(s.peers[i].unreachableAt, s.clock+s.wait)
+		s.peers[i].unreachableAt = max(s.peers[i].unreachableAt, s.clock+s.silentPeerWait)
 	}
 }
 
@@ -161,9 +161,9 @@ func (s *Survey) Round(own raft.Mark) (ask []raft.ID) {
 	if s.connected {
 		s.clock += Interval
 	}
-	needsConfirmation := slices.ContainsFunc(s.peers, func(p peer) bool { return p.refuses && !p.coveredBy(own) })
+	needsConfirmation := slices.ContainsFunc(s.peers, func(p peer) bool { return p.refusesConnections && !p.isCoveredBy(own) })
 	for i := range s.peers {
-		if p := &s.peers[i]; !p.refuses && (needsConfirmation || !p.coveredBy(own)) {
+		if p := &s.peers[i]; !p.refusesConnections && (needsConfirmation || !p.isCoveredBy(own)) {
 			ask = append(ask, p.id)
 		}
 	}
@@ -189,15 +189,15 @@ func (s *Survey) KnowsTerm(members *raft.Members) bool {
 // Objectors returns the peers that may hold a commit that is missing from a candidate's log.
 func (s *Survey) Objectors(candidate raft.Mark, members *raft.Members) (ids []raft.ID) {
 	mayHoldMore := func(id raft.ID) bool {
-		return !slices.ContainsFunc(s.peers, func(p peer) bool { return p.id == id && p.coveredBy(candidate) })
+		return !slices.ContainsFunc(s.peers, func(p peer) bool { return p.id == id && p.isCoveredBy(candidate) })
 	}
-	outdated := slices.ContainsFunc(s.peers, func(p peer) bool { return p.membersAt > members.Index })
+	outdated := slices.ContainsFunc(s.peers, func(p peer) bool { return p.configIndex > members.Index })
 	if !outdated && !members.Quorum(mayHoldMore) {
 		return nil
 	}
 	skipsSilent := !outdated && s.pledgesCover(candidate, members)
 	for i := range s.peers {
-		if p := &s.peers[i]; (p.reported || !skipsSilent) && s.objects(p, candidate) {
+		if p := &s.peers[i]; (p.hasReported || !skipsSilent) && s.mayHoldMissingCommit(p, candidate) {
 			ids = append(ids, p.id)
 		}
 	}
@@ -210,7 +210,7 @@ func (s *Survey) pledgesCover(candidate raft.Mark, members *raft.Members) bool {
 	var silent []raft.ID
 	var holders []peer
 	for _, id := range members.IDs() {
-		i := slices.IndexFunc(s.peers, func(p peer) bool { return p.id == id && p.reported })
+		i := slices.IndexFunc(s.peers, func(p peer) bool { return p.id == id && p.hasReported })
 		switch {
 		case id == s.self || !members.Votes(id):
 		case i < 0:
@@ -223,7 +223,7 @@ func (s *Survey) pledgesCover(candidate raft.Mark, members *raft.Members) bool {
 		if len(p.pledge.Absent) == 0 || !containsAll(p.pledge.Absent, silent) {
 			return false
 		}
-		if !p.coveredBy(candidate) || isOlder(candidate, p.pledge.Last) {
+		if !p.isCoveredBy(candidate) || isOlder(candidate, p.pledge.Last) {
 			return false
 		}
 	}
@@ -235,7 +235,7 @@ func (s *Survey) pledgesCover(candidate raft.Mark, members *raft.Members) bool {
 func (s *Survey) Ahead(last raft.Mark, members *raft.Members) (ids []raft.ID) {
 	for i := range s.peers {
 		p := &s.peers[i]
-		isVoterWithEntries := func(o peer) bool { return members.Votes(o.id) && o.reported && !isOlder(o.last, p.committed) }
+		isVoterWithEntries := func(o peer) bool { return members.Votes(o.id) && o.hasReported && !isOlder(o.last, p.committed) }
 		if isOlder(last, p.committed) && (members.Votes(p.id) || !slices.ContainsFunc(s.peers, isVoterWithEntries)) {
 			ids = append(ids, p.id)
 		}
@@ -246,25 +246,25 @@ func (s *Survey) Ahead(last raft.Mark, members *raft.Members) (ids []raft.ID) {
 // ReachesQuorum reports whether this server and the peers that have responded could elect a leader.
 func (s *Survey) ReachesQuorum(members *raft.Members) bool {
 	return members.Quorum(func(id raft.ID) bool {
-		hasResponded := func(p peer) bool { return p.id == id && (p.reported || p.tooOld) && !p.refuses }
+		hasResponded := func(p peer) bool { return p.id == id && (p.hasReported || p.tooOld) && !p.refusesConnections }
 		return id == s.self || slices.ContainsFunc(s.peers, hasResponded)
 	})
 }
 
-func (s *Survey) objects(p *peer, candidate raft.Mark) bool {
+func (s *Survey) mayHoldMissingCommit(p *peer, candidate raft.Mark) bool {
 	switch {
 	case isOlder(candidate, p.committed):
 		return true
 	case p.tooOld || s.isDown(p) || s.clock >= p.unreachableAt:
 		return false
-	case !p.reported:
+	case !p.hasReported:
 		return true
 	}
-	return isOlder(candidate, p.last) && s.clock < s.lastNewReportAt+tailWaits*s.wait
+	return isOlder(candidate, p.last) && s.clock < s.lastNewReportAt+uncommittedTailWaitFactor*s.silentPeerWait
 }
 
-// coveredBy reports whether a log that ends at mark is known to be as recent as the peer's.
-func (p *peer) coveredBy(mark raft.Mark) bool { return p.reported && !isOlder(mark, p.last) }
+// isCoveredBy reports whether a log that ends at mark is known to be as recent as the peer's.
+func (p *peer) isCoveredBy(mark raft.Mark) bool { return p.hasReported && !isOlder(mark, p.last) }
 
 // isOlder reports whether a log that ends at a is less up to date than one that ends at b, as in Raft's elections.
 func isOlder(a, b raft.Mark) bool { return a.Term < b.Term || (a.Term == b.Term && a.Index < b.Index) }
