@@ -24,19 +24,19 @@ type Mailer struct {
 // leaderState is the state that only a leader needs.
 type leaderState struct {
 	// attempts holds the retry state of queued emails. It is never iterated, so map order can't affect determinism.
-	attempts map[chat.LetterID]attempt
+	attempts map[chat.LetterID]deliveryState
 	// readyEmails lists the emails to attempt, as of the last scan of the queue. Its elements are never modified, so
 	// clones can share it.
-	ready  []chat.LetterID
-	scanAt time.Duration
-	sendAt time.Duration // when to continue sending readyEmails
+	readyEmails []chat.LetterID
+	nextScanAt  time.Duration
+	sendAt      time.Duration // when to continue sending readyEmails
 	// proposedIndex is the log index of the last entry that this leader proposed to record delivery progress
 	// (chat.Mailed).
-	proposed uint64
+	proposedIndex uint64
 
 	// relay is the SMTP configuration at the last scan. The backoffs are reset when it changes.
-	relay  chat.MailRelay
-	outage backoff
+	relay        chat.MailRelay
+	relayBackoff backoff
 
 	streak failureStreak
 }
@@ -48,8 +48,8 @@ type request struct {
 }
 
 // deliveryState is this leader's record of its attempts to deliver one queued email.
-type attempt struct {
-	final Outcome // 0 if the email still has to be sent
+type deliveryState struct {
+	finalOutcome Outcome // 0 if the email still has to be sent
 	// giveUpAt is when the email is dropped if the SMTP relay keeps rejecting it. It is 0 if the email was never
 	// rejected.
 	giveUpAt time.Duration
@@ -61,7 +61,7 @@ type backoff struct {
 	retryAt  time.Duration
 }
 
-func (b *backoff) fail(now, longest time.Duration) {
+func (b *backoff) recordFailure(now, longest time.Duration) {
 	b.retryAt = now + min(time.Second<<min(b.failures, 16), longest)
 	b.failures++
 }
@@ -89,11 +89,11 @@ func (m *Mailer) Deadline(h Host) time.Duration {
 	if mail.IsIdle() || !h.Decides() || !mail.Relay().IsOn() || mail.IsUnconfirmed(h.Epoch()) {
 		return part.Never
 	}
-	return max(min(m.scanAt, m.sendAt), h.Now())
+	return max(min(m.nextScanAt, m.sendAt), h.Now())
 }
 
 // Wake schedules a scan, because an email was queued or something that emails were waiting for has arrived.
-func (m *Mailer) Wake(now time.Duration) { m.scanAt = min(m.scanAt, now+wakeDelay) }
+func (m *Mailer) Wake(now time.Duration) { m.nextScanAt = min(m.nextScanAt, now+wakeDelay) }
 
 // Tend scans the queue and starts attempts, if either is due.
 func (m *Mailer) Tend(h Host) {
@@ -101,51 +101,51 @@ func (m *Mailer) Tend(h Host) {
 		return
 	}
 	var progress chat.Mailed
-	if h.Now() >= m.scanAt {
-		progress = m.scan(h)
+	if h.Now() >= m.nextScanAt {
+		progress = m.scanQueue(h)
 	}
-	m.send(h)
+	m.sendReadyEmails(h)
 	h.EndLocalTimes()
-	if len(progress.Done)+len(progress.Due) > 0 && h.Applied() >= m.proposed {
-		m.proposed = uint64(h.Propose(progress).First)
+	if len(progress.Done)+len(progress.Due) > 0 && h.Applied() >= m.proposedIndex {
+		m.proposedIndex = uint64(h.Propose(progress).First)
 	}
 }
 
 // scanQueue lists the queued emails that should be attempted now, and returns the delivery progress that has not been
 // committed yet.
-func (m *Mailer) scan(h Host) (progress chat.Mailed) {
+func (m *Mailer) scanQueue(h Host) (progress chat.Mailed) {
 	mail := h.Chat().Mail()
 	reconfigured := m.relay != mail.Relay()
 	if reconfigured {
 		m.relay = mail.Relay()
-		m.outage = backoff{}
+		m.relayBackoff = backoff{}
 	}
 	previous := m.attempts
-	m.attempts = map[chat.LetterID]attempt{}
-	m.scanAt = h.Now() + scanEvery
-	m.ready = nil
+	m.attempts = map[chat.LetterID]deliveryState{}
+	m.nextScanAt = h.Now() + scanEvery
+	m.readyEmails = nil
 	// Retries go last, so that an email that always fails cannot block the others.
 	var retries []chat.LetterID
 	for _, id := range mail.Queued() {
 		a, attempted := previous[id]
-		if !attempted || (reconfigured && a.final == 0) {
-			m.ready = append(m.ready, id)
+		if !attempted || (reconfigured && a.finalOutcome == 0) {
+			m.readyEmails = append(m.readyEmails, id)
 			continue
 		}
 		m.attempts[id] = a
-		if a.final != 0 {
-			progress.Done = append(progress.Done, chat.MailedItem{Letter: id, Bounced: a.final == Bounced})
+		if a.finalOutcome != 0 {
+			progress.Done = append(progress.Done, chat.MailedItem{Letter: id, Bounced: a.finalOutcome == Bounced})
 		} else if h.Now() >= a.retryAt {
 			retries = append(retries, id)
 		}
 	}
-	if len(m.ready) == 0 && len(progress.Done) == len(m.attempts) && !m.streak.gaveUp {
+	if len(m.readyEmails) == 0 && len(progress.Done) == len(m.attempts) && !m.streak.gaveUp {
 		m.streak = failureStreak{} // no email is waiting, so the failures are over
 	}
 	slices.SortStableFunc(retries, func(a, b chat.LetterID) int {
 		return cmp.Compare(previous[a].retryAt, previous[b].retryAt)
 	})
-	m.ready = append(m.ready, retries...)
+	m.readyEmails = append(m.readyEmails, retries...)
 	due := slices.DeleteFunc(mail.Due(h.ClusterNow()), h.IsSilent)
 	progress.Due = due[:min(len(due), chat.MaxItems)]
 	progress.Done = progress.Done[:min(len(progress.Done), chat.MaxItems)]
@@ -153,21 +153,21 @@ func (m *Mailer) scan(h Host) (progress chat.Mailed) {
 }
 
 // sendReadyEmails starts delivery attempts for the emails in readyEmails, up to the concurrency limit.
-func (m *Mailer) send(h Host) {
+func (m *Mailer) sendReadyEmails(h Host) {
 	m.sendAt = part.Never
 	limit := MaxOpen
-	if m.outage.failures > 0 {
+	if m.relayBackoff.failures > 0 {
 		limit = 1
 	}
-	for checked := 0; len(m.ready) > 0 && len(m.inFlight) < limit && h.Now() >= m.outage.retryAt; checked++ {
+	for checked := 0; len(m.readyEmails) > 0 && len(m.inFlight) < limit && h.Now() >= m.relayBackoff.retryAt; checked++ {
 		if checked == maxCheckedPerStep {
 			m.sendAt = h.Now() + time.Millisecond
 			return
 		}
-		id := m.ready[0]
-		m.ready = m.ready[1:]
+		id := m.readyEmails[0]
+		m.readyEmails = m.readyEmails[1:]
 		if m.needsAttempt(id, h.Now()) {
-			m.start(h, id)
+			m.startAttempt(h, id)
 		}
 	}
 }
@@ -175,16 +175,16 @@ func (m *Mailer) send(h Host) {
 func (m *Mailer) needsAttempt(id chat.LetterID, now time.Duration) bool {
 	a := m.attempts[id]
 	isOpen := slices.ContainsFunc(m.inFlight, func(r request) bool { return r.letter == id })
-	return a.final == 0 && now >= a.retryAt && !isOpen
+	return a.finalOutcome == 0 && now >= a.retryAt && !isOpen
 }
 
-func (m *Mailer) start(h Host, id chat.LetterID) {
+func (m *Mailer) startAttempt(h Host, id chat.LetterID) {
 	switch letter, isCurrent := h.Chat().Mail().Letter(id, h.ClusterNow()); {
 	case !isCurrent:
-		m.attempts[id] = attempt{final: Dropped}
+		m.attempts[id] = deliveryState{finalOutcome: Dropped}
 	case letter.Kind == chat.MissedMail && h.IsSilent(id.Account):
 	case !h.HoldsLease():
-		m.ready = nil
+		m.readyEmails = nil
 	default:
 		m.lastID++
 		m.inFlight = append(m.inFlight, request{m.lastID, id, letter.Kind})
@@ -208,26 +208,26 @@ func (m *Mailer) Done(now time.Duration, in MailDone) {
 	a := m.attempts[id]
 	switch in.Outcome {
 	case Accepted, Bounced, Dropped:
-		a.final = in.Outcome
-		m.outage = backoff{}
+		a.finalOutcome = in.Outcome
+		m.relayBackoff = backoff{}
 	case Rejected:
 		a.giveUpAt = cmp.Or(a.giveUpAt, now+retryRejectedFor)
 		if now >= a.giveUpAt {
-			a.final = Dropped
+			a.finalOutcome = Dropped
 			m.streak.gaveUp = true
 		}
 		fallthrough
 	case Deferred:
-		a.fail(now, maxEmailBackoff)
-		m.outage = backoff{}
+		a.recordFailure(now, maxEmailBackoff)
+		m.relayBackoff = backoff{}
 	default:
-		a.fail(now, maxOutageBackoff)
-		if now >= m.outage.retryAt { // concurrent requests fail together, and count once
-			m.outage.fail(now, maxOutageBackoff)
+		a.recordFailure(now, maxOutageBackoff)
+		if now >= m.relayBackoff.retryAt { // concurrent requests fail together, and count once
+			m.relayBackoff.recordFailure(now, maxOutageBackoff)
 		}
 	}
-	if a.final == Dropped && kind == chat.InviteMail {
-		a.final = Bounced // lets the next import invite the account again
+	if a.finalOutcome == Dropped && kind == chat.InviteMail {
+		a.finalOutcome = Bounced // lets the next import invite the account again
 	}
 	m.attempts[id] = a
 	m.sendAt = now
@@ -276,5 +276,6 @@ func (m *Mailer) Summary() string {
 	if m.lastID == 0 && m.attempts == nil {
 		return ""
 	}
-	return fmt.Sprint(m.lastID, m.inFlight, len(m.attempts), m.ready, m.scanAt, m.sendAt, m.proposed, m.outage)
+	return fmt.Sprint(m.lastID, m.inFlight, len(m.attempts), m.readyEmails, m.nextScanAt, m.sendAt,
+		m.proposedIndex, m.relayBackoff)
 }
