@@ -36,7 +36,7 @@ func (n *Notifier) JoinTest(sub *chat.Subscription, t Tester) bool {
 
 // IsSaturated reports whether a push service has reached the limit for open requests.
 func (n *Notifier) IsSaturated(service string) bool {
-	return n.findOrAddService(service).inFlight >= maxRequests
+	return n.findOrAddService(service).inFlight >= maxRequestsPerService
 }
 
 // StartTest sends a test notification. Unlike alerts, tests are sent by any replica.

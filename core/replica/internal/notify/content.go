@@ -60,7 +60,7 @@ func (n *Notifier) contentOf(h Host, uid chat.UID, due []*chat.Alert) (c Content
 type textCache struct {
 	list []cachedText // oldest first
 	// alertsToFetch lists the alerts whose message texts were needed in this round but were not cached.
-	wanted []chat.Alert
+	alertsToFetch []chat.Alert
 }
 
 type cachedText struct {
@@ -74,15 +74,15 @@ func (t *textCache) get(alert *chat.Alert) (cachedText, bool) {
 	if i := slices.IndexFunc(t.list, func(text cachedText) bool { return text.message == alert.Message }); i >= 0 {
 		return t.list[i], true
 	}
-	if len(t.wanted) < maxCachedTexts && !slices.ContainsFunc(t.wanted, func(a chat.Alert) bool {
+	if len(t.alertsToFetch) < maxCachedTexts && !slices.ContainsFunc(t.alertsToFetch, func(a chat.Alert) bool {
 		return a.Message == alert.Message
 	}) {
-		t.wanted = append(t.wanted, *alert)
+		t.alertsToFetch = append(t.alertsToFetch, *alert)
 	}
 	return cachedText{}, false
 }
 
-func (t *textCache) forget(edited *chat.Message) {
+func (t *textCache) evict(edited *chat.Message) {
 	if edited != nil {
 		t.list = slices.DeleteFunc(t.list, func(text cachedText) bool { return text.message == edited.Index })
 	}
@@ -94,8 +94,8 @@ func (n *Notifier) fetchTexts(h Host) {
 	if h.Chat().AlertCount() == 0 {
 		t.list = nil
 	}
-	wanted := t.wanted
-	t.wanted = nil
+	wanted := t.alertsToFetch
+	t.alertsToFetch = nil
 	if len(wanted) > 0 {
 		h.FetchTexts(wanted)
 	}
@@ -122,4 +122,4 @@ func IsSilent(h Host, uid chat.UID) bool {
 
 // Wake makes the notifier check all subscriptions immediately, because message texts or local times that alerts were
 // waiting for have arrived.
-func (n *Notifier) Wake() { n.roundAt = 0 }
+func (n *Notifier) Wake() { n.nextRoundAt = 0 }

@@ -26,12 +26,12 @@ type Notifier struct {
 }
 
 type leaderState struct {
-	subs       []subscriptionState // sorted by subscription ID
-	texts      textCache
-	confirming bool          // a read index has been requested to renew the lease
-	leaseUntil time.Duration // end of the lease from the last granted read index
-	roundAt    time.Duration
-	commitAt   time.Duration
+	subs            []subscriptionState // sorted by subscription ID
+	texts           textCache
+	isRenewingLease bool          // a read index has been requested to renew the lease
+	leaseUntil      time.Duration // end of the lease from the last granted read index
+	nextRoundAt     time.Duration
+	nextCommitAt    time.Duration
 	// nextAccount is the account at which the next pass over the subscriptions starts, so that all accounts get a turn
 	// at a busy push service.
 	nextAccount chat.UID
@@ -42,14 +42,14 @@ func New(holdCalls time.Duration) Notifier { return Notifier{holdCalls: holdCall
 
 // request is a push notification that has been passed to the I/O layer and has no result yet.
 type request struct {
-	id           uint64
-	service      string
-	account      chat.UID
-	subscription uint64
-	conversation chat.ConversationID // 0 for a summary or a test
-	message      uint64
-	short        bool
-	testers      []Tester // the calls that are waiting for the result of a test
+	id             uint64
+	service        string
+	account        chat.UID
+	subscription   uint64
+	conversation   chat.ConversationID // 0 for a summary or a test
+	message        uint64
+	isShortPayload bool
+	testers        []Tester // the calls that are waiting for the result of a test
 }
 
 // subscriptionState is the leader's delivery progress for one subscription.
@@ -58,15 +58,15 @@ type subscriptionState struct {
 	subscription uint64
 	// handledThrough is the log index up to which the subscription's alerts have been sent or skipped. It is ahead of
 	// the replicated Subscription.Through until it is committed.
-	through uint64
+	handledThrough uint64
 	// acceptedAhead records the alerts beyond handledThrough that the push service has already accepted.
-	accepted []acceptedAlerts
-	gone     bool
+	acceptedAhead []acceptedAlerts
+	isExpired     bool
 
-	request  uint64 // ID of the open request, or 0
-	failures int    // number of consecutive failures
-	short    bool
-	sendAt   time.Duration // earliest time for the next request
+	openRequestID     uint64 // ID of the open request, or 0
+	failures          int    // number of consecutive failures
+	needsShortPayload bool
+	sendAt            time.Duration // earliest time for the next request
 }
 
 // acceptedAlerts records that the service has accepted a conversation's alerts up to a message. Older alerts of other
@@ -86,13 +86,13 @@ const (
 
 	// minSendInterval is the minimum interval between notifications to one device, and the first backoff after a
 	// failure.
-	sendEvery     = time.Second
-	maxBackoff    = 5 * time.Minute
-	maxRetryAfter = time.Hour // upper bound for a service's Retry-After
+	minSendInterval = time.Second
+	maxBackoff      = 5 * time.Minute
+	maxRetryAfter   = time.Hour // upper bound for a service's Retry-After
 
 	// maxRequestsPerService limits the open requests to one push service, so that an unresponsive service ties up no
 	// more than that and doesn't affect the others.
-	maxRequests = 128
+	maxRequestsPerService = 128
 	// maxStartsPerRound limits the requests that one round starts per service, because encrypting a burst of
 	// notifications would delay chat messages.
 	maxStartsPerRound = 8
@@ -114,14 +114,14 @@ func (n *Notifier) Deadline(h Host) time.Duration {
 	if h.Chat().AlertCount()+len(n.subs) == 0 || !isSender(h) {
 		return part.Never
 	}
-	return max(n.roundAt, h.Now())
+	return max(n.nextRoundAt, h.Now())
 }
 
-func (n *Notifier) runRoundBy(at time.Duration) { n.roundAt = min(n.roundAt, at) }
+func (n *Notifier) runRoundBy(at time.Duration) { n.nextRoundAt = min(n.nextRoundAt, at) }
 
 // nextRoundTime returns when to continue with the notifications that are due. The delay is longer while a message is
 // being delivered to a large room, because that competes for the same CPUs.
-func nextRound(h Host) time.Duration {
+func nextRoundTime(h Host) time.Duration {
 	if h.Broadcasting() {
 		return h.Now() + 5*roundDelay
 	}
@@ -134,7 +134,7 @@ func (n *Notifier) Tend(h Host) {
 	if now < n.Deadline(h) {
 		return
 	}
-	n.roundAt = now + roundEvery
+	n.nextRoundAt = now + roundEvery
 	for i := range n.services {
 		n.services[i].startedInRound = 0
 	}
@@ -162,21 +162,22 @@ func (n *Notifier) serveSubscription(h Host, uid chat.UID, sub *chat.Subscriptio
 		return
 	}
 	t := n.findOrAddState(uid, sub)
-	if t.gone || t.request != 0 {
+	if t.isExpired || t.openRequestID != 0 {
 		return
 	}
 	service := n.findOrAddService(sub.Service.Name)
-	blocked := silent || h.Now() < t.sendAt || service.inFlight >= maxRequests || service.startedInRound == maxStartsPerRound
+	blocked := silent || h.Now() < t.sendAt || service.inFlight >= maxRequestsPerService ||
+		service.startedInRound == maxStartsPerRound
 	due := dueAlerts(h, t, sub.Device, alerts, blocked)
 	if len(due) == 0 || blocked {
 		return
 	}
 	content, complete := n.contentOf(h, uid, due)
 	if n.HoldsLease(h) && complete {
-		t.request = n.startNotification(h, uid, sub, content, t.short, nil)
+		t.openRequestID = n.startNotification(h, uid, sub, content, t.needsShortPayload, nil)
 		n.nextAccount = uid + 1
 		if service.startedInRound++; service.startedInRound == maxStartsPerRound {
-			n.runRoundBy(nextRound(h))
+			n.runRoundBy(nextRoundTime(h))
 		}
 	}
 }
@@ -192,7 +193,7 @@ func (n *Notifier) findOrAddState(uid chat.UID, sub *chat.Subscription) *subscri
 		n.subs = slices.Insert(n.subs, i, subscriptionState{account: uid, subscription: sub.ID})
 	}
 	t := &n.subs[i]
-	t.through = max(t.through, sub.Through)
+	t.handledThrough = max(t.handledThrough, sub.Through)
 	return t
 }
 
@@ -202,22 +203,24 @@ func (n *Notifier) findOrAddState(uid chat.UID, sub *chat.Subscription) *subscri
 func dueAlerts(h Host, t *subscriptionState, dev chat.DeviceID, alerts []chat.Alert, onlyFirst bool) (due []*chat.Alert) {
 	now := h.ClusterNow()
 	delay := h.Chat().WebPush().DelayNs()
-	i, _ := slices.BinarySearchFunc(alerts, t.through+1, func(a chat.Alert, message uint64) int {
+	i, _ := slices.BinarySearchFunc(alerts, t.handledThrough+1, func(a chat.Alert, message uint64) int {
 		return cmp.Compare(a.Message, message)
 	})
 	for ; i < len(alerts) && now-alerts[i].Time >= delay && !(onlyFirst && len(due) > 0); i++ {
 		if alert := &alerts[i]; !t.hasAccepted(alert) && h.Chat().Notifies(dev, alert, now) {
 			due = append(due, alert)
 		} else if len(due) == 0 {
-			t.through = alert.Message
+			t.handledThrough = alert.Message
 		}
 	}
-	t.accepted = slices.DeleteFunc(t.accepted, func(done acceptedAlerts) bool { return done.message <= t.through })
+	t.acceptedAhead = slices.DeleteFunc(t.acceptedAhead, func(done acceptedAlerts) bool {
+		return done.message <= t.handledThrough
+	})
 	return due
 }
 
 func (t *subscriptionState) hasAccepted(alert *chat.Alert) bool {
-	return slices.ContainsFunc(t.accepted, func(done acceptedAlerts) bool {
+	return slices.ContainsFunc(t.acceptedAhead, func(done acceptedAlerts) bool {
 		return done.conversation == alert.Conversation && alert.Message <= done.message
 	})
 }
@@ -226,8 +229,8 @@ func (t *subscriptionState) hasAccepted(alert *chat.Alert) bool {
 // before the lease expires. Without the lease, a partitioned leader with stale state could notify a device that has
 // been signed out.
 func (n *Notifier) HoldsLease(h Host) bool {
-	if !n.confirming && h.Now()+n.holdCalls >= n.leaseUntil {
-		n.confirming = true
+	if !n.isRenewingLease && h.Now()+n.holdCalls >= n.leaseUntil {
+		n.isRenewingLease = true
 		h.ConfirmLead()
 	}
 	return h.Now() < n.leaseUntil
@@ -235,16 +238,16 @@ func (n *Notifier) HoldsLease(h Host) bool {
 
 // LeadConfirmed renews the lease after Host.ConfirmLead has succeeded. The lease starts when Raft was first asked.
 func (n *Notifier) LeadConfirmed(askedAt time.Duration) {
-	if n.confirming {
-		n.confirming = false
+	if n.isRenewingLease {
+		n.isRenewingLease = false
 		n.leaseUntil = askedAt + 2*n.holdCalls
-		n.roundAt = 0
+		n.nextRoundAt = 0
 	}
 }
 
 // LeadUnconfirmed records that the read index for renewing the leader lease has failed. The notifier asks again when it
 // next needs the lease.
-func (n *Notifier) LeadUnconfirmed() { n.confirming = false }
+func (n *Notifier) LeadUnconfirmed() { n.isRenewingLease = false }
 
 func (n *Notifier) startNotification(
 	h Host, uid chat.UID, sub *chat.Subscription, content Content, short bool, testers []Tester,
@@ -272,36 +275,36 @@ func (n *Notifier) Done(h Host, in NotificationDone) []Tester {
 	}
 	r := n.requests[i]
 	n.requests = slices.Delete(n.requests, i, i+1)
-	if in.Outcome == TooLong && r.short {
+	if in.Outcome == TooLong && r.isShortPayload {
 		in.Outcome = Failed
 	}
 	n.findOrAddService(r.service).recordOutcome(r.account, &in, h.Now())
 	if i, found := slices.BinarySearchFunc(n.subs, r.subscription, compareSubscription); found &&
-		n.subs[i].request == r.id {
+		n.subs[i].openRequestID == r.id {
 		n.subs[i].recordResult(&r, &in, h.Now())
 	}
-	n.runRoundBy(nextRound(h))
+	n.runRoundBy(nextRoundTime(h))
 	return r.testers
 }
 
 // recordResult updates the subscription's progress and backoff from the result of its request.
 func (t *subscriptionState) recordResult(r *request, in *NotificationDone, now time.Duration) {
-	t.request = 0
+	t.openRequestID = 0
 	switch in.Outcome {
 	case Accepted:
 		t.failures = 0
-		t.sendAt = now + sendEvery
+		t.sendAt = now + minSendInterval
 		if r.conversation == 0 {
-			t.through = max(t.through, r.message)
+			t.handledThrough = max(t.handledThrough, r.message)
 		} else {
-			t.accepted = append(t.accepted, acceptedAlerts{r.conversation, r.message})
+			t.acceptedAhead = append(t.acceptedAhead, acceptedAlerts{r.conversation, r.message})
 		}
 	case Gone:
-		t.gone = true
+		t.isExpired = true
 	case TooLong:
-		t.short = true
+		t.needsShortPayload = true
 	default:
-		t.sendAt = now + max(min(sendEvery<<min(t.failures, 16), maxBackoff), min(in.RetryAfter, maxRetryAfter))
+		t.sendAt = now + max(min(minSendInterval<<min(t.failures, 16), maxBackoff), min(in.RetryAfter, maxRetryAfter))
 		t.failures++
 	}
 }
@@ -309,7 +312,7 @@ func (t *subscriptionState) recordResult(r *request, in *NotificationDone, now t
 // commitNotified proposes an entry that records how far each subscription's alerts have been handled. It also discards
 // the state of subscriptions that are idle or deleted.
 func (n *Notifier) commitNotified(h Host) {
-	if h.Now() < n.commitAt {
+	if h.Now() < n.nextCommitAt {
 		return
 	}
 	var items []chat.NotifiedItem
@@ -317,15 +320,15 @@ func (n *Notifier) commitNotified(h Host) {
 		list := h.Chat().Subscriptions(t.account)
 		alerts := h.Chat().Alerts(t.account)
 		i := slices.IndexFunc(list, func(sub chat.Subscription) bool { return sub.ID == t.subscription })
-		if i >= 0 && (t.gone || t.through > list[i].Through) {
+		if i >= 0 && (t.isExpired || t.handledThrough > list[i].Through) {
 			items = append(items,
-				chat.NotifiedItem{Account: t.account, Subscription: t.subscription, Through: t.through, Gone: t.gone})
+				chat.NotifiedItem{Account: t.account, Subscription: t.subscription, Through: t.handledThrough, Gone: t.isExpired})
 			return false
 		}
-		caughtUp := len(alerts) == 0 || alerts[len(alerts)-1].Message <= t.through
-		return i < 0 || (t.request == 0 && h.Now() >= t.sendAt && caughtUp)
+		caughtUp := len(alerts) == 0 || alerts[len(alerts)-1].Message <= t.handledThrough
+		return i < 0 || (t.openRequestID == 0 && h.Now() >= t.sendAt && caughtUp)
 	})
-	n.commitAt = h.Now() + commitEvery
+	n.nextCommitAt = h.Now() + commitEvery
 	for chunk := range slices.Chunk(items, chat.MaxItems) {
 		h.Propose(chat.Notified{Items: chunk})
 	}
@@ -333,7 +336,7 @@ func (n *Notifier) commitNotified(h Host) {
 
 // Applied discards the cached texts that a log entry has just edited or erased.
 func (n *Notifier) Applied(outcome *chat.Outcome) {
-	n.texts.forget(outcome.Edited)
+	n.texts.evict(outcome.Edited)
 	if outcome.ErasedChanged {
 		n.texts.list = nil
 	}
@@ -346,7 +349,7 @@ func (n *Notifier) Installed() { n.texts = textCache{} }
 func (n *Notifier) Deposed() {
 	n.leaderState = leaderState{}
 	for i := range n.services {
-		n.services[i].failure = ""
+		n.services[i].lastFailure = ""
 	}
 }
 
@@ -357,17 +360,17 @@ func (n *Notifier) Clone() Notifier {
 	c.services = slices.Clone(n.services)
 	c.subs = slices.Clone(n.subs)
 	for i := range c.subs {
-		c.subs[i].accepted = slices.Clone(c.subs[i].accepted)
+		c.subs[i].acceptedAhead = slices.Clone(c.subs[i].acceptedAhead)
 	}
 	c.texts.list = slices.Clone(n.texts.list)
-	c.texts.wanted = slices.Clone(n.texts.wanted)
+	c.texts.alertsToFetch = slices.Clone(n.texts.alertsToFetch)
 	return c
 }
 
 // Summary describes the state for the replica's hash. It is empty until there has been something to send.
 func (n *Notifier) Summary() string {
-	if n.lastID == 0 && n.roundAt == 0 {
+	if n.lastID == 0 && n.nextRoundAt == 0 {
 		return ""
 	}
-	return fmt.Sprint(n.lastID, len(n.requests), n.subs, n.roundAt, n.commitAt, n.leaseUntil, len(n.texts.list))
+	return fmt.Sprint(n.lastID, len(n.requests), n.subs, n.nextRoundAt, n.nextCommitAt, n.leaseUntil, len(n.texts.list))
 }

@@ -16,9 +16,9 @@ type serviceStats struct {
 	accepted, gone, failed uint64
 
 	// The following fields describe the failures since the last success. There were none if lastFailure is empty.
-	failure                 string
+	lastFailure             string
 	firstFailed, lastFailed time.Duration
-	account                 chat.UID // the account that had all the failures; 0 if several accounts did
+	failingAccount          chat.UID // the account that had all the failures; 0 if several accounts did
 }
 
 // failureExpiry is the time without a failure after which a service no longer counts as failing. It exceeds the longest
@@ -41,24 +41,24 @@ func (s *serviceStats) recordOutcome(account chat.UID, in *NotificationDone, now
 	switch in.Outcome {
 	case Accepted:
 		s.accepted++
-		s.failure = ""
+		s.lastFailure = ""
 	case Gone:
 		s.gone++
 	case Failed:
 		if !s.isFailing(now) {
 			s.firstFailed = now
-			s.account = account
-		} else if account != s.account {
-			s.account = 0
+			s.failingAccount = account
+		} else if account != s.failingAccount {
+			s.failingAccount = 0
 		}
 		s.failed++
-		s.failure = cmp.Or(in.Why, "no reason is known")
+		s.lastFailure = cmp.Or(in.Why, "no reason is known")
 		s.lastFailed = now
 	}
 }
 
 func (s *serviceStats) isFailing(now time.Duration) bool {
-	return s.failure != "" && now-s.lastFailed < failureExpiry
+	return s.lastFailure != "" && now-s.lastFailed < failureExpiry
 }
 
 // Status describes the waiting alerts and the results from each push service.
@@ -86,14 +86,16 @@ func (n *Notifier) Status(h Host) WebPushStatus {
 		l.Failed = s.failed
 		if s.isFailing(h.Now()) {
 			l.FailingFor = s.lastFailed - s.firstFailed
-			l.Failure = s.failure
+			l.Failure = s.lastFailure
 		}
 	}
 	for _, uid := range h.Chat().Subscribers() {
 		for _, sub := range h.Chat().Subscriptions(uid) {
 			l := line(sub.Service.Name)
 			l.Subscriptions++
-			onlyAnother := func(s serviceStats) bool { return s.name == l.Name && s.account != 0 && s.account != uid }
+			onlyAnother := func(s serviceStats) bool {
+				return s.name == l.Name && s.failingAccount != 0 && s.failingAccount != uid
+			}
 			// One account's broken endpoint is not an outage of the service.
 			if l.FailingFor > 0 && slices.ContainsFunc(n.services, onlyAnother) {
 				l.FailingFor = 0
