@@ -35,9 +35,9 @@ type Config struct {
 type Clock struct {
 	cfg Config
 
-	wanted    queryNeeds // what the next ClockQuery must cover
-	asked     queryNeeds // what the open ClockQuery covers
-	queryOpen bool
+	nextQueryNeeds queryNeeds // what the next ClockQuery must cover
+	openQueryNeeds queryNeeds // what the open ClockQuery covers
+	queryOpen      bool
 
 	leaderState
 }
@@ -46,11 +46,11 @@ type Clock struct {
 func New(cfg Config) Clock { return Clock{cfg: cfg} }
 
 type leaderState struct {
-	timing roundTiming
-	local  localTimeCache
+	timing     roundTiming
+	localTimes localTimeCache
 
 	// zoneRules caches the rules of time zones. An element's Rules field is nil if the system does not know the zone.
-	rules       []ZoneOffset
+	zoneRules   []ZoneOffset
 	rulesAround int64
 
 	round clockRound
@@ -58,10 +58,10 @@ type leaderState struct {
 
 // queryNeeds lists the time zones and the leaders' date requests that are waiting for a reading of the wall clock.
 type queryNeeds struct {
-	local    []string // time zones whose current offset is needed, sorted
-	rules    []string // time zones whose full rules are needed
-	around   int64    // the date around which the zones' rules are needed
-	requests []dateRequest
+	localTimeZones  []string // time zones whose current offset is needed, sorted
+	ruleZones       []string // time zones whose full rules are needed
+	rulesAroundDate int64    // the date around which the zones' rules are needed
+	requests        []dateRequest
 }
 
 // dateRequest is a leader's pending request for this replica's date. The leader may be this replica.
@@ -73,9 +73,9 @@ type dateRequest struct {
 // roundTiming adapts to slow links how long the leader accepts responses when it polls the voters' clocks. It is used
 // only with raft.Config.Adaptive.
 type roundTiming struct {
-	lifetime time.Duration // lifetime of the current round, if it is longer than the default
-	took     time.Duration // time until a quorum had responded; 0 if none has yet
-	late     bool          // a response arrived after its round had expired
+	lifetime        time.Duration // lifetime of the current round, if it is longer than the default
+	quorumLatency   time.Duration // time until a quorum had responded; 0 if none has yet
+	hadLateResponse bool          // a response arrived after its round had expired
 }
 
 // nextTiming returns the timing for the next poll of the voters' clocks. Only late responses lengthen a poll, because
@@ -85,9 +85,9 @@ func (c *Clock) nextTiming() roundTiming {
 	switch {
 	case !c.cfg.Adaptive:
 		return roundTiming{}
-	case p.took != 0:
-		p.lifetime = 2 * p.took
-	case p.late:
+	case p.quorumLatency != 0:
+		p.lifetime = 2 * p.quorumLatency
+	case p.hadLateResponse:
 		p.lifetime = 2 * c.roundLifetime()
 	}
 	return roundTiming{lifetime: min(p.lifetime, longestRound)}
@@ -98,18 +98,18 @@ type localTimeCache struct {
 	read   ClockRead
 	readAt time.Duration
 	// coveredZones lists the time zones that the reading was requested for. It is nil before the first reading.
-	covered  []string
-	needed   []string // the zones passed to LocalTime since the last EndLocalTimes
-	outdated bool     // the reading was too old, or did not cover one of the needed zones
+	coveredZones []string
+	neededZones  []string // the zones passed to LocalTime since the last EndLocalTimes
+	outdated     bool     // the reading was too old, or did not cover one of the needed zones
 }
 
 // clockRound collects the voters' responses to one request for their dates.
 type clockRound struct {
 	// id identifies the poll. It consists of the term in the high 32 bits and a counter, and is 0 before the first
 	// poll.
-	id      uint64
-	began   time.Duration
-	answers []clockAnswer
+	id        uint64
+	startedAt time.Duration
+	answers   []clockAnswer
 }
 
 type clockAnswer struct {
@@ -142,29 +142,29 @@ func (c *Clock) roundLifetime() time.Duration { return max(time.Second, c.cfg.Ba
 // Ask returns the next request for the wall clock and time zones that the I/O layer should serve. It returns nil if
 // nothing is needed or a request is already open.
 func (c *Clock) Ask() *ClockQuery {
-	w := &c.wanted
-	if c.queryOpen || len(w.local)+len(w.rules)+len(w.requests) == 0 {
+	w := &c.nextQueryNeeds
+	if c.queryOpen || len(w.localTimeZones)+len(w.ruleZones)+len(w.requests) == 0 {
 		return nil
 	}
-	zones := slices.Concat(w.local, w.rules)
+	zones := slices.Concat(w.localTimeZones, w.ruleZones)
 	slices.Sort(zones)
-	query := &ClockQuery{Zones: slices.Compact(zones), Around: w.around}
-	c.asked = c.wanted
-	c.wanted = queryNeeds{}
+	query := &ClockQuery{Zones: slices.Compact(zones), Around: w.rulesAroundDate}
+	c.openQueryNeeds = c.nextQueryNeeds
+	c.nextQueryNeeds = queryNeeds{}
 	c.queryOpen = true
 	return query
 }
 
 // Read handles the shell's response to the open query.
 func (c *Clock) Read(h Host, in ClockRead) {
-	asked := c.asked
-	c.asked = queryNeeds{}
+	asked := c.openQueryNeeds
+	c.openQueryNeeds = queryNeeds{}
 	c.queryOpen = false
-	if asked.local != nil {
-		c.local = localTimeCache{read: in, readAt: h.Now(), covered: asked.local}
+	if asked.localTimeZones != nil {
+		c.localTimes = localTimeCache{read: in, readAt: h.Now(), coveredZones: asked.localTimeZones}
 		h.LocalTimesChanged()
 	}
-	if asked.rules != nil {
+	if asked.ruleZones != nil {
 		c.cacheRules(asked, in)
 		h.DatesChanged()
 	}
@@ -188,11 +188,11 @@ func findZone(list []ZoneOffset, name string) (ZoneOffset, bool) {
 // LocalTime returns the date according to this replica's own clock, and a zone's offset in minutes. The offset is
 // fallback if the shell does not know the zone. If known is false, the shell must be asked first: see EndLocalTimes.
 func (c *Clock) LocalTime(h Host, zone string, fallback int) (date int64, offset int, known bool) {
-	l := &c.local
-	if i, found := slices.BinarySearch(l.needed, zone); !found {
-		l.needed = slices.Insert(slices.Clip(l.needed), i, zone)
+	l := &c.localTimes
+	if i, found := slices.BinarySearch(l.neededZones, zone); !found {
+		l.neededZones = slices.Insert(slices.Clip(l.neededZones), i, zone)
 	}
-	if _, covered := slices.BinarySearch(l.covered, zone); !covered || h.Now()-l.readAt >= readingLifetime {
+	if _, covered := slices.BinarySearch(l.coveredZones, zone); !covered || h.Now()-l.readAt >= readingLifetime {
 		l.outdated = true
 		return 0, 0, false
 	}
@@ -204,24 +204,24 @@ func (c *Clock) LocalTime(h Host, zone string, fallback int) (date int64, offset
 
 // EndLocalTimes schedules a query for all zones passed to LocalTime since the last call, if any of them was not known.
 func (c *Clock) EndLocalTimes() {
-	if c.local.outdated && c.asked.local == nil {
-		c.wanted.local = c.local.needed
+	if c.localTimes.outdated && c.openQueryNeeds.localTimeZones == nil {
+		c.nextQueryNeeds.localTimeZones = c.localTimes.neededZones
 	}
-	c.local.needed = nil
-	c.local.outdated = false
+	c.localTimes.neededZones = nil
+	c.localTimes.outdated = false
 }
 
 // ExtendLocalTimes schedules a query for the time zones passed to LocalTime, as EndLocalTimes does, but also keeps the
 // zones that are already known or requested. The mailer uses it, because otherwise the mailer and the notifier would
 // keep replacing each other's zones.
 func (c *Clock) ExtendLocalTimes(now time.Duration) {
-	if l := &c.local; l.outdated {
-		zones := slices.Concat(l.needed, c.wanted.local)
+	if l := &c.localTimes; l.outdated {
+		zones := slices.Concat(l.neededZones, c.nextQueryNeeds.localTimeZones)
 		if now-l.readAt < readingLifetime {
-			zones = append(zones, l.covered...)
+			zones = append(zones, l.coveredZones...)
 		}
 		slices.Sort(zones)
-		l.needed = slices.Compact(zones)
+		l.neededZones = slices.Compact(zones)
 	}
 	c.EndLocalTimes()
 }
@@ -230,38 +230,38 @@ func (c *Clock) ExtendLocalTimes(now time.Duration) {
 // next query asks for the rules.
 func (c *Clock) Zone(name string, date int64) (rules *ZoneRules, known bool) {
 	isNear := max(date-c.rulesAround, c.rulesAround-date) < dayMs
-	if z, found := findZone(c.rules, name); found && isNear {
+	if z, found := findZone(c.zoneRules, name); found && isNear {
 		return z.Rules, true
 	}
-	w := &c.wanted
-	if !slices.Contains(w.rules, name) && !slices.Contains(c.asked.rules, name) {
-		w.rules = append(slices.Clip(w.rules), name)
+	w := &c.nextQueryNeeds
+	if !slices.Contains(w.ruleZones, name) && !slices.Contains(c.openQueryNeeds.ruleZones, name) {
+		w.ruleZones = append(slices.Clip(w.ruleZones), name)
 	}
-	if len(w.rules) > 0 {
-		w.around = date
+	if len(w.ruleZones) > 0 {
+		w.rulesAroundDate = date
 		// Query around the same date as before, so that the result can be added to the cached rules.
-		if isNear && c.rules != nil {
-			w.around = c.rulesAround
+		if isNear && c.zoneRules != nil {
+			w.rulesAroundDate = c.rulesAround
 		}
 	}
 	return nil, false
 }
 
 func (c *Clock) cacheRules(asked queryNeeds, in ClockRead) {
-	if asked.around != c.rulesAround || len(c.rules) >= maxKnownZones {
-		c.rules = nil
+	if asked.rulesAroundDate != c.rulesAround || len(c.zoneRules) >= maxKnownZones {
+		c.zoneRules = nil
 	}
-	c.rulesAround = asked.around
-	for _, name := range asked.rules {
+	c.rulesAround = asked.rulesAroundDate
+	for _, name := range asked.ruleZones {
 		z, _ := findZone(in.Offsets, name)
-		c.rules = append(slices.Clip(c.rules), z)
+		c.zoneRules = append(slices.Clip(c.zoneRules), z)
 	}
 }
 
 // BeginRound asks all voters for their dates. The caller must be the leader of the term.
 func (c *Clock) BeginRound(h Host, term raft.Term) {
 	c.timing = c.nextTiming()
-	c.round = clockRound{id: max(c.round.id, uint64(term)<<32) + 1, began: h.Now()}
+	c.round = clockRound{id: max(c.round.id, uint64(term)<<32) + 1, startedAt: h.Now()}
 	self := c.cfg.ID
 	question := &ClockMessage{Round: c.round.id}
 	members := h.Members()
@@ -279,21 +279,21 @@ func (c *Clock) Hear(h Host, from raft.ID, msg *ClockMessage) {
 	r := &c.round
 	switch {
 	case !msg.Answer:
-		others := slices.DeleteFunc(slices.Clone(c.wanted.requests), func(a dateRequest) bool {
+		others := slices.DeleteFunc(slices.Clone(c.nextQueryNeeds.requests), func(a dateRequest) bool {
 			return a.leader == from && a.round <= msg.Round
 		})
 		if !slices.ContainsFunc(others, func(a dateRequest) bool { return a.leader == from }) {
-			c.wanted.requests = append(others, dateRequest{from, msg.Round})
+			c.nextQueryNeeds.requests = append(others, dateRequest{from, msg.Round})
 		}
-	case msg.Round == r.id && h.Now() < r.began+c.roundLifetime() && !r.hasAnswered(from):
+	case msg.Round == r.id && h.Now() < r.startedAt+c.roundLifetime() && !r.hasAnswered(from):
 		r.answers = append(slices.Clip(r.answers), clockAnswer{from, msg.Date})
-		if c.timing.took == 0 && h.Members().Quorum(r.hasAnswered) {
-			c.timing.took = max(h.Now()-r.began, 1)
-			c.timing.lifetime = min(c.timing.lifetime, 2*c.timing.took)
+		if c.timing.quorumLatency == 0 && h.Members().Quorum(r.hasAnswered) {
+			c.timing.quorumLatency = max(h.Now()-r.startedAt, 1)
+			c.timing.lifetime = min(c.timing.lifetime, 2*c.timing.quorumLatency)
 		}
 		h.DatesChanged()
 	case !r.hasAnswered(from):
-		c.timing.late = true
+		c.timing.hadLateResponse = true
 	}
 }
 
@@ -328,12 +328,12 @@ func (c *Clock) MajorityDate(h Host) (date int64, usableIn time.Duration) {
 	r := &c.round
 	members := h.Members()
 	switch date = r.quorumDate(members); {
-	case date == 0 || h.Now() >= r.began+c.roundLifetime():
+	case date == 0 || h.Now() >= r.startedAt+c.roundLifetime():
 		return date, part.Never
 	case r.isComplete(members):
 		return date, 0
 	}
-	return date, max(r.began+roundWait-h.Now(), 0)
+	return date, max(r.startedAt+roundWait-h.Now(), 0)
 }
 
 // MajorityDateAtMost returns an upper bound on the current date: the lowest date that a quorum's clocks had not passed
@@ -363,29 +363,29 @@ func (c *Clock) NextRoundAt(h Host, date int64) time.Duration {
 	case r.id == 0:
 		return h.Now()
 	case agreed == 0 || date == 0:
-		return r.began + c.roundLifetime()
+		return r.startedAt + c.roundLifetime()
 	case r.isComplete(members):
-		return r.began + max(until(agreed), minRoundGap)
+		return r.startedAt + max(until(agreed), minRoundGap)
 	}
 	wait := max(until(agreed), roundWait)
 	// If the missing voters responded, this clock could be part of the majority, so ask again when it reaches the date.
 	for _, a := range r.answers {
 		wait = min(wait, max(until(min(a.date, date)), c.roundLifetime()))
 	}
-	return r.began + wait
+	return r.startedAt + wait
 }
 
 // Deposed discards the state that only a leader needs. A query remains open until the shell responds to it.
 func (c *Clock) Deposed() {
 	c.leaderState = leaderState{}
-	c.wanted = queryNeeds{requests: c.wanted.requests}
-	c.asked = queryNeeds{requests: c.asked.requests}
+	c.nextQueryNeeds = queryNeeds{requests: c.nextQueryNeeds.requests}
+	c.openQueryNeeds = queryNeeds{requests: c.openQueryNeeds.requests}
 }
 
 // Summary describes the state for the replica's hash. It is empty unless a leader has asked for the majority's date.
 func (c *Clock) Summary() string {
-	if c.round.id == 0 && len(c.wanted.requests)+len(c.asked.requests) == 0 {
+	if c.round.id == 0 && len(c.nextQueryNeeds.requests)+len(c.openQueryNeeds.requests) == 0 {
 		return ""
 	}
-	return fmt.Sprint(c.wanted, c.asked, c.queryOpen, len(c.rules), c.rulesAround, c.round)
+	return fmt.Sprint(c.nextQueryNeeds, c.openQueryNeeds, c.queryOpen, len(c.zoneRules), c.rulesAround, c.round)
 }
