@@ -54,9 +54,9 @@ type History struct {
 type crossing uint8
 
 const (
-	notCrossing crossing = iota
-	probing              // waiting for the cluster to report the next free command number
-	noDevice             // the cluster has no open session for this device
+	notCrossing   crossing = iota
+	probing                // waiting for the cluster to report the next free command number
+	deviceUnknown          // the cluster has no open session for this device
 )
 
 // History returns the client's record of the cluster history that it follows.
@@ -79,7 +79,7 @@ func (c *Client) Shown() (Pos, Anchor) {
 // crash could restore the old position, and the feed would repeat events.
 func (c *Client) FeedPos() Pos {
 	switch lost := c.outbox.lost; {
-	case c.crossing == noDevice && c.foreign.Epoch == c.pos.Epoch:
+	case c.crossing == deviceUnknown && c.foreign.Epoch == c.pos.Epoch:
 		// No Save will follow, so attach at the new position and let the cluster report that the device is unknown.
 		return c.foreign
 	case lost.Epoch == c.pos.Epoch && lost.After(c.pos):
@@ -136,17 +136,17 @@ func (c *Client) saw(from int, r Reply) {
 func (c *Client) enter(pos Pos) {
 	if pos.Epoch != c.pos.Epoch {
 		c.history.Left = c.pos.Epoch
-		c.history.FalseEpoch = c.inFuture(pos.Epoch)
+		c.history.FalseEpoch = c.isFutureEpoch(pos.Epoch)
 	}
 	c.pos = pos
 	c.history.Anchor = Anchor{}
 }
 
 // maxClockSkew is how far the clocks of a device and a server may differ.
-const clockSlack = 10 * time.Minute
+const maxClockSkew = 10 * time.Minute
 
-func (c *Client) inFuture(epoch uint64) bool {
-	return c.cfg.Date != 0 && epoch > uint64(c.cfg.Date+(c.now-c.born+clockSlack).Milliseconds())
+func (c *Client) isFutureEpoch(epoch uint64) bool {
+	return c.cfg.Date != 0 && epoch > uint64(c.cfg.Date+(c.now-c.born+maxClockSkew).Milliseconds())
 }
 
 // Supersedes reports whether the cluster of epoch a has replaced the cluster of epoch b. An epoch is the date of a
@@ -156,7 +156,7 @@ func (c *Client) Supersedes(a, b uint64) bool {
 	h := &c.history
 	isFalse := func(e uint64) bool {
 		layInFuture := (e == c.pos.Epoch && h.FalseEpoch) || (e == h.Left && e > c.pos.Epoch)
-		return c.inFuture(e) || layInFuture
+		return c.isFutureEpoch(e) || layInFuture
 	}
 	wouldReturn := a == h.Left && a != c.pos.Epoch && (b == c.pos.Epoch || a > c.pos.Epoch)
 	if a <= 1 || a == b || wouldReturn {
@@ -215,13 +215,13 @@ func (c *Client) part(pos Pos) {
 
 // completeHistorySwitch finishes following a restore or rollback, once the cluster has reported the device's next free
 // command number. It renumbers the pending commands and makes them due again.
-func (c *Client) switchEpoch(from int, r Reply, out *ClientOutput) {
+func (c *Client) completeHistorySwitch(from int, r Reply, out *ClientOutput) {
 	c.found(from, out)
 	free := r.Expected
 	rollback := c.foreign.Epoch == c.pos.Epoch
 	if r.Code != string(SeqGap) {
 		if unopened := c.next == 1 || (len(c.numbers) > 0 && c.numbers[0].First && !c.numbers[0].settled); !unopened {
-			c.crossing = noDevice
+			c.crossing = deviceUnknown
 			return
 		}
 		free = 1
@@ -233,7 +233,7 @@ func (c *Client) switchEpoch(from int, r Reply, out *ClientOutput) {
 	c.outbox.lost = c.FeedPos()
 	c.enter(c.foreign)
 	c.history.Crossings++
-	c.renumber(free, rollback, out)
+	c.renumberPending(free, rollback, out)
 	c.current = len(c.numbers) == 0 || c.numbers[0].DSeq == free
 	for i := range c.numbers {
 		n := &c.numbers[i]
@@ -257,7 +257,7 @@ func (c *Client) switchEpoch(from int, r Reply, out *ClientOutput) {
 // cluster has not decided. Commands that the old history had completed are lost, and are dropped. After a rollback, a
 // retry of such a command may still be in the network and be accepted, so a no-op (Void) takes its number. Only the
 // first MaxAhead numbers can have such retries.
-func (c *Client) renumber(free uint64, rollback bool, out *ClientOutput) {
+func (c *Client) renumberPending(free uint64, rollback bool, out *ClientOutput) {
 	safe := free // the first number that no delayed retry can take
 	if rollback {
 		safe = min(c.next, free+MaxAhead)
@@ -279,7 +279,7 @@ func (c *Client) renumber(free uint64, rollback bool, out *ClientOutput) {
 			c.fillWithVoids(min(n.DSeq, safe), n.persist)
 			mayRun := c.keepNumber(&n, free, rollback)
 			if bound := c.cfg.BoundToHistory; bound != nil && bound(n.Command) {
-				c.abandon(&n, mayRun)
+				c.abandonCommand(&n, mayRun)
 				if !mayRun {
 					continue
 				}
@@ -329,7 +329,7 @@ func (c *Client) newVoid(dseq uint64, persist bool) number {
 
 // abandonCommand queues the outcome for a command that is not resent after a restore or rollback. The outcome is
 // reported once the command has been removed from the outbox, even if no caller is waiting for it.
-func (c *Client) abandon(n *number, mayRun bool) {
+func (c *Client) abandonCommand(n *number, mayRun bool) {
 	o := n.outcome(Reply{Class: NotApplied, Code: string(Outdated), Pos: c.pos})
 	if mayRun {
 		o.Reply.Class = Unknown

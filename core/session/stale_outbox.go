@@ -68,7 +68,7 @@ func (c *Client) fallBehind(dseq uint64) {
 // response shows that the device can no longer send commands.
 func (c *Client) probed(from int, r Reply, out *ClientOutput) {
 	if c.crossing == probing {
-		c.switchEpoch(from, r, out)
+		c.completeHistorySwitch(from, r, out)
 		return
 	}
 	first := c.behind
