@@ -22,7 +22,7 @@ import (
 //     apply if this server has seen the signer make progress beyond the recovered state, which means that the directory
 //     was a clone.
 //   - The successor responds at the address of an old member, and this server has no leader and has not had one within
-//     electionWithin. Anyone with a backup can create a proof, so the proof alone is not enough. If the server does
+//     maxElectionTime. Anyone with a backup can create a proof, so the proof alone is not enough. If the server does
 //     have a leader, it durably dismisses the successor as a test, and a later outage cannot make that proof valid.
 //
 // Before it stops, the server polls the other members, which evaluate the proof by the same rules. One objection
@@ -53,7 +53,7 @@ const (
 
 	probeEvery = time.Second // interval between probes after the startup check
 	// maxElectionTime is how long a cluster without a leader is assumed to be holding an ordinary election.
-	electionWithin = 10 * time.Second
+	maxElectionTime = 10 * time.Second
 )
 
 // Config contains the settings with which a server starts.
@@ -69,7 +69,7 @@ type Machine struct {
 	cfg            Config
 	phase          phase
 	checkStartedAt time.Duration
-	probeAt        time.Duration
+	nextProbeAt    time.Duration
 	lastTick       Tick
 	probes         []Met // the latest probe result for each member
 
@@ -111,7 +111,7 @@ func New(cfg Config) *Machine {
 }
 
 // Deadline returns the time at which the next Tick is due.
-func (m *Machine) Deadline() time.Duration { return m.probeAt }
+func (m *Machine) Deadline() time.Duration { return m.nextProbeAt }
 
 // Status returns this server's response to other members' probes.
 func (m *Machine) Status() Status { return Status{Running: m.hasLeader, Checked: m.phase == serving} }
@@ -126,29 +126,29 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 			m.checkStartedAt = now
 		}
 		m.lastTick = in
-		out.Look = now >= m.probeAt
+		out.Look = now >= m.nextProbeAt
 		if out.Look {
-			m.probeAt = now + m.probeInterval()
+			m.nextProbeAt = now + m.probeInterval()
 		}
 	case Leader:
 		m.hasLeader = in.Known
 		if in.Known {
-			m.electingUntil = now + electionWithin
+			m.electingUntil = now + maxElectionTime
 		}
 	case Dialed:
 		m.roundTrip = max(m.roundTrip, in.RoundTrip)
 	case Met:
 		m.probes = append(slices.DeleteFunc(m.probes, func(old Met) bool { return old.Member == in.Member }), in)
 	case Shown:
-		if m.wouldStop(now, Proof(in), out) {
+		if m.justifiesShutdown(now, Proof(in), out) {
 			m.beginPoll(Proof(in), out)
 		}
 	case Asked:
-		out.Objects = !m.wouldStop(now, Proof(in), out)
+		out.Objects = !m.justifiesShutdown(now, Proof(in), out)
 	case Polled:
 		m.endPoll(in, out)
 	}
-	if m.phase == checking && m.checkIsOver(now-m.checkStartedAt) {
+	if m.phase == checking && m.isStartupCheckOver(now-m.checkStartedAt) {
 		m.phase = deciding
 		m.lastStartupPoll = m.lastPoll
 	}
@@ -165,7 +165,7 @@ func (m *Machine) probeInterval() time.Duration {
 	return probeEvery
 }
 
-func (m *Machine) checkIsOver(waited time.Duration) bool {
+func (m *Machine) isStartupCheckOver(waited time.Duration) bool {
 	present := 0
 	running := false
 	checked := false
@@ -188,25 +188,25 @@ func (m *Machine) checkIsOver(waited time.Duration) bool {
 // A member whose own data directory was recovered has left the cluster, so its proof counts from any address. In
 // contrast, anyone can test a backup or a copy. Such a proof counts only if the successor has taken over a member's
 // address and the old cluster is not running.
-func (m *Machine) wouldStop(now time.Duration, p Proof, out *Output) bool {
+func (m *Machine) justifiesShutdown(now time.Duration, p Proof, out *Output) bool {
 	switch {
 	case p.Of != m.cfg.Cluster || !p.Member || slices.Contains(m.cfg.Dismissed, p.By):
 	case p.InPlace != nil && p.Signer == m.cfg.Self:
 		// This server is still running, so the recovered directory was a clone of its disk.
-		m.dismiss(p, out)
+		m.dismissAsTestRestore(p, out)
 	case p.InPlace != nil && p.InPlace.Forgot(m.cfg.Self, &p.Seen, nil) == "":
 		// This server has not seen the signer progress beyond the recovered state, which would indicate a clone.
 		return true
 	case !p.AtMember:
 	case m.hasLeader:
-		m.dismiss(p, out)
+		m.dismissAsTestRestore(p, out)
 	default:
 		return now >= m.electingUntil
 	}
 	return false
 }
 
-func (m *Machine) dismiss(p Proof, out *Output) {
+func (m *Machine) dismissAsTestRestore(p Proof, out *Output) {
 	m.cfg.Dismissed = append(m.cfg.Dismissed, p.By)
 	out.Dismiss = true
 }
