@@ -51,18 +51,18 @@ type feedState struct {
 
 	Subscription
 	// serversTried counts the servers that have been tried since one last granted the subscription.
-	tries int
+	serversTried int
 	// timeouts counts the subscription attempts that have timed out since the last successful one.
 	timeouts int
 	// deadline is when the current subscription attempt times out, or when the backoff before the next one ends.
 	deadline time.Duration
 
 	// hasBegun is true once a server has granted the subscription in this epoch, so that the reader's cursor is valid.
-	begun  bool
-	reader feed.Reader
-	skips  feed.Skips
-	acked  uint64
-	marks  []chat.Mark // the highest acknowledged position in each conversation
+	hasBegun     bool
+	reader       feed.Reader
+	skips        feed.Skips
+	ackedThrough uint64
+	marks        []chat.Mark // the highest acknowledged position in each conversation
 
 	pos             replica.Pos // the highest log position seen in the reader's epoch
 	anchor          session.Anchor
@@ -89,30 +89,30 @@ func (m *Machine) start(in Start, out *Output) {
 
 // attach asks f.Server for a new subscription that starts at the reader's cursor.
 func (m *Machine) attach(f *feedState, out *Output) {
-	m.lastSub++
-	f.Sub = m.lastSub
+	m.lastSubscriptionID++
+	f.Sub = m.lastSubscriptionID
 	f.deadline = m.now + attachTimeout<<min(f.timeouts/m.cfg.Servers, maxAttachDoublings)
 	if !m.cfg.FollowRestore || f.pos.Epoch == 0 || (f.pos.Epoch == m.pos.Epoch && f.pos.Index < m.pos.Index) {
 		f.pos = m.pos
 	}
 	a := replica.Attach{Conn: replica.Conn(f.Server), Sub: f.Sub, After: f.reader.Cursor, Pos: f.pos,
-		Anchor: m.attachAnchor(f),
+		Anchor: m.anchorForAttach(f),
 		Rooms:  f.from.Rooms || f.from.Level >= chat.Rooms, Reads: f.from.Reads, Level: f.from.Level, Live: f.from.Live}
-	if f.lacksCursor() {
+	if f.isAwaitingCursor() {
 		a.FromCursor = true
 		a.After = 0
 	}
 	out.Attaches = append(out.Attaches, a)
 }
 
-// lacksCursor reports whether the feed is still waiting for the cluster to supply its starting cursor.
-func (f *feedState) lacksCursor() bool { return f.from.Cursor && !f.begun }
+// isAwaitingCursor reports whether the feed is still waiting for the cluster to supply its starting cursor.
+func (f *feedState) isAwaitingCursor() bool { return f.from.Cursor && !f.hasBegun }
 
 func (m *Machine) handleAttached(f *feedState, a replica.Attached, out *Output) {
 	m.advancePos(a.Pos)
 	f.pos = a.Pos
-	m.raiseAnchor(f, a.Pos, a.Check)
-	if f.lacksCursor() {
+	m.advanceAnchor(f, a.Pos, a.Check)
+	if f.isAwaitingCursor() {
 		f.reader.Cursor = a.After
 	}
 	if a.After > f.reader.Cursor {
@@ -120,28 +120,28 @@ func (m *Machine) handleAttached(f *feedState, a replica.Attached, out *Output) 
 		return
 	}
 	f.Granted = true
-	f.tries = 0
+	f.serversTried = 0
 	f.timeouts = 0
 	f.deadline = session.Never
-	if f.begun {
+	if f.hasBegun {
 		f.notifyResumed(&a, out)
 	} else {
-		f.begun = true
-		f.note(Note{Kind: Began, Attached: &a}, out)
+		f.hasBegun = true
+		f.emitNote(Note{Kind: Began, Attached: &a}, out)
 	}
-	if f.acked > 0 {
+	if f.ackedThrough > 0 {
 		f.sendAck(false, out) // the previous server may have failed before the last ack arrived
 	}
 }
 
 // notifyResumed tells the reader to fetch the state that it may have missed, because servers replay only events.
 func (f *feedState) notifyResumed(a *replica.Attached, out *Output) {
-	f.note(Note{Kind: Resumed, Attached: a}, out)
+	f.emitNote(Note{Kind: Resumed, Attached: a}, out)
 	if f.from.Reads {
-		f.note(Note{Kind: Delivered, Push: replica.Push{Pos: a.Pos, Read: &chat.Summary{}}}, out)
+		f.emitNote(Note{Kind: Delivered, Push: replica.Push{Pos: a.Pos, Read: &chat.Summary{}}}, out)
 	}
 	if f.from.Live {
-		f.note(Note{Kind: Delivered,
+		f.emitNote(Note{Kind: Delivered,
 			Push: replica.Push{Pos: a.Pos, NotifyChanged: true, Erased: true, UserGroupsChanged: true}}, out)
 	}
 }
@@ -151,7 +151,7 @@ func (f *feedState) notifyResumed(a *replica.Attached, out *Output) {
 func (m *Machine) handlePush(f *feedState, p *replica.Push, out *Output) {
 	if !p.IsEvent() {
 		m.advancePos(p.Pos)
-		f.note(Note{Kind: Delivered, Push: *p}, out)
+		f.emitNote(Note{Kind: Delivered, Push: *p}, out)
 		return
 	}
 	switch fresh, err := f.reader.Take(p.Event.N); {
@@ -160,7 +160,7 @@ func (m *Machine) handlePush(f *feedState, p *replica.Push, out *Output) {
 	case fresh:
 		m.advancePos(p.Pos)
 		f.pos.Index = max(f.pos.Index, p.Pos.Index)
-		m.raiseAnchor(f, p.Pos, p.Check)
+		m.advanceAnchor(f, p.Pos, p.Check)
 		f.deliver(p, out)
 	}
 }
@@ -170,13 +170,13 @@ func (m *Machine) handlePush(f *feedState, p *replica.Push, out *Output) {
 func (f *feedState) deliver(p *replica.Push, out *Output) {
 	if p.Event.Kind != 0 || f.from.Level != 0 {
 		f.skips.Shown(p.Event.N)
-		f.note(Note{Kind: Delivered, Push: *p}, out)
+		f.emitNote(Note{Kind: Delivered, Push: *p}, out)
 		return
 	}
 	f.skips.Skipped(p.Event.N)
-	f.note(Note{Kind: Skipped, Push: *p}, out)
-	if f.skips.Extend(f.acked) > f.acked {
-		f.ack(Ack{N: f.acked}, out)
+	f.emitNote(Note{Kind: Skipped, Push: *p}, out)
+	if f.skips.Extend(f.ackedThrough) > f.ackedThrough {
+		f.ack(Ack{N: f.ackedThrough}, out)
 	}
 }
 
@@ -197,9 +197,9 @@ func (f *feedState) ack(in Ack, out *Output) {
 		}
 	}
 	n := f.skips.Extend(in.N)
-	f.acked = max(f.acked, n)
+	f.ackedThrough = max(f.ackedThrough, n)
 	if !in.Now {
-		f.note(Note{Kind: Acked, N: n}, out)
+		f.emitNote(Note{Kind: Acked, N: n}, out)
 	}
 	if f.Granted {
 		f.sendAck(in.Now, out)
@@ -209,7 +209,7 @@ func (f *feedState) ack(in Ack, out *Output) {
 // sendAck sends a cumulative acknowledgement, which may replace an earlier one that has not been sent yet.
 func (f *feedState) sendAck(now bool, out *Output) {
 	out.Acks = append(out.Acks,
-		replica.Ack{Conn: replica.Conn(f.Server), Sub: f.Sub, N: f.acked, Marks: slices.Clone(f.marks), Now: now})
+		replica.Ack{Conn: replica.Conn(f.Server), Sub: f.Sub, N: f.ackedThrough, Marks: slices.Clone(f.marks), Now: now})
 }
 
 func (m *Machine) handleClosing(f *feedState, c replica.Closing, out *Output) {
@@ -222,7 +222,7 @@ func (m *Machine) handleClosing(f *feedState, c replica.Closing, out *Output) {
 		m.handleOtherEpoch(f, c.Pos, out)
 	case c.Why == replica.Resume:
 		if c.By != "" {
-			f.note(Note{Kind: Limited, Closing: &c}, out)
+			f.emitNote(Note{Kind: Limited, Closing: &c}, out)
 		}
 		m.tryNextServer(f, "resume", out)
 	default:
@@ -235,10 +235,10 @@ func (m *Machine) handleClosing(f *feedState, c replica.Closing, out *Output) {
 // tried.
 func (m *Machine) tryNextServer(f *feedState, why string, out *Output) {
 	f.detach(out)
-	f.note(Note{Kind: Left, Why: why}, out)
-	f.tries++
+	f.emitNote(Note{Kind: Left, Why: why}, out)
+	f.serversTried++
 	f.Server = m.serverAfter(f.Server)
-	if rounds := f.tries / m.cfg.Servers; rounds > 0 {
+	if rounds := f.serversTried / m.cfg.Servers; rounds > 0 {
 		f.deadline = m.now + BackOff(rounds)
 		return
 	}
@@ -275,12 +275,12 @@ func (f *feedState) detach(out *Output) {
 
 func (m *Machine) end(f *feedState, c *replica.Closing, out *Output) {
 	m.remove(f, out)
-	f.note(Note{Kind: Ended, Closing: c}, out)
+	f.emitNote(Note{Kind: Ended, Closing: c}, out)
 }
 
 func (m *Machine) endAtGap(f *feedState, got uint64, out *Output) {
 	m.remove(f, out)
-	f.note(Note{Kind: Ended, Gap: &feed.Gap{Want: f.reader.Cursor + 1, Got: got}}, out)
+	f.emitNote(Note{Kind: Ended, Gap: &feed.Gap{Want: f.reader.Cursor + 1, Got: got}}, out)
 }
 
 func (m *Machine) remove(f *feedState, out *Output) {
@@ -288,7 +288,7 @@ func (m *Machine) remove(f *feedState, out *Output) {
 	m.feeds = slices.DeleteFunc(m.feeds, func(other *feedState) bool { return other == f })
 }
 
-func (f *feedState) note(n Note, out *Output) {
+func (f *feedState) emitNote(n Note, out *Output) {
 	n.Feed = f.id
 	n.Server = f.Server
 	n.Anchor = f.anchor

@@ -28,11 +28,11 @@ func (m *Machine) Pos() replica.Pos { return m.pos }
 
 // Crossings returns how often the device has followed a restore or rollback of the cluster, counting only the switches
 // that its outbox has saved.
-func (m *Machine) Crossings() uint64 { return m.crossings }
+func (m *Machine) Crossings() uint64 { return m.historySwitches }
 
 // LastFed returns the most recent log position and checksum (anchor) that any event feed has received. It is used for a
 // reader that resumes with a cursor but no anchor.
-func (m *Machine) LastFed() session.Anchor { return m.lastFed }
+func (m *Machine) LastFed() session.Anchor { return m.lastFeedAnchor }
 
 // AfterRollback returns the log position and checksum (anchor) that event feeds should remember once the device has
 // followed a rollback. An anchor without a checksum could be mistaken for one from the new history, so it is replaced
@@ -61,24 +61,24 @@ func (m *Machine) advancePos(p replica.Pos) {
 		m.pos.Index = max(m.pos.Index, p.Index)
 	case p.Epoch > m.pos.Epoch && (m.pos.Epoch == 0 || !m.cfg.FollowRestore):
 		m.pos = p
-		m.lastFed = session.Anchor{}
+		m.lastFeedAnchor = session.Anchor{}
 	}
 }
 
 // handleOutboxSaved moves the device and its event feeds to the cluster's new history if the saved outbox has followed
 // a restore or rollback.
-func (m *Machine) outboxSaved(in Saved, out *Output) {
-	out.Crossed = in.Crossings > m.crossings || (m.cfg.FollowRestore && m.pos.Epoch != 0 && in.Pos.Epoch > m.pos.Epoch)
+func (m *Machine) handleOutboxSaved(in Saved, out *Output) {
+	out.Crossed = in.Crossings > m.historySwitches || (m.cfg.FollowRestore && m.pos.Epoch != 0 && in.Pos.Epoch > m.pos.Epoch)
 	switch {
 	case !out.Crossed:
 		return
 	case in.Pos.Epoch == m.pos.Epoch:
-		m.lastFed = AfterRollback(m.lastFed)
+		m.lastFeedAnchor = AfterRollback(m.lastFeedAnchor)
 	default:
-		m.lastFed = session.Anchor{}
+		m.lastFeedAnchor = session.Anchor{}
 	}
 	m.pos = replicaPos(in.Pos)
-	m.crossings = in.Crossings
+	m.historySwitches = in.Crossings
 	for _, f := range m.feeds {
 		if f.pos.Epoch != 0 && m.cfg.Session().Supersedes(m.pos.Epoch, f.pos.Epoch) {
 			m.restartInEpoch(f, m.pos, out)
@@ -102,11 +102,11 @@ func (m *Machine) handleOtherEpoch(f *feedState, pos replica.Pos, out *Output) {
 func (m *Machine) restartInEpoch(f *feedState, pos replica.Pos, out *Output) {
 	f.pos = pos
 	f.followedRestore = true
-	f.begun = false
+	f.hasBegun = false
 	f.from.Cursor = true
 	f.reader = feed.Reader{}
 	f.skips = feed.Skips{}
-	f.acked = 0
+	f.ackedThrough = 0
 	f.marks = nil
 	m.setAnchor(f, session.Anchor{})
 	m.tryNextServer(f, "restored", out)
@@ -119,7 +119,7 @@ func (m *Machine) handleRollback(f *feedState, c *replica.Closing, out *Output) 
 	// Any position beyond the session's came from feeds, and may have been rolled back.
 	m.pos.Index = min(m.pos.Index, raft.Index(pos.Index))
 	out.Read = true
-	if m.cfg.FollowRestore && f.lacksCursor() {
+	if m.cfg.FollowRestore && f.isAwaitingCursor() {
 		f.pos = m.pos
 		m.tryNextServer(f, "went back", out)
 		return
@@ -129,15 +129,15 @@ func (m *Machine) handleRollback(f *feedState, c *replica.Closing, out *Output) 
 
 // anchorForAttach returns the log position and checksum that an event feed sends when it subscribes, so that the server
 // can detect a rollback.
-func (m *Machine) attachAnchor(f *feedState) session.Anchor {
+func (m *Machine) anchorForAttach(f *feedState) session.Anchor {
 	pos, ofSession := m.cfg.Session().Shown()
 	switch {
 	case f.anchor.Index != 0:
 		return f.anchor
 	case f.pos.Epoch != m.pos.Epoch:
 		return session.Anchor{}
-	case f.reader.Cursor > 0 && m.lastFed.Index != 0:
-		return m.lastFed
+	case f.reader.Cursor > 0 && m.lastFeedAnchor.Index != 0:
+		return m.lastFeedAnchor
 	case pos.Epoch != f.pos.Epoch:
 		return session.Anchor{}
 	}
@@ -145,7 +145,7 @@ func (m *Machine) attachAnchor(f *feedState) session.Anchor {
 }
 
 // advanceAnchor records a newer log position and checksum for the feed, taken from a granted subscription or an event.
-func (m *Machine) raiseAnchor(f *feedState, pos replica.Pos, check uint64) {
+func (m *Machine) advanceAnchor(f *feedState, pos replica.Pos, check uint64) {
 	if uint64(pos.Index) > f.anchor.Index && (check != 0 || f.anchor.Check == 0) {
 		m.setAnchor(f, session.Anchor{Index: uint64(pos.Index), Check: check})
 	}
@@ -154,6 +154,6 @@ func (m *Machine) raiseAnchor(f *feedState, pos replica.Pos, check uint64) {
 func (m *Machine) setAnchor(f *feedState, a session.Anchor) {
 	f.anchor = a
 	if f.pos.Epoch == m.pos.Epoch {
-		m.lastFed = a
+		m.lastFeedAnchor = a
 	}
 }

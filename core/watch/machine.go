@@ -35,23 +35,23 @@ type Config struct {
 
 // Machine runs all feeds of one device.
 type Machine struct {
-	cfg     Config
-	now     time.Duration
-	feeds   []*feedState
-	lastSub uint64
+	cfg                Config
+	now                time.Duration
+	feeds              []*feedState
+	lastSubscriptionID uint64
 
 	pos replica.Pos // the highest position that the device has seen in responses and feeds
 	// historySwitches counts the restores and rollbacks that the saved outbox has followed.
-	crossings uint64
+	historySwitches uint64
 	// lastFeedAnchor is the log position and checksum that a feed in the device's current epoch has received most
 	// recently.
-	lastFed session.Anchor
+	lastFeedAnchor session.Anchor
 }
 
 // New returns a Machine without feeds. The session must have just been created from its outbox.
 func New(cfg Config) *Machine {
 	s := cfg.Session()
-	return &Machine{cfg: cfg, pos: replicaPos(s.Pos()), crossings: s.History().Crossings, lastFed: cfg.LastFed}
+	return &Machine{cfg: cfg, pos: replicaPos(s.Pos()), historySwitches: s.History().Crossings, lastFeedAnchor: cfg.LastFed}
 }
 
 // Step handles one input. It never blocks and never fails.
@@ -89,7 +89,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		}
 	case Move:
 		for _, f := range m.dropSubscriptions(in.From) {
-			f.note(Note{Kind: Left, Why: "server silent"}, out)
+			f.emitNote(Note{Kind: Left, Why: "server silent"}, out)
 			f.Server = in.To
 			m.attach(f, out)
 		}
@@ -99,7 +99,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 			m.advancePos(in.Pos)
 		}
 	case Saved:
-		m.outboxSaved(in, out)
+		m.handleOutboxSaved(in, out)
 	}
 }
 
