@@ -78,7 +78,7 @@ func (sp *spec) unblock(s *state, st *step) outcome {
 
 // hasBlockedPartner reports whether the caller is known to have blocked the other participant of a DM. A block ends
 // when the blocked account is deleted.
-func (x *roomStep) blocksPartner() bool {
+func (x *roomStep) hasBlockedPartner() bool {
 	if !x.me.blocks || !x.st.in.hasAllChanges() {
 		return false
 	}

@@ -216,7 +216,7 @@ type deliveryInference struct {
 	lastID   uint64
 	end      uint64 // time of the last response or push
 
-	sent map[uint32][]*operation // ordinary sends that may have taken effect, by text
+	sendsByText map[uint32][]*operation // ordinary sends that may have taken effect, by text
 	// direct maps the ID of each DM to the number that the checker has assigned to its pair of users.
 	direct map[uint64]uint32
 	// highestSeq holds the highest known sequence number of each conversation. The seq field of its keys is 0.
@@ -261,7 +261,7 @@ type observedMessage struct {
 }
 
 func newDeliveryInference(r *record) *deliveryInference {
-	in := &deliveryInference{evidence: newEvidence(r), sent: map[uint32][]*operation{}, direct: map[uint64]uint32{},
+	in := &deliveryInference{evidence: newEvidence(r), sendsByText: map[uint32][]*operation{}, direct: map[uint64]uint32{},
 		highestSeq: map[messageLocation]uint64{}, explained: map[messageLocation]bool{}, unseen: map[itemClass][]*scheduled{}}
 	if !slices.Contains(r.devices, Operator) {
 		r.devices = append(slices.Clip(r.devices), Operator)
@@ -272,7 +272,7 @@ func newDeliveryInference(r *record) *deliveryInference {
 	}
 	for _, o := range r.ops {
 		if (o.op == opSend || o.verb == RoomSend || o.importsMessage()) && o.code() == "" {
-			in.sent[o.body] = append(in.sent[o.body], o)
+			in.sendsByText[o.body] = append(in.sendsByText[o.body], o)
 		}
 		givesName := o.makesAccount() || o.creates() || o.configures() || o.finishesImport()
 		if givesName && o.code() == "" {
@@ -316,7 +316,7 @@ func (in *deliveryInference) observedMessages(yield func(observedMessage) bool) 
 
 // normaliseLocation rewrites the location of a message in a DM to use the conversation number instead of the ID, if the
 // number is known.
-func (in *deliveryInference) normalise(at messageLocation) messageLocation {
+func (in *deliveryInference) normaliseLocation(at messageLocation) messageLocation {
 	if conv := cmp.Or(at.conv, in.direct[at.room]); conv != 0 {
 		return messageLocation{conv: conv, seq: at.seq}
 	}
@@ -333,9 +333,9 @@ func (at messageLocation) mayBeSame(other messageLocation) bool {
 // messages, then those for unexplained sequence numbers.
 func (in *deliveryInference) deliveries() []*operation {
 	for m := range in.observedMessages {
-		settled := in.explain(m)
+		settled := in.explainMessage(m)
 		if settled {
-			in.explained[in.normalise(m.messageLocation)] = true
+			in.explained[in.normaliseLocation(m.messageLocation)] = true
 		}
 	}
 	in.collectSeqs()
@@ -347,14 +347,14 @@ func (in *deliveryInference) deliveries() []*operation {
 	}
 	maps.DeleteFunc(open, func(_ messageLocation, n uint64) bool { return n == 0 })
 	for _, c := range in.scheduled.list {
-		in.addUnseen(c, open)
+		in.addUnobservedDeliveries(c, open)
 	}
 	return in.inferred
 }
 
 // explainMessage infers a scheduled delivery for an observed message if nothing else can have produced it. It returns
 // false if the message may still need a delivery with an unknown outcome.
-func (in *deliveryInference) explain(m observedMessage) (settled bool) {
+func (in *deliveryInference) explainMessage(m observedMessage) (settled bool) {
 	message := in.words.at(m.body)
 	verb := RoomDeliver
 	items := in.scheduled.sourcesOf(message)
@@ -366,7 +366,7 @@ func (in *deliveryInference) explain(m observedMessage) (settled bool) {
 	if len(items) == 0 {
 		return true
 	}
-	others := slices.Clone(in.sent[m.body])
+	others := slices.Clone(in.sendsByText[m.body])
 	for _, c := range items {
 		c.mayBeObserved = true
 		others = append(others, c.commands...)
@@ -379,7 +379,8 @@ func (in *deliveryInference) explain(m observedMessage) (settled bool) {
 			inDoubt = inDoubt || (o.call <= m.t && in.mayBeAuthor(o, cmp.Or(m.from, m.viewer)))
 		case in.responseMayMatch(o, m):
 			in.completeResponse(o, m)
-			return (m.pos != 0 && m.pos == o.pos()) || in.normalise(m.messageLocation) == in.normalise(o.location())
+			return (m.pos != 0 && m.pos == o.pos()) ||
+				in.normaliseLocation(m.messageLocation) == in.normaliseLocation(o.location())
 		}
 	}
 	if !inDoubt {
@@ -399,8 +400,8 @@ func (o *operation) location() messageLocation {
 // responseMayMatch reports whether the response to a send may refer to the observed message.
 func (in *deliveryInference) responseMayMatch(o *operation, m observedMessage) bool {
 	samePos := m.pos == o.pos() || min(m.pos, o.pos()) == 0
-	return in.normalise(o.location()).mayBeSame(in.normalise(m.messageLocation)) &&
-		(samePos || in.normalise(o.location()) == in.normalise(m.messageLocation))
+	return in.normaliseLocation(o.location()).mayBeSame(in.normaliseLocation(m.messageLocation)) &&
+		(samePos || in.normaliseLocation(o.location()) == in.normaliseLocation(m.messageLocation))
 }
 
 // completeResponse fills in the response of an inferred delivery from an observation of its message. It does nothing
@@ -414,7 +415,7 @@ func (in *deliveryInference) completeResponse(o *operation, m observedMessage) {
 	}
 	o.ret = min(o.ret, m.t)
 	o.ans.Room = cmp.Or(o.ans.Room, m.room)
-	if conv := in.normalise(m.messageLocation).conv; o.conv == 0 && conv != 0 {
+	if conv := in.normaliseLocation(m.messageLocation).conv; o.conv == 0 && conv != 0 {
 		o.conv = conv
 		o.Conv = in.convs[conv].uids()
 	}
@@ -447,7 +448,7 @@ func (in *deliveryInference) mayExplain(c *scheduled, verb string, m observedMes
 	isUnsigned := verb == RoomTell || c.verb == RoomRemindMe
 	hasText := c.call <= m.t && (verb == RoomTell || c.mayBeDeliveredAs(in.words.at(m.body), m.t))
 	hasAuthor := isUnsigned == (m.from == 0) && in.mayBeAuthor(c.operation, cmp.Or(m.from, m.viewer))
-	return hasText && hasAuthor && in.mayDeliverTo(c, isUnsigned, in.normalise(m.messageLocation))
+	return hasText && hasAuthor && in.mayDeliverTo(c, isUnsigned, in.normaliseLocation(m.messageLocation))
 }
 
 // mayDeliverTo reports whether a scheduled message or reminder may be delivered to the given conversation. If toWriter
@@ -475,7 +476,7 @@ func (in *deliveryInference) mayDeliverTo(c *scheduled, toWriter bool, at messag
 // collectSeqs finds the highest sequence number of each conversation, and the numbers that responses account for.
 func (in *deliveryInference) collectSeqs() {
 	reach := func(at messageLocation, t uint64) {
-		at = in.normalise(at)
+		at = in.normaliseLocation(at)
 		if conv := (messageLocation{conv: at.conv, room: at.room}); conv != (messageLocation{}) {
 			in.highestSeq[conv] = max(in.highestSeq[conv], at.seq)
 		}
@@ -494,7 +495,7 @@ func (in *deliveryInference) collectSeqs() {
 			reach(at, o.ret)
 			at.seq = o.postedSeq()
 			if o.op == opSend || o.makesMessage() || o.hasMemberNotice() || o.verb == RoomSendNow {
-				in.explained[in.normalise(at)] = true
+				in.explained[in.normaliseLocation(at)] = true
 			}
 		}
 	}
@@ -507,11 +508,11 @@ func (in *deliveryInference) collectSeqs() {
 
 // maxUnobservedDeliveries limits the deliveries that are assumed for one scheduled message or reminder without any
 // client having seen them. The search could not finish with that many anyway.
-const maxUnseen = 1000
+const maxUnobservedDeliveries = 1000
 
 // addUnobservedDeliveries adds the deliveries and notices that a scheduled message or reminder may have produced
 // without any client seeing them. open holds the number of unexplained sequence numbers in each conversation.
-func (in *deliveryInference) addUnseen(c *scheduled, open map[messageLocation]uint64) {
+func (in *deliveryInference) addUnobservedDeliveries(c *scheduled, open map[messageLocation]uint64) {
 	if c.verb == RoomEndStatus {
 		return
 	}
@@ -521,8 +522,8 @@ func (in *deliveryInference) addUnseen(c *scheduled, open map[messageLocation]ui
 		deliveries++
 	}
 	for at, n := range open {
-		deliveries += uint64(bit(in.mayDeliverTo(c, c.verb == RoomRemindMe, at))) * min(n, maxUnseen)
-		notices += uint64(bit(in.mayDeliverTo(c, true, at))) * min(n, maxUnseen)
+		deliveries += uint64(bit(in.mayDeliverTo(c, c.verb == RoomRemindMe, at))) * min(n, maxUnobservedDeliveries)
+		notices += uint64(bit(in.mayDeliverTo(c, true, at))) * min(n, maxUnobservedDeliveries)
 	}
 	timed := 1 + c.count(func(o *operation) bool { return o.changesTime() || o.verb == RoomPutOff })
 	most := c.times() - min(c.times(), c.count(usesTime))
@@ -543,7 +544,7 @@ func (in *deliveryInference) addToClass(c *scheduled, verb string, wanted, most 
 	f := in.classOf(c)
 	f.by = verb
 	earlier := in.unseen[f]
-	for range min(wanted-min(wanted, uint64(len(earlier))), most, maxUnseen) {
+	for range min(wanted-min(wanted, uint64(len(earlier))), most, maxUnobservedDeliveries) {
 		in.unseen[f] = append(in.unseen[f], c)
 		o := in.add(c, verb, 0)
 		if len(earlier) > 0 {

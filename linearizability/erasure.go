@@ -96,7 +96,7 @@ func (x *roomStep) moderate() string {
 	reported := seesReports && ((code == "" && r.isReported(x.s, st.seq)) || x.findReported())
 	switch {
 	case st.verb == RoomDismiss:
-		return x.dismiss(reported)
+		return x.dismissReports(reported)
 	case reported:
 	case code != "":
 		return code
@@ -143,7 +143,7 @@ func (x *roomStep) findReported() bool {
 	return false
 }
 
-func (x *roomStep) dismiss(reported bool) string {
+func (x *roomStep) dismissReports(reported bool) string {
 	if !reported || (x.st.code() == codeNoSuchReport && x.sp.expireThrough(x.s, x.st, &x.room, x.st.seq)) {
 		return codeNoSuchReport
 	}

@@ -20,18 +20,18 @@ func (e *push) isEdit() bool   { return e.Kind == PushEdit || e.Kind == PushRoom
 
 // hasMatchingErasure reports whether a bulk erasure for which like returns true was called by time t and may have
 // succeeded.
-func (c *feedCheck) anyErasure(t uint64, like func(*operation) bool) bool {
+func (c *feedCheck) hasMatchingErasure(t uint64, like func(*operation) bool) bool {
 	return slices.ContainsFunc(c.commands.erasures, func(o *operation) bool { return o.call <= t && like(o) })
 }
 
 // mayBeDeleted reports whether the room with the given ID may have been deleted by time t.
 func (c *feedCheck) mayBeDeleted(id, t uint64) bool {
-	return c.anyErasure(t, func(o *operation) bool { return o.adminKind() == AdminDeleteRoom && o.roomID == id })
+	return c.hasMatchingErasure(t, func(o *operation) bool { return o.adminKind() == AdminDeleteRoom && o.roomID == id })
 }
 
 // mayBeErased reports whether the account with the given uid may have been erased by time t.
 func (c *feedCheck) mayBeErased(uid, t uint64) bool {
-	return c.anyErasure(t, func(o *operation) bool {
+	return c.hasMatchingErasure(t, func(o *operation) bool {
 		mayEraseItself := o.erase && (c.deviceUID[o.device] == uid || c.deviceUID[o.device] == 0)
 		return mayEraseItself || (o.adminKind() == AdminErase && o.uid == uid)
 	})
@@ -62,7 +62,7 @@ func (w *follower) checkErasedPush(f *feed, e *push) {
 			(o.adminKind() == AdminRoomRetention && w.rooms.mayHaveRetentionOf(e.Room, o.roomID))
 		return covers && o.seconds != 0 && (sent == nil || w.mayHavePassed(o.seconds, instant{t: sent.call}, now))
 	}
-	if !w.mayBeDeleted(e.Room, now.t) && (!w.anyErasure(now.t, expires) || w.logRulesOutExpiry(e, now)) {
+	if !w.mayBeDeleted(e.Room, now.t) && (!w.hasMatchingErasure(now.t, expires) || w.logRulesOutExpiry(e, now)) {
 		w.wrong(RuleFeedErased, f, e, sent,
 			"event %d says that message %d is erased, and no deletion or retention explains that", e.N, e.Seq)
 	}
@@ -109,7 +109,7 @@ func (w *follower) advancePastErased(f *feed, e *push) {
 // messages.
 func (w *follower) mayBeLeftOut(o *operation) bool {
 	mayBeOlder := w.upgraded || (len(w.deferred) > 0 && w.deviceUID[o.device] == w.uid)
-	return mayBeOlder && w.anyErasure(forever, func(set *operation) bool {
+	return mayBeOlder && w.hasMatchingErasure(forever, func(set *operation) bool {
 		return set.adminKind() == AdminRetention && set.seconds != 0
 	})
 }
@@ -117,10 +117,10 @@ func (w *follower) mayBeLeftOut(o *operation) bool {
 // seenErased records the messages that one event stream has shown as erased. A stream comes from a single server, whose
 // state never goes backwards.
 type seenErased struct {
-	texts map[streamPlace]bool // messages without text
+	messagesWithoutText map[streamPlace]bool // messages without text
 	// erasedThrough holds the highest erased sequence number of each conversation. The seq field of its keys is 0.
-	through map[streamPlace]uint64
-	authors map[uint64]bool
+	erasedThrough map[streamPlace]uint64
+	erasedAuthors map[uint64]bool
 }
 
 // streamPlace identifies a message by its sequence number and either its conversation's ID or, for a DM, the
@@ -143,11 +143,11 @@ func (w *follower) staysErased(f *feed, e *push, seen *seenErased) {
 	in := streamPlace{roomSeq{room: at.room}, at.conv}
 	switch {
 	case e.isErased():
-		seen.through[in] = max(seen.through[in], e.Seq)
+		seen.erasedThrough[in] = max(seen.erasedThrough[in], e.Seq)
 	case e.Edited && e.body == 0:
-		seen.texts[at] = true
-		seen.authors[e.From] = seen.authors[e.From] || len(w.commands.edits[e.Seq]) == 0
-	case seen.texts[at] || seen.authors[e.From] || e.Seq <= seen.through[in]:
+		seen.messagesWithoutText[at] = true
+		seen.erasedAuthors[e.From] = seen.erasedAuthors[e.From] || len(w.commands.edits[e.Seq]) == 0
+	case seen.messagesWithoutText[at] || seen.erasedAuthors[e.From] || e.Seq <= seen.erasedThrough[in]:
 		w.wrong(RuleFeedErased, f, e, nil,
 			"event %d shows %s as message %d, after this feed has shown that it is erased",
 			e.N, quoted(f.body(e)), e.Seq)

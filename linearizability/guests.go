@@ -168,7 +168,8 @@ func (sp *spec) unknownFacts(s *state, st *step) (list []unknownFact) {
 func (sp *spec) settleDoubts(s *state, st *step) {
 	doubts := sp.unknownFacts(s, st)
 	for i, d := range doubts {
-		if yes := sp.fitsIf(s, st, d, true, doubts[i+1:]); yes != sp.fitsIf(s, st, d, false, doubts[i+1:]) {
+		if yes := sp.isResponsePossibleIf(s, st, d, true, doubts[i+1:]); yes !=
+			sp.isResponsePossibleIf(s, st, d, false, doubts[i+1:]) {
 			d.resolve(s, yes)
 		}
 	}
@@ -176,12 +177,13 @@ func (sp *spec) settleDoubts(s *state, st *step) {
 
 // isResponsePossibleIf reports whether the step's recorded response is possible if the unknown role or membership d has
 // the value yes, for some combination of values for the other unknowns. It does not modify the state.
-func (sp *spec) fitsIf(s *state, st *step, d unknownFact, yes bool, others []unknownFact) bool {
+func (sp *spec) isResponsePossibleIf(s *state, st *step, d unknownFact, yes bool, others []unknownFact) bool {
 	s = s.clone()
 	s.journal = nil
 	d.resolve(s, yes)
 	if len(others) > 0 {
-		return sp.fitsIf(s, st, others[0], true, others[1:]) || sp.fitsIf(s, st, others[0], false, others[1:])
+		return sp.isResponsePossibleIf(s, st, others[0], true, others[1:]) ||
+			sp.isResponsePossibleIf(s, st, others[0], false, others[1:])
 	}
 	_, fits := sp.happen(s, st)
 	return fits
@@ -204,7 +206,7 @@ func (x *roomStep) resolveMembers() {
 // didNotJoinGeneral reports whether the feed's account definitely did not join #general when it was created. For a
 // possible guest, this requires a certified log in which every command has a position. Otherwise, a command with an
 // unknown outcome might explain the responses that suggested a guest.
-func (w *follower) skippedGeneral() bool {
+func (w *follower) didNotJoinGeneral() bool {
 	if signup := w.signupOf[w.uid]; signup != nil && !signup.joinsGeneral() {
 		return true
 	}

@@ -125,7 +125,7 @@ func (sp *spec) importConversation(s *state, st *step) outcome {
 // finishImport makes a hidden room visible, with all messages marked as read. It returns an error code or "".
 func (sp *spec) finishImport(s *state, st *step, r room) string {
 	if pair := r.importBegin.Conv; st.spelt == "" && len(pair) > 0 {
-		return sp.finishDirect(s, r, sp.find(s, pair[0]), sp.find(s, pair[len(pair)-1]))
+		return sp.finishDirectImport(s, r, sp.find(s, pair[0]), sp.find(s, pair[len(pair)-1]))
 	}
 	isGroup := st.spelt == ""
 	last := r.last.count()
@@ -184,7 +184,7 @@ func (sp *spec) replaceGeneral(s *state, old room, r *room) {
 
 // finishDirectImport completes the import of a DM, by moving the messages of the hidden room into the DM between
 // accounts a and b.
-func (sp *spec) finishDirect(s *state, hidden room, a, b int32) string {
+func (sp *spec) finishDirectImport(s *state, hidden room, a, b int32) string {
 	if a == nobody || b == nobody {
 		return codeNoSuchUser
 	}

@@ -35,7 +35,7 @@ func (ev *evidence) checkLeases(h *History, certified bool, r *Report) {
 		ev.checkEarlyExpiry(h, r)
 	}
 	if ev.meta.Clock == ClockMono && !ev.mayBe(LoginMulti) {
-		ev.checkEarlyLogin(h, r)
+		ev.checkEarlySignIn(h, r)
 	}
 }
 
@@ -122,7 +122,7 @@ func (r *record) timeAt(pos uint64) uint64 {
 
 // checkEarlySignIn uses the recorder's clock to check that a sign-in without Takeover succeeded only after the previous
 // device's lease had expired. Epochs identify the previous device, so no log positions are needed.
-func (ev *evidence) checkEarlyLogin(h *History, r *Report) {
+func (ev *evidence) checkEarlySignIn(h *History, r *Report) {
 	index := newLeaseIndex(ev)
 	lease := millis(ev.meta.LeaseMs)
 	shortest := lease / 100 * (100 - clockErrorPercent)

@@ -76,7 +76,7 @@ func (sp *spec) offboard(s *state, st *step) outcome {
 		a.suspended = true
 		s.setAccount(acct, a)
 		sp.closeWhere(s, acct, func(int32) bool { return true })
-		handOverRooms(s, st, acct, to)
+		transferOwnerlessRooms(s, st, acct, to)
 	}
 	sp.handOverPrograms(s, st, acct, to)
 	return outcome{account: acct}
@@ -95,7 +95,7 @@ func (sp *spec) successor(s *state, st *step) int32 {
 
 // transferOwnerlessRooms transfers the rooms that the offboarded account leaves without an owner. If the account that
 // takes over is not a member of such a room, the option archive-rooms archives it.
-func handOverRooms(s *state, st *step, from, to int32) {
+func transferOwnerlessRooms(s *state, st *step, from, to int32) {
 	for r := range s.eachRoom {
 		if m, _ := r.member(from); !m.owner || !r.isActive(s) || r.hasOwner(s) {
 			continue
@@ -127,7 +127,7 @@ func (sp *spec) handOverPrograms(s *state, st *step, from, to int32) {
 }
 
 func (sp *spec) takeHook(s *state, st *step) outcome {
-	hook := sp.managedHook(s, st)
+	hook := sp.managedWebhook(s, st)
 	me := s.devices[st.dev].account
 	if hook == nobody {
 		return outcome{code: codeNoSuchHook}

@@ -92,7 +92,7 @@ func (c *census) add(o *operation) {
 	}
 }
 
-func (c *census) signedUp(name string) bool { return c.createdNames[fold(name)] }
+func (c *census) isRegisteredName(name string) bool { return c.createdNames[fold(name)] }
 
 // mayBeUnrecorded reports whether an account may exist even though the history has no sign-up for it. If every
 // participant was recorded, the account must be older than the first command. The uid shows this, because it is the log
@@ -113,7 +113,7 @@ func (c *census) missingInCall(o *operation) string {
 	partial := !c.ev.whole
 	switch {
 	case o.isKind(AdminOther) && o.outside():
-	case partial && o.findsNameTaken() && !c.signedUp(o.userName()):
+	case partial && o.findsNameTaken() && !c.isRegisteredName(o.userName()):
 		return fmt.Sprintf("the name %s was taken by somebody %s", quoted(o.userName()), noSignupSuffix)
 	case o.ok() && !c.opened[o.device], partial && o.refusedInSession() && !c.seenFromStart[o.device]:
 		return fmt.Sprintf("device %s acts, but it never signed up or logged in here", o.who())
@@ -122,14 +122,14 @@ func (c *census) missingInCall(o *operation) string {
 	case partial && c.findsUnknownSuspension(o):
 		return fmt.Sprintf("%s is suspended, and nobody here did that", quoted(o.userName()))
 	case o.ok():
-		return cmp.Or(c.missingNamed(o), c.missingShown(o))
+		return cmp.Or(c.missingNamedAccount(o), c.missingShownAccount(o))
 	}
 	return ""
 }
 
 // mayHaveUserGroup reports whether the user group that o refers to may have been created in this history.
 func (c *census) mayHaveUserGroup(o *operation) bool {
-	return c.hasUserGroups && (o.text() == "" || c.signedUp(o.text()))
+	return c.hasUserGroups && (o.text() == "" || c.isRegisteredName(o.text()))
 }
 
 // findsNameTaken reports whether o's rejection shows that an account has the name in o. It excludes room commands,
@@ -143,25 +143,25 @@ func (o *operation) refusedInSession() bool { return inTable(o.code()) && o.code
 
 func (c *census) findsUnknownSuspension(o *operation) bool {
 	findsSuspension := (o.op == opLogin || o.op == opAdmin) && o.code() == codeSuspended
-	return findsSuspension && !(c.suspended[o.key] && c.signedUp(o.userName()))
+	return findsSuspension && !(c.suspended[o.key] && c.isRegisteredName(o.userName()))
 }
 
 // missingNamedAccount describes an account that a successful command names although the history has no sign-up for it,
 // or returns "".
-func (c *census) missingNamed(o *operation) string {
+func (c *census) missingNamedAccount(o *operation) string {
 	administers := o.op == opAdmin && o.userName() != "" && o.adminKind() != AdminSet // AdminSet names a setting
 	isOutsidePartner := func(uid uint64) bool { return c.mayBeUnrecorded(uid) && c.ev.deviceUID[o.device] != uid }
 	switch {
 	case o.op == opBlock, o.op == opUnblock, administers:
-		if !c.signedUp(o.userName()) && c.mayBeUnrecorded(o.ans.UID) {
+		if !c.isRegisteredName(o.userName()) && c.mayBeUnrecorded(o.ans.UID) {
 			return fmt.Sprintf("%s %s, %s", o.who(), o.deed(), noSignupSuffix)
 		}
 	case o.op == opLogin:
 		beforeSignup := o.ret < c.firstSignup[o.key] && c.ev.signupOf[o.ans.UID] == nil // an earlier owner of the name
-		if (!c.signedUp(o.userName()) || beforeSignup) && c.mayBeUnrecorded(o.ans.UID) {
+		if (!c.isRegisteredName(o.userName()) || beforeSignup) && c.mayBeUnrecorded(o.ans.UID) {
 			return fmt.Sprintf("%s logs in as %s, %s", o.who(), quoted(o.userName()), noSignupSuffix)
 		}
-	case o.op == opSend && !c.signedUp(o.userName()) && slices.ContainsFunc(o.ans.Conv, isOutsidePartner):
+	case o.op == opSend && !c.isRegisteredName(o.userName()) && slices.ContainsFunc(o.ans.Conv, isOutsidePartner):
 		return fmt.Sprintf("%s writes to %s, %s", o.who(), quoted(o.userName()), noSignupSuffix)
 	}
 	return ""
@@ -169,11 +169,11 @@ func (c *census) missingNamed(o *operation) string {
 
 // missingShownAccount describes an account that a successful read returns although the history has no sign-up for it,
 // or returns "".
-func (c *census) missingShown(o *operation) string {
+func (c *census) missingShownAccount(o *operation) string {
 	switch o.op {
 	case opList:
 		for _, name := range o.ans.Names {
-			if !c.ev.whole && !c.signedUp(name) {
+			if !c.ev.whole && !c.isRegisteredName(name) {
 				return fmt.Sprintf("%s is shown %s, %s", o.who(), quoted(name), noSignupSuffix)
 			}
 		}

@@ -151,7 +151,7 @@ func (sp *spec) hasValidToken(s *state, acct int32) bool {
 
 // managedWebhook returns the webhook that a step is allowed to change, or nobody. Any caller may succeed, because any
 // caller may be an administrator. An owner of the room or an operator must succeed.
-func (sp *spec) managedHook(s *state, st *step) int32 {
+func (sp *spec) managedWebhook(s *state, st *step) int32 {
 	hook := sp.hookByID(s, st)
 	if hook == nobody || !sp.hasValidToken(s, hook) {
 		return nobody
@@ -164,7 +164,7 @@ func (sp *spec) managedHook(s *state, st *step) int32 {
 }
 
 func (sp *spec) revokeHook(s *state, st *step) outcome {
-	hook := sp.managedHook(s, st)
+	hook := sp.managedWebhook(s, st)
 	if hook == nobody {
 		return outcome{code: codeNoSuchHook}
 	}

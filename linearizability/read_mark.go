@@ -38,8 +38,8 @@ func (x *roomStep) mark() {
 		}
 		return max(was, to)
 	}
-	kept, _ := x.keptMark()
-	counted, _ := x.countedMark()
+	kept, _ := x.readMarkBelowLevel7()
+	counted, _ := x.readMarkFromLevel7()
 	x.seq = from(kept)
 	if from(counted) != x.seq && (x.st.unknown() || ans != x.seq) {
 		x.seq = from(counted)
@@ -68,8 +68,8 @@ func (m *member) setMark(seq uint64) {
 func (r *room) advanceMarkIfRead(st *step, m member) {
 	x := roomStep{st: st, room: *r, me: m}
 	next := r.last.count() + 1
-	_, unreadKept := x.keptMark()
-	_, unreadCounted := x.countedMark()
+	_, unreadKept := x.readMarkBelowLevel7()
+	_, unreadCounted := x.readMarkFromLevel7()
 	switch {
 	case unreadKept == 0 && unreadCounted == 0:
 		m.setMark(next)
@@ -85,30 +85,30 @@ func (r *room) advanceMarkIfRead(st *step, m member) {
 
 // readMark returns the caller's read mark and unread count, using the rule that explains the recorded response.
 func (x *roomStep) readMark() (mark, unread uint64) {
-	mark, unread = x.keptMark()
+	mark, unread = x.readMarkBelowLevel7()
 	if x.me.hasUnkeptOwn && (mark != x.st.ans.Seq || unread != x.st.ans.Unread) {
-		return x.countedMark()
+		return x.readMarkFromLevel7()
 	}
 	return mark, unread
 }
 
 // readMarkFromLevel7 returns the caller's read marker and unread count as servers compute them from feature level 7 on.
-func (x *roomStep) countedMark() (mark, unread uint64) {
+func (x *roomStep) readMarkFromLevel7() (mark, unread uint64) {
 	if !x.me.hasUnkeptOwn {
-		return x.keptMark()
+		return x.readMarkBelowLevel7()
 	}
 	if x.me.advancedCounted == 0 {
 		return x.me.mark, x.room.last.count() - x.me.mark - x.countOwnMessages()
 	}
 	passed := *x // none of the member's own messages remained to be counted
 	passed.me.setMark(x.me.advancedCounted)
-	return passed.keptMark()
+	return passed.readMarkBelowLevel7()
 }
 
 // readMarkBelowLevel7 returns the caller's read marker and unread count as servers compute them below feature level 7,
 // where they remember only the member's last keptOwn messages. Each of the member's messages advances the marker to the
 // message that the member sent keptOwn messages earlier.
-func (x *roomStep) keptMark() (mark, unread uint64) {
+func (x *roomStep) readMarkBelowLevel7() (mark, unread uint64) {
 	mark = max(x.me.mark, x.me.advancedKept)
 	own := x.recentOwnMessages()
 	if len(own) > x.keptOwn() && own[0] > x.me.ownSeqAtMark {

@@ -142,7 +142,7 @@ func (sp *spec) noteExpired(s *state, st *step, r *room, m member) {
 // firstFits reports whether first, a response's first readable sequence number, is correct for member m. Older clients
 // record 0, and their servers never erase messages.
 func (r *room) firstFits(m member, first uint64) bool {
-	return first == r.hidden(m)+1 || (first == 0 && r.erased <= r.beforeJoin(m))
+	return first == r.hidden(m)+1 || (first == 0 && r.erased <= r.lastSeqBeforeJoin(m))
 }
 
 // instant is a time on the recorder's clock, with a log position if one is known.

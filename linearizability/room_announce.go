@@ -44,7 +44,7 @@ func (f *roomFacts) mayBePrivate(o *operation) bool {
 
 // postMembershipNotice posts the notice for a membership change, if one is due. Members who had read everything also
 // have the notice marked as read.
-func (x *roomStep) announce() {
+func (x *roomStep) postMembershipNotice() {
 	r := &x.room
 	isThird := func(m member) bool { return m.account != x.me.account && m.account != x.concerned }
 	isSilent := !r.announces && !x.st.hasMemberNotice()

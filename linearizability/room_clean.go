@@ -17,7 +17,7 @@ const (
 
 // maxCleanupChanges is the maximum number of changes that one room cleanup command makes. If there are more, the
 // command skips some, and the history does not show which.
-const cleanBatch = 1000
+const maxCleanupChanges = 1000
 
 // administersRooms reports whether o is an OpAdmin that changes rooms.
 func (o *operation) administersRooms() bool {
@@ -84,9 +84,9 @@ func (sp *spec) cleanRooms(s *state, st *step) outcome {
 		}
 	}
 	for r := range s.eachRoom {
-		c.clean(sp, r)
+		c.cleanRoom(sp, r)
 	}
-	sp.imprecise = sp.imprecise || c.changes > cleanBatch
+	sp.imprecise = sp.imprecise || c.changes > maxCleanupChanges
 	return outcome{}
 }
 
@@ -95,7 +95,7 @@ func (c *cleanup) caller() int32    { return c.s.devices[c.st.dev].account }
 
 // cleanRoom applies the cleanup command to one room. It calls sparesPrivateRooms only if the result matters, because
 // the call may make the verdict imprecise.
-func (c *cleanup) clean(sp *spec, r room) {
+func (c *cleanup) cleanRoom(sp *spec, r room) {
 	live := r.isActive(c.s)
 	archives := c.shouldArchive(&r)
 	leavers := c.membersToRemove(&r, live, archives)

@@ -152,7 +152,7 @@ func (x *roomStep) unarchive() string {
 		return ""
 	case x.s.roomNamed(r.name) != nil:
 		return codeNameTaken
-	case x.refusedByLimit(r.creator):
+	case x.isRejectedByLimit(r.creator):
 		return codeTooManyRooms
 	}
 	x.room.archived = false

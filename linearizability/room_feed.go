@@ -17,9 +17,9 @@ type roomCommands struct {
 	memberships map[[2]uint64][]*operation // joins, invitations, leaves and removals, by room and uid
 	// lastMessages holds, for each room, the last message that was acknowledged before the history's final, quiet
 	// phase.
-	newest     map[uint64]*operation
-	unanswered []*operation
-	erasures   []*operation // bulk erasures and retention changes
+	lastMessages map[uint64]*operation
+	unanswered   []*operation
+	erasures     []*operation // bulk erasures and retention changes
 	// notices holds the acknowledged commands whose response has this sequence number. Each may have posted a notice
 	// there, or may have changed nothing.
 	notices             map[roomSeq][]*operation
@@ -37,7 +37,7 @@ type roomSeq struct{ room, seq uint64 }
 func (ev *evidence) roomCommands() roomCommands {
 	c := roomCommands{
 		messages: map[roomSeq]*operation{}, edits: map[uint64][]*operation{},
-		memberships: map[[2]uint64][]*operation{}, newest: map[uint64]*operation{},
+		memberships: map[[2]uint64][]*operation{}, lastMessages: map[uint64]*operation{},
 		notices: map[roomSeq][]*operation{}, firstPushes: map[roomSeq]push{}, blocks: map[uint64]bool{},
 	}
 	if !ev.rooms.used {
@@ -104,8 +104,8 @@ func (c *roomCommands) addMessage(o *operation, drained uint64) {
 }
 
 func (c *roomCommands) noteNewest(o *operation, drained uint64) {
-	if last := c.newest[o.ans.Room]; o.ret < drained && (last == nil || last.postedSeq() < o.postedSeq()) {
-		c.newest[o.ans.Room] = o
+	if last := c.lastMessages[o.ans.Room]; o.ret < drained && (last == nil || last.postedSeq() < o.postedSeq()) {
+		c.lastMessages[o.ans.Room] = o
 	}
 }
 
@@ -190,7 +190,7 @@ func (w *follower) mayBeInitialMember(id uint64) bool {
 // #general. Such a membership produces no event.
 func (w *follower) mayHaveJoinedAtSignup(id uint64) bool {
 	mayTakeNewcomers := w.rooms.names[id] == general || w.rooms.names[id] == "" || w.mayBeAutoJoined(id)
-	return mayTakeNewcomers && !w.isPrivate(id) && !w.skippedGeneral()
+	return mayTakeNewcomers && !w.isPrivate(id) && !w.didNotJoinGeneral()
 }
 
 func (w *follower) isPrivate(id uint64) bool {
@@ -426,8 +426,8 @@ func (w *follower) roomsComplete() {
 	if w.upgrade {
 		return
 	}
-	for _, id := range slices.Sorted(maps.Keys(w.commands.newest)) {
-		last := w.commands.newest[id]
+	for _, id := range slices.Sorted(maps.Keys(w.commands.lastMessages)) {
+		last := w.commands.lastMessages[id]
 		at, known := w.progressIn(id)
 		behind := w.rooms.late.skip(id, at.seq) < last.postedSeq()
 		known = known && !at.isLowerBound

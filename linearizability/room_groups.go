@@ -95,10 +95,10 @@ func (x *roomStep) openGroup(name string, people []int32) string {
 	}
 	x.room = room{no: x.sp.roomNo(roomKey{call: x.st.ID}), name: name, id: x.st.at, private: true, creator: me}
 	for _, acct := range people {
-		if x.refusedByLimit(acct) {
+		if x.isRejectedByLimit(acct) {
 			return codeTooManyRooms
 		}
-		x.room.admit(acct, me)
+		x.room.addMember(acct, me)
 	}
 	return ""
 }

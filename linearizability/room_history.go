@@ -115,7 +115,7 @@ type roomCall struct {
 func (c roomCall) is(verbs ...string) bool { return slices.Contains(verbs, c.verb) }
 func (c roomCall) reads() bool             { return c.readsPage() || c.is(RoomSummary, RoomMembers) }
 func (c roomCall) readsPage() bool         { return c.verb == RoomMessages || c.readsFilteredPage() }
-func (c roomCall) showsFirst() bool        { return c.readsPage() || c.verb == RoomSummary }
+func (c roomCall) returnsFirstSeq() bool   { return c.readsPage() || c.verb == RoomSummary }
 func (c roomCall) creates() bool           { return c.is(RoomCreate, RoomCreatePrivate) }
 func (c roomCall) edits() bool             { return c.is(RoomEdit, RoomUnsend) }
 func (c roomCall) marks() bool             { return c.is(RoomMarkRead, RoomMarkUnread) }

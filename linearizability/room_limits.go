@@ -27,7 +27,7 @@ const (
 )
 
 var (
-	limitNames = [limitCount]string{"max-rooms", "max-created", "max-joined", "max-added",
+	limitSettingNames = [limitCount]string{"max-rooms", "max-created", "max-joined", "max-added",
 		"max-added-person", "max-added-room",
 		"max-members", "cluster-rooms", "cluster-memberships"}
 	limitDefaults = roomLimits{1000, 10_000, 1000, 100_000, 1000, 500, maxMembers, 100_000, 1_000_000}
@@ -39,7 +39,7 @@ type roomLimits [limitCount]uint32
 func (l *roomLimits) of(place int) int { return int(cmp.Or(l[place], limitDefaults[place])) }
 
 func (l roomLimits) with(name string, n uint64) roomLimits {
-	if place := slices.Index(limitNames[:], name); place >= 0 {
+	if place := slices.Index(limitSettingNames[:], name); place >= 0 {
 		l[place] = uint32(n)
 	}
 	return l
@@ -58,7 +58,7 @@ func (l *roomLimits) addTo(k key) key {
 // arguments.
 func (o *operation) setsLimit(places ...int) bool {
 	name, _, _ := o.setting()
-	place := slices.Index(limitNames[:], name)
+	place := slices.Index(limitSettingNames[:], name)
 	return place >= 0 && o.code() == "" && (places == nil || slices.Contains(places, place))
 }
 
@@ -75,7 +75,7 @@ func (o *operation) countsTowardsLimits() bool {
 
 // isRejectedByLimit reports whether the call, which would add acct to its room, was rejected with E_TOO_MANY_ROOMS and
 // a limit explains that. For RoomUnarchive, acct is the room's creator.
-func (x *roomStep) refusedByLimit(acct int32) bool {
+func (x *roomStep) isRejectedByLimit(acct int32) bool {
 	if x.st.code() != codeTooManyRooms {
 		return false
 	}

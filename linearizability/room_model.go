@@ -18,10 +18,10 @@ type roomStep struct {
 	st    *step
 	admin bool // the caller is assumed to be an administrator
 
-	room     room // a working copy of the room
-	me       member
-	isMember bool
-	manager  bool
+	room      room // a working copy of the room
+	me        member
+	isMember  bool
+	isManager bool
 
 	concerned   int32 // the account whose membership the call changes, or nobody
 	seq, unread uint64
@@ -78,7 +78,7 @@ func (x *roomStep) execute() string {
 		return x.add(x.me.account)
 	case st.namesMember() && x.sp.seen(x.s, st, st.key) == nobody:
 		return codeNoSuchUser
-	case !x.isMember && !x.manager:
+	case !x.isMember && !x.isManager:
 		return codeNotMember
 	default:
 		return x.change()
@@ -117,12 +117,12 @@ func (x *roomStep) find() string {
 	}
 	x.me, x.isMember = r.member(x.me.account)
 	if st.requiresOwner() || st.verb == RoomMembers || x.needsOwner() {
-		x.manager = x.me.owner || (x.admin && !r.isGroup() && !r.hasOwner(x.s))
+		x.isManager = x.me.owner || (x.admin && !r.isGroup() && !r.hasOwner(x.s))
 	}
 	findsArchived := st.reads() || st.worksInDirect() || st.is(RoomLeave, RoomUnarchive)
 	switch {
 	case !found, r.importBegin != nil, r.isDirect() && !st.worksInDirect(),
-		(r.private || x.isGuest()) && !x.isMember && !x.manager,
+		(r.private || x.isGuest()) && !x.isMember && !x.isManager,
 		!findsArchived && !r.isActive(x.s), !st.replies() && x.nameAndIDDiffer():
 		return codeNoSuchRoom
 	}
@@ -150,7 +150,7 @@ func (x *roomStep) create() string {
 		return codeNameTaken
 	case st.where == general && !x.admin:
 		return codeNotAllowed
-	case x.refusedByLimit(x.me.account):
+	case x.isRejectedByLimit(x.me.account):
 		return codeTooManyRooms
 	}
 	x.room = room{no: x.sp.roomNo(roomKey{call: st.ID}), name: st.where, id: st.at,
@@ -181,7 +181,7 @@ func (x *roomStep) change() string {
 		return x.changeMember(x.s.names[st.key])
 	case x.s.isTooLarge(st):
 		return codeTooLarge
-	case (st.requiresOwner() || x.needsOwner()) && !x.manager:
+	case (st.requiresOwner() || x.needsOwner()) && !x.isManager:
 		return codeNotAllowed
 	case st.createsHook():
 		return x.createHook()
@@ -217,11 +217,11 @@ func (x *roomStep) add(acct int32) string {
 	case already:
 	case x.room.isFull(x.s, x.st.code() == codeRoomFull):
 		return codeRoomFull
-	case x.refusedByLimit(acct):
+	case x.isRejectedByLimit(acct):
 		return codeTooManyRooms
 	case !blocked:
-		x.room.admit(acct, x.me.account)
-		x.announce()
+		x.room.addMember(acct, x.me.account)
+		x.postMembershipNotice()
 	}
 	return ""
 }
@@ -236,7 +236,7 @@ func (r *room) count(s *state, withDoubted bool) int {
 	return len(slices.DeleteFunc(r.activeMembers(s), func(m member) bool { return m.uncertain && !withDoubted }))
 }
 
-func (r *room) admit(acct, by int32) {
+func (r *room) addMember(acct, by int32) {
 	last := r.last.count()
 	r.put(member{account: acct, invited: by != acct, inviter: by, joined: last, mark: last})
 }
@@ -274,11 +274,11 @@ func (x *roomStep) changeMember(acct int32) string {
 	switch m, isMember := x.room.member(acct); {
 	case !isMember:
 		return codeNotMember
-	case x.st.requiresOwner() && !x.manager && !x.removesOwnGuest(m):
+	case x.st.requiresOwner() && !x.isManager && !x.removesOwnGuest(m):
 		return codeNotAllowed
 	case x.st.is(RoomLeave, RoomRemove):
 		x.room.remove(acct)
-		x.announce()
+		x.postMembershipNotice()
 	default:
 		m.owner = x.st.verb == RoomPromote
 		x.room.put(m)
@@ -292,7 +292,7 @@ func (x *roomStep) edit() string {
 	case x.st.verb != RoomEdit:
 	case !r.isActive(x.s):
 		return codeNoSuchRoom
-	case x.blocksPartner():
+	case x.hasBlockedPartner():
 		return codeBlocked
 	case x.s.isTooLarge(x.st):
 		return codeTooLarge
@@ -321,7 +321,7 @@ func (x *roomStep) fits() bool {
 		return false
 	case st.readsPage() && x.room.isDirect() && last == 0: // the empty page that execute returns
 		return ans.Room == st.roomID && ans.Last == 0 && len(ans.Rows) == 0 && !ans.More
-	case !x.sp.bindID(x.s, x.room, ans.Room), st.showsFirst() && !x.room.firstFits(x.me, ans.First):
+	case !x.sp.bindID(x.s, x.room, ans.Room), st.returnsFirstSeq() && !x.room.firstFits(x.me, ans.First):
 		return false
 	case st.readsFilteredPage():
 		return x.filteredPageFits()
@@ -364,7 +364,7 @@ func (x *roomStep) names() (names []string) {
 // answer returns the outcome as an event, with only the first rows of a page. IDs that no response has revealed are 0.
 func (x *roomStep) answer() Event {
 	e := Event{Room: x.room.id, Seq: x.seq, Unread: x.unread}
-	if x.st.showsFirst() && (x.room.erased > 0 || (x.st.ok() && x.st.ans.First > 0)) {
+	if x.st.returnsFirstSeq() && (x.room.erased > 0 || (x.st.ok() && x.st.ans.First > 0)) {
 		e.First = x.room.hidden(x.me) + 1
 	}
 	switch {

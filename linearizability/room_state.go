@@ -129,11 +129,11 @@ func (r *room) isActive(s *state) bool {
 }
 
 // hidden returns the highest sequence number that a member may not read.
-func (r *room) hidden(m member) uint64 { return max(r.erased, r.beforeJoin(m)) }
+func (r *room) hidden(m member) uint64 { return max(r.erased, r.lastSeqBeforeJoin(m)) }
 
 // lastSeqBeforeJoin returns the highest sequence number that is hidden from a member because of when they joined,
 // ignoring erasure.
-func (r *room) beforeJoin(m member) uint64 {
+func (r *room) lastSeqBeforeJoin(m member) uint64 {
 	if r.shared {
 		return 0
 	}

@@ -74,7 +74,7 @@ func (x *roomStep) reply() string {
 		return codeNoSuchRoom
 	case x.s.isTooLarge(x.st):
 		return codeTooLarge
-	case x.needsOwner() && !x.manager:
+	case x.needsOwner() && !x.isManager:
 		return codeNotAllowed
 	}
 	x.postMessage()
@@ -98,7 +98,7 @@ func (x *roomStep) changeMetadata() string {
 		return codeNoSuchMessage
 	case !x.room.isActive(x.s):
 		return codeNoSuchRoom
-	case x.blocksPartner():
+	case x.hasBlockedPartner():
 		return codeBlocked
 	case x.room.hasNoText(x.s, x.room.last.at(st.seq)):
 		return codeUnsent

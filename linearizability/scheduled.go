@@ -288,7 +288,7 @@ func (sp *spec) schedule(s *state, st *step) outcome {
 	case st.is(RoomSchedule, RoomRemind):
 		trial := s.clone()
 		trial.journal = nil
-		out := sp.sendAs(trial, st.asSend(st.operation, st.key), it.author)
+		out := sp.sendOnBehalfOf(trial, st.asSend(st.operation, st.key), it.author)
 		if out.code != "" {
 			return outcome{code: out.code}
 		}
@@ -371,7 +371,7 @@ func (it *item) change(st *step) (code string) {
 func (sp *spec) deliver(s *state, st *step, it *item) outcome {
 	made := it.createdBy
 	text := st.in.words.at(it.text)
-	if code := sp.refuseDelivery(s, st, it); code != "" {
+	if code := sp.deliveryRejection(s, st, it); code != "" {
 		return outcome{code: code}
 	}
 	send := st.asSend(made, it.key)
@@ -383,7 +383,7 @@ func (sp *spec) deliver(s *state, st *step, it *item) outcome {
 		send.where = s.room(it.room).name
 		send.roomID = 0
 	}
-	out := sp.sendAs(s, send, it.author)
+	out := sp.sendOnBehalfOf(s, send, it.author)
 	switch {
 	case it.repeats && st.verb == RoomSendNow:
 		it.mayHaveEnded = it.mayHaveEnded || made.verb == RoomRemindMe
@@ -401,7 +401,7 @@ func (sp *spec) deliver(s *state, st *step, it *item) outcome {
 
 // deliveryRejection returns the reason why a scheduled message or reminder can't be delivered, in addition to the rules
 // for a send, or "". Reasons that are not error codes never match a recorded response.
-func (sp *spec) refuseDelivery(s *state, st *step, it *item) string {
+func (sp *spec) deliveryRejection(s *state, st *step, it *item) string {
 	writer := s.accounts[it.author]
 	mayWrite := writer.life == alive && !writer.suspended && (writer.token != 0 || !sp.isBot(it.author))
 	switch {
@@ -441,7 +441,7 @@ func (sp *spec) postItemNotice(s *state, st *step, it *item) outcome {
 	if st.body == 0 {
 		send.says = isNoticeText
 	}
-	return sp.sendAs(s, send, it.author)
+	return sp.sendOnBehalfOf(s, send, it.author)
 }
 
 func (sp *spec) postStandaloneNotice(s *state, st *step) outcome {
@@ -449,7 +449,7 @@ func (sp *spec) postStandaloneNotice(s *state, st *step) outcome {
 	if reader == nobody {
 		return outcome{code: "no notice"}
 	}
-	return sp.sendAs(s, st.asSend(st.operation, st.key), reader)
+	return sp.sendOnBehalfOf(s, st.asSend(st.operation, st.key), reader)
 }
 
 func isNoticeText(message string) bool { return strings.HasPrefix(message, noticePrefix) }
@@ -487,7 +487,7 @@ func (st *step) asSend(made *operation, key int32) *step {
 
 // sendOnBehalfOf applies a send on behalf of the account writer. For the duration of the send, the step's device
 // belongs to that account.
-func (sp *spec) sendAs(s *state, send *step, writer int32) outcome {
+func (sp *spec) sendOnBehalfOf(s *state, send *step, writer int32) outcome {
 	if d := s.devices[send.dev]; d.account != writer {
 		s.setDevice(send.dev, device{account: writer})
 		defer s.setDevice(send.dev, d)

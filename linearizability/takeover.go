@@ -36,7 +36,7 @@ func (r *record) mayBeAtLimit(login *operation) bool {
 // requires feature level 8, so a rejection is trusted.
 func (sp *spec) replace(s *state, st *step, open []int32) bool {
 	if st.mayReplace() {
-		s.close(sp.inferReplaced(st, open))
+		s.close(sp.inferEvictedDevice(st, open))
 		return true
 	}
 	i := slices.IndexFunc(open, func(dev int32) bool { return sp.devices[dev] == st.text() })
@@ -48,7 +48,7 @@ func (sp *spec) replace(s *state, st *step, open []int32) bool {
 
 // inferEvictedDevice chooses the device that a sign-in at the device limit has evicted, preferring those that are not
 // used afterwards. Among those, it picks the first to be rejected, or else the first to become inactive.
-func (sp *spec) inferReplaced(st *step, open []int32) int32 {
+func (sp *spec) inferEvictedDevice(st *step, open []int32) int32 {
 	usedLater := func(u deviceUse) bool { return u.lastCall > st.ret || (st.at != 0 && u.pos >= st.at) }
 	return slices.MinFunc(open, func(a, b int32) int {
 		x, y := st.in.uses[sp.devices[a]], st.in.uses[sp.devices[b]]
