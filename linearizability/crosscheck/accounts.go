@@ -12,10 +12,10 @@ import (
 // accounts maps devices, names and uids to each other, based on responses and independently of their order. Names are
 // in lower case.
 type accounts struct {
-	uids        map[string]uint64   // the account of each device
+	uidByDevice map[string]uint64   // the account of each device
 	deviceNames map[string][]string // the account names that each device may belong to
 	names       map[uint64]string   // by uid
-	created     map[uint64]bool     // uids that recorded calls created, including those of webhooks
+	createdUIDs map[uint64]bool     // uids that recorded calls created, including those of webhooks
 	signUps     map[string][]*call  // sign-ups that were not rejected, by name
 	erasures    []*call
 
@@ -31,25 +31,25 @@ func (c *call) signsUp() bool {
 }
 
 func findAccounts(calls []*call) *accounts {
-	a := &accounts{uids: map[string]uint64{}, deviceNames: map[string][]string{}, names: map[uint64]string{},
-		created: map[uint64]bool{},
-		signUps: map[string][]*call{}}
+	a := &accounts{uidByDevice: map[string]uint64{}, deviceNames: map[string][]string{}, names: map[uint64]string{},
+		createdUIDs: map[uint64]bool{},
+		signUps:     map[string][]*call{}}
 	var nameless []*call // a terminal client that waits for approval may not send a name
 	for _, c := range calls {
 		if c.Op == lin.OpLogin && c.ok() && c.Name == "" {
 			nameless = append(nameless, c)
 		} else if !c.refused() {
-			a.learn(c)
+			a.recordCall(c)
 		}
 	}
 	for _, c := range nameless {
 		c.Name = a.names[c.answer.UID]
-		a.learn(c)
+		a.recordCall(c)
 	}
 	return a
 }
 
-func (a *accounts) learn(c *call) {
+func (a *accounts) recordCall(c *call) {
 	name := lowerASCII(c.Name)
 	uid := c.answer.UID
 	if c.signsUp() {
@@ -59,15 +59,15 @@ func (a *accounts) learn(c *call) {
 		a.groupNames = append(a.groupNames, c)
 	}
 	if c.ok() && (c.signsUp() || c.isAdmin(lin.AdminImportLabel) || c.inRoom(lin.RoomCreateHook)) {
-		a.created[uid] = true
+		a.createdUIDs[uid] = true
 		a.names[uid] = name
 	}
 	switch opens := c.Op == lin.OpSignup || c.Op == lin.OpLogin; {
 	case opens && c.ok():
-		a.uids[c.Dev] = uid
+		a.uidByDevice[c.Dev] = uid
 		a.deviceNames[c.Dev] = []string{name}
 		a.names[uid] = name
-	case opens && a.uids[c.Dev] == 0 && !slices.Contains(a.deviceNames[c.Dev], name):
+	case opens && a.uidByDevice[c.Dev] == 0 && !slices.Contains(a.deviceNames[c.Dev], name):
 		a.deviceNames[c.Dev] = append(a.deviceNames[c.Dev], name)
 	case c.Erase, c.isAdmin(lin.AdminErase):
 		a.erasures = append(a.erasures, c)
@@ -85,7 +85,7 @@ func lowerASCII(name string) string {
 }
 
 // assignToPartition adds a call to the operations that are checked for the account name that it affects.
-func (a *accounts) assign(c *call, all *partitions) {
+func (a *accounts) assignToPartition(c *call, all *partitions) {
 	add := func(name string, k kind, uid uint64, optional bool) {
 		if name != "" {
 			all.of(object{name: lowerASCII(name)}).add(c, operation{kind: k, uid: uid}, optional)
@@ -105,11 +105,11 @@ func (a *accounts) assign(c *call, all *partitions) {
 		add(c.Name, findTaken, c.answer.UID, false)
 	case c.Op == lin.OpDelete:
 		for _, name := range a.deviceNames[c.Dev] {
-			add(name, deleteAccount, a.uids[c.Dev], c.unknown() || len(a.deviceNames[c.Dev]) > 1)
+			add(name, deleteAccount, a.uidByDevice[c.Dev], c.unknown() || len(a.deviceNames[c.Dev]) > 1)
 		}
 	case c.isAdmin(lin.AdminDelete):
 		add(c.Name, deleteAccount, 0, c.unknown())
-	case c.isAdmin(lin.AdminErase) && c.ok() && a.created[c.UID]:
+	case c.isAdmin(lin.AdminErase) && c.ok() && a.createdUIDs[c.UID]:
 		add(c.Name, eraseAccount, c.UID, false)
 	case c.isAdmin(lin.AdminErase): // the uid may belong to a sign-up that got no response
 		add(c.Name, deleteAccount, c.UID, true)
@@ -157,7 +157,7 @@ func (a *accounts) assignUserGroup(c *call, all *partitions) {
 
 // partnerUID returns the uid of the account that had the recipient's name (c.To) during an acknowledged call, or 0 if
 // that is ambiguous.
-func (a *accounts) partner(c *call) (uid uint64) {
+func (a *accounts) partnerUID(c *call) (uid uint64) {
 	signUps := a.signUps[lowerASCII(c.To)]
 	for _, s := range signUps {
 		replaces := func(next *call) bool { return s.ok() && next.ok() && s.to < next.from && next.to < c.from }
@@ -174,14 +174,14 @@ func (a *accounts) partner(c *call) (uid uint64) {
 
 // mayBeBetween reports whether a call may come from the account caller and name the account other.
 func (a *accounts) mayBeBetween(c *call, caller, other uint64) bool {
-	mayBeFromCaller := a.uids[c.Dev] == 0 || a.uids[c.Dev] == caller || c.inRoom(lin.RoomRemoveMessage)
+	mayBeFromCaller := a.uidByDevice[c.Dev] == 0 || a.uidByDevice[c.Dev] == caller || c.inRoom(lin.RoomRemoveMessage)
 	return mayBeFromCaller && (c.To == "" || a.names[other] == "" || a.names[other] == lowerASCII(c.To))
 }
 
 // mayBeErased reports whether a call to erase the account had started by the given time.
 func (a *accounts) mayBeErased(uid uint64, at int64) bool {
 	return slices.ContainsFunc(a.erasures, func(c *call) bool {
-		mayEraseItself := c.Erase && (a.uids[c.Dev] == uid || a.uids[c.Dev] == 0)
+		mayEraseItself := c.Erase && (a.uidByDevice[c.Dev] == uid || a.uidByDevice[c.Dev] == 0)
 		return c.from <= at && (c.UID == uid || mayEraseItself)
 	})
 }
@@ -209,7 +209,7 @@ func (a *accounts) unrecordedAccount(c *call) string {
 		uids = append(uids, row.From)
 	}
 	for _, uid := range uids {
-		if uid != 0 && !a.created[uid] {
+		if uid != 0 && !a.createdUIDs[uid] {
 			return fmt.Sprintf("account %d", uid)
 		}
 	}

@@ -39,7 +39,7 @@ type Report struct {
 	Counts   Counts        `json:"porcupine"`
 
 	passed, failed []*partition
-	people         *accounts
+	accounts       *accounts
 	faults         []lin.Event
 	// rename, if set, maps each account name to the name that the visualisation shows.
 	rename func(string) string
@@ -103,10 +103,10 @@ func Check(h *lin.History, o Options) Report {
 	rec := readCalls(h)
 	people := findAccounts(rec.calls)
 	all := partitions{byObject: map[object]*partition{}, end: rec.end}
-	r := Report{Findings: []lin.Finding{}, people: people, faults: rec.faults}
+	r := Report{Findings: []lin.Finding{}, accounts: people, faults: rec.faults}
 	stranger := ""
 	for _, c := range rec.calls {
-		people.assign(c, &all)
+		people.assignToPartition(c, &all)
 		c.count(&r.Counts.Sends, &r.Counts.Pages)
 		if stranger == "" && !rec.hasAllClients && !o.Whole {
 			stranger = people.unrecordedAccount(c)

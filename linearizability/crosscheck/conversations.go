@@ -14,14 +14,14 @@ import (
 type conversations struct {
 	*accounts
 	byID            map[uint64]object
-	public          map[uint64]bool      // rooms whose members can read the whole history
+	publicRooms     map[uint64]bool      // rooms whose members can read the whole history
 	importPairs     map[uint64][]uint64  // the two uids of an imported DM, by ID
 	imported        map[uint64][]message // the messages imported so far, by ID
 	finishedImports map[uint64]bool      // IDs of finished imports, whose later commands are retries
 	pageSize        uint64               // the smallest size to which a server may truncate a page
 
-	roomsByName map[string][]uint64 // IDs of the rooms that each name has resolved to
-	items       []*scheduledItem
+	roomsByName    map[string][]uint64 // IDs of the rooms that each name has resolved to
+	scheduledItems []*scheduledItem
 	// recordsDeliveries is true if the history has a call for every delivery of a scheduled message or reminder.
 	recordsDeliveries bool
 	renamesUserGroups bool // the history may rename a user group
@@ -39,7 +39,7 @@ func directObject(uids ...uint64) object {
 func (c *call) namesRoom() bool { return strings.HasPrefix(c.To, "#") || strings.Contains(c.To, ",") }
 
 func findConversations(calls []*call, a *accounts, whole bool) *conversations {
-	v := &conversations{accounts: a, byID: map[uint64]object{}, public: map[uint64]bool{},
+	v := &conversations{accounts: a, byID: map[uint64]object{}, publicRooms: map[uint64]bool{},
 		importPairs: map[uint64][]uint64{},
 		imported:    map[uint64][]message{}, finishedImports: map[uint64]bool{}, pageSize: 50, roomsByName: map[string][]uint64{}}
 	sends := map[string][]*call{} // by text
@@ -59,7 +59,7 @@ func findConversations(calls []*call, a *accounts, whole bool) *conversations {
 		// A text that was sent only once identifies the conversation that has this ID.
 		for _, row := range c.answer.Rows {
 			if s := sends[row.Body]; len(s) == 1 && !row.Edited && s[0].answer.Seq == row.Seq {
-				v.identify(c.answer.Room, directObject(s[0].answer.Conv...))
+				v.recordConversationID(c.answer.Room, directObject(s[0].answer.Conv...))
 			}
 		}
 	}
@@ -80,17 +80,17 @@ func (v *conversations) learnID(c *call) {
 	case c.isAdmin(lin.AdminImportBegin, lin.AdminImportPrivate):
 		v.importPairs[id] = c.Conv
 	case c.finishesImport() && c.To == "" && len(v.importPairs[c.Room]) > 0:
-		v.identify(c.Room, directObject(v.importPairs[c.Room]...))
+		v.recordConversationID(c.Room, directObject(v.importPairs[c.Room]...))
 	case c.finishesImport():
-		v.identify(c.Room, object{room: c.Room})
+		v.recordConversationID(c.Room, object{room: c.Room})
 	case c.Op != lin.OpRoom, c.To == "", lowerASCII(c.To) == "#parley":
 		// The call identifies no conversation that can be checked. That includes #parley, where the servers post
 		// messages that are not recorded.
 	case c.namesRoom():
-		v.identify(id, object{room: id})
-		v.public[id] = v.public[id] || c.inRoom(lin.RoomCreate)
+		v.recordConversationID(id, object{room: id})
+		v.publicRooms[id] = v.publicRooms[id] || c.inRoom(lin.RoomCreate)
 	default:
-		v.identify(id, v.objectOf(c))
+		v.recordConversationID(id, v.objectOf(c))
 	}
 }
 
@@ -98,7 +98,7 @@ func (c *call) finishesImport() bool {
 	return c.isAdmin(lin.AdminImportFinish, lin.AdminImportArchived)
 }
 
-func (v *conversations) identify(id uint64, o object) {
+func (v *conversations) recordConversationID(id uint64, o object) {
 	if id != 0 {
 		v.byID[id] = cmp.Or(v.byID[id], o)
 	}
@@ -112,7 +112,7 @@ func (v *conversations) objectOf(c *call) object {
 	case c.Op == lin.OpHistory:
 		return directObject(c.Conv...)
 	case known == object{} && c.ok() && c.To != "" && !c.namesRoom():
-		return directObject(v.uids[c.Dev], v.partner(c))
+		return directObject(v.uidByDevice[c.Dev], v.partnerUID(c))
 	default:
 		return known
 	}
@@ -161,8 +161,8 @@ func (c *call) mayWriteNotice() bool {
 
 // operation converts a call into a model operation. It must be called for the calls in order.
 func (v *conversations) operation(c *call) (op operation, modelled bool) {
-	text := []message{{author: v.uids[c.Dev], text: c.Body}}
-	worded := []message{{author: v.uids[c.Dev], anyText: true}}
+	text := []message{{author: v.uidByDevice[c.Dev], text: c.Body}}
+	worded := []message{{author: v.uidByDevice[c.Dev], anyText: true}}
 	switch {
 	case c.refused():
 	case c.isSend():
@@ -213,7 +213,7 @@ func (v *conversations) page(c *call) operation {
 			anyText: row.Edited && row.Body == "" && v.mayBeErased(row.From, c.to)}
 	}
 	// Older servers don't report where a new member's visible history starts.
-	if a.First == 0 && v.byID[a.Room].room != 0 && !v.public[a.Room] {
+	if a.First == 0 && v.byID[a.Room].room != 0 && !v.publicRooms[a.Room] {
 		hidden := a.Last
 		if len(a.Rows) > 0 {
 			hidden = a.Rows[0].Seq - 1

@@ -22,10 +22,10 @@ type partition struct {
 
 	// The remaining fields summarise what the responses reveal about a conversation. They let the search skip orders
 	// that are bound to fail.
-	highestSeq uint64
-	ackedSeqs  map[uint64]bool    // sequence numbers of acknowledged sends
-	observed   map[uint64]message // unedited messages in pages, by sequence number
-	edited     map[message]bool   // sequence numbers and texts of the edited messages in pages
+	highestSeq       uint64
+	ackedSeqs        map[uint64]bool    // sequence numbers of acknowledged sends
+	observedMessages map[uint64]message // unedited messages in pages, by sequence number
+	observedEdits    map[message]bool   // sequence numbers and texts of the edited messages in pages
 }
 
 // entry is an operation in a partition.
@@ -44,8 +44,8 @@ type partitions struct {
 
 func (all *partitions) of(o object) *partition {
 	if all.byObject[o] == nil {
-		all.byObject[o] = &partition{object: o, end: all.end, ackedSeqs: map[uint64]bool{}, observed: map[uint64]message{},
-			edited: map[message]bool{}}
+		all.byObject[o] = &partition{object: o, end: all.end, ackedSeqs: map[uint64]bool{}, observedMessages: map[uint64]message{},
+			observedEdits: map[message]bool{}}
 		all.list = append(all.list, all.byObject[o])
 	}
 	return all.byObject[o]
@@ -65,9 +65,9 @@ func (p *partition) add(c *call, op operation, optional bool) {
 		case op.kind == send:
 			p.ackedSeqs[op.number-uint64(i)] = true
 		case op.kind == read && m.edited:
-			p.edited[message{number: m.number, text: m.text}] = true
+			p.observedEdits[message{number: m.number, text: m.text}] = true
 		case op.kind == read:
-			p.observed[m.number] = m
+			p.observedMessages[m.number] = m
 		}
 	}
 }
@@ -84,13 +84,13 @@ func (p *partition) isUnneeded(e *entry) bool {
 	if e.kind == send || e.kind == deliver {
 		return !p.hasGaps()
 	}
-	return e.kind == edit && !p.edited[message{number: e.number, text: e.messages[0].text}]
+	return e.kind == edit && !p.observedEdits[message{number: e.number, text: e.messages[0].text}]
 }
 
 // mayHaveSeq reports whether the responses allow the message of an optional operation to have the given sequence
 // number.
 func (p *partition) mayHaveSeq(m message, number uint64) bool {
-	shown, isShown := p.observed[number]
+	shown, isShown := p.observedMessages[number]
 	return number <= p.highestSeq && !p.ackedSeqs[number] && (!isShown || shown.matches(m))
 }
 

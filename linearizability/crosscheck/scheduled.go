@@ -49,17 +49,17 @@ func (v *conversations) findScheduled(calls []*call) {
 			byID[c.answer.Seq] = it
 		case c.schedules() && c.ok():
 			byID[c.answer.Seq] = it
-			v.items = append(v.items, it)
+			v.scheduledItems = append(v.scheduledItems, it)
 		case c.schedules() && c.unknown():
 			unanswered = append(unanswered, it)
-			v.items = append(v.items, it)
+			v.scheduledItems = append(v.scheduledItems, it)
 		}
 	}
 	for _, c := range calls {
 		v.renamesUserGroups = v.renamesUserGroups || (c.isAdmin(lin.AdminRenameUserGroup) && !c.refused())
 		if c.inRoom(lin.RoomDeliver, lin.RoomTell) {
 			v.recordsDeliveries = true
-			v.identify(c.answer.Room, cmp.Or(directObject(c.Conv...), object{room: c.answer.Room}))
+			v.recordConversationID(c.answer.Room, cmp.Or(directObject(c.Conv...), object{room: c.answer.Room}))
 		}
 		if !c.namesItem() || c.refused() {
 			continue
@@ -67,7 +67,7 @@ func (v *conversations) findScheduled(calls []*call) {
 		named := unanswered
 		if it := byID[c.Seq]; it != nil {
 			named = []*scheduledItem{it}
-			v.identify(c.answer.Room, v.target(it, c.answer.Room))
+			v.recordConversationID(c.answer.Room, v.targetConversation(it, c.answer.Room))
 		}
 		for _, it := range named {
 			it.commands = append(it.commands, c)
@@ -77,8 +77,8 @@ func (v *conversations) findScheduled(calls []*call) {
 
 // targetConversation returns the conversation that a scheduled message or reminder goes to, given the conversation ID
 // in a response. It returns the zero object if the history does not reveal the conversation.
-func (v *conversations) target(it *scheduledItem, id uint64) object {
-	switch writer := v.uids[it.Dev]; {
+func (v *conversations) targetConversation(it *scheduledItem, id uint64) object {
+	switch writer := v.uidByDevice[it.Dev]; {
 	case it.inRoom(lin.RoomRemindMe):
 		return directObject(writer)
 	case lowerASCII(it.To) == "#parley" || it.unknown():
@@ -86,7 +86,7 @@ func (v *conversations) target(it *scheduledItem, id uint64) object {
 	case it.namesRoom():
 		return object{room: id}
 	default:
-		return directObject(writer, v.partner(it.call))
+		return directObject(writer, v.partnerUID(it.call))
 	}
 }
 
@@ -143,9 +143,9 @@ func (v *conversations) mayDeliverTo(it *scheduledItem, o object) bool {
 func (v *conversations) message(it *scheduledItem, text string) message {
 	switch {
 	case it.inRoom(lin.RoomSchedule):
-		return message{author: v.uids[it.Dev], text: text, renamed: v.renamesUserGroups}
+		return message{author: v.uidByDevice[it.Dev], text: text, renamed: v.renamesUserGroups}
 	case it.inRoom(lin.RoomRemind):
-		return message{author: v.uids[it.Dev], text: "Reminder: " + text, renamed: v.renamesUserGroups}
+		return message{author: v.uidByDevice[it.Dev], text: "Reminder: " + text, renamed: v.renamesUserGroups}
 	case it.Seq == 0:
 		return message{author: serverAuthor, text: "Reminder: " + text}
 	case text != "":
@@ -163,7 +163,7 @@ func (v *conversations) mayBeDeliveredAs(it *scheduledItem, shown message) bool 
 
 // addScheduledCalls adds the calls on a scheduled message or reminder to a conversation's operations. Deliveries that
 // may have gone to other conversations are added as optional.
-func (v *conversations) include(it *scheduledItem, p *partition) {
+func (v *conversations) addScheduledCalls(it *scheduledItem, p *partition) {
 	if slices.Contains(it.partitions, p) {
 		return
 	}
@@ -200,30 +200,30 @@ func (v *conversations) include(it *scheduledItem, p *partition) {
 // assignScheduled adds the scheduled messages and reminders, and their deliveries, to the operations of their
 // conversations. All other operations must have been added already.
 func (v *conversations) assignScheduled(all *partitions) {
-	for _, it := range v.items {
+	for _, it := range v.scheduledItems {
 		for _, c := range it.commands {
 			if o := v.objectOf(c); c.delivers() && o != (object{}) && !v.namesOtherRoom(it, o) {
-				v.include(it, all.of(o))
+				v.addScheduledCalls(it, all.of(o))
 			}
 		}
 	}
 	for _, p := range all.list {
-		for _, number := range slices.Sorted(maps.Keys(p.observed)) {
-			if !p.ackedSeqs[number] && len(v.items) > 0 {
-				v.explain(p, p.observed[number])
+		for _, number := range slices.Sorted(maps.Keys(p.observedMessages)) {
+			if !p.ackedSeqs[number] && len(v.scheduledItems) > 0 {
+				v.explainMessage(p, p.observedMessages[number])
 			}
 		}
 	}
 	for _, p := range all.list {
-		if len(v.items) > 0 && p.hasGaps() {
-			v.fillGaps(p)
+		if len(v.scheduledItems) > 0 && p.hasGaps() {
+			v.explainSequenceGaps(p)
 		}
 	}
 }
 
 // explainMessage adds the scheduled delivery or system notice that produced a message that a client has read, if
 // nothing else can have sent it.
-func (v *conversations) explain(p *partition, shown message) {
+func (v *conversations) explainMessage(p *partition, shown message) {
 	by := p.end
 	for _, e := range p.entries {
 		if !e.optional && e.number >= shown.number {
@@ -231,7 +231,7 @@ func (v *conversations) explain(p *partition, shown message) {
 		}
 	}
 	isNotice := p.isSelfDM() && shown.matches(notice)
-	sources := slices.DeleteFunc(slices.Clone(v.items), func(it *scheduledItem) bool {
+	sources := slices.DeleteFunc(slices.Clone(v.scheduledItems), func(it *scheduledItem) bool {
 		if isNotice {
 			return it.from > by || !v.mayBeAuthor(it, p.low) || !it.mayBeInNotice(shown.text)
 		}
@@ -244,7 +244,7 @@ func (v *conversations) explain(p *partition, shown message) {
 		p.add(sources[0].serverCall(by), operation{kind: send, number: shown.number, messages: []message{notice}}, false)
 	case len(sources) == 1 && !slices.ContainsFunc(p.entries, maySendToo) &&
 		!slices.ContainsFunc(sources[0].commands, v.isUnlocatedDelivery):
-		v.include(sources[0], p)
+		v.addScheduledCalls(sources[0], p)
 		sources[0].delivered++
 		p.add(sources[0].serverCall(by), operation{kind: deliver, item: sources[0].ID, number: shown.number}, false)
 	}
@@ -260,7 +260,7 @@ func (it *scheduledItem) mayBeInNotice(text string) bool {
 }
 
 func (v *conversations) mayBeAuthor(it *scheduledItem, uid uint64) bool {
-	return v.uids[it.Dev] == 0 || v.uids[it.Dev] == uid
+	return v.uidByDevice[it.Dev] == 0 || v.uidByDevice[it.Dev] == uid
 }
 
 // isUnlocatedDelivery reports whether a call may have delivered a scheduled message to a conversation that the history
@@ -277,21 +277,21 @@ func (it *scheduledItem) serverCall(by int64) *call {
 
 // maxUnobservedDeliveries limits the deliveries that are assumed for one scheduled message or reminder without any
 // client having seen them. The search could not finish with that many anyway.
-const maxUnseen = 1000
+const maxUnobservedDeliveries = 1000
 
 // explainSequenceGaps adds optional scheduled deliveries and system notices for a conversation's sequence numbers that
 // no send accounts for.
-func (v *conversations) fillGaps(p *partition) {
+func (v *conversations) explainSequenceGaps(p *partition) {
 	var shown []message
-	for number, m := range p.observed {
+	for number, m := range p.observedMessages {
 		if !p.ackedSeqs[number] {
 			shown = append(shown, m)
 		}
 	}
-	unseen := int(min(p.highestSeq-uint64(min(len(p.ackedSeqs)+len(shown), int(p.highestSeq))), maxUnseen))
+	unseen := int(min(p.highestSeq-uint64(min(len(p.ackedSeqs)+len(shown), int(p.highestSeq))), maxUnobservedDeliveries))
 	notices := unseen
 	added := map[itemClass]int{}
-	for _, it := range v.items {
+	for _, it := range v.scheduledItems {
 		for ; notices > 0 && p.isSelfDM() && v.mayBeAuthor(it, p.low) && !v.recordsDeliveries; notices-- {
 			p.add(it.serverCall(0), operation{kind: send, messages: []message{notice}, unanswered: true}, true)
 		}
@@ -306,11 +306,11 @@ func (v *conversations) fillGaps(p *partition) {
 			wanted += unseen
 		}
 		if wanted > 0 && slices.ContainsFunc(it.commands, v.isUnlocatedDelivery) {
-			v.include(it, p)
+			v.addScheduledCalls(it, p)
 		}
 		for n := min(wanted-added[f], it.deliveriesLeft()); n > 0 && !v.recordsDeliveries; n-- {
 			added[f]++
-			v.include(it, p)
+			v.addScheduledCalls(it, p)
 			p.add(it.serverCall(0), operation{kind: deliver, item: it.ID, unanswered: true}, true)
 		}
 	}
@@ -341,7 +341,7 @@ func (it *scheduledItem) deliveriesLeft() int {
 	for _, c := range append([]*call{it.call}, it.commands...) {
 		switch {
 		case c.Repeats:
-			return maxUnseen
+			return maxUnobservedDeliveries
 		case c.inRoom(lin.RoomPutOff):
 			left++
 		case it.ok() && c.ok() && (c.delivers() || c.inRoom(lin.RoomCancel)):

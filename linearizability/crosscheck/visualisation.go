@@ -94,7 +94,7 @@ func (r Report) describe(e *entry) string { return fmt.Sprintf("%s (call %d)", r
 // action describes who made a call and what it did.
 func (r Report) action(e *entry) string {
 	who := fmt.Sprintf("device %.12s", e.call.Dev)
-	switch names := r.people.deviceNames[e.call.Dev]; {
+	switch names := r.accounts.deviceNames[e.call.Dev]; {
 	case len(names) == 1:
 		who = r.displayName(names[0])
 	case e.call.Op == lin.OpSignup || e.call.Op == lin.OpLogin:
@@ -133,11 +133,11 @@ func (r Report) withAccountNames(text string) string {
 // name.
 func (r Report) accountName(number string) string {
 	uid, _ := strconv.ParseUint(number, 10, 64) // can't fail: the number comes from a finding
-	name := r.people.names[uid]
+	name := r.accounts.names[uid]
 	switch {
 	case name == "":
 		return "account " + number
-	case len(r.people.signUps[name]) > 1:
+	case len(r.accounts.signUps[name]) > 1:
 		return fmt.Sprintf("%s (account %d)", r.displayName(name), uid)
 	}
 	return r.displayName(name)
