@@ -73,8 +73,8 @@ type activityTarget struct {
 	message  *Message
 	activity        // the activity as modified by the command
 	stored   string // encoding in the stored row; empty if there is no row
-	// originalEncoding is the encoded activity before the command changed it, but after erased content was pruned. Comparing
-	// with it shows whether anything needs saving.
+	// originalEncoding is the encoded activity before the command changed it, but after erased content was pruned.
+	// Comparing with it shows whether anything needs saving.
 	originalEncoding string
 }
 

@@ -97,7 +97,8 @@ func (r *importReader) ranges(fetch func([]row.Range) ([][]row.Row, error)) (mes
 			places, err = PlacesOf(sets[i], r.id, span.first, min(span.last, r.lastStoredSeq))
 		}
 		if span.last > r.lastStoredSeq {
-			places = append(places, r.recentIndexes[max(span.first-1, r.lastStoredSeq)-r.lastStoredSeq:span.last-r.lastStoredSeq]...)
+			places = append(places,
+				r.recentIndexes[max(span.first-1, r.lastStoredSeq)-r.lastStoredSeq:span.last-r.lastStoredSeq]...)
 		}
 		for _, index := range places {
 			messages = append(messages, MessageAt(index))

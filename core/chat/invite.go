@@ -89,7 +89,7 @@ type invite struct {
 	by      UID   // creator: an administrator who is not suspended, or 0 for an operator
 	expires int64 // cluster time
 	uses    uint64
-	// remainingAdminUses is the number of upcoming uses that create an administrator, although State.adminUses may
+	// admins is the number of upcoming uses that create an administrator, although State.adminUses may
 	// override it. It never exceeds uses, which is always positive.
 	admins uint64
 	guests bool // every use creates a guest

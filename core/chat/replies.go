@@ -59,7 +59,7 @@ type reply struct {
 type follower struct {
 	uid  UID
 	read uint64
-	// Unfollowed is set if the user unfollowed the thread before its first reply. The record is kept so that the first
+	// stopped is set if the user unfollowed the thread before its first reply. The record is kept so that the first
 	// reply does not subscribe the user again.
 	stopped bool
 }

@@ -61,7 +61,7 @@ type agendas struct {
 	totals           ScheduledTotals
 
 	roomReminders []*scheduledItem // reminders that belong to a room, by ID
-	// Rewindable lists the recurring reminders with a suspected clock jump, sorted by clockJumpKey.
+	// rewindable lists the recurring reminders with a suspected clock jump, sorted by clockJumpKey.
 	rewindable []*scheduledItem
 
 	queuedNotices        rowSet[queuedNotice]

@@ -19,7 +19,7 @@ const (
 // session ages are limited.
 type deviceSignIn struct {
 	account UID
-	// Slot is an arbitrary number that is unique among the account's devices. It completes the row's key.
+	// slot is an arbitrary number that is unique among the account's devices. It completes the row's key.
 	slot   uint64
 	device DeviceID
 	since  int64 // cluster time from which the session's age is measured
