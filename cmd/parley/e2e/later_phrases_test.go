@@ -3,7 +3,6 @@ package e2e
 import (
 	"testing"
 
-	"parley/cmd/parley/internal/exit"
 	"parley/internal/tier"
 )
 
@@ -24,7 +23,8 @@ func TestEverydayPhrases(t *testing.T) {
 		{"ada", 0, "later --json", `"zone":"Europe/Lisbon","days":\["tue"\],"every_weeks":2}`},
 		{"ada", 0, "later --json", `"month_day":25,"every_months":12,"month":1}`},
 		{"ada", 0, "later move " + sprint + " every 3 weeks on fri --zone UTC", "every 3 weeks on fri"},
-		{"ada", exit.Data, "remind tomorrow at five plants", `"5pm" or "5am"`},
-		{"ada", exit.Data, "remind tomorrow after 4pm plants", "is not a time"},
+		// Only a terminal rejects these ambiguous lines. In a script, they mean what they meant in 0.6.
+		{"ada", 0, "remind tomorrow at five plants", `09:00 .*reminder: at five plants\n`},
+		{"ada", 0, "remind tomorrow after 4pm plants", `09:00 .*reminder: after 4pm plants\n`},
 	})
 }
