@@ -163,7 +163,7 @@ func (s *State) refuseFile(owner UID, size int64, isAttempt func(*file) bool) Re
 type StoreFiles struct {
 	Files FileIDs
 	// Bucket identifies the bucket that stored the files by its Bucket.Since, or is 0 for the servers' disks. The
-	// command is ignored if the cluster has since switched buckets.
+	// command is ignored if it names a bucket that the cluster no longer uses.
 	Bucket uint64
 	LifeNs int64 // time until a new file expires unless it is attached
 }

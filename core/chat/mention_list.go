@@ -20,8 +20,8 @@ const (
 	ReachesEveryone       // @channel, @everyone
 )
 
-// ReachOf reports whether a message body contains @here, @channel or @everyone, under the rules of the newest feature
-// level.
+// ReachOf returns how much of a room a message body mentions through @here, @channel or @everyone, under the rules of
+// the newest feature level.
 func ReachOf(body string) Reach { return reachOf(body, NewestLevel) }
 
 func reachOf(body string, level uint8) (reach Reach) {

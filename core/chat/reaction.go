@@ -69,7 +69,7 @@ const (
 	// maxTotalReactions caps the reactions on one message. It bounds the size of the row that stores them, regardless
 	// of the limits on emoji and members.
 	maxTotalReactions = 5000
-	maxReactionBytes  = 64 // bytes
+	maxReactionBytes  = 64
 )
 
 // Reaction is one emoji on a message, as an account sees it.

@@ -113,6 +113,7 @@ func (r *room) readableBy(a *account) bool {
 }
 
 // managesRoom reports whether an account owns a room, or is an administrator while the room has no owner.
+// Administrators do not manage group DMs or rooms that are being imported.
 func (s *State) managesRoom(a *account, r *room) bool {
 	if r.ownedBy(a) {
 		return true

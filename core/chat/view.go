@@ -134,8 +134,8 @@ func (a *account) shownName() string {
 	return a.name
 }
 
-// ShownName returns an author's display name: "alice", "alice (deleted)", "alerts (bot)" for a webhook or imported
-// integration, or "system" if the account never existed.
+// ShownName returns an author's account name as readers see it: "alice", "alice (deleted)", "alerts (bot)" for a
+// webhook or imported integration, or "system" if the account never existed.
 func (s *State) ShownName(uid UID) string {
 	if a := s.byUID(uid); a != nil {
 		return a.shownName()

@@ -155,7 +155,8 @@ func (c *Members) nextConfigTowards(to *Members) *Members {
 	return next
 }
 
-// finalConfig returns the configuration that follows this joint configuration, which has only the new voters.
+// finalConfig returns the configuration that follows this joint configuration. It drops the departing voters, and keeps
+// the new voters and the learners.
 func (c *Members) finalConfig() *Members {
 	next := c.Clone()
 	next.Old = nil

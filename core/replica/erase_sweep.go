@@ -33,7 +33,7 @@ type sweeper struct {
 	// nextPieceSize is the number of messages to sweep next. 0 means firstPieceSize.
 	nextPieceSize uint64
 
-	// lastSkipped is the last range of messages that was scanned for an erased account's data and needed no log entry.
+	// lastSkipped is the last range of messages that was scanned for erased content and needed no log entry.
 	lastSkipped chat.Piece
 	// consecutiveSkips counts the ranges of messages in a row that needed no log entry.
 	consecutiveSkips int
@@ -42,8 +42,8 @@ type sweeper struct {
 const (
 	firstPieceSize = 64
 	maxPieceSize   = 256
-	// maxSkips limits how many ranges of messages a scan for an erased account's data may pass without recording its
-	// progress in the log. A new leader has to read those ranges again.
+	// maxSkips limits how many ranges of messages a scan for erased content may pass without recording its progress in
+	// the log. A new leader has to read those ranges again.
 	maxSkips      = 64
 	maxSweepPause = 250 * time.Millisecond
 )
@@ -180,9 +180,9 @@ func (w *sweeper) processRows(m *Machine, answer view, out *Output) (err error) 
 	return err
 }
 
-// proposeBlanking proposes an entry that removes erased accounts' data from the current range of messages. The
-// reactions and threads in the entry must still be current when it is applied, so the range is reread if an unapplied
-// entry may change one of them.
+// proposeBlanking proposes an entry that removes erased accounts' data, and the original text of edited messages, from
+// the current range of messages. The reactions and threads in the entry must still be current when it is applied, so
+// the range is reread if an unapplied entry may change one of them.
 func (w *sweeper) proposeBlanking(m *Machine, messages []chat.Message, others []row.Row, out *Output) error {
 	step, err := m.chat.Blanking(w.piece, messages, others)
 	changing := m.door.messagesBeingChanged()

@@ -100,7 +100,8 @@ type peerContact struct {
 // Each of these constants divides PledgeConfig.Duration to give a period.
 const (
 	roundsPerDuration = 40
-	// A peer stays suspected for this fraction of the duration after the failure detector last listed it.
+	// After the failure detector last listed a peer, the peer stays suspected for the pledge duration divided by this
+	// number.
 	suspicionsPerPledge = 4
 	driftAllowance      = 10 // a pledge is trusted for one tenth less time than it binds its sender
 )

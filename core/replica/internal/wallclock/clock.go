@@ -78,8 +78,8 @@ type roundTiming struct {
 	hadLateResponse bool          // a response arrived after its round had expired
 }
 
-// nextTiming returns the timing for the next poll of the voters' clocks. Only late responses lengthen a poll, because
-// missing responses may indicate an outage.
+// nextTiming returns the timing for the next poll of the voters' clocks. Slow or late responses lengthen a poll.
+// Missing responses do not, because they may indicate an outage.
 func (c *Clock) nextTiming() roundTiming {
 	p := c.timing
 	switch {
@@ -336,9 +336,9 @@ func (c *Clock) MajorityDate(h Host) (date int64, usableIn time.Duration) {
 	return date, max(r.startedAt+roundWait-h.Now(), 0)
 }
 
-// MajorityDateAtMost returns an upper bound on the current date: the lowest date that a quorum's clocks had not passed
-// in the last poll, or 0. It is later than MajorityDate if voters are missing, and a minority of slow clocks cannot
-// lower it.
+// MajorityDateAtMost returns the lowest date that a quorum's clocks had not passed in the last poll, or 0. That is an
+// upper bound on the majority's date at the time of the poll. It can be later than MajorityDate if voters are missing,
+// and a minority of slow clocks cannot lower it.
 func (c *Clock) MajorityDateAtMost(h Host) (date int64) {
 	r := &c.round
 	for _, a := range r.answers {
