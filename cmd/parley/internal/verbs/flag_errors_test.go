@@ -18,6 +18,7 @@ func TestFlagErrorsAtTerminal(t *testing.T) {
 		"invite --expires soon":                    `invalid value "soon" for "--expires": expected a duration such as 12h or 7d, up to 365d`,
 		"status --timeout 5":                       `invalid value "5" for "--timeout": expected a duration such as 10s or 2m`,
 		"audit --resend --dismiss":                 "--dismiss cannot be combined with --resend",
+		"history bob -x":                           "unknown flag -x",
 		"history":                                  "missing argument CONV\nusage: parley history CONV",
 		"room invite ops":                          "missing argument NAME\nusage: parley room invite ROOM NAME",
 	} {

@@ -51,7 +51,7 @@ var clusterErrors = []plaintext.Wording{
 	{Released: "a server of this cluster is too old for this: {why}",
 		Terminal: "this needs a newer server version: {1}"},
 	{Released: "given up: it never was applied, and never will be",
-		Terminal: "the command was cancelled and had no effect"},
+		Terminal: "the command was withdrawn before it took effect, so it is safe to run it again"},
 	{Released: "the account changed while it was asked", Terminal: "the account changed during the request"},
 	{Released: "nobody can say whether this was done: it was pending in a profile that comes from a backup",
 		Terminal: "the command may or may not have taken effect, because this profile was restored from a backup"},

@@ -29,6 +29,7 @@ var flagErrors = []plaintext.Wording{
 	{Released: "invalid argument %q for %q flag: time: %s",
 		Terminal: "invalid value {1} for {2}: expected a duration such as 10s or 2m"},
 	{Released: "invalid argument %q for %q flag: %s", Terminal: "invalid value {1} for {2}: {3:message}"},
+	{Released: "unknown shorthand flag: '%s' in %s", Terminal: "unknown flag -{1}"},
 	{Released: "if any flags in the group [%s] are set none of the others can be; [%s %s] were all set",
 		Terminal: "--{2} cannot be combined with --{3}"},
 }

@@ -103,7 +103,7 @@ func (v *erasureView) printBriefly(w io.Writer) {
 	}
 	for _, d := range delayed {
 		fmt.Fprintf(w, "Erasure: pending on %s%s %s\n", strings.Join(d.servers, ", "),
-			cli.Either(len(d.servers) == 1, ", which", ". Each"), d.text)
+			cli.Either(len(d.servers) == 1, ", which", ", each of which"), d.text)
 	}
 }
 
