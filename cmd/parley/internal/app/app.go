@@ -36,6 +36,8 @@ type App struct {
 
 	// StderrIsTerminal is set by Run, and by line mode when it starts showing errors on its own terminal.
 	StderrIsTerminal bool
+	// isStderrRedirected is set only by Run. The final error goes to the real standard error, even after line mode.
+	isStderrRedirected bool
 
 	Settings Settings
 	Dirs     profile.Dirs
@@ -63,6 +65,7 @@ type App struct {
 func (a *App) Run(ctx context.Context, command func(context.Context) error) int {
 	stderr, isFile := a.Stderr.(*os.File)
 	a.StderrIsTerminal = isFile && term.IsTerminal(int(stderr.Fd()))
+	a.isStderrRedirected = !a.StderrIsTerminal
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	signals := make(chan os.Signal, 1)
@@ -124,7 +127,7 @@ func (a *App) reportError(ctx context.Context, err error) int {
 // Report prints p and its hint to standard error, and returns the exit code.
 func (a *App) Report(p *problem.Error) int {
 	shown := *p
-	if a.RewordsErrors() {
+	if a.RewordsErrors() && !a.isStderrRedirected {
 		shown.Text = p.TerminalText()
 		shown.Hint = a.RewordNote(p.Hint)
 	}

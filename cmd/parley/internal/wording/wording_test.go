@@ -31,6 +31,7 @@ func TestForTerminal(t *testing.T) {
 		"not sent to bob: n2, nothing missed":  "not sent to bob: n2, nothing missed",
 		"its text was: the record is empty":    "its text was: the record is empty",
 		"set team-name to made the bot helper": "set team-name to made the bot helper",
+		"its text was: down; trying for hours": "its text was: down; trying for hours",
 	} {
 		if got := ForTerminal(message); got != want {
 			t.Errorf("ForTerminal(%q) = %q, want %q", message, got, want)
