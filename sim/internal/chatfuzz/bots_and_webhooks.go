@@ -130,7 +130,7 @@ func (c *fuzzer) configureBot(name, bot string) {
 	c.ask(name, replica.ListAccounts{})
 }
 
-// noteDeliveries records a bot's open envelopes, as several independent socket connections would.
+// noteDeliveries records which events a bot has not yet acknowledged, as several independent socket connections would.
 func (c *fuzzer) noteDeliveries(name, bot string) {
 	for i := 0; i < 4 && c.model.Level() >= chat.Everyday; i++ {
 		c.do(name, chat.Send{To: bot, Body: c.text()})

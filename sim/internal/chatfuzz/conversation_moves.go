@@ -40,7 +40,8 @@ func (c *fuzzer) threadMove(name string) {
 	}
 }
 
-// pickRoot returns a message's sequence number, usually of a message that already has an activity.
+// pickRoot returns a message's sequence number, usually of a message that already has a reaction, pin, reply or
+// follower.
 func (c *fuzzer) pickRoot(name string, v *chatmodel.Conversation) uint64 {
 	if v != nil && !c.oneIn(3) {
 		for _, msg := range slices.Backward(v.Messages) {
@@ -52,7 +53,8 @@ func (c *fuzzer) pickRoot(name string, v *chatmodel.Conversation) uint64 {
 	return c.anySeq(name, v)
 }
 
-// markThread returns a MarkThread command. A third of them move the mark back, if the feature level allows it.
+// markThread returns a command that sets the user's read marker in a thread. A third of them move the marker back, if
+// the feature level allows it.
 func (c *fuzzer) markThread(in chat.Where, root, seq uint64) chat.MarkThread {
 	return chat.MarkThread{In: in, Root: root, Seq: seq, Back: (root+seq)%3 == 0 && c.model.Level() >= chat.Continuity}
 }
@@ -145,7 +147,7 @@ func (c *fuzzer) configuration(name string, v *chatmodel.Conversation) chat.Conf
 	return cmd
 }
 
-// unicodeName returns a room name at the boundary of what is valid from level Teams on.
+// unicodeName returns a room name at the boundary of what is valid from feature level Teams on.
 func (c *fuzzer) unicodeName() string {
 	long := fmt.Sprintf("%s%06d", strings.Repeat("ä", 75), c.next())
 	return "#" + pick(c, "ärger", "日本", "🎉", "a\u200bb", "a\u00a0b", "a\u202eb", "a\xffb", "a,b,c",

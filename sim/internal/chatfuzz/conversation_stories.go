@@ -10,7 +10,8 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// runConversationStory is runStory for the rules of core/chat/rules/conversations.md.
+// runConversationStory runs one scripted scenario about threads, reactions, mentions, guests, group DMs or room renames
+// (core/chat/rules/conversations.md).
 func (c *fuzzer) runConversationStory() {
 	c.runOneOf(&c.unrunConversation, c.busyMessage, c.followers, c.newcomer, c.interleavedReplies, c.mentions, c.largeRoom,
 		c.guest, c.group, c.renamedRoom)
@@ -59,8 +60,8 @@ func (c *fuzzer) busyMessage() {
 	c.readThread(c.somebody(), v, root)
 }
 
-// followers has users unfollow a thread before its first reply, be mentioned, block, leave and mark it read. Some
-// threads have more replies than an activity retains.
+// threadFollowersStory has users unfollow a thread before its first reply, be mentioned, block, leave and mark it read.
+// Some threads have more replies than a thread's summary retains.
 func (c *fuzzer) followers() {
 	author, other := c.twoUsers()
 	v := c.newRoom(author, c.oneIn(2), c.names...)
@@ -186,8 +187,8 @@ func (c *fuzzer) mentions() {
 	c.do(reader, chat.Unblock{Name: writer})
 }
 
-// largeRoom mentions enough members that one shared row lists the message for all of them. The room is just large
-// enough for that, and members join and leave.
+// largeRoomStory mentions so many members that one shared database row lists the message for all of them. The room is
+// just large enough for that, and members join and leave.
 func (c *fuzzer) largeRoom() {
 	if c.model.Level() < chat.Upkeep || c.account("m0") != nil {
 		return

@@ -93,8 +93,8 @@ func (e *episode) messageMoves() []func() {
 	}
 }
 
-// populate gives the episode's object some state that commands can remove or replace. An episode has too few kinds of
-// moves to build that state itself.
+// populate gives the account, room or message under test some state that commands can remove or replace. An episode (a
+// short random sequence of commands on it) has too few kinds of commands to build that state itself.
 func (e *episode) populate(focus Focus) {
 	in := e.in()
 	room := chat.Where{ID: e.room.ID}

@@ -32,7 +32,8 @@ const (
 type episode struct {
 	*fuzzer
 	person, other string
-	// The message is in place, which is either the room or the two users' direct conversation.
+	// place is the conversation that contains the episode's message: either the room or the two users' direct
+	// conversation.
 	room, place *chatmodel.Conversation
 	seq         uint64
 	secrets     [2]chat.InviteHash // shared by all invites, links and tokens
@@ -91,7 +92,8 @@ func (c *fuzzer) playEpisode(focus Focus, n int) {
 	c.drain(c.names...)
 }
 
-// newEpisode returns nil if the room was rejected.
+// newEpisode picks two users and creates the room and message on which a random sequence of commands will work. It
+// returns nil if creating the room was rejected.
 func (c *fuzzer) newEpisode(focus Focus) *episode {
 	c.signInAll()
 	e := &episode{fuzzer: c, secrets: [2]chat.InviteHash{chatmodel.HashOf(c.next()), chatmodel.HashOf(c.next())}}

@@ -142,9 +142,9 @@ func (c *fuzzer) erasedAuthor() {
 	c.readAll(c.memberOf(v), chat.Where{ID: v.ID})
 }
 
-// racingSweep races reactions against a sweep that is reading the same messages' activities. Only the first command on
-// a message after the erasure leaves the sweep anything to rewrite, so each reaction goes to a different message. The
-// story uses #general because the sweep starts with the oldest room.
+// racingSweep races new reactions against the erasure sweep, which is reading the same messages' reactions. Only the
+// first command on a message after the erasure leaves the sweep anything to rewrite, so each reaction goes to a
+// different message. The scenario uses #general because the sweep starts with the oldest room.
 func (c *fuzzer) racingSweep() {
 	const messages = 12
 	a, b := c.twoUsers()

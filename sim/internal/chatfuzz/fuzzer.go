@@ -42,7 +42,8 @@ type Cluster interface {
 	Leap(time.Duration)
 	// Date returns a server's wall clock time.
 	Date() int64
-	// AwaitDate advances time to a date, and requires that all scheduled items that are due by then are processed.
+	// AwaitDate advances time to a date, and requires that all scheduled messages and reminders that are due by then
+	// are processed.
 	AwaitDate(int64)
 	// SubscriptionAt returns a valid push subscription whose endpoint has the given path.
 	SubscriptionAt(path string) chat.Subscribe
@@ -61,7 +62,8 @@ type Order struct {
 	// If Token is set, the command is a first contact with this token, even if the device ID is already in use.
 	Token chat.Token
 	Bot   chat.InviteHash // if set, the query uses this bot token instead of a device
-	Proof *proofs.Proof   // if nil, a proof that the account accepts is used
+	// Proof is the credential to present with the command. If it is nil, one that the account accepts is used.
+	Proof *proofs.Proof
 }
 
 // TokenOf returns the token of a device that the fuzzer created.
@@ -86,15 +88,20 @@ type fuzzer struct {
 	unrunConversation []int
 	erasing           bool // also fuzz erasure
 	unrunErasure      []int
-	allRules          bool // also use allRulesMoves
+	// allRules is true if the fuzzer also exercises the features that allRulesMoves lists.
+	allRules bool
 }
 
 // Interests selects the rules on which the fuzzer spends most of its commands.
 type Interests struct {
-	Conversation bool // core/chat/rules/conversations.md
-	Erasure      bool // core/chat/rules/erasure.md
-	Later        bool // core/chat/rules/later.md
-	All          bool // also the features in allRulesMoves
+	// Conversation selects threads, reactions, group DMs and guests (core/chat/rules/conversations.md).
+	Conversation bool
+	// Erasure selects retention, moderation and the erasure of rooms and accounts (core/chat/rules/erasure.md).
+	Erasure bool
+	// Later selects scheduled messages and reminders (core/chat/rules/later.md).
+	Later bool
+	// All adds the remaining features, which allRulesMoves lists.
+	All bool
 }
 
 // Run runs the fuzzer for approximately the given number of commands.
@@ -329,7 +336,8 @@ type feed struct {
 	device *chatmodel.Device
 }
 
-// attach reopens a user's feed a few events back. A quarter of the feeds act as old clients that don't support rooms.
+// reopenFeed reopens a user's event feed, starting a few events before its end. A quarter of the feeds act as old
+// clients that don't support rooms.
 func (c *fuzzer) attach(name string) { c.attachBack(name, uint64(8+c.upTo(16))) }
 
 func (c *fuzzer) attachBack(name string, events uint64) {

@@ -70,12 +70,13 @@ type JobCluster interface {
 type job struct {
 	name     string
 	work     Work
-	prepare  move          // creates data for the job; may be nil
-	start    move          // also repeated mid-job, for the same or another target
-	settings []move        // moves that change the job's settings
-	others   []move        // moves that change the job's data
-	rival    move          // changes what the job's next entry depends on; may be nil
-	pause    time.Duration // the longest gap between two stages, if it is significant
+	prepare  move   // creates data for the job; may be nil
+	start    move   // also repeated mid-job, for the same or another target
+	settings []move // moves that change the job's settings
+	others   []move // moves that change the job's data
+	// racingMove changes the data on which the job's next log entry depends. It may be nil.
+	rival move
+	pause time.Duration // the longest gap between two stages, if it is significant
 }
 
 // target is the user and room that a job works on. The room is never nil.
@@ -220,8 +221,8 @@ func (c *jobFuzzer) interfere(j *job, t target) {
 	c.commit()
 }
 
-// race keeps the rival move's commands uncommitted during the first steps of a job. The leader therefore decides each
-// step without seeing them, but the step's entry is applied after them.
+// raceWithJob keeps conflicting commands uncommitted during the first steps of a background job. The leader therefore
+// decides each step without seeing them, but the step's entry is applied after them.
 func (c *jobFuzzer) race(j *job, t target) {
 	pause := cmp.Or(j.pause, 20*time.Millisecond)
 	for range pick(c.fuzzer, 0, 4, 8) {

@@ -172,7 +172,8 @@ func (c *jobFuzzer) react(t target) {
 	c.do(c.somebody(), c.activityCommand(t.person, t.room, seq))
 }
 
-// reactToAll changes the last few activities in each room, so that the job is likely to be working on one of them.
+// reactToAll changes the last few messages with reactions or replies in each room, so that the background job is likely
+// to be working on one of them.
 func (c *jobFuzzer) reactToAll(target) {
 	for _, v := range c.rooms {
 		active := slices.DeleteFunc(slices.Clone(v.Messages), func(msg *chatmodel.Message) bool {

@@ -79,8 +79,8 @@ func (c *fuzzer) text() string {
 	return text
 }
 
-// filler returns at least size bytes of text that mention nobody. From level Teams on, it starts with names inside
-// links and a code block.
+// filler returns at least size bytes of text that mention nobody. From feature level Teams on, it starts with names
+// inside links and a code block.
 func (c *fuzzer) filler(size int) string {
 	if c.model.Level() < chat.Teams {
 		return strings.Repeat("x", size)
@@ -269,7 +269,8 @@ func (c *fuzzer) accountMove(name string) {
 	case 3:
 		c.do(name, pick[chat.Command](c, chat.Logout{}, chat.Passwd{}, chat.Passwd{CloseOthers: true},
 			chat.DeleteAccount{}))
-	case 4: // a command from a device that may be fenced
+	case 4:
+		// Send a command from a device that may be fenced, because another device has taken over.
 		if a := c.account(name); a != nil && len(a.Devices) > 0 {
 			c.order(Order{Device: pick(c, a.Devices...).ID,
 				Command: pick[chat.Command](c, c.send(name, nil), chat.Logout{},

@@ -74,7 +74,7 @@ func (c *fuzzer) varyOrder(o Order) Order {
 	return o
 }
 
-// replayProof replays one of the user's earlier proofs, in any command that accepts it.
+// replayProof presents one of the user's earlier credentials, such as a 2FA code, again in any command that accepts it.
 func (c *signInFuzzer) replayProof(name string) {
 	if len(c.sentProofs[name]) == 0 {
 		return
@@ -125,7 +125,7 @@ func (c *signInFuzzer) proofFromEnrolment(old *proofs.Proof) *proofs.Proof {
 	return &p
 }
 
-// keepProofs records the proofs of sent orders, by account name.
+// keepProofs records the credentials that were sent with commands, by account name, so that they can be replayed.
 func (c *signInFuzzer) keepProofs(orders []Order) {
 	for _, o := range orders {
 		d := c.model.Device(o.Device)

@@ -10,7 +10,7 @@ import (
 
 // This file exercises scheduled messages, reminders and expiring statuses (together, items).
 
-// soonMs is how far ahead most items are due. It leaves time for a few rounds of commands.
+// soonMs is how far ahead most scheduled messages and reminders are due. It leaves time for a few rounds of commands.
 const soonMs = 40
 
 const dayMs = 24 * 3600 * 1000
@@ -87,7 +87,7 @@ func (c *fuzzer) anySchedule(name string) chat.Schedule {
 	return cmd
 }
 
-// someItem usually returns the ID of one of the user's recent items, which may have ended.
+// someItem usually returns the ID of one of the user's recent scheduled messages or reminders, which may have ended.
 func (c *fuzzer) someItem(name string) chat.ScheduledID {
 	all := c.model.EverItems()
 	for i := len(all) - 1; i >= 0; i-- {
@@ -98,7 +98,7 @@ func (c *fuzzer) someItem(name string) chat.ScheduledID {
 	return 1
 }
 
-// anyRevision returns a random command that changes or manages an item.
+// anyRevision returns a random command that changes, cancels or sends a scheduled message or reminder.
 func (c *fuzzer) anyRevision(id chat.ScheduledID) chat.Command {
 	if c.oneIn(2) {
 		return chat.ManageScheduled{ID: id, Op: chat.ScheduledOp(1 + c.upTo(5)), Due: c.anyDue()}
@@ -107,7 +107,7 @@ func (c *fuzzer) anyRevision(id chat.ScheduledID) chat.Command {
 	return chat.ChangeScheduled{ID: id, Parts: parts, Body: c.anyText(600), Due: c.anyDue(), Repeat: c.anyRepeat()}
 }
 
-// reviseItems has a user change some items, while they or other users list their own.
+// reviseItems has a user change some scheduled messages and reminders, while they or other users list their own.
 func (c *fuzzer) reviseItems(name string) {
 	for range 3 {
 		c.do(name, c.anyRevision(c.someItem(name)))
@@ -117,7 +117,7 @@ func (c *fuzzer) reviseItems(name string) {
 	c.commit()
 }
 
-// awaitItems commits the round, and waits until all items that are due soon have been sent.
+// awaitItems commits the round, and waits until all scheduled messages and reminders that are due soon have been sent.
 func (c *fuzzer) awaitItems() {
 	c.commit()
 	c.cluster.AwaitDate(c.soon())
@@ -143,8 +143,8 @@ func (c *fuzzer) scheduleAnything(name string) {
 	c.readAll(name, chat.Where{Name: name})
 }
 
-// loseRights schedules one item of each sort, and then removes something that they depend on. Afterwards the author
-// retries the failed items.
+// loseRights schedules one message or reminder of each sort, and then removes something that they depend on. Afterwards
+// the author retries those that failed.
 func (c *fuzzer) loseRights(string) {
 	writer, other := c.twoUsers()
 	v := c.newRoom(other, !c.oneIn(3), writer)
@@ -173,8 +173,8 @@ func (c *fuzzer) loseRights(string) {
 	c.reviseItems(writer)
 }
 
-// revokeAccess does something that can make the author's items fail. It may give the name of the room or recipient to
-// another.
+// revokeAccess makes a random change that can make the author's scheduled messages fail. It may give the name of the
+// room or recipient to another.
 func (c *fuzzer) revokeAccess(writer, owner string, v *chatmodel.Conversation) {
 	in := chat.Where{ID: v.ID}
 	switch c.upTo(9) {
@@ -221,7 +221,7 @@ func (c *fuzzer) repeatReminder(name string) {
 	c.cancelItems(name)
 }
 
-// cancelItems cancels a user's items, to keep the lists short.
+// cancelItems cancels a user's scheduled messages and reminders, to keep the lists short.
 func (c *fuzzer) cancelItems(name string) {
 	for _, it := range c.model.Items() {
 		if it.Writer == c.account(name) && it.IsOwnReminder() {
@@ -234,7 +234,7 @@ func (c *fuzzer) cancelItems(name string) {
 	c.commit()
 }
 
-// fillSchedule reaches the limits on the number of pending items and on the length of a reminder.
+// fillSchedule reaches the limits on the number of pending scheduled messages and on the length of a reminder.
 func (c *fuzzer) fillSchedule(name string) {
 	limit := pick(c, "max-scheduled", "cluster-scheduled")
 	c.cancelItems(name)

@@ -48,7 +48,7 @@ func (c *fuzzer) changeAudience(third string) {
 	c.signInAll()
 }
 
-// loseReader may remove a user from the audience of a room's items.
+// loseReader may remove a user from the audience of a room's scheduled messages and reminders.
 func (c *fuzzer) loseReader(owner, reader string, v *chatmodel.Conversation) {
 	a := c.account(reader)
 	switch kind := c.upTo(7); {

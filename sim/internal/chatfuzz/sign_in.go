@@ -31,9 +31,9 @@ type SignInCluster interface {
 	Await(most time.Duration, done func() bool)
 	// Give sends orders to the leader without waiting.
 	Give(...Order)
-	// Interrupt sends orders, and waits until the leader's shell has checked a proof or a refresh token. It then calls
-	// meanwhile or, if that is nil, kills the leader before or after the commit. Finally it retries the orders and
-	// waits for their results.
+	// Interrupt sends commands, and waits until the leader's I/O layer has checked a credential or a refresh token. It
+	// then calls meanwhile or, if that is nil, kills the leader before or after the commit. Finally it retries the
+	// commands and waits for their results.
 	Interrupt(orders []Order, meanwhile func())
 	// SettleSignIns requires that devices are signed out if their users were removed or their sessions have expired.
 	SettleSignIns()
@@ -129,7 +129,8 @@ func (c *signInFuzzer) run(orders ...Order) {
 	c.commit()
 }
 
-// proof creates a new proof for a user. It is valid if the account supports that authentication method.
+// proof creates a new credential, such as a 2FA code or an SSO grant, for a user. It is valid if the account supports
+// that authentication method.
 func (c *signInFuzzer) proof(name string, way chat.Way) *proofs.Proof {
 	p := proofs.Next(cmp.Or(c.account(name), &chatmodel.Account{}), way, c.pos(), c.upTo(10))
 	switch way {
@@ -143,7 +144,7 @@ func (c *signInFuzzer) proof(name string, way chat.Way) *proofs.Proof {
 	return p
 }
 
-// rightProof creates a proof that the account accepts.
+// validProof creates a credential that the user's account accepts.
 func (c *signInFuzzer) rightProof(name string) *proofs.Proof {
 	return c.proof(name, pick(c.fuzzer, c.model.Ways(c.account(name))...))
 }
@@ -219,7 +220,8 @@ func (c *signInFuzzer) sendWithProof(name string, cmd chat.Command, way chat.Way
 	c.run(Order{Device: d.ID, Command: cmd, Proof: p})
 }
 
-// disturb does something that may revoke or weaken a proof, grant or link before it is used.
+// changeAuthState makes a random change, such as adding a second factor or letting time pass, that may invalidate a
+// credential, device approval or reset link before it is used.
 func (c *signInFuzzer) disturb(name string) {
 	pick(c.fuzzer, c.addFactor, c.addFactor, c.removeFactor, c.link, c.leaveCompany, c.logOutAtProvider,
 		c.changeAccount, c.changeSetting,
@@ -235,7 +237,7 @@ func (c *signInFuzzer) tryAnyMethod(name string) {
 	c.run(c.signInOrder(name, id, c.anyProof(name)))
 }
 
-// useTwice uses one proof on two devices, concurrently or one after the other.
+// useTwice signs in on two devices with the same credential, concurrently or one after the other.
 func (c *signInFuzzer) useTwice(name string) {
 	p := c.rightProof(name)
 	if c.oneIn(2) {
@@ -246,7 +248,7 @@ func (c *signInFuzzer) useTwice(name string) {
 	c.signInWith(name, p)
 }
 
-// raceProof changes the state that a proof was checked against, before the proof's entry reaches the log.
+// raceProof changes the state that a credential was checked against, before the sign-in's entry reaches the log.
 func (c *signInFuzzer) raceProof(name string) {
 	p := c.rightProof(name)
 	var change chat.Command = chat.ResetFactors{Name: name}
@@ -306,7 +308,7 @@ func (c *signInFuzzer) grant(name string) {
 func (c *signInFuzzer) makeGrant(name string) (first, second Order) {
 	id := c.newDeviceID()
 	p := &proofs.Proof{Way: chat.BySinglePassword, Secret: chatmodel.HashOf(c.next())}
-	// This is how a signed-in terminal gets a fresh proof.
+	// An approval for an open device is how a signed-in terminal reauthenticates.
 	if d := c.device(name); d != nil && c.oneIn(5) {
 		id = d.ID
 	}

@@ -275,8 +275,8 @@ func (c *fuzzer) manyOwnMessages() {
 	}
 }
 
-// flood fills a feed's backlog to the event limit, with more mentions than a read mark retains. It is expensive, so it
-// usually does nothing.
+// floodFeed fills a user's event feed to its backlog limit, with more mentions than a read marker retains. It is
+// expensive, so it usually does nothing.
 func (c *fuzzer) flood() {
 	writer, reader := c.twoUsers()
 	if !c.oneIn(3) {
