@@ -10,7 +10,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models the sign-in and guest rules that were added at level Upkeep.
+// This file models the sign-in and guest rules that were added at feature level Upkeep.
 
 // replaceIdlest signs out one device to make room for a takeover, and reports whether it did. It prefers the least
 // recently used device that has no lease.

@@ -17,18 +17,20 @@ type Account struct {
 	Devices   []*Device // open devices, sorted by ID
 
 	span
-	key      string // the name in lower case
-	admin    versioned[bool]
-	guest    versioned[bool]
-	online   versioned[bool]
-	profile  versioned[profile]
-	notify   versioned[chat.NotifySettings]
-	choices  versioned[*[]chat.Choice]
-	sidebar  versioned[*[]chat.Section]
-	alerts   []*Alert   // oldest first, including ended alerts
+	key     string // the name in lower case
+	admin   versioned[bool]
+	guest   versioned[bool]
+	online  versioned[bool]
+	profile versioned[profile]
+	notify  versioned[chat.NotifySettings]
+	choices versioned[*[]chat.Choice]
+	sidebar versioned[*[]chat.Section]
+	// alerts holds the account's push notification alerts, oldest first, including those that have ended.
+	alerts   []*Alert
 	mentions []*mention // the account's mentions list
 
-	// sharesMentions is set if the account is in some room's mentionedWithMany.
+	// sharesMentions is set if a message ever mentioned this account among so many others that the mentions share one
+	// database row (see Conversation.mentionedWithMany).
 	sharesMentions bool
 	reset          versioned[resetLink]
 	allDevices     []*Device
@@ -37,29 +39,36 @@ type Account struct {
 	epoch          uint64
 	erasedAt       uint64 // index of the entry that erased the account's messages
 	deletedOn      int64  // date of deletion
-	recreated      int64  // deletion date of the previous account with this name
+	// namesakeDeletedOn is the date on which the previous account with this name was deleted, or 0 if there was none.
+	recreated int64
 
 	feed
 	directs []*Conversation // direct conversations, sorted by ID
 	rooms   []*Membership   // current memberships, sorted by room ID
 
-	suspended versioned[bool] // history of Suspended; false once deleted
-	// ownsNothing is set while the account is suspended, from level Upkeep on. It then doesn't count as a room owner.
+	// suspended is the history of the Suspended field by log position. It is false once the account is deleted.
+	suspended versioned[bool]
+	// ownsNothing is set while the account is suspended, from feature level Upkeep on. It then doesn't count as a room
+	// owner.
 	ownsNothing versioned[bool]
 
 	dailyUsage, hookUsage dailyBytes
 	uploads               versioned[dailyBytes] // daily upload usage as a guest
 	program               *Program              // nil unless this is a bot, webhook or imported integration
-	unclaimed             versioned[bool]       // imported, and has no password yet
+	// unclaimed is true for an imported account whose user has not set a password yet.
+	unclaimed versioned[bool]
 
-	noPassword versioned[bool] // claimed, but has no password
+	// noPassword is true for an account that its user has claimed, but that has no password.
+	noPassword versioned[bool]
 	link       versioned[ssoLink]
 	tokens     []*refreshToken // oldest first
 	inDoubt    versioned[bool]
 	// An SSO sign-in with this email address claims the account.
 	claimAddress string
-	factors      versioned[*Factors]              // nil without 2FA
-	grants       [chat.BySinglePassword + 1]grant // indexed by authentication method
+	factors      versioned[*Factors] // nil without 2FA
+	// grants holds the account's temporary sign-in secrets, such as a single-use password, indexed by authentication
+	// method.
+	grants [chat.BySinglePassword + 1]grant
 
 	bannedEmails []string // addresses barred from SSO when the user was offboarded
 
@@ -102,7 +111,7 @@ func (m *Model) Named(name string, pos uint64) *Account {
 	return first(m.accounts, func(a *Account) bool { return a.has(pos) && a.key == key })
 }
 
-// everNamed returns the accounts that have or had a name.
+// accountsEverNamed returns the accounts that have or had a name, except for author-only accounts.
 func (m *Model) everNamed(name string) []*Account {
 	key := lower(name)
 	return filter(m.accounts, func(a *Account) bool { return a.key == key && !a.isAuthorOnly() })
@@ -343,7 +352,8 @@ type invite struct {
 	expires int64             // cluster time
 	uses    versioned[uint64] // remaining uses; 0 once revoked
 
-	awaitsFounder versioned[bool] // set on the founding invite until it creates an account
+	// awaitsFounder is set on the invite that a new cluster starts with, until that invite has created an account.
+	awaitsFounder versioned[bool]
 }
 
 // AddFoundingInvite adds the invite of chat.GenesisWithInvite. Call it before the first entry.

@@ -57,8 +57,9 @@ func (all Acknowledgements) Exceeded(item *chat.HeardItem) string {
 	return ""
 }
 
-// recordAck records an Ack. A server must ignore acknowledgements of events that it has not sent. It is required to log
-// a mark only for a direct conversation that it knows the account may read.
+// recordAck records a device's acknowledgement of feed events and messages. A server must ignore acknowledgements of
+// events that it has not sent. It is required to log a delivery position only for a direct conversation that it knows
+// the account may read.
 func (s *Server) recordAck(in *replica.Ack) {
 	f := s.feed(in.Conn, in.Sub, true)
 	if f == nil {

@@ -38,17 +38,19 @@ type reaction struct {
 
 type follower struct {
 	account *Account
-	read    uint64 // read mark; 0 if unfollowed before the first reply
+	// read is the sequence number up to which the follower has read the thread. It is 0 if they unfollowed the thread
+	// before its first reply.
+	read uint64
 }
 
 func plainEmoji(emoji string) string { return strings.ReplaceAll(emoji, "\ufe0f", "") }
 
-// activityAt returns the message's activity at a log position, or an empty activity if it has none.
+// activityAt returns the message's reactions, pin and thread at a log position, or an empty activity if it has none.
 func (msg *Message) activityAt(pos uint64) *activity {
 	return cmp.Or(msg.activity.at(pos), &activity{})
 }
 
-// Active returns the messages that have an activity.
+// Active returns the messages that have ever had a reaction, pin, reply or follower.
 func (m *Model) Active() []*Message { return m.withActivities }
 
 // HasActivity reports whether the message has ever had a reaction, pin, reply or follower.
@@ -84,14 +86,15 @@ func (t *activity) lastReply() *Message {
 	return t.replies[len(t.replies)-1]
 }
 
-// activityDraft is a message together with the new activity that a command is building for it.
+// activityDraft is a message together with the new version of its reactions, pin and thread that a command is building.
 type activityDraft struct {
 	in  *Conversation
 	msg *Message
 	activity
 }
 
-// draftActivity looks up a message as namedMessage does, and starts a draft of its next activity.
+// draftActivity finds the message that a member's command refers to, and returns a modifiable copy of its reactions,
+// pin and thread.
 func (m *Model) draftActivity(e *Entry, by *Account, in chat.Where, seq uint64) (*activityDraft, chat.Code) {
 	msg, code := m.namedMessage(e, by, in, seq)
 	if code != chat.OK {
@@ -116,7 +119,8 @@ func (m *Model) namedMessage(e *Entry, by *Account, in chat.Where, seq uint64) (
 	return msg, chat.OK
 }
 
-// draftOf starts a draft from the message's latest activity, and checks that the leader read that version.
+// draftOf returns a modifiable copy of a message's latest reactions, pin and thread. It also checks that the leader
+// attached that version to the log entry.
 func (m *Model) draftOf(e *Entry, msg *Message) *activityDraft {
 	if read := e.Evidence.Activity; !slices.Contains(msg.storedActivity, read) && (read != "" || msg.storedActivity != nil) {
 		m.mismatch(ofAccounts,
@@ -128,8 +132,8 @@ func (m *Model) draftOf(e *Entry, msg *Message) *activityDraft {
 	return m.currentDraft(msg)
 }
 
-// hasEvidence reports whether the leader attached the message to the entry as evidence. If not, it records the index
-// from which the leader could have done so.
+// hasEvidence reports whether the leader attached the target message to the log entry, which the state machine needs
+// because it can't read old messages. If not, it records the log index from which the leader could have done so.
 func (m *Model) hasEvidence(evidence *chat.Message, member *Membership, msg *Message) bool {
 	if evidence != nil && evidence.Conversation == msg.Conversation && evidence.Seq == msg.Seq {
 		return true
@@ -138,7 +142,8 @@ func (m *Model) hasEvidence(evidence *chat.Message, member *Membership, msg *Mes
 	return false
 }
 
-// publicDraft is draftActivity for a change that other members can see.
+// draftVisibleChange starts a change to a message's reactions or pin, which other members can see. It rejects archived
+// rooms, blocked partners and deleted messages.
 func (m *Model) publicDraft(e *Entry, by *Account, in chat.Where, seq uint64) (*activityDraft, chat.Code) {
 	s, code := m.draftActivity(e, by, in, seq)
 	switch {
@@ -154,7 +159,7 @@ func (m *Model) publicDraft(e *Entry, by *Account, in chat.Where, seq uint64) (*
 	return s, chat.OK
 }
 
-// threadDraft is draftActivity for the root message of a thread.
+// draftThreadChange starts a change to the thread of a root message. It rejects a message that is itself a reply.
 func (m *Model) threadDraft(e *Entry, by *Account, in chat.Where, seq uint64) (*activityDraft, chat.Result) {
 	s, code := m.draftActivity(e, by, in, seq)
 	if code == chat.OK && s.msg.Placement != chat.InConversation {
@@ -345,7 +350,8 @@ func (m *Model) markThread(e *Entry, by *Account, c chat.MarkThread) chat.Result
 	return chat.Result{Conversation: s.in.ID, Seq: s.readMark(by)}
 }
 
-// shownActivity returns a message's activity as an account sees it at a log position, or nil.
+// shownActivity returns a message's reactions, pin and thread summary as an account sees them at a log position, or
+// nil.
 func (m *Model) shownActivity(a *Account, msg *Message, pos uint64) *chat.Activity {
 	t := msg.activity.at(pos)
 	if t == nil {
@@ -379,8 +385,8 @@ func (m *Model) shownActivity(a *Account, msg *Message, pos uint64) *chat.Activi
 	return shown
 }
 
-// withActivity attaches to a message the activity that an account sees at a log position. A deleted message keeps only
-// its thread.
+// withActivity attaches to a message the reactions, pin and thread summary that an account sees at a log position. A
+// deleted message keeps only its thread.
 func (m *Model) withActivity(a *Account, shown chat.Message, pos uint64) chat.Message {
 	if shown.Activity = m.shownActivity(a, m.MessageOf(shown.Index), pos); shown.Activity != nil && shown.Body == "" {
 		shown.Activity.Reactions = nil
@@ -412,7 +418,8 @@ func sameMessage(a, b chat.Message) bool {
 	return same && a == b
 }
 
-// compareActivity checks that core changed the same activity as the model, as seen by every current and former member.
+// compareActivity checks that the real state machine changed the reactions, pin or thread of the same message as the
+// model, and that every current and former member sees the expected result.
 func (m *Model) compareActivity(e *Entry, got *chat.StoredActivity) {
 	msg := m.want.activityOf
 	change := func(index uint64) string {

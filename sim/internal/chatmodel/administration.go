@@ -135,7 +135,8 @@ func (m *Model) endAllDevices(a *Account, by string) {
 // endDevice closes a device, and tells its feed who closed it.
 func (m *Model) endDevice(d *Device, by string) {
 	m.endFeed(d, chat.DeviceClosed, by)
-	d.fenced.set(m.at.Index, true) // keeps closeDevice from ending the feed again
+	// Fencing the device keeps closeDevice from ending its event feed a second time.
+	d.fenced.set(m.at.Index, true)
 	m.closeDevice(d, chat.DeviceClosed)
 }
 
@@ -227,7 +228,7 @@ func (m *Model) roomsDifference(q replica.ListAllRooms, got []chat.RoomOverview,
 	return listsDifferBy(func(x, y chat.RoomOverview) bool { return fields(&x) == fields(&y) }, got, want, fields)
 }
 
-// overview returns a room's summary for administrators. It omits but, which may be nil, from the owners.
+// overview returns a room's summary for administrators. Its list of owners omits the account but, which may be nil.
 func (m *Model) overview(v *Conversation, but *Account, pos uint64) chat.RoomOverview {
 	r := chat.RoomOverview{ID: v.ID, Name: v.name.at(pos), Members: count(m.accounts, func(a *Account) bool {
 		return v.Member(a, pos) != nil

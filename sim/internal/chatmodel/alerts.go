@@ -23,8 +23,8 @@ type Alert struct {
 	span
 	mentioned versioned[bool]
 	followed  bool
-	// maybeSkipped is set if the alert was unwanted at some point. A leader that checked at that moment has skipped it
-	// permanently.
+	// maybeSkipped is set if, at some point, the rules forbade sending this notification. A leader that checked at that
+	// moment has skipped it permanently.
 	maybeSkipped bool
 }
 
@@ -71,7 +71,8 @@ func (sub *Subscription) Alerts(pos uint64) []*Alert {
 	return all[min(behind(sub.through.at(pos)), behind(pos)):behind(pos)]
 }
 
-// Owes reports whether an alert from Alerts must still be sent, because no leader can have had a reason to skip it.
+// Owes reports whether a notification must still be sent to this push subscription, because no leader can have had a
+// reason to skip it.
 func (sub *Subscription) Owes(alert *Alert) bool {
 	return alert.until == 0 && !alert.maybeSkipped && alert.Index > sub.fenced
 }
@@ -90,7 +91,8 @@ func (a *Account) WaitingAlerts() (longest []*Alert) {
 	return filter(longest, func(alert *Alert) bool { return alert.until == 0 })
 }
 
-// updateAlerts runs after each command, whose result must already be in m.want.
+// updateAlerts raises and ends pending push notifications after each command. The command's expected result must
+// already be in m.want.
 func (m *Model) updateAlerts(cmd chat.Command) {
 	if len(m.push.subscriptions) == 0 {
 		return

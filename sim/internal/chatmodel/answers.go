@@ -83,7 +83,8 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (response, 
 		return m.listRoomReminders(a, q, pos), true
 	case replica.ListMessages:
 		return response{code: m.listMessagesRefusal(a, q, pos)}, true
-	case replica.Typing: // never rejected
+	case replica.Typing:
+		// A typing request is never rejected.
 		return response{}, true
 	case replica.ListConversations:
 		return m.listConversations(a, q, pos), true
@@ -327,9 +328,10 @@ func (m *Model) page(t *replica.Thread, readable []*Message, q replica.History, 
 	return response{thread: t}
 }
 
-// isRightNamesake reports whether date is the correct warning that other has reused a deleted account's name. Every
-// older account is warned until it writes to the new one. Servers don't know the authors of imported messages or of
-// messages from before level Rooms, so either response is accepted then.
+// isRightNamesake reports whether a response correctly warns the viewer that another account has reused a deleted
+// account's name. The warning is the deletion date, or 0 for none. Every older account is warned until it writes to the
+// new one. Servers don't know the authors of imported messages or of messages from before feature level Rooms, so
+// either response is accepted then.
 func (m *Model) isRightNamesake(date int64, viewer, other *Account, pos uint64) bool {
 	if other == nil || other.recreated == 0 || !other.has(pos) || viewer.UID >= other.UID {
 		return date == 0

@@ -14,7 +14,7 @@ type layout struct {
 	hasKeyCopy    bool
 }
 
-// noteLayout records the attachments line of a successful post with result r.
+// recordAttachmentsLine records, for a successful post, the line of its text at which the attachments begin.
 func (m *Model) noteLayout(c chat.Post, r chat.Result) {
 	switch Carried(c).(type) {
 	case nil, chat.Send, chat.Edit:
@@ -60,7 +60,7 @@ func (s *Server) checkAttachments(bot *Account, c Call, r *replica.Reply) {
 }
 
 // UploadKey returns the upload key by which the file's author must still be able to find it, or 0. This applies only to
-// bots, from level Continuity on.
+// bots, from feature level Continuity on.
 func (m *Model) UploadKey(f *File) uint64 {
 	return when(m.Level() >= chat.Continuity && f.upload.Owner != 0 && f.Owner.IsProgram(), f.upload.Key)
 }

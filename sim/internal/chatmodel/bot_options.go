@@ -81,8 +81,8 @@ func (m *Model) showBot(shown *chat.Account, p *Program, pos uint64) {
 	}
 }
 
-// botOptions returns the settings of a bot or webhook. Below level Everyday, the legacy settings are derived from its
-// age and the servers' configuration.
+// botOptions returns the settings of a bot or webhook. Below feature level Everyday, the legacy settings are derived
+// from its age and the servers' configuration.
 func (m *Model) botOptions(p *Program, pos uint64) chat.BotOptions {
 	o := p.options.at(pos)
 	if m.level.at(pos) < chat.Everyday {
@@ -97,8 +97,9 @@ func (m *Model) predatesLevel9(p *Program, pos uint64) bool {
 	return m.level.at(pos) < chat.Continuity || (p.hasToken(pos) && p.maker.at(pos) == nil)
 }
 
-// keepLegacy stores the legacy settings before an upgrade from below level Everyday. An upgrade to exactly that level
-// follows the rule of release 0.6. An upgrade to a higher level preserves each bot's and webhook's behaviour.
+// storeLegacyBotOptions stores the bots' and webhooks' legacy settings before an upgrade from below feature level
+// Everyday. An upgrade to exactly that level follows the rule of release 0.6. An upgrade to a higher level preserves
+// each one's behaviour.
 func (m *Model) keepLegacy(level uint8) {
 	for _, p := range m.programs {
 		o := m.botOptions(p, Now)
@@ -126,8 +127,8 @@ func (m *Model) CompareStoredOptions(s *chat.State) {
 	}
 }
 
-// TakesAsOne reports whether two keys identify the same post, given the deduplication window at a log position. p may
-// be nil.
+// TakesAsOne reports whether two idempotency keys identify the same post, given the bot's deduplication window at a log
+// position. The receiver may be nil.
 func (p *Program) TakesAsOne(a, b chat.PostKey, pos uint64) bool {
 	if a == b || p == nil {
 		return a == b
@@ -138,7 +139,8 @@ func (p *Program) TakesAsOne(a, b chat.PostKey, pos uint64) bool {
 	return window > 0 && slices.Equal(a[:6], b[:6]) && bothTimed && max(x-y, y-x) <= window
 }
 
-// Answers reports whether a post with key counts as a duplicate of the post at entry, at some position in [from, to].
+// Answers reports whether a post with the given idempotency key counts as a duplicate of the post that a log entry
+// stored, at some log position in [from, to].
 func (p *Program) Answers(entry uint64, key chat.PostKey, from, to uint64) bool {
 	i := slices.IndexFunc(p.posts, func(post storedPost) bool { return post.index == entry })
 	for pos := from; i >= 0 && pos <= max(from, to); pos++ {
@@ -149,7 +151,8 @@ func (p *Program) Answers(entry uint64, key chat.PostKey, from, to uint64) bool 
 	return false
 }
 
-// originalPost returns the index of the remembered post that key duplicates, or 0.
+// originalPost returns the log index of the earlier post that a new post with this idempotency key would duplicate, or
+// 0 if no such post is remembered.
 func (m *Model) originalPost(p *Program, key chat.PostKey) uint64 {
 	if last := slices.Max(append(p.Posted(key), 0)); last > m.lastForgottenPost(p) {
 		return last

@@ -28,7 +28,8 @@ type Program struct {
 	options  versioned[chat.BotOptions]
 	refusal  versioned[chat.BotRefusal]
 	delivery delivery
-	posts    []storedPost // all applied posts, even if their keys are forgotten
+	// posts holds all posts that were applied, even those whose idempotency keys the cluster has forgotten.
+	posts []storedPost
 
 	lastMissNotice missNotice
 }
@@ -69,8 +70,8 @@ func (m *Model) RoomOfHook(id chat.UID) *Conversation {
 	return nil
 }
 
-// Posted returns the entries in which a post with a key took effect. There are several only if the key was forgotten in
-// between.
+// Posted returns the log indexes at which a post with an idempotency key took effect. There are several only if the
+// cluster forgot the key in between.
 func (p *Program) Posted(key chat.PostKey) (entries []uint64) {
 	for _, post := range p.posts {
 		if post.key == key {
@@ -80,7 +81,8 @@ func (p *Program) Posted(key chat.PostKey) (entries []uint64) {
 	return entries
 }
 
-// lastForgottenPost returns the index of the last post whose key is no longer remembered, or 0.
+// lastForgottenPost returns the log index of a bot's or webhook's last post whose idempotency key the cluster no longer
+// remembers, or 0.
 func (m *Model) lastForgottenPost(p *Program) uint64 {
 	if n := len(p.posts) - m.sizes.KeptPosts; n > 0 {
 		return p.posts[n-1].index
@@ -134,7 +136,7 @@ func (m *Model) markProgram(a *Account, hash chat.InviteHash) *Program {
 	return a.program
 }
 
-// setToken sets a program's token, or revokes it if hash is zero. p may be nil.
+// setToken sets the token of a bot or webhook, or revokes it if hash is zero. It does nothing if p is nil.
 func (m *Model) setToken(p *Program, hash chat.InviteHash) {
 	if p == nil {
 		return
@@ -312,7 +314,7 @@ func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Res
 	}
 	m.markIf(r.Code != chat.OK, coverage.PostRefusedInLog)
 	if r.Code != chat.OK {
-		// An error need not identify the program.
+		// A rejection need not identify the bot or webhook, so the model accepts the result with or without its ID.
 		r.UID = when(outcome.Result.UID != 0, p.Account.UID)
 		return r
 	}

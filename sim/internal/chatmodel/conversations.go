@@ -18,7 +18,7 @@ type Conversation struct {
 	Name    string // current name; empty for a direct conversation
 	Private bool
 	// Creator is the account whose limits the room counts against. It is nil if the room belongs to the cluster or was
-	// imported, or if its creator left below level Teams.
+	// imported, or if its creator left before feature level Teams.
 	Creator  *Account
 	Messages []*Message
 	// Members holds the current members, sorted by UID. A direct conversation keeps deleted accounts.
@@ -30,12 +30,15 @@ type Conversation struct {
 	sharedHistory versioned[bool] // members may read messages from before they joined
 	// configuredAt is the index of the last entry that renamed or reopened the room, shared or hid its history, or
 	// changed one of its properties with an AdjustImport.
-	configuredAt  uint64
-	firstActivity uint64 // index of the first entry that gave a message an activity
+	configuredAt uint64
+	// firstActivity is the index of the first log entry that gave one of the messages a reaction, pin, reply or
+	// follower.
+	firstActivity uint64
 	firstEdit     uint64 // index of the first entry that edited a message
 	topic         versioned[string]
 	memberships   []*Membership // including former members
-	predatesRooms bool          // has messages from before level Rooms
+	// predatesRooms is true if the conversation has messages from before feature level Rooms.
+	predatesRooms bool
 
 	ownersOnly, autoJoin versioned[bool]
 
@@ -46,7 +49,8 @@ type Conversation struct {
 
 	origin
 
-	// mentionedWithMany holds the accounts that were ever among the many mentioned by one message here.
+	// mentionedWithMany holds the accounts that a message here has ever mentioned among so many others that the
+	// mentions share one database row.
 	mentionedWithMany []*Account
 }
 
@@ -54,7 +58,8 @@ type Conversation struct {
 type Membership struct {
 	Account *Account
 	In      *Conversation
-	Joined  uint64 // the last sequence number at the time of joining
+	// Joined is the sequence number of the conversation's last message when the account joined.
+	Joined uint64
 
 	// readsFrom is the first readable sequence number, if a room restore gave the member only part of the history.
 	readsFrom uint64
@@ -63,10 +68,11 @@ type Membership struct {
 	owner versioned[bool]
 	level versioned[chat.NotifyLevel]
 	// addedBy is the account that added the member, or the member's own account if they joined unaided. It is nil if
-	// not recorded, as below level Teams.
+	// that was not recorded, as before feature level Teams.
 	addedBy *Account
 
-	announced bool // the feed has the join event, or needs none
+	// announced is true once the account's event feed has the event for joining, or if it needs none.
+	announced bool
 	// fedThrough is the last sequence number that was added to the member's feed or permanently skipped.
 	fedThrough uint64
 	// delivered is the last sequence number that the member's devices have received, in a direct conversation.
@@ -79,14 +85,17 @@ type Message struct {
 	chat.Message
 	Edits []Edit
 
-	files    []*File
-	item     *Item // the scheduled item that became this message, if any
+	files []*File
+	// scheduledItem is the scheduled message or reminder that was delivered as this message, or nil.
+	item     *Item
 	layout   versioned[layout]
 	activity versioned[*activity]
-	// storedActivity holds core's encoding of the latest activity, followed by the versions that sweeps rewrote it to.
-	// The next entry's evidence must be one of these.
+	// storedActivity holds the real state machine's encoding of the message's latest reactions, pin and thread,
+	// followed by the versions that erasure sweeps rewrote it to. The leader must attach one of these to the next entry
+	// that changes them.
 	storedActivity []string
-	// unpruned is the last element of storedActivity at the time when erasing an account removed part of the activity.
+	// activityBeforeErasure is the encoding of the message's reactions and pin from just before erasing an account
+	// removed some of them. The erasure sweep must replace it.
 	unpruned        string
 	sweptAt         uint64 // index of the sweep entry that removed all its texts
 	threadOnlyCount uint64 // number of thread-only messages up to and including this one
@@ -95,8 +104,8 @@ type Message struct {
 	// mentionsLost is set if a fault has removed the message's mentions row from some server's disk.
 	mentionsLost bool
 
-	// groupsLackKeyCopy is set if the message mentioned a user group below level Safeguards, or if a fault has removed
-	// the key copy of its mentions row.
+	// groupsLackKeyCopy is set if no second copy of the message's user group mentions exists in the database. Either
+	// they were written before feature level Safeguards, or a fault has removed that copy.
 	groupsLackKeyCopy bool
 }
 
@@ -263,7 +272,8 @@ func (m *Model) Find(reader *Account, w chat.Where, pos uint64) (*Conversation, 
 	return v, chat.OK
 }
 
-// membership is Find for commands that require membership.
+// findOwnMembership looks up a conversation for a command that requires membership, and returns the account's
+// membership or the error code.
 func (m *Model) membership(a *Account, w chat.Where) (*Membership, chat.Code) {
 	v, code := m.Find(a, w, Now)
 	if code != chat.OK {
@@ -383,7 +393,8 @@ func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
 	return m.withUnreached(r)
 }
 
-// editMessage edits a message, or deletes it if unsend is set. The entry must carry the message as evidence.
+// editMessage edits a message, or deletes it if unsend is set. The leader must have attached the message to the log
+// entry.
 func (m *Model) editMessage(e *Entry, by *Account, c chat.Edit, unsend bool) chat.Result {
 	member, code := m.membership(by, c.In)
 	if code != chat.OK {
@@ -418,8 +429,8 @@ func (m *Model) editMessage(e *Entry, by *Account, c chat.Edit, unsend bool) cha
 	return m.replaceText(e, msg, Edit{Body: c.Body})
 }
 
-// replaceText replaces or deletes a message's text. From level Teams on, deleting the text also removes the reactions
-// and the pin.
+// replaceText replaces or deletes a message's text. From feature level Teams on, deleting the text also removes the
+// reactions and the pin.
 func (m *Model) replaceText(e *Entry, msg *Message, edit Edit) chat.Result {
 	v := m.Conversation(msg.Conversation)
 	by := m.want.actor

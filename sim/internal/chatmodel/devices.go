@@ -22,9 +22,10 @@ type Device struct {
 	Account *Account
 
 	span
-	login    versioned[login]
-	fenced   versioned[bool]
-	cursor   versioned[uint64] // used only under the "multi" login policy
+	login  versioned[login]
+	fenced versioned[bool]
+	// cursor is the last feed event that this device has acknowledged. It is used only under the "multi" login policy.
+	cursor   versioned[uint64]
 	endings  []version[chat.Ending]
 	lastUsed int64 // cluster time of last use, accurate to an hour
 	leased   bool
@@ -147,7 +148,8 @@ func (a *Account) leaseHolder() *Device {
 	return first(a.Devices, func(d *Device) bool { return d.leased })
 }
 
-// fence ends the feeds and leases of all the account's devices except but, which may be nil.
+// fenceOtherDevices ends the event feeds and leases of all the account's devices except the one given, which may be
+// nil.
 func (m *Model) fence(a *Account, but *Device, by string) {
 	a.epoch++
 	for _, d := range a.Devices {
@@ -186,7 +188,7 @@ func (m *Model) closeDevice(d *Device, why chat.EndReason) {
 	m.dropAcknowledged(d.Account)
 }
 
-// closeDevices closes all the account's devices except but, which may be nil.
+// closeDevices signs out all the account's devices except the one given, which may be nil.
 func (m *Model) closeDevices(a *Account, but *Device, why chat.EndReason) {
 	for _, d := range a.Devices {
 		if d != but {

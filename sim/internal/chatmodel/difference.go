@@ -14,7 +14,8 @@ type difference struct {
 	fields    []string // a line for each differing field, if the values have fields
 }
 
-// mismatch reports a difference. context is pairs of a label and a text, as in fail.
+// mismatch fails the run because the product differs from the model. context holds pairs of a label and a text, which
+// are printed before the difference.
 func (m *Model) mismatch(checker, what string, d *difference, context ...string) {
 	m.fail(checker, what, slices.Concat(context, d.details())...)
 }
@@ -48,7 +49,8 @@ func differ[T comparable](got, want T, text func(*T) string) *difference {
 	return contrast(a, b, text(&a), text(&b))
 }
 
-// contentsDiffer is differ for structs that contain slices.
+// contentsDiffer returns the difference between two structs, or nil if they are equal. It compares their formatted
+// text, so they may contain slices.
 func contentsDiffer[T any](got, want *T) *difference {
 	if a, b := fields(got), fields(want); a != b {
 		return contrast(got, want, a, b)

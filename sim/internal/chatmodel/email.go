@@ -13,9 +13,10 @@ import (
 
 // mail is the cluster's email state.
 type mail struct {
-	relay   versioned[chat.MailRelay]
-	epoch   versioned[uint64] // epoch of the cluster that may send email
-	letters []*Letter         // including finished emails
+	relay versioned[chat.MailRelay]
+	// epoch identifies the cluster that may send email. A restore from backup starts a new epoch.
+	epoch   versioned[uint64]
+	letters []*Letter // including finished emails
 }
 
 // mailbox is an account's email state.
@@ -37,12 +38,13 @@ func (b leakyBucket) isSpent(now, most int64) bool { return b.owed(now)+hour > m
 
 func (b *leakyBucket) spend(now int64) { *b = leakyBucket{b.owed(now) + hour, now} }
 
-// MailRelay returns the configuration at a position.
+// MailRelay returns the configuration of the outgoing mail server at a log position.
 func (m *Model) MailRelay(pos uint64) chat.MailRelay { return m.mail.relay.at(pos) }
 
 func (m *Model) hasRelay(pos uint64) bool { return m.MailRelay(pos).Server != "" }
 
-// MailUnconfirmed reports whether the cluster of an epoch has inherited a relay that it may not use yet.
+// MailUnconfirmed reports whether a restored cluster, identified by its epoch, has inherited a mail relay that it may
+// not use until an operator confirms the restore.
 func (m *Model) MailUnconfirmed(pos, epoch uint64) bool {
 	return m.hasRelay(pos) && m.mail.epoch.at(pos) != epoch
 }
@@ -204,7 +206,8 @@ func (m *Model) hasEmailedReset(a *Account, code chat.InviteHash) bool {
 	return m.mayResetByEmail(a) && a.mail.reset.accepts(code, m.at.Time)
 }
 
-// hasReset reports whether a code is that of an open reset link of either kind.
+// hasReset reports whether a code belongs to a valid password reset link for the account, whether the link was emailed
+// or created by an administrator or operator.
 func (m *Model) hasReset(a *Account, code chat.InviteHash) bool {
 	return m.hasEmailedReset(a, code) || (a.reset.now().hash == code && m.at.Time < a.reset.now().expires)
 }

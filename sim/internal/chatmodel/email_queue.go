@@ -9,7 +9,7 @@ import (
 // This file derives from the log which emails may be sent, and which must be. The two differ because a leader discards
 // an email that is unwanted when it checks, even if the email becomes wanted again. The "email" checker uses both.
 
-// Letter is an email of any kind except chat.MissedMail.
+// Letter is a queued email of any kind except one about missed messages (chat.MissedMail).
 type Letter struct {
 	Kind    chat.MailKind
 	Entry   uint64
@@ -35,7 +35,8 @@ func (l *Letter) cancel() {
 	}
 }
 
-// finish takes the letter out of the queue. An undelivered invitation no longer counts for KeepOpen.
+// finish takes an email out of the queue. If it was an invitation and was not delivered, it no longer stops a
+// MailInvite with KeepOpen from sending another.
 func (l *Letter) finish(isUndelivered bool) {
 	isInvitation := l.Kind == chat.InviteMail && l.Account != nil && l.Account.mail.invitation == l.Link.Hash
 	if isInvitation && isUndelivered && !l.finished {
@@ -59,7 +60,8 @@ func (m *Model) Letter(entry uint64) *Letter {
 // IsWanted reports whether the letter may be sent at a position.
 func (l *Letter) IsWanted(pos uint64) bool { return l.wanted.at(pos) }
 
-// IsOwed reports whether the letter has been wanted ever since it was queued, and has not expired at a cluster time.
+// IsOwed reports whether the email must still be sent: it has been valid ever since it was queued, and has not expired
+// at the given cluster time.
 func (l *Letter) IsOwed(now int64) bool { return len(l.wanted) == 1 && now < l.Expires }
 
 func (m *Model) linkWorks(l *Letter) bool {
@@ -99,7 +101,8 @@ func (m *Model) getsEmails(a *Account) bool {
 	return m.hasRelay(Now) && e.Address != "" && !e.Off && !e.Bounced
 }
 
-// updateEmails runs after each command.
+// updateEmails runs after each command. It updates which queued emails are still valid, and which messages each account
+// has missed.
 func (m *Model) updateEmails(cmd chat.Command) {
 	if len(m.mail.relay) == 0 {
 		return
@@ -183,8 +186,8 @@ func excuseNewest(list []*Alert) {
 	}
 }
 
-// LastBatch returns the positions of the entries that opened and closed the account's last batch that was closed at a
-// position, or zeros.
+// LastBatch returns the log indexes that opened and closed the account's last batch of missed messages, which one email
+// reports. It considers only batches that were closed by a log position, and returns zeros if there is none.
 func (a *Account) LastBatch(pos uint64) (opened, closed uint64) {
 	for _, v := range slices.Backward(a.mail.batch) {
 		if v.since <= pos {
@@ -194,7 +197,8 @@ func (a *Account) LastBatch(pos uint64) (opened, closed uint64) {
 	return 0, 0
 }
 
-// applyMailed trusts the leader's report, because the "email" checker has already verified it.
+// applyMailed records that the leader has finished with an email. It trusts the leader's report, because the "email"
+// checker has already verified it.
 func (m *Model) applyMailed(item chat.MailedItem) {
 	entry := item.Letter.Entry
 	if l := m.Letter(entry); l != nil {

@@ -19,11 +19,13 @@ type thing any
 // A topic is a keyword for cluster-wide state, such as one word of a setting's name.
 type topic string
 
-// Weights for how closely an entry or a failure relates to a thing.
+// These weights rank how closely a log entry or a failure relates to an object, such as an account or a room.
 const (
-	incidental = 1 // only involved, like the author of a send
+	// The object is only involved, like the author of a message.
+	incidental = 1
 	named      = 3
-	changed    = 5 // for a failure, the thing that is wrong
+	// The entry changed the object or, for a failure, the object is the one that is wrong.
+	changed = 5
 )
 
 type weightedThing struct {
@@ -156,8 +158,8 @@ func (m *Model) sharingIdentifiers(cmd chat.Command) (list []thing) {
 	return list
 }
 
-// conversationsCalled returns the direct conversation that by means by a name at a log position, or else all rooms that
-// ever had that name.
+// conversationsCalled returns the conversations that a name may refer to. If it names a user at a log position, that is
+// the caller's direct conversation with that user. Otherwise it is all rooms that ever had the name.
 func (m *Model) conversationsCalled(name string, by *Account, pos uint64) (list []thing) {
 	if other := m.Named(name, pos); other != nil && by != nil {
 		return []thing{first(by.directs, func(v *Conversation) bool { return v.Partner(by) == other })}
@@ -179,7 +181,8 @@ func (v *Conversation) messageAt(seq uint64) *Message {
 
 func (s span) bounds() []uint64 { return []uint64{s.since, s.until} }
 
-// eachChange calls tell for each thing, with the indexes of the entries that changed it.
+// forEachChangedObject calls tell for each account, device, conversation, message, file and token, with the indexes of
+// the log entries that changed it.
 func (m *Model) eachChange(tell func(x thing, weight int, entries ...[]uint64)) {
 	for _, a := range m.accounts {
 		tell(a, changed, a.span.bounds(), a.admin.entries(), a.guest.entries(), a.suspended.entries(),

@@ -73,7 +73,8 @@ func (m *Model) setRetention(c chat.SetRetention) chat.Result {
 	return chat.Result{Conversation: c.Room}
 }
 
-// expireMessages decides by the model's own message timestamps instead of trusting the leader's.
+// expireMessages erases the messages whose retention period has passed. It decides by the model's own message
+// timestamps instead of trusting the leader's.
 func (m *Model) expireMessages(c chat.ExpireMessages) {
 	for _, item := range c.Items {
 		v := m.Conversation(item.Conversation)
@@ -98,8 +99,8 @@ func (m *Model) expireMessages(c chat.ExpireMessages) {
 	}
 }
 
-// eraseThrough erases messages up to a sequence number, and counts them as read and delivered. A read mark that has
-// counted older own messages moves past all of those too.
+// eraseThrough erases a conversation's messages up to a sequence number, and counts them as read and delivered. A read
+// marker that has counted the member's own older messages moves past all of those too.
 func (m *Model) eraseThrough(v *Conversation, through uint64) {
 	v.erased.set(m.at.Index, through)
 	for _, member := range v.Members {
@@ -110,7 +111,8 @@ func (m *Model) eraseThrough(v *Conversation, through uint64) {
 	m.forgetErased(nil)
 }
 
-// forgetErased ends the alerts and reports about messages that are now erased, and the reports filed by the account by.
+// dropErasedAlertsAndReports ends the pending notifications and moderation reports about messages that are now erased.
+// It also closes the reports that the given account has filed.
 func (m *Model) forgetErased(by *Account) {
 	m.want.erases = true
 	for _, a := range m.accounts {
@@ -173,7 +175,8 @@ func (m *Model) eraseUser(by *Account, c chat.EraseUser) (r chat.Result) {
 	return r
 }
 
-// eraseAccount erases the texts and reactions of a deleted account. This doesn't change any activity's log position.
+// eraseAccount erases the texts and reactions of a deleted account. The affected messages keep the log position at
+// which their reactions, pin or thread last changed.
 func (m *Model) eraseAccount(a *Account) {
 	m.observer.Met(cmp.Or(when(a.until == m.at.Index, coverage.AccountErased), coverage.DeletedAccountErased))
 	a.erasedAt = m.at.Index
@@ -232,7 +235,8 @@ func (m *Model) requestSweep() {
 	m.sweepStart = cmp.Or(m.sweepStart, m.at.Index)
 }
 
-// blankErased applies a step of the running sweep. A step that belongs to another sweep has no effect.
+// blankErased applies one step of the background sweep that blanks erased texts in the database. A step that belongs to
+// another sweep has no effect.
 func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 	current := m.Walking() && c.Walk == m.sweepStart
 	if got.Swept != current {

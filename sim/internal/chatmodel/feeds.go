@@ -9,9 +9,10 @@ import (
 
 // feed holds all of an account's events, including those that servers have dropped.
 type feed struct {
-	events  []chat.Event
-	cursor  versioned[uint64] // the last event that any device has acknowledged
-	dropped versioned[uint64] // servers keep only later events
+	events []chat.Event
+	cursor versioned[uint64] // the last event that any device has acknowledged
+	// dropped is the number of the last event that servers have discarded. They keep only later events.
+	dropped versioned[uint64]
 }
 
 // Waiting counts the events that no device has acknowledged.
@@ -154,8 +155,8 @@ func (m *Model) applyAcks(c chat.Heard) {
 	}
 }
 
-// dropAcknowledged drops the events that all open devices have acknowledged, in steps of several 16-event blocks. From
-// level Upkeep on, accounts are staggered by up to one step.
+// dropAcknowledged drops the feed events that all of an account's open devices have acknowledged, in steps of several
+// 16-event blocks. From feature level Upkeep on, accounts are staggered by up to one step.
 func (m *Model) dropAcknowledged(a *Account) {
 	all := a.cursor.now()
 	step := 16 * uint64(m.sizes.TrimmedBlocks)

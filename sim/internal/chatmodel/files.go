@@ -24,11 +24,14 @@ type File struct {
 	Message *Message // the message that it is attached to, or nil
 
 	span
-	file   chat.File // State is not set
+	// file describes the file, except for its State, which the field state tracks by log position.
+	file   chat.File
 	upload chat.Upload
 	item   *Item // the scheduled message that it is attached to, or nil
 	state  versioned[chat.FileState]
-	bucket versioned[uint64] // Since of the last bucket that acknowledged the file
+	// bucket identifies the last storage bucket that acknowledged the file, by the log index at which that bucket was
+	// configured.
+	bucket versioned[uint64]
 	// attachedAt is the index of the entry that made the file an attachment, photo or emoji, or 0 while it is pending.
 	attachedAt uint64
 	emoji      bool // used as a custom emoji
@@ -60,7 +63,8 @@ func (f *File) Removed() uint64 { return f.until }
 // Changed returns the index of the last entry that changed the file's state or bucket.
 func (f *File) Changed() uint64 { return max(f.state.changed(), f.bucket.changed()) }
 
-// Waits reports whether the file has a row but is not yet attached to anything.
+// Waits reports whether the file is a pending upload at a log position: it has a database row, but is not yet attached
+// to anything.
 func (f *File) Waits(pos uint64) bool {
 	return f.State(pos) != 0 && (f.attachedAt == 0 || pos < f.attachedAt)
 }
@@ -274,7 +278,8 @@ func (m *Model) photoOf(a *Account, pos uint64) chat.FileKey {
 	return chat.FileKey{}
 }
 
-// filesOf returns the files that a Send attaches. They may belong to the scheduled item it, if that is not nil.
+// filesToAttach returns the files that a Send attaches. If the Send delivers a scheduled message, they may already
+// belong to that scheduled message.
 func (m *Model) filesOf(by *Account, c chat.Send, it *Item) ([]*File, chat.Code) {
 	ids := c.Files.List()
 	list := []*File{}

@@ -34,7 +34,8 @@ func (v *Conversation) OldByDate(todayMs int64, age time.Duration, pos uint64) (
 	return n
 }
 
-// expireImported decides by the model's own message dates instead of trusting the leader's.
+// expireImported erases imported messages that have expired by their original dates. It uses the model's own dates
+// instead of trusting the leader's.
 func (m *Model) expireImported(c chat.ExpireImported) {
 	for _, item := range c.Items {
 		v := m.Conversation(item.Conversation)

@@ -26,9 +26,10 @@ type sourceLink struct {
 
 // origin is the import state of a conversation that an import created.
 type origin struct {
-	Source         string // empty if not imported
-	partners       [2]chat.UID
-	marks          []string          // the importer's mark for each imported message
+	Source   string // empty if not imported
+	partners [2]chat.UID
+	// marks holds the progress marker that the importer supplied with each imported message.
+	marks          []string
 	threads        []uint64          // roots of the threads that may get more replies
 	finishedAt     uint64            // index of the entry that finished the import
 	restoredOrigin chat.ImportOrigin // set when the import finishes, if it restored the room
@@ -262,7 +263,8 @@ func (m *Model) importReactions(own *activityDraft, list []chat.ImportedReaction
 	}
 }
 
-// compareImported checks the message's row, because the outcome of an import doesn't include the message.
+// compareImported checks the database row of an imported message against the model, because the outcome of an import
+// command doesn't include the message.
 func (m *Model) compareImported(msg *Message, got *chat.Outcome) {
 	var stored chat.Message
 	if rows := writtenRows(got, "message"); len(rows) == 1 {
@@ -302,7 +304,8 @@ func (m *Model) importActivities(e *Entry, v *Conversation, c chat.ImportMessage
 	m.want.activityOf = nil
 }
 
-// compareImportedActivity compares what each account will see.
+// compareImportedActivity checks that each account will see the expected reactions, pin and thread summary on an
+// imported message.
 func (m *Model) compareImportedActivity(e *Entry, msg *Message, rows []chat.StoredActivity) {
 	i := slices.IndexFunc(rows, func(a chat.StoredActivity) bool { return a.Message == msg.Index })
 	if i >= 0 {

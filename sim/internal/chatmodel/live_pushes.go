@@ -22,7 +22,8 @@ type typing struct {
 	device chat.DeviceID
 }
 
-// activityPush returns the activity change to push to an account for the entry at pos, or nil.
+// activityPush returns the change to a message's reactions, pin or thread that a server must push to an account for the
+// log entry at pos, or nil.
 func (m *Model) activityPush(a *Account, pos uint64) *replica.ActivityChange {
 	e := m.entry(pos)
 	if e == nil || e.activityOf == nil {

@@ -44,7 +44,7 @@ func (msg *Message) NamesUserGroup() bool {
 	return len(msg.mentionsAt(max(msg.Index, msg.At(Now).Edited)).groups) > 0
 }
 
-// namesIn returns the names that follow an '@' in a text. It returns none below level Everyday.
+// mentionNamesIn returns the names that follow an '@' in a text. It returns none below feature level Everyday.
 func (m *Model) namesIn(text string) []string {
 	return slices.DeleteFunc(when(m.at.Level >= chat.Everyday,
 		mentionedNames(prose(text), m.at.Level)), func(name string) bool {
@@ -81,8 +81,8 @@ func (m *Model) groupsIn(v *Conversation, by *Account, msg *Message) (groups []g
 	return groups
 }
 
-// groupsRead returns the user groups of the newest version that the leader may have read. If that is not the last
-// version, it records the index from which the leader could have known.
+// groupsReadByLeader returns the user groups mentioned in the newest version of a message that the leader may have
+// read. If that is not the last version, it records the log index from which the leader could have known the next one.
 func (m *Model) groupsRead(msg *Message, versions []Edit) []groupMention {
 	read := m.evidence.UserGroups
 	if read == "" && msg.mentionsLost && msg.groupsLackKeyCopy {
@@ -130,7 +130,8 @@ func (m *Model) recordMentions(v *Conversation, msg *Message, accounts []*Accoun
 	m.want.mentioned = t
 }
 
-// mentionPartner is countMentions for a direct conversation, which has no mention count.
+// mentionPartner records whether a message in a direct conversation mentions the other member. Unlike a room, a direct
+// conversation has no mention count.
 func (m *Model) mentionPartner(v *Conversation, by *Account, msg *Message) {
 	groups := m.groupsIn(v, by, msg)
 	p := v.Partner(by)

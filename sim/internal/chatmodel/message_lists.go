@@ -34,8 +34,9 @@ func (m *Model) listMention(a *Account, msg *Message, mentions, shared bool) {
 	}
 }
 
-// relist updates the mentions lists after a text changes whom a message mentions. A message with a shared row is listed
-// afresh for the members whose mention counts include it, so former members lose it.
+// updateMentionLists updates the accounts' lists of mentions after a text changes whom a message mentions. If many
+// accounts share one database row for the message, it is listed afresh for the members whose mention counts include it,
+// so former members lose it.
 func (m *Model) relist(v *Conversation, msg *Message, gained, kept, lost []*Account) {
 	all := slices.Concat(gained, kept)
 	shared := m.at.Level >= chat.Upkeep && len(all) >= m.sizes.ManyMentioned
@@ -147,7 +148,8 @@ func (m *Model) hasUnread(a *Account, t *activity) bool {
 	})
 }
 
-// pageDifference is listDifference for a server that has read a page of the list q.
+// pageDifference compares a server's page of a message list (mentions, followed threads, pins or files) with the model,
+// assuming that the server read the list that the query names.
 func (s *Server) pageDifference(d *Device, c Call, r *replica.Reply, q replica.ListMessages) *difference {
 	m := s.model
 	pos := uint64(r.Pos.Index)
@@ -246,7 +248,8 @@ func (s *Server) lostDuring(c Call, table string, owner uint64) (entries []uint6
 	return entries
 }
 
-// allowingLosses returns nil if omitting some subset of the lost entries removes the difference.
+// allowingLosses runs a comparison that tolerates database rows lost to disk faults. It returns nil if omitting some
+// subset of the lost entries removes the difference.
 func allowingLosses(lost []uint64, without func(lost []uint64) *difference) *difference {
 	diff := without(nil)
 	sets := [][]uint64{nil}

@@ -32,20 +32,21 @@ type Model struct {
 	settings settings
 	sizes    chat.Sizes
 
-	accounts       []*Account // sorted by UID, including deleted accounts
-	devices        map[chat.DeviceID]*Device
-	invites        []*invite
-	conversations  []*Conversation // sorted by ID
-	rooms          []*Conversation // the conversations that are rooms or group DMs
-	withActivities []*Message      // messages that have an activity
-	files          []*File         // sorted by ID
-	buckets        []chat.Bucket   // every bucket that was ever configured
+	accounts      []*Account // sorted by UID, including deleted accounts
+	devices       map[chat.DeviceID]*Device
+	invites       []*invite
+	conversations []*Conversation // sorted by ID
+	rooms         []*Conversation // the conversations that are rooms or group DMs
+	// messagesWithActivity holds the messages that have ever had a reaction, pin, reply or follower.
+	withActivities []*Message
+	files          []*File       // sorted by ID
+	buckets        []chat.Bucket // every bucket that was ever configured
 	push           webPush
 	mail           mail
 	scheduler      schedule
-	// hasLegacyRooms is set if a user joined a room, or a creator left one, below level Teams.
+	// hasLegacyRooms is set if a user joined a room, or a creator left one, below feature level Teams.
 	hasLegacyRooms bool
-	// hasLegacyTokens is set if an administrator obtained a bot's token below level Upkeep.
+	// hasLegacyTokens is set if an administrator obtained a bot's token below feature level Upkeep.
 	hasLegacyTokens bool
 	// commandLevel is the feature level of the last command from a device. No later command can have a lower level.
 	commandLevel uint8
@@ -112,7 +113,8 @@ type Entry struct {
 	Evidence chat.Evidence
 
 	Term uint64
-	// Show is core's function for rendering a stored activity for an account.
+	// Show is the real state machine's function that renders a message's stored reactions, pin and thread for an
+	// account.
 	Show func(chat.UID, *chat.StoredActivity) *chat.Activity
 }
 
@@ -129,12 +131,15 @@ type entry struct {
 	time          int64
 	level         uint8
 	// erases is set if the entry erases in bulk, or changes a retention period or the take-back setting.
-	erases     bool
-	actor      *Account // the account to which an activity change is attributed
-	activityOf *Message // the message whose activity changed
-	private    bool     // only the caller can see the activity change
-	// knowableAt is set if the entry is missing evidence. A leader that had applied the log up to this index could have
-	// supplied it.
+	erases bool
+	// actor is the account to which a change of a message's reactions, pin or thread is attributed.
+	actor *Account
+	// activityChangedOn is the message whose reactions, pin or thread the entry changed, or nil.
+	activityOf *Message
+	// private is true if only the caller can see that change to the message, as when they follow its thread.
+	private bool
+	// evidenceAvailableAt is set if the entry lacks data that the leader should attach, such as the message being
+	// edited. A leader that had applied the log up to this index could have supplied it.
 	knowableAt uint64
 
 	device chat.DeviceID   // the device that sent the command
@@ -145,7 +150,8 @@ type entry struct {
 	// unreached names the members of mentioned user groups whom the text didn't reach, as reported to the sender.
 	unreached []string
 
-	delivers     *Item      // the scheduled item that the entry sends or tries to send
+	// deliveredItem is the scheduled message or reminder that the entry sends or tries to send.
+	delivers     *Item
 	itemsChanged []*Account // accounts whose scheduled items changed
 	afterRewind  bool       // see SentAfterRewind
 	onlyDebts    bool       // see ToldOnlyDebts

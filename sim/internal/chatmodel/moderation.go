@@ -68,7 +68,8 @@ func (m *Model) readableMessage(by *Account, in chat.Where, seq uint64) (*Messag
 	return v.Messages[seq-1], chat.OK
 }
 
-// refuseTextless returns an error unless the entry carries the message as evidence and the message still has a text.
+// requireMessageText returns an error code unless the leader attached the message to the log entry and the message
+// still has a text.
 func refuseTextless(e *Entry, msg *Message) chat.Code {
 	if read := e.Evidence.Message; read == nil || read.Index != msg.Index {
 		return chat.Retry

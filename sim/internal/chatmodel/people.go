@@ -70,7 +70,8 @@ func (m *Model) canSee(a, other *Account, pos uint64) bool {
 	return false
 }
 
-// findVisible is Named, restricted to the accounts that a can see.
+// findVisible returns the account that has a name at a log position, or nil if there is none or the viewer, as a guest,
+// can't see it.
 func (m *Model) findVisible(a *Account, name string, pos uint64) *Account {
 	other := m.Named(name, pos)
 	return when(other != nil && m.canSee(a, other, pos), other)

@@ -17,10 +17,12 @@ type Call struct {
 	*replica.Call
 	Applied uint64 // the server's applied index when the call arrived
 	Told    uint64 // the highest index that anyone had been told of by then
-	Only    bool   // no other attempt can have put the command in the log
+	// Only is true if no other attempt to send this command can have put it in the log.
+	Only bool
 
-	TimeAt  func(pos uint64) int64 // returns an entry's cluster time
-	Elapsed time.Duration          // server clock time since it reached Applied
+	TimeAt func(pos uint64) int64 // returns an entry's cluster time
+	// Elapsed is the time, on the server's clock, since the server reached the applied index Applied.
+	Elapsed time.Duration
 }
 
 // Replied checks a reply in the current step.
@@ -322,8 +324,9 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 	return diff
 }
 
-// activitiesDifference checks that a page has the activities at pos, and that its reader may still see them there. A
-// page may have no activities if its messages had none at the response's own position.
+// activitiesDifference checks that the messages on a history page have the reactions, pins and thread summaries of the
+// given log position, and that the reader may still see them there. A page may have none if its messages had none at
+// the response's own position.
 func (s *Server) activitiesDifference(d *Device, r *replica.Reply, texts []chat.Message, pos uint64) *difference {
 	m := s.model
 	got := r.Thread.Messages

@@ -41,7 +41,7 @@ func (v *Conversation) ManagedBy(a *Account, pos uint64) bool {
 }
 
 // KnowsMakers reports whether servers know who created every room and membership, now and in future. They don't record
-// this below level Teams.
+// this below feature level Teams.
 func (m *Model) KnowsMakers() bool { return m.commandLevel >= chat.Teams && !m.hasLegacyRooms }
 
 // inviter returns the account that added the member, or nil if the member joined unaided or it is unknown.
@@ -71,7 +71,8 @@ func (m *Model) openRoom(name string, private bool) *Conversation {
 	return v
 }
 
-// beginRooms performs the upgrade to level Rooms. All existing messages count as read.
+// upgradeToRooms performs the upgrade to feature level Rooms, which creates #general. All existing messages count as
+// read.
 func (m *Model) beginRooms() {
 	for _, v := range m.conversations {
 		v.predatesRooms = true
@@ -123,8 +124,8 @@ func (m *Model) sendToRoom(e *Entry, by *Account, v *Conversation, c chat.Send) 
 	return m.withUnreached(r)
 }
 
-// quotedAuthor returns the author whom a quoting reply mentions, or nil. The entry must carry the quoted message as
-// evidence.
+// quotedAuthor returns the author whom a quoting reply mentions, or nil. The leader must have attached the quoted
+// message to the log entry.
 func (m *Model) quotedAuthor(e *Entry, by *Membership, c chat.Send) *Account {
 	if m.at.Level < chat.Teams || c.ReplyTo == 0 || c.Placement != chat.InConversation {
 		return nil
@@ -298,7 +299,8 @@ func (m *Model) setOwner(member *Membership, owner bool) {
 	member.owner.set(m.at.Index, owner)
 }
 
-// removeMember ends a membership. It adds an event to the feed only if the feed has the join event.
+// removeMember ends a membership. It adds an event about that to the account's event feed only if the feed already has
+// the event for joining.
 func (m *Model) removeMember(member *Membership, removed bool) {
 	if v := member.In; member.announced {
 		if !member.upToDate() {

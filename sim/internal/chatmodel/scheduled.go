@@ -22,24 +22,29 @@ type Item struct {
 	// The recipient is one of the next three fields. Personal reminders and status expiries have none.
 	Room    *Conversation // a room or group DM
 	Partner *Account
-	people  []*Account // members of a group DM that didn't exist at scheduling time
+	// futureGroupMembers is set if the recipient is a group DM that did not exist when the message was scheduled. It
+	// lists the users with whom to create it.
+	people []*Account
 
 	span
-	to            string // the recipient's name at scheduling time
-	replyTo       uint64
-	placement     chat.Placement
-	about         *Conversation
-	aboutSeq      uint64
-	created       int64
-	terms         versioned[Terms]
-	pendingNotice itemStatus // what the author has yet to be told
-	sentTexts     []string   // texts that were sent as messages
+	to        string // the recipient's name at scheduling time
+	replyTo   uint64
+	placement chat.Placement
+	about     *Conversation
+	aboutSeq  uint64
+	created   int64
+	terms     versioned[Terms]
+	// pendingNotice is what the author has yet to be told about this scheduled message or reminder, such as that it was
+	// sent late.
+	pendingNotice itemStatus
+	sentTexts     []string // texts that were sent as messages
 
-	groups  []*UserGroup // user groups that the author mentioned
-	rewound bool         // rewound since it was last sent
+	groups []*UserGroup // user groups that the author mentioned
+	// rewound is true if the reminder's due time was moved back, after a clock jump was undone, since it was last sent.
+	rewound bool
 }
 
-// Terms holds the mutable fields of an item.
+// Terms holds the fields of a scheduled message or reminder that can change over time.
 type Terms struct {
 	State   chat.ScheduledState
 	Due     int64
@@ -56,7 +61,7 @@ type Terms struct {
 	leap    clockJump
 }
 
-// schedule is the cluster-wide state of scheduled items.
+// schedulerState is the cluster-wide state of scheduled messages, reminders and status expiries.
 type schedule struct {
 	items      []*Item      // sorted by ID
 	notices    []*dueNotice // pending notices, oldest first
@@ -70,17 +75,18 @@ type schedule struct {
 const (
 	longestReminder = 4000
 	furthestAhead   = 366 * dayMs
-	bytesPerItem    = 4096 // text budget per item that max-scheduled allows
-	reminderPrefix  = "Reminder: "
+	// bytesPerItem is the text budget for each scheduled message or reminder that the max-scheduled limit allows.
+	bytesPerItem   = 4096
+	reminderPrefix = "Reminder: "
 )
 
-// Items returns the existing items, sorted by ID.
+// Items returns the scheduled messages, reminders and status expiries that currently exist, sorted by ID.
 func (m *Model) Items() []*Item { return filter(m.scheduler.items, (*Item).exists) }
 
-// EverItems returns all items, including ended ones, sorted by ID.
+// EverItems returns all scheduled messages, reminders and status expiries, including ended ones, sorted by ID.
 func (m *Model) EverItems() []*Item { return m.scheduler.items }
 
-// Item returns an existing or ended item, or nil.
+// Item returns the scheduled message, reminder or status expiry with an ID, even if it has ended, or nil.
 func (m *Model) Item(id chat.ScheduledID) *Item {
 	return first(m.scheduler.items, func(it *Item) bool { return it.ID == id })
 }
@@ -89,7 +95,7 @@ func (m *Model) itemsOf(a *Account, pos uint64) []*Item {
 	return filter(m.scheduler.items, func(it *Item) bool { return it.Writer == a && it.has(pos) })
 }
 
-// At returns the item's terms at a log position.
+// At returns the due time, text and state that the scheduled item has at a log position.
 func (it *Item) At(pos uint64) Terms { return it.terms.at(pos) }
 
 // IsOwnReminder reports whether the item is a personal reminder, which only its author receives.
@@ -114,14 +120,14 @@ func (m *Model) noteItemsChanged(a *Account) {
 	}
 }
 
-// endItem ends an item, and removes its files unless they are attached to a message.
+// endItem ends a scheduled message or reminder, and removes its files unless they are attached to a sent message.
 func (m *Model) endItem(it *Item) {
 	it.until = m.at.Index
 	m.noteItemsChanged(it.Writer)
 	m.removeFiles(func(f *File) bool { return f.item == it && f.Message == nil })
 }
 
-// endItemsOf ends the items of a deleted account.
+// endItemsOf ends the scheduled messages, reminders and status expiry of a deleted account.
 func (m *Model) endItemsOf(a *Account) {
 	m.scheduler.notices = filter(m.scheduler.notices, func(d *dueNotice) bool { return d.to != a })
 	for _, it := range slices.Backward(m.itemsOf(a, Now)) {
@@ -221,7 +227,8 @@ func (m *Model) refuseItemText(it *Item, body string) chat.Result {
 	return refusal(when(body != "", m.refuseBody(body)))
 }
 
-// refuseAnotherItem checks one more item, with a text of the given length, against the limits.
+// checkScheduledLimits checks whether an account may create one more scheduled message or reminder, with a text of the
+// given length.
 func (m *Model) refuseAnotherItem(a *Account, length int) chat.Result {
 	exceeds := func(limit string, have []*Item) chat.Result {
 		return when(m.settings.reached(limit, len(have)), m.settings.limitError(limit, chat.TooManyScheduled))
@@ -230,7 +237,8 @@ func (m *Model) refuseAnotherItem(a *Account, length int) chat.Result {
 		m.refuseBytes(a, length))
 }
 
-// refuseBytes checks whether an account's item texts may grow by the given number of bytes.
+// checkScheduledBytes checks whether the texts of an account's scheduled messages and reminders may grow by the given
+// number of bytes.
 func (m *Model) refuseBytes(a *Account, more int) chat.Result {
 	most := bytesPerItem * m.settings.limits["max-scheduled"]
 	for _, it := range m.itemsOf(a, Now) {
@@ -269,7 +277,8 @@ func (m *Model) scheduleItem(e *Entry, by *Account, c chat.Schedule) chat.Result
 	return chat.Result{Seq: uint64(it.ID), Date: c.Due}
 }
 
-// bindItem resolves the recipient or message that a new item refers to, or returns an error.
+// resolveItemTarget resolves the recipient of a new scheduled message, or the message that a new reminder refers to. It
+// returns an error if that is invalid.
 func (m *Model) bindItem(e *Entry, it *Item, c chat.Schedule) chat.Result {
 	switch {
 	case c.Kind == chat.StatusEnd:
@@ -299,7 +308,8 @@ func (it *Item) asSend(c chat.Send, body string, files chat.FileIDs) chat.Send {
 	return c
 }
 
-// bindTarget resolves an item's recipient. It returns any error that a Send would get now, except a full queue.
+// resolveRecipient resolves the recipient of a scheduled message or reminder. It returns any error that a Send would
+// get now, except a full queue.
 func (m *Model) bindTarget(e *Entry, it *Item, c chat.Send) chat.Result {
 	by := it.Writer
 	if _, code := m.filesOf(by, c, nil); code != chat.OK {
@@ -337,7 +347,7 @@ func (m *Model) bindTarget(e *Entry, it *Item, c chat.Send) chat.Result {
 	return m.refuseInRoom(by, it.Room, c)
 }
 
-// holdFiles attaches these files to an item, and removes its other files.
+// attachFilesToItem attaches these files to a scheduled message, and removes its other files.
 func (m *Model) holdFiles(it *Item, files chat.FileIDs) {
 	m.removeFiles(func(f *File) bool { return f.item == it && !slices.Contains(files.List(), f.file.ID) })
 	for _, id := range files.List() {
@@ -349,7 +359,8 @@ func (m *Model) holdFiles(it *Item, files chat.FileIDs) {
 	}
 }
 
-// ownItem returns an item that belongs to by and can still be changed, or nil.
+// ownItem returns the scheduled message or reminder with an ID if it belongs to the account and can still be changed,
+// or nil.
 func (m *Model) ownItem(by *Account, id chat.ScheduledID) *Item {
 	it := m.Item(id)
 	if it == nil || it.Writer != by {
@@ -403,8 +414,8 @@ func (t Terms) pendingAt(due int64) Terms {
 	return t
 }
 
-// reschedule sets an item's terms at its author's request. An entry that the leader proposed for the old terms then has
-// no effect.
+// reschedule changes a scheduled message or reminder at its author's request. A delivery that the leader proposed for
+// the old version then has no effect.
 func (m *Model) reschedule(it *Item, t Terms) chat.Result {
 	t.Version = m.at.Index
 	it.pendingNotice = ""

@@ -19,8 +19,10 @@ import (
 
 // dueNotice is a line that the servers must send to a user in a notice.
 type dueNotice struct {
-	to      *Account
-	about   *Item    // a placeholder item for a bot's or webhook's post
+	to *Account
+	// about is the scheduled message or reminder that the line reports on. For a bot's or webhook's post, it is a
+	// placeholder.
+	about   *Item
 	phrases []string // what the line must contain
 }
 
@@ -155,7 +157,8 @@ func firstReasons(why []string) []string {
 	return why[:min(len(why), 10)]
 }
 
-// checkAudience applies the audience rule to the message that a due item has just sent.
+// checkAudience verifies that a scheduled message or reminder that was just sent alerts everyone whom it addresses, and
+// otherwise expects a notice that tells a responsible user why not.
 func (m *Model) checkAudience(it *Item, got *chat.Outcome) {
 	if m.at.Level < chat.Safeguards || it.IsOwnReminder() {
 		return
@@ -210,8 +213,9 @@ func (it *Item) title() string {
 	return fmt.Sprintf("Scheduled %s %d ", cmp.Or(when(it.Kind == chat.Reminder, "reminder"), "message"), it.ID)
 }
 
-// checkPost applies the audience rule to a bot's or webhook's successful post. Only user group mentions count. A notice
-// is suppressed if it repeats the last one about that bot or webhook within a day.
+// checkPost verifies that a bot's or webhook's post alerts the members of the user groups that it mentions, and
+// otherwise expects a notice to a responsible user. A notice is suppressed if it repeats the last one about that bot or
+// webhook within a day.
 func (m *Model) checkPost(p *Program, got *chat.Outcome) {
 	msg := m.want.message
 	if m.at.Level < chat.Safeguards || msg == nil || msg.Notice {
@@ -231,7 +235,8 @@ func (m *Model) checkPost(p *Program, got *chat.Outcome) {
 	}
 }
 
-// updateGroupMentions updates the items that mention a user group before it is renamed, or deleted if name is empty.
+// updateGroupMentions updates the scheduled messages and reminders that mention a user group before it is renamed, or
+// deleted if name is empty.
 func (m *Model) updateGroupMentions(g *UserGroup, name string) {
 	items := m.Items()
 	slices.SortStableFunc(items, func(x, y *Item) int { return cmp.Compare(x.Writer.UID, y.Writer.UID) })

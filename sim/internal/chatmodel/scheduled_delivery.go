@@ -29,8 +29,8 @@ const (
 // separately to its dueNotice lines.
 const linesInNotice = 5
 
-// Awaiting returns the first item that the leader must act on at a date, or nil. The item is either due or has a
-// pending notice.
+// Awaiting returns the first scheduled message or reminder that the leader must act on at a date, or nil. It is either
+// due or has a pending notice.
 func (m *Model) Awaiting(date int64) (next *Item) {
 	if len(m.scheduler.notices) > 0 {
 		return m.scheduler.notices[0].about
@@ -45,7 +45,7 @@ func (m *Model) Awaiting(date int64) (next *Item) {
 	return next
 }
 
-// SendRate returns how many of one account's items may be sent per second, or 0 for no limit.
+// SendRate returns how many of one account's scheduled messages may be sent per second, or 0 for no limit.
 func (m *Model) SendRate() int { return m.settings.sendRate }
 
 // confirmItems applies a ConfirmRestore to the scheduled items.
@@ -120,7 +120,8 @@ const halfDayMs = dayMs / 2
 // value means no jump.
 type clockJump struct{ from, to int64 }
 
-// clockJumpOf returns an item's clock jump after the entry has handled its current due time.
+// clockJumpOf returns the forward clock jump to remember for a repeating reminder once the log entry has handled its
+// current due time.
 func (m *Model) clockJumpOf(it *Item) clockJump {
 	t := it.At(Now)
 	if t.leap == (clockJump{}) {
@@ -130,7 +131,8 @@ func (m *Model) clockJumpOf(it *Item) clockJump {
 	return clockJump{t.leap.from, m.at.Date}
 }
 
-// rewind takes the date and the next time from the leader, as fire does.
+// rewindReminder moves a repeating reminder's due time back after a forward clock jump has been undone. It trusts the
+// date and the next due time in the leader's entry.
 func (m *Model) rewind(c chat.Rewind) {
 	it := m.Item(c.ID)
 	if !it.exists() || it.Writer.UID != c.Account {
@@ -152,7 +154,7 @@ func (m *Model) rewind(c chat.Rewind) {
 func (m *Model) SentAfterRewind() bool { return m.want.afterRewind }
 
 // ToldOnlyDebts reports whether the last entry wrote a notice that lists none of its reader's own failed, held or late
-// items.
+// scheduled messages, but only other lines that they were due, such as about users whom a message missed.
 func (m *Model) ToldOnlyDebts() bool { return m.want.onlyDebts }
 
 func (m *Model) holdScheduled(by *Account, c chat.HoldScheduled) chat.Result {
@@ -178,7 +180,8 @@ func (m *Model) expectHoldNotice(to []*Account, bot *Account, why plan.Mark) {
 	}
 }
 
-// holdItems holds for review every item that would still send a message for an account, and returns their number.
+// holdItems suspends, pending review, every scheduled message and reminder that an account would still send, and
+// returns their number.
 func (m *Model) holdItems(a *Account, why plan.Mark) (held uint64) {
 	for _, it := range m.itemsOf(a, Now) {
 		if before := it.At(Now); before.Due != 0 && it.Kind != chat.StatusEnd {
@@ -256,7 +259,8 @@ func (m *Model) recordSent(it *Item, t Terms, r chat.Result, late bool) {
 
 func (m *Model) sendNow(e *Entry, it *Item, got *chat.Outcome) chat.Result {
 	r := m.deliver(e, it, got)
-	// Only a leader that has applied the item's entry knows what evidence to read.
+	// Only a leader that has applied the entry that scheduled the message knows which stored data to attach to this
+	// command.
 	if m.want.knowableAt != 0 {
 		m.want.knowableAt = max(m.want.knowableAt, it.since)
 	}

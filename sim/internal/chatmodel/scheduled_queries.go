@@ -13,7 +13,8 @@ import (
 // This file models what an author sees of their scheduled items, and which item texts must be erased.
 // scheduled_rooms.go covers what other users see.
 
-// listScheduled omits the limit on a page's size in bytes, which no simulation run reaches.
+// listScheduled returns the expected page of an account's scheduled messages and reminders. It omits the limit on a
+// page's size in bytes, which no simulation run reaches.
 func (m *Model) listScheduled(a *Account, q replica.ListScheduled, pos uint64) *replica.ScheduledList {
 	items, more := pageOf(filter(m.itemsOf(a, pos), func(it *Item) bool { return it.ID > q.After }), q.Limit, 100, 500)
 	list := &replica.ScheduledList{More: more}
@@ -69,8 +70,9 @@ func (m *Model) scheduledDifference(got, want *replica.ScheduledList) *differenc
 	return cmp.Or(listsDifferBy(sameItem, got.List, want.List, fields), differ(got.More, want.More, moreText))
 }
 
-// CompareItems reports whether the last entry changed any account's items, and checks that s has the same items. List
-// queries alone would reveal a wrong item only if a client asked in time.
+// CompareItems reports whether the last entry changed any account's scheduled messages or reminders, and checks that
+// the real state has the same ones as the model. List queries alone would reveal a wrong one only if a client asked in
+// time.
 func (m *Model) CompareItems(s *chat.State) bool {
 	for _, a := range m.want.itemsChanged {
 		m.compareItemsOf(a, s)

@@ -48,7 +48,8 @@ func (at readMoment) text(v *Conversation, said *Message) chat.Message {
 	return said.Message
 }
 
-// atSomeMoment is differenceInStep for output that contains message texts.
+// differenceAtAnyReadMoment compares output that contains message texts with the model. It returns nil if they match
+// for some log position within the current step, and some position at which the store read may have been issued.
 func (s *Server) atSomeMoment(since uint64, at func(readMoment) *difference) *difference {
 	return s.differenceInStep(since, func(pos uint64) *difference {
 		diff := at(readMoment{pos, pos})
@@ -59,7 +60,7 @@ func (s *Server) atSomeMoment(since uint64, at func(readMoment) *difference) *di
 	})
 }
 
-// watchedFeed is a feed that a client has requested.
+// watchedFeed is the checker's record of an event feed that a client has requested from the server.
 type watchedFeed struct {
 	replica.Attach
 	device  *Device  // nil until the feed is granted

@@ -32,7 +32,8 @@ func (m *Model) openDevices(yield func(*Device) bool) {
 	}
 }
 
-// beginAges runs when a limit is set. Devices with an unknown sign-in time start ageing now.
+// startSessionAges runs when a session time limit is set. Devices with an unknown sign-in time count as having signed
+// in now.
 func (m *Model) beginAges() {
 	for d := range m.openDevices {
 		if !d.hasAge && m.limitsAges() {

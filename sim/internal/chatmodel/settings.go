@@ -274,9 +274,11 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 	return int64(len(text)) + messageCost
 }
 
-// roomLimit checks the limits on by adding user to v. v is nil for a new room.
+// checkRoomLimits checks the room and membership limits for one account adding a user, possibly itself, to a room. The
+// room is nil if it is being created.
 func (m *Model) roomLimit(by, user *Account, v *Conversation) chat.Result {
-	if m.at.Level < chat.Teams { // no run reaches the limits of earlier levels
+	// No simulation run reaches the limits that applied at earlier feature levels.
+	if m.at.Level < chat.Teams {
 		return chat.Result{}
 	}
 	order := []string{"max-members", "max-added-person", "max-added-room", "max-added"}
@@ -303,7 +305,7 @@ func when[T any](holds bool, value T) (zero T) {
 	return zero
 }
 
-// Usage returns the current count against a limit that applies when by adds user to v.
+// Usage returns the current count against a named limit, for the case in which the account by adds user to the room v.
 func (m *Model) Usage(limit string, by, user *Account, v *Conversation) (n int) {
 	invited := func(member *Membership) bool { return member.inviter() == by }
 	switch limit {

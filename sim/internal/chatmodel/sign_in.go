@@ -13,7 +13,8 @@ import (
 
 const freshFor = hour / 6
 
-// proof records how a device last authenticated. In a grant, it describes the device that created the grant.
+// proof records how and when a device last authenticated. A device approval or single-use password stores that of the
+// device that created it.
 type proof struct {
 	way        chat.Way
 	session    string
@@ -146,8 +147,8 @@ func (m *Model) refuseProof(a *Account, p chat.Proof) chat.Result {
 		chat.Retry))
 }
 
-// effectiveProof returns the proof by which an entry is judged. An approval or a single-use password counts as the
-// proof of the device that created it.
+// effectiveProof returns the authentication by which a sign-in is judged. A device approval or a single-use password
+// counts as the authentication of the device that created it.
 func (m *Model) effectiveProof(a *Account, p chat.Proof) proof {
 	if p.Way == chat.ByApproval || p.Way == chat.BySinglePassword {
 		return a.grants[p.Way].proof
@@ -265,7 +266,8 @@ func (m *Model) prove(e *Entry, d *Device) chat.Result {
 	return chat.Result{}
 }
 
-// isFresh reports whether a device has a fresh proof that is strong enough for its account.
+// hasRecentAuth reports whether a device has authenticated recently, with a method that is strong enough for its
+// account.
 func (m *Model) isFresh(d *Device) bool {
 	return m.at.Time < d.proof.freshUntil && m.tooWeak(d.Account, d.proof.way) == chat.OK
 }
@@ -275,7 +277,8 @@ func (m *Model) refuseUnproved(d *Device) chat.Code {
 	return cmp.Or(when(code == chat.LinkNeeded, code), when(code != chat.OK || !m.isFresh(d), chat.ProofNeeded))
 }
 
-// endProofs expires the fresh proofs of all the account's devices except but, which may be nil.
+// endProofs makes all the account's devices reauthenticate before their next sensitive change, except for the device
+// given, which may be nil.
 func (a *Account) endProofs(but *Device) {
 	for _, d := range a.Devices {
 		d.proof.freshUntil = when(d == but, d.proof.freshUntil)

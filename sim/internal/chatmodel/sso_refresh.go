@@ -15,8 +15,9 @@ import (
 
 // refreshToken is the refresh token of one session at the provider. Unset times are 0.
 type refreshToken struct {
-	version          uint64 // index of the entry that added it, or of its last refresh result
-	signIn           proof  // zero for a token stored at level Upkeep
+	version uint64 // index of the entry that added it, or of its last refresh result
+	// signIn is the SSO sign-in that created the token. It is zero for a token stored at feature level Upkeep.
+	signIn           proof
 	loggedOut        bool
 	checked, expires int64
 	// These are the times of the first failure and the first rejection since the last successful check.
@@ -44,8 +45,8 @@ func (a *Account) InDoubt() bool { return a.HasRefreshToken() && a.newestToken()
 // UnconfirmedMax returns the unconfirmed-max setting, in nanoseconds.
 func (m *Model) UnconfirmedMax() int64 { return parsePeriod(m.Setting("unconfirmed-max")) }
 
-// tokensOf returns an account's refresh tokens. From level Continuity on, it first assigns a session to a token that
-// was stored at level Upkeep.
+// tokensOf returns an account's SSO refresh tokens. From feature level Continuity on, it first assigns a session to a
+// token that was stored at level Upkeep.
 func (m *Model) tokensOf(a *Account) []*refreshToken {
 	if t := a.newestToken(); t.signIn.way != chat.ByProvider && m.Level() >= chat.Continuity {
 		t.signIn.way = chat.ByProvider
@@ -225,8 +226,8 @@ func (m *Model) logOutToken(a *Account, ends func(proof) bool) {
 	}
 }
 
-// endSignIns revokes the devices and grants that derive from matching proofs. It returns how many of the devices were
-// not fenced.
+// endSignIns signs out the devices, and revokes the device approval and single-use password, that derive from matching
+// authentications. It returns how many of those devices were not fenced.
 func (m *Model) endSignIns(a *Account, ends func(proof) bool) (n uint64) {
 	for _, d := range filter(a.Devices, func(d *Device) bool { return ends(d.proof) }) {
 		n += when(!d.fenced.now(), uint64(1))

@@ -10,9 +10,11 @@ import (
 
 // readMark is a member's read position, with the data needed to count unread messages.
 type readMark struct {
-	read     uint64
-	own      []uint64 // sequence numbers of the member's latest own messages
-	olderOwn uint64   // own messages after the mark that are no longer in own
+	read uint64
+	own  []uint64 // sequence numbers of the member's latest own messages
+	// olderOwn counts the member's own messages after the read marker whose sequence numbers have been dropped from
+	// own.
+	olderOwn uint64
 	mentions []uint64
 	counts   versioned[unreadCounts]
 }
@@ -142,7 +144,8 @@ func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, g
 			if !m.keepsAllOwn(member, seq) {
 				seq = m.countedFrom(evidence, seq)
 			}
-			// The leader's count doesn't reach back to the mark.
+			// The leader's count of the member's own messages doesn't reach back to the current read marker, so the
+			// marker stays.
 			if c.Back && seq > member.read {
 				m.countChanged(by, v.ID)
 				return chat.Result{Conversation: v.ID, Seq: member.read}
@@ -161,8 +164,8 @@ func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, g
 	return chat.Result{Conversation: v.ID, Seq: member.read}
 }
 
-// countedFrom returns where the leader starts counting for a mark at seq, given that it reads a limited number of
-// messages.
+// countedFrom returns the sequence number after which the leader starts counting a member's own messages for a read
+// marker at seq, given that it reads a limited number of messages.
 func (m *Model) countedFrom(counted chat.OwnCount, seq uint64) uint64 {
 	return max(seq, counted.To-min(counted.To, uint64(m.sizes.Counted)))
 }

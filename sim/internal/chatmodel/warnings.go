@@ -58,7 +58,7 @@ func (m *Model) repeatWarnings(open []chat.Warn, warned []*Account) {
 		left = left[1:]
 	}
 	m.postWarning(text + more())
-	// The account is new, so its whole feed is queued.
+	// The account is new, so all events in its feed, including the repeated warnings, count as queued.
 	if _, signsIn := m.want.command.(chat.SignIn); signsIn {
 		m.want.result.Queued = m.Account(m.want.result.UID).Length(Now)
 	}
