@@ -103,8 +103,9 @@ func (k *Checks) checkPasswordRejection(s *view.Server, c *OpenCall) {
 	}
 }
 
-// IdleDevice describes a device that is still signed in although it has been unused for too long, or returns "".
-// deserted is the last entry at which devices may have had an open feed, which counts as use.
+// IdleDevice describes a device that is still signed in although it has been unused for too long, or returns "". An
+// open event feed counts as use, so the caller passes in deserted, the last log index at which any device may have had
+// one.
 func (k *Checks) IdleDevice(deserted raft.Index) string {
 	for _, d := range k.Ledger.Open(0) {
 		if idle := k.clusterTimeBetween(max(d.lastUsed, deserted), raft.Index(len(k.Log))); idle > deviceIdleLimit+Day {

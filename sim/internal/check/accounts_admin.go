@@ -41,8 +41,8 @@ func (k *Checks) operatorEntry(e *raft.Entry, cmd chat.Command) {
 	}
 }
 
-// countOperatorCalls adds more, which may be negative, to the number of calls that may have caused cmd. It fails if cmd
-// has been applied more often than that.
+// countOperatorCalls adjusts the number of operator requests that may have caused a command by more, which may be
+// negative. It fails the run if the command has been applied more often than it was requested.
 func (k *Checks) countOperatorCalls(cmd chat.Command, more int) {
 	k.Looked(ofAccounts)
 	id := commandID{fingerprint: fingerprint(cmd)}

@@ -57,8 +57,8 @@ func (k *Checks) recordOperatorCommand(e *raft.Entry, c chat.ByOperator) {
 	k.operated = append(k.operated, OperatorCommand{call, e.Index, result})
 }
 
-// settingChanged verifies that a Set command has changed its setting, and that settings changed earlier keep their
-// values.
+// checkSettingsAfterCommand verifies that a Set command has changed its setting, and that settings changed earlier keep
+// their values.
 func (k *Checks) settingChanged(a Applied) {
 	l := &k.Ledger
 	switch unwrapped(a.Command).(type) {

@@ -44,12 +44,16 @@ type OpenCall struct {
 	replica.Call
 	command   commandID
 	password  string
-	committed raft.Index    // the cluster's commit index when the call arrived
-	told      raft.Index    // the latest entry that any client had learned of when the call arrived
-	applied   raft.Index    // the server's applied index when the call arrived
-	appliedAt time.Duration // when the server reached that applied index, on its own clock
+	committed raft.Index // the cluster's commit index when the call arrived
+	// clientKnownIndex is the highest log index that any client had learned of when the call arrived.
+	told    raft.Index
+	applied raft.Index // the server's applied index when the call arrived
+	// appliedAt is the time, on the server's own clock, at which it reached the applied index that it had when the call
+	// arrived.
+	appliedAt time.Duration
 	arrivedAt time.Duration
-	since     time.Duration // start of the period that counts towards the latency limit (latency.go)
+	// since is the start of the waiting time that the "latency" checker compares with its limit.
+	since time.Duration
 }
 
 // commandID identifies a command across all of its attempts.
@@ -62,14 +66,15 @@ func commandOf(req *replica.Request) commandID {
 	return commandID{numbered{req.Device, req.DSeq}, req.Fingerprint}
 }
 
-// attempts tracks the attempts of one command.
+// attempts tracks the requests, including retries, that have carried one client command to the servers.
 type attempts struct {
-	// unrejected counts, for each server, the attempts that arrived there and were not reported as not applied.
+	// unrejectedByServer counts, for each server, the attempts that arrived there and that may still take effect,
+	// because the server has not responded "not applied".
 	unrejected [plan.MaxMachines + 1]int
 	passwords  []string // the passwords that the attempts carried
 }
 
-// calls returns the number of attempts that were not reported as not applied.
+// countUnrejected returns the number of attempts, on all servers, that did not get the response "not applied".
 func (a attempts) calls() (n int) {
 	for _, there := range a.unrejected {
 		n += there
@@ -176,8 +181,8 @@ func (k *Checks) checkNotApplied(s *view.Server, c *OpenCall, r *replica.Reply, 
 	}
 }
 
-// checkHasAttempt is the counterpart of checkNotApplied for a command that takes effect. The leader that wrote the
-// entry must not have reported all attempts as not applied.
+// checkHasAttempt fails the run if a command takes effect although the leader that appended it responded "not applied"
+// to every attempt. checkNotApplied covers the case in which the response comes last.
 func (k *Checks) checkHasAttempt(e *raft.Entry, req *replica.Request) {
 	if by := k.raft.leaders[e.Term]; by != 0 && k.attempts[commandOf(req)].unrejected[by] == 0 {
 		k.fail(ofAnswers,

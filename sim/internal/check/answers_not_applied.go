@@ -41,8 +41,8 @@ func notAppliedMarks() []plan.Mark {
 	}
 }
 
-// intent identifies an effect by the fields that its call and its log entry have in common. If those include a date,
-// each attempt has its own intent.
+// intent identifies the effect that a request asks for, such as a post or an upload, by the fields that the request and
+// its log entry have in common. If those include a date, each retry has its own intent.
 type intent struct {
 	kind string
 	hash uint64
@@ -103,12 +103,15 @@ func intentsOf(c *replica.Call) (w callInfo) {
 	case replica.Require:
 		w = callInfo{[]intent{upgradeIntent(q.Level)}, []replica.Code{replica.Busy}, upgradeNotApplied}
 	case replica.Upload:
-		// The upload's row may already be reserved, but a file is invisible until it is attached to a message.
+		// An upload's database row may already be reserved when it is rejected. That is harmless, because a file is
+		// invisible until it is attached to a message.
 		goesOn := []replica.Code{replica.Busy, replica.Unavailable, replica.NoSpace, replica.BucketFailed}
 		w = callInfo{[]intent{uploadIntent(q.Key, q.Sum)}, goesOn, uploadNotApplied}
-	case replica.TryNotify: // checked by testWasAccepted
+	case replica.TryNotify:
+		// A test notification has no log entry, so checkTestNotificationAccepted checks it instead.
 		w.mark = testNotApplied
-	case replica.Change: // checked by changeLeavesNoTrace
+	case replica.Change:
+		// Membership changes are checked by checkRejectedChangeDropped instead.
 	case replica.Barrier, replica.FindAttachments, replica.MayUpload, replica.OpenFile, replica.PreviewForOperator,
 		replica.SurveyFiles:
 		// These calls are read-only.
@@ -127,7 +130,8 @@ func intentOfCommand(cmd chat.Command) (intent, bool) {
 	case chat.ByOperator:
 		return operatorIntent(c.Command, c.Date), true
 	case chat.Raise:
-		return upgradeIntent(c.Level), c.Level > chat.Rooms // levels up to Rooms are raised automatically
+		// The cluster raises its feature level up to Rooms automatically, without an operator's request.
+		return upgradeIntent(c.Level), c.Level > chat.Rooms
 	case chat.ReserveFile:
 		return uploadIntent(c.Key, c.Sum), true
 	}
@@ -150,11 +154,13 @@ func forwardedCommands(p *replica.PeerMessage) (list []chat.Command) {
 	return list
 }
 
-// intentCheck tracks the intents that have taken effect or were forwarded. Checks.intended counts the live calls for
-// each intent.
+// intentCheck tracks which requested effects (intents) have been applied or forwarded to the leader.
+// Checks.liveCallsByIntent counts the requests that could justify each one.
 type intentCheck struct {
-	k    *Checks
-	done map[intent]raft.Index // the entry's index, or the log length at the time of forwarding
+	k *Checks
+	// effectIndex is the index of the log entry that fulfilled each intent. For a forwarded intent, it is the length of
+	// the committed log at the time of forwarding.
+	done map[intent]raft.Index
 }
 
 func (k *Checks) recordIntents(s *view.Server, c *replica.Call) {
@@ -237,7 +243,8 @@ func notAppliedReply(s *view.Server, c *replica.Call) *replica.Reply {
 	return nil
 }
 
-// testWasAccepted fails if a server sends a test notification and rejects all calls for it in the same step.
+// checkTestNotificationAccepted fails the run if a server sends a test push notification and, in the same step, rejects
+// all requests for it.
 func (n *intentCheck) testWasAccepted(s *view.Server, device session.DeviceID) {
 	refused := false
 	for _, c := range n.k.Calls[s.ID] {
@@ -253,9 +260,9 @@ func (n *intentCheck) testWasAccepted(s *view.Server, device session.DeviceID) {
 	}
 }
 
-// changeLeavesNoTrace fails if a server immediately rejects a membership change but still forwards or appends it.
-// E_BUSY is exempt because it means "not yet". Counting live calls would not work here, because operators retry a
-// change until it takes effect.
+// checkRejectedChangeDropped fails the run if a server immediately rejects a membership change but still forwards or
+// appends it. E_BUSY is exempt because it means "not yet". Counting unrejected requests would not work here, because
+// operators retry a change until it takes effect.
 func (n *intentCheck) changeLeavesNoTrace(s *view.Server, c *replica.Call) {
 	change, ok := c.Query.(replica.Change)
 	if !ok {
@@ -276,8 +283,8 @@ func (n *intentCheck) changeLeavesNoTrace(s *view.Server, c *replica.Call) {
 	}
 }
 
-// relayedChangeLeavesNoTrace fails if a leader rejects a membership change that a follower has forwarded, but still
-// appends it.
+// checkRejectedForwardDropped fails the run if a leader rejects a membership change that a follower has forwarded, but
+// still appends it.
 func (n *intentCheck) relayedChangeLeavesNoTrace(s *view.Server, from *replica.PeerMessage) {
 	refused := slices.ContainsFunc(s.Out.Sends, func(p replica.PeerMessage) bool {
 		isAnswer := p.Changed != nil && p.To == from.From && p.Changed.Nonce == from.Change.Nonce

@@ -36,11 +36,13 @@ func availabilityChecker() Checker {
 	}
 }
 
-// feedFacts holds the times, on a server's own clock, that determine how long it may keep its feeds.
+// feedFacts holds the times, on a server's own clock, that determine how long it may keep its clients' event feeds
+// open.
 type feedFacts struct {
 	heard      time.Duration // when the last Raft message arrived
 	leaderless time.Duration // when the server last lost its leader
-	drainAsked time.Duration // when the server was asked to drain; 0 if never
+	// drainRequestedAt is when the server was asked to move its clients away before a shutdown, or 0 if it never was.
+	drainAsked time.Duration
 }
 
 // checkLossAnnouncement fails if a server reports itself or a peer that it has just heard from as lost, because browser

@@ -43,7 +43,9 @@ func certificatesChecker() Checker {
 
 // domainModel is the expected state of the domain and its certificates, according to the committed log.
 type domainModel struct {
-	name, ca string // empty if no domain is configured
+	// name is the cluster's domain, and ca is the directory URL of its certificate authority. Both are empty if no
+	// domain is configured.
+	name, ca string
 	names    []*nameModel
 }
 
@@ -123,7 +125,8 @@ func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool
 	entitled := m.name != "" && (c.Name == m.name || c.Name == fmt.Sprintf("n%d.%s", c.Server, m.name))
 	repeat := c.Order == n.begun.Order
 	spent := len(n.validations) >= 5 && now-n.validations[len(n.validations)-5] < time.Hour
-	// After too many validations, an order may wait for half the time since the certificate expired.
+	// After too many domain validations, the next certificate order may be delayed by half the time since the
+	// certificate expired.
 	pausing := spent && since < time.Duration(c.DateMs-n.current.NotAfterMs)*time.Millisecond/2
 	lastSucceeded := !n.open && n.failed == nil
 	lastFailed := !n.open && n.failed != nil
@@ -188,7 +191,8 @@ func (m *domainModel) update(c chat.UpdateOrder, now time.Duration, succeeded bo
 	return ""
 }
 
-// differs describes the first difference between the model and the domain that servers would serve, or returns "".
+// describeDifference describes the first difference between the model and the domain that servers would serve, or
+// returns "".
 func (m *domainModel) differs(d *chat.Domain) string {
 	if d == nil {
 		d = &chat.Domain{}

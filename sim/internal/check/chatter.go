@@ -52,7 +52,8 @@ type chatterCheck struct {
 	phase   int
 	acts    activityWindow
 	between [plan.MaxMachines + 1][plan.MaxMachines + 1]messageCounts // indexed by sender and receiver
-	// sent is the last entry of the most recent append, indexed by sender and receiver. It is kept across phases.
+	// lastSentEntry is the last entry of the most recent Raft append message, indexed by sender and receiver. It is
+	// kept across liveness phases.
 	sent [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Mark
 }
 

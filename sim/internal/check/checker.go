@@ -38,17 +38,19 @@ type Hooks struct {
 	Output func(view.Step)
 	// Stepped is called after Output, unless the replica is repairing its log or stops.
 	Stepped func(view.Step)
-	// Writing is called after Stepped, for each row that the step is about to store.
+	// Writing is called after the Stepped hook, for each database row that the replica's step is about to store.
 	Writing func(*view.Server, row.Row)
 	// Replying is called last, before the step's output is carried out. It is also called while the replica is
 	// repairing its log, but not if the replica stops in this step.
 	Replying  func(view.Step)
-	Saved     func(*view.Server, replica.Saved)     // a disk has finished a save
-	Committed func(*raft.Entry)                     // called once per entry, before the ledger is updated
-	Applied   func(Applied)                         // called once per executed command, after the ledger is updated
-	Answered  func(Answer)                          // a server responds to a call, even if no client is waiting
-	Pushed    func(session.DeviceID, *replica.Push) // a device receives an event
-	// All faults have healed, and all replicas have applied the whole log.
+	Saved     func(*view.Server, replica.Saved) // a disk has finished a save
+	Committed func(*raft.Entry)                 // called once per entry, before the ledger is updated
+	// Applied is called once for each committed command that is executed, after the ledger (the checkers' expected
+	// state) is updated.
+	Applied  func(Applied)
+	Answered func(Answer)                          // a server responds to a call, even if no client is waiting
+	Pushed   func(session.DeviceID, *replica.Push) // a device receives an event
+	// Settled is called when all injected faults have healed and all replicas have applied the whole log.
 	Settled func()
 }
 

@@ -28,54 +28,61 @@ type Checks struct {
 	Log []raft.Entry // the committed log; each entry is written only once
 	// The term in which each entry of Log was first known to be committed.
 	commitTerms []raft.Term
-	CommittedAt []time.Duration                   // when each entry of Log was first known to be committed
-	allEntries  entriesByIndex                    // every entry that any server has started to save
-	LeasesEnded map[raft.Index][]chat.DeviceID    // the devices whose leases each entry ended
+	CommittedAt []time.Duration // when each entry of Log was first known to be committed
+	allEntries  entriesByIndex  // every entry that any server has started to save
+	// LeasesEnded lists, by log index, the devices whose leases that entry ended.
+	LeasesEnded map[raft.Index][]chat.DeviceID
 	Configs     []*raft.Members                   // the initial configuration and all committed ones
 	Calls       [plan.MaxMachines + 1][]*OpenCall // open calls by server, oldest first
 	Owners      map[session.DeviceID]chat.UID     // the account that each device was told it belongs to
 	Ledger      Ledger
 	attempts    map[commandID]attempts
-	// intended counts the calls for each intent that were not rejected as not applied, including calls before a
-	// restore.
+	// liveCallsByIntent counts, for each requested effect (intent), the requests that did not get the response "not
+	// applied". It includes requests from before a restore.
 	intended      map[intent]int
 	LevelProposed uint8 // the highest feature level that a leader has proposed
 	operated      []OperatorCommand
 	operatedTaken int
 
 	// The following state is shared between checkers. Other checkers keep their state private (see Checker.Begin).
-	facts           [plan.MaxMachines + 1]serverFacts // by server, for its latest incarnation
-	leaderRequests  map[leaderRequest]requestSent
-	comparisons     comparisons
-	order           orderCheck
-	raft            raftCheck
-	digest          digestCheck
-	once            onceCheck
-	feed            feedCheck
-	fresh           freshCheck
-	levels          levelCheck
-	repair          repairCheck
-	chatter         chatterCheck
-	files           filesCheck
-	notify          *notifyCheck // nil if the run has no notifications
-	erasure         erasureCheck
-	signIn          *signInCheck
-	workspaces      []*chatmodel.Workspace     // the exports given to importers; kept across restores
+	// facts holds what the checkers have observed about each server since it last started, indexed by server ID.
+	facts          [plan.MaxMachines + 1]serverFacts
+	leaderRequests map[leaderRequest]requestSent
+	comparisons    comparisons
+	order          orderCheck
+	raft           raftCheck
+	digest         digestCheck
+	once           onceCheck
+	feed           feedCheck
+	fresh          freshCheck
+	levels         levelCheck
+	repair         repairCheck
+	chatter        chatterCheck
+	files          filesCheck
+	notify         *notifyCheck // nil if the run has no notifications
+	erasure        erasureCheck
+	signIn         *signInCheck
+	// workspaces holds the chat exports that were given to simulated importers. It is kept across restores.
+	workspaces      []*chatmodel.Workspace
 	posts           []replica.Post             // all posts that servers have received; kept across restores
 	presentedProofs map[proofKey]*proofs.Proof // credentials that users have presented; kept across restores
 	// rewinding is true while entries are committed again after a restore or a rollback. The disks then don't reflect
 	// the time of the original commit.
-	rewinding        bool
-	contact          [plan.MaxMachines + 1]contactBounds
-	diskHungSince    [plan.MaxMachines + 1]time.Duration // since when each server has led with a hung disk, or 0
-	latencyCheckedAt time.Duration                       // when the "latency" checker last ran
+	rewinding bool
+	contact   [plan.MaxMachines + 1]contactBounds
+	// diskHungSince is, for each server, the time since which it has been leader with a hung disk, or 0 if that is not
+	// the case.
+	diskHungSince    [plan.MaxMachines + 1]time.Duration
+	latencyCheckedAt time.Duration // when the "latency" checker last ran
 }
 
 // Counts are the checkers' contribution to the statistics of a run.
 type Counts struct {
-	Looks                 []uint64 // rule evaluations per checker, in the order of Evaluations
-	Elections             uint64
-	LatencyHeat, HungHeat int // how close the run came to the latency and hung-disk limits, in percent
+	Looks     []uint64 // rule evaluations per checker, in the order of Evaluations
+	Elections uint64
+	// LatencyHeat and HungHeat say how close the run came to failing the "latency" and "hung-disk" checkers, as a
+	// percentage of their time limits.
+	LatencyHeat, HungHeat int
 }
 
 // New returns the checkers for a simulation run that has not started yet.
@@ -86,7 +93,8 @@ func New(w view.World, found Findings) *Checks {
 	return k
 }
 
-// reset discards all state except the counts, the workspaces, the posts and the presented credentials.
+// reset discards the checkers' state. It keeps only the statistics, and the import exports, posts and credentials that
+// clients have submitted.
 func (k *Checks) reset() {
 	p := k.w.Plan()
 	*k = Checks{w: k.w, found: k.found, Counts: k.Counts, names: k.names, workspaces: k.workspaces,
@@ -222,7 +230,8 @@ func (k *Checks) mark(m plan.Mark) { k.found.Mark(m, "n1") }
 
 func (k *Checks) markIf(so bool, m plan.Mark) { k.markOn(so, m, "n1") }
 
-// markOn records a coverage point for the target on, if so is true.
+// markOn records that the run has reached a coverage point on the given server or other target, if the condition is
+// true.
 func (k *Checks) markOn(so bool, m plan.Mark, on plan.Target) {
 	if so {
 		k.found.Mark(m, on)

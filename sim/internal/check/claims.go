@@ -37,7 +37,8 @@ func (k *Checks) checkReportedReceipts(e *raft.Entry, cmd chat.Command) {
 	}
 }
 
-// checkCallerEntitled fails if a server serves a call that has the wrong token, or a position from before a restore.
+// checkCallerEntitled fails the run if a server serves a request that has the wrong device token, or that carries a log
+// position from before the cluster was restored.
 func (k *Checks) checkCallerEntitled(s *view.Server, c *OpenCall, r *replica.Reply, d *Device) {
 	served := r.Class != session.NotApplied
 	if d != nil && d.Token != c.Token && served {

@@ -95,8 +95,8 @@ func (k *Checks) lastInLog(s *view.Server, st *raft.Status) *raft.Members {
 	return k.MembersAt(st.Commit)
 }
 
-// possibleSupporters returns the servers that could elect s now, judging by their logs, or acknowledge its entries as
-// leader, judging by their terms.
+// possibleSupporters returns the servers that could form a quorum for the given server now: those whose logs would let
+// them vote for it, and those whose terms would let them acknowledge its entries as leader.
 func (k *Checks) possibleSupporters(s *view.Server) Group {
 	if !s.Up || s.Machine.Raft() == nil || !s.InForce().Votes(s.ID) {
 		return 0

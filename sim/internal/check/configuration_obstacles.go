@@ -23,7 +23,7 @@ type obstacle struct {
 	servers Group  // the servers that the reason may name after the phrase
 }
 
-// The phrases by which the checker recognises the leader's reasons.
+// The checker recognises why a leader has deferred a membership change by these phrases in the leader's response.
 const (
 	saysNoRoom     = "disks are full"
 	saysNoMajority = "no majority without"
@@ -63,7 +63,8 @@ func (k *Checks) checkDeferredChange(s *view.Server, c *replica.Change, dateMs i
 	}
 }
 
-// checkDeferralReason fails unless the leader's reason, why, matches one of the obstacles.
+// checkDeferralReason fails the run unless the reason that a leader gave for deferring a membership change matches an
+// obstacle that really exists.
 func (k *Checks) checkDeferralReason(s *view.Server, c *replica.Change, why string, obstacles []obstacle) {
 	k.Looked(ofConfiguration)
 	switch {
@@ -92,8 +93,8 @@ func (o obstacle) explains(why string) bool {
 	return found
 }
 
-// obstaclesToChange returns the valid reasons for a leader not to append the configuration to. If to is nil, the change
-// is already in effect and there are none.
+// obstaclesToChange returns the valid reasons for a leader to defer appending the target configuration. A nil target
+// means that the change is already in effect, so there are none.
 func (k *Checks) obstaclesToChange(s *view.Server, c *replica.Change, to *raft.Members) (list []obstacle) {
 	if to == nil {
 		return nil

@@ -97,7 +97,8 @@ func evaluateJoin(from *raft.Members, c *replica.Change, dateMs int64, level uin
 	}
 	t.UsedBy = append(t.UsedBy, c.Server.Key)
 	newcomer := raft.Server{ID: from.Next, Address: c.Server.Address, Key: c.Server.Key, InsteadOf: t.InsteadOf}
-	// A learner is replaced immediately, and the newcomer inherits the replacement that the learner was meant for.
+	// If the server being replaced is a learner, it is removed immediately. If that learner was itself meant to replace
+	// a voter, the new server takes over that role.
 	if old := from.Server(t.InsteadOf); !from.Votes(t.InsteadOf) {
 		newcomer.InsteadOf = old.InsteadOf
 		if old.ID != 0 {
@@ -256,8 +257,8 @@ func withAddress(c *raft.Members, id raft.ID, to raft.Server) *raft.Members {
 	return c
 }
 
-// viaJoint returns the first configuration in the change between two configurations. If the voters differ, it is a
-// joint configuration in which the departing voters are still members.
+// firstConfigOfChange returns the first configuration that a leader must append to get from one membership to another.
+// If the voters differ, it is a joint configuration in which the departing voters are still members.
 func viaJoint(from, to *raft.Members) *raft.Members {
 	if slices.Equal(from.Voters, to.Voters) {
 		return to
@@ -331,7 +332,7 @@ func (k *Checks) checkNewMajorityResponds(s *view.Server, to *raft.Members) {
 	}
 }
 
-// leaversOf returns the members that a change is meant to remove.
+// membersToRemove returns the members that a membership change is meant to remove or replace.
 func leaversOf(c *replica.Change) []raft.ID {
 	if c.Kind == replica.Invite {
 		return []raft.ID{c.Ticket.InsteadOf}
@@ -352,17 +353,18 @@ func (k *Checks) tooOldToChange(s *view.Server, from *raft.Members, leavers []ra
 	return older
 }
 
-// holdChange is how long a replica waits for the leader's response to a change, allowing for the slowest clock.
+// changeResponseTimeout is how long a replica waits for the leader's response to a forwarded membership change,
+// allowing for the slowest clock.
 const holdChange = timing.HoldCalls * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
 
-// changeLimit returns how long a change may wait for a response. On slow links, that is three times the read latency
-// that the measured delays could cause.
+// changeResponseLimit returns how long an operator's membership change may wait for a response. On slow links, that is
+// three times the read latency that the measured delays could cause.
 func (k *Checks) changeLimit(s *view.Server) time.Duration {
 	return max(holdChange, min(scale(3*k.readTime(s), slowestClock), timing.LongestReadWait))
 }
 
-// changesStepped checks how a step defers or forwards a membership change, and the configuration that the replica gives
-// to its shell.
+// checkMembershipStep checks how a replica's step defers or forwards a membership change, and checks the configuration
+// from which its I/O layer sets up peer connections.
 func (k *Checks) changesStepped(s *view.Server, in replica.Input) {
 	if given := s.Machine.Members(); given.Index != k.MembersAt(given.Index).Index ||
 		given.Index < k.MembersAt(s.Status.Raft.Commit).Index {

@@ -31,11 +31,15 @@ func digestChecker() Checker {
 const hashStateEvery = 64
 
 type digestCheck struct {
-	rows     map[raft.Index]row.Digest // by applied index
-	states   map[raft.Index]stateHashes
-	savedBy  map[raft.Index]raft.ID            // the server that each digest in rows came from
-	hashedBy map[raft.Index]raft.ID            // the same for states
-	origins  [plan.MaxMachines + 1]stateOrigin // by server
+	// rowDigests holds the digest of the saved database rows at each applied index.
+	rows   map[raft.Index]row.Digest
+	states map[raft.Index]stateHashes
+	// savedBy is the server that supplied each digest in rowDigests.
+	savedBy map[raft.Index]raft.ID
+	// hashedBy is the server that computed the in-memory state hash at each applied index.
+	hashedBy map[raft.Index]raft.ID
+	// origins records, by server ID, the state that each server started from, for failure messages.
+	origins [plan.MaxMachines + 1]stateOrigin
 }
 
 // stateOrigin records the state that a server's current incarnation started from before it applied further entries.
@@ -79,7 +83,7 @@ func stateOf(m *replica.Machine) stateHashes {
 	return stateHashes{m.Chat().Hash(), m.Sessions().Hash()}
 }
 
-// digestSaved verifies that replicas with the same applied index have saved the same rows.
+// checkSavedDigest verifies that replicas with the same applied index have saved the same database rows.
 func (k *Checks) digestSaved(s *view.Server, saved replica.Saved) {
 	k.Looked(ofDigest)
 	if s.Disk.RowDamage() != "" {
@@ -114,7 +118,8 @@ func (k *Checks) checkStateHashes(s *view.Server) {
 	k.digest.hashedBy[at] = s.ID
 }
 
-// nameOfEarlier names the replica whose state s is compared with. The ID is 0 for a state from before a restore.
+// nameOfEarlier returns, for a failure message, the name of the replica that supplied the reference state in a
+// comparison. The ID is 0 for a state from before a restore.
 func nameOfEarlier(id raft.ID, s *view.Server) string {
 	switch id {
 	case 0:

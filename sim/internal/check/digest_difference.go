@@ -35,8 +35,8 @@ func (k *Checks) rowDifference(where rowSource, suspects ...*view.Server) string
 	return "\nevery server now matches the log, so the wrong rows were temporary or have been replaced"
 }
 
-// StoredRows is like rowDifference for the disk of a single server that another checker suspects. It returns "" if the
-// rows are correct.
+// StoredRows describes the first database row on a server's disk that differs from the result of replaying the
+// committed log. It returns "" if the rows are correct. Other checkers use it to explain their failures.
 func (k *Checks) StoredRows(s *view.Server) string { return k.differenceOf(s, onDisk) }
 
 func (k *Checks) differenceOf(s *view.Server, where rowSource) string {
@@ -95,7 +95,8 @@ func (k *Checks) expectedRows(s *view.Server, at raft.Index, where rowSource) (r
 	if where == inMemory {
 		return memoryRows(m), m.Status().Applied == at
 	}
-	hot := memoryRows(m) // taken from memory, because saving them may be the bug
+	// The rows that a replica keeps in memory are read from there, because the bug may be in saving them.
+	hot := memoryRows(m)
 	// A replica batches rows before it saves them. Each round either completes a save or lets the batching delay pass.
 	for now, round := time.Duration(0), 0; d.Applied < at && round < 100; round++ {
 		var in replica.Input = replica.Tick{}

@@ -53,8 +53,12 @@ func emailChecker() Checker {
 type emailCheck struct {
 	k        *Checks
 	attempts map[attemptID]mailAttempt
-	final    map[chat.LetterID]raft.Term // the term of an attempt that got a final response
-	batches  map[chat.UID]uint64         // the newest batch that was attempted for each account
+	// finalResponseTerm holds, for each email that the mail relay has accepted or bounced, the Raft term in which it
+	// was sent.
+	final map[chat.LetterID]raft.Term
+	// newestBatch holds, for each account, the log index of the newest missed-message email that a server has tried to
+	// send.
+	batches map[chat.UID]uint64
 }
 
 type attemptID struct {
@@ -101,7 +105,7 @@ func (c *emailCheck) stepped(step view.Step) {
 	}
 }
 
-// brokenRule describes the first rule that a delivery attempt violates, or returns "".
+// describeViolation describes the first rule that an attempt to deliver an email violates, or returns "".
 func (c *emailCheck) brokenRule(v *view.Server, mail *replica.Mail) string {
 	m := c.k.Ledger.Model
 	s := &c.k.notify.senders[v.ID]
@@ -126,7 +130,8 @@ func (c *emailCheck) brokenRule(v *view.Server, mail *replica.Mail) string {
 	return ""
 }
 
-// wrongBatch checks the identity and the time of a missed-message email.
+// describeBatchViolation checks that an email about missed messages has a stable ID and is sent neither too early nor
+// too often. It describes the violation, or returns "".
 func (c *emailCheck) wrongBatch(a *chatmodel.Account, entry uint64) string {
 	m := c.k.Ledger.Model
 	cmd, _ := m.Decided(entry)

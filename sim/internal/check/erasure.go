@@ -47,12 +47,14 @@ type erasureCheck struct {
 	textCounts map[string]int
 }
 
-// purgeState tracks the purges of one incarnation of a server.
+// purgeState tracks how far a server has purged erased data from its disk since it last started.
 type purgeState struct {
-	life     int
-	applied  []appliedTime // in ascending order
-	purged   raft.Index
-	keepsLog bool // only a purge compacts this server's log
+	life    int
+	applied []appliedTime // in ascending order
+	purged  raft.Index
+	// keepsLog is true if the server is configured to keep so many entries that only a purge of erased data compacts
+	// its log.
+	keepsLog bool
 }
 
 // appliedTime records when a server first reached an applied index.
@@ -81,8 +83,8 @@ func (k *Checks) timeAt(pos uint64) int64 {
 	return int64(k.Log[pos-1].Time)
 }
 
-// erasureApplied compares what core has erased with the model, and verifies that cluster time doesn't run ahead of
-// simulated time.
+// checkErasureAfterCommand compares the messages that the real state machine has erased with the model, and verifies
+// that cluster time doesn't run ahead of simulated time.
 func (k *Checks) erasureApplied(a Applied) {
 	if text := textOf(a.Command); text != "" && k.w.Plan().HasErasure() {
 		k.erasure.textCounts[text]++
@@ -147,8 +149,8 @@ func textOf(cmd chat.Command) string {
 	return ""
 }
 
-// purgeStepped verifies that a server keeps its log long enough for a briefly absent peer to catch up, and that each
-// purge claimed in its status has really removed the erased texts.
+// checkPurgeProgress verifies that a server keeps its log long enough for a briefly absent peer to catch up, and that
+// each purge claimed in its status has really removed the erased texts from its disk.
 func (k *Checks) purgeStepped(step view.Step) {
 	s := step.Server
 	if !k.w.Plan().HasErasure() || s.Out.Fatal != "" {
@@ -241,8 +243,8 @@ func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 // shortRetention is the longest retention period that a simulation run waits for.
 const shortRetention = 10 * time.Second
 
-// Unerased describes something that the entries up to upTo require to be expired, swept or purged, and that is still
-// pending. It returns "" if there is nothing.
+// Unerased describes erasure work that the log entries up to the index upTo require and that is still pending: expiring
+// a message, deleting its rows or purging it from a disk. It returns "" if all of it is done.
 func (k *Checks) Unerased(upTo uint64) string {
 	m := k.Ledger.Model
 	for _, v := range m.Conversations() {
@@ -280,8 +282,9 @@ func (k *Checks) Unerased(upTo uint64) string {
 	return ""
 }
 
-// mustErase returns the healthy members, which are required to complete erasure. It excludes a member that keeps files
-// until its peers confirm its rows if some member has halted permanently, because that confirmation may never come.
+// membersRequiredToErase returns the healthy members, which must complete erasure. A member may keep files until its
+// peers confirm that its database rows are correct. Such a member is excluded if another has halted permanently,
+// because the confirmation may never come.
 func (k *Checks) mustErase() []*view.Server {
 	halted := len(k.unhaltedMembers()) < len(k.w.Members())
 	return slices.DeleteFunc(k.unhaltedMembers(), func(s *view.Server) bool {
@@ -324,8 +327,8 @@ func (k *Checks) proposedBelowTeams(index uint64) bool {
 	return k.LevelAt(raft.Index(index)) < chat.Teams || k.Log[index-1].Data[0] < chat.Teams
 }
 
-// isLeftOver reports whether a row refers to a swept message and should have been deleted. It uses column names, so it
-// also covers tables that are added in the future.
+// isRowOfSweptMessage reports whether a database row refers to a message that the erasure sweep has removed, and so
+// should have been deleted too. It uses column names, so it also covers tables that are added in the future.
 func (k *Checks) isLeftOver(r row.Row) bool {
 	column := func(name string) uint64 {
 		if i := slices.IndexFunc(r.Table.Columns, func(c row.Column) bool { return c.Name == name }); i >= 0 {
@@ -345,7 +348,8 @@ func (k *Checks) isLeftOver(r row.Row) bool {
 		// A retried post must find its idempotency key, or it would bring the text back.
 		return false
 	case r.Table.Name == "edit_log" && k.proposedBelowTeams(column("index")):
-		// These old rows can't be found from their message, and no more of them are written.
+		// Edit records from before feature level Teams can't be found from their message, so they may remain. No more
+		// of them are written.
 		return false
 	case msg != nil:
 		id = msg.Conversation

@@ -20,20 +20,33 @@ import (
 
 // serverFacts is what the checkers know about one incarnation of a server without asking its replica.
 type serverFacts struct {
-	condemned      bool // its rows are known to be wrong, or it has none yet
-	hasLogHoles    bool // it started with corrupt entries, and has not rewritten them yet
-	resigning      bool
-	short, full    bool // its disk is low on space, or full
-	unprovenCopy   bool // its rows came from a snapshot, and no comparison has verified them
-	replicasDiffer bool // it has learned that replicas differ, and none is known to be correct
-	keepsAside     bool // it has repaired itself, and still keeps the data that its store set aside
+	// stateInvalid is true if the server knows that its database rows are wrong, or has just joined and has none yet.
+	condemned bool
+	// hasLogHoles is true if the server started with corrupt log entries and has not rewritten them yet.
+	hasLogHoles bool
+	resigning   bool
+	short, full bool // its disk is low on space, or full
+	// unverifiedSnapshot is true if the server's database rows came from a snapshot, and no digest comparison with its
+	// peers has verified them.
+	unprovenCopy bool
+	// replicasDiffer is true if the server has learned that the replicas' states have diverged and that none is known
+	// to be correct.
+	replicasDiffer bool
+	// keepsPreRepairData is true if the server has repaired itself and still keeps the old data that its store set
+	// aside.
+	keepsAside bool
 
-	saving      *replica.Save // the save that it is waiting for
-	busySince   time.Duration // since when it has continuously waited for saves, on its own clock
-	scrubbing   bool          // it is waiting for the scrubber
-	scrubStale  bool          // the running scrub may have read rows that have since been replaced
-	corruptUpTo raft.Index    // the highest entry that the scrubber has found corrupt
-	asideUpTo   raft.Index    // the data that was set aside may contain entries up to this index
+	// pendingSave is the disk write that the server is waiting for, or nil.
+	saving *replica.Save
+	// busySince is the time, on the server's own clock, since which it has always had a disk write in progress.
+	busySince time.Duration
+	// scrubbing is true while the server waits for the result of a scrub, which checks its disk for corruption.
+	scrubbing bool
+	// scrubStale is true if the running disk scrub may have read database rows that a snapshot has since replaced.
+	scrubStale  bool
+	corruptUpTo raft.Index // the highest entry that the scrubber has found corrupt
+	// preRepairDataUpTo is the highest log index that the old data set aside by a repair may contain.
+	asideUpTo raft.Index
 	// snapshotTerms is, for each snapshot index, the lowest term in which that snapshot was sent to the server while
 	// its log had holes.
 	snapshotTerms map[raft.Index]raft.Term
@@ -82,8 +95,8 @@ func (k *Checks) KeepsAside(id raft.ID) bool { return k.facts[id].keepsAside }
 // LogWasLonger reports whether any server has ever started to save an entry beyond the last committed one.
 func (k *Checks) LogWasLonger() bool { return len(k.allEntries.slots) > len(k.Log) }
 
-// statusAgrees updates a server's facts from a step, and compares them with its Status. It runs before the checkers
-// that use the facts.
+// checkStatusMatchesFacts updates what the checkers have observed about a server from one step, and compares that with
+// the Status that the replica reports. It runs before the checkers that use those observations.
 func (k *Checks) statusAgrees(step view.Step) {
 	s := step.Server
 	in := step.In
@@ -220,7 +233,7 @@ func (k *Checks) recordInput(s *view.Server, in replica.Input, mending bool) {
 	}
 }
 
-// condemn records that a replica has learned that its rows are wrong.
+// recordStateInvalid records that a replica has learned that its database rows are wrong.
 func (k *Checks) condemn(s *view.Server) {
 	f := &k.facts[s.ID]
 	f.condemned = true
@@ -238,7 +251,8 @@ func (k *Checks) checkQuarantineIsolation(s *view.Server) {
 	if len(s.Out.Pushes)+len(s.Out.Attached)+len(s.Out.Fetches) > 0 {
 		k.fail(ofQuarantine, "n%d served a feed or a read from state that it had discarded as corrupt", s.ID)
 	}
-	_, ofPushService := k.facts[s.ID].in.(replica.NotificationDone) // a test's result doesn't depend on rows
+	// The result of a test push notification doesn't depend on the database, so it may still be returned.
+	_, ofPushService := k.facts[s.ID].in.(replica.NotificationDone)
 	for i := range s.Out.Replies {
 		if r := &s.Out.Replies[i]; isFinalClass(r.Class) && !k.answersChange(s, r) && !ofPushService {
 			k.fail(ofQuarantine, "n%d responded to a request from state that it had discarded as corrupt", s.ID)

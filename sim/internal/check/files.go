@@ -60,7 +60,8 @@ func filesChecker() Checker {
 // filesCheck is the state of the "files" checker, apart from each server's fileFacts.
 type filesCheck struct {
 	reports map[reportID]*reportedState
-	// reported is the highest applied index in any report of each server, across all of its incarnations.
+	// highestReportedIndex is, for each server, the highest applied index in any file report that it has sent to a
+	// peer, including reports from before a restart.
 	reported [plan.MaxMachines + 1]raft.Index
 }
 
@@ -170,7 +171,8 @@ func (k *Checks) checkDeletion(s *view.Server, j *replica.FileJob) {
 	facts := &k.facts[s.ID]
 	pos := uint64(s.Status.Applied)
 	f := m.File(j.Key.ID)
-	gone := uint64(j.Key.ID) // from this entry on, no row can refer to the file
+	// gone is the log index from which no database row can refer to the file.
+	gone := uint64(j.Key.ID)
 	if f != nil && f.Key() == j.Key {
 		gone = f.Removed()
 	} else {
@@ -210,7 +212,8 @@ func (f *fileFacts) sinceApplied(index raft.Index, now time.Duration) time.Durat
 	return now - f.applied[slices.IndexFunc(f.applied, func(a appliedTime) bool { return a.index >= index })].at
 }
 
-// fileAnswered checks the copies on which a response relies. Package chatmodel checks the rest of the response.
+// checkFileResponse checks that the copies of attachments on which a response relies really exist. Package chatmodel
+// checks the rest of the response.
 func (k *Checks) fileAnswered(a Answer) {
 	s := a.Server
 	r := a.Reply

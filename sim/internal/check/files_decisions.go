@@ -27,22 +27,26 @@ const (
 	lostInBucket        plan.Mark = "file declared lost, because the bucket lacks it"
 )
 
-// reportLifetime is the minimum time for which a leader relies on a report.
+// reportLifetime is the minimum time for which a leader relies on a peer's report of the files that it has.
 const reportLifetime = 3*time.Second - clockStep
 
 // fileFacts is what the checker knows about the files of one incarnation of a server.
 type fileFacts struct {
-	scanned     bool
-	unmounted   bool // the disk for files is not mounted
-	changeWaits bool // from the replica's status; used only for a coverage point
-	// good lists the copies that the shell has reported as intact and durable. Reports share the slice, so it is never
-	// modified in place.
-	good       []chat.FileKey
-	goodBefore []chat.FileKey // good as it was before the current step started deletions
-	requested  []chat.FileID  // files that clients have asked to download
+	scanned   bool
+	unmounted bool // the disk for files is not mounted
+	// changeWaits is true while the replica reports that a membership change is waiting for files. It is used only for
+	// a coverage point.
+	changeWaits bool
+	// intactCopies lists the local files that the I/O layer has reported as intact and durable. Reports share the
+	// slice, so it is never modified in place.
+	good []chat.FileKey
+	// intactBeforeStep is intactCopies as it was before the current step started to delete files.
+	goodBefore []chat.FileKey
+	requested  []chat.FileID // files that clients have asked to download
 	jobs       []replica.FileJob
-	applied    []appliedTime // recorded since the disk was listed
-	heard      [plan.MaxMachines + 1]receivedReport
+	// applied records when the server reached each applied index, starting when it listed its files directory.
+	applied []appliedTime
+	heard   [plan.MaxMachines + 1]receivedReport
 }
 
 type reportID struct {
@@ -166,7 +170,8 @@ func (f *fileFacts) hear(r *reportedState, now time.Duration) {
 	}
 }
 
-// reportersWhere returns the servers whose latest report to s satisfies holds. For s itself, it uses the current state.
+// reportersWhere returns the servers whose latest file report to the given server satisfies the predicate. For that
+// server itself, it tests the current state of its files.
 func (k *Checks) reportersWhere(s *view.Server, holds func(receivedReport) bool) Group {
 	f := &k.facts[s.ID].files
 	return k.serversWhere(func(o *view.Server) bool {
@@ -179,7 +184,7 @@ func (k *Checks) reportersWhere(s *view.Server, holds func(receivedReport) bool)
 	})
 }
 
-// holders returns the servers that s may assume to have a file.
+// holders returns the servers that, as far as the given server knows from their reports, have an intact copy of a file.
 func (k *Checks) holders(s *view.Server, key chat.FileKey) Group {
 	return k.reportersWhere(s, func(r receivedReport) bool { return slices.Contains(r.good, key) })
 }
@@ -268,8 +273,9 @@ func (k *Checks) checkNewVotersHaveFiles(s *view.Server, joint *raft.Members) {
 	}
 }
 
-// fileObstacles returns the file-related reasons for deferring a change of voters. A file is an obstacle if it is
-// stored or may soon be, and no majority of the new voters has recently reported it on the basis of its current row.
+// fileObstacles returns the file-related reasons for a leader to defer a change of voters. A file that is stored, or
+// soon may be, blocks the change until a majority of the new voters has reported having it. Only recent reports that
+// are based on the file's current database row count.
 func (k *Checks) fileObstacles(s *view.Server, voters []raft.ID) []obstacle {
 	m := k.Ledger.Model
 	pos := uint64(s.Status.Applied)

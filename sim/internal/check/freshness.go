@@ -44,8 +44,8 @@ func (k *Checks) ReplyHeard(r *replica.Reply) {
 // EntryHeard records that a client has received a response or an event for the entry i.
 func (k *Checks) EntryHeard(i raft.Index) { k.fresh.told = max(k.fresh.told, i) }
 
-// ReadAnswered verifies that the response to a read includes the entry asked, which is the latest entry that any client
-// had learned of when the read was requested.
+// ReadAnswered verifies that the response to a read is not stale. It must reflect the log up to the index asked, which
+// is the latest entry that any client had learned of when the read was requested.
 func (k *Checks) ReadAnswered(client int, asked raft.Index, r *replica.Reply) {
 	if r == nil || r.Class == session.NotApplied || r.Class == session.Unknown {
 		return

@@ -18,7 +18,8 @@ import (
 // too small a quorum fails immediately, even if no other leader has written anything yet. Responses to operators'
 // membership changes count as reads too.
 
-// readFacts is the evidence for read quorums in the messages that one server has received.
+// readFacts records when peers last confirmed a server's leadership, which determines the linearizable reads that it
+// may serve.
 type readFacts struct {
 	followed [plan.MaxMachines + 1]termSighting // the newest response from each peer
 	covered  time.Duration                      // a quorum has confirmed all reads that were requested up to this time
@@ -54,8 +55,8 @@ func (k *Checks) Arriving(s *view.Server, m *raft.Message, sent time.Duration) {
 	}
 }
 
-// showsTerm reports whether m is a message from a follower to its leader, which proves that the sender was in m's term
-// when it sent m.
+// provesFollowerTerm reports whether a Raft message is one that a follower sends to its leader, which proves that the
+// sender was in the message's term when it sent it.
 func showsTerm(m *raft.Message) bool { return m.Kind == raft.AppendReply || m.Kind == raft.ReadIndex }
 
 // followersSince returns s and the peers that have sent it a response in its current term since the given time.
@@ -69,8 +70,8 @@ func (k *Checks) followersSince(s *view.Server, since time.Duration) Group {
 	return g
 }
 
-// advanceReadCoverage advances a leader's readFacts.covered to the latest time at which a quorum of c still followed
-// it.
+// advanceReadCoverage advances a leader's readFacts.confirmedUntil to the latest time at which a quorum of the given
+// configuration still followed it.
 func (k *Checks) advanceReadCoverage(s *view.Server, c *raft.Members) {
 	r := &k.facts[s.ID].reads
 	if GroupOf(s.ID).Decides(c) {
@@ -137,7 +138,8 @@ func (k *Checks) readAnswered(a Answer) {
 	refused := r.Code == string(session.NoSession) || r.Code == string(replica.BadPassword)
 	switch c.Query.(type) {
 	case nil:
-		// A command is rejected either by a read or by its log entry.
+		// A call without a query is a command. Its rejection comes either from a linearizable read, which is checked
+		// below, or from applying its log entry.
 		if !refused || s.Status.Applied != k.facts[s.ID].applied {
 			return
 		}
@@ -159,7 +161,8 @@ func (k *Checks) readAnswered(a Answer) {
 		}
 	}
 	if q, ok := c.Query.(replica.Post); ok && q.Command != nil && k.appliesPost(s, q) {
-		return // like a device's command, the response comes from its log entry
+		// As with a device's command, the response to a bot's command comes from its log entry, not from a read.
+		return
 	}
 	k.checkReadQuorum(s, "a read", c.arrivedAt)
 	_, post := c.Query.(replica.Post)
@@ -183,8 +186,8 @@ func (k *Checks) appliesPost(s *view.Server, q replica.Post) bool {
 	return false
 }
 
-// checkReadQuorum verifies that a quorum has confirmed the leader since the time asked, so that s may respond to a
-// request from that time.
+// checkReadQuorum verifies that a quorum has confirmed the leader since a request was made, which a server needs before
+// it may respond to a linearizable read.
 func (k *Checks) checkReadQuorum(s *view.Server, what string, asked time.Duration) {
 	k.Looked(ofFreshness)
 	switch {

@@ -47,8 +47,10 @@ func (k *Checks) checkHungLeader(s *view.Server) {
 
 // hangFacts holds the measurements that extend the limit for a leader with adaptive timeouts, during one disk hang.
 type hangFacts struct {
-	unrivalled time.Duration // how long no other voter was much faster than the leader
-	successor  time.Duration // latency of the slowest server to which it has tried to transfer leadership
+	// timeWithoutFasterVoter is how long the leader has waited for its disk while no other voter was much faster.
+	unrivalled time.Duration
+	// transferTargetLatency is the latency of the slowest server to which the leader has tried to transfer leadership.
+	successor time.Duration
 }
 
 // hungLimit returns how long a leader may wait for its disk. With adaptive timeouts it may wait until another voter is

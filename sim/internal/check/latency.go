@@ -46,15 +46,15 @@ const (
 	// to retry.
 	relayWait = 3 * time.Second * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
 
-	// latencyEvery is the interval between checks. Shorter disturbances are not missed, because they leave a timestamp
-	// (see view.World.LinkClear and view.Server.Troubled).
+	// latencyCheckInterval is the time between two checks of the open calls. Shorter disturbances are not missed,
+	// because they leave a timestamp (see view.World.LinkClear and view.Server.Troubled).
 	latencyEvery = 10 * time.Millisecond
 )
 
-// answerLimit returns the latency limit for a call, as the sum of its worst-case delays. A message that was lost
-// earlier is detected within an election timeout plus heartbeats. That is followed by a probe, a read index, two
-// password checks, the follower's backlog, and the entry itself, which may wait for a running save. Pages of results
-// are read sequentially.
+// responseLatencyLimit returns how long a server may take to respond to a call, as the sum of the worst-case delays. A
+// message that was lost earlier is detected within an election timeout plus heartbeats. That is followed by a probe, a
+// read index, two password checks, the follower's backlog, and the entry itself, which may wait for a running save.
+// Pages of results are read sequentially.
 func (k *Checks) answerLimit(c *OpenCall) time.Duration {
 	w := k.w
 	exchange := 4*time.Duration(w.Plan().Network.DelayMax) +
@@ -66,7 +66,8 @@ func (k *Checks) answerLimit(c *OpenCall) time.Duration {
 		limit += fileCallWait
 	case replica.TryNotify:
 		limit += testCallWait
-	case replica.ImportMessages: // may wait for an erasure sweep or for other batches
+	case replica.ImportMessages:
+		// A batch of imported messages may have to wait for an erasure sweep or for other batches.
 		limit += relayWait
 	case replica.Post, replica.Operate:
 		if w.Plan().Knobs.MaxUncommitted != 0 { // each forwarding attempt may find the leader's log full
@@ -125,9 +126,10 @@ func (k *Checks) checkOpenCallLatency() {
 // command that it has proposed only when it applies that index, even if a later term has begun. On an idle cluster,
 // that can take a long time.
 type proposalFacts struct {
-	term    raft.Term // the term that the server leads, or 0
-	last    raft.Index
-	earlier raft.Index // the last index in the terms that the server no longer leads
+	term raft.Term // the term that the server leads, or 0
+	last raft.Index
+	// lastInEarlierTerms is the highest log index that the server reached as leader in terms that it no longer leads.
+	earlier raft.Index
 }
 
 func (p *proposalFacts) follow(s *view.Server) {

@@ -47,7 +47,8 @@ const (
 	clockJumpDelay  = 10 * time.Second * slowestClock / 1_000_000
 	slowestClock    = 1_000_000 + 2*timing.MaxDriftPpm
 
-	// ProposedWithin is how long a leader may take to propose an item that is due.
+	// ProposedWithin is how long a leader may take to propose the delivery of a scheduled message or reminder that is
+	// due.
 	ProposedWithin = 400 * time.Millisecond * slowestClock / 1_000_000
 )
 
@@ -71,8 +72,8 @@ type laterCheck struct {
 	k        *Checks
 	readings [plan.MaxMachines + 1][]wallReading // by server, oldest first
 
-	// dueIn and proposedIn record the terms in which an item became due and was proposed. They are never iterated, so
-	// map order can't affect determinism.
+	// dueInTerm and proposedInTerm record the Raft terms in which each scheduled message or reminder became due and was
+	// proposed for delivery. They are never iterated, so map order can't affect determinism.
 	dueIn, proposedIn map[itemOccurrence]raft.Term
 
 	checkedAt         time.Duration               // when checkDueItems last ran
@@ -87,13 +88,14 @@ type wallReading struct {
 	at   time.Duration
 }
 
-// itemOccurrence identifies one due time of a scheduled item.
+// itemOccurrence identifies one due time of a scheduled message or reminder. A repeating reminder has many.
 type itemOccurrence struct {
 	id  chat.ScheduledID
 	due int64
 }
 
-// overdueItem records since when an item has been due under a healthy leader that has processed no other item.
+// overdueItem records since when a scheduled message or reminder has been due under a healthy leader that has delivered
+// nothing else.
 type overdueItem struct {
 	item  *chatmodel.Item
 	since time.Duration
@@ -144,8 +146,8 @@ func (l *laterCheck) markDue(lead *view.Server, date int64) {
 	}
 }
 
-// checkProposal verifies the fields of a chat.Fire that Apply has to trust: the entry's date, the index at which a
-// restored cluster diverged, and the next due time.
+// checkProposal checks a leader's proposal to deliver a scheduled message or reminder. It verifies the values that the
+// state machine has to trust: the entry's date, the index at which a restored cluster diverged, and the next due time.
 func (l *laterCheck) checkProposal(lead *view.Server, c chat.Fire, date int64) {
 	k := l.k
 	k.Looked(ofLater)
@@ -170,9 +172,9 @@ func (l *laterCheck) checkProposal(lead *view.Server, c chat.Fire, date int64) {
 	}
 }
 
-// recentMajorityDate returns the latest date that a majority of the voters has read recently, in any configuration that
-// was active in that period. If the leader was paused, had a slow disk or is new (see view.Server.Troubled), it may
-// have picked up the item at any earlier time, so all readings count.
+// recentMajorityDate returns the latest wall clock time that a majority of the voters has read recently, in any
+// configuration that was active in that period. If the leader was paused, had a slow disk or is new (see
+// view.Server.Troubled), it may have begun the delivery at any earlier time, so all readings count.
 func (l *laterCheck) recentMajorityDate(lead *view.Server) int64 {
 	k := l.k
 	from := k.w.Now() - k.clockReadingLifetime(lead) - k.answerLimit(&OpenCall{})
@@ -224,8 +226,8 @@ func (k *Checks) majorityDateOf(c *raft.Members, counts func(*view.Server) bool)
 	return majorityDate(c, dates)
 }
 
-// checkNext verifies that a repeating reminder's next due time is its first occurrence after the entry's date. A
-// reminder therefore keeps its time of day, and fires only once for several missed occurrences.
+// checkNextOccurrence verifies that a repeating reminder's next due time is its first occurrence after the entry's
+// date. A reminder therefore keeps its time of day, and fires only once for several missed occurrences.
 func (l *laterCheck) checkNext(lead *view.Server, r chat.Repeat, c chat.Fire, date int64) {
 	k := l.k
 	var want chatmodel.Occurrence
@@ -245,8 +247,8 @@ func (l *laterCheck) checkNext(lead *view.Server, r chat.Repeat, c chat.Fire, da
 	}
 }
 
-// applied records deliveries for the linearizability checker, compares the items that an entry has changed with the
-// model, and notes the leader's progress.
+// applied runs after each command. It records deliveries for the linearizability checker, compares the scheduled
+// messages and reminders with the model, and restarts the overdue timer when the leader makes progress.
 func (l *laterCheck) applied(a Applied) {
 	k := l.k
 	m := k.Ledger.Model
@@ -299,8 +301,8 @@ func (k *Checks) noteDelivery(a Applied) {
 		OperatorCommand{call, a.Entry.Index, chat.Result{Conversation: msg.Conversation, Seq: msg.Seq}})
 }
 
-// checkDueItems verifies that a healthy leader makes progress on the items that are due according to the clocks of its
-// healthy followers.
+// checkDueItems verifies that a healthy leader makes progress on the scheduled messages and reminders that are due
+// according to the clocks of its healthy followers.
 func (l *laterCheck) checkDueItems() {
 	k := l.k
 	now := k.w.Now()
@@ -328,8 +330,8 @@ func (l *laterCheck) checkDueItems() {
 	}
 }
 
-// limit returns how long a due item may wait. It allows for clock drift during a whole sleep, for the author's rate
-// limit, and for the commit.
+// deliveryLimit returns how long a scheduled message or reminder may wait once it is due. It allows for clock drift
+// while the leader sleeps, for the author's rate limit, and for the commit.
 func (l *laterCheck) limit() time.Duration {
 	limit := ProposedWithin + (clockJumpDelay - 10*time.Second) + l.k.answerLimit(&OpenCall{})
 	if rate := l.k.Ledger.Model.SendRate(); rate != 0 {
@@ -349,8 +351,8 @@ func (l *laterCheck) followClocks() {
 	}
 }
 
-// dueUnderHealthyLeader returns the first item that is due, provided that the leader and a majority have been healthy
-// since the given time. Otherwise it returns nil.
+// dueUnderHealthyLeader returns the first scheduled message or reminder that is due, provided that the leader and a
+// majority have been healthy since the given time. Otherwise it returns nil.
 func (l *laterCheck) dueUnderHealthyLeader(since time.Duration) *chatmodel.Item {
 	k := l.k
 	if !k.Ledger.Model.UsesScheduler() {

@@ -15,11 +15,12 @@ import (
 // never forgets anything, so it can tell whether a replica is right to respond "forgotten". Each command runs on a
 // fault-free chat.State and on the model, which compares the two.
 type Ledger struct {
-	Chat      *chat.State
-	Model     *chatmodel.Model
-	outcome   chat.Outcome // buffer for the outcome of the current entry
-	Devices   map[session.DeviceID]*Device
-	All       []*Device         // in the order of their first command
+	Chat    *chat.State
+	Model   *chatmodel.Model
+	outcome chat.Outcome // buffer for the outcome of the current entry
+	Devices map[session.DeviceID]*Device
+	// All lists every device, in the order of their first commands in the log.
+	All       []*Device
 	Settings  map[string]string // only the settings that have been changed
 	Executed  []Executed        // in log order
 	replaced  []Replacement
@@ -39,16 +40,22 @@ const (
 
 // Device is a device whose first command is in the log.
 type Device struct {
-	ID               session.DeviceID
-	Token            session.Token
-	UID              chat.UID   // 0 if its first command was rejected
-	Decisions        []Decision // the outcome of each command number, starting at 1
-	confirmedThrough uint64     // the device has confirmed the responses up to this number
+	ID    session.DeviceID
+	Token session.Token
+	UID   chat.UID // 0 if its first command was rejected
+	// Decisions holds the outcome of each of the device's commands, in the order of their sequence numbers, which start
+	// at 1.
+	Decisions []Decision
+	// confirmedThrough is the highest command sequence number up to which the device has confirmed receiving the
+	// responses.
+	confirmedThrough uint64
 
-	lastUsed, Closed raft.Index // the entries of its last successful command and of its sign-out, or 0
+	// lastUsed is the log index of the device's last successful command. Closed is the log index at which it was signed
+	// out, or 0 while it is signed in.
+	lastUsed, Closed raft.Index
 }
 
-// Decision is the outcome of one command number.
+// Decision is the committed outcome of one of a device's numbered commands.
 type Decision struct {
 	At          raft.Index
 	Fingerprint uint64
@@ -65,7 +72,8 @@ func newLedger(k *Checks) Ledger {
 		Settings: map[string]string{}, passwords: map[chat.UID][]Password{}}
 }
 
-// Decided returns the outcome of a command number, or nil if it is undecided. d may be nil.
+// Decided returns the committed outcome of the device's command with the given sequence number, or nil if there is none
+// yet. The receiver may be nil.
 func (d *Device) Decided(dseq uint64) *Decision {
 	if d == nil || dseq == 0 || dseq > uint64(len(d.Decisions)) {
 		return nil
@@ -176,7 +184,7 @@ func (l *Ledger) executingDevice(req *replica.Request) *Device {
 	return d
 }
 
-// record stores the outcome of a command that has run.
+// recordDecision stores the outcome of a device's command that has just run, and updates the device's state.
 func (l *Ledger) record(d *Device, req *replica.Request, at raft.Index) {
 	result := &l.outcome.Result
 	d.Decisions = append(d.Decisions, Decision{at, req.Fingerprint, result.Code})

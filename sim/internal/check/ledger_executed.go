@@ -20,9 +20,11 @@ type Executed struct {
 	Result  chat.Result
 	Closed  []chat.DeviceID
 
-	Replaces    bool // a sign-in under the policy "multi" that evicted another device
-	Claims      bool // a sign-in that signed out all other devices of its account
-	BeyondJudge bool // the linearizability checker cannot model its effect on rooms
+	// Replaces is true for a sign-in that evicted another of the account's devices under the login policy "multi".
+	Replaces bool
+	Claims   bool // a sign-in that signed out all other devices of its account
+	// BeyondJudge is true if the linearizability checker cannot model the command's effect on rooms.
+	BeyondJudge bool
 }
 
 // recordExecuted records the command that has just run.

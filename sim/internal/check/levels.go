@@ -50,7 +50,8 @@ func OldReleaseLevel(p *plan.Plan) uint8 {
 	return 0
 }
 
-// NoLegacy returns replica.Config.NoLegacy for a plan's servers. Consecutive seeds cycle through all combinations.
+// NoLegacy returns the set of legacy behaviours that a plan's servers have switched off (replica.Config.NoLegacy).
+// Consecutive seeds cycle through all combinations.
 func NoLegacy(p *plan.Plan) chat.LegacySet { return chat.LegacySet(p.Seed % 8) }
 
 // watchOldRelease returns the hook that records the coverage points of an upgrade from an old release.

@@ -21,9 +21,12 @@ import (
 
 // levelFacts is what one incarnation of a replica has learned about feature levels.
 type levelFacts struct {
-	supported uint8                       // the highest level that its own binary supports
-	announced [plan.MaxMachines + 1]uint8 // the level that each member last announced
-	requested uint8                       // the level that an operator requested while all members supported it
+	// supported is the highest feature level that the replica's own binary supports.
+	supported uint8
+	// announced is the feature level that each member last announced support for.
+	announced [plan.MaxMachines + 1]uint8
+	// requested is the feature level that an operator has requested at a time when all members supported it.
+	requested uint8
 }
 
 func (l *levelFacts) hear(in replica.Knows) {
@@ -33,7 +36,7 @@ func (l *levelFacts) hear(in replica.Knows) {
 	}
 }
 
-// behind returns the members that are not known to support a level.
+// membersBelow returns the members that have not announced support for a feature level.
 func (l *levelFacts) behind(c *raft.Members, level uint8) (g Group) {
 	for _, s := range c.Servers {
 		if l.announced[s.ID] < level {
@@ -80,7 +83,8 @@ func (k *Checks) checkStoredLevel(s *view.Server) {
 	}
 }
 
-// levelsStepped records the upgrade requests in a step, and checks the levels that the step proposes.
+// checkFeatureLevelStep records the upgrade requests in a replica's step, and checks the feature levels that the step
+// applies or proposes.
 func (k *Checks) levelsStepped(s *view.Server, in replica.Input) {
 	f := &k.facts[s.ID]
 	inForce := k.levels.at(s.Status.Applied)

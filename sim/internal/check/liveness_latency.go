@@ -114,7 +114,8 @@ func (k *Checks) timeQuorum(step view.Step) {
 	l := &k.facts[s.ID].leading
 	now := k.w.LocalTime(s)
 	was := step.Was.Role
-	if was.Kind == raft.Leader && now-l.quorumAt > timing.Heartbeat { // shorter waits do not matter
+	// Waits for a quorum that are shorter than a heartbeat interval don't matter.
+	if was.Kind == raft.Leader && now-l.quorumAt > timing.Heartbeat {
 		for _, a := range l.answers {
 			heardSince := func(id raft.ID) bool {
 				return id == s.ID || (int(id) < len(l.answers) && l.answers[id].at >= a.at)
@@ -176,10 +177,11 @@ func (k *Checks) clockReadingLifetime(lead *view.Server) time.Duration {
 type readLatency struct {
 	roundTrip recentDelay // latency of the server's read index requests
 	transit   recentDelay // transit time of its appends and their responses, in simulated time
-	// settling is the wait until the server's term is saved, has a known leader and, on that leader, has a committed
-	// entry.
-	settling  recentDelay
-	since     time.Duration // when the current settling wait began
+	// leaderReadyWait is how long the server has recently waited to be able to serve reads: its term must be saved, the
+	// leader must be known, and a leader must have committed an entry of its term.
+	settling recentDelay
+	// since is when the server's current wait to be able to serve reads began.
+	since     time.Duration
 	unsettled bool
 }
 

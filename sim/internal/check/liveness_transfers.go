@@ -21,34 +21,47 @@ type leaderFacts struct {
 	term  raft.Term // the term that the server leads or most recently led
 	first raft.Index
 	wonAt time.Duration
-	// remote is true if the leader waited over two seconds for its first quorum, which allows it one transfer.
-	remote      bool
-	answers     [plan.MaxMachines + 1]lastResponse  // each peer's last response in term
-	ready       [plan.MaxMachines + 1]time.Duration // when each learner reported ready; 0 if its last report was not ready
-	transfer    raft.ID                             // target of the transfer in progress after the last step
-	begunAt     time.Duration                       // when the current transfer began
-	tried       raft.ID                             // the last transfer target that an operator requested
-	triedAt     time.Duration                       // when the transfer to tried began
-	requestedAt [plan.MaxMachines + 1]time.Duration // when the leader last acted on an operator's request, by target
-	giveUpAt    time.Duration                       // the first tick from this time on must abort the transfer
-	ordered     bool                                // the target has been sent TimeoutNow
+	// slowFirstQuorum is true if the leader waited over two seconds to hear from its first quorum. That allows it one
+	// leadership transfer that nobody requested.
+	remote bool
+	// lastResponses holds each peer's last response to an append in the leader's term.
+	answers [plan.MaxMachines + 1]lastResponse
+	// learnerReadyAt is when each learner last reported that it is ready to vote, or 0 if its last report said that it
+	// is not.
+	ready    [plan.MaxMachines + 1]time.Duration
+	transfer raft.ID       // target of the transfer in progress after the last step
+	begunAt  time.Duration // when the current transfer began
+	tried    raft.ID       // the last transfer target that an operator requested
+	// triedAt is when the leadership transfer to lastRequestedTarget began.
+	triedAt time.Duration
+	// requestedAt is, for each target, when the leader last acted on an operator's request to transfer leadership to
+	// it.
+	requestedAt [plan.MaxMachines + 1]time.Duration
+	// giveUpAt is the deadline of the leadership transfer. The first tick from this time on must abort it.
+	giveUpAt time.Duration
+	ordered  bool // the target has been sent TimeoutNow
 
-	phaseAt  time.Duration                    // when giveUpAt was set
-	acks     [plan.MaxMachines + 1]ackLatency // each peer's latency in term
-	quorum   recentDelay                      // the longest recent wait for a quorum
-	quorumAt time.Duration                    // no later than the start of the current wait for a quorum
+	// phaseAt is when the current phase of the leadership transfer began, which is when giveUpAt was set.
+	phaseAt time.Duration
+	// acks measures how long each peer takes to acknowledge appends in the leader's term.
+	acks   [plan.MaxMachines + 1]ackLatency
+	quorum recentDelay // the longest recent wait for a quorum
+	// quorumAt is a lower bound for the time at which the server began its current wait for a quorum.
+	quorumAt time.Duration
 	hang     hangFacts
 	clocks   clockLatency
 	reads    readLatency
 
 	// raftAt is the time of Raft's last input. Raft's clock advances only with its own inputs, so it may decide which
 	// peers are responsive as of that time.
-	raftAt   time.Duration
-	patience time.Duration // Raft's timeout at raftAt
+	raftAt time.Duration
+	// raftTimeout is Raft's adaptive timeout for silent peers, as of its last input.
+	patience time.Duration
 
 	timeoutNowTerm raft.Term // the term for which a leader has told this server to campaign
-	leader         raft.ID   // the leader that it last heard from, at heardAt
-	heardAt        time.Duration
+	// leader is the leader from which this server last received an append, and heardAt is when.
+	leader  raft.ID
+	heardAt time.Duration
 }
 
 type lastResponse struct {
@@ -84,7 +97,8 @@ func (k *Checks) updateLeaderFacts(step view.Step) {
 		clear(l.answers[:])
 		clear(l.requestedAt[:])
 		if l.wonAt-l.heardAt >= recentFailureTimeouts*timing.ElectionBase || k.order.votes[ballot{l.leader, t}] == s.ID {
-			l.leader = 0 // the previous leader failed long ago, or is back
+			// Forget the previous leader, because it failed long ago or has since voted for this server.
+			l.leader = 0
 		}
 	}
 	if s.Leads() != 0 {
@@ -239,7 +253,8 @@ func (k *Checks) checkTransferEnds(s *view.Server, in replica.Input, mayBeNew bo
 	}) {
 		l.giveUpAt = now + k.transferWait(s)
 		l.phaseAt = now
-		l.ordered = !mayBeNew // otherwise the TimeoutNow may belong to the previous transfer
+		// If the transfer may have restarted in this step, the TimeoutNow may belong to the previous one.
+		l.ordered = !mayBeNew
 	}
 	k.checkSilentTarget(s, in)
 }

@@ -57,7 +57,8 @@ func (k *Checks) reportLostRows(s *view.Server) {
 	})
 }
 
-// Owed describes something that a running server has yet to do for its clients, or returns "".
+// Owed describes a response or other work that a running server has yet to deliver to its clients, or returns "" if
+// nothing is pending.
 func (k *Checks) Owed(s *view.Server) string {
 	if calls := k.Calls[s.ID]; len(calls) > 0 {
 		return string(s.Name) + " has not responded to " + calls[0].String()
@@ -75,7 +76,8 @@ func stampOf(e *raft.Entry) chat.Stamp {
 	return at
 }
 
-// flushedRows holds the hot rows that the ledger's chat.State has flushed for storage.
+// flushedRows mirrors the database rows that the checkers' fault-free chat.State has flushed for storage, so that they
+// can be compared with its state in memory.
 type flushedRows struct {
 	rows   map[flushedKey]row.Row
 	digest row.Digest

@@ -48,10 +48,13 @@ const (
 // The limits that core/chat/rules/notifications.md promises. They are not imported from core, where they could be
 // wrong.
 const (
-	alertRetention           = 7 * Day
-	maxSeparateConversations = 3  // more conversations than this get one summary
-	summaryAfterDelays       = 30 // several conversations also get a summary after this many delays
-	clockReadingMaxAge       = 10 * time.Second
+	alertRetention = 7 * Day
+	// If more than this number of conversations have pending notifications, the device gets one summary instead.
+	maxSeparateConversations = 3
+	// Notifications for several conversations are also merged into a summary once one has waited this many times the
+	// push delay.
+	summaryAfterDelays = 30
+	clockReadingMaxAge = 10 * time.Second
 	// requestGap is the minimum interval between requests for one subscription, and the first backoff after a failure.
 	requestGap = time.Second
 	maxBackoff = 5 * time.Minute // the backoff doubles up to this limit
@@ -79,7 +82,8 @@ func notificationsChecker() Checker {
 type notifyCheck struct {
 	k       *Checks
 	senders [plan.MaxMachines + 1]senderFacts
-	// accepted holds the notifications whose acceptance any server has seen. It is never iterated.
+	// acceptedByDevice holds the push notifications that any server has seen a push service accept. It is never
+	// iterated, so map order can't affect determinism.
 	accepted map[chat.DeviceID]acceptedContents
 	gone     []uint64 // subscriptions that a push service has reported as gone
 }
@@ -87,15 +91,16 @@ type notifyCheck struct {
 // acceptedContents lists the notifications that a push service has accepted.
 type acceptedContents []replica.Content
 
-// covers reports whether one of the notifications covers an alert. That can be a summary that includes it, or a
-// notification for the same or a later message of its conversation.
+// covers reports whether one of the accepted push notifications already tells the user about an alert's message. That
+// can be a summary that includes the message, or a notification for the same or a later message of its conversation.
 func (h acceptedContents) covers(alert *chatmodel.Alert) bool {
 	return slices.ContainsFunc(h, func(c replica.Content) bool {
 		return alert.Index <= c.Index && (c.Kind == replica.OfSummary || c.Conversation == alert.Conversation)
 	})
 }
 
-// senderFacts is what the checker knows about one incarnation of a server. Times are on that server's clock.
+// senderFacts is what the checker knows about one server as a sender of push notifications, since that server last
+// started. Times are on that server's clock.
 type senderFacts struct {
 	life      int
 	now       time.Duration
@@ -112,13 +117,13 @@ type senderFacts struct {
 	targets           []*subscriptionFacts // state per subscription in the current term
 }
 
-// logLength records the length of the committed log at a server's steps up to the time until.
+// logLength records how long the committed log was, and the time of the server's last step at which it had that length.
 type logLength struct {
 	entries int
 	until   time.Duration
 }
 
-// clockReading is a wall clock reading that a shell has given to its replica.
+// clockReading is a wall clock reading that a server's I/O layer has passed to its replica.
 type clockReading struct {
 	date int64
 	at   time.Duration
@@ -129,7 +134,7 @@ type openRequest struct {
 	target *subscriptionFacts // nil for a test notification
 }
 
-// subscriptionFacts records what one leader has done for one subscription.
+// subscriptionFacts records the requests that one leader has sent for one push subscription, and their results.
 type subscriptionFacts struct {
 	subscription uint64
 	out, failed  bool
@@ -222,8 +227,8 @@ func (n *notifyCheck) recordResult(v *view.Server, s *senderFacts, in *replica.N
 	}
 }
 
-// owed returns the alerts that still have to be sent to a subscription, except for alerts that have expired by the
-// cluster time now.
+// unsentAlerts returns the alerts that still have to be sent to a push subscription, except for those that have expired
+// by the given cluster time.
 func (n *notifyCheck) owed(sub *chatmodel.Subscription, pos uint64, now time.Duration) (list []*chatmodel.Alert) {
 	for _, alert := range sub.Alerts(pos) {
 		if sub.Owes(alert) && now-time.Duration(alert.Time) < alertRetention && !n.accepted[sub.Device.ID].covers(alert) {
@@ -233,8 +238,8 @@ func (n *notifyCheck) owed(sub *chatmodel.Subscription, pos uint64, now time.Dur
 	return list
 }
 
-// committed verifies that a subscription's position advances only past alerts that no longer need sending, because no
-// later leader looks at alerts before that position.
+// committed verifies that a push subscription's stored position in the log advances only past alerts that no longer
+// need sending, because no later leader looks at alerts before that position.
 func (n *notifyCheck) committed(e *raft.Entry) {
 	k := n.k
 	m := n.k.Ledger.Model

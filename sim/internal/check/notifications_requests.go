@@ -175,8 +175,9 @@ func (x *outgoingRequest) wrongMessage() (rule, why string) {
 	return "", ""
 }
 
-// wrongChoice checks the request against the other pending alerts. Some of them are certainly due. Others are only
-// possibly due, because they may have been skipped, or accepted in an earlier term.
+// checkAgainstPendingAlerts verifies that a push request covers the right messages, and is a summary exactly when it
+// should be. Some pending alerts are certainly due. Others are only possibly due, because they may have been skipped,
+// or accepted in an earlier term.
 func (x *outgoingRequest) wrongChoice() (rule, why string) {
 	got := &x.Content
 	delay := x.m.PushDelay(x.pos)
@@ -230,7 +231,7 @@ func (b *dueAlerts) needsSummary() bool {
 	return len(b.conversations) > maxSeparateConversations || (len(b.conversations) > 1 && b.late)
 }
 
-// record stores a valid request, and records its coverage points.
+// record stores a valid push request as in flight, and records the coverage points that it reaches.
 func (x *outgoingRequest) record() {
 	t := x.s.target(x.sub.ID)
 	alert := x.alert()

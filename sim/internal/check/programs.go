@@ -208,7 +208,8 @@ func (k *Checks) botCommandApplied(a Applied, c chat.Post) {
 	k.operated = append(k.operated, OperatorCommand{call, a.Entry.Index, a.Outcome.Result})
 }
 
-// wrongBotCommandAnswer is like wrongPostAnswer for a post that carries a command.
+// wrongBotCommandAnswer describes the rule that the response to a bot's command violates, or returns "". Such a command
+// is carried in a post.
 func (k *Checks) wrongBotCommandAnswer(q replica.Post, a Answer) string {
 	m := k.Ledger.Model
 	r := a.Reply

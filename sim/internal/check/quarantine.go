@@ -29,9 +29,9 @@ func quarantineChecker() Checker {
 // quarantineCheck is the state of the "quarantine" checker.
 type quarantineCheck struct {
 	*Checks
-	// unopposed is true if all voters have had wrong rows at some comparison. Learners don't count in comparisons, so
-	// the wrong rows could then win against them, and copies of those rows could gain votes of their own. Each verdict
-	// still needs its evidence (see checkComparisons).
+	// allVotersWereWrong is true if all voters have had wrong database rows at some digest comparison. Learners don't
+	// count in comparisons, so the wrong rows could then win against them, and copies of those rows could gain votes of
+	// their own. Each verdict must still follow from the digests that the replica received (see checkComparisons).
 	unopposed bool
 }
 

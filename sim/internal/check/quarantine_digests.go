@@ -17,7 +17,7 @@ import (
 //   - Every conclusion that a replica draws needs evidence among all digests that it has received in this incarnation.
 //   - A replica must immediately draw every conclusion that follows from the newest comparison.
 
-// comparison records the digests that servers have reported for one log index.
+// digestComparison records the digests of their database rows that servers have reported for one log index.
 type comparison struct {
 	index   raft.Index
 	digests []replica.VoterDigest
@@ -26,8 +26,11 @@ type comparison struct {
 	// received which.
 	ambiguous bool
 	heard     [plan.MaxMachines + 1]Group // for each receiver, the servers whose digests it has received
-	lives     [plan.MaxMachines + 1]int   // for each receiver, the incarnation to which heard applies
-	own       [plan.MaxMachines + 1]int   // for each server, the generation of its rows whose digest it has sent
+	// lives is, for each receiving server, the incarnation (process run) to which receivedFrom applies.
+	lives [plan.MaxMachines + 1]int
+	// sentGeneration is, for each server, the generation of its database rows whose digest it has sent. A restart, a
+	// snapshot or a quarantine starts a new generation.
+	own [plan.MaxMachines + 1]int
 }
 
 type comparisons struct {
@@ -36,29 +39,39 @@ type comparisons struct {
 	lives, rows [plan.MaxMachines + 1]int // each server's current incarnation and generation of rows
 }
 
-// comparisonFacts is one replica's view of the comparisons.
+// comparisonFacts is what one replica knows about the comparisons of state digests among the servers.
 type comparisonFacts struct {
 	newest *comparison
-	recent []*comparison // the last surelyKept comparisons that it has learned of, sorted by index
-	// unseen is true if the replica has stopped writes, possibly because of its own digest, which it had no peer to
-	// send to.
+	// recent holds the newest digest comparisons that the replica has learned of and must still remember, sorted by log
+	// index.
+	recent []*comparison
+	// splitMayBeUnseen is true if the replica has stopped writes, possibly because of its own digest. The checker never
+	// saw that digest, because the replica had no peer to send it to.
 	unseen bool
-	// told lists the comparisons for which the replica has sent the digest of its current rows, while those are an
-	// unverified copy or it keeps data set aside.
-	told    []*comparison
-	shared  bool          // a majority is known to have everything that the replica keeps aside
-	splitAt *comparison   // the last comparison in which it found no replica to be correct
-	since   []*comparison // the comparisons from splitAt on
-	unsaved bool          // its rows are verified, but its store has not recorded that yet
+	// sentOwnDigestIn lists the comparisons for which the replica has sent the digest of its current database rows. It
+	// is filled only while those rows are from an unverified snapshot, or while the replica keeps data from before a
+	// repair.
+	told []*comparison
+	// majorityHasAsideData is true once the replica knows that a majority has everything in the data that it set aside
+	// before a repair.
+	shared bool
+	// splitAt is the last digest comparison in which the replica found that no state has a majority.
+	splitAt *comparison
+	// sinceSplit holds splitAt and all later digest comparisons.
+	since []*comparison
+	// verificationUnsaved is true if a comparison has verified the replica's database rows, but its store has not
+	// recorded that yet.
+	unsaved bool
 }
 
-// forget starts a new generation of a server's rows and, if life is true, a new incarnation.
+// startNewGeneration records that a server's database rows were replaced or discarded, so its earlier digests no longer
+// count. If life is true the server has restarted, and has also forgotten the digests that it received.
 func (all *comparisons) forget(id raft.ID, life bool) {
 	all.rows[id]++
 	all.lives[id] += int(bit(life))
 }
 
-// note records that the server id knows the digest v in a comparison.
+// recordDigest records that a server has sent or received a voter's digest in a comparison.
 func (all *comparisons) note(id raft.ID, c *comparison, v replica.VoterDigest) {
 	if c.lives[id] != all.lives[id] {
 		c.lives[id] = all.lives[id]
@@ -193,12 +206,14 @@ func (k *Checks) checkComparisons(s *view.Server, in replica.Input) {
 	}
 }
 
-// hasEvidenceFor reports whether a server has the evidence for the verdict v on its rows.
+// hasEvidenceFor reports whether the digests that a server knows in a comparison justify the given verdict on its own
+// database rows.
 func (k *Checks) hasEvidenceFor(s *view.Server, c *comparison, v verdict) bool {
 	return k.comparisons.knownTo(s.ID, c)&GroupOf(s.ID) != 0 && (c.ambiguous || k.verdictOf(s, c) == v)
 }
 
-// digestAt returns the digest of the server of in a comparison, if s knows it.
+// digestAt returns the digest that another server reported in a comparison, and whether the given server knows that
+// digest.
 func (k *Checks) digestAt(s *view.Server, c *comparison, of raft.ID) (replica.VoterDigest, bool) {
 	i := slices.IndexFunc(c.digests, func(v replica.VoterDigest) bool { return v.Voter == of })
 	if i < 0 || k.comparisons.knownTo(s.ID, c)&GroupOf(of) == 0 {
@@ -207,8 +222,8 @@ func (k *Checks) digestAt(s *view.Server, c *comparison, of raft.ID) (replica.Vo
 	return c.digests[i], true
 }
 
-// checkAsideRelease verifies that a replica deletes the data that it has set aside only when it knows that most voters
-// have the same rows as it does, at or after the end of the log that was set aside.
+// checkAsideRelease checks when a replica deletes the old data that it set aside before a repair. It must know that
+// most voters have the same database rows as it does, at or after the end of the old log.
 func (k *Checks) checkAsideRelease(s *view.Server, alone bool) {
 	f := &k.facts[s.ID]
 	f.compared.shared = f.compared.shared || alone || slices.ContainsFunc(f.compared.told, func(c *comparison) bool {

@@ -15,7 +15,7 @@ import (
 // comparison settles it. Stopped writes exempt a cluster from the liveness checks, so the checker requires evidence for
 // both stopping and resuming.
 
-// surelyKept is a lower bound for the number of comparisons that a replica remembers.
+// minRememberedComparisons is a lower bound for the number of digest comparisons that a replica remembers.
 const surelyKept = 12
 
 // keep records that a replica has learned of a comparison.
@@ -37,7 +37,7 @@ func (k *Checks) checkSplitState(s *view.Server, in replica.Input, alone bool) {
 	f.replicasDiffer = s.Status.Diverged
 	f.compared.unseen = f.replicasDiffer && (alone || f.compared.unseen)
 	p, _ := in.(replica.Peer)
-	// A replica re-evaluates a split only when it receives a digest.
+	// A replica reconsiders whether the replicas have diverged only when it receives a digest.
 	concluded := !was || (p.Message != nil && p.Message.Digests != nil && !f.condemned)
 	switch c := f.compared.splitAt; {
 	case f.replicasDiffer && concluded && !f.compared.unseen && !k.hasOpenSplit(s):
@@ -46,7 +46,7 @@ func (k *Checks) checkSplitState(s *view.Server, in replica.Input, alone bool) {
 			s.ID)
 	case was && !f.replicasDiffer && c != nil:
 		f.compared.splitAt = nil
-		// The previous release forgets an old split.
+		// A server on the previous release forgets an old divergence, so it may resume writes without evidence.
 		if !alone && !s.Older && !k.splitMayBeSettled(s, f.compared.since) {
 			k.fail(ofQuarantine,
 				"n%d resumed writes before hearing again from every replica that diverged at entry %d, although none is known to be correct",
@@ -87,15 +87,17 @@ func (k *Checks) knowsWinner(s *view.Server, c *comparison) bool {
 	return k.verdictAmong(s, c, votersKnown(s, c)) >= outvoted
 }
 
-// heardAgain reports whether the later comparison c covers every voter of a split. A voter is covered by its own
-// digest, or by that of another voter which had the same rows in the split and doesn't hold a copy. A server that is no
-// longer a voter need not be covered.
+// coversVotersOfSplit reports whether a later digest comparison accounts for every voter of a split, which is a
+// comparison in which no digest had a majority. A voter is covered by its own digest, or by that of another voter which
+// had the same rows in the split and doesn't hold an unverified snapshot. A server that is no longer a voter need not
+// be covered.
 func (k *Checks) heardAgain(s *view.Server, split, c *comparison) bool {
 	voters := k.votersHeard(s, split)
 	heard := k.votersHeard(s, c)
 	return c != split && !slices.ContainsFunc((voters&votersKnown(s, c)&^heard).IDs(), func(id raft.ID) bool {
 		missing, _ := k.digestAt(s, split, id)
-		// The previous release accepts no substitute.
+		// A server on the previous release needs the missing voter's own digest, and accepts no other voter's in its
+		// place.
 		return s.Older || !slices.ContainsFunc((voters&heard).IDs(), func(o raft.ID) bool {
 			before, _ := k.digestAt(s, split, o)
 			now, _ := k.digestAt(s, c, o)
@@ -104,8 +106,8 @@ func (k *Checks) heardAgain(s *view.Server, split, c *comparison) bool {
 	})
 }
 
-// hasOpenSplit reports whether a replica knows of a split that is not settled by any of the comparisons that it must
-// remember.
+// hasOpenSplit reports whether a replica knows of a digest comparison in which no digest had a majority (a split), and
+// none of the comparisons that it must remember has resolved that.
 func (k *Checks) hasOpenSplit(s *view.Server) bool {
 	k.Looked(ofQuarantine)
 	return slices.ContainsFunc(k.comparisons.differing, func(split *comparison) bool {
@@ -118,8 +120,8 @@ func (k *Checks) hasOpenSplit(s *view.Server) bool {
 	})
 }
 
-// splitMayBeSettled reports whether the comparisons since a split may have settled it. A later split supersedes an
-// earlier one.
+// splitMayBeSettled reports whether later digest comparisons may have resolved one in which no digest had a majority (a
+// split). A later split supersedes an earlier one.
 func (k *Checks) splitMayBeSettled(s *view.Server, since []*comparison) bool {
 	k.Looked(ofQuarantine)
 	return slices.ContainsFunc(since, func(split *comparison) bool {
@@ -133,9 +135,9 @@ func (k *Checks) splitMayBeSettled(s *view.Server, since []*comparison) bool {
 	})
 }
 
-// SplitAwaits reports whether a server knows of a split that cannot be settled without one of the servers in away. That
-// server took part in the split, and no other server can substitute for it, because those that had the same rows are
-// also away or hold a copy.
+// SplitAwaits reports whether a server knows of a divergence between replicas that cannot be resolved without one of
+// the absent servers in away. That server took part in the digest comparison, and no other can substitute for it,
+// because those that had the same rows are also absent or hold an unverified snapshot.
 func (k *Checks) SplitAwaits(s *view.Server, away Group) bool {
 	return away != 0 && slices.ContainsFunc(k.comparisons.differing, func(split *comparison) bool {
 		if !split.ambiguous && k.verdictAmong(s, split, votersKnown(s, split)) != nobodyRight {

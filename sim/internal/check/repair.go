@@ -40,8 +40,10 @@ func repairChecker() Checker {
 //   - No server halts permanently if its peers could repair it. Package world checks that everything is repaired at the
 //     end of the run.
 type repairCheck struct {
-	rowless        [plan.MaxMachines + 1]bool       // by server: its rows were condemned when it last started
-	durableApplied [plan.MaxMachines + 1]raft.Index // by server: the highest index whose rows it has ever saved durably
+	// startedWithoutState is true for each server whose database rows were marked as wrong when it last started.
+	rowless [plan.MaxMachines + 1]bool
+	// durableApplied is, for each server, the highest applied index whose database rows it has ever saved durably.
+	durableApplied [plan.MaxMachines + 1]raft.Index
 	// reportedCompacted is, for each server, the highest durably applied entry that it has reported to a peer as
 	// compacted. Its disk may not have dropped that entry yet.
 	reportedCompacted [plan.MaxMachines + 1]raft.Index
@@ -104,7 +106,7 @@ func (k *Checks) checkRepairSave(s *view.Server, save *replica.Save) {
 	}
 }
 
-// committedIn returns the last entry in a set-aside disk image that is known to be committed.
+// committedIn returns the last entry that is known to be committed in a disk image that was set aside before a repair.
 func (k *Checks) committedIn(d *disk.Image) raft.Index {
 	for i := min(d.Last(), raft.Index(len(k.Log))); i > d.Compact.Index; i-- {
 		if d.MarkAt(i).Chain == k.Log[i-1].Chain {
@@ -129,9 +131,9 @@ func (k *Checks) wasMajoritySince(g Group, since raft.Index) bool {
 	})
 }
 
-// entryHeldByNoOther returns an entry up to upTo that s must not drop, because no other server is known to have it in
-// its rows, or 0 if there is none. A log may be cut after its last corrupt entry if another server has compacted that
-// entry.
+// entryHeldByNoOther returns a log index up to upTo that the server must not compact, because no other server is known
+// to have saved the state at that index. It returns 0 if there is none. A log may be cut after its last corrupt entry
+// if another server has compacted that entry.
 func (k *Checks) entryHeldByNoOther(s *view.Server, upTo raft.Index) raft.Index {
 	last := s.Disk.Compact.Index + 1
 	for i := last; i <= upTo; i++ {

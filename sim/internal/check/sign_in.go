@@ -46,11 +46,12 @@ const (
 	rescued      authStrength = "a rescue"
 )
 
-// permitLifetime is how long a proof counts as fresh, and how long an approval or a single-use password is valid.
+// permitLifetime is how long a user's authentication counts as recent, and how long a device approval or a single-use
+// password is valid.
 const permitLifetime = int64(10 * time.Minute)
 
-// permit is a temporary authorisation. It is either a recent proof on one device, or a secret that signs in another
-// device.
+// timedAuthorization is a permission that expires. It is either a recent authentication on one device, or a secret that
+// signs in another device.
 type permit struct {
 	authStrength
 	until  int64
@@ -78,11 +79,12 @@ type factor struct {
 type signInCheck struct {
 	renamed []*renamedLoss
 
-	k          *Checks
-	provider   chat.Provider
-	accounts   map[chat.UID]*credentials
-	proved     map[session.DeviceID]permit
-	usedProofs map[string]raft.Index // the entry that used each single-use proof
+	k        *Checks
+	provider chat.Provider
+	accounts map[chat.UID]*credentials
+	proved   map[session.DeviceID]permit
+	// usedProofs holds the log index at which each single-use credential, such as a one-time code, was used.
+	usedProofs map[string]raft.Index
 
 	tokens    map[uint64]*heldToken // refresh tokens, keyed by the entry that last stored or updated them
 	exchanges []codeExchange
@@ -92,7 +94,8 @@ type signInCheck struct {
 	entry *raft.Entry // the entry that is being checked
 }
 
-// proofKey identifies a proof. All attempts of a command that use the same authentication method carry the same proof.
+// proofKey identifies the credential that a user presented with a command. All attempts of a command that use the same
+// authentication method carry the same credential.
 type proofKey struct {
 	commandID
 	way chat.Way
@@ -102,10 +105,11 @@ func proofKeyOf(c *replica.Call, way chat.Way) proofKey {
 	return proofKey{commandID{numbered{c.Device, c.DSeq}, fingerprint(c.Command)}, way}
 }
 
-// Show records the proof that a call presents.
+// Show records the credential that a simulated user presents with a call, so that the checker can later compare it with
+// what the cluster accepted.
 func (k *Checks) Show(c *replica.Call, p *proofs.Proof) { k.presentedProofs[proofKeyOf(c, p.Way)] = p }
 
-// Shown returns the proof from an earlier attempt of the call's command, or nil.
+// Shown returns the credential that was presented with an earlier attempt of the call's command, or nil.
 func (k *Checks) Shown(c *replica.Call, way chat.Way) *proofs.Proof {
 	return k.presentedProofs[proofKeyOf(c, way)]
 }
@@ -255,8 +259,8 @@ func (s *signInCheck) checkSignIn(d *Device, cmd chat.Command, p *proofs.Proof) 
 	}
 }
 
-// checkStrength verifies that a proof of strength has is sufficient for an account. bySettings is false for commands
-// that add what the settings require, such as the account's first 2FA method.
+// checkStrength verifies that an authentication of the given strength is sufficient for an account. bySettings is false
+// for commands that add what the team's settings require, such as the account's first 2FA method.
 func (s *signInCheck) checkStrength(uid chat.UID, has authStrength, bySettings bool) {
 	m := s.k.Ledger.Model
 	c := s.credentialsOf(uid)
@@ -281,8 +285,8 @@ func (s *signInCheck) checkFreshProof(d *Device, bySettings bool) authStrength {
 	return last.authStrength
 }
 
-// verify checks that a proof belongs to the device's account and is unused, and returns its strength. The "accounts"
-// checker verifies passwords.
+// verifyProof checks that a presented credential belongs to the device's account and is unused, and returns its
+// strength. The "accounts" checker verifies passwords.
 func (s *signInCheck) verify(d *Device, p *proofs.Proof) authStrength {
 	c := s.credentialsOf(d.UID)
 	switch p.Way {

@@ -25,9 +25,11 @@ type heldToken struct {
 	signInEntry raft.Index // the entry of the sign-in that created the token
 	expires     int64      // cluster time of the expiry that the provider announced; 0 if none
 	failed      raft.Index // the entry of its first failure, or 0
-	wasAlone    bool       // at some time no other account had a token
-	version     uint64     // version of the provider's configuration at the last renewal, or 0
-	interval    int64      // the shortest refresh interval configured since then
+	// wasOnlyToken is true if, at some time, no other account had a refresh token.
+	wasAlone bool
+	version  uint64 // version of the provider's configuration at the last renewal, or 0
+	// interval is the shortest refresh interval that has been configured since the token was last renewed.
+	interval int64
 }
 
 func (s *signInCheck) hold(g *proofs.Grant, owner *credentials, told chat.Claims) *heldToken {

@@ -29,15 +29,17 @@ func stalledDiskChecker() Checker {
 
 // saveWait tracks the save that a server is waiting for, on that server's clock.
 type saveWait struct {
-	life       int
-	limit      time.Duration // 0 if no save is pending, or the server doesn't detect stalls
+	life int
+	// limit is how long the pending disk write may take before the disk counts as stalled. It is 0 if no write is
+	// pending, or the server doesn't detect stalls.
+	limit      time.Duration
 	ran        time.Duration // time since the save started, excluding pauses
 	pauses     int           // number of process pauses since the save started
 	steppedAt  time.Duration
 	wasStalled bool
 
-	// leastGrace and mostGrace bound the time that the previous save's duration adds to the limit. Pauses make it a
-	// range.
+	// leastGrace and mostGrace bound the extra time that a slow previous disk write adds to the stall limit. It is a
+	// range because the replica may count part of each process pause.
 	leastGrace, mostGrace time.Duration
 }
 
