@@ -17,21 +17,25 @@ type checker struct {
 	*Cluster
 	done bool
 
-	elections, transfers int       // how many more of each the faults so far can explain
+	// electionsAllowed and transfersAllowed are how many more elections and leadership transfers the faults so far can
+	// explain.
+	elections, transfers int
 	transferTerm         raft.Term // the last term that a leader has started by sending TimeoutNow
 	electedAt            time.Duration
 
-	majorityLost    time.Duration                     // when the majority was lost; 0 while a majority is healthy
-	mayLoseUntil    [plan.MaxVoters + 1]time.Duration // until when tabs may leave each server although it has recovered
-	faultsChangedAt time.Duration                     // when a fault last began or ended
-	calmSince       time.Duration                     // since when no tab has been disconnected
+	majorityLost time.Duration // when the majority was lost; 0 while a majority is healthy
+	// mayLoseUntil is, for each server, the time until which browser tabs may still leave it although it has recovered.
+	mayLoseUntil    [plan.MaxVoters + 1]time.Duration
+	faultsChangedAt time.Duration // when a fault last began or ended
+	calmSince       time.Duration // since when no tab has been disconnected
 	returns         reconnectStats
 }
 
-// absence is a period in which a tab has no feed at a healthy server.
+// absence is a period in which a browser tab has no event feed at a healthy server.
 type absence struct {
-	since, due  time.Duration // start and deadline; 0 if the tab has such a feed
-	connections int           // connections that the tab has opened in this period
+	// since is when the absence began, and due is the deadline for reconnecting. Both are 0 while the tab is connected.
+	since, due  time.Duration
+	connections int // connections that the tab has opened in this period
 }
 
 // reconnectStats summarises completed absences for the run's story.
@@ -125,7 +129,7 @@ func (k *checker) majorityOutageIsLong() bool {
 	return false
 }
 
-// extendDeadline gives a tab at least the time within, from now, to get a feed at a healthy server.
+// extendDeadline gives a browser tab at least the given time, from now, to get an event feed at a healthy server.
 func (k *checker) extendDeadline(p *browserTab, within time.Duration) {
 	if p.absence.due == 0 {
 		p.absence = absence{since: k.now()}

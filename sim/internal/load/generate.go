@@ -43,7 +43,8 @@ const (
 	freeze
 	stallWhileDown
 	cutOff
-	cutOffWhileDown // the leader believes that the others need it
+	// In cutOffWhileDown, the leader is isolated while it believes that the others need it for a majority.
+	cutOffWhileDown
 	restartThenKill // the second server to fail has half of all tabs
 	numScenarios
 )

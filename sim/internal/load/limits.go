@@ -9,11 +9,16 @@ import (
 // The checker's time limits are derived from the promises to users and from the cost of work. None is imported from the
 // code under test, so a regression cannot move its own limit.
 const (
-	afterKill        = time.Second // reconnection after a crash, including the election
-	afterStop        = 500 * time.Millisecond
-	noticeVisible    = time.Second // for a visible tab to detect a frozen server; 2 s with afterKill
-	noticeHidden     = 9 * time.Second
-	closeFeedsWithin = 3 * time.Second // for a partitioned server
+	// reconnectAfterCrash is how long a browser tab may take to reconnect after its server crashes, including the
+	// election.
+	afterKill = time.Second
+	afterStop = 500 * time.Millisecond
+	// visibleDetectsFreeze is how long a visible tab may take to detect a frozen server. With the reconnection, that
+	// makes 2 s.
+	noticeVisible = time.Second
+	noticeHidden  = 9 * time.Second
+	// closeFeedsWithin is how long a server that is cut off from its peers may keep its event feeds open.
+	closeFeedsWithin = 3 * time.Second
 
 	// shortStall applies when a server that the majority needs stalls. If the stall lasts no longer than this, the
 	// other servers must keep their tabs connected.
@@ -58,7 +63,8 @@ func (p *browserTab) limitAfter(o *outage) time.Duration {
 	if p.older && !p.visible {
 		limit += olderSpread
 	}
-	if p.checker.healthy() < len(p.servers)-1 { // its standby may be the other server that is down
+	// The tab's standby server may be the other one that is down, so it may have to search.
+	if p.checker.healthy() < len(p.servers)-1 {
 		limit += p.searchLimit()
 	}
 	switch o.kind {

@@ -26,10 +26,11 @@ type browserTab struct {
 	uid     chat.UID
 	rooms   [len(roomKinds)]*room
 
-	rules    *webfailover.Page
-	timer    alarm
-	socket   *connection
-	inquiry  *connection // asks another server whether the server of socket is down
+	rules  *webfailover.Page
+	timer  alarm
+	socket *connection
+	// inquiry is a second connection, which asks another server whether the tab's current server is down.
+	inquiry  *connection
 	requests []*connection
 	feedAt   *server // the server of its feed; nil if the tab knows that it has no feed
 	absence  absence
