@@ -29,30 +29,41 @@ type command struct {
 	deadline   time.Duration // when the caller's wait times out; 0 if never
 }
 
-// deviceKnowledge is what a device has learned about histories. Each save of its outbox persists it.
+// deviceKnowledge is what a device has learned about the cluster's histories, of which each restore or rollback starts
+// a new one. Each save of the device's outbox persists it.
 type deviceKnowledge struct {
-	history        *history     // the history whose command numbers the device uses, as far as it knows
-	seen           historyPoint // the last position that it was served since it crossed
-	highest        raft.Index   // the highest index in any response since then, even if no caller saw it
-	left           uint64       // the epoch that it most recently left
-	sawLostHistory bool         // during or since its crossing, it has seen a position of a lost history
+	history *history // the history whose command numbers the device uses, as far as it knows
+	// seen is the last log position that the device was served since it last switched to another history.
+	seen historyPoint
+	// highestIndex is the highest log index in any response since the device last switched histories, even if no caller
+	// saw it.
+	highest raft.Index
+	left    uint64 // the epoch that it most recently left
+	// sawLostHistory is true if the device has seen a position of a lost history during or since its last switch of
+	// histories.
+	sawLostHistory bool
 	crossings      uint64
 }
 
 // deviceFacts is the checks' state for one device.
 type deviceFacts struct {
-	commands      []*command
-	knows, saved  deviceKnowledge
-	unsaved       bool         // it has crossed, and no Save records that yet
-	wentBack      bool         // it has reported a rollback since it last crossed
-	refusedBy     *history     // the last history that responded with E_OTHER_HISTORY
-	sent          attempt      // the attempt whose response is being handled
-	shown         historyPoint // the position in its requests, if that came from a response since its restart
-	switchesBegun int          // how often it has begun to cross since its restart
-	probing       bool         // it has sent a probe for the next free number, and has no response yet
-	probeSent     bool         // it has sent a probe since it last crossed
-	resumed       bool
-	failed        []bool // by address: the device may be avoiding that server
+	commands     []*command
+	knows, saved deviceKnowledge
+	// switchUnsaved is true if the device has switched to another history, and no save of its outbox records that yet.
+	unsaved bool
+	// reportedRollback is true if the device has reported a rollback since it last switched histories.
+	wentBack  bool
+	refusedBy *history     // the last history that responded with E_OTHER_HISTORY
+	sent      attempt      // the attempt whose response is being handled
+	shown     historyPoint // the position in its requests, if that came from a response since its restart
+	// switchesBegun counts how often the device has begun to switch to another history since it restarted.
+	switchesBegun int
+	probing       bool // it has sent a probe for the next free number, and has no response yet
+	// probeSent is true if the device has asked for its next free command number since it last switched histories.
+	probeSent bool
+	resumed   bool
+	// avoidedServers is true for each server address that the device may be avoiding after a failure.
+	failed []bool
 }
 
 // clientStep is one step of a device's session.Client.
@@ -198,8 +209,8 @@ func (d *device) crossedWithLostPosition(st *clientStep) bool {
 	return shownBeforeRollback && d.machine.Pos().Index == uint64(p.index) && uint64(p.index) > answer.Index
 }
 
-// checkHeldBack verifies that a fenced device which has just crossed keeps no caller waiting for a command that it will
-// not send.
+// checkHeldBack verifies that a fenced device which has just switched to another history keeps no caller waiting for a
+// command that it will not send.
 func (d *device) checkHeldBack() {
 	pending := d.machine.Outbox()
 	// A pending sign-in will release the other commands.
@@ -213,8 +224,8 @@ func (d *device) checkHeldBack() {
 	}
 }
 
-// checkOrder verifies the device's answer to Supersedes for every pair of clusters. Its shell relies on that for feeds
-// and connections.
+// checkOrder verifies, for every pair of clusters, that the device knows which one supersedes the other. Its I/O layer
+// relies on that for event feeds and connections.
 func (d *device) checkOrder() {
 	k := &d.knows
 	knownFalse := func(h *history) bool {
@@ -240,7 +251,8 @@ func (d *device) checkOrder() {
 	}
 }
 
-// checkAttempt verifies that a device sends nothing else while it is probing, and always sends its newest anchor.
+// checkAttempt verifies that a device sends nothing else while it is asking for its next free command number, and that
+// it always sends its newest anchor, the log checksum that reveals a rollback.
 func (d *device) checkAttempt(a *session.ClientSend) {
 	seen := d.knows.seen
 	switch {
@@ -273,8 +285,8 @@ func (d *device) checkTimeLimits() {
 	}
 }
 
-// checkNothingGivenUp verifies that the Save which records a crossing drops no commands, because a shell could not tell
-// which outbox lines were dropped.
+// checkNothingGivenUp verifies that the outbox save which records a switch of histories drops no commands, because the
+// I/O layer could not tell which outbox lines were dropped.
 func (d *device) checkNothingGivenUp(st *clientStep) {
 	if before, after := countCommands(st.pending), countCommands(d.machine.Outbox()); after < before &&
 		len(st.out.Done) == 0 {

@@ -15,7 +15,8 @@ import (
 // in its log, and never claims that any other request belongs to a different history. Every response that it serves
 // carries a log checksum, and the operator is notified of each rollback that a known device reveals.
 
-// issuedAnchors holds the anchors that servers have issued.
+// issuedAnchors holds the log checksums (anchors) that servers have given to clients, which present them later to
+// detect a rollback.
 type issuedAnchors struct {
 	points map[requestPosition]historyPoint // where each anchor was issued; never iterated
 	list   []requestPosition
@@ -218,8 +219,9 @@ func (v *server) checkRefused(a openRequest) (reports int) {
 	return 0
 }
 
-// checkDeclined is like checkRefused for a feed. A server that knows its leader must report a lost position instead of
-// just sending the feed to another server.
+// checkFeedRejection checks a server's rejection of an event feed, and returns how many rollback reports to the
+// operator it requires. A server that knows its leader must report a lost position instead of just sending the feed to
+// another server.
 func (v *server) checkDeclined(a openRequest, c replica.Closing) (reports int) {
 	sameEpoch := a.pos.Epoch == v.epoch
 	p := v.anchorOrigin(a)

@@ -21,11 +21,13 @@ const (
 // device is a simulated client with its own account, an outbox that survives crashes, and a user who sends messages to
 // themselves.
 type device struct {
-	s        *scenario
-	name     string
-	id       session.DeviceID
-	token    session.Token
-	follows  bool // see session.ClientConfig.FollowRestore
+	s     *scenario
+	name  string
+	id    session.DeviceID
+	token session.Token
+	// followsRestores is true if the device continues with a restored or rolled-back cluster instead of stopping
+	// (session.ClientConfig.FollowRestore).
+	follows  bool
 	window   int
 	outbox   session.ClientRecovered
 	signedUp bool // its signup has succeeded

@@ -86,9 +86,9 @@ func (h *history) has(p historyPoint) bool {
 	return p.index == 0 || (int(p.index) <= len(h.log) && h.log[p.index-1].chain == p.in.log[p.index-1].chain)
 }
 
-// lacks reports whether this history has lost a client's command up to the point p, which a server must detect. Neither
-// has nor lacks is true if only other entries were lost, or in the one case in a million in which two 20-bit checksums
-// collide.
+// lacks reports whether this history has lost a client's command up to the given log position, which a server must
+// detect. Both has and lacks return false if only other entries were lost, or in the one case in a million in which two
+// 20-bit checksums collide.
 func (h *history) lacks(p historyPoint) bool {
 	if p.index == 0 {
 		return false
