@@ -11,7 +11,8 @@ import (
 
 // This file makes clients falsely claim to have events, messages, responses, a log position or a device.
 
-// Overclaim makes one false claim.
+// Overclaim makes the client tell a server one lie, such as acknowledging events that don't exist or presenting a wrong
+// token, to check that servers don't trust it.
 func (c *Client) Overclaim(r *plan.Roll) {
 	c.World.Mark(coverage.Overclaimed, c.Name)
 	switch place := r.UpTo(len(c.World.Servers)); r.UpTo(5) {

@@ -72,7 +72,9 @@ func (c *Client) startFeed() {
 		}
 		from := watch.From{Cursor: !c.Placed, After: c.cursor, Epoch: c.seen.Epoch, Rooms: c.knowsRooms(),
 			Reads: c.knowsRooms()}
-		if c.feedAnchor != c.watcher.LastFed() || r.UpTo(2) == 0 { // some readers leave the anchor to the client
+		// Some readers don't pass the anchor, a log checksum that detects rollbacks, and rely on the watch machine's
+		// own copy.
+		if c.feedAnchor != c.watcher.LastFed() || r.UpTo(2) == 0 {
 			from.Anchor = c.feedAnchor
 		}
 		if c.knowsThreads() {
@@ -259,7 +261,8 @@ func (c *Client) feedGranted(n *watch.Note) {
 	w.stats.Attached++
 }
 
-// storeEvent stores the cursor and the anchor with the event, and acknowledges it a little later.
+// storeEvent simulates the application storing a feed event, together with its cursor and the log checksum that detects
+// rollbacks (the anchor). It acknowledges the event a little later.
 func (c *Client) storeEvent(p *replica.Push, anchor session.Anchor) {
 	f := &c.feed
 	c.World.Checks.OwnerTold(c.dev.id, p.Event.Account, "event")

@@ -27,8 +27,8 @@ const (
 	maxOpenCalls = 64
 )
 
-// tempt makes up to two clients open greedy connections to every server. They send queries until the given
-// time, or until the connection breaks.
+// openGreedyConnections makes up to two clients open a connection to every server that sends queries and never reads
+// the responses. They continue until the given time, or until the connection breaks.
 func (w *World) tempt(until time.Duration) {
 	w.greedyUntil = until + 2*maxOpenCalls*4*timing.LongestRead
 	for _, c := range w.Clients[:min(2, len(w.Clients))] {

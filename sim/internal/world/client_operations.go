@@ -27,8 +27,10 @@ type pending struct {
 	dseq  uint64
 	bytes []byte
 	after func(r *replica.Reply, code string)
-	told  raft.Index // for reads, the latest entry that any client had seen when the read started
-	burns bool       // a Void that takes another command's sequence number
+	// knownIndexAtStart is, for a read, the latest log index that any client had seen when the read started.
+	told raft.Index
+	// isVoidRequest is true for a Void, which cancels another command by taking its sequence number.
+	burns bool
 
 	withdrawal withdrawal
 }
@@ -68,9 +70,9 @@ func (c *Client) numbered(e *pending, dseq uint64) {
 	}
 }
 
-// renumber gives a command the sequence number in its response. If an identical command has that number, lineOf
-// confused the two and their numbers are swapped. This happens when a command jumps the queue and takes the number of
-// one that was never sent.
+// renumber gives a command the sequence number in its response. If an identical command has that number,
+// pendingForOutboxLine confused the two and their numbers are swapped. This happens when a command jumps the queue and
+// takes the number of one that was never sent.
 func (c *Client) renumber(e *pending, dseq uint64) {
 	if twin := c.findPending(dseq, e.bytes); twin != nil && twin != e {
 		c.numbered(twin, e.dseq)
@@ -194,7 +196,8 @@ func (c *Client) recordOutcome(e *pending, o *session.Outcome, reply *replica.Re
 		c.handleVoidOutcome(e, o, reply)
 		return
 	}
-	overtaken := false // a Void from an earlier incarnation took its sequence number
+	// overtaken is set if a Void from before the client restarted took this command's sequence number.
+	overtaken := false
 	if reply != nil && reply.Code == string(session.SeqReused) {
 		reply = originalReply(reply)
 		overtaken = !c.voids[o.Reply.ID]
@@ -273,7 +276,8 @@ func (c *Client) hasNoPassword() bool {
 // giveUpLogin abandons a sign-in, and starts again with the client's own account.
 func (c *Client) giveUpLogin() {
 	if !c.member && (c.Account != c.Number || c.hasNoPassword()) {
-		if c.Account == c.Number { // enter may wait for an invite, and the pending sign-in would block other commands
+		// The next sign-in may have to wait for an invite, and the pending one would block other commands meanwhile.
+		if c.Account == c.Number {
 			c.newDevice()
 		}
 		c.entering = false
@@ -390,7 +394,7 @@ type settledCall struct {
 	cmd  chat.Command
 }
 
-// Calls that bypass the session machine have IDs above repeatsFrom.
+// Calls that bypass the client's session state machine have IDs above unmanagedCallBaseID.
 const (
 	repeatsFrom     = 1 << 63
 	maxSettledCalls = 200 // more than the server's window of sequence numbers

@@ -35,7 +35,9 @@ type user struct {
 	Invite        chat.InviteHash // the invite with which the user signs up as a guest
 	resetCode     chat.InviteHash // the code of the most recent password reset link
 	usesReset     bool            // the next sign-in uses resetCode
-	Missed        chat.Event      // the last catch-up event of a room, until the user reads that room
+	// Missed is the last feed event that told the user to catch up on a room. It is kept until the user reads that
+	// room.
+	Missed chat.Event
 
 	Mistypes     bool // the user sends a wrong password until a server rejects it
 	outOfGuesses bool // the user's own account has hit the guess limit since the last sign-in

@@ -133,7 +133,8 @@ func (c *Client) keepsFeed() bool {
 	return staysConnected && c.member && c.Placed && c.watcher.Subscription(mainFeed).Granted
 }
 
-// beginWithFeed is like begin, but keeps the running feed, which only later notices that its connection is dead.
+// beginWithFeed restarts the client after its cluster was replaced, but keeps its running event feed, which only later
+// notices that its connection is dead.
 func (c *Client) beginWithFeed(away time.Duration) {
 	watcher := c.watcher
 	r := c.feedRoll()

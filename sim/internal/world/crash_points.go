@@ -21,7 +21,7 @@ func ExactCrashes() Feature {
 	}}
 }
 
-// abandon leaves the in-flight save in the state r, as a crash would.
+// abandonInFlightSave leaves the disk write that is in progress lost, complete, torn or unsynced, as a crash would.
 func (s *Server) abandon(r plan.Remains) {
 	d := s.Disk
 	if d.InFlight == nil {

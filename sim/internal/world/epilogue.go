@@ -65,7 +65,8 @@ func (w *World) hasNewLeader(old *Server) bool {
 	return s != nil && s != old && s.FirstCommit == s.Leads()
 }
 
-// plainReplicaKnobs returns the default knobs, but keeps those of k that must not change during a run.
+// plainReplicaKnobs returns the default tuning parameters for replicas, but keeps the given values of those that must
+// not change during a run.
 func plainReplicaKnobs(k *plan.Knobs) plan.Knobs {
 	plain := plan.PlainKnobs()
 	plain.MaxQueue = k.MaxQueue

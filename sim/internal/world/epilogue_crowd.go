@@ -47,7 +47,8 @@ func (w *World) RunCrowd(commands int) {
 	})
 }
 
-// withCrowd restarts a majority of the voters, and then calls run with w.crowd set.
+// withCrowd prepares the cluster for the chat fuzzer: it restarts a majority of the voters, and then calls run with
+// w.crowd set.
 func (w *World) withCrowd(deed string, run func()) {
 	if w.atlas.excused() {
 		return
@@ -95,8 +96,8 @@ func (c *crowdCluster) leader() *Server {
 	return w.leader()
 }
 
-// sendOrders converts orders into calls and sends them to s. Each device uses the sequence number that the log expects
-// next, and its account's current password.
+// sendOrders converts the chat fuzzer's requests into calls and sends them to a server. Each device uses the sequence
+// number that the log expects next, and its account's current password.
 func (c *crowdCluster) sendOrders(s *Server, orders []chatfuzz.Order) ([]replica.Call, []passwords) {
 	orders = c.allowed(orders)
 	w := c.w

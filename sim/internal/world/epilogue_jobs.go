@@ -33,7 +33,7 @@ const (
 	catchUpCounted    plan.Mark = "server catches up under load with one snapshot"
 )
 
-// JobMarks returns the coverage points of this epilogue.
+// JobMarks returns the coverage points of the final simulation phase in which users interfere with background jobs.
 func JobMarks() []plan.Mark {
 	return []plan.Mark{stageHeld, stageFailed, snapshotInStage, finishedUnderLoad, catchUpCounted}
 }
@@ -48,7 +48,7 @@ type JobCluster struct {
 	snapshotsBefore int     // the number of snapshots that laggard had installed beforehand
 }
 
-// JobsDue returns the jobs that this epilogue will run.
+// JobsDue returns the background jobs that simulated users will interfere with at the end of this run.
 func (w *World) JobsDue() []plan.Fault {
 	list := slices.DeleteFunc(slices.Clone(w.pinned), func(f plan.Fault) bool { return f.Kind != MeetJob })
 	slices.SortFunc(list, func(a, b plan.Fault) int { return cmp.Compare(a.ID, b.ID) })
@@ -144,7 +144,7 @@ func (c *JobCluster) Caller(id chat.DeviceID) *Client {
 		dev: identity{id: [16]byte(id), token: c.token(id)}}
 }
 
-// Propose sends the orders, and waits until the leader has appended an entry or responded.
+// Propose sends the chat fuzzer's requests, and waits until the leader has appended an entry or responded.
 func (c *JobCluster) Propose(orders []chatfuzz.Order, server int, queries []chatfuzz.Order) {
 	if lead := c.leader(); lead != nil {
 		last := lead.Status.Raft.Last.Index

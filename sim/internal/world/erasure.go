@@ -121,7 +121,8 @@ func (s *Server) startPurge(out *replica.Output) {
 	})
 }
 
-// erasureLimit exceeds the longest retention period that a run waits for, plus the sweep and two rounds of purges.
+// erasureLimit is how long erased data may remain after all faults have healed. It exceeds the longest retention period
+// that a run waits for, plus the sweep that deletes the rows and two rounds of disk purges.
 const erasureLimit = 45 * time.Second
 
 // settleErasure waits until all due messages have expired and no running server holds erased data.

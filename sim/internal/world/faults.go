@@ -24,7 +24,8 @@ func (w *World) schedule() {
 	}
 }
 
-// strike resolves a fault's target, records the resolved fault in the pinned plan, and injects it.
+// resolveAndInjectFault resolves a fault's target, such as "the leader", to a specific participant and injects the
+// fault. It records the resolved fault, so that the run can be replayed with fixed targets and times.
 func (w *World) strike(f plan.Fault) {
 	on, ok := w.resolve(f.On)
 	if kind, n := on.Place(); !ok || (kind == 'n' && (n > len(w.Servers) || w.Servers[n-1].Halted == notJoined)) {

@@ -104,8 +104,8 @@ func (w *World) readPageAt(s *Server, c *Client, id chat.ConversationID, before 
 	c.sendUnmanaged(int(s.ID)-1, replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: true, Query: page})
 }
 
-// corruptRevision is like corruptAndRead, for the rows of an edit or a deletion. It prefers deletions because they are
-// rare, and reports whether it corrupted a row.
+// corruptRevision may corrupt the database row of a message's edit or deletion, and then makes a client read that
+// message. It prefers deletions because they are rare, and reports whether it corrupted a row.
 func (w *World) corruptRevision(s *Server, c *Client, id chat.ConversationID, r *plan.Roll) bool {
 	edits := chat.EditRange(id, 1, 1<<62)
 	for _, where := range []row.Range{chat.RemovalRange(edits), edits, chat.EditedRange(edits)} {
@@ -153,8 +153,8 @@ func (w *World) corruptEditedRoot(c *Client, f plan.Fault) {
 	c.insertedSteps = append(c.insertedSteps, write, edit, reply)
 }
 
-// corruptActivity is like corruptAndRead, for the rows of a message's activity, a thread or a list. It reports whether
-// it found a row to corrupt.
+// corruptActivity corrupts a database row of a message's reactions, a thread or a list such as pins, and makes a client
+// read it. It reports whether it found a row to corrupt.
 func (w *World) corruptActivity(s *Server, c *Client, r *plan.Roll) bool {
 	l := &w.Checks.Ledger
 	active := l.Model.Active()

@@ -49,7 +49,7 @@ func Crashes() Feature {
 
 func (w *World) injectCrash(f plan.Fault) { w.kill(w.serverOf(f), time.Duration(f.For)) }
 
-// winnerTargeting is an active KillWinners fault.
+// winnerTargeting is an active KillWinners fault, which crashes each server that wins an election until the fault ends.
 type winnerTargeting struct {
 	fault plan.Fault
 	until time.Duration

@@ -16,7 +16,8 @@ import (
 func Repairs() Feature {
 	aLog := func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 		if f.Arg = uint64(r.UpTo(8)); f.Arg&1 == 0 {
-			at(coverage.SaveUntold, 300)(r, p, f) // it has just saved entries, and cannot have applied them
+			// At this trigger the server has just saved log entries, and cannot have applied them yet.
+			at(coverage.SaveUntold, 300)(r, p, f)
 		} else {
 			at(coverage.CommandProposed, 20)(r, p, f)
 		}
@@ -54,7 +55,7 @@ func (w *World) corruptLog(f plan.Fault) {
 		}
 		w.kill(s, time.Duration(f.For))
 		if lead, until := w.leader(), w.now+timing.ElectionBase; lead != nil && w.Plan.Knobs.KeepEntries <= 16 {
-			// So that the peers compact the entries that it will request.
+			// Keep the leader busy, so that the peers compact the log entries that the corrupt server will request.
 			w.load(lead, func() bool { return w.now < until })
 		}
 		loseBehind := func(i raft.Index) {

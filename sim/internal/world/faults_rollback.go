@@ -138,8 +138,9 @@ func (s *Server) noteCaughtUp() {
 	})
 }
 
-// excuseRollback ends the run if the server's last step broke a forgotten promise, and only unreachable servers knew.
-// A step that breaks several promises is not excused if any of them has a reachable witness.
+// excuseRollback ends the run without a failure if a rolled-back server has just broken a Raft promise that it forgot,
+// such as a vote, and only unreachable servers could have told it. A step that breaks several promises is not excused
+// if a reachable server knows of any of them.
 func (s *Server) excuseRollback(in replica.Input) {
 	if s.rollback.had == nil || s.was.ID == 0 || s.Status.Mending != "" {
 		return

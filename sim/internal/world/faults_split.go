@@ -41,7 +41,8 @@ func (w *World) splitAndRead(f plan.Fault) {
 		}
 	}
 	w.cutLinks(f, func(a, b raft.ID) bool { return (side & check.GroupOf(a, b)).Size() == 1 })
-	for i := range 4 { // until the leader steps down, and just after
+	// The reads continue until the leader steps down, and just after.
+	for i := range 4 {
 		w.afterUnlessHealed(time.Duration(i)*timing.ElectionBase/2, f, func() {
 			for _, id := range side.IDs() {
 				if o := w.server(id); o.Up {

@@ -38,7 +38,8 @@ func aimSnapshotInstall(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 	f.At /= 4
 }
 
-// at returns an Aim function that targets the participant that reaches m, at one of its first n occurrences.
+// at returns a function that configures a fault to wait for a coverage point. The fault hits the participant that
+// reaches the point, at one of its first n occurrences.
 func at(m plan.Mark, n int) func(*plan.Roll, *plan.Plan, *plan.Fault) {
 	return func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 		f.On = plan.ThatOne

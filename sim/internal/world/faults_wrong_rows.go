@@ -138,8 +138,8 @@ func (w *World) condemned() string {
 	return ""
 }
 
-// findAll forces one election, and requires every diverged replica to detect its state and be repaired. It runs until
-// lost returns "".
+// requireDivergenceRepaired forces one election, and requires every diverged replica to detect its state and be
+// repaired. It runs until the given function, which describes what is still wrong, returns "".
 func (w *World) findAll(lost func() string) {
 	if len(w.astray) == 0 || w.failure != nil || w.atlas.excused() {
 		return

@@ -61,7 +61,8 @@ func CatalogOf(features []Feature) plan.Catalog {
 	return c
 }
 
-// faultHandler injects one kind of fault. victim is the kind of its target, as returned by Target.Place.
+// faultHandler injects one kind of fault. targetKind says whether the fault hits a server, a client or nobody, as
+// returned by Target.Place.
 type faultHandler struct {
 	do      func(*World, plan.Fault)
 	victim  byte

@@ -35,11 +35,13 @@ const (
 	bucketAnswerLost plan.Mark = "bucket does a request, and its answer is lost"
 )
 
-// fileGrace is the value of replica.Config.FileGrace. It is short enough to expire during a run.
+// fileGrace is how long a replica waits before deleting an attachment that no database row refers to
+// (replica.Config.FileGrace). It is short enough to expire during a run.
 const fileGrace = 400 * time.Millisecond
 
-// fileWait returns replica.Config.FileWait. In half of the runs, it is so short that unused files expire and
-// reservations expire during their upload. In the other half, a reservation lasts a second.
+// fileWait returns how long an uploaded file may stay unused (replica.Config.FileWait). In half of the runs, it is so
+// short that unused files expire and reservations expire during their upload. In the other half, a reservation lasts a
+// second.
 func (w *World) fileWait() time.Duration {
 	return []time.Duration{5 * time.Second, 144 * time.Second}[w.Plan.Seed%2]
 }
@@ -285,7 +287,8 @@ func (j *fileJob) sync() {
 	})
 }
 
-// fetched returns the action to take when a source that holds these copies responds.
+// fetched returns the function that finishes a fetch of the file once its source, a peer or a bucket that holds the
+// given copies, has responded.
 func (j *fileJob) fetched(source disk.Copies) func() {
 	c, there := source.Find(j.Key)
 	return func() {

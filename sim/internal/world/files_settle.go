@@ -40,7 +40,8 @@ func (w *World) throttled(do func()) func() {
 	}
 }
 
-// healthyMembers returns the members that are neither exiled nor halted, and so can send and receive files.
+// healthyMembers returns the members that have not halted and that the plan doesn't keep faulty, so they can send and
+// receive files.
 func (w *World) healthyMembers() []*Server {
 	return slices.DeleteFunc(w.core(), func(s *Server) bool { return s.Halted != "" })
 }

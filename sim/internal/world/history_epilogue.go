@@ -60,7 +60,9 @@ type epilogueHistory struct {
 	uncertifiedCalls int          // the number of calls after that prefix
 	calls            int          // the number of calls that servers responded to
 	onlyVoid         bool         // all calls are Voids, so Porcupine has nothing to check
-	logNo            int          // see World.logNo
+	// logNo is the value of World.logGeneration for the log that this history describes. A restore, a rollback or a new
+	// cluster starts a new one.
+	logNo int
 }
 
 // recordEpilogue starts a new history from the current log.
@@ -198,7 +200,8 @@ func (r *epilogueRecorder) addFromLog(k *check.Checks) {
 			r.add(c.Call, answer, r.committedAt[c.At-1]-1, r.committedAt[c.At-1])
 		}
 	}
-	// Without feeds, no other event may reveal that this room exists.
+	// Add a synthetic call for the servers' warning room. These histories have no event feeds, so nothing else may
+	// reveal that the room exists.
 	if slices.ContainsFunc(k.Ledger.Model.Conversations(), isWarningRoom) {
 		call := otherCommand(chat.WarningRoom)
 		call.Dev = lin.Operator

@@ -99,7 +99,8 @@ func (d *degradedScenario) run() {
 	}
 	d.begin()
 	settlesFirst := d.FromStart || d.Incident == "" || d.Incident == plan.DisksFill || lagging != nil
-	if settlesFirst || d.r.UpTo(2) == 0 { // otherwise the incident coincides with the onset
+	// Otherwise the incident happens just as the disks and links become slow.
+	if settlesFirst || d.r.UpTo(2) == 0 {
 		d.requireSteadyWrites()
 	}
 	if d.Incident != "" && w.failure == nil {
@@ -213,7 +214,7 @@ func (d *degradedScenario) cutOff(s *Server) {
 func (d *degradedScenario) fillDisks() {
 	w := d.w
 	free := int64(hardSpace - 1)
-	// at lower levels, servers cannot report a shortage to each other
+	// Below feature level Teams, servers cannot tell each other that they are low on disk space.
 	if d.r.UpTo(2) == 0 && w.Checks.Level() >= chat.Teams {
 		free = softSpace - 1
 	}

@@ -15,7 +15,8 @@ import (
 // clock, because with a shorter delay the exile could legitimately remain leader.
 const farOff = timing.LongestTimeout*(1_000_000+timing.MaxDriftPpm)/1_000_000 + 50*time.Millisecond
 
-// exiles holds the lasting failures of the current liveness phase.
+// exiles records which servers stay faulty throughout the current liveness phase, and how. The remaining majority must
+// make progress without them.
 type exiles struct {
 	how  [plan.MaxMachines + 1]plan.Wrong
 	cut  [plan.MaxMachines + 1][plan.MaxMachines + 1]bool // indexed by sender, then receiver
@@ -28,8 +29,9 @@ func (x *exiles) holds(id raft.ID) bool { return x.how[id] != "" }
 // lag returns the extra delay of a packet between two replicas.
 func (x *exiles) lag(from, to raft.ID) time.Duration { return max(x.lags[from], x.lags[to]) }
 
-// banish starts the exiles' failures, and records them with their targets resolved. Corrupted replicas are exiled
-// first, and planned exiles are skipped if they would leave no healthy majority.
+// startMinorityFailures starts the lasting failures of the servers that stay outside the healthy majority (exiles), and
+// records them with their targets resolved. Corrupted replicas are exiled first, and planned exiles are skipped if they
+// would leave no healthy majority.
 func (w *World) banish(exiles []plan.Exile) {
 	x := &w.exiles
 	var pinned []plan.Exile
@@ -74,7 +76,8 @@ func pinExiles(p *plan.Plan, banished [][]plan.Exile) {
 	}
 }
 
-// core returns the members that are not exiles.
+// healthyMajority returns the members that the current liveness phase doesn't keep faulty. Outside such a phase, that
+// is all members.
 func (w *World) core() []*Server {
 	core := make([]*Server, 0, len(w.Servers))
 	for _, s := range w.members() {
@@ -115,7 +118,7 @@ func (w *World) applyExileFailure(e plan.Exile) {
 	w.history.fault(plan.Fault{Kind: plan.FaultKind(e.How), On: e.On})
 }
 
-// pardon ends all exile failures and restores their links.
+// endMinorityFailures ends the lasting failures of the servers outside the healthy majority, and restores their links.
 func (w *World) pardon() { w.exiles = exiles{} }
 
 // The following functions are exemptions from the healthy majority's liveness guarantees. Each describes a verifiable

@@ -8,7 +8,7 @@ import (
 	"parley/sim/plan"
 )
 
-// conditions simulates the links and disks of plan.Degraded, while they apply.
+// degradedConditions simulates the slow links and disks of plan.Degraded while that scenario applies them.
 type conditions struct {
 	plan.Degraded
 

@@ -8,8 +8,8 @@ import (
 	"parley/sim/plan"
 )
 
-// scriptedNetwork applies the Deviations of a plan that sets Still. It numbers packets with the same contents, so that
-// a deviation can match one of them.
+// scriptedNetwork replaces random packet faults with those that the plan lists (its Deviations), in a plan that sets
+// Still. It numbers packets with the same contents, so that a deviation can match one of them.
 type scriptedNetwork struct {
 	said   map[plan.Saying]int
 	delays map[accident]plan.Span // the planned deviations and their delays; never iterated
@@ -41,7 +41,8 @@ func (w *World) name(m *replica.PeerMessage) tape.PacketID {
 	return w.nextPacketID(sayingOf(m))
 }
 
-// saveID is like name, but identifies a save by its server, term and first entry.
+// saveID returns the ID by which a scripted plan refers to a disk write: its server, term and first entry. It returns
+// zero unless the run is recorded or scripted.
 func (w *World) saveID(s *Server, save *replica.Save) tape.PacketID {
 	if w.tape.Tape == nil && !w.Plan.Still {
 		return tape.PacketID{}

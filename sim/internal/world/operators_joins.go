@@ -26,7 +26,8 @@ const (
 	sameJoinAgain
 	memberWithNewToken
 	addressOfMember
-	addressOfReplaced // this one is valid
+	// Joining at the address of the server that is being replaced is valid, unlike the other cases.
+	addressOfReplaced
 	unknownToken
 	transferToAnyServer // including a learner, or a server that is being removed
 	removeNonMember     // remove an unknown or already removed server together with a member

@@ -68,7 +68,7 @@ func (c *Client) Post(r *plan.Roll, q replica.Post, hasKey bool) {
 	c.post(r, q, hasKey)
 }
 
-// PostAsItIs is like Post, for a post that already has its key.
+// PostAsItIs sends a webhook or bot post that already has its idempotency key, without waiting for the response.
 func (c *Client) PostAsItIs(r *plan.Roll, q replica.Post) { c.post(r, q, true) }
 
 // PostAgain resends a post that has a key, preferring recent ones that may still be in flight. It reports whether there
@@ -95,7 +95,8 @@ func (c *Client) post(r *plan.Roll, q replica.Post, hasKey bool) {
 	t.tryAnotherServer()
 }
 
-// AskByToken is like AskAside, but authenticates with a bot token. The read is stale, as in the Web API.
+// AskByToken sends a query with a bot token to a random server, and doesn't wait for the response. The read is stale,
+// as in the Web API.
 func (c *Client) AskByToken(r *plan.Roll, hash chat.InviteHash, q replica.Query) {
 	c.sendUnmanaged(r.UpTo(len(c.World.Servers)), replica.Call{Token: session.Token(hash), Bot: true, Stale: true, Query: q})
 }

@@ -127,8 +127,8 @@ func (w *World) stepAndStop() {
 	w.fail(stopped, "")
 }
 
-// excuseAfter is how long an exemption must persist before the final checks are skipped. It allows for repairs and two
-// digest comparisons, which may end the exemption.
+// excuseAfter is how long corruption must seem to exceed what the cluster tolerates before the final checks are
+// skipped. It allows for repairs and two digest comparisons, after which the checks may apply again.
 const excuseAfter = 12 * time.Second
 
 // recover runs the convergence phase: it heals all faults and requires all outstanding work to finish.

@@ -21,9 +21,11 @@ const (
 	DoSchedule plan.OpKind = "schedule"
 	// Set a one-off or repeating reminder for oneself or a room, or an expiring status.
 	DoRemind plan.OpKind = "remind"
-	// DoRevisit changes, cancels, sends, snoozes or completes an item, often just as it becomes due.
-	DoRevisit   plan.OpKind = "revisit"
-	DoLoseRight plan.OpKind = "lose-right" // revoke a permission that an item needs, or lower a limit
+	// DoRevisit changes, cancels, sends, snoozes or completes a scheduled message or reminder, often just as it becomes
+	// due.
+	DoRevisit plan.OpKind = "revisit"
+	// DoLoseRight revokes a permission that a scheduled message or reminder needs, or lowers a limit.
+	DoLoseRight plan.OpKind = "lose-right"
 )
 
 // longOutage is a power cut during which Arg hours pass. If Arg is 0, time advances to just before the next repeating
@@ -68,7 +70,8 @@ func addScheduledFaults(p *plan.Plan, r *plan.Roll) {
 		add(2, plan.Fault{Kind: kinds[r.UpTo(len(kinds))], On: plan.TheLeader, When: m})
 	}
 	for _, on := range []plan.Target{plan.TheLeader, plan.TheNext} {
-		jump := uint64(500+r.LogUpTo(3_000_000))<<2 | bit(r.UpTo(4) == 0)<<1 | bit(r.UpTo(3) == 0) // see aimClockJump
+		// The bits select the distance, whether the jump is permanent, and its direction (see aimClockJump).
+		jump := uint64(500+r.LogUpTo(3_000_000))<<2 | bit(r.UpTo(4) == 0)<<1 | bit(r.UpTo(3) == 0)
 		add(2, plan.Fault{Kind: plan.ClockJump, On: on, When: coverage.ItemScheduled, Arg: jump})
 	}
 	add(4, plan.Fault{Kind: plan.PowerCut, When: check.ItemComesDue})

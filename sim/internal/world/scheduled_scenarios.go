@@ -27,8 +27,8 @@ const (
 	failoverLimit = 2*deliveryLimit + 3*timing.ElectionBase + timing.PreferWithin
 )
 
-// awaitItems runs until no item is due within the given time and all authors have been notified. Each item must be
-// handled within limit, counted from when it is due and the previous item is done.
+// awaitItems runs until no scheduled message or reminder is due within the given time and all authors have been
+// notified. Each must be handled within limit, counted from when it is due and the previous one is done.
 func (w *World) awaitItems(within, limit time.Duration, since string) {
 	const pace = 20 * time.Millisecond
 	m := w.model()
@@ -50,7 +50,8 @@ func (w *World) awaitItems(within, limit time.Duration, since string) {
 	}
 }
 
-// settleItems waits for due items. It runs before the final reads, so that they see every message.
+// settleItems waits for the scheduled messages and reminders that are due. It runs before the clients' final reads, so
+// that those see every message.
 func (w *World) settleItems() {
 	if w.model().UsesScheduler() {
 		w.awaitItems(3*time.Second, settleLimit, "all faults healed")

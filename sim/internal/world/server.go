@@ -31,24 +31,25 @@ type Server struct {
 
 	installed []installedSnapshot // snapshots installed by all incarnations
 
-	frozenAt        time.Duration   // when the monotonic clock stopped; 0 if it is running
-	inbox           []replica.Input // inputs that arrived during a pause
-	clock           clock
-	wall            wallClock
-	deadline        time.Duration // the replica's next deadline, as of its last step
-	tickAt          time.Duration // local time of the currently scheduled tick
-	ticks           uint64        // generation of the scheduled tick, which invalidates earlier ones
-	steps           uint64        // steps taken by all incarnations
-	won             time.Duration // when it last won an election
-	startedAt       time.Duration
-	pausedTerm      raft.Term   // the term that it was leading when it was paused or stopped
-	saveUnreported  bool        // a save is durable, but the replica hasn't been told yet
-	midwayCrash     *plan.Fault // an armed CrashMidway fault
-	slow            int         // the number of active slow-disk faults
-	held            []func()    // disk operations that are waiting for a stall to end
-	armedFaults     armedDiskFaults
-	restarts        replica.Restarts
-	releasedBallast int64         // bytes of ballast released since the disk began to fill
+	frozenAt       time.Duration   // when the monotonic clock stopped; 0 if it is running
+	inbox          []replica.Input // inputs that arrived during a pause
+	clock          clock
+	wall           wallClock
+	deadline       time.Duration // the replica's next deadline, as of its last step
+	tickAt         time.Duration // local time of the currently scheduled tick
+	ticks          uint64        // generation of the scheduled tick, which invalidates earlier ones
+	steps          uint64        // steps taken by all incarnations
+	won            time.Duration // when it last won an election
+	startedAt      time.Duration
+	pausedTerm     raft.Term   // the term that it was leading when it was paused or stopped
+	saveUnreported bool        // a save is durable, but the replica hasn't been told yet
+	midwayCrash    *plan.Fault // an armed CrashMidway fault
+	slow           int         // the number of active slow-disk faults
+	held           []func()    // disk operations that are waiting for a stall to end
+	armedFaults    armedDiskFaults
+	restarts       replica.Restarts
+	// releasedBallast is how many bytes of its reserved disk space the server has freed since the disk began to fill.
+	releasedBallast int64
 	monitorsSpace   bool          // the server is polling its free disk space
 	looks           uint64        // the number of free-space polls so far
 	had             []*disk.Image // the disk contents before each rollback
@@ -56,20 +57,22 @@ type Server struct {
 	rollback        rollback
 	dials           dialResults
 	contacts        peerContacts
-	absent          []raft.ID // the saved value for replica.Config.Absent
-	downgrade       downgrade
-	known           known         // what it has seen of its peers; survives restarts
-	kept            replica.Kept  // the saved state that its peers may have seen
-	leaving         bool          // a graceful shutdown is in progress
-	downtime        time.Duration // how long it stays down after a graceful shutdown
-	saves           uint64
-	saving          tape.PacketID // the ID of the save in flight
-	shellDraws      uint64        // counts the random draws for I/O delays
-	conns           []*stream
-	passwords       map[call]passwords
-	spools          map[uint64]*replica.Held // snapshots exported by this incarnation
-	transfers       transfers                // this incarnation's uploads, downloads, imports and posts
-	staged          int                      // the last incarnation that staged a snapshot chunk
+	// absent is the saved list of long-absent voters, which the next start passes in replica.Config.Absent.
+	absent    []raft.ID
+	downgrade downgrade
+	known     known // what it has seen of its peers; survives restarts
+	// kept summarises the state that the server has saved and that its peers may have seen.
+	kept       replica.Kept
+	leaving    bool          // a graceful shutdown is in progress
+	downtime   time.Duration // how long it stays down after a graceful shutdown
+	saves      uint64
+	saving     tape.PacketID // the ID of the save in flight
+	shellDraws uint64        // counts the random draws for I/O delays
+	conns      []*stream
+	passwords  map[call]passwords
+	spools     map[uint64]*replica.Held // snapshots exported by this incarnation
+	transfers  transfers                // this incarnation's uploads, downloads, imports and posts
+	staged     int                      // the last incarnation that staged a snapshot chunk
 
 	fetchesBlockedUntil time.Duration // file fetches from peers are delayed until this time
 	unmountedUntil      time.Duration // the attachment volume is unmounted until this time
@@ -92,7 +95,8 @@ type passwords struct {
 // start starts a new incarnation of the replica.
 func (s *Server) start() {
 	w := s.w
-	if s.Up || s.Halted != "" || w.exiles.holds(s.ID) { // an exile stays down
+	// A server that the liveness phase keeps faulty stays down.
+	if s.Up || s.Halted != "" || w.exiles.holds(s.ID) {
 		return
 	}
 	rec, ok := s.open()
@@ -350,7 +354,8 @@ func (s *Server) observe(step view.Step) {
 }
 
 func (s *Server) resume() {
-	if s.w.exiles.holds(s.ID) { // an exile stays paused
+	// A server that the liveness phase keeps faulty stays paused.
+	if s.w.exiles.holds(s.ID) {
 		return
 	}
 	s.Paused = false
@@ -509,7 +514,8 @@ func verify(hash, password string) bool {
 	return false
 }
 
-// staleFor returns replica.Config.StaleFor. The older version has no such limit.
+// staleFor returns how long the server may serve stale reads without contact with a majority (replica.Config.StaleFor).
+// The older version has no such limit.
 func (s *Server) staleFor() time.Duration {
 	if s.Older {
 		return 0
@@ -544,19 +550,21 @@ func (s *Server) Call(call replica.Call) {
 	}
 }
 
-// void sends the server a Void from a device, with the given sequence number.
+// sendVoid sends the server a Void, a command that has no effect, from a device and with the given sequence number.
 func (s *Server) void(d *check.Device, dseq uint64) {
 	s.ask(replica.Call{Device: d.ID, Token: d.Token, DSeq: dseq, Command: chat.Void{}})
 }
 
 // majorityContact is a server's persistent record of its last contact with a majority.
 type majorityContact struct {
-	kept      time.Duration // the next incarnation's Config.CutOff
+	// kept is how long the server has been without contact with a majority. The next start passes it in Config.CutOff.
+	kept      time.Duration
 	diedAt    time.Duration // the server's monotonic clock when the last incarnation ended
 	downSince time.Duration // the simulation time when the last incarnation ended
 }
 
-// restoreContact returns Config.CutOff for a new incarnation, including the time that the server was down.
+// restoreContact returns how long a restarting server has been without contact with a majority (Config.CutOff),
+// including the time that it was down.
 func (s *Server) restoreContact() (cutOff time.Duration) {
 	c := &s.contact
 	down := s.w.now - s.contact.downSince

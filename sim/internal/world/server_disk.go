@@ -70,7 +70,8 @@ func (s *Server) exitIfSaveOverdue(save *replica.Save) {
 	}
 }
 
-// finish completes or fails the in-flight save. The replica is told after the delay ear.
+// finishSave completes or fails the disk write that is in progress. The replica learns the result after the given
+// delay.
 func (s *Server) finish(save *replica.Save, ear time.Duration) {
 	if n := len(s.armedFaults.sync); n > 0 {
 		f := s.armedFaults.sync[0]
@@ -347,7 +348,8 @@ func (s *Server) space() replica.Disk {
 		Released: s.releasedBallast}
 }
 
-// releaseBallast frees half of the ballast if the last step requested it. The replica sees the space at the next poll.
+// releaseBallast frees half of the server's reserved disk space (the ballast) if the last step requested it. The
+// replica sees the space at the next poll.
 func (s *Server) releaseBallast() {
 	if s.releasedBallast < ballast && slices.Contains(s.Out.Notes, replica.Note{Kind: replica.BallastWanted}) {
 		s.releasedBallast += ballast / 2

@@ -127,7 +127,7 @@ func (s *Server) takes(p *packet) bool {
 	if !w.operators.active || !s.Older {
 		return true
 	}
-	// An older version closes the link on such an entry.
+	// A server on an older version closes the link when it receives a configuration entry, so the packet is dropped.
 	unknown := func(e raft.Entry) bool { return e.Kind == raft.Configuration }
 	return (m.Raft == nil || !slices.ContainsFunc(m.Raft.Entries, unknown)) &&
 		(m.Entries == nil || !slices.ContainsFunc(m.Entries.List, unknown))

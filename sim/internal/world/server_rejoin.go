@@ -11,7 +11,8 @@ import (
 	"parley/sim/plan"
 )
 
-// surveyWait returns replica.Config.SurveyWait.
+// surveyWait returns how long a restarted server waits for its peers to report their logs before it rejoins
+// (replica.Config.SurveyWait). It is 0 for older versions, which don't ask.
 func (s *Server) surveyWait() time.Duration {
 	switch {
 	case s.levelsBehind() > 0:
@@ -118,9 +119,10 @@ func (s *Server) dialPeers() {
 	}
 }
 
-// awaitsExile reports whether a restarted server of the core has no leader and is waiting for a server outside the
-// core. That wait is excused only until its documented limit, so a server that is locked out still fails the run. The
-// replica's own list can only shorten the excuse, because allowedWait must justify each peer on it.
+// awaitsExile reports whether a restarted server in the healthy majority has no leader because it is waiting for a
+// server that the plan keeps faulty. That wait is excused only until its documented limit, so a server that is locked
+// out still fails the run. The replica's own list can only shorten the excuse, because allowedWait must justify each
+// peer on it.
 func (w *World) awaitsExile() bool {
 	for _, s := range w.Servers {
 		if !s.Up || w.exiles.holds(s.ID) || s.Status.Raft.Role.Leader != 0 {

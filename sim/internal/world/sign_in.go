@@ -166,7 +166,8 @@ func (s *Server) checkProofs(out *replica.Output) {
 	}
 }
 
-// show adds a proof to a call and to the call's secrets.
+// attachCredential adds a credential other than the account's password, such as a 2FA code or an SSO grant, to a call
+// and to the call's secrets.
 func (w *World) show(in *replica.Call, p *proofs.Proof, typed *passwords) {
 	if p == nil || p.Way == chat.ByPassword {
 		return
@@ -186,8 +187,8 @@ func (w *World) show(in *replica.Call, p *proofs.Proof, typed *passwords) {
 	}
 }
 
-// usualProof returns the proof that a client presents with a command, or nil. A retry presents the same proof, unless
-// the account has lost that authentication method.
+// usualProof returns the credential, other than a password, that a client presents with a command, or nil. A retry
+// presents the same one, unless the account has lost that authentication method.
 func (w *World) usualProof(in *replica.Call) *proofs.Proof {
 	m := w.model()
 	unique := plan.HashText(string(in.Device[:]))>>40<<16 + in.DSeq

@@ -66,7 +66,8 @@ func (w *World) foundWithOldRelease() {
 	w.raiseToOldRelease(0)
 }
 
-// raiseToOldRelease is like raiseAtBirth, but requests the old release's level.
+// raiseToOldRelease requests the old release's feature level every 100 ms, until that level is active or the fault
+// phase ends.
 func (w *World) raiseToOldRelease(nth uint64) {
 	w.After(100*time.Millisecond, "raise", 0, func() {
 		if !w.healed && w.Checks.Level() < w.release.level {

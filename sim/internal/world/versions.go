@@ -34,8 +34,9 @@ func Downgrades() Feature {
 	}}
 }
 
-// olderLevel returns the level that is steps below chat.Upkeep. If steps is 0 and previous is set, it returns the level
-// before the newest instead. Using a fixed base means that a new level changes few of the runs that find planted bugs.
+// olderLevel returns the feature level that is the given number of steps below chat.Upkeep. If steps is 0 and previous
+// is set, it returns the level before the newest instead. Using a fixed base means that a new level changes few of the
+// runs that find planted bugs.
 func olderLevel(steps uint8, previous bool) uint8 {
 	if steps == 0 && previous {
 		return chat.NewestLevel - 1
@@ -55,7 +56,8 @@ func retireOlder(p *plan.Plan, r *plan.Roll) {
 		On:   plan.Target(fmt.Sprintf("n%d", p.Older[0]))})
 }
 
-// foundedLevel returns replica.Config.Level.
+// foundedLevel returns the feature level with which the server considers its cluster to have been created
+// (replica.Config.Level). It is 0 unless the plan has the FoundedWithRooms fault.
 func (s *Server) foundedLevel() uint8 {
 	p := &s.w.Plan
 	if len(p.Older) > 0 && !s.Older && p.Expects(plan.FoundedWithRooms) {
@@ -124,7 +126,7 @@ func (s *Server) knowsLevel() uint8 { return chat.NewestLevel - s.levelsBehind()
 // said is the pair of incarnations between which two replicas last exchanged information.
 type said struct{ listener, other int }
 
-// hearsLevel tells the replica which level a peer supports, once per pair of incarnations.
+// reportPeerLevel tells the replica which feature level a peer supports, once after each start of either server.
 func (s *Server) hearsLevel(from *Server, life int) {
 	k := s.knows(from.ID)
 	now := said{s.Life, life}
@@ -140,8 +142,8 @@ func (s *Server) hearsLevel(from *Server, life int) {
 	})
 }
 
-// restoreKnownLevels tells a new incarnation the peer levels that earlier ones learned. If all servers run one version,
-// the founders' levels count as known.
+// restoreKnownLevels tells a restarted replica the feature levels that it had learned its peers support. If all servers
+// run one version, the founders' levels count as known.
 func (s *Server) restoreKnownLevels() {
 	if s.Older {
 		return
@@ -217,7 +219,7 @@ func (w *World) describeOutdated() string {
 	return w.lagging()
 }
 
-// lagging describes a server on which the newest level isn't active, or returns "".
+// describeOldLevel describes a server on which the newest feature level isn't active, or returns "".
 func (w *World) lagging() string {
 	for _, s := range w.standing() {
 		if s.Status.Level != chat.NewestLevel {

@@ -73,7 +73,8 @@ type World struct {
 
 	loadCluster *load.Cluster // replaces the servers, clients and network if the plan has a Load
 
-	deliveries []*delivery // a free list
+	// deliveries is a free list of packet deliveries, kept for reuse.
+	deliveries []*delivery
 
 	operators      operators
 	files          worldFiles
@@ -116,26 +117,32 @@ type World struct {
 	astray             []row.Row     // injected rows that no log entry produced
 	living             *living       // non-nil during a liveness phase
 	exiles             exiles
-	exiled             []plan.Exile   // the current phase's exiles, with resolved targets
-	exilesByPhase      [][]plan.Exile // the resolved exiles of each liveness phase so far
-	even               bool           // Liveness.Even of the current phase
-	budget             uint64         // the maximum number of events
-	tape               tapeRecorder
-	outliner           *outliner
-	still              scriptedNetwork
-	until              uint64 // stop after this event; 0 means never
-	without            []string
-	failure            *result.Failure
-	steppingServer     *Server // the server whose replica is in the middle of a step
+	// exiled lists the servers that stay faulty in the current liveness phase, with their targets resolved.
+	exiled         []plan.Exile
+	exilesByPhase  [][]plan.Exile // the resolved exiles of each liveness phase so far
+	even           bool           // Liveness.Even of the current phase
+	budget         uint64         // the maximum number of events
+	tape           tapeRecorder
+	outliner       *outliner
+	still          scriptedNetwork
+	until          uint64 // stop after this event; 0 means never
+	without        []string
+	failure        *result.Failure
+	steppingServer *Server // the server whose replica is in the middle of a step
 
-	panics             bool               // see Config.Panics
-	onProgress         func(event uint64) // see Config.Progress
-	stateBeforeFailure string             // the state before the event until, if that event failed
+	// panics is true if a panic propagates to the caller instead of becoming the run's failure (Config.Panics).
+	panics bool
+	// onProgress is called before each event, and may be nil (Config.Progress).
+	onProgress func(event uint64)
+	// stateBeforeFailure describes the state just before the event at which the caller asked to stop, if that event
+	// failed.
+	stateBeforeFailure string
 
 	degradation *degradedScenario // the scenario of Plan.Degraded, while it runs
 	conditions  *conditions       // that scenario's slow disks and links, while they apply
 
-	longestWait time.Duration // see Config.LongestWait
+	// longestWait limits every wait after the fault phase. If it is 0, the "liveness" checker's own limits apply.
+	longestWait time.Duration
 	absentAfter time.Duration // replica.Config.AbsentAfter for replicas that start from now on
 
 	own           []activeCheck  // user-supplied checks
