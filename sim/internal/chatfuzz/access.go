@@ -22,7 +22,7 @@ func (c *fuzzer) signInOften(name string) {
 	c.login(fmt.Sprint("nobody", c.next()), false)
 	c.commit()
 	// Turn the setting off again, because simulated clients sign up only when told that their name is unknown.
-	c.operate(chat.Set{Name: "hide-names", Value: "off"})
+	c.commitAsOperator(chat.Set{Name: "hide-names", Value: "off"})
 }
 
 // addGuest has an ordinary member add a guest to a room. Then the named user tries to remove the guest, and so does
@@ -30,13 +30,13 @@ func (c *fuzzer) signInOften(name string) {
 func (c *fuzzer) addGuest(name string) {
 	inviter := c.names[1]
 	guest := c.names[2]
-	c.operate(chat.SetRole{Name: guest, Guest: !c.oneIn(4)})
+	c.commitAsOperator(chat.SetRole{Name: guest, Guest: !c.oneIn(4)})
 	v := c.newRoom(c.administrator(), c.oneIn(3), append([]string{inviter}, c.names[3:]...)...)
 	if v == nil {
 		return
 	}
 	in := chat.Where{ID: v.ID}
-	c.attach(name)
+	c.reopenFeed(name)
 	c.do(inviter, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: guest})
 	c.commit()
 	for _, by := range []string{name, inviter} {

@@ -17,7 +17,7 @@ import (
 // administer sends a command as an operator, as an administrator, or as the named user, who may be neither.
 func (c *fuzzer) administer(name string, cmd chat.Command) {
 	if c.oneIn(3) {
-		c.operate(cmd)
+		c.commitAsOperator(cmd)
 	} else {
 		c.do(pick(c, name, c.administrator(), c.administrator()), cmd)
 	}
@@ -59,7 +59,7 @@ func (c *fuzzer) resetPassword(name string) {
 func (c *fuzzer) manageRoom(name string) {
 	if v := c.conversation(name, c.oneIn(12)); v != nil {
 		c.do(name, chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: v.ID}})
-		c.operate(chat.ManageRoom{Room: v.ID, Owner: pick(c, "", c.memberOf(v), c.memberOf(v), c.anyName())})
+		c.commitAsOperator(chat.ManageRoom{Room: v.ID, Owner: pick(c, "", c.memberOf(v), c.memberOf(v), c.anyName())})
 	}
 }
 
@@ -68,7 +68,7 @@ func (c *fuzzer) manageRoom(name string) {
 func (c *fuzzer) manageAccount(name string) {
 	whose := pick(c, c.anyName(), c.anyAccount().Name)
 	if c.oneIn(4) {
-		c.operate(chat.SetPassword{Name: whose, Hash: fmt.Sprint("0$", c.next())})
+		c.commitAsOperator(chat.SetPassword{Name: whose, Hash: fmt.Sprint("0$", c.next())})
 	} else if c.oneIn(2) {
 		c.do(c.administrator(), chat.ResetPassword{Name: whose})
 	}

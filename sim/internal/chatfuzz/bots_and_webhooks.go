@@ -58,9 +58,9 @@ func (c *fuzzer) useHook(name string) {
 	case c.oneIn(2):
 		c.do(name, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in})
 	default:
-		c.operate(chat.Suspend{Name: name})
+		c.commitAsOperator(chat.Suspend{Name: name})
 		c.postTwice(token)
-		c.operate(pick[chat.Command](c, chat.Resume{Name: name},
+		c.commitAsOperator(pick[chat.Command](c, chat.Resume{Name: name},
 			chat.DeleteUser{Name: name, UID: maker.UID, Date: int64(c.next())}))
 	}
 	c.postTwice(token)
@@ -96,9 +96,9 @@ func (c *fuzzer) useBot(name string) {
 	c.configureBot(name, bot)
 	c.readByToken(name, token)
 	if c.oneIn(3) {
-		c.operate(chat.Suspend{Name: bot})
+		c.commitAsOperator(chat.Suspend{Name: bot})
 		c.readByToken(name, token)
-		c.operate(chat.Resume{Name: bot})
+		c.commitAsOperator(chat.Resume{Name: bot})
 	}
 	c.administer(name, chat.SetBotToken{Name: pick(c, bot, bot, bot, c.somebody(), "nobody"),
 		Hash: pick(c, c.newToken(), c.recentToken())})
@@ -113,11 +113,11 @@ func (c *fuzzer) configureBot(name, bot string) {
 		return
 	}
 	token := c.model.TokenOf(c.account(bot))
-	c.operate(chat.SetBotOption{Name: bot, Option: chat.BotRepeatWindow, Value: uint64(c.upTo(3))})
+	c.commitAsOperator(chat.SetBotOption{Name: bot, Option: chat.BotRepeatWindow, Value: uint64(c.upTo(3))})
 	c.administer(name, chat.SetBotOption{Name: pick(c, bot, bot, c.somebody(), "nobody"),
 		Option: chat.BotOption(1 + c.upTo(9)),
 		Value:  pick[uint64](c, 0, 1, 3601)})
-	c.operate(chat.NoteRefusal{Hash: pick(c, token, c.recentToken(), chat.InviteHash{}),
+	c.commitAsOperator(chat.NoteRefusal{Hash: pick(c, token, c.recentToken(), chat.InviteHash{}),
 		Refusal: chat.BotRefusal{Error: pick(c, "", "no_text", "is_archived"), Method: "m", Date: int64(c.next())}})
 	for range 3 {
 		for range 2 {
@@ -136,7 +136,7 @@ func (c *fuzzer) noteDeliveries(name, bot string) {
 		c.do(name, chat.Send{To: bot, Body: c.text()})
 		c.commit()
 		if d := c.device(pick(c, bot, bot, bot, bot, name)); d != nil {
-			c.operate(chatmodel.DrawDelivery(d, c.next()))
+			c.commitAsOperator(chatmodel.DrawDelivery(d, c.next()))
 		}
 	}
 }
@@ -152,7 +152,7 @@ func (c *fuzzer) upgradeWithBots() {
 		pick(c, chat.Upkeep, chat.Continuity, chat.Continuity, chat.Everyday), chat.NewestLevel,
 	} {
 		c.requireLevel(level)
-		c.operate(chat.CreateBot{Name: "elder", Hash: chatmodel.HashOf(c.next())})
+		c.commitAsOperator(chat.CreateBot{Name: "elder", Hash: chatmodel.HashOf(c.next())})
 		c.ask(c.administrator(), replica.ListAccounts{}, replica.ListHooks{})
 		c.commit()
 	}

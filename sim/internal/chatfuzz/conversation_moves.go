@@ -24,7 +24,7 @@ func (c *fuzzer) threadMove(name string) {
 	case n < 12:
 		c.do(name, c.activityCommand(name, v, root))
 	case n < 15:
-		c.do(name, c.configuration(name, c.conversation(name, c.oneIn(30))))
+		c.do(name, c.randomRoomConfiguration(name, c.conversation(name, c.oneIn(30))))
 	case n < 17:
 		c.do(name, chat.Send{To: c.groupName(c.names[:2+c.upTo(len(c.names)-1)]...), Body: c.anyText(600),
 			ReplyTo: pick[uint64](c, 0, 0, 0, 1)})
@@ -71,7 +71,7 @@ func (c *fuzzer) activityCommand(name string, v *chatmodel.Conversation, seq uin
 	case n < 8:
 		return c.markThread(in, seq, c.anySeq(name, v))
 	}
-	cmd := c.reply(c.address(name, v), seq)
+	cmd := c.reply(c.conversationAddress(name, v), seq)
 	if c.oneIn(8) {
 		cmd.Body = c.anyText(600)
 		cmd.ToUID = pick[chat.UID](c, 0, 1)
@@ -113,9 +113,9 @@ func (c *fuzzer) groupName(names ...string) string {
 	return strings.Join(list, ",")
 }
 
-// address returns a name for a conversation, which may be nil. It may be a former room name, or a group DM's members in
-// a different order.
-func (c *fuzzer) address(name string, v *chatmodel.Conversation) string {
+// conversationAddress returns a name for a conversation, which may be nil. It may be a former room name, or a group
+// DM's members in a different order.
+func (c *fuzzer) conversationAddress(name string, v *chatmodel.Conversation) string {
 	switch {
 	case v == nil:
 		return pick(c, c.roomName(), c.anyName())
@@ -132,17 +132,17 @@ func (c *fuzzer) address(name string, v *chatmodel.Conversation) string {
 	return c.varyCase(v.Name)
 }
 
-// configuration returns a random command that renames or unarchives a room, frees a name or changes history sharing.
-func (c *fuzzer) configuration(name string, v *chatmodel.Conversation) chat.ConfigureRoom {
+// randomRoomConfiguration returns a random command that renames or unarchives a room, frees a name or changes history sharing.
+func (c *fuzzer) randomRoomConfiguration(name string, v *chatmodel.Conversation) chat.ConfigureRoom {
 	cmd := chat.ConfigureRoom{Room: c.where(name, v), Op: pick(c, chat.RenameRoom, chat.RenameRoom, chat.FreeRoomName,
 		chat.UnarchiveRoom, chat.ShareHistory, chat.HideHistory)}
 	switch {
 	case v != nil && !v.IsDirect() && !v.Active(chatmodel.Now) && !c.oneIn(4):
 		cmd.Op = chat.UnarchiveRoom
 	case cmd.Op == chat.FreeRoomName:
-		cmd.Name = c.address(name, pick(c, v, v, c.conversation(name, false)))
+		cmd.Name = c.conversationAddress(name, pick(c, v, v, c.conversation(name, false)))
 	case cmd.Op == chat.RenameRoom:
-		cmd.Name = pick(c, c.roomName(), c.roomName(), c.address(name, v), c.oddName("#"), c.unicodeName())
+		cmd.Name = pick(c, c.roomName(), c.roomName(), c.conversationAddress(name, v), c.oddName("#"), c.unicodeName())
 	}
 	return cmd
 }
@@ -187,7 +187,7 @@ func (c *fuzzer) threadQuery(name string, v *chatmodel.Conversation, root uint64
 // listQuery returns a query for the first page of a message list, or for the page before a random message.
 func (c *fuzzer) listQuery(kind replica.ListKind, in chat.Where, v *chatmodel.Conversation) replica.ListMessages {
 	q := replica.ListMessages{Kind: kind, In: in, Limit: pick(c, 0, 1, 2)}
-	q.Unread = kind == replica.FollowedThreads && c.budget%2 == 0
+	q.Unread = kind == replica.FollowedThreads && c.commandsLeft%2 == 0
 	if v != nil && v.Last() > 0 && c.oneIn(3) {
 		if msg := pick(c, v.Messages...); kind == replica.Pins {
 			q.Before = msg.Seq

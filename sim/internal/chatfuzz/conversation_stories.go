@@ -13,8 +13,9 @@ import (
 // runConversationStory runs one scripted scenario about threads, reactions, mentions, guests, group DMs or room renames
 // (core/chat/rules/conversations.md).
 func (c *fuzzer) runConversationStory() {
-	c.runOneOf(&c.unrunConversation, c.busyMessage, c.followers, c.newcomer, c.interleavedReplies, c.mentions, c.largeRoom,
-		c.guest, c.group, c.renamedRoom)
+	c.runOneOf(&c.unrunConversation, c.busyMessageStory, c.threadFollowersStory, c.lateJoinerStory,
+		c.interleavedReplies, c.mentionsStory, c.largeRoomStory,
+		c.guestStory, c.groupDMStory, c.renamedRoomStory)
 }
 
 // readThread has a user read a message, its thread and the lists that may contain it.
@@ -28,13 +29,13 @@ func (c *fuzzer) readThread(name string, v *chatmodel.Conversation, root uint64)
 func (c *fuzzer) attachAll() {
 	for _, name := range c.names {
 		if f := c.feeds[name]; f == nil || !f.device.MayRead(chatmodel.Now) || c.oneIn(3) {
-			c.attach(name)
+			c.reopenFeed(name)
 		}
 	}
 }
 
-// busyMessage has all users change and read one message concurrently, while servers restart.
-func (c *fuzzer) busyMessage() {
+// busyMessageStory has all users change and read one message concurrently, while servers restart.
+func (c *fuzzer) busyMessageStory() {
 	v := c.newRoom(c.names[0], c.oneIn(2), c.names[1:]...)
 	if v == nil {
 		return
@@ -62,7 +63,7 @@ func (c *fuzzer) busyMessage() {
 
 // threadFollowersStory has users unfollow a thread before its first reply, be mentioned, block, leave and mark it read.
 // Some threads have more replies than a thread's summary retains.
-func (c *fuzzer) followers() {
+func (c *fuzzer) threadFollowersStory() {
 	author, other := c.twoUsers()
 	v := c.newRoom(author, c.oneIn(2), c.names...)
 	if v == nil {
@@ -94,9 +95,9 @@ func (c *fuzzer) followers() {
 	c.readThread(other, v, root)
 }
 
-// newcomer has a user join a private room after a thread was pinned, and try to access the thread while the history is
+// lateJoinerStory has a user join a private room after a thread was pinned, and try to access the thread while the history is
 // hidden, shared and hidden again.
-func (c *fuzzer) newcomer() {
+func (c *fuzzer) lateJoinerStory() {
 	owner, late := c.twoUsers()
 	v := c.newRoom(owner, true)
 	if v == nil {
@@ -124,7 +125,7 @@ func (c *fuzzer) newcomer() {
 // interleavedReplies mixes runs of thread replies with other messages, and pages through them in both directions.
 func (c *fuzzer) interleavedReplies() {
 	writer, reader := c.twoUsers()
-	c.drain(writer, reader)
+	c.drainFeeds(writer, reader)
 	to := reader
 	if !c.oneIn(3) {
 		room := c.newRoom(writer, c.oneIn(2), reader)
@@ -149,12 +150,12 @@ func (c *fuzzer) interleavedReplies() {
 	for range 6 {
 		c.ask(pick(c, reader, writer), c.threadQuery(writer, v, root))
 	}
-	c.ask(reader, replica.History{With: c.address(reader, v), WithoutReplies: true, Latest: c.oneIn(2)},
+	c.ask(reader, replica.History{With: c.conversationAddress(reader, v), WithoutReplies: true, Latest: c.oneIn(2)},
 		replica.ListConversations{})
 }
 
-// mentions sends texts that mention many users, some of them offline. Edits then add and remove mentions.
-func (c *fuzzer) mentions() {
+// mentionsStory sends texts that mention many users, some of them offline. Edits then add and remove mentions.
+func (c *fuzzer) mentionsStory() {
 	writer, reader := c.twoUsers()
 	v := c.newRoom(writer, c.oneIn(2), c.names...)
 	if v == nil {
@@ -189,23 +190,23 @@ func (c *fuzzer) mentions() {
 
 // largeRoomStory mentions so many members that one shared database row lists the message for all of them. The room is
 // just large enough for that, and members join and leave.
-func (c *fuzzer) largeRoom() {
+func (c *fuzzer) largeRoomStory() {
 	if c.model.Level() < chat.Upkeep || c.account("m0") != nil {
 		return
 	}
 	writer, reader := c.twoUsers()
-	left := c.budget
+	left := c.commandsLeft
 	members := slices.Clone(c.names)
 	for i := range 66 - len(members) {
 		members = append(members, fmt.Sprint("m", i))
 		// Import one account at a time, because concurrent imports get E_BUSY.
-		c.operate(chat.ImportAccount{Source: fmt.Sprint("M", i), Name: fmt.Sprint("m", i), Role: chat.AsMember})
+		c.commitAsOperator(chat.ImportAccount{Source: fmt.Sprint("M", i), Name: fmt.Sprint("m", i), Role: chat.AsMember})
 	}
 	c.set("max-members", "1000", "cluster-memberships", "1000000")
 	in := chat.Where{Name: fmt.Sprint("#r", c.next())}
-	c.operate(chat.BeginImport{Source: in.Name, Name: in.Name})
+	c.commitAsOperator(chat.BeginImport{Source: in.Name, Name: in.Name})
 	v := c.model.Imported(in.Name)
-	c.budget = left
+	c.commandsLeft = left
 	if v == nil {
 		return
 	}
@@ -215,7 +216,7 @@ func (c *fuzzer) largeRoom() {
 			finish.Members = append(finish.Members, a.UID)
 		}
 	}
-	c.operate(finish)
+	c.commitAsOperator(finish)
 	text := func() string { return c.text() + pick(c, " @channel", " @channel", " @here", " @"+reader, "") }
 	c.do(writer, chat.Send{To: in.Name, Body: text()}, chat.Send{To: in.Name, Body: c.text() + " @channel"})
 	c.commit()
@@ -232,9 +233,9 @@ func (c *fuzzer) largeRoom() {
 	}
 }
 
-// guest makes a user a guest, by invite or role change. The guest then tries all kinds of queries, inside and outside a
+// guestStory makes a user a guest, by invite or role change. The guest then tries all kinds of queries, inside and outside a
 // room.
-func (c *fuzzer) guest() {
+func (c *fuzzer) guestStory() {
 	admin := c.administrator()
 	name := c.names[1]
 	if c.oneIn(2) {
@@ -265,21 +266,22 @@ func (c *fuzzer) guest() {
 			replica.History{With: c.anyName()},
 			pick[replica.Query](c, replica.List{}, replica.ListRooms{}), c.withFilters(c.search(pick(c, "", v.Name))))
 		c.changeRoom(name, v)
-		c.do(name, pick[chat.Command](c, c.configuration(name, v), c.activityCommand(name, v, 1), chat.Block{Name: c.anyName()},
+		c.do(name, pick[chat.Command](c, c.randomRoomConfiguration(name, v), c.activityCommand(name, v, 1),
+			chat.Block{Name: c.anyName()},
 			chat.Unblock{Name: c.anyName()}),
 			pick[chat.Command](c, chat.Send{To: c.anyName(), Body: c.text()},
 				chat.Send{To: c.groupName(admin, c.names[2]), Body: c.text()},
 				chat.LeaveRooms{InvitedBy: c.anyName()},
 				chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: own.ID}, User: c.anyName()}))
-		c.attach(name)
+		c.reopenFeed(name)
 		c.commit()
 	}
 	c.ask(admin, replica.ListPeople{Only: name})
 }
 
-// group has three users start the same group DM concurrently, possibly with a block in place or at a limit. Then an
+// groupDMStory has three users start the same group DM concurrently, possibly with a block in place or at a limit. Then an
 // account is deleted, or its rooms are cleaned up.
-func (c *fuzzer) group() {
+func (c *fuzzer) groupDMStory() {
 	people := c.names[c.upTo(len(c.names)-2):][:3]
 	first := c.account(people[0])
 	limit := pick(c, "max-rooms", "max-added", "max-added-person", "max-joined", "cluster-memberships")
@@ -306,7 +308,7 @@ func (c *fuzzer) group() {
 	}
 	for _, name := range []string{c.administrator(), people[2]} {
 		c.changeRoom(name, v)
-		c.do(name, c.configuration(name, v), c.activityCommand(name, v, v.Last()))
+		c.do(name, c.randomRoomConfiguration(name, v), c.activityCommand(name, v, v.Last()))
 	}
 	c.commit()
 	if c.oneIn(3) && v.Creator != nil { // an imported group DM has no creator
@@ -321,9 +323,9 @@ func (c *fuzzer) group() {
 	c.readAll(pick(c, people...), chat.Where{ID: v.ID})
 }
 
-// renamedRoom renames a room while it is being read, and has another user try to use its names. The room is then
+// renamedRoomStory renames a room while it is being read, and has another user try to use its names. The room is then
 // archived, and possibly reopened.
-func (c *fuzzer) renamedRoom() {
+func (c *fuzzer) renamedRoomStory() {
 	owner, other := c.twoUsers()
 	v := c.newRoom(owner, c.oneIn(2), other)
 	if v == nil {
@@ -334,21 +336,21 @@ func (c *fuzzer) renamedRoom() {
 	c.do(owner, c.edit(in, last))
 	c.commit()
 	for _, renames := range []int{1, pick(c, 1, 2, 20)} {
-		c.ask(other, replica.History{With: c.address(other, v), Before: last + 1})
+		c.ask(other, replica.History{With: c.conversationAddress(other, v), Before: last + 1})
 		for range renames {
 			c.do(owner, chat.ConfigureRoom{Op: chat.RenameRoom, Room: in, Name: fmt.Sprint("#n", c.next())})
 		}
-		c.do(owner, c.configuration(owner, v), c.edit(in, last))
+		c.do(owner, c.randomRoomConfiguration(owner, v), c.edit(in, last))
 		c.commit()
-		c.do(other, chat.Send{To: c.address(other, v), Body: c.text()},
-			chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: c.address(other, v)}})
-		c.ask(other, replica.ListMembers{Room: c.where(other, v)}, c.search(c.address(other, v)))
+		c.do(other, chat.Send{To: c.conversationAddress(other, v), Body: c.text()},
+			chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: c.conversationAddress(other, v)}})
+		c.ask(other, replica.ListMembers{Room: c.where(other, v)}, c.search(c.conversationAddress(other, v)))
 	}
 	c.commit()
 	if c.oneIn(3) {
 		c.restartAndRead()
 	}
-	name := c.address(other, v)
+	name := c.conversationAddress(other, v)
 	limit := pick(c, "max-rooms", "cluster-rooms")
 	c.do(owner, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in})
 	c.commit()

@@ -27,7 +27,7 @@ func MailLink(n uint64) chat.MailLink {
 func (c *fuzzer) setMailRelay() {
 	relay := MailRelay()
 	relay.NoResets = c.oneIn(8)
-	c.operate(chat.SetMailRelay{Relay: pick(c, relay, relay, relay, relay, chat.MailRelay{}), Epoch: 1})
+	c.commitAsOperator(chat.SetMailRelay{Relay: pick(c, relay, relay, relay, relay, chat.MailRelay{}), Epoch: 1})
 }
 
 func (c *fuzzer) someAddress() string {
@@ -66,7 +66,7 @@ func (c *fuzzer) useEmail(name string) {
 	case 1:
 		c.do(name, chat.SetEmailNotify{On: c.oneIn(2)}, chat.Passwd{})
 	case 2:
-		c.operate(chat.StopMail{Account: a.UID, Version: a.Email(chatmodel.Now).Version + uint64(c.upTo(2))})
+		c.commitAsOperator(chat.StopMail{Account: a.UID, Version: a.Email(chatmodel.Now).Version + uint64(c.upTo(2))})
 	}
 	c.administer(name, chat.MailInvite{Address: c.someAddress(), Name: pick(c, "", c.anyAccount().Name),
 		LifeNs: int64(time.Hour), Guest: c.oneIn(3), KeepOpen: c.oneIn(2), Link: MailLink(c.next())})
@@ -80,7 +80,7 @@ func (c *fuzzer) useEmail(name string) {
 
 func (c *fuzzer) requestReset(a *chatmodel.Account) chat.InviteHash {
 	link := MailLink(c.next())
-	c.operate(chat.RequestReset{Account: a.UID, Address: a.Email(chatmodel.Now).Address, Link: link})
+	c.commitAsOperator(chat.RequestReset{Account: a.UID, Address: a.Email(chatmodel.Now).Address, Link: link})
 	return link.Hash
 }
 

@@ -40,7 +40,7 @@ func (e *episode) accountMoves() []func() {
 			e.do(e.somebody(), chat.Send{To: pick(e.fuzzer, name, e.other, e.groupName(e.names...)), Body: e.text()})
 		},
 		func() { e.acknowledge(name) },
-		e.block, e.endAccount, e.resetLink, e.invite, e.bot, e.hook, e.membership,
+		e.block, e.endAccount, e.resetLink, e.invite, e.bot, e.hook, e.toggleMembership,
 	}
 }
 
@@ -52,12 +52,12 @@ func (e *episode) roomMoves() []func() {
 	names := []string{e.room.Name, e.room.Name + "a", e.room.Name + "b"}
 	return []func(){
 		func() {
-			e.oneOf(e.owner(), chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in}, configure(chat.UnarchiveRoom, ""),
+			e.oneOf(e.pickOwner(), chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in}, configure(chat.UnarchiveRoom, ""),
 				configure(chat.UnarchiveRoom, ""))
 		},
-		func() { e.oneOf(e.owner(), configure(chat.ShareHistory, ""), configure(chat.HideHistory, "")) },
+		func() { e.oneOf(e.pickOwner(), configure(chat.ShareHistory, ""), configure(chat.HideHistory, "")) },
 		func() {
-			e.do(e.owner(), configure(pick(e.fuzzer, chat.RenameRoom, chat.RenameRoom, chat.FreeRoomName),
+			e.do(e.pickOwner(), configure(pick(e.fuzzer, chat.RenameRoom, chat.RenameRoom, chat.FreeRoomName),
 				pick(e.fuzzer, names...)))
 		},
 		func() {
@@ -65,14 +65,14 @@ func (e *episode) roomMoves() []func() {
 				Room: chat.Where{Name: pick(e.fuzzer, names...)}})
 		},
 		func() {
-			e.do(e.owner(), chat.ChangeRoom{Op: chat.SetMemberRole, Room: in, User: e.either(), Owner: e.oneIn(2)})
+			e.do(e.pickOwner(), chat.ChangeRoom{Op: chat.SetMemberRole, Room: in, User: e.either(), Owner: e.oneIn(2)})
 		},
 		func() {
 			e.do(e.either(), chat.ChangeRoom{Op: chat.SetTopic, Room: in, Topic: pick(e.fuzzer, "", "a", "b")})
 		},
-		func() { e.do(e.owner(), chat.SetRoomOption{Room: in, Option: chat.OwnersOnly, On: e.oneIn(2)}) },
+		func() { e.do(e.pickOwner(), chat.SetRoomOption{Room: in, Option: chat.OwnersOnly, On: e.oneIn(2)}) },
 		func() { e.do(e.either(), chat.SetNotifyLevel{In: in, Level: chat.NotifyLevel(e.upTo(4))}) },
-		e.membership, e.membership, e.membership, e.write, e.write, e.markRead, e.hook, e.tidyRoom,
+		e.toggleMembership, e.toggleMembership, e.toggleMembership, e.write, e.write, e.markRead, e.hook, e.tidyRoom,
 	}
 }
 
@@ -89,7 +89,7 @@ func (e *episode) messageMoves() []func() {
 		func() { e.do(e.either(), chat.MarkThread{In: in, Root: seq, Seq: e.anySeq(e.other, e.place)}) },
 		func() { e.do(e.person, chat.Edit{In: in, Seq: seq, Body: e.mention()}) },
 		func() { e.cluster.Leap(pick(e.fuzzer, time.Minute, 13*time.Hour)) },
-		e.replyInThread, e.replyInThread, e.revise, e.report, e.write, e.markRead, e.membership, e.block,
+		e.replyInThread, e.replyInThread, e.editOrDeleteMessage, e.report, e.write, e.markRead, e.toggleMembership, e.block,
 	}
 }
 
@@ -126,8 +126,8 @@ func (e *episode) addDevice() {
 	}
 }
 
-// owner returns a user's name, usually that of an owner of the room.
-func (e *episode) owner() string {
+// pickOwner returns a user's name, usually that of an owner of the room.
+func (e *episode) pickOwner() string {
 	for _, m := range e.room.Members {
 		if m.Owner() && !e.oneIn(6) {
 			return m.Account.Name
@@ -142,16 +142,16 @@ func (e *episode) mention() string {
 
 func (e *episode) write() {
 	name := e.either()
-	e.do(name, chat.Send{To: e.address(name, e.place), Body: e.mention(), ReplyTo: pick(e.fuzzer, 0, 0, e.seq)})
+	e.do(name, chat.Send{To: e.conversationAddress(name, e.place), Body: e.mention(), ReplyTo: pick(e.fuzzer, 0, 0, e.seq)})
 }
 
 func (e *episode) replyInThread() {
 	name := e.either()
-	e.do(name, e.reply(e.address(name, e.place), e.seq))
+	e.do(name, e.reply(e.conversationAddress(name, e.place), e.seq))
 }
 
-// revise edits or deletes the episode's message, or a later one such as a reply.
-func (e *episode) revise() {
+// editOrDeleteMessage edits or deletes the episode's message, or a later one such as a reply.
+func (e *episode) editOrDeleteMessage() {
 	name := e.either()
 	seq := e.ownSeq(name, e.place)
 	e.oneOf(name, chat.Unsend{In: e.in(), Seq: seq}, chat.Edit{In: e.in(), Seq: seq, Body: e.mention()})
@@ -180,8 +180,8 @@ func (e *episode) block() {
 	e.oneOf(by, chat.Block{Name: whom}, chat.Unblock{Name: whom}, chat.Unblock{Name: whom})
 }
 
-// membership usually removes a member from the room or adds a non-member. Occasionally it tries the opposite.
-func (e *episode) membership() {
+// toggleMembership usually removes a member from the room or adds a non-member. Occasionally it tries the opposite.
+func (e *episode) toggleMembership() {
 	name := pick(e.fuzzer, e.other, e.other, e.person, e.somebody())
 	in := chat.Where{ID: e.room.ID}
 	own := chat.JoinRoom
@@ -193,7 +193,7 @@ func (e *episode) membership() {
 	if e.oneIn(3) {
 		e.do(name, chat.ChangeRoom{Op: own, Room: in})
 	} else {
-		e.do(e.owner(), chat.ChangeRoom{Op: owners, Room: in, User: name})
+		e.do(e.pickOwner(), chat.ChangeRoom{Op: owners, Room: in, User: name})
 	}
 }
 
@@ -205,7 +205,7 @@ func (e *episode) tidyRoom() {
 	case e.oneIn(3):
 		e.clean(e.other)
 	default:
-		e.operate(chat.ManageRoom{Room: id, Owner: e.either()})
+		e.commitAsOperator(chat.ManageRoom{Room: id, Owner: e.either()})
 	}
 }
 
@@ -217,7 +217,7 @@ func (e *episode) endAccount() {
 		e.byAdmin(chat.Offboard{Name: a.Name, UID: a.UID, To: e.other, EndHooks: e.oneIn(3), KeepTokens: e.oneIn(3),
 			ArchiveRooms: e.oneIn(4)})
 	case e.oneIn(2):
-		e.operate(chat.DeleteUser{Name: a.Name, UID: a.UID, Date: int64(e.next())})
+		e.commitAsOperator(chat.DeleteUser{Name: a.Name, UID: a.UID, Date: int64(e.next())})
 	default:
 		e.do(a.Name, chat.DeleteAccount{Erase: e.fuzzesErasure() && e.oneIn(2)})
 	}
@@ -235,7 +235,7 @@ func (e *episode) resetLink() {
 // asAdmin has the episode's user send one of the commands, usually after becoming an administrator.
 func (e *episode) asAdmin(commands ...chat.Command) {
 	if a := e.account(e.person); a != nil && !a.Admin() && !e.oneIn(4) {
-		e.operate(chat.SetRole{Name: a.Name, Admin: true})
+		e.commitAsOperator(chat.SetRole{Name: a.Name, Admin: true})
 	}
 	e.oneOf(e.person, commands...)
 }
@@ -264,12 +264,12 @@ func (e *episode) bot() {
 func (e *episode) hook() {
 	switch p := cmp.Or(e.model.Holder(e.secret(), chatmodel.Now), e.model.Holder(e.secret(), chatmodel.Now)); {
 	case p == nil && !e.oneIn(4):
-		e.do(e.owner(), chat.CreateHook{Room: chat.Where{ID: e.room.ID}, Name: "alerts", Hash: e.secret()})
+		e.do(e.pickOwner(), chat.CreateHook{Room: chat.Where{ID: e.room.ID}, Name: "alerts", Hash: e.secret()})
 	case p == nil || e.oneIn(2):
 		e.postTwice(e.secret())
 	default:
 		id := p.Account.UID
-		e.oneOf(pick(e.fuzzer, e.owner(), e.administrator()), chat.RevokeHook{ID: id}, chat.TakeHook{ID: id},
+		e.oneOf(pick(e.fuzzer, e.pickOwner(), e.administrator()), chat.RevokeHook{ID: id}, chat.TakeHook{ID: id},
 			chat.TakeHook{ID: id, Hash: e.secret()})
 	}
 }

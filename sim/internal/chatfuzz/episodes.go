@@ -44,7 +44,7 @@ type episode struct {
 func RunFocused(
 	cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, focus Focus, erasing bool,
 ) {
-	c := &fuzzer{cluster: cluster, model: model, upTo: upTo, budget: commands, serial: 1 << 40,
+	c := &fuzzer{cluster: cluster, model: model, upTo: upTo, commandsLeft: commands, serial: 1 << 40,
 		names:          []string{"Fay", "gus", "hal"},
 		conversational: true, erasing: erasing, allRules: true, feeds: map[string]*feed{}}
 	c.turn("episode", 0)
@@ -52,10 +52,10 @@ func RunFocused(
 	for _, set := range []chat.Set{
 		{Name: "registration", Value: "open"}, {Name: "send-rate", Value: "0"}, {Name: "max-body", Value: "600"},
 	} {
-		c.operate(set)
+		c.commitAsOperator(set)
 	}
-	for n := 1; c.budget > 0 && !cluster.Over(); n++ {
-		c.budget--
+	for n := 1; c.commandsLeft > 0 && !cluster.Over(); n++ {
+		c.commandsLeft--
 		if c.turn("episode", n) {
 			c.playEpisode(focus, n)
 		}
@@ -89,7 +89,7 @@ func (c *fuzzer) playEpisode(focus Focus, n int) {
 	c.commit()
 	c.ask(c.administrator(), e.adminQueries()...)
 	c.readAll(e.either(), e.in())
-	c.drain(c.names...)
+	c.drainFeeds(c.names...)
 }
 
 // newEpisode picks two users and creates the room and message on which a random sequence of commands will work. It

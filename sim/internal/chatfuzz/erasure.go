@@ -160,7 +160,7 @@ func (c *fuzzer) racingSweep() {
 		c.do(b, chat.React{In: in, Seq: last - i, Emoji: chatmodel.Emoji()[2]})
 	}
 	c.commit()
-	c.operate(chat.EraseUser{Name: gone.Name, UID: gone.UID})
+	c.commitAsOperator(chat.EraseUser{Name: gone.Name, UID: gone.UID})
 	for i := range uint64(messages) {
 		c.do(a, chat.React{In: in, Seq: last - i, Emoji: chatmodel.Emoji()[4]})
 		c.commit()
@@ -174,7 +174,7 @@ func (c *fuzzer) lateUnsend() {
 	a, b := c.twoUsers()
 	in := chat.Where{Name: b}
 	seq := c.sendTexts(a, b, 2)
-	c.operate(chat.Set{Name: "take-back", Value: pick(c, "always", "always", "day")})
+	c.commitAsOperator(chat.Set{Name: "take-back", Value: pick(c, "always", "always", "day")})
 	c.do(a, chat.Unsend{In: in, Seq: seq - 1})
 	c.commit()
 	c.cluster.Leap(25 * time.Hour)

@@ -81,7 +81,7 @@ type fuzzer struct {
 	orders       []Order          // commands for the next round
 	queries      []Order
 	serial       uint64 // counter that makes texts, devices and feeds unique
-	budget       int    // number of commands left to send
+	commandsLeft int    // number of commands left to send
 	history      callHistory
 
 	conversational    bool // also fuzz threads, reactions, group DMs and guests
@@ -106,7 +106,7 @@ type Interests struct {
 
 // Run runs the fuzzer for approximately the given number of commands.
 func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, in Interests) {
-	c := &fuzzer{cluster: cluster, model: model, upTo: upTo, budget: commands, conversational: in.Conversation ||
+	c := &fuzzer{cluster: cluster, model: model, upTo: upTo, commandsLeft: commands, conversational: in.Conversation ||
 		in.Erasure || in.All, erasing: in.Erasure, feeds: map[string]*feed{}}
 	c.turn("chat", 0)
 	if c.allRules = in.All; c.allRules {
@@ -114,14 +114,14 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 	}
 	c.setUp()
 	upgradeAt := commands - c.upTo(400)
-	for n := 1; c.budget > 0 && !cluster.Over(); n++ {
-		c.budget--
+	for n := 1; c.commandsLeft > 0 && !cluster.Over(); n++ {
+		c.commandsLeft--
 		if c.turn("logins", n) {
 			c.signInAll()
 		}
 		switch {
 		case !c.turn("chat", n):
-		case c.budget < upgradeAt && model.Level() < chat.NewestLevel:
+		case c.commandsLeft < upgradeAt && model.Level() < chat.NewestLevel:
 			c.cleanUp()
 		case c.allRules && model.Level() >= chat.Teams && !c.oneIn(4):
 			pick(c, c.allRulesMoves()...)(c.somebody())
@@ -182,8 +182,8 @@ func (c *fuzzer) requireLevel(level uint8) {
 	}
 }
 
-// operate adds an operator's command to the round, and commits the round.
-func (c *fuzzer) operate(cmd chat.Command) {
+// commitAsOperator adds an operator's command to the round, and commits the round.
+func (c *fuzzer) commitAsOperator(cmd chat.Command) {
 	c.order(Order{Query: replica.Operate{Command: cmd}})
 	c.commit()
 }
@@ -192,7 +192,7 @@ func (c *fuzzer) operate(cmd chat.Command) {
 // from earlier in the run.
 func (c *fuzzer) setUp() {
 	c.names = []string{"Ann", "bob", "bob.", "Z-z_", pick(c, "u0", "u1", "e")}[:3+c.upTo(3)]
-	c.operate(chat.Set{Name: "registration", Value: "open"})
+	c.commitAsOperator(chat.Set{Name: "registration", Value: "open"})
 	c.signInAll()
 	c.set("max-body", "600", "send-burst", "1000", "send-rate", pick(c, "0", "1000"), "max-devices",
 		pick(c, "2", "3", "16"),
@@ -200,7 +200,7 @@ func (c *fuzzer) setUp() {
 		pick(c, "3", "1000"))
 	for _, name := range c.names {
 		if c.oneIn(2) {
-			c.attach(name)
+			c.reopenFeed(name)
 		}
 	}
 }
@@ -245,9 +245,9 @@ func (c *fuzzer) signInAll() {
 		case a == nil:
 			c.signup(c.varyCase(name), chat.InviteHash{})
 		case a.Suspended && c.oneIn(2):
-			c.operate(chat.Resume{Name: name})
+			c.commitAsOperator(chat.Resume{Name: name})
 		case a.Guest() && c.oneIn(3):
-			c.operate(chat.SetRole{Name: name})
+			c.commitAsOperator(chat.SetRole{Name: name})
 		case c.device(name) == nil:
 			c.login(name, true)
 		}
@@ -273,7 +273,7 @@ func (c *fuzzer) login(name string, takeover bool) {
 
 func (c *fuzzer) order(o Order) {
 	c.orders = append(c.orders, o)
-	c.budget--
+	c.commandsLeft--
 }
 
 // do adds a user's commands to the next round. It does nothing if the user has no usable device.
@@ -285,8 +285,8 @@ func (c *fuzzer) do(name string, commands ...chat.Command) {
 	}
 }
 
-// reader returns one of a user's devices, which is occasionally a fenced one, or nil.
-func (c *fuzzer) reader(name string) *chatmodel.Device {
+// pickReadingDevice returns one of a user's devices, which is occasionally a fenced one, or nil.
+func (c *fuzzer) pickReadingDevice(name string) *chatmodel.Device {
 	if a := c.account(name); a != nil && len(a.Devices) > 0 && c.oneIn(16) {
 		return pick(c, a.Devices...)
 	}
@@ -295,7 +295,7 @@ func (c *fuzzer) reader(name string) *chatmodel.Device {
 
 // ask adds a user's queries to the next round.
 func (c *fuzzer) ask(name string, queries ...replica.Query) {
-	d := c.reader(name)
+	d := c.pickReadingDevice(name)
 	for _, q := range queries {
 		if d != nil {
 			c.queries = append(c.queries, Order{Device: d.ID, Query: q})
@@ -316,7 +316,7 @@ func (c *fuzzer) commit() {
 // administrator returns the first user's name, after making that user an administrator if necessary.
 func (c *fuzzer) administrator() string {
 	if a := c.account(c.names[0]); a != nil && !a.Admin() {
-		c.operate(chat.SetRole{Name: a.Name, Admin: true})
+		c.commitAsOperator(chat.SetRole{Name: a.Name, Admin: true})
 	}
 	return c.names[0]
 }
@@ -338,10 +338,10 @@ type feed struct {
 
 // reopenFeed reopens a user's event feed, starting a few events before its end. A quarter of the feeds act as old
 // clients that don't support rooms.
-func (c *fuzzer) attach(name string) { c.attachBack(name, uint64(8+c.upTo(16))) }
+func (c *fuzzer) reopenFeed(name string) { c.attachBack(name, uint64(8+c.upTo(16))) }
 
 func (c *fuzzer) attachBack(name string, events uint64) {
-	d := c.reader(name)
+	d := c.pickReadingDevice(name)
 	if d == nil {
 		return
 	}
@@ -370,7 +370,7 @@ func (c *fuzzer) attachBack(name string, events uint64) {
 func (c *fuzzer) acknowledge(name string) {
 	f := c.feeds[name]
 	if f == nil || !f.device.MayRead(chatmodel.Now) {
-		c.attach(name)
+		c.reopenFeed(name)
 		return
 	}
 	a := f.device.Account
@@ -386,11 +386,11 @@ func (c *fuzzer) acknowledge(name string) {
 	f.send(in)
 }
 
-// drain has users acknowledge their feeds, so that there is space for a story's events.
-func (c *fuzzer) drain(names ...string) {
+// drainFeeds has users acknowledge their feeds, so that there is space for a story's events.
+func (c *fuzzer) drainFeeds(names ...string) {
 	for _, name := range names {
 		if a := c.account(name); a != nil && a.Waiting() > 2 {
-			c.attach(name)
+			c.reopenFeed(name)
 		}
 	}
 	c.cluster.Wait(func() bool { return false })

@@ -15,10 +15,10 @@ func (c *fuzzer) restoreRoom(name string) {
 		return
 	}
 	if !c.oneIn(8) {
-		c.operate(chat.DeleteRoom{Room: former.ID, Name: former.Name})
+		c.commitAsOperator(chat.DeleteRoom{Room: former.ID, Name: former.Name})
 	}
 	begin := chat.BeginImport{Source: fmt.Sprint("backup ", c.next()), Name: former.Name, Private: !c.oneIn(4)}
-	c.operate(begin)
+	c.commitAsOperator(begin)
 	v := c.model.Imported(begin.Source)
 	if v == nil {
 		return
@@ -29,11 +29,11 @@ func (c *fuzzer) restoreRoom(name string) {
 	cmd := c.restoreOf(v, former)
 	away := c.somebody()
 	if c.oneIn(3) {
-		c.operate(chat.Suspend{Name: away})
-		c.operate(cmd)
-		c.operate(chat.Resume{Name: away})
+		c.commitAsOperator(chat.Suspend{Name: away})
+		c.commitAsOperator(cmd)
+		c.commitAsOperator(chat.Resume{Name: away})
 	}
-	c.operate(cmd)
+	c.commitAsOperator(cmd)
 	in := chat.Where{ID: v.ID}
 	c.readAll(c.memberOf(v), in)
 	leaver := c.memberOf(v)

@@ -16,7 +16,7 @@ func (c *fuzzer) ageImports(name string) {
 		return
 	}
 	begin := chat.BeginImport{Source: fmt.Sprint("S", c.next()), Name: fmt.Sprint("#r", c.next())}
-	c.operate(begin)
+	c.commitAsOperator(begin)
 	v := c.model.Imported(begin.Source)
 	if v == nil {
 		return
@@ -28,10 +28,10 @@ func (c *fuzzer) ageImports(name string) {
 		}})
 		c.commit()
 	}
-	c.operate(chat.FinishImport{Conversation: v.ID, Name: begin.Name})
+	c.commitAsOperator(chat.FinishImport{Conversation: v.ID, Name: begin.Name})
 	c.do(name, chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{ID: v.ID}})
 	c.sendTexts(name, begin.Name, 1)
-	c.operate(chat.SetRetention{Room: v.ID, Seconds: hourMs / 1000})
+	c.commitAsOperator(chat.SetRetention{Room: v.ID, Seconds: hourMs / 1000})
 	today := pick[int64](c, -1, hourMs, 3*hourMs, 3*hourMs, 1e14)
 	preview := replica.PreviewErasure{Kind: replica.PreviewRetention, Name: begin.Name, Seconds: 60,
 		DateMs: today, Pins: true}
@@ -40,12 +40,12 @@ func (c *fuzzer) ageImports(name string) {
 		preview.Seconds = chat.KeepForever
 	}
 	c.ask(c.administrator(), preview)
-	c.operate(chat.AgeImports{DateMs: today})
+	c.commitAsOperator(chat.AgeImports{DateMs: today})
 	if c.oneIn(3) {
-		c.operate(pick[chat.Command](c, chat.AgeImports{}, chat.SetRetention{Room: v.ID, Seconds: chat.KeepForever}))
+		c.commitAsOperator(pick[chat.Command](c, chat.AgeImports{}, chat.SetRetention{Room: v.ID, Seconds: chat.KeepForever}))
 	}
 	c.ask(c.administrator(), preview)
 	c.sendTexts(name, begin.Name, 1)
 	c.readAll(name, chat.Where{ID: v.ID})
-	c.operate(chat.AgeImports{})
+	c.commitAsOperator(chat.AgeImports{})
 }

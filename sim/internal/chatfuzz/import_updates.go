@@ -14,20 +14,20 @@ func (c *fuzzer) continueImport(name string, v *chatmodel.Conversation) {
 	if c.model.Level() < chat.Upkeep {
 		return
 	}
-	c.operate(chat.NoteImport{Key: c.source(), Note: "a note"})
+	c.commitAsOperator(chat.NoteImport{Key: c.source(), Note: "a note"})
 	for range 5 {
 		if since, _ := c.model.Update(); since < uint64(v.ID) {
-			c.operate(chat.UpdateImport{})
+			c.commitAsOperator(chat.UpdateImport{})
 		}
 		if len(v.ImportedMessages()) > 0 && !v.Importing(chatmodel.Now) {
 			c.sendUpdateStep(v)
 		}
 	}
 	since, _ := c.model.Update()
-	c.operate(chat.UpdateImport{End: pick(c, since, 1)})
+	c.commitAsOperator(chat.UpdateImport{End: pick(c, since, 1)})
 	for range 3 {
 		op := pick(c, chat.AdjustMakePrivate, chat.AdjustOp(1+c.upTo(9)), chat.AdjustOp(1+c.upTo(9)))
-		c.operate(chat.AdjustImport{Op: op, Room: v.ID, User: c.anyAccount().UID,
+		c.commitAsOperator(chat.AdjustImport{Op: op, Room: v.ID, User: c.anyAccount().UID,
 			Text: pick(c, c.roomName(), fmt.Sprint("#r", c.next()))})
 	}
 	c.ask(name, c.queryOf(name, v), c.search(""),

@@ -20,7 +20,7 @@ func (c *fuzzer) source() string {
 }
 
 func (c *fuzzer) importAccounts(name string) {
-	c.operate(pick[chat.Command](c, chat.RecordImport{Accounts: 2}, chat.RecordExport{Private: c.oneIn(2)}))
+	c.commitAsOperator(pick[chat.Command](c, chat.RecordImport{Accounts: 2}, chat.RecordExport{Private: c.oneIn(2)}))
 	for range 2 {
 		cmd := chat.ImportAccount{Source: c.source(), Name: pick(c, "ivy", "jon", name, c.oddName("")),
 			DisplayName: "Zoë", Title: "cook",
@@ -29,9 +29,9 @@ func (c *fuzzer) importAccounts(name string) {
 			cmd.Name = name
 			cmd.Existing = c.anyAccount().UID
 		}
-		c.operate(cmd)
+		c.commitAsOperator(cmd)
 		if c.model.Level() >= chat.Upkeep {
-			c.operate(chat.RematchImport{Source: cmd.Source, UID: c.anyAccount().UID})
+			c.commitAsOperator(chat.RematchImport{Source: cmd.Source, UID: c.anyAccount().UID})
 		}
 	}
 }
@@ -44,7 +44,7 @@ func (c *fuzzer) importConversation(name string) {
 	if c.oneIn(3) {
 		begin.Pair = [2]chat.UID{c.anyAccount().UID, c.anyAccount().UID}
 	}
-	c.operate(begin)
+	c.commitAsOperator(begin)
 	v := c.model.Imported(begin.Source)
 	if v == nil {
 		v = pick(c, c.model.Conversations()...)
@@ -109,5 +109,5 @@ func (c *fuzzer) finishImport(v *chatmodel.Conversation, asRoom bool) {
 	if asRoom {
 		cmd.Name = pick(c, c.roomName(), chat.General, fmt.Sprint("#r", c.next()), c.oddName("#"))
 	}
-	c.operate(cmd)
+	c.commitAsOperator(cmd)
 }

@@ -68,15 +68,15 @@ type JobCluster interface {
 
 // job describes how to start one kind of job, and which moves can interfere with it.
 type job struct {
-	name     string
-	work     Work
-	prepare  move   // creates data for the job; may be nil
-	start    move   // also repeated mid-job, for the same or another target
-	settings []move // moves that change the job's settings
-	others   []move // moves that change the job's data
+	name         string
+	work         Work
+	prepare      move   // creates data for the job; may be nil
+	start        move   // also repeated mid-job, for the same or another target
+	settingMoves []move // moves that change the job's settings
+	dataMoves    []move // moves that change the job's data
 	// racingMove changes the data on which the job's next log entry depends. It may be nil.
-	rival move
-	pause time.Duration // the longest gap between two stages, if it is significant
+	racingMove move
+	pause      time.Duration // the longest gap between two stages, if it is significant
 }
 
 // target is the user and room that a job works on. The room is never nil.
@@ -127,8 +127,8 @@ func (c *jobFuzzer) run(j *job) {
 	c.resetSettings()
 	c.rooms = [2]*chatmodel.Conversation{}
 	t, ok := c.start(j)
-	if ok && j.rival != nil {
-		c.race(j, t)
+	if ok && j.racingMove != nil {
+		c.raceWithJob(j, t)
 	}
 	for i := 0; ok && i < interferences && !c.cluster.Over(); i++ {
 		if !c.turn(j.name, 1+i) {
@@ -145,7 +145,7 @@ func (c *jobFuzzer) run(j *job) {
 	c.cluster.Watch(0)
 	// Load could mask a missed wake-up, so half of the jobs finish without it.
 	if ok && (c.oneIn(2) || j.work&Snapshots != 0) {
-		c.cluster.Finish(func() { c.load(j, t) })
+		c.cluster.Finish(func() { c.addLoad(j, t) })
 	} else {
 		c.cluster.Finish(nil)
 	}
@@ -205,7 +205,7 @@ func (c *jobFuzzer) interfere(j *job, t target) {
 	switch c.upTo(6) {
 	case 0:
 	case 1, 2:
-		pick(c.fuzzer, j.others...)(c, t)
+		pick(c.fuzzer, j.dataMoves...)(c, t)
 		c.propose()
 		if !c.oneIn(4) {
 			c.cluster.DelayCommits(cmp.Or(j.pause, 20*time.Millisecond))
@@ -223,14 +223,14 @@ func (c *jobFuzzer) interfere(j *job, t target) {
 
 // raceWithJob keeps conflicting commands uncommitted during the first steps of a background job. The leader therefore
 // decides each step without seeing them, but the step's entry is applied after them.
-func (c *jobFuzzer) race(j *job, t target) {
+func (c *jobFuzzer) raceWithJob(j *job, t target) {
 	pause := cmp.Or(j.pause, 20*time.Millisecond)
 	for range pick(c.fuzzer, 0, 4, 8) {
 		if !c.cluster.Held(pause) {
 			j.start(c, c.someTarget())
 			c.commit()
 		}
-		j.rival(c, t)
+		j.racingMove(c, t)
 		c.propose()
 		c.cluster.DelayCommits(pause)
 		c.cluster.Watch(j.work)
@@ -250,11 +250,11 @@ func (c *jobFuzzer) someMove(j *job, t target) {
 	case n < 6:
 		j.start(c, c.someTarget())
 	case n < 12:
-		pick(c.fuzzer, j.settings...)(c, t)
+		pick(c.fuzzer, j.settingMoves...)(c, t)
 	case n < 13:
 		c.resetSettings()
 	case n < 19:
-		pick(c.fuzzer, j.others...)(c, t)
+		pick(c.fuzzer, j.dataMoves...)(c, t)
 	default:
 		pick(c.fuzzer, c.randomMove, c.threadMove, c.erasureMove)(t.person)
 	}
@@ -270,8 +270,8 @@ func (c *jobFuzzer) fillLog(target) {
 	c.commit()
 }
 
-// load commits one round of commands that give a job more work.
-func (c *jobFuzzer) load(j *job, t target) {
+// addLoad commits one round of commands that give a job more work.
+func (c *jobFuzzer) addLoad(j *job, t target) {
 	c.write(t)
 	c.revise(t)
 	if j.work&Copies != 0 && c.oneIn(2) {

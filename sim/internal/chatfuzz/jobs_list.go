@@ -19,7 +19,8 @@ func jobs() []job {
 		erasing = []move{c.eraseAccount, c.deleteRoom, c.deleteRoom, c.revise, c.revise, c.react, c.reactToAll,
 			c.reactToAll, c.write, c.read, c.alterRoom}
 		keeping = []move{c.setRetention, c.setRetention, c.setRetention, set("take-back")}
-		sharing = []move{c.upload, c.share, c.share, c.unshare, c.unshare, c.download, c.download, c.eraseAccount,
+		sharing = []move{c.upload, c.usePendingFiles, c.usePendingFiles, c.unshare, c.unshare,
+			c.download, c.download, c.eraseAccount,
 			c.deleteRoom, c.lockOut, c.alterRoom}
 		storing   = []move{c.setBucket, c.setBucket, c.setBucket, set("max-file", "file-quota", "file-quota-cluster")}
 		notifying = []move{set("push"), set("push-delay"), set("push-hosts"), c.setNotify, c.setNotify, c.setRetention}
@@ -28,44 +29,44 @@ func jobs() []job {
 	)
 	return []job{
 		{name: upgradeJob, work: Reads | Purges, prepare: c.fillRooms, start: c.upgrade,
-			settings: keeping, others: erasing},
+			settingMoves: keeping, dataMoves: erasing},
 		{name: "the erasure of an account", work: Reads, prepare: c.fillRooms, start: c.eraseAccount,
-			rival: c.reactToAll, settings: keeping, others: erasing},
+			racingMove: c.reactToAll, settingMoves: keeping, dataMoves: erasing},
 		{name: "the deletion of a room", work: Reads, prepare: c.fillRooms, start: c.deleteRoom,
-			settings: keeping, others: erasing},
+			settingMoves: keeping, dataMoves: erasing},
 		{name: "the expiry of messages", work: Reads, prepare: c.ageRooms, start: c.shortenRetention,
-			rival: c.setRetention, settings: keeping, others: erasing},
-		{name: "a purge", work: Purges, prepare: c.writeAll, start: c.revise, settings: keeping, others: erasing,
+			racingMove: c.setRetention, settingMoves: keeping, dataMoves: erasing},
+		{name: "a purge", work: Purges, prepare: c.writeAll, start: c.revise, settingMoves: keeping, dataMoves: erasing,
 			pause: 400 * time.Millisecond},
-		{name: "an upload", work: Copies | Forwards, prepare: c.setBucket, start: c.upload, rival: c.setBucket,
-			settings: storing, others: sharing},
-		{name: "a move of files", work: Copies, prepare: c.storeFiles, start: c.setBucket, rival: c.unshare,
-			settings: storing, others: sharing},
-		{name: "the removal of files", work: Copies, prepare: c.storeFiles, start: c.unshare, settings: storing,
-			others: sharing, pause: time.Second},
+		{name: "an upload", work: Copies | Forwards, prepare: c.setBucket, start: c.upload, racingMove: c.setBucket,
+			settingMoves: storing, dataMoves: sharing},
+		{name: "a move of files", work: Copies, prepare: c.storeFiles, start: c.setBucket, racingMove: c.unshare,
+			settingMoves: storing, dataMoves: sharing},
+		{name: "the removal of files", work: Copies, prepare: c.storeFiles, start: c.unshare, settingMoves: storing,
+			dataMoves: sharing, pause: time.Second},
 		{name: "a download", work: Copies, prepare: c.storeFiles, start: c.download,
-			settings: storing, others: sharing},
-		{name: "a notification", work: Pushes | Reads, prepare: c.subscribeAll, start: c.alert, settings: notifying,
-			pause: 1500 * time.Millisecond,
-			rival: c.renewEndpoints, others: []move{c.subscribe, c.subscribe, c.subscribe, c.changeAlert,
+			settingMoves: storing, dataMoves: sharing},
+		{name: "a notification", work: Pushes | Reads, prepare: c.subscribeAll, start: c.alert, settingMoves: notifying,
+			pause:      1500 * time.Millisecond,
+			racingMove: c.renewEndpoints, dataMoves: []move{c.subscribe, c.subscribe, c.subscribe, c.changeAlert,
 				c.changeAlert, c.changeAlert, c.deleteRoom, c.lockOut, c.alterRoom}},
 		{name: "an import", work: Forwards | Copies, start: c.importWorkspace,
-			others:   []move{c.disturbImport, c.eraseAccount, c.eraseImported, c.eraseImported, c.lockOut},
-			settings: []move{set("max-body", "max-members", "cluster-rooms", "max-file"), c.setRetention, c.setBucket}},
-		{name: "a post", work: Forwards, prepare: c.addPrograms, start: c.post, settings: writing,
-			others: []move{c.changeToken, c.changeToken, c.addPrograms, c.alterRoom, c.deleteRoom, c.lockOut}},
-		{name: "a login", work: Passwords, start: c.signIn, others: []move{c.lockOut, c.lockOut, c.issueCode},
-			prepare: c.issueCode, settings: []move{set("registration", "login-policy", "max-devices", "lease")}},
+			dataMoves:    []move{c.disturbImport, c.eraseAccount, c.eraseImported, c.eraseImported, c.lockOut},
+			settingMoves: []move{set("max-body", "max-members", "cluster-rooms", "max-file"), c.setRetention, c.setBucket}},
+		{name: "a post", work: Forwards, prepare: c.addPrograms, start: c.post, settingMoves: writing,
+			dataMoves: []move{c.changeToken, c.changeToken, c.addPrograms, c.alterRoom, c.deleteRoom, c.lockOut}},
+		{name: "a login", work: Passwords, start: c.signIn, dataMoves: []move{c.lockOut, c.lockOut, c.issueCode},
+			prepare: c.issueCode, settingMoves: []move{set("registration", "login-policy", "max-devices", "lease")}},
 		{name: "a read", work: Reads, prepare: c.writeAll, start: c.read,
-			others:   append([]move{c.lockOut, c.alterRoom}, erasing...),
-			settings: []move{set("page-messages", "max-body", "max-reactions", "take-back"), c.setRetention}},
-		{name: "a catch-up", work: Snapshots, prepare: c.leaveBehind, start: c.fillLog, settings: anything,
-			others: slices.Concat(erasing, sharing),
-			pause:  time.Second},
+			dataMoves:    append([]move{c.lockOut, c.alterRoom}, erasing...),
+			settingMoves: []move{set("page-messages", "max-body", "max-reactions", "take-back"), c.setRetention}},
+		{name: "a catch-up", work: Snapshots, prepare: c.leaveBehind, start: c.fillLog, settingMoves: anything,
+			dataMoves: slices.Concat(erasing, sharing),
+			pause:     time.Second},
 		{name: "the replacement of a server", work: Snapshots | Copies, prepare: c.storeFiles, start: c.replaceServer,
-			settings: storing, others: sharing},
-		{name: "an order of a certificate", work: Forwards, start: c.orderCertificate, settings: []move{c.setDomain},
-			others: []move{c.orderCertificate}},
+			settingMoves: storing, dataMoves: sharing},
+		{name: "an order of a certificate", work: Forwards, start: c.orderCertificate, settingMoves: []move{c.setDomain},
+			dataMoves: []move{c.orderCertificate}},
 	}
 }
 
@@ -97,7 +98,7 @@ func set(names ...string) move {
 func (c *jobFuzzer) resetSettings() {
 	for _, row := range settingValues {
 		if c.model.Setting(row[0]) != row[1] {
-			c.operate(chat.Set{Name: row[0], Value: row[1]})
+			c.commitAsOperator(chat.Set{Name: row[0], Value: row[1]})
 		}
 	}
 }
@@ -108,8 +109,10 @@ func (c *jobFuzzer) asOperator(cmd chat.Command) {
 
 func (t target) in() chat.Where { return chat.Where{ID: t.room.ID} }
 
-// hash returns the hash of a token, invite or reset link. All three kinds share one pool.
-func (c *jobFuzzer) hash() chat.InviteHash { return chatmodel.HashOf(c.cluster.Identifier()) }
+// pooledSecretHash returns the hash of a token, invite or reset link. All three kinds share one pool.
+func (c *jobFuzzer) pooledSecretHash() chat.InviteHash {
+	return chatmodel.HashOf(c.cluster.Identifier())
+}
 
 // ---- Messages and erasure.
 
@@ -196,7 +199,7 @@ func (c *jobFuzzer) revise(t target) {
 func (c *jobFuzzer) read(t target) {
 	switch c.upTo(6) {
 	case 0:
-		c.attach(t.person)
+		c.reopenFeed(t.person)
 	case 1:
 		pick(c.fuzzer, c.react, c.revise)(t)
 	case 2:
@@ -209,7 +212,7 @@ func (c *jobFuzzer) read(t target) {
 }
 
 func (c *jobFuzzer) alterRoom(t target) {
-	c.do(c.names[0], pick[chat.Command](c.fuzzer, c.configuration(c.names[0], t.room),
+	c.do(c.names[0], pick[chat.Command](c.fuzzer, c.randomRoomConfiguration(c.names[0], t.room),
 		chat.ChangeRoom{Op: chat.ArchiveRoom, Room: t.in()},
 		chat.ChangeRoom{Op: chat.RemoveMember, Room: t.in(), User: t.person},
 		chat.RemoveMessage{In: t.in(), Seq: c.anySeq(t.person, t.room)}))
@@ -253,10 +256,10 @@ func (c *jobFuzzer) retain(t target, seconds int64) {
 }
 
 func (c *jobFuzzer) endRetentions() {
-	c.operate(chat.SetRetention{Cluster: true})
+	c.commitAsOperator(chat.SetRetention{Cluster: true})
 	for _, v := range c.model.Conversations() {
 		if c.model.Retention(v, chatmodel.Now) != 0 && !v.Deleted(chatmodel.Now) {
-			c.operate(chat.SetRetention{Room: v.ID})
+			c.commitAsOperator(chat.SetRetention{Room: v.ID})
 		}
 	}
 }
@@ -293,11 +296,11 @@ func (c *jobFuzzer) storeFiles(t target) {
 		c.upload(c.someTarget())
 	}
 	c.cluster.Wait(func() bool { return stored() >= enough })
-	c.share(t)
+	c.usePendingFiles(t)
 }
 
-// share uses most pending files as attachments, photos or emoji.
-func (c *jobFuzzer) share(t target) {
+// usePendingFiles uses most pending files as attachments, photos or emoji.
+func (c *jobFuzzer) usePendingFiles(t target) {
 	for _, f := range c.files(func(f *chatmodel.File) bool { return f.Waits(chatmodel.Now) && !c.oneIn(4) }) {
 		file := f.At(chatmodel.Now)
 		send := chat.Send{To: t.room.Name, Body: chat.WithFiles(c.longText(), file.Name),
@@ -441,16 +444,17 @@ func (c *jobFuzzer) eraseImported(target) {
 func (c *jobFuzzer) bot() string { return pick(c.fuzzer, "bot", "robot") }
 
 func (c *jobFuzzer) addPrograms(t target) {
-	c.do(c.administrator(), chat.CreateHook{Room: t.in(), Name: c.bot(), Hash: c.hash()},
-		chat.CreateBot{Name: c.bot(), Hash: c.hash()},
-		chat.SetBotToken{Name: c.bot(), Hash: c.hash()})
+	c.do(c.administrator(), chat.CreateHook{Room: t.in(), Name: c.bot(), Hash: c.pooledSecretHash()},
+		chat.CreateBot{Name: c.bot(), Hash: c.pooledSecretHash()},
+		chat.SetBotToken{Name: c.bot(), Hash: c.pooledSecretHash()})
 }
 
 func (c *jobFuzzer) changeToken(target) {
 	if hooks := c.model.Hooks(chatmodel.Now); len(hooks) > 0 && c.oneIn(2) {
 		c.do(c.administrator(), chat.RevokeHook{ID: pick(c.fuzzer, hooks...).Account.UID})
 	} else {
-		c.asOperator(chat.SetBotToken{Name: c.bot(), Hash: pick(c.fuzzer, c.hash(), c.hash(), chat.InviteHash{})})
+		c.asOperator(chat.SetBotToken{Name: c.bot(),
+			Hash: pick(c.fuzzer, c.pooledSecretHash(), c.pooledSecretHash(), chat.InviteHash{})})
 	}
 }
 
@@ -469,21 +473,21 @@ func (c *jobFuzzer) post(t target) {
 
 func (c *jobFuzzer) issueCode(t target) {
 	invite := c.newInvite()
-	invite.Hash = c.hash()
-	c.do(c.administrator(), invite, chat.CreateReset{Name: t.person, Hash: c.hash(), LifeNs: int64(time.Minute)},
-		chat.RevokeInvite{Hash: c.hash()})
+	invite.Hash = c.pooledSecretHash()
+	c.do(c.administrator(), invite, chat.CreateReset{Name: t.person, Hash: c.pooledSecretHash(), LifeNs: int64(time.Minute)},
+		chat.RevokeInvite{Hash: c.pooledSecretHash()})
 }
 
 // signIn sends a random command that needs a password. A new device's ID and token come from the shared pool.
 func (c *jobFuzzer) signIn(t target) {
 	id := chat.DeviceID{1, byte(c.cluster.Identifier()), byte(c.serial / 4), byte(c.jobIndex)}
-	token := chat.Token(c.hash())
+	token := chat.Token(c.pooledSecretHash())
 	if c.oneIn(4) {
 		c.do(t.person, pick[chat.Command](c.fuzzer, chat.Passwd{}, chat.Passwd{CloseOthers: true}, chat.DeleteAccount{}))
 		return
 	}
 	label := c.label()
-	c.order(Order{Device: id, Token: token, Invite: pick(c.fuzzer, c.hash(), c.someInvite()),
+	c.order(Order{Device: id, Token: token, Invite: pick(c.fuzzer, c.pooledSecretHash(), c.someInvite()),
 		Command: pick[chat.Command](c.fuzzer,
 			chat.Login{Name: t.person, Token: token, Label: label, Takeover: true},
 			chat.UseReset{Name: t.person, Token: token, Label: label},

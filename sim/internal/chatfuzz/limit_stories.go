@@ -14,7 +14,7 @@ import (
 // the user's own messages are then deferred, and added as space becomes available.
 func (c *fuzzer) fullQueue() {
 	writer, reader := c.twoUsers()
-	c.drain(reader)
+	c.drainFeeds(reader)
 	a := c.account(reader)
 	if a == nil || a.Waiting() > 30 {
 		return
@@ -91,7 +91,7 @@ func (c *fuzzer) dailyLimit() {
 	last := c.sendTexts(name, v.Name, 1)
 	something := func() chat.Command {
 		if c.fuzzesThreads() && c.oneIn(2) {
-			return pick(c, c.activityCommand(name, v, last), chat.Command(c.configuration(name, v)),
+			return pick(c, c.activityCommand(name, v, last), chat.Command(c.randomRoomConfiguration(name, v)),
 				chat.Command(chat.Send{To: v.Name, Body: c.text() + " @channel"}),
 				chat.Command(chat.Edit{In: in, Seq: last, Body: c.text() + " @here"}))
 		}

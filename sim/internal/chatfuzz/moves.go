@@ -32,7 +32,7 @@ func (c *fuzzer) randomRound(commands int) {
 	c.ask(reader, replica.ListConversations{})
 	c.acknowledge(c.somebody())
 	if c.oneIn(3) {
-		c.attach(reader)
+		c.reopenFeed(reader)
 	}
 }
 
@@ -131,7 +131,7 @@ func (c *fuzzer) where(name string, v *chatmodel.Conversation) chat.Where {
 	if v != nil && (c.oneIn(3) || (isArchived && !c.oneIn(4))) {
 		return chat.Where{ID: v.ID}
 	}
-	return chat.Where{Name: c.address(name, v)}
+	return chat.Where{Name: c.conversationAddress(name, v)}
 }
 
 // anySeq returns a sequence number near the end of a conversation, near where the user joined, or anywhere in it.
@@ -199,7 +199,7 @@ func (c *fuzzer) memberOf(v *chatmodel.Conversation) string {
 func (c *fuzzer) send(name string, v *chatmodel.Conversation) chat.Send {
 	cmd := chat.Send{To: c.where(name, v).Name, Body: c.anyText(600)}
 	if v != nil && !v.IsDirect() {
-		cmd.To = c.address(name, v)
+		cmd.To = c.conversationAddress(name, v)
 	} else if cmd.To == "" || c.oneIn(2) {
 		cmd.To = c.anyName()
 	}
@@ -288,7 +288,7 @@ func (c *fuzzer) accountMove(name string) {
 	case 10:
 		c.do(admin, chat.Set{Name: "login-policy", Value: pick(c, "multi", "exclusive")})
 	default:
-		c.operate(chat.Warn{Topic: pick(c, "disk", "backup"), Text: pick(c, "", c.text()), Date: int64(c.next())})
+		c.commitAsOperator(chat.Warn{Topic: pick(c, "disk", "backup"), Text: pick(c, "", c.text()), Date: int64(c.next())})
 	}
 }
 

@@ -32,7 +32,7 @@ func (c *fuzzer) chooseNotifications(name string) {
 	v := c.conversation(name, c.oneIn(3))
 	c.do(name, chat.SetNotify{Parts: chat.NotifyParts(c.upTo(9)), Settings: n},
 		chat.SetNotifyLevel{In: c.where(name, v), Level: chat.NotifyLevel(c.upTo(5))})
-	c.sendTexts(c.memberOf(v), c.address(name, v), 2)
+	c.sendTexts(c.memberOf(v), c.conversationAddress(name, v), 2)
 	c.ask(name, replica.ShowNotify{})
 }
 

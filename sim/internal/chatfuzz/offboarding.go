@@ -17,10 +17,10 @@ func (c *fuzzer) offboardUser(string) {
 		return
 	}
 	in := chat.Where{ID: v.ID}
-	c.operate(chat.SetRole{Name: name, Admin: true})
+	c.commitAsOperator(chat.SetRole{Name: name, Admin: true})
 	c.do(name, chat.CreateHook{Room: in, Name: "alerts", Hash: token}, chat.CreateBot{Name: "robo", Hash: c.newToken()},
 		chat.SetBotToken{Name: "robo", Hash: c.newToken()})
-	c.operate(chat.SetRole{Name: other, Admin: !c.oneIn(4)})
+	c.commitAsOperator(chat.SetRole{Name: other, Admin: !c.oneIn(4)})
 	c.login("robo", true)
 	if botToken := c.model.TokenOf(c.account("robo")); c.model.Level() >= chat.Everyday {
 		parting := chat.Schedule{Kind: chat.ScheduledMessage, Due: c.cluster.Date() + 300*dayMs,
@@ -31,7 +31,7 @@ func (c *fuzzer) offboardUser(string) {
 	c.ask(c.somebody(), replica.ListBelongings{Name: name, To: other}, replica.ListBelongings{Name: c.anyName()})
 	c.do(name, chat.Offboard{Name: pick(c, name, c.anyName()), UID: a.UID})
 	if c.oneIn(3) {
-		c.operate(pick[chat.Command](c, chat.Suspend{Name: name},
+		c.commitAsOperator(pick[chat.Command](c, chat.Suspend{Name: name},
 			chat.DeleteUser{Name: name, UID: a.UID, Date: int64(c.next())}))
 	}
 	for range 2 {
@@ -49,7 +49,7 @@ func (c *fuzzer) offboardUser(string) {
 	c.do(other, chat.ChangeRoom{Op: chat.SetTopic, Room: in},
 		chat.Send{To: pick(c, name, name+","+c.somebody()), Body: c.text()})
 	c.postTwice(token)
-	c.operate(chat.Resume{Name: name})
+	c.commitAsOperator(chat.Resume{Name: name})
 }
 
 // cleanUpReaders cleans up the rooms of a user who has a private room and a group DM in which the other members only

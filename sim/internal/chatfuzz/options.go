@@ -52,12 +52,12 @@ func (c *fuzzer) useAutoJoin(name string) {
 	c.commit()
 	c.ask(newcomer, replica.ListConversations{})
 	set.On = c.oneIn(4)
-	c.operate(set)
+	c.commitAsOperator(set)
 	c.do(newcomer, chat.SetChoice{Key: "star", Value: "1"}, chat.DeleteAccount{})
 }
 
 func (c *fuzzer) setPreferences(name string) {
-	c.attach(name)
+	c.reopenFeed(name)
 	for range 4 {
 		c.do(name, chat.SetChoice{Key: pick(c, "a", "a", "b", "c d", "", "ä", strings.Repeat("k", 48+c.upTo(2))),
 			Value: pick(c, "", "1", "2", strings.Repeat("v", 32+c.upTo(2)))})
@@ -67,7 +67,7 @@ func (c *fuzzer) setPreferences(name string) {
 }
 
 func (c *fuzzer) editLate(name string) {
-	c.operate(chat.Set{Name: "edit", Value: pick(c, "always", "day")})
+	c.commitAsOperator(chat.Set{Name: "edit", Value: pick(c, "always", "day")})
 	// An administrator may set team-name, but not edit.
 	c.set("edit", "always", "team-name", pick(c, "", name))
 	c.editWindow()

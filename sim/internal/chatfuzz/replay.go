@@ -94,7 +94,7 @@ func (c *signInFuzzer) replayProof(name string) {
 		c.run(Order{Device: id, Command: chat.Signup{Name: c.label(), Token: TokenOf(id)}, Proof: p})
 	case chat.UseReset:
 		code := chatmodel.HashOf(c.next())
-		c.operate(chat.CreateReset{Name: name, Hash: code, LifeNs: hour})
+		c.commitAsOperator(chat.CreateReset{Name: name, Hash: code, LifeNs: hour})
 		c.run(Order{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id)}, Invite: code, Proof: p})
 	default:
 		if d := c.device(name); d != nil {

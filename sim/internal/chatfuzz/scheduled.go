@@ -22,14 +22,14 @@ func (c *fuzzer) useScheduling(name string) {
 	}
 }
 
-func (c *fuzzer) soon() int64 { return c.cluster.Date() + soonMs }
+func (c *fuzzer) nearDueDate() int64 { return c.cluster.Date() + soonMs }
 
 // anyDue returns a due time, which is occasionally at the boundary of what is allowed.
 func (c *fuzzer) anyDue() int64 {
 	if c.oneIn(8) {
 		return c.cluster.Date() + pick[int64](c, -1, 0, 1, 366*dayMs, 366*dayMs+1)
 	}
-	return c.soon()
+	return c.nearDueDate()
 }
 
 // anyRepeat usually returns no recurrence, and occasionally an invalid one.
@@ -120,11 +120,11 @@ func (c *fuzzer) reviseItems(name string) {
 // awaitItems commits the round, and waits until all scheduled messages and reminders that are due soon have been sent.
 func (c *fuzzer) awaitItems() {
 	c.commit()
-	c.cluster.AwaitDate(c.soon())
+	c.cluster.AwaitDate(c.nearDueDate())
 }
 
 func (c *fuzzer) scheduleAnything(name string) {
-	c.attach(name)
+	c.reopenFeed(name)
 	for range 5 {
 		c.do(name, c.anySchedule(name))
 	}
@@ -161,7 +161,7 @@ func (c *fuzzer) loseRights(string) {
 		{Kind: chat.Reminder, About: in, AboutSeq: root},
 		{Kind: chat.ScheduledMessage, To: v.Name},
 	} {
-		cmd.Due = c.soon()
+		cmd.Due = c.nearDueDate()
 		cmd.Body = c.text()
 		c.do(writer, cmd)
 	}
@@ -189,16 +189,16 @@ func (c *fuzzer) revokeAccess(writer, owner string, v *chatmodel.Conversation) {
 		c.do(owner, chat.ConfigureRoom{Op: chat.RenameRoom, Room: in, Name: v.Name + "x"},
 			chat.SetRoomOption{Room: in, Option: chat.OwnersOnly, On: true})
 	case 4:
-		c.operate(chat.DeleteRoom{Room: v.ID, Name: v.Name})
+		c.commitAsOperator(chat.DeleteRoom{Room: v.ID, Name: v.Name})
 	case 5:
 		c.do(pick(c, writer, owner, owner), chat.DeleteAccount{Erase: c.oneIn(2)})
 		c.commit()
 		c.signInAll()
 	case 6:
-		c.operate(chat.SetRole{Name: writer, Guest: true})
+		c.commitAsOperator(chat.SetRole{Name: writer, Guest: true})
 	default:
 		if a := c.account(writer); a != nil {
-			c.operate(pick[chat.Command](c, chat.Suspend{Name: writer},
+			c.commitAsOperator(pick[chat.Command](c, chat.Suspend{Name: writer},
 				chat.Offboard{Name: writer, UID: a.UID, KeepTokens: true}))
 		}
 	}
@@ -208,13 +208,13 @@ func (c *fuzzer) revokeAccess(writer, owner string, v *chatmodel.Conversation) {
 // marks it done or sends it.
 func (c *fuzzer) repeatReminder(name string) {
 	before := len(c.model.EverItems())
-	c.do(name, chat.Schedule{Kind: chat.Reminder, Due: c.soon(), Repeat: c.model.DrawRepeat(c.upTo), Body: c.text(),
+	c.do(name, chat.Schedule{Kind: chat.Reminder, Due: c.nearDueDate(), Repeat: c.model.DrawRepeat(c.upTo), Body: c.text(),
 		To: pick(c, "", "", chat.General)})
 	c.awaitItems()
 	for i := 0; i < 2 && len(c.model.EverItems()) > before; i++ {
 		it := c.model.EverItems()[before]
 		op := pick(c, chat.PutOffReminder, chat.ReminderDone, chat.SendScheduledNow)
-		c.do(name, chat.ManageScheduled{ID: it.ID, Op: op, Due: c.soon()})
+		c.do(name, chat.ManageScheduled{ID: it.ID, Op: op, Due: c.nearDueDate()})
 		c.commit()
 		c.cluster.AwaitDate(it.At(chatmodel.Now).Due + pick[int64](c, 0, 0, 9*dayMs))
 	}
@@ -240,15 +240,15 @@ func (c *fuzzer) fillSchedule(name string) {
 	c.cancelItems(name)
 	c.set(limit, pick(c, "1", "2"), "max-body", "5000")
 	for _, length := range []int{0, 4001, 4000, 4000, 100} {
-		c.do(name, chat.Schedule{Kind: chat.Reminder, Due: c.soon(),
+		c.do(name, chat.Schedule{Kind: chat.Reminder, Due: c.nearDueDate(),
 			Body: (c.text() + " " + c.filler(length))[:length]})
 	}
 	c.commit()
-	c.do(name, chat.Schedule{Kind: chat.StatusEnd, Due: c.soon(), Body: "busy"},
+	c.do(name, chat.Schedule{Kind: chat.StatusEnd, Due: c.nearDueDate(), Body: "busy"},
 		chat.ChangeScheduled{ID: c.someItem(name), Parts: chat.ScheduledText, Body: c.text()})
 	c.cancelItems(name)
 	c.set(limit, "1", "max-body", "5000")
-	c.do(name, chat.Schedule{Kind: chat.ScheduledMessage, Due: c.soon(), To: name,
+	c.do(name, chat.Schedule{Kind: chat.ScheduledMessage, Due: c.nearDueDate(), To: name,
 		Body: c.text() + " " + c.filler(4096)})
 	c.set(limit, "1000", "max-body", "600")
 }
@@ -257,16 +257,16 @@ func (c *fuzzer) fillSchedule(name string) {
 // by offboarding its holder.
 func (c *fuzzer) scheduleAsBot(name string) {
 	const bot = "tick"
-	c.operate(chat.CreateBot{Name: bot, Hash: chatmodel.HashOf(c.next())})
+	c.commitAsOperator(chat.CreateBot{Name: bot, Hash: chatmodel.HashOf(c.next())})
 	renew := chat.SetBotToken{Name: bot, Hash: chatmodel.HashOf(c.next())}
 	holder := c.account(name)
 	holderLeaves := holder != nil && c.model.KnowsHolders() && !c.oneIn(3)
 	if holderLeaves {
-		c.operate(chat.SetRole{Name: name, Admin: true})
+		c.commitAsOperator(chat.SetRole{Name: name, Admin: true})
 		c.do(name, renew)
 		c.commit()
 	} else {
-		c.operate(renew)
+		c.commitAsOperator(renew)
 	}
 	token := c.model.TokenOf(c.account(bot))
 	post := func(cmd chat.Command) {
@@ -274,22 +274,22 @@ func (c *fuzzer) scheduleAsBot(name string) {
 		c.commit()
 	}
 	post(c.anySchedule(name))
-	post(chat.Schedule{Kind: chat.ScheduledMessage, Due: c.soon(), To: name, Body: c.text()})
+	post(chat.Schedule{Kind: chat.ScheduledMessage, Due: c.nearDueDate(), To: name, Body: c.text()})
 	post(c.anyRevision(c.someItem(bot)))
 	post(chat.Schedule{Kind: chat.ScheduledMessage, Due: c.cluster.Date() + 300*dayMs, To: bot, Body: c.text()})
 	c.queries = append(c.queries, Order{Bot: token, Query: replica.ListScheduled{}})
 	if c.oneIn(3) {
-		c.operate(chat.SetBotToken{Name: bot})
+		c.commitAsOperator(chat.SetBotToken{Name: bot})
 	}
 	if holderLeaves {
 		c.ask(c.administrator(), replica.ListBelongings{Name: name})
 		c.commit()
 		if c.oneIn(4) {
-			c.operate(chat.HoldScheduled{Name: bot})
+			c.commitAsOperator(chat.HoldScheduled{Name: bot})
 		}
-		c.operate(chat.Offboard{Name: name, UID: holder.UID, To: pick(c, "", c.somebody()), KeepTokens: c.oneIn(4)})
-		c.operate(chat.SetBotToken{Name: bot, Hash: chatmodel.HashOf(c.next())})
-		c.operate(chat.Resume{Name: name})
+		c.commitAsOperator(chat.Offboard{Name: name, UID: holder.UID, To: pick(c, "", c.somebody()), KeepTokens: c.oneIn(4)})
+		c.commitAsOperator(chat.SetBotToken{Name: bot, Hash: chatmodel.HashOf(c.next())})
+		c.commitAsOperator(chat.Resume{Name: name})
 		c.signInAll()
 		c.do(c.administrator(), chat.SetBotToken{Name: bot, Hash: chatmodel.HashOf(c.next())})
 		c.commit()

@@ -28,14 +28,14 @@ func (c *fuzzer) changeAudience(third string) {
 	due := c.cluster.Date() + 3*soonMs
 	c.do(writer, chat.SetNotifyLevel{In: chat.Where{ID: v.ID}, Level: pick(c, chat.NotifyDefault, chat.NotifyNothing)})
 	c.commit()
-	c.operate(chat.ChangeUserGroup{Op: pick(c, chat.RenameUserGroup, chat.RenameUserGroup, chat.DeleteUserGroup),
+	c.commitAsOperator(chat.ChangeUserGroup{Op: pick(c, chat.RenameUserGroup, chat.RenameUserGroup, chat.DeleteUserGroup),
 		Name: pick(c, "oncall", "oncall", "dev"), NewName: pick(c, "pager", "pager", "dev.", "ONCALL")})
 	c.loseReader(writer, reader, v)
 	c.cluster.AwaitDate(due)
 
 	hook := c.newToken()
 	c.do(writer, chat.CreateHook{Room: chat.Where{ID: v.ID}, Name: "alarm", Hash: hook})
-	c.operate(chat.CreateBot{Name: "robo", Hash: c.newToken()})
+	c.commitAsOperator(chat.CreateBot{Name: "robo", Hash: c.newToken()})
 	c.do(writer, chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: v.ID}, User: "robo"})
 	c.commit()
 	for _, token := range []chat.InviteHash{hook, hook, c.model.TokenOf(c.account("robo"))} {
@@ -44,7 +44,7 @@ func (c *fuzzer) changeAudience(third string) {
 		c.commit()
 	}
 	c.awaitItems()
-	c.operate(chat.ChangeUserGroup{Op: chat.DeleteUserGroup, Name: "pager"})
+	c.commitAsOperator(chat.ChangeUserGroup{Op: chat.DeleteUserGroup, Name: "pager"})
 	c.signInAll()
 }
 
@@ -56,12 +56,12 @@ func (c *fuzzer) loseReader(owner, reader string, v *chatmodel.Conversation) {
 	case kind == 0:
 		c.do(owner, chat.ChangeRoom{Op: chat.RemoveMember, Room: chat.Where{ID: v.ID}, User: reader})
 	case kind == 1:
-		c.operate(chat.Offboard{Name: reader, UID: a.UID, KeepTokens: true})
+		c.commitAsOperator(chat.Offboard{Name: reader, UID: a.UID, KeepTokens: true})
 	case kind == 2:
-		c.operate(pick[chat.Command](c, chat.Suspend{Name: reader},
+		c.commitAsOperator(pick[chat.Command](c, chat.Suspend{Name: reader},
 			chat.DeleteUser{Name: reader, UID: a.UID, Date: int64(c.next())}))
 	case kind == 3:
-		c.operate(chat.SetRole{Name: owner, Guest: true})
+		c.commitAsOperator(chat.SetRole{Name: owner, Guest: true})
 	}
 	c.commit()
 }
@@ -75,7 +75,7 @@ func (c *fuzzer) shareReminder(third string) {
 		return
 	}
 	before := len(c.model.EverItems())
-	c.do(writer, chat.Schedule{Kind: chat.Reminder, Due: c.soon(), Repeat: c.model.DrawRepeat(c.upTo), To: v.Name,
+	c.do(writer, chat.Schedule{Kind: chat.Reminder, Due: c.nearDueDate(), Repeat: c.model.DrawRepeat(c.upTo), To: v.Name,
 		Body: c.text()})
 	c.commit()
 	if len(c.model.EverItems()) == before {
@@ -86,7 +86,7 @@ func (c *fuzzer) shareReminder(third string) {
 		c.ask(name, replica.ListRoomReminders{Room: pick(c, chat.Where{}, chat.Where{Name: v.Name}), Limit: c.upTo(3)})
 		c.ask(c.administrator(), replica.ListBelongings{Name: writer}, replica.ListRoomReminders{})
 		c.commit()
-		due := max(it.At(chatmodel.Now).Due, c.soon()) + pick[int64](c, dayMs, dayMs, 0, 2000*dayMs)
+		due := max(it.At(chatmodel.Now).Due, c.nearDueDate()) + pick[int64](c, dayMs, dayMs, 0, 2000*dayMs)
 		c.do(name, chat.ManageReminder{ID: it.ID, Op: op, Room: pick(c, v.Name, v.Name, v.Name, chat.General), Due: due,
 			Body: c.text()})
 		c.commit()

@@ -17,8 +17,8 @@ type turns interface {
 // turn starts a part that shrinking may skip, and reports whether it should run. Its name and number must be unique
 // within a simulation run.
 func (c *fuzzer) turn(name string, number int) bool {
-	left, ok := c.cluster.Turn(fmt.Sprint(name, " ", number), c.budget)
-	c.budget = left
+	left, ok := c.cluster.Turn(fmt.Sprint(name, " ", number), c.commandsLeft)
+	c.commandsLeft = left
 	return ok
 }
 

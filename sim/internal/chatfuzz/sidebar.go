@@ -17,7 +17,7 @@ func (c *fuzzer) arrangeSidebar(name string) {
 		}
 		return 0
 	}
-	c.attach(name)
+	c.reopenFeed(name)
 	for range 8 {
 		c.do(name, chat.ChangeSidebar{Op: chat.SidebarOp(max(1, c.upTo(8))), Section: section(), Name: c.profileLine(80),
 			Before: pick(c, 0, section(), section()), Conversation: chat.ConversationID(c.upTo(4))})

@@ -56,7 +56,7 @@ type SignInOptions struct {
 
 // RunSignIns runs the sign-in fuzzer for approximately the given number of commands.
 func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) int, commands int, o SignInOptions) {
-	c := &signInFuzzer{&fuzzer{cluster: cluster, model: model, upTo: upTo, budget: commands, allRules: true,
+	c := &signInFuzzer{&fuzzer{cluster: cluster, model: model, upTo: upTo, commandsLeft: commands, allRules: true,
 		serial: 1 << 48, names: []string{"Sam", "tess", "uma"}, feeds: map[string]*feed{}}, cluster,
 		map[string][]*proofs.Proof{}, map[string][]*proofs.Proof{}}
 	c.turn("sign-in", 0)
@@ -65,7 +65,7 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 	}
 	for _, set := range []chat.Set{{Name: "registration", Value: "open"}, {Name: "send-rate", Value: "0"},
 		{Name: "max-devices", Value: pick(c.fuzzer, "3", "16")}} {
-		c.operate(set)
+		c.commitAsOperator(set)
 	}
 	c.setProvider()
 	moves := []func(string){c.tryAnyMethod, c.tryAnyMethod, c.tryAnyMethod, c.useTwice, c.useTwice, c.addFactor, c.addFactor,
@@ -77,11 +77,11 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 	if o.AllRules {
 		moves = append(moves, c.resetByEmail, c.resetByEmail)
 	}
-	for n := 1; c.budget > 0 && !cluster.Over(); n, c.budget = n+1, c.budget-1 {
+	for n := 1; c.commandsLeft > 0 && !cluster.Over(); n, c.commandsLeft = n+1, c.commandsLeft-1 {
 		if !c.turn("sign-in", n) {
 			continue
 		}
-		if o.UpgradesLate && c.budget < commands/2 && model.Level() < chat.NewestLevel {
+		if o.UpgradesLate && c.commandsLeft < commands/2 && model.Level() < chat.NewestLevel {
 			c.requireLevel(chat.NewestLevel)
 		}
 		name := c.somebody()
@@ -119,7 +119,7 @@ func (c *signInFuzzer) pos() uint64 {
 
 // run commits a round with these orders. Occasionally the leader dies before it responds.
 func (c *signInFuzzer) run(orders ...Order) {
-	c.budget -= len(orders)
+	c.commandsLeft -= len(orders)
 	defer c.keepProofs(orders)
 	if c.oneIn(12) && !c.sim.Over() {
 		c.sim.Interrupt(orders, nil)
@@ -145,7 +145,7 @@ func (c *signInFuzzer) proof(name string, way chat.Way) *proofs.Proof {
 }
 
 // validProof creates a credential that the user's account accepts.
-func (c *signInFuzzer) rightProof(name string) *proofs.Proof {
+func (c *signInFuzzer) validProof(name string) *proofs.Proof {
 	return c.proof(name, pick(c.fuzzer, c.model.Ways(c.account(name))...))
 }
 
@@ -156,7 +156,7 @@ func (c *signInFuzzer) anyProof(name string) *proofs.Proof {
 	case c.oneIn(2) && len(used) > 0:
 		return used[len(used)-1-c.upTo(min(len(used), 8))]
 	case c.oneIn(3):
-		return c.rightProof(c.somebody())
+		return c.validProof(c.somebody())
 	}
 	p := c.proof(name, pick(c.fuzzer, chat.ByNewFactor, chat.Way(c.upTo(int(chat.ByNewFactor)))))
 	p.Mistyped = c.oneIn(5)
@@ -183,13 +183,13 @@ func (c *signInFuzzer) ensureSignedIn(name string) {
 	case a == nil:
 		c.join(name)
 	case a.Suspended:
-		c.operate(chat.Resume{Name: name})
+		c.commitAsOperator(chat.Resume{Name: name})
 	case c.device(name) != nil:
 	case !c.model.HasCredential(a):
 		c.useResetLink(name)
 	default:
 		who := c.person(name)
-		c.signInWith(name, c.rightProof(name))
+		c.signInWith(name, c.validProof(name))
 		if c.device(name) == nil {
 			who.Outsider = false
 			who.Unverified = false
@@ -206,10 +206,10 @@ func (c *signInFuzzer) sendWithProof(name string, cmd chat.Command, way chat.Way
 	}
 	if !c.oneIn(5) {
 		c.run(Order{Device: d.ID, Command: chat.Prove{},
-			Proof: pick(c.fuzzer, c.rightProof, c.rightProof, c.rightProof, c.anyProof)(name)})
+			Proof: pick(c.fuzzer, c.validProof, c.validProof, c.validProof, c.anyProof)(name)})
 	}
 	if c.oneIn(6) {
-		pick(c.fuzzer, c.disturb, c.letTimePass)(name)
+		pick(c.fuzzer, c.changeAuthState, c.letTimePass)(name)
 	}
 	p := c.proof(pick(c.fuzzer, name, name, name, c.somebody()), way)
 	if way == chat.ByNewFactor && c.oneIn(3) {
@@ -222,7 +222,7 @@ func (c *signInFuzzer) sendWithProof(name string, cmd chat.Command, way chat.Way
 
 // changeAuthState makes a random change, such as adding a second factor or letting time pass, that may invalidate a
 // credential, device approval or reset link before it is used.
-func (c *signInFuzzer) disturb(name string) {
+func (c *signInFuzzer) changeAuthState(name string) {
 	pick(c.fuzzer, c.addFactor, c.addFactor, c.removeFactor, c.link, c.leaveCompany, c.logOutAtProvider,
 		c.changeAccount, c.changeSetting,
 		c.letTimePass, c.letTimePass)(name)
@@ -239,7 +239,7 @@ func (c *signInFuzzer) tryAnyMethod(name string) {
 
 // useTwice signs in on two devices with the same credential, concurrently or one after the other.
 func (c *signInFuzzer) useTwice(name string) {
-	p := c.rightProof(name)
+	p := c.validProof(name)
 	if c.oneIn(2) {
 		c.run(c.signInOrder(name, c.newDeviceID(), p), c.signInOrder(name, c.newDeviceID(), p))
 		return
@@ -250,7 +250,7 @@ func (c *signInFuzzer) useTwice(name string) {
 
 // raceProof changes the state that a credential was checked against, before the sign-in's entry reaches the log.
 func (c *signInFuzzer) raceProof(name string) {
-	p := c.rightProof(name)
+	p := c.validProof(name)
 	var change chat.Command = chat.ResetFactors{Name: name}
 	if p.Way == chat.ByProvider {
 		change = pick[chat.Command](c.fuzzer, c.someProvider(), c.someProvider(), chat.Unlink{Name: name})
@@ -278,7 +278,7 @@ func (c *signInFuzzer) resetWithFactor(name string) {
 // removeFactor removes one or all second factors, and then tries a proof that was created beforehand.
 func (c *signInFuzzer) removeFactor(name string) {
 	own := cmp.Or(c.account(name), &chatmodel.Account{}).Factors()
-	old := c.rightProof(name)
+	old := c.validProof(name)
 	if c.oneIn(3) {
 		c.sendWithProof(pick(c.fuzzer, c.administrator(), c.somebody()), chat.ResetFactors{Name: name}, chat.ByPassword)
 	} else {
@@ -330,7 +330,7 @@ func (c *signInFuzzer) useGrant(name string, first, second Order) {
 	if weak := c.model.Ways(c.account(name))[0] == chat.ByPassword; weak && c.oneIn(2) {
 		c.addFactor(name)
 	} else if c.oneIn(2) {
-		c.disturb(name)
+		c.changeAuthState(name)
 	}
 	if c.oneIn(2) {
 		c.run(first, second)
@@ -342,7 +342,7 @@ func (c *signInFuzzer) useGrant(name string, first, second Order) {
 
 func (c *signInFuzzer) rescue(name string) {
 	p := &proofs.Proof{Way: chat.ByRescue, Secret: chatmodel.HashOf(c.next())}
-	c.operate(chat.CreateRescue{Name: name, Hash: p.Secret,
+	c.commitAsOperator(chat.CreateRescue{Name: name, Hash: p.Secret,
 		LifeNs: int64(pick(c.fuzzer, time.Minute, time.Minute, 24*time.Hour, 24*time.Hour+1, 1))})
 	c.useGrant(name, c.signInOrder(c.somebody(), c.newDeviceID(), p), c.signInOrder(name, c.newDeviceID(), p))
 }
@@ -357,10 +357,10 @@ func (c *signInFuzzer) useResetLink(name string) {
 
 func (c *signInFuzzer) tryResetCode(name string, code chat.InviteHash) {
 	if c.oneIn(4) {
-		c.disturb(pick(c.fuzzer, name, c.names[0]))
+		c.changeAuthState(pick(c.fuzzer, name, c.names[0]))
 	}
 	for _, p := range []*proofs.Proof{c.proof(name, pick(c.fuzzer, chat.ByPassword, chat.ByNewFactor, chat.ByProvider)),
-		c.newcomer(name).Proof, c.rightProof(name)} {
+		c.newcomer(name).Proof, c.validProof(name)} {
 		o := c.signInOrder(name, c.newDeviceID(), p)
 		o.Invite = code
 		if p.Way != chat.ByProvider {
@@ -377,7 +377,7 @@ func (c *signInFuzzer) changeAccount(name string) {
 		return
 	}
 	if c.oneIn(6) {
-		c.operate(chat.SetPassword{Name: name, Hash: fmt.Sprint("0$", c.next())})
+		c.commitAsOperator(chat.SetPassword{Name: name, Hash: fmt.Sprint("0$", c.next())})
 	}
 	c.administer(name, pick[chat.Command](c.fuzzer, chat.Unlink{Name: name}, chat.Unlink{Name: name},
 		chat.Unlink{Name: name}, chat.Suspend{Name: name},
@@ -396,7 +396,7 @@ func (c *signInFuzzer) changeSetting(name string) {
 		c.setProvider()
 		return
 	}
-	c.operate(chat.Set{Name: choices[0], Value: pick(c.fuzzer, choices[1:]...)})
+	c.commitAsOperator(chat.Set{Name: choices[0], Value: pick(c.fuzzer, choices[1:]...)})
 	c.signInWith(name, &proofs.Proof{})
 }
 
@@ -409,18 +409,18 @@ func (c *signInFuzzer) tightenPolicy(string) {
 	c.signup(name, chat.InviteHash{})
 	c.commit()
 	granted, _ := c.makeGrant(name)
-	c.operate(chat.Set{Name: setting, Value: "required"})
+	c.commitAsOperator(chat.Set{Name: setting, Value: "required"})
 	c.run(granted)
 	c.signup(name+"b", chat.InviteHash{})
 	c.signInWith(name, &proofs.Proof{})
 	pick(c.fuzzer, c.grant, c.useResetLink, c.addFactor, c.link)(name)
 	if !c.oneIn(5) {
-		c.operate(chat.Set{Name: setting, Value: "optional"})
+		c.commitAsOperator(chat.Set{Name: setting, Value: "optional"})
 	}
 }
 
 func (c *signInFuzzer) letTimePass(name string) {
-	c.attach(name)
+	c.reopenFeed(name)
 	c.sim.Leap(pick(c.fuzzer, time.Minute, 9*time.Minute, 11*time.Minute, 11*time.Minute, 11*time.Minute,
 		25*time.Hour, 29*24*time.Hour))
 	c.sim.SettleSignIns()

@@ -15,7 +15,7 @@ import (
 func (c *signInFuzzer) returnAfterLeaving(stays string) {
 	name := fmt.Sprint("L", c.next())
 	code := chatmodel.HashOf(c.next())
-	c.operate(chat.ImportAccount{Source: name, Name: name, Role: chat.AsMember})
+	c.commitAsOperator(chat.ImportAccount{Source: name, Name: name, Role: chat.AsMember})
 	a := c.account(name)
 	if a == nil || c.model.Level() < chat.Continuity {
 		return
@@ -26,12 +26,12 @@ func (c *signInFuzzer) returnAfterLeaving(stays string) {
 		chat.Warn{Topic: name, Text: "full"}, chat.Warn{Topic: name}, chat.SetRole{Name: name, Admin: c.oneIn(2)},
 		chat.Offboard{Name: name, UID: a.UID, Refuse: pick(c.fuzzer, address, address, "a@b,"+address, "berg")},
 	} {
-		c.operate(cmd)
+		c.commitAsOperator(cmd)
 	}
 	c.run(c.newcomer(name + ".berg"))
 	c.run(c.newcomer(name + ".other"))
-	c.operate(chat.Resume{Name: name})
-	c.operate(chat.CreateReset{Name: name, Hash: code, LifeNs: int64(time.Hour)})
+	c.commitAsOperator(chat.Resume{Name: name})
+	c.commitAsOperator(chat.CreateReset{Name: name, Hash: code, LifeNs: int64(time.Hour)})
 	back := c.newcomer(name + ".berg")
 	back.Invite = code
 	c.run(back)
@@ -52,10 +52,10 @@ func (c *signInFuzzer) moveProvider(name string) {
 	}
 	p.Epoch, _ = c.sim.Position()
 	if c.oneIn(3) {
-		c.operate(chat.SetProvider{Provider: p})
+		c.commitAsOperator(chat.SetProvider{Provider: p})
 		c.run(c.signInOrder("", c.newDeviceID(), c.sim.Provider().Authorize(who, p.Issuer)))
 	}
-	c.operate(chat.MoveProvider{Provider: p, From: pick(c.fuzzer, from, from, from, from, p.Issuer)})
-	c.signInWith(name, c.rightProof(name))
+	c.commitAsOperator(chat.MoveProvider{Provider: p, From: pick(c.fuzzer, from, from, from, from, p.Issuer)})
+	c.signInWith(name, c.validProof(name))
 	c.ask(name, replica.Whoami{})
 }

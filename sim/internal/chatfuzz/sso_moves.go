@@ -40,13 +40,13 @@ func (c *signInFuzzer) someProvider() chat.SetProvider {
 
 // setProvider changes the provider, and then has an unknown user try the new admission rules.
 func (c *signInFuzzer) setProvider() {
-	c.operate(c.someProvider())
+	c.commitAsOperator(c.someProvider())
 	c.run(c.newcomer("stranger"))
 }
 
 // link links an account to SSO, and then tries its previous authentication method.
 func (c *signInFuzzer) link(name string) {
-	old := c.rightProof(name)
+	old := c.validProof(name)
 	c.person(name).NoRefreshToken = c.oneIn(3)
 	c.sendWithProof(name, chat.LinkProvider{}, chat.ByProvider)
 	c.signInWith(name, old)
@@ -79,12 +79,12 @@ func (c *signInFuzzer) join(name string) {
 	}
 	if c.oneIn(2) {
 		o.Invite = chatmodel.HashOf(c.next())
-		c.operate(chat.CreateInvite{Hash: o.Invite, Uses: 1,
+		c.commitAsOperator(chat.CreateInvite{Hash: o.Invite, Uses: 1,
 			LifeNs: pick(c.fuzzer, 1, int64(time.Hour), int64(time.Hour)), Guest: c.oneIn(4)})
 	}
 	c.run(o)
 	if c.model.Setting("registration") == "closed" {
-		c.operate(chat.Set{Name: "registration", Value: "open"})
+		c.commitAsOperator(chat.Set{Name: "registration", Value: "open"})
 	}
 }
 
@@ -103,13 +103,13 @@ func (c *signInFuzzer) replaceAdministrator() {
 		chat.Warn{Topic: "disk", Text: "full"}, chat.Warn{Topic: "backup", Text: "failing"}, chat.Suspend{Name: name},
 		chat.CreateInvite{Hash: invite, Uses: 1, LifeNs: int64(time.Hour), Admin: true},
 	} {
-		c.operate(cmd)
+		c.commitAsOperator(cmd)
 	}
 	c.run(c.newcomer(name))
 	invited := c.newcomer(name)
 	invited.Invite = invite
 	c.run(invited)
-	c.operate(chat.Resume{Name: name})
+	c.commitAsOperator(chat.Resume{Name: name})
 }
 
 // claim assigns an email address to one or two imported accounts, or to an account that is already claimed. A user then
@@ -118,12 +118,12 @@ func (c *signInFuzzer) claim(string) {
 	local := fmt.Sprint("i", c.next())
 	for range pick(c.fuzzer, 1, 1, 2) {
 		name := fmt.Sprint("i", c.next())
-		c.operate(chat.ImportAccount{Source: name, Name: name, Role: chat.AsMember})
+		c.commitAsOperator(chat.ImportAccount{Source: name, Name: name, Role: chat.AsMember})
 		if a := c.account(pick(c.fuzzer, name, name, name, c.somebody())); a != nil {
-			c.operate(chat.SetClaimAddress{Account: a.UID, Address: local + "@" + proofs.Domain})
+			c.commitAsOperator(chat.SetClaimAddress{Account: a.UID, Address: local + "@" + proofs.Domain})
 		}
 		if c.oneIn(4) {
-			c.operate(chat.SetPassword{Name: name, Hash: "0$" + name})
+			c.commitAsOperator(chat.SetPassword{Name: name, Hash: "0$" + name})
 		}
 	}
 	c.run(c.newcomer(local))
@@ -140,9 +140,9 @@ func (c *signInFuzzer) leaveCompany(name string) {
 	who.Refusal = pick(c.fuzzer, chat.TokenInvalid, chat.TokenDisowned, chat.TokenRefused,
 		chat.TokenRefused, chat.TokenExpired)
 	who.TokenLifeSec = pick[uint64](c.fuzzer, 0, 0, 2, 600)
-	c.attach(name)
+	c.reopenFeed(name)
 	c.do(name, c.newInvite())
-	c.signInWith(name, c.rightProof(name))
+	c.signInWith(name, c.validProof(name))
 	if who.Outsider = c.oneIn(3); !who.Outsider {
 		c.sim.Provider().Remove(who)
 	}
@@ -152,7 +152,7 @@ func (c *signInFuzzer) leaveCompany(name string) {
 	case 1:
 		c.sim.CutOffProvider(1500*time.Millisecond, false)
 	case 2, 3:
-		c.sim.Interrupt(nil, func() { c.signInWith(name, c.rightProof(name)) })
+		c.sim.Interrupt(nil, func() { c.signInWith(name, c.validProof(name)) })
 	}
 	c.sim.SettleSignIns()
 }
@@ -167,7 +167,7 @@ func (c *signInFuzzer) disruptRefresh(name string) {
 		c.sim.Interrupt(nil, func() { c.sim.Give(Order{Query: replica.Operate{Command: c.someProvider()}}) })
 	default:
 		c.sim.CutOffProvider(time.Second, c.oneIn(4))
-		c.sim.Interrupt(nil, func() { c.signInWith(name, c.rightProof(name)) })
+		c.sim.Interrupt(nil, func() { c.signInWith(name, c.validProof(name)) })
 	}
 	c.do(name, chat.Void{})
 	c.commit()
@@ -183,5 +183,5 @@ func (c *signInFuzzer) logOutAtProvider(name string) {
 			cmd.IssuedAt = g.IssuedAt
 		}
 	}
-	c.operate(cmd)
+	c.commitAsOperator(cmd)
 }

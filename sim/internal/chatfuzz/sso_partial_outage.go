@@ -23,8 +23,8 @@ func (c *signInFuzzer) partialOutage() {
 		RefreshSec: int64(longInterval / time.Second)}
 	p.Epoch, _ = c.sim.Position()
 	provider := c.sim.Provider()
-	c.operate(chat.SetProvider{Provider: p})
-	c.operate(chat.Set{Name: "registration", Value: "open"})
+	c.commitAsOperator(chat.SetProvider{Provider: p})
+	c.commitAsOperator(chat.Set{Name: "registration", Value: "open"})
 	var colleagues []*proofs.Person
 	for range 4 + c.upTo(3) {
 		who := provider.Person(fmt.Sprint("v", c.next()))
@@ -38,7 +38,7 @@ func (c *signInFuzzer) partialOutage() {
 	// Shorten the interval, because SettleSignIns waits only a minute, and a token that two leaders have used would
 	// last longer.
 	p.RefreshSec = 1
-	c.operate(chat.SetProvider{Provider: p})
+	c.commitAsOperator(chat.SetProvider{Provider: p})
 	c.advanceSlowly(retryPause)
 }
 
@@ -48,7 +48,7 @@ func (c *signInFuzzer) approachRenewals() {
 	c.sim.Leap(longInterval)
 	c.sim.Await(time.Second, func() bool { return false })
 	c.sim.Leap(longInterval - retryPause/2)
-	c.operate(chat.Set{Name: "unconfirmed-max", Value: "3d"})
+	c.commitAsOperator(chat.Set{Name: "unconfirmed-max", Value: "3d"})
 }
 
 // refuseSome has the provider return an error for some users, while it refreshes the others' tokens.

@@ -43,7 +43,7 @@ func (c *signInFuzzer) rejectAllTokens(string) {
 	if a == nil {
 		return
 	}
-	c.operate(chat.Set{Name: "unconfirmed-max", Value: pick(c.fuzzer, "3d", "2m")})
+	c.commitAsOperator(chat.Set{Name: "unconfirmed-max", Value: pick(c.fuzzer, "3d", "2m")})
 	c.sim.RefuseAllTokens(2*time.Minute, pick(c.fuzzer, chat.TokenInvalid, chat.TokenInvalid, chat.TokenRefused))
 	c.sim.Await(2*time.Second, a.InDoubt)
 	// When this block is skipped, the outage ends while the leader is still checking other users' tokens.
@@ -77,7 +77,7 @@ func (c *signInFuzzer) endNewestSession(string) {
 	c.signInWith(name, p)
 	p.Grant.Revoked = true
 	if c.oneIn(3) {
-		c.operate(chat.EndProviderSession{Version: c.model.Provider().Version, Session: p.Grant.Session,
+		c.commitAsOperator(chat.EndProviderSession{Version: c.model.Provider().Version, Session: p.Grant.Session,
 			IssuedAt: p.Grant.IssuedAt})
 	}
 	c.sim.SettleSignIns()
@@ -97,8 +97,8 @@ func (c *signInFuzzer) renameGroup() {
 	if p.Domains == nil {
 		p.Groups = []string{proofs.Group}
 	}
-	c.operate(chat.SetProvider{Provider: p})
-	c.operate(chat.Set{Name: "registration", Value: "open"})
+	c.commitAsOperator(chat.SetProvider{Provider: p})
+	c.commitAsOperator(chat.Set{Name: "registration", Value: "open"})
 	provider := c.sim.Provider()
 	signIn := func(who *proofs.Person) { c.run(c.signInOrder("", c.newDeviceID(), provider.Authorize(who, p.Issuer))) }
 	var colleagues []*proofs.Person
@@ -121,5 +121,5 @@ func (c *signInFuzzer) renameGroup() {
 	c.sim.SettleSignIns()
 	provider.Rename("")
 	signIn(colleagues[1])
-	c.operate(chat.Warn{Topic: chat.RuleWarningTopic})
+	c.commitAsOperator(chat.Warn{Topic: chat.RuleWarningTopic})
 }

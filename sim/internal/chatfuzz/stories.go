@@ -15,7 +15,7 @@ import (
 func (c *fuzzer) runStory() {
 	c.runOneOf(&c.unrunStories, c.formerMember, c.formerMember, c.blockedPartner, c.racingRead, c.racingDirectRead,
 		c.reusedName, c.longFeed,
-		c.fullQueue, c.manyOwnMessages, c.flood, c.ownerlessRoom, c.newGeneral, c.lowLimits, c.lowLimits, c.dailyLimit,
+		c.fullQueue, c.manyOwnMessages, c.floodFeed, c.ownerlessRoom, c.newGeneral, c.lowLimits, c.lowLimits, c.dailyLimit,
 		c.cleanUp, c.editWindow,
 		c.unusedDevices, c.severalDevices, c.changedPassword, c.revokedInviter, c.restartAndRead)
 }
@@ -31,7 +31,7 @@ func (c *fuzzer) readAll(name string, in chat.Where) {
 		pick[replica.Query](c, replica.ListMembers{Room: in}, replica.ListRooms{}, replica.ListBlocked{}),
 		replica.ListConversations{},
 		c.search(pick(c, "", scope)))
-	c.attach(name)
+	c.reopenFeed(name)
 	c.commit()
 }
 
@@ -68,7 +68,7 @@ func (c *fuzzer) edit(in chat.Where, seq uint64) chat.Edit {
 // formerMember edits messages while one of their readers is out of the room. The reader may then rejoin.
 func (c *fuzzer) formerMember() {
 	writer, reader := c.twoUsers()
-	c.drain(reader)
+	c.drainFeeds(reader)
 	v := c.newRoom(writer, !c.oneIn(5), reader, c.somebody())
 	if v == nil {
 		return
@@ -105,7 +105,7 @@ func (c *fuzzer) formerMember() {
 // blockedPartner has a blocked user send, edit, invite and mention. The block may then end.
 func (c *fuzzer) blockedPartner() {
 	writer, reader := c.twoUsers()
-	c.drain(writer, reader)
+	c.drainFeeds(writer, reader)
 	c.do(reader, chat.Unblock{Name: writer})
 	own := c.sendTexts(reader, writer, 1)
 	last := c.sendTexts(writer, reader, 2)
@@ -156,7 +156,7 @@ func (c *fuzzer) racingRead() {
 	for range 2 {
 		c.ask(reader, replica.History{With: v.Name, Limit: 2, Latest: true},
 			replica.History{Conversation: v.ID}, c.search(""))
-		c.attach(reader)
+		c.reopenFeed(reader)
 		switch c.upTo(6) {
 		case 0:
 			c.do(writer, remove)
@@ -187,7 +187,7 @@ func (c *fuzzer) racingDirectRead() {
 		if c.oneIn(2) {
 			c.do(reader, chat.Block{Name: writer}, chat.Unblock{Name: c.anyName()})
 		} else {
-			c.operate(chat.DeleteUser{Name: writer, UID: a.UID, Date: int64(c.next())})
+			c.commitAsOperator(chat.DeleteUser{Name: writer, UID: a.UID, Date: int64(c.next())})
 		}
 	}
 }
@@ -206,10 +206,10 @@ func (c *fuzzer) reusedName() {
 		c.do(name, chat.DeleteAccount{})
 		c.commit()
 	} else {
-		c.operate(chat.DeleteUser{Name: name, UID: old.UID, Date: int64(c.next())})
+		c.commitAsOperator(chat.DeleteUser{Name: name, UID: old.UID, Date: int64(c.next())})
 	}
 	c.signInAll()
-	c.operate(chat.DeleteUser{Name: pick(c, name, name, "nobody"), UID: old.UID})
+	c.commitAsOperator(chat.DeleteUser{Name: pick(c, name, name, "nobody"), UID: old.UID})
 	c.do(other, chat.Send{To: name, ToUID: old.UID, Body: c.text()})
 	for range 2 {
 		pair := pick(c, [2]string{name, other}, [2]string{other, name})
@@ -241,7 +241,7 @@ func (c *fuzzer) longFeed() {
 	c.do(writer, c.edit(chat.Where{Name: reader}, c.sendTexts(writer, reader, 3)))
 	c.commit()
 	if c.oneIn(2) {
-		c.drain(reader)
+		c.drainFeeds(reader)
 	}
 	c.set("max-queue", pick(c, "41", "10000"))
 }
@@ -277,7 +277,7 @@ func (c *fuzzer) manyOwnMessages() {
 
 // floodFeed fills a user's event feed to its backlog limit, with more mentions than a read marker retains. It is
 // expensive, so it usually does nothing.
-func (c *fuzzer) flood() {
+func (c *fuzzer) floodFeed() {
 	writer, reader := c.twoUsers()
 	if !c.oneIn(3) {
 		return
@@ -297,7 +297,7 @@ func (c *fuzzer) flood() {
 	}
 	c.do(writer, chat.Unsend{In: chat.Where{ID: v.ID}, Seq: v.Last()})
 	c.readAll(reader, chat.Where{ID: v.ID})
-	c.drain(reader)
+	c.drainFeeds(reader)
 	c.cluster.Settle()
 	// The servers may have dropped these events by now.
 	c.attachBack(reader, 1000)
@@ -393,10 +393,10 @@ func (c *fuzzer) severalDevices() {
 	for range 2 {
 		c.login(name, !c.oneIn(3))
 		c.sendTexts(other, name, 1)
-		c.drain(name)
+		c.drainFeeds(name)
 		c.ask(name, replica.Whoami{}, replica.Whoami{})
 	}
-	c.attach(name)
+	c.reopenFeed(name)
 	if c.oneIn(3) {
 		c.do(name, chat.Passwd{CloseOthers: !c.oneIn(3)})
 	} else {
@@ -417,7 +417,7 @@ func (c *fuzzer) changedPassword() {
 	c.do(name, pick[chat.Command](c, chat.Passwd{}, chat.DeleteAccount{}))
 	c.commit()
 	c.login(name, true)
-	c.operate(chat.SetPassword{Name: name, Hash: fmt.Sprint("0$", c.next())})
+	c.commitAsOperator(chat.SetPassword{Name: name, Hash: fmt.Sprint("0$", c.next())})
 }
 
 // revokedInviter has an administrator create invites and then lose that right. New users try the invites before and
@@ -458,6 +458,6 @@ func (c *fuzzer) restartAndRead() {
 	}
 	c.cluster.Commit(nil, server, c.queries)
 	c.queries = nil
-	c.attach(c.somebody())
+	c.reopenFeed(c.somebody())
 	c.cluster.Wait(func() bool { return false })
 }

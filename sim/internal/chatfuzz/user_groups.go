@@ -12,7 +12,7 @@ import (
 
 func (c *fuzzer) useUserGroups(name string) {
 	if c.model.Level() >= chat.Everyday {
-		pick(c, c.manageUserGroup, c.rotateDuty, c.rotateDuty, c.competeForName, c.leaveUserGroup)(name)
+		pick(c, c.manageUserGroup, c.mentionChangingGroups, c.mentionChangingGroups, c.competeForName, c.leaveUserGroup)(name)
 	}
 }
 
@@ -31,8 +31,8 @@ func (c *fuzzer) nameList() string {
 
 // setUserGroup has an operator set a group's members, creating the group if necessary.
 func (c *fuzzer) setUserGroup(group, people string) {
-	c.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: group})
-	c.operate(chat.ChangeUserGroup{Op: chat.SetUserGroupMembers, Name: group, People: people})
+	c.commitAsOperator(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: group})
+	c.commitAsOperator(chat.ChangeUserGroup{Op: chat.SetUserGroupMembers, Name: group, People: people})
 }
 
 // groupChange returns a random user group command. It sets every field, because servers must ignore the fields of other
@@ -57,12 +57,12 @@ func (c *fuzzer) manageUserGroup(name string) {
 		send := c.cluster.Attach(c.upTo(12), in)
 		defer send(replica.Detach{Sub: in.Sub})
 	}
-	c.operate(chat.CreateBot{Name: "robo", Hash: c.newToken()})
+	c.commitAsOperator(chat.CreateBot{Name: "robo", Hash: c.newToken()})
 	token := c.model.TokenOf(c.account("robo"))
 	c.setUserGroup("oncall", c.nameList())
-	c.operate(chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: "oncall", People: "robo," + name,
+	c.commitAsOperator(chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: "oncall", People: "robo," + name,
 		MembersManage: c.oneIn(2)})
-	c.operate(chat.SetRole{Name: c.names[2], Guest: c.oneIn(2)})
+	c.commitAsOperator(chat.SetRole{Name: c.names[2], Guest: c.oneIn(2)})
 	for range 5 {
 		c.administer(name, c.groupChange())
 		c.do(pick(c, name, c.somebody()), c.groupChange())
@@ -78,15 +78,15 @@ func (c *fuzzer) manageUserGroup(name string) {
 	}
 }
 
-// rotateDuty mentions user groups in every kind of conversation. Their members then change, and the messages are
+// mentionChangingGroups mentions user groups in every kind of conversation. Their members then change, and the messages are
 // edited, replied to and read.
-func (c *fuzzer) rotateDuty(third string) {
+func (c *fuzzer) mentionChangingGroups(third string) {
 	writer, reader := c.twoUsers()
 	c.setUserGroup("oncall", reader+","+c.somebody()+","+c.somebody())
 	c.setUserGroup("dev", c.nameList())
 	c.newRoom(writer, c.oneIn(2), reader, third)
-	to := pick(c, reader, reader+","+third, c.address(writer, c.conversation(writer, false)),
-		c.address(writer, c.conversation(writer, false)))
+	to := pick(c, reader, reader+","+third, c.conversationAddress(writer, c.conversation(writer, false)),
+		c.conversationAddress(writer, c.conversation(writer, false)))
 	calling := func() string {
 		return c.text() + pick(c, "", " @oncall", " @oncall", " @OnCall.", " @dev. @oncall", " @dev",
 			" `@oncall`", " @oncall @here")
@@ -99,7 +99,7 @@ func (c *fuzzer) rotateDuty(third string) {
 	}
 	in := chat.Where{ID: v.ID}
 	seq := v.Last() - 1
-	c.operate(pick[chat.Command](c, c.groupChange(), chat.Suspend{Name: third},
+	c.commitAsOperator(pick[chat.Command](c, c.groupChange(), chat.Suspend{Name: third},
 		chat.SetRole{Name: writer, Guest: true}))
 	c.setUserGroup("oncall", c.nameList())
 	c.do(reader, pick[chat.Command](c, chat.Void{}, chat.Void{}, chat.Block{Name: writer}))
@@ -126,19 +126,19 @@ func (c *fuzzer) competeForName(person string) {
 			c.signup(c.varyCase(name), c.someInvite())
 			c.commit()
 		case 1:
-			c.operate(chat.CreateBot{Name: c.varyCase(name), Hash: c.newToken()})
+			c.commitAsOperator(chat.CreateBot{Name: c.varyCase(name), Hash: c.newToken()})
 		case 2:
-			c.operate(chat.ImportAccount{Source: c.source(), Name: c.varyCase(name),
+			c.commitAsOperator(chat.ImportAccount{Source: c.source(), Name: c.varyCase(name),
 				Role: pick(c, chat.AsMember, chat.AsBot, chat.AsLabel)})
 		case 3:
-			c.operate(chat.ChangeUserGroup{Op: chat.RenameUserGroup, Name: c.userGroupName(), NewName: c.varyCase(name)})
+			c.commitAsOperator(chat.ChangeUserGroup{Op: chat.RenameUserGroup, Name: c.userGroupName(), NewName: c.varyCase(name)})
 		default:
-			c.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: c.varyCase(name), People: person})
+			c.commitAsOperator(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: c.varyCase(name), People: person})
 		}
 	}
-	c.operate(chat.ChangeUserGroup{Op: chat.DeleteUserGroup, Name: name})
+	c.commitAsOperator(chat.ChangeUserGroup{Op: chat.DeleteUserGroup, Name: name})
 	if a := c.account(name); a != nil {
-		c.operate(chat.DeleteUser{Name: name, UID: a.UID, Date: int64(c.next())})
+		c.commitAsOperator(chat.DeleteUser{Name: name, UID: a.UID, Date: int64(c.next())})
 	}
 }
 
@@ -147,22 +147,22 @@ func (c *fuzzer) competeForName(person string) {
 func (c *fuzzer) leaveUserGroup(string) {
 	const leaver = "lea"
 	guest := c.names[2]
-	c.operate(chat.ImportAccount{Source: c.source(), Name: leaver, Role: chat.AsGuest})
+	c.commitAsOperator(chat.ImportAccount{Source: c.source(), Name: leaver, Role: chat.AsGuest})
 	a := c.account(leaver)
 	if a == nil {
 		return
 	}
-	c.operate(chat.SetRole{Name: leaver})
+	c.commitAsOperator(chat.SetRole{Name: leaver})
 	c.setUserGroup("dev", leaver+pick(c, "", ","+guest))
-	c.operate(chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: "dev", People: leaver})
-	c.operate(chat.SetRole{Name: guest, Guest: true})
+	c.commitAsOperator(chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: "dev", People: leaver})
+	c.commitAsOperator(chat.SetRole{Name: guest, Guest: true})
 	c.do(guest, chat.Send{To: c.somebody(), Body: c.text() + " @dev"})
 	c.ask(guest, replica.ListUserGroups{}, replica.ListBelongings{Name: guest})
 	c.ask(c.administrator(), replica.ListBelongings{Name: leaver})
 	c.commit()
-	c.operate(pick[chat.Command](c, chat.Offboard{Name: leaver, UID: a.UID}, chat.Suspend{Name: leaver}))
+	c.commitAsOperator(pick[chat.Command](c, chat.Offboard{Name: leaver, UID: a.UID}, chat.Suspend{Name: leaver}))
 	c.ask(c.somebody(), replica.ListUserGroups{})
 	c.commit()
-	c.operate(chat.DeleteUser{Name: leaver, UID: a.UID, Date: int64(c.next())})
+	c.commitAsOperator(chat.DeleteUser{Name: leaver, UID: a.UID, Date: int64(c.next())})
 	c.ask(c.somebody(), replica.ListUserGroups{})
 }
