@@ -12,9 +12,9 @@ import (
 
 // This file models the sign-in and guest rules that were added at feature level Upkeep.
 
-// replaceIdlest signs out one device to make room for a takeover, and reports whether it did. It prefers the least
+// replaceIdlestDevice signs out one device to make room for a takeover, and reports whether it did. It prefers the least
 // recently used device that has no lease.
-func (m *Model) replaceIdlest(a *Account, c chat.Login) bool {
+func (m *Model) replaceIdlestDevice(a *Account, c chat.Login) bool {
 	if !c.Takeover || m.at.Level < chat.Upkeep {
 		return false
 	}
@@ -27,16 +27,16 @@ func (m *Model) replaceIdlest(a *Account, c chat.Login) bool {
 	return true
 }
 
-// unknownName rejects a login with an unknown name. A leader that has applied hide-names must not append a login
+// rejectUnknownName rejects a login with an unknown name. A leader that has applied hide-names must not append a login
 // without a correct password.
-func (m *Model) unknownName(e *Entry) chat.Result {
+func (m *Model) rejectUnknownName(e *Entry) chat.Result {
 	if hide := m.settings.texts["hide-names"]; hide.now() == "on" && m.settings.passwords && e.Evidence.Version == 0 {
-		m.want.knowableAt = max(1, hide.changed())
+		m.want.evidenceAvailableAt = max(1, hide.changed())
 	}
 	return refusal(chat.NoSuchUser)
 }
 
-func (v *Conversation) guests(pos uint64) int {
+func (v *Conversation) countGuests(pos uint64) int {
 	return count(v.memberships, func(member *Membership) bool {
 		return member.has(pos) && member.Account.guest.at(pos)
 	})
@@ -50,14 +50,14 @@ func (member *Membership) isGuestOf(a *Account, pos uint64) bool {
 func (m *Model) pushGuestCount(v *Conversation, user *Account) {
 	if m.at.Level >= chat.Upkeep && user.Guest() {
 		for _, member := range v.Members {
-			m.countChanged(member.Account, v.ID)
+			m.expectUnreadPush(member.Account, v.ID)
 		}
 	}
 }
 
-// uploadDay returns a guest's daily upload usage including one more file, or zero if no limit applies. It parses only
+// dailyUploadUsage returns a guest's daily upload usage including one more file, or zero if no limit applies. It parses only
 // plain byte counts, because workloads set the limit below 1,000 bytes.
-func (m *Model) uploadDay(a *Account, size int64, pos uint64, time int64) (dailyBytes, chat.Result) {
+func (m *Model) dailyUploadUsage(a *Account, size int64, pos uint64, time int64) (dailyBytes, chat.Result) {
 	text := m.settings.texts["guest-daily-files"].at(pos)
 	most, err := strconv.ParseInt(strings.TrimSuffix(text, "B"), 10, 64)
 	if err != nil || a == nil || !a.guest.at(pos) {

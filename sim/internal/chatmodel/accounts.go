@@ -17,14 +17,14 @@ type Account struct {
 	Devices   []*Device // open devices, sorted by ID
 
 	span
-	key     string // the name in lower case
-	admin   versioned[bool]
-	guest   versioned[bool]
-	online  versioned[bool]
-	profile versioned[profile]
-	notify  versioned[chat.NotifySettings]
-	choices versioned[*[]chat.Choice]
-	sidebar versioned[*[]chat.Section]
+	lowerName   string // the name in lower case
+	admin       versioned[bool]
+	guest       versioned[bool]
+	online      versioned[bool]
+	profile     versioned[profile]
+	notify      versioned[chat.NotifySettings]
+	preferences versioned[*[]chat.Choice]
+	sidebar     versioned[*[]chat.Section]
 	// alerts holds the account's push notification alerts, oldest first, including those that have ended.
 	alerts   []*Alert
 	mentions []*mention // the account's mentions list
@@ -40,11 +40,11 @@ type Account struct {
 	erasedAt       uint64 // index of the entry that erased the account's messages
 	deletedOn      int64  // date of deletion
 	// namesakeDeletedOn is the date on which the previous account with this name was deleted, or 0 if there was none.
-	recreated int64
+	namesakeDeletedOn int64
 
 	feed
-	directs []*Conversation // direct conversations, sorted by ID
-	rooms   []*Membership   // current memberships, sorted by room ID
+	directConversations []*Conversation // direct conversations, sorted by ID
+	rooms               []*Membership   // current memberships, sorted by room ID
 
 	// suspended is the history of the Suspended field by log position. It is false once the account is deleted.
 	suspended versioned[bool]
@@ -59,10 +59,10 @@ type Account struct {
 	unclaimed versioned[bool]
 
 	// noPassword is true for an account that its user has claimed, but that has no password.
-	noPassword versioned[bool]
-	link       versioned[ssoLink]
-	tokens     []*refreshToken // oldest first
-	inDoubt    versioned[bool]
+	noPassword  versioned[bool]
+	ssoIdentity versioned[ssoLink]
+	tokens      []*refreshToken // oldest first
+	inDoubt     versioned[bool]
 	// An SSO sign-in with this email address claims the account.
 	claimAddress string
 	factors      versioned[*Factors] // nil without 2FA
@@ -108,13 +108,13 @@ func (m *Model) Account(uid chat.UID) *Account {
 // Named returns the account that has a name at a log position, or nil.
 func (m *Model) Named(name string, pos uint64) *Account {
 	key := lower(name)
-	return first(m.accounts, func(a *Account) bool { return a.has(pos) && a.key == key })
+	return first(m.accounts, func(a *Account) bool { return a.has(pos) && a.lowerName == key })
 }
 
 // accountsEverNamed returns the accounts that have or had a name, except for author-only accounts.
-func (m *Model) everNamed(name string) []*Account {
+func (m *Model) accountsEverNamed(name string) []*Account {
 	key := lower(name)
-	return filter(m.accounts, func(a *Account) bool { return a.key == key && !a.isAuthorOnly() })
+	return filter(m.accounts, func(a *Account) bool { return a.lowerName == key && !a.isAuthorOnly() })
 }
 
 // Lower is an ASCII-only strings.ToLower, which needs no Unicode tables.
@@ -178,14 +178,14 @@ func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
 		}
 	}
 	m.joinAsNewcomer(a)
-	return chat.Result{UID: a.UID, Recreated: a.recreated}
+	return chat.Result{UID: a.UID, Recreated: a.namesakeDeletedOn}
 }
 
 func (m *Model) addAccount(name string) *Account {
-	a := &Account{UID: chat.UID(m.at.Index), Name: name, key: lower(name), span: span{since: m.at.Index},
+	a := &Account{UID: chat.UID(m.at.Index), Name: name, lowerName: lower(name), span: span{since: m.at.Index},
 		passwordSetAt: m.at.Index, epoch: 1}
-	for _, earlier := range m.everNamed(name) {
-		a.recreated = earlier.deletedOn
+	for _, earlier := range m.accountsEverNamed(name) {
+		a.namesakeDeletedOn = earlier.deletedOn
 	}
 	m.accounts = append(m.accounts, a)
 	return a
@@ -204,16 +204,16 @@ func (m *Model) passwd(e *Entry, d *Device, c chat.Passwd) chat.Result {
 		return refusal(code)
 	}
 	d.Account.endProofs(d)
-	m.newPassword(d.Account)
+	m.recordPasswordChange(d.Account)
 	if c.CloseOthers {
 		m.closeDevices(d.Account, d, chat.DeviceClosed)
 	}
 	return chat.Result{}
 }
 
-func (m *Model) newPassword(a *Account) {
+func (m *Model) recordPasswordChange(a *Account) {
 	m.setCredential(a, true)
-	m.endResets(a, true)
+	m.revokeResetLinks(a, true)
 	if m.at.Level >= chat.Teams {
 		m.endInvitesOf(a)
 	}
@@ -236,12 +236,12 @@ func (m *Model) setRole(a *Account, admin, guest bool) {
 	wasGuest := a.guest.now()
 	a.guest.set(m.at.Index, guest)
 	if wasGuest && m.mustLink(a, Now) && m.settings.sessionMax == 0 {
-		m.restartAges(func(other *Account) bool { return other == a })
+		m.resetSessionAges(func(other *Account) bool { return other == a })
 	}
 	a.admin.set(m.at.Index, admin)
 	if !admin {
 		m.endInvitesOf(a)
-		m.endResets(a, false)
+		m.revokeResetLinks(a, false)
 	}
 }
 
@@ -250,7 +250,7 @@ func (m *Model) suspend(a *Account) {
 	clear(a.grants[:])
 	m.dropToken(a, false)
 	m.cancelEmailedLinks(a)
-	m.endResets(a, true)
+	m.revokeResetLinks(a, true)
 	m.endInvitesOf(a)
 	m.closeDevices(a, nil, chat.DeviceClosed)
 }
@@ -258,7 +258,7 @@ func (m *Model) suspend(a *Account) {
 func (m *Model) resetPassword(a *Account) {
 	m.notifyOldAddress(a)
 	m.removeEmail(a)
-	m.newPassword(a)
+	m.recordPasswordChange(a)
 	m.closeDevices(a, nil, chat.DeviceClosed)
 }
 
@@ -266,7 +266,7 @@ func (m *Model) resetPassword(a *Account) {
 func (m *Model) deleteUser(c chat.DeleteUser) chat.Result {
 	a := m.Named(c.Name, Now)
 	if a == nil || a.UID != c.UID {
-		if first(m.everNamed(c.Name), func(a *Account) bool { return !a.Lives() }) == nil {
+		if first(m.accountsEverNamed(c.Name), func(a *Account) bool { return !a.Lives() }) == nil {
 			return refusal(chat.NoSuchUser)
 		}
 		return chat.Result{}
@@ -286,7 +286,7 @@ func (m *Model) deleteAccount(a *Account) chat.Result {
 	m.leaveUserGroups(a)
 	a.until = m.at.Index
 	a.deletedOn = m.at.Date
-	for _, v := range a.directs {
+	for _, v := range a.directConversations {
 		if partner, delivered := v.Partner(a), v.Member(a, Now).delivered; partner.Lives() && delivered < v.Last() {
 			m.addEvent(partner, v, chat.UndeliverableEvent, delivered+1, v.Last())
 		}
@@ -294,7 +294,7 @@ func (m *Model) deleteAccount(a *Account) chat.Result {
 	for _, member := range slices.Clone(a.rooms) {
 		m.endMembership(member)
 	}
-	m.archiveExcess(a)
+	m.archiveExcessRooms(a)
 	m.endItemsOf(a)
 	m.removeFiles(func(f *File) bool { return f.Owner == a && f.Message == nil && !f.emoji })
 	return chat.Result{Discarded: a.Waiting()}
@@ -323,7 +323,7 @@ func (m *Model) block(by *Account, c chat.Block) chat.Result {
 	case other == by:
 		return refusal(chat.Yourself)
 	case by.Blocks(other, Now):
-	case m.settings.reached("max-blocked", m.Usage("max-blocked", by, nil, nil)):
+	case m.settings.limitReached("max-blocked", m.Usage("max-blocked", by, nil, nil)):
 		return refusal(chat.TooManyBlocked)
 	default:
 		by.blocks = append(by.blocks, &block{span{since: m.at.Index}, other})
@@ -386,7 +386,7 @@ func (m *Model) takeAdminUse(v *invite) bool {
 // administrators returns the users who can sign in as an administrator at a log position.
 func (m *Model) administrators(pos uint64) []*Account {
 	return filter(m.accounts, func(a *Account) bool {
-		isRemoved := m.isLinked(a, pos) && a.link.at(pos).removed
+		isRemoved := m.isLinked(a, pos) && a.ssoIdentity.at(pos).removed
 		mayAct := a.has(pos) && !a.suspended.at(pos) && !m.Unclaimed(a, pos) && !isRemoved
 		return mayAct && a.admin.at(pos) && !a.IsProgram()
 	})
@@ -417,7 +417,7 @@ func (m *Model) createInvite(by *Account, c chat.CreateInvite) chat.Result {
 		same != nil && same.by != by:
 		return refusal(chat.BadInvite)
 	case same != nil:
-	case by != nil && m.at.Level >= chat.Teams && m.settings.reached("max-invites", own):
+	case by != nil && m.at.Level >= chat.Teams && m.settings.limitReached("max-invites", own):
 		return refusal(chat.TooManyOwnInvites)
 	case count(m.invites, func(v *invite) bool { return v.open(Now, m.at.Time) }) >= m.sizes.Invites:
 		return refusal(chat.TooManyInvites)

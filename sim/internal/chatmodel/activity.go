@@ -51,7 +51,7 @@ func (msg *Message) activityAt(pos uint64) *activity {
 }
 
 // Active returns the messages that have ever had a reaction, pin, reply or follower.
-func (m *Model) Active() []*Message { return m.withActivities }
+func (m *Model) Active() []*Message { return m.messagesWithActivity }
 
 // HasActivity reports whether the message has ever had a reaction, pin, reply or follower.
 func (msg *Message) HasActivity() bool { return len(msg.activity) > 0 }
@@ -68,7 +68,7 @@ func (t *activity) followerIndex(a *Account) int {
 	return slices.IndexFunc(t.followers, func(f follower) bool { return f.account == a })
 }
 
-func (t *activity) setMark(a *Account, read uint64) {
+func (t *activity) setReadMarker(a *Account, read uint64) {
 	if i := t.followerIndex(a); i >= 0 {
 		t.followers[i].read = read
 	} else {
@@ -77,7 +77,7 @@ func (t *activity) setMark(a *Account, read uint64) {
 }
 
 // follow adds a follower. An existing follower keeps their read mark.
-func (t *activity) follow(a *Account, read uint64) { t.setMark(a, cmp.Or(t.readMark(a), read)) }
+func (t *activity) follow(a *Account, read uint64) { t.setReadMarker(a, cmp.Or(t.readMark(a), read)) }
 
 func (t *activity) lastReply() *Message {
 	if len(t.replies) == 0 {
@@ -96,16 +96,16 @@ type activityDraft struct {
 // draftActivity finds the message that a member's command refers to, and returns a modifiable copy of its reactions,
 // pin and thread.
 func (m *Model) draftActivity(e *Entry, by *Account, in chat.Where, seq uint64) (*activityDraft, chat.Code) {
-	msg, code := m.namedMessage(e, by, in, seq)
+	msg, code := m.findTargetMessage(e, by, in, seq)
 	if code != chat.OK {
 		return nil, code
 	}
 	return m.draftOf(e, msg), chat.OK
 }
 
-// namedMessage returns the message that a member's command refers to.
-func (m *Model) namedMessage(e *Entry, by *Account, in chat.Where, seq uint64) (*Message, chat.Code) {
-	member, code := m.membership(by, in)
+// findTargetMessage returns the message that a member's command refers to.
+func (m *Model) findTargetMessage(e *Entry, by *Account, in chat.Where, seq uint64) (*Message, chat.Code) {
+	member, code := m.findOwnMembership(by, in)
 	switch {
 	case code != chat.OK:
 		return nil, code
@@ -125,7 +125,7 @@ func (m *Model) draftOf(e *Entry, msg *Message) *activityDraft {
 	if read := e.Evidence.Activity; !slices.Contains(msg.storedActivity, read) && (read != "" || msg.storedActivity != nil) {
 		m.mismatch(ofAccounts,
 			"the leader attached an outdated activity (reactions, pin and replies) to an entry as evidence",
-			unexpected(fmt.Sprintf("%x", e.Evidence.Activity), fmt.Sprintf("%x", msg.storedActivity)),
+			textDifference(fmt.Sprintf("%x", e.Evidence.Activity), fmt.Sprintf("%x", msg.storedActivity)),
 			"entry", m.entryText(m.at.Index),
 			"changed", m.entryText(msg.activity.changed()))
 	}
@@ -138,13 +138,13 @@ func (m *Model) hasEvidence(evidence *chat.Message, member *Membership, msg *Mes
 	if evidence != nil && evidence.Conversation == msg.Conversation && evidence.Seq == msg.Seq {
 		return true
 	}
-	m.want.knowableAt = max(msg.Index, member.since, member.In.configuredAt)
+	m.want.evidenceAvailableAt = max(msg.Index, member.since, member.In.configuredAt)
 	return false
 }
 
 // draftVisibleChange starts a change to a message's reactions or pin, which other members can see. It rejects archived
 // rooms, blocked partners and deleted messages.
-func (m *Model) publicDraft(e *Entry, by *Account, in chat.Where, seq uint64) (*activityDraft, chat.Code) {
+func (m *Model) draftVisibleChange(e *Entry, by *Account, in chat.Where, seq uint64) (*activityDraft, chat.Code) {
 	s, code := m.draftActivity(e, by, in, seq)
 	switch {
 	case code != chat.OK:
@@ -160,7 +160,7 @@ func (m *Model) publicDraft(e *Entry, by *Account, in chat.Where, seq uint64) (*
 }
 
 // draftThreadChange starts a change to the thread of a root message. It rejects a message that is itself a reply.
-func (m *Model) threadDraft(e *Entry, by *Account, in chat.Where, seq uint64) (*activityDraft, chat.Result) {
+func (m *Model) draftThreadChange(e *Entry, by *Account, in chat.Where, seq uint64) (*activityDraft, chat.Result) {
 	s, code := m.draftActivity(e, by, in, seq)
 	if code == chat.OK && s.msg.Placement != chat.InConversation {
 		m.observer.Met(coverage.ThreadOnReply)
@@ -185,17 +185,17 @@ func (m *Model) saveActivity(s *activityDraft, private bool) {
 		}
 	}
 	if !s.msg.HasActivity() {
-		m.withActivities = append(m.withActivities, s.msg)
+		m.messagesWithActivity = append(m.messagesWithActivity, s.msg)
 		s.in.firstActivity = cmp.Or(s.in.firstActivity, m.at.Index)
 	}
 	s.since = m.at.Index
 	s.msg.activity.set(m.at.Index, &s.activity)
-	m.want.activityOf = s.msg
+	m.want.activityChangedOn = s.msg
 	m.want.private = private
 }
 
 func (m *Model) react(e *Entry, by *Account, c chat.React) chat.Result {
-	s, code := m.publicDraft(e, by, c.In, c.Seq)
+	s, code := m.draftVisibleChange(e, by, c.In, c.Seq)
 	if code != chat.OK {
 		return refusal(code)
 	}
@@ -209,7 +209,7 @@ func (m *Model) react(e *Entry, by *Account, c chat.React) chat.Result {
 		s.reactions = slices.DeleteFunc(s.reactions, func(r reaction) bool { return r == own })
 		s.emoji = slices.DeleteFunc(s.emoji, func(emoji string) bool { return len(s.reactors(emoji)) == 0 })
 	case slices.Contains(s.reactions, own):
-	case !used && m.settings.reached("max-reactions", len(s.emoji)):
+	case !used && m.settings.limitReached("max-reactions", len(s.emoji)):
 		// No simulation run reaches the other limit, 5,000 reactions in total.
 		m.observer.Met(coverage.ReactionLimitReached)
 		return m.settings.limitError("max-reactions", chat.TooManyReactions)
@@ -235,7 +235,7 @@ func (t *activity) reactors(emoji string) (list []*Account) {
 }
 
 func (m *Model) pin(e *Entry, by *Account, c chat.Pin) chat.Result {
-	s, code := m.publicDraft(e, by, c.In, c.Seq)
+	s, code := m.draftVisibleChange(e, by, c.In, c.Seq)
 	if code != chat.OK {
 		return refusal(code)
 	}
@@ -246,7 +246,7 @@ func (m *Model) pin(e *Entry, by *Account, c chat.Pin) chat.Result {
 
 // reply sends a message into a thread.
 func (m *Model) reply(e *Entry, by *Account, c chat.Send) chat.Result {
-	s, r := m.threadDraft(e, by, chat.Where{Name: c.To}, c.ReplyTo)
+	s, r := m.draftThreadChange(e, by, chat.Where{Name: c.To}, c.ReplyTo)
 	if r.Code != chat.OK {
 		return r
 	}
@@ -263,7 +263,7 @@ func (m *Model) reply(e *Entry, by *Account, c chat.Send) chat.Result {
 		}
 	}
 	s.follow(by, r.Seq)
-	called := append(s.in.namedBy(by, c.Body, m.at.Level),
+	called := append(s.in.membersMentionedIn(by, c.Body, m.at.Level),
 		s.in.followersThrough(m.want.message.mentionsAt(m.at.Index).groups, by)...)
 	for _, a := range when(!s.in.IsDirect(), called) {
 		s.follow(a, r.Seq-1)
@@ -282,37 +282,39 @@ func (m *Model) firstFollowers(e *Entry, root *activityDraft) []*Account {
 		return []*Account{m.Account(v.pair()[0]), m.Account(v.pair()[1])}
 	}
 	author := m.Account(root.msg.Author) // nil for a server warning
-	list := append(when(author != nil, []*Account{author}), m.namedByRoot(e, root)...)
+	list := append(when(author != nil, []*Account{author}), m.membersMentionedByRoot(e, root)...)
 	if author.Erased(Now) {
 		return list
 	}
-	return append(list, root.in.followersThrough(m.groupsRead(root.msg, root.msg.versions()), author)...)
+	return append(list, root.in.followersThrough(m.groupsReadByLeader(root.msg, root.msg.versions()), author)...)
 }
 
-// namedByRoot returns the members mentioned by the newest version of the root's text that the leader may have read. If
+// membersMentionedByRoot returns the members mentioned by the newest version of the root's text that the leader may have read. If
 // that version has been overwritten, it records the index from which the leader could have known. The leader may have
 // read the text before the feature level was raised.
-func (m *Model) namedByRoot(e *Entry, root *activityDraft) []*Account {
+func (m *Model) membersMentionedByRoot(e *Entry, root *activityDraft) []*Account {
 	author := m.Account(root.msg.Author)
 	versions := root.msg.versions()
-	read := root.in.namedBy(author, e.Evidence.Named, m.Level())
+	read := root.in.membersMentionedIn(author, e.Evidence.Named, m.Level())
 	for i, version := range slices.Backward(when(!author.Erased(Now), versions)) {
-		isReadAt := func(level uint8) bool { return slices.Equal(root.in.namedBy(author, version.Body, level), read) }
+		isReadAt := func(level uint8) bool {
+			return slices.Equal(root.in.membersMentionedIn(author, version.Body, level), read)
+		}
 		if isReadAt(m.Level()) || isReadAt(m.level.at(version.Index)) {
 			if since := m.overwrittenAt(versions[i+1:]); since != Now {
-				m.want.knowableAt = since
+				m.want.evidenceAvailableAt = since
 			}
 			return read
 		}
 	}
-	return root.in.namedBy(author, root.msg.At(Now).Body, m.Level())
+	return root.in.membersMentionedIn(author, root.msg.At(Now).Body, m.Level())
 }
 
-// namedBy returns the members whom a text mentions by name, except members who block its author.
-func (v *Conversation) namedBy(author *Account, body string, level uint8) (list []*Account) {
-	names := mentionedNames(prose(body), level)
+// membersMentionedIn returns the members whom a text mentions by name, except members who block its author.
+func (v *Conversation) membersMentionedIn(author *Account, body string, level uint8) (list []*Account) {
+	names := mentionedNames(stripCodeAndLinks(body), level)
 	for _, member := range v.Members {
-		if a := member.Account; slices.Contains(names, a.key) && !a.Blocks(author, Now) {
+		if a := member.Account; slices.Contains(names, a.lowerName) && !a.Blocks(author, Now) {
 			list = append(list, a)
 		}
 	}
@@ -320,14 +322,14 @@ func (v *Conversation) namedBy(author *Account, body string, level uint8) (list 
 }
 
 func (m *Model) follow(e *Entry, by *Account, c chat.Follow) chat.Result {
-	s, r := m.threadDraft(e, by, c.In, c.Seq)
+	s, r := m.draftThreadChange(e, by, c.In, c.Seq)
 	switch {
 	case r.Code != chat.OK:
 		return r
 	case !c.Stop:
 		s.follow(by, max(s.lastReply().Seq, c.Seq))
 	case len(s.replies) == 0:
-		s.setMark(by, 0)
+		s.setReadMarker(by, 0)
 	default:
 		s.followers = slices.DeleteFunc(s.followers, func(f follower) bool { return f.account == by && f.read != 0 })
 	}
@@ -336,15 +338,15 @@ func (m *Model) follow(e *Entry, by *Account, c chat.Follow) chat.Result {
 }
 
 func (m *Model) markThread(e *Entry, by *Account, c chat.MarkThread) chat.Result {
-	s, r := m.threadDraft(e, by, c.In, c.Root)
+	s, r := m.draftThreadChange(e, by, c.In, c.Root)
 	if r.Code != chat.OK {
 		return r
 	}
 	switch read := s.readMark(by); {
 	case c.Back:
-		s.setMark(by, max(c.Root, min(c.Seq, cmp.Or(read, s.lastReply().Seq))))
+		s.setReadMarker(by, max(c.Root, min(c.Seq, cmp.Or(read, s.lastReply().Seq))))
 	case read != 0:
-		s.setMark(by, max(read, min(c.Seq, s.lastReply().Seq)))
+		s.setReadMarker(by, max(read, min(c.Seq, s.lastReply().Seq)))
 	}
 	m.saveActivity(s, true)
 	return chat.Result{Conversation: s.in.ID, Seq: s.readMark(by)}
@@ -421,29 +423,30 @@ func sameMessage(a, b chat.Message) bool {
 // compareActivity checks that the real state machine changed the reactions, pin or thread of the same message as the
 // model, and that every current and former member sees the expected result.
 func (m *Model) compareActivity(e *Entry, got *chat.StoredActivity) {
-	msg := m.want.activityOf
+	msg := m.want.activityChangedOn
 	change := func(index uint64) string {
 		return cmp.Or(unlessZero("a change to the message of entry %d", index), "no change")
 	}
 	if is, want := cmp.Or(got, &chat.StoredActivity{}).Message, cmp.Or(msg, &Message{}).Index; is != want {
-		m.wrongActivity(ofAccounts, "", unexpected(change(is), change(want)))
+		m.reportActivityMismatch(ofAccounts, "", textDifference(change(is), change(want)))
 	} else if msg != nil {
 		msg.storedActivity = []string{got.Bytes}
-		m.compareShown(ofAccounts, e, msg, got)
+		m.compareShownActivity(ofAccounts, e, msg, got)
 	}
 }
 
-func (m *Model) wrongActivity(checker, reader string, diff *difference) {
+func (m *Model) reportActivityMismatch(checker, reader string, diff *difference) {
 	m.mismatch(checker, "a message's activity (reactions, pin and replies) differs from the chat model",
 		diff,
 		"entry", m.entryText(m.at.Index), "reader", reader)
 }
 
-func (m *Model) compareShown(checker string, e *Entry, msg *Message, got *chat.StoredActivity) {
+func (m *Model) compareShownActivity(checker string, e *Entry, msg *Message, got *chat.StoredActivity) {
 	for _, member := range m.Conversation(msg.Conversation).memberships {
 		a := member.Account
 		if is, want := e.Show(a.UID, got), m.shownActivity(a, msg, Now); !sameActivity(is, want) {
-			m.wrongActivity(checker, m.accountText(a.UID), contrast(is, want, activityText(is), activityText(want)))
+			m.reportActivityMismatch(checker, m.accountText(a.UID),
+				knownDifference(is, want, activityText(is), activityText(want)))
 			return
 		}
 	}

@@ -21,7 +21,7 @@ type resetLink struct {
 }
 
 func (m *Model) createReset(by *Account, c chat.CreateReset) chat.Result {
-	r := m.refuseLink(by, c, 30*day)
+	r := m.validateResetLink(by, c, 30*day)
 	switch a := m.Account(r.UID); {
 	case r.Code != chat.OK:
 	case m.isLinked(a, Now):
@@ -32,8 +32,8 @@ func (m *Model) createReset(by *Account, c chat.CreateReset) chat.Result {
 	return r
 }
 
-// refuseLink validates the creation of a reset link or rescue link, and returns the command's result.
-func (m *Model) refuseLink(by *Account, c chat.CreateReset, longest int64) chat.Result {
+// validateResetLink validates the creation of a reset link or rescue link, and returns the command's result.
+func (m *Model) validateResetLink(by *Account, c chat.CreateReset, longest int64) chat.Result {
 	r := m.manageUser(by, c.Name, func(*Account) {})
 	switch a := m.Account(r.UID); {
 	case r.Code != chat.OK:
@@ -46,7 +46,7 @@ func (m *Model) refuseLink(by *Account, c chat.CreateReset, longest int64) chat.
 	case a.Suspended:
 		return refusal(chat.Suspended)
 	default:
-		r.Recreated = a.recreated
+		r.Recreated = a.namesakeDeletedOn
 	}
 	return r
 }
@@ -69,13 +69,13 @@ func (m *Model) useReset(e *Entry, d *Device, c chat.UseReset) chat.Result {
 		m.notifyOldAddress(a)
 		m.removeEmail(a)
 	}
-	m.newPassword(a)
+	m.recordPasswordChange(a)
 	m.endAllDevices(a, "a password reset")
 	return m.admitDevice(e, nil, a, chat.Login{Label: c.Label})
 }
 
-// endResets revokes the reset links that an account created. If own is set, it also revokes the link for that account.
-func (m *Model) endResets(of *Account, own bool) {
+// revokeResetLinks revokes the reset links that an account created. If own is set, it also revokes the link for that account.
+func (m *Model) revokeResetLinks(of *Account, own bool) {
 	for _, a := range m.accounts {
 		if a.reset.now().by == of || (own && a == of) {
 			a.reset.set(m.at.Index, resetLink{})
@@ -141,7 +141,7 @@ func (m *Model) endDevice(d *Device, by string) {
 }
 
 func (m *Model) manageRoom(c chat.ManageRoom) chat.Result {
-	v := when(c.Room != 0, m.room(chat.Where{ID: c.Room}, Now))
+	v := when(c.Room != 0, m.findRoom(chat.Where{ID: c.Room}, Now))
 	user := m.Named(c.Owner, Now)
 	appoints := c.Owner != ""
 	switch {
@@ -162,8 +162,8 @@ func (m *Model) manageRoom(c chat.ManageRoom) chat.Result {
 	return chat.Result{}
 }
 
-// loggedIn returns the account's devices that may read at a log position, most recent login first.
-func (m *Model) loggedIn(a *Account, pos uint64) []*Device {
+// signedInDevices returns the account's devices that may read at a log position, most recent login first.
+func (m *Model) signedInDevices(a *Account, pos uint64) []*Device {
 	list := filter(a.allDevices, func(d *Device) bool { return d.MayRead(pos) })
 	slices.SortFunc(list, func(x, y *Device) int {
 		return cmp.Or(cmp.Compare(y.login.at(pos).date, x.login.at(pos).date), bytes.Compare(x.ID[:], y.ID[:]))
@@ -188,7 +188,7 @@ func (m *Model) devicesDifference(
 	m.observer.Met(coverage.DevicesListed)
 	a, _ := m.targetAccount(q.Name, from.Account, pos)
 	var want []chat.Device
-	for i, d := range m.loggedIn(a, pos) {
+	for i, d := range m.signedInDevices(a, pos) {
 		want = append(want, chat.Device{ID: d.ID, Label: d.login.at(pos).label, Since: d.login.at(pos).date,
 			Current: d == from})
 		if i < len(got.Devices) {
@@ -202,10 +202,10 @@ func (m *Model) devicesDifference(
 
 func (m *Model) accountsDifference(q replica.ListAccounts, got []chat.Account, pos uint64) *difference {
 	var want []chat.Account
-	for _, name := range m.sortedNames(func(a *Account) bool { return a.has(pos) && a.key >= lower(q.From) }) {
+	for _, name := range m.sortedNames(func(a *Account) bool { return a.has(pos) && a.lowerName >= lower(q.From) }) {
 		a := m.Named(name, pos)
 		want = append(want, chat.Account{Name: name, UID: a.UID, Admin: a.admin.at(pos),
-			Devices: len(m.loggedIn(a, pos)), Recreated: a.recreated,
+			Devices: len(m.signedInDevices(a, pos)), Recreated: a.namesakeDeletedOn,
 			Guest: a.guest.at(pos), Online: a.online.at(pos), Bot: a.IsProgram(), HasToken: a.program.hasToken(pos),
 			Unclaimed: m.Unclaimed(a, pos), Email: a.Email(pos).Address,
 			Suspended: a.suspended.at(pos), TokenHolder: a.tokenHolder(pos)})

@@ -102,7 +102,7 @@ func (m *Model) updateAlerts(cmd chat.Command) {
 		return sub.Device.until != 0
 	})
 	if m.want.result.Code == chat.OK && !m.want.silent {
-		m.alertsAfter(cmd)
+		m.applyCommandToAlerts(cmd)
 	}
 	for _, sub := range m.push.subscriptions {
 		if sub.Device.fenced.now() {
@@ -122,7 +122,7 @@ func (m *Model) updateAlerts(cmd chat.Command) {
 	}
 }
 
-func (m *Model) alertsAfter(cmd chat.Command) {
+func (m *Model) applyCommandToAlerts(cmd chat.Command) {
 	by := m.want.caller
 	r := m.want.result
 	inThread := func(root, upTo uint64) func(*Alert) bool {
@@ -159,7 +159,7 @@ func (member *Membership) isMentioned(msg *Message, level uint8) bool {
 	if member.In.IsDirect() {
 		text := msg.At(Now)
 		isInGroup := reaches(msg.mentionsAt(max(text.Index, text.Edited)).groups, member.Account)
-		return isInGroup || slices.Contains(mentionedNames(prose(text.Body), level), member.Account.key)
+		return isInGroup || slices.Contains(mentionedNames(stripCodeAndLinks(text.Body), level), member.Account.lowerName)
 	}
 	return msg.Author == 0 || slices.Contains(member.mentions, msg.Seq)
 }
@@ -248,7 +248,7 @@ func (m *Model) Content(alert *Alert, pos uint64) replica.Content {
 	}
 	if author := m.Account(alert.Author); author != nil && author.has(pos) && author.profile.at(pos).displayName != "" {
 		chosen := author.profile.at(pos).displayName
-		c.Author = chosen + when(lower(chosen) != author.key, " (@"+author.Name+")")
+		c.Author = chosen + when(lower(chosen) != author.lowerName, " (@"+author.Name+")")
 	}
 	if !alert.Member.Account.notify.at(pos).HideText {
 		c.Text = alert.At(pos).Body

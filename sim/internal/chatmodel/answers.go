@@ -42,9 +42,9 @@ type identity struct {
 	linked, mustLink, noPassword, mustEnrol bool
 }
 
-// expected returns the expected response to a query from a device that may read. It returns false for queries that are
+// expectedResponse returns the expected response to a query from a device that may read. It returns false for queries that are
 // checked elsewhere.
-func (m *Model) expected(d *Device, query replica.Query, pos uint64) (response, bool) {
+func (m *Model) expectedResponse(d *Device, query replica.Query, pos uint64) (response, bool) {
 	a := d.Account
 	switch q := query.(type) {
 	case replica.Whoami:
@@ -61,7 +61,7 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (response, 
 		prefix := lower(q.Prefix)
 		after := lower(q.After)
 		names := m.sortedNames(func(o *Account) bool {
-			return o.has(pos) && strings.HasPrefix(o.key, prefix) && o.key > after && m.canSee(a, o, pos)
+			return o.has(pos) && strings.HasPrefix(o.lowerName, prefix) && o.lowerName > after && m.canSee(a, o, pos)
 		})
 		names, more := pageOf(names, q.Limit, 100, m.settings.pageAccounts.at(pos))
 		return response{page: &replica.Page{Names: names, More: more}}, true
@@ -90,7 +90,7 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (response, 
 		return m.listConversations(a, q, pos), true
 	case replica.ListRooms:
 		if q.Archived {
-			return m.listing(a, filter(m.rooms, func(v *Conversation) bool {
+			return m.conversationListing(a, filter(m.rooms, func(v *Conversation) bool {
 				return v.archived.at(pos) && !v.IsGroup() && v.readableBy(a, pos) && v.ID > parseWhere(q.After).ID
 			}), q.Limit, pos), true
 		}
@@ -98,7 +98,7 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (response, 
 			return v.Active(pos) && !v.IsGroup() && v.readableBy(a, pos) && v.key.at(pos) > lower(q.After)
 		})
 		slices.SortFunc(list, func(x, y *Conversation) int { return strings.Compare(x.key.at(pos), y.key.at(pos)) })
-		return m.listing(a, list, q.Limit, pos), true
+		return m.conversationListing(a, list, q.Limit, pos), true
 	case replica.ListHooks:
 		return m.listHooks(a, q, pos), true
 	case replica.ListBelongings:
@@ -112,7 +112,7 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (response, 
 // sortedNames returns the names of the matching accounts in alphabetical order.
 func (m *Model) sortedNames(fits func(*Account) bool) (names []string) {
 	list := filter(m.accounts, fits)
-	slices.SortFunc(list, func(x, y *Account) int { return strings.Compare(x.key, y.key) })
+	slices.SortFunc(list, func(x, y *Account) int { return strings.Compare(x.lowerName, y.lowerName) })
 	for _, a := range list {
 		names = append(names, a.Name)
 	}
@@ -145,7 +145,7 @@ func (m *Model) summary(v *Conversation, a *Account, pos uint64) chat.Summary {
 		s.OwnersOnly = v.ownersOnly.at(pos)
 		s.AutoJoin = v.autoJoin.at(pos)
 		s.RepliesOnly = v.repliesOnly(a, pos)
-		s.Guests = v.guests(pos)
+		s.Guests = v.countGuests(pos)
 	}
 	if member := v.Member(a, pos); member != nil {
 		c := member.counts.at(pos)
@@ -165,7 +165,7 @@ func (m *Model) summary(v *Conversation, a *Account, pos uint64) chat.Summary {
 	return s
 }
 
-func (m *Model) listing(a *Account, list []*Conversation, limit int, pos uint64) response {
+func (m *Model) conversationListing(a *Account, list []*Conversation, limit int, pos uint64) response {
 	l := &replica.Listing{}
 	list, l.More = pageOf(list, limit, 1000, 1000)
 	for _, v := range list {
@@ -176,7 +176,7 @@ func (m *Model) listing(a *Account, list []*Conversation, limit int, pos uint64)
 
 func (m *Model) listConversations(a *Account, q replica.ListConversations, pos uint64) response {
 	if q.Only == (chat.Where{}) {
-		return m.listing(a, filter(m.conversations, func(v *Conversation) bool {
+		return m.conversationListing(a, filter(m.conversations, func(v *Conversation) bool {
 			if v.ID <= q.After || v.Member(a, pos) == nil {
 				return false
 			}
@@ -188,21 +188,21 @@ func (m *Model) listConversations(a *Account, q replica.ListConversations, pos u
 	if code != chat.OK {
 		return response{code: code}
 	}
-	return m.listing(a, []*Conversation{v}, 1, pos)
+	return m.conversationListing(a, []*Conversation{v}, 1, pos)
 }
 
 func (m *Model) listMembers(a *Account, q replica.ListMembers, pos uint64) response {
-	v := m.room(q.Room, pos)
+	v := m.findRoom(q.Room, pos)
 	if q.Room.ID == 0 && isGroupName(q.Room.Name) {
-		_, v, _ = m.group(a, q.Room.Name, pos)
+		_, v, _ = m.resolveGroupDM(a, q.Room.Name, pos)
 	}
 	if v == nil || (!v.readableBy(a, pos) && !v.ManagedBy(a, pos)) {
 		return response{code: chat.NoSuchRoom}
 	}
-	want := m.listing(a, []*Conversation{v}, 1, pos)
+	want := m.conversationListing(a, []*Conversation{v}, 1, pos)
 	want.listing.OldNames = v.OldNames(pos)
 	list := filter(v.memberships, func(member *Membership) bool { return member.has(pos) })
-	slices.SortFunc(list, func(x, y *Membership) int { return strings.Compare(x.Account.key, y.Account.key) })
+	slices.SortFunc(list, func(x, y *Membership) int { return strings.Compare(x.Account.lowerName, y.Account.lowerName) })
 	for _, member := range list {
 		want.listing.Members = append(want.listing.Members,
 			chat.RoomMember{UID: member.Account.UID, Name: member.Account.Name, Owner: member.owner.at(pos),
@@ -225,7 +225,7 @@ func (m *Model) history(a *Account, q replica.History, pos uint64, lost []uint64
 	case code != chat.OK:
 		// The page is empty if the account may not read the conversation with that ID, as when a catch-up comes after
 		// it has left, or if the group DM has no messages yet.
-		return m.page(&replica.Thread{Conversation: q.Conversation}, nil, q, pos, nil)
+		return m.fillHistoryPage(&replica.Thread{Conversation: q.Conversation}, nil, q, pos, nil)
 	case v.IsDirect():
 		q.Members = v.pair()
 		return m.directHistory(a, q, pos, lost)
@@ -234,10 +234,10 @@ func (m *Model) history(a *Account, q replica.History, pos uint64, lost []uint64
 	if t.First > q.After+1 {
 		m.observer.Met(coverage.RoomPastHidden)
 	}
-	if t.First < v.firstUnshared(a, pos) && q.After == 0 {
+	if t.First < v.firstReadableWithoutSharing(a, pos) && q.After == 0 {
 		m.observer.Met(coverage.SharedPastRead)
 	}
-	return m.page(t, v.Messages[t.First-1:t.Last], q, pos, lost)
+	return m.fillHistoryPage(t, v.Messages[t.First-1:t.Last], q, pos, lost)
 }
 
 func (m *Model) directHistory(a *Account, q replica.History, pos uint64, lost []uint64) response {
@@ -259,13 +259,13 @@ func (m *Model) directHistory(a *Account, q replica.History, pos uint64, lost []
 	}
 	t.Names = m.shownNames(t.Members, pos)
 	var readable []*Message
-	if v := direct(a, partner, pos); v != nil {
+	if v := findDirectConversation(a, partner, pos); v != nil {
 		t.Conversation = v.ID
 		t.First = when(v.Erased(pos) > 0, v.Erased(pos)+1)
 		t.Last = v.lastAt(pos)
 		readable = v.Messages[v.Erased(pos):t.Last]
 	}
-	return m.page(t, readable, q, pos, lost)
+	return m.fillHistoryPage(t, readable, q, pos, lost)
 }
 
 func (m *Model) shownNames(pair [2]chat.UID, pos uint64) (names [2]string) {
@@ -285,8 +285,8 @@ func (m *Model) authorName(uid chat.UID, pos uint64) string {
 	return "system"
 }
 
-// page fills t with the page that q requests from the messages that the user may read.
-func (m *Model) page(t *replica.Thread, readable []*Message, q replica.History, pos uint64, lost []uint64) response {
+// fillHistoryPage fills t with the page that q requests from the messages that the user may read.
+func (m *Model) fillHistoryPage(t *replica.Thread, readable []*Message, q replica.History, pos uint64, lost []uint64) response {
 	if q.Root > t.Last {
 		return response{code: chat.NoSuchMessage}
 	}
@@ -333,20 +333,20 @@ func (m *Model) page(t *replica.Thread, readable []*Message, q replica.History, 
 // new one. Servers don't know the authors of imported messages or of messages from before feature level Rooms, so
 // either response is accepted then.
 func (m *Model) isRightNamesake(date int64, viewer, other *Account, pos uint64) bool {
-	if other == nil || other.recreated == 0 || !other.has(pos) || viewer.UID >= other.UID {
+	if other == nil || other.namesakeDeletedOn == 0 || !other.has(pos) || viewer.UID >= other.UID {
 		return date == 0
 	}
-	v := direct(viewer, other, pos)
+	v := findDirectConversation(viewer, other, pos)
 	switch {
 	case v != nil && (v.predatesRooms || v.Source != "" || m.level.at(pos) < chat.Rooms):
-		return date == 0 || date == other.recreated
+		return date == 0 || date == other.namesakeDeletedOn
 	case v != nil && first(v.Messages[:v.lastAt(pos)], func(msg *Message) bool {
 		return msg.Author == viewer.UID
 	}) != nil:
 		return date == 0
 	}
 	m.observer.Met(coverage.NamesakeWarned)
-	return date == other.recreated
+	return date == other.namesakeDeletedOn
 }
 
 // openInvites returns the valid invites at a log position and cluster time, sorted by expiry.
@@ -377,11 +377,11 @@ func (m *Model) searchScope(
 		return false, nil, replica.BadSearch
 	}
 	// The index may have recorded imported direct conversations as rooms.
-	list := append(filter(a.directs, func(v *Conversation) bool { return v.Source != "" && v.readableBy(a, pos) }),
+	list := append(filter(a.directConversations, func(v *Conversation) bool { return v.Source != "" && v.readableBy(a, pos) }),
 		filter(m.rooms, func(v *Conversation) bool { return v.privateAt(pos) && v.readableBy(a, pos) })...)
 	if a.guest.at(pos) { // guests search only their own conversations
 		readable := func(v *Conversation) bool { return v.readableBy(a, pos) }
-		list = append(filter(a.directs, readable), filter(m.rooms, readable)...)
+		list = append(filter(a.directConversations, readable), filter(m.rooms, readable)...)
 	}
 	if q.In != "" {
 		v, code := m.Find(a, parseWhere(q.In), pos)
@@ -421,8 +421,9 @@ func (m *Model) searchExclusions(
 	return authors, places, known
 }
 
-// hits returns the messages from the index's results that an account may see. The index covers the log up to indexed.
-func (m *Model) hits(
+// visibleSearchHits returns the messages from the index's results that an account may see. The index covers the log up
+// to indexed.
+func (m *Model) visibleSearchHits(
 	a *Account, q replica.Search, authors []chat.UID, entries []uint64, indexed uint64, at readMoment,
 ) (hits []replica.Hit) {
 	pos := at.pos
@@ -440,7 +441,7 @@ func (m *Model) hits(
 			q.Until != 0 && msg.Date >= q.Until:
 		case q.In == "" && v.IsDirect() && a.Blocks(v.Partner(a), pos):
 		default:
-			hits = append(hits, m.hit(a, v, msg, at))
+			hits = append(hits, m.newSearchHit(a, v, msg, at))
 		}
 	}
 	return slices.DeleteFunc(hits, func(h replica.Hit) bool { return m.hasWrongTraits(q, &h.Message, pos) })
@@ -457,7 +458,7 @@ func (m *Model) hasWrongTraits(q replica.Search, msg *chat.Message, pos uint64) 
 	return isWrong(replica.HasFile, hasFile) || isWrong(replica.IsThread, isReply || isRoot)
 }
 
-func (m *Model) hit(a *Account, v *Conversation, msg chat.Message, at readMoment) replica.Hit {
+func (m *Model) newSearchHit(a *Account, v *Conversation, msg chat.Message, at readMoment) replica.Hit {
 	if v.firstActivity <= at.asked {
 		msg = m.withActivity(a, msg, at.pos)
 	}

@@ -73,12 +73,12 @@ func (m *Model) runBotCommand(e *Entry, p *Program, c chat.Post, got *chat.Outco
 		return r
 	}
 	if _, sends := cmd.(chat.Send); sends {
-		r.Label = m.suspendedIn(m.Conversation(r.Conversation))
+		r.Label = m.suspendedRecipients(m.Conversation(r.Conversation))
 	}
 	p.posts = append(p.posts, storedPost{c.Key, m.at.Index})
 	p.lastDate.set(m.at.Index, c.Date)
 	m.checkPost(p, got)
-	m.noteLayout(c, r)
+	m.recordAttachmentsLine(c, r)
 	m.observer.Met(coverage.BotCommanded)
 	return r
 }
@@ -110,7 +110,7 @@ func (s *Server) checkTokenQuery(c Call, r *replica.Reply) {
 	}
 	if r.Code != string(want) {
 		m.mismatch(ofAnswers, s.name+" did not reject an invalid token with the expected error",
-			unexpected(cmp.Or(r.Code, "an answer"), string(want)),
+			textDifference(cmp.Or(r.Code, "an answer"), string(want)),
 			"query", m.queryText(nil, c.Query, pos))
 	}
 }

@@ -9,7 +9,7 @@ import (
 // This file models a bot's open (unacknowledged) event envelopes, as specified in core/chat/rules/imports.md. The model
 // doesn't check the format of texts or the length of lists.
 
-type delivery struct {
+type botDeliveryState struct {
 	through chat.EnvelopePlace
 	open    []chat.Envelope
 	givenUp versioned[chat.GivenUp]

@@ -15,7 +15,7 @@ type layout struct {
 }
 
 // recordAttachmentsLine records, for a successful post, the line of its text at which the attachments begin.
-func (m *Model) noteLayout(c chat.Post, r chat.Result) {
+func (m *Model) recordAttachmentsLine(c chat.Post, r chat.Result) {
 	switch Carried(c).(type) {
 	case nil, chat.Send, chat.Edit:
 		if c.AttachmentsLine != 0 {

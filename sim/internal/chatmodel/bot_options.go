@@ -60,7 +60,7 @@ func (m *Model) setHookOption(by *Account, c chat.SetHookOption) chat.Result {
 	return chat.Result{UID: c.ID, Conversation: p.Room.ID}
 }
 
-func (m *Model) noteRefusal(c chat.NoteRefusal) chat.Result {
+func (m *Model) recordBotError(c chat.NoteRefusal) chat.Result {
 	p := m.Holder(c.Hash, Now)
 	switch {
 	case p == nil || p.Room != nil:
@@ -100,7 +100,7 @@ func (m *Model) predatesLevel9(p *Program, pos uint64) bool {
 // storeLegacyBotOptions stores the bots' and webhooks' legacy settings before an upgrade from below feature level
 // Everyday. An upgrade to exactly that level follows the rule of release 0.6. An upgrade to a higher level preserves
 // each one's behaviour.
-func (m *Model) keepLegacy(level uint8) {
+func (m *Model) storeLegacyBotOptions(level uint8) {
 	for _, p := range m.programs {
 		o := m.botOptions(p, Now)
 		if level == chat.Everyday {

@@ -27,7 +27,7 @@ type Program struct {
 	lastDate versioned[int64]
 	options  versioned[chat.BotOptions]
 	refusal  versioned[chat.BotRefusal]
-	delivery delivery
+	delivery botDeliveryState
 	// posts holds all posts that were applied, even those whose idempotency keys the cluster has forgotten.
 	posts []storedPost
 
@@ -97,7 +97,7 @@ func (a *Account) isAuthorOnly() bool { return a.since == a.until }
 
 // addAuthor creates an author-only account, which labels messages but never exists as a user.
 func (m *Model) addAuthor(name string) *Account {
-	a := &Account{UID: chat.UID(m.at.Index), Name: name, key: lower(name), span: span{m.at.Index, m.at.Index}}
+	a := &Account{UID: chat.UID(m.at.Index), Name: name, lowerName: lower(name), span: span{m.at.Index, m.at.Index}}
 	m.accounts = append(m.accounts, a)
 	return a
 }
@@ -105,9 +105,9 @@ func (m *Model) addAuthor(name string) *Account {
 // authorsCalled returns the accounts with a name: webhook and integration labels, then other author-only accounts, then
 // real accounts.
 func (m *Model) authorsCalled(name string) []*Account {
-	authors := filter(m.accounts, func(a *Account) bool { return a.isAuthorOnly() && a.key == lower(name) })
+	authors := filter(m.accounts, func(a *Account) bool { return a.isAuthorOnly() && a.lowerName == lower(name) })
 	return slices.Concat(filter(authors, (*Account).IsProgram),
-		filter(authors, func(a *Account) bool { return !a.IsProgram() }), m.everNamed(name))
+		filter(authors, func(a *Account) bool { return !a.IsProgram() }), m.accountsEverNamed(name))
 }
 
 // resolveAuthors returns the authors that a name in a search refers to at a log position. That is the last account with
@@ -129,7 +129,7 @@ func (m *Model) resolveAuthors(reader *Account, name string, pos uint64) (uids [
 	return uids
 }
 
-func (m *Model) markProgram(a *Account, hash chat.InviteHash) *Program {
+func (m *Model) registerProgram(a *Account, hash chat.InviteHash) *Program {
 	a.program = &Program{Account: a}
 	m.programs = append(m.programs, a.program)
 	m.setToken(a.program, hash)
@@ -166,7 +166,7 @@ func tooManyHooks(label string, most int) chat.Result {
 }
 
 func (m *Model) createHook(by *Account, c chat.CreateHook) chat.Result {
-	v := m.room(c.Room, Now)
+	v := m.findRoom(c.Room, Now)
 	switch {
 	case !v.readableBy(by, Now) || v.archived.now():
 		return refusal(chat.NoSuchRoom)
@@ -184,12 +184,12 @@ func (m *Model) createHook(by *Account, c chat.CreateHook) chat.Result {
 		return tooManyHooks("own-hooks=", m.sizes.OwnHooks)
 	}
 	m.observer.Met(coverage.HookCreated)
-	p := m.markProgram(m.addAuthor(c.Name), c.Hash)
+	p := m.registerProgram(m.addAuthor(c.Name), c.Hash)
 	p.Room = v
 	p.date = m.at.Date
 	p.maker.set(m.at.Index, by)
 	m.want.action = when(!v.ownedBy(by, Now), "made the webhook "+c.Name)
-	r := m.notice(v, by, hookNotice+c.Name)
+	r := m.postNotice(v, by, hookNotice+c.Name)
 	r.UID = p.Account.UID
 	return r
 }
@@ -206,7 +206,7 @@ func (m *Model) revokeHook(by *Account, c chat.RevokeHook) chat.Result {
 }
 
 func (m *Model) listHooks(a *Account, q replica.ListHooks, pos uint64) response {
-	v := m.room(q.Room, pos)
+	v := m.findRoom(q.Room, pos)
 	admin := a.admin.at(pos)
 	switch all := q.Room == (chat.Where{}); {
 	case all && !admin:
@@ -247,9 +247,9 @@ func (m *Model) createBot(c chat.CreateBot) chat.Result {
 		return refusal(chat.BadToken)
 	}
 	a := m.addAccount(c.Name)
-	m.setTokenHolder(m.markProgram(a, c.Hash))
+	m.setTokenHolder(m.registerProgram(a, c.Hash))
 	m.want.action = "made the bot " + a.Name
-	return chat.Result{UID: a.UID, Recreated: a.recreated}
+	return chat.Result{UID: a.UID, Recreated: a.namesakeDeletedOn}
 }
 
 func (m *Model) setBotToken(by *Account, c chat.SetBotToken) chat.Result {
@@ -310,7 +310,7 @@ func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Res
 	}
 	r := refusal(chat.Suspended)
 	if !answerable.Suspended {
-		r = m.spend(spent, int64(len(c.Body))+messageCost, c, func() chat.Result { return m.sendPost(e, p, c) })
+		r = m.chargeDailyLimit(spent, int64(len(c.Body))+messageCost, c, func() chat.Result { return m.sendPost(e, p, c) })
 	}
 	m.markIf(r.Code != chat.OK, coverage.PostRefusedInLog)
 	if r.Code != chat.OK {
@@ -322,7 +322,7 @@ func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Res
 	p.posts = append(p.posts, storedPost{c.Key, m.at.Index})
 	p.lastDate.set(m.at.Index, c.Date)
 	m.checkPost(p, outcome)
-	m.noteLayout(c, m.PostResult(m.want.message))
+	m.recordAttachmentsLine(c, m.PostResult(m.want.message))
 	return m.PostResult(m.want.message)
 }
 
@@ -345,7 +345,7 @@ func (m *Model) sendPost(e *Entry, p *Program, c chat.Post) chat.Result {
 	if code := m.refuseBody(c.Body); code != chat.OK {
 		return refusal(code)
 	}
-	r := m.post(p.Room, p.Account, chat.Message{Body: c.Body})
+	r := m.postToRoom(p.Room, p.Account, chat.Message{Body: c.Body})
 	m.countMentions(p.Room, p.Account, m.want.message, nil)
 	return r
 }
@@ -368,11 +368,11 @@ func (m *Model) Relayed(msg *Message) bool {
 // ScheduledTwice reports whether a bot scheduled the message and retried that call after its key was forgotten. The
 // "programs" checker compares how often a call took effect with how often it was made.
 func (m *Model) ScheduledTwice(msg *Message) bool {
-	if msg.item == nil || !msg.item.Writer.IsProgram() {
+	if msg.scheduledItem == nil || !msg.scheduledItem.Writer.IsProgram() {
 		return false
 	}
-	p := msg.item.Writer.program
-	i := slices.IndexFunc(p.posts, func(q storedPost) bool { return q.index == msg.item.since })
+	p := msg.scheduledItem.Writer.program
+	i := slices.IndexFunc(p.posts, func(q storedPost) bool { return q.index == msg.scheduledItem.since })
 	return i >= 0 && len(p.Posted(p.posts[i].key)) > 1
 }
 

@@ -87,18 +87,18 @@ type Message struct {
 
 	files []*File
 	// scheduledItem is the scheduled message or reminder that was delivered as this message, or nil.
-	item     *Item
-	layout   versioned[layout]
-	activity versioned[*activity]
+	scheduledItem *Item
+	layout        versioned[layout]
+	activity      versioned[*activity]
 	// storedActivity holds the real state machine's encoding of the message's latest reactions, pin and thread,
 	// followed by the versions that erasure sweeps rewrote it to. The leader must attach one of these to the next entry
 	// that changes them.
 	storedActivity []string
 	// activityBeforeErasure is the encoding of the message's reactions and pin from just before erasing an account
 	// removed some of them. The erasure sweep must replace it.
-	unpruned        string
-	sweptAt         uint64 // index of the sweep entry that removed all its texts
-	threadOnlyCount uint64 // number of thread-only messages up to and including this one
+	activityBeforeErasure string
+	sweptAt               uint64 // index of the sweep entry that removed all its texts
+	threadOnlyCount       uint64 // number of thread-only messages up to and including this one
 
 	mentioned []*mentionedText
 	// mentionsLost is set if a fault has removed the message's mentions row from some server's disk.
@@ -220,10 +220,10 @@ func (v *Conversation) FirstFor(a *Account, pos uint64) uint64 {
 	if member := v.Member(a, pos); member != nil && member.readsFrom != 0 {
 		return max(member.readsFrom, v.Erased(pos)+1)
 	}
-	return v.firstUnshared(a, pos)
+	return v.firstReadableWithoutSharing(a, pos)
 }
 
-func (v *Conversation) firstUnshared(a *Account, pos uint64) uint64 {
+func (v *Conversation) firstReadableWithoutSharing(a *Account, pos uint64) uint64 {
 	if !v.privateAt(pos) {
 		return v.Erased(pos) + 1
 	}
@@ -233,9 +233,9 @@ func (v *Conversation) firstUnshared(a *Account, pos uint64) uint64 {
 	return v.lastAt(pos) + 1
 }
 
-// direct returns the direct conversation between two accounts, or nil.
-func direct(a, b *Account, pos uint64) *Conversation {
-	return first(a.directs, func(v *Conversation) bool {
+// findDirectConversation returns the direct conversation between two accounts, or nil.
+func findDirectConversation(a, b *Account, pos uint64) *Conversation {
+	return first(a.directConversations, func(v *Conversation) bool {
 		return v.exists(pos) && !v.Importing(pos) && v.Partner(a) == b
 	})
 }
@@ -244,7 +244,7 @@ func direct(a, b *Account, pos uint64) *Conversation {
 // doesn't exist.
 func (m *Model) Find(reader *Account, w chat.Where, pos uint64) (*Conversation, chat.Code) {
 	if w.ID == 0 && isGroupName(w.Name) && reader != nil && m.level.at(pos) >= chat.Teams {
-		_, v, code := m.group(reader, w.Name, pos)
+		_, v, code := m.resolveGroupDM(reader, w.Name, pos)
 		return v, cmp.Or(code, when(v == nil, chat.NoSuchMessage))
 	}
 	if w.ID == 0 && !isRoomName(w.Name) {
@@ -255,12 +255,12 @@ func (m *Model) Find(reader *Account, w chat.Where, pos uint64) (*Conversation, 
 		if partner == nil {
 			return nil, chat.NoSuchUser
 		}
-		v := direct(reader, partner, pos)
+		v := findDirectConversation(reader, partner, pos)
 		return v, when(v == nil, chat.NoSuchMessage)
 	}
 	v := m.Conversation(w.ID)
 	if w.ID == 0 {
-		v = m.room(w, pos)
+		v = m.findRoom(w, pos)
 	}
 	if !v.readableBy(reader, pos) {
 		if v.readableBy(nil, pos) {
@@ -274,7 +274,7 @@ func (m *Model) Find(reader *Account, w chat.Where, pos uint64) (*Conversation, 
 
 // findOwnMembership looks up a conversation for a command that requires membership, and returns the account's
 // membership or the error code.
-func (m *Model) membership(a *Account, w chat.Where) (*Membership, chat.Code) {
+func (m *Model) findOwnMembership(a *Account, w chat.Where) (*Membership, chat.Code) {
 	v, code := m.Find(a, w, Now)
 	if code != chat.OK {
 		return nil, code
@@ -287,12 +287,12 @@ func (m *Model) addMembership(v *Conversation, a *Account) *Membership {
 	member := &Membership{Account: a, In: v, Joined: v.Last(), span: span{since: m.at.Index},
 		announced: true, fedThrough: v.Last()}
 	member.read = v.Last()
-	m.recount(member)
+	m.updateUnreadCounts(member)
 	v.Members = append(slices.Clip(v.Members), member)
 	v.memberships = append(v.memberships, member)
 	slices.SortFunc(v.Members, func(x, y *Membership) int { return cmp.Compare(x.Account.UID, y.Account.UID) })
 	if v.IsDirect() {
-		a.directs = append(a.directs, v)
+		a.directConversations = append(a.directConversations, v)
 	} else {
 		a.rooms = append(a.rooms, member)
 		slices.SortFunc(a.rooms, func(x, y *Membership) int { return cmp.Compare(x.In.ID, y.In.ID) })
@@ -300,8 +300,8 @@ func (m *Model) addMembership(v *Conversation, a *Account) *Membership {
 	return member
 }
 
-// write appends a message and returns the result of the send.
-func (m *Model) write(v *Conversation, by *Account, msg chat.Message) chat.Result {
+// appendMessage appends a message and returns the result of the send.
+func (m *Model) appendMessage(v *Conversation, by *Account, msg chat.Message) chat.Result {
 	if v.Last() > 0 {
 		msg.Chain = v.Messages[v.Last()-1].Chain
 	}
@@ -316,12 +316,12 @@ func (m *Model) write(v *Conversation, by *Account, msg chat.Message) chat.Resul
 	msg.Chain = checksum.Of(append(link, msg.Body...)).Bytes()
 	m.want.message = &Message{Message: msg,
 		threadOnlyCount: v.threadOnlyUpTo(v.Last()) + when(msg.Placement == chat.InThread, uint64(1))}
-	m.want.message.item = m.want.delivers
+	m.want.message.scheduledItem = m.want.deliveredItem
 	v.Messages = append(v.Messages, m.want.message)
 	if member := v.Member(by, Now); member != nil && m.Level() >= chat.Rooms {
 		m.recordOwnMessage(member)
 	}
-	m.countChanged(by, v.ID)
+	m.expectUnreadPush(by, v.ID)
 	return chat.Result{Conversation: v.ID, Seq: msg.Seq, Date: msg.Date, Chain: msg.Chain, Sent: true}
 }
 
@@ -343,7 +343,7 @@ func (m *Model) refuseBody(body string) chat.Code {
 func (m *Model) send(e *Entry, by *Account, c chat.Send) chat.Result {
 	switch {
 	case m.at.Level >= chat.Rooms && isRoomName(c.To):
-		return m.sendToRoom(e, by, m.room(chat.Where{Name: c.To}, Now), c)
+		return m.sendToRoom(e, by, m.findRoom(chat.Where{Name: c.To}, Now), c)
 	case m.at.Level >= chat.Teams && isGroupName(c.To):
 		return m.sendToGroup(e, by, c)
 	}
@@ -357,13 +357,13 @@ func (m *Model) refuseDirect(by, to *Account, c chat.Send) chat.Result {
 	case to == nil:
 		return refusal(chat.NoSuchUser)
 	case c.ToUID != 0 && c.ToUID != to.UID:
-		return chat.Result{Code: chat.Recreated, Recreated: to.recreated}
+		return chat.Result{Code: chat.Recreated, Recreated: to.namesakeDeletedOn}
 	case by.Blocks(to, Now):
 		return refusal(chat.Blocked)
 	case m.refuseBody(c.Body) != chat.OK:
 		return refusal(m.refuseBody(c.Body))
 	}
-	v := direct(by, to, Now)
+	v := findDirectConversation(by, to, Now)
 	quotesMissing := c.ReplyTo != 0 && (v == nil || c.ReplyTo > v.Last() || c.ReplyTo <= v.Erased(Now))
 	return refusal(when(m.at.Level >= chat.InboxIsKept && quotesMissing, chat.NoSuchMessage))
 }
@@ -373,7 +373,7 @@ func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
 	if r := m.refuseDirect(by, to, c); r.Code != chat.OK {
 		return r
 	}
-	v := direct(by, to, Now)
+	v := findDirectConversation(by, to, Now)
 	switch {
 	case to.Waiting() >= m.queueLimit(v, to):
 		return refusal(chat.QueueFull)
@@ -384,11 +384,11 @@ func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
 			m.addMembership(v, a)
 		}
 	}
-	r := m.write(v, by, chat.Message{Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement})
+	r := m.appendMessage(v, by, chat.Message{Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement})
 	m.addDirectEvents(v, by, to)
 	r.Members = v.pair()
 	r.Sent = to.leaseHolder() != nil
-	r.Recreated = when(r.Seq == 1, cmp.Or(to.recreated, by.recreated))
+	r.Recreated = when(r.Seq == 1, cmp.Or(to.namesakeDeletedOn, by.namesakeDeletedOn))
 	m.mentionPartner(v, by, m.want.message)
 	return m.withUnreached(r)
 }
@@ -396,7 +396,7 @@ func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
 // editMessage edits a message, or deletes it if unsend is set. The leader must have attached the message to the log
 // entry.
 func (m *Model) editMessage(e *Entry, by *Account, c chat.Edit, unsend bool) chat.Result {
-	member, code := m.membership(by, c.In)
+	member, code := m.findOwnMembership(by, c.In)
 	if code != chat.OK {
 		return refusal(code)
 	}

@@ -82,7 +82,7 @@ func (m *Model) addEmoji(by *Account, c chat.AddEmoji) chat.Result {
 	}
 	f.emoji = true
 	f.attachedAt = m.at.Index
-	m.touchFile(f)
+	m.expectFileRowChange(f)
 	m.want.action = "added the emoji :" + c.Name + ":"
 	m.observer.Met(coverage.EmojiAdded)
 	return chat.Result{}

@@ -81,7 +81,7 @@ func (m *Model) login(e *Entry, d *Device, c chat.Login) chat.Result {
 	a := m.Named(c.Name, Now)
 	switch {
 	case a == nil:
-		return m.unknownName(e)
+		return m.rejectUnknownName(e)
 	case d != nil && d.Account != a:
 		return refusal(chat.DeviceInUse)
 	case m.passwordChanged(e, a):
@@ -108,7 +108,7 @@ func (m *Model) admitDevice(e *Entry, d *Device, a *Account, c chat.Login) chat.
 		m.observer.Met(coverage.DeviceLimitMet)
 	}
 	if m.settings.multi.now() {
-		if full && !m.replaceUnused(a) && !m.replaceIdlest(a, c) {
+		if full && !m.replaceUnusedDevice(a) && !m.replaceIdlestDevice(a, c) {
 			return refusal(chat.TooManyDevices)
 		}
 	} else {
@@ -116,7 +116,7 @@ func (m *Model) admitDevice(e *Entry, d *Device, a *Account, c chat.Login) chat.
 			return chat.Result{Code: chat.LoggedInElsewhere, Label: holder.login.now().label,
 				Since: holder.login.now().date}
 		}
-		m.fence(a, d, c.Label)
+		m.fenceOtherDevices(a, d, c.Label)
 		if full {
 			m.closeDevice(slices.MinFunc(a.Devices, func(x, y *Device) int {
 				return cmp.Compare(x.login.now().epoch, y.login.now().epoch)
@@ -133,8 +133,8 @@ func (m *Model) admitDevice(e *Entry, d *Device, a *Account, c chat.Login) chat.
 	return chat.Result{UID: a.UID, Epoch: a.epoch, Cursor: a.cursor.now(), Queued: a.Waiting()}
 }
 
-// replaceUnused closes the least recently used device if it has been idle for 30 days, and reports whether it did.
-func (m *Model) replaceUnused(a *Account) bool {
+// replaceUnusedDevice closes the least recently used device if it has been idle for 30 days, and reports whether it did.
+func (m *Model) replaceUnusedDevice(a *Account) bool {
 	d := slices.MinFunc(a.Devices, func(x, y *Device) int { return cmp.Compare(x.lastUsed, y.lastUsed) })
 	if m.at.Level < chat.Rooms || m.at.Time-d.lastUsed < 30*day {
 		return false
@@ -150,7 +150,7 @@ func (a *Account) leaseHolder() *Device {
 
 // fenceOtherDevices ends the event feeds and leases of all the account's devices except the one given, which may be
 // nil.
-func (m *Model) fence(a *Account, but *Device, by string) {
+func (m *Model) fenceOtherDevices(a *Account, but *Device, by string) {
 	a.epoch++
 	for _, d := range a.Devices {
 		if d != but {
@@ -214,7 +214,7 @@ func (m *Model) expireLeases(c chat.Expire) {
 	}
 }
 
-func (m *Model) closeIdle(c chat.CloseIdle) {
+func (m *Model) closeIdleDevices(c chat.CloseIdle) {
 	for _, id := range c.Devices {
 		if d := m.Device(id); d != nil && m.at.Time-d.lastUsed >= 90*day+hour {
 			m.observer.Met(coverage.IdleDeviceClosed)
@@ -226,16 +226,16 @@ func (m *Model) closeIdle(c chat.CloseIdle) {
 	}
 }
 
-// setPolicy changes the login policy. Switching to "multi" closes fenced devices, so that they can't resume without the
+// setLoginPolicy changes the login policy. Switching to "multi" closes fenced devices, so that they can't resume without the
 // password. Switching to "exclusive" fences all devices of an account that has several.
-func (m *Model) setPolicy(multi bool) {
+func (m *Model) setLoginPolicy(multi bool) {
 	if multi == m.settings.multi.now() {
 		return
 	}
 	m.settings.multi.set(m.at.Index, multi)
 	for _, a := range m.accounts {
 		if !multi && len(a.Devices) > 1 {
-			m.fence(a, nil, "a change of the login policy")
+			m.fenceOtherDevices(a, nil, "a change of the login policy")
 		}
 		for _, d := range a.Devices {
 			if multi && d.fenced.now() {

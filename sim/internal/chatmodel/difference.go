@@ -36,8 +36,8 @@ func (d *difference) inField(name string) *difference {
 	return d
 }
 
-// unexpected returns a difference that consists of two descriptions.
-func unexpected(got, want string) *difference { return &difference{got: got, want: want} }
+// textDifference returns a difference that consists of two descriptions.
+func textDifference(got, want string) *difference { return &difference{got: got, want: want} }
 
 func differ[T comparable](got, want T, text func(*T) string) *difference {
 	if got == want {
@@ -46,20 +46,20 @@ func differ[T comparable](got, want T, text func(*T) string) *difference {
 	// Copy the values, so that they escape to the heap only on this path.
 	a := got
 	b := want
-	return contrast(a, b, text(&a), text(&b))
+	return knownDifference(a, b, text(&a), text(&b))
 }
 
 // contentsDiffer returns the difference between two structs, or nil if they are equal. It compares their formatted
 // text, so they may contain slices.
 func contentsDiffer[T any](got, want *T) *difference {
 	if a, b := fields(got), fields(want); a != b {
-		return contrast(got, want, a, b)
+		return knownDifference(got, want, a, b)
 	}
 	return nil
 }
 
-// contrast returns the difference between two values that are known to differ.
-func contrast[T any](got, want T, gotText, wantText string) *difference {
+// knownDifference returns the difference between two values that are known to differ.
+func knownDifference[T any](got, want T, gotText, wantText string) *difference {
 	return &difference{got: gotText, want: wantText, fields: describe.DifferingFields(got, want)}
 }
 
@@ -82,9 +82,9 @@ func listsDifferBy[T any](same func(a, b T) bool, got, want []T, text func(*T) s
 		return nil
 	}
 	if i < len(got) && i < len(want) {
-		return contrast(got[i], want[i], item(got), item(want))
+		return knownDifference(got[i], want[i], item(got), item(want))
 	}
-	return unexpected(item(got), item(want))
+	return textDifference(item(got), item(want))
 }
 
 func fields[T any](v *T) string { return describe.Value(v) }

@@ -32,11 +32,11 @@ type mailbox struct {
 // leakyBucket rate-limits emails. It drains at one email per hour.
 type leakyBucket struct{ debt, at int64 }
 
-func (b leakyBucket) owed(now int64) int64 { return max(0, b.debt-(now-b.at)) }
+func (b leakyBucket) remainingDebt(now int64) int64 { return max(0, b.debt-(now-b.at)) }
 
-func (b leakyBucket) isSpent(now, most int64) bool { return b.owed(now)+hour > most*hour }
+func (b leakyBucket) isExhausted(now, most int64) bool { return b.remainingDebt(now)+hour > most*hour }
 
-func (b *leakyBucket) spend(now int64) { *b = leakyBucket{b.owed(now) + hour, now} }
+func (b *leakyBucket) spend(now int64) { *b = leakyBucket{b.remainingDebt(now) + hour, now} }
 
 // MailRelay returns the configuration of the outgoing mail server at a log position.
 func (m *Model) MailRelay(pos uint64) chat.MailRelay { return m.mail.relay.at(pos) }
@@ -135,15 +135,15 @@ func (m *Model) cancelEmailedResets() {
 	}
 }
 
-func (m *Model) refuseLetter(address string, link chat.MailLink) chat.Code {
+func (m *Model) validateEmailRequest(address string, link chat.MailLink) chat.Code {
 	return cmp.Or(when(!m.hasRelay(Now), chat.MailOff),
 		when(!isEmail(address) || link.Hash == chat.InviteHash{}, chat.BadEmail))
 }
 
 func (m *Model) setEmail(d *Device, c chat.SetEmail) chat.Code {
 	a := d.Account
-	code := cmp.Or(when(a.IsProgram(), chat.IsBot), m.refuseLetter(c.Address, c.Link),
-		when(a.mail.confirms.isSpent(m.at.Time, 5), chat.TooManyEmails), m.refuseUnproved(d))
+	code := cmp.Or(when(a.IsProgram(), chat.IsBot), m.validateEmailRequest(c.Address, c.Link),
+		when(a.mail.confirms.isExhausted(m.at.Time, 5), chat.TooManyEmails), m.requireRecentAuth(d))
 	if code == chat.OK {
 		a.mail.confirms.spend(m.at.Time)
 		a.mail.confirm = m.queueLetter(chat.ConfirmMail, a, c.Address, c.Link, day)
@@ -216,7 +216,7 @@ func (m *Model) requestReset(a *Account, c chat.RequestReset) bool {
 	if a == nil || !m.mayResetByEmail(a) || c.Address != a.Email(Now).Address {
 		return false
 	}
-	if _, last := a.EmailedCodes(); last == c.Link.Hash || a.mail.links.isSpent(m.at.Time, 3) {
+	if _, last := a.EmailedCodes(); last == c.Link.Hash || a.mail.links.isExhausted(m.at.Time, 3) {
 		return false
 	}
 	a.mail.links.spend(m.at.Time)
@@ -226,7 +226,7 @@ func (m *Model) requestReset(a *Account, c chat.RequestReset) bool {
 
 func (m *Model) mailInvite(by *Account, c chat.MailInvite) (r chat.Result) {
 	a := m.Named(c.Name, Now)
-	switch code := m.refuseLetter(c.Address, c.Link); {
+	switch code := m.validateEmailRequest(c.Address, c.Link); {
 	case code != chat.OK:
 		return refusal(code)
 	case a == nil && m.openInvite(c.Link.Hash) != nil:

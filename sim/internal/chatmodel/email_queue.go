@@ -92,7 +92,7 @@ func (a *Account) MissedOwed(now int64) []*Alert {
 func (m *Model) isMissed(alert *Alert, pos uint64) bool {
 	a := alert.Member.Account
 	isPersonal := alert.mentioned.at(pos) || alert.Member.In.IsDirect() || alert.Member.In.IsGroup()
-	hasLeft := a.suspended.at(pos) || a.link.at(pos).removed
+	hasLeft := a.suspended.at(pos) || a.ssoIdentity.at(pos).removed
 	return isPersonal && !hasLeft && m.Unwanted(alert, pos) == ""
 }
 
@@ -168,16 +168,16 @@ func (m *Model) addMissed(member *Membership, msg *Message) {
 	held := filter(a.mail.missed, func(old *Alert) bool { return old.Index > a.mail.batch.now() })
 	near := filter(held, func(old *Alert) bool { return old.Member == member && old.threadRoot() == alert.threadRoot() })
 	if len(held) >= m.sizes.Alerts {
-		excuseNewest(held)
+		allowEvictingNewest(held)
 	}
 	if len(held) >= m.sizes.Alerts || len(near) >= m.sizes.AlertsInPlace {
-		excuseNewest(near)
+		allowEvictingNewest(near)
 	}
 	a.mail.missed = append(a.mail.missed, alert)
 }
 
-// excuseNewest allows core to evict the newest missed message that must still be reported.
-func excuseNewest(list []*Alert) {
+// allowEvictingNewest allows core to evict the newest missed message that must still be reported.
+func allowEvictingNewest(list []*Alert) {
 	for _, alert := range slices.Backward(list) {
 		if alert.until == 0 && !alert.maybeSkipped {
 			alert.maybeSkipped = true

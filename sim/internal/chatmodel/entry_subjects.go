@@ -74,7 +74,7 @@ func (m *Model) subjectsOfEntries() []subjects {
 			about[i+1] = m.subjectsOfCommand(e, uint64(i+1))
 		}
 	}
-	m.eachChange(func(x thing, weight int, lists ...[]uint64) {
+	m.forEachChangedObject(func(x thing, weight int, lists ...[]uint64) {
 		for _, index := range slices.Concat(lists...) {
 			if index > 0 && m.entry(index) != nil {
 				about[index].add(weight, x)
@@ -118,8 +118,8 @@ func (m *Model) subjectsOfCommand(e *entry, index uint64) (s subjects) {
 	_, void := cmd.(chat.Void)
 	aboutCaller := e.result.Code == chat.OK && len(s) == 0 && !void && !sends
 	s.add(cmp.Or(when(aboutCaller, named), incidental), e.caller, m.devices[e.device])
-	s.add(changed, e.message, e.activityOf, e.invite)
-	s.add(named, m.sharingIdentifiers(cmd)...)
+	s.add(changed, e.message, e.activityChangedOn, e.invite)
+	s.add(named, m.objectsReferencedByKey(cmd)...)
 	return s
 }
 
@@ -138,11 +138,11 @@ func clusterTopics(e *entry) string {
 	case chat.Raise:
 		return "level"
 	}
-	return when(e.erases, "erasure erased retention")
+	return when(e.changesErasure, "erasure erased retention")
 }
 
-// sharingIdentifiers returns the files and devices that a command refers to by upload key or by subscription.
-func (m *Model) sharingIdentifiers(cmd chat.Command) (list []thing) {
+// objectsReferencedByKey returns the files and devices that a command refers to by upload key or by subscription.
+func (m *Model) objectsReferencedByKey(cmd chat.Command) (list []thing) {
 	switch c := cmd.(type) {
 	case chat.ReserveFile:
 		for _, f := range m.files {
@@ -162,7 +162,7 @@ func (m *Model) sharingIdentifiers(cmd chat.Command) (list []thing) {
 // the caller's direct conversation with that user. Otherwise it is all rooms that ever had the name.
 func (m *Model) conversationsCalled(name string, by *Account, pos uint64) (list []thing) {
 	if other := m.Named(name, pos); other != nil && by != nil {
-		return []thing{first(by.directs, func(v *Conversation) bool { return v.Partner(by) == other })}
+		return []thing{first(by.directConversations, func(v *Conversation) bool { return v.Partner(by) == other })}
 	}
 	for _, v := range when(chat.IsRoom(name), m.conversations) {
 		if slices.ContainsFunc(v.name, func(had version[string]) bool { return lower(had.value) == lower(name) }) {
@@ -183,11 +183,11 @@ func (s span) bounds() []uint64 { return []uint64{s.since, s.until} }
 
 // forEachChangedObject calls tell for each account, device, conversation, message, file and token, with the indexes of
 // the log entries that changed it.
-func (m *Model) eachChange(tell func(x thing, weight int, entries ...[]uint64)) {
+func (m *Model) forEachChangedObject(tell func(x thing, weight int, entries ...[]uint64)) {
 	for _, a := range m.accounts {
 		tell(a, changed, a.span.bounds(), a.admin.entries(), a.guest.entries(), a.suspended.entries(),
 			a.profile.entries(), a.notify.entries(), a.sidebar.entries(),
-			a.choices.entries(), a.reset.entries(), a.link.entries(), a.factors.entries(), a.inDoubt.entries(),
+			a.preferences.entries(), a.reset.entries(), a.ssoIdentity.entries(), a.factors.entries(), a.inDoubt.entries(),
 			[]uint64{a.passwordSetAt, a.erasedAt})
 		for _, b := range a.blocks {
 			tell(a, changed, []uint64{b.since, b.until})

@@ -50,7 +50,7 @@ func (m *Model) retentionTarget(c chat.SetRetention, pos uint64) (*Conversation,
 	if c.Cluster {
 		return nil, chat.OK
 	}
-	v := m.room(chat.Where{ID: c.Room}, pos)
+	v := m.findRoom(chat.Where{ID: c.Room}, pos)
 	return v, when(!v.isRoom(pos), chat.NoSuchRoom)
 }
 
@@ -67,7 +67,7 @@ func (m *Model) setRetention(c chat.SetRetention) chat.Result {
 	}
 	if own.now() != c.Seconds {
 		own.set(m.at.Index, c.Seconds)
-		m.want.erases = true
+		m.want.changesErasure = true
 		m.want.action = "set the retention of " + of + " to "
 	}
 	return chat.Result{Conversation: c.Room}
@@ -108,21 +108,21 @@ func (m *Model) eraseThrough(v *Conversation, through uint64) {
 		m.advanceMark(member, through)
 	}
 	m.invalidateUpdate(v, nil)
-	m.forgetErased(nil)
+	m.dropErasedAlertsAndReports(nil)
 }
 
 // dropErasedAlertsAndReports ends the pending notifications and moderation reports about messages that are now erased.
 // It also closes the reports that the given account has filed.
-func (m *Model) forgetErased(by *Account) {
-	m.want.erases = true
+func (m *Model) dropErasedAlertsAndReports(by *Account) {
+	m.want.changesErasure = true
 	for _, a := range m.accounts {
 		m.endAlerts(a, coverage.AlertErased, func(alert *Alert) bool { return m.IsErased(alert.Message, Now) })
 	}
 	m.markIf(m.closeReports(func(r *report) bool { return r.by == by || m.IsErased(r.message, Now) }), coverage.ReportErased)
 }
 
-// refuseDeletion returns the error for deleting a room. v may be nil or already deleted.
-func refuseDeletion(v *Conversation, pos uint64) chat.Code {
+// validateRoomDeletion returns the error for deleting a room. v may be nil or already deleted.
+func validateRoomDeletion(v *Conversation, pos uint64) chat.Code {
 	if !v.isRoom(pos) {
 		return chat.NoSuchRoom
 	}
@@ -131,7 +131,7 @@ func refuseDeletion(v *Conversation, pos uint64) chat.Code {
 
 func (m *Model) deleteRoom(c chat.DeleteRoom) chat.Result {
 	v := m.Conversation(c.Room)
-	switch code := refuseDeletion(v, Now); {
+	switch code := validateRoomDeletion(v, Now); {
 	case code != chat.OK:
 		return refusal(code)
 	case lower(c.Name) != v.key.now():
@@ -160,7 +160,7 @@ func (m *Model) removeRoom(v *Conversation) {
 func (m *Model) eraseUser(by *Account, c chat.EraseUser) (r chat.Result) {
 	a := m.Account(c.UID)
 	switch {
-	case a == nil || a.key != lower(c.Name):
+	case a == nil || a.lowerName != lower(c.Name):
 		return refusal(chat.NoSuchUser)
 	case a == by:
 		return refusal(chat.Yourself)
@@ -187,7 +187,7 @@ func (m *Model) eraseAccount(a *Account) {
 			msg.Edits = append(msg.Edits, Edit{Index: m.at.Index, authorErased: true})
 		}
 	}
-	for _, msg := range m.withActivities {
+	for _, msg := range m.messagesWithActivity {
 		t := *msg.activityAt(Now)
 		own := m.ownerOf(msg) == a
 		left := slices.DeleteFunc(slices.Clone(t.reactions), func(r reaction) bool { return own || r.by == a })
@@ -200,11 +200,11 @@ func (m *Model) eraseAccount(a *Account) {
 			})
 			msg.activity.set(m.at.Index, &t)
 			if len(msg.storedActivity) > 0 {
-				msg.unpruned = msg.storedActivity[len(msg.storedActivity)-1]
+				msg.activityBeforeErasure = msg.storedActivity[len(msg.storedActivity)-1]
 			}
 		}
 	}
-	m.forgetErased(a)
+	m.dropErasedAlertsAndReports(a)
 }
 
 // deleteErased applies a step of the sweep that deletes rows. It affects no response, except through file quotas.
@@ -241,7 +241,7 @@ func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 	current := m.Walking() && c.Walk == m.sweepStart
 	if got.Swept != current {
 		m.mismatch(ofErasure, "a sweep step must take effect if and only if it belongs to the running sweep",
-			unexpected(fmt.Sprint(got.Swept), fmt.Sprint(current)),
+			textDifference(fmt.Sprint(got.Swept), fmt.Sprint(current)),
 			"entry", m.entryText(m.at.Index))
 	}
 	if current && c.Done == (chat.Cursor{}) {
@@ -267,7 +267,7 @@ func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 		m.observer.Met(coverage.ActivitySwept)
 		msg := m.MessageOf(activities[i].Message)
 		msg.storedActivity = append(msg.storedActivity, activities[i].Bytes)
-		m.compareShown(ofErasure, e, msg, &activities[i])
+		m.compareShownActivity(ofErasure, e, msg, &activities[i])
 	}
 }
 
@@ -278,8 +278,8 @@ func (m *Model) Unblanked(hot []row.Row) *Message {
 		if r.Table.Name != "imported_thread" {
 			continue
 		}
-		if msg := m.MessageOf(uint64(r.Values[2].Int)); msg != nil && msg.unpruned != "" &&
-			msg.unpruned == r.Values[4].Str {
+		if msg := m.MessageOf(uint64(r.Values[2].Int)); msg != nil && msg.activityBeforeErasure != "" &&
+			msg.activityBeforeErasure == r.Values[4].Str {
 			return msg
 		}
 	}
@@ -287,7 +287,8 @@ func (m *Model) Unblanked(hot []row.Row) *Message {
 		for _, msg := range v.Messages[v.Erased(Now):] {
 			author := m.ownerOf(msg)
 			hasText := author.Erased(Now) && msg.sweptAt == 0 && msg.At(author.erasedAt-1).Body != ""
-			if hasText || (msg.unpruned != "" && msg.unpruned == msg.storedActivity[len(msg.storedActivity)-1]) {
+			if hasText ||
+				(msg.activityBeforeErasure != "" && msg.activityBeforeErasure == msg.storedActivity[len(msg.storedActivity)-1]) {
 				return msg
 			}
 		}

@@ -41,8 +41,8 @@ func (m *Model) unsendAlways(pos uint64) bool {
 func (s *Server) checkErasurePushes(f *watchedFeed) {
 	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
 		tells := func(p *replica.Push) bool { return p.Erased && uint64(p.Pos.Index) == pos }
-		if cmp.Or(s.model.entry(pos), &entry{}).erases && !s.hasPush(f, tells) {
-			s.wrongFeed(f, "did not notify a device of an erasure", pos, "nothing", "a push")
+		if cmp.Or(s.model.entry(pos), &entry{}).changesErasure && !s.hasPush(f, tells) {
+			s.reportFeedViolation(f, "did not notify a device of an erasure", pos, "nothing", "a push")
 		}
 	}
 }
@@ -58,12 +58,12 @@ func (m *Model) preview(
 	if q.Kind == replica.PreviewAccount {
 		return m.previewAccount(by, q, pos)
 	}
-	room := m.room(parseWhere(q.Name), began)
+	room := m.findRoom(parseWhere(q.Name), began)
 	if room != nil {
 		p = chat.Preview{Room: room.ID, Name: room.name.at(began), Seconds: room.retention.at(began)}
 	}
 	if q.Kind == replica.PreviewRoom {
-		if code = refuseDeletion(room, pos); code == chat.OK {
+		if code = validateRoomDeletion(room, pos); code == chat.OK {
 			m.countErasure(&p, room, room.lastAt(pos), pos)
 		}
 		return p, code
@@ -140,7 +140,7 @@ func (s *Server) checkPreview(by *Account, q replica.PreviewErasure, c Call, r *
 		least, code = m.preview(by, q, began, c.TimeAt(began), pos)
 		most, _ = m.preview(by, q, began, c.TimeAt(began)+int64(c.Elapsed), pos)
 		// Pins are read a few conversations at a time, and those of an erased author count until the sweep.
-		unsure := uint64(count(when(q.Pins, m.withActivities), func(msg *Message) bool {
+		unsure := uint64(count(when(q.Pins, m.messagesWithActivity), func(msg *Message) bool {
 			return msg.activity.changed() > began || msg.At(pos).AuthorErased
 		}))
 		least.Pins -= min(least.Pins, unsure)
@@ -151,7 +151,7 @@ func (s *Server) checkPreview(by *Account, q replica.PreviewErasure, c Call, r *
 		}
 	}
 	m.mismatch(ofErasure, s.name+" returned an erasure preview that differs from what would be erased",
-		unexpected(cmp.Or(r.Code, fields(&got)), cmp.Or(string(code), describe.Value(least)+" to "+describe.Value(most))),
+		textDifference(cmp.Or(r.Code, fields(&got)), cmp.Or(string(code), describe.Value(least)+" to "+describe.Value(most))),
 		"query", m.queryText(nil, q, pos))
 }
 
@@ -186,7 +186,7 @@ func (s *Server) reportsDifference(q replica.ListReports, got *replica.ReportLis
 	for i := range got.Reports {
 		s.checkFiles(&got.Reports[i].Message, m.MessageOf(got.Reports[i].Message.Index))
 	}
-	texts := s.atSomeMoment(0, func(at readMoment) *difference {
+	texts := s.differenceAtAnyReadMoment(0, func(at readMoment) *difference {
 		var want []replica.Report
 		for _, r := range page {
 			v := m.Conversation(r.message.Conversation)

@@ -96,8 +96,8 @@ func (m *Model) EntriesText(from, to uint64) (text string) {
 	return text
 }
 
-// sinceText lists the entries up to pos that changed an event's message or the recipient's right to see it.
-func (m *Model) sinceText(e *chat.Event, pos uint64) string {
+// describeLaterChanges lists the entries up to pos that changed an event's message or the recipient's right to see it.
+func (m *Model) describeLaterChanges(e *chat.Event, pos uint64) string {
 	v := m.Conversation(e.Conversation)
 	a := m.Account(e.Account)
 	var entries []uint64

@@ -23,8 +23,8 @@ func (f *feed) Length(pos uint64) uint64 {
 	return uint64(sort.Search(len(f.events), func(i int) bool { return f.events[i].Index > pos }))
 }
 
-// hasSpace reports whether the account's backlog is short enough to accept room and edit events.
-func (m *Model) hasSpace(a *Account) bool {
+// hasFeedSpace reports whether the account's backlog is short enough to accept room and edit events.
+func (m *Model) hasFeedSpace(a *Account) bool {
 	return a.Waiting() < uint64(m.sizes.RoomQueue) && 2*a.Waiting() < uint64(m.settings.maxQueue)
 }
 
@@ -90,7 +90,7 @@ func (m *Model) addEditEvents(v *Conversation, by *Account, msg *Message) {
 		if v.IsDirect() {
 			due = a.Lives() && (!a.Blocks(by, Now) || msg.At(Now).RemovedBy != "")
 		}
-		if due && m.hasSpace(a) {
+		if due && m.hasFeedSpace(a) {
 			m.addEvent(a, v, chat.EditEvent, msg.Seq, msg.Seq)
 		}
 	}
@@ -116,15 +116,15 @@ func (m *Model) addDeferredEvents(member *Membership) {
 	member.fedThrough = v.Last()
 }
 
-// catchUp adds deferred events while the feed has space: direct conversations before rooms, and oldest first.
-func (m *Model) catchUp(a *Account) {
-	for _, v := range a.directs {
+// addAllDeferredEvents adds deferred events while the feed has space: direct conversations before rooms, and oldest first.
+func (m *Model) addAllDeferredEvents(a *Account) {
+	for _, v := range a.directConversations {
 		if a.Waiting() < uint64(m.settings.maxQueue) {
 			m.addDeferredEvents(v.Member(a, Now))
 		}
 	}
 	for _, member := range a.rooms {
-		if m.hasSpace(a) {
+		if m.hasFeedSpace(a) {
 			m.addDeferredEvents(member)
 		}
 	}
@@ -149,7 +149,7 @@ func (m *Model) applyAcks(c chat.Heard) {
 			d.cursor.set(m.at.Index, n)
 			a.cursor.set(m.at.Index, max(n, a.cursor.now()))
 			m.dropAcknowledged(a)
-			m.catchUp(a)
+			m.addAllDeferredEvents(a)
 		}
 		m.renewLease(d)
 	}
@@ -172,7 +172,7 @@ func (m *Model) dropAcknowledged(a *Account) {
 // Stored checks an event that a server is about to store.
 func (m *Model) Stored(server string, e *chat.Event) {
 	if want := m.Event(e.Account, e.N); want == nil || *want != *e {
-		m.wrongEvent(server+" stored a feed event that the log did not produce", e, want)
+		m.reportWrongEvent(server+" stored a feed event that the log did not produce", e, want)
 	}
 }
 
@@ -184,11 +184,11 @@ func (m *Model) Event(uid chat.UID, n uint64) *chat.Event {
 	return nil
 }
 
-func (m *Model) wrongEvent(rule string, got, want *chat.Event) {
-	diff := unexpected(m.eventText(got), "no event with that number")
+func (m *Model) reportWrongEvent(rule string, got, want *chat.Event) {
+	diff := textDifference(m.eventText(got), "no event with that number")
 	cause := got.Index
 	if want != nil {
-		diff = contrast(got, want, m.eventText(got), m.eventText(want))
+		diff = knownDifference(got, want, m.eventText(got), m.eventText(want))
 		cause = want.Index
 	}
 	m.mismatch(ofFeed, rule, diff, "entry", m.entryText(cause), "feed", m.feedText(got.Account))

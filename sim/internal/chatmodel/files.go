@@ -121,9 +121,9 @@ func (m *Model) pendingUpload(u chat.Upload, pos uint64) *File {
 	return first(m.files, func(f *File) bool { return f.upload == u && f.Waits(pos) })
 }
 
-// refuseFile checks one more file against the limits. a is nil for an operator. Workloads set limits in plain bytes,
+// checkUploadLimits checks one more file against the limits. a is nil for an operator. Workloads set limits in plain bytes,
 // and a limit in any other unit is too large for their files to reach.
-func (m *Model) refuseFile(a *Account, size int64, pos uint64) chat.Result {
+func (m *Model) checkUploadLimits(a *Account, size int64, pos uint64) chat.Result {
 	var own, all, waiting int64
 	for _, f := range filter(m.files, func(f *File) bool { return f.has(pos) }) {
 		all += f.file.Size
@@ -150,10 +150,10 @@ func (m *Model) reserveFile(c chat.ReserveFile) chat.Result {
 	if m.pendingUpload(c.Upload, Now) != nil {
 		return chat.Result{}
 	}
-	if r := m.refuseFile(m.Account(c.Owner), c.Size, Now); r.Code != chat.OK {
+	if r := m.checkUploadLimits(m.Account(c.Owner), c.Size, Now); r.Code != chat.OK {
 		return r
 	}
-	if spent, r := m.uploadDay(m.Account(c.Owner), c.Size, Now, m.at.Time); r.Code != chat.OK {
+	if spent, r := m.dailyUploadUsage(m.Account(c.Owner), c.Size, Now, m.at.Time); r.Code != chat.OK {
 		return r
 	} else if spent.bytes > 0 {
 		m.Account(c.Owner).uploads.set(m.at.Index, spent)
@@ -170,10 +170,10 @@ func (m *Model) reserveFile(c chat.ReserveFile) chat.Result {
 func (m *Model) setFile(f *File, state chat.FileState, bucket uint64) {
 	f.state.set(m.at.Index, state)
 	f.bucket.set(m.at.Index, bucket)
-	m.touchFile(f)
+	m.expectFileRowChange(f)
 }
 
-func (m *Model) touchFile(f *File) {
+func (m *Model) expectFileRowChange(f *File) {
 	m.want.files = append(m.want.files, chat.FileRow{File: f.At(Now), Bucket: f.bucket.now()})
 }
 
@@ -181,7 +181,7 @@ func (m *Model) removeFiles(fits func(*File) bool) (n int) {
 	for _, f := range filter(m.files, func(f *File) bool { return f.has(Now) && fits(f) }) {
 		f.until = m.at.Index
 		n++
-		m.touchFile(f)
+		m.expectFileRowChange(f)
 	}
 	return n
 }
@@ -220,7 +220,7 @@ func (m *Model) loseFiles(c chat.LoseFiles) (r chat.Result) {
 		case chat.FileLost:
 			if c.GiveUp && !f.givenUp {
 				f.givenUp = true
-				m.touchFile(f)
+				m.expectFileRowChange(f)
 			}
 		}
 	}
@@ -262,7 +262,7 @@ func (m *Model) setPhoto(by *Account, c chat.SetPhoto) chat.Result {
 	m.removeFiles(func(old *File) bool { return old.Owner == by && old.isPhoto(Now) })
 	if f != nil {
 		f.attachedAt = m.at.Index
-		m.touchFile(f)
+		m.expectFileRowChange(f)
 	}
 	return chat.Result{}
 }
@@ -280,7 +280,7 @@ func (m *Model) photoOf(a *Account, pos uint64) chat.FileKey {
 
 // filesToAttach returns the files that a Send attaches. If the Send delivers a scheduled message, they may already
 // belong to that scheduled message.
-func (m *Model) filesOf(by *Account, c chat.Send, it *Item) ([]*File, chat.Code) {
+func (m *Model) filesToAttach(by *Account, c chat.Send, it *Item) ([]*File, chat.Code) {
 	ids := c.Files.List()
 	list := []*File{}
 	lines := ""
@@ -301,7 +301,7 @@ func (m *Model) filesOf(by *Account, c chat.Send, it *Item) ([]*File, chat.Code)
 
 // sendFiles runs a Send with attachments.
 func (m *Model) sendFiles(e *Entry, d *Device, c chat.Send, got *chat.Outcome) chat.Result {
-	list, code := m.filesOf(d.Account, c, m.want.delivers)
+	list, code := m.filesToAttach(d.Account, c, m.want.deliveredItem)
 	if code != chat.OK {
 		return refusal(code)
 	}
@@ -315,7 +315,7 @@ func (m *Model) sendFiles(e *Entry, d *Device, c chat.Send, got *chat.Outcome) c
 	for _, f := range list {
 		f.Message = msg
 		f.attachedAt = cmp.Or(f.attachedAt, m.at.Index)
-		m.touchFile(f)
+		m.expectFileRowChange(f)
 	}
 	m.observer.Met(coverage.FileSent)
 	if c.Placement != chat.InConversation {
@@ -375,7 +375,7 @@ func (m *Model) MayReadFile(a *Account, f *File, pos uint64) bool {
 		return m.canSee(a, f.Owner, pos)
 	case m.IsErased(f.Message, pos):
 		return false
-	case a.admin.at(pos) && m.reported(f.Message.Conversation, f.Message.Seq, pos) != nil:
+	case a.admin.at(pos) && m.reportedMessage(f.Message.Conversation, f.Message.Seq, pos) != nil:
 		return true
 	}
 	v := m.Conversation(f.Message.Conversation)
@@ -437,12 +437,12 @@ func (s *Server) checkFileQuery(c Call, r *replica.Reply) bool {
 			return f.ownerAt(pos) == uploader && f.upload.Key == q.Key && f.file.Size == q.Size && f.Waits(pos)
 		}
 		if first(m.files, isAttempt) == nil {
-			_, daily := m.uploadDay(uploader, q.Size, pos, c.TimeAt(pos))
+			_, daily := m.dailyUploadUsage(uploader, q.Size, pos, c.TimeAt(pos))
 			// Cluster time advances between entries, so the daily limit may have been reset.
 			if daily != got.result {
-				_, daily = m.uploadDay(uploader, q.Size, pos, c.TimeAt(pos)+int64(c.Elapsed))
+				_, daily = m.dailyUploadUsage(uploader, q.Size, pos, c.TimeAt(pos)+int64(c.Elapsed))
 			}
-			want.result = cmp.Or(m.refuseFile(uploader, q.Size, pos), daily)
+			want.result = cmp.Or(m.checkUploadLimits(uploader, q.Size, pos), daily)
 		}
 	case replica.Upload:
 		if !q.ByOperator && !d.MayRead(pos) && (d == nil || r.Code == string(chat.Fenced)) {
@@ -478,7 +478,7 @@ func (s *Server) checkFileQuery(c Call, r *replica.Reply) bool {
 	}
 	if got != want || (r.Class == session.Applied) != (r.Code == "") {
 		m.mismatch(ofAnswers, s.name+" responded to a file request differently from the chat model",
-			contrast(got, want, text(&got), text(&want)),
+			knownDifference(got, want, text(&got), text(&want)),
 			"query", m.queryText(d, c.Query, pos))
 	}
 	return true

@@ -30,7 +30,7 @@ func (m *Model) finishRestore(c chat.FinishRestore) chat.Result {
 	if holder := m.Imported(c.Origin.Source); c.Origin.Source != "" && (holder == nil || holder.Deleted(Now)) {
 		v.restoredOrigin = c.Origin
 		for run := range slices.Chunk(c.Origin.Late, 2) {
-			v.late = append(v.late, v.Messages[run[0]-1:run[1]]...)
+			v.lateMessages = append(v.lateMessages, v.Messages[run[0]-1:run[1]]...)
 		}
 	}
 	return r

@@ -19,17 +19,17 @@ type importUpdate struct {
 	steps []uint64 // log positions of the applied steps
 }
 
-// continuation holds the changes that import updates have made to a conversation.
-type continuation struct {
-	late        []*Message
-	madePrivate uint64 // index of the entry that made the room private
+// importUpdateChanges holds the changes that import updates have made to a conversation.
+type importUpdateChanges struct {
+	lateMessages []*Message
+	madePrivate  uint64 // index of the entry that made the room private
 }
 
 func (v *Conversation) privateAt(pos uint64) bool { return v.Private && pos >= v.madePrivate }
 
 // ImportedMessages returns the imported messages in import order. An ordinal is a 1-based index into this list.
 func (v *Conversation) ImportedMessages() []*Message {
-	return slices.Concat(v.Messages[:v.imported(Now)], v.late)
+	return slices.Concat(v.Messages[:v.imported(Now)], v.lateMessages)
 }
 
 // importedAs returns the imported message with an ordinal, or nil.
@@ -110,16 +110,16 @@ func (m *Model) applyUpdateStep(e *Entry, c chat.ImportMessage, got *chat.Outcom
 	case c.Late.Step != uint64(len(u.steps))+1, m.Walking():
 		return chat.Retry
 	case c.Late.Amends:
-		code = m.amend(v, c)
+		code = m.amendImportedMessage(v, c)
 	default:
-		code = m.addLate(e, v, c, got)
+		code = m.addLateMessage(e, v, c, got)
 	}
 	if code == chat.OK {
 		u.steps = append(u.steps, m.at.Index)
 		m.want.changedCounts = nil
 		for _, member := range when(c.Late.Shows, v.Members) {
 			if member.Account.Lives() && v.FirstFor(member.Account, Now) <= v.Last() {
-				m.countChanged(member.Account, v.ID)
+				m.expectUnreadPush(member.Account, v.ID)
 			}
 		}
 	}
@@ -134,7 +134,7 @@ func (m *Model) currentDraft(msg *Message) *activityDraft {
 	return s
 }
 
-func (m *Model) addLate(e *Entry, v *Conversation, c chat.ImportMessage, got *chat.Outcome) chat.Code {
+func (m *Model) addLateMessage(e *Entry, v *Conversation, c chat.ImportMessage, got *chat.Outcome) chat.Code {
 	author := cmp.Or(m.Account(c.Author), &Account{})
 	answered := cmp.Or(v.importedAs(max(c.Root, c.Quote)), &Message{})
 	if author.Erased(Now) || c.Body == "" {
@@ -158,21 +158,21 @@ func (m *Model) addLate(e *Entry, v *Conversation, c chat.ImportMessage, got *ch
 		if member.unread(Now) == 0 {
 			member.read = v.Last() + 1
 			member.olderOwn = 0
-			m.recount(member)
+			m.updateUnreadCounts(member)
 		}
 		member.fedThrough += when(member.upToDate(), uint64(1))
 		member.delivered += when(member.delivered == v.Last(), uint64(1))
 	}
 	msg := m.writeImported(v, author, c, answered.Seq, got)
-	v.late = append(v.late, msg)
+	v.lateMessages = append(v.lateMessages, msg)
 	m.importActivities(e, v, chat.ImportMessage{Reactions: c.Reactions, PinnedBy: c.PinnedBy}, got)
 	if c.Root != 0 {
-		m.replyLate(m.currentDraft(answered), msg)
+		m.addLateReply(m.currentDraft(answered), msg)
 	}
 	return chat.OK
 }
 
-func (m *Model) replyLate(root *activityDraft, msg *Message) {
+func (m *Model) addLateReply(root *activityDraft, msg *Message) {
 	for _, by := range append([]*Message{msg}, when(len(root.replies) == 0, []*Message{root.msg})...) {
 		if a := m.Account(by.Author); a != nil && a.Lives() && root.followerIndex(a) < 0 {
 			root.follow(a, msg.Seq)
@@ -190,7 +190,7 @@ func (m *Model) replyLate(root *activityDraft, msg *Message) {
 	m.saveActivity(root, false)
 }
 
-func (m *Model) amend(v *Conversation, c chat.ImportMessage) chat.Code {
+func (m *Model) amendImportedMessage(v *Conversation, c chat.ImportMessage) chat.Code {
 	msg := v.importedAs(c.Seq)
 	switch {
 	case msg == nil || msg.Seq <= v.Erased(Now):
@@ -253,7 +253,7 @@ func (m *Model) adjustImport(c chat.AdjustImport) (r chat.Result) {
 		v.configuredAt = m.at.Index
 		r.Conversation = v.ID
 		for _, member := range v.Members {
-			m.countChanged(member.Account, v.ID)
+			m.expectUnreadPush(member.Account, v.ID)
 		}
 	}
 	return r
@@ -268,9 +268,9 @@ func (m *Model) adjustMember(v *Conversation, a *Account, op chat.AdjustOp) chat
 		m.want.action = "removed " + a.Name
 		m.removeMember(member, true)
 	case op == chat.AdjustRemoveMember || member != nil:
-	case s.reached("max-members", len(v.Members)):
+	case s.limitReached("max-members", len(v.Members)):
 		return s.limitError("max-members", chat.RoomFull)
-	case s.reached("cluster-memberships", m.Usage("cluster-memberships", nil, nil, nil)):
+	case s.limitReached("cluster-memberships", m.Usage("cluster-memberships", nil, nil, nil)):
 		return s.limitError("cluster-memberships", chat.TooManyRooms)
 	default:
 		m.want.action = "added " + a.Name

@@ -33,7 +33,7 @@ type origin struct {
 	threads        []uint64          // roots of the threads that may get more replies
 	finishedAt     uint64            // index of the entry that finished the import
 	restoredOrigin chat.ImportOrigin // set when the import finishes, if it restored the room
-	continuation
+	importUpdateChanges
 }
 
 // Importing reports whether the conversation is hidden at a log position because its import is unfinished.
@@ -133,7 +133,7 @@ func (m *Model) importAccount(c chat.ImportAccount) chat.Result {
 	case c.Role == chat.AsDeleted:
 		a = m.addAuthor(c.Name)
 	case c.Role == chat.AsLabel:
-		a = m.markProgram(m.addAuthor(c.Name), chat.InviteHash{}).Account
+		a = m.registerProgram(m.addAuthor(c.Name), chat.InviteHash{}).Account
 	case m.isTaken(c.Name):
 		return refusal(chat.NameTaken)
 	default:
@@ -149,7 +149,7 @@ func (m *Model) addImported(c chat.ImportAccount) *Account {
 	a.profile.set(m.at.Index, profile{displayName: c.DisplayName, title: c.Title})
 	a.guest.set(m.at.Index, c.Role == chat.AsGuest)
 	if c.Role == chat.AsBot {
-		m.markProgram(a, chat.InviteHash{})
+		m.registerProgram(a, chat.InviteHash{})
 	} else {
 		a.unclaimed.set(m.at.Index, true)
 		m.joinAsNewcomer(a)
@@ -226,7 +226,7 @@ func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome)
 		f.Message = msg
 		f.attachedAt = m.at.Index
 		msg.files = append(msg.files, f)
-		m.touchFile(f)
+		m.expectFileRowChange(f)
 	}
 	m.importActivities(e, v, c, got)
 	return chat.OK
@@ -236,7 +236,7 @@ func (m *Model) writeImported(
 	v *Conversation, author *Account, c chat.ImportMessage, replyTo uint64, got *chat.Outcome,
 ) *Message {
 	m.at.Date = c.Date
-	m.write(v, author, chat.Message{Body: c.Body, Notice: c.Notice, ReplyTo: replyTo, Placement: c.Placement})
+	m.appendMessage(v, author, chat.Message{Body: c.Body, Notice: c.Notice, ReplyTo: replyTo, Placement: c.Placement})
 	msg := m.want.message
 	m.want.changedCounts = nil
 	m.want.silent = true
@@ -301,7 +301,7 @@ func (m *Model) importActivities(e *Entry, v *Conversation, c chat.ImportMessage
 		m.saveActivity(s, false)
 		m.compareImportedActivity(e, s.msg, rows)
 	}
-	m.want.activityOf = nil
+	m.want.activityChangedOn = nil
 }
 
 // compareImportedActivity checks that each account will see the expected reactions, pin and thread summary on an
@@ -317,7 +317,8 @@ func (m *Model) compareImportedActivity(e *Entry, msg *Message, rows []chat.Stor
 			is = e.Show(a.UID, &rows[i])
 		}
 		if want := m.shownActivity(a, msg, Now); !sameActivity(is, want) {
-			m.wrongActivity(ofImports, m.accountText(a.UID), contrast(is, want, activityText(is), activityText(want)))
+			m.reportActivityMismatch(ofImports, m.accountText(a.UID),
+				knownDifference(is, want, activityText(is), activityText(want)))
 			return
 		}
 	}
@@ -351,14 +352,14 @@ func (m *Model) finishImport(c chat.FinishImport) (r chat.Result) {
 		m.invalidateUpdate(v, nil)
 		v.finishedAt = m.at.Index
 		for _, member := range v.Members {
-			m.countChanged(member.Account, v.ID)
+			m.expectUnreadPush(member.Account, v.ID)
 		}
 	}
 	return r
 }
 
 func (m *Model) finishRoom(v *Conversation, people []*Account, c chat.FinishImport) chat.Result {
-	old := m.room(chat.Where{Name: c.Name}, Now)
+	old := m.findRoom(chat.Where{Name: c.Name}, Now)
 	isEmptyGeneral := old != nil && old.IsGeneral() && old.Last() == 0
 	replaces := isEmptyGeneral && !v.Private && !c.Archived
 	members := filter(m.accounts, func(a *Account) bool {
@@ -388,9 +389,9 @@ func (m *Model) finishRoom(v *Conversation, people []*Account, c chat.FinishImpo
 }
 
 func (m *Model) finishGroup(v *Conversation, people []*Account, archived bool) chat.Result {
-	slices.SortFunc(people, func(x, y *Account) int { return strings.Compare(x.key, y.key) })
+	slices.SortFunc(people, func(x, y *Account) int { return strings.Compare(x.lowerName, y.lowerName) })
 	var names []string
-	for _, a := range slices.CompactFunc(slices.Clone(people), func(x, y *Account) bool { return x.key == y.key }) {
+	for _, a := range slices.CompactFunc(slices.Clone(people), func(x, y *Account) bool { return x.lowerName == y.lowerName }) {
 		names = append(names, a.Name)
 	}
 	name := strings.Join(names, ",")
@@ -399,7 +400,7 @@ func (m *Model) finishGroup(v *Conversation, people []*Account, archived bool) c
 	switch {
 	case len(names) < len(people), len(people) < 3, len(people) > 9, !v.Private:
 		return refusal(chat.BadGroup)
-	case !archived && m.room(chat.Where{Name: name}, Now) != nil:
+	case !archived && m.findRoom(chat.Where{Name: name}, Now) != nil:
 		return refusal(chat.NameTaken)
 	}
 	r := m.checkImportLimits(members)
@@ -415,10 +416,10 @@ func (m *Model) finishGroup(v *Conversation, people []*Account, archived bool) c
 // room counts against no account.
 func (m *Model) checkImportLimits(members []*Account) chat.Result {
 	s := &m.settings
-	return cmp.Or(when(s.reached("max-members", len(members)-1), s.limitError("max-members", chat.RoomFull)),
-		when(s.reached("cluster-rooms", m.Usage("cluster-rooms", nil, nil, nil)),
+	return cmp.Or(when(s.limitReached("max-members", len(members)-1), s.limitError("max-members", chat.RoomFull)),
+		when(s.limitReached("cluster-rooms", m.Usage("cluster-rooms", nil, nil, nil)),
 			s.limitError("cluster-rooms", chat.TooManyRooms)),
-		when(s.reached("cluster-memberships", m.Usage("cluster-memberships", nil, nil, nil)+len(members)-1),
+		when(s.limitReached("cluster-memberships", m.Usage("cluster-memberships", nil, nil, nil)+len(members)-1),
 			s.limitError("cluster-memberships", chat.TooManyRooms)))
 }
 
@@ -434,7 +435,7 @@ func (m *Model) publishImported(v *Conversation, name string, archived bool, mem
 func (m *Model) finishDirect(v *Conversation) chat.Result {
 	a := m.Account(v.partners[0])
 	b := m.Account(v.partners[1])
-	if direct(a, b, Now) != nil {
+	if findDirectConversation(a, b, Now) != nil {
 		return refusal(chat.NameTaken)
 	}
 	m.observer.Met(coverage.DirectImported)
@@ -444,7 +445,7 @@ func (m *Model) finishDirect(v *Conversation) chat.Result {
 	m.publishImported(v, "", false, slices.Compact([]*Account{a, b}))
 	for _, member := range v.Members {
 		member.delivered = v.Last()
-		slices.SortFunc(member.Account.directs, func(x, y *Conversation) int { return cmp.Compare(x.ID, y.ID) })
+		slices.SortFunc(member.Account.directConversations, func(x, y *Conversation) int { return cmp.Compare(x.ID, y.ID) })
 	}
 	return chat.Result{}
 }

@@ -26,11 +26,11 @@ type typing struct {
 // log entry at pos, or nil.
 func (m *Model) activityPush(a *Account, pos uint64) *replica.ActivityChange {
 	e := m.entry(pos)
-	if e == nil || e.activityOf == nil {
+	if e == nil || e.activityChangedOn == nil {
 		return nil
 	}
-	msg := e.activityOf
-	v := m.Conversation(e.activityOf.Conversation)
+	msg := e.activityChangedOn
+	v := m.Conversation(e.activityChangedOn.Conversation)
 	if e.private && a != e.caller {
 		return nil
 	}
@@ -45,10 +45,10 @@ func (s *Server) checkActivityPush(f *watchedFeed, got *replica.ActivityChange, 
 	m := s.model
 	switch want := m.activityPush(f.device.Account, pos); {
 	case want == nil || !f.Live || pos <= f.lastActivity:
-		s.wrongFeed(f, "pushed an unexpected activity update to a device", pos, m.changeText(got), "nothing")
+		s.reportFeedViolation(f, "pushed an unexpected activity update to a device", pos, m.changeText(got), "nothing")
 	case got.Conversation != want.Conversation || got.Seq != want.Seq || !sameActivity(&got.Activity, &want.Activity):
 		s.feedMismatch(f, "pushed the wrong activity (reactions, pin and replies) to a device",
-			pos, contrast(got, want, m.changeText(got), m.changeText(want)))
+			pos, knownDifference(got, want, m.changeText(got), m.changeText(want)))
 	case want.Activity.Unread > 0:
 		m.observer.Met(coverage.FollowerTold)
 	}
@@ -62,7 +62,7 @@ func (s *Server) checkActivitiesSent(f *watchedFeed) {
 		if want != nil && !s.hasPush(f, func(p *replica.Push) bool {
 			return p.Activity != nil && uint64(p.Pos.Index) == pos
 		}) {
-			s.wrongFeed(f, "did not push an activity update to a device", pos, "nothing", s.model.changeText(want))
+			s.reportFeedViolation(f, "did not push an activity update to a device", pos, "nothing", s.model.changeText(want))
 		}
 	}
 }
@@ -77,8 +77,8 @@ func (s *Server) hasPush(f *watchedFeed, fits func(*replica.Push) bool) bool {
 	return false
 }
 
-// typist returns the typing indicator that a server should forward for a request that it handles at pos, or nil.
-func (m *Model) typist(t typing, pos uint64) *replica.Typist {
+// expectedTypingIndicator returns the typing indicator that a server should forward for a request that it handles at pos, or nil.
+func (m *Model) expectedTypingIndicator(t typing, pos uint64) *replica.Typist {
 	d := m.devices[t.device]
 	if !d.MayRead(pos) {
 		return nil
@@ -110,7 +110,7 @@ func (s *Server) checkTypistSource(t *replica.Typist) {
 	}
 	for _, asked := range slices.Backward(s.typings) {
 		if s.holdsInStep(0, func(pos uint64) bool {
-			return *cmp.Or(s.model.typist(asked, pos), &replica.Typist{}) == *t
+			return *cmp.Or(s.model.expectedTypingIndicator(asked, pos), &replica.Typist{}) == *t
 		}) {
 			return
 		}
@@ -122,7 +122,7 @@ func (s *Server) checkTypistSource(t *replica.Typist) {
 func (s *Server) checkTypistPush(f *watchedFeed, t *replica.Typist, pos uint64) {
 	s.checkTypistSource(t)
 	if !s.model.seesTyping(f, t, pos) {
-		s.wrongFeed(f, "sent a typing indicator to a device that may not see it", pos, s.model.typistText(t), "nothing")
+		s.reportFeedViolation(f, "sent a typing indicator to a device that may not see it", pos, s.model.typistText(t), "nothing")
 	}
 	if s.peerTypist != nil {
 		s.model.observer.Met(coverage.TypingRelayed)
@@ -134,7 +134,7 @@ func (s *Server) checkTypistSent(t *replica.Typist, pos uint64) {
 	for _, f := range s.feeds {
 		if f.device != nil && f.grantStep < s.steps && s.model.seesTyping(f, t, pos) &&
 			!s.hasPush(f, func(p *replica.Push) bool { return p.Typist != nil && *p.Typist == *t }) {
-			s.wrongFeed(f, "did not send a typing indicator to a device", pos, "nothing", s.model.typistText(t))
+			s.reportFeedViolation(f, "did not send a typing indicator to a device", pos, "nothing", s.model.typistText(t))
 		}
 	}
 }
@@ -142,7 +142,7 @@ func (s *Server) checkTypistSent(t *replica.Typist, pos uint64) {
 // checkTyping runs when a server responds to a Typing request. The model has no clock, so it requires only the
 // indicators that the rate limit can't drop.
 func (s *Server) checkTyping(asked typing, pos uint64) {
-	if t := s.model.typist(asked, pos); t != nil {
+	if t := s.model.expectedTypingIndicator(asked, pos); t != nil {
 		if s.typists = append(s.typists, t.UID); count(
 			s.typists, func(uid chat.UID) bool { return uid == t.UID },
 		) <= typingBurst {

@@ -45,9 +45,9 @@ func (msg *Message) NamesUserGroup() bool {
 }
 
 // mentionNamesIn returns the names that follow an '@' in a text. It returns none below feature level Everyday.
-func (m *Model) namesIn(text string) []string {
+func (m *Model) mentionNamesIn(text string) []string {
 	return slices.DeleteFunc(when(m.at.Level >= chat.Everyday,
-		mentionedNames(prose(text), m.at.Level)), func(name string) bool {
+		mentionedNames(stripCodeAndLinks(text), m.at.Level)), func(name string) bool {
 		return strings.TrimRight(name, punctuation) == ""
 	})
 }
@@ -55,10 +55,10 @@ func (m *Model) namesIn(text string) []string {
 // groupsIn returns the user groups in a message's latest text, and records the group members whom they don't reach. A
 // group that was already in the version that the leader read keeps the accounts that it reached then.
 func (m *Model) groupsIn(v *Conversation, by *Account, msg *Message) (groups []groupMention) {
-	names := m.namesIn(msg.At(Now).Body)
+	names := m.mentionNamesIn(msg.At(Now).Body)
 	var earlier []groupMention
 	if versions := msg.versions(); len(versions) > 1 && len(names) > 0 {
-		earlier = m.groupsRead(msg, versions[:len(versions)-1])
+		earlier = m.groupsReadByLeader(msg, versions[:len(versions)-1])
 	}
 	var missed []*Account
 	for _, name := range names {
@@ -83,7 +83,7 @@ func (m *Model) groupsIn(v *Conversation, by *Account, msg *Message) (groups []g
 
 // groupsReadByLeader returns the user groups mentioned in the newest version of a message that the leader may have
 // read. If that is not the last version, it records the log index from which the leader could have known the next one.
-func (m *Model) groupsRead(msg *Message, versions []Edit) []groupMention {
+func (m *Model) groupsReadByLeader(msg *Message, versions []Edit) []groupMention {
 	read := m.evidence.UserGroups
 	if read == "" && msg.mentionsLost && msg.groupsLackKeyCopy {
 		return nil
@@ -91,7 +91,7 @@ func (m *Model) groupsRead(msg *Message, versions []Edit) []groupMention {
 	for i, version := range slices.Backward(versions) {
 		if t := msg.mentionsAt(version.Index); t.stored == read {
 			if i+1 < len(versions) {
-				m.want.knowableAt = min(cmp.Or(m.want.knowableAt, Now), versions[i+1].Index)
+				m.want.evidenceAvailableAt = min(cmp.Or(m.want.evidenceAvailableAt, Now), versions[i+1].Index)
 			}
 			return t.groups
 		}
@@ -115,7 +115,7 @@ func (m *Model) withUnreached(r chat.Result) chat.Result {
 func (m *Model) recordMentions(v *Conversation, msg *Message, accounts []*Account, groups []groupMention) {
 	body := msg.At(Now).Body
 	quotes := !v.IsDirect() && body != "" && msg.ReplyTo != 0 && msg.Placement == chat.InConversation
-	if m.at.Level < chat.Everyday || (!quotes && len(m.namesIn(body)) == 0) {
+	if m.at.Level < chat.Everyday || (!quotes && len(m.mentionNamesIn(body)) == 0) {
 		return
 	}
 	t := &mentionedText{written: m.at.Index, accounts: accounts}
@@ -135,7 +135,7 @@ func (m *Model) recordMentions(v *Conversation, msg *Message, accounts []*Accoun
 func (m *Model) mentionPartner(v *Conversation, by *Account, msg *Message) {
 	groups := m.groupsIn(v, by, msg)
 	p := v.Partner(by)
-	isMeant := slices.Contains(m.namesIn(msg.At(Now).Body), p.key) || reaches(groups, p)
+	isMeant := slices.Contains(m.mentionNamesIn(msg.At(Now).Body), p.lowerName) || reaches(groups, p)
 	hears := p != by && p.Lives() && !p.Blocks(by, Now)
 	m.recordMentions(v, msg, when(isMeant && hears, []*Account{p}), groups)
 }
@@ -181,7 +181,7 @@ func (m *Model) compareMentions(got *chat.Outcome) {
 	for _, a := range when(got.Mentions != nil || m.want.mentioned != nil, m.accounts) {
 		if is, due := mentionText(got.Mentions.For(a.UID, msg)), mentionText(want.forReader(a)); is != due {
 			m.mismatch(ofFeed, "an entry's mentions differ from the chat model",
-				unexpected(is, due),
+				textDifference(is, due),
 				"entry", m.entryText(m.at.Index),
 				"reader", m.accountText(a.UID))
 			return
@@ -202,7 +202,7 @@ func (s *Server) checkMention(checker string, a *Account, got *chat.Message) {
 	isLost := got.Mention == chat.MentionUntold && said != nil && said.mentionsLost
 	if is, due := mentionText(got.Mention, got.MentionedAs), mentionText(want.forReader(a)); is != due && !isLost {
 		m.mismatch(checker, s.name+" told a reader incorrectly whether a message mentions them",
-			unexpected(is, due),
+			textDifference(is, due),
 			"message", m.messageText(got),
 			"reader", m.accountText(a.UID))
 	}

@@ -37,7 +37,7 @@ func (m *Model) listMention(a *Account, msg *Message, mentions, shared bool) {
 // updateMentionLists updates the accounts' lists of mentions after a text changes whom a message mentions. If many
 // accounts share one database row for the message, it is listed afresh for the members whose mention counts include it,
 // so former members lose it.
-func (m *Model) relist(v *Conversation, msg *Message, gained, kept, lost []*Account) {
+func (m *Model) updateMentionLists(v *Conversation, msg *Message, gained, kept, lost []*Account) {
 	all := slices.Concat(gained, kept)
 	shared := m.at.Level >= chat.Upkeep && len(all) >= m.sizes.ManyMentioned
 	anew := shared || slices.ContainsFunc(lost, func(a *Account) bool {
@@ -70,9 +70,9 @@ func (a *Account) mentionIn(msg *Message) *mention {
 	return first(a.mentions, func(x *mention) bool { return x.message == msg && x.until == 0 })
 }
 
-// list returns the items of a list at a log position, whether or not the account may read them. shrunk reports whether
-// the store may hold rows that are not among these items.
-func (m *Model) list(a *Account, q replica.ListMessages, pos uint64) (list []listItem, shrunk bool) {
+// messageListItems returns the items of a list at a log position, whether or not the account may read them. shrunk
+// reports whether the store may hold rows that are not among these items.
+func (m *Model) messageListItems(a *Account, q replica.ListMessages, pos uint64) (list []listItem, shrunk bool) {
 	// Shared rows also contain other users' mentions.
 	if shrunk = q.Kind == replica.Mentions && a.sharesMentions; shrunk {
 		m.observer.Met(coverage.ManyMentioned)
@@ -94,7 +94,7 @@ func (m *Model) list(a *Account, q replica.ListMessages, pos uint64) (list []lis
 			}
 		}
 	}
-	for _, msg := range when(q.Kind == replica.FollowedThreads || q.Kind == replica.Pins, m.withActivities) {
+	for _, msg := range when(q.Kind == replica.FollowedThreads || q.Kind == replica.Pins, m.messagesWithActivity) {
 		shrunk = shrunk || len(msg.activity) > 1
 		switch t := msg.activityAt(pos); {
 		case asksForUnread(q) && !m.hasUnread(a, t):
@@ -159,7 +159,7 @@ func (s *Server) pageDifference(d *Device, c Call, r *replica.Reply, q replica.L
 	if asksForUnread(q) {
 		table = "unread_thread"
 	}
-	all, shrunk := m.list(d.Account, q, pos)
+	all, shrunk := m.messageListItems(d.Account, q, pos)
 	owner := uint64(d.Account.UID)
 	if v, _ := m.Find(d.Account, q.In, pos); isPerConversation(q.Kind) && v != nil {
 		owner = uint64(v.ID)
@@ -186,9 +186,9 @@ func (s *Server) pageDifference(d *Device, c Call, r *replica.Reply, q replica.L
 		return cmp.Or(differ(got.Next, next, func(n *uint64) string {
 			return fmt.Sprint("the next page begins before ", *n)
 		}),
-			s.atSomeMoment(pos, func(at readMoment) *difference {
+			s.differenceAtAnyReadMoment(pos, func(at readMoment) *difference {
 				if !d.MayRead(at.pos) {
-					return unexpected("a list", "an error, because the device was closed or fenced in the meantime")
+					return textDifference("a list", "an error, because the device was closed or fenced in the meantime")
 				}
 				hits := m.listedHits(d.Account, q.Kind, page, at)
 				if asksForUnread(c.Query.(replica.ListMessages)) {
@@ -212,7 +212,7 @@ func (m *Model) listedHits(a *Account, kind replica.ListKind, page []listItem, a
 			m.observer.Met([...]plan.Mark{replica.Mentions: coverage.MentionListed,
 				replica.FollowedThreads: coverage.ThreadListed,
 				replica.Pins:            coverage.PinListed, replica.Files: coverage.FileListed}[kind])
-			hits = append(hits, m.hit(a, v, msg, at))
+			hits = append(hits, m.newSearchHit(a, v, msg, at))
 		}
 	}
 	return hits

@@ -38,12 +38,12 @@ type Model struct {
 	conversations []*Conversation // sorted by ID
 	rooms         []*Conversation // the conversations that are rooms or group DMs
 	// messagesWithActivity holds the messages that have ever had a reaction, pin, reply or follower.
-	withActivities []*Message
-	files          []*File       // sorted by ID
-	buckets        []chat.Bucket // every bucket that was ever configured
-	push           webPush
-	mail           mail
-	scheduler      schedule
+	messagesWithActivity []*Message
+	files                []*File       // sorted by ID
+	buckets              []chat.Bucket // every bucket that was ever configured
+	push                 webPush
+	mail                 mail
+	scheduler            schedulerState
 	// hasLegacyRooms is set if a user joined a room, or a creator left one, below feature level Teams.
 	hasLegacyRooms bool
 	// hasLegacyTokens is set if an administrator obtained a bot's token below feature level Upkeep.
@@ -130,17 +130,17 @@ type entry struct {
 	term          uint64
 	time          int64
 	level         uint8
-	// erases is set if the entry erases in bulk, or changes a retention period or the take-back setting.
-	erases bool
+	// changesErasure is set if the entry erases in bulk, or changes a retention period or the take-back setting.
+	changesErasure bool
 	// actor is the account to which a change of a message's reactions, pin or thread is attributed.
 	actor *Account
 	// activityChangedOn is the message whose reactions, pin or thread the entry changed, or nil.
-	activityOf *Message
+	activityChangedOn *Message
 	// private is true if only the caller can see that change to the message, as when they follow its thread.
 	private bool
 	// evidenceAvailableAt is set if the entry lacks data that the leader should attach, such as the message being
 	// edited. A leader that had applied the log up to this index could have supplied it.
-	knowableAt uint64
+	evidenceAvailableAt uint64
 
 	device chat.DeviceID   // the device that sent the command
 	invite chat.InviteHash // the invite sent with the command
@@ -151,10 +151,10 @@ type entry struct {
 	unreached []string
 
 	// deliveredItem is the scheduled message or reminder that the entry sends or tries to send.
-	delivers     *Item
-	itemsChanged []*Account // accounts whose scheduled items changed
-	afterRewind  bool       // see SentAfterRewind
-	onlyDebts    bool       // see ToldOnlyDebts
+	deliveredItem *Item
+	itemsChanged  []*Account // accounts whose scheduled items changed
+	afterRewind   bool       // see SentAfterRewind
+	onlyDebts     bool       // see ToldOnlyDebts
 }
 
 // unreadKey identifies an account's unread count in a conversation.
@@ -190,14 +190,14 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	warned := filter(when(len(open) > 0, m.accounts), (*Account).getsWarnings)
 	if e.Numbered {
 		m.commandLevel = e.Level
-		w.result = m.fromDevice(e, got)
+		w.result = m.runDeviceCommand(e, got)
 	} else {
 		w.result = m.execute(e, nil, e.Command, got)
 	}
 	m.repeatWarnings(open, warned)
 	m.updateAlerts(e.Command)
 	for i := range w.events {
-		m.countChanged(m.Account(w.events[i].Account), w.events[i].Conversation)
+		m.expectUnreadPush(m.Account(w.events[i].Account), w.events[i].Conversation)
 	}
 	for _, a := range m.accounts {
 		a.online.set(e.Index, a.leaseHolder() != nil)
@@ -206,16 +206,16 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 		a.ownsNothing.set(e.Index, a.Suspended && m.Level() >= chat.Upkeep)
 	}
 	m.updateEmails(e.Command)
-	m.compare(got)
+	m.compareOutcome(got)
 	m.compareMentions(got)
 	m.compareFiles(got)
 	m.compareActivity(e, got.Activity)
 	m.compareAction(e, got)
 }
 
-// fromDevice runs a device's command. It covers steps 5 to 7 of "Checks before a command runs" in
+// runDeviceCommand runs a device's command. It covers steps 5 to 7 of "Checks before a command runs" in
 // docs/reference/protocol.md.
-func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
+func (m *Model) runDeviceCommand(e *Entry, got *chat.Outcome) (r chat.Result) {
 	d := m.Device(e.Device)
 	_, login := e.Command.(chat.Login)
 	_, signIn := e.Command.(chat.SignIn)
@@ -232,13 +232,13 @@ func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 		return refusal(chat.Fenced)
 	case e.hasWrongMethod():
 		r = refusal(chat.BadProof)
-	case forAdministrators(e.Command) && !d.Account.Admin():
+	case requiresAdministrator(e.Command) && !d.Account.Admin():
 		r = refusal(chat.NotAdmin)
 	default:
 		r = m.withDailyLimit(d, e.Command, func() chat.Result { return m.execute(e, d, e.Command, got) })
 	}
 	if _, sends := e.Command.(chat.Send); sends && r.Code == chat.OK {
-		r.Label = m.suspendedIn(m.Conversation(r.Conversation))
+		r.Label = m.suspendedRecipients(m.Conversation(r.Conversation))
 	}
 	if d = m.Device(e.Device); d != nil && !d.fenced.now() && (!login || r.Code == chat.OK) {
 		d.leased = true
@@ -247,7 +247,7 @@ func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 	return r
 }
 
-func forAdministrators(cmd chat.Command) bool {
+func requiresAdministrator(cmd chat.Command) bool {
 	switch cmd.(type) {
 	case chat.CreateInvite, chat.RevokeInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set,
 		chat.CleanRooms, chat.CreateReset,
@@ -430,7 +430,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.NoteDelivery:
 		return m.noteDelivery(c)
 	case chat.NoteRefusal:
-		return m.noteRefusal(c)
+		return m.recordBotError(c)
 	case chat.Post:
 		return m.storePost(e, c, got)
 	case chat.RecordImport, chat.ImportAccount, chat.BeginImport, chat.ImportMessage, chat.FinishImport,
@@ -449,7 +449,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.DeleteUser:
 		return m.deleteUser(c)
 	case chat.Set:
-		return m.set(c, got.Result)
+		return m.applySetting(c, got.Result)
 	case chat.Warn:
 		return m.warn(c)
 	case chat.SetDomain, chat.BeginOrder, chat.UpdateOrder, chat.RenewCertificates:
@@ -464,7 +464,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		return m.execute(e, nil, c.Command, got)
 	case chat.Raise:
 		before := m.Level()
-		m.raise(c.Level)
+		m.raiseFeatureLevel(c.Level)
 		if before < chat.Continuity {
 			m.dismissFromWarningRooms()
 		}
@@ -473,7 +473,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.Expire:
 		m.expireLeases(c)
 	case chat.CloseIdle:
-		m.closeIdle(c)
+		m.closeIdleDevices(c)
 	default:
 		m.observer.Broken(ofAccounts,
 			fmt.Sprintf("the model has no rule for %T: add one in sim/internal/chatmodel/model.go", cmd))
@@ -486,22 +486,22 @@ func refusal(code chat.Code) chat.Result { return chat.Result{Code: code} }
 // Level returns the current feature level.
 func (m *Model) Level() uint8 { return m.level.now() }
 
-func (m *Model) raise(level uint8) {
+func (m *Model) raiseFeatureLevel(level uint8) {
 	if m.Level() < chat.Rooms && level >= chat.Rooms {
-		m.beginRooms()
+		m.upgradeToRooms()
 	}
 	edited := func(v *Conversation) bool { return v.firstEdit != 0 }
 	if m.Level() < chat.Teams && level >= chat.Teams && first(m.conversations, edited) != nil {
 		m.requestSweep()
 	}
 	if m.Level() < chat.Everyday && level >= chat.Everyday {
-		m.keepLegacy(level)
+		m.storeLegacyBotOptions(level)
 	}
 	m.level.set(m.at.Index, max(level, m.Level()))
 }
 
-// compare checks that core's outcome matches the model's.
-func (m *Model) compare(got *chat.Outcome) {
+// compareOutcome checks that core's outcome matches the model's.
+func (m *Model) compareOutcome(got *chat.Outcome) {
 	w := &m.want
 	differs := func(checker, what string, diff *difference) {
 		m.mismatch(cmp.Or(w.checker, checker), what, diff, "entry", m.entryText(m.at.Index))
@@ -522,14 +522,14 @@ func (m *Model) compare(got *chat.Outcome) {
 		differs(ofAccounts, "a command's result differs from the chat model", m.resultDifference(got.Result, w.result))
 	case !sameItems(got.Closed, w.closed) || !sameItems(got.Lapsed, w.lapsed) || !sameItems(got.Endings, w.endings):
 		differs(ofAccounts, "the devices, leases or feeds that an entry closed differ from the chat model",
-			unexpected(m.endsText(got.Closed, got.Lapsed, got.Endings), m.endsText(w.closed, w.lapsed, w.endings)))
+			textDifference(m.endsText(got.Closed, got.Lapsed, got.Endings), m.endsText(w.closed, w.lapsed, w.endings)))
 	case !slices.Equal(got.Events, w.events):
 		m.compareEvents(got.Events)
 	}
 }
 
 func (m *Model) resultDifference(got, want chat.Result) *difference {
-	return contrast(got, want, m.resultText(got), m.resultText(want))
+	return knownDifference(got, want, m.resultText(got), m.resultText(want))
 }
 
 func sameItems[T comparable](a, b []T) bool {
@@ -545,7 +545,7 @@ func (m *Model) compareEvents(got []chat.Event) {
 		if !slices.Equal(is, want) {
 			m.mismatch(cmp.Or(m.want.checker, ofFeed),
 				"the events that an entry added to a feed differ from the chat model",
-				contrast(is, want, m.eventsText(is), m.eventsText(want)),
+				knownDifference(is, want, m.eventsText(is), m.eventsText(want)),
 				"entry", m.entryText(m.at.Index),
 				"feed", m.feedText(e.Account))
 			return

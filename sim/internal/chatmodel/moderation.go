@@ -32,8 +32,8 @@ func (m *Model) Reported() (list []*Message) {
 	return list
 }
 
-// reported returns a message if it has an open report at a log position, and otherwise nil.
-func (m *Model) reported(id chat.ConversationID, seq, pos uint64) *Message {
+// reportedMessage returns a message if it has an open report at a log position, and otherwise nil.
+func (m *Model) reportedMessage(id chat.ConversationID, seq, pos uint64) *Message {
 	return cmp.Or(first(m.openReports(pos), func(r *report) bool { return r.message.Conversation == id && r.message.Seq == seq }),
 		&report{}).message
 }
@@ -44,7 +44,7 @@ func (m *Model) reportedIn(by *Account, in chat.Where, seq uint64) *Message {
 	if v, code := m.Find(by, in, Now); code == chat.OK {
 		in.ID = v.ID
 	}
-	return when(by.Admin(), m.reported(in.ID, seq, Now))
+	return when(by.Admin(), m.reportedMessage(in.ID, seq, Now))
 }
 
 // closeReports closes the matching open reports, and reports whether there were any.
@@ -70,7 +70,7 @@ func (m *Model) readableMessage(by *Account, in chat.Where, seq uint64) (*Messag
 
 // requireMessageText returns an error code unless the leader attached the message to the log entry and the message
 // still has a text.
-func refuseTextless(e *Entry, msg *Message) chat.Code {
+func requireMessageText(e *Entry, msg *Message) chat.Code {
 	if read := e.Evidence.Message; read == nil || read.Index != msg.Index {
 		return chat.Retry
 	}
@@ -97,7 +97,7 @@ func (m *Model) removeMessage(e *Entry, by *Account, c chat.RemoveMessage) chat.
 		code = chat.OK
 	}
 	if code == chat.OK {
-		code = refuseTextless(e, msg)
+		code = requireMessageText(e, msg)
 	}
 	if code != chat.OK {
 		return refusal(code)
@@ -116,9 +116,9 @@ func (m *Model) reportMessage(e *Entry, by *Account, c chat.ReportMessage) chat.
 	const longestReason = 500
 	msg, code := m.readableMessage(by, c.In, c.Seq)
 	if code == chat.OK {
-		code = cmp.Or(refuseTextless(e, msg), when(msg.Author == by.UID, chat.Yourself),
+		code = cmp.Or(requireMessageText(e, msg), when(msg.Author == by.UID, chat.Yourself),
 			when(len(c.Reason) > longestReason, chat.TooLarge),
-			refuseLine("", c.Reason, longestReason).Code)
+			validateTextLine("", c.Reason, longestReason).Code)
 	}
 	switch own := filter(m.openReports(Now), func(r *report) bool { return r.by == by }); {
 	case code != chat.OK:
@@ -130,7 +130,7 @@ func (m *Model) reportMessage(e *Entry, by *Account, c chat.ReportMessage) chat.
 		return chat.Result{Code: chat.TooManyReports, Label: fmt.Sprint("reports=", m.sizes.Reports)}
 	default:
 		m.observer.Met(coverage.MessageReported)
-		if m.reported(msg.Conversation, msg.Seq, Now) == nil && first(m.accounts, (*Account).getsWarnings) != nil {
+		if m.reportedMessage(msg.Conversation, msg.Seq, Now) == nil && first(m.accounts, (*Account).getsWarnings) != nil {
 			m.postWarning(
 				"A message was reported. The page has it under Administration, Reports; so has the command parley reports.",
 			)
@@ -207,7 +207,7 @@ func (m *Model) compareAction(e *Entry, got *chat.Outcome) {
 	rows := writtenRows(got, "admin_action")
 	wrong := func(is string) {
 		m.mismatch(ofErasure, "an entry's audit log record differs from the chat model",
-			unexpected(is, m.want.action),
+			textDifference(is, m.want.action),
 			"entry", m.entryText(m.at.Index))
 	}
 	if len(rows) < when(must, 1) || len(rows) > when(may, 1) {

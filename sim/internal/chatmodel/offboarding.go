@@ -55,7 +55,7 @@ func (a *Account) tokenHolder(pos uint64) string {
 }
 
 func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
-	a := first(m.everNamed(c.Name), func(a *Account) bool { return a.UID == c.UID })
+	a := first(m.accountsEverNamed(c.Name), func(a *Account) bool { return a.UID == c.UID })
 	to := m.Named(c.To, Now)
 	mayOwn := to != nil && !to.Guest() && !to.IsProgram() && !to.Suspended
 	switch {
@@ -138,8 +138,8 @@ func (m *Model) takeHook(by *Account, c chat.TakeHook) chat.Result {
 	return chat.Result{UID: c.ID, Conversation: p.Room.ID}
 }
 
-// suspendedIn returns the names of the suspended recipients, which are reported to the sender. It is empty for a room.
-func (m *Model) suspendedIn(v *Conversation) string {
+// suspendedRecipients returns the names of the suspended recipients, which are reported to the sender. It is empty for a room.
+func (m *Model) suspendedRecipients(v *Conversation) string {
 	if m.at.Level < chat.Upkeep || (!v.IsDirect() && !v.IsGroup()) {
 		return ""
 	}
@@ -149,7 +149,7 @@ func (m *Model) suspendedIn(v *Conversation) string {
 // belongings returns the expected response to ListBelongings. It omits everything that depends on the time of the
 // response: invites, reset links, and all device fields except the ID.
 func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) response {
-	bearers := filter(m.everNamed(q.Name), func(a *Account) bool { return a.since <= pos })
+	bearers := filter(m.accountsEverNamed(q.Name), func(a *Account) bool { return a.since <= pos })
 	admin := by.admin.at(pos)
 	if code := cmp.Or(
 		when(!admin && m.Named(q.Name, pos) != by, chat.NotAdmin), when(len(bearers) == 0, chat.NoSuchUser),
@@ -158,7 +158,7 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) re
 	}
 	a := bearers[len(bearers)-1]
 	admins := filter(m.accounts, func(o *Account) bool {
-		removed := o != a && m.isLinked(o, pos) && o.link.at(pos).removed
+		removed := o != a && m.isLinked(o, pos) && o.ssoIdentity.at(pos).removed
 		mayAct := !o.suspended.at(pos) && !m.Unclaimed(o, pos) && !removed
 		return o.admin.at(pos) && !o.IsProgram() && mayAct
 	})
@@ -190,7 +190,7 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) re
 	for _, p := range when(admin, m.tokensHeldBy(nil, pos)) {
 		b.OtherBots = append(b.OtherBots, p.Account.Name)
 	}
-	for _, d := range m.loggedIn(a, pos) {
+	for _, d := range m.signedInDevices(a, pos) {
 		b.Devices = append(b.Devices, chat.Device{ID: d.ID})
 	}
 	b.Reports = count(m.reports, func(r *report) bool {

@@ -25,7 +25,7 @@ const (
 
 func isVisible(r rune) bool { return r > ' ' && r != rightToLeft && !strings.ContainsRune(blanks, r) }
 
-func refuseLine(part, text string, most int) chat.Result {
+func validateTextLine(part, text string, most int) chat.Result {
 	first, _ := utf8.DecodeRuneInString(text)
 	forbidden := func(r rune) bool { return r < ' ' || r == rightToLeft }
 	bad := text != "" && (!utf8.ValidString(text) || !isVisible(first) || strings.ContainsFunc(text, forbidden))
@@ -44,8 +44,8 @@ func (m *Model) setProfile(by *Account, c chat.SetProfile) chat.Result {
 	if c.Parts&chat.ProfileStatus != 0 {
 		p.status = c.Status
 	}
-	r := cmp.Or(refuseLine("display-name", p.displayName, 80), refuseLine("title", p.title, 80),
-		refuseLine("status", p.status, 140))
+	r := cmp.Or(validateTextLine("display-name", p.displayName, 80), validateTextLine("title", p.title, 80),
+		validateTextLine("status", p.status, 140))
 	if r.Code == chat.OK {
 		by.profile.set(m.at.Index, p)
 	}
@@ -60,7 +60,7 @@ func (a *Account) Guest() bool { return a.guest.now() }
 
 // canSee reports whether account a may know that other exists at a log position.
 func (m *Model) canSee(a, other *Account, pos uint64) bool {
-	if !a.guest.at(pos) || a == other || direct(a, other, pos) != nil ||
+	if !a.guest.at(pos) || a == other || findDirectConversation(a, other, pos) != nil ||
 		first(m.rooms, func(v *Conversation) bool {
 			return v.Member(a, pos) != nil && v.Member(other, pos) != nil
 		}) != nil {
@@ -80,7 +80,7 @@ func (m *Model) findVisible(a *Account, name string, pos uint64) *Account {
 func (m *Model) listPeople(a *Account, q replica.ListPeople, pos uint64) *replica.People {
 	names := strings.Split(q.Only, ",")
 	if q.Only == "" {
-		names = m.sortedNames(func(o *Account) bool { return o.has(pos) && o.key > lower(q.After) })
+		names = m.sortedNames(func(o *Account) bool { return o.has(pos) && o.lowerName > lower(q.After) })
 	}
 	var list []chat.Person
 	for _, name := range names {
@@ -105,9 +105,9 @@ func isGroupName(name string) bool { return !isRoomName(name) && strings.Contain
 // IsGroup reports whether the conversation is a group DM.
 func (v *Conversation) IsGroup() bool { return isGroupName(v.Name) }
 
-// group resolves a comma-separated list of names for an account. It returns the users, including a, sorted by name, and
+// resolveGroupDM resolves a comma-separated list of names for an account. It returns the users, including a, sorted by name, and
 // their group DM, which is nil if they have none.
-func (m *Model) group(a *Account, names string, pos uint64) ([]*Account, *Conversation, chat.Code) {
+func (m *Model) resolveGroupDM(a *Account, names string, pos uint64) ([]*Account, *Conversation, chat.Code) {
 	people := []*Account{a}
 	for name := range strings.SplitSeq(names, ",") {
 		people = append(people, m.findVisible(a, name, pos))
@@ -115,7 +115,7 @@ func (m *Model) group(a *Account, names string, pos uint64) ([]*Account, *Conver
 	if slices.Contains(people, nil) {
 		return nil, nil, chat.NoSuchUser
 	}
-	slices.SortFunc(people, func(x, y *Account) int { return strings.Compare(x.key, y.key) })
+	slices.SortFunc(people, func(x, y *Account) int { return strings.Compare(x.lowerName, y.lowerName) })
 	if people = slices.Compact(people); len(people) < 3 || len(people) > 9 {
 		return nil, nil, chat.BadGroup
 	}
@@ -126,35 +126,35 @@ func (m *Model) group(a *Account, names string, pos uint64) ([]*Account, *Conver
 }
 
 func (m *Model) sendToGroup(e *Entry, by *Account, c chat.Send) chat.Result {
-	people, v, code := m.group(by, c.To, Now)
+	people, v, code := m.resolveGroupDM(by, c.To, Now)
 	switch {
 	case code != chat.OK:
 		return refusal(code)
 	case v == nil:
-		if r := m.refuseGroup(by, people, c); r.Code != chat.OK {
+		if r := m.validateNewGroupDM(by, people, c); r.Code != chat.OK {
 			return r
 		}
-		v = m.openGroup(by, people)
+		v = m.createGroupDM(by, people)
 	case v.Messages[0].Author != by.UID && c.To != v.Name:
 		m.observer.Met(coverage.GroupFoundAgain)
 	}
 	return m.sendToRoom(e, by, v, c)
 }
 
-// refuseGroup checks the first message of a group DM, which creates it.
-func (m *Model) refuseGroup(by *Account, people []*Account, c chat.Send) chat.Result {
+// validateNewGroupDM checks the first message of a group DM, which creates it.
+func (m *Model) validateNewGroupDM(by *Account, people []*Account, c chat.Send) chat.Result {
 	blocked := slices.ContainsFunc(people, func(a *Account) bool { return by.Blocks(a, Now) })
 	unwanted := slices.ContainsFunc(people, func(a *Account) bool { return a.Blocks(by, Now) })
 	r := cmp.Or(refusal(cmp.Or(when(c.ToUID != 0, chat.NoSuchRoom), when(blocked, chat.Blocked),
 		when(unwanted, chat.NotAllowed),
-		m.refuseBody(c.Body), when(c.ReplyTo != 0, chat.NoSuchMessage))), m.roomLimit(by, by, nil))
+		m.refuseBody(c.Body), when(c.ReplyTo != 0, chat.NoSuchMessage))), m.checkRoomLimits(by, by, nil))
 	for _, a := range people {
 		if r.Code == chat.OK && a != by {
-			r = m.roomLimit(by, a, &Conversation{})
+			r = m.checkRoomLimits(by, a, &Conversation{})
 		}
 	}
 	exceeds := func(limit string, more int) chat.Result {
-		return when(m.settings.reached(limit, m.Usage(limit, by, by, nil)+more-1),
+		return when(m.settings.limitReached(limit, m.Usage(limit, by, by, nil)+more-1),
 			m.settings.limitError(limit, chat.TooManyRooms))
 	}
 	r = cmp.Or(r, exceeds("max-added", len(people)-1), exceeds("cluster-memberships", len(people)))
@@ -169,7 +169,7 @@ func groupName(people []*Account) string {
 	return strings.Join(names, ",")
 }
 
-func (m *Model) openGroup(by *Account, people []*Account) *Conversation {
+func (m *Model) createGroupDM(by *Account, people []*Account) *Conversation {
 	v := m.openRoom(groupName(people), true)
 	v.Creator = by
 	for _, a := range people {

@@ -10,7 +10,7 @@ import (
 // This file models an account's preferences (chat.Choice), as specified in core/chat/rules/conversations.md.
 
 func (a *Account) choicesAt(pos uint64) []chat.Choice {
-	if list := a.choices.at(pos); list != nil {
+	if list := a.preferences.at(pos); list != nil {
 		return *list
 	}
 	return nil
@@ -29,7 +29,7 @@ func (m *Model) setChoice(by *Account, c chat.SetChoice) chat.Result {
 	} else {
 		list = append(list, chat.Choice(c))
 	}
-	by.choices.set(m.at.Index, new(slices.DeleteFunc(list, func(c chat.Choice) bool { return c.Value == "" })))
+	by.preferences.set(m.at.Index, new(slices.DeleteFunc(list, func(c chat.Choice) bool { return c.Value == "" })))
 	// Feeds learn of the change in the same way as for notification settings.
 	m.push.used = true
 	return chat.Result{}

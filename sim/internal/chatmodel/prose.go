@@ -5,8 +5,8 @@ package chatmodel
 
 import "strings"
 
-// prose returns text with each code span, code block and link replaced by a space.
-func prose(text string) string {
+// stripCodeAndLinks returns text with each code span, code block and link replaced by a space.
+func stripCodeAndLinks(text string) string {
 	kept := []byte{' '}
 	for text != "" {
 		rest, found := cutCodeOrLink(text, kept[len(kept)-1])

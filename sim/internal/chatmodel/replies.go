@@ -67,18 +67,18 @@ func (s *Server) checkResult(c Call, r *replica.Reply) {
 	case r.Result != want:
 		wrong("responded to a command with a result that differs from its entry's result",
 			m.resultDifference(r.Result, want))
-	case e.knowableAt != 0 && e.knowableAt <= max(c.Told, c.Applied) && c.Only && !r.Replayed:
+	case e.evidenceAvailableAt != 0 && e.evidenceAvailableAt <= max(c.Told, c.Applied) && c.Only && !r.Replayed:
 		wrong("proposed a command without evidence (the stored rows that Apply needs), although it had them when the request arrived",
-			unexpected(cmp.Or(r.Code, "no mention"), "the evidence"))
+			textDifference(cmp.Or(r.Code, "no mention"), "the evidence"))
 	case !s.holdsInStep(0, func(pos uint64) bool { return r.Name == name(pos) }):
 		wrong("returned the wrong spelling of a name",
-			unexpected(fmt.Sprintf("%q", r.Name), fmt.Sprintf("%q", name(s.applied))))
+			textDifference(fmt.Sprintf("%q", r.Name), fmt.Sprintf("%q", name(s.applied))))
 	}
 }
 
 // namesakeDate returns the date for the name reuse warning that a gets with the first message of a direct conversation.
 func namesakeDate(v *Conversation, a *Account) int64 {
-	return when(v.Partner(a) != a, v.Partner(a).recreated)
+	return when(v.Partner(a) != a, v.Partner(a).namesakeDeletedOn)
 }
 
 // canonicalName returns the name of the account that a command refers to, if the command spells it differently and the
@@ -127,12 +127,12 @@ func (s *Server) checkQuery(d *Device, c Call, r *replica.Reply) {
 	if !d.MayRead(pos) {
 		if r.Code != string(chat.Fenced) || d == nil || !d.has(pos) {
 			wrong("served a device that is closed or fenced",
-				unexpected(cmp.Or(r.Code, "an answer"),
+				textDifference(cmp.Or(r.Code, "an answer"),
 					"an error for the closed or fenced device"))
 		}
 		return
 	}
-	want, known := m.expected(d, c.Query, pos)
+	want, known := m.expectedResponse(d, c.Query, pos)
 	switch q := c.Query.(type) {
 	case replica.History:
 		// An older server has no rooms: it ignores an ID, and treats "#ops" as an account name.
@@ -160,7 +160,7 @@ func (s *Server) checkQuery(d *Device, c Call, r *replica.Reply) {
 	}
 	if r.Code != string(want.code) {
 		wrong("responded to a query with a result code that differs from the chat model",
-			unexpected(cmp.Or(r.Code, "an answer"), cmp.Or(string(want.code), "an answer")))
+			textDifference(cmp.Or(r.Code, "an answer"), cmp.Or(string(want.code), "an answer")))
 	} else if diff := s.difference(d, c, r, &want); diff != nil {
 		wrong("responded to a query with data that differs from the chat model", diff)
 	}
@@ -196,7 +196,7 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *response)
 		(r.Emoji == nil) != (want.emoji == nil), (r.Scheduled == nil) != (want.scheduled == nil),
 		(r.Listing == nil) != (want.listing == nil), (r.Belongings == nil) != (want.belongings == nil),
 		(r.Identity == nil) != (want.identity == nil):
-		return unexpected("a response of a different type", "the response type of this query")
+		return textDifference("a response of a different type", "the response type of this query")
 	case r.Page != nil:
 		return cmp.Or(listsDiffer(r.Page.Names, want.page.Names, fields), differ(r.Page.More, want.page.More, moreText))
 	case r.Identity != nil:
@@ -302,7 +302,7 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 			if by := when(
 				!msg.AuthorErased && msg.Body == "", m.MessageOf(msg.Index).removedBy(pos),
 			); msg.RemovedBy != by {
-				return unexpected(m.messageText(&msg), fmt.Sprintf("removed by %q", by))
+				return textDifference(m.messageText(&msg), fmt.Sprintf("removed by %q", by))
 			}
 		}
 		var authors []string
@@ -316,7 +316,7 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 	overtaken := slices.ContainsFunc(t.Messages, func(msg chat.Message) bool { return msg.Edited > c.Applied })
 	for at := pos; !m.isRightNamesake(t.Namesake, a, m.Account(t.Members[1]), at); at-- {
 		if !overtaken || at <= c.Applied {
-			return unexpected(cmp.Or(unlessZero("a warning about a reused name, deleted at %d", t.Namesake),
+			return textDifference(cmp.Or(unlessZero("a warning about a reused name, deleted at %d", t.Namesake),
 				"no warning about a reused name"),
 				"a warning with the deletion date, if and only if the reader is older than the name's new account and has not written to it")
 		}
@@ -337,10 +337,10 @@ func (s *Server) activitiesDifference(d *Device, r *replica.Reply, texts []chat.
 	for i := range got {
 		switch want := m.withActivity(d.Account, texts[i], pos); {
 		case !sameActivity(got[i].Activity, want.Activity):
-			return contrast(got[i], want, m.messageText(&got[i]), m.messageText(&want))
+			return knownDifference(got[i], want, m.messageText(&got[i]), m.messageText(&want))
 		case want.Activity == nil || want.Activity.Changed <= uint64(r.Pos.Index):
 		case !d.MayRead(pos) || !v.readableBy(d.Account, pos) || want.Seq < v.FirstFor(d.Account, pos):
-			return unexpected(m.messageText(&got[i]), "no activity from after the reader lost access to the message")
+			return textDifference(m.messageText(&got[i]), "no activity from after the reader lost access to the message")
 		default:
 			m.observer.Met(coverage.ActivityOvertook)
 		}
@@ -388,7 +388,7 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 	pos := uint64(r.Pos.Index)
 	i := slices.IndexFunc(s.searches, func(x *search) bool { return x.Words == q.Words })
 	if i < 0 {
-		return unexpected("hits", "an index lookup first")
+		return textDifference("hits", "an index lookup first")
 	}
 	x := s.searches[i]
 	s.searches = slices.Delete(s.searches, i, i+1)
@@ -440,11 +440,11 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 		listsDiffer(x.NotIn, notIn, fields).inField("NotIn"),
 		differ(x.Aliases, q.Aliases, fields).inField("Aliases"),
 		differ(x.ExcludeForms, q.ExcludeForms, fields).inField("ExcludeForms"),
-		s.atSomeMoment(pos, func(at readMoment) *difference {
+		s.differenceAtAnyReadMoment(pos, func(at readMoment) *difference {
 			if !d.MayRead(at.pos) {
-				return unexpected("hits", "an error, because the device was closed or fenced in the meantime")
+				return textDifference("hits", "an error, because the device was closed or fenced in the meantime")
 			}
-			hits := m.hits(d.Account, q, authors, entries, uint64(x.Indexed), at)
+			hits := m.visibleSearchHits(d.Account, q, authors, entries, uint64(x.Indexed), at)
 			return listsDifferBy(sameHit, r.Found.Hits, slices.DeleteFunc(hits, isLeftOut), m.hitText)
 		}))
 }

@@ -61,8 +61,8 @@ func (m *Model) isValidRoomName(name string) bool {
 }
 
 func (m *Model) configureRoom(by *Account, c chat.ConfigureRoom) chat.Result {
-	v := m.room(c.Room, Now)
-	if code := refuseConfiguring(v, by, c.Op); code != chat.OK {
+	v := m.findRoom(c.Room, Now)
+	if code := checkMayConfigure(v, by, c.Op); code != chat.OK {
 		return refusal(code)
 	}
 	notice := ""
@@ -71,7 +71,7 @@ func (m *Model) configureRoom(by *Account, c chat.ConfigureRoom) chat.Result {
 	case chat.RenameRoom:
 		notice, r = m.rename(v, c.Name)
 	case chat.FreeRoomName:
-		m.freeName(v, c.Name)
+		m.releaseOldName(v, c.Name)
 	case chat.UnarchiveRoom:
 		notice, r = m.unarchive(v)
 	case chat.ShareHistory:
@@ -85,10 +85,10 @@ func (m *Model) configureRoom(by *Account, c chat.ConfigureRoom) chat.Result {
 		return cmp.Or(r, chat.Result{Conversation: v.ID, Seq: v.Last()})
 	}
 	v.configuredAt = m.at.Index
-	return m.notice(v, by, notice)
+	return m.postNotice(v, by, notice)
 }
 
-func refuseConfiguring(v *Conversation, by *Account, op chat.ConfigureOp) chat.Code {
+func checkMayConfigure(v *Conversation, by *Account, op chat.ConfigureOp) chat.Code {
 	if v == nil || (v.archived.now() && op != chat.UnarchiveRoom) {
 		return chat.NoSuchRoom
 	}
@@ -108,7 +108,7 @@ func refuseConfiguring(v *Conversation, by *Account, op chat.ConfigureOp) chat.C
 }
 
 func (m *Model) rename(v *Conversation, name string) (notice string, refused chat.Result) {
-	bearer := m.room(chat.Where{Name: name}, Now)
+	bearer := m.findRoom(chat.Where{Name: name}, Now)
 	switch {
 	case name == v.Name:
 		return "", refused
@@ -121,7 +121,7 @@ func (m *Model) rename(v *Conversation, name string) (notice string, refused cha
 	case bearer == nil && len(v.OldNames(Now)) >= m.sizes.OldNames:
 		return "", chat.Result{Code: chat.TooManyNames, Label: fmt.Sprint("old-names=", m.sizes.OldNames)}
 	}
-	m.freeName(v, name)
+	m.releaseOldName(v, name)
 	if lower(name) != v.key.now() {
 		v.oldNames = append(v.oldNames, &oldName{span{since: m.at.Index}, v.Name, v.key.now()})
 	}
@@ -130,7 +130,7 @@ func (m *Model) rename(v *Conversation, name string) (notice string, refused cha
 	return notice, refused
 }
 
-func (m *Model) freeName(v *Conversation, name string) {
+func (m *Model) releaseOldName(v *Conversation, name string) {
 	if old := v.oldName(lower(name), Now); old != nil {
 		old.until = m.at.Index
 	}
@@ -140,11 +140,11 @@ func (m *Model) unarchive(v *Conversation) (notice string, refused chat.Result) 
 	switch {
 	case !v.archived.now():
 		return "", refused
-	case m.room(chat.Where{Name: v.Name}, Now) != nil:
+	case m.findRoom(chat.Where{Name: v.Name}, Now) != nil:
 		return "", refusal(chat.NameTaken)
 	}
 	for _, limit := range slices.Concat(when(v.Creator != nil, []string{"max-rooms"}), []string{"cluster-rooms"}) {
-		if m.settings.reached(limit, m.Usage(limit, v.Creator, nil, v)) {
+		if m.settings.limitReached(limit, m.Usage(limit, v.Creator, nil, v)) {
 			return "", m.settings.limitError(limit, chat.TooManyRooms)
 		}
 	}

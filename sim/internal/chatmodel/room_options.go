@@ -14,16 +14,16 @@ const ownersOnlyNotice = "let only owners begin messages"
 
 // setRoomOption applies a SetRoomOption. by is nil for an operator.
 func (m *Model) setRoomOption(by *Account, c chat.SetRoomOption) chat.Result {
-	v := m.room(c.Room, Now)
+	v := m.findRoom(c.Room, Now)
 	switch {
 	case c.Option == chat.OwnersOnly && by != nil:
-		if code := refuseConfiguring(v, by, chat.RenameRoom); code != chat.OK {
+		if code := checkMayConfigure(v, by, chat.RenameRoom); code != chat.OK {
 			return refusal(code)
 		}
 		if v.ownersOnly.now() != c.On {
 			v.ownersOnly.set(m.at.Index, c.On)
 			m.want.action = when(!v.ownedBy(by, Now), "changed "+v.Name)
-			return m.notice(v, by, cmp.Or(when(c.On, ownersOnlyNotice), "let all members begin messages"))
+			return m.postNotice(v, by, cmp.Or(when(c.On, ownersOnlyNotice), "let all members begin messages"))
 		}
 	case v == nil || !v.Active(Now) || (by != nil && !v.readableBy(by, Now)):
 		return refusal(chat.NoSuchRoom)

@@ -49,8 +49,8 @@ func (member *Membership) inviter() *Account {
 	return when(member.addedBy != member.Account, member.addedBy)
 }
 
-// room looks up a room at a log position, without an access check. Only active rooms can be found by name.
-func (m *Model) room(w chat.Where, pos uint64) *Conversation {
+// findRoom looks up a room at a log position, without an access check. Only active rooms can be found by name.
+func (m *Model) findRoom(w chat.Where, pos uint64) *Conversation {
 	if w.ID != 0 {
 		v := m.Conversation(w.ID)
 		return when(v.exists(pos) && v.name.at(pos) != "" && !v.Deleted(pos), v)
@@ -73,12 +73,12 @@ func (m *Model) openRoom(name string, private bool) *Conversation {
 
 // upgradeToRooms performs the upgrade to feature level Rooms, which creates #general. All existing messages count as
 // read.
-func (m *Model) beginRooms() {
+func (m *Model) upgradeToRooms() {
 	for _, v := range m.conversations {
 		v.predatesRooms = true
 		for _, member := range v.Members {
 			member.read = v.Last()
-			m.recount(member)
+			m.updateUnreadCounts(member)
 		}
 	}
 	m.openRoom(general, false)
@@ -87,18 +87,18 @@ func (m *Model) beginRooms() {
 	}
 }
 
-func (m *Model) joinGeneral(a *Account) { m.joinIfOpen(m.room(chat.Where{Name: general}, Now), a) }
+func (m *Model) joinGeneral(a *Account) { m.joinIfOpen(m.findRoom(chat.Where{Name: general}, Now), a) }
 
 func (m *Model) joinIfOpen(v *Conversation, a *Account) {
-	full := func(limit string) bool { return m.settings.reached(limit, m.Usage(limit, a, a, v)) }
+	full := func(limit string) bool { return m.settings.limitReached(limit, m.Usage(limit, a, a, v)) }
 	mayJoin := v != nil && !v.Private && !a.Guest()
 	if mayJoin && !full("max-members") && !full("cluster-memberships") {
 		m.addMembership(v, a).addedBy = when(v.autoJoin.now(), a)
 	}
 }
 
-// refuseInRoom checks a message to a room or group DM. v is nil if it doesn't exist.
-func (m *Model) refuseInRoom(by *Account, v *Conversation, c chat.Send) chat.Result {
+// validateRoomMessage checks a message to a room or group DM. v is nil if it doesn't exist.
+func (m *Model) validateRoomMessage(by *Account, v *Conversation, c chat.Send) chat.Result {
 	switch {
 	case !v.readableBy(by, Now), c.ToUID != 0 && uint64(c.ToUID) != uint64(v.ID):
 		return refusal(chat.NoSuchRoom)
@@ -116,10 +116,10 @@ func (m *Model) refuseInRoom(by *Account, v *Conversation, c chat.Send) chat.Res
 
 // sendToRoom sends a message to a room or group DM. v is nil if it doesn't exist.
 func (m *Model) sendToRoom(e *Entry, by *Account, v *Conversation, c chat.Send) chat.Result {
-	if r := m.refuseInRoom(by, v, c); r.Code != chat.OK {
+	if r := m.validateRoomMessage(by, v, c); r.Code != chat.OK {
 		return r
 	}
-	r := m.post(v, by, chat.Message{Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement})
+	r := m.postToRoom(v, by, chat.Message{Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement})
 	m.countMentions(v, by, m.want.message, m.quotedAuthor(e, v.Member(by, Now), c))
 	return m.withUnreached(r)
 }
@@ -132,7 +132,7 @@ func (m *Model) quotedAuthor(e *Entry, by *Membership, c chat.Send) *Account {
 	}
 	quoted := by.In.Messages[c.ReplyTo-1]
 	if !m.hasEvidence(e.Evidence.Message, by, quoted) {
-		m.want.knowableAt = max(m.want.knowableAt, m.level.changed())
+		m.want.evidenceAvailableAt = max(m.want.evidenceAvailableAt, m.level.changed())
 		return nil
 	}
 	if quoted.Notice || quoted.Author == by.Account.UID {
@@ -142,10 +142,10 @@ func (m *Model) quotedAuthor(e *Entry, by *Membership, c chat.Send) *Account {
 	return m.Account(quoted.Author)
 }
 
-func (m *Model) post(v *Conversation, by *Account, msg chat.Message) chat.Result {
-	r := m.write(v, by, msg)
+func (m *Model) postToRoom(v *Conversation, by *Account, msg chat.Message) chat.Result {
+	r := m.appendMessage(v, by, msg)
 	for _, member := range v.Members {
-		if member.announced && member.fedThrough == r.Seq-1 && m.hasSpace(member.Account) {
+		if member.announced && member.fedThrough == r.Seq-1 && m.hasFeedSpace(member.Account) {
 			member.fedThrough = r.Seq
 			m.addEvent(member.Account, v, chat.MessageEvent, r.Seq, r.Seq)
 		}
@@ -153,8 +153,8 @@ func (m *Model) post(v *Conversation, by *Account, msg chat.Message) chat.Result
 	return r
 }
 
-func (m *Model) notice(v *Conversation, by *Account, text string) chat.Result {
-	return m.post(v, by, chat.Message{Body: text, Notice: true})
+func (m *Model) postNotice(v *Conversation, by *Account, text string) chat.Result {
+	return m.postToRoom(v, by, chat.Message{Body: text, Notice: true})
 }
 
 func refuseTopic(topic string) chat.Code {
@@ -167,31 +167,31 @@ func (m *Model) createRoom(by *Account, c chat.ChangeRoom) chat.Result {
 		return refusal(chat.NotAllowed)
 	case !m.isValidRoomName(name):
 		return refusal(chat.BadName)
-	case m.room(chat.Where{Name: name}, Now) != nil:
+	case m.findRoom(chat.Where{Name: name}, Now) != nil:
 		return refusal(chat.NameTaken)
 	case lower(name) == general && !by.Admin():
 		return refusal(chat.NotAllowed)
 	}
-	if r := cmp.Or(m.roomLimit(by, by, nil), refusal(refuseTopic(c.Topic))); r.Code != chat.OK {
+	if r := cmp.Or(m.checkRoomLimits(by, by, nil), refusal(refuseTopic(c.Topic))); r.Code != chat.OK {
 		return r
 	}
 	v := m.openRoom(c.Room.Name, c.Private)
 	v.Creator = when(!v.IsGeneral(), by)
 	v.topic.set(m.at.Index, c.Topic)
 	m.addMembership(v, by).owner.set(m.at.Index, true)
-	return m.notice(v, by, createdNotice)
+	return m.postNotice(v, by, createdNotice)
 }
 
 func (m *Model) changeRoom(by *Account, c chat.ChangeRoom) chat.Result {
 	if c.Op == chat.CreateRoom {
 		return m.createRoom(by, c)
 	}
-	v := m.room(c.Room, Now)
+	v := m.findRoom(c.Room, Now)
 	user := by
 	if c.Op == chat.InviteMember || c.Op == chat.RemoveMember || c.Op == chat.SetMemberRole {
 		user = m.findVisible(by, c.User, Now)
 	}
-	if code := m.refuseChange(v, by, user, c.Op); code != chat.OK {
+	if code := m.validateRoomChange(v, by, user, c.Op); code != chat.OK {
 		return refusal(code)
 	}
 	switch c.Op {
@@ -200,17 +200,17 @@ func (m *Model) changeRoom(by *Account, c chat.ChangeRoom) chat.Result {
 			return refusal(code)
 		}
 		v.topic.set(m.at.Index, c.Topic)
-		return m.notice(v, by, cmp.Or(when(c.Topic == "", "removed the topic"), "set the topic: "+c.Topic))
+		return m.postNotice(v, by, cmp.Or(when(c.Topic == "", "removed the topic"), "set the topic: "+c.Topic))
 	case chat.ArchiveRoom:
 		m.archive(v)
-		return m.notice(v, by, archivedNotice)
+		return m.postNotice(v, by, archivedNotice)
 	}
 	return m.changeMember(v, by, user, c)
 }
 
-// refuseChange checks a room change, in the order given in core/chat/rules/rooms.md. A non-member can't distinguish a
+// validateRoomChange checks a room change, in the order given in core/chat/rules/rooms.md. A non-member can't distinguish a
 // private room from one that doesn't exist.
-func (m *Model) refuseChange(v *Conversation, by, user *Account, op chat.RoomOp) chat.Code {
+func (m *Model) validateRoomChange(v *Conversation, by, user *Account, op chat.RoomOp) chat.Code {
 	if v == nil || (v.archived.now() && op != chat.LeaveRoom) {
 		return chat.NoSuchRoom
 	}
@@ -249,7 +249,7 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 		m.removeMember(member, user != by)
 		notice = cmp.Or(when(user == by, "left the room"), "removed "+user.Name)
 	case member == nil:
-		if refused := m.roomLimit(by, user, v); refused.Code != chat.OK {
+		if refused := m.checkRoomLimits(by, user, v); refused.Code != chat.OK {
 			return refused
 		}
 		m.hasLegacyRooms = m.hasLegacyRooms || m.at.Level < chat.Teams
@@ -261,7 +261,7 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 	third := first(v.Members, func(member *Membership) bool { return member.Account != by && member.Account != user })
 	othersMustKnow := v.Private && v.Active(Now) && third != nil
 	if notice != "" && m.at.Level >= chat.Teams && othersMustKnow {
-		m.announce(v, by, notice)
+		m.postMembershipNotice(v, by, notice)
 		r.Date = m.at.Date
 	} else if notice != "" {
 		m.pushGuestCount(v, user)
@@ -269,31 +269,31 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 	return r
 }
 
-// announce posts a membership notice in a private room. The notice alone doesn't make the room unread for anyone.
-func (m *Model) announce(v *Conversation, by *Account, text string) {
+// postMembershipNotice posts a membership notice in a private room. The notice alone doesn't make the room unread for anyone.
+func (m *Model) postMembershipNotice(v *Conversation, by *Account, text string) {
 	m.observer.Met(coverage.MembersAnnounced)
 	for _, member := range v.Members {
 		if member.unread(Now) == 0 {
 			member.read = v.Last() + 1
 			member.olderOwn = 0
-			m.recount(member)
+			m.updateUnreadCounts(member)
 		}
 	}
-	m.notice(v, by, text)
+	m.postNotice(v, by, text)
 }
 
 func (m *Model) addMember(v *Conversation, a, maker *Account) {
 	member := m.addMembership(v, a)
 	member.announced = false
 	member.addedBy = maker
-	if m.hasSpace(a) {
+	if m.hasFeedSpace(a) {
 		m.addDeferredEvents(member)
 	}
 }
 
 func (m *Model) setOwner(member *Membership, owner bool) {
 	v := member.In
-	if member.owner.now() != owner && member.upToDate() && m.hasSpace(member.Account) {
+	if member.owner.now() != owner && member.upToDate() && m.hasFeedSpace(member.Account) {
 		m.addEvent(member.Account, v, cmp.Or(when(owner, chat.OwnerEvent), chat.MemberEvent), v.Last(), v.Last())
 	}
 	member.owner.set(m.at.Index, owner)
@@ -343,7 +343,7 @@ func (m *Model) cleanRooms(c chat.CleanRooms) (r chat.Result) {
 		return r
 	}
 	wantsLiving := m.Named(c.Name, Now) != nil && !c.Deleted
-	meant := filter(m.everNamed(c.Name), func(a *Account) bool { return a.Lives() == wantsLiving })
+	meant := filter(m.accountsEverNamed(c.Name), func(a *Account) bool { return a.Lives() == wantsLiving })
 	if len(meant) == 0 {
 		return refusal(chat.NoSuchUser)
 	}
@@ -358,7 +358,7 @@ func (m *Model) cleanRooms(c chat.CleanRooms) (r chat.Result) {
 			r.Queued += when((v.IsGroup() && v.Active(Now)) || reader != nil, uint64(1))
 			continue
 		}
-		r.Discarded += m.removeSilent(v.Members, m.sizes.Cleaned-
+		r.Discarded += m.removeSilentMembers(v.Members, m.sizes.Cleaned-
 			int(r.Seq+r.Discarded), true, func(member *Membership) bool {
 			return member.invitedBy(meant)
 		})
@@ -367,7 +367,7 @@ func (m *Model) cleanRooms(c chat.CleanRooms) (r chat.Result) {
 }
 
 func (m *Model) leaveRooms(by *Account, c chat.LeaveRooms) chat.Result {
-	meant := m.everNamed(c.InvitedBy)
+	meant := m.accountsEverNamed(c.InvitedBy)
 	if c.InvitedBy != "" && len(meant) == 0 && !by.Guest() {
 		return refusal(chat.NoSuchUser)
 	}
@@ -378,7 +378,7 @@ func (m *Model) leaveRooms(by *Account, c chat.LeaveRooms) chat.Result {
 		return stays(member) && member.invitedBy(meant) && !member.hasWritten()
 	})
 	return chat.Result{Queued: uint64(spared),
-		Discarded: m.removeSilent(by.rooms, m.sizes.Cleaned, false, func(member *Membership) bool {
+		Discarded: m.removeSilentMembers(by.rooms, m.sizes.Cleaned, false, func(member *Membership) bool {
 			return (member.invitedBy(meant) && !stays(member)) || (c.InvitedBy == "" && !member.In.Active(Now))
 		})}
 }
@@ -401,9 +401,9 @@ func (member *Membership) invitedBy(accounts []*Account) bool {
 	return slices.Contains(accounts, member.inviter()) || (member.addedBy == nil && member.In.createdBy(accounts))
 }
 
-// removeSilent ends the matching memberships whose members have written no message, up to a maximum, and returns their
+// removeSilentMembers ends the matching memberships whose members have written no message, up to a maximum, and returns their
 // number.
-func (m *Model) removeSilent(list []*Membership, most int, removed bool, due func(*Membership) bool) uint64 {
+func (m *Model) removeSilentMembers(list []*Membership, most int, removed bool, due func(*Membership) bool) uint64 {
 	list = filter(list, func(member *Membership) bool { return due(member) && !member.hasWritten() })
 	list = list[:min(len(list), most)]
 	for _, member := range list {
@@ -426,9 +426,9 @@ func (m *Model) archiveAll(most int, due func(*Conversation) bool) uint64 {
 	return uint64(len(list))
 }
 
-// archiveExcess archives a deleted account's empty rooms if it has more active rooms than max-rooms, even if that limit
+// archiveExcessRooms archives a deleted account's empty rooms if it has more active rooms than max-rooms, even if that limit
 // is disabled.
-func (m *Model) archiveExcess(a *Account) {
+func (m *Model) archiveExcessRooms(a *Account) {
 	if m.at.Level >= chat.Teams && m.Usage("max-rooms", a, a, nil) > m.settings.limits["max-rooms"] {
 		m.archiveAll(len(m.rooms), func(v *Conversation) bool { return v.Creator == a && len(v.Members) == 0 })
 	}

@@ -24,16 +24,16 @@ type Item struct {
 	Partner *Account
 	// futureGroupMembers is set if the recipient is a group DM that did not exist when the message was scheduled. It
 	// lists the users with whom to create it.
-	people []*Account
+	futureGroupMembers []*Account
 
 	span
-	to        string // the recipient's name at scheduling time
-	replyTo   uint64
-	placement chat.Placement
-	about     *Conversation
-	aboutSeq  uint64
-	created   int64
-	terms     versioned[Terms]
+	to                  string // the recipient's name at scheduling time
+	replyTo             uint64
+	placement           chat.Placement
+	subjectConversation *Conversation
+	aboutSeq            uint64
+	created             int64
+	terms               versioned[Terms]
 	// pendingNotice is what the author has yet to be told about this scheduled message or reminder, such as that it was
 	// sent late.
 	pendingNotice itemStatus
@@ -53,16 +53,16 @@ type Terms struct {
 	Files   chat.FileIDs
 	Version uint64 // index of the author's last change
 
-	cause   chat.Code
-	label   string
-	lastDue int64
-	sentIn  chat.ConversationID
-	sentSeq uint64
-	leap    clockJump
+	cause       chat.Code
+	label       string
+	lastDue     int64
+	sentIn      chat.ConversationID
+	sentSeq     uint64
+	forwardJump clockJump
 }
 
 // schedulerState is the cluster-wide state of scheduled messages, reminders and status expiries.
-type schedule struct {
+type schedulerState struct {
 	items      []*Item      // sorted by ID
 	notices    []*dueNotice // pending notices, oldest first
 	hadNotices bool
@@ -165,9 +165,9 @@ func (m *Model) scheduleCommand(e *Entry, by *Account, cmd chat.Command, got *ch
 	case chat.ManageReminder:
 		return m.manageReminder(e, by, c)
 	case chat.Rewind:
-		m.rewind(c)
+		m.rewindReminder(c)
 	case chat.Fire:
-		return m.fire(e, c, got)
+		return m.applyDueItem(e, c, got)
 	case chat.TellWriter:
 		m.notifyAuthor(m.Account(c.Account), got)
 	}
@@ -191,7 +191,7 @@ func hasValidFields(c chat.Schedule) bool {
 	return c.Kind == chat.StatusEnd && isPlain && !hasTarget && !isAbout
 }
 
-func isRepeat(r chat.Repeat) bool {
+func isValidRepeat(r chat.Repeat) bool {
 	isZoneName := r.Zone != "" && len(r.Zone) <= 64 && !strings.ContainsFunc(r.Zone, func(c rune) bool {
 		return c < ' ' || c > '~'
 	})
@@ -203,12 +203,12 @@ func isRepeat(r chat.Repeat) bool {
 	return isZoneName && isMinute && isCycle && hasDays
 }
 
-// refuseTime validates a due time and recurrence. It trusts the leader's evidence only for the time zone that some
+// validateDueTime validates a due time and recurrence. It trusts the leader's evidence only for the time zone that some
 // servers don't know.
-func (m *Model) refuseTime(e *Entry, kind chat.ScheduledKind, due int64, r chat.Repeat) chat.Result {
+func (m *Model) validateDueTime(e *Entry, kind chat.ScheduledKind, due int64, r chat.Repeat) chat.Result {
 	repeats := r != chat.Repeat{}
 	isUnknown := ZoneSpans(r.Zone, 0, 0) == nil || (r.Zone == patchyZone && e.Evidence.UnknownZone)
-	label := cmp.Or(when(repeats && (kind != chat.Reminder || !isRepeat(r)), "repeat"),
+	label := cmp.Or(when(repeats && (kind != chat.Reminder || !isValidRepeat(r)), "repeat"),
 		when(repeats && isUnknown, "zone"),
 		when(due <= m.at.Date, "past"), when(due > m.at.Date+furthestAhead, "max-ahead=366d"))
 	return when(label != "", chat.Result{Code: chat.BadTime, Label: label, Date: m.at.Date})
@@ -217,7 +217,7 @@ func (m *Model) refuseTime(e *Entry, kind chat.ScheduledKind, due int64, r chat.
 // refuseItemText validates the text of a scheduled message or reminder.
 func (m *Model) refuseItemText(it *Item, body string) chat.Result {
 	switch {
-	case it.Kind == chat.ScheduledMessage || (body == "" && it.about == nil):
+	case it.Kind == chat.ScheduledMessage || (body == "" && it.subjectConversation == nil):
 		return refusal(m.refuseBody(body))
 	case !it.IsOwnReminder():
 		return refusal(m.refuseBody(reminderPrefix + body))
@@ -229,17 +229,17 @@ func (m *Model) refuseItemText(it *Item, body string) chat.Result {
 
 // checkScheduledLimits checks whether an account may create one more scheduled message or reminder, with a text of the
 // given length.
-func (m *Model) refuseAnotherItem(a *Account, length int) chat.Result {
+func (m *Model) checkScheduledLimits(a *Account, length int) chat.Result {
 	exceeds := func(limit string, have []*Item) chat.Result {
-		return when(m.settings.reached(limit, len(have)), m.settings.limitError(limit, chat.TooManyScheduled))
+		return when(m.settings.limitReached(limit, len(have)), m.settings.limitError(limit, chat.TooManyScheduled))
 	}
 	return cmp.Or(exceeds("max-scheduled", m.itemsOf(a, Now)), exceeds("cluster-scheduled", m.Items()),
-		m.refuseBytes(a, length))
+		m.checkScheduledBytes(a, length))
 }
 
 // checkScheduledBytes checks whether the texts of an account's scheduled messages and reminders may grow by the given
 // number of bytes.
-func (m *Model) refuseBytes(a *Account, more int) chat.Result {
+func (m *Model) checkScheduledBytes(a *Account, more int) chat.Result {
 	most := bytesPerItem * m.settings.limits["max-scheduled"]
 	for _, it := range m.itemsOf(a, Now) {
 		more += len(it.At(Now).Body)
@@ -251,15 +251,15 @@ func (m *Model) scheduleItem(e *Entry, by *Account, c chat.Schedule) chat.Result
 	if !hasValidFields(c) {
 		return refusal(chat.BadSchedule)
 	}
-	if r := m.refuseTime(e, c.Kind, c.Due, c.Repeat); r.Code != chat.OK {
+	if r := m.validateDueTime(e, c.Kind, c.Due, c.Repeat); r.Code != chat.OK {
 		return r
 	}
 	it := &Item{ID: chat.ScheduledID(m.at.Index), Kind: c.Kind, Writer: by, span: span{since: m.at.Index},
 		created: m.at.Date,
 		replyTo: c.ReplyTo, placement: c.Placement}
-	r := m.bindItem(e, it, c)
+	r := m.resolveItemTarget(e, it, c)
 	if replaces := c.Kind == chat.StatusEnd && m.statusEnd(by) != nil; r.Code == chat.OK && !replaces {
-		r = m.refuseAnotherItem(by, len(c.Body))
+		r = m.checkScheduledLimits(by, len(c.Body))
 	}
 	if r.Code != chat.OK {
 		return r
@@ -271,7 +271,7 @@ func (m *Model) scheduleItem(e *Entry, by *Account, c chat.Schedule) chat.Result
 	m.markIf(by.IsProgram(), coverage.ItemScheduledByBot)
 	m.scheduler.items = append(m.scheduler.items, it)
 	it.groups = m.groupsNamed(c.Body)
-	m.holdFiles(it, c.Files)
+	m.attachFilesToItem(it, c.Files)
 	m.setTerms(it, Terms{State: chat.Pending, Due: c.Due, Repeat: c.Repeat, Body: c.Body, Files: c.Files,
 		Version: m.at.Index})
 	return chat.Result{Seq: uint64(it.ID), Date: c.Due}
@@ -279,18 +279,18 @@ func (m *Model) scheduleItem(e *Entry, by *Account, c chat.Schedule) chat.Result
 
 // resolveItemTarget resolves the recipient of a new scheduled message, or the message that a new reminder refers to. It
 // returns an error if that is invalid.
-func (m *Model) bindItem(e *Entry, it *Item, c chat.Schedule) chat.Result {
+func (m *Model) resolveItemTarget(e *Entry, it *Item, c chat.Schedule) chat.Result {
 	switch {
 	case c.Kind == chat.StatusEnd:
-		return cmp.Or(refusal(when(c.Body == "", chat.Empty)), refuseLine("status", c.Body, 140))
+		return cmp.Or(refusal(when(c.Body == "", chat.Empty)), validateTextLine("status", c.Body, 140))
 	case c.Kind == chat.ScheduledMessage || c.To != "":
-		return m.bindTarget(e, it, it.asSend(chat.Send{To: c.To, ToUID: c.ToUID}, c.Body, c.Files))
+		return m.resolveRecipient(e, it, it.asSend(chat.Send{To: c.To, ToUID: c.ToUID}, c.Body, c.Files))
 	case c.AboutSeq != 0:
 		v, code := m.Find(it.Writer, c.About, Now)
 		if code != chat.OK {
 			return refusal(code)
 		}
-		it.about = v
+		it.subjectConversation = v
 		it.aboutSeq = c.AboutSeq
 		if it.aboutName(Now) == "" {
 			return refusal(chat.NoSuchMessage)
@@ -310,13 +310,13 @@ func (it *Item) asSend(c chat.Send, body string, files chat.FileIDs) chat.Send {
 
 // resolveRecipient resolves the recipient of a scheduled message or reminder. It returns any error that a Send would
 // get now, except a full queue.
-func (m *Model) bindTarget(e *Entry, it *Item, c chat.Send) chat.Result {
+func (m *Model) resolveRecipient(e *Entry, it *Item, c chat.Send) chat.Result {
 	by := it.Writer
-	if _, code := m.filesOf(by, c, nil); code != chat.OK {
+	if _, code := m.filesToAttach(by, c, nil); code != chat.OK {
 		return refusal(code)
 	}
 	if c.Placement != chat.InConversation {
-		root, code := m.namedMessage(e, by, chat.Where{Name: c.To}, c.ReplyTo)
+		root, code := m.findTargetMessage(e, by, chat.Where{Name: c.To}, c.ReplyTo)
 		if code != chat.OK {
 			return refusal(code)
 		}
@@ -326,35 +326,35 @@ func (m *Model) bindTarget(e *Entry, it *Item, c chat.Send) chat.Result {
 	}
 	switch {
 	case isRoomName(c.To):
-		it.Room = m.room(chat.Where{Name: c.To}, Now)
+		it.Room = m.findRoom(chat.Where{Name: c.To}, Now)
 	case !isGroupName(c.To):
 		it.Partner = m.findVisible(by, c.To, Now)
 		it.to = cmp.Or(it.Partner, &Account{}).Name
 		return m.refuseDirect(by, it.Partner, c)
 	default:
-		people, v, code := m.group(by, c.To, Now)
+		people, v, code := m.resolveGroupDM(by, c.To, Now)
 		if code != chat.OK {
 			return refusal(code)
 		}
 		it.Room = v
 		if v == nil {
-			it.people = people
+			it.futureGroupMembers = people
 			it.to = groupName(people)
-			return m.refuseGroup(by, people, c)
+			return m.validateNewGroupDM(by, people, c)
 		}
 	}
 	it.to = cmp.Or(it.Room, &Conversation{}).Name
-	return m.refuseInRoom(by, it.Room, c)
+	return m.validateRoomMessage(by, it.Room, c)
 }
 
 // attachFilesToItem attaches these files to a scheduled message, and removes its other files.
-func (m *Model) holdFiles(it *Item, files chat.FileIDs) {
+func (m *Model) attachFilesToItem(it *Item, files chat.FileIDs) {
 	m.removeFiles(func(f *File) bool { return f.item == it && !slices.Contains(files.List(), f.file.ID) })
 	for _, id := range files.List() {
 		if f := m.File(id); f.item == nil {
 			f.item = it
 			f.attachedAt = m.at.Index
-			m.touchFile(f)
+			m.expectFileRowChange(f)
 		}
 	}
 }
@@ -383,15 +383,15 @@ func (m *Model) changeItem(e *Entry, by *Account, c chat.ChangeScheduled) (r cha
 		return refusal(chat.BadSchedule)
 	}
 	if c.Parts&chat.ScheduledTime != 0 {
-		r = m.refuseTime(e, it.Kind, c.Due, c.Repeat)
+		r = m.validateDueTime(e, it.Kind, c.Due, c.Repeat)
 		t = t.pendingAt(c.Due)
 		t.Repeat = c.Repeat
-		t.leap = clockJump{}
+		t.forwardJump = clockJump{}
 	}
 	if newText {
-		_, code := m.filesOf(by, chat.Send{Body: c.Body, Files: c.Files}, it)
+		_, code := m.filesToAttach(by, chat.Send{Body: c.Body, Files: c.Files}, it)
 		grown := len(c.Body) - len(t.Body)
-		r = cmp.Or(r, refusal(code), m.refuseItemText(it, c.Body), when(grown > 0, m.refuseBytes(by, grown)))
+		r = cmp.Or(r, refusal(code), m.refuseItemText(it, c.Body), when(grown > 0, m.checkScheduledBytes(by, grown)))
 		t.Body = c.Body
 		t.Files = c.Files
 	}
@@ -402,7 +402,7 @@ func (m *Model) changeItem(e *Entry, by *Account, c chat.ChangeScheduled) (r cha
 	if newText {
 		it.groups = m.groupsNamed(c.Body)
 	}
-	m.holdFiles(it, t.Files)
+	m.attachFilesToItem(it, t.Files)
 	return m.reschedule(it, t)
 }
 
@@ -437,11 +437,11 @@ func (m *Model) manageItem(e *Entry, by *Account, c chat.ManageScheduled, got *c
 	case c.Op == chat.SendScheduledNow && it.Kind != chat.StatusEnd:
 		return m.sendNow(e, it, got)
 	case c.Op == chat.PutOffReminder && it.IsOwnReminder():
-		if r := m.refuseTime(e, it.Kind, c.Due, chat.Repeat{}); r.Code != chat.OK {
+		if r := m.validateDueTime(e, it.Kind, c.Due, chat.Repeat{}); r.Code != chat.OK {
 			return r
 		}
 		m.observer.Met(coverage.ReminderPutOff)
-		t.leap = clockJump{}
+		t.forwardJump = clockJump{}
 		return m.reschedule(it, t.pendingAt(c.Due))
 	case c.Op != chat.ReminderDone || (!it.IsOwnReminder() && !t.Repeats()):
 		return refusal(chat.BadSchedule)

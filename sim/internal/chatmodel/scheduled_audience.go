@@ -56,7 +56,7 @@ func (m *Model) checkNoticeLines(debts []*dueNotice, lines []string) {
 		line := lines[max(len(lines)-len(debts)+i, 0)]
 		if slices.ContainsFunc(d.phrases, func(words string) bool { return !strings.Contains(line, words) }) {
 			m.mismatch(ofLater, "a notice does not report what happened to an unattended scheduled item",
-				unexpected(fmt.Sprintf("%q", line), fmt.Sprintf("a line with %q", d.phrases)),
+				textDifference(fmt.Sprintf("%q", line), fmt.Sprintf("a line with %q", d.phrases)),
 				"entry", m.entryText(m.at.Index), "item", m.ItemText(d.about))
 		}
 	}
@@ -117,7 +117,7 @@ func (m *Model) managers(v *Conversation) []*Account {
 
 // groupsNamed lists the user groups that a text mentions now.
 func (m *Model) groupsNamed(text string) []*UserGroup {
-	names := m.namesIn(text)
+	names := m.mentionNamesIn(text)
 	return filter(m.UserGroups(Now), func(g *UserGroup) bool { return slices.Contains(names, lower(g.Name())) })
 }
 
@@ -169,10 +169,10 @@ func (m *Model) checkAudience(it *Item, got *chat.Outcome) {
 	groups := append(m.groupsNamed(msg.Body), filter(m.userGroups, it.MeansUserGroup)...)
 	var named []*Account
 	var why []string
-	for _, name := range when(isRoom, m.namesIn(msg.Body)) {
+	for _, name := range when(isRoom, m.mentionNamesIn(msg.Body)) {
 		if a := m.Named(name, Now); a != nil {
 			named = append(named, a)
-		} else if len(m.everNamed(name)) > 0 && m.userGroup(name) == nil && !it.Writer.Guest() {
+		} else if len(m.accountsEverNamed(name)) > 0 && m.userGroup(name) == nil && !it.Writer.Guest() {
 			why = append(why, "the account "+name+" was deleted")
 		}
 	}
@@ -193,15 +193,15 @@ func (m *Model) checkAudience(it *Item, got *chat.Outcome) {
 
 func (m *Model) addressesWriter(it *Item, v *Conversation, groups []*UserGroup) bool {
 	a := it.Writer
-	names := m.namesIn(m.want.message.Body)
+	names := m.mentionNamesIn(m.want.message.Body)
 	says := func(name string) bool { return slices.Contains(names, name) }
 	switch {
 	case v.IsDirect() && v.Partner(a) == a:
 		return true
 	case v.Member(a, Now).level.now() == chat.NotifyNothing:
 		return false
-	case it.Kind != chat.Reminder || says(a.key):
-		return says(a.key)
+	case it.Kind != chat.Reminder || says(a.lowerName):
+		return says(a.lowerName)
 	}
 	isInGroup := first(groups, func(g *UserGroup) bool { return slices.Contains(g.state.now().members, a) }) != nil
 	isCalled := says("channel") || says("everyone") || (says("here") && a.leaseHolder() != nil)
@@ -267,7 +267,7 @@ func (m *Model) withNewName(text, old, name string) string {
 		after := strings.TrimLeft(text[i+1:], alphanumeric+punctuation)
 		word := strings.TrimSuffix(text[i+1:], after)
 		short := strings.TrimRight(word, punctuation)
-		switch isMention := slices.Contains(m.namesIn(before+"probe"+after), "probe"); {
+		switch isMention := slices.Contains(m.mentionNamesIn(before+"probe"+after), "probe"); {
 		case !isMention || (lower(word) != old && lower(short) != old):
 		case word != short && exists(word) && exists(short):
 			text = before + word + " @" + name + after

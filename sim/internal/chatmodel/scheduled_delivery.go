@@ -57,7 +57,7 @@ func (m *Model) confirmItems(epoch uint64) {
 	}
 }
 
-func (m *Model) fire(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.Result) {
+func (m *Model) applyDueItem(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.Result) {
 	it := m.Item(c.ID)
 	if it == nil || it.Writer.UID != c.Account {
 		return r
@@ -76,7 +76,7 @@ func (m *Model) fire(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.Result) {
 	released := m.scheduler.confirmedAt > c.Fork && t.Due > m.scheduler.confirmedDate
 	after := t.pendingAt(when(t.Repeats(), c.Next))
 	after.lastDue = t.Due
-	after.leap = m.clockJumpOf(it)
+	after.forwardJump = m.clockJumpOf(it)
 	e.Evidence, _ = chat.DecodeEvidence([]byte(c.Evidence))
 	switch {
 	case t.Repeats() && c.Next <= m.at.Date:
@@ -91,11 +91,11 @@ func (m *Model) fire(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.Result) {
 		}
 		return r
 	default:
-		r = m.refuseLeaver(it.Writer)
+		r = m.checkAuthorMaySend(it.Writer)
 		m.markIf(r.Code != chat.OK, coverage.ItemOfLeaver)
 	}
 	if r.Code == chat.OK {
-		r = m.deliver(e, it, got)
+		r = m.deliverItem(e, it, got)
 	}
 	switch r.Code {
 	case chat.Retry:
@@ -124,26 +124,26 @@ type clockJump struct{ from, to int64 }
 // current due time.
 func (m *Model) clockJumpOf(it *Item) clockJump {
 	t := it.At(Now)
-	if t.leap == (clockJump{}) {
+	if t.forwardJump == (clockJump{}) {
 		isLeap := m.at.Level >= chat.Safeguards && t.Repeats() && m.at.Date >= t.Due+halfDayMs
 		return when(isLeap, clockJump{max(it.created, when(t.lastDue < t.Due, t.lastDue)), m.at.Date})
 	}
-	return clockJump{t.leap.from, m.at.Date}
+	return clockJump{t.forwardJump.from, m.at.Date}
 }
 
 // rewindReminder moves a repeating reminder's due time back after a forward clock jump has been undone. It trusts the
 // date and the next due time in the leader's entry.
-func (m *Model) rewind(c chat.Rewind) {
+func (m *Model) rewindReminder(c chat.Rewind) {
 	it := m.Item(c.ID)
 	if !it.exists() || it.Writer.UID != c.Account {
 		return
 	}
 	t := it.At(Now)
 	isCurrent := t.Version == c.Version && t.Due == c.Due && t.Due != 0
-	isBack := t.leap != clockJump{} && t.leap.from <= m.at.Date+halfDayMs && m.at.Date+halfDayMs <= t.leap.to
+	isBack := t.forwardJump != clockJump{} && t.forwardJump.from <= m.at.Date+halfDayMs && m.at.Date+halfDayMs <= t.forwardJump.to
 	if isCurrent && isBack {
 		m.observer.Met(coverage.ReminderRewound)
-		t.leap = clockJump{}
+		t.forwardJump = clockJump{}
 		t.Due = min(t.Due, max(c.Next, m.at.Date))
 		it.rewound = true
 		m.setTerms(it, t)
@@ -198,13 +198,13 @@ func (m *Model) holdItems(a *Account, why plan.Mark) (held uint64) {
 	return held
 }
 
-// refuseLeaver rejects sending on behalf of an account that is suspended, was removed at the identity provider, or has
+// checkAuthorMaySend rejects sending on behalf of an account that is suspended, was removed at the identity provider, or has
 // lost its token.
-func (m *Model) refuseLeaver(a *Account) chat.Result {
+func (m *Model) checkAuthorMaySend(a *Account) chat.Result {
 	switch {
 	case a.Suspended:
 		return refusal(chat.Suspended)
-	case a.link.now().removed:
+	case a.ssoIdentity.now().removed:
 		return chat.Result{Code: chat.Suspended, Label: "provider"}
 	case a.IsProgram() && !a.HasToken(Now):
 		return chat.Result{Code: chat.Suspended, Label: "token"}
@@ -258,11 +258,11 @@ func (m *Model) recordSent(it *Item, t Terms, r chat.Result, late bool) {
 }
 
 func (m *Model) sendNow(e *Entry, it *Item, got *chat.Outcome) chat.Result {
-	r := m.deliver(e, it, got)
+	r := m.deliverItem(e, it, got)
 	// Only a leader that has applied the entry that scheduled the message knows which stored data to attach to this
 	// command.
-	if m.want.knowableAt != 0 {
-		m.want.knowableAt = max(m.want.knowableAt, it.since)
+	if m.want.evidenceAvailableAt != 0 {
+		m.want.evidenceAvailableAt = max(m.want.evidenceAvailableAt, it.since)
 	}
 	if r.Code != chat.OK {
 		return r
@@ -277,11 +277,11 @@ func (m *Model) sendNow(e *Entry, it *Item, got *chat.Outcome) chat.Result {
 	return r
 }
 
-// deliver sends the item's message under the rules for a Send by its author.
-func (m *Model) deliver(e *Entry, it *Item, got *chat.Outcome) chat.Result {
+// deliverItem sends the item's message under the rules for a Send by its author.
+func (m *Model) deliverItem(e *Entry, it *Item, got *chat.Outcome) chat.Result {
 	t := it.At(Now)
 	if it.IsOwnReminder() {
-		return m.remind(it, t.Body)
+		return m.sendPersonalReminder(it, t.Body)
 	}
 	target, code := it.target()
 	for _, id := range t.Files.List() {
@@ -295,12 +295,12 @@ func (m *Model) deliver(e *Entry, it *Item, got *chat.Outcome) chat.Result {
 	c := it.asSend(target, t.Body, t.Files)
 	m.want.caller = it.Writer
 	m.want.actor = it.Writer
-	m.want.delivers = it
+	m.want.deliveredItem = it
 	r := m.withDailyLimit(d, c, func() chat.Result { return m.execute(e, d, c, got) })
 	if r.Code == chat.OK {
 		m.markIf(c.Placement != chat.InConversation, coverage.ItemSentToThread)
 		m.markIf(c.Files != "", coverage.ItemSentWithFiles)
-		r.Label = m.suspendedIn(m.Conversation(r.Conversation))
+		r.Label = m.suspendedRecipients(m.Conversation(r.Conversation))
 	}
 	return r
 }
@@ -313,17 +313,18 @@ func (it *Item) target() (chat.Send, chat.Code) {
 	}
 	isDeleted := func(a *Account) bool { return a != nil && !a.Lives() }
 	return chat.Send{To: it.to},
-		when(isDeleted(it.Partner) || slices.ContainsFunc(it.people, isDeleted), chat.NoSuchUser)
+		when(isDeleted(it.Partner) || slices.ContainsFunc(it.futureGroupMembers, isDeleted), chat.NoSuchUser)
 }
 
-// remind sends a personal reminder. The reminder identifies the message that it refers to, but quotes none of its text.
-func (m *Model) remind(it *Item, body string) chat.Result {
+// sendPersonalReminder sends a personal reminder. The reminder identifies the message that it refers to, but quotes
+// none of its text.
+func (m *Model) sendPersonalReminder(it *Item, body string) chat.Result {
 	if it.Writer.Waiting() >= uint64(m.settings.maxQueue) {
 		return refusal(chat.QueueFull)
 	}
 	text := "Reminder"
 	switch name := it.aboutName(Now); {
-	case it.about == nil:
+	case it.subjectConversation == nil:
 	case name == "":
 		m.observer.Met(coverage.ReminderHidesTarget)
 		text += " about a message that you cannot read any more"
@@ -341,13 +342,13 @@ func (m *Model) remind(it *Item, body string) chat.Result {
 
 // writeToSelf adds a system message to an account's conversation with itself.
 func (m *Model) writeToSelf(a *Account, text string) chat.Result {
-	v := direct(a, a, Now)
+	v := findDirectConversation(a, a, Now)
 	if v == nil {
 		v = &Conversation{ID: chat.ConversationID(m.at.Index)}
 		m.conversations = append(m.conversations, v)
 		m.addMembership(v, a)
 	}
-	r := m.write(v, &Account{}, chat.Message{Body: text})
+	r := m.appendMessage(v, &Account{}, chat.Message{Body: text})
 	v.Member(a, Now).fedThrough = r.Seq
 	m.addEvent(a, v, chat.MessageEvent, r.Seq, r.Seq)
 	r.Members = v.pair()
@@ -387,7 +388,7 @@ func (m *Model) notifyAuthor(a *Account, got *chat.Outcome) {
 		}
 		if i <= linesInNotice && !isTold {
 			m.mismatch(ofLater, "an author was not told what happened to a scheduled item",
-				unexpected(fmt.Sprintf("%q", text), fmt.Sprintf("a line that begins with %q", want)),
+				textDifference(fmt.Sprintf("%q", text), fmt.Sprintf("a line that begins with %q", want)),
 				"entry", m.entryText(m.at.Index),
 				"item", m.ItemText(it))
 		}
@@ -402,5 +403,5 @@ func (m *Model) notifyAuthor(a *Account, got *chat.Outcome) {
 // MayRepeat reports whether another message may have the same text, because this one is a reminder or was scheduled
 // before a restore. The model itself checks that each occurrence of an item creates one message.
 func (msg *Message) MayRepeat(fork uint64) bool {
-	return msg.item != nil && (msg.item.Kind == chat.Reminder || msg.item.since <= fork)
+	return msg.scheduledItem != nil && (msg.scheduledItem.Kind == chat.Reminder || msg.scheduledItem.since <= fork)
 }

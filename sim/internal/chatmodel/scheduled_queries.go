@@ -35,8 +35,8 @@ func (m *Model) shownItem(it *Item, pos uint64) chat.Scheduled {
 		s.To = cmp.Or(when(v.readableBy(it.Writer, pos), v.name.at(pos)), it.to)
 		s.ToUID = chat.UID(v.ID)
 	}
-	if it.about != nil {
-		s.About = chat.Where{ID: it.about.ID, Name: it.aboutName(pos)}
+	if it.subjectConversation != nil {
+		s.About = chat.Where{ID: it.subjectConversation.ID, Name: it.aboutName(pos)}
 		s.AboutSeq = it.aboutSeq
 	}
 	for _, id := range t.Files.List() {
@@ -49,7 +49,7 @@ func (m *Model) shownItem(it *Item, pos uint64) chat.Scheduled {
 // aboutName returns the name of the conversation that contains the message that a reminder refers to, or "" if the
 // reminder's author may not read that message.
 func (it *Item) aboutName(pos uint64) string {
-	v := it.about
+	v := it.subjectConversation
 	switch {
 	case !v.readableBy(it.Writer, pos), it.aboutSeq < v.FirstFor(it.Writer, pos), it.aboutSeq > v.lastAt(pos):
 		return ""
@@ -106,7 +106,7 @@ func (s *Server) checkItemPushes(f *watchedFeed) {
 		tells := func(p *replica.Push) bool { return p.NotifyChanged && uint64(p.Pos.Index) == pos }
 		if e := s.model.entry(pos); e != nil && slices.Contains(e.itemsChanged, f.device.Account) &&
 			!s.hasPush(f, tells) {
-			s.wrongFeed(f, "did not notify a device that its account's scheduled items changed",
+			s.reportFeedViolation(f, "did not notify a device that its account's scheduled items changed",
 				pos, "nothing", "a push")
 		}
 	}

@@ -33,7 +33,7 @@ func (it *Item) isManagedBy(a *Account, pos uint64) bool {
 // listRoomReminders returns the reminders that an account manages, in one room or in all, without their texts. It
 // identifies a reminder's last message only to users who may read it.
 func (m *Model) listRoomReminders(a *Account, q replica.ListRoomReminders, pos uint64) response {
-	only := m.room(q.Room, pos)
+	only := m.findRoom(q.Room, pos)
 	if q.Room != (chat.Where{}) && (only == nil || (!only.readableBy(a, pos) && !only.ManagedBy(a, pos))) {
 		return response{code: chat.NoSuchRoom}
 	}
@@ -65,20 +65,20 @@ func (m *Model) manageReminder(e *Entry, by *Account, c chat.ManageReminder) (r 
 		return refusal(chat.Gone)
 	}
 	skipsOwn := it.Writer == by && c.Op == chat.SkipReminder
-	if !skipsOwn && (!it.isManagedBy(by, Now) || m.room(chat.Where{Name: c.Room}, Now) != it.Room) {
+	if !skipsOwn && (!it.isManagedBy(by, Now) || m.findRoom(chat.Where{Name: c.Room}, Now) != it.Room) {
 		return refusal(chat.Gone)
 	}
 	var did string
 	switch c.Op {
 	case chat.SkipReminder:
-		r = m.skip(it, c.Due)
+		r = m.skipOccurrence(it, c.Due)
 		did = "was skipped by "
 	case chat.CancelReminder:
 		m.endItem(it)
 		r.Seq = uint64(it.ID)
 		did = "was cancelled by "
 	case chat.TakeOverReminder:
-		r = m.takeOver(e, by, it, c)
+		r = m.takeOverReminder(e, by, it, c)
 		did = "was taken over by "
 	default:
 		return refusal(chat.BadSchedule)
@@ -89,7 +89,7 @@ func (m *Model) manageReminder(e *Entry, by *Account, c chat.ManageReminder) (r 
 	return r
 }
 
-func (m *Model) skip(it *Item, next int64) chat.Result {
+func (m *Model) skipOccurrence(it *Item, next int64) chat.Result {
 	switch t := it.At(Now); {
 	case !t.Repeats() || t.Due == 0:
 		return refusal(chat.BadSchedule)
@@ -105,7 +105,7 @@ func (m *Model) skip(it *Item, next int64) chat.Result {
 	}
 }
 
-func (m *Model) takeOver(e *Entry, by *Account, old *Item, c chat.ManageReminder) chat.Result {
+func (m *Model) takeOverReminder(e *Entry, by *Account, old *Item, c chat.ManageReminder) chat.Result {
 	was := old.At(Now)
 	r := m.scheduleItem(e, by,
 		chat.Schedule{Kind: chat.Reminder, Due: c.Due, Repeat: was.Repeat, To: old.Room.Name, Body: c.Body})

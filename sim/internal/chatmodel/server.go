@@ -21,8 +21,8 @@ type Server struct {
 	appliedBefore, applied uint64 // applied index before and after the current step
 	feeds                  []*watchedFeed
 	searches               []*search
-	fetches                []fetch // outstanding store reads
-	fetched                fetch   // the read that the current step completes, or zero
+	pendingStoreReads      []fetch // outstanding store reads
+	completedStoreRead     fetch   // the read that the current step completes, or zero
 	losses                 []lostRow
 
 	steps      uint64
@@ -50,10 +50,10 @@ func (at readMoment) text(v *Conversation, said *Message) chat.Message {
 
 // differenceAtAnyReadMoment compares output that contains message texts with the model. It returns nil if they match
 // for some log position within the current step, and some position at which the store read may have been issued.
-func (s *Server) atSomeMoment(since uint64, at func(readMoment) *difference) *difference {
+func (s *Server) differenceAtAnyReadMoment(since uint64, at func(readMoment) *difference) *difference {
 	return s.differenceInStep(since, func(pos uint64) *difference {
 		diff := at(readMoment{pos, pos})
-		for asked := max(since, s.fetched.before); diff != nil && asked <= s.fetched.applied; asked++ {
+		for asked := max(since, s.completedStoreRead.before); diff != nil && asked <= s.completedStoreRead.applied; asked++ {
 			diff = when(at(readMoment{pos, asked}) != nil, diff)
 		}
 		return diff
@@ -86,7 +86,7 @@ func (s *Server) Stepped(in replica.Input, out *replica.Output, applied uint64) 
 	s.out = out
 	s.recordInput(in)
 	for i := range out.Fetches {
-		s.fetches = append(s.fetches, fetch{out.Fetches[i].ID, s.appliedBefore, applied})
+		s.pendingStoreReads = append(s.pendingStoreReads, fetch{out.Fetches[i].ID, s.appliedBefore, applied})
 	}
 	for _, match := range out.Matches {
 		s.searches = append(filter(s.searches, func(x *search) bool { return x.Words != match.Words }),
@@ -117,7 +117,7 @@ func (s *Server) Stepped(in replica.Input, out *replica.Output, applied uint64) 
 }
 
 func (s *Server) recordInput(in replica.Input) {
-	s.fetched = fetch{}
+	s.completedStoreRead = fetch{}
 	s.peerTypist = nil
 	switch in := in.(type) {
 	case replica.Peer:
@@ -129,9 +129,9 @@ func (s *Server) recordInput(in replica.Input) {
 			}
 		}
 	case replica.Fetched:
-		if i := slices.IndexFunc(s.fetches, func(f fetch) bool { return f.id == in.ID }); i >= 0 {
-			s.fetched = s.fetches[i]
-			s.fetches = slices.Delete(s.fetches, i, i+1)
+		if i := slices.IndexFunc(s.pendingStoreReads, func(f fetch) bool { return f.id == in.ID }); i >= 0 {
+			s.completedStoreRead = s.pendingStoreReads[i]
+			s.pendingStoreReads = slices.Delete(s.pendingStoreReads, i, i+1)
 		}
 	case replica.Attach:
 		s.feeds = append(s.feeds, &watchedFeed{Attach: in})
@@ -168,8 +168,8 @@ func (s *Server) feed(conn replica.Conn, sub uint64, granted bool) *watchedFeed 
 	})
 }
 
-func (s *Server) wrongFeed(f *watchedFeed, rule string, pos uint64, got, want string) {
-	s.feedMismatch(f, rule, pos, unexpected(got, want))
+func (s *Server) reportFeedViolation(f *watchedFeed, rule string, pos uint64, got, want string) {
+	s.feedMismatch(f, rule, pos, textDifference(got, want))
 }
 
 func (s *Server) feedMismatch(f *watchedFeed, rule string, pos uint64, diff *difference) {
@@ -188,7 +188,7 @@ func (s *Server) checkAttached(a *replica.Attached) {
 	}
 	d := m.devices[chat.DeviceID(f.Device)]
 	if !d.MayRead(pos) {
-		s.wrongFeed(f, "opened a feed for a device that is closed or fenced", pos, "a feed", "a refusal")
+		s.reportFeedViolation(f, "opened a feed for a device that is closed or fenced", pos, "a feed", "a refusal")
 		return
 	}
 	type grant struct {
@@ -234,13 +234,13 @@ func (s *Server) checkClosing(c *replica.Closing) {
 	case f == nil, c.Why == replica.Resume, c.Why == replica.OtherHistory, c.Why == replica.NoSession:
 	case f.device == nil:
 		if s.model.devices[chat.DeviceID(f.Device)].MayRead(pos) {
-			s.wrongFeed(f, "rejected the feed of a device that may read", pos, "a refusal", "a feed")
+			s.reportFeedViolation(f, "rejected the feed of a device that may read", pos, "a refusal", "a feed")
 		}
 	default:
 		reasons := [...]replica.Why{chat.LoggedOut: replica.LoggedOut, chat.TakenOver: replica.TakenOver,
 			chat.AccountDeleted: replica.AccountDeleted, chat.DeviceClosed: replica.DeviceClosed}
 		if at, end := f.ending(); at != pos || reasons[end.Reason] != c.Why || end.By != c.By {
-			s.wrongFeed(f, "closed a feed with the wrong reason",
+			s.reportFeedViolation(f, "closed a feed with the wrong reason",
 				pos, endText(chat.EndReason(slices.Index(reasons[:], c.Why)), c.By),
 				endText(when(at == pos, end.Reason), end.By))
 		}
@@ -254,7 +254,7 @@ func (s *Server) checkOpenFeed(f *watchedFeed) {
 		return
 	}
 	if at, end := f.ending(); at != 0 && at <= s.applied {
-		s.wrongFeed(f, "kept a feed open that should have been closed", at, endText(0, ""), endText(end.Reason, end.By))
+		s.reportFeedViolation(f, "kept a feed open that should have been closed", at, endText(0, ""), endText(end.Reason, end.By))
 	}
 	s.checkActivitiesSent(f)
 	s.checkNotifyPushes(f)
@@ -267,7 +267,7 @@ func (s *Server) checkOpenFeed(f *watchedFeed) {
 				return p.Read != nil && p.Read.ID == c.conversation && uint64(p.Pos.Index) == pos
 			}
 			if c.account == f.device.Account && f.supports(s.model.Conversation(c.conversation)) && !s.hasPush(f, tells) {
-				s.wrongFeed(f, "did not push a new unread count to a device",
+				s.reportFeedViolation(f, "did not push a new unread count to a device",
 					pos, "nothing", "the count of "+s.model.conversationText(c.conversation))
 			}
 		}
@@ -284,7 +284,7 @@ func (s *Server) checkPush(p *replica.Push) {
 	}
 	a := f.device.Account
 	if at, _ := f.ending(); at != 0 && at < pos {
-		s.wrongFeed(f, "pushed to a feed that should have been closed",
+		s.reportFeedViolation(f, "pushed to a feed that should have been closed",
 			at, fmt.Sprint("a push for entry ", pos), "nothing")
 	}
 	if p.Activity != nil {
@@ -293,20 +293,20 @@ func (s *Server) checkPush(p *replica.Push) {
 	}
 	if p.NotifyChanged {
 		if !f.Live {
-			s.wrongFeed(f, "pushed notification settings to a device that did not subscribe to them",
+			s.reportFeedViolation(f, "pushed notification settings to a device that did not subscribe to them",
 				pos, "a push", "nothing")
 		}
 		return
 	}
 	if p.UserGroupsChanged {
 		if !m.wantsGroupPush(f, pos) {
-			s.wrongFeed(f, "pushed an unexpected user group update to a device", pos, "a push", "nothing")
+			s.reportFeedViolation(f, "pushed an unexpected user group update to a device", pos, "a push", "nothing")
 		}
 		return
 	}
 	if p.Erased {
-		if !f.Live || !cmp.Or(m.entry(pos), &entry{}).erases {
-			s.wrongFeed(f, "pushed an unexpected erasure notice to a device", pos, "a push", "nothing")
+		if !f.Live || !cmp.Or(m.entry(pos), &entry{}).changesErasure {
+			s.reportFeedViolation(f, "pushed an unexpected erasure notice to a device", pos, "a push", "nothing")
 		}
 		return
 	}
@@ -322,7 +322,7 @@ func (s *Server) checkPush(p *replica.Push) {
 		}
 		if !f.Reads || (want.Group && f.Level < chat.Teams) ||
 			!slices.Contains(cmp.Or(m.entry(pos), &entry{}).changedCounts, unreadKey{a, want.ID}) {
-			s.wrongFeed(f, "pushed an unexpected conversation summary to a device",
+			s.reportFeedViolation(f, "pushed an unexpected conversation summary to a device",
 				pos, m.summaryText(p.Read), "nothing")
 		} else if *p.Read != want {
 			s.feedMismatch(f, "pushed a conversation summary that differs from the chat model",
@@ -333,7 +333,7 @@ func (s *Server) checkPush(p *replica.Push) {
 	f.pushed++
 	e := m.Event(a.UID, f.pushed)
 	if e == nil || e.Index > s.applied || e.Index != pos || p.Event.N != e.N {
-		m.wrongEvent(s.name+" pushed an event that is not the next one in its feed", &p.Event, e)
+		m.reportWrongEvent(s.name+" pushed an event that is not the next one in its feed", &p.Event, e)
 		return
 	}
 	got := visibleOf(p)
@@ -342,12 +342,12 @@ func (s *Server) checkPush(p *replica.Push) {
 	got.message.Files = nil
 	s.checkMention(ofFeed, a, &got.message)
 	got.message = withoutMention(got.message)
-	if diff := s.atSomeMoment(e.Index, func(at readMoment) *difference {
+	if diff := s.differenceAtAnyReadMoment(e.Index, func(at readMoment) *difference {
 		return differ(got, s.expectedPush(f, e, at), m.shownText)
 	}); diff != nil {
 		m.mismatch(ofFeed, s.name+" pushed an event or text that differs from what the account should see", diff,
 			"entry", m.entryText(e.Index),
-			"feed", m.feedText(a.UID), "since", m.sinceText(e, s.applied))
+			"feed", m.feedText(a.UID), "since", m.describeLaterChanges(e, s.applied))
 	}
 }
 
@@ -394,7 +394,7 @@ func (s *Server) expectedPush(f *watchedFeed, e *chat.Event, at readMoment) visi
 		want.members = v.pair()
 		want.names = m.shownNames(v.pair(), pos)
 		if e.Kind == chat.MessageEvent && e.From == 1 {
-			want.recreated = cmp.Or(namesakeDate(v, a), when(s.older, a.recreated))
+			want.recreated = cmp.Or(namesakeDate(v, a), when(s.older, a.namesakeDeletedOn))
 		}
 	}
 	if byNumber := e.Kind == chat.CatchUpEvent || e.Kind == chat.UndeliverableEvent; byNumber && v.IsDirect() &&
@@ -408,13 +408,13 @@ func (s *Server) expectedPush(f *watchedFeed, e *chat.Event, at readMoment) visi
 	}
 	if !f.supports(v) {
 		m.observer.Met(coverage.GroupAsText)
-		return m.substitute(a, &want, "to see this", pos)
+		return m.legacySubstitute(a, &want, "to see this", pos)
 	}
 	if e.Kind == chat.ErasedEvent && f.Level < chat.Teams {
-		return m.substitute(a, &want, "to see this", pos)
+		return m.legacySubstitute(a, &want, "to see this", pos)
 	}
 	if knowsRooms := f.Rooms || f.Level >= chat.Rooms; !knowsRooms && (!v.IsDirect() || e.Kind == chat.EditEvent) {
-		return m.substitute(a, &want, "to use rooms and edits", pos)
+		return m.legacySubstitute(a, &want, "to use rooms and edits", pos)
 	}
 	showsNotice := want.message.Notice && want.message.Body != ""
 	// A client at level Rooms doesn't support renames, so it gets a rename notice under the room's previous name.
@@ -459,8 +459,8 @@ func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at readMo
 	return present
 }
 
-// substitute returns the direct message that an older client gets in place of an event.
-func (m *Model) substitute(a *Account, of *visiblePush, why string, pos uint64) visiblePush {
+// legacySubstitute returns the direct message that an older client gets in place of an event.
+func (m *Model) legacySubstitute(a *Account, of *visiblePush, why string, pos uint64) visiblePush {
 	e := &of.event
 	msg := &of.message
 	author := m.authorName(msg.Author, pos)

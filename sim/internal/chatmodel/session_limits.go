@@ -17,7 +17,9 @@ func parsePeriod(text string) int64 {
 	return n * cmp.Or(when(text[len(text)-1] == 'd', day), int64(time.Minute))
 }
 
-func (m *Model) limitsAges() bool { return m.settings.sessionMax != 0 || m.Provider().Issuer != "" }
+func (m *Model) hasSessionAgeLimit() bool {
+	return m.settings.sessionMax != 0 || m.Provider().Issuer != ""
+}
 
 // lastUsedInterval returns how often a device's last use is recorded.
 func (m *Model) lastUsedInterval() int64 { return min(hour, cmp.Or(m.settings.sessionIdle/4, hour)) }
@@ -34,18 +36,18 @@ func (m *Model) openDevices(yield func(*Device) bool) {
 
 // startSessionAges runs when a session time limit is set. Devices with an unknown sign-in time count as having signed
 // in now.
-func (m *Model) beginAges() {
+func (m *Model) startSessionAges() {
 	for d := range m.openDevices {
-		if !d.hasAge && m.limitsAges() {
+		if !d.hasAge && m.hasSessionAgeLimit() {
 			d.hasAge = true
 			d.signedIn = m.at.Time
 		}
 	}
 }
 
-// restartAges resets the session age of the matching accounts' devices, so that a shorter default limit doesn't expire
+// resetSessionAges resets the session age of the matching accounts' devices, so that a shorter default limit doesn't expire
 // them immediately.
-func (m *Model) restartAges(of func(*Account) bool) {
+func (m *Model) resetSessionAges(of func(*Account) bool) {
 	for d := range m.openDevices {
 		if of(d.Account) {
 			d.hasAge = true

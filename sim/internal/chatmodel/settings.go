@@ -63,9 +63,9 @@ func newSettings(founded chat.Settings) settings {
 	return s
 }
 
-// set changes a setting. It accepts most values without validation, because workloads use only valid ones. For a
+// applySetting changes a setting. It accepts most values without validation, because workloads use only valid ones. For a
 // setting that no rule here depends on, it adopts core's result and leaves it to that setting's own checker.
-func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
+func (m *Model) applySetting(c chat.Set, got chat.Result) chat.Result {
 	s := &m.settings
 	n, _ := strconv.Atoi(c.Value)
 	switch c.Name {
@@ -81,7 +81,7 @@ func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 		if m.want.caller != nil {
 			return refusal(chat.NotAllowed)
 		}
-		m.want.erases = m.unsendAlways(Now) != (c.Value == "always")
+		m.want.changesErasure = m.unsendAlways(Now) != (c.Value == "always")
 	case "backup-recipient":
 		if m.want.caller != nil {
 			return refusal(chat.NotAllowed)
@@ -98,16 +98,16 @@ func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 			return refusal(code)
 		}
 		if c.Value == "required" && m.Setting(c.Name) != c.Value && s.sessionMax == 0 {
-			m.restartAges(func(a *Account) bool { return !a.guest.now() && !m.isLinked(a, Now) })
+			m.resetSessionAges(func(a *Account) bool { return !a.guest.now() && !m.isLinked(a, Now) })
 		}
 	case "second-factor", "unconfirmed-max", "add-emoji":
 	case "session-idle":
 		m.setSessionIdle(parsePeriod(c.Value))
 	case "session-max":
 		s.sessionMax = parsePeriod(c.Value)
-		m.beginAges()
+		m.startSessionAges()
 	case "login-policy":
-		m.setPolicy(c.Value == "multi")
+		m.setLoginPolicy(c.Value == "multi")
 	case "registration":
 		s.registration = c.Value
 	case "send-rate":
@@ -123,7 +123,7 @@ func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 	case "max-queue":
 		s.maxQueue = n
 		for _, a := range filter(m.accounts, (*Account).Lives) {
-			m.catchUp(a)
+			m.addAllDeferredEvents(a)
 		}
 	case "lease":
 		s.lease = int64(n) * int64(time.Second)
@@ -167,8 +167,8 @@ func (s *settings) difference(got []chat.Setting, pos uint64) *difference {
 	return listsDiffer(have, want, fields)
 }
 
-// reached reports whether a limit is enabled and a count of have has reached it.
-func (s *settings) reached(limit string, have int) bool {
+// limitReached reports whether a limit is enabled and a count of have has reached it.
+func (s *settings) limitReached(limit string, have int) bool {
 	onWriting := []string{"daily-bytes", "max-rooms", "max-created", "max-added", "max-added-room", "max-invites"}
 	return have >= s.limits[limit] && (s.sendRate != 0 || !slices.Contains(onWriting, limit))
 }
@@ -183,7 +183,7 @@ func (m *Model) withDailyLimit(d *Device, cmd chat.Command, run func() chat.Resu
 	if d == nil || m.at.Level < chat.Teams || m.settings.sendRate == 0 {
 		return run()
 	}
-	return m.spend(&d.Account.dailyUsage, m.dailyCost(d.Account, cmd), cmd, run)
+	return m.chargeDailyLimit(&d.Account.dailyUsage, m.dailyCost(d.Account, cmd), cmd, run)
 }
 
 // dailyBytes is the usage that counts against a daily limit. If bytes is 0, no day has started.
@@ -192,7 +192,7 @@ type dailyBytes struct{ since, bytes int64 }
 // messageCost is the fixed cost of a text in addition to its length.
 const messageCost = 128
 
-func (m *Model) spend(spent *dailyBytes, cost int64, cmd chat.Command, run func() chat.Result) chat.Result {
+func (m *Model) chargeDailyLimit(spent *dailyBytes, cost int64, cmd chat.Command, run func() chat.Result) chat.Result {
 	if cost == 0 || m.settings.sendRate == 0 {
 		return run()
 	}
@@ -202,7 +202,7 @@ func (m *Model) spend(spent *dailyBytes, cost int64, cmd chat.Command, run func(
 		since = m.at.Time
 		bytes = cost
 	}
-	if m.settings.reached("daily-bytes", int(bytes-1)) {
+	if m.settings.limitReached("daily-bytes", int(bytes-1)) {
 		m.observer.Met(coverage.DailyLimitReached)
 		return m.settings.limitError("daily-bytes", chat.DailyLimit)
 	}
@@ -226,7 +226,7 @@ func (m *Model) reachedMembers(cmd chat.Command, r chat.Result) int {
 		text = c.Body
 	}
 	namesGroup := m.want.mentioned != nil && m.want.mentioned.groups != nil
-	ofMany := namesGroup || slices.ContainsFunc(mentionedNames(prose(text), m.Level()), isBroadcast)
+	ofMany := namesGroup || slices.ContainsFunc(mentionedNames(stripCodeAndLinks(text), m.Level()), isBroadcast)
 	if v := m.Conversation(r.Conversation); ofMany && !v.IsDirect() {
 		return len(v.Members)
 	}
@@ -264,7 +264,7 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 		if c.Op == chat.SetTopic || c.Topic != "" {
 			return int64(len(c.Topic)) + messageCost
 		}
-		if v := m.room(c.Room, Now); c.Op == chat.InviteMember && v != nil && v.Private && v.Member(by, Now) != nil {
+		if v := m.findRoom(c.Room, Now); c.Op == chat.InviteMember && v != nil && v.Private && v.Member(by, Now) != nil {
 			return 2 * messageCost
 		}
 	}
@@ -276,7 +276,7 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 
 // checkRoomLimits checks the room and membership limits for one account adding a user, possibly itself, to a room. The
 // room is nil if it is being created.
-func (m *Model) roomLimit(by, user *Account, v *Conversation) chat.Result {
+func (m *Model) checkRoomLimits(by, user *Account, v *Conversation) chat.Result {
 	// No simulation run reaches the limits that applied at earlier feature levels.
 	if m.at.Level < chat.Teams {
 		return chat.Result{}
@@ -289,7 +289,7 @@ func (m *Model) roomLimit(by, user *Account, v *Conversation) chat.Result {
 		order = []string{"max-members", "max-joined"}
 	}
 	for _, limit := range append(order, "cluster-memberships") {
-		if m.settings.reached(limit, m.Usage(limit, by, user, v)) {
+		if m.settings.limitReached(limit, m.Usage(limit, by, user, v)) {
 			m.observer.Met(coverage.RoomLimitReached)
 			return m.settings.limitError(limit, cmp.Or(when(limit == "max-members", chat.RoomFull), chat.TooManyRooms))
 		}

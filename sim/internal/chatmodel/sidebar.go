@@ -46,7 +46,7 @@ func (m *Model) changeSidebar(by *Account, c chat.ChangeSidebar) chat.Result {
 	}
 	section := &list[find(id)]
 	if is(chat.CreateSection, chat.RenameSection) {
-		if r := refuseLine("section-name", cmp.Or(c.Name, " "), 80); r.Code != chat.OK {
+		if r := validateTextLine("section-name", cmp.Or(c.Name, " "), 80); r.Code != chat.OK {
 			return r
 		}
 		section.Name = c.Name

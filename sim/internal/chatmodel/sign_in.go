@@ -11,7 +11,7 @@ import (
 // This file models authentication methods, fresh proofs and grants, as specified in core/chat/rules/sign-in.md. The
 // model trusts an entry's evidence, which the "sign-in" checker verifies.
 
-const freshFor = hour / 6
+const recentAuthLifetime = hour / 6
 
 // proof records how and when a device last authenticated. A device approval or single-use password stores that of the
 // device that created it.
@@ -99,7 +99,7 @@ func (m *Model) signInCommand(e *Entry, d *Device, cmd chat.Command) chat.Result
 	case chat.CreateSinglePassword:
 		return refusal(m.makeGrant(d, chat.BySinglePassword, c.Hash))
 	case chat.CreateRescue:
-		r := m.refuseLink(nil, chat.CreateReset(c), day)
+		r := m.validateResetLink(nil, chat.CreateReset(c), day)
 		if r.Code == chat.OK {
 			m.Account(r.UID).grants[chat.ByRescue] = grant{hash: c.Hash, expires: m.at.Time + c.LifeNs}
 			m.want.action = "made a rescue link for " + c.Name
@@ -115,9 +115,9 @@ func (m *Model) signInCommand(e *Entry, d *Device, cmd chat.Command) chat.Result
 	return m.providerCommand(e, d, cmd)
 }
 
-// tooWeak returns an error if an authentication method is too weak for the account, given its SSO link and second
+// checkMethodStrength returns an error if an authentication method is too weak for the account, given its SSO link and second
 // factors.
-func (m *Model) tooWeak(a *Account, way chat.Way) chat.Code {
+func (m *Model) checkMethodStrength(a *Account, way chat.Way) chat.Code {
 	switch {
 	case a.IsProgram() || way == chat.ByRescue:
 		return chat.OK
@@ -129,11 +129,11 @@ func (m *Model) tooWeak(a *Account, way chat.Way) chat.Code {
 	return when(a.hasFactors(Now) && !isFactor(way), chat.CodeNeeded)
 }
 
-// refuseMethod is like tooWeak, but also rejects methods that the cluster's settings don't allow.
+// refuseMethod is like checkMethodStrength, but also rejects methods that the cluster's settings don't allow.
 func (m *Model) refuseMethod(a *Account, way chat.Way) chat.Code {
 	required := cmp.Or(when(m.mustLink(a, Now), chat.LinkNeeded),
 		when(m.needsFactor(a, Now) && !isFactor(way), chat.FactorNeeded))
-	return cmp.Or(m.tooWeak(a, way), when(way != chat.ByRescue, required))
+	return cmp.Or(m.checkMethodStrength(a, way), when(way != chat.ByRescue, required))
 }
 
 func (m *Model) refuseProof(a *Account, p chat.Proof) chat.Result {
@@ -154,7 +154,7 @@ func (m *Model) effectiveProof(a *Account, p chat.Proof) proof {
 		return a.grants[p.Way].proof
 	}
 	return proof{p.Way, p.Claims.Session, p.Claims.IssuedAt + when(p.Way != chat.ByProvider, m.at.Date/1000),
-		when(!p.Claims.OldSession, m.at.Time+freshFor)}
+		when(!p.Claims.OldSession, m.at.Time+recentAuthLifetime)}
 }
 
 func (m *Model) refuseSignIn(e *Entry, a *Account) chat.Result {
@@ -170,7 +170,7 @@ func (m *Model) refuseSignIn(e *Entry, a *Account) chat.Result {
 // doesn't count as a fresh proof, and an approval counts only for a device that was already open.
 func (m *Model) recordSignIn(e *Entry, d *Device) {
 	p := e.proof()
-	if d.hasAge = d.hasAge || p.Way != chat.ByPassword || m.limitsAges(); d.hasAge {
+	if d.hasAge = d.hasAge || p.Way != chat.ByPassword || m.hasSessionAgeLimit(); d.hasAge {
 		d.signedIn = m.at.Time
 		d.proof = m.effectiveProof(d.Account, p)
 	}
@@ -210,9 +210,9 @@ func (m *Model) signIn(e *Entry, d *Device, c chat.SignIn) chat.Result {
 			return m.notAdmitted(p.Claims)
 		}
 	case chat.ByApproval:
-		a = m.grantor(c.Name, p.Way, ApprovalHash(c.Token[:]))
+		a = m.accountWithGrant(c.Name, p.Way, ApprovalHash(c.Token[:]))
 	case chat.ByRescue:
-		a = m.grantor(c.Name, p.Way, e.Evidence.Invite)
+		a = m.accountWithGrant(c.Name, p.Way, e.Evidence.Invite)
 		unknown = chat.NoSuchReset
 	}
 	switch {
@@ -238,11 +238,11 @@ func (m *Model) signIn(e *Entry, d *Device, c chat.SignIn) chat.Result {
 	return r
 }
 
-// grantor returns the account that has a valid grant with this secret, or nil. An empty name matches any account.
-func (m *Model) grantor(name string, way chat.Way, hash chat.InviteHash) *Account {
+// accountWithGrant returns the account that has a valid grant with this secret, or nil. An empty name matches any account.
+func (m *Model) accountWithGrant(name string, way chat.Way, hash chat.InviteHash) *Account {
 	return first(m.accounts, func(a *Account) bool {
 		holdsSecret := a.Lives() && m.hasGrant(a, way) && a.Grant(way) == hash
-		return holdsSecret && (name == "" || lower(name) == a.key)
+		return holdsSecret && (name == "" || lower(name) == a.lowerName)
 	})
 }
 
@@ -253,7 +253,7 @@ func (m *Model) prove(e *Entry, d *Device) chat.Result {
 		return refusal(chat.Retry)
 	}
 	if r := cmp.Or(
-		m.refuseProof(a, p), refusal(m.tooWeak(a, p.Way)), refusal(when(p.Claims.OldSession, chat.ProofNeeded)),
+		m.refuseProof(a, p), refusal(m.checkMethodStrength(a, p.Way)), refusal(when(p.Claims.OldSession, chat.ProofNeeded)),
 	); r.Code != chat.OK {
 		return r
 	}
@@ -268,13 +268,13 @@ func (m *Model) prove(e *Entry, d *Device) chat.Result {
 
 // hasRecentAuth reports whether a device has authenticated recently, with a method that is strong enough for its
 // account.
-func (m *Model) isFresh(d *Device) bool {
-	return m.at.Time < d.proof.freshUntil && m.tooWeak(d.Account, d.proof.way) == chat.OK
+func (m *Model) hasRecentAuth(d *Device) bool {
+	return m.at.Time < d.proof.freshUntil && m.checkMethodStrength(d.Account, d.proof.way) == chat.OK
 }
 
-func (m *Model) refuseUnproved(d *Device) chat.Code {
+func (m *Model) requireRecentAuth(d *Device) chat.Code {
 	code := m.refuseMethod(d.Account, d.proof.way)
-	return cmp.Or(when(code == chat.LinkNeeded, code), when(code != chat.OK || !m.isFresh(d), chat.ProofNeeded))
+	return cmp.Or(when(code == chat.LinkNeeded, code), when(code != chat.OK || !m.hasRecentAuth(d), chat.ProofNeeded))
 }
 
 // endProofs makes all the account's devices reauthenticate before their next sensitive change, except for the device
@@ -288,17 +288,17 @@ func (a *Account) endProofs(but *Device) {
 // refuseReauth checks a command that requires the current password or a fresh proof.
 func (m *Model) refuseReauth(e *Entry, d *Device) chat.Code {
 	if e.proof().Way == chat.ByFreshProof {
-		return m.refuseUnproved(d)
+		return m.requireRecentAuth(d)
 	}
 	return when(m.passwordChanged(e, d.Account), chat.Retry)
 }
 
 func (m *Model) makeGrant(d *Device, way chat.Way, hash chat.InviteHash) chat.Code {
-	code := cmp.Or(when(d.Account.IsProgram(), chat.IsBot), m.refuseUnproved(d),
+	code := cmp.Or(when(d.Account.IsProgram(), chat.IsBot), m.requireRecentAuth(d),
 		when(d.Account.InDoubt(), chat.ProofNeeded),
 		when(hash == chat.InviteHash{}, chat.BadProof))
 	if code == chat.OK {
-		d.Account.grants[way] = grant{d.proof, hash, m.at.Index, m.at.Time + freshFor}
+		d.Account.grants[way] = grant{d.proof, hash, m.at.Index, m.at.Time + recentAuthLifetime}
 	}
 	return code
 }
@@ -310,7 +310,7 @@ func (m *Model) setCredential(a *Account, password bool) {
 	a.claimAddress = ""
 	a.unclaimed.set(m.at.Index, false)
 	a.noPassword.set(m.at.Index, !password)
-	a.link.set(m.at.Index, ssoLink{})
+	a.ssoIdentity.set(m.at.Index, ssoLink{})
 	a.tokens = nil
 	m.cancelEmailedLinks(a)
 	clear(a.grants[:])

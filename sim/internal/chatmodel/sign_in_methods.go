@@ -66,7 +66,7 @@ func (m *Model) UsualWay(a *Account, cmd chat.Command, recovers bool) chat.Way {
 		}
 	case chat.SignIn:
 		switch {
-		case m.grantor(c.Name, chat.ByApproval, ApprovalHash(c.Token[:])) != nil:
+		case m.accountWithGrant(c.Name, chat.ByApproval, ApprovalHash(c.Token[:])) != nil:
 			return chat.ByApproval
 		case m.hasGrant(a, chat.ByRescue):
 			return chat.ByRescue

@@ -26,7 +26,7 @@ type ssoLink struct {
 func (m *Model) Provider() chat.Provider { return m.provider }
 
 func (m *Model) isLinked(a *Account, pos uint64) bool {
-	issuer := a.link.at(pos).issuer
+	issuer := a.ssoIdentity.at(pos).issuer
 	return issuer != "" && issuer == m.issuer.at(pos) && a.has(pos)
 }
 
@@ -40,7 +40,7 @@ func (m *Model) Subject(a *Account) string {
 	if a == nil || !m.isLinked(a, Now) {
 		return ""
 	}
-	return a.link.now().subject
+	return a.ssoIdentity.now().subject
 }
 
 // HasRefreshToken reports whether the leader has a refresh token with which to check the account at the provider.
@@ -58,7 +58,7 @@ func (m *Model) providerCommand(e *Entry, d *Device, cmd chat.Command) (r chat.R
 		return m.linkProvider(e, d)
 	case chat.Unlink:
 		if m.manageUser(m.want.caller, c.Name, func(*Account) {}).Code == chat.OK && d != nil &&
-			m.refuseUnproved(d) != chat.OK {
+			m.requireRecentAuth(d) != chat.OK {
 			return refusal(chat.ProofNeeded)
 		}
 		return m.manageUser(m.want.caller, c.Name, m.unlink)
@@ -97,8 +97,8 @@ func (m *Model) setProvider(p chat.Provider) chat.Code {
 	m.provider = p
 	m.issuer.set(m.at.Index, p.Issuer)
 	m.hasRules.set(m.at.Index, !p.Everybody && len(p.Domains)+len(p.Groups) > 0)
-	m.beginAges()
-	m.restartAges(func(a *Account) bool { return !sameClient && m.isLinked(a, Now) })
+	m.startSessionAges()
+	m.resetSessionAges(func(a *Account) bool { return !sameClient && m.isLinked(a, Now) })
 	return chat.OK
 }
 
@@ -106,7 +106,7 @@ func (m *Model) setProvider(p chat.Provider) chat.Code {
 // must be linked first.
 func (m *Model) refuseRequirement() chat.Code {
 	tried := first(m.accounts, func(a *Account) bool {
-		return a.getsWarnings() && m.isLinked(a, Now) && !a.link.now().removed
+		return a.getsWarnings() && m.isLinked(a, Now) && !a.ssoIdentity.now().removed
 	})
 	return when(m.Setting("company-sign-in") != "required",
 		cmp.Or(when(m.provider.Issuer == "", chat.NoProvider), when(tried == nil, chat.LinkNeeded)))
@@ -137,7 +137,7 @@ func (m *Model) refuseClaims(p chat.Proof) chat.Code {
 
 func (m *Model) refuseIdentity(a *Account, c chat.Claims) chat.Code {
 	return cmp.Or(when(m.Subject(a) != c.Subject, chat.OtherIdentity),
-		when(a.link.now().matched && !m.passesRules(c), chat.NotAdmitted))
+		when(a.ssoIdentity.now().matched && !m.passesRules(c), chat.NotAdmitted))
 }
 
 // admission returns the account to link a new identity to, or nil if an account must be created. It also returns the
@@ -152,7 +152,7 @@ func (m *Model) admission(c chat.Claims, code chat.InviteHash) (*Account, *invit
 		if m.Level() >= chat.Continuity && !m.passesRules(c) {
 			return nil, nil, m.notAdmitted(c)
 		}
-		return a, nil, refusal(m.tooWeak(a, chat.ByPassword))
+		return a, nil, refusal(m.checkMethodStrength(a, chat.ByPassword))
 	}
 	v := m.openInvite(code)
 	waiting := filter(m.accounts, func(a *Account) bool {
@@ -179,7 +179,7 @@ func (m *Model) mayBeLeaver(a *Account, c chat.Claims) bool {
 	if !a.Lives() || !a.Suspended || a.IsProgram() || m.isLinked(a, Now) {
 		return false
 	}
-	names := func(claim string) bool { return strings.HasPrefix(lower(claim)+"@", a.key+"@") }
+	names := func(claim string) bool { return strings.HasPrefix(lower(claim)+"@", a.lowerName+"@") }
 	sharesDisplayName := c.DisplayName != "" && lower(c.DisplayName) == lower(a.profile.now().displayName)
 	return names(c.Username) || names(c.Address) || slices.ContainsFunc(c.Aliases, names) || sharesDisplayName
 }
@@ -200,7 +200,7 @@ func (m *Model) admitIdentity(e *Entry, d *Device, c chat.SignIn) chat.Result {
 	} else {
 		m.observer.Met(cmp.Or(when(a.HadReset(e.Evidence.Invite, Now), coverage.LinkedByInvite),
 			coverage.ClaimedByAddress))
-		m.newPassword(a)
+		m.recordPasswordChange(a)
 		m.endAllDevices(a, byProvider)
 		m.want.action = "claimed the account"
 	}
@@ -228,7 +228,7 @@ func (m *Model) linkAccount(a *Account, subject string) {
 	m.setCredential(a, false)
 	a.factors.set(m.at.Index, nil)
 	a.reset.set(m.at.Index, resetLink{})
-	a.link.set(m.at.Index, ssoLink{issuer: m.provider.Issuer, subject: subject})
+	a.ssoIdentity.set(m.at.Index, ssoLink{issuer: m.provider.Issuer, subject: subject})
 	for _, d := range a.Devices {
 		d.signedIn = m.at.Time
 	}
@@ -237,7 +237,7 @@ func (m *Model) linkAccount(a *Account, subject string) {
 func (m *Model) linkProvider(e *Entry, d *Device) chat.Result {
 	a := d.Account
 	p := e.proof()
-	switch code := cmp.Or(when(a.IsProgram(), chat.IsBot), when(!m.isFresh(d), chat.ProofNeeded), m.refuseClaims(p)); {
+	switch code := cmp.Or(when(a.IsProgram(), chat.IsBot), when(!m.hasRecentAuth(d), chat.ProofNeeded), m.refuseClaims(p)); {
 	case code != chat.OK:
 		return refusal(code)
 	case m.isLinked(a, Now):
@@ -256,14 +256,14 @@ func (m *Model) linkProvider(e *Entry, d *Device) chat.Result {
 }
 
 func (m *Model) unlink(a *Account) {
-	if a.link.now().issuer == "" {
+	if a.ssoIdentity.now().issuer == "" {
 		return
 	}
 	ender := "an operator"
 	if by := m.want.caller; by != nil {
 		ender = "the administrator " + by.Name
 	}
-	m.newPassword(a)
+	m.recordPasswordChange(a)
 	m.setCredential(a, false)
 	m.endAllDevices(a, ender)
 	m.removeEmail(a)

@@ -53,7 +53,7 @@ func (m *Model) announceAdmission(a *Account, c chat.Claims, invited bool) {
 		when(!m.passesRules(c) && !a.Guest(), "An invite has admitted an identity outside the allowed domains and groups."),
 		when(isNew && (hasLeaversName || (!invited && len(leavers) > 0)),
 			"It may be somebody who is suspended and not linked: "+strings.Join(leavers, ", ")+"."),
-		when(isNew && !invited && len(m.everNamed(a.Name)) > 1, "A deleted account had that name."))
+		when(isNew && !invited && len(m.accountsEverNamed(a.Name)) > 1, "A deleted account had that name."))
 	repeatsWarnings := isNew && a.Admin() && len(m.warnings) > 0
 	if why != "" && !repeatsWarnings && first(m.accounts, (*Account).getsWarnings) != nil {
 		m.observer.Met(coverage.AdmissionAnnounced)
@@ -86,16 +86,16 @@ func (m *Model) moveProvider(c chat.MoveProvider) (r chat.Result) {
 	if staysRequired {
 		m.settings.setText(m.at.Index, "company-sign-in", "required")
 	}
-	for _, a := range filter(m.accounts, func(a *Account) bool { return a.Lives() && a.link.now().issuer == c.From }) {
-		l := a.link.now()
+	for _, a := range filter(m.accounts, func(a *Account) bool { return a.Lives() && a.ssoIdentity.now().issuer == c.From }) {
+		l := a.ssoIdentity.now()
 		if m.linkedTo(l.subject) != nil {
 			r.Queued++
 			continue
 		}
 		m.observer.Met(coverage.LinkMoved)
 		l.issuer = c.Provider.Issuer
-		a.link.set(m.at.Index, l)
-		m.restartAges(func(o *Account) bool { return o == a })
+		a.ssoIdentity.set(m.at.Index, l)
+		m.resetSessionAges(func(o *Account) bool { return o == a })
 		r.Seq++
 		m.want.action = fmt.Sprint("moved ", r.Seq, " link")
 	}

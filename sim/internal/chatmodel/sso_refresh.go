@@ -70,18 +70,18 @@ func (a *Account) forgetToken(gone *refreshToken) {
 }
 
 func (m *Model) dropToken(a *Account, removed bool) {
-	l := a.link.now()
+	l := a.ssoIdentity.now()
 	a.tokens = nil
 	l.removed = l.removed || removed
-	a.link.set(m.at.Index, l)
+	a.ssoIdentity.set(m.at.Index, l)
 }
 
 // confirmLink records that the provider has accepted the user, and issued or refreshed a token.
 func (m *Model) confirmLink(a *Account, c chat.Claims, t *refreshToken) {
-	l := a.link.now()
+	l := a.ssoIdentity.now()
 	l.matched = l.matched || (c.Subject != "" && m.matchesRule(c))
 	l.removed = false
-	a.link.set(m.at.Index, l)
+	a.ssoIdentity.set(m.at.Index, l)
 	m.takeSSOAddress(a, c.Address)
 	announced := when(c.TokenLifeSec > 0, m.at.Time+int64(c.TokenLifeSec)*int64(time.Second))
 	kept := when(m.at.Time-t.expires <= int64(2*time.Second), t.expires)
@@ -163,7 +163,7 @@ func (m *Model) failToken(c chat.RefreshFailed, a *Account, t *refreshToken) (r 
 		r.Discarded = m.endSignIns(a, t.covers)
 	case c.Final && t.loggedOut:
 		m.dropToken(a, false)
-		m.restartAges(func(other *Account) bool { return other == a })
+		m.resetSessionAges(func(other *Account) bool { return other == a })
 	case c.Final && hasLeft:
 		m.observer.Met(coverage.Disowned)
 		return m.removeByProvider(a, "was disabled or deleted there"+reason, c.Date)
@@ -195,7 +195,7 @@ func (m *Model) markRemoved(a *Account) {
 	m.dropToken(a, true)
 	a.endGrants()
 	m.endInvitesOf(a)
-	m.endResets(a, true)
+	m.revokeResetLinks(a, true)
 }
 
 func (m *Model) removeByProvider(a *Account, why string, date int64) chat.Result {

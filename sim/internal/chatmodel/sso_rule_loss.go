@@ -40,29 +40,29 @@ func (m *Model) onlyRule() string {
 
 // presentRule returns the rule that currently admits an account.
 func (m *Model) presentRule(a *Account) string {
-	return cmp.Or(when(!a.link.now().matched, "invite"), m.onlyRule(), "anybody")
+	return cmp.Or(when(!a.ssoIdentity.now().matched, "invite"), m.onlyRule(), "anybody")
 }
 
 func (m *Model) ruleOf(a *Account) string {
-	return cmp.Or(a.link.now().ruleStatus.rule, m.presentRule(a))
+	return cmp.Or(a.ssoIdentity.now().ruleStatus.rule, m.presentRule(a))
 }
 
 func (m *Model) setRuleStatus(a *Account, st ruleStatus) {
-	l := a.link.now()
+	l := a.ssoIdentity.now()
 	l.ruleStatus = st
-	a.link.set(m.at.Index, l)
+	a.ssoIdentity.set(m.at.Index, l)
 }
 
-func (m *Model) setState(a *Account, state string) {
-	st := a.link.now().ruleStatus
+func (m *Model) setRuleState(a *Account, state string) {
+	st := a.ssoIdentity.now().ruleStatus
 	st.rule = m.ruleOf(a)
 	st.state = state
 	m.setRuleStatus(a, st)
 }
 
-func (m *Model) inState(state string) []*Account {
+func (m *Model) accountsInRuleState(state string) []*Account {
 	return filter(m.accounts, func(a *Account) bool {
-		return m.isLinked(a, Now) && a.link.now().ruleStatus.state == state
+		return m.isLinked(a, Now) && a.ssoIdentity.now().ruleStatus.state == state
 	})
 }
 
@@ -74,9 +74,9 @@ func (m *Model) recordRulePassed(a *Account, askedAfter uint64) {
 	if m.Level() < chat.Everyday {
 		return
 	}
-	if a.link.now().ruleStatus.state == lostWithOthers {
-		for _, other := range m.withRule(m.ruleOf(a), m.inState(lostWithOthers)) {
-			m.setState(other, notBack)
+	if a.ssoIdentity.now().ruleStatus.state == lostWithOthers {
+		for _, other := range m.withRule(m.ruleOf(a), m.accountsInRuleState(lostWithOthers)) {
+			m.setRuleState(other, notBack)
 		}
 	}
 	m.setRuleStatus(a, ruleStatus{rule: m.presentRule(a), after: askedAfter})
@@ -85,7 +85,7 @@ func (m *Model) recordRulePassed(a *Account, askedAfter uint64) {
 func (m *Model) markUnexplained(a *Account) {
 	m.markRemoved(a)
 	if m.Level() >= chat.Everyday {
-		m.setState(a, unexplained)
+		m.setRuleState(a, unexplained)
 	}
 }
 
@@ -107,14 +107,14 @@ func (m *Model) loseRule(a *Account, c chat.Claims) {
 	m.endAllDevices(a, byProvider)
 	m.dropToken(a, true)
 	a.endGrants()
-	m.endResets(a, true)
+	m.revokeResetLinks(a, true)
 }
 
-// witnesses counts the accounts that a rule admitted and that have a refresh token: those confirmed since lastLoss,
+// countRuleWitnesses counts the accounts that a rule admitted and that have a refresh token: those confirmed since lastLoss,
 // those whose refresh is failing, and those not yet checked.
-func (m *Model) witnesses(rule string, lastLoss uint64) (passed, inDoubt, open int) {
+func (m *Model) countRuleWitnesses(rule string, lastLoss uint64) (passed, inDoubt, open int) {
 	all := m.withRule(rule, filter(m.accounts, (*Account).HasRefreshToken))
-	others := filter(all, func(a *Account) bool { return a.link.now().ruleStatus.after < lastLoss })
+	others := filter(all, func(a *Account) bool { return a.ssoIdentity.now().ruleStatus.after < lastLoss })
 	inDoubt = count(others, (*Account).InDoubt)
 	return len(all) - len(others), inDoubt, len(others) - inDoubt
 }
@@ -124,8 +124,8 @@ func (m *Model) witnesses(rule string, lastLoss uint64) (passed, inDoubt, open i
 func (m *Model) classifyLosses(r chat.Result, date int64) chat.Result {
 	var lastLoss uint64
 	var rules []string
-	for _, a := range m.inState(awaitsWitnesses) {
-		lastLoss = max(lastLoss, a.link.now().ruleStatus.after)
+	for _, a := range m.accountsInRuleState(awaitsWitnesses) {
+		lastLoss = max(lastLoss, a.ssoIdentity.now().ruleStatus.after)
 		if !slices.Contains(rules, m.ruleOf(a)) {
 			rules = append(rules, m.ruleOf(a))
 		}
@@ -133,11 +133,11 @@ func (m *Model) classifyLosses(r chat.Result, date int64) chat.Result {
 	var leavers, together, late []*Account
 	doubts := 0
 	for _, rule := range rules {
-		lost := m.withRule(rule, m.inState(awaitsWitnesses))
-		switch passed, inDoubt, open := m.witnesses(rule, lastLoss); {
+		lost := m.withRule(rule, m.accountsInRuleState(awaitsWitnesses))
+		switch passed, inDoubt, open := m.countRuleWitnesses(rule, lastLoss); {
 		case open > 0 && passed < max(3, len(lost)):
 			return r
-		case passed == 0 && m.withRule(rule, m.inState(lostWithOthers)) != nil:
+		case passed == 0 && m.withRule(rule, m.accountsInRuleState(lostWithOthers)) != nil:
 			late = append(late, lost...)
 		case passed == 0, len(lost) >= 3 && len(lost) > passed:
 			together = append(together, lost...)
@@ -146,7 +146,7 @@ func (m *Model) classifyLosses(r chat.Result, date int64) chat.Result {
 			leavers = append(leavers, lost...)
 		}
 	}
-	passed, _, open := m.witnesses(m.onlyRule(), lastLoss)
+	passed, _, open := m.countRuleWitnesses(m.onlyRule(), lastLoss)
 	if presentRuleIsUntried := passed == 0 && open > 0; r.Sent || (together != nil && presentRuleIsUntried) {
 		return r
 	}
@@ -155,7 +155,7 @@ func (m *Model) classifyLosses(r chat.Result, date int64) chat.Result {
 		together = nil
 	}
 	for _, a := range slices.Concat(together, late) {
-		m.setState(a, lostWithOthers)
+		m.setRuleState(a, lostWithOthers)
 	}
 	return cmp.Or(m.postSSONotice(m.reportLosses(leavers, together), date), r)
 }
@@ -174,9 +174,9 @@ func listNames(accounts []*Account) string {
 // absenteeList returns the text that lists the users who have not signed in again, for when the warning about the rules
 // is resolved.
 func (m *Model) absenteeList() string {
-	all := m.inState(notBack)
+	all := m.accountsInRuleState(notBack)
 	for _, a := range all {
-		m.setState(a, unexplained)
+		m.setRuleState(a, unexplained)
 	}
 	absent := filter(all, func(a *Account) bool { return !a.Suspended })
 	return when(absent != nil,
@@ -203,7 +203,7 @@ func (m *Model) reportLosses(leavers, together []*Account) string {
 	w := chat.Warn{Topic: "cluster provider rules",
 		Text: "company sign-in has stopped admitting several people at once, " +
 			"and has signed them out: " + listNames(together) +
-			". Probably " + together[0].link.now().ruleStatus.cause +
+			". Probably " + together[0].ssoIdentity.now().ruleStatus.cause +
 			". `parleyd sso test` shows what the provider sends, " +
 			"and `parleyd sso set` changes the rules. Then they can sign in again. If they are to stay out, suspend them"}
 	isOpen := slices.ContainsFunc(m.warnings, func(open chat.Warn) bool { return open.Topic == w.Topic })

@@ -166,8 +166,8 @@ func (m *Model) spendFactor(a *Account, p chat.Proof) {
 }
 
 func (m *Model) addFactor(e *Entry, d *Device) chat.Code {
-	complies := m.isFresh(d) && m.needsFactor(d.Account, Now)
-	code := cmp.Or(m.refuseFactors(d.Account, Now), when(!complies, m.refuseUnproved(d)),
+	complies := m.hasRecentAuth(d) && m.needsFactor(d.Account, Now)
+	code := cmp.Or(m.refuseFactors(d.Account, Now), when(!complies, m.requireRecentAuth(d)),
 		m.refuseEnrolment(d.Account, e.proof()))
 	if code == chat.OK {
 		if a, n := d.Account, e.proof().Factor; a.hasFactors(Now) &&
@@ -187,7 +187,7 @@ func (m *Model) removeFactor(d *Device, c chat.RemoveFactor) chat.Code {
 	had := len(f.all())
 	f.App = when(f.App.ID != c.ID, f.App)
 	f.Passkeys = slices.DeleteFunc(f.Passkeys, func(key Factor) bool { return key.ID == c.ID })
-	code := cmp.Or(m.refuseUnproved(d), when(len(f.all()) == had, chat.NoSuchFactor),
+	code := cmp.Or(m.requireRecentAuth(d), when(len(f.all()) == had, chat.NoSuchFactor),
 		when(had == 1 && m.needsFactor(a, Now), chat.FactorNeeded))
 	if code == chat.OK {
 		a.factors.set(m.at.Index, when(had > 1, &f))
@@ -201,7 +201,7 @@ func (m *Model) resetFactors(d *Device, c chat.ResetFactors) chat.Result {
 	r := m.manageUser(m.want.caller, c.Name, func(*Account) {})
 	switch a := m.Account(r.UID); {
 	case r.Code != chat.OK:
-	case d != nil && m.refuseUnproved(d) != chat.OK:
+	case d != nil && m.requireRecentAuth(d) != chat.OK:
 		return refusal(chat.ProofNeeded)
 	case a.hasFactors(Now):
 		r.Discarded = uint64(len(a.Factors().all()))
@@ -228,9 +228,9 @@ func (a *Account) listFactors(pos uint64) *chat.FactorList {
 // showSignIn adds an account's authentication methods to an administrator's listing.
 func (m *Model) showSignIn(shown *chat.Account, a *Account, pos uint64) {
 	f := a.factorsAt(pos)
-	shown.OutsideRules = m.isLinked(a, pos) && !a.link.at(pos).matched && m.hasRules.at(pos)
+	shown.OutsideRules = m.isLinked(a, pos) && !a.ssoIdentity.at(pos).matched && m.hasRules.at(pos)
 	shown.Linked = m.isLinked(a, pos)
-	shown.Removed = m.isLinked(a, pos) && a.link.at(pos).removed && a.link.at(pos).ruleStatus.state == ""
+	shown.Removed = m.isLinked(a, pos) && a.ssoIdentity.at(pos).removed && a.ssoIdentity.at(pos).ruleStatus.state == ""
 	shown.InDoubt = a.inDoubt.at(pos)
 	shown.App = f.App.ID != 0
 	shown.Passkeys = len(f.Passkeys)

@@ -71,8 +71,8 @@ func (v *Conversation) beforeLastRuns(after, last uint64, runs int) uint64 {
 	return after
 }
 
-// recount updates a member's counts. Call it after each change to the readMark.
-func (m *Model) recount(member *Membership) {
+// updateUnreadCounts updates a member's counts. Call it after each change to the readMark.
+func (m *Model) updateUnreadCounts(member *Membership) {
 	behind := func(list []uint64) uint64 {
 		i, _ := slices.BinarySearch(list, member.read+1)
 		return uint64(len(list) - i)
@@ -90,8 +90,8 @@ func (m *Model) recount(member *Membership) {
 	member.counts.set(m.at.Index, unreadCounts{member.read, behind(member.own) + member.olderOwn, behind(member.mentions), kept})
 }
 
-// countChanged records that the account's subscribed devices must be sent a new unread count.
-func (m *Model) countChanged(a *Account, id chat.ConversationID) {
+// expectUnreadPush records that the account's subscribed devices must be sent a new unread count.
+func (m *Model) expectUnreadPush(a *Account, id chat.ConversationID) {
 	if c := (unreadKey{a, id}); m.Level() >= chat.Rooms && !slices.Contains(m.want.changedCounts, c) {
 		m.want.changedCounts = append(m.want.changedCounts, c)
 	}
@@ -109,7 +109,7 @@ func (m *Model) recordOwnMessage(member *Membership) {
 		}
 		member.own = member.own[1:]
 	}
-	m.recount(member)
+	m.updateUnreadCounts(member)
 }
 
 // advanceMark moves a read mark forward to seq, and past any own messages that are no longer retained.
@@ -122,22 +122,23 @@ func (m *Model) advanceMark(member *Membership, seq uint64) {
 		member.read = max(seq, append(slices.Clip(member.own), member.In.Last()+1)[0]-1)
 		member.olderOwn = 0
 	}
-	m.recount(member)
+	m.updateUnreadCounts(member)
 }
 
 // markRead moves a read mark. gaveUp means that core returned E_RETRY, which it may do if the leader's count of own
 // messages is unusable.
 func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, gaveUp bool) chat.Result {
-	member, code := m.membership(by, c.In)
+	member, code := m.findOwnMembership(by, c.In)
 	if code != chat.OK {
 		return refusal(code)
 	}
 	v := member.In
-	seq := min(max(c.Seq, v.firstUnshared(by, Now)-1), v.Last())
+	seq := min(max(c.Seq, v.firstReadableWithoutSharing(by, Now)-1), v.Last())
 	if seq != member.read && c.Back == (seq < member.read) {
 		if m.at.Level >= chat.Teams && (c.Back || member.olderOwn > 0) {
 			if gaveUp && !m.isCountUsable(member, evidence, seq) {
-				m.want.knowableAt = max(v.Messages[v.Last()-1].Index, member.since, member.counts.changed(), v.configuredAt,
+				m.want.evidenceAvailableAt = max(v.Messages[v.Last()-1].Index, member.since,
+					member.counts.changed(), v.configuredAt,
 					v.erased.changed(), m.level.changed())
 				return refusal(chat.Retry)
 			}
@@ -147,7 +148,7 @@ func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, g
 			// The leader's count of the member's own messages doesn't reach back to the current read marker, so the
 			// marker stays.
 			if c.Back && seq > member.read {
-				m.countChanged(by, v.ID)
+				m.expectUnreadPush(by, v.ID)
 				return chat.Result{Conversation: v.ID, Seq: member.read}
 			}
 			member.olderOwn = uint64(count(v.Messages[seq:], func(msg *Message) bool {
@@ -158,9 +159,9 @@ func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, g
 			}
 		}
 		member.read = seq
-		m.recount(member)
+		m.updateUnreadCounts(member)
 	}
-	m.countChanged(by, v.ID)
+	m.expectUnreadPush(by, v.ID)
 	return chat.Result{Conversation: v.ID, Seq: member.read}
 }
 
@@ -191,7 +192,7 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 	seq := msg.Seq
 	body := msg.At(Now).Body
 	kept := m.sizes.KeptMentions
-	names := mentionedNames(prose(body), m.at.Level)
+	names := mentionedNames(stripCodeAndLinks(body), m.at.Level)
 	if m.at.Level < chat.Teams {
 		kept = m.sizes.KeptNumbers
 		names = mentionedNames(body, m.at.Level)
@@ -204,7 +205,7 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 	var gained, stayed, lost, quotedOnly []*Account
 	for _, member := range v.Members {
 		a := member.Account
-		byName := slices.Contains(names, a.key) || reaches(groups, a)
+		byName := slices.Contains(names, a.lowerName) || reaches(groups, a)
 		byText := everybody || (here && a.leaseHolder() != nil) || byName
 		named := a != by && (a == quoted || byText)
 		if here && !named && a != by {
@@ -229,10 +230,10 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 		default:
 			continue
 		}
-		m.recount(member)
+		m.updateUnreadCounts(member)
 	}
 	if len(gained)+len(lost) > 0 {
-		m.relist(v, msg, gained, stayed, lost)
+		m.updateMentionLists(v, msg, gained, stayed, lost)
 	}
 	m.recordMentions(v, msg, slices.Concat(gained, stayed, quotedOnly), groups)
 }

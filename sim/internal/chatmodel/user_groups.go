@@ -153,7 +153,7 @@ func (m *Model) changedGroup(g *UserGroup, c chat.ChangeUserGroup) (groupState, 
 	full := chat.Result{Code: chat.UserGroupFull, Label: fmt.Sprint("user-group-members=", m.sizes.UserGroupMembers)}
 	return s, cmp.Or(refusal(when(!isName(s.name) || isBroadcast(lower(strings.TrimRight(s.name, punctuation))),
 		chat.BadName)),
-		refusal(when(isTaken, chat.NameTaken)), refuseLine("description", s.description, 140),
+		refusal(when(isTaken, chat.NameTaken)), validateTextLine("description", s.description, 140),
 		when(takesPeople, unknown), guest,
 		when(len(s.members) > m.sizes.UserGroupMembers, full))
 }
@@ -168,7 +168,7 @@ func (m *Model) accountsNamed(list string) (people []*Account, unknown chat.Resu
 		unknown = chat.Result{Code: chat.NoSuchUser, Label: names[i]}
 	}
 	return filter(m.accounts, func(a *Account) bool {
-		return a.Lives() && slices.ContainsFunc(names, func(name string) bool { return lower(name) == a.key })
+		return a.Lives() && slices.ContainsFunc(names, func(name string) bool { return lower(name) == a.lowerName })
 	}), unknown
 }
 
@@ -256,7 +256,7 @@ func (s *Server) checkGroupPushes(f *watchedFeed) {
 	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied; pos++ {
 		tells := func(p *replica.Push) bool { return p.UserGroupsChanged && uint64(p.Pos.Index) == pos }
 		if s.model.wantsGroupPush(f, pos) && !s.hasPush(f, tells) {
-			s.wrongFeed(f, "did not notify a device that a user group changed", pos, "nothing", "a push")
+			s.reportFeedViolation(f, "did not notify a device that a user group changed", pos, "nothing", "a push")
 		}
 	}
 }

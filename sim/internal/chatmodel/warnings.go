@@ -68,7 +68,7 @@ func (m *Model) repeatWarnings(open []chat.Warn, warned []*Account) {
 // there.
 func (m *Model) postWarning(text string) chat.Result {
 	m.observer.Met(coverage.AdministratorsWarned)
-	v := m.room(chat.Where{Name: warningRoom}, Now)
+	v := m.findRoom(chat.Where{Name: warningRoom}, Now)
 	if v == nil {
 		v = m.openRoom(warningRoom, true)
 		v.topic.set(m.at.Index, "Warnings of the servers, for administrators")
@@ -83,5 +83,5 @@ func (m *Model) postWarning(text string) chat.Result {
 			m.removeMember(member, true)
 		}
 	}
-	return m.post(v, &Account{}, chat.Message{Body: text})
+	return m.postToRoom(v, &Account{}, chat.Message{Body: text})
 }

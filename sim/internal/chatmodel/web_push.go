@@ -71,7 +71,7 @@ func (m *Model) notifyCommand(d *Device, cmd chat.Command) chat.Result {
 	case chat.SetNotify:
 		return m.setNotify(d.Account, c)
 	case chat.SetNotifyLevel:
-		member, code := m.membership(d.Account, c.In)
+		member, code := m.findOwnMembership(d.Account, c.In)
 		if code = cmp.Or(code, when(c.Level > chat.NotifyNothing, chat.BadNotifySetting)); code != chat.OK {
 			return refusal(code)
 		}
@@ -316,13 +316,13 @@ func (s *Server) checkNotifyPushes(f *watchedFeed) {
 		is, levels := m.notifyState(f.device, pos, epoch)
 		tells := func(p *replica.Push) bool { return p.NotifyChanged && uint64(p.Pos.Index) == pos }
 		if a := f.device.Account; !slices.Equal(a.choicesAt(pos-1), a.choicesAt(pos)) && !s.hasPush(f, tells) {
-			s.wrongFeed(f, "did not notify a device that its account's preferences changed", pos, "nothing", "a push")
+			s.reportFeedViolation(f, "did not notify a device that its account's preferences changed", pos, "nothing", "a push")
 		}
 		if a := f.device.Account; a.sidebar.at(pos-1) != a.sidebar.at(pos) && !s.hasPush(f, tells) {
-			s.wrongFeed(f, "did not notify a device that its account's sidebar changed", pos, "nothing", "a push")
+			s.reportFeedViolation(f, "did not notify a device that its account's sidebar changed", pos, "nothing", "a push")
 		}
 		if (was != is || !slices.Equal(wasLevels, levels)) && !s.hasPush(f, tells) {
-			s.wrongFeed(f, "did not notify a device that its notification settings changed",
+			s.reportFeedViolation(f, "did not notify a device that its notification settings changed",
 				pos, "nothing", "a push")
 		}
 	}
