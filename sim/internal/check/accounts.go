@@ -26,8 +26,8 @@ func accountsChecker() Checker {
 		Name:   ofAccounts,
 		Demand: "every command is accepted or rejected, and changes the state, as the chat model predicts",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Applied: k.settingChanged, Answered: func(a Answer) {
-				k.operatorAnswered(a.Server, a.Call, a.Reply)
+			return Hooks{Applied: k.checkSettingsAfterCommand, Answered: func(a Answer) {
+				k.checkOperatorResponse(a.Server, a.Call, a.Reply)
 			}}
 		},
 	}
@@ -96,7 +96,7 @@ func (k *Checks) checkAuthorization(d *Device, req *replica.Request, at raft.Ind
 func (k *Checks) checkPasswordRejection(s *view.Server, c *OpenCall) {
 	k.Looked(ofAccounts)
 	if list := k.Ledger.PasswordsFor(&c.Call); len(list) > 0 {
-		if right := list[len(list)-1]; right.Text == c.password && right.Text != "" && right.since <= c.committed {
+		if right := list[len(list)-1]; right.Text == c.password && right.Text != "" && right.since <= c.commitAtArrival {
 			k.fail(ofAccounts, "n%d rejected the correct password, which entry %d set and no later entry changed",
 				s.ID, right.since)
 		}

@@ -24,8 +24,8 @@ type operatorRecord struct {
 
 func fingerprint(cmd chat.Command) uint64 { return chat.Fingerprint(chat.EncodeCommand(cmd)) }
 
-// operatorEntry records an entry that has just been applied, if it contains an operator's command.
-func (k *Checks) operatorEntry(e *raft.Entry, cmd chat.Command) {
+// recordOperatorEntry records an entry that has just been applied, if it contains an operator's command.
+func (k *Checks) recordOperatorEntry(e *raft.Entry, cmd chat.Command) {
 	l := &k.Ledger
 	result := &k.Ledger.outcome.Result
 	switch c, ok := cmd.(chat.ByOperator); {
@@ -33,7 +33,7 @@ func (k *Checks) operatorEntry(e *raft.Entry, cmd chat.Command) {
 	case result.Code == chat.Retry:
 		k.mark(coverage.OperatorCopyLate)
 	default:
-		l.operated = append(l.operated, operatorRecord{e.Index, fingerprint(c.Command), result.Code})
+		l.appliedOperatorCommands = append(l.appliedOperatorCommands, operatorRecord{e.Index, fingerprint(c.Command), result.Code})
 		k.countOperatorCalls(c.Command, 0)
 		if result.Code == chat.OK {
 			k.recordOperatorCommand(e, c)
@@ -48,31 +48,31 @@ func (k *Checks) countOperatorCalls(cmd chat.Command, more int) {
 	id := commandID{fingerprint: fingerprint(cmd)}
 	a := k.attempts[id]
 	ran := 0
-	a.unrejected[0] += more
+	a.unrejectedByServer[0] += more
 	k.attempts[id] = a
-	for _, o := range k.Ledger.operated {
+	for _, o := range k.Ledger.appliedOperatorCommands {
 		ran += int(bit(o.command == id.fingerprint))
 	}
-	if ran > a.unrejected[0] {
+	if ran > a.unrejectedByServer[0] {
 		k.fail(ofAccounts,
 			"an operator's command was applied %d times, but only %d requests could have caused that: %s",
-			ran, a.unrejected[0], describe.Command(cmd))
+			ran, a.unrejectedByServer[0], describe.Command(cmd))
 	}
 }
 
-// operatorAnswered checks a server's response to an operator.
-func (k *Checks) operatorAnswered(s *view.Server, c *OpenCall, r *replica.Reply) {
+// checkOperatorResponse checks a server's response to an operator.
+func (k *Checks) checkOperatorResponse(s *view.Server, c *OpenCall, r *replica.Reply) {
 	if _, upgrade := c.Query.(replica.Require); upgrade {
-		k.attempts[upgradeAsked()] = attempts{}
+		k.attempts[upgradeRequestKey()] = attempts{}
 	}
 	switch q, ok := c.Query.(replica.Operate); {
 	case !ok:
 	case r.Class == session.NotApplied:
 		k.countOperatorCalls(q.Command, -1)
 	case r.Class == session.Unknown:
-		k.found.Mark(coverage.OperatorInDoubt, s.Name)
-	case r.Pos.Index <= c.committed ||
-		!slices.Contains(k.Ledger.operated, operatorRecord{r.Pos.Index, fingerprint(q.Command), r.Result.Code}):
+		k.findings.Mark(coverage.OperatorInDoubt, s.Name)
+	case r.Pos.Index <= c.commitAtArrival ||
+		!slices.Contains(k.Ledger.appliedOperatorCommands, operatorRecord{r.Pos.Index, fingerprint(q.Command), r.Result.Code}):
 		k.fail(ofAccounts,
 			"n%d responded to an operator with the result of entry %d, which belongs to a different request: %s",
 			s.ID, r.Pos.Index, describe.Command(q.Command))

@@ -54,18 +54,18 @@ func (k *Checks) recordOperatorCommand(e *raft.Entry, c chat.ByOperator) {
 	default:
 		return
 	}
-	k.operated = append(k.operated, OperatorCommand{call, e.Index, result})
+	k.operatorEvents = append(k.operatorEvents, OperatorCommand{call, e.Index, result})
 }
 
 // checkSettingsAfterCommand verifies that a Set command has changed its setting, and that settings changed earlier keep
 // their values.
-func (k *Checks) settingChanged(a Applied) {
+func (k *Checks) checkSettingsAfterCommand(a Applied) {
 	l := &k.Ledger
-	switch unwrapped(a.Command).(type) {
+	switch unwrapOperatorCommand(a.Command).(type) {
 	case chat.SetProvider, chat.MoveProvider:
 		l.Settings["company-sign-in"] = l.Model.Setting("company-sign-in")
 	}
-	c, ok := unwrapped(a.Command).(chat.Set)
+	c, ok := unwrapOperatorCommand(a.Command).(chat.Set)
 	if !ok || a.Outcome.Result.Code != chat.OK {
 		return
 	}
@@ -91,10 +91,10 @@ type OperatorCommand struct {
 // TakeOperatorCommands returns the commands recorded since the last call. No simulated client waits for them, so the
 // linearizability checker can learn of them only from the log.
 func (k *Checks) TakeOperatorCommands() []OperatorCommand {
-	list := k.operated[k.operatedTaken:]
-	k.operatedTaken = len(k.operated)
+	list := k.operatorEvents[k.operatorEventsTaken:]
+	k.operatorEventsTaken = len(k.operatorEvents)
 	return list
 }
 
 // OperatorCommands returns all commands recorded from the log.
-func (k *Checks) OperatorCommands() []OperatorCommand { return k.operated }
+func (k *Checks) OperatorCommands() []OperatorCommand { return k.operatorEvents }

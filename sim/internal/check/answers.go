@@ -30,7 +30,7 @@ func answersChecker() Checker {
 		Demand: "every response agrees with the committed log, and with what the chat model derives from it",
 		Marks:  notAppliedMarks(),
 		Begin: func(k *Checks) Hooks {
-			intents := &intentCheck{k: k, done: map[intent]raft.Index{}}
+			intents := &intentCheck{k: k, effectIndex: map[intent]raft.Index{}}
 			return Hooks{Applied: intents.applied, Answered: intents.answered, Replying: func(step view.Step) {
 				intents.stepped(step)
 				k.checkClientOutput(step.Server, step.In)
@@ -42,12 +42,12 @@ func answersChecker() Checker {
 // OpenCall is a call that a server has not responded to yet.
 type OpenCall struct {
 	replica.Call
-	command   commandID
-	password  string
-	committed raft.Index // the cluster's commit index when the call arrived
+	command         commandID
+	password        string
+	commitAtArrival raft.Index // the cluster's commit index when the call arrived
 	// clientKnownIndex is the highest log index that any client had learned of when the call arrived.
-	told    raft.Index
-	applied raft.Index // the server's applied index when the call arrived
+	clientKnownIndex raft.Index
+	appliedAtArrival raft.Index // the server's applied index when the call arrived
 	// appliedAt is the time, on the server's own clock, at which it reached the applied index that it had when the call
 	// arrived.
 	appliedAt time.Duration
@@ -70,13 +70,13 @@ func commandOf(req *replica.Request) commandID {
 type attempts struct {
 	// unrejectedByServer counts, for each server, the attempts that arrived there and that may still take effect,
 	// because the server has not responded "not applied".
-	unrejected [plan.MaxMachines + 1]int
-	passwords  []string // the passwords that the attempts carried
+	unrejectedByServer [plan.MaxMachines + 1]int
+	passwords          []string // the passwords that the attempts carried
 }
 
 // countUnrejected returns the number of attempts, on all servers, that did not get the response "not applied".
-func (a attempts) calls() (n int) {
-	for _, there := range a.unrejected {
+func (a attempts) countUnrejected() (n int) {
+	for _, there := range a.unrejectedByServer {
 		n += there
 	}
 	return n
@@ -84,7 +84,7 @@ func (a attempts) calls() (n int) {
 
 // checkClientOutput checks everything that a server's step sends to clients.
 func (k *Checks) checkClientOutput(s *view.Server, in replica.Input) {
-	if int(s.Status.Applied) <= len(k.Log) && !k.found.Failed() {
+	if int(s.Status.Applied) <= len(k.Log) && !k.findings.Failed() {
 		k.modelOf(s).Stepped(in, &s.Out, uint64(s.Status.Applied))
 		k.reportLostRows(s)
 	}
@@ -94,7 +94,7 @@ func (k *Checks) checkClientOutput(s *view.Server, in replica.Input) {
 		if view := max(r.Pos.Index, s.Status.Applied); int(view) > len(k.Log) {
 			k.fail(ofFreshness, "n%d responded from a state with %d entries applied, but only %d are committed",
 				s.ID, view, len(k.Log))
-		} else if at >= 0 && !k.found.Failed() {
+		} else if at >= 0 && !k.findings.Failed() {
 			k.checkResponse(s, k.Calls[s.ID][at], r)
 			k.Calls[s.ID] = slices.Delete(k.Calls[s.ID], at, at+1)
 		}
@@ -110,9 +110,9 @@ func (k *Checks) Calling(s *view.Server, in replica.Input) {
 		})
 	case replica.Calls:
 		for i := range in.List {
-			c := &OpenCall{Call: in.List[i], committed: raft.Index(len(k.Log)), told: k.fresh.told,
-				applied: s.Status.Applied, arrivedAt: k.w.Now(), since: k.w.Now()}
-			c.appliedAt = k.erasure.lives[s.ID].appliedAt(s.Status.Applied)
+			c := &OpenCall{Call: in.List[i], commitAtArrival: raft.Index(len(k.Log)), clientKnownIndex: k.fresh.clientKnownIndex,
+				appliedAtArrival: s.Status.Applied, arrivedAt: k.w.Now(), since: k.w.Now()}
+			c.appliedAt = k.erasure.purgeStates[s.ID].appliedAt(s.Status.Applied)
 			k.Calls[s.ID] = append(k.Calls[s.ID], c)
 			k.recordIntents(s, &c.Call)
 			switch q := c.Query.(type) {
@@ -126,7 +126,7 @@ func (k *Checks) Calling(s *view.Server, in replica.Input) {
 			}
 			c.command = commandID{numbered{c.Device, c.DSeq}, chat.Fingerprint(chat.EncodeCommand(c.Command))}
 			a := k.attempts[c.command]
-			a.unrejected[s.ID]++
+			a.unrejectedByServer[s.ID]++
 			if c.Secret {
 				c.password = k.w.Password(s, &c.Call)
 				a.passwords = append(a.passwords, c.password)
@@ -139,7 +139,7 @@ func (k *Checks) Calling(s *view.Server, in replica.Input) {
 func (k *Checks) checkResponse(s *view.Server, c *OpenCall, r *replica.Reply) {
 	k.Looked(ofAnswers)
 	d := k.Ledger.Devices[c.Device]
-	for _, look := range k.on.answered {
+	for _, look := range k.hooks.answered {
 		look(Answer{s, c, r, d})
 	}
 	if r.Class == session.NotApplied && c.Command != nil {
@@ -160,9 +160,9 @@ func (k *Checks) checkResponse(s *view.Server, c *OpenCall, r *replica.Reply) {
 	case r.Class != session.NotApplied && c.Command != nil:
 		k.checkResult(s, c, r, d)
 	}
-	if !k.found.Failed() {
-		k.modelOf(s).Replied(chatmodel.Call{Call: &c.Call, Applied: uint64(c.applied), Told: uint64(c.told),
-			Only:   k.attempts[c.command].calls() <= 1,
+	if !k.findings.Failed() {
+		k.modelOf(s).Replied(chatmodel.Call{Call: &c.Call, Applied: uint64(c.appliedAtArrival), Told: uint64(c.clientKnownIndex),
+			Only:   k.attempts[c.command].countUnrejected() <= 1,
 			TimeAt: k.timeAt, Elapsed: k.w.LocalTime(s) - c.appliedAt}, r)
 	}
 }
@@ -171,10 +171,10 @@ func (k *Checks) checkResponse(s *view.Server, c *OpenCall, r *replica.Reply) {
 // later, another attempt must have delivered it to the leader that wrote the entry.
 func (k *Checks) checkNotApplied(s *view.Server, c *OpenCall, r *replica.Reply, was *Decision) {
 	a := k.attempts[c.command]
-	a.unrejected[s.ID]--
+	a.unrejectedByServer[s.ID]--
 	k.attempts[c.command] = a
-	tookEffect := was != nil && was.At > c.committed && was.Fingerprint == c.command.fingerprint
-	if tookEffect && a.unrejected[s.ID] == 0 && k.raft.leaders[k.Log[was.At-1].Term] == s.ID {
+	tookEffect := was != nil && was.At > c.commitAtArrival && was.Fingerprint == c.command.fingerprint
+	if tookEffect && a.unrejectedByServer[s.ID] == 0 && k.raft.leaders[k.Log[was.At-1].Term] == s.ID {
 		k.fail(ofAnswers,
 			"n%d reported command %d of device %s as not applied (%s), but appended it as entry %d, which was applied",
 			s.ID, c.DSeq, describe.Device(c.Device), r.Code, was.At)
@@ -184,7 +184,7 @@ func (k *Checks) checkNotApplied(s *view.Server, c *OpenCall, r *replica.Reply, 
 // checkHasAttempt fails the run if a command takes effect although the leader that appended it responded "not applied"
 // to every attempt. checkNotApplied covers the case in which the response comes last.
 func (k *Checks) checkHasAttempt(e *raft.Entry, req *replica.Request) {
-	if by := k.raft.leaders[e.Term]; by != 0 && k.attempts[commandOf(req)].unrejected[by] == 0 {
+	if by := k.raft.leaders[e.Term]; by != 0 && k.attempts[commandOf(req)].unrejectedByServer[by] == 0 {
 		k.fail(ofAnswers,
 			"n%d reported command %d of device %s as not applied, but appended it as entry %d, which has now been applied",
 			by, req.DSeq, describe.Device(req.Device), e.Index)
@@ -198,7 +198,7 @@ func (k *Checks) checkUnknownDevice(s *view.Server, c *OpenCall, r *replica.Repl
 		k.fail(ofAnswers, "n%d reported device %s as unknown, but the device is open at entry %d",
 			s.ID, describe.Device(d.ID), at)
 	case k.tombstoneExpired(d, at):
-		k.found.Mark(coverage.TombstoneExpired, s.Name)
+		k.findings.Mark(coverage.TombstoneExpired, s.Name)
 	case was != nil && was.At <= at:
 		k.fail(ofAnswers,
 			"n%d discarded the result of command %d of device %s too early, only %v after the device was closed",
@@ -228,7 +228,7 @@ func (k *Checks) checkResult(s *view.Server, c *OpenCall, r *replica.Reply, d *D
 			"n%d responded to command %d of device %s with %q, but should have rejected it: entry %d is a different command with the same sequence number",
 			s.ID, c.DSeq,
 			describe.Device(d.ID), cmp.Or(r.Code, "done"), was.At)
-	case k.tombstoneExpired(d, min(c.committed, s.Status.Applied)):
+	case k.tombstoneExpired(d, min(c.commitAtArrival, s.Status.Applied)):
 		k.fail(ofAnswers,
 			"n%d should have discarded the results of device %s, but still has them %v after the device was closed",
 			s.ID, describe.Device(d.ID),

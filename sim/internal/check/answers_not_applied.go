@@ -49,7 +49,7 @@ type intent struct {
 	via  raft.ID // the server that forwards the intent to the leader; 0 for the effect itself
 }
 
-func (in intent) through(server raft.ID) intent {
+func (in intent) forwardedBy(server raft.ID) intent {
 	in.via = server
 	return in
 }
@@ -160,19 +160,19 @@ type intentCheck struct {
 	k *Checks
 	// effectIndex is the index of the log entry that fulfilled each intent. For a forwarded intent, it is the length of
 	// the committed log at the time of forwarding.
-	done map[intent]raft.Index
+	effectIndex map[intent]raft.Index
 }
 
 func (k *Checks) recordIntents(s *view.Server, c *replica.Call) {
 	for _, in := range intentsOf(c).intents {
-		k.intended[in]++
-		k.intended[in.through(s.ID)]++
+		k.liveCallsByIntent[in]++
+		k.liveCallsByIntent[in.forwardedBy(s.ID)]++
 	}
 }
 
 func (n *intentCheck) applied(a Applied) {
 	if in, ok := intentOfCommand(a.Command); ok && a.Outcome.Result.Code == chat.OK {
-		n.done[in] = a.Entry.Index
+		n.effectIndex[in] = a.Entry.Index
 		n.checkHasLiveCall(in)
 	}
 }
@@ -181,8 +181,8 @@ func (n *intentCheck) applied(a Applied) {
 // applied.
 func (n *intentCheck) checkHasLiveCall(in intent) {
 	n.k.Looked(ofAnswers)
-	switch at, done := n.done[in]; {
-	case !done || n.k.intended[in] > 0:
+	switch at, done := n.effectIndex[in]; {
+	case !done || n.k.liveCallsByIntent[in] > 0:
 	case in.via == 0:
 		n.k.fail(ofAnswers, "%s was applied, although every request for it was reported as not applied\nit is entry %d",
 			in.kind, at)
@@ -203,8 +203,8 @@ func (n *intentCheck) answered(a Answer) {
 	}
 	n.k.markOn(w.mark != "", w.mark, a.Server.Name)
 	for _, in := range w.intents {
-		for _, in := range []intent{in, in.through(a.Server.ID)} {
-			n.k.intended[in]--
+		for _, in := range []intent{in, in.forwardedBy(a.Server.ID)} {
+			n.k.liveCallsByIntent[in]--
 			n.checkHasLiveCall(in)
 		}
 	}
@@ -216,20 +216,20 @@ func (n *intentCheck) stepped(step view.Step) {
 	for i := range s.Out.Sends {
 		for _, cmd := range forwardedCommands(&s.Out.Sends[i]) {
 			in, _ := intentOfCommand(cmd)
-			n.done[in.through(s.ID)] = raft.Index(len(n.k.Log))
-			n.checkHasLiveCall(in.through(s.ID))
+			n.effectIndex[in.forwardedBy(s.ID)] = raft.Index(len(n.k.Log))
+			n.checkHasLiveCall(in.forwardedBy(s.ID))
 		}
 	}
 	for i := range s.Out.Notifications {
 		if sent := &s.Out.Notifications[i]; sent.Content.Kind == replica.OfTest {
-			n.testWasAccepted(s, session.DeviceID(sent.Device))
+			n.checkTestNotificationAccepted(s, session.DeviceID(sent.Device))
 		}
 	}
 	if calls, ok := step.In.(replica.Calls); ok && len(calls.List) == 1 {
-		n.changeLeavesNoTrace(s, &calls.List[0])
+		n.checkRejectedChangeDropped(s, &calls.List[0])
 	}
 	if p, ok := step.In.(replica.Peer); ok && p.Message != nil && p.Message.Change != nil {
-		n.relayedChangeLeavesNoTrace(s, p.Message)
+		n.checkRejectedForwardDropped(s, p.Message)
 	}
 }
 
@@ -245,7 +245,7 @@ func notAppliedReply(s *view.Server, c *replica.Call) *replica.Reply {
 
 // checkTestNotificationAccepted fails the run if a server sends a test push notification and, in the same step, rejects
 // all requests for it.
-func (n *intentCheck) testWasAccepted(s *view.Server, device session.DeviceID) {
+func (n *intentCheck) checkTestNotificationAccepted(s *view.Server, device session.DeviceID) {
 	refused := false
 	for _, c := range n.k.Calls[s.ID] {
 		if _, test := c.Query.(replica.TryNotify); test && c.Device == device {
@@ -263,7 +263,7 @@ func (n *intentCheck) testWasAccepted(s *view.Server, device session.DeviceID) {
 // checkRejectedChangeDropped fails the run if a server immediately rejects a membership change but still forwards or
 // appends it. E_BUSY is exempt because it means "not yet". Counting unrejected requests would not work here, because
 // operators retry a change until it takes effect.
-func (n *intentCheck) changeLeavesNoTrace(s *view.Server, c *replica.Call) {
+func (n *intentCheck) checkRejectedChangeDropped(s *view.Server, c *replica.Call) {
 	change, ok := c.Query.(replica.Change)
 	if !ok {
 		return
@@ -272,7 +272,7 @@ func (n *intentCheck) changeLeavesNoTrace(s *view.Server, c *replica.Call) {
 	if refusal == nil || refusal.Code == string(replica.Busy) {
 		return
 	}
-	n.k.found.Mark(changeNotApplied, s.Name)
+	n.k.findings.Mark(changeNotApplied, s.Name)
 	sent := slices.ContainsFunc(s.Out.Sends, func(p replica.PeerMessage) bool {
 		return p.Change != nil && p.Change.Change.Kind == change.Kind
 	})
@@ -285,7 +285,7 @@ func (n *intentCheck) changeLeavesNoTrace(s *view.Server, c *replica.Call) {
 
 // checkRejectedForwardDropped fails the run if a leader rejects a membership change that a follower has forwarded, but
 // still appends it.
-func (n *intentCheck) relayedChangeLeavesNoTrace(s *view.Server, from *replica.PeerMessage) {
+func (n *intentCheck) checkRejectedForwardDropped(s *view.Server, from *replica.PeerMessage) {
 	refused := slices.ContainsFunc(s.Out.Sends, func(p replica.PeerMessage) bool {
 		isAnswer := p.Changed != nil && p.To == from.From && p.Changed.Nonce == from.Change.Nonce
 		return isAnswer && p.Changed.Class == session.NotApplied && p.Changed.Code != replica.Busy

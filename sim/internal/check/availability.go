@@ -39,10 +39,10 @@ func availabilityChecker() Checker {
 // feedFacts holds the times, on a server's own clock, that determine how long it may keep its clients' event feeds
 // open.
 type feedFacts struct {
-	heard      time.Duration // when the last Raft message arrived
-	leaderless time.Duration // when the server last lost its leader
+	lastRaftMessageAt time.Duration // when the last Raft message arrived
+	leaderLostAt      time.Duration // when the server last lost its leader
 	// drainRequestedAt is when the server was asked to move its clients away before a shutdown, or 0 if it never was.
-	drainAsked time.Duration
+	drainRequestedAt time.Duration
 }
 
 // checkLossAnnouncement fails if a server reports itself or a peer that it has just heard from as lost, because browser
@@ -53,12 +53,12 @@ func (k *Checks) checkLossAnnouncement(step view.Step, now time.Duration) {
 		return
 	}
 	s := step.Server
-	k.facts[s.ID].feeds.heard = now
+	k.facts[s.ID].feeds.lastRaftMessageAt = now
 	lost := s.Machine.Lost(now)
 	if len(lost) == 0 {
 		return
 	}
-	k.found.Mark(lossAnnounced, s.Name)
+	k.findings.Mark(lossAnnounced, s.Name)
 	if slices.Contains(lost, in.Message.From) || slices.Contains(lost, s.ID) {
 		k.fail(Availability, "n%d has just received a message from n%d, but reported %v as unreachable",
 			s.ID, in.Message.From, lost)
@@ -71,26 +71,26 @@ func (k *Checks) checkLeaderlessFeeds(step view.Step, now time.Duration) {
 	s := step.Server
 	f := &k.facts[step.Server.ID].feeds
 	if step.Was.Role != s.Status.Raft.Role && step.Was.Role.Leader != 0 {
-		f.leaderless = now
+		f.leaderLostAt = now
 	}
 	if s.Status.Raft.Role.Leader != 0 || s.Status.Feeds == 0 {
 		return
 	}
 	k.Looked(Availability)
-	if now < f.leaderless+timing.ElectionBase {
+	if now < f.leaderLostAt+timing.ElectionBase {
 		return
 	}
-	k.found.Mark(feedsHeld, s.Name)
-	if !k.w.Config(s).TrackLost || now >= min(f.heard, f.leaderless)+timing.HoldFeeds {
+	k.findings.Mark(feedsHeld, s.Name)
+	if !k.w.Config(s).TrackLost || now >= min(f.lastRaftMessageAt, f.leaderLostAt)+timing.HoldFeeds {
 		k.fail(Availability, "n%d has had no leader for %v and should have closed its feeds, but %d are still open",
-			s.ID, now-f.leaderless, s.Status.Feeds)
+			s.ID, now-f.leaderLostAt, s.Status.Feeds)
 	}
 }
 
 // checkDrain verifies that a server moves feeds away only during a graceful shutdown, accepts no new feeds during it,
 // and finishes draining in time.
 func (k *Checks) checkDrain(s *view.Server, now time.Duration) {
-	asked := k.facts[s.ID].feeds.drainAsked
+	asked := k.facts[s.ID].feeds.drainRequestedAt
 	moves := slices.ContainsFunc(s.Out.Closings, func(c replica.Closing) bool { return c.Moved })
 	switch {
 	case moves && asked == 0:
@@ -101,6 +101,6 @@ func (k *Checks) checkDrain(s *view.Server, now time.Duration) {
 		k.fail(Availability, "n%d still has %d open feeds %v after it was asked to shut down, expected none",
 			s.ID, s.Status.Feeds, now-asked)
 	case moves:
-		k.found.Mark(feedMoved, s.Name)
+		k.findings.Mark(feedMoved, s.Name)
 	}
 }

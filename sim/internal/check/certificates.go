@@ -30,7 +30,7 @@ func certificatesChecker() Checker {
 				}
 				k.Looked(ofCertificates)
 				if fault == "" {
-					fault = m.differs(k.Ledger.Chat.Domain())
+					fault = m.describeDifference(k.Ledger.Chat.Domain())
 				}
 				if fault != "" {
 					k.fail(ofCertificates, "entry %d (%s) has the wrong result %q: %s",
@@ -46,32 +46,32 @@ type domainModel struct {
 	// name is the cluster's domain, and ca is the directory URL of its certificate authority. Both are empty if no
 	// domain is configured.
 	name, ca string
-	names    []*nameModel
+	names    []*hostnameModel
 }
 
-type nameModel struct {
-	name           string
-	current        chat.UpdateOrder // the command that delivered the current certificate
-	issuer         string           // the CA that issued the current certificate
-	begun          chat.BeginOrder
-	open           bool
-	token          string
-	last           time.Duration     // when the last order began or ended
-	failed         *chat.UpdateOrder // the command that reported the last order's failure, or nil
-	renewRequested bool              // an operator has requested a new certificate
-	skipBackoff    bool              // an operator has requested a new certificate since the last failure
-	validations    []time.Duration
+type hostnameModel struct {
+	name             string
+	current          chat.UpdateOrder // the command that delivered the current certificate
+	issuer           string           // the CA that issued the current certificate
+	lastOrder        chat.BeginOrder
+	orderInProgress  bool
+	token            string
+	lastOrderEventAt time.Duration     // when the last order began or ended
+	lastFailure      *chat.UpdateOrder // the command that reported the last order's failure, or nil
+	renewRequested   bool              // an operator has requested a new certificate
+	skipBackoff      bool              // an operator has requested a new certificate since the last failure
+	validations      []time.Duration
 }
 
-func (n *nameModel) certLifetime() time.Duration {
+func (n *hostnameModel) certLifetime() time.Duration {
 	return time.Duration(n.current.NotAfterMs-n.current.NotBeforeMs) * time.Millisecond
 }
 
-func (m *domainModel) findOrAdd(name string) *nameModel {
-	if i := slices.IndexFunc(m.names, func(n *nameModel) bool { return n.name == name }); i >= 0 {
+func (m *domainModel) findOrAdd(name string) *hostnameModel {
+	if i := slices.IndexFunc(m.names, func(n *hostnameModel) bool { return n.name == name }); i >= 0 {
 		return m.names[i]
 	}
-	m.names = append(m.names, &nameModel{name: name})
+	m.names = append(m.names, &hostnameModel{name: name})
 	return m.names[len(m.names)-1]
 }
 
@@ -83,7 +83,7 @@ func (m *domainModel) apply(cmd chat.Command, now time.Duration, succeeded bool)
 		m.set(c)
 	case chat.RenewCertificates:
 		for _, n := range m.names {
-			n.renewRequested = n.begun.Order != 0
+			n.renewRequested = n.lastOrder.Order != 0
 			n.skipBackoff = true
 		}
 	case chat.BeginOrder:
@@ -106,9 +106,9 @@ func (m *domainModel) set(c chat.SetDomain) {
 	case c.Directory != "" && c.Directory != m.ca:
 		m.ca = c.Directory
 		for _, n := range m.names {
-			n.open = false
+			n.orderInProgress = false
 			n.token = ""
-			n.failed = nil
+			n.lastFailure = nil
 			n.validations = nil
 		}
 	}
@@ -116,46 +116,46 @@ func (m *domainModel) set(c chat.SetDomain) {
 
 func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool) string {
 	n := m.findOrAdd(c.Name)
-	since := now - n.last
+	since := now - n.lastOrderEventAt
 	life := n.certLifetime()
 	current := n.current.Chain != "" && n.issuer == m.ca
 	young := current && (c.DateMs-n.current.NotBeforeMs+2)*3 < (n.current.NotAfterMs-n.current.NotBeforeMs)*2
 	old := current && (c.DateMs-n.current.NotBeforeMs)*3 >= (n.current.NotAfterMs-n.current.NotBeforeMs)*2
 	slow := !current || life >= Day
 	entitled := m.name != "" && (c.Name == m.name || c.Name == fmt.Sprintf("n%d.%s", c.Server, m.name))
-	repeat := c.Order == n.begun.Order
+	repeat := c.Order == n.lastOrder.Order
 	spent := len(n.validations) >= 5 && now-n.validations[len(n.validations)-5] < time.Hour
 	// After too many domain validations, the next certificate order may be delayed by half the time since the
 	// certificate expired.
 	pausing := spent && since < time.Duration(c.DateMs-n.current.NotAfterMs)*time.Millisecond/2
-	lastSucceeded := !n.open && n.failed == nil
-	lastFailed := !n.open && n.failed != nil
+	lastSucceeded := !n.orderInProgress && n.lastFailure == nil
+	lastFailed := !n.orderInProgress && n.lastFailure != nil
 	renewalDue := old && lastSucceeded && since > life/2 && !pausing
-	due := n.begun.Order == 0 || renewalDue
+	due := n.lastOrder.Order == 0 || renewalDue
 	hasty := slow && !n.skipBackoff && since < 2*time.Second
 	switch {
 	case !succeeded && entitled && !repeat && due:
 		return "the order is due"
-	case !succeeded || (repeat && n.open):
+	case !succeeded || (repeat && n.orderInProgress):
 		return ""
 	case !entitled || repeat:
 		return "that server may not order a certificate for this name, or the order has ended"
-	case n.open && (since < 10*time.Second || (c.Down != n.begun.Server && since < 90*time.Second)):
-		return fmt.Sprintf("the order of n%d started only %v ago", n.begun.Server, since)
+	case n.orderInProgress && (since < 10*time.Second || (c.Down != n.lastOrder.Server && since < 90*time.Second)):
+		return fmt.Sprintf("the order of n%d started only %v ago", n.lastOrder.Server, since)
 	case young && !n.renewRequested:
 		return "less than two thirds of the certificate's lifetime have passed"
-	case lastFailed && (since < time.Duration(n.failed.HoldNs) || hasty):
+	case lastFailed && (since < time.Duration(n.lastFailure.HoldNs) || hasty):
 		return fmt.Sprintf("the last order failed only %v ago", since)
 	case slow && spent:
 		return "the name has already had five validations within an hour"
 	}
-	n.begun = c
-	n.open = true
+	n.lastOrder = c
+	n.orderInProgress = true
 	n.token = ""
-	n.last = now
+	n.lastOrderEventAt = now
 	// Forget names whose certificates have expired and are not being renewed.
-	m.names = slices.DeleteFunc(m.names, func(o *nameModel) bool {
-		return o.current.NotAfterMs < c.DateMs && now-o.last > max(Day, o.certLifetime())
+	m.names = slices.DeleteFunc(m.names, func(o *hostnameModel) bool {
+		return o.current.NotAfterMs < c.DateMs && now-o.lastOrderEventAt > max(Day, o.certLifetime())
 	})
 	return ""
 }
@@ -163,27 +163,27 @@ func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool
 func (m *domainModel) update(c chat.UpdateOrder, now time.Duration, succeeded bool) string {
 	n := m.findOrAdd(c.Name)
 	switch {
-	case succeeded != (n.open && n.begun.Order == c.Order):
+	case succeeded != (n.orderInProgress && n.lastOrder.Order == c.Order):
 		return "a step must succeed if and only if it belongs to the open order"
 	case !succeeded:
 	case c.Chain != "":
 		n.current = c
 		n.issuer = m.ca
 		n.renewRequested = false
-		n.failed = nil
-		n.open = false
+		n.lastFailure = nil
+		n.orderInProgress = false
 		n.token = ""
-		n.last = now
+		n.lastOrderEventAt = now
 	case c.Error != "":
 		// A rejection by the CA counts as a validation.
 		if n.token == "" && !c.Away {
 			n.validations = append(n.validations, now)
 		}
-		n.failed = &c
+		n.lastFailure = &c
 		n.skipBackoff = false
-		n.open = false
+		n.orderInProgress = false
 		n.token = ""
-		n.last = now
+		n.lastOrderEventAt = now
 	case c.Token != n.token:
 		n.token = c.Token
 		n.validations = append(n.validations, now)
@@ -193,7 +193,7 @@ func (m *domainModel) update(c chat.UpdateOrder, now time.Duration, succeeded bo
 
 // describeDifference describes the first difference between the model and the domain that servers would serve, or
 // returns "".
-func (m *domainModel) differs(d *chat.Domain) string {
+func (m *domainModel) describeDifference(d *chat.Domain) string {
 	if d == nil {
 		d = &chat.Domain{}
 	}

@@ -42,19 +42,19 @@ const (
 
 // messageCounts counts the messages from one healthy replica to another.
 type messageCounts struct {
-	messages int
-	floods   int // consecutive windows over the message limit
-	resends  int
+	messages       int
+	floodedWindows int // consecutive windows over the message limit
+	resends        int
 }
 
 // chatterCheck holds the message counts of one liveness phase.
 type chatterCheck struct {
-	phase   int
-	acts    activityWindow
-	between [plan.MaxMachines + 1][plan.MaxMachines + 1]messageCounts // indexed by sender and receiver
+	phase         int
+	currentWindow activityWindow
+	countsByLink  [plan.MaxMachines + 1][plan.MaxMachines + 1]messageCounts // indexed by sender and receiver
 	// lastSentEntry is the last entry of the most recent Raft append message, indexed by sender and receiver. It is
 	// kept across liveness phases.
-	sent [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Mark
+	lastSentEntry [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Mark
 }
 
 // activityWindow counts the calls, entries and other events in the current window that justify messages.
@@ -68,21 +68,21 @@ func (k *Checks) countPeerMessages(step view.Step) {
 	l := &k.chatter
 	s := step.Server
 	in := step.In
-	defer eachSent(s, l.noteSent)
+	defer forEachSentMessage(s, l.noteSent)
 	phase, settled := w.LivenessPhase()
 	if !settled || w.KeptBroken(s.ID) {
 		return
 	}
 	if l.phase != phase {
-		*l = chatterCheck{phase: phase, sent: l.sent}
+		*l = chatterCheck{phase: phase, lastSentEntry: l.lastSentEntry}
 	}
-	if w.Now()-l.acts.since > chatterWindow {
+	if w.Now()-l.currentWindow.since > chatterWindow {
 		k.endChatterWindow()
 	}
 	switch in.(type) {
 	case replica.Calls, replica.Stored, replica.Attach, replica.Ack, replica.Verified, replica.Hashed,
 		replica.ProofChecked, replica.RefreshDone:
-		l.acts.n++
+		l.currentWindow.n++
 	}
 	for i := range s.Out.Sends {
 		m := s.Out.Sends[i].Raft
@@ -90,8 +90,8 @@ func (k *Checks) countPeerMessages(step view.Step) {
 			continue
 		}
 		k.Looked(ofChatter)
-		c := &l.between[s.ID][m.To]
-		sent := &l.sent[s.ID][m.To]
+		c := &l.countsByLink[s.ID][m.To]
+		sent := &l.lastSentEntry[s.ID][m.To]
 		if entries := len(m.Entries); entries > 0 && sent.Term == m.Term && m.Index < sent.Index {
 			if c.resends += entries; w.Plan().Network.Streams && c.resends > maxResentEntries+4*len(k.Log) {
 				k.fail(ofChatter,
@@ -99,7 +99,7 @@ func (k *Checks) countPeerMessages(step view.Step) {
 					s.ID, m.To, c.resends, m.Index+1)
 			}
 		} else if entries > 0 {
-			l.acts.n++
+			l.currentWindow.n++
 		}
 		c.messages++
 	}
@@ -108,27 +108,27 @@ func (k *Checks) countPeerMessages(step view.Step) {
 // endChatterWindow checks the message counts of the current window, and starts a new window.
 func (k *Checks) endChatterWindow() {
 	l := &k.chatter
-	for from := range l.between {
-		for to := range l.between[from] {
-			c := &l.between[from][to]
-			if c.messages > chatterIdle+chatterPerAct*l.acts.n {
-				c.floods++
+	for from := range l.countsByLink {
+		for to := range l.countsByLink[from] {
+			c := &l.countsByLink[from][to]
+			if c.messages > chatterIdle+chatterPerAct*l.currentWindow.n {
+				c.floodedWindows++
 			} else {
-				c.floods = 0
+				c.floodedWindows = 0
 			}
-			if c.floods == maxFloodedWindows {
+			if c.floodedWindows == maxFloodedWindows {
 				k.fail(ofChatter,
 					"n%d flooded n%d with %d messages in %v, although only %d events called for a message",
-					from, to, c.messages, k.w.Now()-l.acts.since, l.acts.n)
+					from, to, c.messages, k.w.Now()-l.currentWindow.since, l.currentWindow.n)
 			}
 			c.messages = 0
 		}
 	}
-	l.acts = activityWindow{since: k.w.Now()}
+	l.currentWindow = activityWindow{since: k.w.Now()}
 }
 
 func (l *chatterCheck) noteSent(s *view.Server, m *raft.Message) {
 	if m.Kind == raft.Append && len(m.Entries) > 0 {
-		l.sent[s.ID][m.To] = raft.Mark{Index: m.Index + raft.Index(len(m.Entries)), Term: m.Term}
+		l.lastSentEntry[s.ID][m.To] = raft.Mark{Index: m.Index + raft.Index(len(m.Entries)), Term: m.Term}
 	}
 }

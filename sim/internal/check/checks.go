@@ -19,11 +19,11 @@ import (
 // Checks holds all checkers of one simulation run. Unlike a replica, the checkers can see all replicas at once, and the
 // whole history of the run. Other packages must not modify the exported fields.
 type Checks struct {
-	w      view.World
-	found  Findings
-	Counts *Counts
-	names  []string // checker names, in the order of Counts.Looks
-	on     hookLists
+	w        view.World
+	findings Findings
+	Counts   *Counts
+	names    []string // checker names, in the order of Counts.Looks
+	hooks    hookLists
 
 	Log []raft.Entry // the committed log; each entry is written only once
 	// The term in which each entry of Log was first known to be committed.
@@ -39,16 +39,16 @@ type Checks struct {
 	attempts    map[commandID]attempts
 	// liveCallsByIntent counts, for each requested effect (intent), the requests that did not get the response "not
 	// applied". It includes requests from before a restore.
-	intended      map[intent]int
-	LevelProposed uint8 // the highest feature level that a leader has proposed
-	operated      []OperatorCommand
-	operatedTaken int
+	liveCallsByIntent   map[intent]int
+	LevelProposed       uint8 // the highest feature level that a leader has proposed
+	operatorEvents      []OperatorCommand
+	operatorEventsTaken int
 
 	// The following state is shared between checkers. Other checkers keep their state private (see Checker.Begin).
 	// facts holds what the checkers have observed about each server since it last started, indexed by server ID.
 	facts          [plan.MaxMachines + 1]serverFacts
 	leaderRequests map[leaderRequest]requestSent
-	comparisons    comparisons
+	comparisons    digestComparisons
 	order          orderCheck
 	raft           raftCheck
 	digest         digestCheck
@@ -87,7 +87,7 @@ type Counts struct {
 
 // New returns the checkers for a simulation run that has not started yet.
 func New(w view.World, found Findings) *Checks {
-	k := &Checks{w: w, found: found, names: Names(), presentedProofs: map[proofKey]*proofs.Proof{},
+	k := &Checks{w: w, findings: found, names: Names(), presentedProofs: map[proofKey]*proofs.Proof{},
 		Counts: &Counts{Looks: make([]uint64, len(checkers))}}
 	k.reset()
 	return k
@@ -97,17 +97,17 @@ func New(w view.World, found Findings) *Checks {
 // clients have submitted.
 func (k *Checks) reset() {
 	p := k.w.Plan()
-	*k = Checks{w: k.w, found: k.found, Counts: k.Counts, names: k.names, workspaces: k.workspaces,
+	*k = Checks{w: k.w, findings: k.findings, Counts: k.Counts, names: k.names, workspaces: k.workspaces,
 		posts: k.posts, presentedProofs: k.presentedProofs,
 		LeasesEnded: map[raft.Index][]chat.DeviceID{}, Configs: []*raft.Members{raft.Founders(p.VoterIDs())},
 		Owners: map[session.DeviceID]chat.UID{},
-		Ledger: newLedger(k), attempts: map[commandID]attempts{}, intended: map[intent]int{},
-		leaderRequests: map[leaderRequest]requestSent{}, comparisons: comparisons{at: map[raft.Index]*comparison{}},
+		Ledger: newLedger(k), attempts: map[commandID]attempts{}, liveCallsByIntent: map[intent]int{},
+		leaderRequests: map[leaderRequest]requestSent{}, comparisons: digestComparisons{at: map[raft.Index]*digestComparison{}},
 		order: newOrderCheck(p), raft: newRaftCheck(), digest: newDigestCheck(), once: newOnceCheck(),
 		feed: newFeedCheck()}
 	for _, checker := range checkers {
 		if begin := checker().Begin; begin != nil {
-			k.on.add(begin(k))
+			k.hooks.add(begin(k))
 		}
 	}
 }
@@ -115,9 +115,9 @@ func (k *Checks) reset() {
 // Output is called right after every step of a replica.
 func (k *Checks) Output(step view.Step) {
 	if step.Server.Out.Fatal == "" {
-		k.statusAgrees(step)
+		k.checkStatusMatchesFacts(step)
 	}
-	for _, look := range k.on.output {
+	for _, look := range k.hooks.output {
 		look(step)
 	}
 }
@@ -130,24 +130,24 @@ func (k *Checks) Stepped(step view.Step) {
 		k.fail(ofOrder, "n%d: %v", s.ID, err)
 		return
 	}
-	for _, look := range k.on.stepped {
+	for _, look := range k.hooks.stepped {
 		look(step)
 	}
 	if save := s.Out.Save; save != nil {
-		k.writing(s, save.Effects)
+		k.runWritingHooks(s, save.Effects)
 	}
 	for i := range s.Out.Notes {
 		if n := &s.Out.Notes[i]; n.Kind == replica.LeaseEnded {
-			k.leaseEnded(n)
+			k.recordLeaseEnd(n)
 		}
 	}
 	k.order.seen[s.ID-1].look(s)
 }
 
-func (k *Checks) writing(s *view.Server, effects []row.Effect) {
+func (k *Checks) runWritingHooks(s *view.Server, effects []row.Effect) {
 	for i := range effects {
 		if e := &effects[i]; e.Op != row.Delete {
-			for _, look := range k.on.writing {
+			for _, look := range k.hooks.writing {
 				look(s, e.Row)
 			}
 		}
@@ -156,7 +156,7 @@ func (k *Checks) writing(s *view.Server, effects []row.Effect) {
 
 // Replying is called last, before the output of the step is carried out.
 func (k *Checks) Replying(step view.Step) {
-	for _, look := range k.on.replying {
+	for _, look := range k.hooks.replying {
 		look(step)
 	}
 	k.finishStep(step.Server)
@@ -164,7 +164,7 @@ func (k *Checks) Replying(step view.Step) {
 
 // Saved is called when a disk has finished a save.
 func (k *Checks) Saved(s *view.Server, saved replica.Saved) {
-	for _, look := range k.on.saved {
+	for _, look := range k.hooks.saved {
 		look(s, saved)
 	}
 }
@@ -180,7 +180,7 @@ func (k *Checks) Panicked(s *view.Server) { k.ordered(s, &s.Status.Raft) }
 
 // Pushed is called when a device receives an event on any subscription.
 func (k *Checks) Pushed(dev session.DeviceID, p *replica.Push) {
-	for _, look := range k.on.pushed {
+	for _, look := range k.hooks.pushed {
 		look(dev, p)
 	}
 }
@@ -190,21 +190,21 @@ func (k *Checks) Settled() {
 	if k.w.Excused() {
 		return
 	}
-	for _, look := range k.on.settled {
+	for _, look := range k.hooks.settled {
 		look()
 	}
 }
 
 // commit passes a newly committed entry to the checkers, and applies it to the ledger.
 func (k *Checks) commit(e *raft.Entry) {
-	for _, look := range k.on.committed {
+	for _, look := range k.hooks.committed {
 		look(e)
 	}
 	k.applyToLedger(e)
 }
 
 func (k *Checks) applied(a Applied) {
-	for _, look := range k.on.applied {
+	for _, look := range k.hooks.applied {
 		look(a)
 	}
 }
@@ -219,14 +219,14 @@ func (k *Checks) Looked(checker string) {
 }
 
 func (k *Checks) fail(checker, format string, args ...any) {
-	if !k.found.Failed() {
-		k.found.Fail(checker, fmt.Sprintf(format, args...))
+	if !k.findings.Failed() {
+		k.findings.Fail(checker, fmt.Sprintf(format, args...))
 	}
 }
 
 // mark records a coverage point for the cluster as a whole. A fault that is triggered by the point hits the first
 // server.
-func (k *Checks) mark(m plan.Mark) { k.found.Mark(m, "n1") }
+func (k *Checks) mark(m plan.Mark) { k.findings.Mark(m, "n1") }
 
 func (k *Checks) markIf(so bool, m plan.Mark) { k.markOn(so, m, "n1") }
 
@@ -234,7 +234,7 @@ func (k *Checks) markIf(so bool, m plan.Mark) { k.markOn(so, m, "n1") }
 // true.
 func (k *Checks) markOn(so bool, m plan.Mark, on plan.Target) {
 	if so {
-		k.found.Mark(m, on)
+		k.findings.Mark(m, on)
 	}
 }
 

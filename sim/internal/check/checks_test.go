@@ -71,10 +71,10 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		}},
 		{"a change waits too long on fast links", "configuration", "has not responded to an operator", func(k *Checks) {
 			s := *aFollower(k)
-			s.WokeAt = k.w.Now() - 3*holdChange
+			s.WokeAt = k.w.Now() - 3*changeResponseTimeout
 			k.Calls[s.ID] = append(k.Calls[s.ID],
 				&OpenCall{Call: replica.Call{Query: replica.Change{}}, arrivedAt: s.WokeAt})
-			k.changesStepped(&s, replica.Tick{})
+			k.checkMembershipStep(&s, replica.Tick{})
 		}},
 		{"a leader reads without its followers", "freshness", "without a quorum confirming", func(k *Checks) {
 			k.checkReadQuorum(k.w.Leader(), "a read", k.w.Now())
@@ -83,10 +83,10 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			k.checkReadQuorum(aFollower(k), "a read", k.w.Now())
 		}},
 		{"a replica calls a copy its own rows", "quarantine", "treats its state as verified", func(k *Checks) {
-			k.facts[1].unprovenCopy = true
+			k.facts[1].unverifiedSnapshot = true
 		}},
 		{"a replica serves rows that it knows to be wrong", "quarantine", "is not in quarantine", func(k *Checks) {
-			k.facts[1].condemned = true
+			k.facts[1].stateInvalid = true
 		}},
 		{"a leader hands over for nothing", "liveness", "nobody requested a transfer", func(k *Checks) {
 			s := k.w.Leader()
@@ -181,7 +181,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		{"state differs at one entry", "digest", "their states in memory differ", func(k *Checks) {
 			at := (raft.Index(len(k.Log))/hashStateEvery + 1) * hashStateEvery
 			for range 10 { // a step may apply several entries, and pass by the first
-				k.digest.states[at] = stateHashes{}
+				k.digest.memoryHashes[at] = stateHashes{}
 				at += hashStateEvery
 			}
 		}},
@@ -195,7 +195,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			}
 		}},
 		{"a read comes from an old state", "freshness", "got a stale read", func(k *Checks) {
-			k.fresh.told += 1000
+			k.fresh.clientKnownIndex += 1000
 		}},
 		{"a reply stands nowhere", "position", "sent reply with the invalid position", func(k *Checks) {
 			s := k.w.Leader()
@@ -252,7 +252,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			}
 		}},
 		{"a leader floods its peers", "chatter", "messages in", func(k *Checks) {
-			chatty(k, messageCounts{messages: 1 << 20, floods: maxFloodedWindows - 1})
+			chatty(k, messageCounts{messages: 1 << 20, floodedWindows: maxFloodedWindows - 1})
 		}},
 		{"a leader sends the same entries for ever", "chatter", "the same entries", func(k *Checks) {
 			chatty(k, messageCounts{resends: 1 << 20})
@@ -303,11 +303,11 @@ func chatty(k *Checks, said messageCounts) {
 	lead := k.w.Leader().ID
 	last := k.w.Leader().Status.Raft.Last
 	k.chatter.phase = 1
-	k.chatter.acts = activityWindow{since: k.w.Now()}
+	k.chatter.currentWindow = activityWindow{since: k.w.Now()}
 	k.w = settled{k.w}
 	k.w.Plan().Network.Streams = true
 	for _, s := range k.w.Servers() {
-		k.chatter.between[lead][s.ID] = said
-		k.chatter.sent[lead][s.ID] = raft.Mark{Index: last.Index + 100, Term: last.Term}
+		k.chatter.countsByLink[lead][s.ID] = said
+		k.chatter.lastSentEntry[lead][s.ID] = raft.Mark{Index: last.Index + 100, Term: last.Term}
 	}
 }

@@ -34,8 +34,8 @@ func configurationChecker() Checker {
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Stepped: func(step view.Step) {
 				k.checkActiveConfig(step.Server, step.In, &step.Server.Status.Raft)
-				if k.w.MembersMayChange() && !k.found.Failed() {
-					k.changesStepped(step.Server, step.In)
+				if k.w.MembersMayChange() && !k.findings.Failed() {
+					k.checkMembershipStep(step.Server, step.In)
 				}
 			}}
 		},
@@ -61,11 +61,11 @@ func (k *Checks) checkActiveConfig(s *view.Server, in replica.Input, st *raft.St
 	c := s.InForce()
 	won := s.Leads() != 0 && was.led != s.Leads()
 	nothingNew := c == was.members && !won && (!w.MembersMayChange() || st.Last == was.last)
-	if k.found.Failed() || nothingNew {
+	if k.findings.Failed() || nothingNew {
 		return
 	}
 	k.Looked(ofConfiguration)
-	if want := k.lastInLog(s, st); c.Index != want.Index ||
+	if want := k.lastConfigInLog(s, st); c.Index != want.Index ||
 		(c != was.members && !bytes.Equal(c.Encode(), want.Encode())) {
 		k.fail(ofConfiguration,
 			"n%d uses the configuration of entry %d, but the latest one in its log is entry %d\ngot %v, expected %v",
@@ -85,7 +85,7 @@ func (k *Checks) checkActiveConfig(s *view.Server, in replica.Input, st *raft.St
 	}
 }
 
-func (k *Checks) lastInLog(s *view.Server, st *raft.Status) *raft.Members {
+func (k *Checks) lastConfigInLog(s *view.Server, st *raft.Status) *raft.Members {
 	for i := st.Last.Index; i > st.Commit; i-- {
 		if list, _ := s.Machine.Raft().Entries(i, 0); list[0].Kind == raft.Configuration {
 			c, _ := raft.MembersOf(&list[0])
@@ -139,7 +139,7 @@ func (k *Checks) checkQuorumsIntersect() {
 // checkAppendedConfig checks a configuration that a leader has just appended to its log.
 func (k *Checks) checkAppendedConfig(s *view.Server, in replica.Input, st *raft.Status, from, to *raft.Members) {
 	w := k.w
-	k.found.Tell(tape.Fact{Kind: tape.FactMembers, On: tape.Node(s.ID), N: uint64(to.Index), Text: to.String()})
+	k.findings.Tell(tape.Fact{Kind: tape.FactMembers, On: tape.Node(s.ID), N: uint64(to.Index), Text: to.String()})
 	same := *from
 	same.Index = to.Index
 	switch {
@@ -165,18 +165,18 @@ func (k *Checks) checkAppendedConfig(s *view.Server, in replica.Input, st *raft.
 		k.fail(ofConfiguration, "n%d appended the configuration of entry %d again, unchanged, as entry %d",
 			s.ID, from.Index, to.Index)
 	case to.Joint():
-		k.found.Mark(coverage.JointAppended, s.Name)
+		k.findings.Mark(coverage.JointAppended, s.Name)
 		k.markOn(!slices.Contains(to.Voters, s.ID), coverage.LeaderRemoved, s.Name)
 	case from.Joint():
-		k.found.Mark(coverage.FinalAppended, s.Name)
+		k.findings.Mark(coverage.FinalAppended, s.Name)
 	default:
-		k.found.Mark(coverage.ConfigAppended, s.Name)
+		k.findings.Mark(coverage.ConfigAppended, s.Name)
 	}
-	if k.found.Failed() {
+	if k.findings.Failed() {
 		return
 	}
 	k.checkConfigFollowsRules(s, in, from, to)
-	if k.found.Failed() {
+	if k.findings.Failed() {
 		return
 	}
 	for _, id := range to.Voters {
@@ -203,7 +203,7 @@ func (k *Checks) recordCommittedConfig(e *raft.Entry) {
 		k.markOn(s.Moved && from.Server(s.ID).Address != s.Self.Address && to.Server(s.ID).Address == s.Self.Address,
 			coverage.AddressChanged, s.Name)
 		if !from.Votes(s.ID) && to.Votes(s.ID) {
-			k.found.Mark(coverage.LearnerPromoted, s.Name)
+			k.findings.Mark(coverage.LearnerPromoted, s.Name)
 
 		}
 	}
@@ -216,17 +216,17 @@ func (k *Checks) ChangeAnswered(s *view.Server, r *replica.Reply) {
 	for _, call := range k.Calls[s.ID] {
 		c, ok := call.Query.(replica.Change)
 		if ok && call.Conn == r.Conn && call.ID == r.ID && isFinal {
-			k.changeDecided(s, call, &c, r)
+			k.checkFinalChangeResponse(s, call, &c, r)
 		}
 	}
 }
 
-func (k *Checks) changeDecided(s *view.Server, call *OpenCall, c *replica.Change, r *replica.Reply) {
+func (k *Checks) checkFinalChangeResponse(s *view.Server, call *OpenCall, c *replica.Change, r *replica.Reply) {
 	k.Looked(ofConfiguration)
-	before := k.MembersAt(call.committed)
+	before := k.MembersAt(call.commitAtArrival)
 	k.checkChangeResponse(s, call, c, r)
 	if r.Class == session.Rejected {
-		k.found.Mark(coverage.ChangeRejected, s.Name)
+		k.findings.Mark(coverage.ChangeRejected, s.Name)
 		return
 	}
 	at := k.MembersAt(r.Pos.Index)
@@ -244,7 +244,7 @@ func (k *Checks) changeDecided(s *view.Server, call *OpenCall, c *replica.Change
 	case replica.Remove:
 		done = !slices.ContainsFunc(c.IDs, at.Has)
 	case replica.Lead:
-		for i := max(1, call.committed); int(i) <= len(k.Log); i++ {
+		for i := max(1, call.commitAtArrival); int(i) <= len(k.Log); i++ {
 			done = done || k.raft.leaders[k.Log[i-1].Term] == c.IDs[0]
 		}
 	}

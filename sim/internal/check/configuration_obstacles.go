@@ -25,12 +25,12 @@ type obstacle struct {
 
 // The checker recognises why a leader has deferred a membership change by these phrases in the leader's response.
 const (
-	saysNoRoom     = "disks are full"
-	saysNoMajority = "no majority without"
-	saysAway       = "is down, behind or out of room"
-	saysNotTaken   = "has not taken over"
-	saysFiles      = "must have all files first"
-	saysNoScan     = "has not read its folder"
+	reasonDisksFull       = "disks are full"
+	reasonNoMajority      = "no majority without"
+	reasonUnavailable     = "is down, behind or out of room"
+	reasonTransferPending = "has not taken over"
+	reasonFilesMissing    = "must have all files first"
+	reasonFilesNotScanned = "has not read its folder"
 )
 
 // clockStep exceeds the amount by which a drifting simulated clock can go back between two readings.
@@ -42,12 +42,12 @@ func (k *Checks) checkDeferredChange(s *view.Server, c *replica.Change, dateMs i
 	from := s.InForce()
 	applied := s.Status.Applied
 	changing := from != f.members || from.Index > applied || (from.Joint() && c.Kind != replica.Lead)
-	stepsDown := f.resigning || f.condemned
-	if s.Leads() == 0 || changing || applied < f.leading.first || stepsDown {
+	stepsDown := f.resigning || f.stateInvalid
+	if s.Leads() == 0 || changing || applied < f.leading.firstIndexOfTerm || stepsDown {
 		return
 	}
 	switch r := evaluateChange(from, c, dateMs, k.levels.at(applied)); {
-	case code == replica.OlderServer && k.tooOldToChange(s, from, leaversOf(c)) == 0:
+	case code == replica.OlderServer && k.tooOldToChange(s, from, membersToRemove(c)) == 0:
 		k.fail(ofLevels,
 			"n%d delayed a membership change until an upgrade, although all required servers have announced support\nrequest: %s",
 			s.ID, describe.Change(c))
@@ -72,14 +72,14 @@ func (k *Checks) checkDeferralReason(s *view.Server, c *replica.Change, why stri
 		k.fail(ofConfiguration,
 			"n%d told an operator to retry a membership change, although nothing blocks it\nrequest: %s; response: %q",
 			s.ID, describe.Change(c), why)
-	case !slices.ContainsFunc(obstacles, func(o obstacle) bool { return o.explains(why) }):
+	case !slices.ContainsFunc(obstacles, func(o obstacle) bool { return o.matchesReason(why) }):
 		k.fail(ofConfiguration,
 			"n%d told an operator to retry a membership change for the wrong reason\nrequest: %s; response: %q; unresponsive servers: %v",
 			s.ID, describe.Change(c), why, k.possiblyUnavailable(s).IDs())
 	}
 }
 
-func (o obstacle) explains(why string) bool {
+func (o obstacle) matchesReason(why string) bool {
 	if o.phrase == "" {
 		return why == ""
 	}
@@ -101,15 +101,15 @@ func (k *Checks) obstaclesToChange(s *view.Server, c *replica.Change, to *raft.M
 	}
 	f := &k.facts[s.ID]
 	from := s.InForce()
-	if f.leading.transfer != 0 || (c.Kind == replica.Join && c.Level < k.levelInLog(s)) {
+	if f.leading.transferTarget != 0 || (c.Kind == replica.Join && c.Level < k.levelInLog(s)) {
 		list = append(list, obstacle{})
 	}
-	full := k.serversWhere(func(o *view.Server) bool { return from.Has(o.ID) && f.leading.answers[o.ID].full })
-	if f.full || (full != 0 && !(^(full | k.silentPeers(s))).Decides(from)) {
-		list = append(list, obstacle{phrase: saysNoRoom})
+	full := k.serversWhere(func(o *view.Server) bool { return from.Has(o.ID) && f.leading.lastResponses[o.ID].full })
+	if f.diskFull || (full != 0 && !(^(full | k.silentPeers(s))).Decides(from)) {
+		list = append(list, obstacle{phrase: reasonDisksFull})
 	}
 	if away := k.possiblyUnavailable(s); !slices.Equal(from.Voters, to.Voters) && !(^away).Decides(to) {
-		list = append(list, obstacle{saysNoMajority, away & GroupOf(to.Voters...)})
+		list = append(list, obstacle{reasonNoMajority, away & GroupOf(to.Voters...)})
 	}
 	if !slices.Equal(from.Voters, to.Voters) {
 		list = append(list, k.fileObstacles(s, to.Voters)...)
@@ -121,13 +121,13 @@ func (k *Checks) obstaclesToChange(s *view.Server, c *replica.Change, to *raft.M
 func (k *Checks) obstaclesToLead(s *view.Server, id raft.ID) (list []obstacle) {
 	l := &k.facts[s.ID].leading
 	if k.possiblyUnavailable(s)&GroupOf(id) != 0 {
-		list = append(list, obstacle{phrase: saysAway})
+		list = append(list, obstacle{phrase: reasonUnavailable})
 	}
 	triedLately := l.requestedAt[id] != 0 &&
 		k.w.LocalTime(s) < l.requestedAt[id]+transferRetryTimeouts*timing.ElectionBase+clockStep
-	handsAway := id == s.ID && l.transfer != 0
+	handsAway := id == s.ID && l.transferTarget != 0
 	if handsAway || (id != s.ID && (k.isTransferringTo(s, id) || triedLately)) {
-		list = append(list, obstacle{phrase: saysNotTaken})
+		list = append(list, obstacle{phrase: reasonTransferPending})
 	}
 	return list
 }
@@ -136,7 +136,7 @@ func (k *Checks) obstaclesToLead(s *view.Server, id raft.ID) (list []obstacle) {
 // on disk space may choose a different target in the same step.
 func (k *Checks) isTransferringTo(s *view.Server, id raft.ID) bool {
 	to := s.Status.Raft.Transfer
-	return to == id || (to != 0 && k.facts[s.ID].short)
+	return to == id || (to != 0 && k.facts[s.ID].diskLow)
 }
 
 // silentPeers returns the peers that have not responded to a leader for one election timeout, which is the shortest
@@ -145,7 +145,7 @@ func (k *Checks) silentPeers(s *view.Server) Group {
 	l := &k.facts[s.ID].leading
 	now := k.w.LocalTime(s)
 	return k.serversWhere(func(o *view.Server) bool {
-		return o != s && now-l.answers[o.ID].at >= timing.ElectionBase-clockStep
+		return o != s && now-l.lastResponses[o.ID].at >= timing.ElectionBase-clockStep
 	})
 }
 
@@ -154,8 +154,8 @@ func (k *Checks) silentPeers(s *view.Server) Group {
 func (k *Checks) possiblyUnavailable(s *view.Server) Group {
 	l := &k.facts[s.ID].leading
 	behind := k.serversWhere(func(o *view.Server) bool {
-		a := &l.answers[o.ID]
-		return o != s && (a.full || a.probing || a.saved < max(l.first, s.Status.Raft.Compact.Index))
+		a := &l.lastResponses[o.ID]
+		return o != s && (a.full || a.probing || a.saved < max(l.firstIndexOfTerm, s.Status.Raft.Compact.Index))
 	})
 	return (behind | k.silentPeers(s)) & GroupOf(s.InForce().IDs()...)
 }

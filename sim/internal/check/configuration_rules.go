@@ -187,10 +187,10 @@ func (k *Checks) checkConfigFollowsRules(s *view.Server, in replica.Input, from,
 	want := from.Clone()
 	cause := ""
 	var leavers []raft.ID
-	if f := &k.facts[s.ID]; f.full || f.condemned || k.keptHandingOver(s, in) {
+	if f := &k.facts[s.ID]; f.diskFull || f.stateInvalid || k.isSameTransferOngoing(s, in) {
 		k.fail(ofConfiguration,
 			"n%d appended a configuration as entry %d when it should have been transferring leadership\ndisk full: %t; state discarded: %t; transfer target: %v",
-			s.ID, to.Index, f.full, f.condemned, f.leading.transfer)
+			s.ID, to.Index, f.diskFull, f.stateInvalid, f.leading.transferTarget)
 	}
 	switch own := from.Server(s.ID); {
 	case from.Joint():
@@ -221,7 +221,7 @@ func (k *Checks) checkConfigFollowsRules(s *view.Server, in replica.Input, from,
 		r := evaluateChange(from, c, dateMs, max(level, k.levelInLog(s)))
 		want = r.to
 		cause = describe.Change(c)
-		leavers = leaversOf(c)
+		leavers = membersToRemove(c)
 		if r.to == nil {
 			k.fail(ofConfiguration,
 				"n%d appended entry %d for a membership change that is invalid or already complete\nrequest: %s; members: %v; expected rejection: %s",
@@ -236,7 +236,7 @@ func (k *Checks) checkConfigFollowsRules(s *view.Server, in replica.Input, from,
 				"n%d appended a configuration as entry %d before %v announced support for configuration entries",
 				s.ID, to.Index, older.IDs())
 		}
-		want = viaJoint(from, want)
+		want = firstConfigOfChange(from, want)
 	}
 	want.Index = to.Index
 	if !bytes.Equal(want.Encode(), to.Encode()) {
@@ -259,7 +259,7 @@ func withAddress(c *raft.Members, id raft.ID, to raft.Server) *raft.Members {
 
 // firstConfigOfChange returns the first configuration that a leader must append to get from one membership to another.
 // If the voters differ, it is a joint configuration in which the departing voters are still members.
-func viaJoint(from, to *raft.Members) *raft.Members {
+func firstConfigOfChange(from, to *raft.Members) *raft.Members {
 	if slices.Equal(from.Voters, to.Voters) {
 		return to
 	}
@@ -295,7 +295,7 @@ func (k *Checks) expectedPromotion(s *view.Server, from, to *raft.Members) *raft
 			s.ID, gained, to.Index)
 	}
 	for _, id := range gained {
-		if ready := k.facts[s.ID].leading.ready[id]; ready == 0 || k.w.LocalTime(s) >= ready+readinessLifetime {
+		if ready := k.facts[s.ID].leading.learnerReadyAt[id]; ready == 0 || k.w.LocalTime(s) >= ready+readinessLifetime {
 			k.fail(ofConfiguration,
 				"n%d promoted n%d in entry %d, although that server has not reported being ready in the last %v",
 				s.ID, id, to.Index, readinessLifetime)
@@ -304,7 +304,7 @@ func (k *Checks) expectedPromotion(s *view.Server, from, to *raft.Members) *raft
 				s.ID, id, to.Index, why)
 		}
 	}
-	if k.found.Failed() {
+	if k.findings.Failed() {
 		return nil
 	}
 	return want
@@ -333,7 +333,7 @@ func (k *Checks) checkNewMajorityResponds(s *view.Server, to *raft.Members) {
 }
 
 // membersToRemove returns the members that a membership change is meant to remove or replace.
-func leaversOf(c *replica.Change) []raft.ID {
+func membersToRemove(c *replica.Change) []raft.ID {
 	if c.Kind == replica.Invite {
 		return []raft.ID{c.Ticket.InsteadOf}
 	}
@@ -346,7 +346,7 @@ func (k *Checks) tooOldToChange(s *view.Server, from *raft.Members, leavers []ra
 	if k.levels.at(s.Status.Applied) >= chat.Members {
 		return 0
 	}
-	older := k.facts[s.ID].levels.behind(from, chat.Members)
+	older := k.facts[s.ID].levels.membersBelow(from, chat.Members)
 	if (GroupOf(from.IDs()...) &^ older).Decides(from) {
 		return older &^ GroupOf(leavers...)
 	}
@@ -355,17 +355,17 @@ func (k *Checks) tooOldToChange(s *view.Server, from *raft.Members, leavers []ra
 
 // changeResponseTimeout is how long a replica waits for the leader's response to a forwarded membership change,
 // allowing for the slowest clock.
-const holdChange = timing.HoldCalls * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
+const changeResponseTimeout = timing.HoldCalls * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
 
 // changeResponseLimit returns how long an operator's membership change may wait for a response. On slow links, that is
 // three times the read latency that the measured delays could cause.
-func (k *Checks) changeLimit(s *view.Server) time.Duration {
-	return max(holdChange, min(scale(3*k.readTime(s), slowestClock), timing.LongestReadWait))
+func (k *Checks) changeResponseLimit(s *view.Server) time.Duration {
+	return max(changeResponseTimeout, min(scaleByMillionths(3*k.readTime(s), slowestClock), timing.LongestReadWait))
 }
 
 // checkMembershipStep checks how a replica's step defers or forwards a membership change, and checks the configuration
 // from which its I/O layer sets up peer connections.
-func (k *Checks) changesStepped(s *view.Server, in replica.Input) {
+func (k *Checks) checkMembershipStep(s *view.Server, in replica.Input) {
 	if given := s.Machine.Members(); given.Index != k.MembersAt(given.Index).Index ||
 		given.Index < k.MembersAt(s.Status.Raft.Commit).Index {
 		k.fail(ofConfiguration,
@@ -373,10 +373,10 @@ func (k *Checks) changesStepped(s *view.Server, in replica.Input) {
 			s.ID, given.Index)
 	}
 	for _, call := range k.Calls[s.ID] {
-		if _, change := call.Query.(replica.Change); change && k.w.Now()-max(call.arrivedAt, s.WokeAt) > k.changeLimit(s) {
+		if _, change := call.Query.(replica.Change); change && k.w.Now()-max(call.arrivedAt, s.WokeAt) > k.changeResponseLimit(s) {
 			k.fail(ofConfiguration,
 				"n%d has not responded to an operator for more than %v, when it should have reported an unknown outcome",
-				s.ID, k.changeLimit(s))
+				s.ID, k.changeResponseLimit(s))
 		}
 	}
 	c, dateMs, _ := changeRequested(s, in)
@@ -423,7 +423,7 @@ func (k *Checks) answersChange(s *view.Server, r *replica.Reply) bool {
 // checkChangeResponse verifies that the rules produce the response r for some configuration that was committed during
 // the call.
 func (k *Checks) checkChangeResponse(s *view.Server, call *OpenCall, c *replica.Change, r *replica.Reply) {
-	before := k.MembersAt(call.committed)
+	before := k.MembersAt(call.commitAtArrival)
 	level := k.levels.at(raft.Index(len(k.Log)))
 	for _, m := range k.Configs[slices.Index(k.Configs, before):] {
 		if is := evaluateChange(m, c, call.Date, level); is.to == nil && (is.rejection != "") == (r.Class == session.Rejected) &&

@@ -22,8 +22,8 @@ func digestChecker() Checker {
 		Name:   ofDigest,
 		Demand: "replicas that have applied the same entries have the same state, in memory and on disk",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Output: k.noteOrigin, Stepped: func(step view.Step) { k.checkStateHashes(step.Server) },
-				Saved: k.digestSaved, Settled: k.checkFinalStatesEqual}
+			return Hooks{Output: k.recordStateOrigin, Stepped: func(step view.Step) { k.checkStateHashes(step.Server) },
+				Saved: k.checkSavedDigest, Settled: k.checkFinalStatesEqual}
 		},
 	}
 }
@@ -32,8 +32,8 @@ const hashStateEvery = 64
 
 type digestCheck struct {
 	// rowDigests holds the digest of the saved database rows at each applied index.
-	rows   map[raft.Index]row.Digest
-	states map[raft.Index]stateHashes
+	rowDigests   map[raft.Index]row.Digest
+	memoryHashes map[raft.Index]stateHashes
 	// savedBy is the server that supplied each digest in rowDigests.
 	savedBy map[raft.Index]raft.ID
 	// hashedBy is the server that computed the in-memory state hash at each applied index.
@@ -44,9 +44,9 @@ type digestCheck struct {
 
 // stateOrigin records the state that a server's current incarnation started from before it applied further entries.
 type stateOrigin struct {
-	life     int
-	at       raft.Index
-	snapshot bool
+	incarnation int
+	at          raft.Index
+	snapshot    bool
 }
 
 func (o stateOrigin) String() string {
@@ -59,11 +59,11 @@ func (o stateOrigin) String() string {
 	return fmt.Sprintf("loaded the state at %d entries from disk and applied the rest", o.at)
 }
 
-func (k *Checks) noteOrigin(step view.Step) {
+func (k *Checks) recordStateOrigin(step view.Step) {
 	s := step.Server
 	o := &k.digest.origins[step.Server.ID]
-	if o.life != s.Life {
-		*o = stateOrigin{life: s.Life, at: s.Disk.Applied}
+	if o.incarnation != s.Life {
+		*o = stateOrigin{incarnation: s.Life, at: s.Disk.Applied}
 	}
 	if save := s.Out.Save; save != nil && save.Install != nil {
 		o.at = save.Install.Mark.Index
@@ -72,7 +72,7 @@ func (k *Checks) noteOrigin(step view.Step) {
 }
 
 func newDigestCheck() digestCheck {
-	return digestCheck{rows: map[raft.Index]row.Digest{}, states: map[raft.Index]stateHashes{},
+	return digestCheck{rowDigests: map[raft.Index]row.Digest{}, memoryHashes: map[raft.Index]stateHashes{},
 		savedBy: map[raft.Index]raft.ID{}, hashedBy: map[raft.Index]raft.ID{}}
 }
 
@@ -84,7 +84,7 @@ func stateOf(m *replica.Machine) stateHashes {
 }
 
 // checkSavedDigest verifies that replicas with the same applied index have saved the same database rows.
-func (k *Checks) digestSaved(s *view.Server, saved replica.Saved) {
+func (k *Checks) checkSavedDigest(s *view.Server, saved replica.Saved) {
 	k.Looked(ofDigest)
 	if s.Disk.RowDamage() != "" {
 		return // a fault has corrupted the rows on this disk
@@ -94,11 +94,11 @@ func (k *Checks) digestSaved(s *view.Server, saved replica.Saved) {
 		return // a newly joined server doesn't have the cluster's initial rows
 	}
 	saved.Digest = k.withoutInjectedRows(s.Disk, saved.Digest)
-	if first, ok := k.digest.rows[at]; ok && first != saved.Digest {
+	if first, ok := k.digest.rowDigests[at]; ok && first != saved.Digest {
 		k.fail(ofDigest, "n%d and %s have both applied %d entries, but saved different rows%s",
 			s.ID, nameOfEarlier(k.digest.savedBy[at], s), at, k.rowDifference(onDisk, s))
 	}
-	k.digest.rows[at] = saved.Digest
+	k.digest.rowDigests[at] = saved.Digest
 	k.digest.savedBy[at] = s.ID
 }
 
@@ -110,11 +110,11 @@ func (k *Checks) checkStateHashes(s *view.Server) {
 	}
 	k.Looked(ofDigest)
 	now := stateOf(s.Machine)
-	if first, ok := k.digest.states[at]; ok && first != now {
+	if first, ok := k.digest.memoryHashes[at]; ok && first != now {
 		k.fail(ofDigest, "n%d and %s have both applied %d entries, but their states in memory differ%s",
 			s.ID, nameOfEarlier(k.digest.hashedBy[at], s), at, k.rowDifference(inMemory, s))
 	}
-	k.digest.states[at] = now
+	k.digest.memoryHashes[at] = now
 	k.digest.hashedBy[at] = s.ID
 }
 
@@ -150,7 +150,7 @@ func (k *Checks) describeRestartDifference(s *view.Server, restarted *replica.Ma
 	again := *s
 	again.Machine = restarted
 	again.Life = s.Life + 1
-	k.digest.origins[s.ID] = stateOrigin{life: again.Life, at: s.Disk.Applied}
+	k.digest.origins[s.ID] = stateOrigin{incarnation: again.Life, at: s.Disk.Applied}
 	return "\nafter a restart: " + k.rowDifference(inMemory, &again)
 }
 

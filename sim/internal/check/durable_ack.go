@@ -15,7 +15,7 @@ func durableAckChecker() Checker {
 		Name:   ofDurableAck,
 		Demand: "a vote or acknowledgement is on disk before it is sent, and a committed entry is on a majority of disks",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Stepped: func(step view.Step) { eachSent(step.Server, k.checkSentIsDurable) }}
+			return Hooks{Stepped: func(step view.Step) { forEachSentMessage(step.Server, k.checkSentIsDurable) }}
 		},
 	}
 }

@@ -42,8 +42,8 @@ func emailChecker() Checker {
 			if !k.w.Plan().HasNotifications() {
 				return Hooks{}
 			}
-			c := &emailCheck{k: k, attempts: map[attemptID]mailAttempt{}, final: map[chat.LetterID]raft.Term{},
-				batches: map[chat.UID]uint64{}}
+			c := &emailCheck{k: k, attempts: map[attemptID]mailAttempt{}, finalResponseTerm: map[chat.LetterID]raft.Term{},
+				newestBatch: map[chat.UID]uint64{}}
 			return Hooks{Output: c.recordResult, Replying: c.stepped, Committed: c.committed}
 		},
 	}
@@ -55,10 +55,10 @@ type emailCheck struct {
 	attempts map[attemptID]mailAttempt
 	// finalResponseTerm holds, for each email that the mail relay has accepted or bounced, the Raft term in which it
 	// was sent.
-	final map[chat.LetterID]raft.Term
+	finalResponseTerm map[chat.LetterID]raft.Term
 	// newestBatch holds, for each account, the log index of the newest missed-message email that a server has tried to
 	// send.
-	batches map[chat.UID]uint64
+	newestBatch map[chat.UID]uint64
 }
 
 type attemptID struct {
@@ -76,7 +76,7 @@ func (c *emailCheck) recordResult(step view.Step) {
 	in, ok := step.In.(replica.MailDone)
 	if v := step.Server; ok && (in.Outcome == replica.MailAccepted || in.Outcome == replica.MailBounced) {
 		a := c.attempts[attemptID{v.ID, v.Life, in.ID}]
-		c.final[a.letter] = a.term
+		c.finalResponseTerm[a.letter] = a.term
 		c.k.markOn(in.Outcome == replica.MailAccepted, EmailAccepted, v.Name)
 	}
 }
@@ -87,7 +87,7 @@ func (c *emailCheck) stepped(step view.Step) {
 	for i := range v.Out.Mails {
 		mail := &v.Out.Mails[i]
 		k.Looked(ofEmail)
-		if rule := c.brokenRule(v, mail); rule != "" {
+		if rule := c.describeViolation(v, mail); rule != "" {
 			k.fail(ofEmail, "n%d %s\nit has applied %d entries, and sent %s",
 				v.ID, rule, v.Status.Applied, describe.Value(mail.Letter))
 			return
@@ -95,10 +95,10 @@ func (c *emailCheck) stepped(step view.Step) {
 		id := chat.LetterID{Entry: mail.Entry, Account: mail.Account}
 		c.attempts[attemptID{v.ID, v.Life, mail.ID}] = mailAttempt{id, v.Leads()}
 		if mail.Kind == chat.MissedMail {
-			c.batches[mail.Account] = max(c.batches[mail.Account], mail.Entry)
+			c.newestBatch[mail.Account] = max(c.newestBatch[mail.Account], mail.Entry)
 		}
 		k.markOn(true, EmailSent, v.Name)
-		k.markOn(c.final[id] != 0, emailedAgain, v.Name)
+		k.markOn(c.finalResponseTerm[id] != 0, emailedAgain, v.Name)
 		k.markOn(k.Log[mail.Entry-1].Term < v.Leads(), emailedLate, v.Name)
 		k.markOn(mail.Kind == chat.MissedMail, emailedMissed, v.Name)
 		k.markOn(k.w.Epoch() > 1, emailedRestored, v.Name)
@@ -106,22 +106,23 @@ func (c *emailCheck) stepped(step view.Step) {
 }
 
 // describeViolation describes the first rule that an attempt to deliver an email violates, or returns "".
-func (c *emailCheck) brokenRule(v *view.Server, mail *replica.Mail) string {
+func (c *emailCheck) describeViolation(v *view.Server, mail *replica.Mail) string {
 	m := c.k.Ledger.Model
 	s := &c.k.notify.senders[v.ID]
 	pos := uint64(v.Status.Applied)
 	switch l := m.Letter(mail.Entry); {
-	case s.term == 0 || int(pos) < s.committed[0].entries:
+	case s.term == 0 || int(pos) < s.recentLogLengths[0].entries:
 		return "sent an email, although a quorum has not recently confirmed it as leader"
 	case mail.Relay != m.MailRelay(pos) || mail.Relay.Server == "":
 		return "used a mail relay that is not configured"
 	case m.MailUnconfirmed(pos, c.k.w.Epoch()):
 		return "sent an email from a restored cluster before an operator confirmed the restore"
-	case c.final[chat.LetterID{Entry: mail.Entry, Account: mail.Account}] == s.term:
+	case c.finalResponseTerm[chat.LetterID{Entry: mail.Entry, Account: mail.Account}] == s.term:
 		return "resent an email after the relay's final response"
 	case mail.Kind == chat.MissedMail:
 		a := m.Account(mail.Account)
-		return cmp.Or(c.wrongBatch(a, mail.Entry), c.wrongContent(a, mail, pos), wrongHour(a, s, pos))
+		return cmp.Or(c.describeBatchViolation(a, mail.Entry), c.describeContentViolation(a, mail, pos),
+			describeQuietHoursViolation(a, s, pos))
 	case l == nil || !l.IsWanted(pos):
 		return "sent an email that was never queued, or whose link was cancelled"
 	case l.Kind != mail.Kind || l.To != mail.To || l.Link != mail.Link:
@@ -132,12 +133,12 @@ func (c *emailCheck) brokenRule(v *view.Server, mail *replica.Mail) string {
 
 // describeBatchViolation checks that an email about missed messages has a stable ID and is sent neither too early nor
 // too often. It describes the violation, or returns "".
-func (c *emailCheck) wrongBatch(a *chatmodel.Account, entry uint64) string {
+func (c *emailCheck) describeBatchViolation(a *chatmodel.Account, entry uint64) string {
 	m := c.k.Ledger.Model
 	cmd, _ := m.Decided(entry)
 	mailed, _ := cmd.(chat.Mailed)
 	previous, closed := a.LastBatch(entry)
-	attempted := c.batches[a.UID]
+	attempted := c.newestBatch[a.UID]
 	if !slices.Contains(mailed.Due, a.UID) || (previous < attempted && attempted < entry) {
 		return "sent an email with an ID that would change on a retry"
 	}
@@ -152,7 +153,7 @@ func (c *emailCheck) wrongBatch(a *chatmodel.Account, entry uint64) string {
 	return ""
 }
 
-func (c *emailCheck) wrongContent(a *chatmodel.Account, mail *replica.Mail, pos uint64) string {
+func (c *emailCheck) describeContentViolation(a *chatmodel.Account, mail *replica.Mail, pos uint64) string {
 	m := c.k.Ledger.Model
 	if e := a.Email(pos); mail.To != e.Address || mail.Version != e.Version {
 		return "sent an email to an address that is not the account's"
@@ -181,7 +182,7 @@ func (c *emailCheck) wrongContent(a *chatmodel.Account, mail *replica.Mail, pos 
 	return ""
 }
 
-func wrongHour(a *chatmodel.Account, s *senderFacts, pos uint64) string {
+func describeQuietHoursViolation(a *chatmodel.Account, s *senderFacts, pos uint64) string {
 	if s.mustBeSilent(a, pos) {
 		return "sent an email while notifications were paused or during quiet hours"
 	}
@@ -195,7 +196,7 @@ func (c *emailCheck) committed(e *raft.Entry) {
 	mailed, _ := req.Command.(chat.Mailed)
 	for _, item := range mailed.Done {
 		k.Looked(ofEmail)
-		if !k.rewinding && c.final[item.Letter] == 0 && c.isOwed(item.Letter, int64(e.Time)) {
+		if !k.rewinding && c.finalResponseTerm[item.Letter] == 0 && c.mustBeSent(item.Letter, int64(e.Time)) {
 			k.fail(ofEmail,
 				"an email was dropped before the relay accepted it\nentry %d removed the email that entry %d queued",
 				e.Index, item.Letter.Entry)
@@ -203,7 +204,7 @@ func (c *emailCheck) committed(e *raft.Entry) {
 	}
 }
 
-func (c *emailCheck) isOwed(id chat.LetterID, now int64) bool {
+func (c *emailCheck) mustBeSent(id chat.LetterID, now int64) bool {
 	m := c.k.Ledger.Model
 	if l := m.Letter(id.Entry); l != nil {
 		return l.IsOwed(now)

@@ -35,13 +35,13 @@ func erasureChecker() Checker {
 		Marks:  []plan.Mark{purgeChecked, purgeWaited, purgedAfterStart},
 		Begin: func(k *Checks) Hooks {
 			k.erasure.textCounts = map[string]int{}
-			return Hooks{Output: k.purgeStepped, Applied: k.erasureApplied}
+			return Hooks{Output: k.checkPurgeProgress, Applied: k.checkErasureAfterCommand}
 		},
 	}
 }
 
 type erasureCheck struct {
-	lives [plan.MaxMachines + 1]purgeState
+	purgeStates [plan.MaxMachines + 1]purgeState
 	// textCounts counts the commands that contained each text. Searches for erased texts skip texts that are not
 	// unique.
 	textCounts map[string]int
@@ -49,9 +49,9 @@ type erasureCheck struct {
 
 // purgeState tracks how far a server has purged erased data from its disk since it last started.
 type purgeState struct {
-	life    int
-	applied []appliedTime // in ascending order
-	purged  raft.Index
+	incarnation   int
+	applied       []appliedTime // in ascending order
+	purgedThrough raft.Index
 	// keepsLog is true if the server is configured to keep so many entries that only a purge of erased data compacts
 	// its log.
 	keepsLog bool
@@ -85,7 +85,7 @@ func (k *Checks) timeAt(pos uint64) int64 {
 
 // checkErasureAfterCommand compares the messages that the real state machine has erased with the model, and verifies
 // that cluster time doesn't run ahead of simulated time.
-func (k *Checks) erasureApplied(a Applied) {
+func (k *Checks) checkErasureAfterCommand(a Applied) {
 	if text := textOf(a.Command); text != "" && k.w.Plan().HasErasure() {
 		k.erasure.textCounts[text]++
 	}
@@ -151,16 +151,16 @@ func textOf(cmd chat.Command) string {
 
 // checkPurgeProgress verifies that a server keeps its log long enough for a briefly absent peer to catch up, and that
 // each purge claimed in its status has really removed the erased texts from its disk.
-func (k *Checks) purgeStepped(step view.Step) {
+func (k *Checks) checkPurgeProgress(step view.Step) {
 	s := step.Server
 	if !k.w.Plan().HasErasure() || s.Out.Fatal != "" {
 		return
 	}
-	l := &k.erasure.lives[s.ID]
+	l := &k.erasure.purgeStates[s.ID]
 	now := k.w.LocalTime(s)
 	after := time.Duration(k.w.Plan().Knobs.PurgeAfter)
-	if l.life != s.Life {
-		*l = purgeState{life: s.Life, keepsLog: k.w.Config(s).KeepEntries >= 1<<20}
+	if l.incarnation != s.Life {
+		*l = purgeState{incarnation: s.Life, keepsLog: k.w.Config(s).KeepEntries >= 1<<20}
 	}
 	if n := len(l.applied); n == 0 || l.applied[n-1].index < s.Status.Applied {
 		l.applied = append(l.applied, appliedTime{s.Status.Applied, now})
@@ -174,7 +174,7 @@ func (k *Checks) purgeStepped(step view.Step) {
 	}
 	status := &s.Status.Erasure
 	k.markOn(status.Why != "" && s.Disk.Compact.Index < status.Last, purgeWaited, s.Name)
-	if status.Purged > l.purged && k.hasIntactDisk(s) {
+	if status.Purged > l.purgedThrough && k.hasIntactDisk(s) {
 		k.Looked(ofErasure)
 		k.markOn(status.Purged <= l.applied[0].index, purgedAfterStart, s.Name)
 		if found := k.erasedTextOn(s, uint64(status.Purged)); found != "" {
@@ -183,7 +183,7 @@ func (k *Checks) purgeStepped(step view.Step) {
 				s.ID, found, status.Purged)
 		}
 	}
-	l.purged = status.Purged
+	l.purgedThrough = status.Purged
 }
 
 // hasIntactDisk reports whether a server is running and no fault has altered its stored data.
@@ -273,7 +273,7 @@ func (k *Checks) Unerased(upTo uint64) string {
 		return "the sweep that blanks erased text has not finished"
 	}
 	last := raft.Index(min(k.Ledger.Chat.LastErasure(), upTo))
-	for _, s := range k.mustErase() {
+	for _, s := range k.membersRequiredToErase() {
 		if status := &s.Status.Erasure; status.Purged < last {
 			return fmt.Sprintf("n%d has not purged erased data from its disk\nit has purged up to entry %d of %d, and reports %q",
 				s.ID, status.Purged, last, status.Why)
@@ -285,7 +285,7 @@ func (k *Checks) Unerased(upTo uint64) string {
 // membersRequiredToErase returns the healthy members, which must complete erasure. A member may keep files until its
 // peers confirm that its database rows are correct. Such a member is excluded if another has halted permanently,
 // because the confirmation may never come.
-func (k *Checks) mustErase() []*view.Server {
+func (k *Checks) membersRequiredToErase() []*view.Server {
 	halted := len(k.unhaltedMembers()) < len(k.w.Members())
 	return slices.DeleteFunc(k.unhaltedMembers(), func(s *view.Server) bool {
 		awaitsConfirmation := s.Status.Erasure.Files > 0 && (k.RowsAreCopy(s.ID) || k.KeepsAside(s.ID))
@@ -302,13 +302,13 @@ func (k *Checks) AllErased() {
 			k.fail(ofErasure, "an erased message's file still has a row\nit is file %d", f.Key().ID)
 		}
 	}
-	for _, s := range k.mustErase() {
+	for _, s := range k.membersRequiredToErase() {
 		k.Looked(ofErasure)
 		if found := k.erasedTextOn(s, chatmodel.Now); found != "" {
 			k.fail(ofErasure, "n%d still has erased text in %s", s.ID, found)
 		}
 		for _, r := range s.Disk.AllRows() {
-			if k.isLeftOver(r) {
+			if k.isRowOfSweptMessage(r) {
 				k.fail(ofErasure, "n%d still has a row for a message that was swept\ntable %s: %v",
 					s.ID, r.Table.Name, r.Values)
 			}
@@ -329,7 +329,7 @@ func (k *Checks) proposedBelowTeams(index uint64) bool {
 
 // isRowOfSweptMessage reports whether a database row refers to a message that the erasure sweep has removed, and so
 // should have been deleted too. It uses column names, so it also covers tables that are added in the future.
-func (k *Checks) isLeftOver(r row.Row) bool {
+func (k *Checks) isRowOfSweptMessage(r row.Row) bool {
 	column := func(name string) uint64 {
 		if i := slices.IndexFunc(r.Table.Columns, func(c row.Column) bool { return c.Name == name }); i >= 0 {
 			return uint64(r.Values[i].Int)

@@ -21,23 +21,23 @@ import (
 // serverFacts is what the checkers know about one incarnation of a server without asking its replica.
 type serverFacts struct {
 	// stateInvalid is true if the server knows that its database rows are wrong, or has just joined and has none yet.
-	condemned bool
+	stateInvalid bool
 	// hasLogHoles is true if the server started with corrupt log entries and has not rewritten them yet.
-	hasLogHoles bool
-	resigning   bool
-	short, full bool // its disk is low on space, or full
+	hasLogHoles       bool
+	resigning         bool
+	diskLow, diskFull bool // its disk is low on space, or full
 	// unverifiedSnapshot is true if the server's database rows came from a snapshot, and no digest comparison with its
 	// peers has verified them.
-	unprovenCopy bool
+	unverifiedSnapshot bool
 	// replicasDiffer is true if the server has learned that the replicas' states have diverged and that none is known
 	// to be correct.
 	replicasDiffer bool
 	// keepsPreRepairData is true if the server has repaired itself and still keeps the old data that its store set
 	// aside.
-	keepsAside bool
+	keepsPreRepairData bool
 
 	// pendingSave is the disk write that the server is waiting for, or nil.
-	saving *replica.Save
+	pendingSave *replica.Save
 	// busySince is the time, on the server's own clock, since which it has always had a disk write in progress.
 	busySince time.Duration
 	// scrubbing is true while the server waits for the result of a scrub, which checks its disk for corruption.
@@ -46,7 +46,7 @@ type serverFacts struct {
 	scrubStale  bool
 	corruptUpTo raft.Index // the highest entry that the scrubber has found corrupt
 	// preRepairDataUpTo is the highest log index that the old data set aside by a repair may contain.
-	asideUpTo raft.Index
+	preRepairDataUpTo raft.Index
 	// snapshotTerms is, for each snapshot index, the lowest term in which that snapshot was sent to the server while
 	// its log had holes.
 	snapshotTerms map[raft.Index]raft.Term
@@ -72,41 +72,41 @@ type serverFacts struct {
 func (k *Checks) Born(s *view.Server) {
 	d := s.Disk
 	spoilt := d.RowDamage() != ""
-	k.facts[s.ID] = serverFacts{condemned: spoilt || (s.Joined != nil && d.Applied == 0), hasLogHoles: d.Hole() != 0,
-		unprovenCopy: d.Copied && !spoilt,
-		keepsAside:   d.Aside != nil, initialDisk: summarizeDisk(d), applied: d.Applied}
+	k.facts[s.ID] = serverFacts{stateInvalid: spoilt || (s.Joined != nil && d.Applied == 0), hasLogHoles: d.Hole() != 0,
+		unverifiedSnapshot: d.Copied && !spoilt,
+		keepsPreRepairData: d.Aside != nil, initialDisk: summarizeDisk(d), applied: d.Applied}
 	if d.Aside != nil {
-		k.facts[s.ID].asideUpTo = d.Last()
+		k.facts[s.ID].preRepairDataUpTo = d.Last()
 	}
 	k.facts[s.ID].levels.supported = chat.NewestLevel - k.w.Config(s).Older
-	k.comparisons.forget(s.ID, true)
+	k.comparisons.startNewGeneration(s.ID, true)
 	k.checkStoredLevel(s)
 }
 
 // RowsAreCopy reports whether a server's rows came from a snapshot and no comparison has verified them.
-func (k *Checks) RowsAreCopy(id raft.ID) bool { return k.facts[id].unprovenCopy }
+func (k *Checks) RowsAreCopy(id raft.ID) bool { return k.facts[id].unverifiedSnapshot }
 
 // WritesStopped reports whether a server has learned that replicas differ and that none is known to be correct.
 func (k *Checks) WritesStopped(id raft.ID) bool { return k.facts[id].replicasDiffer }
 
 // KeepsAside reports whether a server has repaired itself and still keeps the data that its store set aside.
-func (k *Checks) KeepsAside(id raft.ID) bool { return k.facts[id].keepsAside }
+func (k *Checks) KeepsAside(id raft.ID) bool { return k.facts[id].keepsPreRepairData }
 
 // LogWasLonger reports whether any server has ever started to save an entry beyond the last committed one.
 func (k *Checks) LogWasLonger() bool { return len(k.allEntries.slots) > len(k.Log) }
 
 // checkStatusMatchesFacts updates what the checkers have observed about a server from one step, and compares that with
 // the Status that the replica reports. It runs before the checkers that use those observations.
-func (k *Checks) statusAgrees(step view.Step) {
+func (k *Checks) checkStatusMatchesFacts(step view.Step) {
 	s := step.Server
 	in := step.In
 	f := &k.facts[s.ID]
 	st := &s.Status
-	rowless := f.condemned
-	mending := f.hasLogHoles && (st.Mending != "" || (f.saving != nil && f.members == nil))
+	rowless := f.stateInvalid
+	mending := f.hasLogHoles && (st.Mending != "" || (f.pendingSave != nil && f.members == nil))
 	f.in = in
 	k.recordInput(s, in, mending)
-	stopping := f.resigning || f.feeds.drainAsked != 0
+	stopping := f.resigning || f.feeds.drainRequestedAt != 0
 	f.resigning = f.resigning || (stopping && st.Feeds == 0)
 	f.hasLogHoles = f.hasLogHoles && st.Mending != ""
 	if st.Mending != "" {
@@ -119,32 +119,32 @@ func (k *Checks) statusAgrees(step view.Step) {
 	}
 	keepsRotten := f.corruptUpTo != 0 && st.Durable > f.corruptUpTo && st.Raft.Compact.Index < f.corruptUpTo
 	switch quarantined := st.Quarantine != ""; {
-	case f.condemned && !quarantined:
+	case f.stateInvalid && !quarantined:
 		k.fail(ofQuarantine, "n%d knows that its state is corrupt or missing, but is not in quarantine", s.ID)
-	case quarantined && !f.condemned:
+	case quarantined && !f.stateInvalid:
 		k.fail(ofQuarantine,
 			"n%d is in quarantine, although neither its store nor a digest comparison found a problem: %s",
 			s.ID, st.Quarantine)
-	case st.Copy && !f.unprovenCopy:
+	case st.Copy && !f.unverifiedSnapshot:
 		k.fail(ofQuarantine,
 			"n%d marks its state as an unverified copy, although it computed or verified that state itself",
 			s.ID)
-	case f.unprovenCopy && !st.Copy:
+	case f.unverifiedSnapshot && !st.Copy:
 		k.fail(ofQuarantine,
 			"n%d treats its state as verified, although it came from a snapshot and no digest comparison has verified it",
 			s.ID)
 	case st.Resigning != stopping:
 		k.fail(ofLiveness, "n%d reports resigning = %t, expected %t (whether it was asked to shut down)",
 			s.ID, st.Resigning, stopping)
-	case st.Short != f.short || st.Full != f.full:
+	case st.Short != f.diskLow || st.Full != f.diskFull:
 		k.fail(ofLatency, "n%d reports low disk space = %t and disk full = %t, but its inputs imply %t and %t",
-			s.ID, st.Short, st.Full, f.short, f.full)
+			s.ID, st.Short, st.Full, f.diskLow, f.diskFull)
 	case slices.Contains(s.Out.Notes, replica.Note{Kind: replica.BallastWanted}) &&
-		!(f.full && SoleVoter(s.InForce(), s.ID)):
+		!(f.diskFull && SoleVoter(s.InForce(), s.ID)):
 		k.fail(ofLatency,
 			"n%d asked to release its reserved disk space, which only a sole voter with a full disk may do",
 			s.ID)
-	case s.Machine.Raft().Starved() && !f.full && !f.condemned:
+	case s.Machine.Raft().Starved() && !f.diskFull && !f.stateInvalid:
 		k.fail(ofLatency, "n%d reported having no space for the leader's entries, but its disk is not full", s.ID)
 	case st.Crowded && st.Applied <= st.Durable+maxPendingBatches:
 		k.fail(ofLatency, "n%d reports too many unsaved rows, but only the rows of %d entries are unsaved",
@@ -155,14 +155,14 @@ func (k *Checks) statusAgrees(step view.Step) {
 	case st.Durable > s.Disk.Applied:
 		k.fail(ofDurableAck, "n%d reports the state of %d entries as saved, but its disk has the state of %d",
 			s.ID, st.Durable, s.Disk.Applied)
-	case keepsRotten && f.saving == nil && !f.condemned:
+	case keepsRotten && f.pendingSave == nil && !f.stateInvalid:
 		k.fail(ofRepair,
 			"n%d should have compacted entry %d, which is corrupt and already applied, but still has it in its log",
 			s.ID, f.corruptUpTo)
-	case f.condemned && st.Feeds > 0:
+	case f.stateInvalid && st.Feeds > 0:
 		k.fail(ofQuarantine, "n%d is in quarantine and should have closed its feeds, but %d are still open",
 			s.ID, st.Feeds)
-	case rowless && f.condemned:
+	case rowless && f.stateInvalid:
 		k.checkQuarantineIsolation(s)
 	}
 }
@@ -176,19 +176,19 @@ func (k *Checks) recordInput(s *view.Server, in replica.Input, mending bool) {
 	f := &k.facts[s.ID]
 	switch in := in.(type) {
 	case replica.Knows:
-		f.levels.hear(in)
+		f.levels.recordAnnouncement(in)
 	case replica.Resign:
 		f.resigning = true
 	case replica.Drain:
-		f.feeds.drainAsked = k.w.LocalTime(s)
+		f.feeds.drainRequestedAt = k.w.LocalTime(s)
 	case replica.Disk:
 		if !mending {
-			f.short = in.Free < k.w.Config(s).SoftSpace
-			f.full = in.Free < k.w.Config(s).HardSpace || (f.full && f.short)
+			f.diskLow = in.Free < k.w.Config(s).SoftSpace
+			f.diskFull = in.Free < k.w.Config(s).HardSpace || (f.diskFull && f.diskLow)
 		}
 	case replica.Scrubbed:
 		if in.Verdict == replica.StateDamaged && !f.scrubStale {
-			k.condemn(s)
+			k.recordStateInvalid(s)
 		}
 		if in.Verdict == replica.EntryDamaged && !f.scrubStale {
 			f.corruptUpTo = max(f.corruptUpTo, in.Entry)
@@ -204,29 +204,29 @@ func (k *Checks) recordInput(s *view.Server, in replica.Input, mending bool) {
 		}
 	case replica.Stored:
 		if mending {
-			k.checkRepairedLog(s, f.saving)
+			k.checkRepairedLog(s, f.pendingSave)
 		}
-		if f.saving.Install != nil {
-			if f.condemned && s.Disk.Aside != nil {
-				f.keepsAside = true
-				f.asideUpTo = max(f.asideUpTo, f.saving.Install.Mark.Index)
+		if f.pendingSave.Install != nil {
+			if f.stateInvalid && s.Disk.Aside != nil {
+				f.keepsPreRepairData = true
+				f.preRepairDataUpTo = max(f.preRepairDataUpTo, f.pendingSave.Install.Mark.Index)
 			}
-			f.condemned = false
-			f.unprovenCopy = true
+			f.stateInvalid = false
+			f.unverifiedSnapshot = true
 			f.scrubStale = f.scrubbing
-			k.comparisons.forget(s.ID, false)
-			f.compared.told = nil
+			k.comparisons.startNewGeneration(s.ID, false)
+			f.compared.sentOwnDigestIn = nil
 			f.compared.splitAt = nil
-			f.compared.unsaved = false
+			f.compared.verificationUnsaved = false
 		}
-		f.saving = nil
+		f.pendingSave = nil
 		if s.Out.Save == nil {
 			f.busySince = 0
 		}
 	}
 	f.scrubbing = f.scrubbing || s.Out.Scrub > 0
 	if save := s.Out.Save; save != nil {
-		f.saving = save
+		f.pendingSave = save
 		if f.busySince == 0 {
 			f.busySince = k.w.LocalTime(s)
 		}
@@ -234,12 +234,12 @@ func (k *Checks) recordInput(s *view.Server, in replica.Input, mending bool) {
 }
 
 // recordStateInvalid records that a replica has learned that its database rows are wrong.
-func (k *Checks) condemn(s *view.Server) {
+func (k *Checks) recordStateInvalid(s *view.Server) {
 	f := &k.facts[s.ID]
-	f.condemned = true
-	f.compared.told = nil
+	f.stateInvalid = true
+	f.compared.sentOwnDigestIn = nil
 	f.compared.splitAt = nil
-	k.comparisons.forget(s.ID, false)
+	k.comparisons.startNewGeneration(s.ID, false)
 }
 
 // checkQuarantineIsolation verifies that a replica neither applies entries to rows that it knows to be wrong, nor
@@ -290,7 +290,7 @@ func (k *Checks) checkRepairedLog(s *view.Server, save *replica.Save) {
 	k.Looked(ofRepair)
 	was := k.facts[s.ID].initialDisk
 	is := summarizeDisk(s.Disk)
-	k.facts[s.ID].asideUpTo = is.end.Index
+	k.facts[s.ID].preRepairDataUpTo = is.end.Index
 	k.markOn(save.Install != nil, coverage.MendedBySnapshot, s.Name)
 	if save.Install != nil && is.hard.Term < k.facts[s.ID].snapshotTerms[save.Install.Mark.Index] {
 		k.fail(ofRepair,
@@ -300,7 +300,7 @@ func (k *Checks) checkRepairedLog(s *view.Server, save *replica.Save) {
 	if is.end == was.end || (save.Install != nil && is.compact.Index >= was.end.Index) {
 		return
 	}
-	k.found.Mark(coverage.MendedAnotherLog, s.Name)
+	k.findings.Mark(coverage.MendedAnotherLog, s.Name)
 	switch {
 	case is.end.Term <= was.end.Term || is.end.Index < was.hard.Commit:
 		k.fail(ofRepair,

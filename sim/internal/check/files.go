@@ -51,8 +51,8 @@ func filesChecker() Checker {
 			objectDeleted, ancestorsRead, movedOutOfBucket, copiesInDoubt, changeWaitsForFiles,
 			lostOnDisks, lostInBucket},
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Output: k.updateFileFacts, Stepped: k.filesStepped, Committed: k.votersCommitted,
-				Applied: k.filesApplied, Answered: k.fileAnswered}
+			return Hooks{Output: k.updateFileFacts, Stepped: k.checkFileStep, Committed: k.checkFilesOnConfigCommit,
+				Applied: k.checkNewlyStoredFiles, Answered: k.checkFileResponse}
 		},
 	}
 }
@@ -62,11 +62,11 @@ type filesCheck struct {
 	reports map[reportID]*reportedState
 	// highestReportedIndex is, for each server, the highest applied index in any file report that it has sent to a
 	// peer, including reports from before a restart.
-	reported [plan.MaxMachines + 1]raft.Index
+	highestReportedIndex [plan.MaxMachines + 1]raft.Index
 }
 
-// filesApplied checks the files that an entry has marked as stored.
-func (k *Checks) filesApplied(a Applied) {
+// checkNewlyStoredFiles checks the files that an entry has marked as stored.
+func (k *Checks) checkNewlyStoredFiles(a Applied) {
 	if _, stores := a.Command.(chat.StoreFiles); !stores || k.rewinding {
 		return
 	}
@@ -77,8 +77,8 @@ func (k *Checks) filesApplied(a Applied) {
 	}
 }
 
-// votersCommitted checks all stored files when a configuration is committed.
-func (k *Checks) votersCommitted(e *raft.Entry) {
+// checkFilesOnConfigCommit checks all stored files when a configuration is committed.
+func (k *Checks) checkFilesOnConfigCommit(e *raft.Entry) {
 	if e.Kind != raft.Configuration || k.rewinding {
 		return
 	}
@@ -116,8 +116,8 @@ func (k *Checks) checkFileDurable(f *chatmodel.File, c *raft.Members, at raft.In
 	}
 }
 
-// filesStepped checks the file jobs that a step starts and the entries that it proposes.
-func (k *Checks) filesStepped(step view.Step) {
+// checkFileStep checks the file jobs that a step starts and the entries that it proposes.
+func (k *Checks) checkFileStep(step view.Step) {
 	s := step.Server
 	f := &k.facts[step.Server.ID].files
 	if !f.scanned {
@@ -135,7 +135,7 @@ func (k *Checks) filesStepped(step view.Step) {
 		k.markOn(waits, changeWaitsForFiles, s.Name)
 	}
 	for i := range s.Out.Notes {
-		k.markOn(s.Out.Notes[i].Kind == replica.Quarantined && len(f.good) > 0, copiesInDoubt, s.Name)
+		k.markOn(s.Out.Notes[i].Kind == replica.Quarantined && len(f.intactCopies) > 0, copiesInDoubt, s.Name)
 	}
 	k.checkFileProposals(step)
 }
@@ -183,18 +183,18 @@ func (k *Checks) checkDeletion(s *view.Server, j *replica.FileJob) {
 			s.ID, rule, describe.FileJob(j), pos)
 	}
 	switch {
-	case facts.condemned:
+	case facts.stateInvalid:
 		wrong("while in quarantine")
-	case facts.unprovenCopy:
+	case facts.unverifiedSnapshot:
 		wrong("based on a snapshot that no digest comparison has verified")
 	case facts.replicasDiffer:
 		wrong("while replicas had diverged")
 	case f != nil && j.Kind == replica.RemoveFile && m.InBucket(f, pos, k.w.Epoch()):
-		if told := uint64(k.files.reported[s.ID]); told > pos && f.State(told) != 0 &&
+		if told := uint64(k.files.highestReportedIndex[s.ID]); told > pos && f.State(told) != 0 &&
 			!m.InBucket(f, told, k.w.Epoch()) && !s.Forgetful {
 			wrong("from its cache, although it knew before a restart that the bucket had lost it and that other servers rely on this copy")
 		}
-		k.found.Mark(cachedCopyDeleted, s.Name)
+		k.findings.Mark(cachedCopyDeleted, s.Name)
 	case f.State(pos) != 0:
 		wrong("that a row still refers to")
 	case gone == 0 || gone > pos:
@@ -214,7 +214,7 @@ func (f *fileFacts) sinceApplied(index raft.Index, now time.Duration) time.Durat
 
 // checkFileResponse checks that the copies of attachments on which a response relies really exist. Package chatmodel
 // checks the rest of the response.
-func (k *Checks) fileAnswered(a Answer) {
+func (k *Checks) checkFileResponse(a Answer) {
 	s := a.Server
 	r := a.Reply
 	if r.Class != session.Applied {
@@ -222,13 +222,13 @@ func (k *Checks) fileAnswered(a Answer) {
 	}
 	switch a.Call.Query.(type) {
 	case replica.Upload:
-		k.found.Mark(fileAcknowledged, s.Name)
+		k.findings.Mark(fileAcknowledged, s.Name)
 	case replica.OpenFile:
 		k.Looked(ofFiles)
-		if r.File != nil && !slices.Contains(k.facts[s.ID].files.goodBefore, r.File.Key()) {
+		if r.File != nil && !slices.Contains(k.facts[s.ID].files.intactBeforeStep, r.File.Key()) {
 			k.fail(ofFiles, "n%d served a file without having an intact copy\nit is file %d", s.ID, r.File.ID)
 		}
-		k.found.Mark(fileServed, s.Name)
+		k.findings.Mark(fileServed, s.Name)
 	case replica.SurveyFiles:
 		k.checkSurvey(s, r.Survey)
 	}

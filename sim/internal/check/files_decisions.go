@@ -39,14 +39,14 @@ type fileFacts struct {
 	changeWaits bool
 	// intactCopies lists the local files that the I/O layer has reported as intact and durable. Reports share the
 	// slice, so it is never modified in place.
-	good []chat.FileKey
+	intactCopies []chat.FileKey
 	// intactBeforeStep is intactCopies as it was before the current step started to delete files.
-	goodBefore []chat.FileKey
-	requested  []chat.FileID // files that clients have asked to download
-	jobs       []replica.FileJob
+	intactBeforeStep []chat.FileKey
+	requested        []chat.FileID // files that clients have asked to download
+	jobs             []replica.FileJob
 	// applied records when the server reached each applied index, starting when it listed its files directory.
-	applied []appliedTime
-	heard   [plan.MaxMachines + 1]receivedReport
+	applied     []appliedTime
+	peerReports [plan.MaxMachines + 1]receivedReport
 }
 
 type reportID struct {
@@ -68,10 +68,10 @@ type receivedReport struct {
 }
 
 func (f *fileFacts) setGood(key chat.FileKey, good bool) {
-	if i := slices.Index(f.good, key); good && i < 0 {
-		f.good = append(slices.Clip(f.good), key)
+	if i := slices.Index(f.intactCopies, key); good && i < 0 {
+		f.intactCopies = append(slices.Clip(f.intactCopies), key)
 	} else if !good && i >= 0 {
-		f.good = slices.Concat(f.good[:i], f.good[i+1:])
+		f.intactCopies = slices.Concat(f.intactCopies[:i], f.intactCopies[i+1:])
 	}
 }
 
@@ -84,17 +84,17 @@ func (k *Checks) updateFileFacts(step view.Step) {
 		if in.Away {
 			f.scanned = true
 			f.unmounted = true
-			f.good = nil
+			f.intactCopies = nil
 		}
 	case replica.FilesFound:
 		if f.unmounted {
 			f.scanned = false
 			f.unmounted = false
-			f.good = nil
+			f.intactCopies = nil
 		}
 		for _, found := range in.List {
 			if !f.scanned && !found.Damaged {
-				f.good = append(f.good, found.Key)
+				f.intactCopies = append(f.intactCopies, found.Key)
 			}
 		}
 		f.scanned = true
@@ -110,10 +110,10 @@ func (k *Checks) updateFileFacts(step view.Step) {
 		// A replica ignores reports while it is repairing its log or its disk is stalled.
 		takesReports := k.facts[s.ID].members != nil && s.Status.Stalled == 0
 		if r := in.Message.Files; r != nil && takesReports {
-			f.hear(k.files.reports[reportID{in.Message.From, r.Boot, r.Seq}], k.w.LocalTime(s))
+			f.recordReport(k.files.reports[reportID{in.Message.From, r.Boot, r.Seq}], k.w.LocalTime(s))
 		}
 	}
-	f.goodBefore = f.good
+	f.intactBeforeStep = f.intactCopies
 	for _, j := range s.Out.FileJobs {
 		if f.unmounted {
 			k.fail(ofFiles, "n%d started a file job while its file storage was unavailable\njob: %s",
@@ -139,8 +139,8 @@ func (k *Checks) updateFileFacts(step view.Step) {
 				k.files.reports = map[reportID]*reportedState{}
 			}
 			id := reportID{s.ID, r.Boot, r.Seq}
-			k.files.reported[s.ID] = max(k.files.reported[s.ID], r.Applied)
-			k.files.reports[id] = &reportedState{id, r.Applied, f.good, s.Files.Durable}
+			k.files.highestReportedIndex[s.ID] = max(k.files.highestReportedIndex[s.ID], r.Applied)
+			k.files.reports[id] = &reportedState{id, r.Applied, f.intactCopies, s.Files.Durable}
 		}
 	}
 }
@@ -164,9 +164,9 @@ func (f *fileFacts) jobDone(in *replica.FileDone) {
 }
 
 // hear records a report, unless a newer one from the same peer has already arrived.
-func (f *fileFacts) hear(r *reportedState, now time.Duration) {
-	if old := f.heard[r.from]; old.reportedState == nil || r.boot > old.boot || (r.boot == old.boot && r.seq > old.seq) {
-		f.heard[r.from] = receivedReport{r, now}
+func (f *fileFacts) recordReport(r *reportedState, now time.Duration) {
+	if old := f.peerReports[r.from]; old.reportedState == nil || r.boot > old.boot || (r.boot == old.boot && r.seq > old.seq) {
+		f.peerReports[r.from] = receivedReport{r, now}
 	}
 }
 
@@ -177,10 +177,10 @@ func (k *Checks) reportersWhere(s *view.Server, holds func(receivedReport) bool)
 	return k.serversWhere(func(o *view.Server) bool {
 		if o == s {
 			return !f.unmounted &&
-				holds(receivedReport{&reportedState{applied: s.Status.Applied, good: f.good, copies: s.Files.Durable},
+				holds(receivedReport{&reportedState{applied: s.Status.Applied, good: f.intactCopies, copies: s.Files.Durable},
 					k.w.LocalTime(s)})
 		}
-		return f.heard[o.ID].reportedState != nil && holds(f.heard[o.ID])
+		return f.peerReports[o.ID].reportedState != nil && holds(f.peerReports[o.ID])
 	})
 }
 
@@ -206,12 +206,12 @@ func (k *Checks) checkFileProposals(step view.Step) {
 			}
 		case raft.Command:
 			req, _ := replica.DecodeRequest(e.Data)
-			k.decidesOnFiles(s, req.Command, voters, i)
+			k.checkFileCommand(s, req.Command, voters, i)
 		}
 	}
 }
 
-func (k *Checks) decidesOnFiles(s *view.Server, cmd chat.Command, c *raft.Members, at raft.Index) {
+func (k *Checks) checkFileCommand(s *view.Server, cmd chat.Command, c *raft.Members, at raft.Index) {
 	m := k.Ledger.Model
 	switch cmd := cmd.(type) {
 	case chat.StoreFiles:
@@ -240,7 +240,7 @@ func (k *Checks) checkDeclaredLost(s *view.Server, f *chatmodel.File, c *raft.Me
 			k.fail(ofFiles, "n%d declared a file lost, although the bucket has it\nit is file %d in %s, in entry %d",
 				s.ID, key.ID, place, at)
 		}
-		k.found.Mark(lostInBucket, s.Name)
+		k.findings.Mark(lostInBucket, s.Name)
 		return
 	}
 	lacking := k.reportersWhere(s, func(r receivedReport) bool {
@@ -251,7 +251,7 @@ func (k *Checks) checkDeclaredLost(s *view.Server, f *chatmodel.File, c *raft.Me
 			"n%d declared a file lost, although a member may have an intact copy\nit is file %d, in entry %d; %v have not reported it missing",
 			s.ID, key.ID, at, others.IDs())
 	}
-	k.found.Mark(lostOnDisks, s.Name)
+	k.findings.Mark(lostOnDisks, s.Name)
 }
 
 // checkNewVotersHaveFiles verifies that a majority of the new voters has reported each stored file that is not in the
@@ -285,14 +285,14 @@ func (k *Checks) fileObstacles(s *view.Server, voters []raft.ID) []obstacle {
 			continue
 		}
 		if !k.facts[s.ID].files.scanned {
-			return []obstacle{{phrase: saysNoScan}}
+			return []obstacle{{phrase: reasonFilesNotScanned}}
 		}
 		sure := k.reportersWhere(s, func(r receivedReport) bool {
 			sameRow := max(f.Changed(), m.Bucket(pos).Since) <= uint64(r.applied) && uint64(r.applied) <= pos
 			return now < r.at+reportLifetime && sameRow && slices.Contains(r.good, f.Key())
 		})
 		if !m.InBucket(f, pos, k.w.Epoch()) && !sure.Decides(&raft.Members{Voters: voters}) {
-			return []obstacle{{saysFiles, GroupOf(voters...)}}
+			return []obstacle{{reasonFilesMissing, GroupOf(voters...)}}
 		}
 	}
 	return nil

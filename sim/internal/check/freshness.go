@@ -22,16 +22,16 @@ func freshnessChecker() Checker {
 		Demand: "a read reflects everything committed before it started, and a quorum confirms the leader after it started",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
-				Stepped:  k.readsStepped,
+				Stepped:  k.checkReadIndexMessages,
 				Replying: func(step view.Step) { k.checkStaleReads(step.Server, step.In, step.Was) },
-				Answered: k.readAnswered,
+				Answered: k.checkLinearizableResponse,
 			}
 		},
 	}
 }
 
 type freshCheck struct {
-	told raft.Index // the latest entry that any client has learned of
+	clientKnownIndex raft.Index // the latest entry that any client has learned of
 }
 
 // ReplyHeard records the log position that a client has learned from a response.
@@ -42,7 +42,9 @@ func (k *Checks) ReplyHeard(r *replica.Reply) {
 }
 
 // EntryHeard records that a client has received a response or an event for the entry i.
-func (k *Checks) EntryHeard(i raft.Index) { k.fresh.told = max(k.fresh.told, i) }
+func (k *Checks) EntryHeard(i raft.Index) {
+	k.fresh.clientKnownIndex = max(k.fresh.clientKnownIndex, i)
+}
 
 // ReadAnswered verifies that the response to a read is not stale. It must reflect the log up to the index asked, which
 // is the latest entry that any client had learned of when the read was requested.
@@ -130,4 +132,4 @@ func replyTo(s *view.Server, c *replica.Call) *replica.Reply {
 }
 
 // Told returns the latest entry that any client has learned of.
-func (k *Checks) Told() raft.Index { return k.fresh.told }
+func (k *Checks) Told() raft.Index { return k.fresh.clientKnownIndex }

@@ -21,8 +21,8 @@ import (
 // readFacts records when peers last confirmed a server's leadership, which determines the linearizable reads that it
 // may serve.
 type readFacts struct {
-	followed [plan.MaxMachines + 1]termSighting // the newest response from each peer
-	covered  time.Duration                      // a quorum has confirmed all reads that were requested up to this time
+	newestResponses [plan.MaxMachines + 1]termSighting // the newest response from each peer
+	confirmedUntil  time.Duration                      // a quorum has confirmed all reads that were requested up to this time
 }
 
 // termSighting records that a server was in a term at a given time.
@@ -47,22 +47,24 @@ type requestSent struct {
 // Arriving is called when a Raft message reaches a server, with the time at which it was sent. A response from a later
 // term proves nothing, and must not replace earlier responses that a paused leader has yet to process.
 func (k *Checks) Arriving(s *view.Server, m *raft.Message, sent time.Duration) {
-	k.timeTransit(m, sent)
-	was := &k.facts[s.ID].reads.followed[m.From]
+	k.measureTransitTime(m, sent)
+	was := &k.facts[s.ID].reads.newestResponses[m.From]
 	isNewer := m.Term > was.term || (m.Term == was.term && sent > was.at)
-	if showsTerm(m) && m.Term <= s.Status.Raft.Role.Term && isNewer {
+	if provesFollowerTerm(m) && m.Term <= s.Status.Raft.Role.Term && isNewer {
 		*was = termSighting{m.Term, sent}
 	}
 }
 
 // provesFollowerTerm reports whether a Raft message is one that a follower sends to its leader, which proves that the
 // sender was in the message's term when it sent it.
-func showsTerm(m *raft.Message) bool { return m.Kind == raft.AppendReply || m.Kind == raft.ReadIndex }
+func provesFollowerTerm(m *raft.Message) bool {
+	return m.Kind == raft.AppendReply || m.Kind == raft.ReadIndex
+}
 
 // followersSince returns s and the peers that have sent it a response in its current term since the given time.
 func (k *Checks) followersSince(s *view.Server, since time.Duration) Group {
 	g := GroupOf(s.ID)
-	for id, f := range &k.facts[s.ID].reads.followed {
+	for id, f := range &k.facts[s.ID].reads.newestResponses {
 		if f.term == s.Status.Raft.Role.Term && f.at >= since {
 			g |= 1 << id
 		}
@@ -75,29 +77,29 @@ func (k *Checks) followersSince(s *view.Server, since time.Duration) Group {
 func (k *Checks) advanceReadCoverage(s *view.Server, c *raft.Members) {
 	r := &k.facts[s.ID].reads
 	if GroupOf(s.ID).Decides(c) {
-		r.covered = k.w.Now()
+		r.confirmedUntil = k.w.Now()
 		return
 	}
 	for i := range c.Servers {
-		if f := r.followed[c.Servers[i].ID]; f.at > r.covered && f.term == s.Leads() &&
+		if f := r.newestResponses[c.Servers[i].ID]; f.at > r.confirmedUntil && f.term == s.Leads() &&
 			k.followersSince(s, f.at).Decides(c) {
-			r.covered = f.at
+			r.confirmedUntil = f.at
 		}
 	}
 }
 
-// readsStepped records the requests that a step sends to the leader, and checks the read indexes and change results
+// checkReadIndexMessages records the requests that a step sends to the leader, and checks the read indexes and change results
 // that it grants.
-func (k *Checks) readsStepped(step view.Step) {
+func (k *Checks) checkReadIndexMessages(step view.Step) {
 	s := step.Server
 	f := &k.facts[s.ID]
 	m := raftMessage(step)
 	if m != nil && m.Kind == raft.ReadIndexReply && !m.Reject {
-		f.reads.covered = max(f.reads.covered, k.leaderRequests[leaderRequest{s.ID, m.ReadID, false}].at)
+		f.reads.confirmedUntil = max(f.reads.confirmedUntil, k.leaderRequests[leaderRequest{s.ID, m.ReadID, false}].at)
 	}
 	if s.Leads() != 0 {
 		c := s.InForce()
-		if (m != nil && showsTerm(m)) || c != f.members || len(c.Voters) == 1 {
+		if (m != nil && provesFollowerTerm(m)) || c != f.members || len(c.Voters) == 1 {
 			k.advanceReadCoverage(s, c)
 		}
 		// The step may have granted reads before it appended the new configuration.
@@ -130,8 +132,8 @@ func (k *Checks) readsStepped(step view.Step) {
 
 func isFinalClass(c session.Class) bool { return c == session.Applied || c == session.Rejected }
 
-// readAnswered checks a response if it depends on a linearizable read.
-func (k *Checks) readAnswered(a Answer) {
+// checkLinearizableResponse checks a response if it depends on a linearizable read.
+func (k *Checks) checkLinearizableResponse(a Answer) {
 	s := a.Server
 	c := a.Call
 	r := a.Reply
@@ -167,10 +169,10 @@ func (k *Checks) readAnswered(a Answer) {
 	k.checkReadQuorum(s, "a read", c.arrivedAt)
 	_, post := c.Query.(replica.Post)
 	// The response to a stored post has the position of its message, which may be older.
-	if stored := post && r.Class == session.Applied; r.Pos.Index < c.committed && !stored {
+	if stored := post && r.Class == session.Applied; r.Pos.Index < c.commitAtArrival && !stored {
 		k.fail(ofFreshness,
 			"n%d served a stale read from a state of %d entries, but %d were committed when the read arrived\nrequest: %s",
-			s.ID, r.Pos.Index, c.committed, c)
+			s.ID, r.Pos.Index, c.commitAtArrival, c)
 	}
 }
 
@@ -191,7 +193,7 @@ func (k *Checks) appliesPost(s *view.Server, q replica.Post) bool {
 func (k *Checks) checkReadQuorum(s *view.Server, what string, asked time.Duration) {
 	k.Looked(ofFreshness)
 	switch {
-	case k.facts[s.ID].reads.covered >= asked:
+	case k.facts[s.ID].reads.confirmedUntil >= asked:
 		k.markOn(s.Leads() != 0 && s.InForce().Joint(), coverage.ReadWhileJoint, s.Name)
 	case s.Leads() == 0:
 		k.fail(ofFreshness,

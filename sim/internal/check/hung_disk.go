@@ -48,9 +48,9 @@ func (k *Checks) checkHungLeader(s *view.Server) {
 // hangFacts holds the measurements that extend the limit for a leader with adaptive timeouts, during one disk hang.
 type hangFacts struct {
 	// timeWithoutFasterVoter is how long the leader has waited for its disk while no other voter was much faster.
-	unrivalled time.Duration
+	timeWithoutFasterVoter time.Duration
 	// transferTargetLatency is the latency of the slowest server to which the leader has tried to transfer leadership.
-	successor time.Duration
+	transferTargetLatency time.Duration
 }
 
 // hungLimit returns how long a leader may wait for its disk. With adaptive timeouts it may wait until another voter is
@@ -59,9 +59,9 @@ type hangFacts struct {
 func (k *Checks) hungLimit(s *view.Server, waited time.Duration) time.Duration {
 	h := &k.facts[s.ID].leading.hang
 	if s.Adaptive && !k.isOutpaced(s, waited) {
-		h.unrivalled = min(waited, timing.LongestSaveWait)
+		h.timeWithoutFasterVoter = min(waited, timing.LongestSaveWait)
 	}
-	h.successor = max(h.successor, k.ackTime(s, s.Status.Raft.Transfer))
-	return timing.HungDiskLimit + max(0, h.unrivalled-timing.LongestTimeout) +
-		4*max(0, 2*h.successor-timing.ElectionBase)
+	h.transferTargetLatency = max(h.transferTargetLatency, k.ackTime(s, s.Status.Raft.Transfer))
+	return timing.HungDiskLimit + max(0, h.timeWithoutFasterVoter-timing.LongestTimeout) +
+		4*max(0, 2*h.transferTargetLatency-timing.ElectionBase)
 }

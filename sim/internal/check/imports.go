@@ -24,7 +24,7 @@ func importsChecker() Checker {
 		Name:   ofImports,
 		Demand: "an imported conversation matches its export, appears once, and is invisible until it is complete",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Applied: k.importApplied, Answered: k.batchAnswered}
+			return Hooks{Applied: k.checkImportCommand, Answered: k.checkImportBatchResponse}
 		},
 	}
 }
@@ -32,20 +32,20 @@ func importsChecker() Checker {
 // ImportBegins records the export with which imported conversations are compared.
 func (k *Checks) ImportBegins(ws *chatmodel.Workspace) { k.workspaces = append(k.workspaces, ws) }
 
-func (k *Checks) importApplied(a Applied) {
-	if a.Outcome.Result.Code != chat.OK || k.found.Failed() {
+func (k *Checks) checkImportCommand(a Applied) {
+	if a.Outcome.Result.Code != chat.OK || k.findings.Failed() {
 		return
 	}
 	m := k.Ledger.Model
 	index := uint64(a.Entry.Index)
-	switch c := unwrapped(a.Command).(type) {
+	switch c := unwrapOperatorCommand(a.Command).(type) {
 	case chat.ImportAccount:
 		if uid := a.Outcome.Result.UID; uint64(uid) == index {
 			k.Ledger.passwords[uid] = []Password{{"", a.Entry.Index}}
 		}
 	case chat.ImportMessage:
 		if c.Late.Update != 0 {
-			k.updateStepApplied(a, c)
+			k.recordImportUpdateStep(a, c)
 		} else if m.MessageOf(index) != nil {
 			if k.Ledger.Model.Walking() {
 				k.fail(ofImports,
@@ -55,7 +55,7 @@ func (k *Checks) importApplied(a Applied) {
 			call := describe.Call(c)
 			call.Dev = lin.Operator
 			call.Dseq = importDseqBase + index
-			k.operated = append(k.operated, OperatorCommand{call, a.Entry.Index, a.Outcome.Result})
+			k.operatorEvents = append(k.operatorEvents, OperatorCommand{call, a.Entry.Index, a.Outcome.Result})
 		}
 	case chat.FinishRestore:
 		if v := m.Conversation(c.Finish.Conversation); v.Importing(index - 1) {
@@ -68,9 +68,9 @@ func (k *Checks) importApplied(a Applied) {
 	}
 }
 
-// updateStepApplied records a step of an import update for the linearizability checker, if the step created or edited a
+// recordImportUpdateStep records a step of an import update for the linearizability checker, if the step created or edited a
 // message. The event uses that message's sequence number.
-func (k *Checks) updateStepApplied(a Applied, c chat.ImportMessage) {
+func (k *Checks) recordImportUpdateStep(a Applied, c chat.ImportMessage) {
 	m := k.Ledger.Model
 	index := uint64(a.Entry.Index)
 	if m.HasApplied(&c, index-1) {
@@ -94,7 +94,7 @@ func (k *Checks) updateStepApplied(a Applied, c chat.ImportMessage) {
 		call.Kind = lin.AdminImportEdit
 	}
 	if msg.Index == index || msg.At(index).Edited == index {
-		k.operated = append(k.operated, OperatorCommand{call, a.Entry.Index, a.Outcome.Result})
+		k.operatorEvents = append(k.operatorEvents, OperatorCommand{call, a.Entry.Index, a.Outcome.Result})
 	}
 }
 
@@ -102,8 +102,8 @@ func (k *Checks) updateStepApplied(a Applied, c chat.ImportMessage) {
 // command has such a high number.
 const importDseqBase = 1 << 32
 
-// unwrapped returns the command inside a chat.ByOperator, or cmd itself if it is not one.
-func unwrapped(cmd chat.Command) chat.Command {
+// unwrapOperatorCommand returns the command inside a chat.ByOperator, or cmd itself if it is not one.
+func unwrapOperatorCommand(cmd chat.Command) chat.Command {
 	if by, ok := cmd.(chat.ByOperator); ok {
 		return by.Command
 	}
@@ -136,9 +136,9 @@ func (k *Checks) SiteRead(s *view.Server, site *chat.ImportSite) {
 	}
 }
 
-// batchAnswered verifies that an acknowledged batch is fully imported, and that a rejected batch is imported up to the
+// checkImportBatchResponse verifies that an acknowledged batch is fully imported, and that a rejected batch is imported up to the
 // message that a log entry rejected.
-func (k *Checks) batchAnswered(a Answer) {
+func (k *Checks) checkImportBatchResponse(a Answer) {
 	q, ok := a.Call.Query.(replica.ImportMessages)
 	if !ok || !isFinalClass(a.Reply.Class) {
 		return

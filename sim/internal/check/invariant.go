@@ -7,13 +7,13 @@ func invariantChecker() Checker {
 		Name:   ofInvariant,
 		Demand: "the invariants that the product's code asserts always hold",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Settled: k.invariants}
+			return Hooks{Settled: k.checkReplicaInvariants}
 		},
 	}
 }
 
-// invariants runs each replica's own consistency check.
-func (k *Checks) invariants() {
+// checkReplicaInvariants runs each replica's own consistency check.
+func (k *Checks) checkReplicaInvariants() {
 	for _, s := range k.unhaltedMembers() {
 		k.Looked(ofInvariant)
 		if err := s.Machine.Check(); err != nil {

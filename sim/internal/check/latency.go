@@ -24,7 +24,7 @@ func latencyChecker() Checker {
 		Demand: "while there is a healthy leader, every request gets a response in time",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Replying: func(step view.Step) {
-				k.facts[step.Server.ID].proposals.follow(step.Server)
+				k.facts[step.Server.ID].proposals.trackLeaderLog(step.Server)
 				k.checkOpenCallLatency()
 			}}
 		},
@@ -48,14 +48,14 @@ const (
 
 	// latencyCheckInterval is the time between two checks of the open calls. Shorter disturbances are not missed,
 	// because they leave a timestamp (see view.World.LinkClear and view.Server.Troubled).
-	latencyEvery = 10 * time.Millisecond
+	latencyCheckInterval = 10 * time.Millisecond
 )
 
 // responseLatencyLimit returns how long a server may take to respond to a call, as the sum of the worst-case delays. A
 // message that was lost earlier is detected within an election timeout plus heartbeats. That is followed by a probe, a
 // read index, two password checks, the follower's backlog, and the entry itself, which may wait for a running save.
 // Pages of results are read sequentially.
-func (k *Checks) answerLimit(c *OpenCall) time.Duration {
+func (k *Checks) responseLatencyLimit(c *OpenCall) time.Duration {
 	w := k.w
 	exchange := 4*time.Duration(w.Plan().Network.DelayMax) +
 		2*(time.Duration(w.Plan().Knobs.SaveMax)+timing.SaveReplyDelay)
@@ -87,7 +87,7 @@ func (k *Checks) answerLimit(c *OpenCall) time.Duration {
 func (k *Checks) checkOpenCallLatency() {
 	w := k.w
 	last := k.latencyCheckedAt
-	if w.Now() < last+latencyEvery {
+	if w.Now() < last+latencyCheckInterval {
 		return
 	}
 	k.latencyCheckedAt = w.Now()
@@ -103,7 +103,7 @@ func (k *Checks) checkOpenCallLatency() {
 			_, post := c.Query.(replica.Post)
 			passedOn := (operator || post) && healthy[s.ID] && s != lead
 			dropped := passedOn && k.WritesStopped(lead.ID) && !k.WritesStopped(s.ID)
-			unreached := s.Older && c.Command != nil && s.Status.Applied < k.facts[s.ID].proposals.earlier
+			unreached := s.Older && c.Command != nil && s.Status.Applied < k.facts[s.ID].proposals.lastInEarlierTerms
 			mayWait := dropped || unreached || (crowded && c.Query != nil)
 			if _, change := c.Query.(replica.Change); change || !healthy[s.ID] || mayWait {
 				c.since = w.Now()
@@ -111,7 +111,7 @@ func (k *Checks) checkOpenCallLatency() {
 			}
 			k.Looked(ofLatency)
 			open := w.Now() - c.since
-			limit := k.answerLimit(c)
+			limit := k.responseLatencyLimit(c)
 			k.Counts.LatencyHeat = max(k.Counts.LatencyHeat, int(100*open/limit))
 			if open > limit {
 				k.fail(ofLatency,
@@ -129,12 +129,12 @@ type proposalFacts struct {
 	term raft.Term // the term that the server leads, or 0
 	last raft.Index
 	// lastInEarlierTerms is the highest log index that the server reached as leader in terms that it no longer leads.
-	earlier raft.Index
+	lastInEarlierTerms raft.Index
 }
 
-func (p *proposalFacts) follow(s *view.Server) {
+func (p *proposalFacts) trackLeaderLog(s *view.Server) {
 	if term := s.Leads(); term != p.term {
-		*p = proposalFacts{term: term, earlier: max(p.earlier, p.last)}
+		*p = proposalFacts{term: term, lastInEarlierTerms: max(p.lastInEarlierTerms, p.last)}
 	}
 	if p.term != 0 {
 		p.last = s.Status.Raft.Last.Index

@@ -61,7 +61,7 @@ func laterChecker() Checker {
 			reminderMadeUp, reminderChangesTime, reminderSkippedTime, reminderDoubledTime, reminderLacksZone,
 			reminderHasInterval},
 		Begin: func(k *Checks) Hooks {
-			l := &laterCheck{k: k, dueIn: map[itemOccurrence]raft.Term{}, proposedIn: map[itemOccurrence]raft.Term{}}
+			l := &laterCheck{k: k, dueInTerm: map[itemOccurrence]raft.Term{}, proposedInTerm: map[itemOccurrence]raft.Term{}}
 			return Hooks{Output: l.noteReading, Stepped: l.stepped, Applied: l.applied,
 				Replying: func(view.Step) { l.checkDueItems() }}
 		},
@@ -74,7 +74,7 @@ type laterCheck struct {
 
 	// dueInTerm and proposedInTerm record the Raft terms in which each scheduled message or reminder became due and was
 	// proposed for delivery. They are never iterated, so map order can't affect determinism.
-	dueIn, proposedIn map[itemOccurrence]raft.Term
+	dueInTerm, proposedInTerm map[itemOccurrence]raft.Term
 
 	checkedAt         time.Duration               // when checkDueItems last ran
 	offsets           [plan.MaxMachines + 1]int64 // each wall clock's offset from simulated time at checkedAt
@@ -114,7 +114,7 @@ func (l *laterCheck) stepped(step view.Step) {
 		return
 	}
 	if in, ok := step.In.(replica.ClockRead); ok {
-		l.markDue(s, in.Date)
+		l.recordDueItems(s, in.Date)
 	}
 	for i := step.Was.Last.Index + 1; i <= s.Status.Raft.Last.Index; i++ {
 		list, _ := s.Machine.Raft().Entries(i, 0)
@@ -128,20 +128,20 @@ func (l *laterCheck) stepped(step view.Step) {
 		case chat.Rewind:
 			if it := l.k.Ledger.Model.Item(c.ID); it != nil {
 				next := chat.Fire{ID: c.ID, Due: c.Due, Next: c.Next}
-				l.checkNext(s, it.At(c.Version).Repeat, next, stampOf(&list[0]).Date)
+				l.checkNextOccurrence(s, it.At(c.Version).Repeat, next, stampOf(&list[0]).Date)
 			}
 		}
 	}
 }
 
-func (l *laterCheck) markDue(lead *view.Server, date int64) {
+func (l *laterCheck) recordDueItems(lead *view.Server, date int64) {
 	majority := l.k.MajorityDate()
 	for _, it := range l.k.Ledger.Model.Items() {
 		t := itemOccurrence{it.ID, it.At(chatmodel.Now).Due}
 		l.k.markOn(majority < t.due && t.due <= date, fastClockOutvoted, lead.Name)
-		if t.due != 0 && t.due <= majority && l.dueIn[t] == 0 {
-			l.dueIn[t] = lead.Leads()
-			l.k.found.Mark(ItemComesDue, lead.Name)
+		if t.due != 0 && t.due <= majority && l.dueInTerm[t] == 0 {
+			l.dueInTerm[t] = lead.Leads()
+			l.k.findings.Mark(ItemComesDue, lead.Name)
 		}
 	}
 }
@@ -151,11 +151,11 @@ func (l *laterCheck) markDue(lead *view.Server, date int64) {
 func (l *laterCheck) checkProposal(lead *view.Server, c chat.Fire, date int64) {
 	k := l.k
 	k.Looked(ofLater)
-	k.found.Mark(ItemProposed, lead.Name)
+	k.findings.Mark(ItemProposed, lead.Name)
 	t := itemOccurrence{c.ID, c.Due}
-	k.markIf(l.proposedIn[t] != 0 && l.proposedIn[t] != lead.Leads(), itemProposedAgain)
+	k.markIf(l.proposedInTerm[t] != 0 && l.proposedInTerm[t] != lead.Leads(), itemProposedAgain)
 	k.markIf(k.w.Date(lead) < c.Due, slowClockOutvoted)
-	l.proposedIn[t] = lead.Leads()
+	l.proposedInTerm[t] = lead.Leads()
 	if shown := l.recentMajorityDate(lead); date > shown {
 		k.fail(ofLater,
 			"n%d sent a scheduled item at a time that no majority of the clocks has confirmed\nitem %d is due at %d, and the entry's date is %d; a majority of the clocks has reached at most %d",
@@ -168,7 +168,7 @@ func (l *laterCheck) checkProposal(lead *view.Server, c chat.Fire, date int64) {
 			lead.ID, c.Fork, fork)
 	}
 	if it := k.Ledger.Model.Item(c.ID); it != nil && it.At(c.Version).Repeats() {
-		l.checkNext(lead, it.At(c.Version).Repeat, c, date)
+		l.checkNextOccurrence(lead, it.At(c.Version).Repeat, c, date)
 	}
 }
 
@@ -177,7 +177,7 @@ func (l *laterCheck) checkProposal(lead *view.Server, c chat.Fire, date int64) {
 // view.Server.Troubled), it may have begun the delivery at any earlier time, so all readings count.
 func (l *laterCheck) recentMajorityDate(lead *view.Server) int64 {
 	k := l.k
-	from := k.w.Now() - k.clockReadingLifetime(lead) - k.answerLimit(&OpenCall{})
+	from := k.w.Now() - k.clockReadingLifetime(lead) - k.responseLatencyLimit(&OpenCall{})
 	if lead.Troubled >= from {
 		from = 0
 	}
@@ -228,7 +228,7 @@ func (k *Checks) majorityDateOf(c *raft.Members, counts func(*view.Server) bool)
 
 // checkNextOccurrence verifies that a repeating reminder's next due time is its first occurrence after the entry's
 // date. A reminder therefore keeps its time of day, and fires only once for several missed occurrences.
-func (l *laterCheck) checkNext(lead *view.Server, r chat.Repeat, c chat.Fire, date int64) {
+func (l *laterCheck) checkNextOccurrence(lead *view.Server, r chat.Repeat, c chat.Fire, date int64) {
 	k := l.k
 	var want chatmodel.Occurrence
 	if chatmodel.KnowsZone(uint64(lead.ID), r.Zone) {
@@ -252,7 +252,7 @@ func (l *laterCheck) checkNext(lead *view.Server, r chat.Repeat, c chat.Fire, da
 func (l *laterCheck) applied(a Applied) {
 	k := l.k
 	m := k.Ledger.Model
-	if !m.UsesScheduler() || k.found.Failed() {
+	if !m.UsesScheduler() || k.findings.Failed() {
 		return
 	}
 	k.Looked(ofLater)
@@ -262,7 +262,7 @@ func (l *laterCheck) applied(a Applied) {
 	}
 	switch c := a.Command.(type) {
 	case chat.Fire:
-		term := l.dueIn[itemOccurrence{c.ID, c.Due}]
+		term := l.dueInTerm[itemOccurrence{c.ID, c.Due}]
 		k.markIf(term != 0 && term < a.Entry.Term && a.Outcome.Message != nil, itemLeftToSuccessor)
 		l.waiting = overdueItem{}
 	case chat.TellWriter:
@@ -297,7 +297,7 @@ func (k *Checks) noteDelivery(a Applied) {
 	default:
 		return
 	}
-	k.operated = append(k.operated,
+	k.operatorEvents = append(k.operatorEvents,
 		OperatorCommand{call, a.Entry.Index, chat.Result{Conversation: msg.Conversation, Seq: msg.Seq}})
 }
 
@@ -307,11 +307,11 @@ func (l *laterCheck) checkDueItems() {
 	k := l.k
 	now := k.w.Now()
 	last := l.checkedAt
-	if now < last+latencyEvery {
+	if now < last+latencyCheckInterval {
 		return
 	}
 	l.checkedAt = now
-	l.followClocks()
+	l.detectClockChanges()
 	due := l.dueUnderHealthyLeader(last)
 	if due == nil || due != l.waiting.item {
 		l.waiting = overdueItem{due, now}
@@ -323,7 +323,7 @@ func (l *laterCheck) checkDueItems() {
 	if l.clocksDisturbedAt != 0 {
 		began = max(began, min(began, l.clocksDisturbedAt)+clockJumpDelay)
 	}
-	if limit := l.limit(); now-began > limit {
+	if limit := l.deliveryLimit(); now-began > limit {
 		k.fail(ofLater,
 			"n%d has not sent a scheduled item that is due\nit has since led a healthy majority for %v, and the limit is %v\nthe item is %s",
 			k.w.Leader().ID, (now - began).Round(time.Millisecond), limit, k.Ledger.Model.ItemText(due))
@@ -332,15 +332,15 @@ func (l *laterCheck) checkDueItems() {
 
 // deliveryLimit returns how long a scheduled message or reminder may wait once it is due. It allows for clock drift
 // while the leader sleeps, for the author's rate limit, and for the commit.
-func (l *laterCheck) limit() time.Duration {
-	limit := ProposedWithin + (clockJumpDelay - 10*time.Second) + l.k.answerLimit(&OpenCall{})
+func (l *laterCheck) deliveryLimit() time.Duration {
+	limit := ProposedWithin + (clockJumpDelay - 10*time.Second) + l.k.responseLatencyLimit(&OpenCall{})
 	if rate := l.k.Ledger.Model.SendRate(); rate != 0 {
 		limit += readingLifetime / time.Duration(rate)
 	}
 	return limit
 }
 
-func (l *laterCheck) followClocks() {
+func (l *laterCheck) detectClockChanges() {
 	w := l.k.w
 	for _, s := range w.Servers() {
 		offset := w.Date(s) - w.Now().Milliseconds()

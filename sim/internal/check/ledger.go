@@ -20,14 +20,14 @@ type Ledger struct {
 	outcome chat.Outcome // buffer for the outcome of the current entry
 	Devices map[session.DeviceID]*Device
 	// All lists every device, in the order of their first commands in the log.
-	All       []*Device
-	Settings  map[string]string // only the settings that have been changed
-	Executed  []Executed        // in log order
-	replaced  []Replacement
-	passwords map[chat.UID][]Password
-	operated  []operatorRecord
-	watched   [plan.MaxMachines + 1]modelServer
-	flushed   flushedRows
+	All                     []*Device
+	Settings                map[string]string // only the settings that have been changed
+	Executed                []Executed        // in log order
+	deviceReplacements      []Replacement
+	passwords               map[chat.UID][]Password
+	appliedOperatorCommands []operatorRecord
+	serverModels            [plan.MaxMachines + 1]modelServer
+	flushed                 flushedRows
 }
 
 // The retention periods that docs/reference/protocol.md promises, in cluster time. They are not imported from core,
@@ -124,14 +124,14 @@ func (k *Checks) applyToLedger(e *raft.Entry) {
 	}
 	if !req.Numbered {
 		k.runCommand(&chatmodel.Entry{Stamp: stampOf(e), Command: req.Command})
-		k.operatorEntry(e, req.Command)
+		k.recordOperatorEntry(e, req.Command)
 		l.recordExecuted(e.Index, &req)
 		k.applied(Applied{Entry: e, Command: req.Command, Outcome: &l.outcome})
 	} else if d := l.executingDevice(&req); d != nil {
 		evidence, _ := replica.EvidenceOf(e.Data) // replicas halt on an entry that they cannot decode
 		k.runCommand(&chatmodel.Entry{Stamp: stampOf(e), Command: req.Command, Numbered: true, Device: chat.DeviceID(d.ID),
 			Evidence: evidence})
-		l.record(d, &req, e.Index)
+		l.recordDecision(d, &req, e.Index)
 		k.checkHasAttempt(e, &req)
 		k.checkAuthorization(d, &req, e.Index)
 		l.recordExecuted(e.Index, &req)
@@ -153,7 +153,7 @@ func (k *Checks) runCommand(e *chatmodel.Entry) {
 	e.Show = l.Chat.Activity
 	k.Looked(ofAccounts)
 	// After a mismatch, the model may be missing a device or an account.
-	if !k.found.Failed() {
+	if !k.findings.Failed() {
 		l.Model.Apply(e, &l.outcome)
 	}
 }
@@ -185,7 +185,7 @@ func (l *Ledger) executingDevice(req *replica.Request) *Device {
 }
 
 // recordDecision stores the outcome of a device's command that has just run, and updates the device's state.
-func (l *Ledger) record(d *Device, req *replica.Request, at raft.Index) {
+func (l *Ledger) recordDecision(d *Device, req *replica.Request, at raft.Index) {
 	result := &l.outcome.Result
 	d.Decisions = append(d.Decisions, Decision{at, req.Fingerprint, result.Code})
 	d.confirmedThrough = max(d.confirmedThrough, min(req.Through, req.DSeq-1))
@@ -201,7 +201,7 @@ func (l *Ledger) record(d *Device, req *replica.Request, at raft.Index) {
 	}
 	if _, reset := req.Command.(chat.UseReset); IsLogin(req.Command) && !reset && l.Chat.Settings().MultiLogin &&
 		len(l.outcome.Closed) > 0 {
-		l.replaced = append(l.replaced, Replacement{New: d.ID, Old: session.DeviceID(l.outcome.Closed[0])})
+		l.deviceReplacements = append(l.deviceReplacements, Replacement{New: d.ID, Old: session.DeviceID(l.outcome.Closed[0])})
 	}
 }
 
@@ -211,8 +211,8 @@ type Replacement struct{ New, Old session.DeviceID }
 // TakeReplacements returns the replacements since the last call. No response names the old device, so the
 // linearizability checker can learn of them only from the log.
 func (l *Ledger) TakeReplacements() (list []Replacement) {
-	list = l.replaced
-	l.replaced = nil
+	list = l.deviceReplacements
+	l.deviceReplacements = nil
 	return list
 }
 
@@ -225,7 +225,7 @@ func (k *Checks) RequestAt(i raft.Index) (replica.Request, bool) {
 	return req, err == nil
 }
 
-func (k *Checks) leaseEnded(n *replica.Note) {
+func (k *Checks) recordLeaseEnd(n *replica.Note) {
 	for _, d := range k.LeasesEnded[n.Index] {
 		if d == n.Device {
 			return

@@ -32,7 +32,7 @@ func levelsChecker() Checker {
 				Committed: k.trackLevel,
 				Stepped: func(step view.Step) {
 					k.checkActiveLevel(step.Server, k.order.seen[step.Server.ID-1].applied)
-					k.levelsStepped(step.Server, step.In)
+					k.checkFeatureLevelStep(step.Server, step.In)
 				},
 			}
 		},
@@ -89,9 +89,9 @@ func (l levelCheck) at(i raft.Index) uint8 {
 	return level
 }
 
-// upgradeAsked returns the key that is added to Checks.attempts once an operator has requested an upgrade. Like the
+// upgradeRequestKey returns the key that is added to Checks.attempts once an operator has requested an upgrade. Like the
 // feature level, that map survives a restore.
-func upgradeAsked() commandID {
+func upgradeRequestKey() commandID {
 	return commandID{fingerprint: chat.Fingerprint(chat.EncodeCommand(chat.Raise{Level: chat.NewestLevel}))}
 }
 
@@ -106,7 +106,7 @@ func (k *Checks) trackLevel(e *raft.Entry) {
 	}
 	req, err := replica.DecodeRequest(e.Data)
 	if up, ok := req.Command.(chat.Raise); err == nil && ok {
-		if _, asked := k.attempts[upgradeAsked()]; up.Level > chat.Rooms && !asked {
+		if _, asked := k.attempts[upgradeRequestKey()]; up.Level > chat.Rooms && !asked {
 			k.fail(ofLevels, "entry %d activated feature level %d, although no operator requested it",
 				e.Index, up.Level)
 		}

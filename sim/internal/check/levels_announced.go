@@ -29,7 +29,7 @@ type levelFacts struct {
 	requested uint8
 }
 
-func (l *levelFacts) hear(in replica.Knows) {
+func (l *levelFacts) recordAnnouncement(in replica.Knows) {
 	l.announced[in.Member] = in.Level
 	if in.Level < l.requested {
 		l.requested = 0
@@ -37,7 +37,7 @@ func (l *levelFacts) hear(in replica.Knows) {
 }
 
 // membersBelow returns the members that have not announced support for a feature level.
-func (l *levelFacts) behind(c *raft.Members, level uint8) (g Group) {
+func (l *levelFacts) membersBelow(c *raft.Members, level uint8) (g Group) {
 	for _, s := range c.Servers {
 		if l.announced[s.ID] < level {
 			g |= GroupOf(s.ID)
@@ -85,7 +85,7 @@ func (k *Checks) checkStoredLevel(s *view.Server) {
 
 // checkFeatureLevelStep records the upgrade requests in a replica's step, and checks the feature levels that the step
 // applies or proposes.
-func (k *Checks) levelsStepped(s *view.Server, in replica.Input) {
+func (k *Checks) checkFeatureLevelStep(s *view.Server, in replica.Input) {
 	f := &k.facts[s.ID]
 	inForce := k.levels.at(s.Status.Applied)
 	// A server that is waiting for a repair applies nothing, and may have lost the row that stores the level.
@@ -96,12 +96,12 @@ func (k *Checks) levelsStepped(s *view.Server, in replica.Input) {
 	if inForce == chat.NewestLevel || f.members == nil {
 		return
 	}
-	if level := levelRequested(in); level > f.levels.requested && f.levels.behind(f.members, level) == 0 {
+	if level := levelRequested(in); level > f.levels.requested && f.levels.membersBelow(f.members, level) == 0 {
 		f.levels.requested = level
 	}
 	for i := f.last + 1; s.Leads() != 0 && i <= s.Status.Raft.Last.Index; i++ {
 		if list, _ := s.Machine.Raft().Entries(i, 0); list[0].Kind == raft.Command && levelOfEntry(&list[0]) > inForce {
-			k.proposesLevel(s, i, levelOfEntry(&list[0]))
+			k.checkLevelProposal(s, i, levelOfEntry(&list[0]))
 		}
 	}
 }
@@ -121,7 +121,7 @@ func levelRequested(in replica.Input) uint8 {
 	return 0
 }
 
-func (k *Checks) proposesLevel(s *view.Server, at raft.Index, level uint8) {
+func (k *Checks) checkLevelProposal(s *view.Server, at raft.Index, level uint8) {
 	k.Looked(ofLevels)
 	f := &k.facts[s.ID]
 	members := s.InForce()
@@ -129,7 +129,7 @@ func (k *Checks) proposesLevel(s *view.Server, at raft.Index, level uint8) {
 		members = f.members
 	}
 	k.LevelProposed = max(k.LevelProposed, level)
-	switch behind := f.levels.behind(members, level); {
+	switch behind := f.levels.membersBelow(members, level); {
 	case behind != 0:
 		k.fail(ofLevels, "n%d proposed feature level %d as entry %d before %v announced support for it",
 			s.ID, level, at, behind.IDs())
@@ -150,14 +150,14 @@ func (k *Checks) UpgradeAnswered(s *view.Server, r *replica.Reply) {
 	if r.Code != string(replica.OlderServer) || !s.Up {
 		return
 	}
-	behind := k.facts[s.ID].levels.behind(s.InForce(), chat.NewestLevel)
+	behind := k.facts[s.ID].levels.membersBelow(s.InForce(), chat.NewestLevel)
 	var named Group
 	for _, word := range strings.Fields(strings.ReplaceAll(r.Why, ",", " ")) {
 		if kind, id := plan.Target(word).Place(); kind == 'n' {
 			named |= GroupOf(raft.ID(id))
 		}
 	}
-	silent := k.facts[s.ID].levels.behind(s.InForce(), chat.FirstLevel)
+	silent := k.facts[s.ID].levels.membersBelow(s.InForce(), chat.FirstLevel)
 	if named == 0 || named&^behind != 0 || (named&silent != 0 && strings.Contains(r.Why, "older version")) {
 		k.fail(ofLevels,
 			"n%d rejected a feature level upgrade without correctly naming the outdated servers\nresponse: %s; outdated: %v, of which %v have announced no level",

@@ -12,9 +12,9 @@ import (
 // This file contains the checkers' own measurements of the delays that a run has imposed on a server. Adaptive timeouts
 // may grow only in proportion to them. Times are on that server's clock.
 
-// scale multiplies d by a number of millionths. It divides first, because a server's clock can jump by days and the
+// scaleByMillionths multiplies d by a number of millionths. It divides first, because a server's clock can jump by days and the
 // product would overflow.
-func scale(d, millionths time.Duration) time.Duration {
+func scaleByMillionths(d, millionths time.Duration) time.Duration {
 	return d/1_000_000*millionths + d%1_000_000*millionths/1_000_000
 }
 
@@ -43,8 +43,8 @@ type sentAppend struct {
 	at    time.Duration
 }
 
-// responded records a follower's response, which arrived after the given silence.
-func (a *ackLatency) responded(m *raft.Message, now, silence time.Duration) {
+// recordResponse records a follower's response, which arrived after the given silence.
+func (a *ackLatency) recordResponse(m *raft.Message, now, silence time.Duration) {
 	if m.Reject || m.Full {
 		a.pending = nil
 	}
@@ -62,8 +62,8 @@ func (a *ackLatency) responded(m *raft.Message, now, silence time.Duration) {
 	a.pending = kept
 }
 
-// timeAppends records the entries that a leader has just sent.
-func (k *Checks) timeAppends(s *view.Server) {
+// recordAppendTimes records the entries that a leader has just sent.
+func (k *Checks) recordAppendTimes(s *view.Server) {
 	acks := &k.facts[s.ID].leading.acks
 	for i := range s.Out.Sends {
 		if m := s.Out.Sends[i].Raft; s.Adaptive && m != nil && len(m.Entries) > 0 && int(m.To) < len(acks) {
@@ -87,19 +87,19 @@ func (k *Checks) transferWait(s *view.Server) time.Duration {
 // that target was.
 func (k *Checks) checkSilentTarget(s *view.Server, in replica.Input) {
 	l := &k.facts[s.ID].leading
-	silence := k.w.LocalTime(s) - max(l.answers[l.transfer].at, l.phaseAt)
+	silence := k.w.LocalTime(s) - max(l.lastResponses[l.transferTarget].at, l.phaseAt)
 	if _, tick := in.(replica.Tick); tick && silence >= s.Status.Raft.Patience+clockStep {
 		k.fail(ofLiveness,
 			"leadership transfer never ends: n%d is blocking writes while it waits for n%d, which has been silent for %v",
-			s.ID, l.transfer, silence)
+			s.ID, l.transferTarget, silence)
 	}
 }
 
 // isOutpaced reports whether another voter has saved more entries than the leader, with a latency of at most a third of
 // the time that the leader has waited.
 func (k *Checks) isOutpaced(s *view.Server, waited time.Duration) bool {
-	waited = scale(waited, 1_000_000-timing.MaxDriftPpm)
-	for i, a := range k.facts[s.ID].leading.answers {
+	waited = scaleByMillionths(waited, 1_000_000-timing.MaxDriftPpm)
+	for i, a := range k.facts[s.ID].leading.lastResponses {
 		if id := raft.ID(i); a.saved > s.Status.Raft.Saved && !a.full && s.InForce().Votes(id) &&
 			waited >= 3*k.ackTime(s, id) {
 			return true
@@ -108,17 +108,17 @@ func (k *Checks) isOutpaced(s *view.Server, waited time.Duration) bool {
 	return false
 }
 
-// timeQuorum measures how long a candidate or leader has been waiting for a quorum when a step begins.
-func (k *Checks) timeQuorum(step view.Step) {
+// measureQuorumWait measures how long a candidate or leader has been waiting for a quorum when a step begins.
+func (k *Checks) measureQuorumWait(step view.Step) {
 	s := step.Server
 	l := &k.facts[s.ID].leading
 	now := k.w.LocalTime(s)
 	was := step.Was.Role
 	// Waits for a quorum that are shorter than a heartbeat interval don't matter.
 	if was.Kind == raft.Leader && now-l.quorumAt > timing.Heartbeat {
-		for _, a := range l.answers {
+		for _, a := range l.lastResponses {
 			heardSince := func(id raft.ID) bool {
-				return id == s.ID || (int(id) < len(l.answers) && l.answers[id].at >= a.at)
+				return id == s.ID || (int(id) < len(l.lastResponses) && l.lastResponses[id].at >= a.at)
 			}
 			if a.at > l.quorumAt && s.InForce().Quorum(heardSince) {
 				l.quorumAt = a.at
@@ -126,7 +126,7 @@ func (k *Checks) timeQuorum(step view.Step) {
 		}
 	}
 	if s.Adaptive && was.Kind == raft.Leader && l.quorumAt <= l.wonAt && now-l.wonAt > 2*time.Second {
-		l.remote = true
+		l.slowFirstQuorum = true
 	}
 	if was.Kind == raft.Leader || was.Kind == raft.Candidate {
 		l.quorum.note(now, min(now-l.quorumAt, timing.LongestQuorumWait))
@@ -142,7 +142,7 @@ func (k *Checks) QuorumWait(s *view.Server) time.Duration {
 		return 0
 	}
 	waited := k.facts[s.ID].leading.quorum.value(k.w.LocalTime(s))
-	return min(scale(3*waited, slowestClock), timing.LongestQuorumWait)
+	return min(scaleByMillionths(3*waited, slowestClock), timing.LongestQuorumWait)
 }
 
 // clockLatency measures how long voters take to report their wall clocks to a leader.
@@ -152,7 +152,7 @@ type clockLatency struct {
 	askedAt time.Duration
 }
 
-func (k *Checks) timeClocks(step view.Step) {
+func (k *Checks) measureClockLatency(step view.Step) {
 	s := step.Server
 	c := &k.facts[s.ID].leading.clocks
 	if p, ok := step.In.(replica.Peer); ok && s.Adaptive && p.Message.Clock != nil && p.Message.Clock.Round == c.round {
@@ -170,7 +170,7 @@ func (k *Checks) timeClocks(step view.Step) {
 // is longer.
 func (k *Checks) clockReadingLifetime(lead *view.Server) time.Duration {
 	c := &k.facts[lead.ID].leading.clocks
-	return max(readingLifetime, scale(2*c.value(c.askedAt), slowestClock))
+	return max(readingLifetime, scaleByMillionths(2*c.value(c.askedAt), slowestClock))
 }
 
 // readLatency holds the delays that a linearizable read on one server has to wait for.
@@ -179,13 +179,13 @@ type readLatency struct {
 	transit   recentDelay // transit time of its appends and their responses, in simulated time
 	// leaderReadyWait is how long the server has recently waited to be able to serve reads: its term must be saved, the
 	// leader must be known, and a leader must have committed an entry of its term.
-	settling recentDelay
+	leaderReadyWait recentDelay
 	// since is when the server's current wait to be able to serve reads began.
 	since     time.Duration
 	unsettled bool
 }
 
-func (k *Checks) timeTransit(m *raft.Message, sent time.Duration) {
+func (k *Checks) measureTransitTime(m *raft.Message, sent time.Duration) {
 	switch now := k.w.Now(); m.Kind {
 	case raft.Append:
 		k.facts[m.From].leading.reads.transit.note(now, now-sent)
@@ -194,7 +194,7 @@ func (k *Checks) timeTransit(m *raft.Message, sent time.Duration) {
 	}
 }
 
-func (k *Checks) timeReads(step view.Step) {
+func (k *Checks) measureReadLatency(step view.Step) {
 	s := step.Server
 	l := &k.facts[s.ID].leading
 	r := &l.reads
@@ -208,8 +208,8 @@ func (k *Checks) timeReads(step view.Step) {
 	if !r.unsettled || role.Term != step.Was.Role.Term {
 		r.since = now
 	}
-	r.settling.note(now, now-r.since)
-	awaitsCommit := role.Kind == raft.Leader && (l.term != role.Term || s.Status.Raft.Commit < l.first)
+	r.leaderReadyWait.note(now, now-r.since)
+	awaitsCommit := role.Kind == raft.Leader && (l.term != role.Term || s.Status.Raft.Commit < l.firstIndexOfTerm)
 	r.unsettled = role.Leader == 0 || s.Disk.Hard.Term < role.Term || awaitsCommit
 }
 
@@ -222,5 +222,5 @@ func (k *Checks) readTime(s *view.Server) time.Duration {
 	l := &k.facts[s.ID].leading
 	now := k.w.LocalTime(s)
 	asLeader := l.quorum.value(now) + 2*l.reads.transit.value(k.w.Now())
-	return timing.Heartbeat + l.reads.settling.value(now) + max(l.reads.roundTrip.value(now), asLeader)
+	return timing.Heartbeat + l.reads.leaderReadyWait.value(now) + max(l.reads.roundTrip.value(now), asLeader)
 }

@@ -18,28 +18,28 @@ import (
 
 // leaderFacts is what a server has learned that matters when it is the leader. Times are on its own clock.
 type leaderFacts struct {
-	term  raft.Term // the term that the server leads or most recently led
-	first raft.Index
-	wonAt time.Duration
+	term             raft.Term // the term that the server leads or most recently led
+	firstIndexOfTerm raft.Index
+	wonAt            time.Duration
 	// slowFirstQuorum is true if the leader waited over two seconds to hear from its first quorum. That allows it one
 	// leadership transfer that nobody requested.
-	remote bool
+	slowFirstQuorum bool
 	// lastResponses holds each peer's last response to an append in the leader's term.
-	answers [plan.MaxMachines + 1]lastResponse
+	lastResponses [plan.MaxMachines + 1]lastResponse
 	// learnerReadyAt is when each learner last reported that it is ready to vote, or 0 if its last report said that it
 	// is not.
-	ready    [plan.MaxMachines + 1]time.Duration
-	transfer raft.ID       // target of the transfer in progress after the last step
-	begunAt  time.Duration // when the current transfer began
-	tried    raft.ID       // the last transfer target that an operator requested
+	learnerReadyAt      [plan.MaxMachines + 1]time.Duration
+	transferTarget      raft.ID       // target of the transfer in progress after the last step
+	transferBegunAt     time.Duration // when the current transfer began
+	lastRequestedTarget raft.ID       // the last transfer target that an operator requested
 	// triedAt is when the leadership transfer to lastRequestedTarget began.
 	triedAt time.Duration
 	// requestedAt is, for each target, when the leader last acted on an operator's request to transfer leadership to
 	// it.
 	requestedAt [plan.MaxMachines + 1]time.Duration
 	// giveUpAt is the deadline of the leadership transfer. The first tick from this time on must abort it.
-	giveUpAt time.Duration
-	ordered  bool // the target has been sent TimeoutNow
+	giveUpAt       time.Duration
+	timeoutNowSent bool // the target has been sent TimeoutNow
 
 	// phaseAt is when the current phase of the leadership transfer began, which is when giveUpAt was set.
 	phaseAt time.Duration
@@ -56,7 +56,7 @@ type leaderFacts struct {
 	// peers are responsive as of that time.
 	raftAt time.Duration
 	// raftTimeout is Raft's adaptive timeout for silent peers, as of its last input.
-	patience time.Duration
+	raftTimeout time.Duration
 
 	timeoutNowTerm raft.Term // the term for which a leader has told this server to campaign
 	// leader is the leader from which this server last received an append, and heardAt is when.
@@ -84,17 +84,17 @@ func (k *Checks) updateLeaderFacts(step view.Step) {
 	in := step.In
 	l := &k.facts[s.ID].leading
 	st := &s.Status.Raft
-	k.timeQuorum(step)
-	k.timeClocks(step)
-	k.timeReads(step)
+	k.measureQuorumWait(step)
+	k.measureClockLatency(step)
+	k.measureReadLatency(step)
 	if t := s.Leads(); t != 0 && t != l.term {
 		l.term = t
-		l.first = k.facts[s.ID].last + 1
+		l.firstIndexOfTerm = k.facts[s.ID].last + 1
 		l.wonAt = k.w.LocalTime(s)
-		l.remote = false
-		l.tried = 0
+		l.slowFirstQuorum = false
+		l.lastRequestedTarget = 0
 		clear(l.acks[:])
-		clear(l.answers[:])
+		clear(l.lastResponses[:])
 		clear(l.requestedAt[:])
 		if l.wonAt-l.heardAt >= recentFailureTimeouts*timing.ElectionBase || k.order.votes[ballot{l.leader, t}] == s.ID {
 			// Forget the previous leader, because it failed long ago or has since voted for this server.
@@ -102,16 +102,16 @@ func (k *Checks) updateLeaderFacts(step view.Step) {
 		}
 	}
 	if s.Leads() != 0 {
-		defer k.timeAppends(s) // record the step's output after its input
+		defer k.recordAppendTimes(s) // record the step's output after its input
 	}
 	if down, ok := in.(replica.PeerDown); ok {
-		l.answers[down.Peer].probing = true
+		l.lastResponses[down.Peer].probing = true
 		l.acks[down.Peer].pending = nil
 	}
 	p, ok := in.(replica.Peer)
 	if _, tick := in.(replica.Tick); tick || (ok && p.Message.Raft != nil) {
 		l.raftAt = k.w.LocalTime(s)
-		l.patience = st.Patience
+		l.raftTimeout = st.Patience
 	}
 	if !ok {
 		return
@@ -119,9 +119,9 @@ func (k *Checks) updateLeaderFacts(step view.Step) {
 	switch m, now := p.Message.Raft, k.w.LocalTime(s); {
 	case p.Message.Change != nil && p.Message.Change.Change.Kind == replica.Announce:
 		if c := &p.Message.Change.Change; c.Ready {
-			l.ready[p.Message.From] = now
+			l.learnerReadyAt[p.Message.From] = now
 		} else {
-			l.ready[p.Message.From] = 0
+			l.learnerReadyAt[p.Message.From] = 0
 		}
 	case m == nil:
 	case m.Kind == raft.TimeoutNow && m.Term == step.Was.Role.Term && m.Term+1 == st.Role.Term:
@@ -131,12 +131,12 @@ func (k *Checks) updateLeaderFacts(step view.Step) {
 		l.leader = m.From
 		l.heardAt = now
 	case m.Kind == raft.AppendReply && s.Leads() != 0:
-		a := &l.answers[m.From]
+		a := &l.lastResponses[m.From]
 		silence := now - max(a.at, l.wonAt)
 		if a.saved == 0 && silence < timing.LongestQuorumWait { // the peer had to save the new term first
 			silence = 0
 		}
-		l.acks[m.From].responded(m, now, silence)
+		l.acks[m.From].recordResponse(m, now, silence)
 		a.at = now
 		a.full = m.Full
 		if !m.Reject {
@@ -151,11 +151,11 @@ func (k *Checks) updateLeaderFacts(step view.Step) {
 // whyUnavailable explains why a leader cannot rely on a member now, or returns "" if it can.
 func (k *Checks) whyUnavailable(s *view.Server, id raft.ID) string {
 	l := &k.facts[s.ID].leading
-	switch a := l.answers[id]; {
+	switch a := l.lastResponses[id]; {
 	case id == s.ID:
-	case a.saved < l.first:
+	case a.saved < l.firstIndexOfTerm:
 		return "it has not acknowledged an entry in this term"
-	case l.raftAt-a.at >= max(l.patience, s.Status.Raft.Patience):
+	case l.raftAt-a.at >= max(l.raftTimeout, s.Status.Raft.Patience):
 		return fmt.Sprintf("it has not responded for %v", k.w.LocalTime(s)-a.at)
 	case a.full:
 		return "its disk is full"
@@ -169,11 +169,11 @@ func (k *Checks) checkTransfer(s *view.Server, in replica.Input) {
 	to := s.Status.Raft.Transfer
 	l := &f.leading
 	asked, _, _ := changeRequested(s, in)
-	if asked != nil && asked.Kind == replica.Lead && asked.IDs[0] != l.tried {
-		l.tried = 0 // a leader remembers only the last request
+	if asked != nil && asked.Kind == replica.Lead && asked.IDs[0] != l.lastRequestedTarget {
+		l.lastRequestedTarget = 0 // a leader remembers only the last request
 	}
-	begun := to != l.transfer
-	l.transfer = to
+	begun := to != l.transferTarget
+	l.transferTarget = to
 	if to == 0 {
 		return
 	}
@@ -185,13 +185,13 @@ func (k *Checks) checkTransfer(s *view.Server, in replica.Input) {
 	}
 	leaves := c.Joint() && !slices.Contains(c.Voters, s.ID)
 	_, drains := f.in.(replica.Drain)
-	unfit := f.short || f.condemned || (f.busySince != 0 && now-f.busySince >= timing.ElectionBase)
+	unfit := f.diskLow || f.stateInvalid || (f.busySince != 0 && now-f.busySince >= timing.ElectionBase)
 	mustGo := drains || f.resigning || unfit
 	k.checkTransferEnds(s, in, begun || mustGo || leaves)
 	if !begun {
 		return
 	}
-	l.begunAt = now
+	l.transferBegunAt = now
 	why := ""
 	switch {
 	case !c.Votes(to):
@@ -200,18 +200,18 @@ func (k *Checks) checkTransfer(s *view.Server, in replica.Input) {
 	case leaves && slices.Contains(c.Voters, to):
 	case asked != nil && asked.Kind == replica.Lead && asked.IDs[0] == to:
 		why = k.whyUnavailable(s, to)
-		if l.tried == to && now < l.triedAt+transferRetryTimeouts*timing.ElectionBase {
+		if l.lastRequestedTarget == to && now < l.triedAt+transferRetryTimeouts*timing.ElectionBase {
 			why = fmt.Sprintf("its last attempt was only %v ago", now-l.triedAt)
 		}
-		l.tried = to
+		l.lastRequestedTarget = to
 		l.triedAt = now
 	case k.w.Plan().Prefer && to < s.ID && now < l.wonAt+2*timing.ElectionBase && l.timeoutNowTerm != l.term:
 		why = k.whyUnavailable(s, to)
 		if to == l.leader {
 			why = "the target has just failed as leader"
 		}
-	case l.remote && l.timeoutNowTerm != l.term:
-		l.remote = false
+	case l.slowFirstQuorum && l.timeoutNowTerm != l.term:
+		l.slowFirstQuorum = false
 	case leaves:
 		why = "the target is also being removed"
 	default:
@@ -223,13 +223,13 @@ func (k *Checks) checkTransfer(s *view.Server, in replica.Input) {
 	}
 }
 
-// keptHandingOver reports whether the same transfer was in progress throughout a step. Within one tick, a resigning
+// isSameTransferOngoing reports whether the same transfer was in progress throughout a step. Within one tick, a resigning
 // leader may abort a transfer, leave a joint configuration, and start a new transfer to the same target.
-func (k *Checks) keptHandingOver(s *view.Server, in replica.Input) bool {
+func (k *Checks) isSameTransferOngoing(s *view.Server, in replica.Input) bool {
 	f := &k.facts[s.ID]
 	_, tick := in.(replica.Tick)
-	mayBeNew := tick && f.resigning && k.w.LocalTime(s)+clockStep >= f.leading.begunAt+timing.ElectionBase
-	return f.leading.transfer != 0 && f.leading.transfer == s.Status.Raft.Transfer && !mayBeNew
+	mayBeNew := tick && f.resigning && k.w.LocalTime(s)+clockStep >= f.leading.transferBegunAt+timing.ElectionBase
+	return f.leading.transferTarget != 0 && f.leading.transferTarget == s.Status.Raft.Transfer && !mayBeNew
 }
 
 // checkTransferEnds verifies that a transfer is aborted in time. The target has at least one election timeout to catch
@@ -241,20 +241,20 @@ func (k *Checks) checkTransferEnds(s *view.Server, in replica.Input, mayBeNew bo
 	if _, tick := in.(replica.Tick); tick && !mayBeNew && now >= l.giveUpAt+clockStep {
 		k.fail(ofLiveness,
 			"leadership transfer never ends: n%d is blocking writes while it waits for n%d, and should have given up %v ago",
-			s.ID, l.transfer, now-l.giveUpAt)
+			s.ID, l.transferTarget, now-l.giveUpAt)
 	}
 	if mayBeNew {
 		l.giveUpAt = now + k.transferWait(s)
 		l.phaseAt = now
-		l.ordered = false
+		l.timeoutNowSent = false
 	}
-	if !l.ordered && slices.ContainsFunc(s.Out.Sends, func(p replica.PeerMessage) bool {
-		return p.Raft != nil && p.Raft.Kind == raft.TimeoutNow && p.To == l.transfer
+	if !l.timeoutNowSent && slices.ContainsFunc(s.Out.Sends, func(p replica.PeerMessage) bool {
+		return p.Raft != nil && p.Raft.Kind == raft.TimeoutNow && p.To == l.transferTarget
 	}) {
 		l.giveUpAt = now + k.transferWait(s)
 		l.phaseAt = now
 		// If the transfer may have restarted in this step, the TimeoutNow may belong to the previous one.
-		l.ordered = !mayBeNew
+		l.timeoutNowSent = !mayBeNew
 	}
 	k.checkSilentTarget(s, in)
 }

@@ -72,7 +72,7 @@ func notificationsChecker() Checker {
 			if !k.w.Plan().HasNotifications() {
 				return Hooks{}
 			}
-			k.notify = &notifyCheck{k: k, accepted: map[chat.DeviceID]acceptedContents{}}
+			k.notify = &notifyCheck{k: k, acceptedByDevice: map[chat.DeviceID]acceptedContents{}}
 			return Hooks{Output: k.notify.updateSenderFacts, Replying: k.notify.stepped, Committed: k.notify.committed,
 				Answered: k.notify.answered}
 		},
@@ -84,8 +84,8 @@ type notifyCheck struct {
 	senders [plan.MaxMachines + 1]senderFacts
 	// acceptedByDevice holds the push notifications that any server has seen a push service accept. It is never
 	// iterated, so map order can't affect determinism.
-	accepted map[chat.DeviceID]acceptedContents
-	gone     []uint64 // subscriptions that a push service has reported as gone
+	acceptedByDevice  map[chat.DeviceID]acceptedContents
+	goneSubscriptions []uint64 // subscriptions that a push service has reported as gone
 }
 
 // acceptedContents lists the notifications that a push service has accepted.
@@ -102,12 +102,12 @@ func (h acceptedContents) covers(alert *chatmodel.Alert) bool {
 // senderFacts is what the checker knows about one server as a sender of push notifications, since that server last
 // started. Times are on that server's clock.
 type senderFacts struct {
-	life      int
-	now       time.Duration
-	committed []logLength // oldest first
-	readings  []clockReading
-	inFlight  []openRequest
-	done      replica.Notification // the notification whose acceptance the current step has received
+	life             int
+	now              time.Duration
+	recentLogLengths []logLength // oldest first
+	readings         []clockReading
+	inFlight         []openRequest
+	justAccepted     replica.Notification // the notification whose acceptance the current step has received
 
 	applied   raft.Index // the applied index after the current step
 	appliedAt time.Duration
@@ -136,12 +136,12 @@ type openRequest struct {
 
 // subscriptionFacts records the requests that one leader has sent for one push subscription, and their results.
 type subscriptionFacts struct {
-	subscription uint64
-	out, failed  bool
-	notBefore    time.Duration
-	accepted     acceptedContents
-	pause        time.Duration // the backoff after the last request, if that request failed
-	pausedFor    uint64        // the log index of the message in the failed request
+	subscription            uint64
+	requestInFlight, failed bool
+	notBefore               time.Duration
+	accepted                acceptedContents
+	backoff                 time.Duration // the backoff after the last request, if that request failed
+	failedMessageIndex      uint64        // the log index of the message in the failed request
 }
 
 func (s *senderFacts) target(subscription uint64) *subscriptionFacts {
@@ -161,13 +161,13 @@ func (n *notifyCheck) updateSenderFacts(step view.Step) {
 		*s = senderFacts{life: v.Life}
 	}
 	s.now = n.k.w.LocalTime(v)
-	s.done = replica.Notification{}
-	if last := len(s.committed) - 1; last >= 0 && s.committed[last].entries == len(n.k.Log) {
-		s.committed = s.committed[:last]
+	s.justAccepted = replica.Notification{}
+	if last := len(s.recentLogLengths) - 1; last >= 0 && s.recentLogLengths[last].entries == len(n.k.Log) {
+		s.recentLogLengths = s.recentLogLengths[:last]
 	}
-	s.committed = append(s.committed, logLength{len(n.k.Log), s.now})
-	for s.now-s.committed[0].until > maxLeaderStaleness {
-		s.committed = s.committed[1:]
+	s.recentLogLengths = append(s.recentLogLengths, logLength{len(n.k.Log), s.now})
+	for s.now-s.recentLogLengths[0].until > maxLeaderStaleness {
+		s.recentLogLengths = s.recentLogLengths[1:]
 	}
 	if s.applied != v.Status.Applied {
 		s.applied = v.Status.Applied
@@ -199,39 +199,39 @@ func (n *notifyCheck) recordResult(v *view.Server, s *senderFacts, in *replica.N
 	t := s.inFlight[i].target
 	s.inFlight = slices.Delete(s.inFlight, i, i+1)
 	if in.Outcome == replica.Accepted {
-		s.done = r.Notification
+		s.justAccepted = r.Notification
 	}
 	if t == nil {
 		return
 	}
-	t.out = false
+	t.requestInFlight = false
 	t.failed = in.Outcome == replica.Failed
 	switch in.Outcome {
 	case replica.Accepted:
-		n.k.found.Mark(NotificationAccepted, v.Name)
+		n.k.findings.Mark(NotificationAccepted, v.Name)
 		t.accepted = append(t.accepted, r.Content)
-		n.accepted[r.Device] = append(n.accepted[r.Device], r.Content)
+		n.acceptedByDevice[r.Device] = append(n.acceptedByDevice[r.Device], r.Content)
 		t.notBefore = s.now + requestGap
-		t.pause = 0
+		t.backoff = 0
 	case replica.Gone:
-		n.gone = append(n.gone, t.subscription)
+		n.goneSubscriptions = append(n.goneSubscriptions, t.subscription)
 		t.notBefore = s.now + alertRetention
 	case replica.Failed:
 		// The leader may have had nothing to send in the meantime, which resets its backoff.
-		if t.pausedFor != r.Content.Index {
-			t.pause = 0
+		if t.failedMessageIndex != r.Content.Index {
+			t.backoff = 0
 		}
-		t.pausedFor = r.Content.Index
-		t.pause = min(max(requestGap, 2*t.pause), maxBackoff)
-		t.notBefore = s.now + max(t.pause, in.RetryAfter)
+		t.failedMessageIndex = r.Content.Index
+		t.backoff = min(max(requestGap, 2*t.backoff), maxBackoff)
+		t.notBefore = s.now + max(t.backoff, in.RetryAfter)
 	}
 }
 
 // unsentAlerts returns the alerts that still have to be sent to a push subscription, except for those that have expired
 // by the given cluster time.
-func (n *notifyCheck) owed(sub *chatmodel.Subscription, pos uint64, now time.Duration) (list []*chatmodel.Alert) {
+func (n *notifyCheck) unsentAlerts(sub *chatmodel.Subscription, pos uint64, now time.Duration) (list []*chatmodel.Alert) {
 	for _, alert := range sub.Alerts(pos) {
-		if sub.Owes(alert) && now-time.Duration(alert.Time) < alertRetention && !n.accepted[sub.Device.ID].covers(alert) {
+		if sub.Owes(alert) && now-time.Duration(alert.Time) < alertRetention && !n.acceptedByDevice[sub.Device.ID].covers(alert) {
 			list = append(list, alert)
 		}
 	}
@@ -257,14 +257,14 @@ func (n *notifyCheck) committed(e *raft.Entry) {
 			continue
 		}
 		sub := m.Subscriptions()[i]
-		if owed := n.owed(sub, chatmodel.Now, time.Duration(e.Time)); len(owed) > 0 && owed[0].Index <= item.Through {
+		if owed := n.unsentAlerts(sub, chatmodel.Now, time.Duration(e.Time)); len(owed) > 0 && owed[0].Index <= item.Through {
 			k.fail(ofNotifications,
 				"a push subscription skipped a message that no push service accepted\nentry %d advanced the subscription of device %s to %d\nthe message is %s",
 				e.Index, deviceText(sub.Device.ID),
 				item.Through, m.AlertText(owed[0]))
 		}
 		k.markIf(item.Gone, subscriptionGone)
-		if item.Gone && !slices.Contains(n.gone, sub.ID) {
+		if item.Gone && !slices.Contains(n.goneSubscriptions, sub.ID) {
 			k.fail(ofNotifications,
 				"a push subscription was removed, although its push service did not report it as gone\nentry %d removed the subscription of device %s",
 				e.Index, deviceText(sub.Device.ID))
@@ -277,7 +277,7 @@ func (n *notifyCheck) answered(a Answer) {
 	if _, test := a.Call.Query.(replica.TryNotify); !test {
 		return
 	}
-	done := &n.senders[a.Server.ID].done
+	done := &n.senders[a.Server.ID].justAccepted
 	accepted := done.Content.Kind == replica.OfTest && done.Device == chat.DeviceID(a.Call.Device)
 	n.k.markOn(accepted, testNotified, a.Server.Name)
 	if applied := a.Reply.Class == session.Applied; applied != accepted && a.Reply.Class != session.NotApplied {
@@ -297,7 +297,7 @@ func (k *Checks) NotificationOwed(upTo uint64, except string, dates ...int64) st
 	}
 	for _, sub := range m.Subscriptions() {
 		// Allow for cluster time advancing after the last entry.
-		owed := k.notify.owed(sub, chatmodel.Now, time.Duration(k.Log[len(k.Log)-1].Time)+10*time.Minute)
+		owed := k.notify.unsentAlerts(sub, chatmodel.Now, time.Duration(k.Log[len(k.Log)-1].Time)+10*time.Minute)
 		silent := slices.ContainsFunc(dates, func(date int64) bool {
 			return sub.Device.Account.Silent(chatmodel.Now, date)
 		})

@@ -34,20 +34,20 @@ type outgoingRequest struct {
 
 func (n *notifyCheck) stepped(step view.Step) {
 	v := step.Server
-	for i := 0; i < len(v.Out.Notifications) && !n.k.found.Failed(); i++ {
+	for i := 0; i < len(v.Out.Notifications) && !n.k.findings.Failed(); i++ {
 		n.k.Looked(ofNotifications)
 		x := outgoingRequest{notifyCheck: n, Notification: &v.Out.Notifications[i], m: n.k.Ledger.Model, server: v,
 			s: &n.senders[v.ID], pos: uint64(v.Status.Applied)}
-		if rule, why := x.brokenRule(); rule != "" {
+		if rule, why := x.findViolation(); rule != "" {
 			n.k.fail(ofNotifications, "n%d %s\nit has applied %d entries, and sent %s\n%s",
 				v.ID, rule, x.pos, describe.Notification(x.Notification), why)
 		}
 	}
 }
 
-// brokenRule returns the first rule that the request violates, and the evidence. If there is none, it records the
+// findViolation returns the first rule that the request violates, and the evidence. If there is none, it records the
 // request.
-func (x *outgoingRequest) brokenRule() (rule, why string) {
+func (x *outgoingRequest) findViolation() (rule, why string) {
 	d := x.m.EverDevice(x.Device)
 	switch x.sub = d.Subscription(x.pos); {
 	case x.m.PushOff(x.pos):
@@ -72,7 +72,7 @@ func (x *outgoingRequest) brokenRule() (rule, why string) {
 		x.s.inFlight = append(x.s.inFlight, openRequest{Notification: *x.Notification})
 		return "", ""
 	}
-	for _, check := range []func() (string, string){x.wrongMoment, x.wrongMessage, x.wrongChoice} {
+	for _, check := range []func() (string, string){x.checkTiming, x.checkContent, x.checkAgainstPendingAlerts} {
 		if rule, why = check(); rule != "" {
 			return rule, why
 		}
@@ -81,7 +81,7 @@ func (x *outgoingRequest) brokenRule() (rule, why string) {
 	return "", ""
 }
 
-func (x *outgoingRequest) wrongMoment() (rule, why string) {
+func (x *outgoingRequest) checkTiming() (rule, why string) {
 	s := x.s
 	t := x.s.target(x.sub.ID)
 	a := x.sub.Device.Account
@@ -89,11 +89,11 @@ func (x *outgoingRequest) wrongMoment() (rule, why string) {
 	switch {
 	case s.term == 0:
 		return "sent a notification, although it is not the leader", ""
-	case int(x.pos) < s.committed[0].entries:
+	case int(x.pos) < s.recentLogLengths[0].entries:
 		return "sent a notification based on stale state",
 			fmt.Sprintf("%d entries were already committed %v earlier, by its own clock",
-				s.committed[0].entries, maxLeaderStaleness)
-	case t.out:
+				s.recentLogLengths[0].entries, maxLeaderStaleness)
+	case t.requestInFlight:
 		return "has two concurrent requests for one push subscription", ""
 	case s.now < t.notBefore:
 		return "sent a notification too soon after the push service's last response",
@@ -152,7 +152,7 @@ func (x *outgoingRequest) whyNotSendable(alert *chatmodel.Alert) (rule, why stri
 	return "", ""
 }
 
-func (x *outgoingRequest) wrongMessage() (rule, why string) {
+func (x *outgoingRequest) checkContent() (rule, why string) {
 	alert := x.alert()
 	got := x.Content
 	if alert == nil {
@@ -178,7 +178,7 @@ func (x *outgoingRequest) wrongMessage() (rule, why string) {
 // checkAgainstPendingAlerts verifies that a push request covers the right messages, and is a summary exactly when it
 // should be. Some pending alerts are certainly due. Others are only possibly due, because they may have been skipped,
 // or accepted in an earlier term.
-func (x *outgoingRequest) wrongChoice() (rule, why string) {
+func (x *outgoingRequest) checkAgainstPendingAlerts() (rule, why string) {
 	got := &x.Content
 	delay := x.m.PushDelay(x.pos)
 	var surely, possibly dueAlerts
@@ -236,11 +236,11 @@ func (x *outgoingRequest) record() {
 	t := x.s.target(x.sub.ID)
 	alert := x.alert()
 	c := &x.Content
-	t.out = true
+	t.requestInFlight = true
 	x.s.inFlight = append(x.s.inFlight, openRequest{*x.Notification, t})
 	mark := func(so bool, m plan.Mark) { x.k.markOn(so, m, x.server.Name) }
 	mark(true, NotificationSent)
-	mark(x.accepted[x.Device].covers(alert), notifiedAgain)
+	mark(x.acceptedByDevice[x.Device].covers(alert), notifiedAgain)
 	mark(x.k.Log[alert.Index-1].Term < x.s.term, notifiedLate)
 	mark(t.failed, notifiedRetry)
 	mark(x.Short, notifiedShort)

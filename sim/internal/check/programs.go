@@ -32,7 +32,7 @@ func programsChecker() Checker {
 		Demand: "an acknowledged post by a bot or webhook is stored exactly once under its account, and none is stored after its token is revoked",
 		Marks:  []plan.Mark{postReplayed, postRevoked},
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Applied: k.programApplied, Answered: k.postAnswered}
+			return Hooks{Applied: k.recordBotActivity, Answered: k.checkPostResponse}
 		},
 	}
 }
@@ -46,15 +46,15 @@ func TokenText(hash chat.InviteHash) string {
 	return fmt.Sprintf("%x", hash[:])
 }
 
-// programApplied records a bot's token as its password, and records stored posts for the linearizability checker.
-func (k *Checks) programApplied(a Applied) {
+// recordBotActivity records a bot's token as its password, and records stored posts for the linearizability checker.
+func (k *Checks) recordBotActivity(a Applied) {
 	l := &k.Ledger
 	result := a.Outcome.Result
-	if result.Code != chat.OK || k.found.Failed() {
+	if result.Code != chat.OK || k.findings.Failed() {
 		return
 	}
 	k.checkUploadKeys(l.Model.MessageOf(uint64(a.Entry.Index)))
-	switch c := unwrapped(a.Command).(type) {
+	switch c := unwrapOperatorCommand(a.Command).(type) {
 	case chat.Raise:
 		l.Model.CompareStoredOptions(l.Chat)
 	case chat.CreateBot:
@@ -85,7 +85,7 @@ func (k *Checks) programApplied(a Applied) {
 		if l.Model.Holder(c.Hash, uint64(a.Entry.Index)).Room != nil {
 			c.To = ""
 		}
-		k.operated = append(k.operated,
+		k.operatorEvents = append(k.operatorEvents,
 			OperatorCommand{transcribe.Post(replica.Post{Hash: c.Hash, Key: c.Key, To: c.To, Body: c.Body}),
 				a.Entry.Index, result})
 	}
@@ -124,7 +124,7 @@ func (k *Checks) storedKey(c chat.Post, at uint64) chat.PostKey {
 	return c.Key
 }
 
-func (k *Checks) postAnswered(a Answer) {
+func (k *Checks) checkPostResponse(a Answer) {
 	q, ok := a.Call.Query.(replica.Post)
 	if !ok || !isFinalClass(a.Reply.Class) {
 		return
@@ -143,7 +143,7 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 	pos := uint64(a.Reply.Pos.Index)
 	switch {
 	case r.Result.Code == chat.NoSuchHook && m.Holder(q.Hash, pos) == nil:
-		k.found.Mark(postRevoked, a.Server.Name)
+		k.findings.Mark(postRevoked, a.Server.Name)
 		return ""
 	case q.Command != nil:
 		return k.wrongBotCommandAnswer(q, a)
@@ -156,7 +156,7 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 		return ""
 	}
 	var p *chatmodel.Program // the token may change owners during the call
-	for at := a.Call.committed; at <= max(a.Call.committed, a.Server.Status.Applied); at++ {
+	for at := a.Call.commitAtArrival; at <= max(a.Call.commitAtArrival, a.Server.Status.Applied); at++ {
 		if holder := m.Holder(q.Hash, uint64(at)); p == nil || (holder != nil && holder.Account.UID == r.Result.UID) {
 			p = holder
 		}
@@ -165,11 +165,11 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 		return "accepted a revoked token"
 	}
 	switch msg := m.MessageOf(pos); {
-	case len(p.Posted(q.Key)) == 0 && !answersWithItsPost(p, q, a):
+	case len(p.Posted(q.Key)) == 0 && !responseRefersToPost(p, q, a):
 		return "acknowledged a post that is not stored"
-	case msg == nil, r.Result != m.PostResult(msg), !answersWithItsPost(p, q, a):
+	case msg == nil, r.Result != m.PostResult(msg), !responseRefersToPost(p, q, a):
 		return "acknowledged a post with the position of a different message"
-	case !r.Replayed && msg.Index <= uint64(a.Call.committed):
+	case !r.Replayed && msg.Index <= uint64(a.Call.commitAtArrival):
 		return "reported a post as new, although it was stored before the request arrived"
 	}
 	if cmd, _ := m.Decided(pos); !r.Replayed && k.facts[a.Server.ID].levels.supported >= chat.Upkeep {
@@ -181,13 +181,13 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 	return ""
 }
 
-// answersWithItsPost reports whether a response refers to the entry of the post, or of an earlier post with the same
+// responseRefersToPost reports whether a response refers to the entry of the post, or of an earlier post with the same
 // key within the bot's deduplication window.
-func answersWithItsPost(p *chatmodel.Program, q replica.Post, a Answer) bool {
-	return p.Answers(uint64(a.Reply.Pos.Index), q.Key, uint64(a.Call.applied), uint64(a.Server.Status.Applied))
+func responseRefersToPost(p *chatmodel.Program, q replica.Post, a Answer) bool {
+	return p.Answers(uint64(a.Reply.Pos.Index), q.Key, uint64(a.Call.appliedAtArrival), uint64(a.Server.Status.Applied))
 }
 
-func carries(c chat.Post, q replica.Post) bool {
+func carriesSameCommand(c chat.Post, q replica.Post) bool {
 	return c.Hash == q.Hash && c.Key == q.Key && chatmodel.Carried(c) == q.Command
 }
 
@@ -198,14 +198,14 @@ func (k *Checks) botCommandApplied(a Applied, c chat.Post) {
 	if !slices.Contains(bot.Posted(c.Key), at) {
 		return
 	}
-	if !slices.ContainsFunc(k.posts, func(q replica.Post) bool { return carries(c, q) }) {
+	if !slices.ContainsFunc(k.posts, func(q replica.Post) bool { return carriesSameCommand(c, q) }) {
 		k.fail(ofPrograms,
 			"a bot command was applied that nobody sent with its token and idempotency key\nit is entry %d",
 			at)
 	}
 	c.Key = k.storedKey(c, at)
 	call := transcribe.Post(replica.Post{Hash: c.Hash, Key: c.Key, Command: chatmodel.Carried(c)})
-	k.operated = append(k.operated, OperatorCommand{call, a.Entry.Index, a.Outcome.Result})
+	k.operatorEvents = append(k.operatorEvents, OperatorCommand{call, a.Entry.Index, a.Outcome.Result})
 }
 
 // wrongBotCommandAnswer describes the rule that the response to a bot's command violates, or returns "". Such a command
@@ -218,14 +218,14 @@ func (k *Checks) wrongBotCommandAnswer(q replica.Post, a Answer) string {
 	c, _ := cmd.(chat.Post)
 	bot := m.Holder(c.Hash, pos)
 	held := false
-	for at := a.Call.applied; at <= a.Server.Status.Applied; at++ {
+	for at := a.Call.appliedAtArrival; at <= a.Server.Status.Applied; at++ {
 		held = held || m.Holder(q.Hash, uint64(at)) == bot
 	}
 	switch {
-	case !r.Replayed && (!carries(c, q) || decided != r.Result || r.Pos.Index <= a.Call.applied):
+	case !r.Replayed && (!carriesSameCommand(c, q) || decided != r.Result || r.Pos.Index <= a.Call.appliedAtArrival):
 		return "responded to a bot command with a result that differs from its entry's result"
 	case r.Class == session.Rejected:
-	case bot == nil || !held || !answersWithItsPost(bot, q, a):
+	case bot == nil || !held || !responseRefersToPost(bot, q, a):
 		return "acknowledged a bot command that was not applied at the reported position"
 	case r.Result != decided && r.Result != m.RepeatedResult(bot, pos):
 		return "acknowledged a bot command with the position of a different message"

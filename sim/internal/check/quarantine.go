@@ -32,7 +32,7 @@ type quarantineCheck struct {
 	// allVotersWereWrong is true if all voters have had wrong database rows at some digest comparison. Learners don't
 	// count in comparisons, so the wrong rows could then win against them, and copies of those rows could gain votes of
 	// their own. Each verdict must still follow from the digests that the replica received (see checkComparisons).
-	unopposed bool
+	allVotersWereWrong bool
 }
 
 // stepped verifies that a quarantined replica sends no snapshots, and that no replica with correct rows quarantines
@@ -46,8 +46,8 @@ func (k *quarantineCheck) stepped(step view.Step) {
 			k.fail(ofQuarantine, "n%d sent n%d a snapshot of state that it had discarded as corrupt: %s",
 				s.ID, m.To, s.Status.Quarantine)
 		}
-		if m.Digests != nil && !k.unopposed {
-			k.unopposed = k.allVotersWrong(m.Digests.Index)
+		if m.Digests != nil && !k.allVotersWereWrong {
+			k.allVotersWereWrong = k.allVotersWrong(m.Digests.Index)
 		}
 	}
 	for i := range s.Out.Notes {
@@ -55,7 +55,7 @@ func (k *quarantineCheck) stepped(step view.Step) {
 			continue
 		}
 		undamaged := len(s.Disk.Scars) == 0 && !s.Forgetful
-		if len(wrong) > 0 && !k.unopposed && !slices.ContainsFunc(wrong, s.Disk.Holds) && undamaged {
+		if len(wrong) > 0 && !k.allVotersWereWrong && !slices.ContainsFunc(wrong, s.Disk.Holds) && undamaged {
 			k.fail(ofQuarantine,
 				"n%d has the correct state, but was outvoted in a digest comparison and quarantined itself: %s",
 				s.ID, s.Status.Quarantine)

@@ -18,69 +18,69 @@ import (
 //   - A replica must immediately draw every conclusion that follows from the newest comparison.
 
 // digestComparison records the digests of their database rows that servers have reported for one log index.
-type comparison struct {
+type digestComparison struct {
 	index   raft.Index
 	digests []replica.VoterDigest
 	differ  bool
 	// ambiguous is true if a server has reported two different digests. The checker doesn't track which replica
 	// received which.
-	ambiguous bool
-	heard     [plan.MaxMachines + 1]Group // for each receiver, the servers whose digests it has received
+	ambiguous    bool
+	receivedFrom [plan.MaxMachines + 1]Group // for each receiver, the servers whose digests it has received
 	// lives is, for each receiving server, the incarnation (process run) to which receivedFrom applies.
 	lives [plan.MaxMachines + 1]int
 	// sentGeneration is, for each server, the generation of its database rows whose digest it has sent. A restart, a
 	// snapshot or a quarantine starts a new generation.
-	own [plan.MaxMachines + 1]int
+	sentGeneration [plan.MaxMachines + 1]int
 }
 
-type comparisons struct {
-	at          map[raft.Index]*comparison
-	differing   []*comparison
+type digestComparisons struct {
+	at          map[raft.Index]*digestComparison
+	differing   []*digestComparison
 	lives, rows [plan.MaxMachines + 1]int // each server's current incarnation and generation of rows
 }
 
 // comparisonFacts is what one replica knows about the comparisons of state digests among the servers.
 type comparisonFacts struct {
-	newest *comparison
+	newest *digestComparison
 	// recent holds the newest digest comparisons that the replica has learned of and must still remember, sorted by log
 	// index.
-	recent []*comparison
+	recent []*digestComparison
 	// splitMayBeUnseen is true if the replica has stopped writes, possibly because of its own digest. The checker never
 	// saw that digest, because the replica had no peer to send it to.
-	unseen bool
+	splitMayBeUnseen bool
 	// sentOwnDigestIn lists the comparisons for which the replica has sent the digest of its current database rows. It
 	// is filled only while those rows are from an unverified snapshot, or while the replica keeps data from before a
 	// repair.
-	told []*comparison
+	sentOwnDigestIn []*digestComparison
 	// majorityHasAsideData is true once the replica knows that a majority has everything in the data that it set aside
 	// before a repair.
-	shared bool
+	majorityHasAsideData bool
 	// splitAt is the last digest comparison in which the replica found that no state has a majority.
-	splitAt *comparison
+	splitAt *digestComparison
 	// sinceSplit holds splitAt and all later digest comparisons.
-	since []*comparison
+	sinceSplit []*digestComparison
 	// verificationUnsaved is true if a comparison has verified the replica's database rows, but its store has not
 	// recorded that yet.
-	unsaved bool
+	verificationUnsaved bool
 }
 
 // startNewGeneration records that a server's database rows were replaced or discarded, so its earlier digests no longer
 // count. If life is true the server has restarted, and has also forgotten the digests that it received.
-func (all *comparisons) forget(id raft.ID, life bool) {
+func (all *digestComparisons) startNewGeneration(id raft.ID, life bool) {
 	all.rows[id]++
 	all.lives[id] += int(bit(life))
 }
 
 // recordDigest records that a server has sent or received a voter's digest in a comparison.
-func (all *comparisons) note(id raft.ID, c *comparison, v replica.VoterDigest) {
+func (all *digestComparisons) recordDigest(id raft.ID, c *digestComparison, v replica.VoterDigest) {
 	if c.lives[id] != all.lives[id] {
 		c.lives[id] = all.lives[id]
-		c.heard[id] = 0
+		c.receivedFrom[id] = 0
 	}
 	if v.Voter == id {
-		c.own[id] = all.rows[id]
+		c.sentGeneration[id] = all.rows[id]
 	} else {
-		c.heard[id] |= GroupOf(v.Voter)
+		c.receivedFrom[id] |= GroupOf(v.Voter)
 	}
 	if slices.Contains(c.digests, v) {
 		return
@@ -92,21 +92,21 @@ func (all *comparisons) note(id raft.ID, c *comparison, v replica.VoterDigest) {
 	}
 }
 
-func (all *comparisons) findOrAdd(index raft.Index) *comparison {
+func (all *digestComparisons) findOrAdd(index raft.Index) *digestComparison {
 	c := all.at[index]
 	if c == nil {
-		c = &comparison{index: index}
+		c = &digestComparison{index: index}
 		all.at[index] = c
 	}
 	return c
 }
 
 // knownTo returns the servers whose digests the server id knows in a comparison.
-func (all *comparisons) knownTo(id raft.ID, c *comparison) (g Group) {
+func (all *digestComparisons) knownTo(id raft.ID, c *digestComparison) (g Group) {
 	if c.lives[id] == all.lives[id] {
-		g = c.heard[id]
+		g = c.receivedFrom[id]
 	}
-	if c.own[id] == all.rows[id] {
+	if c.sentGeneration[id] == all.rows[id] {
 		g |= GroupOf(id)
 	}
 	return g
@@ -125,13 +125,13 @@ const (
 // verdictOf counts the votes in the digests that a server has received. Each voter that has computed its own rows has
 // one vote, even if it has not reported. Voters with copied rows share one vote per digest, if no voter with its own
 // rows has that digest.
-func (k *Checks) verdictOf(s *view.Server, c *comparison) verdict {
+func (k *Checks) verdictOf(s *view.Server, c *digestComparison) verdict {
 	return k.verdictAmong(s, c, votersOf(k.MembersAt(c.index)))
 }
 
 func votersOf(c *raft.Members) Group { return GroupOf(c.Voters...) | GroupOf(c.Old...) }
 
-func (k *Checks) verdictAmong(s *view.Server, c *comparison, voters Group) verdict {
+func (k *Checks) verdictAmong(s *view.Server, c *digestComparison, voters Group) verdict {
 	known := k.comparisons.knownTo(s.ID, c)
 	var own row.Digest
 	digests := make([]row.Digest, 0, plan.MaxMachines)
@@ -175,31 +175,32 @@ func (k *Checks) checkComparisons(s *view.Server, in replica.Input) {
 	all := &k.comparisons
 	news := k.recordDigests(s, in)
 	wasSplit := f.replicasDiffer
-	if st.Quarantine != "" && !f.condemned && slices.ContainsFunc(all.differing, func(c *comparison) bool {
+	if st.Quarantine != "" && !f.stateInvalid && slices.ContainsFunc(all.differing, func(c *digestComparison) bool {
 		return k.hasEvidenceFor(s, c, outvoted)
 	}) {
-		k.condemn(s)
+		k.recordStateInvalid(s)
 	}
 	alone := len(s.InForce().Servers) == 1 // a single server sends no digests
-	if f.unprovenCopy && !st.Copy &&
-		(alone || slices.ContainsFunc(f.compared.told, func(c *comparison) bool { return k.hasEvidenceFor(s, c, proven) })) {
-		f.unprovenCopy = false
-		f.compared.unsaved = true
+	if f.unverifiedSnapshot && !st.Copy &&
+		(alone || slices.ContainsFunc(f.compared.sentOwnDigestIn,
+			func(c *digestComparison) bool { return k.hasEvidenceFor(s, c, proven) })) {
+		f.unverifiedSnapshot = false
+		f.compared.verificationUnsaved = true
 	}
 	k.checkSplitState(s, in, alone)
-	if f.keepsAside {
+	if f.keepsPreRepairData {
 		k.checkAsideRelease(s, alone)
 	}
-	if c := f.compared.newest; news && !f.condemned && !c.ambiguous && all.knownTo(s.ID, c)&GroupOf(s.ID) != 0 {
+	if c := f.compared.newest; news && !f.stateInvalid && !c.ambiguous && all.knownTo(s.ID, c)&GroupOf(s.ID) != 0 {
 		k.checkConclusion(s, c)
 	}
 	if save := s.Out.Save; save != nil && save.Install == nil {
-		if (save.Proven && f.unprovenCopy) || (!save.Proven && f.compared.unsaved) {
+		if (save.Proven && f.unverifiedSnapshot) || (!save.Proven && f.compared.verificationUnsaved) {
 			k.fail(ofQuarantine,
 				"n%d saved its state with verified = %t, but the digests that it received imply %t",
-				s.ID, save.Proven, !f.unprovenCopy)
+				s.ID, save.Proven, !f.unverifiedSnapshot)
 		}
-		f.compared.unsaved = false
+		f.compared.verificationUnsaved = false
 	}
 	if wasSplit && f.replicasDiffer {
 		k.checkWritesStopped(s, in)
@@ -208,13 +209,13 @@ func (k *Checks) checkComparisons(s *view.Server, in replica.Input) {
 
 // hasEvidenceFor reports whether the digests that a server knows in a comparison justify the given verdict on its own
 // database rows.
-func (k *Checks) hasEvidenceFor(s *view.Server, c *comparison, v verdict) bool {
+func (k *Checks) hasEvidenceFor(s *view.Server, c *digestComparison, v verdict) bool {
 	return k.comparisons.knownTo(s.ID, c)&GroupOf(s.ID) != 0 && (c.ambiguous || k.verdictOf(s, c) == v)
 }
 
 // digestAt returns the digest that another server reported in a comparison, and whether the given server knows that
 // digest.
-func (k *Checks) digestAt(s *view.Server, c *comparison, of raft.ID) (replica.VoterDigest, bool) {
+func (k *Checks) digestAt(s *view.Server, c *digestComparison, of raft.ID) (replica.VoterDigest, bool) {
 	i := slices.IndexFunc(c.digests, func(v replica.VoterDigest) bool { return v.Voter == of })
 	if i < 0 || k.comparisons.knownTo(s.ID, c)&GroupOf(of) == 0 {
 		return replica.VoterDigest{}, false
@@ -226,27 +227,28 @@ func (k *Checks) digestAt(s *view.Server, c *comparison, of raft.ID) (replica.Vo
 // most voters have the same database rows as it does, at or after the end of the old log.
 func (k *Checks) checkAsideRelease(s *view.Server, alone bool) {
 	f := &k.facts[s.ID]
-	f.compared.shared = f.compared.shared || alone || slices.ContainsFunc(f.compared.told, func(c *comparison) bool {
-		if c.index < f.asideUpTo || !k.hasEvidenceFor(s, c, proven) {
-			return false
-		}
-		own, _ := k.digestAt(s, c, s.ID)
-		voters := votersOf(k.MembersAt(c.index))
-		same := k.serversWhere(func(o *view.Server) bool {
-			v, told := k.digestAt(s, c, o.ID)
-			return told && v.Digest == own.Digest
+	f.compared.majorityHasAsideData = f.compared.majorityHasAsideData || alone ||
+		slices.ContainsFunc(f.compared.sentOwnDigestIn, func(c *digestComparison) bool {
+			if c.index < f.preRepairDataUpTo || !k.hasEvidenceFor(s, c, proven) {
+				return false
+			}
+			own, _ := k.digestAt(s, c, s.ID)
+			voters := votersOf(k.MembersAt(c.index))
+			same := k.serversWhere(func(o *view.Server) bool {
+				v, told := k.digestAt(s, c, o.ID)
+				return told && v.Digest == own.Digest
+			})
+			return c.ambiguous || 2*(same&voters).Size() > voters.Size()
 		})
-		return c.ambiguous || 2*(same&voters).Size() > voters.Size()
-	})
 	if save := s.Out.Save; save != nil && save.Release {
-		if !f.compared.shared {
+		if !f.compared.majorityHasAsideData {
 			k.fail(ofRepair,
 				"n%d deleted its pre-repair copy before learning that a majority of the voters has its state at entry %d or later",
-				s.ID, f.asideUpTo)
+				s.ID, f.preRepairDataUpTo)
 		}
-		f.keepsAside = false
-		f.asideUpTo = 0
-		f.compared.shared = false
+		f.keepsPreRepairData = false
+		f.preRepairDataUpTo = 0
+		f.compared.majorityHasAsideData = false
 	}
 }
 
@@ -255,15 +257,15 @@ func (k *Checks) checkAsideRelease(s *view.Server, alone bool) {
 func (k *Checks) recordDigests(s *view.Server, in replica.Input) (news bool) {
 	f := &k.facts[s.ID]
 	all := &k.comparisons
-	note := func(c *comparison, v replica.VoterDigest) {
+	note := func(c *digestComparison, v replica.VoterDigest) {
 		before := all.knownTo(s.ID, c)
-		all.note(s.ID, c, v)
+		all.recordDigest(s.ID, c, v)
 		if f.compared.newest == nil || c.index > f.compared.newest.index {
 			f.compared.newest = c
 		}
-		f.compared.keep(c)
-		if split := f.compared.splitAt; split != nil && c.index > split.index && !slices.Contains(f.compared.since, c) {
-			f.compared.since = append(f.compared.since, c)
+		f.compared.rememberComparison(c)
+		if split := f.compared.splitAt; split != nil && c.index > split.index && !slices.Contains(f.compared.sinceSplit, c) {
+			f.compared.sinceSplit = append(f.compared.sinceSplit, c)
 		}
 		news = news || (c == f.compared.newest && before != all.knownTo(s.ID, c))
 	}
@@ -291,8 +293,8 @@ func (k *Checks) recordDigests(s *view.Server, in replica.Input) (news bool) {
 			k.checkOwnDigest(s, d.Of[at], stored.Saved.Digest)
 		}
 		note(c, d.Of[at])
-		if f.unprovenCopy || f.keepsAside {
-			f.compared.told = append(f.compared.told, c)
+		if f.unverifiedSnapshot || f.keepsPreRepairData {
+			f.compared.sentOwnDigestIn = append(f.compared.sentOwnDigestIn, c)
 		}
 	}
 	return news
@@ -300,19 +302,19 @@ func (k *Checks) recordDigests(s *view.Server, in replica.Input) (news bool) {
 
 func (k *Checks) checkOwnDigest(s *view.Server, v replica.VoterDigest, saved row.Digest) {
 	switch f := &k.facts[s.ID]; {
-	case f.condemned:
+	case f.stateInvalid:
 		k.fail(ofQuarantine, "n%d joined a digest comparison with state that it had discarded as corrupt", s.ID)
 	case v.Digest != saved:
 		k.fail(ofQuarantine, "n%d announced the digest %v, but its store has %v", s.ID, v.Digest, saved)
-	case v.Copy != f.unprovenCopy:
+	case v.Copy != f.unverifiedSnapshot:
 		k.fail(ofQuarantine,
 			"n%d announced unverified copy = %t, expected %t (whether its state is from an unverified snapshot)",
-			s.ID, v.Copy, f.unprovenCopy)
+			s.ID, v.Copy, f.unverifiedSnapshot)
 	}
 }
 
 // checkConclusion verifies that a replica has drawn the conclusion that follows from its newest comparison.
-func (k *Checks) checkConclusion(s *view.Server, c *comparison) {
+func (k *Checks) checkConclusion(s *view.Server, c *digestComparison) {
 	k.Looked(ofQuarantine)
 	f := &k.facts[s.ID]
 	heard := k.comparisons.knownTo(s.ID, c)
@@ -327,12 +329,12 @@ func (k *Checks) checkConclusion(s *view.Server, c *comparison) {
 			s.ID, c.index, heard.IDs())
 	case v == nobodyRight:
 		f.compared.splitAt = c
-		f.compared.since = []*comparison{c}
+		f.compared.sinceSplit = []*digestComparison{c}
 	case v == proven && f.replicasDiffer:
 		k.fail(ofQuarantine,
 			"n%d still blocks writes, although the majority agrees with it at entry %d\nit has the digests of %v",
 			s.ID, c.index, heard.IDs())
-	case v == proven && f.unprovenCopy:
+	case v == proven && f.unverifiedSnapshot:
 		k.fail(ofQuarantine,
 			"n%d still marks its state as an unverified copy, although the comparison at entry %d verified it\nit has the digests of %v",
 			s.ID, c.index, heard.IDs())

@@ -16,16 +16,16 @@ import (
 // both stopping and resuming.
 
 // minRememberedComparisons is a lower bound for the number of digest comparisons that a replica remembers.
-const surelyKept = 12
+const minRememberedComparisons = 12
 
-// keep records that a replica has learned of a comparison.
-func (f *comparisonFacts) keep(c *comparison) {
-	at, known := slices.BinarySearchFunc(f.recent, c, func(a, b *comparison) int {
+// rememberComparison records that a replica has learned of a comparison.
+func (f *comparisonFacts) rememberComparison(c *digestComparison) {
+	at, known := slices.BinarySearchFunc(f.recent, c, func(a, b *digestComparison) int {
 		return cmp.Compare(a.index, b.index)
 	})
 	if !known {
 		f.recent = slices.Insert(f.recent, at, c)
-		f.recent = f.recent[max(0, len(f.recent)-surelyKept):]
+		f.recent = f.recent[max(0, len(f.recent)-minRememberedComparisons):]
 	}
 }
 
@@ -35,19 +35,19 @@ func (k *Checks) checkSplitState(s *view.Server, in replica.Input, alone bool) {
 	f := &k.facts[s.ID]
 	was := f.replicasDiffer
 	f.replicasDiffer = s.Status.Diverged
-	f.compared.unseen = f.replicasDiffer && (alone || f.compared.unseen)
+	f.compared.splitMayBeUnseen = f.replicasDiffer && (alone || f.compared.splitMayBeUnseen)
 	p, _ := in.(replica.Peer)
 	// A replica reconsiders whether the replicas have diverged only when it receives a digest.
-	concluded := !was || (p.Message != nil && p.Message.Digests != nil && !f.condemned)
+	concluded := !was || (p.Message != nil && p.Message.Digests != nil && !f.stateInvalid)
 	switch c := f.compared.splitAt; {
-	case f.replicasDiffer && concluded && !f.compared.unseen && !k.hasOpenSplit(s):
+	case f.replicasDiffer && concluded && !f.compared.splitMayBeUnseen && !k.hasOpenSplit(s):
 		k.fail(ofQuarantine,
 			"n%d blocks writes because of diverged replicas, but the digests that it received show no unresolved divergence",
 			s.ID)
 	case was && !f.replicasDiffer && c != nil:
 		f.compared.splitAt = nil
 		// A server on the previous release forgets an old divergence, so it may resume writes without evidence.
-		if !alone && !s.Older && !k.splitMayBeSettled(s, f.compared.since) {
+		if !alone && !s.Older && !k.splitMayBeSettled(s, f.compared.sinceSplit) {
 			k.fail(ofQuarantine,
 				"n%d resumed writes before hearing again from every replica that diverged at entry %d, although none is known to be correct",
 				s.ID, c.index)
@@ -55,19 +55,19 @@ func (k *Checks) checkSplitState(s *view.Server, in replica.Input, alone bool) {
 	}
 }
 
-// votersKnown returns the voters of a comparison according to a replica's own log, which may not have reached that
+// votersPerOwnLog returns the voters of a comparison according to a replica's own log, which may not have reached that
 // index yet. The replica cannot wait for it. The "configuration" checker verifies that the replica follows its log.
-func votersKnown(s *view.Server, c *comparison) Group {
+func votersPerOwnLog(s *view.Server, c *digestComparison) Group {
 	return votersOf(s.Machine.Raft().MembersAt(c.index))
 }
 
 // votersHeard returns the voters whose digests a replica knows in a comparison.
-func (k *Checks) votersHeard(s *view.Server, c *comparison) Group {
-	return k.comparisons.knownTo(s.ID, c) & votersKnown(s, c)
+func (k *Checks) votersHeard(s *view.Server, c *digestComparison) Group {
+	return k.comparisons.knownTo(s.ID, c) & votersPerOwnLog(s, c)
 }
 
 // sawDisagreement reports whether a replica knows of two voters with different digests in a comparison.
-func (k *Checks) sawDisagreement(s *view.Server, c *comparison) bool {
+func (k *Checks) sawDisagreement(s *view.Server, c *digestComparison) bool {
 	heard := k.votersHeard(s, c)
 	said := slices.DeleteFunc(slices.Clone(c.digests), func(v replica.VoterDigest) bool {
 		return heard&GroupOf(v.Voter) == 0
@@ -77,24 +77,24 @@ func (k *Checks) sawDisagreement(s *view.Server, c *comparison) bool {
 	})
 }
 
-// maySplit reports whether a replica knows the digests of most voters in a comparison, and those digests differ.
-func (k *Checks) maySplit(s *view.Server, c *comparison) bool {
-	return 2*k.votersHeard(s, c).Size() > votersKnown(s, c).Size() && k.sawDisagreement(s, c)
+// mayBeSplit reports whether a replica knows the digests of most voters in a comparison, and those digests differ.
+func (k *Checks) mayBeSplit(s *view.Server, c *digestComparison) bool {
+	return 2*k.votersHeard(s, c).Size() > votersPerOwnLog(s, c).Size() && k.sawDisagreement(s, c)
 }
 
 // knowsWinner reports whether a comparison tells a replica which rows are correct.
-func (k *Checks) knowsWinner(s *view.Server, c *comparison) bool {
-	return k.verdictAmong(s, c, votersKnown(s, c)) >= outvoted
+func (k *Checks) knowsWinner(s *view.Server, c *digestComparison) bool {
+	return k.verdictAmong(s, c, votersPerOwnLog(s, c)) >= outvoted
 }
 
 // coversVotersOfSplit reports whether a later digest comparison accounts for every voter of a split, which is a
 // comparison in which no digest had a majority. A voter is covered by its own digest, or by that of another voter which
 // had the same rows in the split and doesn't hold an unverified snapshot. A server that is no longer a voter need not
 // be covered.
-func (k *Checks) heardAgain(s *view.Server, split, c *comparison) bool {
+func (k *Checks) coversVotersOfSplit(s *view.Server, split, c *digestComparison) bool {
 	voters := k.votersHeard(s, split)
 	heard := k.votersHeard(s, c)
-	return c != split && !slices.ContainsFunc((voters&votersKnown(s, c)&^heard).IDs(), func(id raft.ID) bool {
+	return c != split && !slices.ContainsFunc((voters&votersPerOwnLog(s, c)&^heard).IDs(), func(id raft.ID) bool {
 		missing, _ := k.digestAt(s, split, id)
 		// A server on the previous release needs the missing voter's own digest, and accepts no other voter's in its
 		// place.
@@ -110,27 +110,27 @@ func (k *Checks) heardAgain(s *view.Server, split, c *comparison) bool {
 // none of the comparisons that it must remember has resolved that.
 func (k *Checks) hasOpenSplit(s *view.Server) bool {
 	k.Looked(ofQuarantine)
-	return slices.ContainsFunc(k.comparisons.differing, func(split *comparison) bool {
-		return k.maySplit(s, split) && !slices.ContainsFunc(k.facts[s.ID].compared.recent, func(c *comparison) bool {
+	return slices.ContainsFunc(k.comparisons.differing, func(split *digestComparison) bool {
+		return k.mayBeSplit(s, split) && !slices.ContainsFunc(k.facts[s.ID].compared.recent, func(c *digestComparison) bool {
 			if c.index < split.index || c.ambiguous {
 				return false
 			}
-			return k.knowsWinner(s, c) || (!split.ambiguous && !k.sawDisagreement(s, c) && k.heardAgain(s, split, c))
+			return k.knowsWinner(s, c) || (!split.ambiguous && !k.sawDisagreement(s, c) && k.coversVotersOfSplit(s, split, c))
 		})
 	})
 }
 
 // splitMayBeSettled reports whether later digest comparisons may have resolved one in which no digest had a majority (a
 // split). A later split supersedes an earlier one.
-func (k *Checks) splitMayBeSettled(s *view.Server, since []*comparison) bool {
+func (k *Checks) splitMayBeSettled(s *view.Server, since []*digestComparison) bool {
 	k.Looked(ofQuarantine)
-	return slices.ContainsFunc(since, func(split *comparison) bool {
-		return (split == since[0] || k.maySplit(s, split)) && slices.ContainsFunc(since, func(c *comparison) bool {
+	return slices.ContainsFunc(since, func(split *digestComparison) bool {
+		return (split == since[0] || k.mayBeSplit(s, split)) && slices.ContainsFunc(since, func(c *digestComparison) bool {
 			if c.index < split.index {
 				return false
 			}
 			eitherUnclear := split.ambiguous || c.ambiguous
-			return eitherUnclear || k.knowsWinner(s, c) || (!k.sawDisagreement(s, c) && k.heardAgain(s, split, c))
+			return eitherUnclear || k.knowsWinner(s, c) || (!k.sawDisagreement(s, c) && k.coversVotersOfSplit(s, split, c))
 		})
 	})
 }
@@ -139,14 +139,14 @@ func (k *Checks) splitMayBeSettled(s *view.Server, since []*comparison) bool {
 // the absent servers in away. That server took part in the digest comparison, and no other can substitute for it,
 // because those that had the same rows are also absent or hold an unverified snapshot.
 func (k *Checks) SplitAwaits(s *view.Server, away Group) bool {
-	return away != 0 && slices.ContainsFunc(k.comparisons.differing, func(split *comparison) bool {
-		if !split.ambiguous && k.verdictAmong(s, split, votersKnown(s, split)) != nobodyRight {
+	return away != 0 && slices.ContainsFunc(k.comparisons.differing, func(split *digestComparison) bool {
+		if !split.ambiguous && k.verdictAmong(s, split, votersPerOwnLog(s, split)) != nobodyRight {
 			return false
 		}
 		for _, index := range slices.Sorted(maps.Keys(k.comparisons.at)) {
 			c := k.comparisons.at[index]
 			bothClear := !c.ambiguous && !split.ambiguous
-			if c.index > split.index && bothClear && (k.knowsWinner(s, c) || k.heardAgain(s, split, c)) {
+			if c.index > split.index && bothClear && (k.knowsWinner(s, c) || k.coversVotersOfSplit(s, split, c)) {
 				return false
 			}
 		}

@@ -15,7 +15,7 @@ func raftChecker() Checker {
 		Name:   ofRaft,
 		Demand: "each term has at most one leader, logs match, committed entries never change, and a leader commits only by counting entries of its own term",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Output: k.checkLeaderMessage, Stepped: k.logStepped}
+			return Hooks{Output: k.checkLeaderMessage, Stepped: k.checkRaftStep}
 		},
 	}
 }
@@ -26,8 +26,8 @@ type raftCheck struct {
 }
 
 type candidacy struct {
-	who  raft.ID
-	term raft.Term
+	candidate raft.ID
+	term      raft.Term
 }
 
 func newRaftCheck() raftCheck {
@@ -111,8 +111,8 @@ func raftMessage(step view.Step) *raft.Message {
 	return nil
 }
 
-// logStepped checks a replica's role, log and votes after a step.
-func (k *Checks) logStepped(step view.Step) {
+// checkRaftStep checks a replica's role, log and votes after a step.
+func (k *Checks) checkRaftStep(step view.Step) {
 	s := step.Server
 	st := &step.Server.Status.Raft
 	k.checkNewLeader(s, st)
@@ -122,11 +122,11 @@ func (k *Checks) logStepped(step view.Step) {
 		}
 	}
 	k.checkCommits(s, st)
-	eachSent(s, k.checkPreVoteQuorum)
+	forEachSentMessage(s, k.checkPreVoteQuorum)
 }
 
-// eachSent calls look for each Raft message that a server's last step sends.
-func eachSent(s *view.Server, look func(*view.Server, *raft.Message)) {
+// forEachSentMessage calls look for each Raft message that a server's last step sends.
+func forEachSentMessage(s *view.Server, look func(*view.Server, *raft.Message)) {
 	for i := range s.Out.Sends {
 		if m := s.Out.Sends[i].Raft; m != nil {
 			look(s, m)
@@ -219,7 +219,7 @@ func (k *Checks) votersFor(candidate raft.ID, t raft.Term) Group {
 // it is first committed.
 func (k *Checks) checkCommits(s *view.Server, st *raft.Status) {
 	was := &k.order.seen[s.ID-1]
-	for i := max(was.looked, st.Compact.Index) + 1; i <= st.Commit && !k.found.Failed(); i++ {
+	for i := max(was.looked, st.Compact.Index) + 1; i <= st.Commit && !k.findings.Failed(); i++ {
 		k.Looked(ofRaft)
 		m, ok := s.Machine.Raft().Mark(i)
 		switch {

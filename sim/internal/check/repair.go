@@ -41,7 +41,7 @@ func repairChecker() Checker {
 //     end of the run.
 type repairCheck struct {
 	// startedWithoutState is true for each server whose database rows were marked as wrong when it last started.
-	rowless [plan.MaxMachines + 1]bool
+	startedWithoutState [plan.MaxMachines + 1]bool
 	// durableApplied is, for each server, the highest applied index whose database rows it has ever saved durably.
 	durableApplied [plan.MaxMachines + 1]raft.Index
 	// reportedCompacted is, for each server, the highest durably applied entry that it has reported to a peer as
@@ -52,7 +52,7 @@ type repairCheck struct {
 // Opened checks a store's verdict on its own integrity when it is opened.
 func (k *Checks) Opened(s *view.Server, rec *replica.Recovered, damaged bool) {
 	k.Looked(ofRepair)
-	k.repair.rowless[s.ID] = rec.Condemned
+	k.repair.startedWithoutState[s.ID] = rec.Condemned
 	if rec.Verdict != replica.Clean && !damaged {
 		k.fail(ofRepair, "n%d was reported as corrupt, although its disk contains exactly what was saved: %s",
 			s.ID, rec.Why)
@@ -79,14 +79,14 @@ func (k *Checks) checkRepairSave(s *view.Server, save *replica.Save) {
 	}
 	if aside := s.Disk.Aside; save.Release && aside != nil {
 		k.Looked(ofRepair)
-		k.found.Mark(coverage.AsideReleased, s.Name)
+		k.findings.Mark(coverage.AsideReleased, s.Name)
 		if top, on := k.committedIn(aside), k.serversThatApplied(aside); !k.wasMajoritySince(on, top) {
 			k.fail(ofRepair,
 				"n%d deleted its pre-repair copy, which contains the commits up to entry %d, although only %d of %d replicas have saved that state",
 				s.ID, top, on.Size(), len(k.w.Members()))
 		}
 	}
-	rowless := s.Status.Quarantine != "" || (s.Status.Mending != "" && k.repair.rowless[s.ID])
+	rowless := s.Status.Quarantine != "" || (s.Status.Mending != "" && k.repair.startedWithoutState[s.ID])
 	if d := s.Disk; rowless && save.Install == nil && save.Compact > d.Compact.Index {
 		k.Looked(ofRepair)
 		if at := k.entryHeldByNoOther(s, save.Compact); at != 0 {

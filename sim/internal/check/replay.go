@@ -25,7 +25,7 @@ const replayEvery = 2
 
 // checkReplay verifies that applying the whole log from the start produces the state that the replicas have.
 func (k *Checks) checkReplay() {
-	if k.found.Failed() || k.w.Plan().Seed%replayEvery != 0 || len(k.Log) == 0 {
+	if k.findings.Failed() || k.w.Plan().Seed%replayEvery != 0 || len(k.Log) == 0 {
 		return
 	}
 	s := k.unhaltedMembers()[0]

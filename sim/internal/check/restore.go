@@ -31,13 +31,13 @@ func restoreChecker() Checker {
 func (k *Checks) Rewind(to raft.Index, chain raft.Chain) {
 	old := *k
 	if m := k.replay(k.w.Servers()[0], k.Log[:to]); m != nil {
-		old.digest.states[to] = stateOf(m)
+		old.digest.memoryHashes[to] = stateOf(m)
 	}
 	k.reset()
 	k.attempts = old.attempts
-	k.intended = old.intended
+	k.liveCallsByIntent = old.liveCallsByIntent
 	k.feed.shown = old.feed.shown
-	k.digest.states[to] = old.digest.states[to]
+	k.digest.memoryHashes[to] = old.digest.memoryHashes[to]
 	k.once.messages = old.once.messages
 	k.commitTerms = old.commitTerms[:to]
 	k.CommittedAt = old.CommittedAt[:to]
@@ -49,7 +49,7 @@ func (k *Checks) Rewind(to raft.Index, chain raft.Chain) {
 		k.commit(&k.Log[i])
 	}
 	k.Log[to-1].Chain = chain
-	k.operatedTaken = len(k.operated)
+	k.operatorEventsTaken = len(k.operatorEvents)
 	k.rewinding = false
 }
 
@@ -80,7 +80,7 @@ func (k *Checks) Restored(s *view.Server) {
 	at := raft.Index(len(k.Log))
 	if m, err := k.replicaFromDisk(s, s.Disk); err != nil {
 		k.fail(ofRestore, "n%d could not start from the backup: %v", s.ID, err)
-	} else if stateOf(m) != k.digest.states[at] {
+	} else if stateOf(m) != k.digest.memoryHashes[at] {
 		k.fail(ofRestore, "n%d started from the backup with a state that differs from the log's state at entry %d",
 			s.ID, at)
 	}

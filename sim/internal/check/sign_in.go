@@ -27,9 +27,10 @@ func signInChecker() Checker {
 		Name:   ofSignIn,
 		Demand: "authentication is as strong as the account requires, one-time credentials work once, and removal at the SSO provider signs out all devices but an outage signs out none",
 		Begin: func(k *Checks) Hooks {
-			s := &signInCheck{k: k, accounts: map[chat.UID]*credentials{}, proved: map[session.DeviceID]permit{},
-				usedProofs: map[string]raft.Index{},
-				replaced:   map[string]raft.Term{}, tokens: map[uint64]*heldToken{}}
+			s := &signInCheck{k: k, accounts: map[chat.UID]*credentials{},
+				lastAuthByDevice:    map[session.DeviceID]timedAuthorization{},
+				usedProofs:          map[string]raft.Index{},
+				tokenReplacedInTerm: map[string]raft.Term{}, tokens: map[uint64]*heldToken{}}
 			k.signIn = s
 			return Hooks{Applied: s.applied, Stepped: s.stepped}
 		},
@@ -42,8 +43,8 @@ type authStrength string
 const (
 	passwordOnly authStrength = "a password or link alone"
 	secondFactor authStrength = "a second factor"
-	company      authStrength = "SSO sign-in"
-	rescued      authStrength = "a rescue"
+	companySSO   authStrength = "SSO sign-in"
+	byRescueLink authStrength = "a rescue"
 )
 
 // permitLifetime is how long a user's authentication counts as recent, and how long a device approval or a single-use
@@ -52,7 +53,7 @@ const permitLifetime = int64(10 * time.Minute)
 
 // timedAuthorization is a permission that expires. It is either a recent authentication on one device, or a secret that
 // signs in another device.
-type permit struct {
+type timedAuthorization struct {
 	authStrength
 	until  int64
 	secret chat.InviteHash
@@ -62,12 +63,12 @@ type permit struct {
 type credentials struct {
 	issuer, subject string
 	address         string     // the email address that may claim the account through SSO
-	signedIn        raft.Index // the entry of the last SSO sign-in
-	admitted        bool       // admitted by an SSO rule, so the user must keep matching the rules
+	lastSSOSignIn   raft.Index // the entry of the last SSO sign-in
+	admittedByRule  bool       // admitted by an SSO rule, so the user must keep matching the rules
 
 	factors  []factor
 	recovery string
-	permits  [chat.BySinglePassword + 1]permit // indexed by chat.Way
+	permits  [chat.BySinglePassword + 1]timedAuthorization // indexed by chat.Way
 }
 
 // factor is an authenticator app or a passkey.
@@ -77,19 +78,19 @@ type factor struct {
 }
 
 type signInCheck struct {
-	renamed []*renamedLoss
+	renameSignOuts []*renameSignOut
 
-	k        *Checks
-	provider chat.Provider
-	accounts map[chat.UID]*credentials
-	proved   map[session.DeviceID]permit
+	k                *Checks
+	provider         chat.Provider
+	accounts         map[chat.UID]*credentials
+	lastAuthByDevice map[session.DeviceID]timedAuthorization
 	// usedProofs holds the log index at which each single-use credential, such as a one-time code, was used.
 	usedProofs map[string]raft.Index
 
-	tokens    map[uint64]*heldToken // refresh tokens, keyed by the entry that last stored or updated them
-	exchanges []codeExchange
-	refreshes []*refreshRequest
-	replaced  map[string]raft.Term // the term that committed the replacement of each refresh token
+	tokens              map[uint64]*heldToken // refresh tokens, keyed by the entry that last stored or updated them
+	exchanges           []codeExchange
+	refreshes           []*refreshRequest
+	tokenReplacedInTerm map[string]raft.Term // the term that committed the replacement of each refresh token
 
 	entry *raft.Entry // the entry that is being checked
 }
@@ -142,7 +143,7 @@ func (s *signInCheck) require(holds bool, format string, args ...any) {
 }
 
 func (s *signInCheck) applied(a Applied) {
-	if a.Outcome.Result.Code != chat.OK || s.k.found.Failed() {
+	if a.Outcome.Result.Code != chat.OK || s.k.findings.Failed() {
 		return
 	}
 	s.entry = a.Entry
@@ -152,7 +153,7 @@ func (s *signInCheck) applied(a Applied) {
 		req, _ := s.k.RequestAt(a.Entry.Index)
 		s.checkFreshProof(s.k.Ledger.Devices[req.Device], true)
 	}
-	switch uid := a.Outcome.Result.UID; cmd := unwrapped(a.Command).(type) {
+	switch uid := a.Outcome.Result.UID; cmd := unwrapOperatorCommand(a.Command).(type) {
 	case chat.Signup, chat.Login, chat.UseReset, chat.SignIn, chat.Prove, chat.Passwd, chat.DeleteAccount,
 		chat.LinkProvider, chat.AddFactor, chat.RemoveFactor, chat.ApproveDevice, chat.CreateSinglePassword:
 		req, _ := s.k.RequestAt(a.Entry.Index)
@@ -162,17 +163,17 @@ func (s *signInCheck) applied(a Applied) {
 		}
 		s.require(p != nil, "a command succeeded with a credential that nobody presented")
 		if p != nil {
-			s.fromDevice(s.k.Ledger.Devices[req.Device], cmd, p)
+			s.checkDeviceCommand(s.k.Ledger.Devices[req.Device], cmd, p)
 		}
 	case chat.ResetPassword, chat.SetPassword:
-		s.gotPassword(s.credentialsOf(uid))
+		s.recordPasswordSet(s.credentialsOf(uid))
 	case chat.ResetFactors:
 		s.credentialsOf(uid).factors = nil
 		s.credentialsOf(uid).recovery = ""
 	case chat.Unlink:
 		s.credentialsOf(uid).issuer = ""
 	case chat.CreateRescue:
-		s.credentialsOf(uid).permits[chat.ByRescue] = permit{rescued, int64(a.Entry.Time) + cmd.LifeNs, cmd.Hash}
+		s.credentialsOf(uid).permits[chat.ByRescue] = timedAuthorization{byRescueLink, int64(a.Entry.Time) + cmd.LifeNs, cmd.Hash}
 	case chat.SetClaimAddress:
 		s.credentialsOf(cmd.Account).address = cmd.Address
 	case chat.SetProvider:
@@ -184,7 +185,7 @@ func (s *signInCheck) applied(a Applied) {
 	case chat.Warn:
 		s.checkRuleWarningEnd(cmd, a.Outcome)
 	case chat.Refreshed:
-		s.refreshed(cmd, a.Outcome)
+		s.checkTokenRefreshed(cmd, a.Outcome)
 		s.countRenamedLeavers(a.Outcome)
 	case chat.RefreshFailed:
 		s.refreshFailed(cmd, a.Outcome)
@@ -193,18 +194,18 @@ func (s *signInCheck) applied(a Applied) {
 	s.noteLoneAccount()
 }
 
-func (s *signInCheck) gotPassword(c *credentials) {
+func (s *signInCheck) recordPasswordSet(c *credentials) {
 	s.require(!s.isLinked(c), "an SSO-linked account was given a password")
 	c.issuer = ""
 	clear(c.permits[:])
 }
 
-func (s *signInCheck) fromDevice(d *Device, cmd chat.Command, p *proofs.Proof) {
+func (s *signInCheck) checkDeviceCommand(d *Device, cmd chat.Command, p *proofs.Proof) {
 	c := s.credentialsOf(d.UID)
 	until := int64(s.entry.Time) + permitLifetime
 	switch cmd := cmd.(type) {
 	case chat.Prove:
-		s.proved[d.ID] = permit{authStrength: s.verify(d, p), until: until}
+		s.lastAuthByDevice[d.ID] = timedAuthorization{authStrength: s.verifyProof(d, p), until: until}
 	case chat.Passwd, chat.DeleteAccount:
 		if p.Way != chat.ByPassword {
 			s.checkFreshProof(d, true)
@@ -212,12 +213,12 @@ func (s *signInCheck) fromDevice(d *Device, cmd chat.Command, p *proofs.Proof) {
 	case chat.LinkProvider:
 		s.checkFreshProof(d, false)
 		s.link(c, p.Grant)
-		s.proved[d.ID] = permit{authStrength: s.verify(d, p), until: until}
+		s.lastAuthByDevice[d.ID] = timedAuthorization{authStrength: s.verifyProof(d, p), until: until}
 	case chat.AddFactor:
 		if s.checkFreshProof(d, false) == passwordOnly {
-			s.proved[d.ID] = permit{authStrength: secondFactor, until: s.proved[d.ID].until}
+			s.lastAuthByDevice[d.ID] = timedAuthorization{authStrength: secondFactor, until: s.lastAuthByDevice[d.ID].until}
 		}
-		s.enrol(c, p)
+		s.enrolSecondFactor(c, p)
 	case chat.RemoveFactor:
 		s.checkFreshProof(d, true)
 		if c.factors = slices.DeleteFunc(
@@ -226,9 +227,9 @@ func (s *signInCheck) fromDevice(d *Device, cmd chat.Command, p *proofs.Proof) {
 			c.recovery = ""
 		}
 	case chat.ApproveDevice:
-		c.permits[chat.ByApproval] = permit{s.checkFreshProof(d, true), until, chatmodel.ApprovalHash(cmd.Code[:])}
+		c.permits[chat.ByApproval] = timedAuthorization{s.checkFreshProof(d, true), until, chatmodel.ApprovalHash(cmd.Code[:])}
 	case chat.CreateSinglePassword:
-		c.permits[chat.BySinglePassword] = permit{s.checkFreshProof(d, true), until, cmd.Hash}
+		c.permits[chat.BySinglePassword] = timedAuthorization{s.checkFreshProof(d, true), until, cmd.Hash}
 	default:
 		s.checkSignIn(d, cmd, p)
 	}
@@ -238,7 +239,7 @@ func (s *signInCheck) fromDevice(d *Device, cmd chat.Command, p *proofs.Proof) {
 		s.require(t == nil || s.unconfirmedSince(t) == 0,
 			"an account that the SSO provider has not confirmed approved a device")
 	case chat.Passwd, chat.UseReset:
-		s.gotPassword(c)
+		s.recordPasswordSet(c)
 	}
 }
 
@@ -249,13 +250,13 @@ func (s *signInCheck) checkSignIn(d *Device, cmd chat.Command, p *proofs.Proof) 
 	s.require(alone == passwordless,
 		"a device was signed in with an authentication method that its command did not use")
 	if c := s.credentialsOf(d.UID); p.Way == chat.ByProvider && !s.isLinked(c) {
-		s.claim(d.UID, p.Grant)
+		s.checkFirstSSOSignIn(d.UID, p.Grant)
 	}
-	has := s.verify(d, p)
+	has := s.verifyProof(d, p)
 	s.checkStrength(d.UID, has, true)
 	if p.Way != chat.ByPassword && p.Way != chat.BySinglePassword &&
 		(p.Way != chat.ByApproval || len(d.Decisions) > 1) {
-		s.proved[d.ID] = permit{authStrength: has, until: int64(s.entry.Time) + permitLifetime}
+		s.lastAuthByDevice[d.ID] = timedAuthorization{authStrength: has, until: int64(s.entry.Time) + permitLifetime}
 	}
 }
 
@@ -266,9 +267,9 @@ func (s *signInCheck) checkStrength(uid chat.UID, has authStrength, bySettings b
 	c := s.credentialsOf(uid)
 	needs := has
 	switch a := cmp.Or(m.Account(uid), &chatmodel.Account{}); {
-	case has == rescued, a.IsProgram(), !s.k.w.Plan().Password:
+	case has == byRescueLink, a.IsProgram(), !s.k.w.Plan().Password:
 	case s.isLinked(c), bySettings && m.Setting("company-sign-in") == "required" && !a.WasGuest(uint64(s.entry.Index)):
-		needs = company
+		needs = companySSO
 	case len(c.factors) > 0, bySettings && m.Setting("second-factor") == "required":
 		needs = secondFactor
 	}
@@ -278,7 +279,7 @@ func (s *signInCheck) checkStrength(uid chat.UID, has authStrength, bySettings b
 // checkFreshProof verifies that a device has authenticated its user in the last ten minutes, and returns the strength
 // of that proof.
 func (s *signInCheck) checkFreshProof(d *Device, bySettings bool) authStrength {
-	last := s.proved[d.ID]
+	last := s.lastAuthByDevice[d.ID]
 	s.require(int64(s.entry.Time) < last.until,
 		"a device changed its account's authentication methods without recent reauthentication")
 	s.checkStrength(d.UID, last.authStrength, bySettings)
@@ -287,21 +288,21 @@ func (s *signInCheck) checkFreshProof(d *Device, bySettings bool) authStrength {
 
 // verifyProof checks that a presented credential belongs to the device's account and is unused, and returns its
 // strength. The "accounts" checker verifies passwords.
-func (s *signInCheck) verify(d *Device, p *proofs.Proof) authStrength {
+func (s *signInCheck) verifyProof(d *Device, p *proofs.Proof) authStrength {
 	c := s.credentialsOf(d.UID)
 	switch p.Way {
 	case chat.ByPassword:
 		return passwordOnly
 	case chat.ByProvider:
 		s.verifyGrant(c, p.Grant)
-		return company
+		return companySSO
 	case chat.ByNewFactor:
 		s.require(len(c.factors) == 0, "a new second factor was accepted in place of the account's existing one")
-		s.enrol(c, p)
+		s.enrolSecondFactor(c, p)
 	case chat.ByRecoveryCode:
 		s.require(!p.Mistyped && slices.Contains(chatmodel.RecoveryCodes(c.recovery), p.Recovery),
 			"a recovery code was accepted that the account does not have")
-		s.spend("a recovery code", d.UID, p.Recovery)
+		s.markProofUsed("a recovery code", d.UID, p.Recovery)
 	case chat.ByCode, chat.ByPasskey:
 		own := slices.ContainsFunc(c.factors, func(f factor) bool { return f.seed == p.Seed && f.key == p.Passkey.Key })
 		s.require(own && !p.Mistyped, "a code or passkey was accepted that is not the account's")
@@ -314,13 +315,13 @@ func (s *signInCheck) verify(d *Device, p *proofs.Proof) authStrength {
 		}
 		s.require(given.secret == secret && int64(s.entry.Time) < given.until,
 			"an approval, single-use password or rescue link was accepted that is wrong, used or expired")
-		c.permits[p.Way] = permit{}
+		c.permits[p.Way] = timedAuthorization{}
 		return given.authStrength
 	}
 	return secondFactor
 }
 
-func (s *signInCheck) spend(what string, name ...any) {
+func (s *signInCheck) markProofUsed(what string, name ...any) {
 	key := fmt.Sprintln(name...)
 	s.require(s.usedProofs[key] == 0, "%s was accepted twice\nentry %d already used it", what, s.usedProofs[key])
 	s.usedProofs[key] = s.entry.Index
@@ -328,13 +329,13 @@ func (s *signInCheck) spend(what string, name ...any) {
 
 func (s *signInCheck) spendFactor(p *proofs.Proof) {
 	if p.Seed != "" {
-		s.spend("a one-time code", p.Seed, p.Counter)
+		s.markProofUsed("a one-time code", p.Seed, p.Counter)
 	} else {
-		s.spend("a passkey's signature", p.Passkey.Key, p.Challenge)
+		s.markProofUsed("a passkey's signature", p.Passkey.Key, p.Challenge)
 	}
 }
 
-func (s *signInCheck) enrol(c *credentials, p *proofs.Proof) {
+func (s *signInCheck) enrolSecondFactor(c *credentials, p *proofs.Proof) {
 	s.require(p.Way == chat.ByNewFactor && !p.Mistyped && !s.isLinked(c),
 		"a second factor was added without a valid code, or to an SSO-linked account")
 	if p.Recovery != "" {

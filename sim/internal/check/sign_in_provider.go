@@ -50,17 +50,17 @@ func (s *signInCheck) moveProvider(cmd chat.MoveProvider) {
 	}
 }
 
-func (s *signInCheck) admits(c chat.Claims) bool {
+func (s *signInCheck) rulesAdmit(c chat.Claims) bool {
 	p := &s.provider
 	return p.Everybody || slices.Contains(p.Domains, c.Domain) || slices.ContainsFunc(c.Groups, func(g string) bool {
 		return slices.Contains(p.Groups, g)
 	})
 }
 
-// excludes reports whether the provider's rules exclude a user. It returns false for a provider without rules, which
+// rulesExclude reports whether the provider's rules exclude a user. It returns false for a provider without rules, which
 // admits users only by invite.
-func (s *signInCheck) excludes(c chat.Claims) bool {
-	return len(s.provider.Domains)+len(s.provider.Groups) > 0 && !s.admits(c)
+func (s *signInCheck) rulesExclude(c chat.Claims) bool {
+	return len(s.provider.Domains)+len(s.provider.Groups) > 0 && !s.rulesAdmit(c)
 }
 
 func (s *signInCheck) isConfirmed(g *proofs.Grant) bool {
@@ -69,9 +69,9 @@ func (s *signInCheck) isConfirmed(g *proofs.Grant) bool {
 	return confirmed
 }
 
-// claim checks an SSO sign-in to an account that was not linked yet. The model checks whether an invite or a reset link
-// is valid.
-func (s *signInCheck) claim(uid chat.UID, g *proofs.Grant) {
+// checkFirstSSOSignIn checks an SSO sign-in to an account that was not linked yet. The model checks whether an invite
+// or a reset link is valid.
+func (s *signInCheck) checkFirstSSOSignIn(uid chat.UID, g *proofs.Grant) {
 	if !s.isConfirmed(g) {
 		return
 	}
@@ -81,11 +81,11 @@ func (s *signInCheck) claim(uid chat.UID, g *proofs.Grant) {
 	evidence, _ := replica.EvidenceOf(s.entry.Data)
 	switch a := m.Account(uid); {
 	case uint64(uid) == at || a == nil:
-		s.require(evidence.Invite != chat.InviteHash{} || s.admits(g.Told[0]),
+		s.require(evidence.Invite != chat.InviteHash{} || s.rulesAdmit(g.Told[0]),
 			"an account was created for somebody whom no SSO rule or invite admits")
 	case a.HadReset(evidence.Invite, at-1):
 		s.checkStrength(uid, passwordOnly, false)
-		s.require(m.Level() < chat.Continuity || !s.excludes(g.Told[0]),
+		s.require(m.Level() < chat.Continuity || !s.rulesExclude(g.Told[0]),
 			"a reset link linked an SSO identity that the rules exclude")
 	default:
 		s.require(m.Unclaimed(a, at-1) && c.address != "" && c.address == g.Told[0].Address,
@@ -106,13 +106,13 @@ func (s *signInCheck) verifyGrant(c *credentials, g *proofs.Grant) {
 	}
 	s.require(s.isLinked(c) && c.subject == g.Person.Subject,
 		"an SSO sign-in succeeded for an account that is linked to a different identity")
-	s.require(!c.admitted || !s.excludes(g.Told[0]),
+	s.require(!c.admittedByRule || !s.rulesExclude(g.Told[0]),
 		"somebody signed in who is no longer in an allowed domain or group")
-	s.spend("an authorization code", g.Session)
-	c.admitted = c.admitted || s.admits(g.Told[0])
-	c.signedIn = s.entry.Index
+	s.markProofUsed("an authorization code", g.Session)
+	c.admittedByRule = c.admittedByRule || s.rulesAdmit(g.Told[0])
+	c.lastSSOSignIn = s.entry.Index
 	if g.Told[0].RefreshToken != "" {
-		s.hold(g, c, g.Told[0])
+		s.recordHeldToken(g, c, g.Told[0])
 	}
 }
 
@@ -128,7 +128,7 @@ func (s *signInCheck) stepped(step view.Step) {
 	}
 	for _, ask := range n.Out.Refreshes {
 		k.Looked(ofSignIn)
-		switch term, replaced := s.replaced[ask.Token]; {
+		switch term, replaced := s.tokenReplacedInTerm[ask.Token]; {
 		case s.provider.Epoch != k.w.Epoch() && s.provider.Issuer != "":
 			k.fail(ofSignIn, "n%d refreshed an SSO token before an operator confirmed the restore", n.ID)
 		case n.Leads() == 0, replaced && term <= n.Leads(),
@@ -153,7 +153,7 @@ func (s *signInCheck) checkCodeExchange(n *view.Server, ask *replica.CheckProof)
 	underWay := func(e codeExchange) bool {
 		return e.term == n.Leads() && e.call.command == c.command && slices.Contains(open, e.call)
 	}
-	if was := s.k.Ledger.Devices[c.Device].Decided(c.DSeq); (was != nil && was.At <= c.told) ||
+	if was := s.k.Ledger.Devices[c.Device].Decided(c.DSeq); (was != nil && was.At <= c.clientKnownIndex) ||
 		slices.ContainsFunc(s.exchanges, underWay) {
 		s.k.fail(ofSignIn,
 			"n%d resent an authorization code for a command that is already applied or in progress\nrequest: %s",

@@ -20,19 +20,19 @@ import (
 
 // heldToken is a refresh token that the cluster holds, with what has happened since it last worked.
 type heldToken struct {
-	grant       *proofs.Grant
-	owner       *credentials
-	signInEntry raft.Index // the entry of the sign-in that created the token
-	expires     int64      // cluster time of the expiry that the provider announced; 0 if none
-	failed      raft.Index // the entry of its first failure, or 0
+	grant             *proofs.Grant
+	owner             *credentials
+	signInEntry       raft.Index // the entry of the sign-in that created the token
+	expires           int64      // cluster time of the expiry that the provider announced; 0 if none
+	firstFailureIndex raft.Index // the entry of its first failure, or 0
 	// wasOnlyToken is true if, at some time, no other account had a refresh token.
-	wasAlone bool
-	version  uint64 // version of the provider's configuration at the last renewal, or 0
+	wasOnlyToken bool
+	version      uint64 // version of the provider's configuration at the last renewal, or 0
 	// interval is the shortest refresh interval that has been configured since the token was last renewed.
 	interval int64
 }
 
-func (s *signInCheck) hold(g *proofs.Grant, owner *credentials, told chat.Claims) *heldToken {
+func (s *signInCheck) recordHeldToken(g *proofs.Grant, owner *credentials, told chat.Claims) *heldToken {
 	t := &heldToken{grant: g, owner: owner, signInEntry: s.entry.Index, interval: s.interval()}
 	if told.TokenLifeSec != 0 {
 		t.expires = int64(s.entry.Time) + int64(told.TokenLifeSec)*int64(time.Second)
@@ -51,10 +51,10 @@ func (s *signInCheck) newestToken(a *chatmodel.Account) *heldToken {
 
 // unconfirmedSince returns the cluster time since which a token's renewals have been failing, or 0.
 func (s *signInCheck) unconfirmedSince(t *heldToken) int64 {
-	if t.failed <= t.owner.signedIn {
+	if t.firstFailureIndex <= t.owner.lastSSOSignIn {
 		return 0
 	}
-	return int64(s.k.Log[t.failed-1].Time)
+	return int64(s.k.Log[t.firstFailureIndex-1].Time)
 }
 
 func (s *signInCheck) isOverdue(t *heldToken, now int64) bool {
@@ -81,7 +81,7 @@ func (s *signInCheck) noteLoneAccount() {
 		return
 	}
 	if good, dead, t := s.countTokens(); good+dead == 1 {
-		t.wasAlone = true
+		t.wasOnlyToken = true
 	}
 }
 
@@ -94,7 +94,7 @@ func (s *signInCheck) takeToken(version uint64, out *chat.Outcome) *heldToken {
 	return t
 }
 
-func (s *signInCheck) refreshed(cmd chat.Refreshed, out *chat.Outcome) {
+func (s *signInCheck) checkTokenRefreshed(cmd chat.Refreshed, out *chat.Outcome) {
 	if cmd.Revoked {
 		s.refreshFailed(chat.RefreshFailed{Account: cmd.Account, TokenVersion: cmd.TokenVersion}, out)
 		return
@@ -106,20 +106,20 @@ func (s *signInCheck) refreshed(cmd chat.Refreshed, out *chat.Outcome) {
 	told := t.grant.Told
 	next := cmd.Claims.RefreshToken
 	if i := slices.IndexFunc(told, func(c chat.Claims) bool { return c.RefreshToken == next }); i > 0 && next != "" {
-		s.replaced[told[i-1].RefreshToken] = s.entry.Term
+		s.tokenReplacedInTerm[told[i-1].RefreshToken] = s.entry.Term
 	}
-	renewed := s.hold(t.grant, t.owner, cmd.Claims)
+	renewed := s.recordHeldToken(t.grant, t.owner, cmd.Claims)
 	renewed.signInEntry = t.signInEntry
 	renewed.version = cmd.Version
 	if who := t.grant.Person; len(out.Closed) > 0 && who.RenamedTo != "" && cmd.Claims.Domain == who.RenamedTo {
-		s.renamed = append(s.renamed,
-			&renamedLoss{account: cmd.Account, person: who, version: t.version, at: s.entry.Index})
+		s.renameSignOuts = append(s.renameSignOuts,
+			&renameSignOut{account: cmd.Account, person: who, version: t.version, at: s.entry.Index})
 	}
 	renewed.expires = cmp.Or(renewed.expires, t.expires)
 	if len(out.Closed) > 0 {
-		s.require(slices.ContainsFunc(told, s.excludes),
+		s.require(slices.ContainsFunc(told, s.rulesExclude),
 			"devices were signed out, although the SSO provider confirmed the user")
-		s.devicesEnded(cmd.Account, out, true)
+		s.recordDevicesSignedOut(cmd.Account, out, true)
 		left, code := s.k.Ledger.Chat.Belongings(0, s.k.Ledger.Model.Account(cmd.Account).Name, int64(s.entry.Time))
 		s.require(code == chat.OK && left.ResetLinks == 0, "somebody whom no SSO rule admits still has a reset link")
 	}
@@ -136,7 +136,7 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 	s.tokens[uint64(s.entry.Index)] = t
 	overdue := s.isOverdue(t, now)
 	if s.unconfirmedSince(t) == 0 {
-		t.failed = s.entry.Index
+		t.firstFailureIndex = s.entry.Index
 	}
 	if s.k.Ledger.Model.Level() >= chat.Everyday {
 		s.require(t.grant.Disowned || !s.offersOffboarding(out, cmd.Account),
@@ -147,7 +147,7 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 	}
 	outages := t.grant.Outages()
 	expired := t.expires != 0 && now >= t.expires
-	alone := t.wasAlone && cmd.Failure != chat.TokenRefused
+	alone := t.wasOnlyToken && cmd.Failure != chat.TokenRefused
 	outagesSuffice := outages > 1 || (outages == 1 && (alone || expired))
 	s.require(t.grant.Denied || overdue || outagesSuffice, "an outage of the SSO provider signed out devices")
 	if !t.grant.Denied && !overdue {
@@ -159,7 +159,7 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 		"devices were signed out, although the SSO provider did not reject the latest sign-in")
 	s.require(!hasAnother || !s.offersOffboarding(out, cmd.Account),
 		"the expiry of one SSO session was reported as the user's removal")
-	s.devicesEnded(cmd.Account, out, !hasAnother && !overdue && !expired && cmd.Failure != chat.TokenExpired)
+	s.recordDevicesSignedOut(cmd.Account, out, !hasAnother && !overdue && !expired && cmd.Failure != chat.TokenExpired)
 }
 
 // The intervals that docs/reference/sso.md promises.
@@ -192,8 +192,8 @@ func (s *signInCheck) offersOffboarding(out *chat.Outcome, uid chat.UID) bool {
 	return a != nil && out.Message != nil && strings.Contains(out.Message.Body, "user offboard "+a.Name+"`")
 }
 
-// renamedLoss is a user who was signed out only because their domain and group were renamed at the identity provider.
-type renamedLoss struct {
+// renameSignOut is a user who was signed out only because their domain and group were renamed at the identity provider.
+type renameSignOut struct {
 	account chat.UID
 	person  *proofs.Person
 	version uint64 // version of the provider's configuration that had admitted the user
@@ -206,7 +206,7 @@ type renamedLoss struct {
 func (s *signInCheck) countRenamedLeavers(out *chat.Outcome) {
 	m := s.k.Ledger.Model
 	offers := 0
-	for _, loss := range s.renamed {
+	for _, loss := range s.renameSignOuts {
 		if loss.person.RenamedTo != "" && loss.version == m.Provider().Version && m.Level() >= chat.Everyday {
 			loss.offered = loss.offered || s.offersOffboarding(out, loss.account)
 			if loss.offered {
@@ -225,13 +225,13 @@ func (s *signInCheck) checkRuleWarningEnd(cmd chat.Warn, out *chat.Outcome) {
 		return
 	}
 	warning, absent, _ := strings.Cut(out.Message.Body, "Not signed in again so far:")
-	for _, loss := range s.renamed {
+	for _, loss := range s.renameSignOuts {
 		a := s.k.Ledger.Model.Account(loss.account)
 		c := s.credentialsOf(loss.account)
 		names := func(text string) bool {
 			return strings.Contains(text, " "+a.Name+",") || strings.Contains(text, " "+a.Name+".")
 		}
-		isBack := c.signedIn >= loss.at || a.HasRefreshToken()
+		isBack := c.lastSSOSignIn >= loss.at || a.HasRefreshToken()
 		isOut := a.Lives() && !a.Suspended && s.isLinked(c) && !isBack
 		if isOut && names(warning) {
 			s.require(names(absent) || strings.Contains(absent, " more."),
@@ -241,21 +241,21 @@ func (s *signInCheck) checkRuleWarningEnd(cmd chat.Warn, out *chat.Outcome) {
 	}
 }
 
-// devicesEnded records for the linearizability checker that an account has lost all of its devices, if it has. After a
+// recordDevicesSignedOut records for the linearizability checker that an account has lost all of its devices, if it has. After a
 // removal at the provider, it must have.
-func (s *signInCheck) devicesEnded(uid chat.UID, out *chat.Outcome, removed bool) {
+func (s *signInCheck) recordDevicesSignedOut(uid chat.UID, out *chat.Outcome, removed bool) {
 	c := s.credentialsOf(uid)
 	l := &s.k.Ledger
 	all := len(out.Closed) == len(l.Open(uid))
 	if removed {
 		s.require(all, "a user who was removed at the SSO provider still has a signed-in device")
-		c.permits[chat.ByApproval] = permit{}
-		c.permits[chat.BySinglePassword] = permit{}
+		c.permits[chat.ByApproval] = timedAuthorization{}
+		c.permits[chat.BySinglePassword] = timedAuthorization{}
 	}
 	if all {
 		call := lin.Event{Op: lin.OpAdmin, Kind: lin.AdminEndDevices, Name: l.Model.Account(uid).Name,
 			Dev: lin.Operator, Dseq: importDseqBase + uint64(s.entry.Index)}
-		s.k.operated = append(s.k.operated, OperatorCommand{Call: call, At: s.entry.Index})
+		s.k.operatorEvents = append(s.k.operatorEvents, OperatorCommand{Call: call, At: s.entry.Index})
 	}
 }
 
@@ -277,7 +277,7 @@ func (k *Checks) StillSignedIn(now int64, outage bool) string {
 			return fmt.Sprintf("a user has remained unconfirmed for longer than unconfirmed-max\nthe user is %q",
 				a.Name)
 		case outage:
-		case g.Revoked && canTell, !g.Revoked && t.owner.admitted && s.excludes(g.Person.Claims()):
+		case g.Revoked && canTell, !g.Revoked && t.owner.admittedByRule && s.rulesExclude(g.Person.Claims()):
 			return fmt.Sprintf("a user who was removed at the SSO provider is still signed in\nthe user is %q", a.Name)
 		case g.Revoked && s.unconfirmedSince(t) == 0 && k.Ledger.Model.Level() >= chat.Continuity:
 			return fmt.Sprintf("a user who was removed at the SSO provider is not marked as unconfirmed\nthe user is %q",

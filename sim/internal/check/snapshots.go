@@ -81,7 +81,7 @@ func (k *Checks) checkSnapshotRoundTrip(s *view.Server, snap *replica.Held) erro
 	if a, b := stateOf(one), stateOf(two); a != b {
 		return fmt.Errorf("the restored state has hash %x, but loading the rows gives %x", b, a)
 	}
-	if was, ok := k.digest.states[mark.Index]; ok && was != stateOf(two) {
+	if was, ok := k.digest.memoryHashes[mark.Index]; ok && was != stateOf(two) {
 		return fmt.Errorf("the restored state has hash %x, but the state in memory had %x", stateOf(two), was)
 	}
 	return nil

@@ -32,11 +32,11 @@ type saveWait struct {
 	life int
 	// limit is how long the pending disk write may take before the disk counts as stalled. It is 0 if no write is
 	// pending, or the server doesn't detect stalls.
-	limit      time.Duration
-	ran        time.Duration // time since the save started, excluding pauses
-	pauses     int           // number of process pauses since the save started
-	steppedAt  time.Duration
-	wasStalled bool
+	limit       time.Duration
+	runningTime time.Duration // time since the save started, excluding pauses
+	pauses      int           // number of process pauses since the save started
+	steppedAt   time.Duration
+	wasStalled  bool
 
 	// leastGrace and mostGrace bound the extra time that a slow previous disk write adds to the stall limit. It is a
 	// range because the replica may count part of each process pause.
@@ -58,20 +58,20 @@ func (v *saveWait) check(k *Checks, step view.Step) {
 		v.leastGrace = 0
 		v.mostGrace = 0
 		if s.Adaptive && !v.wasStalled {
-			v.leastGrace = graceAfter(v.ran)
-			v.mostGrace = graceAfter(v.ran + time.Duration(v.pauses)*slack)
+			v.leastGrace = graceAfter(v.runningTime)
+			v.mostGrace = graceAfter(v.runningTime + time.Duration(v.pauses)*slack)
 		}
 	}
 	stalled := s.Status.Stalled != 0
 	switch {
 	case stalled && v.limit == 0:
 		k.fail(ofStalledDisk, "n%d is still out of service for a stalled disk, although the disk has responded", s.ID)
-	case stalled && v.ran+time.Duration(v.pauses)*slack < v.limit+v.leastGrace:
+	case stalled && v.runningTime+time.Duration(v.pauses)*slack < v.limit+v.leastGrace:
 		k.fail(ofStalledDisk,
 			"n%d went out of service for a stalled disk too early, after waiting only %v (and %d pauses)",
-			s.ID, v.ran, v.pauses)
-	case !stalled && v.limit != 0 && v.ran >= v.limit+v.mostGrace:
-		k.fail(ofStalledDisk, "n%d should be out of service, because it has waited %v for its disk", s.ID, v.ran)
+			s.ID, v.runningTime, v.pauses)
+	case !stalled && v.limit != 0 && v.runningTime >= v.limit+v.mostGrace:
+		k.fail(ofStalledDisk, "n%d should be out of service, because it has waited %v for its disk", s.ID, v.runningTime)
 	case stalled:
 		k.Looked(ofStalledDisk)
 		v.checkOutOfService(k, step)
@@ -79,7 +79,7 @@ func (v *saveWait) check(k *Checks, step view.Step) {
 	v.wasStalled = stalled
 	if save := s.Out.Save; save != nil && s.StallAfter != 0 {
 		v.limit = s.StallAfter + replica.LimitOf(save) - replica.SaveLimit
-		v.ran = 0
+		v.runningTime = 0
 		v.pauses = 0
 	}
 	if v.limit != 0 && s.Machine.Deadline() > v.steppedAt+slack {
@@ -92,7 +92,7 @@ func (v *saveWait) advance(now time.Duration, in replica.Input, slack time.Durat
 	if passed := now - v.steppedAt; passed > slack {
 		v.pauses++
 	} else {
-		v.ran += passed
+		v.runningTime += passed
 	}
 	v.steppedAt = now
 	if _, answered := in.(replica.Stored); answered {

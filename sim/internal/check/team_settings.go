@@ -34,7 +34,7 @@ type teamSettings struct {
 }
 
 func (t *teamSettings) applied(a Applied) {
-	set, ok := unwrapped(a.Command).(chat.Set)
+	set, ok := unwrapOperatorCommand(a.Command).(chat.Set)
 	if !ok {
 		return
 	}
