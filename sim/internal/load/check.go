@@ -19,16 +19,16 @@ type checker struct {
 
 	// electionsAllowed and transfersAllowed are how many more elections and leadership transfers the faults so far can
 	// explain.
-	elections, transfers int
-	transferTerm         raft.Term // the last term that a leader has started by sending TimeoutNow
-	electedAt            time.Duration
+	electionsAllowed, transfersAllowed int
+	transferTerm                       raft.Term // the last term that a leader has started by sending TimeoutNow
+	electedAt                          time.Duration
 
-	majorityLost time.Duration // when the majority was lost; 0 while a majority is healthy
+	majorityLostAt time.Duration // when the majority was lost; 0 while a majority is healthy
 	// mayLoseUntil is, for each server, the time until which browser tabs may still leave it although it has recovered.
 	mayLoseUntil    [plan.MaxVoters + 1]time.Duration
 	faultsChangedAt time.Duration // when a fault last began or ended
 	calmSince       time.Duration // since when no tab has been disconnected
-	returns         reconnectStats
+	reconnections   reconnectStats
 }
 
 // absence is a period in which a browser tab has no event feed at a healthy server.
@@ -40,16 +40,16 @@ type absence struct {
 
 // reconnectStats summarises completed absences for the run's story.
 type reconnectStats struct {
-	pages, connections int
-	visible, hidden    time.Duration // the longest absence of a visible and of a hidden tab
+	tabs, connections int
+	visible, hidden   time.Duration // the longest absence of a visible and of a hidden tab
 }
 
 const checkEvery = 50 * time.Millisecond
 
 func (c *Cluster) fail(format string, args ...any) { c.host.Fail(check.Availability, format, args...) }
 
-// healthy returns the number of servers without a fault.
-func (k *checker) healthy() (n int) {
+// countHealthy returns the number of servers without a fault.
+func (k *checker) countHealthy() (n int) {
 	for _, s := range k.servers {
 		if s.fault == nil {
 			n++
@@ -64,21 +64,21 @@ func (k *checker) quorum() int { return len(k.servers)/2 + 1 }
 func (k *checker) faultStarting(s *server) {
 	k.faultsChangedAt = k.now()
 	if leader := k.leader(); leader == s || leader == nil {
-		k.transfers++ // the new leader may hand over to a voter with a lower ID
+		k.transfersAllowed++ // the new leader may hand over to a voter with a lower ID
 		if s.hasFault(plan.Resign) {
-			k.transfers++
+			k.transfersAllowed++
 		} else {
-			k.elections++
+			k.electionsAllowed++
 		}
 	}
-	if k.healthy() < k.quorum() && k.majorityLost == 0 {
-		k.majorityLost = k.now()
+	if k.countHealthy() < k.quorum() && k.majorityLostAt == 0 {
+		k.majorityLostAt = k.now()
 	}
-	for _, p := range k.pages {
+	for _, p := range k.tabs {
 		switch {
 		case p.absence.due != 0:
 			k.extendDeadline(p, p.searchLimit())
-		case p.feedAt == s && !s.hasFault(plan.Resign):
+		case p.feedServer == s && !s.hasFault(plan.Resign):
 			k.extendDeadline(p, p.limitAfter(s.fault))
 		}
 	}
@@ -88,23 +88,23 @@ func (k *checker) faultStarting(s *server) {
 func (k *checker) faultEnding(s *server) {
 	k.faultsChangedAt = k.now()
 	k.mayLoseUntil[s.id] = k.now() + suspicionLasts
-	for _, p := range k.pages {
-		if p.feedAt == s {
+	for _, p := range k.tabs {
+		if p.feedServer == s {
 			p.absence = absence{}
 		}
 	}
-	if k.majorityLost == 0 || k.healthy()+1 < k.quorum() {
+	if k.majorityLostAt == 0 || k.countHealthy()+1 < k.quorum() {
 		return
 	}
 	if k.majorityOutageIsLong() {
-		k.elections++
-		k.transfers++
+		k.electionsAllowed++
+		k.transfersAllowed++
 		for _, other := range k.servers {
 			k.mayLoseUntil[other.id] = k.now() + suspicionLasts
 		}
 	}
-	k.majorityLost = 0
-	for _, p := range k.pages {
+	k.majorityLostAt = 0
+	for _, p := range k.tabs {
 		if p.absence.due != 0 {
 			k.extendDeadline(p, p.searchLimit())
 		}
@@ -113,15 +113,15 @@ func (k *checker) faultEnding(s *server) {
 
 // majorityOutageIsLong reports whether the majority is unavailable for more than a short stall.
 func (k *checker) majorityOutageIsLong() bool {
-	if k.majorityLost == 0 {
+	if k.majorityLostAt == 0 {
 		return false
 	}
 	for _, s := range k.servers {
 		if s.fault == nil {
 			continue
 		}
-		known := s.fault.began+lossKnownAfter <= k.majorityLost
-		stalls := s.hasFault(plan.Pause) && s.fault.began == k.majorityLost && s.fault.lasts <= shortStall
+		known := s.fault.began+lossKnownAfter <= k.majorityLostAt
+		stalls := s.hasFault(plan.Pause) && s.fault.began == k.majorityLostAt && s.fault.lasts <= shortStall
 		if !known && !stalls {
 			return true
 		}
@@ -137,9 +137,9 @@ func (k *checker) extendDeadline(p *browserTab, within time.Duration) {
 	p.absence.due = max(p.absence.due, k.now()+within)
 }
 
-// leaving is called when a tab closes its feed, whether by its own decision or the server's.
-func (k *checker) leaving(p *browserTab) {
-	switch s := p.feedAt; {
+// checkFeedClosed is called when a tab closes its feed, whether by its own decision or the server's.
+func (k *checker) checkFeedClosed(p *browserTab) {
+	switch s := p.feedServer; {
 	case p.absence.due != 0:
 	case s.fault != nil:
 		k.extendDeadline(p, p.limitAfter(s.fault))
@@ -150,19 +150,19 @@ func (k *checker) leaving(p *browserTab) {
 	}
 }
 
-func (k *checker) returned(p *browserTab) {
+func (k *checker) recordReconnection(p *browserTab) {
 	a := p.absence
-	r := &k.returns
+	r := &k.reconnections
 	if a.due == 0 {
 		return
 	}
-	if fault := p.feedAt.fault; fault != nil {
+	if fault := p.feedServer.fault; fault != nil {
 		k.extendDeadline(p, p.limitAfter(fault))
 		return
 	}
 	away := k.now() - a.since
 	k.host.Stats.ReturnHeat = max(k.host.Stats.ReturnHeat, int(100*away/(a.due-a.since)))
-	r.pages++
+	r.tabs++
 	r.connections += a.connections
 	p.absence = absence{}
 	switch {
@@ -181,10 +181,10 @@ func (k *checker) roleChanged(p *process, role raft.Role) {
 	case role.Kind == raft.Leader:
 		k.host.Stats.Elections++
 		k.electedAt = k.now()
-		left := &k.elections
+		left := &k.electionsAllowed
 		how := "an election"
 		if role.Term == k.transferTerm {
-			left = &k.transfers
+			left = &k.transfersAllowed
 			how = "a transfer"
 		}
 		k.narrate("n%d leads term %d, after %s", p.id, role.Term, how)
@@ -204,7 +204,7 @@ func (k *checker) stepped(p *process, in replica.Input, sends []replica.PeerMess
 			k.transferTerm = m.Raft.Term + 1
 		}
 		if ack, ok := in.(replica.Ack); ok && m.Presence != nil && m.Presence.Now && p.byID[ack.Conn] != nil {
-			k.checkUrgentAck(p, p.byID[ack.Conn].page)
+			k.checkUrgentAck(p, p.byID[ack.Conn].tab)
 		}
 	}
 }
@@ -221,7 +221,7 @@ func (k *checker) checkUrgentAck(p *process, reader *browserTab) {
 
 // checkRowBacklog verifies that unsaved rows don't pile up while every commit depends on this server's disk.
 func (k *checker) checkRowBacklog(p *process, s *replica.Save) {
-	if len(s.Effects) == 0 || k.healthy() != k.quorum() || k.healthy() == len(k.servers) || p.fault != nil {
+	if len(s.Effects) == 0 || k.countHealthy() != k.quorum() || k.countHealthy() == len(k.servers) || p.fault != nil {
 		return
 	}
 	for _, other := range k.servers {
@@ -240,18 +240,18 @@ func (k *checker) checkRowBacklog(p *process, s *replica.Save) {
 	}
 }
 
-// watch checks the deadlines periodically, until the cluster has been stable for calmFor.
-func (k *checker) watch() {
+// checkDeadlines checks the deadlines periodically, until the cluster has been stable for requiredStablePeriod.
+func (k *checker) checkDeadlines() {
 	k.host.Looked(check.Availability)
-	if stopping := k.watchServers(); k.majorityLost != 0 || k.watchPages() > 0 || stopping {
+	if stopping := k.watchServers(); k.majorityLostAt != 0 || k.checkTabDeadlines() > 0 || stopping {
 		k.calmSince = k.now()
-	} else if r := k.returns; r.pages > 0 {
+	} else if r := k.reconnections; r.tabs > 0 {
 		k.narrate("%d pages are back, with %d connections. Phones apart, visible ones were away for up to %v, hidden ones for %v",
-			r.pages, r.connections, rounded(r.visible), rounded(r.hidden))
-		k.returns = reconnectStats{}
+			r.tabs, r.connections, rounded(r.visible), rounded(r.hidden))
+		k.reconnections = reconnectStats{}
 	}
-	if k.now() < max(time.Duration(k.plan.Chaos), k.calmSince+calmFor) {
-		k.host.After(checkEvery, "look", 0, k.watch)
+	if k.now() < max(time.Duration(k.plan.Chaos), k.calmSince+requiredStablePeriod) {
+		k.host.After(checkEvery, "look", 0, k.checkDeadlines)
 		return
 	}
 	k.phase = ending
@@ -276,9 +276,9 @@ func (k *checker) watchServers() (stopping bool) {
 	return stopping
 }
 
-func (k *checker) watchPages() (away int) {
+func (k *checker) checkTabDeadlines() (away int) {
 	var late *browserTab
-	for _, p := range k.pages {
+	for _, p := range k.tabs {
 		if p.absence.due != 0 {
 			away++
 			if k.now() > p.absence.due {
@@ -306,7 +306,7 @@ func (k *checker) awaitMessages(until time.Duration) {
 // describeMissing describes a tab that is waiting for a response, or whose messages differ from the acknowledged ones.
 // It returns "" if there is none.
 func (k *checker) describeMissing() string {
-	for _, p := range k.pages {
+	for _, p := range k.tabs {
 		if len(p.commands)+len(p.calls) > 0 {
 			return fmt.Sprintf("%v has %d commands to send, and %d open calls", p, len(p.commands), len(p.calls))
 		}

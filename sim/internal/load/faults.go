@@ -11,10 +11,10 @@ import (
 
 // outage is an active fault on a server.
 type outage struct {
-	kind  plan.FaultKind
-	began time.Duration
-	lasts time.Duration // for a crash or shutdown, how long the server stays down
-	pages int           // how many tabs had a feed at the server
+	kind         plan.FaultKind
+	began        time.Duration
+	lasts        time.Duration // for a crash or shutdown, how long the server stays down
+	affectedTabs int           // how many tabs had a feed at the server
 }
 
 func (s *server) hasFault(kind plan.FaultKind) bool { return s.fault != nil && s.fault.kind == kind }
@@ -22,15 +22,15 @@ func (s *server) hasFault(kind plan.FaultKind) bool { return s.fault != nil && s
 func (c *Cluster) scheduleFaults() {
 	for _, f := range c.plan.Faults {
 		c.host.After(time.Duration(f.At)-c.now(), "fault", f.ID, func() {
-			if s := c.victim(f); s != nil && s.fault == nil && f.At <= c.plan.Chaos {
+			if s := c.faultTarget(f); s != nil && s.fault == nil && f.At <= c.plan.Chaos {
 				s.injectFault(f)
 			}
 		})
 	}
 }
 
-// victim returns the server that a fault targets, or nil if there is none.
-func (c *Cluster) victim(f plan.Fault) *server {
+// faultTarget returns the server that a fault targets, or nil if there is none.
+func (c *Cluster) faultTarget(f plan.Fault) *server {
 	if kind, n := f.On.Place(); kind == 'n' {
 		return c.servers[n-1]
 	}
@@ -49,7 +49,7 @@ func (s *server) injectFault(f plan.Fault) {
 	f.On = plan.Target(tape.Node(s.id).String())
 	s.host.Struck(f)
 	s.narrate("%s of n%d for %v, which is a %v and has %d feeds", f.Kind, s.id, f.For, p.role.Kind, p.feeds)
-	s.fault = &outage{kind: f.Kind, began: s.now(), lasts: time.Duration(f.For), pages: p.feeds}
+	s.fault = &outage{kind: f.Kind, began: s.now(), lasts: time.Duration(f.For), affectedTabs: p.feeds}
 	s.checker.faultStarting(s)
 	switch f.Kind {
 	case plan.Crash:

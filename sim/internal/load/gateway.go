@@ -28,7 +28,7 @@ const ownConn replica.Conn = 0
 // handshake.
 type connection struct {
 	id          replica.Conn
-	page        *browserTab
+	tab         *browserTab
 	process     *process             // nil if the server is down
 	request     *webfailover.Request // nil for a WebSocket
 	up, down    stream
@@ -75,7 +75,7 @@ type forwardedCommand struct {
 
 // toServer runs do when a packet that is sent now reaches the server's kernel.
 func (c *connection) toServer(do func()) {
-	c.process.after(c.up.nextDelay(c.page.now(), c.page.latency), do)
+	c.process.after(c.up.nextDelay(c.tab.now(), c.tab.latency), do)
 }
 
 // send delivers a frame to the server, and runs do once the server has read it.
@@ -90,7 +90,7 @@ func (c *connection) send(do func(*process)) {
 }
 
 func (c *connection) toPage(do func()) {
-	c.page.after(c.down.nextDelay(c.page.now(), c.page.latency), func() {
+	c.tab.after(c.down.nextDelay(c.tab.now(), c.tab.latency), func() {
 		if !c.closedByTab {
 			do()
 		}
@@ -98,7 +98,7 @@ func (c *connection) toPage(do func()) {
 }
 
 // reset tells the tab that the connection was refused or has closed.
-func (c *connection) reset() { c.toPage(func() { c.page.closed(c) }) }
+func (c *connection) reset() { c.toPage(func() { c.tab.closed(c) }) }
 
 // leave closes the tab's side of the connection. c may be nil.
 func (c *connection) leave() {
@@ -122,7 +122,7 @@ func (p *process) hangUp(c *connection) {
 // listen queues a connection that a tab opens now, after the three-way TCP handshake.
 func (p *process) listen(c *connection) {
 	p.connections = append(p.connections, c)
-	p.after(c.up.nextDelay(p.now(), 3*c.page.latency), func() {
+	p.after(c.up.nextDelay(p.now(), 3*c.tab.latency), func() {
 		p.backlog = append(p.backlog, c)
 		if len(p.backlog) == 1 {
 			p.accept(p.now())
@@ -156,7 +156,7 @@ func (p *process) shakeHands(c *connection) {
 		return
 	}
 	p.work(&c.reader, handshakeCost, func() {
-		p.after(2*c.page.latency, func() {
+		p.after(2*c.tab.latency, func() {
 			if !c.closed {
 				p.work(&c.reader, requestCost, func() { p.open(c) })
 			}
@@ -172,9 +172,9 @@ func (p *process) open(c *connection) {
 	}
 	p.byID[c.id] = c
 	if c.request != nil {
-		p.call(c.page.withCredentials(c, replica.Call{Query: replica.Whoami{}}))
+		p.call(c.tab.withCredentials(c, replica.Call{Query: replica.Whoami{}}))
 	} else {
-		c.toPage(func() { c.page.opened(c) })
+		c.toPage(func() { c.tab.opened(c) })
 	}
 }
 
@@ -194,7 +194,7 @@ func (p *process) write(c *connection) {
 	f := c.outbox
 	c.outbox = nil
 	c.idleTicks = 0
-	c.toPage(func() { c.page.receive(c, f) })
+	c.toPage(func() { c.tab.receive(c, f) })
 	if f.last {
 		p.hangUp(c)
 		c.reset()

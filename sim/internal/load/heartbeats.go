@@ -68,7 +68,7 @@ func (p *process) tickHeartbeats() {
 				continue
 			}
 			c.idleTicks++
-			hasTurn := (p.ticks+c.page.number)%c.heartbeatTicks == 0
+			hasTurn := (p.ticks+c.tab.number)%c.heartbeatTicks == 0
 			// During setup, every tab gets every heartbeat, so that the tabs start out like tabs that have been open
 			// for a long time.
 			if c.idleTicks >= c.heartbeatTicks || p.phase == settingUp || (hasTurn && c.lastHeartbeat.Beat != beat.Beat) {

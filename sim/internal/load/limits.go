@@ -11,12 +11,12 @@ import (
 const (
 	// reconnectAfterCrash is how long a browser tab may take to reconnect after its server crashes, including the
 	// election.
-	afterKill = time.Second
-	afterStop = 500 * time.Millisecond
+	reconnectAfterCrash = time.Second
+	reconnectAfterStop  = 500 * time.Millisecond
 	// visibleDetectsFreeze is how long a visible tab may take to detect a frozen server. With the reconnection, that
 	// makes 2 s.
-	noticeVisible = time.Second
-	noticeHidden  = 9 * time.Second
+	visibleDetectsFreeze = time.Second
+	hiddenDetectsFreeze  = 9 * time.Second
 	// closeFeedsWithin is how long a server that is cut off from its peers may keep its event feeds open.
 	closeFeedsWithin = 3 * time.Second
 
@@ -24,9 +24,9 @@ const (
 	// other servers must keep their tabs connected.
 	shortStall = 900 * time.Millisecond
 
-	// spreadPerPage is how long reconnections are spread out, per tab. Hidden tabs let visible ones go first, and a
+	// spreadPerTab is how long reconnections are spread out, per tab. Hidden tabs let visible ones go first, and a
 	// graceful shutdown paces all tabs.
-	spreadPerPage       = 4 * time.Millisecond
+	spreadPerTab        = 4 * time.Millisecond
 	stopWithin          = 5 * time.Second
 	reconnectRoundTrips = 6 // socket close, TCP, TLS, HTTP, whoami and attach
 
@@ -43,17 +43,17 @@ const (
 	maxRowBatchAge = time.Second
 	maxRowSaveTime = 20 * time.Millisecond
 
-	calmFor      = 1500 * time.Millisecond
-	settleWithin = 5 * time.Second
+	requiredStablePeriod = 1500 * time.Millisecond
+	settleWithin         = 5 * time.Second
 )
 
 // limitAfter returns how long a tab may be disconnected after a fault of its server. After a graceful shutdown, the
 // time counts from when the tab is told to move.
 func (p *browserTab) limitAfter(o *outage) time.Duration {
-	work := p.timeToServe(o.pages, reconnectCost)
+	work := p.timeToServe(o.affectedTabs, reconnectCost)
 	spread := time.Duration(0)
 	if !p.visible {
-		spread = times(o.pages, spreadPerPage)
+		spread = times(o.affectedTabs, spreadPerTab)
 	}
 	ahead := work // the work that is queued ahead of this tab
 	if p.visible && p.latency != phoneLatency {
@@ -64,21 +64,21 @@ func (p *browserTab) limitAfter(o *outage) time.Duration {
 		limit += olderSpread
 	}
 	// The tab's standby server may be the other one that is down, so it may have to search.
-	if p.checker.healthy() < len(p.servers)-1 {
+	if p.checker.countHealthy() < len(p.servers)-1 {
 		limit += p.searchLimit()
 	}
 	switch o.kind {
 	case plan.Crash:
-		return limit + afterKill + max(spread, ahead)
+		return limit + reconnectAfterCrash + max(spread, ahead)
 	case plan.Resign:
-		return limit + afterStop + max(0, work-min(times(o.pages, spreadPerPage), stopWithin))
+		return limit + reconnectAfterStop + max(0, work-min(times(o.affectedTabs, spreadPerTab), stopWithin))
 	case plan.Pause:
 		if !p.older {
-			return limit + p.freezeDetectionTime() + afterKill + ahead
+			return limit + p.freezeDetectionTime() + reconnectAfterCrash + ahead
 		}
-		return 2*limit + p.freezeDetectionTime() + afterKill + p.timeToServe(o.pages, p.searchCost())
+		return 2*limit + p.freezeDetectionTime() + reconnectAfterCrash + p.timeToServe(o.affectedTabs, p.searchCost())
 	}
-	return 2*limit + closeFeedsWithin + afterKill + max(spread, ahead)
+	return 2*limit + closeFeedsWithin + reconnectAfterCrash + max(spread, ahead)
 }
 
 func (p *browserTab) freezeDetectionTime() time.Duration {
@@ -88,14 +88,14 @@ func (p *browserTab) freezeDetectionTime() time.Duration {
 	case p.older:
 		return olderNoticeHidden
 	case p.visible:
-		return noticeVisible
+		return visibleDetectsFreeze
 	}
-	return noticeHidden
+	return hiddenDetectsFreeze
 }
 
 // searchLimit returns the limit for a tab that is hit by a second fault. All tabs may be searching for a server then.
 func (p *browserTab) searchLimit() time.Duration {
-	return longestRetry + 4*reconnectRoundTrips*p.latency + p.timeToServe(len(p.pages), p.searchCost())
+	return longestRetry + 4*reconnectRoundTrips*p.latency + p.timeToServe(len(p.tabs), p.searchCost())
 }
 
 // searchCost returns the CPU cost of a reconnection in which the tab first queries every other server.
@@ -106,6 +106,6 @@ func (c *Cluster) searchCost() time.Duration {
 // timeToServe returns how long the slowest surviving server needs for its share of the given number of tabs, using the
 // CPU time that its normal workload leaves.
 func (c *Cluster) timeToServe(pages int, each time.Duration) time.Duration {
-	share := times(pages, each) / time.Duration(max(c.checker.healthy(), c.checker.quorum()))
+	share := times(pages, each) / time.Duration(max(c.checker.countHealthy(), c.checker.quorum()))
 	return share * 100 * 100 / time.Duration(capacity(c.plan)*(100-utilization(c.plan)))
 }

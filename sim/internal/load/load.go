@@ -41,7 +41,7 @@ type Cluster struct {
 	host         Host
 	plan         *plan.Plan
 	servers      []*server
-	pages        []*browserTab
+	tabs         []*browserTab
 	rooms        []*room
 	phase        phase
 	lastID       uint64          // the last ID given to a connection or a call
@@ -75,7 +75,7 @@ func New(p *plan.Plan, host Host) *Cluster {
 		c.servers = append(c.servers, newServer(c, id))
 	}
 	for i := range p.Load.Pages {
-		c.pages = append(c.pages, newTab(c, i))
+		c.tabs = append(c.tabs, newTab(c, i))
 	}
 	return c
 }
@@ -94,7 +94,7 @@ func (c *Cluster) Run() {
 	c.phase = working
 	c.startWorkload()
 	c.scheduleFaults()
-	c.checker.watch()
+	c.checker.checkDeadlines()
 	c.host.RunUntil(time.Hour, func() bool { return c.checker.done })
 }
 

@@ -26,14 +26,14 @@ type browserTab struct {
 	uid     chat.UID
 	rooms   [len(roomKinds)]*room
 
-	rules  *webfailover.Page
-	timer  alarm
-	socket *connection
+	failoverRules *webfailover.Page
+	timer         alarm
+	socket        *connection
 	// inquiry is a second connection, which asks another server whether the tab's current server is down.
-	inquiry  *connection
-	requests []*connection
-	feedAt   *server // the server of its feed; nil if the tab knows that it has no feed
-	absence  absence
+	inquiry    *connection
+	requests   []*connection
+	feedServer *server // the server of its feed; nil if the tab knows that it has no feed
+	absence    absence
 
 	chatState
 }
@@ -56,7 +56,7 @@ func newTab(c *Cluster, number int) *browserTab {
 	binary.BigEndian.PutUint64(p.device[:], r.Next())
 	binary.BigEndian.PutUint64(p.token[:], r.Next())
 	servers := len(c.servers)
-	p.rules = webfailover.New(webfailover.Config{
+	p.failoverRules = webfailover.New(webfailover.Config{
 		Servers: servers, Home: (number + number/(visibleEvery*servers)) % servers, Visible: p.visible, Old: p.older,
 		Seed: r.Next(),
 	})
@@ -68,10 +68,10 @@ func (p *browserTab) after(d time.Duration, do func()) { p.host.After(d, "page",
 
 func (p *browserTab) step(in webfailover.Input) {
 	var out webfailover.Output
-	p.rules.Step(p.now(), in, &out)
+	p.failoverRules.Step(p.now(), in, &out)
 	p.closeConnections(&out)
 	p.useConnections(&out)
-	if due := max(p.rules.Deadline(), p.now()); p.timer.set(p.now(), due) {
+	if due := max(p.failoverRules.Deadline(), p.now()); p.timer.set(p.now(), due) {
 		p.after(due-p.now(), func() {
 			if p.timer.fires(due) {
 				p.step(webfailover.Tick{})
@@ -88,12 +88,12 @@ func (p *browserTab) closeConnections(out *webfailover.Output) {
 		p.requests = nil
 	}
 	if out.Close {
-		if p.feedAt != nil {
-			p.checker.leaving(p)
+		if p.feedServer != nil {
+			p.checker.checkFeedClosed(p)
 		}
 		p.socket.leave()
 		p.socket = nil
-		p.feedAt = nil
+		p.feedServer = nil
 		p.calls = nil
 	}
 	if out.EndInquiry {
@@ -104,10 +104,10 @@ func (p *browserTab) closeConnections(out *webfailover.Output) {
 
 func (p *browserTab) useConnections(out *webfailover.Output) {
 	if out.Dial {
-		p.socket = p.dial(p.rules.Server(), nil)
+		p.socket = p.dial(p.failoverRules.Server(), nil)
 	}
 	if out.Inquire {
-		p.inquiry = p.dial(p.rules.Standby(), nil)
+		p.inquiry = p.dial(p.failoverRules.Standby(), nil)
 	}
 	if out.Adopt {
 		p.socket = p.inquiry
@@ -127,7 +127,7 @@ func (p *browserTab) useConnections(out *webfailover.Output) {
 }
 
 func (p *browserTab) dial(place int, request *webfailover.Request) *connection {
-	c := &connection{id: replica.Conn(p.newID()), page: p, process: p.servers[place].process, request: request}
+	c := &connection{id: replica.Conn(p.newID()), tab: p, process: p.servers[place].process, request: request}
 	p.absence.connections++
 	if c.process == nil {
 		p.after(p.latency, c.reset)
@@ -166,7 +166,7 @@ func (p *browserTab) receive(c *connection, f *frame) {
 		c.leave()
 		p.step(webfailover.Answered{Request: *c.request, Verdict: verdict(f.replies[0].code == "")})
 	case c == p.inquiry:
-		if slices.Contains(f.beat.lost, p.servers[p.rules.Server()].id) {
+		if slices.Contains(f.beat.lost, p.servers[p.failoverRules.Server()].id) {
 			p.step(webfailover.Lost{})
 		}
 	default:

@@ -74,7 +74,7 @@ func (p *browserTab) tell(in replica.Input) {
 func (p *browserTab) identify() { p.whoami = p.call(replica.Call{Query: replica.Whoami{}}) }
 
 func (p *browserTab) query(q replica.Query) {
-	if p.feedAt != nil && p.phase == working {
+	if p.feedServer != nil && p.phase == working {
 		p.call(replica.Call{Query: q})
 	}
 }
@@ -99,16 +99,16 @@ func (p *browserTab) read(f *frame) {
 
 func (p *browserTab) attached(a *replica.Attached) {
 	p.host.Stats.Attached++
-	p.feedAt = p.socket.process.server
+	p.feedServer = p.socket.process.server
 	p.n = a.After
 	p.acked = a.After
-	p.checker.returned(p)
+	p.checker.recordReconnection(p)
 	p.query(replica.ListConversations{Groups: true})
 	p.query(replica.ListErased{})
 	p.query(replica.ShowNotify{})
 	p.sendCommand()
 	if p.phase != settingUp {
-		yield := p.random.Between(p.rules.Yield()/2, 3*p.rules.Yield()/2)
+		yield := p.random.Between(p.failoverRules.Yield()/2, 3*p.failoverRules.Yield()/2)
 		p.after(yield, func() { p.scroll(p.openRoomKind()) })
 		p.after(yield+p.random.Between(0, recountWithin), p.fetchUnread)
 	}
@@ -147,7 +147,7 @@ func (p *browserTab) show(e chat.Event) {
 }
 
 func (p *browserTab) acknowledge() {
-	if p.feedAt != nil && p.n > p.acked {
+	if p.feedServer != nil && p.n > p.acked {
 		p.acked = p.n
 		p.tell(replica.Ack{Conn: p.socket.id, Sub: 1, N: p.n})
 	}
@@ -197,7 +197,7 @@ func (p *browserTab) submit(cmd chat.Command) {
 
 func (p *browserTab) sendCommand() {
 	isOpen := slices.ContainsFunc(p.calls, func(c openCall) bool { return c.query == nil })
-	if len(p.commands) > 0 && p.feedAt != nil && !isOpen {
+	if len(p.commands) > 0 && p.feedServer != nil && !isOpen {
 		p.host.Stats.Attempts++
 		p.call(replica.Call{DSeq: p.dseq, Through: p.dseq - 1, Command: p.commands[0]})
 	}

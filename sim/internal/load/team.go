@@ -42,11 +42,11 @@ func (c *Cluster) setUp() bool {
 		return false
 	}
 	c.waitUntil(plan.LoadBegins / 2)
-	for _, p := range c.pages {
+	for _, p := range c.tabs {
 		p.step(webfailover.Connect{})
 	}
 	c.waitUntil(plan.LoadBegins)
-	return !slices.ContainsFunc(c.pages, func(p *browserTab) bool { return p.feedAt == nil })
+	return !slices.ContainsFunc(c.tabs, func(p *browserTab) bool { return p.feedServer == nil })
 }
 
 func (c *Cluster) waitUntil(at time.Duration) {
@@ -57,14 +57,14 @@ func (c *Cluster) waitUntil(at time.Duration) {
 
 func (c *Cluster) signUp() bool {
 	var calls []replica.Call
-	for _, p := range c.pages {
+	for _, p := range c.tabs {
 		name := fmt.Sprint("p", p.number)
 		signup := chat.Signup{Name: name, Token: chat.Token(p.token)}
 		calls = append(calls, replica.Call{Device: p.device, Token: p.token, Origin: name, DSeq: 1, Command: signup})
 	}
 	results, ok := c.callLeader(calls, 256)
 	for i, r := range results {
-		c.pages[i].uid = r.UID
+		c.tabs[i].uid = r.UID
 	}
 	return ok
 }
@@ -74,7 +74,7 @@ func (c *Cluster) signUp() bool {
 func (c *Cluster) makeRooms() bool {
 	var calls []replica.Call
 	for kind, k := range roomKinds {
-		for members := range slices.Chunk(c.pages, k.members) {
+		for members := range slices.Chunk(c.tabs, k.members) {
 			r := &room{name: fmt.Sprint("#r", len(c.rooms)), members: members}
 			c.rooms = append(c.rooms, r)
 			calls = append(calls,
@@ -155,7 +155,7 @@ func (c *Cluster) repeat(r *plan.Roll, perSecond int, do func(*plan.Roll)) {
 }
 
 func (c *Cluster) someVisible(r *plan.Roll, among int) *browserTab {
-	return c.pages[r.UpTo(among)/visibleEvery*visibleEvery]
+	return c.tabs[r.UpTo(among)/visibleEvery*visibleEvery]
 }
 
 func someKind(r *plan.Roll) (kind int) {
