@@ -37,8 +37,8 @@ type deviceKnowledge struct {
 	seen historyPoint
 	// highestIndex is the highest log index in any response since the device last switched histories, even if no caller
 	// saw it.
-	highest raft.Index
-	left    uint64 // the epoch that it most recently left
+	highestIndex raft.Index
+	leftEpoch    uint64 // the epoch that it most recently left
 	// sawLostHistory is true if the device has seen a position of a lost history during or since its last switch of
 	// histories.
 	sawLostHistory bool
@@ -47,15 +47,15 @@ type deviceKnowledge struct {
 
 // deviceFacts is the checks' state for one device.
 type deviceFacts struct {
-	commands     []*command
-	knows, saved deviceKnowledge
+	commands                  []*command
+	knowledge, savedKnowledge deviceKnowledge
 	// switchUnsaved is true if the device has switched to another history, and no save of its outbox records that yet.
-	unsaved bool
+	switchUnsaved bool
 	// reportedRollback is true if the device has reported a rollback since it last switched histories.
-	wentBack  bool
-	refusedBy *history     // the last history that responded with E_OTHER_HISTORY
-	sent      attempt      // the attempt whose response is being handled
-	shown     historyPoint // the position in its requests, if that came from a response since its restart
+	reportedRollback bool
+	refusedBy        *history     // the last history that responded with E_OTHER_HISTORY
+	sent             attempt      // the attempt whose response is being handled
+	shown            historyPoint // the position in its requests, if that came from a response since its restart
 	// switchesBegun counts how often the device has begun to switch to another history since it restarted.
 	switchesBegun int
 	probing       bool // it has sent a probe for the next free number, and has no response yet
@@ -63,7 +63,7 @@ type deviceFacts struct {
 	probeSent bool
 	resumed   bool
 	// avoidedServers is true for each server address that the device may be avoiding after a failure.
-	failed []bool
+	avoidedServers []bool
 }
 
 // clientStep is one step of a device's session.Client.
@@ -78,9 +78,10 @@ type clientStep struct {
 	epoch   uint64
 }
 
-// recovered resets the checks' state to what the outbox has saved, after a restart of the client.
-func (d *device) recovered() {
-	d.deviceFacts = deviceFacts{commands: d.commands, knows: d.saved, saved: d.saved, failed: make([]bool, len(d.conns))}
+// resetChecksAfterRestart resets the checks' state to what the outbox has saved, after a restart of the client.
+func (d *device) resetChecksAfterRestart() {
+	d.deviceFacts = deviceFacts{commands: d.commands, knowledge: d.savedKnowledge, savedKnowledge: d.savedKnowledge,
+		avoidedServers: make([]bool, len(d.conns))}
 	for _, c := range d.commands {
 		c.waiting = false
 		if slices.ContainsFunc(d.outbox.Lines, func(l session.Line) bool { return d.commandOf(l.Command) == c }) {
@@ -106,7 +107,7 @@ func (d *device) check(st *clientStep) {
 	if err := d.machine.Check(); err != nil {
 		s.fail(d, "%v: %v", d, err)
 	}
-	crossings := d.knows.crossings
+	crossings := d.knowledge.crossings
 	for _, n := range st.out.Notes {
 		d.checkNote(st, n)
 	}
@@ -114,20 +115,20 @@ func (d *device) check(st *clientStep) {
 	case session.Answered:
 		d.checkAnswer(st, in)
 	case session.ServerDown:
-		d.failed[in.Server] = true
+		d.avoidedServers[in.Server] = true
 	}
 	for i := range st.out.Done {
 		d.checkOutcome(st, &st.out.Done[i])
 	}
-	if d.knows.crossings > crossings {
+	if d.knowledge.crossings > crossings {
 		d.checkHeldBack()
 		d.checkOrder()
 	}
-	if d.unsaved && st.out.Save == nil && d.saving == nil {
-		s.fail(d, "%v switched to %v, but did not save the switch", d, d.knows.history)
+	if d.switchUnsaved && st.out.Save == nil && d.saving == nil {
+		s.fail(d, "%v switched to %v, but did not save the switch", d, d.knowledge.history)
 	}
-	if d.unsaved && st.out.Save != nil {
-		d.unsaved = false
+	if d.switchUnsaved && st.out.Save != nil {
+		d.switchUnsaved = false
 		d.checkNothingGivenUp(st)
 	}
 }
@@ -137,8 +138,8 @@ func (d *device) checkNote(st *clientStep, n session.ClientNote) {
 	switch n.Kind {
 	case session.WentBack:
 		s.log(d, "%v notes a rollback", d)
-		d.wentBack = true
-		if !st.from.rolledBack && (d.knows.history == nil || !d.knows.history.rolledBack) {
+		d.reportedRollback = true
+		if !st.from.rolledBack && (d.knowledge.history == nil || !d.knowledge.history.rolledBack) {
 			s.fail(d, "%v reported that %v was rolled back, but there was no rollback", d, st.from)
 		}
 	case session.Restored:
@@ -147,7 +148,7 @@ func (d *device) checkNote(st *clientStep, n session.ClientNote) {
 		s.log(d, "%v stops with %s", d, n.Code)
 		unknown := n.Code == string(session.NoSession) && st.from != nil && st.from.numbers[d.id] == 0
 		s.markIf(unknown, unknownAfterCrossing)
-		shouldGoOn := d.follows || d.resumed || len(s.histories) == 1
+		shouldGoOn := d.followsRestores || d.resumed || len(s.histories) == 1
 		if !unknown && n.Code != string(chat.Fenced) && shouldGoOn {
 			s.fail(d, "%v stopped with %s, but should have continued with %v", d, n.Code, s.newest)
 		}
@@ -157,17 +158,17 @@ func (d *device) checkNote(st *clientStep, n session.ClientNote) {
 // checkCrossing checks the step in which a device switches to another history.
 func (d *device) checkCrossing(st *clientStep) {
 	s := d.s
-	from := d.knows.history
+	from := d.knowledge.history
 	to := st.from
 	s.log(d, "%v crosses to %v", d, to)
 	switch {
-	case !d.follows && !d.resumed:
+	case !d.followsRestores && !d.resumed:
 		s.fail(d, "%v switched to %v without being told to follow it", d, to)
-	case from != nil && (to.number < from.number || (to == from && !d.knows.sawLostHistory)):
+	case from != nil && (to.number < from.number || (to == from && !d.knowledge.sawLostHistory)):
 		s.fail(d, "%v switched from %v to %v, which is not newer", d, from, to)
 	case to.numbers[d.id] == 0 && !slices.ContainsFunc(st.pending, func(l session.Line) bool { return l.First }):
 		s.fail(d, "%v switched to %v, which does not know the device and may be an unrelated cluster", d, to)
-	case to.epoch == st.epoch && !d.wentBack:
+	case to.epoch == st.epoch && !d.reportedRollback:
 		s.fail(d, "%v switched to %v without reporting the rollback", d, to)
 	}
 	after := d.machine.Outbox()
@@ -189,13 +190,13 @@ func (d *device) checkCrossing(st *clientStep) {
 	}
 	s.markIf(d.machine.Stopped() == string(chat.Fenced), fencedCrossing)
 	s.markIf(from != nil && from.falseEpoch && !to.falseEpoch, leftFalseEpoch)
-	d.knows = deviceKnowledge{history: to, left: d.knows.left, crossings: d.knows.crossings + 1,
+	d.knowledge = deviceKnowledge{history: to, leftEpoch: d.knowledge.leftEpoch, crossings: d.knowledge.crossings + 1,
 		sawLostHistory: d.crossedWithLostPosition(st)}
 	if to.epoch != st.epoch {
-		d.knows.left = st.epoch
+		d.knowledge.leftEpoch = st.epoch
 	}
-	d.unsaved = true
-	d.wentBack = false
+	d.switchUnsaved = true
+	d.reportedRollback = false
 	d.probeSent = false
 }
 
@@ -227,19 +228,19 @@ func (d *device) checkHeldBack() {
 // checkOrder verifies, for every pair of clusters, that the device knows which one supersedes the other. Its I/O layer
 // relies on that for event feeds and connections.
 func (d *device) checkOrder() {
-	k := &d.knows
+	k := &d.knowledge
 	knownFalse := func(h *history) bool {
 		if !h.falseEpoch {
 			return false
 		}
 		return h.epoch > uint64(d.s.date()) || h.epoch == k.history.epoch ||
-			(h.epoch == k.left && h.epoch > k.history.epoch)
+			(h.epoch == k.leftEpoch && h.epoch > k.history.epoch)
 	}
 	for _, a := range d.s.histories {
 		for _, b := range d.s.histories {
 			want := a.number > b.number && a.epoch != b.epoch
 			switch {
-			case a.epoch == k.left && (b.epoch == k.history.epoch || a.epoch > k.history.epoch):
+			case a.epoch == k.leftEpoch && (b.epoch == k.history.epoch || a.epoch > k.history.epoch):
 				want = false // a device never returns to the epoch that it left
 			case a.falseEpoch && a.number < b.number, b.falseEpoch && (!want || !knownFalse(b)):
 				continue // the device cannot know the order
@@ -254,7 +255,7 @@ func (d *device) checkOrder() {
 // checkAttempt verifies that a device sends nothing else while it is asking for its next free command number, and that
 // it always sends its newest anchor, the log checksum that reveals a rollback.
 func (d *device) checkAttempt(a *session.ClientSend) {
-	seen := d.knows.seen
+	seen := d.knowledge.seen
 	switch {
 	case a.DSeq == probeNumber:
 		if !d.probeSent {
@@ -290,7 +291,7 @@ func (d *device) checkTimeLimits() {
 func (d *device) checkNothingGivenUp(st *clientStep) {
 	if before, after := countCommands(st.pending), countCommands(d.machine.Outbox()); after < before &&
 		len(st.out.Done) == 0 {
-		d.s.fail(d, "%v dropped %d commands in the Save that switches it to %v", d, before-after, d.knows.history)
+		d.s.fail(d, "%v dropped %d commands in the Save that switches it to %v", d, before-after, d.knowledge.history)
 	}
 }
 
@@ -308,42 +309,42 @@ func (d *device) checkAnswer(st *clientStep, in session.Answered) {
 	s := d.s
 	r := &in.Reply
 	d.probing = d.probing && r.DSeq != probeNumber
-	if d.knows.history == nil && d.machine.Pos().Epoch != 0 {
-		d.knows.history = st.from
+	if d.knowledge.history == nil && d.machine.Pos().Epoch != 0 {
+		d.knowledge.history = st.from
 	}
 	if pos, _ := d.machine.Shown(); pos == r.Pos {
 		d.shown = historyPoint{st.from, raft.Index(pos.Index)}
 	}
 	// A device keeps only the highest anchor. If responses from two histories are reordered, it may come from either.
-	if k, index := &d.knows, raft.Index(r.Pos.Index); r.Check != 0 && index >= k.highest &&
+	if k, index := &d.knowledge, raft.Index(r.Pos.Index); r.Check != 0 && index >= k.highestIndex &&
 		(k.crossings == 0 || st.from.number >= k.history.number) {
-		k.highest = index
+		k.highestIndex = index
 		if k.seen.in != st.from {
 			k.seen = historyPoint{}
 		}
 	}
 	// Rejections count too, because a device cannot tell a late rejection from a lost history from evidence of another
 	// rollback.
-	if k := &d.knows; k.history != nil && st.from.epoch == k.history.epoch && st.from.number < k.history.number {
+	if k := &d.knowledge; k.history != nil && st.from.epoch == k.history.epoch && st.from.number < k.history.number {
 		k.sawLostHistory = k.sawLostHistory || d.sent.switchesBegun == d.switchesBegun
 	}
 	if shown, _ := d.machine.Shown(); r.Pos.Epoch != shown.Epoch { // regardless of the error code
-		d.failed[in.Server] = true
+		d.avoidedServers[in.Server] = true
 	}
 	if r.Code != string(replica.WrongEpoch) {
 		return
 	}
 	d.refusedBy = st.from
-	if !d.follows {
+	if !d.followsRestores {
 		if !d.resumed && r.DSeq == 0 && r.Pos.Epoch == st.epoch && d.machine.Stopped() == "" {
 			s.fail(d, "%v was told that %v was rolled back, but did not stop", d, st.from)
 		}
 		return
 	}
-	d.failed[in.Server] = true
-	if own := d.knows.history; own != nil && st.from.number < own.number && st.from.epoch != own.epoch {
-		s.markIf(d.knows.crossings > 0, oldServerAnswers)
-		if st.server == in.Server && d.machine.Server() == in.Server && slices.Contains(d.failed, false) {
+	d.avoidedServers[in.Server] = true
+	if own := d.knowledge.history; own != nil && st.from.number < own.number && st.from.epoch != own.epoch {
+		s.markIf(d.knowledge.crossings > 0, oldServerAnswers)
+		if st.server == in.Server && d.machine.Server() == in.Server && slices.Contains(d.avoidedServers, false) {
 			s.fail(d, "%v follows %v, but stayed connected to a server of %v", d, own, st.from)
 		}
 	}
@@ -365,7 +366,7 @@ func (d *device) checkOutcome(st *clientStep, o *session.Outcome) {
 		return
 	}
 	s.log(d, "%v tells the caller of %s: %v %s", d, c.text, classWords[r.Class], r.Code)
-	s.markIf(r.Code == string(session.Timeout) && d.knows.crossings > 0, timeoutAfterCrossing)
+	s.markIf(r.Code == string(session.Timeout) && d.knowledge.crossings > 0, timeoutAfterCrossing)
 	ofVoid := o.ID != 0 && o.ID == c.voidID
 	c.waiting = c.waiting && ofVoid
 	switch {
@@ -396,7 +397,7 @@ func (d *device) checkOutcome(st *clientStep, o *session.Outcome) {
 
 // checkServed checks a response that the device has accepted as final.
 func (d *device) checkServed(h *history, r *session.Reply) {
-	k := &d.knows
+	k := &d.knowledge
 	seen := d.sent.seen
 	index := raft.Index(r.Pos.Index)
 	switch {
@@ -409,7 +410,7 @@ func (d *device) checkServed(h *history, r *session.Reply) {
 	case !r.Replayed && seen.in != nil && h.number > seen.in.number && h.lacks(seen):
 		d.s.fail(d, "%v has seen the lost entry %d of %v, but continued with %v without being told of the rollback",
 			d, seen.index, seen.in, h)
-	case index >= k.highest && r.Check != 0:
+	case index >= k.highestIndex && r.Check != 0:
 		k.seen = historyPoint{h, index}
 	}
 }
@@ -423,14 +424,14 @@ func (d *device) checkSave(box *session.ClientRecovered) {
 	same := func(a, b session.Line) bool { return a.DSeq == b.DSeq && bytes.Equal(a.Command, b.Command) }
 	stored := commands(slices.Clone(box.Lines))
 	pending := commands(d.machine.Outbox())
-	switch k := &d.knows; {
+	switch k := &d.knowledge; {
 	case !slices.EqualFunc(stored, pending, same):
 		d.s.fail(d, "%v has %v pending, but its saved outbox would contain %v",
 			d, d.describe(pending), d.describe(stored))
 	case box.History.Crossings != k.crossings:
 		d.s.fail(d, "%v has switched clusters %d times, but saved %d", d, k.crossings, box.History.Crossings)
-	case box.History.Left != k.left:
-		d.s.fail(d, "%v has left epoch %d, but saved %d", d, k.left, box.History.Left)
+	case box.History.Left != k.leftEpoch:
+		d.s.fail(d, "%v has left epoch %d, but saved %d", d, k.leftEpoch, box.History.Left)
 	case k.history != nil && box.Pos.Epoch != k.history.epoch:
 		d.s.fail(d, "%v uses the sequence numbers of %v, but saved them with epoch %d", d, k.history, box.Pos.Epoch)
 	}

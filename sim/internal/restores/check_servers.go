@@ -119,7 +119,7 @@ func (v *server) checkOutput() {
 		switch a, ok := answered(r.Conn, r.ID); {
 		case !ok:
 		case r.Code == string(replica.WrongEpoch):
-			reports += v.checkRefused(a)
+			reports += v.checkHistoryRejection(a)
 		case a.stale && r.Check != 0:
 			s.fail(a.by,
 				"%v returned a log checksum with a stale read, for which it did not verify the client's anchor",
@@ -150,7 +150,7 @@ func (v *server) checkOutput() {
 	}
 	for _, c := range v.out.Closings {
 		if a, ok := answered(c.Conn, c.Sub); ok {
-			reports += v.checkDeclined(a, c)
+			reports += v.checkFeedRejection(a, c)
 		}
 	}
 	v.checkReports(reports)
@@ -201,8 +201,8 @@ func (v *server) checkAccepted(a openRequest, what string, recorded bool) {
 	}
 }
 
-// checkRefused checks an E_OTHER_HISTORY response, and returns how many reports to the operator it requires.
-func (v *server) checkRefused(a openRequest) (reports int) {
+// checkHistoryRejection checks an E_OTHER_HISTORY response, and returns how many reports to the operator it requires.
+func (v *server) checkHistoryRejection(a openRequest) (reports int) {
 	if a.pos.Epoch != v.epoch && a.pos.Epoch != 0 {
 		return 0
 	}
@@ -222,7 +222,7 @@ func (v *server) checkRefused(a openRequest) (reports int) {
 // checkFeedRejection checks a server's rejection of an event feed, and returns how many rollback reports to the
 // operator it requires. A server that knows its leader must report a lost position instead of just sending the feed to
 // another server.
-func (v *server) checkDeclined(a openRequest, c replica.Closing) (reports int) {
+func (v *server) checkFeedRejection(a openRequest, c replica.Closing) (reports int) {
 	sameEpoch := a.pos.Epoch == v.epoch
 	p := v.anchorOrigin(a)
 	knowsLeader := func() bool {
@@ -234,7 +234,7 @@ func (v *server) checkDeclined(a openRequest, c replica.Closing) (reports int) {
 			"%v, in epoch %d, rejected a feed from epoch %d with the wrong details: reason %d, rolled back: %t",
 			v, v.epoch, a.pos.Epoch, c.Why, c.WentBack)
 	case c.WentBack:
-		return v.checkRefused(a)
+		return v.checkHistoryRejection(a)
 	case c.Why == replica.Resume && (v.lacks(p) || int(a.pos.Index) > len(v.log)) && knowsLeader():
 		v.s.fail(a.by, "%v left a feed waiting that has seen entries %d and %d, instead of reporting their loss",
 			v, p.index, a.pos.Index)

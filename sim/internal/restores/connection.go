@@ -36,7 +36,9 @@ func (d *device) connect(address int) *connection {
 		conn := &connection{device: d, address: address, id: s.conns, attempts: map[uint64]attempt{}}
 		d.conns[address] = conn
 		c := s.clusters[address/s.voters]
-		hasLeftIt := func() bool { return d.saved.left == c.epoch && d.saved.history.epoch == s.newest.epoch }
+		hasLeftIt := func() bool {
+			return d.savedKnowledge.leftEpoch == c.epoch && d.savedKnowledge.history.epoch == s.newest.epoch
+		}
 		if c == nil || s.now < d.cutUntil || (c.onlyLeavers && !hasLeftIt()) {
 			conn.close()
 			return conn
@@ -50,7 +52,7 @@ func (d *device) connect(address int) *connection {
 func (c *connection) send(call replica.Call) {
 	s := c.device.s
 	call.Conn = c.id
-	c.attempts[call.ID] = attempt{call.DSeq, call.Pos.Epoch, c.device.knows.seen, c.device.switchesBegun}
+	c.attempts[call.ID] = attempt{call.DSeq, call.Pos.Epoch, c.device.knowledge.seen, c.device.switchesBegun}
 	if c.server == nil {
 		c.unsent = append(c.unsent, call.ID)
 		return

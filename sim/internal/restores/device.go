@@ -27,11 +27,11 @@ type device struct {
 	token session.Token
 	// followsRestores is true if the device continues with a restored or rolled-back cluster instead of stopping
 	// (session.ClientConfig.FollowRestore).
-	follows  bool
-	window   int
-	outbox   session.ClientRecovered
-	signedUp bool // its signup has succeeded
-	unknown  bool // a cluster that does not know the device has rejected its sign-in
+	followsRestores bool
+	window          int
+	outbox          session.ClientRecovered
+	signedUp        bool // its signup has succeeded
+	unknown         bool // a cluster that does not know the device has rejected its sign-in
 
 	life    int
 	machine *session.Client
@@ -59,8 +59,8 @@ func (d *device) String() string { return d.name }
 func (s *scenario) newDevice() *device {
 	n := len(s.accounts)
 	d := &device{s: s, name: fmt.Sprint("d", n), id: session.DeviceID{1, byte(n), byte(n >> 8)},
-		token:   session.Token{1, byte(n)},
-		follows: !s.oneIn(6), window: []int{2, 8, 64}[s.roll.UpTo(3)],
+		token:           session.Token{1, byte(n)},
+		followsRestores: !s.oneIn(6), window: []int{2, 8, 64}[s.roll.UpTo(3)],
 		outbox: session.ClientRecovered{Server: s.newest.site*s.voters + s.roll.UpTo(s.voters)}}
 	s.accounts = append(s.accounts, d.name)
 	d.start()
@@ -79,14 +79,14 @@ func (d *device) start() {
 	d.login = 0
 	d.final = nil
 	d.tickAt = -1
-	d.recovered()
+	d.resetChecksAfterRestart()
 	box := d.outbox
 	box.Current = s.oneIn(2)
 	d.machine = session.NewClient(session.ClientConfig{Servers: len(d.conns), Seed: s.roll.Next(),
 		Void: chat.EncodeCommand(chat.Void{}), Window: d.window,
 		Silence: requestTimeout, BackoffMin: 10 * time.Millisecond, BackoffMax: 80 * time.Millisecond,
-		FollowRestore: d.follows, Date: s.date()}, box, s.now)
-	if d.knows.history != nil {
+		FollowRestore: d.followsRestores, Date: s.date()}, box, s.now)
+	if d.knowledge.history != nil {
 		d.checkOrder()
 	}
 	d.step(session.Tick{}, nil)
@@ -101,7 +101,7 @@ func (d *device) crash() {
 	}
 	s.log(d, "%v crashes; its outbox has %d lines, at entry %d of epoch %d",
 		d, len(d.outbox.Lines), d.outbox.Pos.Index, d.outbox.Pos.Epoch)
-	s.markIf(d.knows.crossings > d.saved.crossings, crashWhileCrossing)
+	s.markIf(d.knowledge.crossings > d.savedKnowledge.crossings, crashWhileCrossing)
 	d.dropConnections()
 	d.start()
 }
@@ -116,8 +116,8 @@ func (d *device) later(delay time.Duration, do func()) {
 	})
 }
 
-// disturb may drop or delay the device's responses, possibly until after the cluster has been replaced.
-func (d *device) disturb() {
+// injectDeviceFault may drop or delay the device's responses, possibly until after the cluster has been replaced.
+func (d *device) injectDeviceFault() {
 	s := d.s
 	until := s.now + s.roll.Between(50*time.Millisecond, 400*time.Millisecond)
 	switch s.roll.UpTo(12) {
@@ -143,7 +143,7 @@ func (d *device) disturb() {
 }
 
 func (d *device) takeOver() {
-	if d.follows && d.signedUp {
+	if d.followsRestores && d.signedUp {
 		d.s.log(d, "another device takes over from %v", d)
 		d.s.logInElsewhere(d.name)
 	}
@@ -424,7 +424,7 @@ func (d *device) save(v *session.Save) {
 	box.History = v.History
 	box.Server = d.machine.Server()
 	d.checkSave(&box)
-	d.saving = &pendingSave{box, d.knows}
+	d.saving = &pendingSave{box, d.knowledge}
 	d.later(d.s.roll.Between(0, 15*time.Millisecond), func() {
 		d.store()
 		d.step(session.StoredOutbox{Seq: v.Seq}, nil)
@@ -433,6 +433,6 @@ func (d *device) save(v *session.Save) {
 
 func (d *device) store() {
 	d.outbox = d.saving.box
-	d.saved = d.saving.knows
+	d.savedKnowledge = d.saving.knows
 	d.saving = nil
 }

@@ -170,7 +170,7 @@ func (s *scenario) oneIn(n int) bool { return s.roll.UpTo(n) == 0 }
 func (s *scenario) replaceCluster() {
 	s.run(s.roll.Between(0, 400*time.Millisecond))
 	for _, d := range s.devices {
-		d.disturb() // the backup will then contain commands whose responses were lost
+		d.injectDeviceFault() // the backup will then contain commands whose responses were lost
 	}
 	s.run(s.roll.Between(0, 80*time.Millisecond))
 	c := s.newest
