@@ -41,7 +41,7 @@ type feedState struct {
 
 // newWatcher creates the watch machine for a new incarnation of the client.
 func (c *Client) newWatcher() {
-	follows := c.follows() || (c.mayFollow() && c.World.Plan.Expects(clientStall))
+	follows := c.follows() || (c.mayContinueAfterRestore() && c.World.Plan.Expects(clientStall))
 	cfg := watch.Config{Servers: len(c.World.Servers), FollowRestore: follows,
 		Session: func() *session.Client { return c.machine }}
 	// Plans without DrainEvery keep their original server order.
@@ -66,7 +66,7 @@ func (c *Client) startFeed() {
 	}
 	f.watching = true
 	r := c.feedRoll()
-	c.Later(r.Between(10*time.Millisecond, 150*time.Millisecond)+c.stalled(), "attach", func() {
+	c.Later(r.Between(10*time.Millisecond, 150*time.Millisecond)+c.remainingStall(), "attach", func() {
 		if f.watching = c.member; !f.watching {
 			return
 		}
@@ -97,7 +97,7 @@ func (c *Client) stepFeed(in watch.Input) {
 		c.stream(int(d.Conn)).detach(d.Sub)
 	}
 	for i := range out.Notes {
-		c.feedNote(&out.Notes[i])
+		c.handleFeedNote(&out.Notes[i])
 	}
 	if c.life != life { // the reader abandoned its device during the step
 		return
@@ -216,10 +216,10 @@ func (c *Client) closed(t *stream, e replica.Closing) {
 	c.stepFeed(watch.Closing(e))
 }
 
-func (c *Client) feedNote(n *watch.Note) {
+func (c *Client) handleFeedNote(n *watch.Note) {
 	switch n.Kind {
 	case watch.Began, watch.Resumed:
-		c.feedGranted(n)
+		c.handleFeedGranted(n)
 	case watch.Delivered:
 		if n.Push.IsEvent() {
 			c.storeEvent(&n.Push, n.Anchor)
@@ -228,14 +228,14 @@ func (c *Client) feedNote(n *watch.Note) {
 		c.endSubscription(n.Why)
 	case watch.Ended:
 		if n.Gap != nil {
-			c.feedHasGap(n.Gap)
+			c.handleFeedGap(n.Gap)
 		} else {
-			c.feedEnded(n.Closing)
+			c.handleFeedEnded(n.Closing)
 		}
 	}
 }
 
-func (c *Client) feedGranted(n *watch.Note) {
+func (c *Client) handleFeedGranted(n *watch.Note) {
 	w := c.World
 	a := n.Attached
 	s := c.World.Servers[n.Server]
@@ -292,10 +292,10 @@ func (c *Client) storeEvent(p *replica.Push, anchor session.Anchor) {
 	}
 	f.acking = true
 	c.draws.ack++
-	if c.stalled() > 0 { // this ack may arrive before or after the one below
-		c.acknowledgeAfter(c.stalled() + 200*time.Millisecond)
+	if c.remainingStall() > 0 { // this ack may arrive before or after the one below
+		c.acknowledgeAfter(c.remainingStall() + 200*time.Millisecond)
 	}
-	c.Later(c.Roll("ack", c.draws.ack).Between(0, 400*time.Millisecond)+c.stalled(), "ack", func() {
+	c.Later(c.Roll("ack", c.draws.ack).Between(0, 400*time.Millisecond)+c.remainingStall(), "ack", func() {
 		c.stepFeed(watch.Ack{Feed: mainFeed, N: c.cursor, Marks: f.marks, Now: c.draws.ack%8 == 0})
 		f.acking = false
 		f.marks = nil
@@ -311,9 +311,9 @@ func takeNew(r *feed.Reader, n uint64) error {
 	return err
 }
 
-// feedHasGap handles a gap in the feed. A gap is legitimate in only one case: while this device was fenced, another
+// handleFeedGap handles a gap in the feed. A gap is legitimate in only one case: while this device was fenced, another
 // device read further and the server dropped those events. The user then signs in on a new device.
-func (c *Client) feedHasGap(gap *feed.Gap) {
+func (c *Client) handleFeedGap(gap *feed.Gap) {
 	c.endFeed("gap")
 	switch {
 	case c.relogin: // a sign-in is pending, and its response restarts the feed
@@ -328,7 +328,7 @@ func (c *Client) feedHasGap(gap *feed.Gap) {
 	}
 }
 
-func (c *Client) feedEnded(e *replica.Closing) {
+func (c *Client) handleFeedEnded(e *replica.Closing) {
 	c.endFeed(describe.Closings[e.Why])
 	switch {
 	case e.WentBack:

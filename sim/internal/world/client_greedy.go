@@ -7,10 +7,10 @@ import (
 	"parley/sim/internal/timing"
 )
 
-// greedy is a connection that sends many queries and never reads the responses. Its device also has well-behaved
+// greedyConnection is a connection that sends many queries and never reads the responses. Its device also has well-behaved
 // connections. The queries are not recorded in the history, because nothing waits for them. Servers must keep
 // responding to other connections.
-type greedy struct {
+type greedyConnection struct {
 	w          *World
 	client     *Client
 	conn       *stream
@@ -27,14 +27,14 @@ const (
 	maxOpenCalls = 64
 )
 
-// openGreedyConnections makes up to two clients open a connection to every server that sends queries and never reads
+// tempt makes up to two clients open a connection to every server that sends queries and never reads
 // the responses. They continue until the given time, or until the connection breaks.
 func (w *World) tempt(until time.Duration) {
 	w.greedyUntil = until + 2*maxOpenCalls*4*timing.LongestRead
 	for _, c := range w.Clients[:min(2, len(w.Clients))] {
 		for place := range w.Servers {
 			if c.up {
-				g := &greedy{w: w, client: c, conn: w.dial(c, place), until: until}
+				g := &greedyConnection{w: w, client: c, conn: w.dial(c, place), until: until}
 				g.conn.greedy = true
 				g.ask()
 			}
@@ -42,7 +42,7 @@ func (w *World) tempt(until time.Duration) {
 	}
 }
 
-func (g *greedy) ask() {
+func (g *greedyConnection) ask() {
 	if g.conn.broken || g.w.now >= g.until {
 		return
 	}

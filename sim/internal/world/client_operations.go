@@ -28,8 +28,8 @@ type pending struct {
 	bytes []byte
 	after func(r *replica.Reply, code string)
 	// knownIndexAtStart is, for a read, the latest log index that any client had seen when the read started.
-	told raft.Index
-	// isVoidRequest is true for a Void, which cancels another command by taking its sequence number.
+	knownIndexAtStart raft.Index
+	// burns is true for a Void, which cancels another command by taking its sequence number.
 	burns bool
 
 	withdrawal withdrawal
@@ -71,7 +71,7 @@ func (c *Client) numbered(e *pending, dseq uint64) {
 }
 
 // renumber gives a command the sequence number in its response. If an identical command has that number,
-// pendingForOutboxLine confused the two and their numbers are swapped. This happens when a command jumps the queue and
+// lineOf confused the two and their numbers are swapped. This happens when a command jumps the queue and
 // takes the number of one that was never sent.
 func (c *Client) renumber(e *pending, dseq uint64) {
 	if twin := c.findPending(dseq, e.bytes); twin != nil && twin != e {
@@ -92,7 +92,7 @@ func (c *Client) submitWithin(
 	c.lastID++
 	id := c.lastID
 	secret := c.World.Plan.Password && check.NeedsSecret(cmd)
-	c.World.tried()
+	c.World.countChaosRequest()
 	e := &pending{op: c.record(cmd), cmd: cmd, bytes: chat.EncodeCommand(cmd), after: after}
 	c.open[id] = e
 	c.ops = append(c.ops, e)
@@ -105,9 +105,9 @@ func (c *Client) submitWithin(
 func (c *Client) ask(q replica.Query, after func(r *replica.Reply, code string)) {
 	c.lastID++
 	id := c.lastID
-	c.World.tried()
+	c.World.countChaosRequest()
 	c.queries[id] = q
-	c.open[id] = &pending{op: c.recordCall(transcribe.Query(q)), after: after, told: c.World.Checks.Told()}
+	c.open[id] = &pending{op: c.recordCall(transcribe.Query(q)), after: after, knownIndexAtStart: c.World.Checks.Told()}
 	c.take(session.Ask{ID: id, Query: binary.BigEndian.AppendUint64(nil, id)})
 }
 
@@ -149,7 +149,7 @@ func (c *Client) done(o *session.Outcome) {
 	code := o.Reply.Code
 	c.removePending(e)
 	if e.cmd == nil && o.DSeq == 0 {
-		c.World.Checks.ReadAnswered(c.Number, e.told, reply)
+		c.World.Checks.ReadAnswered(c.Number, e.knownIndexAtStart, reply)
 	}
 	if e.op != nil {
 		c.recordOutcome(e, o, reply)
@@ -216,12 +216,12 @@ func (c *Client) recordOutcome(e *pending, o *session.Outcome, reply *replica.Re
 		h.unknown(e.op, o.Reply.Code)
 		c.ops = append(c.ops, e)
 	default:
-		c.heard(e, reply)
+		c.recordFinalResponse(e, reply)
 	}
 }
 
-// heard records a response that the log has decided, and updates the client's state from it.
-func (c *Client) heard(e *pending, reply *replica.Reply) {
+// recordFinalResponse records a response that the log has decided, and updates the client's state from it.
+func (c *Client) recordFinalResponse(e *pending, reply *replica.Reply) {
 	c.World.stats.Acknowledged++
 	c.World.history.answer(e.op, reply)
 	if e.cmd == nil {
@@ -263,7 +263,7 @@ func (c *Client) note(n session.ClientNote) {
 		wait = guessRetryDelay
 		c.World.lastHeldUp = c.World.now
 	}
-	c.Later(wait+c.stalled(), "retry", func() { c.retry(n.DSeq) })
+	c.Later(wait+c.remainingStall(), "retry", func() { c.retry(n.DSeq) })
 }
 
 // hasNoPassword reports whether the client's current account has no credential, so that no sign-in can succeed.
@@ -364,7 +364,7 @@ func (c *Client) handleVoidOutcome(v *pending, o *session.Outcome, reply *replic
 	case stood:
 		e := c.ops[i]
 		c.removePending(e)
-		c.heard(e, originalReply(reply))
+		c.recordFinalResponse(e, originalReply(reply))
 	default:
 		h.never(c.ops[i].op)
 		c.removePending(c.ops[i])
@@ -394,7 +394,7 @@ type settledCall struct {
 	cmd  chat.Command
 }
 
-// Calls that bypass the client's session state machine have IDs above unmanagedCallBaseID.
+// Calls that bypass the client's session state machine have IDs above repeatsFrom.
 const (
 	repeatsFrom     = 1 << 63
 	maxSettledCalls = 200 // more than the server's window of sequence numbers

@@ -57,7 +57,7 @@ func (c *Client) next() {
 	case !c.member:
 		c.signInOrSignUp()
 	case c.Account != c.Number && c.visitOpsLeft == 0:
-		c.leave()
+		c.leaveVisitedAccount()
 	case len(c.insertedSteps) > 0:
 		step := c.insertedSteps[0]
 		c.insertedSteps = c.insertedSteps[1:]
@@ -326,8 +326,8 @@ func (c *Client) handleSignInResult(code string) {
 	c.next()
 }
 
-// leave signs out of a visited account and returns to the client's own.
-func (c *Client) leave() {
+// leaveVisitedAccount signs out of a visited account and returns to the client's own.
+func (c *Client) leaveVisitedAccount() {
 	c.Submit(chat.Logout{}, false, func(r *replica.Reply, code string) {
 		c.Account = c.Number
 		c.member = false

@@ -58,8 +58,8 @@ func addStalls(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// stalled returns the remaining duration of the client's stall.
-func (c *Client) stalled() time.Duration { return max(0, c.stall.until-c.World.now) }
+// remainingStall returns the remaining duration of the client's stall.
+func (c *Client) remainingStall() time.Duration { return max(0, c.stall.until-c.World.now) }
 
 // afterStall makes a call now, or when the stall ends. The call is dropped if the client crashes or is signed out
 // first.
@@ -67,9 +67,9 @@ func (c *Client) afterStall(call func()) {
 	switch {
 	case c.stall.calls != nil:
 		c.stall.calls = append(c.stall.calls, call)
-	case c.stalled() > 0 && c.IsIdle():
+	case c.remainingStall() > 0 && c.IsIdle():
 		c.stall.calls = []func(){call}
-		c.rest(c.stalled(), c.endStall)
+		c.rest(c.remainingStall(), c.endStall)
 	default:
 		call()
 	}

@@ -119,5 +119,5 @@ func (s *Server) setRate(ppm int64) {
 	}
 	s.clock.run(s.w.now, ppm)
 	s.tickAt = noTick
-	s.schedule()
+	s.scheduleTick()
 }

@@ -14,7 +14,7 @@ func ExactCrashes() Feature {
 		{plan.FaultSpec{Kind: plan.Die, Aim: aimServerWithArg(int(plan.RemainsKinds)),
 			ByHand: true}, func(w *World, f plan.Fault) {
 			if s := w.serverOf(f); s.Up {
-				s.abandon(plan.Remains(f.Arg % uint64(plan.RemainsKinds)))
+				s.abandonInFlightSave(plan.Remains(f.Arg % uint64(plan.RemainsKinds)))
 				w.kill(s, time.Duration(f.For))
 			}
 		}},
@@ -22,7 +22,7 @@ func ExactCrashes() Feature {
 }
 
 // abandonInFlightSave leaves the disk write that is in progress lost, complete, torn or unsynced, as a crash would.
-func (s *Server) abandon(r plan.Remains) {
+func (s *Server) abandonInFlightSave(r plan.Remains) {
 	d := s.Disk
 	if d.InFlight == nil {
 		return

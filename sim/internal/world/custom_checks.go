@@ -77,7 +77,7 @@ func (w *World) injectCustomFault(own *OwnFault, f plan.Fault) {
 			if on, ok := w.resolve(part.On); ok && !w.healed {
 				part.On = on
 				part.At = plan.Span(w.now)
-				w.hit(part)
+				w.injectFault(part)
 			}
 		})
 	}
@@ -98,14 +98,14 @@ type activeCheck struct {
 
 func (w *World) watch(checks []Check) {
 	for _, c := range checks {
-		w.own = append(w.own, activeCheck{c, c.Begin()})
+		w.customChecks = append(w.customChecks, activeCheck{c, c.Begin()})
 	}
 }
 
 // runCustomStepChecks runs the user-supplied checks after a server's step.
 func (w *World) runCustomStepChecks(s *Server, in replica.Input) {
-	for i := range w.own {
-		if look := &w.own[i]; look.Stepped != nil {
+	for i := range w.customChecks {
+		if look := &w.customChecks[i]; look.Stepped != nil {
 			w.reportCustomViolation(look, look.Stepped(Moment{w.now, s.ID, in, &s.Out, s.Machine}))
 		}
 	}
@@ -116,8 +116,8 @@ func (w *World) runCustomFinalChecks() {
 	for _, s := range w.standing() {
 		all = append(all, Moment{Now: w.now, ID: s.ID, Machine: s.Machine})
 	}
-	for i := range w.own {
-		if look := &w.own[i]; look.Settled != nil {
+	for i := range w.customChecks {
+		if look := &w.customChecks[i]; look.Settled != nil {
 			w.reportCustomViolation(look, look.Settled(all))
 		}
 	}

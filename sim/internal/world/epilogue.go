@@ -23,7 +23,7 @@ func (w *World) epilogue() {
 		return
 	}
 	w.stopClients()
-	w.close()
+	w.closeHistory()
 	complete := w.history
 	w.history = recorder{}
 	defer func() { w.history = complete }()
@@ -92,9 +92,9 @@ func (w *World) stopClients() {
 	}
 }
 
-// calm runs until all replicas follow one leader and have applied its whole log. It reports whether the run is still
+// waitUntilCaughtUp runs until all replicas follow one leader and have applied its whole log. It reports whether the run is still
 // passing.
-func (w *World) calm() bool {
+func (w *World) waitUntilCaughtUp() bool {
 	if !w.runUntil(time.Minute, w.allCaughtUp) {
 		w.fail("liveness",
 			"after a minute without faults or clients, there is still no leader whose whole log every server has applied")

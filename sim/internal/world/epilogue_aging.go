@@ -42,8 +42,8 @@ func (s *Server) advanceClock(by time.Duration) {
 		s.clock.start += by
 		s.tickAt = noTick
 		s.w.totalClockLeaps += by
-		s.trouble(0)
-		s.void(open[0], farAhead+s.w.calls)
+		s.markImpaired(0)
+		s.sendVoid(open[0], farAhead+s.w.calls)
 	}
 }
 
@@ -56,7 +56,7 @@ func (w *World) ageCluster() {
 	deserted := raft.Index(len(k.Log))
 	for _, by := range []time.Duration{check.AnswersKept - w.daysPassed - time.Hour,
 		r.Between(2*time.Hour, check.AnswersKept), 10 * check.AnswersKept, 3 * check.AnswersKept} {
-		if !w.calm() {
+		if !w.waitUntilCaughtUp() {
 			return
 		}
 		w.announce("the cluster grows older")
@@ -64,7 +64,7 @@ func (w *World) ageCluster() {
 		w.run(w.now + timing.Heartbeat)
 		standing := w.standing()
 		w.kill(standing[r.UpTo(len(standing))], time.Millisecond)
-		if !w.calm() {
+		if !w.waitUntilCaughtUp() {
 			return
 		}
 		lead := w.leader()
@@ -85,7 +85,7 @@ func (w *World) ageCluster() {
 	} else if s.Up {
 		w.fail("digest", "n%d has not saved the rows of entry %d after an idle minute", s.ID, s.Status.Applied)
 	}
-	if w.calm() {
+	if w.waitUntilCaughtUp() {
 		k.Settled()
 	}
 }

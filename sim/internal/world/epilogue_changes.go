@@ -71,9 +71,9 @@ func (w *World) timeChanges() {
 	w.restartAll() // discard the latencies that replicas have observed
 	r := w.dice.Roll(lifePurpose, plan.HashText("timed changes"))
 	w.openDevice()
-	for i := 0; i < 3 && w.calm(); i++ {
+	for i := 0; i < 3 && w.waitUntilCaughtUp(); i++ {
 		w.run(max(w.now, w.leader().won+timing.PreferWithin+timing.ElectionBase))
-		if w.calm() {
+		if w.waitUntilCaughtUp() {
 			w.timeSomeChange(r, plan.Fault{ID: 1<<20 + uint64(i), For: plan.Span(maxChangeDuration)})
 		}
 	}
@@ -82,7 +82,7 @@ func (w *World) timeChanges() {
 // openDevice signs up a new client if no device is open, which happens after months of cluster time. The timed writes
 // need a device.
 func (w *World) openDevice() {
-	if len(w.Checks.Ledger.Open(0)) > 0 || !w.calm() {
+	if len(w.Checks.Ledger.Open(0)) > 0 || !w.waitUntilCaughtUp() {
 		return
 	}
 	n := len(w.Clients)
@@ -111,21 +111,21 @@ func (w *World) timeSomeChange(r *plan.Roll, f plan.Fault) {
 	elections := int(bit(s == lead))
 	switch kind := r.UpTo(7); {
 	case kind == 0 && room >= 2 && len(voters) < plan.MaxVoters:
-		w.timeChange("two servers join", 0, func() { w.invite(f, 0, 2) })
+		w.timeChange("two servers join", 0, func() { w.inviteSpareServers(f, 0, 2) })
 	case kind == 1 && room >= 1 && spared:
 		s.Halted = "its machine is dead"
 		s.crash()
 		w.run(w.now + timing.ElectionBase)
-		w.timeChange(fmt.Sprintf("the dead n%d is replaced", s.ID), 0, func() { w.invite(f, s.ID, 1) })
+		w.timeChange(fmt.Sprintf("the dead n%d is replaced", s.ID), 0, func() { w.inviteSpareServers(f, s.ID, 1) })
 	case kind <= 3 && room >= 1:
-		w.timeChange(fmt.Sprintf("n%d is replaced", s.ID), elections, func() { w.invite(f, s.ID, 1) })
+		w.timeChange(fmt.Sprintf("n%d is replaced", s.ID), elections, func() { w.inviteSpareServers(f, s.ID, 1) })
 	case kind == 4 && spared:
 		f.On = s.Name
 		f.For = plan.Span(2 * timing.ElectionBase)
 		w.timeChange(fmt.Sprintf("n%d moves", s.ID), 0, func() { w.moveServer(f) })
 	case kind == 5 && s != lead:
 		w.timeChange(fmt.Sprintf("n%d is to lead", s.ID), 1, func() {
-			w.request(f, replica.Change{Kind: replica.Lead, IDs: []raft.ID{s.ID}}, nil)
+			w.requestMembershipChange(f, replica.Change{Kind: replica.Lead, IDs: []raft.ID{s.ID}}, nil)
 		})
 	case len(voters) > 1:
 		gone := check.GroupOf(s.ID)
@@ -133,7 +133,7 @@ func (w *World) timeSomeChange(r *plan.Roll, f plan.Fault) {
 			gone |= check.GroupOf(voters[r.UpTo(len(voters))].ID)
 		}
 		w.timeChange(fmt.Sprintf("%v are removed", gone.IDs()), (gone & check.GroupOf(lead.ID)).Size(), func() {
-			w.request(f, replica.Change{Kind: replica.Remove, IDs: gone.IDs()}, nil)
+			w.requestMembershipChange(f, replica.Change{Kind: replica.Remove, IDs: gone.IDs()}, nil)
 		})
 	}
 }
@@ -197,7 +197,7 @@ func (w *World) timeWrite(writers []*check.Device, limit time.Duration) time.Dur
 		if lead := w.leader(); lead != nil && (asked != lead ||
 			!slices.ContainsFunc(k.Calls[lead.ID], func(c *check.OpenCall) bool { return c.Command != nil })) {
 			asked = lead
-			lead.void(writers[w.calls%uint64(len(writers))], farAhead+w.calls)
+			lead.sendVoid(writers[w.calls%uint64(len(writers))], farAhead+w.calls)
 		}
 		w.run(w.now + commitPollInterval)
 	}

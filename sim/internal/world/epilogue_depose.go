@@ -22,15 +22,15 @@ func DeposedLeaders() Feature {
 		},
 		Epilogue: &Epilogue{
 			Due: func(w *World) bool { return w.stats.Faults[plan.Depose] > 0 },
-			Run: (*World).depose,
+			Run: (*World).deposeLeader,
 		},
 	}
 }
 
-// depose cuts off a leader that has some commands that its successor will commit, and others that no peer received. The
+// deposeLeader cuts off a leader that has some commands that its successor will commit, and others that no peer received. The
 // old leader learns their outcomes from a snapshot or, in one run of three, from a log that stays shorter than its own.
 // The "answers" and "latency" checkers verify its responses.
-func (w *World) depose() {
+func (w *World) deposeLeader() {
 	if !w.canFailOver() {
 		return
 	}
@@ -42,7 +42,7 @@ func (w *World) depose() {
 		w.Plan.Knobs.KeepEntries = 1
 	}
 	w.restartAll()
-	if !w.calm() {
+	if !w.waitUntilCaughtUp() {
 		return
 	}
 	old := w.leader()

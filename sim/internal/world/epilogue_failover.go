@@ -53,7 +53,7 @@ func (w *World) timeFailovers() {
 // checkPreferredLeader checks that the lowest voter becomes leader in two cases: when all servers start at about the
 // same time, and when the leader crashes under load while one follower lags slightly.
 func (w *World) checkPreferredLeader() {
-	if !w.calm() {
+	if !w.waitUntilCaughtUp() {
 		return
 	}
 	r := w.Roll("take over", 0)
@@ -63,7 +63,7 @@ func (w *World) checkPreferredLeader() {
 		w.After(r.Between(0, timing.ElectionBase), "birth", uint64(s.ID), s.start)
 	}
 	w.requireLowestLeads()
-	if !w.calm() {
+	if !w.waitUntilCaughtUp() {
 		return
 	}
 	old := w.leader()
@@ -100,7 +100,7 @@ func (w *World) requireLowestLeads() {
 }
 
 func (w *World) timeFailover(cause string, usual time.Duration, strike func(*Server)) {
-	if !w.calm() {
+	if !w.waitUntilCaughtUp() {
 		return
 	}
 	old := w.leader()

@@ -71,7 +71,7 @@ func (w *World) RunJobs(work func(*JobCluster)) {
 	work(w.jobs)
 	w.settleErasure()
 	w.settleFiles()
-	if w.calm() {
+	if w.waitUntilCaughtUp() {
 		w.Checks.Settled()
 	}
 }
@@ -112,12 +112,12 @@ func (w *World) foundCluster(p plan.Plan) {
 	w.push = pushServices{}
 	w.importers = nil
 	w.posts = nil
-	w.install(w.features)
+	w.installFeatures(w.features)
 	w.replaceLog(w.Checks.Founded)
 	// An endpoint from the pool of subscriptions.
 	w.push.goneEndpoints = []string{w.Subscription(PushHosts()[0], "s1").Endpoint}
-	for i := range w.own {
-		w.own[i].Watch = w.own[i].Begin()
+	for i := range w.customChecks {
+		w.customChecks[i].Watch = w.customChecks[i].Begin()
 	}
 	for _, s := range w.Servers {
 		*s = Server{w: w, Server: view.Server{ID: s.ID, Name: s.Name, Life: s.Life}}
@@ -210,7 +210,7 @@ func (c *JobCluster) ReplaceServer() {
 // LeaveBehind stops a follower while meanwhile runs, and then counts the snapshots that it needs to catch up.
 func (c *JobCluster) LeaveBehind(meanwhile func()) {
 	w := c.w
-	if !w.calm() || !w.canFailOver() {
+	if !w.waitUntilCaughtUp() || !w.canFailOver() {
 		return
 	}
 	c.countSnapshots()
@@ -251,7 +251,7 @@ func (c *JobCluster) Finish(load func()) {
 	w := c.w
 	goal := uint64(len(c.w.Checks.Log))
 	how := "without load"
-	giveUp := w.throttled(w.giveUpFiles)
+	giveUp := w.throttleRetries(w.giveUpFiles)
 	for round := 0; w.failure == nil; round++ {
 		c.countSnapshots()
 		checker, text := w.unfinishedJob(goal)

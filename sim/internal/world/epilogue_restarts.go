@@ -54,18 +54,18 @@ func (w *World) timeRestarts() {
 	w.Plan.Knobs.SurveyWait = plan.Span(replica.DefaultSurveyWait)
 	w.absentAfter = absentAfter
 	w.restartAll()
-	if !w.calm() || len(w.Checks.Ledger.Open(0)) == 0 { // no device can write
+	if !w.waitUntilCaughtUp() || len(w.Checks.Ledger.Open(0)) == 0 { // no device can write
 		return
 	}
 	w.addLearner()
 	r := w.Roll("timed restarts", 0)
-	if w.calm() {
+	if w.waitUntilCaughtUp() {
 		w.restartDuringSilence(r)
 	}
-	if w.calm() && len(w.Checks.Members().Voters)%2 == 1 && w.canFailOver() {
+	if w.waitUntilCaughtUp() && len(w.Checks.Members().Voters)%2 == 1 && w.canFailOver() {
 		w.rollBackAfterSilence(r)
 	}
-	if w.calm() && !slices.ContainsFunc(w.members(), w.atlas.damaged) {
+	if w.waitUntilCaughtUp() && !slices.ContainsFunc(w.members(), w.atlas.damaged) {
 		w.swapStoppedServers(r)
 	}
 }
@@ -74,12 +74,12 @@ func (w *World) timeRestarts() {
 func (w *World) addLearner() {
 	c := w.Checks.Members()
 	hasRoom := len(c.Servers) < raft.MaxServers && int(c.Next) <= len(w.Servers)
-	if !w.operators.active || !hasRoom || len(c.Servers)%2 == 0 || !w.calm() {
+	if !w.operators.active || !hasRoom || len(c.Servers)%2 == 0 || !w.waitUntilCaughtUp() {
 		return
 	}
 	w.operators.timed = true
 	defer func() { w.operators.timed = false }()
-	w.invite(plan.Fault{ID: 1 << 21, For: plan.Span(maxChangeDuration)}, 0, 1)
+	w.inviteSpareServers(plan.Fault{ID: 1 << 21, For: plan.Span(maxChangeDuration)}, 0, 1)
 	if !w.runUntil(time.Minute, func() bool { return w.unfinishedChange() == "" }) {
 		w.fail("liveness", "a learner has not joined after a minute without faults: %s", w.unfinishedChange())
 	}
@@ -125,7 +125,7 @@ func (w *World) restartDuringSilence(r *plan.Roll) {
 		w.run(w.now + quickResume)
 	}
 	w.pardon()
-	if w.calm() && minority > 0 {
+	if w.waitUntilCaughtUp() && minority > 0 {
 		w.run(w.now + time.Second)
 		w.announce("%v fall silent instead", idsOf(running[:minority]))
 		w.setCut(running[:minority], w.Servers, true)
@@ -228,7 +228,7 @@ func (w *World) swapStoppedServers(r *plan.Roll) {
 	for _, s := range second {
 		s.start()
 	}
-	w.calm()
+	w.waitUntilCaughtUp()
 }
 
 func (w *World) requireCommit(limit time.Duration, after string) time.Duration {
@@ -247,7 +247,7 @@ func (w *World) awaitCommit(limit time.Duration) (took time.Duration, committed 
 	for w.failure == nil && w.now-began < limit && !committed {
 		for _, s := range w.Servers {
 			if open := w.Checks.Ledger.Open(0); s.Up && !s.Paused && s.Leads() != 0 && len(open) > 0 {
-				s.void(open[w.calls%uint64(len(open))], farAhead+w.calls)
+				s.sendVoid(open[w.calls%uint64(len(open))], farAhead+w.calls)
 			}
 		}
 		w.run(w.now + 2*timing.Heartbeat)

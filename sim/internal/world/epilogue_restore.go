@@ -55,8 +55,8 @@ func (w *World) restore() {
 	w.astray = nil
 	w.digests = digestTracker{}
 	w.watcher = coverage.NewWatcher(w.Mark)
-	for i := range w.own {
-		w.own[i].Watch = w.own[i].Begin()
+	for i := range w.customChecks {
+		w.customChecks[i].Watch = w.customChecks[i].Begin()
 	}
 	r := w.Roll("restore", 0)
 	w.files.forgetHistory()
@@ -149,9 +149,11 @@ func (c *Client) startOver() {
 // which stop and sign in again.
 
 // follows reports whether the cluster was restored or rolled back and this client continues with it.
-func (c *Client) follows() bool { return (c.World.epoch > 1 || c.World.wentBack) && c.mayFollow() }
+func (c *Client) follows() bool {
+	return (c.World.epoch > 1 || c.World.wentBack) && c.mayContinueAfterRestore()
+}
 
-func (c *Client) mayFollow() bool { return c.Number%4 != 1 }
+func (c *Client) mayContinueAfterRestore() bool { return c.Number%4 != 1 }
 
 // requeueLastSend puts the device's last message in the backup back into the outbox, as if the device had crashed
 // before saving the response. The "exactly-once" checker fails if it is resent with another sequence number.

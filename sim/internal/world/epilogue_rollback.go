@@ -62,14 +62,14 @@ func (s *Server) restoreImage(m machineImage) {
 func (w *World) rollBackAll() {
 	w.requestNewestLevel(0) // rollback detection needs the newest feature level
 	stored := func() bool {
-		return w.lagging() == "" && w.allCaughtUp() &&
+		return w.describeOldLevel() == "" && w.allCaughtUp() &&
 			!slices.ContainsFunc(w.standing(), func(s *Server) bool { return int(s.Disk.Last()) != len(w.Checks.Log) })
 	}
 	if !w.runUntil(time.Minute, stored) {
 		if !w.atlas.excused() {
 			w.fail("liveness",
 				"the healed cluster did not save its log at the newest feature level within a minute\n%s",
-				w.lagging())
+				w.describeOldLevel())
 		}
 		return
 	}
@@ -109,15 +109,15 @@ func (w *World) rollBackAll() {
 	w.astray = nil
 	w.digests = digestTracker{}
 	w.wentBack = true
-	for i := range w.own {
-		w.own[i].Watch = w.own[i].Begin()
+	for i := range w.customChecks {
+		w.customChecks[i].Watch = w.customChecks[i].Begin()
 	}
 	for i, s := range w.Servers {
 		s.restoreImage(images[i])
 	}
 	w.restartAll()
 	if busy { // the election decides which of the uncommitted entries survive
-		if !w.calm() {
+		if !w.waitUntilCaughtUp() {
 			return
 		}
 		for int(at) < min(len(abandoned), len(w.Checks.Log)) && abandoned[at].Chain == w.Checks.Log[at].Chain {

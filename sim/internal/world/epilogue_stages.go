@@ -127,7 +127,7 @@ func (c *JobCluster) stageOf(s *Server, input replica.Input) (st stage) {
 // take passes an input to a server, unless it is a stage that gets held back.
 func (c *JobCluster) take(s *Server, in replica.Input) {
 	if c.held != nil { // the held stage may delay calls on any server
-		s.trouble(timing.Heartbeat)
+		s.markImpaired(timing.Heartbeat)
 	}
 	st := c.stageOf(s, in)
 	if !c.mayHold(st.work) {

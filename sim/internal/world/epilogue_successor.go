@@ -67,12 +67,12 @@ func (w *World) runSuccessorScenes(first uint64) {
 		play  func(*successorScene)
 	}{
 		{"a member is recovered while the others run", (*successorScene).recoveryBesideCluster},
-		{"a drill takes the address of a member that is down", (*successorScene).drillAtAddress},
+		{"a drill takes the address of a member that is down", (*successorScene).testRestoreAtAddress},
 		{"a clone of a running member is recovered", (*successorScene).cloneOfRunningMember},
 		{"the cluster is replaced while it is down", (*successorScene).replacedWhileDown},
 		{"a clone is recovered whose original has lived on", (*successorScene).outdatedClone},
 		{"a backup takes an address after the majority is lost", (*successorScene).restoreBesideMinority},
-		{"a cluster that has no claim calls while all servers start", (*successorScene).noClaim},
+		{"a cluster that has no claim calls while all servers start", (*successorScene).startUnrelatedCluster},
 	}
 	saved := w.Plan
 	defer func() { w.Plan = saved }()
@@ -84,7 +84,7 @@ func (w *World) runSuccessorScenes(first uint64) {
 		w.announce("%s", next.story)
 		sc := w.newSuccessorScene(next.story, w.Roll("successor", first+i))
 		sc.restart(sc.servers)
-		if w.calm() {
+		if w.waitUntilCaughtUp() {
 			next.play(sc)
 			sc.checkEnd()
 		}
@@ -151,9 +151,9 @@ func (sc *successorScene) restoreBesideMinority() {
 
 // ---- Scenarios in which the servers must not stop.
 
-// drillAtAddress starts a test restore at a member's address, possibly during an election. One server first sees it
+// testRestoreAtAddress starts a test restore at a member's address, possibly during an election. One server first sees it
 // after restarting, and then all servers restart.
-func (sc *successorScene) drillAtAddress() {
+func (sc *successorScene) testRestoreAtAddress() {
 	sc.wait(time.Second, 2*time.Second)
 	sc.signer.crash()
 	late := sc.servers[1]
@@ -186,9 +186,9 @@ func (sc *successorScene) outdatedClone() {
 	sc.restart(sc.servers[1:2])
 }
 
-// noClaim starts a cluster that can't be a successor: a backup at a new address, another cluster's backup, or a backup
-// signed by a removed server.
-func (sc *successorScene) noClaim() {
+// startUnrelatedCluster starts a cluster that can't be a successor: a backup at a new address, another cluster's
+// backup, or a backup signed by a removed server.
+func (sc *successorScene) startUnrelatedCluster() {
 	sc.loseServer(sc.signer)
 	sc.restart(sc.signer.peers())
 	switch sc.roll.UpTo(3) {

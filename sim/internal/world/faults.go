@@ -10,7 +10,7 @@ import (
 )
 
 // schedule schedules the plan's timed faults and arms its triggered ones.
-func (w *World) schedule() {
+func (w *World) scheduleFaults() {
 	for _, f := range w.Plan.Faults {
 		if f.When != "" {
 			w.waitingFaults = append(w.waitingFaults, waitingFault{f, f.Nth})
@@ -24,7 +24,7 @@ func (w *World) schedule() {
 	}
 }
 
-// resolveAndInjectFault resolves a fault's target, such as "the leader", to a specific participant and injects the
+// strike resolves a fault's target, such as "the leader", to a specific participant and injects the
 // fault. It records the resolved fault, so that the run can be replayed with fixed targets and times.
 func (w *World) strike(f plan.Fault) {
 	on, ok := w.resolve(f.On)
@@ -32,7 +32,7 @@ func (w *World) strike(f plan.Fault) {
 		w.say(tape.Who{}, "%v: nobody fits", f)
 		return
 	}
-	if kind, _ := on.Place(); kind != w.faultHandlers[f.Kind].victim {
+	if kind, _ := on.Place(); kind != w.faultHandlers[f.Kind].targetKind {
 		return // the trigger came from the wrong kind of participant (client or server)
 	}
 	f.On = on
@@ -40,7 +40,7 @@ func (w *World) strike(f plan.Fault) {
 	f.When = ""
 	f.Nth = 0
 	w.pinned = append(w.pinned, f)
-	w.hit(f)
+	w.injectFault(f)
 }
 
 // uninjectedKinds returns the fault kinds that the plan expects but that were never injected.
@@ -55,8 +55,8 @@ func (w *World) uninjectedKinds() []plan.FaultKind {
 	return slices.Compact(slices.Sorted(slices.Values(kinds)))
 }
 
-// hit injects a fault whose target has been resolved.
-func (w *World) hit(f plan.Fault) {
+// injectFault injects a fault whose target has been resolved.
+func (w *World) injectFault(f plan.Fault) {
 	w.stats.Faults[f.Kind]++
 	w.history.fault(f)
 	told := w.tape.fault(f)

@@ -56,9 +56,9 @@ type winnerTargeting struct {
 	roll  *plan.Roll
 }
 
-// won is called when a server wins an election. Each active KillWinners fault crashes it after a short delay, which may
-// end before its first entry is saved or after it has committed some.
-func (w *World) won(s *Server) {
+// handleElectionWon is called when a server wins an election. Each active KillWinners fault crashes it after a short
+// delay, which may end before its first entry is saved or after it has committed some.
+func (w *World) handleElectionWon(s *Server) {
 	s.won = w.now
 	for _, h := range w.winnerFaults {
 		if w.healed || w.now >= h.until {

@@ -15,8 +15,8 @@ func DiskFaults() Feature {
 	return Feature{Name: "disk faults", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.SlowDisk, Aim: aimRandomServer}, func(w *World, f plan.Fault) {
 			s := w.serverOf(f)
-			s.slow++
-			w.After(time.Duration(f.For), "relief", f.ID, func() { s.slow = max(0, s.slow-1) })
+			s.slowDiskFaults++
+			w.After(time.Duration(f.For), "relief", f.ID, func() { s.slowDiskFaults = max(0, s.slowDiskFaults-1) })
 		}},
 		{plan.FaultSpec{Kind: plan.Stall, Aim: aimLongStall}, func(w *World, f plan.Fault) {
 			w.serverOf(f).stall(f)
@@ -24,7 +24,7 @@ func DiskFaults() Feature {
 		{plan.FaultSpec{Kind: plan.TornSave, Aim: aimRandomServer}, func(w *World, f plan.Fault) {
 			s := w.serverOf(f)
 			s.armedFaults.tear = append(s.armedFaults.tear, f)
-			s.tear()
+			s.tearInFlightSave()
 		}},
 		{plan.FaultSpec{Kind: plan.FsyncError, Aim: aimServerWithArg(4)}, func(w *World, f plan.Fault) {
 			s := w.serverOf(f)

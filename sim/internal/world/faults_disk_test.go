@@ -443,7 +443,7 @@ func TestOnlyVoterUsesItsBallast(t *testing.T) {
 		w := underWay(t, seed, func(p *plan.Plan) { p.Voters = 1 })
 		s := w.leader()
 		w.strike(plan.Fault{ID: 1, Kind: plan.NoSpace, On: s.Name, For: plan.Span(5 * time.Second), Arg: hardSpace - 1})
-		s.take(s.space())
+		s.take(s.freeSpaceReport())
 		before := s.Machine.Chat().OperatorSeq()
 		for id := range uint64(3) { // the first may only raise the feature level
 			s.Call(replica.Call{ID: 1<<40 + id, Query: replica.Operate{Command: chat.SetRole{Name: "nobody"}}})

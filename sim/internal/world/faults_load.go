@@ -24,7 +24,7 @@ func StallsUnderLoad() Feature {
 	}}
 }
 
-// sendSteadyLoad sends a server a steady stream of commands for as long as it is the leader and the given condition
+// load sends a server a steady stream of commands for as long as it is the leader and the given condition
 // holds. Each command becomes a log entry but has no effect, because its sequence number is far ahead of its device's.
 func (w *World) load(s *Server, while func() bool) {
 	open := w.Checks.Ledger.Open(0)
@@ -33,6 +33,6 @@ func (w *World) load(s *Server, while func() bool) {
 	}
 	s.later(loadEvery, "load", func() { w.load(s, while) })
 	if d := open[w.calls%uint64(len(open))]; !s.Paused {
-		s.void(d, farAhead+w.calls)
+		s.sendVoid(d, farAhead+w.calls)
 	}
 }

@@ -17,8 +17,8 @@ func NetworkFaults() Feature {
 			w.cutLinks(f, func(a, b raft.ID) bool { return sides>>a&1 != sides>>b&1 })
 		}},
 		{plan.FaultSpec{Kind: plan.Groups, Aim: nobody}, (*World).partitionIntoGroups},
-		{plan.FaultSpec{Kind: plan.Bridge, Aim: aimServerOrRole, Lasting: 1}, (*World).bridge},
-		{plan.FaultSpec{Kind: plan.Ring, Aim: nobody, Lasting: 1}, (*World).ring},
+		{plan.FaultSpec{Kind: plan.Bridge, Aim: aimServerOrRole, Lasting: 1}, (*World).partitionWithBridge},
+		{plan.FaultSpec{Kind: plan.Ring, Aim: nobody, Lasting: 1}, (*World).partitionIntoRing},
 		{plan.FaultSpec{Kind: plan.OneWay, Aim: aimServerOrRole, Lasting: 1}, func(w *World, f plan.Fault) {
 			w.cutLinks(f, func(from, _ raft.ID) bool { return from == w.serverOf(f).ID })
 		}},
@@ -34,7 +34,7 @@ func NetworkFaults() Feature {
 				return (from == a && to == b) || (bothWays && isReverse)
 			})
 		}},
-		{plan.FaultSpec{Kind: plan.Flap, Aim: aimLink, Shortest: 200 * time.Millisecond}, (*World).flap},
+		{plan.FaultSpec{Kind: plan.Flap, Aim: aimLink, Shortest: 200 * time.Millisecond}, (*World).flapLink},
 		{plan.FaultSpec{Kind: plan.Isolate, Aim: aimLeader}, func(w *World, f plan.Fault) {
 			w.isolate(w.serverOf(f), f)
 		}},
@@ -44,13 +44,13 @@ func NetworkFaults() Feature {
 		{plan.FaultSpec{Kind: plan.Clog, Aim: aimLinkScope}, func(w *World, f plan.Fault) {
 			w.during(f, w.linkScope(f), func(l *link) { l.clogged++ }, w.unclog)
 		}},
-		{plan.FaultSpec{Kind: plan.Swizzle, Aim: nobody, Shortest: 200 * time.Millisecond}, (*World).swizzle},
+		{plan.FaultSpec{Kind: plan.Swizzle, Aim: nobody, Shortest: 200 * time.Millisecond}, (*World).clogLinksInTurn},
 		{plan.FaultSpec{Kind: plan.LossBurst, Aim: aimLinkScope}, packetFaultBurst(func(wx *weather) *uint32 { return &wx.loss })},
 		{plan.FaultSpec{Kind: plan.DupBurst, Aim: aimLinkScope}, packetFaultBurst(func(wx *weather) *uint32 { return &wx.dup })},
 		{plan.FaultSpec{Kind: plan.LateBurst, Aim: aimLinkScope}, packetFaultBurst(func(wx *weather) *uint32 { return &wx.late })},
-		{plan.FaultSpec{Kind: plan.SlowBurst, Aim: aimLinkScope}, (*World).stretch},
+		{plan.FaultSpec{Kind: plan.SlowBurst, Aim: aimLinkScope}, (*World).addRandomPacketDelay},
 		{plan.FaultSpec{Kind: plan.LateAcks, Aim: aimLeaderEarly, Shortest: time.Second, Longest: 4 * time.Second,
-			Times: 2}, (*World).lateAcks},
+			Times: 2}, (*World).delayAcksToLeader},
 		{plan.FaultSpec{Kind: plan.PeerReset, Aim: aimLinkScope}, (*World).resetPeers},
 
 		{plan.FaultSpec{Kind: plan.StreamReset, Aim: aimRandomClient}, func(w *World, f plan.Fault) { w.clientOf(f).HangUp() }},
@@ -153,8 +153,8 @@ func (w *World) partitionIntoGroups(f plan.Fault) {
 	w.cutLinks(f, func(a, b raft.ID) bool { return group[a] != group[b] })
 }
 
-// bridge splits the other servers into two halves that can reach the fault's target but not each other.
-func (w *World) bridge(f plan.Fault) {
+// partitionWithBridge splits the other servers into two halves that can reach the fault's target but not each other.
+func (w *World) partitionWithBridge(f plan.Fault) {
 	middle := w.serverOf(f).ID
 	side := map[raft.ID]int{}
 	n := 0
@@ -168,8 +168,8 @@ func (w *World) bridge(f plan.Fault) {
 	w.markAfterFault(f, coverage.BridgeHealed, w.server(middle))
 }
 
-// ring arranges the servers in a circle, in which each reaches just enough neighbours to form a majority.
-func (w *World) ring(f plan.Fault) {
+// partitionIntoRing arranges the servers in a circle, in which each reaches just enough neighbours to form a majority.
+func (w *World) partitionIntoRing(f plan.Fault) {
 	n := len(w.Servers)
 	place := map[raft.ID]int{}
 	for i, s := range w.shuffled(f) {
@@ -191,7 +191,7 @@ func (w *World) markAfterFault(f plan.Fault, m plan.Mark, s *Server) {
 	})
 }
 
-func (w *World) flap(f plan.Fault) {
+func (w *World) flapLink(f plan.Fault) {
 	a := w.serverOf(f).ID
 	b := w.otherEnd(f)
 	r := w.dice.Roll(linkPurpose, 1<<58|f.ID)
@@ -218,8 +218,8 @@ func (w *World) unclog(l *link) {
 	w.reopen(l)
 }
 
-// swizzle clogs the links of a random half of the servers one by one, and unclogs them in a different order.
-func (w *World) swizzle(f plan.Fault) {
+// clogLinksInTurn clogs the links of a random half of the servers one by one, and unclogs them in a different order.
+func (w *World) clogLinksInTurn(f plan.Fault) {
 	chosen := w.shuffled(f)
 	chosen = chosen[:(len(chosen)+1)/2]
 	r := w.dice.Roll(linkPurpose, 1<<59|f.ID)
@@ -245,16 +245,16 @@ func packetFaultBurst(which func(*weather) *uint32) func(*World, plan.Fault) {
 	}
 }
 
-// stretch temporarily adds a long, independent random delay to each packet.
-func (w *World) stretch(f plan.Fault) {
+// addRandomPacketDelay temporarily adds a long, independent random delay to each packet.
+func (w *World) addRandomPacketDelay(f plan.Fault) {
 	most := time.Duration(f.Arg>>2%1_000_001) * 2 * time.Microsecond
 	w.during(f, w.linkScope(f), func(l *link) { l.weather.stretch += most }, func(l *link) { l.weather.stretch -= most })
 }
 
-// lateAcks increases the delay of packets to the leader so gradually that it stays leader, and then drops its outgoing
+// delayAcksToLeader increases the delay of packets to the leader so gradually that it stays leader, and then drops its outgoing
 // packets. For a while, it still receives acknowledgements from peers that already follow a new leader. See
 // https://github.com/etcd-io/etcd/issues/20418 for how this can cause stale reads.
-func (w *World) lateAcks(f plan.Fault) {
+func (w *World) delayAcksToLeader(f plan.Fault) {
 	s := w.serverOf(f)
 	lag := time.Duration(f.For)
 	slow := f

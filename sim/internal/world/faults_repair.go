@@ -79,21 +79,21 @@ const repairLimit = 75 * time.Second
 
 // finishRepairs waits for all repairs to finish, and fails the run after repairLimit.
 func (w *World) finishRepairs() {
-	if w.failure != nil || w.unrepaired() == "" {
+	if w.failure != nil || w.describeUnfinishedRepair() == "" {
 		return
 	}
 	w.Checks.Looked("repair")
-	for until := w.now + repairLimit; w.failure == nil && w.unrepaired() != ""; w.run(w.now + timing.Heartbeat) {
+	for until := w.now + repairLimit; w.failure == nil && w.describeUnfinishedRepair() != ""; w.run(w.now + timing.Heartbeat) {
 		if w.now > until {
-			w.fail("repair", "a repair did not finish within %v without faults: %s", repairLimit, w.unrepaired())
+			w.fail("repair", "a repair did not finish within %v without faults: %s", repairLimit, w.describeUnfinishedRepair())
 		}
 	}
 	w.mustConverge("the last repair")
 }
 
-// unrepaired describes an unfinished repair, or returns "". A server may keep its pre-repair copy while a member is
+// describeUnfinishedRepair describes an unfinished repair, or returns "". A server may keep its pre-repair copy while a member is
 // halted, or while the log is shorter than it once was.
-func (w *World) unrepaired() string {
+func (w *World) describeUnfinishedRepair() string {
 	k := w.Checks
 	standing := w.standing()
 	comparable := len(standing) == len(w.members()) && len(standing) > 1 && !k.LogWasLonger()

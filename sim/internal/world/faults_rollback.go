@@ -142,11 +142,11 @@ func (s *Server) noteCaughtUp() {
 // such as a vote, and only unreachable servers could have told it. A step that breaks several promises is not excused
 // if a reachable server knows of any of them.
 func (s *Server) excuseRollback(in replica.Input) {
-	if s.rollback.had == nil || s.was.ID == 0 || s.Status.Mending != "" {
+	if s.rollback.had == nil || s.previousRaftStatus.ID == 0 || s.Status.Mending != "" {
 		return
 	}
 	w := s.w
-	w.MarkIf(s.was.Role.Leader == 0 && s.Status.Raft.Role.Leader != 0, coverage.RolledBackRejoined, s.Name)
+	w.MarkIf(s.previousRaftStatus.Role.Leader == 0 && s.Status.Raft.Role.Leader != 0, coverage.RolledBackRejoined, s.Name)
 	broken := s.brokenPromises(in)
 	if len(broken) == 0 {
 		return
@@ -155,7 +155,7 @@ func (s *Server) excuseRollback(in replica.Input) {
 		knows := func(isEvidence func(*disk.Image) bool) bool { return isEvidence(o.Disk.Durable()) }
 		return o != s && slices.ContainsFunc(broken, knows)
 	})
-	if witnesses&w.those(s.couldAsk) == 0 && (witnesses != 0 || s.heldOnlyCopy()) {
+	if witnesses&w.those(s.couldHaveAskedVoter) == 0 && (witnesses != 0 || s.heldOnlyCopy()) {
 		w.Mark(coverage.RollbackUndetectable, s.Name)
 		w.say(tape.Node(s.ID), "rejoins after a rollback that no reachable server could detect; the run ends here")
 		w.fail(unpromised, "")
@@ -167,10 +167,10 @@ func (s *Server) excuseRollback(in replica.Input) {
 func (s *Server) brokenPromises(in replica.Input) (evidence []func(*disk.Image) bool) {
 	now := &s.Status.Raft
 	term := now.Role.Term
-	newTerm := term != s.was.Role.Term
-	follows := now.Role.Leader != 0 && (newTerm || s.was.Role.Leader == 0)
-	votes := now.Vote != 0 && (newTerm || s.was.Vote == 0)
-	candidate := s.was.Last
+	newTerm := term != s.previousRaftStatus.Role.Term
+	follows := now.Role.Leader != 0 && (newTerm || s.previousRaftStatus.Role.Leader == 0)
+	votes := now.Vote != 0 && (newTerm || s.previousRaftStatus.Vote == 0)
+	candidate := s.previousRaftStatus.Last
 	if p, ok := in.(replica.Peer); ok && p.Message.Raft != nil && p.Message.Raft.Kind == raft.Vote {
 		candidate = raft.Mark{Index: p.Message.Raft.Index, Term: p.Message.Raft.LogTerm}
 	}
@@ -207,10 +207,10 @@ func (s *Server) heldOnlyCopy() bool {
 // documented ten seconds, less an allowance for clock drift.
 const longestSilence = 9400 * time.Millisecond
 
-// couldAsk reports whether a current voter was reachable for the last second, or has been running since the server's
+// couldHaveAskedVoter reports whether a current voter was reachable for the last second, or has been running since the server's
 // start and the wait for it has not expired. The server must know of the voter, but its snapshot may list it as a
 // learner. Servers of older releases can neither ask nor respond.
-func (s *Server) couldAsk(o *Server) bool {
+func (s *Server) couldHaveAskedVoter(o *Server) bool {
 	w := s.w
 	isKnownVoter := s.InForce().Has(o.ID) && w.Checks.Members().Votes(o.ID)
 	if !o.Up || s.levelsBehind() > 0 || o.levelsBehind() > 0 || !isKnownVoter {

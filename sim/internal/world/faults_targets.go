@@ -52,7 +52,7 @@ func (w *World) resolve(t plan.Target) (plan.Target, bool) {
 			return uint64(len(s.Disk.InFlight.Append)) + 1
 		})
 	case plan.TheSole:
-		s = w.best(func(s *Server) uint64 { return uint64(w.held(s)) })
+		s = w.best(func(s *Server) uint64 { return uint64(w.countUnreplicatedEntries(s)) })
 	case plan.TheLaggard:
 		lead := w.leader()
 		s = w.best(func(s *Server) uint64 {
@@ -115,7 +115,7 @@ func (w *World) connectedFollower() *Server {
 }
 
 // held returns the number of entries at the end of a server's log that are on no other disk.
-func (w *World) held(s *Server) int {
+func (w *World) countUnreplicatedEntries(s *Server) int {
 	n := 0
 	for i := s.Disk.Last(); i > s.Disk.Compact.Index; i-- {
 		e, _ := s.Disk.Entry(i)

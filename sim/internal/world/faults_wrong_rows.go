@@ -105,7 +105,7 @@ func (w *World) lost() string {
 			return fmt.Sprintf("n%d is in quarantine: %s", s.ID, s.Status.Quarantine)
 		}
 	}
-	return w.converged()
+	return w.describeUnconverged()
 }
 
 // outnumbered reports whether the uncorrupted replicas lack a quorum in the committed configuration or a pending one.
@@ -138,7 +138,7 @@ func (w *World) condemned() string {
 	return ""
 }
 
-// requireDivergenceRepaired forces one election, and requires every diverged replica to detect its state and be
+// findAll forces one election, and requires every diverged replica to detect its state and be
 // repaired. It runs until the given function, which describes what is still wrong, returns "".
 func (w *World) findAll(lost func() string) {
 	if len(w.astray) == 0 || w.failure != nil || w.atlas.excused() {

@@ -64,13 +64,13 @@ func CatalogOf(features []Feature) plan.Catalog {
 // faultHandler injects one kind of fault. targetKind says whether the fault hits a server, a client or nobody, as
 // returned by Target.Place.
 type faultHandler struct {
-	do      func(*World, plan.Fault)
-	victim  byte
-	lasting bool // the effect remains after the fault phase
+	do         func(*World, plan.Fault)
+	targetKind byte
+	lasting    bool // the effect remains after the fault phase
 }
 
-// install registers the features' operations and fault handlers.
-func (w *World) install(features []Feature) {
+// installFeatures registers the features' operations and fault handlers.
+func (w *World) installFeatures(features []Feature) {
 	w.features = features
 	w.ops = map[plan.OpKind]func(*Client, *plan.Roll, plan.Op){}
 	w.faultHandlers = map[plan.FaultKind]faultHandler{}

@@ -111,7 +111,7 @@ func (w *World) fileDelay(r *plan.Roll) time.Duration {
 // onDisk calls do after a simulated disk delay, unless the server crashes first.
 func (s *Server) onDisk(r *plan.Roll, name string, do func()) {
 	d := s.w.fileDelay(r)
-	if s.slow > 0 {
+	if s.slowDiskFaults > 0 {
 		d += r.Between(50*time.Millisecond, 700*time.Millisecond)
 	}
 	s.later(d, name, func() { s.whenDiskReady(do) })
@@ -321,7 +321,7 @@ func (j *fileJob) fetchFromPeer(peer *Server) {
 	back := w.link(peer.ID, s.ID)
 	s.later(max(s.fetchesBlockedUntil-w.now, 0)+w.delay(there, j.r), "file-request", func() {
 		lost := !w.healed && j.r.Ppm(w.Plan.Network.LossPpm+there.weather.loss)
-		removed := w.operators.active && peer.Up && peer.view.Removed(s.ID)
+		removed := w.operators.active && peer.Up && peer.knownMembers.Removed(s.ID)
 		silent := !peer.Up || peer.Paused || peer.Stalled > 0
 		cutOff := !w.open(s.ID, peer.ID) || !w.open(peer.ID, s.ID)
 		if lost || silent || cutOff || removed {

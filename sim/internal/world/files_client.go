@@ -101,7 +101,7 @@ func (t *transfer) upload(q replica.Upload, bytes string) {
 	life := t.s.Life
 	try := t.tries
 	t.ask(replica.MayUpload{Key: q.Key, Size: q.Size, ByOperator: q.ByOperator}, func(*replica.Reply) {
-		t.c.Later(s.w.fileDelay(t.r)+t.c.stalled(), "upload", func() {
+		t.c.Later(s.w.fileDelay(t.r)+t.c.remainingStall(), "upload", func() {
 			if !s.Up || s.Life != life {
 				t.tryAnotherServer()
 				return
@@ -171,7 +171,7 @@ func (t *transfer) tryAnotherServer() {
 	}
 	pause := time.Duration(min(t.tries, maxTransferAttempts)) * 20 * time.Millisecond
 	t.tries++
-	c.Later(pause+c.stalled()+t.r.Between(0, time.Millisecond), "transfer", func() {
+	c.Later(pause+c.remainingStall()+t.r.Between(0, time.Millisecond), "transfer", func() {
 		reached := slices.DeleteFunc(slices.Clone(w.Servers), func(s *Server) bool {
 			servesFiles := s.Up && !s.Paused && !s.Older
 			return !servesFiles || (!w.healed && c.cut[s.ID-1] > 0)

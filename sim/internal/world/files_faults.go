@@ -315,7 +315,7 @@ func (w *World) confirmBucket() {
 // mustSetBucket retries cmd until the bucket has changed, and fails the run after a minute.
 func (w *World) mustSetBucket(cmd chat.SetBucket) {
 	before := w.model().Bucket(chatmodel.Now)
-	ask := w.throttled(func() { w.operate(cmd) })
+	ask := w.throttleRetries(func() { w.operate(cmd) })
 	changed := func() bool {
 		ask()
 		return w.model().Bucket(chatmodel.Now) != before

@@ -29,8 +29,8 @@ const maxScrubbedCopies = 8
 // every time (std seed 1150764012).
 const retryInterval = 1300 * time.Millisecond
 
-// throttled returns a function that calls do at most once per retryInterval.
-func (w *World) throttled(do func()) func() {
+// throttleRetries returns a function that calls do at most once per retryInterval.
+func (w *World) throttleRetries(do func()) func() {
 	next := w.now
 	return func() {
 		if w.now >= next {
@@ -46,8 +46,8 @@ func (w *World) healthyMembers() []*Server {
 	return slices.DeleteFunc(w.core(), func(s *Server) bool { return s.Halted != "" })
 }
 
-// reachable reports whether a healthy member or the file's bucket has a good copy.
-func (w *World) reachable(f *chatmodel.File) bool {
+// hasReachableCopy reports whether a healthy member or the file's bucket has a good copy.
+func (w *World) hasReachableCopy(f *chatmodel.File) bool {
 	return slices.ContainsFunc(w.healthyMembers(), func(s *Server) bool { return s.Files.Seen.HasGood(f.Key()) }) ||
 		w.files.folderAt(w.model().BucketOf(f, chatmodel.Now).Place()).Seen.HasGood(f.Key())
 }
@@ -59,7 +59,7 @@ func (w *World) giveUpFiles() {
 	for _, f := range w.storedFiles() {
 		m := w.model()
 		decidable := len(w.healthyMembers()) == len(w.members()) && m.BucketOf(f, chatmodel.Now).URL == ""
-		if !w.reachable(f) && !decidable && !m.InBucket(f, chatmodel.Now, w.epoch) {
+		if !w.hasReachableCopy(f) && !decidable && !m.InBucket(f, chatmodel.Now, w.epoch) {
 			ids = append(ids, f.Key().ID)
 		}
 	}
@@ -81,7 +81,7 @@ func (w *World) settleFiles() {
 			s.verifyFiles()
 		}
 	}
-	giveUp := w.throttled(w.giveUpFiles)
+	giveUp := w.throttleRetries(w.giveUpFiles)
 	for end := w.now + filesSettleLimit; w.failure == nil && !w.atlas.excused() &&
 		w.describeMisplaced() != ""; w.run(w.now + 200*time.Millisecond) {
 		giveUp()
@@ -108,25 +108,25 @@ func (w *World) filesWork() {
 	}
 	d := open[r.UpTo(len(open))]
 	readable := slices.DeleteFunc(w.storedFiles(), func(f *chatmodel.File) bool {
-		return !w.reachable(f) || !m.MayReadFile(m.Account(d.UID), f, chatmodel.Now)
+		return !w.hasReachableCopy(f) || !m.MayReadFile(m.Account(d.UID), f, chatmodel.Now)
 	})
 	refused := func(a *replica.Reply) bool { // the model checks whether a rejection is correct
 		return (a.Class == session.Rejected && a.Code != string(chat.LostFile)) || a.Code == string(session.NoSession)
 	}
 	for range min(2, len(readable)) {
 		f := readable[r.UpTo(len(readable))]
-		w.mustAnswer(r, replica.Call{Device: d.ID, Token: d.Token,
+		w.requireFinalResponse(r, replica.Call{Device: d.ID, Token: d.Token,
 			Query: replica.OpenFile{ID: f.Key().ID}}, func(s *Server, a *replica.Reply) bool {
 			inCacheOnly := m.InBucket(f, chatmodel.Now, w.epoch) &&
 				!w.files.folderAt(m.Bucket(chatmodel.Now).Place()).Seen.HasGood(f.Key())
 			served := a.Class == session.Applied && s.serveCopy(f.Key())
-			return served || refused(a) || inCacheOnly || !w.reachable(f)
+			return served || refused(a) || inCacheOnly || !w.hasReachableCopy(f)
 		})
 	}
 	const bytes = "a probe"
 	q := replica.Upload{Key: r.Next(), Temp: r.Next(), Size: int64(len(bytes)), Sum: disk.SumOf(bytes), Name: "probe"}
 	w.files.uploaded[q.Sum] = bytes
-	w.mustAnswer(r, replica.Call{Device: d.ID, Token: d.Token, Query: q}, func(_ *Server, a *replica.Reply) bool {
+	w.requireFinalResponse(r, replica.Call{Device: d.ID, Token: d.Token, Query: q}, func(_ *Server, a *replica.Reply) bool {
 		return a.Class == session.Applied || refused(a)
 	})
 }
@@ -134,14 +134,14 @@ func (w *World) filesWork() {
 // minCatchUpEntries is how much a server's lag must shrink in a minute to count as catching up.
 const minCatchUpEntries = 100
 
-// mustAnswer retries a call on one healthy member until final accepts the response, for up to a minute. A minute in
+// requireFinalResponse retries a call on one healthy member until final accepts the response, for up to a minute. A minute in
 // which the member is catching up doesn't count, because it can't respond yet and some runs replicate one entry at a
 // time.
-func (w *World) mustAnswer(r *plan.Roll, call replica.Call, final func(*Server, *replica.Reply) bool) {
+func (w *World) requireFinalResponse(r *plan.Roll, call replica.Call, final func(*Server, *replica.Reply) bool) {
 	s := w.healthyMembers()[r.UpTo(len(w.healthyMembers()))]
 	over := false
 	last := "none"
-	ask := w.throttled(func() {
+	ask := w.throttleRetries(func() {
 		s.later(0, "transfer", func() {
 			if q, ok := call.Query.(replica.Upload); ok {
 				s.transfers.temps[q.Temp] = w.files.uploaded[q.Sum]
@@ -183,7 +183,7 @@ func (w *World) misplacedFile(upTo uint64) string {
 				return fmt.Sprintf("a file is still marked as lost, although n%d has an intact copy\nit is file %d",
 					working[i].ID, key.ID)
 			}
-		case !w.reachable(f):
+		case !w.hasReachableCopy(f):
 			return fmt.Sprintf("a file has no intact copy, but has not been declared lost\nit is file %d", key.ID)
 		case usesBucket:
 			return fmt.Sprintf("a file has not moved to the bucket\nit is file %d", key.ID)

@@ -67,7 +67,7 @@ type epilogueHistory struct {
 
 // recordEpilogue starts a new history from the current log.
 func (w *World) recordEpilogue() {
-	w.recording = &epilogueRecorder{meta: w.meta(), base: raft.Index(len(w.Checks.Log)),
+	w.recording = &epilogueRecorder{meta: w.historyMeta(), base: raft.Index(len(w.Checks.Log)),
 		firstCalled: map[commandNumber]uint64{},
 		open:        map[serverCall]openCall{}, answered: map[commandNumber]raft.Index{}}
 	w.recording.recordCommits(w.Checks)

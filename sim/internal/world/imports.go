@@ -105,7 +105,7 @@ func (w *World) settleImports() {
 func (im *importer) restart(after time.Duration) {
 	im.c.life++
 	im.running = true
-	im.c.Later(after, "importer", im.readSite)
+	im.c.Later(after, "importer", im.readImportState)
 }
 
 // ask retries a call until it gets a final response. A rejection is passed to refused, which reports whether the
@@ -140,9 +140,9 @@ func (im *importer) newTransfer(refused func(chat.Result) bool) *transfer {
 	return t
 }
 
-// readSite starts an attempt by reading the cluster's import state. The importer stops if the feature level is too low,
+// readImportState starts an attempt by reading the cluster's import state. The importer stops if the feature level is too low,
 // or if max-body is too small for its messages.
-func (im *importer) readSite() {
+func (im *importer) readImportState() {
 	const longestText = 60
 	w := im.c.World
 	if im.running = w.Checks.Level() >= chat.Teams; !im.running {
@@ -156,13 +156,13 @@ func (im *importer) readSite() {
 		im.site = t.s.Machine.Chat().ImportSite()
 		w.Checks.SiteRead(&t.s.Server, &im.site)
 		if im.running = im.site.MaxBody >= longestText; im.running {
-			im.plan()
+			im.planAttempt()
 			im.next()
 		}
 	}, nil)
 }
 
-func (im *importer) plan() {
+func (im *importer) planAttempt() {
 	im.recorded = false
 	im.uids = make([]chat.UID, 1+len(im.ws.People))
 	im.channels = nil
@@ -207,7 +207,7 @@ func (im *importer) next() {
 		im.importPerson(i + 1)
 	} else if ch := find(func(ch *importedChannel) bool { return ch.ID == 0 }); ch != nil {
 		cmd := ch.Begin
-		cmd.Pair = [2]chat.UID(im.translate(cmd.Pair[:]...))
+		cmd.Pair = [2]chat.UID(im.toAccountIDs(cmd.Pair[:]...))
 		im.operate(cmd, func(r chat.Result) { ch.ID = r.Conversation }, nil)
 	} else if find(func(ch *importedChannel) bool { return len(ch.unsent()) > 0 }) != nil {
 		im.sendBatch()
@@ -228,7 +228,7 @@ func (im *importer) operate(cmd chat.Command, done func(chat.Result), refused fu
 	}, refused)
 }
 
-func (im *importer) translate(places ...chat.UID) (uids []chat.UID) {
+func (im *importer) toAccountIDs(places ...chat.UID) (uids []chat.UID) {
 	for _, place := range places {
 		uids = append(uids, im.uids[place])
 	}
@@ -275,7 +275,7 @@ func (im *importer) message(ch *importedChannel, x chatmodel.Exported) chat.Impo
 	msg.PinnedBy = im.uids[x.PinnedBy]
 	msg.Reactions = nil
 	for _, r := range x.Reactions {
-		msg.Reactions = append(msg.Reactions, chat.ImportedReaction{Emoji: r.Emoji, By: im.translate(r.By...)})
+		msg.Reactions = append(msg.Reactions, chat.ImportedReaction{Emoji: r.Emoji, By: im.toAccountIDs(r.By...)})
 	}
 	if id := ch.files[x.Seq]; id != 0 && !x.Late.Amends {
 		msg.Body = chat.WithFiles(msg.Body, x.FileName)
@@ -311,13 +311,13 @@ func (im *importer) upload(ch *importedChannel, x chatmodel.Exported) {
 func (im *importer) finish(ch *importedChannel) {
 	cmd := ch.Finish
 	cmd.Conversation = ch.ID
-	cmd.Members = im.translate(cmd.Members...)
-	cmd.Owners = im.translate(cmd.Owners...)
+	cmd.Members = im.toAccountIDs(cmd.Members...)
+	cmd.Owners = im.toAccountIDs(cmd.Owners...)
 	if ch.nameRejections > 0 {
 		cmd.Name = fmt.Sprintf("#%s-%d", ch.Begin.Source, ch.nameRejections)
 	}
 	if ch.nameRejections > 0 && ch.Begin.Pair[0] != 0 {
-		cmd.Members = im.translate(ch.Begin.Pair[:]...)
+		cmd.Members = im.toAccountIDs(ch.Begin.Pair[:]...)
 	}
 	im.operate(im.maybeAsRestore(cmd, ch), func(chat.Result) { ch.Done = true }, func(r chat.Result) bool {
 		ch.nameRejections++

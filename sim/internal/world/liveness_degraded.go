@@ -54,7 +54,7 @@ func DegradedMajorities() Feature {
 
 // degradedScenario is the state of the running scenario.
 type degradedScenario struct {
-	conditions
+	degradedConditions
 	w       *World
 	r       *plan.Roll
 	client  *Client
@@ -63,10 +63,10 @@ type degradedScenario struct {
 }
 
 func (w *World) runDegradedScenario() {
-	if !w.canFailOver() || !w.calm() {
+	if !w.canFailOver() || !w.waitUntilCaughtUp() {
 		return
 	}
-	d := &degradedScenario{conditions: conditions{Degraded: *w.Plan.Degraded, snapshotScale: 1}, w: w,
+	d := &degradedScenario{degradedConditions: degradedConditions{Degraded: *w.Plan.Degraded, snapshotScale: 1}, w: w,
 		r: w.Roll("degraded", 0)}
 	saved := w.Plan
 	w.degradation = d
@@ -78,19 +78,19 @@ func (w *World) runDegradedScenario() {
 	w.degradation = nil
 	if w.failure == nil {
 		w.restartAll() // later scenarios expect the plan's settings
-		w.calm()
+		w.waitUntilCaughtUp()
 	}
 }
 
 func (d *degradedScenario) run() {
 	w := d.w
 	w.restartAll()
-	if !w.calm() {
+	if !w.waitUntilCaughtUp() {
 		return
 	}
 	d.addClient()
 	w.run(w.now + healthyFailover) // the winner may still hand over to a lower voter
-	if !w.calm() {
+	if !w.waitUntilCaughtUp() {
 		return
 	}
 	var lagging *Server
@@ -144,7 +144,7 @@ func (d *degradedScenario) begin() {
 	w := d.w
 	w.announce("all servers stay degraded: syncs %v, round trip %v, %d bytes/s, loss %d ppm",
 		d.Syncs, d.RoundTrip, d.Rate, d.LossPpm)
-	w.conditions = &d.conditions
+	w.conditions = &d.degradedConditions
 	if d.FromStart {
 		running := slices.DeleteFunc(slices.Clone(w.Servers), func(s *Server) bool { return !s.Up })
 		d.client.crash()
@@ -230,7 +230,7 @@ func (d *degradedScenario) fillDisks() {
 	})
 	w.MarkIf(w.failure == nil, degradedFull, "")
 	for _, s := range w.members() {
-		s.take(s.space())
+		s.take(s.freeSpaceReport())
 	}
 }
 
@@ -350,7 +350,7 @@ func (d *degradedScenario) end() {
 	if d.Recovery {
 		w.run(w.now + time.Minute)
 	}
-	if !w.calm() || !d.Recovery {
+	if !w.waitUntilCaughtUp() || !d.Recovery {
 		return
 	}
 	old := w.leader()
@@ -362,5 +362,5 @@ func (d *degradedScenario) end() {
 	}
 	w.Mark(degradedRecovery, old.Name)
 	w.pardon()
-	w.calm()
+	w.waitUntilCaughtUp()
 }

@@ -29,7 +29,7 @@ func (x *exiles) holds(id raft.ID) bool { return x.how[id] != "" }
 // lag returns the extra delay of a packet between two replicas.
 func (x *exiles) lag(from, to raft.ID) time.Duration { return max(x.lags[from], x.lags[to]) }
 
-// startMinorityFailures starts the lasting failures of the servers that stay outside the healthy majority (exiles), and
+// banish starts the lasting failures of the servers that stay outside the healthy majority (exiles), and
 // records them with their targets resolved. Corrupted replicas are exiled first, and planned exiles are skipped if they
 // would leave no healthy majority.
 func (w *World) banish(exiles []plan.Exile) {
@@ -76,7 +76,7 @@ func pinExiles(p *plan.Plan, banished [][]plan.Exile) {
 	}
 }
 
-// healthyMajority returns the members that the current liveness phase doesn't keep faulty. Outside such a phase, that
+// core returns the members that the current liveness phase doesn't keep faulty. Outside such a phase, that
 // is all members.
 func (w *World) core() []*Server {
 	core := make([]*Server, 0, len(w.Servers))
@@ -118,7 +118,7 @@ func (w *World) applyExileFailure(e plan.Exile) {
 	w.history.fault(plan.Fault{Kind: plan.FaultKind(e.How), On: e.On})
 }
 
-// endMinorityFailures ends the lasting failures of the servers outside the healthy majority, and restores their links.
+// pardon ends the lasting failures of the servers outside the healthy majority, and restores their links.
 func (w *World) pardon() { w.exiles = exiles{} }
 
 // The following functions are exemptions from the healthy majority's liveness guarantees. Each describes a verifiable

@@ -29,7 +29,7 @@ func (w *World) loadResult() result.Result {
 	r.Pinned.Faults = w.pinned
 	r.Stopped = w.stateBeforeFailure
 	r.Stats.Elections = w.stats.Elections
-	r.History = &lin.History{Meta: w.meta()}
+	r.History = &lin.History{Meta: w.historyMeta()}
 	r.Story = append(w.loadCluster.Story(), w.loadCluster.State()...)
 	if f := r.Failure; f != nil && f.Checker == stopped {
 		r.Failure = nil

@@ -48,8 +48,8 @@ func (w *World) MarkIf(so bool, m plan.Mark, on plan.Target) {
 	}
 }
 
-// died records coverage points for the state in which a server crashed.
-func (w *World) died(s *Server) {
+// markCrash records coverage points for the state in which a server crashed.
+func (w *World) markCrash(s *Server) {
 	if s.Disk.InFlight != nil {
 		w.Mark(coverage.DiedSaving, s.Name)
 	}
@@ -140,7 +140,7 @@ func (w *World) markStep(s *Server, step view.Step) {
 	switch {
 	case leads && !led:
 		w.Mark(coverage.ElectionWon, on)
-		w.won(s)
+		w.handleElectionWon(s)
 		if s.Disk.Last() < now.Last.Index {
 			w.Mark(coverage.LeaderUnsaved, on)
 		}
@@ -149,6 +149,6 @@ func (w *World) markStep(s *Server, step view.Step) {
 	case leads && was.Commit < now.Commit && s.FirstCommit != now.Role.Term:
 		s.FirstCommit = now.Role.Term
 		w.Mark(coverage.LeaderCommitted, on)
-		w.askDeposed(s)
+		w.probeDeposedLeaders(s)
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // degradedConditions simulates the slow links and disks of plan.Degraded while that scenario applies them.
-type conditions struct {
+type degradedConditions struct {
 	plan.Degraded
 
 	// A simulated snapshot is small, so each of its bytes counts as this many on a link, and its chunks
@@ -39,7 +39,7 @@ func jittered(r *plan.Roll, d plan.Span) time.Duration {
 }
 
 // syncDelay is the extra time that a save takes. c may be nil.
-func (c *conditions) syncDelay(id raft.ID, r *plan.Roll) time.Duration {
+func (c *degradedConditions) syncDelay(id raft.ID, r *plan.Roll) time.Duration {
 	if c == nil || len(c.Syncs) == 0 {
 		return 0
 	}
@@ -70,7 +70,7 @@ func dataSize(entries []raft.Entry) (bytes int) {
 }
 
 // linkDelay queues a packet, and returns the extra time that it takes. c may be nil.
-func (c *conditions) linkDelay(now time.Duration, p *packet) time.Duration {
+func (c *degradedConditions) linkDelay(now time.Duration, p *packet) time.Duration {
 	if c == nil {
 		return 0
 	}
@@ -93,9 +93,11 @@ func (c *conditions) linkDelay(now time.Duration, p *packet) time.Duration {
 	return d
 }
 
-func (c *conditions) retransmit() time.Duration { return time.Duration(c.RoundTrip) + minRetransmit }
+func (c *degradedConditions) retransmit() time.Duration {
+	return time.Duration(c.RoundTrip) + minRetransmit
+}
 
-func (c *conditions) timeToSend(bytes int) time.Duration {
+func (c *degradedConditions) timeToSend(bytes int) time.Duration {
 	if c.Rate == 0 {
 		return 0
 	}
@@ -103,7 +105,7 @@ func (c *conditions) timeToSend(bytes int) time.Duration {
 }
 
 // roundTrip is the time for a request and its response. On a lossy link, each waits for one retransmission.
-func (c *conditions) roundTrip() time.Duration {
+func (c *degradedConditions) roundTrip() time.Duration {
 	d := time.Duration(c.RoundTrip) + 2*healedFar
 	if c.LossPpm > 0 {
 		d += 2 * c.retransmit()
@@ -112,7 +114,7 @@ func (c *conditions) roundTrip() time.Duration {
 }
 
 // exchange is a round trip in which the slowest server saves something, behind a save that it has just started.
-func (c *conditions) exchange() time.Duration {
+func (c *degradedConditions) exchange() time.Duration {
 	if len(c.Syncs) == 0 {
 		return c.roundTrip()
 	}

@@ -11,25 +11,25 @@ import (
 // scriptedNetwork replaces random packet faults with those that the plan lists (its Deviations), in a plan that sets
 // Still. It numbers packets with the same contents, so that a deviation can match one of them.
 type scriptedNetwork struct {
-	said   map[plan.Saying]int
-	delays map[accident]plan.Span // the planned deviations and their delays; never iterated
+	packetCounts map[plan.Saying]int
+	delays       map[deviationKey]plan.Span // the planned deviations and their delays; never iterated
 }
 
-type accident struct {
+type deviationKey struct {
 	do plan.Accident
 	id tape.PacketID
 }
 
 func (s *scriptedNetwork) load(all []plan.Deviation) {
-	s.said = map[plan.Saying]int{}
-	s.delays = map[accident]plan.Span{}
+	s.packetCounts = map[plan.Saying]int{}
+	s.delays = map[deviationKey]plan.Span{}
 	for _, d := range all {
-		s.delays[accident{d.Do, tape.PacketID{Saying: d.Saying, Nth: d.Nth}}] = d.By
+		s.delays[deviationKey{d.Do, tape.PacketID{Saying: d.Saying, Nth: d.Nth}}] = d.By
 	}
 }
 
 func (s *scriptedNetwork) has(id tape.PacketID, do plan.Accident) bool {
-	_, ok := s.delays[accident{do, id}]
+	_, ok := s.delays[deviationKey{do, id}]
 	return ok
 }
 
@@ -55,8 +55,8 @@ func (w *World) saveID(s *Server, save *replica.Save) tape.PacketID {
 }
 
 func (w *World) nextPacketID(id plan.Saying) tape.PacketID {
-	w.still.said[id]++
-	return tape.PacketID{Saying: id, Nth: w.still.said[id]}
+	w.still.packetCounts[id]++
+	return tape.PacketID{Saying: id, Nth: w.still.packetCounts[id]}
 }
 
 // chance reports whether a packet fault occurs: at random, or in a scripted run if the plan lists it.
@@ -72,7 +72,7 @@ func (w *World) extra(id tape.PacketID, do plan.Accident) time.Duration {
 	if !w.Plan.Still || w.healed {
 		return 0
 	}
-	return time.Duration(w.still.delays[accident{do, id}])
+	return time.Duration(w.still.delays[deviationKey{do, id}])
 }
 
 // later returns the delay of a late copy: drawn, or the scripted delay if the plan sets Still.
@@ -95,7 +95,7 @@ func (w *World) saveTime(s *Server, drawn time.Duration) time.Duration {
 
 func (w *World) leastSave(s *Server) time.Duration {
 	d := time.Duration(w.Plan.Knobs.SaveMin)
-	if s.slow > 0 {
+	if s.slowDiskFaults > 0 {
 		d += slowSave
 	}
 	return d

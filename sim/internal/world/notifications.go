@@ -164,7 +164,7 @@ func (s *Server) oversleep(d time.Duration) {
 		if s.Paused && s.frozenAt == 0 && w.healed == healed {
 			s.Paused = false
 			s.WokeAt = w.now
-			s.trouble(0)
+			s.markImpaired(0)
 			s.giveSpareKey()
 			s.Paused = s.Up
 		}

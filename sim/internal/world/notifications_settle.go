@@ -79,7 +79,7 @@ func (w *World) confirmNotifications() {
 	}
 	w.queueBeforeConfirmation()
 	w.announce("an operator confirms the restore")
-	ask := w.throttled(func() { w.operate(chat.ConfirmRestore{Epoch: w.epoch}) })
+	ask := w.throttleRetries(func() { w.operate(chat.ConfirmRestore{Epoch: w.epoch}) })
 	if !w.runUntil(time.Minute, func() bool { ask(); return !unconfirmed() }) {
 		w.fail("liveness", "the restore cannot be confirmed after a minute without faults")
 	}
@@ -217,8 +217,8 @@ func (w *World) writeToAll(devices []*chatmodel.Device, messages int) {
 // commitOrders waits for a stable leader, sends it the orders and waits for its responses.
 func (w *World) commitOrders(orders []chatfuzz.Order) {
 	w.runUntil(time.Minute, func() bool { s := w.leader(); return s != nil && w.now > s.won+timing.PreferWithin })
-	if w.calm() {
+	if w.waitUntilCaughtUp() {
 		(&crowdCluster{w: w}).sendOrders(w.leader(), orders)
-		w.calm()
+		w.waitUntilCaughtUp()
 	}
 }

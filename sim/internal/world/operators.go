@@ -38,14 +38,14 @@ func MemberChanges() Feature {
 			Aim: func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 				f.At = f.At / 2
 				f.Arg = uint64(r.UpTo(3))
-			}}, func(w *World, f plan.Fault) { w.invite(f, 0, 2-int(f.Arg%2)) }},
+			}}, func(w *World, f plan.Fault) { w.inviteSpareServers(f, 0, 2-int(f.Arg%2)) }},
 		{plan.FaultSpec{Kind: plan.ReplaceServer, Changes: true, Chance: 700_000, Aim: early(0, 0, 1, 2)},
 			(*World).replaceServer},
 		{plan.FaultSpec{Kind: plan.RemoveServer, Changes: true, Few: true, Aim: early(0, 0, 1, 1, 2, 2, 3)},
 			(*World).removeServer},
 		{plan.FaultSpec{Kind: plan.MoveServer, Changes: true, Aim: aimServersToMove}, (*World).moveServer},
 		{plan.FaultSpec{Kind: plan.LeadServer, Changes: true, Aim: aimRandomServer}, func(w *World, f plan.Fault) {
-			w.request(f, replica.Change{Kind: replica.Lead, IDs: []raft.ID{w.serverOf(f).ID}}, nil)
+			w.requestMembershipChange(f, replica.Change{Kind: replica.Lead, IDs: []raft.ID{w.serverOf(f).ID}}, nil)
 		}},
 		{plan.FaultSpec{Kind: plan.CrashInChange, Changes: true, Aim: aimBetweenChangeSteps}, (*World).injectCrash},
 		{plan.FaultSpec{Kind: plan.IsolateInChange, Changes: true, Aim: aimBetweenChangeSteps}, func(w *World, f plan.Fault) {
@@ -89,7 +89,7 @@ type changeRequest struct {
 
 const changeRetryInterval = 100 * time.Millisecond
 
-func (w *World) request(f plan.Fault, c replica.Change, then func(*raft.Members)) *changeRequest {
+func (w *World) requestMembershipChange(f plan.Fault, c replica.Change, then func(*raft.Members)) *changeRequest {
 	o := &w.operators
 	q := &changeRequest{change: c, onApplied: then}
 	o.open = append(o.open, q)
@@ -132,9 +132,9 @@ func (s *Server) askAt(dateMs int64, c replica.Change) {
 	s.wall.ahead -= by
 }
 
-// askDeposed asks every stale leader to transfer leadership to itself. It must not report success, because it has been
+// probeDeposedLeaders asks every stale leader to transfer leadership to itself. It must not report success, because it has been
 // replaced.
-func (w *World) askDeposed(successor *Server) {
+func (w *World) probeDeposedLeaders(successor *Server) {
 	if !w.operators.active || w.healed {
 		return
 	}
@@ -179,8 +179,8 @@ func (w *World) answerOperators(s *Server) {
 	}
 }
 
-// invite creates a join token and makes n spares join with it.
-func (w *World) invite(f plan.Fault, insteadOf raft.ID, n int) {
+// inviteSpareServers creates a join token and makes n spares join with it.
+func (w *World) inviteSpareServers(f plan.Fault, insteadOf raft.ID, n int) {
 	if !w.operators.timed {
 		n = min(n, w.Plan.Spares-w.operators.spares)
 	}
@@ -189,7 +189,7 @@ func (w *World) invite(f plan.Fault, insteadOf raft.ID, n int) {
 	}
 	w.operators.spares += n
 	token := w.newJoinToken(time.Hour, insteadOf, n)
-	w.request(f, token, func(*raft.Members) {
+	w.requestMembershipChange(f, token, func(*raft.Members) {
 		for range n {
 			join := w.newMachine(token)
 			// Replace a broken server on the same machine, at the same address.
@@ -220,7 +220,7 @@ func (w *World) replaceServer(f plan.Fault) {
 		s.crash()
 	}
 	w.operators.replacing = append(w.operators.replacing, s.ID)
-	w.invite(f, s.ID, 1)
+	w.inviteSpareServers(f, s.ID, 1)
 }
 
 func (w *World) removeServer(f plan.Fault) {
@@ -250,7 +250,7 @@ func (w *World) removeServer(f plan.Fault) {
 func (w *World) remove(f plan.Fault, ids ...raft.ID) {
 	if w.atlas.allowsRemoval(ids) {
 		w.operators.removing = append(w.operators.removing, ids...)
-		w.request(f, replica.Change{Kind: replica.Remove, IDs: ids}, nil)
+		w.requestMembershipChange(f, replica.Change{Kind: replica.Remove, IDs: ids}, nil)
 	}
 }
 
@@ -284,7 +284,7 @@ func (w *World) finishChanges() {
 	}
 	w.Checks.Looked("liveness")
 	before := w.Checks.Members()
-	giveUp := w.throttled(w.giveUpFiles)
+	giveUp := w.throttleRetries(w.giveUpFiles)
 	if !w.runUntil(changeLimit, func() bool { giveUp(); return w.atlas.excused() || w.unfinishedChange() == "" }) {
 		w.fail("liveness", "a membership change did not finish within %v, with %s: %s",
 			changeLimit, w.wrong(), w.unfinishedChange())
@@ -340,7 +340,7 @@ func (w *World) handleNewConfigs(configs []*raft.Members) {
 	for i, to := range configs[1:] {
 		from := configs[i]
 		if to.Next > from.Next {
-			w.admit(to, from.Next)
+			w.startAdmittedServer(to, from.Next)
 		}
 		for _, s := range w.Servers {
 			getsVote := !from.Votes(s.ID) && to.Votes(s.ID)

@@ -94,7 +94,7 @@ func (w *World) newMachine(token replica.Change) replica.Change {
 // join retries a join request until it is accepted or rejected, and starts the machine if it is accepted.
 func (w *World) join(f plan.Fault, join replica.Change) *changeRequest {
 	w.operators.joins = append(w.operators.joins, join)
-	return w.request(f, join, func(c *raft.Members) { w.startNewcomer(c, &join) })
+	return w.requestMembershipChange(f, join, func(c *raft.Members) { w.startNewcomer(c, &join) })
 }
 
 func (w *World) startNewcomer(c *raft.Members, join *replica.Change) {
@@ -103,7 +103,7 @@ func (w *World) startNewcomer(c *raft.Members, join *replica.Change) {
 		return
 	}
 	s.Self = c.Server(s.ID)
-	s.view = c
+	s.knownMembers = c
 	s.Halted = ""
 	s.Joined = join
 	s.Self.ID = 0
@@ -115,16 +115,16 @@ func (w *World) startNewcomer(c *raft.Members, join *replica.Change) {
 	w.Mark(coverage.NewcomerStarts, s.Name)
 }
 
-// admit is called when a configuration adds a server. It starts the machine even if its operator gave up, or saw a
+// startAdmittedServer is called when a configuration adds a server. It starts the machine even if its operator gave up, or saw a
 // later retry rejected.
-func (w *World) admit(c *raft.Members, id raft.ID) {
+func (w *World) startAdmittedServer(c *raft.Members, id raft.ID) {
 	key := c.Server(id).Key
 	w.After(4*changeRetryInterval, "admitted", uint64(id), func() {
 		if w.server(id).Halted != notJoined {
 			return
 		}
 		if slices.ContainsFunc(w.operators.open, func(q *changeRequest) bool { return q.change.Server.Key == key }) {
-			w.admit(c, id)
+			w.startAdmittedServer(c, id)
 			return
 		}
 		for _, join := range slices.Backward(w.operators.joins) {
@@ -171,19 +171,19 @@ func (w *World) joinLate(f plan.Fault) {
 	}
 	token := w.newJoinToken(life, 0, 1)
 	if f.Arg >= 2 {
-		w.request(f, token, func(*raft.Members) {
+		w.requestMembershipChange(f, token, func(*raft.Members) {
 			w.join(f, w.newMachine(token)).dateMs = token.Ticket.UntilMs + int64(f.Arg%3) - 1
 		})
 		return
 	}
-	w.request(f, token, nil)
+	w.requestMembershipChange(f, token, nil)
 	w.afterUnlessHealed(wait, f, func() { w.join(f, w.newMachine(token)) })
 }
 
 // joinOlder joins a server with an older version. If it is rejected, it is upgraded and retries with the same token.
 func (w *World) joinOlder(f plan.Fault) {
 	token := w.newJoinToken(time.Hour, 0, 1)
-	w.request(f, token, func(*raft.Members) {
+	w.requestMembershipChange(f, token, func(*raft.Members) {
 		join := w.newMachine(token)
 		older := join
 		older.Level = olderLevel(uint8(f.Arg%3)+uint8(f.ID%3), f.ID%6 == 3)
@@ -210,7 +210,7 @@ func (w *World) makeOperatorMistake(f plan.Fault) {
 	}
 	withToken := func(mistake func(*raft.Server)) {
 		token := w.newJoinToken(time.Hour, 0, 1)
-		w.request(f, token, func(*raft.Members) {
+		w.requestMembershipChange(f, token, func(*raft.Members) {
 			join := w.newMachine(token)
 			mistake(&join.Server)
 			w.join(f, join)
@@ -234,7 +234,7 @@ func (w *World) makeOperatorMistake(f plan.Fault) {
 	case unknownToken:
 		w.join(f, w.newMachine(w.newJoinToken(time.Hour, 0, 1)))
 	case transferToAnyServer:
-		w.request(f, replica.Change{Kind: replica.Lead, IDs: []raft.ID{s.ID}}, nil)
+		w.requestMembershipChange(f, replica.Change{Kind: replica.Lead, IDs: []raft.ID{s.ID}}, nil)
 	case removeNonMember:
 		other := raft.ID(plan.MaxMachines + 1)
 		if gone := w.those(func(o *Server) bool { return o.Halted == wasRemoved }); gone != 0 {
@@ -250,7 +250,7 @@ func (w *World) makeOperatorMistake(f plan.Fault) {
 func (w *World) replaceWith(f plan.Fault, old *Server, addressOf raft.ID) {
 	w.operators.replacing = append(w.operators.replacing, old.ID)
 	token := w.newJoinToken(time.Hour, old.ID, 1)
-	w.request(f, token, func(*raft.Members) {
+	w.requestMembershipChange(f, token, func(*raft.Members) {
 		join := w.newMachine(token)
 		if addressOf != 0 {
 			join.Server.Address = w.server(addressOf).Self.Address
@@ -262,7 +262,7 @@ func (w *World) replaceWith(f plan.Fault, old *Server, addressOf raft.ID) {
 // inviteMany creates n unused join tokens in sequence.
 func (w *World) inviteMany(f plan.Fault, n int) {
 	if n > 0 && !w.healed {
-		w.request(f, w.newJoinToken(time.Hour, 0, 1), func(*raft.Members) { w.inviteMany(f, n-1) })
+		w.requestMembershipChange(f, w.newJoinToken(time.Hour, 0, 1), func(*raft.Members) { w.inviteMany(f, n-1) })
 	}
 }
 

@@ -212,7 +212,7 @@ func (o *outliner) serverStepped(s *Server, in replica.Input) {
 			o.voteAsked(s, peer.Message.From, m)
 		}
 	}
-	if role := s.Status.Raft.Role; role.Kind == raft.Leader && role != s.was.Role {
+	if role := s.Status.Raft.Role; role.Kind == raft.Leader && role != s.previousRaftStatus.Role {
 		o.elected(s)
 	}
 	calls, _ := in.(replica.Calls)

@@ -57,7 +57,7 @@ func (w *World) exceedTestNotifications(d *chatmodel.Device) {
 // and those two must follow once the bucket accepts them.
 func (w *World) runBucketScenario() {
 	const refused = 2 // the number of files that a leader moves concurrently
-	files := slices.DeleteFunc(w.storedFiles(), func(f *chatmodel.File) bool { return !w.reachable(f) })
+	files := slices.DeleteFunc(w.storedFiles(), func(f *chatmodel.File) bool { return !w.hasReachableCopy(f) })
 	if len(files) <= refused || w.atlas.excused() {
 		return
 	}

@@ -39,9 +39,9 @@ func (w *World) Live() {
 // Record executes the run without its liveness phases and epilogue, and writes the history to file instead of checking
 // it.
 func (w *World) Record(file io.Writer) result.Result {
-	w.history.out = lin.NewEncoder(file, w.meta())
+	w.history.out = lin.NewEncoder(file, w.historyMeta())
 	w.runScripts()
-	w.close()
+	w.closeHistory()
 	w.history.write(w.history.written + len(w.history.h.Events))
 	if err := w.history.err; err != nil {
 		w.fail("file", "%v", err)
@@ -151,8 +151,8 @@ func (w *World) recover() {
 	w.settleImports()
 	w.settleSignIns()
 	w.settleItems()
-	if !w.runUntil(60*time.Second, func() bool { return w.behind() == "" }) {
-		w.fail("liveness", "the cluster has not caught up a minute after the last command: %s", w.behind())
+	if !w.runUntil(60*time.Second, func() bool { return w.describeLaggard() == "" }) {
+		w.fail("liveness", "the cluster has not caught up a minute after the last command: %s", w.describeLaggard())
 		return
 	}
 	if w.atlas.excused() { // corruption exceeded what the cluster tolerates, so nothing has to drain
@@ -162,8 +162,8 @@ func (w *World) recover() {
 	w.beginStep("drained", -1)
 	w.history.phase("drained")
 	w.finalReads()
-	if !w.runUntil(60*time.Second, func() bool { return w.converged() == "" }) {
-		w.fail("liveness", "the replicas have not converged a minute after the final reads: %s", w.converged())
+	if !w.runUntil(60*time.Second, func() bool { return w.describeUnconverged() == "" }) {
+		w.fail("liveness", "the replicas have not converged a minute after the final reads: %s", w.describeUnconverged())
 		return
 	}
 	w.findAll(w.lost)
@@ -211,7 +211,8 @@ func (w *World) awaitClients() bool {
 		}
 		return w.now-doneAt > limit || w.now-max(doneAt, movedAt, w.lastHeldUp) > idleLimit
 	}
-	return w.runUntil(time.Duration(plan.MaxChaos), func() bool { return w.finished() || stuck() }) && w.finished()
+	return w.runUntil(time.Duration(plan.MaxChaos), func() bool { return w.allClientsFinished() || stuck() }) &&
+		w.allClientsFinished()
 }
 
 // appliedUpTo sums how many entries up to goal the healthy members have applied. Any increase means that a member is
@@ -225,8 +226,8 @@ func (w *World) appliedUpTo(goal raft.Index) (n uint64) {
 	return n
 }
 
-// finished reports whether all clients have finished, or the run is exempt from finishing.
-func (w *World) finished() bool {
+// allClientsFinished reports whether all clients have finished, or the run is exempt from finishing.
+func (w *World) allClientsFinished() bool {
 	if w.atlas.excused() {
 		return true
 	}
@@ -264,8 +265,8 @@ func (w *World) describeUnfinished() string {
 	return ""
 }
 
-// behind describes a feed or replica that is lagging, or returns "".
-func (w *World) behind() string {
+// describeLaggard describes a feed or replica that is lagging, or returns "".
+func (w *World) describeLaggard() string {
 	if w.atlas.excused() {
 		return ""
 	}
@@ -283,7 +284,7 @@ func (w *World) behind() string {
 				c.Number, c.cursor, due, a.Cursor, c.feed.sub != 0)
 		}
 	}
-	return w.converged()
+	return w.describeUnconverged()
 }
 
 // eventsDue returns the length of a client's feed according to the model, and whether its device may read the feed.
@@ -303,13 +304,13 @@ func (w *World) finalReads() {
 		}
 		c.readAll(c.finalReads())
 	}
-	if !w.runUntil(60*time.Second, w.finished) {
+	if !w.runUntil(60*time.Second, w.allClientsFinished) {
 		w.fail("liveness", "the final reads did not finish within a minute: %s", w.describeUnfinished())
 	}
 }
 
-// meta returns the rules under which the history must be checked.
-func (w *World) meta() lin.Meta {
+// historyMeta returns the rules under which the history must be checked.
+func (w *World) historyMeta() lin.Meta {
 	login := lin.LoginExclusive
 	if w.Plan.Multi {
 		login = lin.LoginMulti
@@ -320,8 +321,8 @@ func (w *World) meta() lin.Meta {
 		Counted: uint64(w.Plan.Knobs.Sizes.Counted), OldNames: uint64(w.Plan.Knobs.Sizes.OldNames)}
 }
 
-// close ends the history, after adding the events that are known only from the log.
-func (w *World) close() {
+// closeHistory ends the history, after adding the events that are known only from the log.
+func (w *World) closeHistory() {
 	if w.history.closed {
 		return
 	}
@@ -341,9 +342,9 @@ const crossCheckBudget = 50_000
 
 // checkHistory closes the history, checks that it is linearizable and returns it.
 func (w *World) checkHistory(r *result.Result) *lin.History {
-	w.close()
+	w.closeHistory()
 	h := &w.history.h
-	h.Meta = w.meta()
+	h.Meta = w.historyMeta()
 	if w.failure != nil {
 		w.checkHistoryAfterHalt(h)
 		return h
@@ -365,13 +366,13 @@ func (w *World) checkHistory(r *result.Result) *lin.History {
 
 // mustConverge fails the run unless all replicas have applied the whole log within a minute.
 func (w *World) mustConverge(after string) {
-	if !w.runUntil(time.Minute, func() bool { return w.converged() == "" }) {
-		w.fail("liveness", "the replicas have not converged a minute after %s: %s", after, w.converged())
+	if !w.runUntil(time.Minute, func() bool { return w.describeUnconverged() == "" }) {
+		w.fail("liveness", "the replicas have not converged a minute after %s: %s", after, w.describeUnconverged())
 	}
 }
 
-// converged describes a replica that hasn't converged, or returns "".
-func (w *World) converged() string {
+// describeUnconverged describes a replica that hasn't converged, or returns "".
+func (w *World) describeUnconverged() string {
 	if w.atlas.excused() {
 		return ""
 	}
@@ -379,7 +380,7 @@ func (w *World) converged() string {
 		if !s.Up {
 			return fmt.Sprintf("n%d is down", s.ID)
 		}
-		if st := &s.Status; int(st.Applied) != len(w.Checks.Log) || int(st.Durable) < w.old() {
+		if st := &s.Status; int(st.Applied) != len(w.Checks.Log) || int(st.Durable) < w.countOldEntries() {
 			return fmt.Sprintf("n%d has applied %d of %d committed entries, and saved its state up to entry %d",
 				s.ID, st.Applied, len(w.Checks.Log), st.Durable)
 		}
@@ -387,12 +388,12 @@ func (w *World) converged() string {
 	return ""
 }
 
-// old returns the number of committed entries that are old enough that their effects must have been written to disk.
+// countOldEntries returns the number of committed entries that are old enough that their effects must have been written to disk.
 // Recent entries are excluded, because leases and acknowledgements keep adding new ones.
 //
 // Busy servers delay writes longer, and may never all write at about the same time, so a long wait also allows for
 // BusyDelay. By then, every entry committed before the wait is old by either measure.
-func (w *World) old() int {
+func (w *World) countOldEntries() int {
 	age := time.Duration(w.Plan.Knobs.Effects) + 2*time.Second
 	if w.now-w.waitBegan > 45*time.Second {
 		age += time.Duration(w.Plan.Knobs.BusyDelay)

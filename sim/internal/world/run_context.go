@@ -142,7 +142,7 @@ func (w *World) valuesOf(e raft.Entry) (values []string) {
 func (s *Server) noteVersion() {
 	if t := s.w.tape.Tape; t != nil {
 		o := tape.OutlineOf(t)
-		o.Versions = append(o.Versions, tape.Version{Step: t.Here(), On: tape.Node(s.ID), Level: int(s.knowsLevel())})
+		o.Versions = append(o.Versions, tape.Version{Step: t.Here(), On: tape.Node(s.ID), Level: int(s.supportedLevel())})
 	}
 }
 

@@ -83,7 +83,7 @@ func (w *World) stayDownUntil(date int64) {
 	w.announce("all servers are down for %d hours", max(0, date-w.Date())/time.Hour.Milliseconds())
 	w.advanceWallClocksTo(date)
 	w.restartAll()
-	w.calm()
+	w.waitUntilCaughtUp()
 }
 
 // scheduledScenarios makes one user schedule items under a single fault at a time, which allows short deadlines.

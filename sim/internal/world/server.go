@@ -24,10 +24,10 @@ import (
 type Server struct {
 	w *World
 	view.Server
-	view    *raft.Members // the newest committed configuration that it knows; nil until it has joined
-	was     raft.Status   // the Raft status before the last step
-	contact majorityContact
-	exports exportPause
+	knownMembers       *raft.Members // the newest committed configuration that it knows; nil until it has joined
+	previousRaftStatus raft.Status   // the Raft status before the last step
+	contact            majorityContact
+	exports            exportPause
 
 	installed []installedSnapshot // snapshots installed by all incarnations
 
@@ -44,14 +44,14 @@ type Server struct {
 	pausedTerm     raft.Term   // the term that it was leading when it was paused or stopped
 	saveUnreported bool        // a save is durable, but the replica hasn't been told yet
 	midwayCrash    *plan.Fault // an armed CrashMidway fault
-	slow           int         // the number of active slow-disk faults
-	held           []func()    // disk operations that are waiting for a stall to end
+	slowDiskFaults int         // the number of active slow-disk faults
+	stalledDiskOps []func()    // disk operations that are waiting for a stall to end
 	armedFaults    armedDiskFaults
 	restarts       replica.Restarts
 	// releasedBallast is how many bytes of its reserved disk space the server has freed since the disk began to fill.
 	releasedBallast int64
 	monitorsSpace   bool          // the server is polling its free disk space
-	looks           uint64        // the number of free-space polls so far
+	spacePolls      uint64        // the number of free-space polls so far
 	had             []*disk.Image // the disk contents before each rollback
 	catchUpIndex    raft.Index    // the last entry that was committed before its latest rollback
 	rollback        rollback
@@ -62,17 +62,17 @@ type Server struct {
 	downgrade downgrade
 	known     known // what it has seen of its peers; survives restarts
 	// kept summarises the state that the server has saved and that its peers may have seen.
-	kept       replica.Kept
-	leaving    bool          // a graceful shutdown is in progress
-	downtime   time.Duration // how long it stays down after a graceful shutdown
-	saves      uint64
-	saving     tape.PacketID // the ID of the save in flight
-	shellDraws uint64        // counts the random draws for I/O delays
-	conns      []*stream
-	passwords  map[call]passwords
-	spools     map[uint64]*replica.Held // snapshots exported by this incarnation
-	transfers  transfers                // this incarnation's uploads, downloads, imports and posts
-	staged     int                      // the last incarnation that staged a snapshot chunk
+	kept                   replica.Kept
+	leaving                bool          // a graceful shutdown is in progress
+	downtime               time.Duration // how long it stays down after a graceful shutdown
+	saves                  uint64
+	saving                 tape.PacketID // the ID of the save in flight
+	shellDraws             uint64        // counts the random draws for I/O delays
+	conns                  []*stream
+	passwords              map[call]passwords
+	spools                 map[uint64]*replica.Held // snapshots exported by this incarnation
+	transfers              transfers                // this incarnation's uploads, downloads, imports and posts
+	lastStagingIncarnation int                      // the last incarnation that staged a snapshot chunk
 
 	fetchesBlockedUntil time.Duration // file fetches from peers are delayed until this time
 	unmountedUntil      time.Duration // the attachment volume is unmounted until this time
@@ -99,7 +99,7 @@ func (s *Server) start() {
 	if s.Up || s.Halted != "" || w.exiles.holds(s.ID) {
 		return
 	}
-	rec, ok := s.open()
+	rec, ok := s.openStore()
 	if !ok {
 		return
 	}
@@ -159,7 +159,7 @@ func (s *Server) start() {
 		return
 	}
 	if s.monitorsSpace {
-		s.take(s.space())
+		s.take(s.freeSpaceReport())
 	}
 	if s.Up { // any of the first steps may crash the server
 		s.take(replica.Tick{})
@@ -228,7 +228,7 @@ func (s *Server) crash() {
 	}
 	w := s.w
 	s.Up = false
-	w.died(s)
+	w.markCrash(s)
 	s.saveContact()
 	s.forgetUnsavedSightings()
 	there := w.dice.Draw(diskPurpose, uint64(s.ID)<<16|uint64(s.Life), 0)&1 == 0
@@ -287,8 +287,8 @@ func (s *Server) step(in replica.Input) {
 	s.Out.Reset()
 	s.steps++
 	applied := s.Status.Applied
-	s.was = s.Status.Raft
-	step := view.Step{Now: w.now, Server: &s.Server, In: in, Was: &s.was}
+	s.previousRaftStatus = s.Status.Raft
+	step := view.Step{Now: w.now, Server: &s.Server, In: in, Was: &s.previousRaftStatus}
 	w.Checks.Calling(&s.Server, in)
 	w.steppingServer = s
 	s.Machine.Step(s.clock.local(w.now), in, &s.Out)
@@ -307,10 +307,10 @@ func (s *Server) step(in replica.Input) {
 		return
 	}
 	if s.Status.Mending == "" {
-		s.observe(step)
+		s.observeStep(step)
 	}
-	if s.Status.Raft.Role != s.was.Role {
-		s.trouble(0)
+	if s.Status.Raft.Role != s.previousRaftStatus.Role {
+		s.markImpaired(0)
 	}
 	if w.operators.active && w.failure == nil {
 		s.adoptMembers(s.Machine.Members())
@@ -319,7 +319,7 @@ func (s *Server) step(in replica.Input) {
 	w.Checks.Replying(step)
 	w.recording.stepped(s, in)
 	died := s.midwayCrash != nil && s.dieMidway()
-	s.perform()
+	s.performOutput()
 	if died {
 		w.kill(s,
 			time.Duration(w.dice.Draw(lifePurpose, uint64(s.ID), 1<<40|uint64(s.Life))%uint64(500*time.Millisecond)))
@@ -334,12 +334,12 @@ func (s *Server) step(in replica.Input) {
 		return
 	}
 	if w.failure == nil {
-		s.schedule()
+		s.scheduleTick()
 	}
 }
 
-// observe passes a step to the checkers and coverage points, and reacts to the entries that it committed.
-func (s *Server) observe(step view.Step) {
+// observeStep passes a step to the checkers and coverage points, and reacts to the entries that it committed.
+func (s *Server) observeStep(step view.Step) {
 	w := s.w
 	known := len(s.w.Checks.Configs)
 	w.Checks.Stepped(step)
@@ -360,7 +360,7 @@ func (s *Server) resume() {
 	}
 	s.Paused = false
 	s.WokeAt = s.w.now
-	s.trouble(0)
+	s.markImpaired(0)
 	if s.frozenAt != 0 {
 		s.clock.start -= s.clock.local(s.w.now) - s.clock.local(s.frozenAt)
 		s.frozenAt = 0
@@ -416,7 +416,7 @@ func peerConnKey(id raft.ID) uint64 { return uint64(id%8 | id/8<<32) }
 // noTick means that no tick is scheduled. It can't be 0, because a deadline of 0 is valid and means immediately.
 const noTick = time.Duration(-1)
 
-func (s *Server) schedule() {
+func (s *Server) scheduleTick() {
 	d := s.deadline
 	if d == s.tickAt {
 		return
@@ -443,8 +443,8 @@ func (s *Server) later(d time.Duration, name string, do func()) {
 	})
 }
 
-// perform carries out the last step's Output, as a real server would.
-func (s *Server) perform() {
+// performOutput carries out the last step's Output, as a real server would.
+func (s *Server) performOutput() {
 	w := s.w
 	out := &s.Out
 	for i := range out.Sends {
@@ -531,8 +531,8 @@ func (s *Server) saveContact() {
 	c.kept = s.Machine.CutOff(c.diedAt)
 }
 
-// trouble tells the checkers that the server is impaired for the next d.
-func (s *Server) trouble(d time.Duration) { s.Troubled = max(s.Troubled, s.w.now+d) }
+// markImpaired tells the checkers that the server is impaired for the next d.
+func (s *Server) markImpaired(d time.Duration) { s.Troubled = max(s.Troubled, s.w.now+d) }
 
 // ask passes a call to the server immediately. Only the checkers observe the response.
 func (s *Server) ask(c replica.Call) {
@@ -551,7 +551,7 @@ func (s *Server) Call(call replica.Call) {
 }
 
 // sendVoid sends the server a Void, a command that has no effect, from a device and with the given sequence number.
-func (s *Server) void(d *check.Device, dseq uint64) {
+func (s *Server) sendVoid(d *check.Device, dseq uint64) {
 	s.ask(replica.Call{Device: d.ID, Token: d.Token, DSeq: dseq, Command: chat.Void{}})
 }
 

@@ -24,7 +24,7 @@ type armedDiskFaults struct {
 func (s *Server) save(save *replica.Save) {
 	w := s.w
 	if err := s.Disk.Begin(save); err != nil {
-		s.later(0, "saved", func() { s.saved(save, replica.Saved{}, err, 0) })
+		s.later(0, "saved", func() { s.handleSaveResult(save, replica.Saved{}, err, 0) })
 		return
 	}
 	s.saves++
@@ -32,7 +32,7 @@ func (s *Server) save(save *replica.Save) {
 	w.stats.Saves++
 	r := w.dice.Roll(diskPurpose, uint64(s.ID)<<48|s.saves)
 	d := r.Between(time.Duration(w.Plan.Knobs.SaveMin), time.Duration(w.Plan.Knobs.SaveMax))
-	if (s.slow > 0 && !w.healed) || w.exiles.how[s.ID] == plan.WornDisk {
+	if (s.slowDiskFaults > 0 && !w.healed) || w.exiles.how[s.ID] == plan.WornDisk {
 		d += r.Between(50*time.Millisecond, 700*time.Millisecond)
 	}
 	if w.exiles.how[s.ID] == plan.WornDisk { // slow enough for a leader to hand over
@@ -42,7 +42,7 @@ func (s *Server) save(save *replica.Save) {
 	s.saving = w.saveID(s, save)
 	d = w.saveTime(s, d)
 	if d > time.Duration(w.Plan.Knobs.SaveMax) {
-		s.trouble(d)
+		s.markImpaired(d)
 	}
 	w.tape.begun(s, save, d)
 	ear := r.Between(0, 200*time.Microsecond)
@@ -50,7 +50,7 @@ func (s *Server) save(save *replica.Save) {
 		if s.Stalled > 0 && s.StallAfter == 0 {
 			s.later(replica.LimitOf(save)-d, "overdue", func() { s.exitIfSaveOverdue(save) })
 		}
-		finish := func() { s.whenDiskReady(func() { s.finish(save, ear) }) }
+		finish := func() { s.whenDiskReady(func() { s.finishSave(save, ear) }) }
 		if save.Install != nil {
 			s.afterScrub(finish)
 		} else {
@@ -58,7 +58,7 @@ func (s *Server) save(save *replica.Save) {
 		}
 	})
 	if len(s.armedFaults.tear) > 0 {
-		s.later(d/2, "tear", s.tear)
+		s.later(d/2, "tear", s.tearInFlightSave)
 	}
 }
 
@@ -72,7 +72,7 @@ func (s *Server) exitIfSaveOverdue(save *replica.Save) {
 
 // finishSave completes or fails the disk write that is in progress. The replica learns the result after the given
 // delay.
-func (s *Server) finish(save *replica.Save, ear time.Duration) {
+func (s *Server) finishSave(save *replica.Save, ear time.Duration) {
 	if n := len(s.armedFaults.sync); n > 0 {
 		f := s.armedFaults.sync[0]
 		s.armedFaults.sync = s.armedFaults.sync[1:]
@@ -80,10 +80,10 @@ func (s *Server) finish(save *replica.Save, ear time.Duration) {
 		return
 	}
 	saved, err := s.Disk.Finish()
-	s.saved(save, saved, err, ear)
+	s.handleSaveResult(save, saved, err, ear)
 }
 
-func (s *Server) saved(save *replica.Save, saved replica.Saved, err error, ear time.Duration) {
+func (s *Server) handleSaveResult(save *replica.Save, saved replica.Saved, err error, ear time.Duration) {
 	if err != nil {
 		var t disk.Trouble
 		s.w.Mark(coverage.SaveFailed, s.Name)
@@ -99,11 +99,11 @@ func (s *Server) saved(save *replica.Save, saved replica.Saved, err error, ear t
 	}
 	in, stop := replica.SaveAnswer(save, saved, err)
 	// The delay lets a crash occur after the save is durable but before the replica knows it.
-	s.answered(in, stop, ear, "stored")
+	s.deliverDiskResult(in, stop, ear, "stored")
 }
 
-// answered handles a disk result: it stops the server if stop is set, and otherwise delivers in after d.
-func (s *Server) answered(in replica.Input, stop *replica.Stop, d time.Duration, name string) {
+// deliverDiskResult handles a disk result: it stops the server if stop is set, and otherwise delivers in after d.
+func (s *Server) deliverDiskResult(in replica.Input, stop *replica.Stop, d time.Duration, name string) {
 	if stop != nil {
 		s.exitOnDiskError(stop)
 		return
@@ -120,7 +120,7 @@ func (s *Server) fetch(f replica.Fetch) {
 	s.whenDiskReady(func() {
 		rows, err := s.Disk.Rows(f.Ranges)
 		in, stop := replica.FetchAnswer(&f, rows, err)
-		s.answered(in, stop, s.readDelay(), "fetched")
+		s.deliverDiskResult(in, stop, s.readDelay(), "fetched")
 	})
 }
 
@@ -131,19 +131,19 @@ func (s *Server) scrub(n int) {
 		s.w.MarkIf(found.Verdict != replica.Clean, coverage.RotScrubbed, s.Name)
 		s.releaseAfterScrub()
 		in, stop := replica.ScrubAnswer(found, err)
-		s.answered(in, stop, s.readDelay(), "scrubbed")
+		s.deliverDiskResult(in, stop, s.readDelay(), "scrubbed")
 	})
 }
 
 // readDelay returns the latency of a disk operation other than a save.
 func (s *Server) readDelay() time.Duration {
 	d := s.shellDelay()
-	if s.slow > 0 {
+	if s.slowDiskFaults > 0 {
 		d *= 100
-		s.trouble(d)
+		s.markImpaired(d)
 	} else if c := s.w.crowd; c != nil && c.slowReads {
 		d *= 10
-		s.trouble(d)
+		s.markImpaired(d)
 	}
 	return d
 }
@@ -155,7 +155,7 @@ func (s *Server) whenDiskReady(do func()) {
 		return
 	}
 	life := s.Life
-	s.held = append(s.held, func() {
+	s.stalledDiskOps = append(s.stalledDiskOps, func() {
 		if s.Up && s.Life == life {
 			do()
 		}
@@ -181,9 +181,9 @@ func (s *Server) endStall() {
 		return
 	}
 	s.Stalled = 0
-	s.trouble(0)
-	held := s.held
-	s.held = nil
+	s.markImpaired(0)
+	held := s.stalledDiskOps
+	s.stalledDiskOps = nil
 	for _, do := range held {
 		do()
 	}
@@ -193,7 +193,7 @@ func (s *Server) endStall() {
 // written data (1 or 2), or the written data until a power failure before the next start (3).
 func (s *Server) failSync(save *replica.Save, f plan.Fault) {
 	err := s.Disk.FailSync(f.Arg%4 != 0)
-	s.saved(save, replica.Saved{}, err, 0)
+	s.handleSaveResult(save, replica.Saved{}, err, 0)
 	if f.Arg%4 == 3 && !s.Up {
 		s.losePower()
 	}
@@ -205,8 +205,8 @@ func (s *Server) losePower() {
 	s.w.MarkIf(s.Files.LosePower(), unsyncedCopyLost, s.Name)
 }
 
-// tear crashes the server in the middle of its in-flight save, if there is one and a TornSave fault is armed.
-func (s *Server) tear() {
+// tearInFlightSave crashes the server in the middle of its in-flight save, if there is one and a TornSave fault is armed.
+func (s *Server) tearInFlightSave() {
 	if s.Disk.InFlight == nil || len(s.armedFaults.tear) == 0 {
 		return
 	}
@@ -233,9 +233,9 @@ func (s *Server) exitOnDiskError(stop *replica.Stop) {
 	}
 }
 
-// open opens and recovers the store, and reports whether it succeeded. On failure, it halts the server or schedules a
+// openStore opens and recovers the store, and reports whether it succeeded. On failure, it halts the server or schedules a
 // retry.
-func (s *Server) open() (replica.Recovered, bool) {
+func (s *Server) openStore() (replica.Recovered, bool) {
 	w := s.w
 	d := s.Disk
 	torn := d.Torn
@@ -326,7 +326,7 @@ func (s *Server) clearDiskFaults() {
 	s.releaseAfterScrub()
 	s.Disk.Trouble = disk.Troubles{}
 	s.armedFaults = armedDiskFaults{}
-	s.slow = 0
+	s.slowDiskFaults = 0
 	s.restarts = replica.Restarts{}
 	if s.Stalled > 0 {
 		s.Stalled = 1
@@ -343,7 +343,7 @@ const (
 	ballast   = softSpace
 )
 
-func (s *Server) space() replica.Disk {
+func (s *Server) freeSpaceReport() replica.Disk {
 	return replica.Disk{Free: s.Disk.Trouble.Free() - s.releasedBallast, Ballast: ballast - s.releasedBallast,
 		Released: s.releasedBallast}
 }
@@ -372,14 +372,14 @@ func (w *World) fillDisk(f plan.Fault) {
 }
 
 func (s *Server) scheduleSpacePoll() {
-	s.looks++
-	pause := s.w.dice.Roll(diskPurpose, 3<<62|uint64(s.ID)<<48|s.looks).Between(time.Millisecond, 300*time.Millisecond)
+	s.spacePolls++
+	pause := s.w.dice.Roll(diskPurpose, 3<<62|uint64(s.ID)<<48|s.spacePolls).Between(time.Millisecond, 300*time.Millisecond)
 	s.w.After(pause, "look", uint64(s.ID), func() {
 		if s.monitorsSpace = s.Disk.Trouble.Full > 0; s.monitorsSpace {
 			s.scheduleSpacePoll()
 		}
 		if s.Up {
-			s.take(s.space())
+			s.take(s.freeSpaceReport())
 		}
 	})
 }

@@ -39,10 +39,10 @@ func (w *World) voting(list []*Server) []*Server {
 // adoptMembers adopts a committed configuration if it is newer than the one that the server knows.
 func (s *Server) adoptMembers(c *raft.Members) {
 	w := s.w
-	if c.Index <= s.view.Index {
+	if c.Index <= s.knownMembers.Index {
 		return
 	}
-	s.view = c
+	s.knownMembers = c
 	if c.Removed(s.ID) {
 		w.After(0, "removed", uint64(s.ID), s.retire)
 		return
@@ -75,12 +75,13 @@ func (s *Server) peerFlag() *Server {
 
 func (s *Server) hasAddressOf(o *Server) bool {
 	return s.knows(o.ID).address == o.Self.Address ||
-		(s.view.Has(o.ID) && cmp.Or(s.view.Server(o.ID).Address, machineIdentity(int(o.ID)).Address) == o.Self.Address)
+		(s.knownMembers.Has(o.ID) &&
+			cmp.Or(s.knownMembers.Server(o.ID).Address, machineIdentity(int(o.ID)).Address) == o.Self.Address)
 }
 
 // canDialByDetour reports whether a third member can connect s to a server that has moved, as in realnet/detour.go.
 func (s *Server) canDialByDetour(o *Server) bool {
-	return o.Moved && s.view.Has(o.ID) && slices.ContainsFunc(s.w.healthyMembers(), func(relay *Server) bool {
+	return o.Moved && s.knownMembers.Has(o.ID) && slices.ContainsFunc(s.w.healthyMembers(), func(relay *Server) bool {
 		return relay.Up && !relay.Older && s.hasAddressOf(relay) && relay.hasAddressOf(o)
 	})
 }
@@ -91,11 +92,11 @@ func (w *World) admitted(a, b *Server) bool {
 	if !w.operators.active {
 		return true
 	}
-	tooOldFor := func(s, o *Server) bool { return s.Older && o.view.Level > s.knowsLevel() }
+	tooOldFor := func(s, o *Server) bool { return s.Older && o.knownMembers.Level > s.supportedLevel() }
 	if (!a.canDial(b) && !b.canDial(a)) || tooOldFor(a, b) || tooOldFor(b, a) {
 		return false
 	}
-	apart := func() bool { return a.view.Removed(b.ID) || b.view.Removed(a.ID) }
+	apart := func() bool { return a.knownMembers.Removed(b.ID) || b.knownMembers.Removed(a.ID) }
 	ab := a.knows(b.ID)
 	ba := b.knows(a.ID)
 	needsHandshake := ab.linked != said{a.Life, b.Life} || apart()
@@ -105,8 +106,8 @@ func (w *World) admitted(a, b *Server) bool {
 		ab.address = b.Self.Address
 		ba.linked = said{b.Life, a.Life}
 		ba.address = a.Self.Address
-		a.adoptMembers(b.view)
-		b.adoptMembers(a.view)
+		a.adoptMembers(b.knownMembers)
+		b.adoptMembers(a.knownMembers)
 	}
 	return !apart()
 }
@@ -121,7 +122,7 @@ func (s *Server) takes(p *packet) bool {
 		harmless := w.living == nil && p.which != tape.Late && r.Change.Kind != replica.Lead
 		return !w.healed || w.operators.timed || harmless
 	}
-	if m.Chunk != nil && w.Checks.LevelAt(m.Chunk.Mark.Index) > s.knowsLevel() {
+	if m.Chunk != nil && w.Checks.LevelAt(m.Chunk.Mark.Index) > s.supportedLevel() {
 		return false // a server at that feature level would reject the link
 	}
 	if !w.operators.active || !s.Older {

@@ -67,7 +67,7 @@ func (s *Server) load(l replica.Load) {
 			data, err = held.Load(l.Offset, l.Size)
 		}
 		in, stop := replica.LoadAnswer(l, data, err)
-		s.answered(in, stop, s.readDelay(), "loaded")
+		s.deliverDiskResult(in, stop, s.readDelay(), "loaded")
 	})
 }
 
@@ -76,12 +76,12 @@ func (s *Server) stage(st *replica.Stage) {
 		had := len(s.Disk.Staged.Data)
 		before := s.Disk.Staged.Of == st.Snapshot && had > 0
 		next, err := s.Disk.Stage(st.Snapshot, st.Offset, st.Data)
-		s.w.MarkIf(before && s.staged != s.Life && err == nil, coverage.SnapshotContinued, s.Name)
+		s.w.MarkIf(before && s.lastStagingIncarnation != s.Life && err == nil, coverage.SnapshotContinued, s.Name)
 		s.w.MarkIf(err != nil, coverage.StageLost, s.Name)
 		s.w.MarkIf(err == nil, coverage.SnapshotStaged, s.Name)
-		s.staged = s.Life
+		s.lastStagingIncarnation = s.Life
 		in, stop := replica.StageAnswer(st, next, err)
-		s.answered(in, stop, s.readDelay(), "staged")
+		s.deliverDiskResult(in, stop, s.readDelay(), "staged")
 	})
 }
 

@@ -166,7 +166,7 @@ func (s *Server) checkProofs(out *replica.Output) {
 	}
 }
 
-// attachCredential adds a credential other than the account's password, such as a 2FA code or an SSO grant, to a call
+// show adds a credential other than the account's password, such as a 2FA code or an SSO grant, to a call
 // and to the call's secrets.
 func (w *World) show(in *replica.Call, p *proofs.Proof, typed *passwords) {
 	if p == nil || p.Way == chat.ByPassword {

@@ -48,7 +48,7 @@ func (w *World) recoverUnattended() {
 		w.MarkIf(len(s.Disk.Scars) > 0, unattendedCorrupt, s.Name)
 	}
 	goal := raft.Index(len(w.Checks.Log) + 1)
-	write := w.throttled(w.writeAtLeader)
+	write := w.throttleRetries(w.writeAtLeader)
 	var applied uint64
 	for movedAt := w.now; w.failure == nil && !w.atlas.excused(); w.run(w.now + timing.Heartbeat) {
 		if len(w.Checks.Ledger.Open(0)) == 0 { // no device can write
@@ -73,14 +73,14 @@ func (w *World) recoverUnattended() {
 // writeAtLeader submits a command that becomes an entry and changes nothing.
 func (w *World) writeAtLeader() {
 	if lead, open := w.leader(), w.Checks.Ledger.Open(0); lead != nil && len(open) > 0 {
-		lead.void(open[w.calls%uint64(len(open))], farAhead+w.calls)
+		lead.sendVoid(open[w.calls%uint64(len(open))], farAhead+w.calls)
 	}
 }
 
 // upgradeUnsupported upgrades the servers that are too old for the cluster's feature level, as the manual requires.
 func (w *World) upgradeUnsupported() {
 	for _, s := range w.standing() {
-		if s.knowsLevel() < max(w.Checks.LevelProposed, w.Checks.Level()) {
+		if s.supportedLevel() < max(w.Checks.LevelProposed, w.Checks.Level()) {
 			s.crash()
 			s.Older = false
 			s.downgrade = downgrade{}

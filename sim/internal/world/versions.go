@@ -87,7 +87,7 @@ func (w *World) installOlder(s *Server, levels uint8) {
 // support. It reports whether it did.
 func (s *Server) upgradeIfTooOld() bool {
 	w := s.w
-	if s.downgrade.levels == 0 || max(w.Checks.LevelProposed, w.Checks.Level()) <= s.knowsLevel() {
+	if s.downgrade.levels == 0 || max(w.Checks.LevelProposed, w.Checks.Level()) <= s.supportedLevel() {
 		return false
 	}
 	w.Mark(coverage.OlderStopped, s.Name)
@@ -121,12 +121,12 @@ func (s *Server) levelsBehind() uint8 {
 	return s.downgrade.levels
 }
 
-func (s *Server) knowsLevel() uint8 { return chat.NewestLevel - s.levelsBehind() }
+func (s *Server) supportedLevel() uint8 { return chat.NewestLevel - s.levelsBehind() }
 
 // said is the pair of incarnations between which two replicas last exchanged information.
 type said struct{ listener, other int }
 
-// reportPeerLevel tells the replica which feature level a peer supports, once after each start of either server.
+// hearsLevel tells the replica which feature level a peer supports, once after each start of either server.
 func (s *Server) hearsLevel(from *Server, life int) {
 	k := s.knows(from.ID)
 	now := said{s.Life, life}
@@ -135,7 +135,7 @@ func (s *Server) hearsLevel(from *Server, life int) {
 		return
 	}
 	k.said = now
-	level := from.knowsLevel()
+	level := from.supportedLevel()
 	s.later(0, "level", func() {
 		k.Level = level
 		s.take(replica.Knows{Member: from.ID, Level: level})
@@ -148,10 +148,10 @@ func (s *Server) restoreKnownLevels() {
 	if s.Older {
 		return
 	}
-	s.knows(s.ID).Level = s.knowsLevel()
+	s.knows(s.ID).Level = s.supportedLevel()
 	for _, o := range s.w.Servers {
 		if !s.w.hasMixedVersions() && int(o.ID) <= s.w.Plan.Voters {
-			s.knows(o.ID).Level = s.knowsLevel()
+			s.knows(o.ID).Level = s.supportedLevel()
 		}
 		if level := s.knows(o.ID).Level; level != 0 && s.Up {
 			s.take(replica.Knows{Member: o.ID, Level: level})
@@ -180,7 +180,7 @@ func (w *World) requestNewestLevel(nth uint64) {
 				}
 			}
 		}
-		if !w.healed || w.lagging() != "" { // keep trying, because a peer's level may be reported late
+		if !w.healed || w.describeOldLevel() != "" { // keep trying, because a peer's level may be reported late
 			w.requestNewestLevel(nth + 1)
 		}
 	})
@@ -216,11 +216,11 @@ func (w *World) describeOutdated() string {
 			return "" // the halted server will never report support for the newest level
 		}
 	}
-	return w.lagging()
+	return w.describeOldLevel()
 }
 
 // describeOldLevel describes a server on which the newest feature level isn't active, or returns "".
-func (w *World) lagging() string {
+func (w *World) describeOldLevel() string {
 	for _, s := range w.standing() {
 		if s.Status.Level != chat.NewestLevel {
 			return fmt.Sprintf("n%d is at feature level %d, expected the newest, %d",

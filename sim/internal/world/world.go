@@ -138,14 +138,14 @@ type World struct {
 	// failed.
 	stateBeforeFailure string
 
-	degradation *degradedScenario // the scenario of Plan.Degraded, while it runs
-	conditions  *conditions       // that scenario's slow disks and links, while they apply
+	degradation *degradedScenario   // the scenario of Plan.Degraded, while it runs
+	conditions  *degradedConditions // that scenario's slow disks and links, while they apply
 
 	// longestWait limits every wait after the fault phase. If it is 0, the "liveness" checker's own limits apply.
 	longestWait time.Duration
 	absentAfter time.Duration // replica.Config.AbsentAfter for replicas that start from now on
 
-	own           []activeCheck  // user-supplied checks
+	customChecks  []activeCheck  // user-supplied checks
 	packetFilters []packetFilter // active user-supplied faults that drop packets
 
 	olderInstalled  bool          // an older version was installed during the run
@@ -192,7 +192,7 @@ func New(p plan.Plan, o Config) *World {
 	w.longestWait = o.LongestWait
 	w.panics = o.Panics
 	w.onProgress = o.Progress
-	w.install(o.Features)
+	w.installFeatures(o.Features)
 	w.watch(o.Checks)
 	w.stats.Faults = result.FaultCounts{}
 	w.stats.Marks = map[plan.Mark]int{}
@@ -219,8 +219,8 @@ func New(p plan.Plan, o Config) *World {
 		w.loadCluster = w.newLoad()
 		return w
 	}
-	w.birth()
-	w.schedule()
+	w.createParticipants()
+	w.scheduleFaults()
 	w.scheduleSends()
 	return w
 }
@@ -228,15 +228,15 @@ func New(p plan.Plan, o Config) *World {
 // eventsPerOp is a generous estimate of the history events per operation, used to preallocate the history.
 const eventsPerOp = 9
 
-// tried counts a client request made during the fault phase.
-func (w *World) tried() {
+// countChaosRequest counts a client request made during the fault phase.
+func (w *World) countChaosRequest() {
 	if !w.healed {
 		w.stats.Tried++
 	}
 }
 
-// birth creates the servers and clients, and schedules their starts.
-func (w *World) birth() {
+// createParticipants creates the servers and clients, and schedules their starts.
+func (w *World) createParticipants() {
 	for n := 1; n <= w.Plan.Machines(); n++ {
 		s := &Server{w: w, Server: view.Server{ID: raft.ID(n), Name: plan.Target(fmt.Sprintf("n%d", n)),
 			Older: slices.Contains(w.Plan.Older, n)}}
@@ -274,7 +274,7 @@ func (s *Server) initDisk() {
 	if w := s.w; int(s.ID) <= w.Plan.Voters {
 		s.Disk = disk.New(w.chain, replica.Genesis(w.Plan.Settings()))
 		s.Self = machineIdentity(int(s.ID))
-		s.view = w.Checks.Members()
+		s.knownMembers = w.Checks.Members()
 	} else {
 		s.Disk = disk.New(w.chain, nil)
 		s.Halted = notJoined
