@@ -16,7 +16,8 @@ import (
 
 // print writes the human-readable import report. The most important parts, the totals and the invites, come last.
 func (r importResult) print(to io.Writer, openAuth bool) error {
-	w := bufio.NewWriter(to)
+	buffer := bufio.NewWriter(to)
+	w := cli.Through(func(io.Writer) io.Writer { return buffer }, to)
 	if r.DryRun {
 		cli.Println(w, "A dry run: nothing was changed. An import would do the following.")
 		fmt.Fprintln(w)
@@ -62,7 +63,7 @@ func (r importResult) print(to io.Writer, openAuth bool) error {
 	if !r.onlyVerified {
 		r.printInvites(w, openAuth)
 	}
-	return w.Flush()
+	return buffer.Flush()
 }
 
 var relationWords = map[slackimport.Relation]string{

@@ -223,7 +223,7 @@ func (r *recovery) finishReport(next string, b *backup.Backup, home *realnet.Hom
 	if !r.trial {
 		r.report.WriteString(confirmRestoreAdvice(r.data, b))
 	}
-	cli.Printf(&r.report, "recovered: %s at %s is the only server of cluster %s, epoch %d\n",
+	fmt.Fprintf(&r.report, "recovered: %s at %s is the only server of cluster %s, epoch %d\n",
 		realnet.NodeName(home.ID), address, home.Name, home.Epoch)
 	f, err := os.OpenFile(filepath.Join(next, recoveryReportFile), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {

@@ -60,7 +60,7 @@ func (r *recovery) restore(ctx context.Context, warnings io.Writer, next string,
 			birth.Ancestors[len(birth.Ancestors)-1].Claim = "" // a test recovery never stops the old servers
 		}
 		home := realnet.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, old.ListenFor(address))}
-		cli.Printf(&r.report, "restored index %d of %s\n", b.Head.Index, StreamName(file))
+		fmt.Fprintf(&r.report, "restored index %d of %s\n", b.Head.Index, StreamName(file))
 		warnErasuresUndone(&r.report, r.data, b)
 		warnAccessRestored(&r.report, r.data, b)
 		return r.build(ctx, b, from, next, old, &home)

@@ -83,8 +83,6 @@ var dataWordings = []plaintext.Wording{
 		Terminal: "cannot recover while other servers of this cluster are running at {1}"},
 	{Released: "the server at %s has more than this one", Terminal: "the server at {1} has newer data than this one"},
 	{Released: "the server at %s was recovered already", Terminal: "the server at {1} has already been recovered"},
-	{Released: "recovered: %s at %s is the only server of cluster %s, epoch %d\n",
-		Terminal: "Recovered {1} at {2}. It is now the only server of cluster \"{3}\" (epoch {4}).\n"},
 	{Released: "exported position %d to %s: %v\n", Terminal: "Exported {3} to {2}.\n"},
 	{Released: "exported position %d to standard output: %v\n", Terminal: "Exported {2} to standard output.\n"},
 	{Released: "left out %d private %s; --private adds private rooms, groups and direct conversations\n",

@@ -26,7 +26,7 @@ var sourceWordings = slices.Concat(usageWordings, serverWordings, statusWordings
 // tests produce each of these errors.
 var composedWordings = []plaintext.Wording{
 	{Released: "%s: there is data already: %s", Terminal: "{1} is not empty: it contains {2}"},
-	{Released: "open %s: no such file or directory", Terminal: "{1} doesn't exist\nhint: check the path"},
+	{Released: "open %s: no such file or directory", Terminal: "{1} doesn't exist"},
 	{Released: "stat %s: no such file or directory", Terminal: "the file doesn't exist"},
 	{Released: "rpc error: code = %s desc = %s", Terminal: "{2:cause}"},
 }

@@ -32,9 +32,9 @@ func TestComposedWordingsMatchRealErrors(t *testing.T) {
 	_, notOpened := os.Open("none")
 	_, notFound := os.Stat("none")
 	cases := map[string]error{
-		"used is not empty: it contains notes":     notEmpty,
-		"none doesn't exist\nhint: check the path": notOpened,
-		"the file doesn't exist":                   notFound,
+		"used is not empty: it contains notes": notEmpty,
+		"none doesn't exist":                   notOpened,
+		"the file doesn't exist":               notFound,
 		"cannot connect: connection refused": status.Error(codes.Unavailable,
 			`connection error: desc = "transport: Error while dialing: dial tcp 127.0.0.1:1: connect: connection refused"`),
 	}
