@@ -91,41 +91,41 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	return client.New(cfg)
 }
 
-// NewClientPool is [client.NewPool].
+// NewClientPool returns a pool in which clients share connections. It is an alias of [client.NewPool].
 func NewClientPool(owners, perConn int) *ClientPool { return client.NewPool(owners, perConn) }
 
-// OpenOutbox is [client.OpenOutbox].
+// OpenOutbox opens the file that stores a device's unsent commands. It is an alias of [client.OpenOutbox].
 func OpenOutbox(path, lockPath string, device session.DeviceID) (*OutboxFile, error) {
 	return client.OpenOutbox(path, lockPath, device)
 }
 
-// OpenOutboxUnder is [client.OpenOutboxUnder].
+// OpenOutboxUnder is like OpenOutbox, but uses the caller's lock. It is an alias of [client.OpenOutboxUnder].
 func OpenOutboxUnder(lock *FileLock, path string, device session.DeviceID) (*OutboxFile, error) {
 	return client.OpenOutboxUnder(lock, path, device)
 }
 
-// CreateOutbox is [client.CreateOutbox].
+// CreateOutbox creates the file that stores a device's unsent commands. It is an alias of [client.CreateOutbox].
 func CreateOutbox(lock *FileLock, path string, device session.DeviceID) error {
 	return client.CreateOutbox(lock, path, device)
 }
 
-// RepairOutbox is [client.RepairOutbox].
+// RepairOutbox repairs a corrupt outbox file. It is an alias of [client.RepairOutbox].
 func RepairOutbox(lock *FileLock, path string, device session.DeviceID) (aside string, err error) {
 	return client.RepairOutbox(lock, path, device)
 }
 
-// OpenFileLock is [client.OpenFileLock].
+// OpenFileLock opens a lock file that processes use for mutual exclusion. It is an alias of [client.OpenFileLock].
 func OpenFileLock(path string) (*FileLock, error) { return client.OpenFileLock(path) }
 
-// OpenFileLocks is [client.OpenFileLocks].
+// OpenFileLocks is like OpenFileLock for a lock that spans several files. It is an alias of [client.OpenFileLocks].
 func OpenFileLocks(path string, also ...string) (*FileLock, error) {
 	return client.OpenFileLocks(path, also...)
 }
 
-// ServerAddresses is [client.ServerAddresses].
+// ServerAddresses validates and normalises a list of server addresses. It is an alias of [client.ServerAddresses].
 func ServerAddresses(list []string) ([]string, error) { return client.ServerAddresses(list) }
 
-// WhyText is [client.WhyText].
+// WhyText explains to the user why a server ended an event feed. It is an alias of [client.WhyText].
 func WhyText(why replica.Why, by string) string { return client.WhyText(why, by) }
 
 // Types of package trust.
@@ -149,17 +149,17 @@ const (
 	OtherCluster = trust.OtherCluster
 )
 
-// NewKeyring is [trust.NewKeyring].
+// NewKeyring returns a store of the server keys that a client trusts. It is an alias of [trust.NewKeyring].
 func NewKeyring(known ClusterKeys, save func(ClusterKeys)) *Keyring {
 	return trust.NewKeyring(known, save)
 }
 
-// NewInvite is [trust.NewInvite].
+// NewInvite generates an invite code and the command that registers it. It is an alias of [trust.NewInvite].
 func NewInvite(uses int, life time.Duration, admin bool) (code []byte, cmd chat.CreateInvite) {
 	return trust.NewInvite(uses, life, admin)
 }
 
-// ParseInvitation is [trust.ParseInvitation].
+// ParseInvitation parses the text of an invitation to a cluster. It is an alias of [trust.ParseInvitation].
 func ParseInvitation(text string) (in Invitation, err error) { return trust.ParseInvitation(text) }
 
 // ResolveInvitation is [trust.ResolveInvitation].

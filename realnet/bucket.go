@@ -32,8 +32,9 @@ type Bucket interface {
 // Outside describes the external resources that a cluster uses. A restored cluster shares them with its ancestor (the
 // cluster that it was restored from) until the operator confirms the restore: see chat.ConfirmRestore.
 type Outside struct {
-	Bucket chat.Bucket // Since is not set
-	Domain string      // empty if the cluster has no domain
+	// Bucket is the object store for attachments. Its Since field is not filled in.
+	Bucket chat.Bucket
+	Domain string // empty if the cluster has no domain
 
 	// BucketInherited and DomainInherited mean that the resource belongs to the ancestor. A bucket folder can be
 	// inherited even while the bucket's URL is empty.

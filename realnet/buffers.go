@@ -35,8 +35,8 @@ type buffered struct {
 	unread     int // bytes of DATA frames that no stream has consumed yet
 	tinyFrames int // upper bound on the number of tiny frames in unread
 	streams    int // number of open streams
-	other      int // all other bytes
-	// over turns off accounting, because the connection is closed or belongs to another server.
+	other      int // all other bytes charged to the connection
+	// isExempt turns off memory accounting, because the connection is closed or belongs to another server.
 	over bool
 }
 
@@ -44,7 +44,7 @@ func (b *buffered) total() int {
 	if b.over {
 		return 0
 	}
-	// Other can be briefly negative when a session ends, because its stream's cost is added back late.
+	// otherBytes can be briefly negative when a session ends, because its stream's cost is added back late.
 	return b.unread + b.tinyFrames*frameOverhead + max(b.other, 0)
 }
 
@@ -70,7 +70,7 @@ func (c *guestConn) account(change func(*buffered)) {
 // hold charges bytes to the connection. A negative value releases them.
 func (c *guestConn) hold(bytes int) { c.account(func(b *buffered) { b.other += bytes }) }
 
-// shed closes connections until buffered memory is down to seven eighths of the limit.
+// shedConnections closes client connections until buffered memory is down to seven eighths of the limit.
 func (g *guests) shed() {
 	var holders []replica.Holder[*guestConn]
 	g.mu.Lock()

@@ -27,7 +27,7 @@ var ErrTwin = errors.New("another server with the same directory runs, and was t
 // the machine at its other end loses power: see socket.Watchdog.
 const twinTimeout = 20 * time.Second
 
-// countLife adds n to the number of open incoming links from one incarnation of the peer.
+// countIncarnationLinks adds n to the number of open incoming links from one incarnation (process run) of the peer.
 func (p *peer) countLife(life []byte, n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -49,13 +49,14 @@ func (p *peer) checkTwin(life []byte) error {
 	return nil
 }
 
-// suspectsTwin reports whether the peer has recently rejected this server as a twin.
+// suspectsTwin reports whether the peer has recently rejected this server as a twin, meaning a second server that runs
+// from a copy of the same data directory.
 func (p *peer) suspectsTwin() bool {
 	return p.server.now() < time.Duration(p.twinUntil.Load()) && p.main.linked.Load() == nil
 }
 
-// mayMeet returns an error if another peer suspects this server of being a twin and p doesn't. That keeps a possible
-// twin from linking with peers that can't detect it.
+// checkMayLink returns an error if some other peer suspects that this server runs from a copied data directory, and
+// peer p doesn't. That keeps a possible copy from linking with peers that can't detect it.
 func (s *Server) mayMeet(p *peer) error {
 	for _, other := range *s.roster.peers.Load() {
 		if other.suspectsTwin() && !p.suspectsTwin() {
@@ -66,8 +67,8 @@ func (s *Server) mayMeet(p *peer) error {
 	return nil
 }
 
-// noteTwin is called with the error that ended each outgoing link. It stops the server once the peer has kept rejecting
-// it as a twin for twinTimeout.
+// noteTwin is called with the error that ended each outgoing link. It stops the server once the peer has, for
+// twinTimeout, kept rejecting it as a duplicate of a running server.
 func (s *sender) noteTwin(err error) {
 	srv := s.peer.server
 	if status.Code(err) == codes.AlreadyExists {
@@ -83,8 +84,8 @@ func (s *sender) noteTwin(err error) {
 	}
 }
 
-// copyWarningTime is how long the status reports a copy after its last connection attempt. The copy itself stops within
-// twinTimeout, long before an operator would notice.
+// copyWarningTime is how long the status warns about a server started from a copied data directory, counted from its
+// last connection attempt. The copy itself stops within twinTimeout, long before an operator would notice.
 const copyWarningTime = time.Hour
 
 // sighting records that an incarnation of a peer tried to link while a different incarnation was linked.

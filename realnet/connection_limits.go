@@ -41,7 +41,7 @@ type guests struct {
 	conns             replica.Crowd[*guestConn]
 	sessions          replica.Crowd[*chatSession]
 	links             replica.Crowd[chan error] // peer links that haven't authenticated yet
-	evicting          int                       // evicted connections in their evictionGrace
+	evicting          int                       // number of evicted connections not yet closed
 }
 
 type (
@@ -79,7 +79,8 @@ type guestConn struct {
 	net.Conn
 	guests *guests
 	guest  connGuest
-	origin string // see networkOf
+	// origin is the client's IPv4 address or IPv6 /64 network, to which per-address limits are charged.
+	origin string
 
 	// The handshake sets the next three fields.
 	data      net.Conn // carries the application data: Conn itself, or TLS on top of it

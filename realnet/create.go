@@ -27,11 +27,12 @@ import (
 // ErrExists means that the directory for a new server is not empty.
 var ErrExists = errors.New("there is data already")
 
-// draftName is the subdirectory in which a new server's files are built. Moving node.json out of it commits them. While
-// node.json is still there, no server has used the files, so they can safely be recreated.
+// draftName is the staging subdirectory (the "draft") in which a new server's files are built. Moving node.json out of
+// it commits them. While node.json is still there, no server has used the files, so they can safely be recreated.
 const draftName = ".init"
 
-// filesMarkerName is a marker file in the draft. It records that the draft was built with attachments.
+// filesMarkerName is a marker file in the staging directory of a new server. It records that the staged files include
+// attachments.
 const filesMarkerName = "had-files"
 
 // fillMarkerName is a marker file in an attachments folder that the operator has prepared. It records that the folder
@@ -98,7 +99,7 @@ func makeDir(dir string) (made []string, err error) {
 	return append(made, dir), durable.SyncDir(parent)
 }
 
-// clearDraft removes the remains of an unfinished attempt.
+// clearDraft removes the files left by an interrupted attempt to create the data directory.
 func clearDraft(dir string) error {
 	draft := filepath.Join(dir, draftName)
 	_, begun := os.Lstat(filepath.Join(draft, homeName))
@@ -117,8 +118,8 @@ func clearDraft(dir string) error {
 	return os.RemoveAll(draft)
 }
 
-// emptyPreparedFiles empties a prepared attachments folder, but only if both its marker file and the draft's symlink
-// show that the draft was filling it.
+// emptyPreparedFiles empties an attachments folder that the operator created in advance. It does so only if the
+// folder's marker file and the staging directory's symlink both show that an interrupted attempt was filling it.
 func emptyPreparedFiles(dir string) error {
 	folder := datadir.FilesPath(dir)
 	if _, err := os.Readlink(datadir.FilesPath(filepath.Join(dir, draftName))); err != nil ||
@@ -137,8 +138,8 @@ func emptyPreparedFiles(dir string) error {
 	return os.Remove(filepath.Join(folder, fillMarkerName))
 }
 
-// usePreparedFiles links the draft to the empty attachments folder in dir, so that attachments are written there
-// directly.
+// usePreparedFiles symlinks the staging directory to the empty attachments folder that the operator created in dir, so
+// that attachments are written there directly.
 func usePreparedFiles(dir string) error {
 	draft := filepath.Join(dir, draftName)
 	notLinked := os.Symlink(filepath.Join("..", datadir.FilesName), datadir.FilesPath(draft))
@@ -152,7 +153,8 @@ func usePreparedFiles(dir string) error {
 	return errors.Join(mark.Close(), attachments.Claim(disk.System{}, dir))
 }
 
-// removeDraftAttachments removes the attachments folder in dir, but only if it came from the draft.
+// removeDraftAttachments removes the attachments folder in dir, but only if it was moved there from the staging
+// directory.
 func removeDraftAttachments(dir string) error {
 	if isMissing(dir, draftName, filesMarkerName) || !isMissing(dir, draftName, datadir.FilesName) {
 		return nil

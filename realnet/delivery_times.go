@@ -76,8 +76,8 @@ func (a *logArrivals) arrivalTime(index raft.Index) (at time.Duration, known boo
 	return a.runs[i].at, true
 }
 
-// feedStart is the applied index and the time at which a feed was attached. Earlier entries are catch-up history and
-// aren't timed.
+// feedStart is the applied index and the time at which a client subscribed to its event feed. Earlier entries are
+// catch-up history, so their delivery latency isn't measured.
 type feedStart struct {
 	applied raft.Index
 	at      time.Duration
@@ -102,7 +102,7 @@ func (a *logArrivals) deliveryBegin(p *replica.Push, feed feedStart) time.Durati
 type openDeliveries struct {
 	server *Server
 	begins []time.Duration // in push order
-	taken  int             // how many of the first begins are being written
+	taken  int             // how many leading startTimes are being written
 }
 
 // maxIdleDeliveryCap is the largest capacity that openDeliveries.begins keeps after a burst.

@@ -143,7 +143,8 @@ func (s *sender) directLink() *peerLink {
 	return nil
 }
 
-// hasDirectLinkToUs is the counterpart of directLink for the other direction.
+// hasDirectLinkToUs reports whether the peer has an incoming link to this server that isn't relayed through a third
+// member.
 func (p *peer) hasDirectLinkToUs() bool { return p.linked.Load() > p.detoured.Load() }
 
 // isLocalLink reports whether an incoming link comes from this machine. A tunnel shows only the relay's address, so it
@@ -163,7 +164,8 @@ func (p *peer) isDetoured() bool {
 	return isLinked && (p.main.directLink() == nil || !p.hasDirectLinkToUs())
 }
 
-// countDetour counts an incoming link that has detourHeader, until its stream ends.
+// countDetour counts an incoming link as relayed through a third member if it has detourHeader. The count drops when
+// the stream ends.
 func (s *Server) countDetour(stream context.Context, header metadata.MD) {
 	key := connOf(stream).shown()
 	if len(header[detourHeader]) == 0 || !fingerprint.Known(key) {

@@ -25,11 +25,11 @@ import (
 // This file also has the functions with which other goroutines call the replica, and the conversion of admin socket
 // errors.
 
-// knows returns the newest feature level that this server supports.
+// newestLevel returns the newest feature level that this server supports.
 func (s *Server) knows() uint8 { return chat.NewestLevel - s.cfg.Tuning.Older }
 
-// tells returns the level to send in a handshake. It is 0 if the server supports only the first level, to
-// match the first release, which has no such field.
+// advertisedLevel returns the feature level to send in a handshake. It is 0 if the server supports only the first
+// level, to match the first release, which has no such field.
 func (s *Server) tells() uint32 {
 	if s.knows() == chat.FirstLevel {
 		return 0

@@ -67,7 +67,9 @@ type fileConn struct {
 	cc     *grpc.ClientConn // nil while there is no connection
 	dialed memberTarget
 
-	stalls atomic.Int32 // see attachments.FetchAdaptively
+	// stalls counts the fetches from this peer that have stalled. attachments.FetchAdaptively doubles its timeout for
+	// each.
+	stalls atomic.Int32
 }
 
 // get returns the connection. It dials a new one if there is none, or if the peer's address or key has changed.
@@ -151,7 +153,7 @@ func (to memberTarget) connect(ctx context.Context, own tls.Certificate) (net.Co
 	return to.secure(ctx, conn, own)
 }
 
-// secure is the TLS step of connect.
+// secure performs the TLS handshake on an open connection, and fails unless the member presents the expected key.
 func (to memberTarget) secure(ctx context.Context, conn net.Conn, own tls.Certificate) (net.Conn, error) {
 	return startTLS(ctx, conn, to.address, to.key, func(certs []*x509.Certificate) error {
 		if fingerprint.Of(certs[0]) != to.key {

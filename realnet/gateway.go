@@ -201,7 +201,8 @@ type GatewayConn struct {
 // Close closes the connection and releases its slot.
 func (c *GatewayConn) Close() error { return c.guest.Close() }
 
-// Flush waits until the socket has accepted all data that non-blocking writes have buffered: see GatewaySession.Serve.
+// Flush waits until the socket has accepted all data that was buffered while writes were non-blocking, as they are
+// during GatewaySession.Serve.
 func (c *GatewayConn) Flush() error { return c.spiller.Flush() }
 
 // Hold charges bytes against Limits.Buffers. A negative value releases them.

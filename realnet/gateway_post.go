@@ -47,7 +47,8 @@ func (g *Gateway) Post(ctx context.Context, conn *GatewayConn, from netip.Addr, 
 	return r, nil
 }
 
-// Disarm applies chat.Disarm to the body of a post, using the current members of its conversation.
+// Disarm truncates the body of a bot's post and escapes each @ at the offsets in literals that would otherwise mention
+// someone. It calls chat.Disarm with the current members of the conversation.
 func (g *Gateway) Disarm(ctx context.Context, q replica.Post, literals []int) (string, error) {
 	type rules struct {
 		maxBody  int
@@ -71,8 +72,9 @@ func (g *Gateway) OptionsOf(ctx context.Context, token chat.InviteHash) (chat.Bo
 	})
 }
 
-// MissedByPost is chat.State.MissedByPost for a text that was just posted with a token. It reads this server's state
-// without a barrier, and returns an empty string on failure, because the post must still be reported as stored.
+// MissedByPost explains why the user groups mentioned in a bot's new post don't reach all their members, or returns "".
+// It reads this server's possibly stale state, and also returns "" on failure, because the post must still be reported
+// as stored.
 func (g *Gateway) MissedByPost(ctx context.Context, token chat.InviteHash, in chat.ConversationID, body string) string {
 	if !strings.Contains(body, "@") {
 		return ""

@@ -14,7 +14,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// reachCheck is the state of Gateway.Reached.
+// reachCheck is the state of the readiness check (Gateway.Reached) that waits until a restarted server is linked with
+// every running voter.
 type reachCheck struct {
 	passed atomic.Bool
 	// queryMu allows only one query of the other servers at a time, because any client can trigger the check.

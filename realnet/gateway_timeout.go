@@ -6,8 +6,10 @@ import (
 )
 
 const (
-	longestRequest   = time.Minute // upper limit of WithClusterTimeout, even in a healthy cluster
-	readinessRecheck = time.Second // also roughly how long Ready takes without a majority
+	longestRequest = time.Minute // upper limit of WithClusterTimeout, even in a healthy cluster
+	// readinessRecheck is the interval at which a slow request checks that the server still reaches a majority. It is
+	// also roughly how long Ready takes without one.
+	readinessRecheck = time.Second
 )
 
 type (

@@ -150,7 +150,8 @@ func (a *admin) ReadImported(ctx context.Context, w *wire.ReadImportedRequest) (
 	}
 }
 
-// ImportedNames is a linearizable read of chat.State.ImportedNames.
+// ImportedNames maps IDs from an imported export to the current names of the accounts and public rooms that were
+// imported under them. The read is linearizable.
 func (g *Gateway) ImportedNames(ctx context.Context, ids map[string]bool) (map[string]string, error) {
 	return readChat(ctx, g.server, func(s *chat.State) map[string]string { return s.ImportedNames(ids) })
 }

@@ -84,8 +84,8 @@ func (q *linkQuality) noteDial(conn net.Conn) {
 	q.lost = 0
 }
 
-// noteAccept counts a new incoming link as a restart or a reconnection. A detour isn't counted as a reconnection,
-// because it belongs to the outage that caused it.
+// noteAccept counts a new incoming link as a restart of the peer or as a reconnection. A link relayed through a third
+// member (a detour) isn't counted as a reconnection, because it belongs to the outage that caused it.
 func (q *linkQuality) noteAccept(now time.Duration, boot uint64, isDetour bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

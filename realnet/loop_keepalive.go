@@ -10,14 +10,17 @@ import (
 	"parley/core/replica"
 )
 
-// loopKeepalive shows peers that this server is alive during a long round. A burst to a large room creates an
-// event for each message and member, and applying the burst can take longer than the election timeout.
+// loopKeepalive shows peers that this server is alive during a long iteration (round) of the event loop. A burst of
+// messages to a large room creates an event for each message and member, and applying the burst can take longer than
+// the election timeout.
 //
 // It resends the latest Append (without its entries) or AppendReply to each peer. Raft tolerates duplicates, and a
 // duplicate confirms no new entry or read. A frozen process resends nothing, so that failover is as fast as without it.
 type loopKeepalive struct {
 	every time.Duration
-	limit time.Duration // older messages are not resent, so that a leader whose loop is stuck is still replaced
+	// maxMessageAge is the age at which a message is no longer resent, so that a leader whose event loop is stuck is
+	// still replaced.
+	limit time.Duration
 	now   func() time.Duration
 	send  func(replica.PeerMessage) // must not block
 
@@ -25,7 +28,7 @@ type loopKeepalive struct {
 	armed      bool // a call of resend is scheduled
 	busy       bool
 	roundStart time.Duration // start of the current round
-	role       raft.Role     // this server's role when latest was sent
+	role       raft.Role     // this server's Raft role when lastSent was sent
 	latest     []sentMessage
 }
 
@@ -34,7 +37,7 @@ type sentMessage struct {
 	at time.Duration
 }
 
-// keepaliveTimeouts is loopKeepalive.limit in election timeouts.
+// keepaliveTimeouts is how long a stuck event loop keeps resending its last Raft messages, in election timeouts.
 const keepaliveTimeouts = 25
 
 func newLoopKeepalive(cfg raft.Config, now func() time.Duration, send func(replica.PeerMessage)) *loopKeepalive {
@@ -42,7 +45,8 @@ func newLoopKeepalive(cfg raft.Config, now func() time.Duration, send func(repli
 	return &loopKeepalive{every: timeout / 8, limit: keepaliveTimeouts * timeout, now: now, send: send}
 }
 
-// beginRound starts resending, unless endRound follows soon.
+// beginRound marks the start of an event loop iteration. If endRound doesn't follow within the keepalive interval, the
+// last Raft messages are resent.
 func (k *loopKeepalive) beginRound() {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -6,12 +6,14 @@ import (
 	"parley/realnet/internal/pause"
 )
 
-// loopWaits measures the two delays that affect all clients, loop rounds and commits, and reports them to package
-// pause. The loop owns it.
+// loopWaits measures the two delays that affect all clients: the duration of an event loop iteration (a round), and the
+// wait for a Raft commit. It reports them to package pause. Only the event loop accesses it.
 type loopWaits struct {
-	round           time.Duration // start of the current round's first step; 0 if there has been none
-	pending         int           // uncommitted entries at the end of the last round
-	commitWaitStart time.Duration // since when those entries have waited without any commit; 0 if there were none
+	round   time.Duration // start of the current round's first step; 0 if there has been none
+	pending int           // uncommitted entries at the end of the last round
+	// commitWaitStart is when the uncommitted entries began to wait without any of them being committed. It is 0 if
+	// there were none.
+	commitWaitStart time.Duration
 
 	adviseAt time.Duration // adviseOnBurst is silent until this time
 }

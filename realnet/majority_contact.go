@@ -30,8 +30,9 @@ func (s *Server) recallContact(cfg *replica.Config) {
 
 func (s *Server) staleFor() time.Duration { return cmp.Or(s.cfg.Tuning.StaleFor, defaultStaleFor) }
 
-// watchContact keeps a warning raised while stale reads are rejected. It saves the last contact at intervals of 1% of
-// the limit, and when ctx is done. After a crash, the limit may therefore be reached up to 1% early.
+// watchContact keeps a warning raised while this server has been cut off from a majority for too long to serve stale
+// reads. It saves the time of the last contact at intervals of 1% of that limit, and when ctx is done. After a crash,
+// the limit may therefore be reached up to 1% early.
 func (s *Server) watchContact(ctx context.Context) {
 	again := time.NewTicker(time.Second)
 	defer again.Stop()

@@ -13,13 +13,15 @@ import (
 // almost nothing while a processor is idle, and a slow client cannot block it.
 type bulkGate struct {
 	mu     sync.Mutex
-	passed int // bytes since the gate last closed
+	passed int // bytes sent since a session last yielded
 }
 
-// gateBytes takes about a millisecond to encode, encrypt and write.
+// bytesPerYield is how much data sessions may send before one yields the processor. It takes about a millisecond to
+// encode, encrypt and write.
 const gateBytes = 256 << 10
 
-// pass is called by a session's own goroutine before it sends a frame with that many bytes of pushes.
+// yieldIfDue counts the bytes of pushed events in a frame, and yields the processor after every bytesPerYield. A
+// session's own goroutine calls it before sending the frame.
 func (g *bulkGate) pass(bytes int) {
 	if bytes == 0 {
 		return

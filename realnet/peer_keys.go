@@ -49,7 +49,8 @@ func (p *peer) secure(ctx context.Context, conn net.Conn) (*transport.Conn, erro
 	return c, err
 }
 
-// ownKey returns the declaration of this server's key for a hello or welcome, bound to that message's proof.
+// declareKey returns the declaration of this server's public key for a handshake message. proof is that message's HMAC,
+// to which the declaration is bound.
 func (s *Server) ownKey(proof []byte) *wire.PeerKey {
 	key := fingerprint.Bytes(s.keys.of(s.home.ID))
 	return &wire.PeerKey{Key: key, Proof: wire.ProveKey(s.home.Secret, proof, key)}
@@ -77,7 +78,7 @@ func (p *peer) verifyAndPinKey(named *wire.PeerKey, proof []byte, encrypted bool
 	return nil
 }
 
-// acceptKey is verifyAndPinKey for the accepting side of a link.
+// acceptKey verifies and pins the public key that a peer has declared in its hello, on the accepting side of a link.
 func (p *peer) acceptKey(c *guestConn, h *wire.PeerHello) error {
 	if c != nil && c.encrypted {
 		return p.verifyAndPinKey(h.GetKey(), h.GetProof(), true, c.key)

@@ -17,8 +17,9 @@ func (p *peer) dialed(result replica.DialResult, bulk bool) {
 	}
 }
 
-// dialFailed handles a failure other than a refusal. A machine that shuts down refuses connections before it falls
-// silent, and the replica makes no pledge about a peer for as long as it believes that the peer refuses.
+// dialFailed handles a failed dial of the peer, other than "connection refused". If the peer refused before, it is now
+// reported as silent. A machine that shuts down refuses connections before it falls silent, and the replica won't
+// pledge to ignore an absent peer while it believes that the peer refuses.
 func (p *peer) dialFailed(err error, bulk bool) {
 	if bulk || errors.Is(err, context.Canceled) {
 		return
@@ -54,9 +55,9 @@ func (l *loop) describeRestartWait(reply *wire.StatusReply) {
 	}
 }
 
-// afterRestartWait returns the remainder of a timeout that starts when the cluster last stopped waiting for the peer of
-// a restarted server. The result is negative if the timeout has expired, if there was no such wait, or if this server
-// is draining.
+// timeoutLeftAfterRestartWait returns the remainder of a timeout. A restarted server may delay an election to wait for
+// a silent peer, and the timeout starts when the last such wait ended. The result is negative if the timeout has
+// expired, if there was no such wait, or if this server is draining.
 func (s *Server) afterRestartWait(timeout time.Duration) time.Duration {
 	at := time.Duration(s.lastRestartWait.Load())
 	if at == 0 || s.draining.Load() {

@@ -35,7 +35,8 @@ func (s *Server) recallAbsent(cfg *replica.Config) {
 	s.absentAtStart = cfg.Absent
 }
 
-// watchAbsent keeps the file up to date and tells the replica which list is stored. It runs until ctx is done.
+// watchAbsentVoters keeps absent.json, the list of voters that have long been silent, up to date, and tells the replica
+// which list is stored. It runs until ctx is done.
 func (s *Server) watchAbsent(ctx context.Context) {
 	stored := s.absentAtStart
 	isUncertain := false // a write has failed, so the file's contents are unknown

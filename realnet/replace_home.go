@@ -94,7 +94,8 @@ func lockStore(dir string) (*filelock.Lock, error) {
 	return lock, nil
 }
 
-// prepareHome creates the new files (step 1).
+// prepareHome builds the replacement data directory in work/new, and copies the server's private key into it. This is
+// step 1 of ReplaceHome.
 func prepareHome(dir, work string, create func(next string) error) error {
 	if _, err := LoadHome(dir); err != nil {
 		return err
@@ -146,7 +147,8 @@ func (m fileMove) do() error {
 	return errors.Join(durable.SyncDir(filepath.Dir(m.to)), durable.SyncDir(filepath.Dir(m.from)))
 }
 
-// remainingMoves returns the renames of steps 2 to 4 that haven't been done yet, and the directory for the old files.
+// remainingMoves returns the renames that are still needed to move the old server's files aside and the new ones into
+// dir. kept is the directory for the old files.
 func remainingMoves(dir string) (kept string, moves []fileMove, err error) {
 	old := filepath.Join(dir, replacingName, "old")
 	next := filepath.Join(dir, replacingName, "new")

@@ -175,7 +175,7 @@ func (r *roster) write() error {
 	return nil
 }
 
-// tell returns the roster to send to another server.
+// encodeForPeer returns the member list, with addresses and keys, to send to another server.
 func (r *roster) tell() *wire.Roster {
 	c := r.now().Clone()
 	for i := range c.Servers {
@@ -203,8 +203,9 @@ func (r *roster) hear(from raft.ID, key trust.Key, w *wire.Roster) error {
 	return err
 }
 
-// hearNewcomer is like hear, for a server that joined after this server's roster was last updated. It requires a
-// valid voucher. Knowing the cluster secret doesn't prove membership, because removed servers know it too.
+// adoptFromNewMember adopts the member list sent by a server that joined after this server's list was last updated. The
+// sender needs a valid voucher, which is a signature chain that leads to a known member. Knowing the cluster secret
+// doesn't prove membership, because removed servers know it too.
 func (r *roster) hearNewcomer(from raft.ID, key trust.Key, w *wire.Roster) error {
 	s := r.server
 	if s.keys.verifyVoucher(w.GetVoucher(), from, key) {

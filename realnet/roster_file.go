@@ -17,7 +17,8 @@ import (
 	"parley/realnet/trust"
 )
 
-// rosterName is the file that stores the roster. It doesn't exist until the members or their addresses change.
+// rosterName is the file that stores the cluster's members and their addresses. It doesn't exist until those first
+// change.
 const rosterName = "members.json"
 
 // rosterFile is the JSON form of a membership configuration.
@@ -27,7 +28,9 @@ type rosterFile struct {
 	Voters  []raft.ID    `json:"voters"`
 	Old     []raft.ID    `json:"old_voters,omitempty"`
 	Servers []serverFile `json:"servers"`
-	Listen  string       `json:"listen,omitempty"` // see Home.movedListen
+	// Listen stores Home.movedListen, the listen address to use after this server has moved to a new advertised
+	// address.
+	Listen string `json:"listen,omitempty"`
 }
 
 type serverFile struct {

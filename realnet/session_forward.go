@@ -69,8 +69,9 @@ func (f *forwarder) keep(call *wire.Call) {
 	f.session.socket.hold(c.bytes)
 }
 
-// intercept forwards the call that r replies to if r redirects it to the leader that the client named. It reports
-// whether the forwarder's reply replaces r. The loop calls it, so it never waits for the network.
+// intercept examines a reply from the local replica. If it is a redirect to the leader that the client asked to forward
+// to, intercept forwards the call there. It reports whether the forwarder's reply replaces r. The event loop calls it,
+// so it never waits for the network.
 func (f *forwarder) intercept(r *replica.Reply, leaderAddress string) bool {
 	if f == nil {
 		return false

@@ -31,7 +31,8 @@ func (s *Server) noteSettings() {
 	s.mailer.NoteSettings(s.machine.Chat())
 }
 
-// BackupRecipient returns chat.State.BackupRecipient as of this server's last applied entry.
+// BackupRecipient returns the cluster's backup-recipient setting, the public key to which backups are encrypted, as of
+// this server's last applied entry.
 func (s *Server) BackupRecipient() string { return s.texts.Load().backupRecipient }
 
 // textSettings holds the settings contact, team-name, backup-recipient and call-url.

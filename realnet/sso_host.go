@@ -22,7 +22,8 @@ func (h providerHost) Ask(ctx context.Context, q replica.Query) (replica.Reply, 
 func (h providerHost) Inspect(read func(*chat.State)) {
 	s := h.server
 	s.post(happening{reached: func() {
-		if s.machine.Settings() != (chat.Settings{}) { // otherwise the replica has just discarded its rows
+		// Zero settings mean that the replica has just discarded its state, so there is nothing to read.
+		if s.machine.Settings() != (chat.Settings{}) {
 			read(s.machine.Chat())
 		}
 	}})

@@ -45,7 +45,9 @@ type Ancestor struct {
 	Epoch   uint64 `json:"epoch"`
 	Index   uint64 `json:"index"` // last entry that both clusters have in common
 
-	Claim string `json:"claim,omitempty"` // a secret that stops the ancestor's servers; may be empty
+	// Claim is a secret with which the restored cluster can make the ancestor's servers stop permanently. It may be
+	// empty.
+	Claim string `json:"claim,omitempty"`
 }
 
 // origin returns the ID of the oldest ancestor, or the cluster's own ID if it has none. Clients identify a cluster by
@@ -87,7 +89,8 @@ func (b *Birth) ancestor(cluster string) *Ancestor {
 
 // ---- Claims.
 
-// BackupClaim returns the Ancestor.Claim for clusters that are restored from a backup of this server.
+// BackupClaim returns the secret that a cluster restored from this server's backup uses to stop the old servers. It is
+// stored in Ancestor.Claim.
 func (h *Home) BackupClaim() string { return h.claim(false, &succession.Grant{}) }
 
 // InPlace reports whether a recovery at address replaces this server itself, as opposed to being a test on a copy of
@@ -98,9 +101,9 @@ func (h *Home) InPlace(address string) bool {
 	return last.Original(h.dir) || (!last.Copied(h.dir) && replica.SameAddress(address, h.Address(h.ID)))
 }
 
-// RecoveryClaim returns the Ancestor.Claim for a cluster that is recovered at address. answering lists the members that
-// are still running. If they form a majority or include this server, the claim can't stop any server and stops is
-// false.
+// RecoveryClaim returns the secret (Ancestor.Claim) that a cluster recovered at address uses to stop the old servers.
+// answering lists the members that are still running. If they form a majority or include this server, the claim can't
+// stop any server and stops is false.
 func (w *Whole) RecoveryClaim(address string, answering []raft.ID) (claim string, stops bool) {
 	h := w.Home
 	runs := func(id raft.ID) bool { return slices.Contains(answering, id) }
@@ -117,11 +120,12 @@ func (w *Whole) RecoveryClaim(address string, answering []raft.ID) (claim string
 	return h.claim(true, &succession.Grant{InPlace: &at}), true
 }
 
-// maxClaimVoucherBytes limits the voucher in a claim, because the claim is part of the founders' token.
+// maxClaimVoucherBytes limits the size of the membership voucher inside a succession claim, because the claim becomes
+// part of the token that the restored cluster's founders share.
 const maxClaimVoucherBytes = 4 * voucherLinkBytes
 
-// claim returns an encoded claim that lists the members. It includes a signed grant unless grant is nil or the server
-// has no private key.
+// encodeClaim returns the claim with which a restored cluster can take over from this one. It lists the members. It
+// also contains the grant, signed with this server's key, unless grant is nil or the server has no private key.
 func (h *Home) claim(inPlace bool, grant *succession.Grant) string {
 	keys, err := readKeys(disk.System{}, h.dir, h)
 	if h.dir == "" || err != nil {
@@ -142,12 +146,15 @@ func (h *Home) claim(inPlace bool, grant *succession.Grant) string {
 
 // ---- Calls between a cluster and its successor.
 
-// lineage runs both sides of the succession protocol for one server.
+// lineage runs both sides of the succession protocol for one server. It stops this server if a restored cluster has
+// replaced its cluster, and tells the servers of the cluster that this one was restored from to stop.
 type lineage struct {
 	wire.UnimplementedSuccessionServer
 	*Server
 
-	checked chan struct{} // closed when the startup check has finished or the server is superseded
+	// startupCheckDone is closed when the startup check for a replacement cluster has finished, or when such a cluster
+	// has superseded this server.
+	checked chan struct{}
 
 	mu              disk.Mutex
 	decider         *successor.Machine
@@ -228,8 +235,9 @@ func (l *lineage) isMember(key trust.Key) bool {
 	})
 }
 
-// run calls the ancestors' servers and watches for a successor until ctx is done. If this server was superseded, it
-// then notifies the other members.
+// run does two things until ctx is done: it tells the servers of the clusters that this one was restored from to stop,
+// and it watches for a cluster that replaces this one. If this server was superseded, it then notifies the other
+// members.
 func (l *lineage) run(ctx context.Context) {
 	var calls sync.WaitGroup
 	for _, a := range l.home.Ancestors {
@@ -283,7 +291,8 @@ func (l *lineage) open() (err error) {
 	return err
 }
 
-// announceStopped sends the other members the proof that stopped this server, if there is one.
+// announceStopped sends the other members the proof of succession that made this server stop permanently. It does
+// nothing if proof is nil.
 func announceStopped(ctx context.Context, h *Home, keys *serverKeys, proof []byte) {
 	if proof != nil {
 		probeMembers(ctx, h, keys, &wire.MeetRequest{Cluster: h.Cluster[:], Proof: proof, AtMember: true})
@@ -411,8 +420,8 @@ func (l *lineage) isChecked() bool {
 	}
 }
 
-// await blocks until the startup check for a successor has finished, and fails if this server was superseded. Link
-// handshakes call it, as does a sole voter before it starts its loop.
+// awaitStartupCheck blocks until the server has checked whether a restored cluster has replaced its own, and fails if
+// so. Link handshakes call it, as does a sole voter before it starts its event loop.
 func (l *lineage) await(ctx context.Context) error {
 	select {
 	case <-l.checked:
@@ -427,8 +436,8 @@ func (l *lineage) await(ctx context.Context) error {
 	return nil
 }
 
-// runLoop calls run, the replica's loop. A sole voter can acknowledge writes without any link, so it first waits for
-// the startup check.
+// runLoop calls run, the replica's event loop. A sole voter can acknowledge writes without any peer link, so it first
+// waits for the check that no restored cluster has replaced it.
 func (l *lineage) runLoop(ctx context.Context, run func(context.Context) error) error {
 	if l.roster.now().Alone(l.home.ID) {
 		if err := l.await(ctx); errors.Is(err, ErrSuperseded) {
@@ -449,7 +458,8 @@ func (l *lineage) askLeader(answer chan<- successor.Leader) {
 	}})
 }
 
-// askMember probes a member's address. If a successor responds there, it evaluates that server's proof.
+// probeMember probes a member's address. If a server of a replacement cluster responds there, it evaluates that
+// server's proof of succession.
 func (l *lineage) askMember(ctx context.Context, p *peer) successor.Met {
 	timed := socket.WithDialTime(ctx, func(took time.Duration) { l.step(successor.Dialed{RoundTrip: took}, nil) })
 	m := probeAddress(timed, p.address(), l.keys.cert, trust.Key{}, &wire.MeetRequest{Cluster: l.home.Cluster[:]})
@@ -460,7 +470,8 @@ func (l *lineage) askMember(ctx context.Context, p *peer) successor.Met {
 		Status: successor.Status{Running: m.reply.GetRunning(), Checked: m.reply.GetChecked()}}
 }
 
-// annotateProof converts a proof to the state machine's form, and adds what this server knows about its signer.
+// annotateProof converts a proof of succession to the state machine's form, and adds what this server knows about its
+// signer.
 func (l *lineage) annotateProof(p *succession.Proof, atMember bool) successor.Proof {
 	g := &p.Grant
 	member := (l.roster.now().Has(g.Signer) && l.keys.of(g.Signer) == g.SignerKey()) ||
@@ -475,8 +486,8 @@ func (l *lineage) saveRecord() {
 	}
 }
 
-// evaluateProof passes a proof to the state machine, and polls the other members if the machine asks for that. It
-// reports whether this server has stopped as a result.
+// evaluateProof decides whether a replacement cluster's proof of succession must stop this server, polling the other
+// members if the state machine asks for that. It reports whether this server has stopped as a result.
 func (l *lineage) evaluateProof(ctx context.Context, p *succession.Proof, atMember bool) bool {
 	polled := successor.Polled{Poll: l.step(successor.Shown(l.annotateProof(p, atMember)), p).Poll}
 	if polled.Poll == 0 {
@@ -499,11 +510,14 @@ func (l *lineage) evaluateProof(ctx context.Context, p *succession.Proof, atMemb
 // ---- The successor.
 
 const (
-	ancestorCallInterval    = successor.CallEvery // while no server responds
-	ancestorEagerPeriod     = 7 * 24 * time.Hour
-	ancestorSlowInterval    = time.Minute     // while none responds, after ancestorEagerPeriod of uptime
-	ancestorRecheckInterval = 2 * time.Second // after a server has responded
-	oldServerWarningTime    = time.Minute     // how long the warning about a stopped old server lasts
+	// ancestorCallInterval is the time between calls to a server of the replaced cluster while it doesn't respond.
+	ancestorCallInterval = successor.CallEvery
+	ancestorEagerPeriod  = 7 * 24 * time.Hour
+	// ancestorSlowInterval replaces ancestorCallInterval once this server has been up for ancestorEagerPeriod.
+	ancestorSlowInterval = time.Minute
+	// ancestorRecheckInterval is the time between calls to a server of the replaced cluster after it has responded.
+	ancestorRecheckInterval = 2 * time.Second
+	oldServerWarningTime    = time.Minute // how long the warning about a stopped old server lasts
 )
 
 func (l *lineage) prove(c *succession.Claim) []byte {
@@ -515,8 +529,9 @@ func oldServerTopic(ancestor string, id raft.ID) string {
 	return fmt.Sprint("old server ", ancestor, id)
 }
 
-// proofForAncestor returns the proof of succession for cluster, or nil if that isn't an ancestor. If shown is the key
-// of one of its servers, that server is recorded as seen.
+// proofForAncestor returns the proof that this cluster has replaced the given one, or nil if it wasn't restored from
+// that cluster. shown is the caller's TLS key. If it belongs to one of the old servers, that server is recorded as
+// seen.
 func (l *lineage) proofForAncestor(cluster string, shown trust.Key) []byte {
 	a := l.home.ancestor(cluster)
 	if a == nil {
@@ -545,8 +560,9 @@ func (l *lineage) oldServerSeenRecently(topic string) bool {
 	return ok && l.now() < at+oldServerWarningTime
 }
 
-// callAncestor repeatedly presents the proof at the address of one old server, and warns about what it finds there. A
-// cluster that may be a test restore makes no calls, unless it has taken over one of the old addresses.
+// callAncestor repeatedly presents the proof of succession to one server of the replaced cluster, so that it stops, and
+// warns about what it finds at that address. A cluster that may be a test restore makes no calls, unless it has taken
+// over one of the old addresses.
 func (l *lineage) callAncestor(ctx context.Context, ancestor string, claim *succession.Claim, old succession.Server) {
 	ours := func(s succession.Server) bool {
 		return slices.ContainsFunc(l.roster.now().Servers, func(m raft.Server) bool { return m.Address == s.Address })

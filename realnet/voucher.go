@@ -26,7 +26,7 @@ func voucherText(cluster [16]byte, id raft.ID, key trust.Key) []byte {
 	return fmt.Appendf(nil, "parley member %x %v %v", cluster, id, key)
 }
 
-// vouch creates the voucher for a new server.
+// signVoucher creates the signature chain (voucher) with which a newly joined server proves its membership.
 func (k *serverKeys) vouch(id raft.ID, key trust.Key) []byte {
 	private := k.cert.PrivateKey.(ed25519.PrivateKey)
 	voucher := slices.Concat(binary.BigEndian.AppendUint64(nil, uint64(k.home.ID)),
