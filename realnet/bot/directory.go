@@ -34,9 +34,12 @@ type persistentState struct {
 	Account account   `json:"account"`          // zero before the first sign-in
 	History historyID `json:"history"`
 
-	Place   *feedPosition    `json:"place,omitempty"` // if nil, resume from the cluster's cursor for the device
+	// Place is how far the bot has handled its event feed. If it is nil, the bot resumes from the cursor that the
+	// cluster keeps for the device.
+	Place   *feedPosition    `json:"place,omitempty"`
 	Pending []pendingCommand `json:"pending,omitempty"`
-	Keys    uint64           `json:"keys"` // counter that generates the keys of pending commands
+	// Keys is the counter that generates the idempotency keys of pending commands.
+	Keys uint64 `json:"keys"`
 }
 
 const stateFormat = 1
@@ -57,13 +60,15 @@ type account struct {
 // or rollback starts a new history.
 type historyID struct {
 	Epoch     uint64 `json:"epoch"`
-	Crossings uint64 `json:"crossings"` // number of rollbacks that the device has crossed
+	Crossings uint64 `json:"crossings"` // cluster rollbacks that the device has seen
 }
 
-// feedPosition records how much of the feed has been handled.
+// feedPosition records how much of the account's event feed the bot has handled.
 type feedPosition struct {
-	Event  uint64         `json:"event"`         // all events up to this one are handled
-	Seq    uint64         `json:"seq,omitempty"` // last message handled in the next event, if that is a catch-up
+	Event uint64 `json:"event"` // all events up to this one are handled
+	// Seq applies if the next event is a catch-up, which stands for many messages. It is the last of those messages
+	// that was handled.
+	Seq    uint64         `json:"seq,omitempty"`
 	Anchor session.Anchor `json:"anchor"`
 
 	// Parts is the number of parts of a response that Flush has committed for the message whose log index is Message.

@@ -53,7 +53,7 @@ var (
 	errLoopExited     = errors.New("the body has left the loop")
 )
 
-// feedReader follows one feed within one history of the cluster.
+// feedReader follows the bot's event feed until the cluster is restored or rolled back.
 type feedReader struct {
 	*Bot
 	yield      func(*Message) bool
@@ -137,7 +137,7 @@ func (r *feedReader) handleFeedEnd(err error) error {
 	return errHistoryChanged
 }
 
-// settleTimeout is how long the bot waits for the cluster to record its feed position.
+// cursorSaveTimeout is how long the bot waits for the cluster to record its position in the event feed.
 const settleTimeout = time.Second
 
 // handleEvent processes a feed event, and acknowledges it once the position after it is stored.
@@ -164,8 +164,8 @@ func (r *feedReader) handleEvent(ctx context.Context, p *replica.Push) (err erro
 	}
 	if r.responded && (err == nil || err == errLoopExited) {
 		// The cluster records acknowledgements only periodically. If a backup were taken between the response and that
-		// record, a restore would make the bot respond again. Settling now only narrows that window, and nothing else
-		// depends on it.
+		// record, a restore would make the bot respond again. Recording the acknowledgement now only narrows that
+		// window, and nothing else depends on it.
 		ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 		defer cancel()
 		_ = r.feed.Settle(ctx, e.N)

@@ -76,10 +76,10 @@ func (b *Bot) resume(ctx context.Context, servers client.Config, token string) e
 	return cmp.Or(unsent, err)
 }
 
-// settleLogin removes a successful sign-in command from the outbox. The client persists a response shortly after
-// delivering it, so a kill can leave the sign-in there. That command then waits for its token and blocks all later
-// commands. On a retry, the cluster returns the cached response without needing the token. Call settleLogin after a
-// read, which gives the client an anchor, so that no server responds from a state before the sign-in.
+// clearLoginFromOutbox removes a successful sign-in command from the outbox. The client persists a response shortly
+// after delivering it, so a kill can leave the sign-in there. That command then waits for its token and blocks all
+// later commands. On a retry, the cluster returns the cached response without needing the token. Call it after a read,
+// which gives the client an anchor (a log checksum), so that no server responds from a state before the sign-in.
 func (b *Bot) settleLogin(ctx context.Context, servers client.Config) error {
 	lines := b.client.Pending()
 	// A bot's only secret is its token, and the sign-in is its first command.
@@ -87,7 +87,8 @@ func (b *Bot) settleLogin(ctx context.Context, servers client.Config) error {
 		return nil
 	}
 	reply, err := b.await(ctx, "confirm the login", client.Request{Retry: lines[0].DSeq})
-	// This means that the directory is an older copy, which also resolves the sign-in.
+	// The cluster no longer remembers this sequence number, so the bot's directory is an older copy. That also resolves
+	// the sign-in.
 	forgotten := reply.Code == string(session.Window)
 	if err != nil && !forgotten {
 		return err
@@ -159,7 +160,8 @@ func (b *Bot) finishLogin(ctx context.Context) error {
 	now := historyID{reply.Pos.Epoch, b.client.Crossings()}
 	if next.Account.UID != me.UID || next.History.Epoch != now.Epoch ||
 		(next.Place != nil && next.Place.Event < me.Cursor) {
-		next.Place = nil // in the last case, another device has read further
+		// The stored feed position belongs to another account or epoch, or another device has read further.
+		next.Place = nil
 	}
 	if next.Account.UID != me.UID || next.History.Epoch != now.Epoch {
 		next.dropResponses()

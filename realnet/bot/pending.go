@@ -22,8 +22,9 @@ import (
 type pendingCommand struct {
 	Key     uint64 `json:"key"`
 	Command []byte `json:"command"`
-	Answer  bool   `json:"answer,omitempty"` // a response, which is valid only in its message's history
-	Date    int64  `json:"date"`             // when it was stored, in Unix milliseconds
+	// Answer marks a response to a message. It is dropped if the cluster is restored or rolled back.
+	Answer bool  `json:"answer,omitempty"`
+	Date   int64 `json:"date"` // when it was stored, in Unix milliseconds
 }
 
 // closedDeviceRetention is how long the cluster reports command outcomes to a signed-out device, minus a safety margin
@@ -35,8 +36,8 @@ func (s *persistentState) add(cmd chat.Command, answer bool) {
 	s.Pending = append(slices.Clip(s.Pending), pendingCommand{s.Keys, chat.EncodeCommand(cmd), answer, time.Now().UnixMilli()})
 }
 
-// dropResponses discards the pending responses after a change of history. The messages that they respond to either
-// don't exist in the new history or will be yielded again.
+// dropResponses discards the pending responses after the cluster was restored or rolled back. The messages that they
+// respond to either no longer exist or will be yielded again.
 func (s *persistentState) dropResponses() {
 	s.Pending = slices.DeleteFunc(slices.Clone(s.Pending), func(p pendingCommand) bool { return p.Answer })
 }
