@@ -57,7 +57,8 @@ func replicaPos(p session.Pos) replica.Pos {
 }
 
 // followOutbox is called when this process or another has advanced the outbox to pos. It reports whether pos belongs to
-// a new history, in which case it renumbers the waiting requests and sends a Restored note.
+// a new history, meaning that the cluster was restored or rolled back. In that case it renumbers the waiting requests
+// and sends a Restored note.
 func (c *Client) followOutbox(pos session.Pos) (crossed bool) {
 	if !c.stepFeeds(watch.Saved{Pos: pos, Crossings: c.machine.History().Crossings}).Crossed {
 		return false
@@ -75,7 +76,7 @@ func (c *Client) followOutbox(pos session.Pos) (crossed bool) {
 	return true
 }
 
-// passOver drops the link to a server of an older epoch.
+// dropOutdatedServer drops the link to a server that still belongs to the cluster as it was before a restore.
 func (c *Client) passOver(l *clientLink) {
 	if l != nil && !l.closed {
 		c.dropLink(l, fmt.Errorf("%s: %w", l.trunk.key.Address, ErrOlderEpoch))

@@ -11,33 +11,35 @@ import (
 	"parley/realnet/wire"
 )
 
-// This file moves feeds away from unhealthy servers.
+// This file moves event feeds away from unhealthy servers.
 //
 // A server that is frozen, partitioned or far behind sends no events, which looks the same as a quiet server. Each
-// trunk that carries feeds is therefore probed, once on behalf of all its feeds, and probe.go decides when. While a
-// server is suspect, the others are probed too, and the feeds move to the first one that responds. Heartbeats speed up
-// detection (see heartbeats.go).
+// trunk (a stream to one server, shared by several clients) that carries feeds is therefore probed, once on behalf of
+// all its feeds, and probe.go decides when. While a server is suspect, the others are probed too, and the feeds move to
+// the first one that responds. Heartbeats speed up detection (see heartbeats.go).
 
-// probing is the failure detection state of one trunk.
+// probing is the failure detection state of one trunk, the stream to a server that several clients share.
 type probing struct {
 	prober
 	timer *time.Timer // fires at wakeAt; nil until first needed
 	due   bool        // a probe must be sent in the next frame
-	// wantedUntil keeps the trunk probed until this time, because feeds of a suspect server may move here.
+	// wantedUntil keeps this server probed until the given time, because the event feeds on a suspect server may move
+	// here.
 	wantedUntil time.Duration
-	// waiting lists the trunks of suspect servers, which are ticked when this server next responds.
+	// suspectTrunks lists the streams to suspect servers whose event feeds may move here. They are ticked when this
+	// server next responds.
 	waiting     []*trunk
 	beatsWanted bool
 	lost        []uint64 // IDs of the servers that the last heartbeat reported as lost
 }
 
-// probeID is the call ID of a probe. It can't collide with the ID of a link's call, which is a call number of at
-// least 1 shifted left by laneBits.
+// probeID is the call ID of a health probe. It can't collide with the ID of a client's call, which is a call number of
+// at least 1 shifted left by laneBits.
 const probeID = 1
 
 var errSilent = errors.New("it is silent or behind, and another server answers")
 
-// trunkTick is the event that a trunk's probe timer posts.
+// trunkTick is the event that the probe timer of a server stream (trunk) posts when it fires.
 type trunkTick struct{ trunk *trunk }
 
 func (e trunkTick) happen(*Client) {
@@ -60,7 +62,7 @@ func (t *trunk) tick() {
 	if p.wakeAt != 0 {
 		t.tickIn(p.wakeAt - now)
 	}
-	// The trunk was opened as a failover target, but no feed moved to it.
+	// The stream was opened as a failover target, but no event feed moved to it.
 	if d == noDemand && len(t.links) == 0 {
 		t.close()
 	}
@@ -79,7 +81,8 @@ func (t *trunk) tickIn(d time.Duration) {
 	}
 }
 
-// watch schedules an immediate tick after the trunk's demand has changed, unless a tick is already scheduled.
+// scheduleTick schedules an immediate run of the failure detector, unless one is already scheduled. It is called when
+// the use of this stream by event feeds has changed.
 func (t *trunk) watch() {
 	if p := &t.probing; p.wakeAt == 0 {
 		p.wakeAt = t.owner.clock()
@@ -131,7 +134,8 @@ func (t *trunk) tickWaitingTrunks() {
 	t.probing.waiting = nil
 }
 
-// failOver moves the feeds off l, whose server is late or suspect, if a healthy server has been found.
+// failOver moves the client's event feeds off link l, whose server is late or suspect, if a healthy server has been
+// found.
 func (c *Client) failOver(l *clientLink, now time.Duration, suspect bool) {
 	if !c.hasFeedOn(l) {
 		return
@@ -207,7 +211,8 @@ func (c *Client) othersThan(l *clientLink, now time.Duration) []place {
 	})
 }
 
-// wantTrunk returns a trunk to server s and registers it as a possible failover target for the feeds of l.
+// failoverTrunk returns a stream to server s, and registers it as a possible failover target for the event feeds on
+// link l.
 func (c *Client) wantTrunk(s place, l *clientLink, now time.Duration) (t *trunk) {
 	if s.link != nil {
 		t = s.link.trunk

@@ -18,9 +18,10 @@ type forwarding struct {
 	// leader is the server that the last redirect named, or one that is not responding. It is reset to 0 when a server
 	// applies a command that was not forwarded.
 	leader  raft.ID
-	address string // the address at which this client dials the leader
+	address string // the leader's address as this client dials it
 
-	check     *trunk // the last background connection to the leader, or nil
+	// leaderProbe is the last background stream that was opened to test whether the leader is reachable again, or nil.
+	check     *trunk
 	nextCheck time.Duration
 }
 
@@ -29,8 +30,9 @@ const (
 	checkLeaderFor   = 15 * time.Second // longer than any step of a connection may take
 )
 
-// forwardTo returns the value for Call.forward_to. A leader that has rejected this client, or that the client
-// distrusts, is not bypassed, because the user needs to see that error.
+// forwardTo returns the ID of the leader to which followers should forward this client's commands, or 0 for no
+// forwarding. A leader that has rejected this client, or that the client distrusts, is not bypassed, because the user
+// needs to see that error.
 func (c *Client) forwardTo() raft.ID {
 	f := &c.forwarding
 	if f.check != nil && f.check.hello != nil {
@@ -46,9 +48,10 @@ func (c *Client) forwardTo() raft.ID {
 	return f.leader
 }
 
-// forwardVia returns Call.forward_to for a command on l. It also bypasses a server that has left a command unanswered,
-// because a connection through a hung proxy stays open until its keepalive expires. If that server is not the leader,
-// the follower responds with a redirect as usual.
+// forwardVia returns the ID of the leader to which a command sent on link l should be forwarded, or 0. Unlike
+// forwardTo, it also bypasses a server that has left a command unanswered, because a connection through a hung proxy
+// stays open until its keepalive expires. If that server is not the leader, the follower responds with a redirect as
+// usual.
 func (c *Client) forwardVia(l *clientLink) raft.ID {
 	f := &c.forwarding
 	for i := range c.servers {
@@ -69,8 +72,8 @@ func (c *Client) forwardVia(l *clientLink) raft.ID {
 
 func (s sentCall) isOpenCommand() bool { return s.dseq != 0 && !s.answered }
 
-// redirectTarget is Client.leader, but returns -1 for a leader that could not be dialled a moment ago. The next attempt
-// then goes to another follower, which matters if this one is too old to forward.
+// redirectTarget returns the index of the server to try after a redirect, or -1 if the leader could not be dialled a
+// moment ago. The next attempt then goes to another follower, which matters if this one is too old to forward.
 func (c *Client) redirectTarget(l *clientLink, node raft.ID, address string) int {
 	if node != 0 {
 		f := &c.forwarding
@@ -86,7 +89,8 @@ func (c *Client) redirectTarget(l *clientLink, node raft.ID, address string) int
 	return c.leader(l, node, address)
 }
 
-// commandAnswered ends forwarding, or checks whether it is still necessary.
+// commandAnswered stops forwarding through followers once the leader has applied a command directly. After a forwarded
+// reply, it periodically tests whether the leader is reachable again.
 func (c *Client) commandAnswered(r *replica.Reply, forwarded bool) {
 	f := &c.forwarding
 	switch {

@@ -53,7 +53,8 @@ func (t *trunk) beatHeard(b *wire.Beat) {
 	}
 }
 
-// reportsLost reports whether a recent heartbeat on t listed the server of l as lost.
+// reportsLost reports whether a recent heartbeat on stream t said that the cluster has lost contact with the server of
+// link l.
 func (c *Client) reportsLost(t *trunk, l *clientLink, now time.Duration) bool {
 	return c.includesServer(t.probing.lost, l.trunk.key.Address) && t.probing.beating(now) &&
 		!c.watcher.Outdated(t.hello.GetEpoch())

@@ -24,8 +24,9 @@ import (
 
 // keyed records an idempotency key and the outcome of its command.
 type keyed struct {
-	key        string
-	slot       uint64   // selects the reserved sequence number; 0 to MaxKeys-1
+	key string
+	// slot, from 0 to MaxKeys-1, selects the reserved sequence number under which the outbox stores this record.
+	slot       uint64
 	generation uint64   // higher for more recently added keys
 	dseq       uint64   // the command's sequence number
 	sum        [16]byte // hash of the command, to detect reuse of the key

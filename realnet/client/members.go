@@ -76,7 +76,8 @@ func addressIn(h *wire.ServerHello, node raft.ID) string {
 	return ""
 }
 
-// learnMember records a member of the cluster. A member that has no slot becomes a spare.
+// learnMember records a member of the cluster. A member that isn't in one of the client's fixed server slots becomes a
+// spare, to be used when a slot's server fails.
 func (c *Client) learnMember(node raft.ID, address string) {
 	if i := c.placeOf(address); i >= 0 {
 		c.nodes[node] = i
@@ -92,7 +93,8 @@ func (c *Client) addSpare(address string) {
 	}
 }
 
-// replace assigns a slot, which must have no link, to the next spare server if there is one.
+// assignSpare gives one of the client's server slots to the next spare server, if there is one. The slot must have no
+// open link.
 func (c *Client) replace(place int) {
 	if len(c.spare) == 0 {
 		return

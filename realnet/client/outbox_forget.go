@@ -9,7 +9,8 @@ import (
 // deleted or erased without this device finding out. The file is therefore compacted soon after any command is settled:
 // after forgetAfter, or on Close. An idempotency key retains only a hash of its command.
 
-// forgetAfter is the delay before settled commands are removed. It limits how often a busy client rewrites the file.
+// compactionDelay is how long the text of a completed command may stay in the outbox file. It limits how often a busy
+// client rewrites the file.
 const forgetAfter = time.Minute
 
 // forgetLater schedules forgetSettled if the file contains a settled command. The caller holds mu.

@@ -59,7 +59,7 @@ func (c *Client) save(save *session.Save) session.ClientInput {
 		}
 	}
 	var err error
-	// The state machine requests a Save when it switches to a new history, even if the client has no store.
+	// The state machine requests a Save after a cluster restore or rollback, even if the client has no store.
 	if c.cfg.Store != nil {
 		err = c.cfg.Store.Save(save, c.answers)
 	}

@@ -19,7 +19,7 @@ import (
 type Pool struct {
 	perConn int
 	owners  []*owner
-	running sync.WaitGroup // tracks the trunks' goroutines
+	running sync.WaitGroup // tracks the goroutines of the shared streams
 
 	// mu guards the fields below. Contention is low, because connections are rarely opened or closed.
 	mu       sync.Mutex
@@ -70,7 +70,7 @@ func (p *Pool) askForKeys(refused transport.Target) {
 
 type sharedConn struct {
 	cc    *grpc.ClientConn
-	trunk bool // in use by a trunk or a file transfer
+	trunk bool // in use by a session stream or a file transfer
 }
 
 // maxPerConn limits the clients per stream, so that the stream stays within the server's feed limit even if each client
@@ -127,9 +127,9 @@ func (p *Pool) owner() *owner {
 	return p.owners[p.next%len(p.owners)]
 }
 
-// trunkConn reserves a connection that no trunk or transfer is using, and dials a new one without blocking if there is
-// none. free releases the connection but leaves it open, because a caller that has lost a stream is about to open
-// another.
+// reserveConn reserves a connection that no session stream or file transfer is using, and dials a new one without
+// blocking if there is none. free releases the connection but leaves it open, because a caller that has lost a stream
+// is about to open another.
 func (p *Pool) trunkConn(key transport.Target) (cc *grpc.ClientConn, free func(), err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

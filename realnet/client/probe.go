@@ -27,8 +27,9 @@ type prober struct {
 	// late is set when a heartbeat is overdue, in which case the client asks another server about this one.
 	late bool
 
-	wakeAt          time.Duration // time of the next tick; 0 if none is needed until the demand changes
-	verdictDeferred bool          // the last tick ran late, so it made no failover decision
+	// wakeAt is the time of the next tick. It is 0 if no tick is needed until event feeds start using the connection.
+	wakeAt          time.Duration
+	verdictDeferred bool // the last tick ran late, so it made no failover decision
 }
 
 // demand describes how feeds are using a connection, which determines whether it is probed.
@@ -36,22 +37,24 @@ type demand uint8
 
 const (
 	noDemand demand = iota
-	// attaching means that feeds are waiting to be granted. The grant stands in for a probe, which would count against
-	// the server's limit on calls before sign-in.
+	// feedsAttaching means that event feeds are waiting for the server to accept their subscriptions. That response
+	// stands in for a probe, which would count against the server's limit on calls before sign-in.
 	attaching
-	// following means that feeds are running on this connection, or may move to it from a suspect server.
+	// feedsRunning means that event feeds are running on this connection, or may move to it from a suspect server.
 	following
 )
 
 const (
-	probeEvery     = time.Second // delay between a response and the next probe
-	probeTimeout   = time.Second // two round trips are added to this timeout
+	probeEvery = time.Second // delay between a response and the next probe
+	// probeTimeout, plus two round trips, is how long a server may stay silent after a probe before it is suspect.
+	probeTimeout   = time.Second
 	maxRoundTrip   = 2 * time.Second
 	suspectRecheck = 100 * time.Millisecond
 	lateTick       = 250 * time.Millisecond // a tick delayed this long means that the process was paused
 
-	beatEvery   = 700 * time.Millisecond
-	beatTimeout = beatEvery + 500*time.Millisecond // one round trip is added to this timeout
+	beatEvery = 700 * time.Millisecond
+	// beatTimeout, plus one round trip, is how long after the previous heartbeat the next one counts as late.
+	beatTimeout = beatEvery + 500*time.Millisecond
 
 	// After another server fails, timeouts are extended by rushExtraTimeout for a period of rushFor. Clients that left
 	// a server because it was busy would only add more handshakes.
@@ -89,7 +92,8 @@ func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave
 
 	lateAt, overdueAt := p.deadlines()
 	p.late = p.quietSince != 0 && now >= lateAt && !p.verdictDeferred
-	// During a rush, ignore a failed probe, because a partitioned server closes its feeds anyway.
+	// While clients are reconnecting after another server's failure (a rush), ignore a failed probe. A partitioned
+	// server closes its event feeds anyway.
 	refused := p.notCurrent && now >= p.rushUntil
 	switch suspect := refused || (p.quietSince != 0 && now >= overdueAt); {
 	case suspect:
@@ -163,7 +167,8 @@ func (p *prober) beat(now time.Duration, current bool) {
 // beating reports whether a heartbeat has arrived recently.
 func (p *prober) beating(now time.Duration) bool { return p.beatAt != 0 && now < p.beatAt+beatTimeout }
 
-// granted records that the server has granted a feed, which counts as a probe response until the next probe is due.
+// noteFeedGranted records that the server has accepted a subscription to an event feed. That counts as a probe response
+// until the next probe is due.
 func (p *prober) granted(now time.Duration) {
 	if p.nextAt == 0 {
 		p.nextAt = now + probeEvery

@@ -20,8 +20,9 @@ type Unreachable struct {
 	Err    error
 }
 
-// unreachable returns the servers in all slots, if neither they nor the spare servers can be reached. Errors are looked
-// up by address, because a slot passes to a spare server when its link fails.
+// unreachable lists the client's servers with their connection errors, or returns nil if any server, including a spare,
+// may still be reachable. Errors are looked up by address, because a server's slot passes to a spare when its link
+// fails.
 func (c *Client) unreachable() (list []Unreachable) {
 	hasJustAnswered := errors.Is(c.trouble, errRedirected)
 	if hasJustAnswered || slices.ContainsFunc(c.spare, func(a string) bool { return c.reach.failed[a] == nil }) {

@@ -34,8 +34,9 @@ type storedHistory struct {
 	session.History
 	// epoch is the epoch that the anchors belong to. Version 0.2 changes the outbox's epoch without updating this
 	// record.
-	epoch   uint64
-	lastFed session.Anchor // see watch.Machine.LastFed
+	epoch uint64
+	// lastFed is the anchor (log checksum) of the most recent event feed, as returned by watch.Machine.LastFed.
+	lastFed session.Anchor
 }
 
 func (h storedHistory) append(p []byte) []byte {
@@ -56,7 +57,8 @@ func readStoredHistory(data []byte) storedHistory {
 	return stored
 }
 
-// currentHistory returns the stored history, with its anchors cleared if they belong to another epoch.
+// currentHistory returns the stored record of the cluster's history. Its anchors (log checksums) are cleared if they
+// date from before a restore.
 func (b *outboxState) currentHistory() storedHistory {
 	h := b.history
 	if h.epoch != b.pos.Epoch {
@@ -98,20 +100,22 @@ func (b *outboxState) stepHistory(p []byte, s *session.Save) []byte {
 	return b.setHistory(p, h)
 }
 
-// crossedElsewhere reports whether another process has switched to a new history since this one last loaded the outbox.
+// historyChangedElsewhere reports whether another process has followed a cluster restore or rollback since this one
+// last loaded the outbox.
 func (s *OutboxFile) crossedElsewhere() bool {
 	return s.epoch != 0 && (s.box.pos.Epoch > s.epoch || s.box.history.Crossings > s.crossings)
 }
 
-// lastFed returns the anchor of the most recent feed, as of the last Load.
+// lastFed returns the anchor (log checksum) of the most recent event feed, as of the last Load.
 func (s *OutboxFile) lastFed() session.Anchor {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.box.currentHistory().lastFed
 }
 
-// keepAnchors stores the anchors that a client has seen since its last Save. Zero anchors are ignored. It doesn't sync
-// the file, because with older anchors a device detects fewer rollbacks but still behaves correctly.
+// saveAnchors stores the anchors (log checksums for rollback detection) that a client has seen since its last Save.
+// Zero anchors are ignored. It doesn't sync the file, because with older anchors a device detects fewer rollbacks but
+// still behaves correctly.
 func (s *OutboxFile) keepAnchors(pos session.Pos, own, fed session.Anchor) error {
 	return s.locked(func() error {
 		if err := s.refresh(); err != nil || s.crossedElsewhere() || pos.Epoch != s.box.pos.Epoch {
@@ -132,7 +136,8 @@ func (s *OutboxFile) keepAnchors(pos session.Pos, own, fed session.Anchor) error
 	})
 }
 
-// keepAnchors stores the client's anchors when it closes, because reads and feeds advance them without a Save.
+// saveAnchors stores the client's anchors (log checksums for rollback detection) when it closes, because reads and
+// event feeds advance them without a Save.
 func (c *Client) keepAnchors() {
 	box, ok := c.cfg.Store.(*OutboxFile)
 	if !ok || c.machine.History().Crossings != c.watcher.Crossings() {

@@ -9,8 +9,9 @@ import (
 	"parley/realnet/wire"
 )
 
-// core/session stores a withdrawal and never sends the command again. This file covers the two copies that a state
-// machine cannot see: an attempt that is queued for a connection, and the same line in another process.
+// A user can withdraw a pending command. core/session stores the withdrawal and never sends the command again. This
+// file covers the two copies that its state machine cannot see: an attempt that is queued for a connection, and the
+// same command in another process that shares the outbox.
 
 // Withdraw marks the matching pending commands as withdrawn, without contacting the cluster. Every client that uses
 // this outbox then sends a Void instead of the command. A device's first login cannot be withdrawn.
@@ -38,7 +39,7 @@ func (s *OutboxFile) Withdraw(matches func(PendingLine) bool) error {
 	})
 }
 
-// withdrawn returns the lines that any process has withdrawn.
+// withdrawnCommands returns the pending commands that any process sharing this outbox has withdrawn.
 func (s *OutboxFile) withdrawn() (lines []session.Line, err error) {
 	err = s.locked(func() error {
 		if _, err := os.Stat(s.path); os.IsNotExist(err) { // refresh would recreate the file of a deleted device
@@ -68,7 +69,8 @@ func (b *outboxState) undoesWithdrawal(save *session.Save, answers map[uint64][]
 	})
 }
 
-// awaitsVoid reports whether a caller in this process is waiting for the Void of a number.
+// awaitsVoid reports whether a caller in this process is waiting for the Void command that cancels sequence number
+// dseq.
 func (c *Client) awaitsVoid(dseq uint64) bool {
 	for _, o := range c.ops {
 		if o.request.Void == dseq {
@@ -94,8 +96,8 @@ func (c *Client) adoptWithdrawals(box *OutboxFile) {
 	}
 }
 
-// dropWithdrawnCalls runs just before queued calls are written to the stream. To the state machine, a dropped attempt
-// looks like one that the network lost.
+// dropWithdrawnCalls removes the queued commands that have been withdrawn, just before the queue is written to the
+// stream. To the state machine, a dropped attempt looks like one that the network lost.
 func (t *trunk) dropWithdrawnCalls() {
 	var sharing []*Client
 	for _, w := range t.calls {
