@@ -47,10 +47,12 @@ type Cluster struct {
 	// Look returns the current state of the cluster. It returns false only if the server is stopping.
 	Look func(context.Context) (Situation, bool)
 
-	domain      atomic.Pointer[domainVersion]
-	requested   atomic.Pointer[chat.SetDomain] // the pending domain request; see TakeRequest
+	domain atomic.Pointer[domainVersion]
+	// pendingRequest is the domain change that was requested on the command line and that the cluster hasn't committed
+	// yet.
+	requested   atomic.Pointer[chat.SetDomain]
 	report      atomic.Pointer[statusReport]
-	domainFlag  atomic.Value // the value of --domain; see StartedWith
+	domainFlag  atomic.Value // the value of the server's --domain flag
 	oldNameUses sync.Map     // maps an oldNameUse to its latest time, in Unix milliseconds
 }
 
@@ -66,7 +68,8 @@ type Member struct {
 	ID      uint64
 	Address string // the host:port at which peers reach it
 	Up      bool
-	Shared  string // the web origin that it shares with other servers; see wire.PageNote
+	// Shared is the web app origin that this member shares with other servers, as announced in wire.PageNote.
+	Shared string
 }
 
 // domainVersion is one published state of the domain. outdated is closed when a newer state replaces it.

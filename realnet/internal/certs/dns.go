@@ -84,8 +84,12 @@ type lookupResult struct {
 type dnsObservations struct {
 	self                Member
 	sharedName, ownName string
-	lookups             map[string]lookupResult // by name: the two names above, and each member's name and host
-	probeStates         map[netip.Addr]string   // by address of the two names: whether it reaches this server
+	// lookups holds the DNS results by name, for the shared name, this server's own name, and each member's name and
+	// host.
+	lookups map[string]lookupResult
+	// probeStates records, for each IP address of the shared name and this server's own name, whether it reaches this
+	// server.
+	probeStates map[netip.Addr]string
 }
 
 // classifyRecords returns the records that point to this server or should do so, and the records of the shared name

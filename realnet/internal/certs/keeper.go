@@ -24,13 +24,16 @@ type Keeper struct {
 	cluster             *Cluster
 	sharedName, ownName string // the cluster-wide name and this server's own name
 
-	listening    atomic.Bool // whether the server is listening on its HTTPS port
-	dns          atomic.Pointer[dnsCheckResult]
-	probes       sync.Map // maps the server name of each running probe to whether it has arrived
+	listening atomic.Bool // whether the server is listening on its HTTPS port
+	dns       atomic.Pointer[dnsCheckResult]
+	// probes tracks this server's test connections to its own DNS addresses. It maps each one's random TLS server name
+	// to whether the connection has arrived.
+	probes       sync.Map
 	parsedCerts  sync.Map // maps a name to its most recently parsed *parsedCert
 	renewalInfos sync.Map // maps a name to its latest renewalInfo
 
-	// catchUpSlot allows only one catch-up at a time, because any client can pretend to be the CA and trigger one.
+	// catchUpSlot lets only one ACME challenge at a time wait for this server to catch up with the Raft log, because
+	// any client can pretend to be the CA and trigger such a wait.
 	catchUpSlot chan struct{}
 }
 
