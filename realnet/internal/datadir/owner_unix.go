@@ -20,8 +20,9 @@ import (
 // or a path within it. It does nothing unless the process runs as root.
 func GiveToOwner(dir, part string) error { return chownRootFiles(dir, part, true) }
 
-// GiveAllButCopies is like GiveToOwner for the whole directory, and is called when a server starts or stops. It skips
-// attachments, because there may be millions and each got the right owner when it was created.
+// GiveAllButCopies changes the owner of all root-owned files in the data directory to the directory's owner. It is
+// called when a server starts or stops. It skips attachments, because there may be millions and each got the right
+// owner when it was created.
 func GiveAllButCopies(dir string) error { return chownRootFiles(dir, dir, false) }
 
 func chownRootFiles(dir, part string, copies bool) error {
@@ -40,8 +41,8 @@ func chownRootFiles(dir, part string, copies bool) error {
 	})
 }
 
-// InheritOwner is like GiveToOwner for one new file. It ignores errors, which GiveToOwner reports when the server
-// stops.
+// InheritOwner gives a file that root has just created to the owner of its directory. It ignores errors, which
+// GiveToOwner reports when the server stops.
 func InheritOwner(path string) {
 	if owner, err := statOf(filepath.Dir(path)); err == nil && os.Geteuid() == 0 && owner.Uid != 0 {
 		_ = os.Lchown(path, int(owner.Uid), int(owner.Gid))
