@@ -148,7 +148,8 @@ func (d draft) accountLink(path string) string {
 	return d.Relay.PublicURL + path + "#" + d.Name + "." + d.code
 }
 
-// expiry states a duration instead of a time, because the recipient's time zone is unknown.
+// expiryNotice returns the sentence that says when the email's link expires. It states a duration instead of a time,
+// because the recipient's time zone is unknown.
 func (d draft) expiry() string {
 	const day = 24 * time.Hour
 	text := "1 minute"

@@ -15,7 +15,8 @@ import (
 // it lets any leader send the same email again, without a usable link being stored anywhere.
 type Secret []byte
 
-// NewLink returns the replicated form of the link in an email to an address. Each link needs its own seed.
+// NewLink returns the seed and hash that the cluster stores for the link in an email to an address. The link itself can
+// be derived only with the secret. Each link needs its own seed.
 func (s Secret) NewLink(kind chat.MailKind, seed [32]byte, address string) chat.MailLink {
 	return chat.MailLink{Seed: seed, Hash: wire.HashInvite(s.code(kind, seed, address))}
 }
