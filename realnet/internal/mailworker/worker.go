@@ -41,7 +41,9 @@ type Settings struct {
 }
 
 const (
-	warnAfter   = 5 * time.Minute // how long the relay must keep failing; longer than a restart of the relay
+	// relayWarningDelay is how long the SMTP relay must keep failing before the status shows a warning. It is longer
+	// than a restart of the relay.
+	warnAfter   = 5 * time.Minute
 	idleTimeout = 5 * time.Second
 )
 
