@@ -27,10 +27,12 @@ type State int
 
 // The states, from least to most complete.
 const (
-	Absent   State = iota
-	Partial        // starts like a token but is incomplete
-	Codeless       // an invite without a code, or one wrapped just before its code or a key
-	Complete       // a whole token that no further text can extend
+	Absent  State = iota
+	Partial       // starts like a token but is incomplete
+	// Codeless is an invite without a secret code, or one that was cut at a line break just before its code or a server
+	// key.
+	Codeless
+	Complete // a whole token that no further text can extend
 )
 
 const (
