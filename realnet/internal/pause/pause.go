@@ -16,7 +16,8 @@ import (
 const (
 	// Long is the shortest pause that is reported.
 	Long = time.Second
-	// Crowd is the number of clients that take roughly Long to reconnect to a new leader.
+	// Crowd is the number of clients that take roughly one second (Long) to reconnect to a new leader. Losing
+	// leadership with that many clients counts as a long pause.
 	Crowd = 500
 
 	checkInterval    = Long / 4
