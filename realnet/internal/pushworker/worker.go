@@ -37,8 +37,9 @@ type Worker struct {
 
 // loggedFailure describes the most recent log message about a push service's failures.
 type loggedFailure struct {
-	quietUntil time.Duration // no further failure is logged before this Host.Now
-	unresolved bool          // no recovery has been logged since
+	// quietUntil is the time, on the Host.Now clock, before which no further failure is logged.
+	quietUntil time.Duration
+	unresolved bool // no recovery has been logged since
 }
 
 // warnAfter is how long a push service must keep failing before the status shows a warning. It is longer than a restart
