@@ -81,7 +81,8 @@ func rootSpellings(root string) []string {
 	return []string{root, root + last}
 }
 
-// ExcludingForms makes each excluded word match its forms instead of acting as a prefix, unless it ends in *.
+// ExcludingForms makes each excluded word (-word) match its inflected forms instead of acting as a prefix, unless it
+// ends in *.
 func (q Query) ExcludingForms() Query {
 	q.excluded = slices.Clone(q.excluded)
 	for i := range q.excluded {

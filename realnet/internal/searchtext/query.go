@@ -21,16 +21,20 @@ const (
 // Query is a parsed search. A text matches if it contains all the phrases and none of the excluded ones.
 type Query struct {
 	phrases, excluded []phrase
-	englishMarkers    []string // a text that contains any of these doesn't match foreign forms
+	// englishMarkers are common English words. A text that contains any of them doesn't match the inflected forms of
+	// other languages.
+	englishMarkers []string
 }
 
 // phrase is a single word or a quoted part of a query.
 type phrase struct {
-	words       []string // terms that must appear consecutively
-	prefix      bool     // the last word matches as a prefix
-	signedWords []phrase // also required: C++ needs both the word c and the signed word c++
+	words  []string // terms that must appear consecutively
+	prefix bool     // the last word matches as a prefix
+	// signedWords are words with adjacent signs that must also match. For example, C++ needs both the word c and the
+	// signed word c++.
+	signedWords []phrase
 
-	starred      bool     // prefix is set because the user typed a *
+	starred      bool     // the user typed a trailing *
 	inflects     bool     // the last word also matches its inflected forms
 	alternatives []phrase // phrases that match in place of this one
 	foreignForms []phrase // alternatives that match only in non-English texts
@@ -69,9 +73,10 @@ var quoteReplacer = strings.NewReplacer("“", `"`, "”", `"`, "„", `"`, "«"
 
 // queryPart is a single word or a quoted section of the query text.
 type queryPart struct {
-	text    string
-	quoted  bool
-	negated bool // preceded by exactly one minus sign, so not set for --force
+	text   string
+	quoted bool
+	// negated is set if exactly one minus sign precedes the part, so it isn't set for --force.
+	negated bool
 }
 
 // minusSigns lists the minus characters that input methods produce.

@@ -39,8 +39,9 @@ type termSet struct {
 
 	// The remaining terms are never part of a phrase.
 	signedWords []term // words with signs (C++, .NET, +1), which a query matches exactly
-	trademarks  []term // required only if the sign stands alone in the query
-	aliases     []term // other terms that find the text: dont for don't, .NET for ASP.NET
+	// trademarks holds ™ and similar signs. A query requires one only if the sign stands alone.
+	trademarks []term
+	aliases    []term // other terms that find the text: dont for don't, .NET for ASP.NET
 }
 
 // Terms returns the index terms of a text, separated by spaces: first its words in order, then all other terms.
@@ -82,12 +83,14 @@ type scanner struct {
 	last     rune // the current term's last character
 	hasMarks bool // the current term contains combining marks
 
-	joiners         []joinerPosition // positions of the joiners in the current term
-	elided          term             // concatenation of the preceding words that apostrophes connect
-	afterApostrophe bool             // the previous word ended with an apostrophe
+	// joiners holds the positions of invisible characters, such as zero-width spaces, within the current term.
+	joiners         []joinerPosition
+	elided          term // concatenation of the preceding words that apostrophes connect
+	afterApostrophe bool // the previous word ended with an apostrophe
 }
 
-// joinerPosition locates a joiner within the current term and within the text.
+// joinerPosition locates a joiner (an invisible character such as a zero-width space) within the current term and
+// within the text.
 type joinerPosition struct {
 	inTerm int
 	Span
@@ -223,7 +226,8 @@ func (s *scanner) compose(b []byte) string {
 	return string(b)
 }
 
-// addParts adds each part of a word that contains joiners as an alias.
+// addJoinerParts splits a word at its invisible characters, such as zero-width spaces, and indexes each part as an
+// additional term.
 func (s *scanner) addParts(w term) {
 	if len(s.joiners) == 0 {
 		return
