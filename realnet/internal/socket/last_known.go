@@ -139,7 +139,8 @@ func (k *addressCache) listen(
 	return listen(ctx, address, firstThen(result, find), again)
 }
 
-// firstThen uses first for one lookup and later for the rest. The result is not safe for concurrent use.
+// firstThen returns a DNS lookup function that uses first for one lookup and later for the rest. The result is not safe
+// for concurrent use.
 func firstThen(first, later lookupFunc) lookupFunc {
 	return func(ctx context.Context, name string) ([]netip.Addr, error) {
 		find := first

@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	minWindow   = 24 << 10 // in bytes; 0.2 s at 1 Mbit/s
+	// minWindow is the number of unacknowledged bytes that a Pacer always allows. It takes 0.2 s at 1 Mbit/s.
+	minWindow   = 24 << 10
 	targetDelay = 50 * time.Millisecond
 
 	// The kernel has no notification for TCP acknowledgements, so a Pacer whose window is full polls at these
@@ -27,7 +28,8 @@ type Pacer struct {
 
 	mu      sync.Mutex
 	written int64
-	limit   int64       // written may grow up to this value before the next measurement
+	// writeLimit is the value up to which written may grow before the TCP state is measured again.
+	limit   int64
 	history []ackSample // oldest first
 }
 
