@@ -24,8 +24,10 @@ const (
 // browserProof is the credential that the web app sends for an SSO sign-in.
 type browserProof struct {
 	openid.Proof
-	Confirm bool `json:"confirm"` // see replica.ProofChecked.ConfirmName
-	Kept    bool `json:"kept"`    // use the cached claims: an earlier call returned replica.NameNeeded
+	// Confirm means that the user must confirm the account name before a new account is created.
+	Confirm bool `json:"confirm"`
+	// Kept asks the leader to use the claims that it cached when an earlier call returned replica.NameNeeded.
+	Kept bool `json:"kept"`
 }
 
 func parseBrowserProof(text string) (p browserProof) {
@@ -36,11 +38,13 @@ func parseBrowserProof(text string) (p browserProof) {
 // cachedClaims is the result of a code exchange. It is kept until the replica responds to the call, or until it expires
 // if the response is replica.NameNeeded.
 type cachedClaims struct {
-	job        replica.CheckProof
-	proof      openid.Proof
-	person     openid.Person
-	expiresAt  time.Duration
-	awaitsName bool // the response was replica.NameNeeded, so the proof may be used once more
+	job       replica.CheckProof
+	proof     openid.Proof
+	person    openid.Person
+	expiresAt time.Duration
+	// awaitsName is set if the response asked the user for an account name (replica.NameNeeded), so the same credential
+	// may be used once more.
+	awaitsName bool
 }
 
 // claimsCache holds the results of up to maxCachedClaims code exchanges, oldest first.

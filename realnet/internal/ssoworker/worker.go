@@ -34,7 +34,8 @@ type Worker struct {
 	exchangeSlots  chan struct{} // a semaphore with maxExchanges slots
 	claims         claimsCache
 
-	lastUnchecked atomic.Pointer[uncheckedRefresh] // the most recent one, or nil
+	// lastUncheckedRefresh is the most recent token refresh that returned no claims, or nil.
+	lastUnchecked atomic.Pointer[uncheckedRefresh]
 
 	mu             sync.Mutex
 	logCounts      map[string]int // occurrences of each log message since logWindowStart
