@@ -21,12 +21,14 @@ import (
 	"parley/realnet/trust"
 )
 
-// Grant is the statement that a member of the old cluster signs to authorise the heir key.
+// Grant is the statement that a member of the old cluster signs to authorise the heir key, which is the key with which
+// the replacement cluster proves that it has taken over.
 type Grant struct {
 	Cluster string            `json:"cluster"` // the old cluster's ID
 	Signer  raft.ID           `json:"signer"`
-	Public  ed25519.PublicKey `json:"public"`            // the signer's public key
-	Voucher []byte            `json:"voucher,omitempty"` // for old servers that missed the signer's join
+	Public  ed25519.PublicKey `json:"public"` // the signer's public key
+	// Voucher proves the signer's membership to old servers that were offline when it joined.
+	Voucher []byte            `json:"voucher,omitempty"`
 	Heir    ed25519.PublicKey `json:"heir"`
 
 	// InPlace is the position of the signer's store when its own directory was recovered. It is nil if the new cluster
@@ -88,8 +90,10 @@ type Claim struct {
 	// InPlace is true if the new cluster was recovered from a server's own directory, so it can't be a test restore.
 	InPlace bool `json:"in_place,omitempty"`
 
-	Grant *signedJSON `json:"grant,omitempty"` // if nil, the claim can't stop any old server
-	Seed  []byte      `json:"seed,omitempty"`  // seed of the heir's private key
+	// Grant is an old member's signed authorisation. If it is nil, the claim can't stop any old server.
+	Grant *signedJSON `json:"grant,omitempty"`
+	// Seed generates the private key (the heir key) with which the new cluster signs its proofs.
+	Seed []byte `json:"seed,omitempty"`
 }
 
 // Sign fills in the keys of g, signs it with an old member's key and adds it to the claim.
@@ -133,7 +137,8 @@ type proofFile struct {
 	Successor signedJSON `json:"successor"`
 }
 
-// Prove returns the encoded proof for one server of the new cluster, or nil if the claim has no grant.
+// Prove returns the encoded proof that server s belongs to the cluster that has replaced the old one. It returns nil if
+// no old member has signed the claim.
 func (c *Claim) Prove(s Successor) []byte {
 	if c.Grant == nil || len(c.Seed) != ed25519.SeedSize {
 		return nil
@@ -142,8 +147,8 @@ func (c *Claim) Prove(s Successor) []byte {
 	return text
 }
 
-// Proof is a grant and a successor with valid signatures. The old server must still check that the signer is a member
-// of its cluster.
+// Proof shows that a new cluster has replaced an old one. It consists of an old member's grant and the description of a
+// new server, both with valid signatures. The old server must still check that the signer is a member of its cluster.
 type Proof struct {
 	Grant     Grant
 	Successor Successor

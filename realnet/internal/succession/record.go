@@ -11,8 +11,8 @@ import (
 	"parley/realnet/internal/datadir"
 )
 
-// RecordName is the name of the Record's file in an old server's data directory. The file exists only once the server
-// has encountered a successor.
+// RecordName is the file in which a server stores its decisions about clusters that claim to replace its own. The file
+// exists only once the server has encountered such a cluster.
 const RecordName = "successors.json"
 
 // Record stores an old server's decisions about clusters that claim to replace its own.
