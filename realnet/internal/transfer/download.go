@@ -36,7 +36,8 @@ type Download struct {
 type Source struct {
 	Store *blob.Store
 	Reads *blob.Monitor // if nil, reads wait for a stalled disk
-	Pause time.Duration // the longest allowed pause; see Pace
+	// Pause is the longest time for which the client may stop reading before it is disconnected.
+	Pause time.Duration
 	// Fetch waits for a copy that this server may never have received. It is set to nil after it succeeds.
 	Fetch   func() error
 	Repair  func() error      // reports a corrupt or missing copy and waits for a new one

@@ -17,18 +17,21 @@ type Throttle struct {
 	// baselineSave is the average duration of a save while no transfers are running. Comparing against it avoids
 	// throttling on a disk that is always slow.
 	baselineSave time.Duration
-	gap          time.Duration // the gap between turns as of widenedAt, before decay
-	widenedAt    time.Duration
-	lastTurn     time.Duration // the time of the latest turn granted, or 0
+	// turnGap is the delay between two turns (mebibytes) of the transfers as of widenedAt. It decays from then on.
+	gap       time.Duration
+	widenedAt time.Duration
+	lastTurn  time.Duration // the time of the latest turn granted, or 0
 }
 
 const (
 	slowSaveMargin = 8 * time.Millisecond // a save is slow if it exceeds twice the baseline by this much
 
-	minGap           = 4 * time.Millisecond
-	maxGap           = 64 * time.Millisecond // guarantees transfers 16 MiB/s in total
-	gapHalfLife      = 2 * time.Second
-	minWidenInterval = 100 * time.Millisecond // gives a wider gap time to take effect
+	minGap = 4 * time.Millisecond
+	// maxGap is the longest delay between two turns. It guarantees transfers 16 MiB/s in total.
+	maxGap      = 64 * time.Millisecond
+	gapHalfLife = 2 * time.Second
+	// minWidenInterval is the least time between two increases of the delay, so that each has time to take effect.
+	minWidenInterval = 100 * time.Millisecond
 
 	idleAfter = time.Second
 )
@@ -53,7 +56,8 @@ func (t *Throttle) isSaveSlow(now time.Duration) bool {
 	return now-t.saveStart >= 2*t.baselineSave+slowSaveMargin
 }
 
-// Saved records that the save has finished, and widens the gap if it was slow.
+// Saved records that a save of the store has finished. If it was slow, the delay between the transfers' turns is
+// doubled.
 func (t *Throttle) Saved(now time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

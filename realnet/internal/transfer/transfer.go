@@ -13,7 +13,7 @@ import (
 type Caller struct {
 	Device session.DeviceID
 	Token  session.Token
-	Bot    bool // see replica.Call
+	Bot    bool // Token is the hash of a bot's token
 }
 
 // Upload is a client's request to upload a file.
