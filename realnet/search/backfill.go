@@ -30,7 +30,9 @@ CREATE TABLE IF NOT EXISTS gap_root(id INTEGER PRIMARY KEY);`
 	// support gaps, rebuild the index.
 	incompletePrefix = "incomplete "
 
-	maxLag = 20_000 // an index more entries behind than this skips all but a tenth of them
+	// maxLag is how many log entries the index may fall behind. Beyond that, it skips to the last maxLag/10 entries and
+	// fills in the rest later.
+	maxLag = 20_000
 )
 
 // Build is the progress of an index that is still missing older messages.
@@ -42,7 +44,8 @@ type Build struct {
 // Building returns the progress of the build, or nil if the index is complete or unavailable. It never blocks.
 func (x *Index) Building() *Build { return x.progress.Load().build }
 
-// backfill is the writer's in-memory summary of the gaps.
+// backfill is the index writer's in-memory summary of the gaps, which are ranges of the log that the index has skipped
+// and must still fill.
 type backfill struct {
 	newestGap      entryRange // zero if there is no gap
 	missingEntries uint64     // total number of log entries in all gaps
@@ -69,8 +72,8 @@ func (g *backfill) progress(at logPosition) *Build {
 	return b
 }
 
-// skipAhead creates a gap if the index is far behind the store. During a burst of writes, it does so only if a search
-// is waiting, because each gap leaves a small part behind.
+// skipAhead makes an index that is far behind the store jump to the recent entries, leaving a gap to fill later. During
+// a burst of writes, it does so only if a search is waiting, because each gap leaves a small FTS5 table behind.
 func (x *Index) skipAhead() error {
 	if x.logRate.inBurst && x.waiting.Load() == 0 {
 		return nil
@@ -95,7 +98,8 @@ func (x *Index) skipAhead() error {
 	return nil
 }
 
-// skip records a gap from the position at up to and including the entry to, and returns the new position.
+// recordGap marks the log entries after position at, up to and including entry to, as skipped, and returns the index's
+// new position.
 func (u *writeTx) skip(at logPosition, to raft.Index) logPosition {
 	var parts []indexPart
 	parts, u.err = readParts(context.Background(), u.tx)
@@ -109,7 +113,7 @@ func (u *writeTx) skip(at logPosition, to raft.Index) logPosition {
 	return at
 }
 
-// fillGap indexes one batch from the end of the newest gap.
+// fillGap indexes one batch of messages from the end of the newest range of log entries that the index has skipped.
 func (x *Index) fillGap() error {
 	b := newBatch(x.progress.Load().logPosition)
 	b.gap = x.gaps.newestGap
@@ -154,7 +158,8 @@ func (b *batch) readOlder(rows Rows) error {
 
 func (b *batch) fillsGap() bool { return b.fills != entryRange{} }
 
-// ensureGapPart ensures that a part with spare capacity starts where the gap starts, and returns all parts.
+// ensureGapPart ensures that an index part (one FTS5 table) with spare capacity starts at the first entry of the
+// skipped range gap. It returns all parts.
 func (u *writeTx) ensureGapPart(parts []indexPart, gap entryRange, partBytes int) []indexPart {
 	if p := partOf(parts, gap.from); p != nil && p.from == gap.from {
 		if p.bytes < partBytes {
@@ -171,12 +176,14 @@ func (u *writeTx) ensureGapPart(parts []indexPart, gap entryRange, partBytes int
 	return parts
 }
 
-// noteRootInGap remembers that a message starts a thread, if the message is in a gap.
+// noteRootInGap remembers that a message starts a thread, if the message is in a range of the log that hasn't been
+// indexed yet.
 func (u *writeTx) noteRootInGap(entry uint64) {
 	u.exec("INSERT OR IGNORE INTO gap_root SELECT ?1 FROM gap WHERE id <= ?1 AND ?1 < before", entry)
 }
 
-// shrinkGap removes a batch's entries from their gap, and marks the thread roots among its documents.
+// shrinkGap records that a batch's log entries are no longer missing from the index, and marks the thread roots among
+// its documents.
 func (u *writeTx) shrinkGap(b *batch) {
 	var roots map[uint64]bool
 	if u.err == nil {

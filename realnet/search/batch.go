@@ -14,7 +14,7 @@ import (
 // Rows reads ranges of rows from a server's store. See replica.Store.
 type Rows func([]row.Range) (replica.Rows, error)
 
-// document holds the parts of a message that are indexed.
+// document holds the fields of a message that the search index needs.
 type document struct {
 	entry        uint64
 	conversation chat.ConversationID
@@ -43,7 +43,9 @@ func documentOf(m *chat.Message) document {
 // logPosition is how far an index has followed the log. Edits are tracked separately, so that an index that is missing
 // many messages can remove a replaced text without catching up first.
 type logPosition struct {
-	messages raft.Index // messages up to this entry are indexed, except those in gaps
+	// messages is the log index up to which messages are indexed, except in ranges that were skipped for later
+	// backfill.
+	messages raft.Index
 	edits    raft.Index // edits up to this entry have been applied to the index
 }
 
@@ -55,13 +57,17 @@ type batch struct {
 	logPosition            // the index's position after the batch is written
 	documents   []document // sorted by entry
 	audiences   map[chat.ConversationID]chat.Audience
-	erased      *erasures        // the erasures as of storeIndex or later
+	// Erasures lists the bulk erasures as of storeIndex or later.
+	erased      *erasures
 	threadRoots map[rootRef]bool // thread roots of the replies in documents
 	bytes       int
 	storeIndex  raft.Index // the store's applied index when the batch was read
 
-	gap   entryRange // the newest gap before this batch, if any: see backfill.go
-	fills entryRange // the gap entries that the batch covers; zero if the batch follows the log
+	// gap is the newest range of log entries that the index had skipped before this batch, if any. See backfill.go.
+	gap entryRange
+	// filledRange is the range of skipped log entries that this batch backfills. It is zero if the batch follows the
+	// end of the log.
+	fills entryRange
 }
 
 func newBatch(at logPosition) *batch {
@@ -88,7 +94,8 @@ func readBatch(rows Rows, after logPosition, known *erasures) (b *batch, err err
 	return b, b.loadMetadata(rows, known)
 }
 
-// loadMetadata reads the thread roots, erasures and audiences that are needed to index the batch's documents.
+// loadMetadata reads the rest of what is needed to index the batch's documents: their thread roots, the bulk erasures,
+// and who may read each conversation.
 func (b *batch) loadMetadata(rows Rows, known *erasures) (err error) {
 	if err := b.markRoots(rows); err != nil {
 		return err
@@ -163,8 +170,9 @@ func (b *batch) documentsOf(messages []chat.Message) (documents []document) {
 	return documents
 }
 
-// addWithCurrentTexts adds documents to the batch, using the text of the newest edit for each edited message. The row
-// of such a message holds either chat.ReplacedBody or an original text that the sweep hasn't blanked yet.
+// addWithCurrentTexts adds documents to the batch, using the text of the newest edit for each edited message. The
+// database row of such a message holds either chat.ReplacedBody or an original text that the background erasure hasn't
+// blanked yet.
 func (b *batch) addWithCurrentTexts(rows Rows, documents []document) error {
 	if len(documents) == 0 {
 		return nil

@@ -63,9 +63,9 @@ INSERT OR IGNORE INTO edits VALUES (1, 0);`
 	pragmas = "_pragma=busy_timeout(1000)&_pragma=synchronous(normal)&_pragma=secure_delete(1)&_pragma=temp_store(memory)" +
 		"&_pragma=journal_size_limit(4194304)&_pragma=cell_size_check(1)&_pragma=cache_size(-1024)"
 
-	// matchSQL searches one part. The query is materialised so that all the work happens in the first step, which a
-	// context can interrupt. The "+ 0" is needed because a bare parameter as the limit would make SQLite prepare the
-	// statement twice.
+	// matchSQL searches one FTS5 table of the index. The query is materialised so that all the work happens in the
+	// first step, which a context can interrupt. The "+ 0" is needed because a bare parameter as the limit would make
+	// SQLite prepare the statement twice.
 	matchSQL = `
 WITH hit AS MATERIALIZED (
 	SELECT rowid AS id FROM $part WHERE $part MATCH ?1 AND rowid >= ?2 AND rowid < ?3
@@ -98,8 +98,9 @@ func anyAuthor(uids []chat.UID) string {
 // indexDB is the open SQLite database of the index.
 type indexDB struct {
 	*sql.DB
-	vocabulary     *vocabulary
-	partialTimeout time.Duration // a partial search starts no further part after this long
+	vocabulary *vocabulary
+	// partialTimeout is the time after which a search that accepts partial results starts on no further FTS5 table.
+	partialTimeout time.Duration
 }
 
 // openFile opens or creates the database in dir, and returns the log position up to which it is complete.
@@ -176,7 +177,8 @@ func (u *writeTx) exec(query string, args ...any) {
 	}
 }
 
-// write stores a batch in one transaction. New messages start a new part if the last one has reached partBytes.
+// writeBatch stores a batch in one transaction. New messages start a new part (FTS5 table) if the last one has reached
+// partBytes.
 func (f indexDB) write(b *batch, partBytes int) error {
 	return f.update(func(u *writeTx) {
 		var parts []indexPart
@@ -184,7 +186,7 @@ func (f indexDB) write(b *batch, partBytes int) error {
 		if b.fillsGap() {
 			u.shrinkGap(b)
 		}
-		var target *indexPart // the part that receives the new messages
+		var target *indexPart // the FTS5 table that receives the new messages
 		added := 0
 		for _, d := range b.documents {
 			if d.edited && d.inThread {
@@ -353,9 +355,10 @@ func (f indexDB) find(ctx context.Context, query searchtext.Query, q *replica.Ma
 	return entries[:min(len(entries), q.Limit)], err
 }
 
-// match runs an FTS5 query against each part, newest first, until it has limit hits.
+// matchParts runs an FTS5 query against each table of the index, newest first, until it has limit hits.
 func (f indexDB) match(ctx context.Context, expression string, s searchScope, limit int) (hits []document, err error) {
-	tx, err := f.BeginTx(ctx, nil) // the transaction keeps parts from being dropped meanwhile
+	// The transaction keeps the index's FTS5 tables from being dropped during the search.
+	tx, err := f.BeginTx(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -381,7 +384,7 @@ func (f indexDB) match(ctx context.Context, expression string, s searchScope, li
 	return hits, err
 }
 
-// match searches this part and appends its results to hits, up to a total of limit.
+// match runs an FTS5 query against this part's table and appends its results to hits, up to a total of limit.
 func (p *indexPart) match(
 	ctx context.Context, tx *sql.Tx, hits []document, expression string, s searchScope, limit int,
 ) ([]document, error) {

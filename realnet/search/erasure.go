@@ -23,8 +23,9 @@ import (
 // erasures is an immutable summary of which messages have been erased in bulk. It is derived from the stored rows, so
 // it also covers erasures that arrive in a snapshot.
 type erasures struct {
-	lastErasure   uint64                         // log index of the latest erasure of any kind, when the rows were read
-	version       uint64                         // value of lastErasure when the maps last changed, or 0 if they are empty
+	lastErasure uint64 // log index of the latest erasure of any kind, when the rows were read
+	// version is the value of lastErasure when the two maps below last changed. It is 0 if they are empty.
+	version       uint64
 	erasedThrough map[chat.ConversationID]uint64 // highest erased sequence number, by conversation
 	accounts      map[chat.UID]bool
 }
@@ -98,8 +99,8 @@ func (x *Index) Purge(ctx context.Context, through raft.Index) error {
 	return nil
 }
 
-// eraseAllParts makes one pass over the parts and removes the erased messages from each. If bytes is true, it also
-// removes their terms from the disk.
+// eraseAllParts removes the erased messages from the search results of each part (FTS5 table) of the index. If bytes is
+// true, it also removes their terms from the disk.
 func (x *Index) eraseAllParts(ctx context.Context, bytes bool) error {
 	select {
 	case x.erasureSlot <- struct{}{}:
@@ -153,8 +154,8 @@ func (x *Index) withWriter(write func() error) (time.Duration, error) {
 	return time.Since(begin), err
 }
 
-// eraseNextPart processes the first part that starts at or after from and needs work, and returns the entry at which
-// that part ends.
+// eraseNextPart removes erased messages from the first part (FTS5 table) that starts at or after log entry from and
+// needs work. It returns the log entry at which that part ends.
 func (x *Index) eraseNextPart(from uint64, bytes bool) (next uint64, err error) {
 	next = math.MaxInt64
 	err = x.file.update(func(u *writeTx) {
@@ -180,8 +181,8 @@ func (x *Index) eraseNextPart(from uint64, bytes bool) (next uint64, err error) 
 	return next, err
 }
 
-// removeErased removes the erased messages from a part, and reports whether any messages remain. If none do, it drops
-// the part.
+// removeErased removes the erased messages from one part (FTS5 table) of the index, and reports whether any messages
+// remain. If none do, it drops the part.
 func (u *writeTx) removeErased(p *indexPart, e *erasures) bool {
 	var erased []uint64
 	var others bool

@@ -42,7 +42,9 @@ const (
 	pollInterval   = time.Second
 	maxCatchUpWait = 2 * time.Second // how long a search waits for the index to catch up
 	searchTimeout  = 2 * time.Second
-	partialAfter   = time.Second // see replica.Search.Partial
+	// partialAfter is the time after which a search that accepts partial results (replica.Search.Partial) returns the
+	// hits that it has found so far.
+	partialAfter = time.Second
 
 	// While the log grows by more than burstRate entries per second, indexing runs for only 1/burstTimeDivisor of the
 	// time, unless a search is waiting.
@@ -52,15 +54,17 @@ const (
 
 // Index is a full-text index that follows a store while Run is running. It is safe for concurrent use.
 type Index struct {
-	cfg       Config
-	wake      chan struct{} // capacity 1; wakes the indexing loop
-	damaged   chan error    // capacity 1; requests deletion of the file, with the reason
-	condemned atomic.Bool   // set while the store's rows are invalid and being fetched again
-	waiting   atomic.Int32  // number of searches and purges waiting for the index to catch up
+	cfg     Config
+	wake    chan struct{} // capacity 1; wakes the indexing loop
+	damaged chan error    // capacity 1; requests deletion of the file, with the reason
+	// condemned is set while the store's rows are invalid and are being fetched again from another server.
+	condemned atomic.Bool
+	waiting   atomic.Int32 // number of searches and purges waiting for the index to catch up
 	progress  atomic.Pointer[indexState]
 
 	newErasures chan struct{} // capacity 1; wakes followErasures
-	erasureSlot chan struct{} // semaphore held during an erasure pass over the parts
+	// erasureSlot is a semaphore that is held during a pass that removes erased messages from the index.
+	erasureSlot chan struct{}
 
 	logRate growthMeter // used only by the goroutine that calls step
 
@@ -73,17 +77,22 @@ type Index struct {
 	partBytes     int
 	maxLag        raft.Index
 	gaps          backfill
-	rebuildStart  time.Time // when the start of a build was logged, or zero if none is running
-	erased        *erasures // the most recently read erasures; nil until the first batch after the file is opened
-	// erasureVersions maps a part's first entry to the version of the erasures that has been applied to that part.
+	// rebuildStart is when the start of an index build was logged. It is zero if no build is running.
+	rebuildStart time.Time
+	// erased holds the bulk erasures that were last read from the store. It is nil until the first batch after the file
+	// is opened.
+	erased *erasures
+	// erasureVersions records, for each part (FTS5 table), which version of the bulk erasures has been applied to it.
+	// The key is the part's first log entry.
 	erasureVersions map[uint64]uint64
 }
 
-// indexState is an immutable snapshot of the index's state. The writer publishes a new one and then closes outdated.
+// indexState is an immutable snapshot of the index's state. The writer publishes a new one and then closes the old
+// one's superseded channel.
 type indexState struct {
 	logPosition
 	unavailable error  // why the index can't be used, or nil
-	build       *Build // nil if the index has no gaps
+	build       *Build // backfill progress; nil if the index is complete
 	outdated    chan struct{}
 }
 
@@ -96,7 +105,8 @@ var (
 	errSearchTimeout = errors.New("the search took too long: use rarer words, or name a conversation")
 )
 
-// New returns an Index without accessing any files. Pass replica.Recovered.Condemned as condemned.
+// New returns an Index without accessing any files. condemned says that the store's rows are invalid and are being
+// fetched again, as reported by replica.Recovered.Condemned.
 func New(cfg Config, condemned bool) *Index {
 	x := &Index{
 		cfg: cfg, wake: make(chan struct{}, 1), damaged: make(chan error, 1), partBytes: partBytes, maxLag: maxLag,
@@ -116,7 +126,8 @@ func (x *Index) Saved(s *replica.Save) {
 	if s.Condemn || s.Install != nil {
 		x.condemned.Store(s.Install == nil)
 	}
-	if s.Condemn { // the index was built from the condemned rows
+	// Discard the index, because it was built from rows that have turned out to be invalid.
+	if s.Condemn {
 		trySend(x.damaged, errCondemned)
 	}
 	if s.Condemn || (s.Applied != 0 && x.waiting.Load() > 0) {
@@ -203,8 +214,8 @@ func (g *growthMeter) isBurst(stored raft.Index, now time.Time) bool {
 	return g.inBurst
 }
 
-// step indexes the next batch and returns it, or returns nil if the index is currently disabled. Once the index has
-// reached the end of the log, step also fills a part of a gap.
+// indexNextBatch indexes the next batch and returns it, or returns nil if the index is currently disabled. Once the
+// index has reached the end of the log, it also backfills a batch of older messages that were skipped.
 func (x *Index) step() (*batch, error) {
 	x.writer.Lock()
 	defer x.writer.Unlock()

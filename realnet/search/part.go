@@ -22,7 +22,7 @@ type indexPart struct {
 	hasDeletions bool
 }
 
-// partBytes is the target size of a part, which is about 40,000 messages of a dozen words.
+// partBytes is the target size of one FTS5 table (part) of the index, which is about 40,000 messages of a dozen words.
 const partBytes = 8 << 20
 
 func newPart(from uint64) indexPart {
@@ -32,7 +32,7 @@ func newPart(from uint64) indexPart {
 // sql returns query with $part replaced by the table's name.
 func (p *indexPart) sql(query string) string { return strings.ReplaceAll(query, "$part", p.table) }
 
-// readParts returns all parts, oldest first.
+// readParts lists the FTS5 tables (parts) into which the index is divided, oldest first.
 func readParts(ctx context.Context, tx *sql.Tx) (parts []indexPart, err error) {
 	rows, err := tx.QueryContext(ctx, "SELECT id, bytes, stale FROM part ORDER BY id")
 	if err != nil {
@@ -55,7 +55,7 @@ func readParts(ctx context.Context, tx *sql.Tx) (parts []indexPart, err error) {
 	return parts, rows.Err()
 }
 
-// partOf returns the part whose range contains entry, or nil if entry precedes all parts.
+// partOf returns the index part (FTS5 table) that covers a log entry, or nil if the entry precedes all parts.
 func partOf(parts []indexPart, entry uint64) *indexPart {
 	if i := sort.Search(len(parts), func(i int) bool { return parts[i].from > entry }); i > 0 {
 		return &parts[i-1]
@@ -70,8 +70,8 @@ const createSQL = `CREATE VIRTUAL TABLE $part USING fts5(
 
 const mergeSQL = "INSERT INTO $part($part) VALUES ('optimize')"
 
-// ensurePart ensures that there is a part with spare capacity for a batch's new messages, which start at entry. It
-// returns all parts.
+// ensureWritablePart ensures that an index part (FTS5 table) has spare capacity for a batch's new messages, which start
+// at the given log entry. It returns all parts.
 func (u *writeTx) ensurePart(parts []indexPart, b *batch, entry uint64, partBytes int) []indexPart {
 	if b.fillsGap() {
 		return u.ensureGapPart(parts, b.gap, partBytes)
@@ -83,7 +83,8 @@ func (u *writeTx) ensurePart(parts []indexPart, b *batch, entry uint64, partByte
 		}
 		u.exec(last.sql(mergeSQL)) // merge the finished part, since a search reads every segment
 	}
-	if len(parts) == 0 || parts[len(parts)-1].from < b.gap.from { // the gap's messages can share this part
+	// Start the new table where the skipped range of the log starts, so that backfilled messages can share it.
+	if len(parts) == 0 || parts[len(parts)-1].from < b.gap.from {
 		entry = cmp.Or(b.gap.from, entry)
 	}
 	return append(parts, u.create(entry))
@@ -120,7 +121,7 @@ func (u *writeTx) rewrite(p *indexPart) {
 	u.exec("UPDATE part SET stale = false WHERE id = ?", p.from)
 }
 
-// drop deletes a part with all its messages.
+// dropPart deletes one FTS5 table of the index with all its messages.
 func (u *writeTx) drop(p *indexPart) {
 	u.exec("DROP TABLE " + p.table)
 	u.exec("DELETE FROM origin WHERE id >= ? AND id < ?", p.from, p.before)

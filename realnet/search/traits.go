@@ -17,7 +17,8 @@ import (
 
 const knownTraits = replica.HasLink | replica.HasFile | replica.IsThread
 
-// traitTerms returns the index terms for traits, each preceded by separator.
+// traitTerms returns the index terms for the has:link, has:file and is:thread traits that are set, each preceded by
+// separator.
 func traitTerms(separator string, traits replica.Traits) (terms string) {
 	for trait := replica.Traits(1); trait < knownTraits; trait <<= 1 {
 		if traits&trait != 0 {
@@ -110,7 +111,8 @@ func (b *batch) markRoots(rows Rows) error {
 	return nil
 }
 
-// readRoots loads the given thread roots, looking up each one's log entry in its activity row. It omits erased roots.
+// readRoots loads the given thread roots. It finds each root's log index in the database row that holds its thread
+// summary and reactions. It omits erased roots.
 func readRoots(rows Rows, places []rootRef) ([]chat.Message, error) {
 	var ofActivities, ofMessages []row.Range
 	for _, at := range places {

@@ -16,8 +16,8 @@ type vocabulary struct {
 	seed maphash.Seed
 	bits [1 << 17]atomic.Uint64 // 1 MiB, which gives 3% false positives with a million terms
 
-	// unloadedBelow is a log index. The terms of parts that start below it haven't been loaded into the filter yet.
-	// Only the writer changes it.
+	// unloadedBelow is a log index. The terms of the FTS5 tables that start below it haven't been loaded into the Bloom
+	// filter yet. Only the index writer changes it.
 	unloadedBelow atomic.Uint64
 }
 
@@ -61,7 +61,7 @@ func (v *vocabulary) mayHave(term string) bool {
 	return true
 }
 
-// readVocabulary loads the terms of one more part into the Bloom filter, newest part first.
+// readVocabulary loads the terms of one more FTS5 table into the Bloom filter, newest table first.
 func (f indexDB) readVocabulary() error {
 	if f.vocabulary.isComplete() {
 		return nil
