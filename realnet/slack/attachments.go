@@ -102,7 +102,8 @@ func (n Names) title(text, url string) string {
 		return bold(n.mrkdwn(text))
 	case label == "":
 		return n.link("", url)
-	case strings.ContainsAny(label, "[]"): // as in Alertmanager's [FIRING:1]
+	case strings.ContainsAny(label, "[]"):
+		// Square brackets, as in Alertmanager's [FIRING:1], can't appear in a link's label.
 		return joinLines(bold(label), n.link("", url))
 	}
 	return bold(n.link(text, url))

@@ -8,8 +8,9 @@ import (
 
 // Post is a new message from a bot or webhook, converted to Parley's text.
 type Post struct {
-	Text     string
-	Literals []int // offsets of the literal @ signs; see TextAndLiterals
+	Text string
+	// Literals holds the offsets in Text of the @ signs that Slack treats literally, and that must not become mentions.
+	Literals []int
 
 	AttachmentsLine int      // the 1-based line at which the attachments start, or would start
 	LeftOut         []string // unsupported elements, such as `button "Approve"`; also listed in Text

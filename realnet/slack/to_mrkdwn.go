@@ -96,7 +96,8 @@ func (ids IDs) convertToken(s string, before rune) (string, int) {
 		}
 	case hasPrefixFold(s, "http://"), hasPrefixFold(s, "https://"),
 		hasPrefixFold(s, "www.") && !strings.ContainsRune("./-", before):
-		whole := s[:addressLength(s)] // contains no mentions, even after the link itself ends
+		// Consume everything up to the next delimiter. It contains no mentions, even after the link itself ends.
+		whole := s[:addressLength(s)]
 		switch url := leadingLink(whole); {
 		case url == "":
 			return escape(whole), len(whole)
