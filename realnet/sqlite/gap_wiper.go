@@ -37,7 +37,8 @@ type gapWiper struct {
 
 type writeMethod = func(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32
 
-// wipeGaps installs a gapWiper on c's database file.
+// installGapWiper hooks the writes to the connection's database file, so that the unused space inside each page is
+// zeroed before the page is written.
 func (c *conn) wipeGaps() error {
 	if err := c.fault(lib.Xsqlite3_file_control(c.tls, c.db, 0, lib.SQLITE_FCNTL_FILE_POINTER, c.out)); err != nil {
 		return err
@@ -54,7 +55,8 @@ func (c *conn) wipeGaps() error {
 	return nil
 }
 
-// writeWiped implements xWrite for a gapWiper: it zeroes the page's gap and then writes the page.
+// writeWiped is the replacement for SQLite's xWrite. It zeroes the unused space between a B-tree page's cell pointers
+// and its cells, and then writes the page.
 func writeWiped(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32 {
 	w := at[gapWiper](at[lib.Tsqlite3_file](file).FpMethods)
 	if page := uint32(offset/usualPage) + 1; !w.disabled && n == usualPage && offset%usualPage == 0 &&
@@ -65,7 +67,8 @@ func writeWiped(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32 
 	return (*(*writeMethod)(unsafe.Pointer(&w.originalWrite)))(tls, file, from, n, offset)
 }
 
-// limitWiper disables the gapWiper if the database has maxWipablePages pages or more, and enables it otherwise.
+// limitWiper turns off the zeroing of unused page space if the database has maxWipablePages pages or more, and turns it
+// on otherwise.
 func (c *conn) limitWiper() error {
 	pages, err := c.number("PRAGMA page_count")
 	if err == nil {

@@ -22,10 +22,11 @@ const (
 
 // Purge erases deleted data from the disk. When it returns nil, no file contains any byte of a row or log entry that
 // was deleted or overwritten before the call, no staged snapshot has an index below through, and the free pages have
-// been returned to the file system. A pre-repair copy (see Aside) is kept.
+// been returned to the file system. The copy of the database that was made before a repair (see Aside) is kept.
 //
 // Purge may run concurrently with all other methods, and delays a Save by at most one short step. It can be retried
-// after an error. If writing to the database itself fails, the store is poisoned, as after a failed Save.
+// after an error. If writing to the database itself fails, the store is poisoned (unusable until it is reopened), as
+// after a failed Save.
 //
 // Deleted cells and freed pages are zeroed by the Save that deletes them, and gaps in pages by the checkpoint
 // (gap_wiper.go). Purge only has to truncate the free pages and empty the WAL, so its cost depends only on how much has
@@ -77,7 +78,7 @@ func (s *Store) betweenSaves(ctx context.Context, do func() error) error {
 	return do()
 }
 
-// poisonOnError poisons the store if err, an error from the write connection, is not nil.
+// poisonOnError marks the store as unusable ("poisoned") if err, an error from the write connection, is not nil.
 func (s *Store) poisonOnError(doing string, err error) error {
 	if err == nil {
 		return nil
@@ -147,7 +148,8 @@ func (c *conn) vacuum(most int64) (n int64, err error) {
 		n, err = c.number("PRAGMA freelist_count")
 	}
 	if err != nil {
-		_ = c.exec("ROLLBACK") // the rollback error is ignored, as in save
+		// A failed rollback is ignored, because the original error is the one to report.
+		_ = c.exec("ROLLBACK")
 		return 0, err
 	}
 	return free - n, c.run("COMMIT")

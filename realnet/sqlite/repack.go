@@ -53,7 +53,7 @@ func (s *Store) repack(ctx context.Context) error {
 	if err != nil || !sparse {
 		return err
 	}
-	// Installing a snapshot packs the rows anyway.
+	// errInstalled is harmless here: a snapshot was installed meanwhile, and that packs the rows anyway.
 	if err := s.rewrite(ctx); err != nil && !errors.Is(err, errInstalled) {
 		return fmt.Errorf("copy the database into a smaller file: %w", endingInUse(err))
 	}

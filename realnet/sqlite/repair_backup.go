@@ -138,8 +138,9 @@ func (s *Store) releaseAside() error {
 	return errors.Join(s.disk.Rename(filepath.Join(s.dir, asideName), draft), s.disk.RemoveAll(draft))
 }
 
-// keepDamaged makes the pre-repair copy before a snapshot replaces corrupt or condemned rows. Nothing else that a Save
-// deletes needs a copy: log entries are deleted only once intact rows contain their effects.
+// backUpBeforeInstall copies the database before a snapshot replaces rows that are corrupt or were condemned (found to
+// differ from the other servers'). Nothing else that a Save deletes needs a copy: log entries are deleted only once
+// intact rows contain their effects.
 func (s *Store) keepDamaged(v *replica.Save) error {
 	if v.Condemn {
 		why := "its rows were condemned: they were not those of the other servers"

@@ -24,9 +24,11 @@ import (
 const (
 	rowsPerBatch    = 1024 // rows copied per read transaction
 	entriesPerBatch = 256
-	// draftCheckpointFrames keeps the draft's checkpoints small, so that its syncs don't delay those of saves.
+	// draftCheckpointFrames is the WAL size, in frames, at which the new database of a rewrite is checkpointed. Small
+	// checkpoints keep its syncs from delaying those of saves.
 	draftCheckpointFrames = 256
-	// After maxCatchUpRounds rounds of catching up, saves are blocked until the rest is copied, however large it is.
+	// maxCatchUpRounds limits how often a rewrite recopies the rows that concurrent saves have changed. After that,
+	// saves are blocked until the rest is copied, however large it is.
 	maxCatchUpRounds = 16
 )
 
@@ -50,11 +52,11 @@ func (ch *changes) note(effects []row.Effect, cutFrom raft.Index, installed bool
 // rewrite is the state of a running rewrite: the draft database and the position up to which it has been filled.
 type rewrite struct {
 	store       *Store
-	draft       *conn       // nil once closed
+	draft       *conn       // the new database; nil once closed
 	table       int         // index of the table being copied; earlier tables are complete
 	after       []row.Value // last key copied from that table, or nil if there is none yet
 	logCopiedTo raft.Index  // index of the last log entry copied
-	digest      row.Digest  // digest of the draft's rows
+	digest      row.Digest  // digest of the rows copied so far
 }
 
 var errInstalled = errors.New("a snapshot was installed meanwhile")
@@ -142,7 +144,7 @@ func (s *Store) rewrite(ctx context.Context) (err error) {
 	})
 }
 
-// catchUp copies data until the draft is missing only the changes of the last few saves.
+// catchUp copies data into the new database until it is missing only the changes of the last few saves.
 func (r *rewrite) catchUp(ctx context.Context) error {
 	s := r.store
 	for pace := s.pace(); r.table < len(s.tables); {
@@ -179,7 +181,7 @@ func (r *rewrite) copyRound(ctx context.Context) (n int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	// Write the draft between read transactions, to keep those short.
+	// Commit the writes to the new database before each read of the old one, to keep read transactions short.
 	read := func(fn func(*conn, head) error) error {
 		if err := errors.Join(ctx.Err(), s.checkRewriteSpace(0), r.commit()); err != nil {
 			return err
@@ -343,7 +345,8 @@ func (r *rewrite) close() error {
 	return closeReader(c)
 }
 
-// switchToDraft replaces the database with the draft. The WAL must be empty, and no reader may be running.
+// switchToDraft replaces the database file with its rewritten copy. The WAL must be empty, and no reader may be
+// running.
 func (s *Store) switchToDraft() error {
 	if err := s.renewReaders(); err != nil {
 		return err

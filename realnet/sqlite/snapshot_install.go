@@ -54,13 +54,15 @@ func (b *rowBatch) flush() error {
 	return err
 }
 
-// largestWithoutWAL is the largest snapshot that certainly fits in maxWipablePages. Only a checkpoint turns the gap wiper off
-// for a larger database.
+// largestWithoutWAL is the size limit, in bytes, for installing a snapshot without a WAL. Such a snapshot certainly
+// fits in maxWipablePages. A larger database must have the zeroing of unused page space turned off, which only a
+// checkpoint does.
 const largestWithoutWAL = maxWipablePages * usualPage / 8
 
-// withoutWAL commits a draft's open transaction, runs work in a transaction that writes directly to the database file,
-// and opens another. A draft is discarded after a crash, so a WAL would only double the writes and the disk space.
-// The journal in memory stays small, because SQLite does not journal pages that it appends.
+// withoutWAL commits the open transaction of a database that is still being built, runs work in a transaction that
+// writes directly to the database file, and opens another. Such a database is discarded after a crash, so a WAL would
+// only double the writes and the disk space. The journal in memory stays small, because SQLite does not journal pages
+// that it appends.
 func (c *conn) withoutWAL(work func() error) error {
 	if err := c.switchJournal("memory"); err != nil {
 		return err

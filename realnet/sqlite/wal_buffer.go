@@ -23,7 +23,7 @@ type walBuffer struct {
 	data     [124 << 10]byte // SQLite writes less than 128 KiB at once
 }
 
-// commit commits the open transaction through a walBuffer.
+// commit commits the open transaction, coalescing its WAL writes into fewer system calls.
 func (c *conn) commit() error { return c.joiningWrites(func() error { return c.run("COMMIT") }) }
 
 // joiningWrites calls work, which is part of the open transaction, with its WAL writes coalesced by a walBuffer.
