@@ -159,7 +159,7 @@ func (h *handler) openFile(r *http.Request, who transfer.Caller) (*transfer.Down
 	}
 	d, err := h.gateway.OpenFile(r.Context(), httpbase.ConnOf(r), who, key.ID)
 	if err == nil && d.File.Sum != key.Sum {
-		_ = d.Close() // nothing was read
+		_ = d.Close() // the error is ignored: nothing was read
 		return nil, none
 	}
 	return d, err
@@ -211,7 +211,7 @@ func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.C
 	// The ETag is weak, because other server versions may encode the preview differently.
 	etag := fmt.Sprintf(`W/"%x-%s"`, d.File.Sum, shape)
 	if r.Header.Get("If-None-Match") == etag {
-		_ = d.Close() // nothing was read
+		_ = d.Close() // the error is ignored: nothing was read
 		setFileHeaders(w.Header(), "", "image/png", etag, true)
 		cacheIfEmoji(w.Header(), d.File)
 		// The browser keeps its cached Content-Disposition, as it does the content type.
@@ -223,7 +223,7 @@ func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.C
 	ctx, cancel := context.WithTimeout(r.Context(), previewTimeout)
 	defer cancel()
 	preview, err := h.previewer.Preview(ctx, d, d.File.Size, shape)
-	_ = d.Close() // the file was only read
+	_ = d.Close() // the error is ignored: the file was only read
 	switch {
 	case errors.Is(err, media.ErrNoPreview):
 		return &transfer.Refusal{Code: codeNoPreview, Why: err.Error()}

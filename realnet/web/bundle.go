@@ -89,7 +89,8 @@ func isShared(name string) bool {
 		!slices.Contains(entryModules, name) && !slices.Contains(classicScripts, name)
 }
 
-// partEntry returns the module that a part's loader imports: parts/find/find.js for every file in parts/find.
+// partEntry returns the entry module of an on-demand part of the web app. For every file in parts/find, that is
+// parts/find/find.js.
 func partEntry(name string) string {
 	folder := path.Dir(name)
 	return folder + "/" + path.Base(folder) + ".js"
@@ -146,7 +147,8 @@ func (b *bundler) entryImports() (code string) {
 	return code
 }
 
-// buildModule writes an entry module or a part. A part exports everything that its modules export, which tests rely on.
+// buildModule bundles one of index.html's entry modules, or a part of the web app that is loaded on demand. Such a part
+// exports everything that its modules export, which tests rely on.
 func (b *bundler) buildModule(entry string, exports []string) {
 	code := b.sources[entry]
 	banner := needShared
@@ -204,7 +206,7 @@ func (b *bundler) write(name, code, shared, banner string) {
 	}
 }
 
-// inMemory returns the plugin that finds the modules for write.
+// inMemoryPlugin returns the esbuild plugin that resolves and loads imports from b.sources instead of the disk.
 func (b *bundler) inMemory(name, code, shared string) api.Plugin {
 	resolve := func(args api.OnResolveArgs) (api.OnResolveResult, error) {
 		target, isAbsolute := strings.CutPrefix(args.Path, "/")

@@ -53,7 +53,8 @@ func (c *certificate) load() (*tls.Certificate, error) {
 // the connection limits also bound concurrent requests.
 func (c *certificate) config() *tls.Config {
 	return &tls.Config{NextProtos: []string{"http/1.1"}, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-		cert, _ := c.load() // watch reports the error
+		// The error is ignored here, because the watch goroutine raises a warning about it.
+		cert, _ := c.load()
 		return cert, nil
 	}}
 }

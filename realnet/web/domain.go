@@ -93,8 +93,8 @@ func DNSRecords(domain string, server realnet.Member) []*wire.DNSRecord {
 		certs.Record((&chat.Domain{Name: domain}).ServerName(id), id, server.Address)}
 }
 
-// siteAnnouncer publishes one of the server's sites in its status and to its peers: the domain's site if there is one,
-// and otherwise the site configured by flags.
+// siteAnnouncer publishes the web app's address in the server's status and to its peers. A server can have two sites.
+// The one for the cluster's domain is announced if it exists, and otherwise the one configured by flags.
 type siteAnnouncer struct {
 	mu                   sync.Mutex
 	flagSite, domainSite *handler

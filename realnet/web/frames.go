@@ -33,9 +33,9 @@ func badRequest(err error) object { return object{"code": codeBadRequest, "why":
 
 func replyJSON(r *wire.Reply) json.RawMessage { return appendReplyJSON(nil, r) }
 
-// decodeFrame decodes a ClientFrame from protobuf JSON and sets the credentials of every call and attach to those of d.
-// Invalid calls are removed and returned as error replies. The web app escapes braces in strings as \u007b, so that
-// counting braces counts only objects.
+// decodeFrame decodes a browser's ClientFrame from protobuf JSON, and fills in the device's credentials on every call
+// and feed subscription. Invalid calls are removed and returned as error replies. The web app escapes braces in strings
+// as \u007b, so that counting braces counts only objects.
 func decodeFrame(text []byte, d *device) (f *wire.ClientFrame, refused []*wire.Reply, err error) {
 	if n := bytes.Count(text, []byte("{")); n > maxObjects {
 		return nil, nil, fmt.Errorf("a frame of %d objects, at most %d", n, maxObjects)

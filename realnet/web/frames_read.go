@@ -66,7 +66,8 @@ func fieldsOf(m protoreflect.MessageDescriptor) plainFields {
 	return all
 }
 
-// plainJSON is the fast-path parser. It sets failed and stops at the first input that isn't plain JSON.
+// plainJSON is the fast-path parser for client frames. It sets failed and stops at the first input that it doesn't
+// support, such as whitespace, an escape or a null.
 type plainJSON struct {
 	rest   []byte
 	failed bool

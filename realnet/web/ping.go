@@ -25,7 +25,9 @@ const (
 	minBytesPerSecond = 8 << 10
 	maxBacklog        = 40 * time.Second
 
-	pongLateAfter = 2 * time.Second // added to the estimated backlog
+	// pongLateAfter, plus the estimated backlog, is how long a pong may take before the socket's outgoing frames are
+	// paused.
+	pongLateAfter = 2 * time.Second
 )
 
 var errNoPong = errors.New("the browser has not answered a ping in time")
@@ -33,7 +35,8 @@ var errNoPong = errors.New("the browser has not answered a ping in time")
 // traffic tracks a socket's recent activity and estimates its send backlog.
 type traffic struct {
 	lastRead, lastWrite timestamp // time of the last frame in each direction
-	drainedAt           timestamp // when everything written would have arrived at minBytesPerSecond
+	// drainedAt estimates when everything written so far will have arrived, assuming a rate of minBytesPerSecond.
+	drainedAt timestamp
 }
 
 func (t *traffic) recordWrite(bytes int) {

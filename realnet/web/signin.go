@@ -171,7 +171,8 @@ func (h *handler) logOut(r *http.Request, d *device) {
 	if d == nil {
 		return
 	}
-	// A Void with this sequence number is rejected with the device's next expected number.
+	// The device's next sequence number is unknown here. Send a no-op command (Void) with one that is far too high,
+	// because the rejection reports the expected number.
 	const beyondAll = 1 << 52
 	next := h.callWithRetry(r,
 		&wire.Call{Device: d.id(), Secret: d.secret(), Dseq: beyondAll, What: &wire.Call_Void{Void: &wire.Void{}}})

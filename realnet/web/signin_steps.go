@@ -19,7 +19,8 @@ import (
 	"parley/realnet/web/internal/httpbase"
 )
 
-const maxStepRequest = 1 << 10 // bytes
+// maxSignInStepBytes limits the body of a request that prepares a sign-in or a password reset.
+const maxStepRequest = 1 << 10
 
 var (
 	base64Of32Bytes = regexp.MustCompile(`^[\w-]{43}$`)

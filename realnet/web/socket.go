@@ -39,9 +39,10 @@ func releaseBuffer(b *bytes.Buffer) {
 
 // relay connects one browser tab's WebSocket to its gateway session.
 type relay struct {
-	ws      *websocket.Conn
-	conn    *realnet.GatewayConn
-	stream  net.Conn // what ws writes to: conn, or a TLS connection over it
+	ws   *websocket.Conn
+	conn *realnet.GatewayConn
+	// stream is what the WebSocket writes to: conn itself, or a TLS connection on top of it.
+	stream  net.Conn
 	session *realnet.GatewaySession
 	device  *device
 	traffic traffic
@@ -90,7 +91,8 @@ func (h *handler) serveSocket(w http.ResponseWriter, r *http.Request) {
 			defer tellServers()
 		}
 		if slices.ContainsFunc(f.GetClosings(), (*wire.Closing).GetMoved) {
-			// It is this tab's turn to move, so even a hidden tab should reconnect without delay.
+			// This server is about to stop and it is this tab's turn to move, so even a hidden tab should reconnect
+			// without delay.
 			return p.writeLastFrame(f, &wire.Beat{})
 		}
 		if slices.ContainsFunc(f.GetClosings(), isPlainResume) && h.sockets.Load() > maxSearchingTabs &&

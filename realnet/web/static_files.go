@@ -75,7 +75,7 @@ type pageVersion struct {
 
 var indentation = regexp.MustCompile(`\n +`)
 
-// pageSources returns the embedded files by their path below page, such as lib/dom.js.
+// webAppSources returns the web app's embedded source files by their path below the page directory, such as lib/dom.js.
 func pageSources() map[string]string {
 	sources := map[string]string{}
 	// The files are in memory, so nothing here can fail.
@@ -92,7 +92,8 @@ func pageSources() map[string]string {
 
 var currentPage = sync.OnceValue(func() pageVersion { return linkPage(bundlePage(api.SourceMapNone)) })
 
-// bundlePage panics if the embedded sources don't compile, which any test that starts a web server would notice.
+// bundlePage bundles the web app's embedded sources. It panics if they don't compile, which any test that starts a web
+// server would notice.
 func bundlePage(sourceMap api.SourceMap) map[string]string {
 	sources := pageSources()
 	sources["index.html"] = indentation.ReplaceAllString(sources["index.html"], "\n")

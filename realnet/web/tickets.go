@@ -32,7 +32,8 @@ const (
 	maxTicketsRequest = 8 << 10 // bytes
 )
 
-// ticketKeys holds the current and previous keys that decrypt tickets for this server.
+// ticketKeys holds the current and previous keys that decrypt tickets for this server. A ticket is a single-use,
+// encrypted copy of a browser's session credential.
 type ticketKeys struct {
 	mu   sync.Mutex
 	keys [2]ticketKey // newest first
@@ -106,8 +107,8 @@ type ticket struct {
 	Ticket  []byte `json:"ticket"`
 }
 
-// issueTickets serves one ticket per server for the request's device. As for a WebSocket, the request must name that
-// device in its query.
+// issueTickets serves one single-use ticket per server, with which the browser can obtain a session cookie under that
+// server's host name. As for a WebSocket, the request must name its device in the query.
 func (h *handler) issueTickets(w http.ResponseWriter, r *http.Request) {
 	d, who := h.identify(r)
 	if who.GetCode() != "" {

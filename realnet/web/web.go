@@ -230,9 +230,10 @@ type handler struct {
 	sockets   atomic.Int64 // number of open WebSockets
 	listening atomic.Bool  // whether the site's port is open
 
-	pageURL   string // the URL that users open
-	address   string // the origin that reaches only this server; empty if there is none
-	cookieKey []byte // encrypts the cookie for Site.ownName
+	pageURL string // the URL that users open
+	address string // the origin that reaches only this server; empty if there is none
+	// cookieKey encrypts the session cookie that is set under this server's own host name.
+	cookieKey []byte
 	tickets   ticketKeys
 	bots      *webapi.API
 
