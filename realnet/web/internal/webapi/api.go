@@ -128,14 +128,15 @@ type apiCall struct {
 	warnings    []warning
 	isScheduled bool // the message is scheduled, so its mentions can't be resolved yet
 
-	// withView sets the remaining fields.
-	bot      chat.UID
-	botName  string
-	level    uint8
-	maxBody  int
-	maxPage  int // the page-messages setting
-	options  chat.BotOptions
-	caughtUp bool // this server has applied everything acknowledged before the request
+	// The remaining fields are filled in from the replica's state on each call of withView.
+	bot     chat.UID
+	botName string
+	level   uint8
+	maxBody int
+	maxPage int // the cluster's page-messages setting
+	options chat.BotOptions
+	// caughtUp is set once this server has applied every write that was acknowledged before the request.
+	caughtUp bool
 }
 
 // newCall starts a call with the same timeout as a webhook post. The caller must call end.

@@ -140,8 +140,9 @@ func (args apiArguments) content() (slack.Content, error) {
 
 // apiPage is the page of a paginated list that a call requests.
 type apiPage struct {
-	list  string // identifies the list; a cursor is valid only for the list that issued it
-	after string // position decoded from the cursor; empty for the first page
+	list string // identifies the list; a cursor is valid only for the list that issued it
+	// after is the position that was decoded from the pagination cursor. It is empty for the first page.
+	after string
 	limit int
 }
 

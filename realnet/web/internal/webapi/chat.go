@@ -69,7 +69,8 @@ func (d apiDraft) post() replica.Post {
 	return replica.Post{Command: d.send, AttachmentsLine: uint64(d.attachmentsLine)}
 }
 
-// draft prepares a new message. If thread is not empty, it is the ts of a message in the thread to reply to.
+// draftMessage prepares a new message. If thread is not empty, it is the Slack timestamp ID (ts) of a message in the
+// thread to reply to.
 func (c *apiCall) draft(in apiChannel, thread string, text slack.Post, files []chat.File) (apiDraft, error) {
 	d := apiDraft{in: in}
 	names := (&chat.Attachments{List: files}).Names()
@@ -217,7 +218,8 @@ func (c *apiCall) showStored(
 	return in, m, shown[0], nil
 }
 
-// targetMessage finds the message identified by the "channel" argument and the ts in the named argument.
+// targetMessage finds the message identified by the "channel" argument and by the Slack timestamp ID (ts) in the named
+// argument.
 func (c *apiCall) targetMessage(argument string) (in apiChannel, m chat.Message, err error) {
 	if in, err = c.channel(c.args["channel"]); err == nil {
 		m, err = c.message(in, c.args[argument])
@@ -293,7 +295,8 @@ func (c *apiCall) deleteMessage() (object, error) {
 	return object{"channel": c.channelID(in), "ts": c.args["ts"]}, err
 }
 
-// targetItem is targetMessage for the reaction and pin methods, which use other argument and error names.
+// targetItem finds the message that a reaction or pin method refers to. It is like targetMessage, but those methods use
+// other argument and error names.
 func (c *apiCall) targetItem() (apiChannel, chat.Message, error) {
 	in, m, err := c.targetMessage("timestamp")
 	if _, _, wellFormed := parseTS(c.args["timestamp"]); !wellFormed {

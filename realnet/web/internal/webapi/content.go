@@ -18,7 +18,9 @@ const (
 	partsLeftOut     = "parts_left_out" // unsupported elements, such as buttons, were dropped
 	messageTruncated = "message_truncated"
 	noSuchSubteam    = "no_such_subteam" // <!subteam^ID> matches no user group
-	mentionMissed    = "mention_missed"  // a user group is empty, or a member is suspended or not in the conversation
+	// mentionMissed means that a mentioned user group is empty, or that one of its members is suspended or not in the
+	// conversation.
+	mentionMissed = "mention_missed"
 )
 
 // turnsMentionsOff reports whether the link_names and parse arguments disable bare @name mentions, which are enabled by
@@ -45,8 +47,9 @@ func postOf(content slack.Content, mentionsOff bool, names slack.Names) slack.Po
 // mentionPattern matches a mention, including the inert form with a full-width ＠ that chat.Disarm produces.
 var mentionPattern = regexp.MustCompile(`[@＠][A-Za-z0-9][A-Za-z0-9._-]*`)
 
-// restoreMentions undoes chat.Disarm in the response to a call that disabled mentions, so that the caller sees the text
-// it sent. Later readers still get ＠, because they might repost the text with mentions enabled.
+// restoreMentions turns the neutralised ＠ of mentions back into @ in the response to a call that disabled mentions, so
+// that the caller sees the text it sent. Later readers still get ＠, because they might repost the text with mentions
+// enabled.
 func (c *apiCall) restoreMentions(stored string) string {
 	if !c.hasMentionsOff() || !strings.Contains(stored, "＠") {
 		return stored

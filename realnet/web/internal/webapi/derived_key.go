@@ -13,7 +13,8 @@ import (
 	"parley/core/chat"
 )
 
-// derivedKey returns the idempotency key for a message whose sender supplied none. See chat.DerivedKey.
+// derivedKey computes an idempotency key from the token and the message's content, for a message whose sender supplied
+// no key. See chat.DerivedKey.
 func derivedKey(token string, send chat.Send) chat.PostKey {
 	// Sort the names, because a group's names are in canonical order only after its first message.
 	names := strings.Split(chat.Key(send.To), ",")

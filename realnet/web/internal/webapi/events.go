@@ -12,7 +12,8 @@ type apiEvent struct {
 	body   any
 	kind   string // distinguishes events from the same log entry
 	dateMs int64
-	toBot  bool // see redelivery.Offer.ToBot
+	// toBot is set if the message is addressed to the bot, as a direct message or a mention.
+	toBot bool
 }
 
 const mentionEvent = "app_mention"
@@ -45,7 +46,7 @@ func (v botView) findForEvent(id chat.ConversationID) apiChannel {
 	return in
 }
 
-// backlogCutoff records when a socket started following its feed. Earlier events are its backlog.
+// backlogCutoff records when a bot's socket started following its event feed. Earlier events are its backlog.
 type backlogCutoff struct {
 	dateMs   int64
 	position uint64

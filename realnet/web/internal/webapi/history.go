@@ -24,8 +24,8 @@ func tsOf(dateMs int64, seq uint64) string {
 	return fmt.Sprintf("%010d.%06d", max(dateMs, 0)/1000, seq%tsNumbers)
 }
 
-// parseTS parses a ts or a time in seconds. Trailing zeros may be missing, because some programs store a ts as a
-// number.
+// parseTS parses a Slack timestamp ID (ts) or a time in seconds. Trailing zeros may be missing, because some programs
+// store a ts as a number.
 func parseTS(text string) (seconds, millionths uint64, ok bool) {
 	whole, fraction, _ := strings.Cut(text, ".")
 	seconds, err := strconv.ParseUint(whole, 10, 40)
@@ -57,8 +57,8 @@ func (c *apiCall) messageAt(in apiChannel, seq uint64) (chat.Message, error) {
 	return t.Messages[0], nil
 }
 
-// message finds a message by ts. It accepts this API's format, and falls back to the date-based format of Slack and of
-// exports.
+// messageByTS finds a message by its Slack timestamp ID (ts). It accepts this API's format, and falls back to the
+// date-based format of Slack and of exports.
 func (c *apiCall) message(in apiChannel, ts string) (chat.Message, error) {
 	seconds, millionths, ok := parseTS(ts)
 	if !ok {
@@ -77,8 +77,8 @@ func (c *apiCall) message(in apiChannel, ts string) (chat.Message, error) {
 
 func dateOfTS(seconds, millionths uint64) int64 { return int64(seconds*1000 + millionths/1000) }
 
-// messageBySeqTS resolves a ts in this API's format. The seconds must match too, so that a ts from before a restore
-// can't resolve to a new message.
+// messageBySeqTS finds a message by a Slack timestamp ID (ts) whose fraction holds the last digits of the message's
+// sequence number. The seconds must match too, so that a ts from before a restore can't resolve to a new message.
 func (c *apiCall) messageBySeqTS(in apiChannel, seconds, millionths uint64) (chat.Message, error) {
 	for millions := int64(in.Last / tsNumbers); millions >= 0 && millionths < tsNumbers; millions-- {
 		seq := uint64(millions)*tsNumbers + millionths
@@ -93,8 +93,9 @@ func (c *apiCall) messageBySeqTS(in apiChannel, seconds, millionths uint64) (cha
 	return chat.Message{}, errNoMessage
 }
 
-// unambiguousMessageAt returns message seq if it has the date dateMs and that date can't refer to a neighbouring
-// message. An export gives each message a unique millisecond, so it shifts the messages in a burst to later dates.
+// unambiguousMessageAt returns the message with sequence number seq if it has the date dateMs and that date can't refer
+// to a neighbouring message. An export gives each message a unique millisecond, so it shifts the messages in a burst to
+// later dates.
 func unambiguousMessageAt(dateMs int64, seq uint64, around []chat.Message) (chat.Message, error) {
 	i := slices.IndexFunc(around, func(m chat.Message) bool { return m.Seq == seq && m.Date == dateMs })
 	mayBeMeant := func(m chat.Message) bool {
@@ -115,8 +116,8 @@ func (c *apiCall) threadRoot(in apiChannel, ts string) (chat.Message, error) {
 	return m, remapError(err, "message_not_found", "thread_not_found")
 }
 
-// boundary resolves the "oldest" or "latest" argument to a cut. If the argument identifies a message, side says which
-// side of it the cut is on.
+// resolveBoundary converts the "oldest" or "latest" argument to a cut, which is a position between two messages. If the
+// argument identifies a message, side says whether the cut is before or after it.
 func (c *apiCall) boundary(t timeline, argument string, side side, unset cut) (cut, error) {
 	seconds, millionths, ok := parseTS(cmp.Or(c.args[argument], "0"))
 	if !ok {
@@ -149,7 +150,8 @@ func (c *apiCall) boundary(t timeline, argument string, side side, unset cut) (c
 	return at, nil
 }
 
-// boundaryCandidate is one interpretation of a boundary: a message's ts fraction, and the side on which to cut.
+// boundaryCandidate is one way to interpret the "oldest" or "latest" argument: the fractional part of a message's
+// timestamp ID, and whether the range boundary lies before or after that message.
 type boundaryCandidate struct {
 	millionths uint64
 	side       side

@@ -194,8 +194,8 @@ func (a *API) lookUpForHook(ctx context.Context, ids *slackIDs) error {
 	})
 }
 
-// warningFor returns the comma-separated Web API warning codes for a post. body is the text after Disarm, which can
-// truncate a text that did fit, because ＠ takes more bytes than @.
+// warningFor returns the comma-separated Web API warning codes for a post. body is the text after its literal mentions
+// were neutralised. That step can truncate a text that did fit, because ＠ takes more bytes than @.
 func (a *API) warningFor(text slack.Post, body string, ids slackIDs) string {
 	var words []string
 	wasCut := strings.ReplaceAll(body, "＠", "@") != strings.ReplaceAll(text.Text, "＠", "@")

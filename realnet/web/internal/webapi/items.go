@@ -55,7 +55,7 @@ func (c *apiCall) listPins() (object, error) {
 	return object{"items": items}, err
 }
 
-// pinnedIn returns the pinned messages, the newest first. Each has an Activity.
+// pinnedIn returns a conversation's pinned messages, newest first. The Activity field of each is non-nil.
 func (c *apiCall) pinnedIn(in apiChannel) (pinned []chat.Message, _ error) {
 	q := replica.ListMessages{Kind: replica.Pins, In: in.where(), Limit: 100}
 	for more := in.ID != 0; more; more = q.Before != 0 {

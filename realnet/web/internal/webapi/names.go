@@ -21,8 +21,11 @@ func (a *API) userID(uid chat.UID) string { return a.ids.ID('U', uint64(uid)) }
 // apiChannel is a conversation as the bot sees it. A direct or group conversation has no ID until its first message.
 type apiChannel struct {
 	chat.Summary
-	others []uint64 // members of a group that has no ID yet, excluding the bot
-	byID   bool     // the caller passed an ID, so a reused name must not match
+	// otherMembers lists the members, except the bot, of a group DM that has no messages and therefore no ID yet.
+	others []uint64
+	// byID is set if the caller identified the conversation by ID, so that another one that reuses its name must not
+	// match.
+	byID bool
 }
 
 // channelID returns the Slack-style ID of a conversation. A direct conversation is identified by the other user, so
@@ -210,8 +213,8 @@ func (c *apiCall) channel(text string) (in apiChannel, err error) {
 	return in, cmp.Or(failed, err)
 }
 
-// channelByID finds the conversation that a command's result refers to. It doesn't accept a restored copy, whose
-// sequence numbers may differ.
+// channelByID finds the conversation that a command's result refers to. It doesn't accept a copy of that conversation
+// that was restored from a backup, whose sequence numbers may differ.
 func (c *apiCall) channelByID(id chat.ConversationID) (apiChannel, error) {
 	in, err := c.channel(c.ids.ID('C', uint64(id)))
 	if err == nil && in.ID != id {

@@ -45,7 +45,7 @@ func (c *apiCall) recordRejection(method string, err error) {
 	c.cfg.Gateway.NoteRefusal(trust.TokenHash(token), e.code, method, channel)
 }
 
-// recordEarlyRejection is recordRejection for a call whose body was not read, so the token can come only from the
+// recordEarlyRejection records why a call failed before its body was read. The bot's token can then come only from the
 // header.
 func (a *API) recordEarlyRejection(r *http.Request, method string, err error) {
 	(&apiCall{API: a, r: r}).recordRejection(method, err)

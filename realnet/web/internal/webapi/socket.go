@@ -96,7 +96,7 @@ type botSocket struct {
 	botID   string
 	began   time.Time // the origin of the redelivery machine's clock
 
-	// followFeed owns these fields. opened doesn't change once envelopes have been sent.
+	// The followFeed goroutine owns these fields. backlogCutoff doesn't change once envelopes have been sent.
 	opened        backlogCutoff
 	attached      bool   // the first subscription has started
 	lastProcessed uint64 // number of the last feed event turned into envelopes
@@ -104,15 +104,19 @@ type botSocket struct {
 	running sync.WaitGroup
 	end     context.CancelCauseFunc
 
-	pingNow, ponged, noteSooner signal      // wake ping, redeliverLoop and syncNotes, respectively
+	// These signals wake pingLoop, redeliverLoop and syncNotes, respectively.
+	pingNow, ponged, noteSooner signal
 	silenceTimer                *time.Timer // closes the socket; reset by every pong and acknowledgement
 
 	mu      sync.Mutex // guards the fields below and session.Send
 	machine redelivery.Machine
-	stepped chan struct{} // closed at the machine's next step; nil if nobody is waiting
+	// stepped is closed at the next step of the redelivery state machine. It is nil if no goroutine is waiting.
+	stepped chan struct{}
 	sub     uint64
-	acked   uint64     // last feed event acknowledged to the cluster
-	marks   []heldMark // delivery marks for the events after acked
+	acked   uint64 // last feed event acknowledged to the cluster
+	// heldMarks holds the delivery receipts of direct messages whose events haven't been acknowledged to the cluster
+	// yet.
+	marks []heldMark
 }
 
 var (
@@ -283,12 +287,12 @@ func (s *botSocket) subscribe() (attached bool, err error) {
 	return attached, err
 }
 
-// handleAttached handles the start of a subscription. On the first one, it redelivers the envelopes that earlier
-// sockets left unacknowledged. Their stored delivery note is read only now, so that it is at least as recent as the
-// cursor.
+// handleAttached handles the start of a subscription to the bot's event feed. On the first one, it redelivers the
+// envelopes that earlier sockets left unacknowledged. The stored record of those envelopes is read only now, so that it
+// is at least as recent as the feed cursor.
 //
 // A later subscription can start beyond lastProcessed if another socket has advanced the cursor. This socket then
-// closes, because its next note would wrongly mark the envelopes in between as done.
+// closes, because the next delivery state that it stores would wrongly mark the envelopes in between as done.
 func (s *botSocket) handleAttached(a *wire.Attached) error {
 	if s.attached && a.GetAfter() > s.lastProcessed {
 		return errFellBehind

@@ -22,10 +22,13 @@ import (
 
 const (
 	messagesPerRead = 32
-	lastNoteTimeout = time.Second // a stopping server waits up to this long
+	// lastNoteTimeout limits how long a closing socket, and thus a stopping server, waits to store its final delivery
+	// state.
+	lastNoteTimeout = time.Second
 )
 
-// heldMark is the delivery mark of a direct message. It is sent to the cluster when the cursor passes its event.
+// heldMark is the delivery receipt of a direct message. It is sent to the cluster once the feed cursor passes the
+// message's event.
 type heldMark struct {
 	event uint64
 	chat.Mark
@@ -79,8 +82,8 @@ func (s signal) wait(ctx context.Context) bool {
 
 func (s *botSocket) now() time.Duration { return time.Since(s.began) }
 
-// step feeds one input to the machine. It advances the feed's cursor and wakes other goroutines, and leaves the rest of
-// the output to the caller.
+// step feeds one input to the redelivery state machine. It advances the cursor of the bot's event feed and wakes other
+// goroutines, and leaves the rest of the output to the caller.
 func (s *botSocket) step(in redelivery.Input) (out redelivery.Output) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -102,7 +105,7 @@ func (s *botSocket) step(in redelivery.Input) (out redelivery.Output) {
 	return out
 }
 
-// nextStep returns a channel that is closed when the machine may have changed.
+// nextStep returns a channel that is closed when the redelivery state machine may have changed.
 func (s *botSocket) nextStep() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -112,7 +115,8 @@ func (s *botSocket) nextStep() <-chan struct{} {
 	return s.stepped
 }
 
-// stepWhenReady retries an offer while the machine is full. It returns Full only if the socket has closed.
+// stepWhenReady offers an envelope to the redelivery state machine, and retries while the machine has no room for it.
+// It returns the verdict Full only if the socket has closed.
 func (s *botSocket) stepWhenReady(offer redelivery.Offer) redelivery.Output {
 	for {
 		stepped := s.nextStep()
@@ -128,7 +132,7 @@ func (s *botSocket) stepWhenReady(offer redelivery.Offer) redelivery.Output {
 	}
 }
 
-// inspect calls read on the machine while holding the lock.
+// inspect calls read on the socket's redelivery state machine while holding the lock.
 func inspect[T any](s *botSocket, read func(*redelivery.Machine) T) T {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -167,8 +171,8 @@ func (s *botSocket) eventsOf(m chat.Message, edit uint64) (events []apiEvent, er
 	return events, err
 }
 
-// offer writes an envelope if the machine decides to send it. It blocks while too many envelopes are unacknowledged or
-// unread.
+// offerEnvelope writes a Socket Mode envelope if the redelivery state machine decides to send it. It blocks while too
+// many envelopes are unacknowledged or unread.
 func (s *botSocket) offer(envelope chat.Envelope, m chat.Message, e apiEvent) error {
 	// Include the time in the event ID, because log indexes are reused after a restore.
 	id := fmt.Sprintf("Ev%.12X",
@@ -275,7 +279,8 @@ func (s *botSocket) readAcks() error {
 	}
 }
 
-// readStored passes the bot's stored delivery state to the machine. It also checks the token.
+// loadDeliveryState reads from the replica which envelopes the bot hasn't acknowledged, and passes that to the
+// redelivery state machine. It also checks the token.
 func (s *botSocket) readStored(ctx context.Context) error {
 	var stored redelivery.Stored
 	err := s.withView(ctx, func(v botView) {
@@ -299,8 +304,9 @@ func (s *botSocket) withView(ctx context.Context, read func(botView)) error {
 	return c.withView(read)
 }
 
-// syncNotes stores the machine's delivery notes in the cluster. In between, it polls for the notes of the bot's other
-// sockets, for changed settings and for a revoked token, which followFeed doesn't notice while the bot is lagging.
+// syncNotes stores this socket's delivery state (which envelopes are unacknowledged) in the cluster. In between, it
+// polls for the state of the bot's other sockets, for changed settings and for a revoked token, which followFeed
+// doesn't notice while the bot is lagging.
 func (s *botSocket) syncNotes() error {
 	ctx := s.r.Context()
 	for readAt := s.now(); ctx.Err() == nil; {
@@ -312,7 +318,8 @@ func (s *botSocket) syncNotes() error {
 		case <-ctx.Done():
 			return nil
 		}
-		if s.writeNote(ctx, s.step(redelivery.Tick{})) != nil { // on failure, the machine requests the note again
+		// After a failure, the redelivery state machine asks for the same write again.
+		if s.writeNote(ctx, s.step(redelivery.Tick{})) != nil {
 			httpbase.Pause(ctx, time.Second)
 		}
 		if err := s.readStored(ctx); err != nil {

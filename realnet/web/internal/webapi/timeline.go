@@ -19,9 +19,11 @@ import (
 
 // timeline is a view of a conversation in date order.
 type timeline struct {
-	c             *apiCall
-	in            apiChannel
-	unorderedRuns [][2]uint64 // sequence number ranges; see chat.State.OutOfOrder
+	c  *apiCall
+	in apiChannel
+	// unorderedRuns lists the sequence number ranges of older messages that an import or restore appended out of date
+	// order.
+	unorderedRuns [][2]uint64
 	newest        int64
 }
 
@@ -65,17 +67,21 @@ func (a sortKey) compare(b sortKey) int {
 	return cmp.Or(cmp.Compare(a.dateMs, b.dateMs), cmp.Compare(a.seq, b.seq))
 }
 
-// cut is a position between two messages of a timeline. Ordered messages are compared by sequence number, so that a
-// server's wrong clock can't hide messages from a bot that resumes from its last ts.
+// timelineCut is a position between two messages of a conversation in date order. Messages that were stored in order
+// are compared by sequence number, so that a server's wrong clock can't hide messages from a bot that resumes from the
+// last timestamp it saw.
 type cut struct {
-	next uint64  // the first ordered message after the cut
-	at   sortKey // messages in unordered runs are after the cut from this key on
+	// nextSeq is the sequence number of the first message after this position, among those stored in date order.
+	next uint64
+	// at places the messages that were stored out of date order: those with this sort key or a later one come after the
+	// position.
+	at sortKey
 }
 
 func (t timeline) start() cut { return cut{max(t.in.First, 1), sortKey{dateMs: math.MinInt64}} }
 func (t timeline) end() cut   { return cut{t.in.Last + 1, sortKey{dateMs: math.MaxInt64}} }
 
-// side says whether a cut is before or after a given message.
+// side says whether a position in the timeline is before or after a given message.
 type side uint64
 
 const (
@@ -110,8 +116,8 @@ func (t timeline) cutAt(at sortKey) (cut, error) {
 	return cut{from, at}, nil
 }
 
-// findByDate returns the single message that a date identifies, and the cut before that date. It returns errNoMessage
-// if there is no match or the date is ambiguous.
+// findByDate returns the single message that a date identifies, and the timeline position just before that date. It
+// returns errNoMessage if there is no match or the date is ambiguous.
 func (t timeline) findByDate(dateMs int64) (m chat.Message, at cut, err error) {
 	if at, err = t.cutAt(sortKey{dateMs: dateMs}); err != nil {
 		return m, at, err
@@ -139,12 +145,14 @@ func (t timeline) findByDate(dateMs int64) (m chat.Message, at cut, err error) {
 	return found[0], at, nil
 }
 
-// window is the part of a timeline between two cuts, together with the direction in which it is read.
+// timelineWindow is the range of a conversation's messages between two positions, together with the direction in which
+// it is read.
 type window struct {
 	timeline
-	from, to   cut
-	forward    bool
-	withHidden bool // also return thread replies and deleted messages from runs
+	from, to cut
+	forward  bool
+	// withHidden also includes thread replies and deleted messages from the ranges that were stored out of date order.
+	withHidden bool
 }
 
 func (w window) has(m chat.Message) bool {
@@ -194,8 +202,8 @@ const maxReads = 20
 // pageSize returns how many messages to request. It grows with each read that returned too few.
 func pageSize(missing, reads int) int { return missing + 10*reads }
 
-// firstOrdered is like firstN, but ignores the unordered runs. After maxReads reads it also counts deleted messages, so
-// that it terminates.
+// firstOrdered returns the window's first n messages, ignoring those that were stored out of date order. After maxReads
+// reads it also counts deleted messages, so that it terminates.
 func (w window) firstOrdered(n int) (list []chat.Message, _ error) {
 	first := w.orderedFrom(w.from.next)
 	last := w.orderedUpTo(w.to.next - 1)
@@ -229,7 +237,8 @@ func (w window) firstOrdered(n int) (list []chat.Message, _ error) {
 	return list[:min(len(list), n)], nil
 }
 
-// mergeRuns merges the messages of the unordered runs into list, which is in reading order, and keeps the first n.
+// mergeRuns merges the messages that were stored out of date order into list, which is in reading order, and keeps the
+// first n.
 func (w window) mergeRuns(list []chat.Message, n int) ([]chat.Message, error) {
 	for _, ch := range w.chunks() {
 		if len(list) == n && w.order(sortKeyOf(list[n-1]), ch.nearest) < 0 {
@@ -252,7 +261,7 @@ func (w window) mergeRuns(list []chat.Message, n int) ([]chat.Message, error) {
 	return list, nil
 }
 
-// chunk is a range of up to chunkSize messages in an unordered run.
+// chunk is a range of up to chunkSize consecutive messages that were stored out of date order.
 type chunk struct {
 	conversation chat.ConversationID
 	first, last  uint64
@@ -260,7 +269,8 @@ type chunk struct {
 
 const chunkSize = 128
 
-// candidateChunk is a chunk that may contain messages of a window. None of them comes before nearest in reading order.
+// candidateChunk is a chunk of out-of-order messages that may overlap the requested range. None of its messages comes
+// before the sort key nearest in reading order.
 type candidateChunk struct {
 	chunk
 	nearest sortKey
