@@ -10,7 +10,7 @@ import (
 
 // This file encodes and decodes webhooks, bots and imports.
 
-// botAndHookRows is the part of callRows for bots and webhooks.
+// botAndHookCodecs encode, decode and validate the commands and queries for bots and webhooks.
 var botAndHookRows = []*callRow{
 	call(
 		func(c chat.CreateHook) *Call_CreateHook {

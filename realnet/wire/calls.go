@@ -10,7 +10,7 @@ import (
 	"parley/core/replica"
 )
 
-// A callRow describes how one type of command or query is encoded in a Call, decoded and validated.
+// A callCodec describes how one type of command or query is encoded in a Call, decoded and validated.
 type callRow struct {
 	coreType  reflect.Type   // the command or query type, such as chat.Send
 	wireTypes []reflect.Type // the matching oneof types, such as *Call_Send
@@ -20,7 +20,7 @@ type callRow struct {
 	level     func(any) uint8 // feature level that a server must support; may be nil
 }
 
-// call builds the row for the command or query type C. check rejects strings that no well-behaved client sends (see
+// call builds the codec for the command or query type C. check rejects strings that no well-behaved client sends (see
 // Check).
 func call[C any, W isCall_What](encode func(C) W, decode func(*Call) (C, error), check func(C) error) *callRow {
 	return &callRow{
@@ -49,7 +49,7 @@ func (r *callRow) sinceLevelFunc(level func(query any) uint8) *callRow {
 	return r
 }
 
-// callRows has one row for each command and query that clients can send.
+// callCodecs has one codec for each command and query that clients can send.
 var callRows = slices.Concat([]*callRow{
 	// Accounts.
 	call(
@@ -447,7 +447,7 @@ var callRows = slices.Concat([]*callRow{
 	signInRows, factorRows,
 	scheduledRows, userGroupRows, emailRows)
 
-// rowsByType maps both the core type and the wire types of each row to that row.
+// codecsByType finds the codec of a command or query by its core type or by any of its protobuf oneof types.
 var rowsByType = func() map[reflect.Type]*callRow {
 	rows := map[reflect.Type]*callRow{}
 	for _, row := range callRows {
@@ -459,8 +459,8 @@ var rowsByType = func() map[reflect.Type]*callRow {
 	return rows
 }()
 
-// rowOf returns the row for cmd, or for q if cmd is nil, together with that value. The row is nil if clients can't send
-// the type.
+// codecFor returns the codec for cmd, or for query q if cmd is nil, together with that value. The codec is nil if
+// clients can't send the type.
 func rowOf(cmd chat.Command, q replica.Query) (*callRow, any) {
 	var what any = q
 	if cmd != nil {

@@ -10,7 +10,8 @@ import (
 
 // This file encodes and decodes reactions, pins, threads, profiles and typing indicators.
 
-// conversationRows is the part of callRows for reactions, pins, threads, profiles, room options and typing.
+// conversationCodecs encode, decode and validate the calls for reactions, pins, threads, profiles, room options and
+// typing indicators.
 var conversationRows = []*callRow{
 	call(
 		func(c chat.React) *Call_React {

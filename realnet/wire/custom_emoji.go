@@ -7,7 +7,7 @@ import (
 	"parley/core/replica"
 )
 
-// emojiRows is the part of callRows for custom emoji.
+// emojiCodecs encode, decode and validate the commands and queries for custom emoji.
 var emojiRows = []*callRow{
 	call(
 		func(c chat.AddEmoji) *Call_AddEmoji {

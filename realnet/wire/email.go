@@ -7,8 +7,8 @@ import (
 	"parley/core/replica"
 )
 
-// emailRows is the part of callRows for email. A chat.MailLink is never transmitted, because a client that could choose
-// a link's code could confirm an address without receiving its email.
+// emailCodecs encode, decode and validate the commands and queries for email. A chat.MailLink is never transmitted,
+// because a client that could choose a link's code could confirm an address without receiving its email.
 var emailRows = []*callRow{
 	call(
 		func(c chat.SetEmail) *Call_SetEmail { return &Call_SetEmail{&SetEmail{Address: c.Address}} },

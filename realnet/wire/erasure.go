@@ -12,7 +12,7 @@ import (
 // This file encodes and decodes erasure, moderation and retention. The encoders of lists and previews return nil for a
 // nil argument.
 
-// erasureRows is the part of callRows for erasure, moderation and retention.
+// erasureCodecs encode, decode and validate the commands and queries for erasure, moderation and retention.
 var erasureRows = []*callRow{
 	call(
 		func(c chat.RemoveMessage) *Call_RemoveMessage {

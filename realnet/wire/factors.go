@@ -7,7 +7,7 @@ import (
 	"parley/core/replica"
 )
 
-// factorRows is the part of callRows for 2FA.
+// factorCodecs encode, decode and validate the commands and queries for 2FA.
 var factorRows = []*callRow{
 	call(
 		func(chat.AddFactor) *Call_AddFactor { return &Call_AddFactor{&AddFactor{}} },

@@ -12,7 +12,7 @@ import (
 
 // This file encodes and decodes attachments and their replication status.
 
-// fileRows is the part of callRows for attachments and profile photos.
+// fileCodecs encode, decode and validate the commands for attachments and profile photos.
 var fileRows = []*callRow{
 	call(
 		func(c chat.DropFile) *Call_DropFile { return &Call_DropFile{&DropFile{File: uint64(c.File)}} },

@@ -10,7 +10,7 @@ import (
 
 // This file encodes and decodes notification settings and Web Push subscriptions.
 
-// notifyRows is the part of callRows for notifications.
+// notifyCodecs encode, decode and validate the commands and queries for notifications.
 var notifyRows = []*callRow{
 	call(
 		func(c chat.SetNotify) *Call_SetNotify {
@@ -115,7 +115,7 @@ func decodeNotifyState(w *NotifyState) (*replica.NotifyState, error) {
 		Settings: decodeNotifySettings(w.Settings), ServerKey: w.ServerKey, Endpoint: w.Endpoint, Off: w.Off,
 		Unconfirmed: w.Unconfirmed, DelayMs: w.DelayMs,
 	}
-	// MaxPage doesn't apply, because an account may have a level for each of its conversations.
+	// MaxPage doesn't limit this list, because an account may have a notification level for each of its conversations.
 	for _, l := range w.Levels {
 		s.Levels = append(s.Levels, chat.ConversationLevel{Conversation: chat.ConversationID(l.GetConversation()),
 			Level: chat.NotifyLevel(enumByte(l.GetLevel()))})

@@ -7,7 +7,7 @@ import (
 	"parley/core/replica"
 )
 
-// offboardingRows is the part of callRows for offboarding a user and transferring what they own.
+// offboardingCodecs encode, decode and validate the calls for offboarding a user and transferring what they own.
 var offboardingRows = []*callRow{
 	call(
 		func(c chat.Offboard) *Call_Offboard {

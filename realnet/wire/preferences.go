@@ -7,7 +7,7 @@ import (
 	"parley/core/replica"
 )
 
-// choiceRows is the part of callRows for an account's preferences and sidebar.
+// preferenceCodecs encode, decode and validate the calls for an account's preferences and sidebar.
 var choiceRows = []*callRow{
 	call(
 		func(c chat.SetChoice) *Call_SetChoice { return &Call_SetChoice{&SetChoice{Key: c.Key, Value: c.Value}} },

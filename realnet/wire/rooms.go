@@ -8,7 +8,7 @@ import (
 	"parley/core/replica"
 )
 
-// NeedsRooms is replica.NeedsRooms for an encoded call.
+// NeedsRooms reports whether an encoded call needs a server that supports the feature level that introduced rooms.
 func NeedsRooms(w *Call) bool {
 	cmd, q, _ := decodeWhat(w)
 	// Search and Set were introduced in the same version as rooms.

@@ -8,8 +8,8 @@ import (
 	"parley/core/replica"
 )
 
-// scheduledRows is the part of callRows for scheduled messages, reminders and status expiries. Unknown kinds,
-// placements and operations are left for Apply to reject.
+// scheduledCodecs encode, decode and validate the calls for scheduled messages, reminders and status expiries. Unknown
+// kinds, placements and operations are left for Apply to reject.
 var scheduledRows = []*callRow{
 	call(
 		func(c chat.Schedule) *Call_Schedule {

@@ -6,10 +6,11 @@ import (
 	"parley/core/chat"
 )
 
-// maxProof is the maximum size of Secrets.Proof in bytes.
+// maxProofBytes limits Secrets.Proof, the credential (such as a 2FA code or passkey assertion) that accompanies a
+// command.
 const maxProof = 16 << 10
 
-// signInRows is the part of callRows for signing in without a password.
+// signInCodecs encode, decode and validate the commands for signing in without a password.
 var signInRows = []*callRow{
 	call(
 		func(c chat.SignIn) *Call_SignIn {

@@ -21,7 +21,8 @@ type Untrusted struct {
 
 const (
 	maxFrameParts = 4*MaxItems + 1 // a ClientFrame's four lists, plus a hello
-	maxFrameMarks = 16 * MaxMarks  // total across all acks in a frame
+	// maxFrameMarks limits the read markers in all the acknowledgements of one frame.
+	maxFrameMarks = 16 * MaxMarks
 
 	partMemory = 512
 	markMemory = 80

@@ -11,7 +11,7 @@ import (
 // about half of it.
 const maxPeople = 64 << 10
 
-// userGroupRows is the part of callRows for user groups.
+// userGroupCodecs encode, decode and validate the commands and queries for user groups.
 var userGroupRows = []*callRow{
 	call(
 		func(c chat.ChangeUserGroup) *Call_ChangeUserGroup {
