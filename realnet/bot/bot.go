@@ -169,7 +169,7 @@ func (b *Bot) Send(ctx context.Context, to, text string, files ...File) error {
 			return err
 		}
 		next := b.state
-		next.add(client.Attach(chat.Send{To: to, Body: text}, files...), false)
+		next.addPending(client.Attach(chat.Send{To: to, Body: text}, files...), false)
 		if err := b.save(next); err != nil {
 			return err
 		}
@@ -226,9 +226,9 @@ func (b *Bot) Download(ctx context.Context, file File, to io.Writer) error {
 	return nil
 }
 
-// await submits a request, which the client retries until the cluster accepts or rejects it. A rejection is returned as
+// awaitReply submits a request, which the client retries until the cluster accepts or rejects it. A rejection is returned as
 // ErrLoggedOut, or as a *RefusedError that describes the operation as what.
-func (b *Bot) await(ctx context.Context, what string, r client.Request) (replica.Reply, error) {
+func (b *Bot) awaitReply(ctx context.Context, what string, r client.Request) (replica.Reply, error) {
 	done := make(chan client.Outcome, 1)
 	r.Done = func(o client.Outcome) { done <- o }
 	b.client.Start(r)

@@ -179,8 +179,8 @@ func TestNewTokenKeepsThePlace(t *testing.T) {
 	w.until(b, "one", echo)
 
 	next := b.state
-	next.add(chat.Send{To: "ada", Body: "was on its way"}, true)
-	next.add(chat.Send{To: "ada", Body: "was stored"}, true)
+	next.addPending(chat.Send{To: "ada", Body: "was on its way"}, true)
+	next.addPending(chat.Send{To: "ada", Body: "was stored"}, true)
 	w.must(b.save(next))
 	outbox := b.dir.outbox(next.Device.ID)
 	w.cluster.Abort(0)

@@ -67,7 +67,7 @@ type feedReader struct {
 
 // run handles feed events until an error occurs. After errHistoryChanged, the caller continues with a new feedReader.
 func (r *feedReader) run(ctx context.Context) error {
-	if err := r.withStateLock(ctx, func() error { return r.attach(ctx) }); err != nil {
+	if err := r.withStateLock(ctx, func() error { return r.openFeed(ctx) }); err != nil {
 		return err
 	}
 	defer r.feed.Close()
@@ -86,8 +86,8 @@ func (r *feedReader) run(ctx context.Context) error {
 	}
 }
 
-// attach sends the pending commands and opens the feed at the stored position. The caller must hold stateLock.
-func (r *feedReader) attach(ctx context.Context) (err error) {
+// openFeed sends the pending commands and opens the feed at the stored position. The caller must hold stateLock.
+func (r *feedReader) openFeed(ctx context.Context) (err error) {
 	if _, err := r.checkHistory(ctx); err != nil {
 		return err
 	}
@@ -138,7 +138,7 @@ func (r *feedReader) handleFeedEnd(err error) error {
 }
 
 // cursorSaveTimeout is how long the bot waits for the cluster to record its position in the event feed.
-const settleTimeout = time.Second
+const cursorSaveTimeout = time.Second
 
 // handleEvent processes a feed event, and acknowledges it once the position after it is stored.
 func (r *feedReader) handleEvent(ctx context.Context, p *replica.Push) (err error) {
@@ -166,7 +166,7 @@ func (r *feedReader) handleEvent(ctx context.Context, p *replica.Push) (err erro
 		// The cluster records acknowledgements only periodically. If a backup were taken between the response and that
 		// record, a restore would make the bot respond again. Recording the acknowledgement now only narrows that
 		// window, and nothing else depends on it.
-		ctx, cancel := context.WithTimeout(ctx, settleTimeout)
+		ctx, cancel := context.WithTimeout(ctx, cursorSaveTimeout)
 		defer cancel()
 		_ = r.feed.Settle(ctx, e.N)
 	}
@@ -196,7 +196,7 @@ func (r *feedReader) catchUp(ctx context.Context, p *replica.Push) error {
 		q.Members = p.Members
 	}
 	for q.After < e.To {
-		reply, err := r.await(ctx, "read missed messages", client.Request{Query: q})
+		reply, err := r.awaitReply(ctx, "read missed messages", client.Request{Query: q})
 		switch code := chat.Code(reply.Code); {
 		case reply.Pos.Epoch != r.history.Epoch && reply.Pos.Epoch != 0:
 			return errHistoryChanged
@@ -269,7 +269,7 @@ func (r *feedReader) commit(ctx context.Context, answer []chat.Command, at feedP
 		at.Anchor = r.feed.Anchor()
 		next.Place = &at
 		for _, cmd := range answer {
-			next.add(cmd, true)
+			next.addPending(cmd, true)
 		}
 		if err := r.save(next); err != nil {
 			return err

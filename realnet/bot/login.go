@@ -66,7 +66,7 @@ func (b *Bot) resume(ctx context.Context, servers client.Config, token string) e
 	if err != nil && !errors.Is(err, ErrLoggedOut) {
 		return err
 	}
-	unsettled := b.settleLogin(ctx, servers)
+	unsettled := b.clearLoginFromOutbox(ctx, servers)
 	if unsettled != nil {
 		return cmp.Or(err, unsettled)
 	}
@@ -80,13 +80,13 @@ func (b *Bot) resume(ctx context.Context, servers client.Config, token string) e
 // after delivering it, so a kill can leave the sign-in there. That command then waits for its token and blocks all
 // later commands. On a retry, the cluster returns the cached response without needing the token. Call it after a read,
 // which gives the client an anchor (a log checksum), so that no server responds from a state before the sign-in.
-func (b *Bot) settleLogin(ctx context.Context, servers client.Config) error {
+func (b *Bot) clearLoginFromOutbox(ctx context.Context, servers client.Config) error {
 	lines := b.client.Pending()
 	// A bot's only secret is its token, and the sign-in is its first command.
 	if len(lines) == 0 || !lines[0].Secret {
 		return nil
 	}
-	reply, err := b.await(ctx, "confirm the login", client.Request{Retry: lines[0].DSeq})
+	reply, err := b.awaitReply(ctx, "confirm the login", client.Request{Retry: lines[0].DSeq})
 	// The cluster no longer remembers this sequence number, so the bot's directory is an older copy. That also resolves
 	// the sign-in.
 	forgotten := reply.Code == string(session.Window)
@@ -105,7 +105,7 @@ func (b *Bot) resumeLogin(ctx context.Context, token string) error {
 		if token == "" {
 			return fmt.Errorf("%w: its login was interrupted; start it with its token", ErrLoggedOut)
 		}
-		_, err := b.await(ctx, "log in", client.Request{Retry: line.DSeq, Password: token})
+		_, err := b.awaitReply(ctx, "log in", client.Request{Retry: line.DSeq, Password: token})
 		if errors.As(err, new(*RefusedError)) {
 			return fmt.Errorf("%w: %w", ErrLoggedOut, err)
 		} else if err != nil {
@@ -138,7 +138,7 @@ func (b *Bot) logIn(ctx context.Context, servers client.Config, name, token stri
 	host, _ := os.Hostname() // the label is only informational
 	login := chat.Login{Name: name, Token: sha256.Sum256(next.Device.Secret[:]),
 		Label: strings.TrimSpace("bot " + host)}
-	if _, err := b.await(ctx, "log in as "+name, client.Request{Command: login, Password: token}); err != nil {
+	if _, err := b.awaitReply(ctx, "log in as "+name, client.Request{Command: login, Password: token}); err != nil {
 		return err
 	}
 	return b.finishLogin(ctx)
@@ -147,14 +147,14 @@ func (b *Bot) logIn(ctx context.Context, servers client.Config, name, token stri
 // finishLogin records a successful sign-in. It keeps a previous device's feed position and pending responses only if
 // they belong to the same account and history.
 func (b *Bot) finishLogin(ctx context.Context) error {
-	reply, err := b.await(ctx, "ask who the bot is", client.Request{Query: replica.Whoami{}})
+	reply, err := b.awaitReply(ctx, "ask who the bot is", client.Request{Query: replica.Whoami{}})
 	if err != nil {
 		return err
 	}
 	me := reply.Identity
 	next := b.state
 	if !me.Bot { // other bots would respond to a user's account, causing loops
-		_, _ = b.await(ctx, "log out", client.Request{Command: chat.Logout{}}) // on failure, the next run retries
+		_, _ = b.awaitReply(ctx, "log out", client.Request{Command: chat.Logout{}}) // on failure, the next run retries
 		return fmt.Errorf("%s is a person's account: an administrator makes a bot with parley bot create NAME", me.Name)
 	}
 	now := historyID{reply.Pos.Epoch, b.client.Crossings()}

@@ -31,7 +31,7 @@ type pendingCommand struct {
 // of one day.
 const closedDeviceRetention = 6 * 24 * time.Hour
 
-func (s *persistentState) add(cmd chat.Command, answer bool) {
+func (s *persistentState) addPending(cmd chat.Command, answer bool) {
 	s.Keys++
 	s.Pending = append(slices.Clip(s.Pending), pendingCommand{s.Keys, chat.EncodeCommand(cmd), answer, time.Now().UnixMilli()})
 }
@@ -82,7 +82,7 @@ func (b *Bot) submit(ctx context.Context, p pendingCommand) (refused, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = b.await(ctx, what, client.Request{Command: cmd, Key: key})
+	_, err = b.awaitReply(ctx, what, client.Request{Command: cmd, Key: key})
 	var no *RefusedError
 	switch {
 	case errors.As(err, &no) && no.Code == string(session.Window):
@@ -98,7 +98,7 @@ func (b *Bot) submit(ctx context.Context, p pendingCommand) (refused, _ error) {
 // checkHistory asks the cluster whether it has been restored or rolled back. If so, it resets the bot to continue from
 // its position in the new history, and returns false. The caller must hold stateLock.
 func (b *Bot) checkHistory(ctx context.Context) (same bool, _ error) {
-	reply, err := b.await(ctx, "ask who the bot is", client.Request{Query: replica.Whoami{}})
+	reply, err := b.awaitReply(ctx, "ask who the bot is", client.Request{Query: replica.Whoami{}})
 	if err != nil {
 		return false, err
 	}
