@@ -35,17 +35,17 @@ type buffered struct {
 	unread     int // bytes of DATA frames that no stream has consumed yet
 	tinyFrames int // upper bound on the number of tiny frames in unread
 	streams    int // number of open streams
-	other      int // all other bytes charged to the connection
+	otherBytes int // all other bytes charged to the connection
 	// isExempt turns off memory accounting, because the connection is closed or belongs to another server.
-	over bool
+	isExempt bool
 }
 
 func (b *buffered) total() int {
-	if b.over {
+	if b.isExempt {
 		return 0
 	}
 	// otherBytes can be briefly negative when a session ends, because its stream's cost is added back late.
-	return b.unread + b.tinyFrames*frameOverhead + max(b.other, 0)
+	return b.unread + b.tinyFrames*frameOverhead + max(b.otherBytes, 0)
 }
 
 // account calls change with the connection's memory counters locked, and sheds connections if that pushes the server
@@ -63,15 +63,15 @@ func (c *guestConn) account(change func(*buffered)) {
 	more := b.total() - before
 	b.mu.Unlock()
 	if c.guests.buffered.Add(int64(more)) > int64(c.guests.limits.Buffers) && more > 0 {
-		c.guests.shed()
+		c.guests.shedConnections()
 	}
 }
 
 // hold charges bytes to the connection. A negative value releases them.
-func (c *guestConn) hold(bytes int) { c.account(func(b *buffered) { b.other += bytes }) }
+func (c *guestConn) hold(bytes int) { c.account(func(b *buffered) { b.otherBytes += bytes }) }
 
 // shedConnections closes client connections until buffered memory is down to seven eighths of the limit.
-func (g *guests) shed() {
+func (g *guests) shedConnections() {
 	var holders []replica.Holder[*guestConn]
 	g.mu.Lock()
 	if g.buffered.Load() > int64(g.limits.Buffers) { // another goroutine may have shed already
@@ -104,7 +104,7 @@ func (c *guestConn) Read(b []byte) (int, error) {
 		<-c.closed
 	}
 	n, err := c.data.Read(b)
-	before := c.frames.complete
+	before := c.frames.completeFrames
 	if bytes, pieces := c.frames.scan(b[:n]); bytes+pieces > 0 {
 		c.account(func(b *buffered) {
 			b.unread += bytes
@@ -112,7 +112,7 @@ func (c *guestConn) Read(b []byte) (int, error) {
 		})
 	}
 	// Only a complete frame counts as activity, so that a trickle of bytes can't keep a connection open.
-	if c.frames.complete != before {
+	if c.frames.completeFrames != before {
 		c.watchdog.Heard()
 	}
 	return n, err
@@ -121,12 +121,12 @@ func (c *guestConn) Read(b []byte) (int, error) {
 // frameScanner measures the DATA frames in a client's HTTP/2 byte stream (RFC 9113, sections 3.4 and 4.1). It is needed
 // because gRPC reports a message only once it has arrived in full.
 type frameScanner struct {
-	preface   int // bytes of the connection preface skipped so far
-	head      [9]byte
-	headBytes int // bytes of the next frame header read so far
-	left      int // payload bytes remaining in the current frame
+	preface     int // bytes of the connection preface skipped so far
+	head        [9]byte
+	headBytes   int // bytes of the next frame header read so far
+	payloadLeft int // payload bytes remaining in the current frame
 
-	complete int // number of complete frames so far
+	completeFrames int // number of complete frames so far
 }
 
 const (
@@ -140,24 +140,24 @@ func (s *frameScanner) scan(b []byte) (bytes, pieces int) {
 	skip := min(prefaceLen-s.preface, len(b))
 	s.preface += skip
 	for b = b[skip:]; len(b) > 0; {
-		n := min(s.left, len(b))
+		n := min(s.payloadLeft, len(b))
 		if n == 0 {
 			n = copy(s.head[s.headBytes:], b)
 			if s.headBytes += n; s.headBytes == len(s.head) {
 				s.headBytes = 0
-				s.left = int(s.head[0])<<16 | int(s.head[1])<<8 | int(s.head[2])
-				if s.head[3] == dataFrame && s.left < tinyFrameBytes {
+				s.payloadLeft = int(s.head[0])<<16 | int(s.head[1])<<8 | int(s.head[2])
+				if s.head[3] == dataFrame && s.payloadLeft < tinyFrameBytes {
 					pieces++
 				}
 			}
 		} else {
-			s.left -= n
+			s.payloadLeft -= n
 			if s.head[3] == dataFrame {
 				bytes += n
 			}
 		}
-		if s.headBytes == 0 && s.left == 0 {
-			s.complete++
+		if s.headBytes == 0 && s.payloadLeft == 0 {
+			s.completeFrames++
 		}
 		b = b[n:]
 	}
@@ -176,11 +176,11 @@ func countStream(ctx context.Context, info *tap.Info) {
 	cost := streamCost + max(0, headers-includedHeaderBytes)
 	c.account(func(b *buffered) {
 		b.streams++
-		b.other += cost
+		b.otherBytes += cost
 	})
 	context.AfterFunc(ctx, func() {
 		c.account(func(b *buffered) {
-			b.other -= cost
+			b.otherBytes -= cost
 			if b.streams--; b.streams == 0 { // gRPC has discarded any unread data
 				b.unread = 0
 			}
@@ -204,7 +204,7 @@ func (c *guestConn) receive(stream grpc.ServerStream) (f *wire.ClientFrame, held
 	}
 	c.account(func(b *buffered) {
 		b.unread -= messageHead + in.Bytes
-		b.other += in.Memory
+		b.otherBytes += in.Memory
 	})
 	return f, in.Memory, nil
 }

@@ -27,7 +27,7 @@ var ErrTwin = errors.New("another server with the same directory runs, and was t
 // the machine at its other end loses power: see socket.Watchdog.
 const twinTimeout = 20 * time.Second
 
-// countIncarnationLinks adds n to the number of open incoming links from one incarnation (process run) of the peer.
+// countLife adds n to the number of open incoming links from one incarnation (process run) of the peer.
 func (p *peer) countLife(life []byte, n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -55,7 +55,7 @@ func (p *peer) suspectsTwin() bool {
 	return p.server.now() < time.Duration(p.twinUntil.Load()) && p.main.linked.Load() == nil
 }
 
-// checkMayLink returns an error if some other peer suspects that this server runs from a copied data directory, and
+// mayMeet returns an error if some other peer suspects that this server runs from a copied data directory, and
 // peer p doesn't. That keeps a possible copy from linking with peers that can't detect it.
 func (s *Server) mayMeet(p *peer) error {
 	for _, other := range *s.roster.peers.Load() {
@@ -90,9 +90,9 @@ const copyWarningTime = time.Hour
 
 // sighting records that an incarnation of a peer tried to link while a different incarnation was linked.
 type sighting struct {
-	from        string // network address of the attempt
-	linkedLife  string // the incarnation that was already linked
-	first, last time.Duration
+	from              string // network address of the attempt
+	linkedIncarnation string // the incarnation that was already linked
+	first, last       time.Duration
 }
 
 // noteLife is called for each authenticated incoming handshake. It records a sighting if a different incarnation of the
@@ -104,8 +104,8 @@ func (p *peer) noteLife(life []byte, from string, now time.Duration) {
 		return
 	}
 	for linked := range p.lives {
-		if p.sighted.linkedLife != linked {
-			p.sighted = sighting{linkedLife: linked, first: now}
+		if p.sighted.linkedIncarnation != linked {
+			p.sighted = sighting{linkedIncarnation: linked, first: now}
 		}
 		p.sighted.from = from
 		p.sighted.last = now
@@ -120,7 +120,7 @@ func (p *peer) describeCopy(now time.Duration) string {
 	s := p.sighted
 	heardSince := time.Duration(p.heard.Load()) > s.first+time.Second
 	outlasted := now > s.first+twinTimeout // needed because followers send each other nothing
-	bothRan := p.lives[s.linkedLife] > 0 && (heardSince || outlasted)
+	bothRan := p.lives[s.linkedIncarnation] > 0 && (heardSince || outlasted)
 	if s.last == 0 || !bothRan || now > s.last+copyWarningTime {
 		return ""
 	}

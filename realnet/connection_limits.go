@@ -41,7 +41,7 @@ type guests struct {
 	conns             replica.Crowd[*guestConn]
 	sessions          replica.Crowd[*chatSession]
 	links             replica.Crowd[chan error] // peer links that haven't authenticated yet
-	evicting          int                       // number of evicted connections not yet closed
+	evictingConns     int                       // number of evicted connections not yet closed
 }
 
 type (
@@ -148,9 +148,9 @@ func (g *guests) addConn(c *guestConn) bool {
 func (g *guests) evict(c *guestConn, why error) {
 	g.mu.Lock()
 	last := c.session // copied because the session may end concurrently
-	told := last != nil && g.evicting < maxUnidentified
+	told := last != nil && g.evictingConns < maxUnidentified
 	if told {
-		g.evicting++
+		g.evictingConns++
 	}
 	g.mu.Unlock()
 	if !told {
@@ -163,7 +163,7 @@ func (g *guests) evict(c *guestConn, why error) {
 	time.AfterFunc(evictionGrace, func() {
 		_ = c.Close()
 		g.mu.Lock()
-		g.evicting--
+		g.evictingConns--
 		g.mu.Unlock()
 	})
 }
@@ -172,7 +172,7 @@ func (g *guests) evict(c *guestConn, why error) {
 func (g *guests) untrackLocked(c *guestConn) {
 	g.conns.Leave(&c.guest)
 	delete(g.open, c)
-	c.account(func(b *buffered) { b.over = true })
+	c.account(func(b *buffered) { b.isExempt = true })
 }
 
 func (c *guestConn) Close() error {

@@ -66,7 +66,7 @@ func CreateHome(dir string, h Home, makeStore func(dir string, h *Home) error) (
 		return err
 	}
 	defer lock.Close()
-	if err := errors.Join(clearDraft(dir), mustBeEmpty(dir)); err != nil {
+	if err := errors.Join(clearDraft(dir), checkDirEmpty(dir)); err != nil {
 		return err
 	}
 	if err := populateHome(dir, &h, makeStore); err != nil {
@@ -176,16 +176,16 @@ func mayPredateServer(name string) bool {
 	return name == datadir.LostAndFound || isSecret || isUnfinished
 }
 
-// mustBeEmpty returns ErrExists unless dir contains only an empty attachments folder and files that mayPredateServer
+// checkDirEmpty returns ErrExists unless dir contains only an empty attachments folder and files that mayPredateServer
 // allows.
-func mustBeEmpty(dir string) error {
+func checkDirEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return err
 	}
 	for _, e := range entries {
 		if e.Name() == datadir.FilesName && !e.Type().IsRegular() {
-			if err := mustHaveNoFiles(datadir.FilesPath(dir)); err != nil {
+			if err := checkFolderEmpty(datadir.FilesPath(dir)); err != nil {
 				return err
 			}
 		} else if !mayPredateServer(e.Name()) {
@@ -195,7 +195,7 @@ func mustBeEmpty(dir string) error {
 	return nil
 }
 
-func mustHaveNoFiles(folder string) error {
+func checkFolderEmpty(folder string) error {
 	entries, err := os.ReadDir(folder)
 	if to, notLink := os.Readlink(folder); notLink == nil && errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%s is a link to %s, which is not there: is its disk mounted?", folder, to)

@@ -102,7 +102,7 @@ func (a *logArrivals) deliveryBegin(p *replica.Push, feed feedStart) time.Durati
 type openDeliveries struct {
 	server *Server
 	begins []time.Duration // in push order
-	taken  int             // how many leading startTimes are being written
+	taken  int             // how many leading begins are being written
 }
 
 // maxIdleDeliveryCap is the largest capacity that openDeliveries.begins keeps after a burst.

@@ -50,7 +50,7 @@ func ReportDiskFailure(ctx context.Context, listen string, err error) {
 		return
 	}
 	_, key, _ := ed25519.GenerateKey(nil) // never fails
-	cert, err := certify(key, new(Home))
+	cert, err := selfSignedCert(key, new(Home))
 	if err != nil {
 		return
 	}

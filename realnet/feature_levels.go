@@ -25,10 +25,10 @@ import (
 // This file also has the functions with which other goroutines call the replica, and the conversion of admin socket
 // errors.
 
-// newestLevel returns the newest feature level that this server supports.
+// knows returns the newest feature level that this server supports.
 func (s *Server) knows() uint8 { return chat.NewestLevel - s.cfg.Tuning.Older }
 
-// advertisedLevel returns the feature level to send in a handshake. It is 0 if the server supports only the first
+// tells returns the feature level to send in a handshake. It is 0 if the server supports only the first
 // level, to match the first release, which has no such field.
 func (s *Server) tells() uint32 {
 	if s.knows() == chat.FirstLevel {

@@ -156,7 +156,7 @@ func DialFilePeers(dir string) (peers []FilePeer, err error) {
 	if err != nil {
 		return nil, err
 	}
-	own, err := certify(private, h)
+	own, err := selfSignedCert(private, h)
 	if err != nil {
 		return nil, err
 	}

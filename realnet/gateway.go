@@ -54,12 +54,12 @@ func (s *Server) runGateway(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	})
-	g.writers.more.L = &g.writers.mu
+	g.writers.hasWork.L = &g.writers.mu
 	// Leave half of the processors to the loop, the store and the readers.
 	for range max(1, runtime.GOMAXPROCS(0)/2) {
 		g.running.Go(g.writers.run)
 	}
-	g.refusals = &refusalQueue{more: make(chan struct{}, 1)}
+	g.refusals = &refusalQueue{wake: make(chan struct{}, 1)}
 	g.running.Go(func() { g.writeRefusals(ending) })
 	s.cfg.Web(ctx, g)
 	g.writers.close()

@@ -23,7 +23,7 @@ const (
 type refusalQueue struct {
 	mu      sync.Mutex
 	waiting []chat.NoteRefusal
-	more    chan struct{}
+	wake    chan struct{}
 }
 
 // NoteRefusal records an error as the most recent one of the bot with this token. It ignores unknown tokens and doesn't
@@ -51,7 +51,7 @@ func (q *refusalQueue) add(c chat.NoteRefusal) {
 	}
 	q.waiting = append(q.waiting, c)
 	select {
-	case q.more <- struct{}{}:
+	case q.wake <- struct{}{}:
 	default:
 	}
 }
@@ -74,7 +74,7 @@ func (g *Gateway) writeRefusals(ctx context.Context) {
 		switch c, ok := g.refusals.take(); {
 		case !ok:
 			select {
-			case <-g.refusals.more:
+			case <-g.refusals.wake:
 			case <-ctx.Done():
 			}
 		case s.testLocalState(func(state *chat.State) bool { return state.IsWorthNoting(c) }):

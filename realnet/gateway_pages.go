@@ -30,8 +30,8 @@ func openPages(s *Server) *pages.Directory {
 	return d
 }
 
-// forgetPages drops the web app addresses of removed servers, and logs any advice about their DNS records.
-func (s *Server) forgetPages(c *raft.Members) {
+// forgetWebAddresses drops the web app addresses of removed servers, and logs any advice about their DNS records.
+func (s *Server) forgetWebAddresses(c *raft.Members) {
 	for id, note := range s.pages.Forget(func(id uint64) bool { return c.Removed(raft.ID(id)) }) {
 		if advice := pages.DNSAdvice(NodeName(raft.ID(id)), note); advice != "" {
 			s.log.Warn(advice)

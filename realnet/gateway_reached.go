@@ -23,8 +23,8 @@ type reachCheck struct {
 	failures int // consecutive queries without any response; guarded by queryMu
 }
 
-// witnessTimeout is the initial timeout of askWitnesses. It doubles after each failed attempt, up to three times.
-const witnessTimeout = 2 * time.Second
+// peerStatusTimeout is the initial timeout of fetchPeerStatuses. It doubles after each failed attempt, up to three times.
+const peerStatusTimeout = 2 * time.Second
 
 // Reached returns nil once this server has had links in both directions with every running voter. When a server
 // restarts at a new IP address, its peers reach it at different times because they cache DNS results.
@@ -42,7 +42,7 @@ func (g *Gateway) Reached(ctx context.Context) error {
 			return errors.New("the server is asking the others who runs")
 		}
 		defer check.queryMu.Unlock()
-		witnesses, err := g.askWitnesses(ctx, linked, witnessTimeout<<min(check.failures, 3))
+		witnesses, err := g.fetchPeerStatuses(ctx, linked, peerStatusTimeout<<min(check.failures, 3))
 		if err != nil {
 			if len(linked) > 0 {
 				check.failures++
@@ -73,9 +73,9 @@ func (s *Server) votersByLink() (linked, unlinked []raft.ID) {
 	return linked, unlinked
 }
 
-// askWitnesses requests the status of the given servers in parallel and returns the responses. It fails if there are
+// fetchPeerStatuses requests the status of the given servers in parallel and returns the responses. It fails if there are
 // none.
-func (g *Gateway) askWitnesses(
+func (g *Gateway) fetchPeerStatuses(
 	ctx context.Context, ids []raft.ID, timeout time.Duration,
 ) ([]*wire.StatusReply, error) {
 	ctx, stop := context.WithTimeout(g.server.onHost(ctx), timeout)

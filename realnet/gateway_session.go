@@ -24,23 +24,23 @@ import (
 // and forwards to the leader any command that it rejects with E_NOT_LEADER. One goroutine may call Send while another
 // calls Receive or Serve.
 type GatewaySession struct {
-	gateway   *Gateway
-	session   *chatSession
-	conn      *socket.Spiller
-	cancel    context.CancelFunc
-	leave     func() // releases the session's slot; nil if it wasn't admitted
-	admitErr  error  // why the session wasn't admitted, or nil
-	running   sync.WaitGroup
-	helloSent bool // used only by Send
+	gateway     *Gateway
+	session     *chatSession
+	conn        *socket.Spiller
+	cancel      context.CancelFunc
+	releaseSlot func() // releases the session's slot; nil if it wasn't admitted
+	admitErr    error  // why the session wasn't admitted, or nil
+	running     sync.WaitGroup
+	helloSent   bool // used only by Send
 
 	frames     []outFrame // taken from the outbox but not yet delivered; used only by Receive
 	endErr     error      // returned after the last of frames; used only by Receive
 	delivering atomic.Bool
 
-	serving atomic.Bool // set once Serve has assigned deliver
-	deliver func(*wire.ServerFrame) error
-	writing sync.Mutex // held while calling deliver
-	queued  bool       // whether the session is in frameWriters.queue; guarded by frameWriters.mu
+	serving   atomic.Bool // set once Serve has assigned deliver
+	deliver   func(*wire.ServerFrame) error
+	deliverMu sync.Mutex // held while calling deliver
+	queued    bool       // whether the session is in frameWriters.queue; guarded by frameWriters.mu
 
 	pausedUntil atomic.Pointer[<-chan struct{}] // nil unless the session is paused
 
@@ -71,7 +71,7 @@ func (g *Gateway) Open(ctx context.Context, conn *GatewayConn, from netip.Addr) 
 		forget()
 		c.finish(context.Cause(ctx))
 	})
-	if s.leave, s.admitErr = c.begin(); s.admitErr != nil {
+	if s.releaseSlot, s.admitErr = c.begin(); s.admitErr != nil {
 		time.AfterFunc(comeAgain, func() { c.finish(s.admitErr) })
 	}
 	return s
@@ -192,7 +192,7 @@ func (s *GatewaySession) Serve(deliver func(*wire.ServerFrame) error) error {
 		return deliver(f)
 	}
 	s.serving.Store(true)
-	defer s.writing.Lock() // never unlocked, so that deliver isn't called after Serve returns
+	defer s.deliverMu.Lock() // never unlocked, so that deliver isn't called after Serve returns
 	for {
 		ended := s.awaitOutbox()
 		if ended == nil {
@@ -235,28 +235,28 @@ func (s *GatewaySession) awaitOutbox() error {
 
 // deliverAll drains the outbox, blocking while the client is slow to read.
 func (s *GatewaySession) deliverAll() error {
-	s.writing.Lock()
-	defer s.writing.Unlock()
+	s.deliverMu.Lock()
+	defer s.deliverMu.Unlock()
 	defer s.session.out.sent()
 	err := s.conn.Flush()
 	frames := s.session.out.take()
 	for i := 0; err == nil && i < len(frames); i++ {
-		s.session.server.bulk.pass(frames[i].pushed)
+		s.session.server.bulk.yieldIfDue(frames[i].pushed)
 		err = s.deliverFrame(frames[i], func(f *wire.ServerFrame) error { return cmp.Or(s.deliver(f), s.conn.Flush()) })
 		frames[i] = outFrame{}
 	}
 	return err
 }
 
-// deliverShort delivers as much of the outbox as it can without blocking, and wakes Serve for the rest. The shared
+// deliverWithoutBlocking delivers as much of the outbox as it can without blocking, and wakes Serve for the rest. The shared
 // frameWriters call it.
-func (s *GatewaySession) deliverShort() {
+func (s *GatewaySession) deliverWithoutBlocking() {
 	c := s.session
-	if s.conn.Behind() || s.pausedUntil.Load() != nil || !s.writing.TryLock() {
+	if s.conn.Behind() || s.pausedUntil.Load() != nil || !s.deliverMu.TryLock() {
 		c.out.signal()
 		return
 	}
-	defer s.writing.Unlock()
+	defer s.deliverMu.Unlock()
 	defer c.out.sent()
 	frames, all := c.out.takeShort(writerBytes)
 	if !all {
@@ -316,12 +316,12 @@ func (s *GatewaySession) Close() {
 	s.cancel()
 	s.running.Wait()
 	s.session.hangUp()
-	if s.leave != nil {
-		s.leave()
+	if s.releaseSlot != nil {
+		s.releaseSlot()
 	}
 	for _, c := range s.commands {
 		s.session.socket.hold(-c.bytes)
 	}
-	s.leave = nil
+	s.releaseSlot = nil
 	s.commands = nil
 }

@@ -29,7 +29,7 @@ func (g *Gateway) WithClusterTimeout(ctx context.Context, timeout time.Duration)
 // WaitedForRestart reports whether, within the given time, a restarted server has delayed an election to wait for a
 // silent peer.
 func (g *Gateway) WaitedForRestart(within time.Duration) bool {
-	return g.server.afterRestartWait(within) >= 0
+	return g.server.timeoutLeftAfterRestartWait(within) >= 0
 }
 
 // extendWhile returns a context that expires after timeout, but is extended for as long as ready returns true, up to
@@ -58,7 +58,7 @@ func (s *Server) retryDeadline(ctx context.Context) (deadline time.Time, ok bool
 		return ctx.Deadline()
 	}
 	if timeout, isSet := ctx.Value(timeoutKey{}).(time.Duration); isSet {
-		return time.Now().Add(max(time.Until(deadline), s.afterRestartWait(timeout))), true
+		return time.Now().Add(max(time.Until(deadline), s.timeoutLeftAfterRestartWait(timeout))), true
 	}
 	return deadline, true
 }

@@ -6,10 +6,10 @@ import "sync"
 // message to a large room would put hundreds of goroutines into Go's run queue. Every step of the next commit or
 // election would then wait behind them.
 type frameWriters struct {
-	mu     sync.Mutex
-	more   sync.Cond
-	queue  []*GatewaySession // sessions with pending frames, each at most once
-	closed bool
+	mu      sync.Mutex
+	hasWork sync.Cond
+	queue   []*GatewaySession // sessions with pending frames, each at most once
+	closed  bool
 }
 
 // writerBytes limits how much a writer takes from one outbox at a time. It fits several messages of the default maximum
@@ -22,14 +22,14 @@ func (w *frameWriters) add(s *GatewaySession) {
 	if !s.queued && !w.closed {
 		s.queued = true
 		w.queue = append(w.queue, s)
-		w.more.Signal()
+		w.hasWork.Signal()
 	}
 }
 
 // run is the body of one writer goroutine.
 func (w *frameWriters) run() {
 	for s := w.next(); s != nil; s = w.next() {
-		s.deliverShort()
+		s.deliverWithoutBlocking()
 	}
 }
 
@@ -41,7 +41,7 @@ func (w *frameWriters) next() *GatewaySession {
 		if w.closed {
 			return nil
 		}
-		w.more.Wait()
+		w.hasWork.Wait()
 	}
 	s := w.queue[0]
 	w.queue[0] = nil
@@ -54,5 +54,5 @@ func (w *frameWriters) close() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.closed = true
-	w.more.Broadcast()
+	w.hasWork.Broadcast()
 }

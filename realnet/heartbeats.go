@@ -24,15 +24,15 @@ type beats struct {
 	due   time.Duration // time of the next tick; 0 if no session wants heartbeats
 	ticks uint64
 	// lost lists the unreachable servers as of the previous round.
-	lost    []raft.ID
-	current atomic.Bool // whether a read probe has succeeded since the last tick
+	lostServers    []raft.ID
+	probeSucceeded atomic.Bool // whether a read probe has succeeded since the last tick
 }
 
 // sessionBeats is the heartbeat state of one session. The loop owns it.
 type sessionBeats struct {
-	every uint64 // interval in ticks; 0 if the client wants no heartbeats
-	quiet uint64 // ticks since the last frame was sent
-	last  *wire.Beat
+	intervalTicks uint64 // interval in ticks; 0 if the client wants no heartbeats
+	quiet         uint64 // ticks since the last frame was sent
+	last          *wire.Beat
 }
 
 // beatsAsked carries a client's request for heartbeats (wire.Beats) to the loop.
@@ -47,13 +47,13 @@ func (l *loop) startBeats(asked *beatsAsked) {
 		return
 	}
 	if asked.every == 0 {
-		c.beats.every = 0
+		c.beats.intervalTicks = 0
 		return
 	}
-	c.beats.every = uint64(max(1, asked.every/beatInterval))
+	c.beats.intervalTicks = uint64(max(1, asked.every/beatInterval))
 	if l.beats.due == 0 {
 		l.beats.due = l.now() + beatInterval
-		l.beats.current.Store(false)
+		l.beats.probeSucceeded.Store(false)
 	}
 	c.beat(l.newBeat(false))
 }
@@ -66,12 +66,12 @@ func (l *loop) sendBeats() {
 		return
 	}
 	now := l.now()
-	if lost := l.machine.Lost(now); !slices.Equal(lost, b.lost) {
-		isNew := func(id raft.ID) bool { return !slices.Contains(b.lost, id) }
+	if lost := l.machine.Lost(now); !slices.Equal(lost, b.lostServers) {
+		isNew := func(id raft.ID) bool { return !slices.Contains(b.lostServers, id) }
 		if slices.ContainsFunc(lost, isNew) {
 			l.announceLost()
 		}
-		b.lost = lost
+		b.lostServers = lost
 	}
 	if now >= b.due {
 		l.tickBeats(now)
@@ -84,7 +84,7 @@ func (l *loop) announceLost() {
 	beat := l.newBeat(false)
 	for _, c := range l.conns {
 		_, isStream := c.line.(*streamSession)
-		if c.beats.every != 0 && (isStream || len(c.subs) == 0) {
+		if c.beats.intervalTicks != 0 && (isStream || len(c.subs) == 0) {
 			c.beat(beat)
 		}
 	}
@@ -96,22 +96,22 @@ func (l *loop) tickBeats(now time.Duration) {
 	b := &l.beats
 	b.due = 0
 	b.ticks++
-	beat := l.newBeat(b.current.Swap(false))
+	beat := l.newBeat(b.probeSucceeded.Swap(false))
 	for _, c := range l.conns {
 		s := &c.beats
-		if s.every == 0 {
+		if s.intervalTicks == 0 {
 			continue
 		}
 		b.due = now + beatInterval
 		s.quiet++
 		// Stagger the sessions, so that a change isn't sent to all of them in the same tick.
-		hasTurn := (b.ticks+uint64(c.conn))%s.every == 0
-		if s.quiet >= s.every || (hasTurn && beatChanged(beat, s.last)) {
+		hasTurn := (b.ticks+uint64(c.conn))%s.intervalTicks == 0
+		if s.quiet >= s.intervalTicks || (hasTurn && beatChanged(beat, s.last)) {
 			c.beat(beat)
 		}
 	}
 	if b.due != 0 {
-		l.probe(b.current.Store)
+		l.probe(b.probeSucceeded.Store)
 	}
 }
 

@@ -56,7 +56,7 @@ func TestHungDiskWithAPeer(t *testing.T) {
 	}
 	first := servers[0]
 	second := servers[1]
-	second.roster.move(members[0].ID, first.Addr())
+	second.roster.setAddress(members[0].ID, first.Addr())
 	first.witness.writing.Lock() // as a write does for as long as the disk hangs
 	ended := make(chan error, 1)
 	other := make(chan error, 1)

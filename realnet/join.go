@@ -71,7 +71,7 @@ func newTicket(code []byte, uses uint8, insteadOf raft.ID) raft.Ticket {
 		InsteadOf: insteadOf}
 }
 
-func tokenOf(dir string, code []byte) (JoinToken, error) {
+func joinTokenFor(dir string, code []byte) (JoinToken, error) {
 	keys, err := ReadKeys(dir)
 	return JoinToken(keys.Invitation(code)), err
 }
@@ -86,7 +86,7 @@ func InviteServer(ctx context.Context, dir string, insteadOf raft.ID) (JoinToken
 	); err != nil {
 		return JoinToken{}, err
 	}
-	return tokenOf(dir, code)
+	return joinTokenFor(dir, code)
 }
 
 // CreateFirst is like CreateHome, for the sole founder of a cluster. It returns a join token for two more servers.
@@ -112,7 +112,7 @@ func FirstJoinToken(dir string) (JoinToken, error) {
 	if err != nil {
 		return JoinToken{}, err
 	}
-	return tokenOf(dir, h.firstJoinCode())
+	return joinTokenFor(dir, h.firstJoinCode())
 }
 
 // firstJoinCode derives the first token's code from the cluster secret, so that a crash can't lose it.
@@ -188,7 +188,7 @@ func loadOrCreateJoinKey(dir string) (tls.Certificate, error) {
 		return tls.Certificate{}, err
 	}
 	defer lock.Close()
-	if err := errors.Join(clearDraft(dir), mustBeEmpty(dir)); err != nil {
+	if err := errors.Join(clearDraft(dir), checkDirEmpty(dir)); err != nil {
 		return tls.Certificate{}, err
 	}
 	path := filepath.Join(dir, joinKeyName)
@@ -199,7 +199,7 @@ func loadOrCreateJoinKey(dir string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	return certify(private, &Home{})
+	return selfSignedCert(private, &Home{})
 }
 
 // ErrNoMember means that none of the servers in a join token accepted or rejected the new server. If none was
@@ -278,13 +278,13 @@ func (s *Server) Join(ctx context.Context, r *wire.JoinRequest) (*wire.JoinReply
 	if s.joining.Add(1) > mostJoining {
 		return nil, status.Errorf(codes.ResourceExhausted, "too many servers ask %s at once", NodeName(s.home.ID))
 	}
-	roster, err := s.change(ctx, replica.Change{Kind: replica.Join, Level: levelOf(r.GetLevel()),
+	roster, err := s.changeMembers(ctx, replica.Change{Kind: replica.Join, Level: levelOf(r.GetLevel()),
 		Ticket: raft.Ticket{Hash: sha256.Sum256(r.GetCode())},
 		Server: raft.Server{Address: r.GetAddress(), Key: raft.Key(conn.key)}})
 	if err != nil {
 		s.refused(originOf(ctx), errors.New(status.Convert(err).Message()))
 		return nil, err
 	}
-	roster.Voucher = s.keys.vouch(replica.WithKey(s.roster.now(), raft.Key(conn.key)), conn.key)
+	roster.Voucher = s.keys.signVoucher(replica.WithKey(s.roster.now(), raft.Key(conn.key)), conn.key)
 	return &wire.JoinReply{Birth: s.home.Token(), Roster: roster}, nil
 }

@@ -63,7 +63,7 @@ func openKeys(d disk.Disk, dir string, h *Home) (*serverKeys, error) {
 		private, err = makePrivateKey(d, path)
 	}
 	if err == nil {
-		k.cert, err = certify(private, h)
+		k.cert, err = selfSignedCert(private, h)
 	}
 	if err == nil && fingerprint.Known(had) && had != fingerprint.Of(k.cert.Leaf) {
 		err = fmt.Errorf("%s has key %v, and the other servers know this one by %v",
@@ -116,9 +116,9 @@ func makePrivateKey(d disk.Disk, path string) (ed25519.PrivateKey, error) {
 	return private, datadir.ReplaceFileOn(d, path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
 }
 
-// certify wraps a key in the self-signed certificate that TLS requires. Its validity dates are never checked. Its
+// selfSignedCert wraps a key in the self-signed certificate that TLS requires. Its validity dates are never checked. Its
 // subject has the server's name and the cluster ID, which identify the server but don't authenticate it.
-func certify(private ed25519.PrivateKey, h *Home) (tls.Certificate, error) {
+func selfSignedCert(private ed25519.PrivateKey, h *Home) (tls.Certificate, error) {
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: NodeName(h.ID), SerialNumber: hex.EncodeToString(h.Cluster[:])},
 		// This NotAfter means "no expiry" (RFC 5280, section 4.1.2.5).
@@ -137,8 +137,8 @@ func (k *serverKeys) of(id raft.ID) trust.Key {
 	return cmp.Or((*k.members.Load())[NodeName(id)], trust.Key(k.roster().Server(id).Key))
 }
 
-// complete reports whether the keys of all members are known. From then on, peers must use TLS.
-func (k *serverKeys) complete() bool {
+// hasAllKeys reports whether the keys of all members are known. From then on, peers must use TLS.
+func (k *serverKeys) hasAllKeys() bool {
 	for _, m := range k.roster().Servers {
 		if !fingerprint.Known(k.of(m.ID)) {
 			return false
@@ -155,7 +155,7 @@ func (k *serverKeys) set(id raft.ID, key trust.Key) error {
 	switch had := k.of(id); {
 	case had == key:
 		return nil
-	case !fingerprint.Known(key) && k.complete():
+	case !fingerprint.Known(key) && k.hasAllKeys():
 		return &trust.TLSError{Server: NodeName(id), Problem: trust.NoTLS, Want: had}
 	case fingerprint.Known(key) && fingerprint.Known(had):
 		return &trust.TLSError{Server: NodeName(id), Problem: trust.ChangedKey, Got: key, Want: had}
@@ -193,7 +193,7 @@ func ReadKeys(dir string) (trust.ClusterKeys, error) {
 		return trust.ClusterKeys{}, err
 	}
 	keys := trust.ClusterKeys{Cluster: hex.EncodeToString(h.Cluster[:]), Servers: map[string]trust.Key{},
-		Required: k.complete(), Chosen: true}
+		Required: k.hasAllKeys(), Chosen: true}
 	keys.StatusKey = wire.StatusKey(h.Secret)
 	for _, m := range h.Servers() {
 		keys.Servers[m.Address] = k.of(m.ID)

@@ -17,20 +17,20 @@ import (
 
 // linkQuality measures the links with one peer for the server's status. No timeout depends on it.
 type linkQuality struct {
-	mu         sync.Mutex
-	conn       net.Conn // connection of the outgoing link
-	sent, lost int64    // TCP byte counters of conn at the last sample
-	samples    []linkSample
+	mu                   sync.Mutex
+	conn                 net.Conn // connection of the outgoing link
+	sentBytes, lostBytes int64    // TCP byte counters of conn at the last sample
+	samples              []linkSample
 
-	boot                 uint64 // the peer's boot counter on its last incoming link
+	peerBootCount        uint64 // the peer's boot counter on its last incoming link
 	bootSeenAt           time.Duration
 	reconnects, restarts []time.Duration
 }
 
 // linkSample is one ping, with the bytes that TCP has sent and lost since the previous ping.
 type linkSample struct {
-	at, roundTrip time.Duration
-	sent, lost    int64
+	at, roundTrip        time.Duration
+	sentBytes, lostBytes int64
 }
 
 const (
@@ -67,10 +67,10 @@ func (q *linkQuality) add(s linkSample) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	sent, lost := socket.SentBytes(q.conn)
-	s.sent = max(0, sent-q.sent)
-	s.lost = max(0, lost-q.lost)
-	q.sent = sent
-	q.lost = lost
+	s.sentBytes = max(0, sent-q.sentBytes)
+	s.lostBytes = max(0, lost-q.lostBytes)
+	q.sentBytes = sent
+	q.lostBytes = lost
 	q.dropExpired(s.at)
 	q.samples = append(q.samples, s)
 }
@@ -80,8 +80,8 @@ func (q *linkQuality) noteDial(conn net.Conn) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.conn = conn
-	q.sent = 0
-	q.lost = 0
+	q.sentBytes = 0
+	q.lostBytes = 0
 }
 
 // noteAccept counts a new incoming link as a restart of the peer or as a reconnection. A link relayed through a third
@@ -91,14 +91,14 @@ func (q *linkQuality) noteAccept(now time.Duration, boot uint64, isDetour bool) 
 	defer q.mu.Unlock()
 	q.dropExpired(now)
 	switch {
-	case q.boot == 0:
-	case boot != q.boot:
+	case q.peerBootCount == 0:
+	case boot != q.peerBootCount:
 		q.restarts = append(q.restarts, now)
 	case !isDetour && now >= q.bootSeenAt+restartSettleTime:
 		q.reconnects = append(q.reconnects, now)
 	}
-	if boot != q.boot {
-		q.boot = boot
+	if boot != q.peerBootCount {
+		q.peerBootCount = boot
 		q.bootSeenAt = now
 	}
 }
@@ -121,9 +121,9 @@ func (q *linkQuality) describe(m *wire.MemberStatus, now time.Duration) {
 	lossy := 0
 	for _, s := range q.samples {
 		trips = append(trips, s.roundTrip)
-		sent += s.sent
-		lost += s.lost
-		if s.lost > 0 {
+		sent += s.sentBytes
+		lost += s.lostBytes
+		if s.lostBytes > 0 {
 			lossy++
 		}
 	}

@@ -17,19 +17,19 @@ import (
 // It resends the latest Append (without its entries) or AppendReply to each peer. Raft tolerates duplicates, and a
 // duplicate confirms no new entry or read. A frozen process resends nothing, so that failover is as fast as without it.
 type loopKeepalive struct {
-	every time.Duration
+	interval time.Duration
 	// maxMessageAge is the age at which a message is no longer resent, so that a leader whose event loop is stuck is
 	// still replaced.
-	limit time.Duration
-	now   func() time.Duration
-	send  func(replica.PeerMessage) // must not block
+	maxMessageAge time.Duration
+	now           func() time.Duration
+	send          func(replica.PeerMessage) // must not block
 
-	mu         sync.Mutex
-	armed      bool // a call of resend is scheduled
-	busy       bool
-	roundStart time.Duration // start of the current round
-	role       raft.Role     // this server's Raft role when lastSent was sent
-	latest     []sentMessage
+	mu              sync.Mutex
+	resendScheduled bool // a call of resend is scheduled
+	inRound         bool
+	roundStart      time.Duration // start of the current round
+	role            raft.Role     // this server's Raft role when lastSent was sent
+	lastSent        []sentMessage
 }
 
 type sentMessage struct {
@@ -42,7 +42,7 @@ const keepaliveTimeouts = 25
 
 func newLoopKeepalive(cfg raft.Config, now func() time.Duration, send func(replica.PeerMessage)) *loopKeepalive {
 	timeout := cmp.Or(cfg.Base, 200*time.Millisecond)
-	return &loopKeepalive{every: timeout / 8, limit: keepaliveTimeouts * timeout, now: now, send: send}
+	return &loopKeepalive{interval: timeout / 8, maxMessageAge: keepaliveTimeouts * timeout, now: now, send: send}
 }
 
 // beginRound marks the start of an event loop iteration. If endRound doesn't follow within the keepalive interval, the
@@ -50,15 +50,15 @@ func newLoopKeepalive(cfg raft.Config, now func() time.Duration, send func(repli
 func (k *loopKeepalive) beginRound() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.busy = true
+	k.inRound = true
 	k.roundStart = k.now()
-	k.arm(k.every)
+	k.scheduleResend(k.interval)
 }
 
-// arm schedules resend. The timer outlasts rounds, because resetting it thousands of times a second is expensive.
-func (k *loopKeepalive) arm(after time.Duration) {
-	if !k.armed {
-		k.armed = true
+// scheduleResend schedules resend. The timer outlasts rounds, because resetting it thousands of times a second is expensive.
+func (k *loopKeepalive) scheduleResend(after time.Duration) {
+	if !k.resendScheduled {
+		k.resendScheduled = true
 		time.AfterFunc(after, k.resend)
 	}
 }
@@ -67,7 +67,7 @@ func (k *loopKeepalive) arm(after time.Duration) {
 func (k *loopKeepalive) endRound() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.busy = false
+	k.inRound = false
 }
 
 // sendAll sends the machine's messages and remembers those that can be resent.
@@ -76,7 +76,7 @@ func (k *loopKeepalive) sendAll(role raft.Role, messages []replica.PeerMessage) 
 	defer k.mu.Unlock()
 	if role != k.role {
 		k.role = role
-		k.latest = nil
+		k.lastSent = nil
 	}
 	for _, m := range messages {
 		k.send(m)
@@ -95,28 +95,28 @@ func (k *loopKeepalive) provesLiveness(m *raft.Message) bool {
 }
 
 func (k *loopKeepalive) remember(m raft.Message) {
-	k.latest = slices.DeleteFunc(k.latest, func(s sentMessage) bool { return s.To == m.To })
+	k.lastSent = slices.DeleteFunc(k.lastSent, func(s sentMessage) bool { return s.To == m.To })
 	if !m.Reject { // a second rejection would make the leader send its entries again
 		m.Entries = nil
-		k.latest = append(k.latest, sentMessage{m, k.now()})
+		k.lastSent = append(k.lastSent, sentMessage{m, k.now()})
 	}
 }
 
 func (k *loopKeepalive) resend() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.armed = false
-	if !k.busy {
+	k.resendScheduled = false
+	if !k.inRound {
 		return
 	}
-	if early := k.roundStart + k.every - k.now(); early > 0 {
-		k.arm(early)
+	if early := k.roundStart + k.interval - k.now(); early > 0 {
+		k.scheduleResend(early)
 		return
 	}
-	for _, s := range k.latest {
-		if k.now()-s.at < k.limit {
+	for _, s := range k.lastSent {
+		if k.now()-s.at < k.maxMessageAge {
 			k.send(replica.PeerMessage{From: s.From, To: s.To, Raft: &s.Message})
-			k.arm(k.every)
+			k.scheduleResend(k.interval)
 		}
 	}
 }

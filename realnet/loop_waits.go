@@ -9,19 +9,19 @@ import (
 // loopWaits measures the two delays that affect all clients: the duration of an event loop iteration (a round), and the
 // wait for a Raft commit. It reports them to package pause. Only the event loop accesses it.
 type loopWaits struct {
-	round   time.Duration // start of the current round's first step; 0 if there has been none
-	pending int           // uncommitted entries at the end of the last round
+	round       time.Duration // start of the current round's first step; 0 if there has been none
+	uncommitted int           // uncommitted entries at the end of the last round
 	// commitWaitStart is when the uncommitted entries began to wait without any of them being committed. It is 0 if
 	// there were none.
 	commitWaitStart time.Duration
 
-	adviseAt time.Duration // adviseOnBurst is silent until this time
+	nextAdviceAt time.Duration // adviseOnBurst is silent until this time
 }
 
 // noteCommit records the wait for a commit if any pending entry was committed in this round. It is called before the
 // round proposes new entries.
 func (l *loop) noteCommit() {
-	if w := &l.waits; l.pending() < w.pending {
+	if w := &l.waits; l.pending() < w.uncommitted {
 		l.noteWait("a commit by a majority", l.now()-w.commitWaitStart)
 		w.commitWaitStart = 0
 	}
@@ -36,8 +36,8 @@ func (l *loop) noteRound() {
 		l.noteWait("a round of the state machines", now-w.round)
 	}
 	w.round = 0
-	w.pending = l.pending()
-	if w.pending == 0 {
+	w.uncommitted = l.pending()
+	if w.uncommitted == 0 {
 		w.commitWaitStart = 0
 	} else if w.commitWaitStart == 0 {
 		w.commitWaitStart = now
@@ -62,10 +62,10 @@ func (l *loop) noteDeposed() {
 // adviseOnBurst logs a hint, at most hourly, if a long pause or an election coincides with a burst of messages to a
 // large room.
 func (l *loop) adviseOnBurst() {
-	if !l.machine.InBurst() || l.now() < l.waits.adviseAt {
+	if !l.machine.InBurst() || l.now() < l.waits.nextAdviceAt {
 		return
 	}
-	l.waits.adviseAt = l.now() + time.Hour
+	l.waits.nextAdviceAt = l.now() + time.Hour
 	l.log.Warn("a burst of messages to a large room may have caused a long pause or an election. " +
 		"To space such messages, start each server with --pace-large-rooms")
 }

@@ -39,7 +39,7 @@ func (s *Server) watchContact(ctx context.Context) {
 	for writeAt, ended := time.Duration(0), false; ; {
 		var cutOff time.Duration
 		var why string
-		s.look(func(m *replica.Machine) {
+		s.inspectReplica(func(m *replica.Machine) {
 			cutOff = m.CutOff(s.now())
 			why = m.TooStale(s.now())
 		})
@@ -62,9 +62,9 @@ func (s *Server) watchContact(ctx context.Context) {
 	}
 }
 
-// look calls see with the replica and waits for it. see runs on the loop's goroutine, or on the caller's once the loop
+// inspectReplica calls see with the replica and waits for it. see runs on the loop's goroutine, or on the caller's once the loop
 // has exited.
-func (s *Server) look(see func(*replica.Machine)) {
+func (s *Server) inspectReplica(see func(*replica.Machine)) {
 	seen := make(chan struct{})
 	s.post(happening{reached: func() {
 		see(s.machine)

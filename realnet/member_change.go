@@ -55,7 +55,7 @@ func (a *admin) Change(ctx context.Context, w *wire.ChangeRequest) (*wire.Roster
 	if err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
-	return a.server.change(ctx, r.Change)
+	return a.server.changeMembers(ctx, r.Change)
 }
 
 const (
@@ -66,8 +66,8 @@ const (
 	obstacleGrace = 2 * time.Second
 )
 
-// change retries a membership change until it is rejected, or has taken effect and appears in this server's roster.
-func (s *Server) change(ctx context.Context, c replica.Change) (*wire.Roster, error) {
+// changeMembers retries a membership change until it is rejected, or has taken effect and appears in this server's roster.
+func (s *Server) changeMembers(ctx context.Context, c replica.Change) (*wire.Roster, error) {
 	ctx, stop := extendWhile(ctx, changeTimeout, s.reachesMajority)
 	defer stop()
 	again := time.NewTicker(askAgain)

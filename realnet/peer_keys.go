@@ -49,7 +49,7 @@ func (p *peer) secure(ctx context.Context, conn net.Conn) (*transport.Conn, erro
 	return c, err
 }
 
-// declareKey returns the declaration of this server's public key for a handshake message. proof is that message's HMAC,
+// ownKey returns the declaration of this server's public key for a handshake message. proof is that message's HMAC,
 // to which the declaration is bound.
 func (s *Server) ownKey(proof []byte) *wire.PeerKey {
 	key := fingerprint.Bytes(s.keys.of(s.home.ID))

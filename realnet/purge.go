@@ -55,12 +55,12 @@ func (p *purger) purge(through raft.Index) replica.Input {
 	if err != nil {
 		why = strings.ToValidUTF8(strings.ReplaceAll(err.Error(), "\n", "; "), "?")
 	}
-	p.report(through, why)
+	p.logResult(through, why)
 	return replica.Purged{Through: through, Why: why}
 }
 
-// report logs a failure when it first occurs, and logs the first success after it.
-func (p *purger) report(through raft.Index, why string) {
+// logResult logs a failure when it first occurs, and logs the first success after it.
+func (p *purger) logResult(through raft.Index, why string) {
 	switch {
 	case why == p.lastError:
 	case why != "":

@@ -18,33 +18,33 @@ type screen struct {
 	shows atomic.Pointer[wire.Screen] // nil until the client reports what it displays
 
 	// The loop owns the remaining fields.
-	timer *time.Timer // flushes delayed pushes; nil until first needed
-	due   time.Time   // when timer fires; in the past if no push is delayed
+	timer   *time.Timer // flushes delayed pushes; nil until first needed
+	flushAt time.Time   // when timer fires; in the past if no push is delayed
 }
 
 // maxPushDelay is the longest that a delayed push waits for another frame to carry it.
 const maxPushDelay = 2 * time.Second
 
-// need is how urgently a client needs a push.
-type need int
+// pushUrgency is how urgently a client needs a push.
+type pushUrgency int
 
 const (
-	needsNow need = iota
+	needsNow pushUrgency = iota
 	needsLater
 	needsNever
 )
 
-func (s *screen) needs(p *replica.Push) need {
+func (s *screen) needs(p *replica.Push) pushUrgency {
 	switch {
-	case p.Typist != nil && s.hides(p.Typist.Conversation):
+	case p.Typist != nil && s.isHidden(p.Typist.Conversation):
 		return needsNever
-	case p.Activity != nil && s.hides(p.Activity.Conversation):
+	case p.Activity != nil && s.isHidden(p.Activity.Conversation):
 		return needsLater
 	}
 	return needsNow
 }
 
-func (s *screen) hides(id chat.ConversationID) bool {
+func (s *screen) isHidden(id chat.ConversationID) bool {
 	shows := s.shows.Load()
 	return shows != nil && !slices.Contains(shows.GetConversations(), uint64(id))
 }
@@ -53,20 +53,20 @@ func (s *screen) hides(id chat.ConversationID) bool {
 func (s *screen) wait(o *outbox) {
 	now := time.Now()
 	switch {
-	case now.Before(s.due):
+	case now.Before(s.flushAt):
 		return
 	case s.timer == nil:
 		s.timer = time.AfterFunc(maxPushDelay, o.signal)
 	default:
 		s.timer.Reset(maxPushDelay)
 	}
-	s.due = now.Add(maxPushDelay)
+	s.flushAt = now.Add(maxPushDelay)
 }
 
 // stopWaiting cancels the scheduled flush. It is called when the outbox is being flushed anyway.
 func (s *screen) stopWaiting() {
-	if !s.due.IsZero() {
+	if !s.flushAt.IsZero() {
 		s.timer.Stop()
-		s.due = time.Time{}
+		s.flushAt = time.Time{}
 	}
 }

@@ -27,7 +27,7 @@ func (s *Server) watchLeftovers(ctx context.Context) {
 		failed = err != nil
 		if entries, err := os.ReadDir(s.cfg.Dir); err == nil {
 			s.beforeRecover.Store(slices.ContainsFunc(entries, func(e os.DirEntry) bool {
-				return strings.HasPrefix(e.Name(), keptPrefix)
+				return strings.HasPrefix(e.Name(), oldFilesPrefix)
 			}))
 		}
 		if !rest(ctx, lookEvery) {
@@ -39,7 +39,7 @@ func (s *Server) watchLeftovers(ctx context.Context) {
 // removeAbandonedRecovery removes the work directory of a ReplaceHome that was killed before it moved any file. The
 // next ReplaceHome would remove it too.
 func removeAbandonedRecovery(dir string) error {
-	if isMissing(dir, replacingName) {
+	if isMissing(dir, recoveryWorkDirName) {
 		return nil
 	}
 	lock, err := filelock.LockDir(dir)
@@ -50,5 +50,5 @@ func removeAbandonedRecovery(dir string) error {
 	if halfReplaced(dir) {
 		return nil
 	}
-	return os.RemoveAll(filepath.Join(dir, replacingName))
+	return os.RemoveAll(filepath.Join(dir, recoveryWorkDirName))
 }

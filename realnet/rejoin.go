@@ -58,7 +58,7 @@ func (l *loop) describeRestartWait(reply *wire.StatusReply) {
 // timeoutLeftAfterRestartWait returns the remainder of a timeout. A restarted server may delay an election to wait for
 // a silent peer, and the timeout starts when the last such wait ended. The result is negative if the timeout has
 // expired, if there was no such wait, or if this server is draining.
-func (s *Server) afterRestartWait(timeout time.Duration) time.Duration {
+func (s *Server) timeoutLeftAfterRestartWait(timeout time.Duration) time.Duration {
 	at := time.Duration(s.lastRestartWait.Load())
 	if at == 0 || s.draining.Load() {
 		return -1

@@ -35,14 +35,14 @@ func (s *Server) recallAbsent(cfg *replica.Config) {
 	s.absentAtStart = cfg.Absent
 }
 
-// watchAbsentVoters keeps absent.json, the list of voters that have long been silent, up to date, and tells the replica
+// watchAbsent keeps absent.json, the list of voters that have long been silent, up to date, and tells the replica
 // which list is stored. It runs until ctx is done.
 func (s *Server) watchAbsent(ctx context.Context) {
 	stored := s.absentAtStart
 	isUncertain := false // a write has failed, so the file's contents are unknown
 	for rest(ctx, time.Second) {
 		var absent []raft.ID
-		s.look(func(m *replica.Machine) { absent = m.AbsentToStore() })
+		s.inspectReplica(func(m *replica.Machine) { absent = m.AbsentToStore() })
 		if isUncertain || !slices.Equal(absent, stored) {
 			text, _ := json.Marshal(append([]raft.ID{}, absent...)) // can't fail for this type
 			err := datadir.ReplaceFileOn(s.cfg.disk(), filepath.Join(s.cfg.Dir, absentName), append(text, '\n'))

@@ -27,8 +27,8 @@ import (
 //  3. DIR/.recover/old is renamed to DIR/before-recover-EPOCH.
 //  4. The new files move to DIR, node.json last.
 const (
-	replacingName = ".recover"
-	keptPrefix    = "before-recover-"
+	recoveryWorkDirName = ".recover"
+	oldFilesPrefix      = "before-recover-"
 )
 
 // ReplaceHome replaces the stopped server in dir with a new one that has the same key, and returns the directory in
@@ -43,7 +43,7 @@ func ReplaceHome(dir string, create func(next, scratch string, hold func() error
 		return "", err
 	}
 	defer lock.Close()
-	work := filepath.Join(dir, replacingName)
+	work := filepath.Join(dir, recoveryWorkDirName)
 	if !halfReplaced(dir) {
 		var held *filelock.Lock
 		defer func() {
@@ -73,8 +73,8 @@ func ReplaceHome(dir string, create func(next, scratch string, hold func() error
 
 // halfReplaced reports whether ReplaceHome was interrupted after it began to move files.
 func halfReplaced(dir string) bool {
-	return (isMissing(dir, homeName) && !isMissing(dir, replacingName, "new", homeName)) ||
-		!isMissing(dir, replacingName, "old", homeName)
+	return (isMissing(dir, homeName) && !isMissing(dir, recoveryWorkDirName, "new", homeName)) ||
+		!isMissing(dir, recoveryWorkDirName, "old", homeName)
 }
 
 func isMissing(path ...string) bool {
@@ -130,8 +130,8 @@ func storeIsElsewhere(dir string) bool {
 		return true
 	}
 	// Try to rename a file that doesn't exist. The kernel checks for a cross-device rename before it looks up the file.
-	return errors.Is(os.Rename(filepath.Join(datadir.StorePath(dir), replacingName),
-		filepath.Join(dir, replacingName, "none")), syscall.EXDEV)
+	return errors.Is(os.Rename(filepath.Join(datadir.StorePath(dir), recoveryWorkDirName),
+		filepath.Join(dir, recoveryWorkDirName, "none")), syscall.EXDEV)
 }
 
 // fileMove is a durable rename that never overwrites its target.
@@ -150,13 +150,13 @@ func (m fileMove) do() error {
 // remainingMoves returns the renames that are still needed to move the old server's files aside and the new ones into
 // dir. kept is the directory for the old files.
 func remainingMoves(dir string) (kept string, moves []fileMove, err error) {
-	old := filepath.Join(dir, replacingName, "old")
-	next := filepath.Join(dir, replacingName, "new")
+	old := filepath.Join(dir, recoveryWorkDirName, "old")
+	next := filepath.Join(dir, recoveryWorkDirName, "new")
 	h, err := LoadHome(next)
 	if err != nil {
 		return "", nil, err
 	}
-	kept = filepath.Join(dir, fmt.Sprint(keptPrefix, h.Epoch))
+	kept = filepath.Join(dir, fmt.Sprint(oldFilesPrefix, h.Epoch))
 	if !isMissing(old) {
 		if !isMissing(dir, homeName) {
 			moves = append(moves, fileMove{filepath.Join(dir, homeName), filepath.Join(old, homeName)})

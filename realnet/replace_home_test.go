@@ -16,7 +16,7 @@ import (
 func TestAbandonedRecoveryIsRemoved(t *testing.T) {
 	for _, state := range []string{"abandoned", "at work", "half done"} {
 		dir := t.TempDir()
-		old := filepath.Join(dir, replacingName, "old")
+		old := filepath.Join(dir, recoveryWorkDirName, "old")
 		err := errors.Join(os.MkdirAll(old, 0o700), os.WriteFile(filepath.Join(dir, homeName), nil, 0o600))
 		switch state {
 		case "at work":
@@ -50,7 +50,7 @@ func TestReplaceHomeAfterCrash(t *testing.T) {
 		err := errors.Join(create(dir, 1), MakeKey(dir),
 			os.MkdirAll(filepath.Join(datadir.FilesPath(dir), "01"), 0o700))
 		before, _ := ReadKeys(dir)
-		err = errors.Join(err, prepareHome(dir, filepath.Join(dir, replacingName), func(next string) error {
+		err = errors.Join(err, prepareHome(dir, filepath.Join(dir, recoveryWorkDirName), func(next string) error {
 			return create(next, 2)
 		}))
 		_, moves, listErr := remainingMoves(dir)

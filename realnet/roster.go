@@ -45,7 +45,7 @@ func newRoster(s *Server) *roster {
 	r.set(r.written)
 	if s.cfg.Advertise != "" {
 		r.written = nil
-		r.move(s.home.ID, s.cfg.Advertise)
+		r.setAddress(s.home.ID, s.cfg.Advertise)
 	}
 	return r
 }
@@ -81,8 +81,8 @@ func (r *roster) adopt(c *raft.Members) {
 	r.set(c)
 }
 
-// move updates a member's address to the one that the member itself has reported.
-func (r *roster) move(id raft.ID, address string) {
+// setAddress updates a member's address to the one that the member itself has reported.
+func (r *roster) setAddress(id raft.ID, address string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if c := r.now().Clone(); c.Has(id) && address != "" && address != r.address(id) {
@@ -118,7 +118,7 @@ func (r *roster) set(c *raft.Members) {
 			p.drop()
 		}
 	}
-	r.server.forgetPages(c)
+	r.server.forgetWebAddresses(c)
 	select {
 	case r.changed <- struct{}{}:
 	default:
@@ -175,7 +175,7 @@ func (r *roster) write() error {
 	return nil
 }
 
-// encodeForPeer returns the member list, with addresses and keys, to send to another server.
+// tell returns the member list, with addresses and keys, to send to another server.
 func (r *roster) tell() *wire.Roster {
 	c := r.now().Clone()
 	for i := range c.Servers {
@@ -198,12 +198,12 @@ func (r *roster) hear(from raft.ID, key trust.Key, w *wire.Roster) error {
 	c, err := raft.DecodeMembers(w.GetMembers())
 	if c != nil {
 		r.adopt(c)
-		r.move(from, c.Server(from).Address)
+		r.setAddress(from, c.Server(from).Address)
 	}
 	return err
 }
 
-// adoptFromNewMember adopts the member list sent by a server that joined after this server's list was last updated. The
+// hearNewcomer adopts the member list sent by a server that joined after this server's list was last updated. The
 // sender needs a valid voucher, which is a signature chain that leads to a known member. Knowing the cluster secret
 // doesn't prove membership, because removed servers know it too.
 func (r *roster) hearNewcomer(from raft.ID, key trust.Key, w *wire.Roster) error {

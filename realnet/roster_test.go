@@ -32,7 +32,7 @@ func tells(as raft.ID, cert tls.Certificate, voucher []byte, ids ...raft.ID) dia
 
 func (p *pair) voucher(by raft.ID, signer tls.Certificate, own []byte, id raft.ID, cert tls.Certificate) []byte {
 	k := serverKeys{cert: signer, home: &Home{Birth: p.birth, ID: by, joined: &joinedFile{Voucher: own}}}
-	return k.vouch(id, fingerprint.Of(cert.Leaf))
+	return k.signVoucher(id, fingerprint.Of(cert.Leaf))
 }
 
 const noMember = "is not another member"

@@ -25,8 +25,8 @@ type recentSaves struct {
 
 	probeAt time.Duration // when the latest probeDisk starts its sync
 
-	ring    [1024]timedSync
-	samples int // total number of samples ever added to ring
+	ring       [1024]timedSync
+	numSamples int // total number of samples ever added to ring
 }
 
 type timedSync struct{ ended, took time.Duration }
@@ -38,19 +38,19 @@ const (
 )
 
 func (r *recentSaves) add(took time.Duration) {
-	r.ring[r.samples%len(r.ring)] = timedSync{r.now(), took}
-	r.samples++
+	r.ring[r.numSamples%len(r.ring)] = timedSync{r.now(), took}
+	r.numSamples++
 }
 
 // p99 returns the 99th percentile of the syncs within syncWindow. It always includes the most recent sync, however old.
 func (r *recentSaves) p99() time.Duration {
-	if r.samples == 0 {
+	if r.numSamples == 0 {
 		return 0
 	}
 	now := r.now()
-	last := (r.samples - 1) % len(r.ring)
+	last := (r.numSamples - 1) % len(r.ring)
 	var times []time.Duration
-	for i, s := range r.ring[:min(r.samples, len(r.ring))] {
+	for i, s := range r.ring[:min(r.numSamples, len(r.ring))] {
 		if i == last || now-s.ended < syncWindow {
 			times = append(times, s.took)
 		}
@@ -65,7 +65,7 @@ func (l *loop) describeSyncs(reply *wire.StatusReply) {
 	r := &l.saveTimes
 	now := r.now()
 	var times []time.Duration
-	for _, s := range r.ring[:min(r.samples, len(r.ring))] {
+	for _, s := range r.ring[:min(r.numSamples, len(r.ring))] {
 		if now-s.ended < syncWindow {
 			times = append(times, s.took)
 		}
@@ -125,10 +125,10 @@ func (l *loop) probeDisk() {
 // notice that its disk has stalled. Any client can request a test, so callers share one while it runs and for
 // diskTestCacheTime afterwards.
 type diskTest struct {
-	mu    sync.Mutex
-	done  chan struct{} // closed when the latest test ends; nil before the first test
-	due   time.Time     // when the latest test becomes overdue
-	ended time.Time     // zero while the test is running
+	mu        sync.Mutex
+	done      chan struct{} // closed when the latest test ends; nil before the first test
+	overdueAt time.Time     // when the latest test becomes overdue
+	ended     time.Time     // zero while the test is running
 
 	wasSlow bool // whether the last completed test was overdue
 }
@@ -142,7 +142,7 @@ func (s *Server) testDisk(ctx context.Context) {
 	isOutdated := !t.ended.IsZero() && time.Since(t.ended) >= diskTestCacheTime
 	if t.done == nil || isOutdated {
 		t.done = make(chan struct{})
-		t.due = time.Now().Add(latency.SlowSync)
+		t.overdueAt = time.Now().Add(latency.SlowSync)
 		t.ended = time.Time{}
 		s.streams.Go(func() {
 			s.syncProbeFile()
@@ -150,7 +150,7 @@ func (s *Server) testDisk(ctx context.Context) {
 		})
 	}
 	done := t.done
-	due := t.due
+	due := t.overdueAt
 	t.mu.Unlock()
 	select {
 	case <-done:
@@ -163,7 +163,7 @@ func (t *diskTest) end() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.ended = time.Now()
-	t.wasSlow = t.ended.After(t.due)
+	t.wasSlow = t.ended.After(t.overdueAt)
 	close(t.done)
 }
 
@@ -173,7 +173,7 @@ func (t *diskTest) isOverdue() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	isRunning := t.done != nil && t.ended.IsZero()
-	return t.wasSlow || (isRunning && !time.Now().Before(t.due))
+	return t.wasSlow || (isRunning && !time.Now().Before(t.overdueAt))
 }
 
 // syncProbeFile writes, syncs and removes a small file. It ignores errors, because only the duration matters here and

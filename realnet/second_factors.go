@@ -52,7 +52,7 @@ func newFactorChecker(s *Server) *factorChecker {
 		for job := range c.jobs {
 			proof, err := job.check(s.relyingParty(), time.UnixMilli(s.cfg.WallDate()))
 			if err != nil {
-				proof = chat.Proof{Refusal: factorRefusal(err)}
+				proof = chat.Proof{Refusal: factorErrorCode(err)}
 			}
 			// Wrong codes are logged by guessLog instead.
 			if err != nil && proof.Refusal != chat.BadCode &&
@@ -87,7 +87,7 @@ func (l *loop) handOutFactors() {
 
 var errWrongCode = errors.New("the code is wrong")
 
-func factorRefusal(err error) chat.Code {
+func factorErrorCode(err error) chat.Code {
 	switch {
 	case errors.Is(err, errWrongCode):
 		return chat.BadCode

@@ -14,9 +14,9 @@ import (
 // received the attempt from the client counts it. A redirect isn't counted, because the client then retries at the
 // leader. The time that a sender waits between attempts, as for a rate limit, isn't included. The loop owns it.
 type sendTimes struct {
-	latencies *latency.Set
-	open      map[sendID]time.Duration // arrival times of the sends that have no reply yet
-	sweepAt   time.Duration
+	latencies       *latency.Set
+	arrivalTimes    map[sendID]time.Duration // arrival times of the sends that have no reply yet
+	nextExpiryCheck time.Duration
 }
 
 type sendID struct {
@@ -28,7 +28,7 @@ type sendID struct {
 const sendReplyTimeout = 30 * time.Second
 
 func newSendTimes(latencies *latency.Set) sendTimes {
-	return sendTimes{latencies: latencies, open: map[sendID]time.Duration{}}
+	return sendTimes{latencies: latencies, arrivalTimes: map[sendID]time.Duration{}}
 }
 
 // isSend reports whether a call sends a new message, whether from a device, a webhook or a bot.
@@ -49,31 +49,31 @@ func isSend(c *replica.Call) bool {
 
 func (t *sendTimes) arrived(c *replica.Call, at time.Duration) {
 	if isSend(c) {
-		t.open[sendID{c.Conn, c.ID}] = at
+		t.arrivalTimes[sendID{c.Conn, c.ID}] = at
 	}
 }
 
 // answered records the latency of the send that r replies to. It ignores other replies.
 func (t *sendTimes) answered(r *replica.Reply, now time.Duration) {
 	id := sendID{r.Conn, r.ID}
-	if at, isOpen := t.open[id]; isOpen {
-		delete(t.open, id)
+	if at, isOpen := t.arrivalTimes[id]; isOpen {
+		delete(t.arrivalTimes, id)
 		countSend(t.latencies, r.Code, r.Replayed, r.Leader, now-at)
 	}
 }
 
 // sweep counts the sends that have timed out as failed. It checks at most once a second.
 func (t *sendTimes) sweep(now time.Duration) {
-	if now >= t.sweepAt {
-		t.sweepAt = now + time.Second
+	if now >= t.nextExpiryCheck {
+		t.nextExpiryCheck = now + time.Second
 		t.failOlder(sendReplyTimeout, now)
 	}
 }
 
 func (t *sendTimes) failOlder(age, now time.Duration) {
-	for id, at := range t.open {
+	for id, at := range t.arrivalTimes {
 		if now-at >= age {
-			delete(t.open, id)
+			delete(t.arrivalTimes, id)
 			t.latencies.Sends[latency.Failed].Observe(now - at)
 		}
 	}

@@ -45,7 +45,7 @@ type forwardedCall struct {
 type upstream struct {
 	leader raft.ID
 	end    context.CancelFunc
-	more   chan struct{}    // capacity 1; signals that queue has grown
+	wake   chan struct{}    // capacity 1; signals that queue has grown
 	queue  []*forwardedCall // guarded by forwarder.mu
 }
 
@@ -86,7 +86,7 @@ func (f *forwarder) intercept(r *replica.Reply, leaderAddress string) bool {
 		f.forget(c)
 		return false
 	}
-	if !f.reserve(c, r.Leader) {
+	if !f.reserveQuota(c, r.Leader) {
 		f.reply(c, &wire.Reply{Id: r.ID, Class: wire.Class_CLASS_NOT_APPLIED,
 			Code: string(replica.Busy), Forwarded: true,
 			AfterMs: mostPause.Milliseconds(), Why: "this server is forwarding too many commands to the leader"})
@@ -97,14 +97,14 @@ func (f *forwarder) intercept(r *replica.Reply, leaderAddress string) bool {
 	c.upstream = f.upstreamTo(r.Leader)
 	c.upstream.queue = append(c.upstream.queue, c)
 	select {
-	case c.upstream.more <- struct{}{}:
+	case c.upstream.wake <- struct{}{}:
 	default:
 	}
 	return true
 }
 
-// reserve charges the quota for a call, and for a stream if the call needs a new one. The caller holds the lock.
-func (f *forwarder) reserve(c *forwardedCall, leader raft.ID) bool {
+// reserveQuota charges the quota for a call, and for a stream if the call needs a new one. The caller holds the lock.
+func (f *forwarder) reserveQuota(c *forwardedCall, leader raft.ID) bool {
 	need := forwardLoad{bytes: c.bytes}
 	if f.upstream == nil || f.upstream.leader != leader {
 		need.streams = 1
@@ -122,12 +122,12 @@ func (f *forwarder) upstreamTo(leader raft.ID) *upstream {
 		u.end()
 	}
 	ctx, end := context.WithCancel(metadata.AppendToOutgoingContext(f.session.ctx, originHeader, f.session.origin))
-	u := &upstream{leader: leader, end: end, more: make(chan struct{}, 1)}
+	u := &upstream{leader: leader, end: end, wake: make(chan struct{}, 1)}
 	f.upstream = u
 	f.running.Go(func() {
 		f.run(ctx, u)
 		f.session.server.forwardQuota.release(f.session.origin, forwardLoad{streams: 1})
-		f.abandon(u)
+		f.failRemainingCalls(u)
 	})
 	return u
 }
@@ -173,7 +173,7 @@ func (f *forwarder) run(ctx context.Context, u *upstream) {
 func (f *forwarder) sendQueue(u *upstream, stream wire.Chat_SessionClient, level uint32) {
 	for {
 		select {
-		case <-u.more:
+		case <-u.wake:
 		case <-stream.Context().Done():
 			return
 		case <-time.After(leaderStreamIdle):
@@ -205,8 +205,8 @@ func (f *forwarder) takeQueue(u *upstream, level uint32) (calls []*wire.Call) {
 	return calls
 }
 
-// abandon replies to the remaining calls of a stream that has ended.
-func (f *forwarder) abandon(u *upstream) {
+// failRemainingCalls replies to the remaining calls of a stream that has ended.
+func (f *forwarder) failRemainingCalls(u *upstream) {
 	defer f.session.out.signal()
 	f.mu.Lock()
 	defer f.mu.Unlock()

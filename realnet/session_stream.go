@@ -23,9 +23,9 @@ import (
 // writes the rest and ends the session, because a stream ends when its handler returns. A separate goroutine reads.
 type streamSession struct {
 	*chatSession
-	stream  grpc.BidiStreamingServer[wire.ClientFrame, wire.ServerFrame]
-	writing sync.Mutex // held while sending on stream
-	meter   wire.Meter
+	stream grpc.BidiStreamingServer[wire.ClientFrame, wire.ServerFrame]
+	sendMu sync.Mutex // held while sending on stream
+	meter  wire.Meter
 }
 
 // Session implements wire.ChatServer. It serves one client session.
@@ -76,10 +76,10 @@ func (c *streamSession) reject(why error) error {
 
 // read handles incoming frames until the stream ends or a frame is invalid, then ends the session.
 func (c *streamSession) read() {
-	err := c.next(c.greet)
+	err := c.receiveFrame(c.greet)
 	for err == nil {
 		c.awaitRoom()
-		err = c.next(c.frame)
+		err = c.receiveFrame(c.frame)
 	}
 	c.hangUp()
 	if errors.Is(err, io.EOF) {
@@ -88,8 +88,8 @@ func (c *streamSession) read() {
 	c.finish(err)
 }
 
-// next receives one frame and passes it to handle.
-func (c *streamSession) next(handle func(*wire.ClientFrame) error) error {
+// receiveFrame receives one frame and passes it to handle.
+func (c *streamSession) receiveFrame(handle func(*wire.ClientFrame) error) error {
 	f, held, err := c.socket.receive(c.stream)
 	if err != nil {
 		return err
@@ -102,7 +102,7 @@ func (c *streamSession) next(handle func(*wire.ClientFrame) error) error {
 // the client has gone.
 func (c *streamSession) write() error {
 	// Take the lock and never release it, because a stream must not be used after its handler has returned.
-	defer c.writing.Lock()
+	defer c.sendMu.Lock()
 	for {
 		select {
 		case <-c.out.wake:
@@ -122,16 +122,16 @@ func (c *streamSession) write() error {
 }
 
 func (c *streamSession) drainOutbox() error {
-	c.writing.Lock()
-	defer c.writing.Unlock()
+	c.sendMu.Lock()
+	defer c.sendMu.Unlock()
 	return c.sendAll(c.out.take(), &c.server.bulk)
 }
 
 func (c *streamSession) sendNow() bool {
-	if c.meter.Unwritten() >= wire.AtOnce || !c.writing.TryLock() {
+	if c.meter.Unwritten() >= wire.AtOnce || !c.sendMu.TryLock() {
 		return false
 	}
-	defer c.writing.Unlock()
+	defer c.sendMu.Unlock()
 	frames, all := c.out.takeShort(wire.AtOnce)
 	if err := c.sendAll(frames, nil); err != nil {
 		c.finish(err)
@@ -148,7 +148,7 @@ func (c *streamSession) sendAll(frames []outFrame, gate *bulkGate) error {
 	}
 	for i := range frames {
 		if gate != nil {
-			gate.pass(frames[i].pushed)
+			gate.yieldIfDue(frames[i].pushed)
 		}
 		f := &wire.Metered{Frame: frames[i].encoded(), Meter: &c.meter}
 		if r := frames[i].long; r != nil {

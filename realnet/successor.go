@@ -91,7 +91,7 @@ func (b *Birth) ancestor(cluster string) *Ancestor {
 
 // BackupClaim returns the secret that a cluster restored from this server's backup uses to stop the old servers. It is
 // stored in Ancestor.Claim.
-func (h *Home) BackupClaim() string { return h.claim(false, &succession.Grant{}) }
+func (h *Home) BackupClaim() string { return h.encodeClaim(false, &succession.Grant{}) }
 
 // InPlace reports whether a recovery at address replaces this server itself, as opposed to being a test on a copy of
 // its directory. At a different address it requires evidence that the directory is the original, because a false
@@ -110,14 +110,14 @@ func (w *Whole) RecoveryClaim(address string, answering []raft.ID) (claim string
 	inPlace := h.InPlace(address) && !runs(h.ID)
 	switch {
 	case runs(h.ID) || h.Configuration().Quorum(runs):
-		return h.claim(inPlace, nil), false
+		return h.encodeClaim(inPlace, nil), false
 	case !inPlace:
 		return h.BackupClaim(), true
 	}
 	kept := replica.KeptBy(&w.Found)
 	boot := max(kept.Boot, 1) - 1 // opening the copy incremented the boot counter
 	at := succession.Position{Boot: boot, Term: kept.Hard.Term, Vote: uint64(kept.Hard.Vote), Last: kept.Last}
-	return h.claim(true, &succession.Grant{InPlace: &at}), true
+	return h.encodeClaim(true, &succession.Grant{InPlace: &at}), true
 }
 
 // maxClaimVoucherBytes limits the size of the membership voucher inside a succession claim, because the claim becomes
@@ -126,7 +126,7 @@ const maxClaimVoucherBytes = 4 * voucherLinkBytes
 
 // encodeClaim returns the claim with which a restored cluster can take over from this one. It lists the members. It
 // also contains the grant, signed with this server's key, unless grant is nil or the server has no private key.
-func (h *Home) claim(inPlace bool, grant *succession.Grant) string {
+func (h *Home) encodeClaim(inPlace bool, grant *succession.Grant) string {
 	keys, err := readKeys(disk.System{}, h.dir, h)
 	if h.dir == "" || err != nil {
 		return ""
@@ -152,7 +152,7 @@ type lineage struct {
 	wire.UnimplementedSuccessionServer
 	*Server
 
-	// startupCheckDone is closed when the startup check for a replacement cluster has finished, or when such a cluster
+	// checked is closed when the startup check for a replacement cluster has finished, or when such a cluster
 	// has superseded this server.
 	checked chan struct{}
 
@@ -358,7 +358,7 @@ func (l *lineage) step(in successor.Input, p *succession.Proof) (out successor.O
 		l.saveRecord()
 		l.fail("serve as "+NodeName(l.home.ID), supersededBy(p))
 	}
-	if (out.Begin || out.Stop) && !l.isChecked() {
+	if (out.Begin || out.Stop) && !l.isStartupCheckDone() {
 		close(l.checked)
 	}
 	return out
@@ -393,17 +393,17 @@ func (l *lineage) watchMembers(ctx context.Context, calls *sync.WaitGroup) {
 		if !l.step(successor.Tick{Peers: len(peers), Known: known}, nil).Look {
 			continue
 		}
-		if l.isChecked() {
+		if l.isStartupCheckDone() {
 			l.askLeader(leaders)
 		}
 		for id, p := range peers {
-			if asking[id] || p.main.linked.Load() != nil || (l.isChecked() && p.trouble() == "") {
+			if asking[id] || p.main.linked.Load() != nil || (l.isStartupCheckDone() && p.trouble() == "") {
 				continue
 			}
 			asking[id] = true
 			calls.Go(func() {
 				select {
-				case answers <- l.askMember(ctx, p):
+				case answers <- l.probeMember(ctx, p):
 				case <-ctx.Done():
 				}
 			})
@@ -411,7 +411,7 @@ func (l *lineage) watchMembers(ctx context.Context, calls *sync.WaitGroup) {
 	}
 }
 
-func (l *lineage) isChecked() bool {
+func (l *lineage) isStartupCheckDone() bool {
 	select {
 	case <-l.checked:
 		return true
@@ -420,7 +420,7 @@ func (l *lineage) isChecked() bool {
 	}
 }
 
-// awaitStartupCheck blocks until the server has checked whether a restored cluster has replaced its own, and fails if
+// await blocks until the server has checked whether a restored cluster has replaced its own, and fails if
 // so. Link handshakes call it, as does a sole voter before it starts its event loop.
 func (l *lineage) await(ctx context.Context) error {
 	select {
@@ -460,7 +460,7 @@ func (l *lineage) askLeader(answer chan<- successor.Leader) {
 
 // probeMember probes a member's address. If a server of a replacement cluster responds there, it evaluates that
 // server's proof of succession.
-func (l *lineage) askMember(ctx context.Context, p *peer) successor.Met {
+func (l *lineage) probeMember(ctx context.Context, p *peer) successor.Met {
 	timed := socket.WithDialTime(ctx, func(took time.Duration) { l.step(successor.Dialed{RoundTrip: took}, nil) })
 	m := probeAddress(timed, p.address(), l.keys.cert, trust.Key{}, &wire.MeetRequest{Cluster: l.home.Cluster[:]})
 	if proof, err := succession.Verify(m.reply.GetProof()); err == nil && proof.Successor.Key == m.key {
@@ -520,7 +520,7 @@ const (
 	oldServerWarningTime    = time.Minute // how long the warning about a stopped old server lasts
 )
 
-func (l *lineage) prove(c *succession.Claim) []byte {
+func (l *lineage) successionProof(c *succession.Claim) []byte {
 	return c.Prove(succession.Successor{Cluster: l.home.id(), Epoch: l.home.Epoch, Address: l.roster.address(l.home.ID),
 		Key: l.keys.of(l.home.ID)})
 }
@@ -543,7 +543,7 @@ func (l *lineage) proofForAncestor(cluster string, shown trust.Key) []byte {
 			l.noteOldServerSeen(oldServerTopic(cluster, old.ID))
 		}
 	}
-	return l.prove(&claim)
+	return l.successionProof(&claim)
 }
 
 func (l *lineage) noteOldServerSeen(topic string) {
@@ -567,7 +567,7 @@ func (l *lineage) callAncestor(ctx context.Context, ancestor string, claim *succ
 	ours := func(s succession.Server) bool {
 		return slices.ContainsFunc(l.roster.now().Servers, func(m raft.Server) bool { return m.Address == s.Address })
 	}
-	proof := l.prove(claim)
+	proof := l.successionProof(claim)
 	topic := oldServerTopic(ancestor, old.ID)
 	for ctx.Err() == nil {
 		pause := ancestorRecheckInterval

@@ -64,8 +64,8 @@ func TestOnlyASuccessorStopsAServer(t *testing.T) {
 	t.Parallel()
 	cfg, h, n2 := survivor(t)
 	_, stranger, _ := ed25519.GenerateKey(nil)
-	heirCert, _ := certify(n2, &Home{})
-	strangerCert, _ := certify(stranger, h)
+	heirCert, _ := selfSignedCert(n2, &Home{})
+	strangerCert, _ := selfSignedCert(stranger, h)
 	proof := func(signer raft.ID, key ed25519.PrivateKey, at *succession.Position, shown tls.Certificate) []byte {
 		var c succession.Claim
 		c.Sign(succession.Grant{Cluster: h.id(), Signer: signer, InPlace: at}, key)

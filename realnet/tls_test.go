@@ -98,7 +98,7 @@ func (p *pair) start() {
 // certificate has a new key.
 func certificate(b Birth, id raft.ID) tls.Certificate {
 	_, private, _ := ed25519.GenerateKey(nil)
-	return must(certify(private, &Home{Birth: b, ID: id}))
+	return must(selfSignedCert(private, &Home{Birth: b, ID: id}))
 }
 
 // dialer is how somebody links with n1 as n2.

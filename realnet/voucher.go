@@ -27,7 +27,7 @@ func voucherText(cluster [16]byte, id raft.ID, key trust.Key) []byte {
 }
 
 // signVoucher creates the signature chain (voucher) with which a newly joined server proves its membership.
-func (k *serverKeys) vouch(id raft.ID, key trust.Key) []byte {
+func (k *serverKeys) signVoucher(id raft.ID, key trust.Key) []byte {
 	private := k.cert.PrivateKey.(ed25519.PrivateKey)
 	voucher := slices.Concat(binary.BigEndian.AppendUint64(nil, uint64(k.home.ID)),
 		[]byte(private.Public().(ed25519.PublicKey)),
