@@ -31,10 +31,10 @@ func (c *Client) Kept(epoch uint64) uint64 {
 	})
 }
 
-// boundToHistory reports whether a command is unsafe to send after a restore. Such a command identifies its target by
+// isUnsafeAfterRestore reports whether a command is unsafe to send after a restore. Such a command identifies its target by
 // an ID that the new history may assign to something else, and its effect is irreversible: it destroys data or grants
 // access.
-func boundToHistory(cmd chat.Command) bool {
+func isUnsafeAfterRestore(cmd chat.Command) bool {
 	switch c := cmd.(type) {
 	case chat.SetRoomOption:
 		return c.Room.ID != 0
@@ -76,7 +76,7 @@ func (c *Client) followOutbox(pos session.Pos) (crossed bool) {
 	return true
 }
 
-// dropOutdatedServer drops the link to a server that still belongs to the cluster as it was before a restore.
+// passOver drops the link to a server that still belongs to the cluster as it was before a restore.
 func (c *Client) passOver(l *clientLink) {
 	if l != nil && !l.closed {
 		c.dropLink(l, fmt.Errorf("%s: %w", l.trunk.key.Address, ErrOlderEpoch))
@@ -95,7 +95,7 @@ func (s *OutboxFile) carryKeys(save *session.Save, answers map[uint64][]byte) {
 		}
 		for key, k := range s.box.keys {
 			if k.dseq == n && k.answer == nil {
-				s.name(rest[i].DSeq, key)
+				s.assignKey(rest[i].DSeq, key)
 			}
 		}
 		rest = rest[i+1:]

@@ -12,7 +12,7 @@ import (
 // what was typed.
 func TestConfiguringByIDIsBoundToHistory(t *testing.T) {
 	for room, want := range map[chat.Where]bool{{Name: "#ops", ID: 12}: true, {Name: "#ops"}: false} {
-		if got := boundToHistory(chat.ConfigureRoom{Op: chat.ShareHistory, Room: room}); got != want {
+		if got := isUnsafeAfterRestore(chat.ConfigureRoom{Op: chat.ShareHistory, Room: room}); got != want {
 			t.Errorf("sharing the history of %+v: bound is %t, want %t", room, got, want)
 		}
 	}
@@ -31,9 +31,9 @@ func TestOutboxChangesEpoch(t *testing.T) {
 		}
 	}
 	load(t, a)
-	a.name(8, "done")
+	a.assignKey(8, "done")
 	must(&session.Save{Add: under(8, "x"), Next: 9, Through: 7, Pos: session.Pos{Epoch: 1}}, nil)
-	a.name(9, "pending")
+	a.assignKey(9, "pending")
 	must(&session.Save{Settle: []uint64{8}, Add: under(9, "y"), Next: 10, Through: 8, Pos: session.Pos{Epoch: 1}},
 		map[uint64][]byte{8: doubt})
 	load(t, b)

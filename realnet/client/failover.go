@@ -28,9 +28,9 @@ type probing struct {
 	wantedUntil time.Duration
 	// suspectTrunks lists the streams to suspect servers whose event feeds may move here. They are ticked when this
 	// server next responds.
-	waiting     []*trunk
-	beatsWanted bool
-	lost        []uint64 // IDs of the servers that the last heartbeat reported as lost
+	suspectTrunks []*trunk
+	beatsWanted   bool
+	lostServers   []uint64 // IDs of the servers that the last heartbeat reported as lost
 }
 
 // probeID is the call ID of a health probe. It can't collide with the ID of a client's call, which is a call number of
@@ -58,7 +58,7 @@ func (t *trunk) tick() {
 		p.due = true
 		t.touch()
 	}
-	t.requestBeats(d == following)
+	t.requestBeats(d == feedsRunning)
 	if p.wakeAt != 0 {
 		t.tickIn(p.wakeAt - now)
 	}
@@ -66,7 +66,7 @@ func (t *trunk) tick() {
 	if d == noDemand && len(t.links) == 0 {
 		t.close()
 	}
-	if leave || p.late {
+	if leave || p.heartbeatLate {
 		for _, l := range t.links {
 			l.client.failOver(l, now, leave)
 		}
@@ -81,7 +81,7 @@ func (t *trunk) tickIn(d time.Duration) {
 	}
 }
 
-// scheduleTick schedules an immediate run of the failure detector, unless one is already scheduled. It is called when
+// watch schedules an immediate run of the failure detector, unless one is already scheduled. It is called when
 // the use of this stream by event feeds has changed.
 func (t *trunk) watch() {
 	if p := &t.probing; p.wakeAt == 0 {
@@ -90,9 +90,9 @@ func (t *trunk) watch() {
 	}
 }
 
-func (t *trunk) demand(now time.Duration) demand {
+func (t *trunk) demand(now time.Duration) feedDemand {
 	if now < t.probing.wantedUntil {
-		return following
+		return feedsRunning
 	}
 	d := noDemand
 	for _, l := range t.links {
@@ -100,9 +100,9 @@ func (t *trunk) demand(now time.Duration) demand {
 			switch {
 			case !f.uses(l):
 			case f.subscription().Granted:
-				return following
+				return feedsRunning
 			default:
-				d = attaching
+				d = feedsAttaching
 			}
 		}
 	}
@@ -121,17 +121,17 @@ func (c *Client) hasFeedOn(l *clientLink) bool {
 // probeAnswered handles the response to a probe. An up-to-date server responds that it doesn't know the probe's device.
 func (t *trunk) probeAnswered(r *wire.Reply) {
 	code := replica.Code(r.GetCode())
-	t.probing.answered(t.owner.clock(),
+	t.probing.noteResponse(t.owner.clock(),
 		code != replica.Unavailable && code != replica.NotLeader && code != replica.Busy)
 	t.tick()
 	t.tickWaitingTrunks()
 }
 
 func (t *trunk) tickWaitingTrunks() {
-	for _, other := range t.probing.waiting {
+	for _, other := range t.probing.suspectTrunks {
 		t.owner.post(nil, trunkTick{other})
 	}
-	t.probing.waiting = nil
+	t.probing.suspectTrunks = nil
 }
 
 // failOver moves the client's event feeds off link l, whose server is late or suspect, if a healthy server has been
@@ -183,12 +183,12 @@ func (c *Client) trySpare(l *clientLink) {
 func (c *Client) findUpToDateServer(l *clientLink, now time.Duration) string {
 	var current []string
 	for _, s := range c.othersThan(l, now) {
-		t := c.wantTrunk(s, l, now)
+		t := c.failoverTrunk(s, l, now)
 		p := &t.probing
 		if p.canReplace(now, &l.trunk.probing.prober) && !c.watcher.Outdated(t.hello.GetEpoch()) {
 			current = append(current, t.key.Address)
 		}
-		if p.wakeAt == 0 || (p.sentAt == 0 && p.nextAt <= now) {
+		if p.wakeAt == 0 || (p.probeSentAt == 0 && p.nextProbeAt <= now) {
 			t.tickIn(0)
 		}
 	}
@@ -213,15 +213,15 @@ func (c *Client) othersThan(l *clientLink, now time.Duration) []place {
 
 // failoverTrunk returns a stream to server s, and registers it as a possible failover target for the event feeds on
 // link l.
-func (c *Client) wantTrunk(s place, l *clientLink, now time.Duration) (t *trunk) {
+func (c *Client) failoverTrunk(s place, l *clientLink, now time.Duration) (t *trunk) {
 	if s.link != nil {
 		t = s.link.trunk
 	} else {
 		t = c.owner.trunk(c.pool, trunkKey{c.target(s.address), c.cfg.Agent}, helloOrigin(c.hello))
 	}
 	t.probing.wantedUntil = now + probeEvery
-	if !slices.Contains(t.probing.waiting, l.trunk) {
-		t.probing.waiting = append(t.probing.waiting, l.trunk)
+	if !slices.Contains(t.probing.suspectTrunks, l.trunk) {
+		t.probing.suspectTrunks = append(t.probing.suspectTrunks, l.trunk)
 	}
 	return t
 }

@@ -114,7 +114,7 @@ func (c *Client) Upload(ctx context.Context, u Upload) (chat.File, error) {
 		u.Key = binary.LittleEndian.Uint64(b[:])
 	}
 	up := &uploadState{Upload: u, version: versionOf(u.Content)}
-	err := (&transfer{client: c, size: u.Size, progress: u.Progress}).run(ctx, up.try)
+	err := (&transfer{client: c, size: u.Size, progress: u.Progress}).run(ctx, up.runAttempt)
 	return up.stored, err
 }
 
@@ -140,12 +140,12 @@ func versionOf(content io.ReaderAt) contentVersion {
 
 type uploadStream = grpc.BidiStreamingClient[wire.UploadPart, wire.UploadReply]
 
-func (u *uploadState) try(ctx context.Context, a *attempt) error {
+func (u *uploadState) runAttempt(ctx context.Context, a *attempt) error {
 	stream, err := wire.NewFilesClient(a.conn).Upload(ctx)
 	if err != nil {
 		return err
 	}
-	a.opened(stream)
+	a.noteStreamOpened(stream)
 	cfg := &a.client.cfg
 	head := &wire.UploadHead{Device: cfg.Device[:], Secret: cfg.Secret[:], Key: u.Key,
 		Name: chat.FileName(u.Name), Size: u.Size,
@@ -241,7 +241,7 @@ func Attach(message chat.Send, files ...chat.File) chat.Send {
 // part of the file may have been written.
 func (c *Client) Download(ctx context.Context, d Download) (chat.File, error) {
 	down := &downloadState{Download: d, hash: sha256.New()}
-	if err := (&transfer{client: c, size: d.Size, progress: d.Progress}).run(ctx, down.try); err != nil {
+	if err := (&transfer{client: c, size: d.Size, progress: d.Progress}).run(ctx, down.runAttempt); err != nil {
 		return chat.File{}, err
 	}
 	if [sha256.Size]byte(down.hash.Sum(nil)) != d.File.Sum {
@@ -258,14 +258,14 @@ type downloadState struct {
 	written int64
 }
 
-func (d *downloadState) try(ctx context.Context, a *attempt) error {
+func (d *downloadState) runAttempt(ctx context.Context, a *attempt) error {
 	cfg := &a.client.cfg
 	stream, err := wire.NewFilesClient(a.conn).Download(ctx,
 		&wire.DownloadRequest{Device: cfg.Device[:], Secret: cfg.Secret[:], Key: d.File.String(), Offset: d.written})
 	if err != nil {
 		return err
 	}
-	a.opened(stream)
+	a.noteStreamOpened(stream)
 	part := &wire.DownloadPart{}
 	in := &wire.Part{Frame: part, Most: wire.MaxServerFrame}
 	for described := false; !described || d.written < d.file.Size; described = true {

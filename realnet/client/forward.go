@@ -21,8 +21,8 @@ type forwarding struct {
 	address string // the leader's address as this client dials it
 
 	// leaderProbe is the last background stream that was opened to test whether the leader is reachable again, or nil.
-	check     *trunk
-	nextCheck time.Duration
+	leaderProbe *trunk
+	nextCheck   time.Duration
 }
 
 const (
@@ -35,9 +35,9 @@ const (
 // needs to see that error.
 func (c *Client) forwardTo() raft.ID {
 	f := &c.forwarding
-	if f.check != nil && f.check.hello != nil {
-		delete(c.reach.failed, f.check.key.Address)
-		f.check = nil
+	if f.leaderProbe != nil && f.leaderProbe.hello != nil {
+		delete(c.reach.failed, f.leaderProbe.key.Address)
+		f.leaderProbe = nil
 	}
 	switch err := c.reach.failed[f.address]; {
 	case err == nil, errors.Is(err, ErrOlderEpoch):
@@ -99,8 +99,8 @@ func (c *Client) commandAnswered(r *replica.Reply, forwarded bool) {
 	case forwarded && c.forwardTo() != 0 && c.owner.clock() >= f.nextCheck:
 		now := c.owner.clock()
 		f.nextCheck = now + checkLeaderEvery
-		f.check = c.owner.trunk(c.pool, trunkKey{c.target(f.address), c.cfg.Agent}, helloOrigin(c.hello))
-		f.check.probing.wantedUntil = now + checkLeaderFor
-		f.check.watch()
+		f.leaderProbe = c.owner.trunk(c.pool, trunkKey{c.target(f.address), c.cfg.Agent}, helloOrigin(c.hello))
+		f.leaderProbe.probing.wantedUntil = now + checkLeaderFor
+		f.leaderProbe.watch()
 	}
 }

@@ -32,15 +32,15 @@ func (t *trunk) requestBeats(want bool) {
 func (t *trunk) beatHeard(b *wire.Beat) {
 	now := t.owner.clock()
 	p := &t.probing
-	if len(b.GetLost()) > len(p.lost) {
-		p.rushUntil = now + rushFor
+	if len(b.GetLost()) > len(p.lostServers) {
+		p.rushUntil = now + rushDuration
 	}
 	// All servers are back, so restore the normal timeouts to detect the next failure promptly.
 	if b.GetCurrent() && len(b.GetLost()) == 0 {
 		p.rushUntil = 0
 	}
-	p.beat(now, b.GetCurrent())
-	p.lost = b.GetLost()
+	p.noteHeartbeat(now, b.GetCurrent())
+	p.lostServers = b.GetLost()
 	t.tick()
 	if len(b.GetLost()) == 0 {
 		return
@@ -56,7 +56,7 @@ func (t *trunk) beatHeard(b *wire.Beat) {
 // reportsLost reports whether a recent heartbeat on stream t said that the cluster has lost contact with the server of
 // link l.
 func (c *Client) reportsLost(t *trunk, l *clientLink, now time.Duration) bool {
-	return c.includesServer(t.probing.lost, l.trunk.key.Address) && t.probing.beating(now) &&
+	return c.includesServer(t.probing.lostServers, l.trunk.key.Address) && t.probing.beating(now) &&
 		!c.watcher.Outdated(t.hello.GetEpoch())
 }
 
@@ -75,7 +75,7 @@ func (c *Client) includesServer(ids []uint64, address string) bool {
 func (c *Client) expectRush(now time.Duration) {
 	for _, s := range c.servers {
 		if s.link != nil {
-			s.link.trunk.probing.rushUntil = now + rushFor
+			s.link.trunk.probing.rushUntil = now + rushDuration
 		}
 	}
 }
@@ -101,12 +101,12 @@ func (c *Client) avoidLostServer() {
 // just when they are busiest.
 func (c *Client) askWhetherLost(l *clientLink, now time.Duration) string {
 	others := slices.DeleteFunc(c.othersThan(l, now), func(s place) bool {
-		return c.includesServer(l.trunk.probing.lost, s.address)
+		return c.includesServer(l.trunk.probing.lostServers, s.address)
 	})
 	if len(others) == 0 {
 		return ""
 	}
-	t := c.wantTrunk(others[int(c.cfg.Device[1])%len(others)], l, now)
+	t := c.failoverTrunk(others[int(c.cfg.Device[1])%len(others)], l, now)
 	t.watch()
 	if !c.reportsLost(t, l, now) {
 		return ""

@@ -22,20 +22,20 @@ func withBeats(electionAt, silentAt time.Duration) (probes int, lateAt time.Dura
 			beatAt = forever
 		}
 		if now == beatAt {
-			p.beat(now, now < electionAt)
+			p.noteHeartbeat(now, now < electionAt)
 			beatAt = now + beatEvery
 			received++
 		}
-		send, _ := p.tick(now, following, received)
-		if p.late {
+		send, _ := p.tick(now, feedsRunning, received)
+		if p.heartbeatLate {
 			return probes, now
 		}
 		if send {
 			probes++
 		}
 		if send && now < min(electionAt, silentAt) {
-			p.answered(now, true)
-			p.tick(now, following, received)
+			p.noteResponse(now, true)
+			p.tick(now, feedsRunning, received)
 		}
 	}
 	return probes, 0
@@ -64,9 +64,9 @@ func TestBusyServerKeepsItsFeedsInARush(t *testing.T) {
 	for asked, want := range map[time.Duration]time.Duration{
 		time.Second: 6 * time.Second, time.Minute: 61 * time.Second,
 	} {
-		p := prober{rushUntil: rushFor}
+		p := prober{rushUntil: rushDuration}
 		for now := asked; p.suspectSince == 0; now = p.wakeAt {
-			p.tick(now, attaching, 0)
+			p.tick(now, feedsAttaching, 0)
 		}
 		if p.suspectSince != want {
 			t.Errorf("asked at %v: suspect at %v, want %v", asked, p.suspectSince, want)

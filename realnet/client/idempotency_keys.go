@@ -26,11 +26,11 @@ import (
 type keyed struct {
 	key string
 	// slot, from 0 to MaxKeys-1, selects the reserved sequence number under which the outbox stores this record.
-	slot       uint64
-	generation uint64   // higher for more recently added keys
-	dseq       uint64   // the command's sequence number
-	sum        [16]byte // hash of the command, to detect reuse of the key
-	answer     []byte   // encoded response; nil while the command is pending
+	slot        uint64
+	generation  uint64   // higher for more recently added keys
+	dseq        uint64   // the command's sequence number
+	commandHash [16]byte // hash of the command, to detect reuse of the key
+	answer      []byte   // encoded response; nil while the command is pending
 }
 
 const (
@@ -47,8 +47,8 @@ const (
 // ErrKeyUsed means that an idempotency key was already used for a different command.
 var ErrKeyUsed = errors.New("the key was given to another command before")
 
-// keySum returns a hash that identifies a command. It ignores the case of a recipient's name.
-func keySum(command []byte) (sum [16]byte) {
+// hashCommand returns a hash that identifies a command. It ignores the case of a recipient's name.
+func hashCommand(command []byte) (sum [16]byte) {
 	if cmd, err := chat.DecodeCommand(command); err == nil {
 		if send, ok := cmd.(chat.Send); ok {
 			send.To = strings.ToLower(send.To)
@@ -62,7 +62,7 @@ func keySum(command []byte) (sum [16]byte) {
 
 // bind associates key with a pending command and returns the encoded record to append to the file.
 func (b *outboxState) bind(key string, line session.Line) []byte {
-	return b.putKey(keyed{key: key, slot: b.freeSlot(key), dseq: line.DSeq, sum: keySum(line.Command)})
+	return b.putKey(keyed{key: key, slot: b.freeSlot(key), dseq: line.DSeq, commandHash: hashCommand(line.Command)})
 }
 
 // putKey stores k as the newest key, evicting any key in the same slot, and returns its encoded record.
@@ -109,7 +109,7 @@ func (b *outboxState) answered(dseq uint64, answer []byte) (p []byte) {
 		k.answer = answer
 		if answer == nil {
 			delete(b.keys, key)
-			p = appendAnswer(p, k.number(), nil)
+			p = appendAnswer(p, k.reservedNumber(), nil)
 			continue
 		}
 		b.keys[key] = k
@@ -121,21 +121,21 @@ func (b *outboxState) answered(dseq uint64, answer []byte) (p []byte) {
 // replaced releases a key whose sequence number now belongs to a different command.
 func (b *outboxState) replaced(line session.Line) {
 	for key, k := range b.keys {
-		if k.dseq == line.DSeq && k.answer == nil && k.sum != keySum(line.Command) {
+		if k.dseq == line.DSeq && k.answer == nil && k.commandHash != hashCommand(line.Command) {
 			delete(b.keys, key)
 		}
 	}
 }
 
-func (k *keyed) number() uint64 { return keyNumbers + k.slot*keyStep }
+func (k *keyed) reservedNumber() uint64 { return keyNumbers + k.slot*keyStep }
 
 func (k *keyed) append(p []byte) []byte {
 	b := binary.AppendUvarint(nil, k.generation)
 	b = binary.AppendUvarint(b, k.dseq)
-	b = append(b, k.sum[:]...)
+	b = append(b, k.commandHash[:]...)
 	b = binary.AppendUvarint(b, uint64(len(k.key)))
 	b = append(append(b, k.key...), k.answer...)
-	return appendAnswer(p, k.number(), b)
+	return appendAnswer(p, k.reservedNumber(), b)
 }
 
 // readKey decodes a record that keyed.append wrote under the given reserved sequence number.
@@ -148,10 +148,10 @@ func (b *outboxState) readKey(number uint64, data []byte) {
 	}
 	r := outboxReader{p: data}
 	k := keyed{slot: place, generation: r.number(), dseq: r.number()}
-	if len(r.p) < len(k.sum) || place >= MaxKeys {
+	if len(r.p) < len(k.commandHash) || place >= MaxKeys {
 		return
 	}
-	r.p = r.p[copy(k.sum[:], r.p):]
+	r.p = r.p[copy(k.commandHash[:], r.p):]
 	k.key = string(r.bytes())
 	if r.bad {
 		return
@@ -169,7 +169,7 @@ func (s *OutboxFile) findKey(key string, command []byte) (k keyed, open, ok bool
 		if err := s.refresh(); err != nil {
 			return err
 		}
-		if k, open, ok = s.box.lookUpKey(key); ok && k.sum != keySum(command) {
+		if k, open, ok = s.box.lookUpKey(key); ok && k.commandHash != hashCommand(command) {
 			return ErrKeyUsed
 		}
 		return nil
@@ -250,8 +250,8 @@ func keysToInherit(data []byte) (list []keyed) {
 	return list
 }
 
-// name assigns an idempotency key to a command in the next Save.
-func (s *OutboxFile) name(dseq uint64, key string) {
+// assignKey assigns an idempotency key to a command in the next Save.
+func (s *OutboxFile) assignKey(dseq uint64, key string) {
 	if s.names == nil {
 		s.names = map[uint64]string{}
 	}
@@ -293,7 +293,7 @@ func (c *Client) startNamed(o *op) (done bool, err error) {
 			return true, nil
 		}
 	}
-	if !c.hasLine(k.dseq) { // another process submitted the command
+	if !c.hasPendingCommand(k.dseq) { // another process submitted the command
 		if err := c.reload(); err != nil {
 			return false, err
 		}
@@ -304,7 +304,7 @@ func (c *Client) startNamed(o *op) (done bool, err error) {
 	return false, nil
 }
 
-func (c *Client) hasLine(dseq uint64) bool {
+func (c *Client) hasPendingCommand(dseq uint64) bool {
 	for _, line := range c.machine.Outbox() {
 		if line.DSeq == dseq {
 			return true

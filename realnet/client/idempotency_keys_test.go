@@ -106,7 +106,7 @@ func TestKeyCutAtEveryByte(t *testing.T) {
 	dir := t.TempDir()
 	s := openOutbox(t, dir)
 	load(t, s)
-	s.name(1, "k")
+	s.assignKey(1, "k")
 	save(t, s, 2, nil, 1)
 	drawn := s.size
 	save(t, s, 2, []uint64{1})
@@ -243,7 +243,7 @@ func TestInheritKeysMeanwhile(t *testing.T) {
 	old := openOutbox(t, t.TempDir())
 	load(t, old)
 	for n := uint64(1); n <= 20; n++ {
-		old.name(n, fmt.Sprint("key ", n))
+		old.assignKey(n, fmt.Sprint("key ", n))
 		save(t, old, n+1, nil, n)
 	}
 	dir := t.TempDir()

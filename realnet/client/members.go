@@ -93,7 +93,7 @@ func (c *Client) addSpare(address string) {
 	}
 }
 
-// assignSpare gives one of the client's server slots to the next spare server, if there is one. The slot must have no
+// replace gives one of the client's server slots to the next spare server, if there is one. The slot must have no
 // open link.
 func (c *Client) replace(place int) {
 	if len(c.spare) == 0 {

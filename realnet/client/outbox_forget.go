@@ -7,18 +7,18 @@ import (
 
 // The outbox is append-only, so a command's text stays in the file after its response arrives. The message may later be
 // deleted or erased without this device finding out. The file is therefore compacted soon after any command is settled:
-// after forgetAfter, or on Close. An idempotency key retains only a hash of its command.
+// after compactionDelay, or on Close. An idempotency key retains only a hash of its command.
 
 // compactionDelay is how long the text of a completed command may stay in the outbox file. It limits how often a busy
 // client rewrites the file.
-const forgetAfter = time.Minute
+const compactionDelay = time.Minute
 
 // forgetLater schedules forgetSettled if the file contains a settled command. The caller holds mu.
 func (s *OutboxFile) forgetLater() {
 	if !s.box.spent || s.forgetting != nil || s.closed {
 		return
 	}
-	s.forgetting = time.AfterFunc(forgetAfter, func() {
+	s.forgetting = time.AfterFunc(compactionDelay, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.forgetting = nil

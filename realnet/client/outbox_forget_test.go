@@ -56,7 +56,7 @@ func TestOutboxForgetsSettledTextsAtClose(t *testing.T) {
 func TestOutboxForgetsSettledTextsInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		aMinute := func() {
-			time.Sleep(forgetAfter) // of the test's own clock
+			time.Sleep(compactionDelay) // of the test's own clock
 			synctest.Wait()
 		}
 		dir := t.TempDir()
@@ -100,8 +100,8 @@ func TestRetireOutbox(t *testing.T) {
 	s := openOutbox(t, t.TempDir())
 	keys := filepath.Join(t.TempDir(), "keys")
 	load(t, s)
-	s.name(1, "answered")
-	s.name(2, "open")
+	s.assignKey(1, "answered")
+	s.assignKey(2, "open")
 	save(t, s, 3, nil, 1, 2)
 	save(t, s, 3, []uint64{1})
 	if err := errors.Join(RetireOutbox(s.path, keys), s.Close()); err != nil {

@@ -43,7 +43,7 @@ func (c *Client) load(hold bool) error {
 		BoundToHistory: func(command []byte) bool {
 			// The error can be ignored, because an undecodable command is never sent.
 			cmd, _ := chat.DecodeCommand(command)
-			return boundToHistory(cmd)
+			return isUnsafeAfterRestore(cmd)
 		},
 	}, rec, c.owner.clock())
 	return nil
@@ -55,7 +55,7 @@ func (c *Client) save(save *session.Save) session.ClientInput {
 	for _, line := range save.Add {
 		if o := c.findOp(line); o != nil && o.request.Key != "" {
 			// startNamed has already checked that the store is an OutboxFile.
-			c.cfg.Store.(*OutboxFile).name(line.DSeq, o.request.Key)
+			c.cfg.Store.(*OutboxFile).assignKey(line.DSeq, o.request.Key)
 		}
 	}
 	var err error
@@ -140,7 +140,7 @@ func (c *Client) reload() error {
 		c.start(o)
 	}
 	for _, o := range fresh {
-		if (crossed || c.watcher.Crossings() != crossings) && boundToHistory(o.request.Command) {
+		if (crossed || c.watcher.Crossings() != crossings) && isUnsafeAfterRestore(o.request.Command) {
 			o.request.done(Outcome{Err: &NotAppliedError{Code: string(session.Outdated)}})
 			continue
 		}

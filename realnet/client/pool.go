@@ -22,10 +22,10 @@ type Pool struct {
 	running sync.WaitGroup // tracks the goroutines of the shared streams
 
 	// mu guards the fields below. Contention is low, because connections are rarely opened or closed.
-	mu       sync.Mutex
-	conns    map[transport.Target][]*sharedConn
-	next     int
-	keyrings map[string]*trust.Keyring // default keyrings for clients configured without one
+	mu        sync.Mutex
+	conns     map[transport.Target][]*sharedConn
+	nextOwner int
+	keyrings  map[string]*trust.Keyring // default keyrings for clients configured without one
 }
 
 // target returns the connection settings for the server at address.
@@ -69,8 +69,8 @@ func (p *Pool) askForKeys(refused transport.Target) {
 }
 
 type sharedConn struct {
-	cc    *grpc.ClientConn
-	trunk bool // in use by a session stream or a file transfer
+	cc       *grpc.ClientConn
+	reserved bool // in use by a session stream or a file transfer
 }
 
 // maxPerConn limits the clients per stream, so that the stream stays within the server's feed limit even if each client
@@ -123,25 +123,25 @@ func (p *Pool) Close() {
 func (p *Pool) owner() *owner {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.next++
-	return p.owners[p.next%len(p.owners)]
+	p.nextOwner++
+	return p.owners[p.nextOwner%len(p.owners)]
 }
 
-// reserveConn reserves a connection that no session stream or file transfer is using, and dials a new one without
+// trunkConn reserves a connection that no session stream or file transfer is using, and dials a new one without
 // blocking if there is none. free releases the connection but leaves it open, because a caller that has lost a stream
 // is about to open another.
 func (p *Pool) trunkConn(key transport.Target) (cc *grpc.ClientConn, free func(), err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c, err := p.find(key, func(c *sharedConn) bool { return !c.trunk })
+	c, err := p.findOrDial(key, func(c *sharedConn) bool { return !c.reserved })
 	if err != nil {
 		return nil, nil, err
 	}
-	c.trunk = true
+	c.reserved = true
 	return c.cc, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		c.trunk = false
+		c.reserved = false
 	}, nil
 }
 
@@ -149,14 +149,14 @@ func (p *Pool) trunkConn(key transport.Target) (cc *grpc.ClientConn, free func()
 func (p *Pool) conn(key transport.Target) (*grpc.ClientConn, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c, err := p.find(key, func(*sharedConn) bool { return true })
+	c, err := p.findOrDial(key, func(*sharedConn) bool { return true })
 	if err != nil {
 		return nil, err
 	}
 	return c.cc, nil
 }
 
-func (p *Pool) find(key transport.Target, usable func(*sharedConn) bool) (*sharedConn, error) {
+func (p *Pool) findOrDial(key transport.Target, usable func(*sharedConn) bool) (*sharedConn, error) {
 	if i := slices.IndexFunc(p.conns[key], usable); i >= 0 {
 		return p.conns[key][i], nil
 	}

@@ -9,39 +9,39 @@ import "time"
 // that was acknowledged earlier. Suspicion alone never moves a feed, because another server must also respond to a
 // later probe. A network that is slow or down for all servers therefore causes no failover.
 type prober struct {
-	sentAt       time.Duration // when the outstanding probe was sent; 0 if there is none
-	nextAt       time.Duration // when the next probe is due
+	probeSentAt  time.Duration // when the outstanding probe was sent; 0 if there is none
+	nextProbeAt  time.Duration // when the next probe is due
 	confirmedAt  time.Duration // when the last successful probe was sent
 	probeLatency time.Duration // response time of the last successful probe
 	roundTrip    time.Duration // round-trip time estimated from recent probes
 
 	// quietSince is when the client began waiting for a response without receiving any bytes, or 0 if it isn't waiting.
-	quietSince   time.Duration
-	received     uint64        // total bytes received, as of the last tick
-	suspectSince time.Duration // when the server became suspect; 0 if it isn't
-	notCurrent   bool          // the last probe found that the server was not up to date
+	quietSince    time.Duration
+	receivedBytes uint64        // total bytes received, as of the last tick
+	suspectSince  time.Duration // when the server became suspect; 0 if it isn't
+	notCurrent    bool          // the last probe found that the server was not up to date
 
 	// rushUntil is the end of a rush: a period in which this server is busy accepting the clients of a failed server.
 	rushUntil time.Duration
 	beatAt    time.Duration // when the last heartbeat arrived; 0 if none has
-	// late is set when a heartbeat is overdue, in which case the client asks another server about this one.
-	late bool
+	// heartbeatLate is set when a heartbeat is overdue, in which case the client asks another server about this one.
+	heartbeatLate bool
 
 	// wakeAt is the time of the next tick. It is 0 if no tick is needed until event feeds start using the connection.
 	wakeAt          time.Duration
 	verdictDeferred bool // the last tick ran late, so it made no failover decision
 }
 
-// demand describes how feeds are using a connection, which determines whether it is probed.
-type demand uint8
+// feedDemand describes how feeds are using a connection, which determines whether it is probed.
+type feedDemand uint8
 
 const (
-	noDemand demand = iota
+	noDemand feedDemand = iota
 	// feedsAttaching means that event feeds are waiting for the server to accept their subscriptions. That response
 	// stands in for a probe, which would count against the server's limit on calls before sign-in.
-	attaching
+	feedsAttaching
 	// feedsRunning means that event feeds are running on this connection, or may move to it from a suspect server.
-	following
+	feedsRunning
 )
 
 const (
@@ -56,42 +56,42 @@ const (
 	// beatTimeout, plus one round trip, is how long after the previous heartbeat the next one counts as late.
 	beatTimeout = beatEvery + 500*time.Millisecond
 
-	// After another server fails, timeouts are extended by rushExtraTimeout for a period of rushFor. Clients that left
+	// After another server fails, timeouts are extended by rushExtraTimeout for a period of rushDuration. Clients that left
 	// a server because it was busy would only add more handshakes.
-	rushFor          = 10 * time.Second
+	rushDuration     = 10 * time.Second
 	rushExtraTimeout = 4 * time.Second
 	maxRecheck       = probeEvery / 2
 )
 
 // tick advances the detector, given the current demand and the total bytes received on the connection. send reports
 // that a probe should be sent now. leave reports that feeds should move to any server for which canReplace is true.
-func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave bool) {
+func (p *prober) tick(now time.Duration, d feedDemand, received uint64) (send, leave bool) {
 	if d == noDemand {
 		p.quietSince = 0
 		p.suspectSince = 0
 		p.notCurrent = false
 		p.wakeAt = 0
 		p.beatAt = 0
-		p.late = false
+		p.heartbeatLate = false
 		return false, false
 	}
 	// If this process was paused, defer the decision so that data that arrived in the meantime is read first. Defer
 	// only once in a row, because a busy process is always late.
 	p.verdictDeferred = !p.verdictDeferred && p.wakeAt != 0 && now > p.wakeAt+lateTick
-	if send = d == following && p.sentAt == 0 && now >= p.nextAt; send {
-		p.sentAt = now
+	if send = d == feedsRunning && p.probeSentAt == 0 && now >= p.nextProbeAt; send {
+		p.probeSentAt = now
 	}
 	switch {
-	case d == following && p.sentAt == 0:
+	case d == feedsRunning && p.probeSentAt == 0:
 		p.quietSince = 0
-	case send || p.quietSince == 0 || received != p.received:
+	case send || p.quietSince == 0 || received != p.receivedBytes:
 		// Any received bytes restart the timeout, because the response may be queued behind a long backlog.
 		p.quietSince = now
 	}
-	p.received = received
+	p.receivedBytes = received
 
 	lateAt, overdueAt := p.deadlines()
-	p.late = p.quietSince != 0 && now >= lateAt && !p.verdictDeferred
+	p.heartbeatLate = p.quietSince != 0 && now >= lateAt && !p.verdictDeferred
 	// While clients are reconnecting after another server's failure (a rush), ignore a failed probe. A partitioned
 	// server closes its event feeds anyway.
 	refused := p.notCurrent && now >= p.rushUntil
@@ -102,7 +102,7 @@ func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave
 		}
 		p.wakeAt = now + min(suspectRecheck+now-p.suspectSince, maxRecheck)
 		return send, !p.verdictDeferred
-	case p.late:
+	case p.heartbeatLate:
 		p.suspectSince = 0
 		p.wakeAt = min(overdueAt, now+maxRecheck)
 	case p.quietSince != 0:
@@ -110,7 +110,7 @@ func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave
 		p.wakeAt = min(overdueAt, max(lateAt, now+suspectRecheck))
 	default:
 		p.suspectSince = 0
-		p.wakeAt = p.nextAt
+		p.wakeAt = p.nextProbeAt
 	}
 	return send, false
 }
@@ -130,36 +130,36 @@ func (p *prober) deadlines() (lateAt, overdueAt time.Duration) {
 	return lateAt, overdueAt
 }
 
-// answered records the response to the outstanding probe. The caller must then call tick.
-func (p *prober) answered(now time.Duration, current bool) {
-	if p.sentAt == 0 {
+// noteResponse records the response to the outstanding probe. The caller must then call tick.
+func (p *prober) noteResponse(now time.Duration, current bool) {
+	if p.probeSentAt == 0 {
 		return
 	}
-	p.nextAt = now + probeEvery
+	p.nextProbeAt = now + probeEvery
 	if current {
 		// The estimate falls immediately but rises gradually, so that one slow response doesn't delay failure detection
 		// much.
-		p.roundTrip = min(now-p.sentAt, 2*p.roundTrip+100*time.Millisecond, maxRoundTrip)
-		p.confirmedAt = p.sentAt
-		p.probeLatency = now - p.sentAt
+		p.roundTrip = min(now-p.probeSentAt, 2*p.roundTrip+100*time.Millisecond, maxRoundTrip)
+		p.confirmedAt = p.probeSentAt
+		p.probeLatency = now - p.probeSentAt
 	} else if !p.notCurrent {
 		// The probe may have coincided with an election, so retry at once to give this server the same chance as the
 		// others.
-		p.nextAt = now
+		p.nextProbeAt = now
 	}
-	p.sentAt = 0
+	p.probeSentAt = 0
 	p.notCurrent = !current
 }
 
-// beat records a heartbeat. Once a probe has measured the round trip, a heartbeat from an up-to-date server replaces
+// noteHeartbeat records a heartbeat. Once a probe has measured the round trip, a heartbeat from an up-to-date server replaces
 // the next probe. The caller must then call tick.
-func (p *prober) beat(now time.Duration, current bool) {
+func (p *prober) noteHeartbeat(now time.Duration, current bool) {
 	switch {
 	case p.confirmedAt == 0 || p.notCurrent:
 	case current:
-		p.nextAt = now + probeEvery
+		p.nextProbeAt = now + probeEvery
 	default:
-		p.nextAt = min(p.nextAt, now)
+		p.nextProbeAt = min(p.nextProbeAt, now)
 	}
 	p.beatAt = now
 }
@@ -167,11 +167,11 @@ func (p *prober) beat(now time.Duration, current bool) {
 // beating reports whether a heartbeat has arrived recently.
 func (p *prober) beating(now time.Duration) bool { return p.beatAt != 0 && now < p.beatAt+beatTimeout }
 
-// noteFeedGranted records that the server has accepted a subscription to an event feed. That counts as a probe response
+// granted records that the server has accepted a subscription to an event feed. That counts as a probe response
 // until the next probe is due.
 func (p *prober) granted(now time.Duration) {
-	if p.nextAt == 0 {
-		p.nextAt = now + probeEvery
+	if p.nextProbeAt == 0 {
+		p.nextProbeAt = now + probeEvery
 	}
 }
 
@@ -184,8 +184,8 @@ func (p *prober) canReplace(now time.Duration, suspect *prober) bool {
 	case p.notCurrent:
 		return false
 	case p.confirmedAt < suspect.suspectSince:
-		p.nextAt = min(p.nextAt, now)
+		p.nextProbeAt = min(p.nextProbeAt, now)
 		return false
 	}
-	return suspect.received > 0 || now >= suspect.suspectSince+3*p.probeLatency
+	return suspect.receivedBytes > 0 || now >= suspect.suspectSince+3*p.probeLatency
 }

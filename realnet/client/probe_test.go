@@ -29,7 +29,7 @@ func (l virtualLine) run() (probes int, leaveAt time.Duration) {
 		if l.bytes != nil {
 			received = l.bytes(now)
 		}
-		send, leave := p.tick(now, following, received)
+		send, leave := p.tick(now, feedsRunning, received)
 		if leave {
 			return probes, now
 		}
@@ -44,12 +44,12 @@ func (l virtualLine) run() (probes int, leaveAt time.Duration) {
 			now = l.awake(due)
 		}
 		if now > due && answerAt <= now { // the timer rings before the answer is read
-			if _, leave := p.tick(now, following, received); leave {
+			if _, leave := p.tick(now, feedsRunning, received); leave {
 				return probes, now
 			}
 		}
 		if answerAt <= now {
-			p.answered(now, current)
+			p.noteResponse(now, current)
 			answerAt = forever
 		}
 	}
@@ -129,10 +129,10 @@ func TestNoProbeBeforeAFeedRuns(t *testing.T) {
 	if send, leave := p.tick(milli, noDemand, 0); send || leave || p.wakeAt != 0 {
 		t.Errorf("without feeds: send %v, leave %v, wake at %v", send, leave, p.wakeAt)
 	}
-	if send, leave := p.tick(milli, attaching, 0); send || leave {
+	if send, leave := p.tick(milli, feedsAttaching, 0); send || leave {
 		t.Errorf("attaching: send %v, leave %v", send, leave)
 	}
-	if send, leave := p.tick(p.wakeAt, attaching, 0); send || !leave || p.suspectSince != milli+probeTimeout {
+	if send, leave := p.tick(p.wakeAt, feedsAttaching, 0); send || !leave || p.suspectSince != milli+probeTimeout {
 		t.Errorf("without a grant: send %v, leave %v, suspect since %v", send, leave, p.suspectSince)
 	}
 }
@@ -140,17 +140,17 @@ func TestNoProbeBeforeAFeedRuns(t *testing.T) {
 // Only the answer to a probe that left after the suspicion began invites feeds. That probe leaves at once.
 func TestOnlyALaterProbeConfirms(t *testing.T) {
 	var p prober
-	suspect := &prober{suspectSince: 200 * milli, received: 1}
-	p.tick(100*milli, following, 0)
-	p.answered(300*milli, true)
+	suspect := &prober{suspectSince: 200 * milli, receivedBytes: 1}
+	p.tick(100*milli, feedsRunning, 0)
+	p.noteResponse(300*milli, true)
 	if p.canReplace(300*milli, suspect) {
 		t.Error("an earlier probe confirms")
 	}
 	for _, current := range []bool{false, true} {
-		if send, _ := p.tick(300*milli, following, 0); !send {
+		if send, _ := p.tick(300*milli, feedsRunning, 0); !send {
 			t.Fatal("no probe is sent")
 		}
-		p.answered(300*milli, current)
+		p.noteResponse(300*milli, current)
 		if p.canReplace(300*milli, suspect) != current {
 			t.Errorf("current is %v, replaces is not", current)
 		}
@@ -161,8 +161,8 @@ func TestOnlyALaterProbeConfirms(t *testing.T) {
 func TestSlowConnectIsWaitedFor(t *testing.T) {
 	var p prober
 	connecting := &prober{suspectSince: time.Second}
-	p.tick(time.Second, following, 0)
-	p.answered(1700*milli, true)
+	p.tick(time.Second, feedsRunning, 0)
+	p.noteResponse(1700*milli, true)
 	if early, late := p.canReplace(3*700*milli, connecting), p.canReplace(3100*milli, connecting); early || !late {
 		t.Errorf("replaced after three round trips: %v, and a second later: %v", early, late)
 	}

@@ -100,7 +100,7 @@ func (b *outboxState) stepHistory(p []byte, s *session.Save) []byte {
 	return b.setHistory(p, h)
 }
 
-// historyChangedElsewhere reports whether another process has followed a cluster restore or rollback since this one
+// crossedElsewhere reports whether another process has followed a cluster restore or rollback since this one
 // last loaded the outbox.
 func (s *OutboxFile) crossedElsewhere() bool {
 	return s.epoch != 0 && (s.box.pos.Epoch > s.epoch || s.box.history.Crossings > s.crossings)
@@ -116,7 +116,7 @@ func (s *OutboxFile) lastFed() session.Anchor {
 // saveAnchors stores the anchors (log checksums for rollback detection) that a client has seen since its last Save.
 // Zero anchors are ignored. It doesn't sync the file, because with older anchors a device detects fewer rollbacks but
 // still behaves correctly.
-func (s *OutboxFile) keepAnchors(pos session.Pos, own, fed session.Anchor) error {
+func (s *OutboxFile) saveAnchors(pos session.Pos, own, fed session.Anchor) error {
 	return s.locked(func() error {
 		if err := s.refresh(); err != nil || s.crossedElsewhere() || pos.Epoch != s.box.pos.Epoch {
 			return err
@@ -136,7 +136,7 @@ func (s *OutboxFile) keepAnchors(pos session.Pos, own, fed session.Anchor) error
 	})
 }
 
-// saveAnchors stores the client's anchors (log checksums for rollback detection) when it closes, because reads and
+// keepAnchors stores the client's anchors (log checksums for rollback detection) when it closes, because reads and
 // event feeds advance them without a Save.
 func (c *Client) keepAnchors() {
 	box, ok := c.cfg.Store.(*OutboxFile)
@@ -148,5 +148,5 @@ func (c *Client) keepAnchors() {
 	if fed == c.storedFed {
 		fed = session.Anchor{}
 	}
-	_ = box.keepAnchors(c.machine.Pos(), c.machine.History().Anchor, fed) // best effort
+	_ = box.saveAnchors(c.machine.Pos(), c.machine.History().Anchor, fed) // best effort
 }

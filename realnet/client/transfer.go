@@ -43,11 +43,11 @@ type transfer struct {
 	client           *Client
 	size             int64
 	progress         func(int64) // may be nil
-	furthest         int64       // highest byte offset that any attempt has reached
+	furthestOffset   int64       // highest byte offset that any attempt has reached
 	abandonedServers int         // number of servers abandoned as silent or stuck
 
-	// responsive is the server that responded first when the transfer last looked for another. It is tried next.
-	responsive atomic.Pointer[string]
+	// responsiveServer is the server that responded first when the transfer last looked for another. It is tried next.
+	responsiveServer atomic.Pointer[string]
 }
 
 // attempt is one try of a transfer against a single server.
@@ -77,18 +77,18 @@ func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) 
 			next := t.chooseNext(untried)
 			address := untried[next]
 			untried = slices.Delete(untried, next, next+1)
-			before := t.furthest
+			before := t.furthestOffset
 			idle, err := t.attemptAt(ctx, address, try)
 			if final, ok := errors.AsType[finalError](err); ok || err == nil {
 				return final.error
 			}
-			if t.furthest > before {
+			if t.furthestOffset > before {
 				waited = 0
 			}
 			waited += idle
 			failures = append(failures, err)
 		}
-		last := mostInformative(failures)
+		last := mostInformativeError(failures)
 		if refusal, ok := last.(*FileError); ok && refusal.scope != scopeTemporary && !worthRetrying(failures, round) {
 			return refusal
 		}
@@ -103,7 +103,7 @@ func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) 
 
 // chooseNext returns the index of the server to try. Trying a second silent server would cost several more seconds.
 func (t *transfer) chooseNext(untried []string) int {
-	if address := t.responsive.Swap(nil); address != nil {
+	if address := t.responsiveServer.Swap(nil); address != nil {
 		return max(0, slices.Index(untried, *address))
 	}
 	return 0
@@ -123,12 +123,12 @@ func (t *transfer) attemptAt(
 	a.conn = conn
 	watched, stop := context.WithCancelCause(ctx)
 	var watching sync.WaitGroup
-	watching.Go(func() { stop(a.watch(watched)) })
+	watching.Go(func() { stop(a.watchProgress(watched)) })
 	err = try(watched, a)
 	stop(nil)
 	watching.Wait()
 
-	idle = a.idle()
+	idle = a.idleTime()
 	// Charge every attempt that transferred data a minimum time, so that a file is not resent indefinitely.
 	if a.progressed {
 		idle = max(idle, stalledAfter)
@@ -180,9 +180,9 @@ func worthRetrying(failures []error, round int) bool {
 	})
 }
 
-// mostInformative picks the error to report for a round. It prefers a permanent rejection, then a temporary one, then a
+// mostInformativeError picks the error to report for a round. It prefers a permanent rejection, then a temporary one, then a
 // TLS error.
-func mostInformative(failures []error) error {
+func mostInformativeError(failures []error) error {
 	rank := func(err error) int {
 		refusal, refused := err.(*FileError)
 		switch {
@@ -209,8 +209,8 @@ func timeoutError(last error) error {
 	return &NotAppliedError{Code: refusal.Code}
 }
 
-// opened starts counting the bytes received on the connection of the attempt's stream.
-func (a *attempt) opened(stream grpc.ClientStream) {
+// noteStreamOpened starts counting the bytes received on the connection of the attempt's stream.
+func (a *attempt) noteStreamOpened(stream grpc.ClientStream) {
 	a.received.Store(transport.ReceivedOn(stream.Context()))
 }
 
@@ -218,13 +218,13 @@ func (a *attempt) opened(stream grpc.ClientStream) {
 func (a *attempt) recordProgress(offset int64) {
 	a.progressAt.Store(int64(a.client.owner.clock()))
 	a.progressed = true
-	a.furthest = max(a.furthest, offset)
+	a.furthestOffset = max(a.furthestOffset, offset)
 	if a.progress != nil {
 		a.progress(offset)
 	}
 }
 
-func (a *attempt) idle() time.Duration {
+func (a *attempt) idleTime() time.Duration {
 	return max(a.client.owner.clock()-time.Duration(a.progressAt.Load()), 0)
 }
 
@@ -241,22 +241,22 @@ func (a *attempt) runLocalIO(call func() error) error {
 
 var errStuck = errors.New("it answers, but the file does not move")
 
-// watch monitors the attempt until ctx ends, and returns the reason to abort it. As with feeds, suspicion alone doesn't
+// watchProgress monitors the attempt until ctx ends, and returns the reason to abort it. As with feeds, suspicion alone doesn't
 // cause failover: the server must fail two health checks, and another server must then pass one.
-func (a *attempt) watch(ctx context.Context) error {
+func (a *attempt) watchProgress(ctx context.Context) error {
 	stuck := (stuckAfter + time.Duration(a.size/stuckBytesPerSecond)*time.Second) << min(a.abandonedServers, 4)
 	within := statusTimeout << min(a.abandonedServers, 4)
 	for failed := 0; ; {
 		if err := a.client.pause(ctx, stalledAfter/2); err != nil {
 			return err
 		}
-		switch idle := a.idle(); {
+		switch idle := a.idleTime(); {
 		case idle >= stuck:
 			return errStuck
 		case idle < stalledAfter, a.isHealthy(ctx, within):
 			failed = 0
 		default:
-			if failed++; failed >= 2 && a.anotherIsHealthy(ctx, within) && a.idle() >= stalledAfter {
+			if failed++; failed >= 2 && a.anotherIsHealthy(ctx, within) && a.idleTime() >= stalledAfter {
 				return errSilent
 			}
 		}
@@ -285,7 +285,7 @@ func (a *attempt) anotherIsHealthy(ctx context.Context, within time.Duration) bo
 		asking.Go(func() {
 			if s := a.client.serverStatus(ctx, address); s.Err == nil && s.Leader != 0 {
 				if !found.Swap(true) {
-					a.responsive.Store(&address)
+					a.responsiveServer.Store(&address)
 				}
 				cancel()
 			}

@@ -40,7 +40,7 @@ func (s *OutboxFile) Withdraw(matches func(PendingLine) bool) error {
 }
 
 // withdrawnCommands returns the pending commands that any process sharing this outbox has withdrawn.
-func (s *OutboxFile) withdrawn() (lines []session.Line, err error) {
+func (s *OutboxFile) withdrawnCommands() (lines []session.Line, err error) {
 	err = s.locked(func() error {
 		if _, err := os.Stat(s.path); os.IsNotExist(err) { // refresh would recreate the file of a deleted device
 			return nil
@@ -82,7 +82,7 @@ func (c *Client) awaitsVoid(dseq uint64) bool {
 
 // adoptWithdrawals tells the state machine which of its commands other processes have withdrawn.
 func (c *Client) adoptWithdrawals(box *OutboxFile) {
-	withdrawn, err := box.withdrawn()
+	withdrawn, err := box.withdrawnCommands()
 	if err != nil {
 		c.shut(err)
 	}
