@@ -128,7 +128,7 @@ func orderCertificate(
 	if err != nil {
 		return none, err
 	}
-	return validateIssued(name, chain, keyPEM)
+	return validateIssuedChain(name, chain, keyPEM)
 }
 
 // authorize proves control of a name with the TLS-ALPN-01 challenge (RFC 8737), which needs only port 443.
@@ -158,9 +158,9 @@ const (
 	minCertLifetime = 10 * time.Second
 )
 
-// validateIssued checks the chain that the CA has issued, because it will replace a working certificate, and returns
+// validateIssuedChain checks the chain that the CA has issued, because it will replace a working certificate, and returns
 // the command that stores it.
-func validateIssued(name string, ders [][]byte, key string) (chat.UpdateOrder, error) {
+func validateIssuedChain(name string, ders [][]byte, key string) (chat.UpdateOrder, error) {
 	var chain []byte
 	for _, der := range ders {
 		chain = append(chain, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)

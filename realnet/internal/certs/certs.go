@@ -50,10 +50,10 @@ type Cluster struct {
 	domain atomic.Pointer[domainVersion]
 	// pendingRequest is the domain change that was requested on the command line and that the cluster hasn't committed
 	// yet.
-	requested   atomic.Pointer[chat.SetDomain]
-	report      atomic.Pointer[statusReport]
-	domainFlag  atomic.Value // the value of the server's --domain flag
-	oldNameUses sync.Map     // maps an oldNameUse to its latest time, in Unix milliseconds
+	pendingRequest atomic.Pointer[chat.SetDomain]
+	report         atomic.Pointer[statusReport]
+	domainFlag     atomic.Value // the value of the server's --domain flag
+	oldNameUses    sync.Map     // maps an oldNameUse to its latest time, in Unix milliseconds
 }
 
 // Situation is one server's view of the cluster at a point in time.
@@ -113,10 +113,10 @@ func (c *Cluster) Describe(status *wire.StatusReply) {
 	if d, _ := c.Domain(); d != nil {
 		status.Domain = &wire.DomainStatus{Name: d.Name, Directory: d.Directory}
 		c.describeOldNames(status, d, time.Now())
-		if flag, _ := c.domainFlag.Load().(string); flag != d.Name && c.requested.Load() == nil {
+		if flag, _ := c.domainFlag.Load().(string); flag != d.Name && c.pendingRequest.Load() == nil {
 			status.Domain.Flag = flag
 		}
-	} else if asked := c.requested.Load(); asked != nil && asked.Name != "" {
+	} else if asked := c.pendingRequest.Load(); asked != nil && asked.Name != "" {
 		status.Domain = &wire.DomainStatus{Name: asked.Name}
 	}
 	if r := c.report.Load(); r != nil {

@@ -124,14 +124,14 @@ func (k *Keeper) orderNext(ctx context.Context, d *chat.Domain, now Situation) {
 		}
 		if begin := k.beginCommand(d, name, now); d.Wait(begin, now.Time) <= 0 {
 			if code, err := k.cluster.Decide(ctx, begin); err == nil && code == chat.OK {
-				k.order(ctx, begin)
+				k.runOrder(ctx, begin)
 				return
 			}
 		}
 	}
 }
 
-func (k *Keeper) order(ctx context.Context, begin chat.BeginOrder) {
+func (k *Keeper) runOrder(ctx context.Context, begin chat.BeginOrder) {
 	// If the order is still open, d still names the CA that was configured when the order began.
 	d, _ := k.cluster.Domain()
 	if d == nil || d.Certificate(begin.Name).Order != begin.Order || !d.Certificate(begin.Name).Open {
@@ -241,21 +241,21 @@ func certificateWarning(cert chat.Certificate, servers []Member, now time.Time) 
 // TLSConfig returns a configuration that selects certificates by server name and responds to ACME challenges. It offers
 // only HTTP/1.1, as the web app always does.
 func (k *Keeper) TLSConfig() *tls.Config {
-	return &tls.Config{NextProtos: []string{"http/1.1"}, GetCertificate: k.certificate,
+	return &tls.Config{NextProtos: []string{"http/1.1"}, GetCertificate: k.selectCertificate,
 		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 			if k.probes.CompareAndSwap(hello.ServerName, false, true) {
 				return nil, errors.New("a probe of this server has arrived")
 			}
 			if slices.Equal(hello.SupportedProtos, []string{acme.ALPNProto}) {
-				return &tls.Config{NextProtos: []string{acme.ALPNProto}, GetCertificate: k.challenge}, nil
+				return &tls.Config{NextProtos: []string{acme.ALPNProto}, GetCertificate: k.challengeCertificate}, nil
 			}
 			return nil, nil
 		}}
 }
 
-// certificate selects the certificate for a TLS handshake. It falls back to the shared name's certificate if the
+// selectCertificate selects the certificate for a TLS handshake. It falls back to the shared name's certificate if the
 // requested name has none or belongs to another server.
-func (k *Keeper) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+func (k *Keeper) selectCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	d, _ := k.cluster.Domain()
 	if d == nil {
 		return nil, errors.New("the domain is off")
@@ -280,9 +280,9 @@ func (k *Keeper) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, erro
 
 const catchUpTimeout = 3 * time.Second
 
-// challenge returns the certificate for a TLS-ALPN-01 challenge. Another server may have only just published the token,
-// so this server first catches up with the log.
-func (k *Keeper) challenge(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+// challengeCertificate returns the certificate for a TLS-ALPN-01 challenge. Another server may have only
+// just published the token, so this server first catches up with the log.
+func (k *Keeper) challengeCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	ctx, cancel := context.WithTimeout(hello.Context(), catchUpTimeout)
 	defer cancel()
 	select {

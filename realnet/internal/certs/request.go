@@ -58,7 +58,7 @@ func (c *Cluster) TakeRequest(ctx context.Context) {
 	if cmd == nil || err != nil {
 		return
 	}
-	c.requested.Store(cmd)
+	c.pendingRequest.Store(cmd)
 	for looks := 1; ; looks++ {
 		c.CatchUp(ctx)
 		if ctx.Err() != nil {
@@ -77,7 +77,7 @@ func (c *Cluster) TakeRequest(ctx context.Context) {
 		}
 		sleepOrWake(ctx, 250*time.Millisecond, nil)
 	}
-	c.requested.Store(nil)
+	c.pendingRequest.Store(nil)
 	c.Warn(topic, "")
 	if err := errors.Join(os.Remove(requestFile(c.Dir)), durable.SyncDir(c.Dir)); err != nil {
 		c.Log.Warn("the next start will set the domain again", "err", err)

@@ -26,7 +26,7 @@ func (c *Cluster) Revoke(ctx context.Context) (done []string, err error) {
 		return nil, nil
 	}
 	var problems []string
-	if text, err := deactivate(ctx, d); err != nil {
+	if text, err := deactivateAccount(ctx, d); err != nil {
 		problems = append(problems, fmt.Sprintf("deactivate the account at %s: %s",
 			d.Directory, oneLine(errorDetail(err))))
 	} else {
@@ -39,7 +39,7 @@ func (c *Cluster) Revoke(ctx context.Context) (done []string, err error) {
 		if cert.Chain == "" || cert.NotAfterMs < time.Now().UnixMilli() {
 			continue
 		}
-		if err := revoke(ctx, *d, cert); err != nil {
+		if err := revokeCertificate(ctx, *d, cert); err != nil {
 			problems = append(problems, fmt.Sprintf("revoke the certificate of %s at %s: %s",
 				cert.Name, cert.Directory, oneLine(errorDetail(err))))
 		} else {
@@ -52,7 +52,7 @@ func (c *Cluster) Revoke(ctx context.Context) (done []string, err error) {
 	return done, err
 }
 
-func deactivate(ctx context.Context, d *chat.Domain) (done string, _ error) {
+func deactivateAccount(ctx context.Context, d *chat.Domain) (done string, _ error) {
 	if len(d.Certificates) == 0 || (d.Directory == chat.LetsEncrypt && allReserved(d)) {
 		return "the cluster has never asked the CA for a certificate", nil
 	}
@@ -80,7 +80,7 @@ func allReserved(d *chat.Domain) bool {
 	return !slices.ContainsFunc(d.Certificates, func(c chat.Certificate) bool { return !isReserved(c.Name) })
 }
 
-func revoke(ctx context.Context, d chat.Domain, cert chat.Certificate) error {
+func revokeCertificate(ctx context.Context, d chat.Domain, cert chat.Certificate) error {
 	d.Directory = cert.Directory
 	d.AccountKey = cert.Key
 	client, err := newClient(&d)
