@@ -15,25 +15,25 @@ import (
 
 // Compose writes the email for a job. It fails if the job's link was derived from another cluster's secret.
 func Compose(job replica.Mail, secret Secret, now time.Time) (_ Message, ok bool) {
-	code := secret.code(job.Kind, job.Link.Seed, job.To)
+	code := secret.linkCode(job.Kind, job.Link.Seed, job.To)
 	if job.Link != (chat.MailLink{}) && wire.HashInvite(code) != job.Link.Hash {
 		return Message{}, false
 	}
-	d := draft{Mail: job, team: teamName(job.Team), code: base64.RawURLEncoding.EncodeToString(code)}
+	d := emailDraft{Mail: job, team: teamName(job.Team), code: base64.RawURLEncoding.EncodeToString(code)}
 	m := Message{ID: secret.messageID(job.Letter), Date: now, FromName: d.team, To: job.To}
 	switch job.Kind {
 	case chat.ConfirmMail:
-		m.Subject, m.Body = d.confirmation()
+		m.Subject, m.Body = d.confirmationEmail()
 	case chat.ChangedMail:
-		m.Subject, m.Body = d.change()
+		m.Subject, m.Body = d.addressChangedEmail()
 	case chat.InviteMail:
-		m.Subject, m.Body = d.invitation()
+		m.Subject, m.Body = d.invitationEmail()
 	case chat.ResetMail:
-		m.Subject, m.Body = d.reset()
+		m.Subject, m.Body = d.resetEmail()
 	case chat.MissedMail:
 		m.Unsubscribe = job.Relay.PublicURL + "/unsubscribe?t=" +
 			secret.unsubscribeToken(chat.StopMail{Account: job.Account, Version: job.Version})
-		m.Subject, m.Body = d.missed(m.Unsubscribe)
+		m.Subject, m.Body = d.missedMessagesEmail(m.Unsubscribe)
 	default:
 		return Message{}, false
 	}
@@ -50,8 +50,8 @@ func ComposeTest(relay chat.MailRelay, team, server, to string, now time.Time) M
 			relay.PublicURL)}
 }
 
-// draft generates the text of an email. Each kind of email has a method that returns the subject and body.
-type draft struct {
+// emailDraft generates the text of an email. Each kind of email has a method that returns the subject and body.
+type emailDraft struct {
 	replica.Mail
 	team, code string
 }
@@ -60,15 +60,15 @@ const maxName = 100 // in characters
 
 func teamName(team string) string { return cmp.Or(oneLine(team, maxName), "Parley") }
 
-func (d draft) confirmation() (subject, body string) {
+func (d emailDraft) confirmationEmail() (subject, body string) {
 	return "Confirm your email address for " + d.team, paragraphs(
 		fmt.Sprintf("To use this address for the account %s at %s, open this link and sign in:", d.Name, d.team),
 		d.accountLink("/email"),
-		d.expiry()+` In a terminal, pass it to "parley email confirm".`,
+		d.expiryNotice()+` In a terminal, pass it to "parley email confirm".`,
 		"If this isn't your account, you can ignore this email.")
 }
 
-func (d draft) change() (subject, body string) {
+func (d emailDraft) addressChangedEmail() (subject, body string) {
 	return "Your email address for " + d.team + " was changed or removed", paragraphs(
 		fmt.Sprintf("The account %s at %s no longer uses this address.", d.Name, d.team),
 		"If you didn't expect this, contact your administrator immediately, because someone else may have access to "+
@@ -76,7 +76,7 @@ func (d draft) change() (subject, body string) {
 		d.Relay.PublicURL)
 }
 
-func (d draft) invitation() (subject, body string) {
+func (d emailDraft) invitationEmail() (subject, body string) {
 	subject = "You are invited to " + d.team
 	if d.By != "" {
 		subject = oneLine(d.By, maxName) + " invited you to " + d.team
@@ -88,18 +88,18 @@ func (d draft) invitation() (subject, body string) {
 		link = d.accountLink("/reset") + "/welcome"
 	}
 	return subject, paragraphs(subject+", a team chat.", action, link,
-		d.expiry()+" Don't forward this email, because anyone who has the link can use it.")
+		d.expiryNotice()+" Don't forward this email, because anyone who has the link can use it.")
 }
 
-func (d draft) reset() (subject, body string) {
+func (d emailDraft) resetEmail() (subject, body string) {
 	return "Reset your password for " + d.team, paragraphs(
 		fmt.Sprintf("To choose a new password for the account %s at %s, open this link:", d.Name, d.team),
 		d.accountLink("/reset")+"/email",
-		d.expiry(),
+		d.expiryNotice(),
 		"If you didn't request a password reset, you can ignore this email. Your password hasn't changed.")
 }
 
-func (d draft) missed(unsubscribe string) (subject, body string) {
+func (d emailDraft) missedMessagesEmail(unsubscribe string) (subject, body string) {
 	subject = fmt.Sprintf("Unread messages in %d conversations", len(d.Missed))
 	if len(d.Missed) == 1 {
 		subject = describeMissed(d.Missed[0])
@@ -144,13 +144,13 @@ func listNames(names []string) string {
 	return strings.Join(names, "")
 }
 
-func (d draft) accountLink(path string) string {
+func (d emailDraft) accountLink(path string) string {
 	return d.Relay.PublicURL + path + "#" + d.Name + "." + d.code
 }
 
 // expiryNotice returns the sentence that says when the email's link expires. It states a duration instead of a time,
 // because the recipient's time zone is unknown.
-func (d draft) expiry() string {
+func (d emailDraft) expiryNotice() string {
 	const day = 24 * time.Hour
 	text := "1 minute"
 	switch left := time.Duration(d.LeftNs).Round(time.Minute); {

@@ -61,7 +61,7 @@ func (c *connection) open(ctx context.Context) error {
 		return err
 	}
 	c.socket = &limitedConn{Conn: conn}
-	return c.run(ctx, c.secure, c.authenticate, c.begin)
+	return c.run(ctx, c.negotiateTLS, c.authenticate, c.beginTransaction)
 }
 
 // run performs exchanges with the relay in order. It closes the connection if one fails or if ctx ends.
@@ -81,8 +81,8 @@ func (c *connection) run(ctx context.Context, exchanges ...func() error) error {
 	return nil
 }
 
-// secure exchanges greetings and sets up TLS. There is no fallback to clear text.
-func (c *connection) secure() error {
+// negotiateTLS exchanges greetings and sets up TLS. There is no fallback to clear text.
+func (c *connection) negotiateTLS() error {
 	options := mailconfig.OptionsOf(c.relay.MailRelay)
 	config := &tls.Config{ServerName: c.host()}
 	if options.CA != "" {
@@ -148,7 +148,7 @@ func (c *connection) authenticate() error {
 	return errNoMechanism
 }
 
-func (c *connection) begin() error {
+func (c *connection) beginTransaction() error {
 	c.step = namingSender
 	return c.client.Mail("<" + c.relay.From + ">")
 }

@@ -24,12 +24,12 @@ type Failure struct {
 	Hint    string // what the operator can do; may be empty
 }
 
-func explain(at smtpStep, err error, relay Relay, m Message) *Failure {
+func explainFailure(at smtpStep, err error, relay Relay, m Message) *Failure {
 	f := &Failure{Outcome: replica.MailFailed}
 	reason := err.Error()
 	if response, ok := errors.AsType[*textproto.Error](err); ok {
 		reason = fmt.Sprintf("%d %s", response.Code, response.Msg)
-		f.Outcome, f.Hint = classify(at, response)
+		f.Outcome, f.Hint = classifyResponse(at, response)
 	} else {
 		f.Hint = connectionHint(at, err, mailconfig.OptionsOf(relay.MailRelay))
 	}
@@ -54,11 +54,11 @@ var (
 	anyAddress  = regexp.MustCompile(`\S+@\S+`)
 )
 
-// classify determines whether an SMTP error response concerns the relay, this email or the recipient's address. Many
+// classifyResponse determines whether an SMTP error response concerns the relay, this email or the recipient's address. Many
 // relays report problems with the client or sender only after RCPT. Mistaking those for a bad address would permanently
 // stop every user's email. They are classified as MailRejected instead of MailFailed, because a policy may also reject
 // just one recipient, which must not delay email to the others.
-func classify(at smtpStep, response *textproto.Error) (_ replica.MailOutcome, hint string) {
+func classifyResponse(at smtpStep, response *textproto.Error) (_ replica.MailOutcome, hint string) {
 	const credentials = "check --user and this server's password. Many providers require an app password"
 	const policy = "check that the relay allows this server and --user to send from the --from address to this recipient"
 	isTemporary := response.Code < 500

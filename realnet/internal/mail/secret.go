@@ -18,10 +18,10 @@ type Secret []byte
 // NewLink returns the seed and hash that the cluster stores for the link in an email to an address. The link itself can
 // be derived only with the secret. Each link needs its own seed.
 func (s Secret) NewLink(kind chat.MailKind, seed [32]byte, address string) chat.MailLink {
-	return chat.MailLink{Seed: seed, Hash: wire.HashInvite(s.code(kind, seed, address))}
+	return chat.MailLink{Seed: seed, Hash: wire.HashInvite(s.linkCode(kind, seed, address))}
 }
 
-func (s Secret) code(kind chat.MailKind, seed [32]byte, address string) []byte {
+func (s Secret) linkCode(kind chat.MailKind, seed [32]byte, address string) []byte {
 	return s.sign("link", fmt.Appendf(nil, "%d %x %s", kind, seed, address))[:wire.InviteLen]
 }
 

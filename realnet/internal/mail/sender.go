@@ -39,7 +39,7 @@ func (s *Sender) Send(ctx context.Context, relay Relay, m Message) *Failure {
 		err = c.run(ctx, func() error { return c.deliver(m.To, data) })
 	}
 	if err != nil {
-		return explain(c.step, err, relay, m)
+		return explainFailure(c.step, err, relay, m)
 	}
 	c.idleSince = time.Now()
 	s.mu.Lock()
@@ -51,7 +51,7 @@ func (s *Sender) Send(ctx context.Context, relay Relay, m Message) *Failure {
 // begin starts an SMTP transaction. The relay may have closed an idle connection, or may limit the number of emails
 // per connection, so only a failure on a new connection counts.
 func (s *Sender) begin(ctx context.Context, relay Relay) (*connection, error) {
-	if c := s.takeIdle(relay); c != nil && c.run(ctx, c.begin) == nil {
+	if c := s.takeIdle(relay); c != nil && c.run(ctx, c.beginTransaction) == nil {
 		return c, nil
 	}
 	c := &connection{relay: relay}
@@ -90,7 +90,7 @@ func Check(ctx context.Context, relay Relay) *Failure {
 	defer cancel()
 	c := &connection{relay: relay}
 	if err := c.open(ctx); err != nil {
-		return explain(c.step, err, relay, Message{})
+		return explainFailure(c.step, err, relay, Message{})
 	}
 	c.quit()
 	return nil
