@@ -43,8 +43,8 @@ type Settings struct {
 const (
 	// relayWarningDelay is how long the SMTP relay must keep failing before the status shows a warning. It is longer
 	// than a restart of the relay.
-	warnAfter   = 5 * time.Minute
-	idleTimeout = 5 * time.Second
+	relayWarningDelay = 5 * time.Minute
+	idleTimeout       = 5 * time.Second
 )
 
 // New returns a worker with email turned off, until NoteSettings is called.
@@ -77,7 +77,7 @@ func (w *Worker) NoteSettings(state *chat.State) {
 // Start starts the jobs. Each posts exactly one replica.MailDone, unless the worker is closed first.
 func (w *Worker) Start(jobs []replica.Mail) {
 	for _, job := range jobs {
-		w.running.Go(func() { w.finish(job, w.send(job)) })
+		w.running.Go(func() { w.reportOutcome(job, w.send(job)) })
 	}
 }
 
@@ -93,8 +93,8 @@ func (w *Worker) send(job replica.Mail) *mail.Failure {
 	return w.sender.Send(w.ctx, relay, message)
 }
 
-// finish logs a failure, if there is one, and posts the job's outcome to the replica.
-func (w *Worker) finish(job replica.Mail, failure *mail.Failure) {
+// reportOutcome logs a failure, if there is one, and posts the job's outcome to the replica.
+func (w *Worker) reportOutcome(job replica.Mail, failure *mail.Failure) {
 	if w.ctx.Err() != nil {
 		return
 	}
@@ -193,7 +193,7 @@ func Describe(reply *wire.StatusReply, st replica.MailStatus) {
 	case st.Unconfirmed:
 		worker.AddClusterWarning(reply, "mail unconfirmed", "this cluster was restored and sends no email. "+
 			"If the old cluster has been shut down permanently, run parleyd confirm-restore")
-	case st.FailingFor >= warnAfter:
+	case st.FailingFor >= relayWarningDelay:
 		worker.AddClusterWarning(reply, "mail relay",
 			fmt.Sprintf("the SMTP relay has accepted no email for %d minutes: %s. For details, run parleyd mail test ADDRESS",
 				st.FailingFor/time.Minute, st.Failure))
