@@ -396,13 +396,13 @@ func TestPhoto(t *testing.T) {
 func TestDecoderIsContained(t *testing.T) {
 	data := turnedJPEG(1)
 	faulty := imageFormat{decode: func(*io.SectionReader) (image.Image, error) { panic("a bug") }}
-	if _, err := render(
+	if _, err := renderPreview(
 		io.NewSectionReader(bytes.NewReader(data), 0, 10), faulty, Info{}, Fitted,
 	); !strings.Contains(fmt.Sprint(err), "a bug") {
 		t.Errorf("a panic gave %v", err)
 	}
 	late := io.NewSectionReader(&deadlineReader{r: bytes.NewReader(data)}, 0, int64(len(data)))
-	if _, err := render(
+	if _, err := renderPreview(
 		late, imageFormats["image/jpeg"], Info{}, Fitted,
 	); !strings.Contains(fmt.Sprint(err), "more than 30s") {
 		t.Errorf("a late decoder gave %v", err)

@@ -17,5 +17,5 @@ func Photo(r io.ReaderAt, size int64) ([]byte, error) {
 	if !info.IsPicture() {
 		return nil, fmt.Errorf("it is no PNG, JPEG, GIF or WebP of at most %d million pixels", MaxPixels/1_000_000)
 	}
-	return render(io.NewSectionReader(r, 0, size), imageFormats[info.Type], info, profilePhoto)
+	return renderPreview(io.NewSectionReader(r, 0, size), imageFormats[info.Type], info, profilePhoto)
 }

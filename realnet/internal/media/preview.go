@@ -136,10 +136,10 @@ func makePreview(file *io.SectionReader, shape Shape) ([]byte, error) {
 	case need > freeMemoryThreshold:
 		defer debug.FreeOSMemory()
 	}
-	return render(file, f, info, shape)
+	return renderPreview(file, f, info, shape)
 }
 
-func render(file *io.SectionReader, f imageFormat, info Info, shape Shape) (preview []byte, err error) {
+func renderPreview(file *io.SectionReader, f imageFormat, info Info, shape Shape) (preview []byte, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			preview = nil
@@ -151,14 +151,14 @@ func render(file *io.SectionReader, f imageFormat, info Info, shape Shape) (prev
 	if err != nil {
 		return nil, err
 	}
-	if preview, err = encode(shrink(picture, o, int(info.Width), int(info.Height), shape), info.Type); err != nil {
+	if preview, err = encode(scaleToShape(picture, o, int(info.Width), int(info.Height), shape), info.Type); err != nil {
 		return nil, err
 	}
 	return withProfile(preview, readProfile(file, info.Type)), nil
 }
 
-// shrink rotates, crops and scales an image to the given shape. w and h are the image's upright dimensions.
-func shrink(picture image.Image, o orientation, w, h int, shape Shape) *image.RGBA {
+// scaleToShape rotates, crops and scales an image to the given shape. w and h are the image's upright dimensions.
+func scaleToShape(picture image.Image, o orientation, w, h int, shape Shape) *image.RGBA {
 	part := image.Pt(w, h)
 	to := image.Pt(w, h)
 	if longer := max(w, h); shape == Square {
