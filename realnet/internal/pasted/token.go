@@ -63,8 +63,8 @@ var (
 // Find is like Token, but also returns how complete the token is.
 func Find(text string) (token string, s State) {
 	text = newlineNormaliser.Replace(text[:min(len(text), maxBytes)])
-	if token, s = compact(text).find(); s < Codeless {
-		if unescaped, better := compact(urlUnescaper.Replace(text)).find(); better > s {
+	if token, s = compact(text).findToken(); s < Codeless {
+		if unescaped, better := compact(urlUnescaper.Replace(text)).findToken(); better > s {
 			return unescaped, better
 		}
 	}
@@ -97,7 +97,7 @@ func compact(text string) compactText {
 	return compactText{b.String(), gaps}
 }
 
-func (j compactText) find() (best string, s State) {
+func (j compactText) findToken() (best string, s State) {
 	best = j.text
 	for _, at := range tokenStart.FindAllStringIndex(j.text, maxStarts) {
 		rest := strings.ToLower(j.text[at[0]:at[1]]) + j.text[at[1]:] // phones capitalise the start of a sentence
