@@ -115,7 +115,7 @@ func (w *Watch) report(p pauseEvent) {
 	if w.recorder != nil && time.Since(w.lastTrace) >= minTraceInterval {
 		w.lastTrace = w.lastPause
 		path := filepath.Join(w.dir, w.lastPause.UTC().Format("2006-01-02T15-04-05")+".trace")
-		if err := w.write(path); err != nil {
+		if err := w.writeTrace(path); err != nil {
 			attrs = append(attrs, "no trace", err)
 		} else {
 			attrs = append(attrs, "trace", path)
@@ -124,7 +124,7 @@ func (w *Watch) report(p pauseEvent) {
 	w.log.Warn(p.text, attrs...)
 }
 
-func (w *Watch) write(path string) error {
+func (w *Watch) writeTrace(path string) error {
 	if err := os.MkdirAll(w.dir, 0o700); err != nil {
 		return err
 	}
