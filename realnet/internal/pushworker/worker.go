@@ -42,9 +42,9 @@ type loggedFailure struct {
 	unresolved bool // no recovery has been logged since
 }
 
-// warnAfter is how long a push service must keep failing before the status shows a warning. It is longer than a restart
+// failureWarningDelay is how long a push service must keep failing before the status shows a warning. It is longer than a restart
 // of the service.
-const warnAfter = 15 * time.Minute
+const failureWarningDelay = 15 * time.Minute
 
 // New returns a worker that is ready for jobs.
 func New(h worker.Host, zones *timezone.Cache) *Worker {
@@ -121,7 +121,7 @@ func Describe(reply *wire.StatusReply, st *replica.WebPushStatus) {
 			warn("notifications unconfirmed", "this cluster was restored, and sends no notifications to closed pages. "+
 				"If the old cluster never runs again, run parleyd confirm-restore")
 			return
-		case s.FailingFor >= warnAfter:
+		case s.FailingFor >= failureWarningDelay:
 			warn("push service "+s.Name,
 				fmt.Sprintf("the push service %s has accepted no notification for %d minutes: %s. parleyd status says what to check",
 					s.Name, s.FailingFor/time.Minute, s.Failure))
