@@ -64,7 +64,7 @@ func displayedWords(text string, typed []term) (shown []term) {
 				shown = append(shown, typed[0])
 			}
 		}
-		parts := scan(e.text)
+		parts := tokenize(e.text)
 		for _, w := range append(parts.words, parts.trademarks...) {
 			shown = append(shown, term{w.text, e.Span})
 		}

@@ -73,7 +73,7 @@ func CutFilters(text, me string, now time.Time, forgiving bool) (Filters, error)
 		case given[key] != "":
 			err = fmt.Errorf("%s: is there twice, and a search takes one", key)
 		default:
-			err = f.set(key, value, me, now)
+			err = f.setFilter(key, value, me, now)
 			given[key] = value
 		}
 		if err != nil {
@@ -121,7 +121,7 @@ func (f *Filters) setTrait(filter string, excludes bool) error {
 	return nil
 }
 
-func (f *Filters) set(key, value, me string, now time.Time) error {
+func (f *Filters) setFilter(key, value, me string, now time.Time) error {
 	if strings.EqualFold(value, "me") && (key == "from" || key == "in") {
 		value = "@" + me
 	}
@@ -148,7 +148,7 @@ func (f *Filters) set(key, value, me string, now time.Time) error {
 
 func (f *Filters) exclude(key, value, me string) error {
 	var named Filters
-	err := named.set(key, value, me, time.Time{})
+	err := named.setFilter(key, value, me, time.Time{})
 	f.NotFrom = strings.Trim(f.NotFrom+"\n"+named.From, "\n")
 	f.NotIn = strings.Trim(f.NotIn+"\n"+named.In, "\n")
 	return err

@@ -40,9 +40,9 @@ func endingsOf(list string) []suffix {
 // minRootLetters is the minimum length of a word without its suffix, such as "us" in "using".
 const minRootLetters = 2
 
-// forms returns the inflected forms of a folded word that mayExist accepts. mayExist is called before the stemmer,
+// inflectedForms returns the inflected forms of a folded word that mayExist accepts. mayExist is called before the stemmer,
 // which is slower.
-func (l *language) forms(word string, mayExist func(term string) bool) (forms []string) {
+func (l *language) inflectedForms(word string, mayExist func(term string) bool) (forms []string) {
 	if l.extraForms != nil {
 		forms = slices.DeleteFunc(l.extraForms(word), func(form string) bool { return !mayExist(form) })
 	}
@@ -128,7 +128,7 @@ func (p *phrase) addForms(mayExist func(term string) bool) {
 		if strings.ContainsFunc(word, func(r rune) bool { return !unicode.Is(l.script, r) }) {
 			continue
 		}
-		for _, form := range l.forms(word, isNew) {
+		for _, form := range l.inflectedForms(word, isNew) {
 			if slices.Contains(added, form) {
 				continue
 			}

@@ -118,7 +118,7 @@ func allowsPrefixMatch(word string) bool {
 }
 
 func parsePhrase(text string, longerForms bool) (p phrase, err error) {
-	t := scan(text)
+	t := tokenize(text)
 	if len(t.words) == 0 {
 		t.words = t.trademarks[:min(1, len(t.trademarks))]
 	}
@@ -217,7 +217,7 @@ func (p phrase) fts5() string {
 // Matches returns the spans of text that the query's phrases match, including inflected forms. The spans are sorted,
 // and neither overlap nor touch.
 func (q Query) Matches(text string) (merged []Span) {
-	t := scan(text)
+	t := tokenize(text)
 	others := slices.Concat(t.signedWords, t.trademarks, t.aliases)
 	shown := displayedWords(text, t.words)
 	var spans []Span

@@ -46,7 +46,7 @@ type termSet struct {
 
 // Terms returns the index terms of a text, separated by spaces: first its words in order, then all other terms.
 func Terms(text string) string {
-	t := scan(text)
+	t := tokenize(text)
 	var b strings.Builder
 	b.Grow(len(text) + 8)
 	for _, w := range t.words {
@@ -77,11 +77,11 @@ type scanner struct {
 	termSet
 	text string
 
-	current  charClass // class of the current term (letter, unspaced, symbol), or separator if none
-	buf      []byte    // the current term's text so far
-	span     Span
-	last     rune // the current term's last character
-	hasMarks bool // the current term contains combining marks
+	currentClass charClass // class of the current term (letter, unspaced, symbol), or separator if none
+	buf          []byte    // the current term's text so far
+	span         Span
+	lastRune     rune // the current term's last character
+	hasMarks     bool // the current term contains combining marks
 
 	// joiners holds the positions of invisible characters, such as zero-width spaces, within the current term.
 	joiners         []joinerPosition
@@ -96,21 +96,21 @@ type joinerPosition struct {
 	Span
 }
 
-func scan(text string) termSet {
+func tokenize(text string) termSet {
 	s := scanner{text: text, termSet: termSet{words: make([]term, 0, len(text)/6+1)}}
 	for i := 0; i < len(text); {
-		if c := text[i]; s.current == letter && 'a' <= c && c <= 'z' { // fast path for the most common case
+		if c := text[i]; s.currentClass == letter && 'a' <= c && c <= 'z' { // fast path for the most common case
 			i++
 			s.buf = append(s.buf, c)
-			s.last = rune(c)
+			s.lastRune = rune(c)
 			s.span.End = i
 			continue
 		}
 		r, size := utf8.DecodeRuneInString(text[i:])
 		if n := keycapLen(text[i:]); n > 0 {
-			s.begin(symbol, i)
-			s.add(r-'!'+'！', i+n)
-			s.add('\u20e3', i+n)
+			s.beginTerm(symbol, i)
+			s.appendRune(r-'!'+'！', i+n)
+			s.appendRune('\u20e3', i+n)
 			i += n
 			continue
 		}
@@ -119,7 +119,7 @@ func scan(text string) termSet {
 		}
 		i += size
 	}
-	s.end(false)
+	s.endTerm(false)
 	return s.termSet
 }
 
@@ -138,82 +138,83 @@ func keycapLen(text string) int {
 func (s *scanner) consume(c foldedChar, at Span) {
 	switch c.class {
 	case letter:
-		if s.current != letter {
-			s.begin(letter, at.Start)
+		if s.currentClass != letter {
+			s.beginTerm(letter, at.Start)
 		}
-		s.add(c.r, at.End)
+		s.appendRune(c.r, at.End)
 	case mark:
-		if s.current != letter && s.current != unspaced {
-			s.begin(letter, at.Start)
+		if s.currentClass != letter && s.currentClass != unspaced {
+			s.beginTerm(letter, at.Start)
 		}
-		s.add(c.r, at.End)
+		s.appendRune(c.r, at.End)
 		s.hasMarks = true
 	case accent:
-		if s.current == letter && formsDistinctLetter(s.last, c.r) {
+		if s.currentClass == letter && formsDistinctLetter(s.lastRune, c.r) {
 			s.consume(foldedChar{c.r, mark}, at)
 		}
 		s.span.End = at.End
 	case joiner:
-		if s.current == letter &&
+		if s.currentClass == letter &&
 			(len(s.joiners) == 0 ||
 				(s.joiners[len(s.joiners)-1].inTerm < len(s.buf) && s.joiners[len(s.joiners)-1].End < at.Start)) {
 			s.joiners = append(s.joiners, joinerPosition{len(s.buf), at})
 		}
 	case unspaced, symbol:
-		if isFlag := s.current == symbol && isRegionalIndicator(c.r) && isRegionalIndicator(s.last) && len(s.buf) == 4; !isFlag {
-			s.begin(c.class, at.Start)
+		if isFlag := s.currentClass == symbol && isRegionalIndicator(c.r) && isRegionalIndicator(s.lastRune) &&
+			len(s.buf) == 4; !isFlag {
+			s.beginTerm(c.class, at.Start)
 		}
-		s.add(c.r, at.End)
+		s.appendRune(c.r, at.End)
 	case modifier:
-		if s.current != symbol {
+		if s.currentClass != symbol {
 			s.consume(foldedChar{c.r, symbol}, at)
 		}
 		s.span.End = at.End
 	case tag:
-		if s.current == symbol {
-			s.add(c.r, at.End)
+		if s.currentClass == symbol {
+			s.appendRune(c.r, at.End)
 		}
 	case trademark:
-		s.end(false)
+		s.endTerm(false)
 		s.trademarks = append(s.trademarks, term{string(c.r), at})
 	default:
-		s.end(c.class == apostrophe)
+		s.endTerm(c.class == apostrophe)
 	}
 }
 
 // isRegionalIndicator reports whether r is a regional indicator symbol. A pair of them forms a country's flag.
 func isRegionalIndicator(r rune) bool { return 0x1f1e6 <= r && r <= 0x1f1ff }
 
-func (s *scanner) begin(c charClass, start int) {
-	if s.current != separator || c != letter {
-		s.end(false)
+func (s *scanner) beginTerm(c charClass, start int) {
+	if s.currentClass != separator || c != letter {
+		s.endTerm(false)
 	}
-	s.current = c
+	s.currentClass = c
 	s.span.Start = start
 }
 
-func (s *scanner) add(r rune, end int) {
+func (s *scanner) appendRune(r rune, end int) {
 	s.buf = utf8.AppendRune(s.buf, r)
-	s.last = r
+	s.lastRune = r
 	s.span.End = end
 }
 
-// end finishes the current term, if there is one. ties is true if an apostrophe ends it.
-func (s *scanner) end(ties bool) {
-	if s.current != separator {
+// endTerm finishes the current term, if there is one. ties is true if an apostrophe ends it.
+func (s *scanner) endTerm(ties bool) {
+	if s.currentClass != separator {
 		w := term{s.text[s.span.Start:s.span.End], s.span}
 		if s.hasMarks || w.text != string(s.buf) { // most words can share the text's memory
 			w.text = s.compose(s.buf)
 		}
 		s.words = append(s.words, w)
-		if s.current == letter {
-			s.addParts(w)
+		if s.currentClass == letter {
+			s.addJoinerParts(w)
 			s.addSignedWords(w)
 			s.addElided(w)
 		}
 	}
-	s.afterApostrophe = ties && s.current == letter
-	s.current = separator
+	s.afterApostrophe = ties && s.currentClass == letter
+	s.currentClass = separator
 	s.buf = s.buf[:0]
 	s.joiners = s.joiners[:0]
 	s.hasMarks = false
@@ -228,7 +229,7 @@ func (s *scanner) compose(b []byte) string {
 
 // addJoinerParts splits a word at its invisible characters, such as zero-width spaces, and indexes each part as an
 // additional term.
-func (s *scanner) addParts(w term) {
+func (s *scanner) addJoinerParts(w term) {
 	if len(s.joiners) == 0 {
 		return
 	}
