@@ -19,9 +19,9 @@ const dnsFallbackDelay = time.Second
 // outage. Callers authenticate the server, as they must for any address from DNS. The cache needs no eviction, because
 // it holds only the names of a cluster's servers.
 type addressCache struct {
-	byName      sync.Map
-	prefetching sync.Map // set of names with a prefetch in progress
-	failing     sync.Map // set of names whose last lookup failed or is overdue
+	byName       sync.Map
+	prefetching  sync.Map // set of names with a prefetch in progress
+	failingNames sync.Map // set of names whose last lookup failed or is overdue
 }
 
 var systemAddressCache addressCache
@@ -69,7 +69,7 @@ func LastKnown(n host.Network, addresses []string) map[string][]netip.Addr {
 // IsDNSFailing reports whether this process's last lookup of the name in a HOST:PORT address failed or is overdue.
 func IsDNSFailing(n host.Network, address string) bool {
 	name, _, _ := net.SplitHostPort(address) // a malformed address is never looked up
-	_, failing := addressCacheFor(n).failing.Load(name)
+	_, failing := addressCacheFor(n).failingNames.Load(name)
 	return failing
 }
 
@@ -152,15 +152,15 @@ func firstThen(first, later lookupFunc) lookupFunc {
 // cachingLookup wraps find so that it caches successful results and records failed or overdue lookups.
 func (k *addressCache) cachingLookup(find lookupFunc) lookupFunc {
 	return func(ctx context.Context, name string) ([]netip.Addr, error) {
-		overdue := time.AfterFunc(dnsFallbackDelay, func() { k.failing.Store(name, nil) })
+		overdue := time.AfterFunc(dnsFallbackDelay, func() { k.failingNames.Store(name, nil) })
 		ips, err := find(ctx, name)
 		overdue.Stop()
 		switch {
 		case err == nil && len(ips) > 0:
 			k.byName.Store(name, slices.Clone(ips))
-			k.failing.Delete(name)
+			k.failingNames.Delete(name)
 		case ctx.Err() == nil:
-			k.failing.Store(name, nil)
+			k.failingNames.Store(name, nil)
 		}
 		return ips, err
 	}

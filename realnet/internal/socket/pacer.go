@@ -29,8 +29,8 @@ type Pacer struct {
 	mu      sync.Mutex
 	written int64
 	// writeLimit is the value up to which written may grow before the TCP state is measured again.
-	limit   int64
-	history []ackSample // oldest first
+	writeLimit int64
+	history    []ackSample // oldest first
 }
 
 type ackSample struct {
@@ -43,7 +43,7 @@ func NewPacer(conn net.Conn) *Pacer { return &Pacer{tcp: tcpOf(conn)} }
 
 // Wait returns when n more bytes may be written, or when closed is closed.
 func (p *Pacer) Wait(n int, closed <-chan struct{}) {
-	for pause := minPoll; !p.take(n); pause = min(2*pause, maxPoll) {
+	for pause := minPoll; !p.tryReserve(n); pause = min(2*pause, maxPoll) {
 		select {
 		case <-time.After(pause):
 		case <-closed:
@@ -52,20 +52,20 @@ func (p *Pacer) Wait(n int, closed <-chan struct{}) {
 	}
 }
 
-func (p *Pacer) take(n int) bool {
+func (p *Pacer) tryReserve(n int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.written >= p.limit {
-		p.measure()
+	if p.written >= p.writeLimit {
+		p.updateLimit()
 	}
-	if p.written >= p.limit {
+	if p.written >= p.writeLimit {
 		return false
 	}
 	p.written += int64(n)
 	return true
 }
 
-func (p *Pacer) measure() {
+func (p *Pacer) updateLimit() {
 	_, minRTT, unacked := p.tcp.TCPState()
 	now := time.Now()
 	acked := p.written - int64(unacked)
@@ -74,5 +74,5 @@ func (p *Pacer) measure() {
 		p.history = p.history[1:]
 	}
 	window := max(minWindow, acked-p.history[0].acked)
-	p.limit = min(acked+window, p.written+4*minWindow) // cap unused credit, since the link may slow down
+	p.writeLimit = min(acked+window, p.written+4*minWindow) // cap unused credit, since the link may slow down
 }

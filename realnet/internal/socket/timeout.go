@@ -44,13 +44,13 @@ func (t *Timeout) Shorten() {
 	t.shortUntil = time.Now().Add(PingAfter)
 }
 
-func (t *Timeout) current() timeoutFloor {
+func (t *Timeout) currentFloor() timeoutFloor {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.floor
 }
 
-func (t *Timeout) expired(timeout time.Duration) {
+func (t *Timeout) noteExpiry(timeout time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.floor = timeoutFloor{2 * timeout, time.Now().Add(backoffPeriod)}

@@ -56,7 +56,7 @@ func (w *Watchdog) adapt(t *Timeout, setsAcks bool) {
 	defer w.mu.Unlock()
 	if w.adaptive == nil && w.timer != nil {
 		w.adaptive = t
-		w.floor = t.current()
+		w.floor = t.currentFloor()
 		w.setsAckTimeout = setsAcks
 		w.timer.Reset(0)
 	}
@@ -119,6 +119,6 @@ func (w *Watchdog) growTimeout() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.adaptive != nil {
-		w.adaptive.expired(w.timeout)
+		w.adaptive.noteExpiry(w.timeout)
 	}
 }
