@@ -28,7 +28,7 @@ func (w *Worker) SignInAddress(ctx context.Context, state, challenge string, fre
 	defer cancel()
 	address, err := w.client.Load().Address(ctx, state, challenge, fresh)
 	if err != nil {
-		w.log(signInFailed, "reason", err)
+		w.logLimited(signInFailed, "reason", err)
 		return "", errors.New("the company's provider gives no usable answer")
 	}
 	return address, nil
@@ -64,7 +64,7 @@ func (w *Worker) FinishSignOut(ctx context.Context, proofJSON string) *url.URL {
 	case w.exchangeSlots <- struct{}{}:
 		defer func() { <-w.exchangeSlots }()
 	case <-ctx.Done():
-		w.log(signOutFailed, "reason", "the provider has not answered earlier requests in time")
+		w.logLimited(signOutFailed, "reason", "the provider has not answered earlier requests in time")
 		return nil
 	}
 	var address *url.URL
@@ -73,7 +73,7 @@ func (w *Worker) FinishSignOut(ctx context.Context, proofJSON string) *url.URL {
 		address, err = w.client.Load().FinishSignOut(ctx, secret, proofJSON)
 	}
 	if err != nil {
-		w.log(signOutFailed, "reason", err)
+		w.logLimited(signOutFailed, "reason", err)
 	}
 	return address
 }
@@ -88,7 +88,7 @@ func (w *Worker) EndProviderSession(ctx context.Context, token string, throttle 
 		return chat.NoProvider
 	}
 	reject := func(code chat.Code, reason any) chat.Code {
-		w.log("a logout token was refused", "reason", reason)
+		w.logLimited("a logout token was refused", "reason", reason)
 		return code
 	}
 	ctx, cancel := context.WithTimeout(ctx, SignInTimeout)

@@ -110,5 +110,5 @@ func (w *Worker) noteReply(c *cachedClaims, code string) {
 	if c.person.All["auth_time"] == nil {
 		reason = "the provider offers the claim auth_time, but its ID token lacks it: add the claim at the provider"
 	}
-	w.log("a company sign-in does not count as a confirmation", "subject", c.person.Subject, "reason", reason)
+	w.logLimited("a company sign-in does not count as a confirmation", "subject", c.person.Subject, "reason", reason)
 }

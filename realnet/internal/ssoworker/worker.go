@@ -35,7 +35,7 @@ type Worker struct {
 	claims         claimsCache
 
 	// lastUncheckedRefresh is the most recent token refresh that returned no claims, or nil.
-	lastUnchecked atomic.Pointer[uncheckedRefresh]
+	lastUncheckedRefresh atomic.Pointer[uncheckedRefresh]
 
 	mu             sync.Mutex
 	logCounts      map[string]int // occurrences of each log message since logWindowStart
@@ -134,7 +134,7 @@ func (w *Worker) signIn(job replica.CheckProof, secrets wire.Secrets, sent brows
 		return w.claims.reuse(job, sent.Proof, w.host.Now())
 	}
 	reject := func(code chat.Code, err error) chat.Proof {
-		w.log(signInFailed, "reason", err)
+		w.logLimited(signInFailed, "reason", err)
 		return chat.Proof{Refusal: code}
 	}
 	ctx, cancel := context.WithTimeout(w.ctx, SignInTimeout)
@@ -168,12 +168,12 @@ func (w *Worker) signIn(job replica.CheckProof, secrets wire.Secrets, sent brows
 func (w *Worker) logRejection(s *chat.State, person openid.Person) {
 	p := s.Provider()
 	if v := s.Verdict(person.Claims); v.Code == chat.BadProof {
-		w.log(signInFailed, "reason", "the subject is too long")
+		w.logLimited(signInFailed, "reason", "the subject is too long")
 	} else if v.Code == chat.NotAdmitted && v.Account != "" {
-		w.log("somebody with a company account has the name of a suspended account, or its refused address",
+		w.logLimited("somebody with a company account has the name of a suspended account, or its refused address",
 			"why", v.Why, "subject", person.Subject, "account", v.Account)
 	} else if v.Code == chat.NotAdmitted && len(p.Domains)+len(p.Groups) > 0 {
-		w.log("somebody with a company account is in no allowed domain or group",
+		w.logLimited("somebody with a company account is in no allowed domain or group",
 			"subject", person.Subject, "domain", person.Domain, "reason", strings.Join(person.Doubts, "; "))
 	}
 }
@@ -198,24 +198,24 @@ func (w *Worker) refresh(job replica.Refresh) replica.RefreshDone {
 	failure := openid.FailureOf(err)
 	switch {
 	case person.RefreshToken != "":
-		w.lastUnchecked.Store(&uncheckedRefresh{err, w.host.Now()})
-		w.log("a company sign-in was renewed, but its domain and groups were not checked",
+		w.lastUncheckedRefresh.Store(&uncheckedRefresh{err, w.host.Now()})
+		w.logLimited("a company sign-in was renewed, but its domain and groups were not checked",
 			"subject", job.Subject, "reason", err)
 		if hasRules := len(job.Provider.Domains)+len(job.Provider.Groups) > 0; !hasRules && !failure.IsRefusal() {
 			return done
 		}
 	case failure >= chat.TokenInvalid:
-		w.log("the provider has refused to renew a company sign-in", "subject", job.Subject, "reason", err)
+		w.logLimited("the provider has refused to renew a company sign-in", "subject", job.Subject, "reason", err)
 	default:
-		w.log("a company sign-in could not be renewed, and goes on", "subject", job.Subject, "reason", err)
+		w.logLimited("a company sign-in could not be renewed, and goes on", "subject", job.Subject, "reason", err)
 	}
 	done.Failure = failure
 	done.Trouble = err.Error()
 	return done
 }
 
-// log logs a warning, at most maxLogRepeats times per message in each logfilter.Age. It logs nothing after Close.
-func (w *Worker) log(message string, args ...any) {
+// logLimited logs a warning, at most maxLogRepeats times per message in each logfilter.Age. It logs nothing after Close.
+func (w *Worker) logLimited(message string, args ...any) {
 	w.mu.Lock()
 	if now := w.host.Now(); now-w.logWindowStart >= logfilter.Age {
 		clear(w.logCounts)
@@ -277,7 +277,7 @@ func (w *Worker) Describe(reply *wire.StatusReply, r Replica) {
 	if lost := r.Chat().RuleWarning(); lost != "" {
 		warn(strings.TrimPrefix(chat.RuleWarningTopic, "cluster "), lost)
 	}
-	if p, last := w.Provider(), w.lastUnchecked.Load(); last != nil &&
+	if p, last := w.Provider(), w.lastUncheckedRefresh.Load(); last != nil &&
 		w.host.Now()-last.at < 2*time.Duration(p.RefreshNs()) {
 		warn("provider claims",
 			fmt.Sprintf("a company sign-in was renewed without a check of its domain and groups: %.200v. Try parleyd sso test",
