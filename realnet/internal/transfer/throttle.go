@@ -18,7 +18,7 @@ type Throttle struct {
 	// throttling on a disk that is always slow.
 	baselineSave time.Duration
 	// turnGap is the delay between two turns (mebibytes) of the transfers as of widenedAt. It decays from then on.
-	gap       time.Duration
+	turnGap   time.Duration
 	widenedAt time.Duration
 	lastTurn  time.Duration // the time of the latest turn granted, or 0
 }
@@ -66,13 +66,13 @@ func (t *Throttle) Saved(now time.Duration) {
 	case t.lastTurn == 0 || t.saveStart > t.lastTurn+idleAfter:
 		t.baselineSave += (now - t.saveStart - t.baselineSave) / 8
 	case t.isSaveSlow(now) && now >= t.widenedAt+minWidenInterval:
-		t.gap = min(max(2*t.gapAt(now), minGap), maxGap)
+		t.turnGap = min(max(2*t.gapAt(now), minGap), maxGap)
 		t.widenedAt = now
 	}
 }
 
 func (t *Throttle) gapAt(now time.Duration) time.Duration {
-	return time.Duration(float64(t.gap) * math.Exp2(-float64(now-t.widenedAt)/float64(gapHalfLife)))
+	return time.Duration(float64(t.turnGap) * math.Exp2(-float64(now-t.widenedAt)/float64(gapHalfLife)))
 }
 
 // Turn reserves the next turn and returns how long the transfer must wait before moving its next mebibyte.
