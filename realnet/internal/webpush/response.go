@@ -33,7 +33,7 @@ func classifyResponse(host string, resp *http.Response, now time.Time) replica.N
 	if status/100 == 2 {
 		return replica.NotificationDone{Outcome: replica.Accepted}
 	}
-	done := failed("%s answered %s%s", host, strings.TrimSpace(fmt.Sprint(status, " ", http.StatusText(status))),
+	done := failedOutcome("%s answered %s%s", host, strings.TrimSpace(fmt.Sprint(status, " ", http.StatusText(status))),
 		errorCode(body))
 	switch {
 	case status == http.StatusNotFound, status == http.StatusGone:

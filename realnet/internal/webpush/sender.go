@@ -90,21 +90,21 @@ func (s *Sender) send(ctx context.Context, n replica.Notification) replica.Notif
 	if errors.Is(err, errBadKeys) || errors.Is(err, errBadEndpoint) { // retrying wouldn't help
 		return replica.NotificationDone{Outcome: replica.Gone, Why: err.Error()}
 	} else if err != nil {
-		return failed("%v", err)
+		return failedOutcome("%v", err)
 	}
 	transport, err := s.chooseTransport(req, n.Trusted)
 	if err != nil {
-		return failed("%v", err)
+		return failedOutcome("%v", err)
 	}
 	resp, err := transport.RoundTrip(req) // unlike http.Client, this doesn't follow redirects
 	if err != nil {
-		return failed("%s %s", req.URL.Host, describeRequestError(err))
+		return failedOutcome("%s %s", req.URL.Host, describeRequestError(err))
 	}
 	defer resp.Body.Close()
 	return classifyResponse(req.URL.Host, resp, time.Now())
 }
 
-func failed(format string, args ...any) replica.NotificationDone {
+func failedOutcome(format string, args ...any) replica.NotificationDone {
 	return replica.NotificationDone{Outcome: replica.Failed, Why: fmt.Sprintf(format, args...)}
 }
 
@@ -168,7 +168,7 @@ func (s *Sender) buildRequest(ctx context.Context, n replica.Notification) (*htt
 		"Idempotency-Key": nil,
 	}
 	if !isGoogle(endpoint.Hostname()) {
-		req.Header.Set("Topic", topic(replacementTag(n.Content), n.Auth))
+		req.Header.Set("Topic", topicHeader(replacementTag(n.Content), n.Auth))
 	}
 	return req, nil
 }
@@ -183,10 +183,10 @@ func isGoogle(host string) bool {
 
 var errBadEndpoint = errors.New("the endpoint is not a valid URL")
 
-// topic returns the Topic header, which lets a notification replace an older one that is still queued at the service
+// topicHeader returns the Topic header, which lets a notification replace an older one that is still queued at the service
 // (RFC 8030, section 5.4). It is an HMAC keyed with the subscription's secret, so the service can't tell which devices
 // share a conversation. It must be valid base64url, because Apple decodes it.
-func topic(tag, auth string) string {
+func topicHeader(tag, auth string) string {
 	mac := hmac.New(sha256.New, []byte(auth))
 	mac.Write([]byte("Parley topic\x00" + tag))
 	return base64url.EncodeToString(mac.Sum(nil)[:24])

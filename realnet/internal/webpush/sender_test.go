@@ -144,9 +144,9 @@ func TestStatuses(t *testing.T) {
 	}{
 		{pushtest.Answer{Status: 200}, replica.NotificationDone{Outcome: replica.Accepted}},
 		{pushtest.Answer{Status: 202}, replica.NotificationDone{Outcome: replica.Accepted}},
-		{pushtest.Answer{Status: 400, Body: `{"reason":"no such ` + path + `"}`}, failed("400 Bad Request")},
+		{pushtest.Answer{Status: 400, Body: `{"reason":"no such ` + path + `"}`}, failedOutcome("400 Bad Request")},
 		{pushtest.Answer{Status: 403, Body: `{"reason":"BadJwtToken"}`},
-			failed("403 Forbidden (BadJwtToken); check the server's clock")},
+			failedOutcome("403 Forbidden (BadJwtToken); check the server's clock")},
 		{pushtest.Answer{Status: 404, Body: d.Endpoint},
 			replica.NotificationDone{Outcome: replica.Gone, Why: "404 Not Found"}},
 		{pushtest.Answer{Status: 406, Header: wait},
@@ -156,8 +156,8 @@ func TestStatuses(t *testing.T) {
 		{pushtest.Answer{Status: 413}, replica.NotificationDone{Outcome: replica.TooLong, Why: "413"}},
 		{pushtest.Answer{Status: 429, Header: wait},
 			replica.NotificationDone{Outcome: replica.Failed, RetryAfter: 2 * time.Minute, Why: "429"}},
-		{pushtest.Answer{Status: 429}, failed("429")},
-		{pushtest.Answer{Status: 500}, failed("500")},
+		{pushtest.Answer{Status: 429}, failedOutcome("429")},
+		{pushtest.Answer{Status: 500}, failedOutcome("500")},
 		{pushtest.Answer{Status: 503, Header: wait},
 			replica.NotificationDone{Outcome: replica.Failed, RetryAfter: 2 * time.Minute, Why: "503"}},
 	} {
