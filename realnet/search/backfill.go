@@ -75,7 +75,7 @@ func (g *backfill) progress(at logPosition) *Build {
 // skipAhead makes an index that is far behind the store jump to the recent entries, leaving a gap to fill later. During
 // a burst of writes, it does so only if a search is waiting, because each gap leaves a small FTS5 table behind.
 func (x *Index) skipAhead() error {
-	if x.logRate.inBurst && x.waiting.Load() == 0 {
+	if x.logRate.inBurst && x.numWaiters.Load() == 0 {
 		return nil
 	}
 	view, err := x.cfg.Rows([]row.Range{chat.LastErasureRange()}) // any read returns the store's position
@@ -86,7 +86,7 @@ func (x *Index) skipAhead() error {
 	if view.Index <= at.messages+x.maxLag {
 		return nil
 	}
-	err = x.file.update(func(u *writeTx) { at = u.skip(at, view.Index-x.maxLag/10) })
+	err = x.file.update(func(u *writeTx) { at = u.recordGap(at, view.Index-x.maxLag/10) })
 	if err = errors.Join(err, x.gaps.load(x.file)); err != nil {
 		return errors.Join(err, x.discard(errIndexFailed))
 	}
@@ -100,7 +100,7 @@ func (x *Index) skipAhead() error {
 
 // recordGap marks the log entries after position at, up to and including entry to, as skipped, and returns the index's
 // new position.
-func (u *writeTx) skip(at logPosition, to raft.Index) logPosition {
+func (u *writeTx) recordGap(at logPosition, to raft.Index) logPosition {
 	var parts []indexPart
 	parts, u.err = readParts(context.Background(), u.tx)
 	u.exec("UPDATE progress SET history = ? || history WHERE NOT EXISTS (SELECT 1 FROM gap)", incompletePrefix)
@@ -117,27 +117,27 @@ func (u *writeTx) skip(at logPosition, to raft.Index) logPosition {
 func (x *Index) fillGap() error {
 	b := newBatch(x.progress.Load().logPosition)
 	b.gap = x.gaps.newestGap
-	b.fills = entryRange{b.gap.before, b.gap.before}
-	for b.fills.from > b.gap.from && b.bytes < min(batchBytes, x.partBytes) {
-		if err := b.readOlder(x.cfg.Rows); err != nil {
+	b.filledRange = entryRange{b.gap.before, b.gap.before}
+	for b.filledRange.from > b.gap.from && b.bytes < min(batchBytes, x.partBytes) {
+		if err := b.readOlderMessages(x.cfg.Rows); err != nil {
 			return storeError(err)
 		}
 	}
 	if err := b.loadMetadata(x.cfg.Rows, x.erased); err != nil {
 		return storeError(err)
 	}
-	x.gaps.filledEntries += b.fills.before - b.fills.from
-	if err := errors.Join(x.file.write(b, x.partBytes), x.gaps.load(x.file)); err != nil {
+	x.gaps.filledEntries += b.filledRange.before - b.filledRange.from
+	if err := errors.Join(x.file.writeBatch(b, x.partBytes), x.gaps.load(x.file)); err != nil {
 		return errors.Join(err, x.discard(errIndexFailed))
 	}
-	x.advance(b)
+	x.publishBatch(b)
 	return nil
 }
 
-// readOlder adds the next older messages to the batch, extending b.fills towards the start of the gap.
-func (b *batch) readOlder(rows Rows) error {
+// readOlderMessages adds the next older messages to the batch, extending b.fills towards the start of the gap.
+func (b *batch) readOlderMessages(rows Rows) error {
 	older := chat.MessageAt(b.gap.from)
-	older.To = chat.MessageAt(b.fills.from - 1).To
+	older.To = chat.MessageAt(b.filledRange.from - 1).To
 	older.Desc = true
 	older.Limit = rowsPerRead
 	view, err := rows([]row.Range{older})
@@ -149,14 +149,14 @@ func (b *batch) readOlder(rows Rows) error {
 		return err
 	}
 	slices.Reverse(messages)
-	b.fills.from = b.gap.from
+	b.filledRange.from = b.gap.from
 	if len(messages) == rowsPerRead {
-		b.fills.from = messages[0].Index
+		b.filledRange.from = messages[0].Index
 	}
 	return b.addWithCurrentTexts(rows, b.documentsOf(messages))
 }
 
-func (b *batch) fillsGap() bool { return b.fills != entryRange{} }
+func (b *batch) fillsGap() bool { return b.filledRange != entryRange{} }
 
 // ensureGapPart ensures that an index part (one FTS5 table) with spare capacity starts at the first entry of the
 // skipped range gap. It returns all parts.
@@ -169,7 +169,7 @@ func (u *writeTx) ensureGapPart(parts []indexPart, gap entryRange, partBytes int
 		u.exec("ALTER TABLE " + p.table + " RENAME TO " + newPart(gap.before).table)
 		u.exec("UPDATE part SET id = ? WHERE id = ?", gap.before, p.from)
 	}
-	u.create(gap.from)
+	u.createPart(gap.from)
 	if u.err == nil {
 		parts, u.err = readParts(context.Background(), u.tx)
 	}
@@ -187,12 +187,12 @@ func (u *writeTx) noteRootInGap(entry uint64) {
 func (u *writeTx) shrinkGap(b *batch) {
 	var roots map[uint64]bool
 	if u.err == nil {
-		roots, u.err = takeRoots(u.tx, b.fills.from)
+		roots, u.err = takeRoots(u.tx, b.filledRange.from)
 	}
 	for i, d := range b.documents {
 		b.documents[i].inThread = d.inThread || roots[d.entry]
 	}
-	u.exec("UPDATE gap SET before = ? WHERE id = ?", b.fills.from, b.gap.from)
+	u.exec("UPDATE gap SET before = ? WHERE id = ?", b.filledRange.from, b.gap.from)
 	u.exec("DELETE FROM gap WHERE id = before")
 	u.exec("UPDATE progress SET history = substr(history, ?) WHERE NOT EXISTS (SELECT 1 FROM gap)", len(incompletePrefix)+1)
 }

@@ -26,7 +26,7 @@ func withBacklog(t *testing.T) (*fixture, *chat.Message) {
 }
 
 func (f *fixture) finishBuild() {
-	for b, err := f.step(); b == nil || b.through() < b.storeIndex || f.Building() != nil; b, err = f.step() {
+	for b, err := f.indexNextBatch(); b == nil || b.through() < b.storeIndex || f.Building() != nil; b, err = f.indexNextBatch() {
 		f.must(err)
 	}
 }

@@ -24,8 +24,8 @@ type document struct {
 	author       chat.UID // not set for an edit
 	date         int64    // in Unix milliseconds; not set for an edit
 	// inThread is true for a reply or a thread root. If edited is also set, this may be the only change.
-	inThread   bool
-	keepsFiles bool // has attachments that its edited text no longer lists
+	inThread         bool
+	hasUnlistedFiles bool // has attachments that its edited text no longer lists
 	// reminderFor is the recipient of a reminder or notice that the servers generated, and 0 for any other message.
 	reminderFor chat.UID
 }
@@ -58,7 +58,7 @@ type batch struct {
 	documents   []document // sorted by entry
 	audiences   map[chat.ConversationID]chat.Audience
 	// Erasures lists the bulk erasures as of storeIndex or later.
-	erased      *erasures
+	erasures    *erasures
 	threadRoots map[rootRef]bool // thread roots of the replies in documents
 	bytes       int
 	storeIndex  raft.Index // the store's applied index when the batch was read
@@ -67,7 +67,7 @@ type batch struct {
 	gap entryRange
 	// filledRange is the range of skipped log entries that this batch backfills. It is zero if the batch follows the
 	// end of the log.
-	fills entryRange
+	filledRange entryRange
 }
 
 func newBatch(at logPosition) *batch {
@@ -97,12 +97,12 @@ func readBatch(rows Rows, after logPosition, known *erasures) (b *batch, err err
 // loadMetadata reads the rest of what is needed to index the batch's documents: their thread roots, the bulk erasures,
 // and who may read each conversation.
 func (b *batch) loadMetadata(rows Rows, known *erasures) (err error) {
-	if err := b.markRoots(rows); err != nil {
+	if err := b.markThreadRoots(rows); err != nil {
 		return err
 	}
 	// FTS5 inserts are slow unless they are in rowid order.
 	slices.SortStableFunc(b.documents, func(x, y document) int { return cmp.Compare(x.entry, y.entry) })
-	if b.erased, err = known.refresh(rows); err != nil {
+	if b.erasures, err = known.refresh(rows); err != nil {
 		return err
 	}
 	if err := b.readAudiences(rows); err != nil {
@@ -194,7 +194,7 @@ func (b *batch) addWithCurrentTexts(rows Rows, documents []document) error {
 		if text, edited := texts[d.entry]; edited {
 			d.body = text
 		}
-		d.keepsFiles = withFiles[d.entry]
+		d.hasUnlistedFiles = withFiles[d.entry]
 		b.add(d)
 	}
 	return err

@@ -179,7 +179,7 @@ func (u *writeTx) exec(query string, args ...any) {
 
 // writeBatch stores a batch in one transaction. New messages start a new part (FTS5 table) if the last one has reached
 // partBytes.
-func (f indexDB) write(b *batch, partBytes int) error {
+func (f indexDB) writeBatch(b *batch, partBytes int) error {
 	return f.update(func(u *writeTx) {
 		var parts []indexPart
 		parts, u.err = readParts(context.Background(), u.tx)
@@ -192,12 +192,12 @@ func (f indexDB) write(b *batch, partBytes int) error {
 			if d.edited && d.inThread {
 				u.noteRootInGap(d.entry)
 			}
-			if (d.edited && !u.removePreviousText(parts, &d)) || d.body == "" || b.erased.covers(&d) {
+			if (d.edited && !u.removePreviousText(parts, &d)) || d.body == "" || b.erasures.isErased(&d) {
 				continue
 			}
 			if !d.edited {
 				if added == 0 {
-					parts = u.ensurePart(parts, b, d.entry, partBytes)
+					parts = u.ensureWritablePart(parts, b, d.entry, partBytes)
 					target = partOf(parts, d.entry)
 				}
 				added += d.bytes()
@@ -211,7 +211,7 @@ func (f indexDB) write(b *batch, partBytes int) error {
 		}
 		if target != nil {
 			u.exec("UPDATE part SET bytes = bytes + ? WHERE id = ?", added, target.from)
-			if b.fillsGap() && b.fills.from == b.gap.from {
+			if b.fillsGap() && b.filledRange.from == b.gap.from {
 				u.exec(target.sql(mergeSQL))
 			}
 		}
@@ -262,7 +262,7 @@ func (u *writeTx) removePreviousText(parts []indexPart, d *document) bool {
 	case u.err == nil && p == nil:
 		u.err = fmt.Errorf("no part holds entry %d", d.entry)
 	case u.err == nil:
-		u.remove(p, d.entry)
+		u.removeMessage(p, d.entry)
 	}
 	return u.err == nil
 }
@@ -330,7 +330,7 @@ func (f indexDB) find(ctx context.Context, query searchtext.Query, q *replica.Ma
 	for len(first) > 0 && len(entries) < q.Limit {
 		readers := strings.Join(slices.Sorted(maps.Keys(first)), " OR ")
 		var hits []document
-		hits, err = f.match(ctx, query.FTS5("("+readers+")"+filters), within, q.Limit)
+		hits, err = f.matchParts(ctx, query.FTS5("("+readers+")"+filters), within, q.Limit)
 		if err != nil && !errors.As(err, new(partialResultError)) {
 			return nil, err
 		}
@@ -356,7 +356,7 @@ func (f indexDB) find(ctx context.Context, query searchtext.Query, q *replica.Ma
 }
 
 // matchParts runs an FTS5 query against each table of the index, newest first, until it has limit hits.
-func (f indexDB) match(ctx context.Context, expression string, s searchScope, limit int) (hits []document, err error) {
+func (f indexDB) matchParts(ctx context.Context, expression string, s searchScope, limit int) (hits []document, err error) {
 	// The transaction keeps the index's FTS5 tables from being dropped during the search.
 	tx, err := f.BeginTx(ctx, nil)
 	if err != nil {

@@ -25,13 +25,13 @@ import (
 type erasures struct {
 	lastErasure uint64 // log index of the latest erasure of any kind, when the rows were read
 	// version is the value of lastErasure when the two maps below last changed. It is 0 if they are empty.
-	version       uint64
-	erasedThrough map[chat.ConversationID]uint64 // highest erased sequence number, by conversation
-	accounts      map[chat.UID]bool
+	version        uint64
+	erasedThrough  map[chat.ConversationID]uint64 // highest erased sequence number, by conversation
+	erasedAccounts map[chat.UID]bool
 }
 
-func (e *erasures) covers(d *document) bool {
-	return d.seq <= e.erasedThrough[d.conversation] || e.accounts[d.owner()]
+func (e *erasures) isErased(d *document) bool {
+	return d.seq <= e.erasedThrough[d.conversation] || e.erasedAccounts[d.owner()]
 }
 
 // refresh returns the store's current erasures, which is e itself if nothing has been erased since.
@@ -56,9 +56,9 @@ func (e *erasures) refresh(rows Rows) (*erasures, error) {
 		now.erasedThrough[id] = math.MaxUint64
 	}
 	for _, uid := range stored.Accounts {
-		now.accounts[uid] = true
+		now.erasedAccounts[uid] = true
 	}
-	if maps.Equal(now.erasedThrough, e.erasedThrough) && maps.Equal(now.accounts, e.accounts) {
+	if maps.Equal(now.erasedThrough, e.erasedThrough) && maps.Equal(now.erasedAccounts, e.erasedAccounts) {
 		now.version = e.version
 	}
 	return now, err
@@ -137,8 +137,8 @@ var errNotReady = errors.New("it is closed, or cannot read the store")
 // disabled, it deletes the index file instead. That is safe, because a rebuilt index never contains previously erased
 // messages.
 func (x *Index) withWriter(write func() error) (time.Duration, error) {
-	x.writer.Lock()
-	defer x.writer.Unlock()
+	x.writerMu.Lock()
+	defer x.writerMu.Unlock()
 	if x.progress.Load().unavailable != nil {
 		return 0, os.RemoveAll(x.cfg.Dir)
 	}
@@ -175,7 +175,7 @@ func (x *Index) eraseNextPart(from uint64, bytes bool) (next uint64, err error) 
 		}
 		x.erasureVersions[p.from] = x.erased.version // safe before the commit, since a failure deletes the index
 		if bytes && p.hasDeletions {
-			u.rewrite(p)
+			u.rewritePart(p)
 		}
 	})
 	return next, err
@@ -190,11 +190,11 @@ func (u *writeTx) removeErased(p *indexPart, e *erasures) bool {
 		erased, others, u.err = p.listErased(u.tx, e)
 	}
 	if !others {
-		u.drop(p)
+		u.dropPart(p)
 		return false
 	}
 	for _, entry := range erased {
-		u.remove(p, entry)
+		u.removeMessage(p, entry)
 	}
 	return true
 }
@@ -212,7 +212,7 @@ func (p *indexPart) listErased(tx *sql.Tx, e *erasures) (entries []uint64, other
 		if err := rows.Scan(&entry, &author, &conversation, &seq); err != nil {
 			return nil, false, err
 		}
-		if e.covers(
+		if e.isErased(
 			&document{author: chat.UID(author), conversation: chat.ConversationID(conversation), seq: uint64(seq)},
 		) {
 			entries = append(entries, uint64(entry))

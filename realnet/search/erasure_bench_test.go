@@ -26,7 +26,7 @@ var indexed = flag.Int("indexed", 20_000, "how many messages BenchmarkForget ind
 func benchBatches(each func(*batch)) {
 	zipf := rand.NewZipf(rand.New(rand.NewPCG(1, 1)), 1.01, 1, 50_000)
 	for entry := uint64(1); entry <= uint64(*indexed); {
-		b := &batch{audiences: map[chat.ConversationID]chat.Audience{1: {Public: true}}, erased: new(erasures)}
+		b := &batch{audiences: map[chat.ConversationID]chat.Audience{1: {Public: true}}, erasures: new(erasures)}
 		for ; b.bytes < batchBytes && entry <= uint64(*indexed); entry++ {
 			var body []byte
 			for range 12 {
@@ -67,7 +67,7 @@ func BenchmarkForget(b *testing.B) {
 
 func benchParts(b *testing.B, partBytes int) {
 	f := newFixture(b)
-	_, err := f.step()
+	_, err := f.indexNextBatch()
 	f.must(err)
 	purge := func() {
 		for from := uint64(0); from != math.MaxInt64; f.must(err) {
@@ -75,13 +75,13 @@ func benchParts(b *testing.B, partBytes int) {
 		}
 	}
 	eraseAccounts := func(n chat.UID) {
-		f.erased = &erasures{version: f.erased.version + 1, accounts: map[chat.UID]bool{}}
+		f.erased = &erasures{version: f.erased.version + 1, erasedAccounts: map[chat.UID]bool{}}
 		for uid := range n {
-			f.erased.accounts[1+uid] = true
+			f.erased.erasedAccounts[1+uid] = true
 		}
 		purge()
 	}
-	f.measure("index", func() { benchBatches(func(next *batch) { f.must(f.file.write(next, partBytes)) }) })
+	f.measure("index", func() { benchBatches(func(next *batch) { f.must(f.file.writeBatch(next, partBytes)) }) })
 	for _, word := range []string{"w0", "w49999", "none"} {
 		f.measure("100 searches for "+word, func() {
 			for range 100 {
@@ -92,7 +92,7 @@ func benchParts(b *testing.B, partBytes int) {
 		})
 	}
 	f.measure("forget one message", func() {
-		f.must(f.file.write(&batch{documents: []document{{entry: uint64(*indexed / 2), edited: true}}}, partBytes))
+		f.must(f.file.writeBatch(&batch{documents: []document{{entry: uint64(*indexed / 2), edited: true}}}, partBytes))
 		purge()
 	})
 	f.measure("forget one in 100", func() { eraseAccounts(1) })

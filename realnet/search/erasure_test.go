@@ -221,7 +221,7 @@ func (h *history) erase(i int) {
 }
 
 func (h *history) follow() {
-	for b, err := h.step(); b == nil || b.through() < b.storeIndex; b, err = h.step() {
+	for b, err := h.indexNextBatch(); b == nil || b.through() < b.storeIndex; b, err = h.indexNextBatch() {
 		h.must(err)
 	}
 }
@@ -366,7 +366,7 @@ func TestPurgeOfLaggingIndex(t *testing.T) {
 	h.send()
 	h.edit(&h.live[0])
 	h.edit(&h.live[1])
-	if b, err := h.step(); err != nil || b.messages == b.storeIndex {
+	if b, err := h.indexNextBatch(); err != nil || b.messages == b.storeIndex {
 		t.Fatalf("the index does not lag: %v", err)
 	}
 	h.purge()
@@ -426,7 +426,7 @@ func TestRunForgetsDeletedRoom(t *testing.T) {
 // An index that is off has no file after a purge. One that cannot tell what is erased says so.
 func TestPurgeWithoutIndex(t *testing.T) {
 	for name, turnOff := range map[string]func(*history){
-		"no space":  func(h *history) { h.spare = -1; _, _ = h.step() },
+		"no space":  func(h *history) { h.spare = -1; _, _ = h.indexNextBatch() },
 		"no search": func(h *history) { h.close(); h.cfg.Off = true; h.Index = New(h.cfg, false) },
 		"damaged": func(h *history) {
 			_, err := h.file.Exec("UPDATE part SET id = id + 1")
@@ -449,7 +449,7 @@ func TestPurgeWithoutIndex(t *testing.T) {
 	h.follow()
 	h.close()
 	h.cfg.Rows = func([]row.Range) (replica.Rows, error) { return replica.Rows{}, os.ErrClosed }
-	if _, err := h.step(); err == nil || h.Purge(t.Context(), 1) == nil {
+	if _, err := h.indexNextBatch(); err == nil || h.Purge(t.Context(), 1) == nil {
 		t.Error("a purge succeeds although the store cannot be read")
 	}
 }

@@ -54,13 +54,13 @@ const (
 
 // Index is a full-text index that follows a store while Run is running. It is safe for concurrent use.
 type Index struct {
-	cfg     Config
-	wake    chan struct{} // capacity 1; wakes the indexing loop
-	damaged chan error    // capacity 1; requests deletion of the file, with the reason
+	cfg             Config
+	wake            chan struct{} // capacity 1; wakes the indexing loop
+	discardRequests chan error    // capacity 1; requests deletion of the file, with the reason
 	// condemned is set while the store's rows are invalid and are being fetched again from another server.
-	condemned atomic.Bool
-	waiting   atomic.Int32 // number of searches and purges waiting for the index to catch up
-	progress  atomic.Pointer[indexState]
+	condemned  atomic.Bool
+	numWaiters atomic.Int32 // number of searches and purges waiting for the index to catch up
+	progress   atomic.Pointer[indexState]
 
 	newErasures chan struct{} // capacity 1; wakes followErasures
 	// erasureSlot is a semaphore that is held during a pass that removes erased messages from the index.
@@ -72,7 +72,7 @@ type Index struct {
 	mu   sync.RWMutex
 	file indexDB
 
-	writer        disk.Mutex // held while changing the file, progress or the fields below
+	writerMu      disk.Mutex // held while changing the file, progress or the fields below
 	requiredSpace int64      // spare disk bytes needed before Run builds the index
 	partBytes     int
 	maxLag        raft.Index
@@ -93,7 +93,7 @@ type indexState struct {
 	logPosition
 	unavailable error  // why the index can't be used, or nil
 	build       *Build // backfill progress; nil if the index is complete
-	outdated    chan struct{}
+	superseded  chan struct{}
 }
 
 var (
@@ -109,10 +109,10 @@ var (
 // fetched again, as reported by replica.Recovered.Condemned.
 func New(cfg Config, condemned bool) *Index {
 	x := &Index{
-		cfg: cfg, wake: make(chan struct{}, 1), damaged: make(chan error, 1), partBytes: partBytes, maxLag: maxLag,
+		cfg: cfg, wake: make(chan struct{}, 1), discardRequests: make(chan error, 1), partBytes: partBytes, maxLag: maxLag,
 		newErasures: make(chan struct{}, 1), erasureSlot: make(chan struct{}, 1),
 	}
-	first := &indexState{unavailable: errStarting, outdated: make(chan struct{})}
+	first := &indexState{unavailable: errStarting, superseded: make(chan struct{})}
 	if cfg.Off {
 		first.unavailable = errOff
 	}
@@ -128,9 +128,9 @@ func (x *Index) Saved(s *replica.Save) {
 	}
 	// Discard the index, because it was built from rows that have turned out to be invalid.
 	if s.Condemn {
-		trySend(x.damaged, errCondemned)
+		trySend(x.discardRequests, errCondemned)
 	}
-	if s.Condemn || (s.Applied != 0 && x.waiting.Load() > 0) {
+	if s.Condemn || (s.Applied != 0 && x.numWaiters.Load() > 0) {
 		trySend(x.wake, struct{}{})
 	}
 }
@@ -152,14 +152,14 @@ func (x *Index) Run(ctx context.Context) {
 	}
 	var dropping sync.WaitGroup
 	dropping.Go(func() { x.followErasures(ctx) })
-	x.follow(ctx)
+	x.runIndexing(ctx)
 	dropping.Wait()
-	x.writer.Lock()
-	defer x.writer.Unlock()
+	x.writerMu.Lock()
+	defer x.writerMu.Unlock()
 	x.close()
 }
 
-func (x *Index) follow(ctx context.Context) {
+func (x *Index) runIndexing(ctx context.Context) {
 	var (
 		pause   = pollInterval
 		wake    = x.wake
@@ -174,7 +174,7 @@ func (x *Index) follow(ctx context.Context) {
 		case <-time.After(pause):
 		}
 		begin := time.Now()
-		b, err := x.step()
+		b, err := x.indexNextBatch()
 		pause = pollInterval
 		wake = x.wake
 		switch {
@@ -186,7 +186,7 @@ func (x *Index) follow(ctx context.Context) {
 			continue
 		case b == nil:
 			continue
-		case x.logRate.isBurst(b.storeIndex, begin) && x.waiting.Load() == 0:
+		case x.logRate.isBurst(b.storeIndex, begin) && x.numWaiters.Load() == 0:
 			pause = min((burstTimeDivisor-1)*time.Since(begin), 5*pollInterval)
 			if b.through() == b.storeIndex { // otherwise an up-to-date index would poll again immediately
 				pause = max(pause, pollInterval)
@@ -216,11 +216,11 @@ func (g *growthMeter) isBurst(stored raft.Index, now time.Time) bool {
 
 // indexNextBatch indexes the next batch and returns it, or returns nil if the index is currently disabled. Once the
 // index has reached the end of the log, it also backfills a batch of older messages that were skipped.
-func (x *Index) step() (*batch, error) {
-	x.writer.Lock()
-	defer x.writer.Unlock()
+func (x *Index) indexNextBatch() (*batch, error) {
+	x.writerMu.Lock()
+	defer x.writerMu.Unlock()
 	select {
-	case err := <-x.damaged:
+	case err := <-x.discardRequests:
 		return nil, errors.Join(err, x.discard(errIndexFailed))
 	default:
 	}
@@ -268,7 +268,7 @@ func (x *Index) followLog() (*batch, error) {
 		err = fmt.Errorf("the index is at entry %d, the store only at %d", through, b.storeIndex)
 	case len(b.documents) > 0:
 		b.gap = x.gaps.newestGap
-		err = x.file.write(b, x.partBytes)
+		err = x.file.writeBatch(b, x.partBytes)
 	}
 	if err == nil {
 		err = x.file.readVocabulary()
@@ -276,16 +276,16 @@ func (x *Index) followLog() (*batch, error) {
 	if err != nil {
 		return nil, errors.Join(err, x.discard(errIndexFailed))
 	}
-	x.advance(b)
+	x.publishBatch(b)
 	return b, nil
 }
 
-// advance publishes the state after a batch was written.
-func (x *Index) advance(b *batch) {
-	if b.erased.version != cmp.Or(x.erased, new(erasures)).version {
+// publishBatch publishes the state after a batch was written.
+func (x *Index) publishBatch(b *batch) {
+	if b.erasures.version != cmp.Or(x.erased, new(erasures)).version {
 		trySend(x.newErasures, struct{}{})
 	}
-	x.erased = b.erased
+	x.erased = b.erasures
 	x.publish(b.logPosition, nil)
 }
 
@@ -343,7 +343,7 @@ func (x *Index) discard(why error) error {
 }
 
 func (x *Index) publish(at logPosition, off error) {
-	close(x.progress.Swap(&indexState{at, off, x.gaps.progress(at), make(chan struct{})}).outdated)
+	close(x.progress.Swap(&indexState{at, off, x.gaps.progress(at), make(chan struct{})}).superseded)
 }
 
 // Find executes the search q, which was requested at the time asked. The limit on waiting for the index to catch up is
@@ -356,7 +356,7 @@ func (x *Index) Find(ctx context.Context, q *replica.Match, asked time.Time) rep
 		answer.Why = err.Error()
 		return answer
 	}
-	x.await(ctx, q.Through, asked.Add(maxCatchUpWait))
+	x.awaitIndexed(ctx, q.Through, asked.Add(maxCatchUpWait))
 	begin := time.Now()
 	var stopped partialResultError
 	if entries, at, err := x.find(ctx, query, q); err == nil || errors.As(err, &stopped) {
@@ -388,9 +388,9 @@ func queryOf(q *replica.Match) (searchtext.Query, error) {
 	return query.WithAliases(q.Aliases), err
 }
 
-// await waits until the index has reached the entry through, or until the deadline. It doesn't wait for a long backlog
+// awaitIndexed waits until the index has reached the entry through, or until the deadline. It doesn't wait for a long backlog
 // of edits.
-func (x *Index) await(ctx context.Context, through raft.Index, until time.Time) {
+func (x *Index) awaitIndexed(ctx context.Context, through raft.Index, until time.Time) {
 	ctx, stop := context.WithDeadline(ctx, until)
 	defer stop()
 	x.awaitProgress(ctx, func(p *indexState) bool {
@@ -404,12 +404,12 @@ func (x *Index) await(ctx context.Context, through raft.Index, until time.Time) 
 // awaitProgress makes Run index without throttling until enough returns true. It returns false if ctx is cancelled
 // first.
 func (x *Index) awaitProgress(ctx context.Context, enough func(*indexState) bool) bool {
-	x.waiting.Add(1)
-	defer x.waiting.Add(-1)
+	x.numWaiters.Add(1)
+	defer x.numWaiters.Add(-1)
 	trySend(x.wake, struct{}{})
 	for p := x.progress.Load(); !enough(p); p = x.progress.Load() {
 		select {
-		case <-p.outdated:
+		case <-p.superseded:
 		case <-ctx.Done():
 			return false
 		}
@@ -435,7 +435,7 @@ func (x *Index) find(ctx context.Context, query searchtext.Query, q *replica.Mat
 	case !isCorruption(err):
 		return nil, nil, fmt.Errorf("read the search index: %w", err)
 	}
-	trySend(x.damaged, err)
+	trySend(x.discardRequests, err)
 	trySend(x.wake, struct{}{})
 	return nil, nil, errIndexFailed
 }

@@ -132,7 +132,7 @@ func (f *fixture) parse(query string) searchtext.Query {
 // finds demands that the index, once it is level, gives exactly these as its first three hits.
 func (f *fixture) finds(who, query string, want ...*chat.Message) {
 	f.Helper()
-	if b, err := f.step(); err != nil || b == nil || b.through() != b.storeIndex {
+	if b, err := f.indexNextBatch(); err != nil || b == nil || b.through() != b.storeIndex {
 		f.Fatalf("the index is not level: %v", err)
 	}
 	got, err := f.file.find(f.Context(), f.parse(query), f.query(who))
@@ -301,13 +301,13 @@ func BenchmarkIndex(b *testing.B) {
 			}
 			for b.Loop() {
 				next := &batch{audiences: map[chat.ConversationID]chat.Audience{1: {Public: true}},
-					erased: new(erasures)}
+					erasures: new(erasures)}
 				for range 1000 {
 					entry++
 					next.add(document{entry: entry, conversation: 1, seq: entry,
 						body: fmt.Sprint(text, " n", entry%5000)})
 				}
-				if err := f.file.write(next, partBytes); err != nil {
+				if err := f.file.writeBatch(next, partBytes); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -410,7 +410,7 @@ func TestIndexIsBuiltAgain(t *testing.T) {
 		m := f.say("ada", "ada", "word")
 		f.finds("ada", "word", m)
 		harm(f)
-		if _, err := f.step(); err == nil {
+		if _, err := f.indexNextBatch(); err == nil {
 			t.Errorf("%s: not noticed", name)
 		}
 		f.finds("ada", "word", m)
@@ -423,7 +423,7 @@ func TestIndexYieldsItsRoom(t *testing.T) {
 	m := f.say("ada", "ada", "word")
 	f.finds("ada", "word", m)
 	for _, f.spare = range []int64{-1, 1 << 20} {
-		_, _ = f.step()
+		_, _ = f.indexNextBatch()
 		_, _, err := f.find(t.Context(), f.parse("word"), f.query("ada"))
 		if _, gone := os.Stat(f.cfg.Dir); gone == nil || err != errNoSpace {
 			t.Fatalf("%d bytes to spare: %v, %v", f.spare, gone, err)

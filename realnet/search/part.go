@@ -72,7 +72,7 @@ const mergeSQL = "INSERT INTO $part($part) VALUES ('optimize')"
 
 // ensureWritablePart ensures that an index part (FTS5 table) has spare capacity for a batch's new messages, which start
 // at the given log entry. It returns all parts.
-func (u *writeTx) ensurePart(parts []indexPart, b *batch, entry uint64, partBytes int) []indexPart {
+func (u *writeTx) ensureWritablePart(parts []indexPart, b *batch, entry uint64, partBytes int) []indexPart {
 	if b.fillsGap() {
 		return u.ensureGapPart(parts, b.gap, partBytes)
 	}
@@ -87,18 +87,18 @@ func (u *writeTx) ensurePart(parts []indexPart, b *batch, entry uint64, partByte
 	if len(parts) == 0 || parts[len(parts)-1].from < b.gap.from {
 		entry = cmp.Or(b.gap.from, entry)
 	}
-	return append(parts, u.create(entry))
+	return append(parts, u.createPart(entry))
 }
 
-func (u *writeTx) create(from uint64) indexPart {
+func (u *writeTx) createPart(from uint64) indexPart {
 	p := newPart(from)
 	u.exec(p.sql(createSQL))
 	u.exec("INSERT INTO part VALUES (?, 0, false)", from)
 	return p
 }
 
-// remove removes a message from search results. Its terms stay in the file until the part is rewritten.
-func (u *writeTx) remove(p *indexPart, entry uint64) {
+// removeMessage removes a message from search results. Its terms stay in the file until the part is rewritten.
+func (u *writeTx) removeMessage(p *indexPart, entry uint64) {
 	u.exec("DELETE FROM "+p.table+" WHERE rowid = ?", entry)
 	u.exec("DELETE FROM origin WHERE id = ?", entry)
 	if !p.hasDeletions {
@@ -107,10 +107,10 @@ func (u *writeTx) remove(p *indexPart, entry uint64) {
 	}
 }
 
-// rewrite erases all traces of removed messages from a part. Merging produces a single segment without their terms. But
+// rewritePart erases all traces of removed messages from a part. Merging produces a single segment without their terms. But
 // when SQLite moves a row to another page, a copy may remain in the old page's unused space, even with secure_delete.
 // Both tables that hold terms are therefore emptied, which zeroes their pages, and then refilled.
-func (u *writeTx) rewrite(p *indexPart) {
+func (u *writeTx) rewritePart(p *indexPart) {
 	u.exec(p.sql(mergeSQL))
 	for _, table := range []string{p.table + "_data", p.table + "_idx"} {
 		u.exec("CREATE TEMP TABLE kept AS SELECT * FROM " + table)
@@ -122,7 +122,7 @@ func (u *writeTx) rewrite(p *indexPart) {
 }
 
 // dropPart deletes one FTS5 table of the index with all its messages.
-func (u *writeTx) drop(p *indexPart) {
+func (u *writeTx) dropPart(p *indexPart) {
 	u.exec("DROP TABLE " + p.table)
 	u.exec("DELETE FROM origin WHERE id >= ? AND id < ?", p.from, p.before)
 	u.exec("DELETE FROM part WHERE id = ?", p.from)

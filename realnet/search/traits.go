@@ -32,7 +32,7 @@ func (d *document) traits() (traits replica.Traits) {
 	if hasLink(d.body) {
 		traits |= replica.HasLink
 	}
-	if d.keepsFiles || listsAttachment(d.body) {
+	if d.hasUnlistedFiles || listsAttachment(d.body) {
 		traits |= replica.HasFile
 	}
 	if d.inThread {
@@ -84,9 +84,9 @@ type rootRef struct {
 	seq          uint64
 }
 
-// markRoots sets inThread on the roots of the batch's replies. FTS5 can't add a term to an existing row, so a root from
+// markThreadRoots sets inThread on the roots of the batch's replies. FTS5 can't add a term to an existing row, so a root from
 // an earlier batch is reindexed as if it had been edited.
-func (b *batch) markRoots(rows Rows) error {
+func (b *batch) markThreadRoots(rows Rows) error {
 	for i, d := range b.documents {
 		if at := (rootRef{d.conversation, d.seq}); b.threadRoots[at] && !d.edited {
 			b.documents[i].inThread = true
