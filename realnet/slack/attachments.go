@@ -55,14 +55,14 @@ func isLinkPreview(a node, text string) bool {
 		(title != "" && strings.Contains(text[:min(len(text), 40_000)], escape(title)))
 }
 
-// attachment converts an attachment to text, with its parts in the order in which Slack displays them.
-func (n Names) attachment(a node) string {
-	author := n.link(cmp.Or(a.text("author_name"), a.text("author_subname")), a.text("author_link"))
-	parts := []string{n.title(a.text("title"), a.text("title_link")), n.mrkdwn(a.text("text"))}
+// convertAttachment converts an attachment to text, with its parts in the order in which Slack displays them.
+func (n Names) convertAttachment(a node) string {
+	author := n.convertLink(cmp.Or(a.text("author_name"), a.text("author_subname")), a.text("author_link"))
+	parts := []string{n.convertTitle(a.text("title"), a.text("title_link")), n.mrkdwn(a.text("text"))}
 	for _, field := range a.list("fields") {
-		parts = append(parts, n.field(field))
+		parts = append(parts, n.convertField(field))
 	}
-	parts = append(parts, n.blocks(a.list("blocks"), 0), formatLink("", unescape(a.text("image_url"))))
+	parts = append(parts, n.convertBlocks(a.list("blocks"), 0), formatLink("", unescape(a.text("image_url"))))
 	body := joinLines(parts...)
 	pretext := n.mrkdwn(a.text("pretext"))
 	if body == "" {
@@ -72,7 +72,7 @@ func (n Names) attachment(a node) string {
 	}
 	if isForwardedMessage(a) {
 		return joinLines(pretext,
-			quote(joinLines(bold(n.unformatted(cmp.Or(a.text("author_name"), a.text("author_subname")))), body)))
+			quote(joinLines(bold(n.convertUnformatted(cmp.Or(a.text("author_name"), a.text("author_subname")))), body)))
 	}
 	if dot := statusDot(a.text("color")); dot != "" && body == "" {
 		body = dot // the message's text is outside the attachment
@@ -83,7 +83,7 @@ func (n Names) attachment(a node) string {
 		}
 		body = dot + separator + body
 	}
-	return joinLines(pretext, author, body, n.actions(a.list("actions")), n.mrkdwn(a.text("footer")))
+	return joinLines(pretext, author, body, n.convertActions(a.list("actions")), n.mrkdwn(a.text("footer")))
 }
 
 // beginsBlock reports whether text starts with quote or list markup, which is recognised only at the start of a line.
@@ -93,24 +93,26 @@ func beginsBlock(text string) bool {
 	return strings.HasPrefix(first, ">") || beginsList
 }
 
-func (n Names) link(label, url string) string { return formatLink(n.unformatted(label), unescape(url)) }
+func (n Names) convertLink(label, url string) string {
+	return formatLink(n.convertUnformatted(label), unescape(url))
+}
 
-func (n Names) title(text, url string) string {
-	label := n.unformatted(text)
+func (n Names) convertTitle(text, url string) string {
+	label := n.convertUnformatted(text)
 	switch {
 	case strings.TrimSpace(url) == "":
 		return bold(n.mrkdwn(text))
 	case label == "":
-		return n.link("", url)
+		return n.convertLink("", url)
 	case strings.ContainsAny(label, "[]"):
 		// Square brackets, as in Alertmanager's [FIRING:1], can't appear in a link's label.
-		return joinLines(bold(label), n.link("", url))
+		return joinLines(bold(label), n.convertLink("", url))
 	}
-	return bold(n.link(text, url))
+	return bold(n.convertLink(text, url))
 }
 
-func (n Names) field(f node) string {
-	title := oneLine(n.unformatted(f.text("title")))
+func (n Names) convertField(f node) string {
+	title := oneLine(n.convertUnformatted(f.text("title")))
 	value := strings.TrimSpace(n.mrkdwn(cmp.Or(f.text("value"), f.text("text"))))
 	if title != "" && value != "" && !strings.HasSuffix(title, ":") {
 		title += ":"

@@ -5,19 +5,21 @@ import (
 	"strings"
 )
 
-// blocks converts a list of Block Kit blocks to text, starting each on a new line.
-func (n Names) blocks(list []node, depth int) string { return joinLines(n.convertEach(list, depth)...) }
+// convertBlocks converts a list of Block Kit blocks to text, starting each on a new line.
+func (n Names) convertBlocks(list []node, depth int) string {
+	return joinLines(n.convertEach(list, depth)...)
+}
 
 func (n Names) convertEach(list []node, depth int) (texts []string) {
 	for _, b := range list {
-		texts = append(texts, n.block(b, depth+1))
+		texts = append(texts, n.convertBlock(b, depth+1))
 	}
 	return texts
 }
 
-// block converts a block, an element or a text object to text. Interactive elements are omitted, because nothing would
+// convertBlock converts a block, an element or a text object to text. Interactive elements are omitted, because nothing would
 // receive their input.
-func (n Names) block(b node, depth int) string {
+func (n Names) convertBlock(b node, depth int) string {
 	if b == nil || depth > maxDepth {
 		return ""
 	}
@@ -32,67 +34,67 @@ func (n Names) block(b node, depth int) string {
 	case "raw_text":
 		return markLiteral(b.text("text"))
 	case "markdown":
-		return n.markdown(b.text("text"))
+		return n.convertMarkdown(b.text("text"))
 	case "raw_number":
 		return cmp.Or(b.text("text"), b.text("value"))
 	case "header":
-		return bold(n.block(b.child("text"), depth+1))
+		return bold(n.convertBlock(b.child("text"), depth+1))
 	case "section":
-		return joinLines(n.block(b.child("text"), depth+1), n.blocks(b.list("fields"), depth),
-			n.actions(b.list("accessory")))
+		return joinLines(n.convertBlock(b.child("text"), depth+1), n.convertBlocks(b.list("fields"), depth),
+			n.convertActions(b.list("accessory")))
 	case "context":
-		return n.context(b.list("elements"), depth)
+		return n.convertContext(b.list("elements"), depth)
 	case "actions":
-		return n.actions(b.list("elements"))
+		return n.convertActions(b.list("elements"))
 	case "image":
-		return n.link(captionOf(b), cmp.Or(b.text("image_url"), b.child("slack_file").text("url")))
+		return n.convertLink(captionOf(b), cmp.Or(b.text("image_url"), b.child("slack_file").text("url")))
 	case "video":
-		return joinLines(n.link(captionOf(b), cmp.Or(b.text("title_url"), b.text("video_url"))),
-			n.block(b.child("description"), depth+1))
+		return joinLines(n.convertLink(captionOf(b), cmp.Or(b.text("title_url"), b.text("video_url"))),
+			n.convertBlock(b.child("description"), depth+1))
 	case "table", "data_table":
-		return n.table(b, depth)
+		return n.convertTable(b, depth)
 	case "rich_text":
-		return n.richText(b.list("elements"))
+		return n.convertRichText(b.list("elements"))
 	}
 	// Slack keeps adding block types, such as cards and alerts, which use these fields.
-	parts := []string{bold(n.block(b.child("title"), depth+1))}
+	parts := []string{bold(n.convertBlock(b.child("title"), depth+1))}
 	for _, key := range []string{"subtitle", "label", "text", "body", "elements", "blocks"} {
-		parts = append(parts, n.blocks(b.list(key), depth))
+		parts = append(parts, n.convertBlocks(b.list(key), depth))
 	}
-	return joinLines(append(parts, n.actions(b.list("actions")))...)
+	return joinLines(append(parts, n.convertActions(b.list("actions")))...)
 }
 
 func captionOf(b node) string {
 	return markLiteral(cmp.Or(b.text("title"), b.text("alt_text")))
 }
 
-// context converts a context block, which is one line of small print. Its images are only icons, so they are omitted.
-func (n Names) context(elements []node, depth int) string {
+// convertContext converts a context block, which is one line of small print. Its images are only icons, so they are omitted.
+func (n Names) convertContext(elements []node, depth int) string {
 	var parts []string
 	for _, e := range elements {
 		if e.text("type") != "image" {
-			parts = append(parts, n.block(e, depth+1))
+			parts = append(parts, n.convertBlock(e, depth+1))
 		}
 	}
 	return joinNonBlank(" · ", parts...)
 }
 
-// actions converts the buttons and menu items that open a URL to links, and omits the rest.
-func (n Names) actions(elements []node) string {
+// convertActions converts the buttons and menu items that open a URL to links, and omits the rest.
+func (n Names) convertActions(elements []node) string {
 	var links []string
 	for _, e := range elements {
 		for _, choice := range append(e.list("options"), e) {
 			if url := choice.text("url"); url != "" {
-				links = append(links, n.link(markLiteral(choice.text("text")), url))
+				links = append(links, n.convertLink(markLiteral(choice.text("text")), url))
 			}
 		}
 	}
 	return joinNonBlank(" · ", links...)
 }
 
-// table converts a table to one line per row. A code block could align the columns, but wouldn't render links or
+// convertTable converts a table to one line per row. A code block could align the columns, but wouldn't render links or
 // mentions.
-func (n Names) table(t node, depth int) string {
+func (n Names) convertTable(t node, depth int) string {
 	out := []string{bold(markLiteral(unescape(t.text("caption"))))}
 	rows, _ := t["rows"].([]any)
 	for _, row := range rows {

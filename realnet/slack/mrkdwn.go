@@ -38,10 +38,10 @@ func (n Names) mrkdwn(text string) string {
 		switch {
 		case rest[0] == '`':
 			size = codeLength(rest)
-			out.WriteString(convertProse(text[done:at], &out) + n.code(rest[:size]))
+			out.WriteString(convertProse(text[done:at], &out) + n.convertCode(rest[:size]))
 		case rest[0] == '<':
 			var r reference
-			if r, size = n.reference(rest); size > 0 {
+			if r, size = n.parseReference(rest); size > 0 {
 				out.WriteString(convertProse(text[done:at], &out))
 				r.writeTo(&out, rest[size:])
 			}
@@ -62,9 +62,9 @@ func (n Names) mrkdwn(text string) string {
 	return out.String()
 }
 
-// markdown converts the mentions and labelled links in angle brackets, which Slack also recognises in Markdown. Code is
+// convertMarkdown converts the mentions and labelled links in angle brackets, which Slack also recognises in Markdown. Code is
 // left unchanged.
-func (n Names) markdown(text string) string {
+func (n Names) convertMarkdown(text string) string {
 	var out strings.Builder
 	for {
 		at := strings.IndexAny(text, "<`")
@@ -76,7 +76,7 @@ func (n Names) markdown(text string) string {
 		size := 1
 		if text[0] == '`' {
 			size = codeLength(text)
-		} else if r, length := n.reference(text); r.text != "" {
+		} else if r, length := n.parseReference(text); r.text != "" {
 			text = text[length:]
 			r.writeTo(&out, text)
 			continue
@@ -86,11 +86,11 @@ func (n Names) markdown(text string) string {
 	}
 }
 
-// code converts a code span or block, including its backticks. The URLs of links in a span are placed after the span,
+// convertCode converts a code span or block, including its backticks. The URLs of links in a span are placed after the span,
 // where users can open them.
-func (n Names) code(text string) string {
+func (n Names) convertCode(text string) string {
 	if strings.HasPrefix(text, "```") {
-		return n.unformatted(text)
+		return n.convertUnformatted(text)
 	}
 	var addresses strings.Builder
 	text = n.replaceReferences(text, func(r reference) string {
@@ -100,8 +100,8 @@ func (n Names) code(text string) string {
 	return text + addresses.String()
 }
 
-// unformatted converts text in which Parley doesn't render labelled links: a code block, or the label of a link.
-func (n Names) unformatted(text string) string {
+// convertUnformatted converts text in which Parley doesn't render labelled links: a code block, or the label of a link.
+func (n Names) convertUnformatted(text string) string {
 	return n.replaceReferences(text, func(r reference) string { return cmp.Or(r.text, r.url) + r.urlSuffix() })
 }
 
@@ -124,7 +124,7 @@ func (n Names) replaceReferences(text string, replace func(reference) string) st
 		if at < 0 {
 			return out.String() + unescape(text)
 		}
-		r, size := n.reference(text[at:])
+		r, size := n.parseReference(text[at:])
 		if size == 0 {
 			r.text = "<"
 			size = 1
@@ -209,9 +209,9 @@ var (
 	urlPattern = regexp.MustCompile(`^(?i:[a-z][a-z\d+.-]*://\S|(?:mailto|tel|sms):\S|www\.\S)`)
 )
 
-// reference parses the angle-bracket reference at the start of s and returns its length. The length is 0 if Slack
+// parseReference parses the angle-bracket reference at the start of s and returns its length. The length is 0 if Slack
 // wouldn't recognise it, because senders forget to escape text such as List<String>.
-func (n Names) reference(s string) (r reference, size int) {
+func (n Names) parseReference(s string) (r reference, size int) {
 	end := 1 + strings.IndexAny(s[1:], "<>")
 	if end < 2 || s[end] != '>' {
 		return r, 0

@@ -41,16 +41,16 @@ func buildPost(names Names, body string, blocks, attachments []node) (p Post) {
 		var rest omittedContent
 		rest.collect(source, 0)
 		p.LeftOut = append(p.LeftOut, rest.leftOut...)
-		return joinLines(text, joinLines(rest.pictures...), rest.note())
+		return joinLines(text, joinLines(rest.pictures...), rest.summaryLine())
 	}
-	own := names.blocks(blocks, 0)
+	own := names.convertBlocks(blocks, 0)
 	if own == "" {
 		own = names.mrkdwn(body)
 	}
 	own = strings.TrimSpace(Redact(sanitise(complete(own, blocks))))
 	parts := []string{own}
 	for _, a := range attachments {
-		parts = append(parts, complete(names.attachment(a), []node{a}))
+		parts = append(parts, complete(names.convertAttachment(a), []node{a}))
 	}
 	p.Text, p.Literals = finishText(parts)
 	p.AttachmentsLine = 1
@@ -110,7 +110,7 @@ func quotedLabel(e node) string {
 	return ""
 }
 
-func (r *omittedContent) note() string {
+func (r *omittedContent) summaryLine() string {
 	if len(r.leftOut) == 0 {
 		return ""
 	}

@@ -9,13 +9,13 @@ import (
 	"strings"
 )
 
-func (n Names) richText(elements []node) string {
+func (n Names) convertRichText(elements []node) string {
 	var parts []string
 	for _, e := range elements {
 		runs := e.list("elements")
 		switch e.text("type") {
 		case "rich_text_list":
-			parts = append(parts, n.richList(e))
+			parts = append(parts, n.convertRichList(e))
 		case "rich_text_quote":
 			parts = append(parts, quote(n.mrkdwn(styledRuns(runs, styles))))
 		case "rich_text_preformatted":
@@ -23,7 +23,7 @@ func (n Names) richText(elements []node) string {
 			for _, r := range runs {
 				code.WriteString(runToMrkdwn(r))
 			}
-			parts = append(parts, codeBlock(n.unformatted(code.String())))
+			parts = append(parts, codeBlock(n.convertUnformatted(code.String())))
 		default:
 			parts = append(parts, n.mrkdwn(styledRuns(runs, styles)))
 		}
@@ -31,7 +31,7 @@ func (n Names) richText(elements []node) string {
 	return joinLines(parts...)
 }
 
-func (n Names) richList(list node) string {
+func (n Names) convertRichList(list node) string {
 	var items []string
 	for i, item := range list.list("elements") {
 		marker := "• "

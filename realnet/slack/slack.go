@@ -68,7 +68,7 @@ func (c Content) Text(names Names, fromProgram bool) string {
 // treats literally, such as those in plain_text, for use with chat.Disarm.
 func (c Content) TextAndLiterals(names Names, fromProgram bool) (text string, literals []int) {
 	if fromProgram || strings.TrimSpace(string(c.Body)) == "" || !onlyRichText(c.Blocks) {
-		text = names.blocks(decodeList(c.Blocks), 0)
+		text = names.convertBlocks(decodeList(c.Blocks), 0)
 	}
 	if text == "" { // if there are blocks, Slack shows the text only in notifications
 		text = names.mrkdwn(string(c.Body))
@@ -76,7 +76,7 @@ func (c Content) TextAndLiterals(names Names, fromProgram bool) (text string, li
 	parts := []string{text}
 	for _, a := range decodeList(c.Attachments) {
 		if fromProgram || text == "" || !isLinkPreview(a, string(c.Body)) {
-			parts = append(parts, names.attachment(a))
+			parts = append(parts, names.convertAttachment(a))
 		}
 	}
 	return finishText(parts)

@@ -69,7 +69,7 @@ func FuzzMrkdwn(f *testing.F) {
 		exported := Mrkdwn(text, userID, channelID)
 		for at := 0; at < len(exported); at++ {
 			if exported[at] == '<' || exported[at] == '>' {
-				_, size := names.reference(exported[at:])
+				_, size := names.parseReference(exported[at:])
 				if size == 0 || exported[at] == '>' {
 					t.Fatalf("%q became %q", text, exported)
 				}
