@@ -51,8 +51,8 @@ func (s *Store) lookTwice(want Identity, mend bool) (u usable, err error) {
 // direct check of the pages must confirm it, where such a check is possible.
 func (s *Store) confirmCorruption(found error) error {
 	err := s.readable()
-	if err == nil && bySQLite(found) {
-		err = s.unsound()
+	if err == nil && isSQLiteCorruption(found) {
+		err = s.checkPagesDirectly()
 	}
 	switch {
 	case err == nil:
@@ -82,14 +82,16 @@ func (s *Store) readable() error {
 	return errors.Join(readThrough(wal), wal.Close())
 }
 
-func readThrough(f io.ReaderAt) error { return each(f, func([]byte, int64) error { return nil }) }
+func readThrough(f io.ReaderAt) error {
+	return forEachChunk(f, func([]byte, int64) error { return nil })
+}
 
 // errNotCorrupt means that SQLite reported corruption, but a direct check of the pages found none.
 var errNotCorrupt = errors.New("all rows and pages are sound")
 
-// unsound checks the pages and rows without SQLite. It returns errNotCorrupt if they are intact, and nil if they are
+// checkPagesDirectly checks the pages and rows without SQLite. It returns errNotCorrupt if they are intact, and nil if they are
 // corrupt or too broken to be checked.
-func (s *Store) unsound() error {
+func (s *Store) checkPagesDirectly() error {
 	if s.w == nil {
 		return nil
 	}

@@ -43,7 +43,7 @@ func ending(err error) error {
 	if err == nil || errors.As(err, new(*replica.Failure)) {
 		return err
 	}
-	return &replica.Failure{Ending: endingOf(err), Err: err}
+	return &replica.Failure{Ending: classifyError(err), Err: err}
 }
 
 // endingInUse is like ending, but for a store that is already open. Corruption then only restarts the server, because
@@ -55,7 +55,7 @@ func endingInUse(err error) error {
 	return ending(err)
 }
 
-func endingOf(err error) replica.Ending {
+func classifyError(err error) replica.Ending {
 	var theirs *fault
 	switch {
 	case errors.As(err, new(*Refused)):
@@ -99,13 +99,13 @@ func isDamage(err error) bool {
 	if errors.As(err, &refused) {
 		return refused.Reason == Damaged
 	}
-	return bySQLite(err)
+	return isSQLiteCorruption(err)
 }
 
-// bySQLite reports whether err is a corruption error from SQLite itself, including a failed quick_check. SQLite returns
+// isSQLiteCorruption reports whether err is a corruption error from SQLite itself, including a failed quick_check. SQLite returns
 // the same error for a read that fails with EIO: its Unix VFS maps EIO to SQLITE_IOERR_CORRUPTFS, which statements
 // report as SQLITE_CORRUPT.
-func bySQLite(err error) bool {
+func isSQLiteCorruption(err error) bool {
 	var theirs *fault
 	return (errors.As(err, &theirs) && corrupt(theirs.code)) || errors.Is(err, errPages)
 }

@@ -37,7 +37,7 @@ type gapWiper struct {
 
 type writeMethod = func(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32
 
-// installGapWiper hooks the writes to the connection's database file, so that the unused space inside each page is
+// wipeGaps hooks the writes to the connection's database file, so that the unused space inside each page is
 // zeroed before the page is written.
 func (c *conn) wipeGaps() error {
 	if err := c.fault(lib.Xsqlite3_file_control(c.tls, c.db, 0, lib.SQLITE_FCNTL_FILE_POINTER, c.out)); err != nil {

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	stepTime  = 2 * time.Millisecond // how long one purge step works before it commits
-	stepPages = 256                  // maximum number of pages that one purge step releases
+	purgeStepTime  = 2 * time.Millisecond // how long one purge step works before it commits
+	purgeStepPages = 256                  // maximum number of pages that one purge step releases
 	// maxShrinkPages is the number of released pages that triggers a checkpoint. Truncating the file takes time for
 	// each page, so one checkpoint must not remove too many.
 	maxShrinkPages = 2048
@@ -39,7 +39,7 @@ func (s *Store) Purge(ctx context.Context, through raft.Index) error {
 	}
 	// Run every step even if an earlier one fails, because it may free the disk space that the failed step needs.
 	// A failed rewrite may have been unable to remove its draft, which contains rows.
-	err := cmp.Or(ending(clearDraft(s.disk, s.dir)), s.rewriteIfStale(ctx), s.shrink(ctx), s.emptyWAL(ctx),
+	err := cmp.Or(ending(clearDraft(s.disk, s.dir)), s.rewriteIfStale(ctx), s.releaseFreePages(ctx), s.emptyWAL(ctx),
 		ending(s.purgeStage(through)), ending(s.disk.Sync(s.dir)))
 	if err == nil {
 		err = s.repack(ctx)
@@ -97,9 +97,9 @@ func (s *Store) pageCounts() (all, free int64, err error) {
 	return all, free, s.poisonOnError("count pages", err)
 }
 
-// shrink returns the pages that are currently free to the file system. It ignores pages that saves free meanwhile,
+// releaseFreePages returns the pages that are currently free to the file system. It ignores pages that saves free meanwhile,
 // because it might otherwise never finish.
-func (s *Store) shrink(ctx context.Context) error {
+func (s *Store) releaseFreePages(ctx context.Context) error {
 	var left, uncut int64
 	err := s.betweenSaves(ctx, func() (err error) { _, left, err = s.pageCounts(); return err })
 	for pace := s.pace(); err == nil && left > 0; {
@@ -107,7 +107,7 @@ func (s *Store) shrink(ctx context.Context) error {
 			if !s.roomToCopy() {
 				return errNoRoomForWAL
 			}
-			n, err := s.w.vacuum(min(left, stepPages, 1+s.walMost()/usualPage/walSteps))
+			n, err := s.w.vacuum(min(left, purgeStepPages, 1+s.walMost()/usualPage/walSteps))
 			if err != nil {
 				return s.poisonOnError("give back free pages", err)
 			}
@@ -141,7 +141,7 @@ func (c *conn) vacuum(most int64) (n int64, err error) {
 	}
 	free, err := c.number("PRAGMA freelist_count")
 	for i, begun := int64(0), time.Now(); err == nil && i < min(most, free) &&
-		(i == 0 || time.Since(begun) < stepTime); i++ {
+		(i == 0 || time.Since(begun) < purgeStepTime); i++ {
 		err = c.run("PRAGMA incremental_vacuum(1)") // a no-op if the database has no pointer map
 	}
 	if err == nil {
@@ -238,7 +238,7 @@ func (s *Store) runExclusive(ctx context.Context, prepare, do func() error) erro
 			return err
 		})
 		if err == nil && !done {
-			err = s.pause(ctx, stepTime/4)
+			err = s.pause(ctx, purgeStepTime/4)
 		}
 		if err != nil {
 			return err

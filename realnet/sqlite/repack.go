@@ -53,8 +53,8 @@ func (s *Store) repack(ctx context.Context) error {
 	if err != nil || !sparse {
 		return err
 	}
-	// errInstalled is harmless here: a snapshot was installed meanwhile, and that packs the rows anyway.
-	if err := s.rewrite(ctx); err != nil && !errors.Is(err, errInstalled) {
+	// errSnapshotInstalled is harmless here: a snapshot was installed meanwhile, and that packs the rows anyway.
+	if err := s.rewrite(ctx); err != nil && !errors.Is(err, errSnapshotInstalled) {
 		return fmt.Errorf("copy the database into a smaller file: %w", endingInUse(err))
 	}
 	return nil

@@ -19,16 +19,16 @@ import (
 // one contains the most data.
 
 const (
-	asideName  = "before-repair" // a subdirectory of the store
-	asideDraft = asideName + ".part"
-	asideNote  = "README.txt"
+	repairBackupDir  = "before-repair" // a subdirectory of the store
+	asideDraft       = repairBackupDir + ".part"
+	repairBackupNote = "README.txt"
 )
 
 // Aside is the name of the subdirectory in which a store keeps the copy of its database from before a repair.
-const Aside = asideName
+const Aside = repairBackupDir
 
 func (s *Store) hasAside() bool {
-	_, err := s.disk.Names(filepath.Join(s.dir, asideName))
+	_, err := s.disk.Names(filepath.Join(s.dir, repairBackupDir))
 	return err == nil
 }
 
@@ -40,11 +40,11 @@ func (s *Store) setAside(why string) error {
 	draft := filepath.Join(s.dir, asideDraft)
 	err := s.disk.RemoveAll(draft) // left over from an earlier attempt
 	if err == nil {
-		err = s.checkAsideSpace()
+		err = s.checkRepairBackupSpace()
 	}
 	if err == nil {
-		if err = s.writeAsideFiles(draft, why); err == nil {
-			err = errors.Join(s.disk.Rename(draft, filepath.Join(s.dir, asideName)), s.disk.Sync(s.dir))
+		if err = s.writeRepairBackup(draft, why); err == nil {
+			err = errors.Join(s.disk.Rename(draft, filepath.Join(s.dir, repairBackupDir)), s.disk.Sync(s.dir))
 		}
 	}
 	if err != nil { // remove the partial copy, since the disk may be full
@@ -61,9 +61,9 @@ func (s *Store) asideSize() (int64, error) {
 	return database + wal, errors.Join(err, walErr)
 }
 
-// checkAsideSpace returns an error if the copy would not fit. Attempting it would fill a disk that other programs may
+// checkRepairBackupSpace returns an error if the copy would not fit. Attempting it would fill a disk that other programs may
 // also be using.
-func (s *Store) checkAsideSpace() error {
+func (s *Store) checkRepairBackupSpace() error {
 	free, _, unknown := s.disk.Space(s.dir)
 	if unknown != nil {
 		return nil
@@ -75,16 +75,16 @@ func (s *Store) checkAsideSpace() error {
 	return err
 }
 
-func (s *Store) writeAsideFiles(dir, why string) error {
+func (s *Store) writeRepairBackup(dir, why string) error {
 	if err := errors.Join(s.disk.MkdirAll(dir), s.openPages()); err != nil {
 		return err
 	}
-	if err := s.write(filepath.Join(dir, databaseName), s.pages); err != nil {
+	if err := s.writeSyncedFile(filepath.Join(dir, databaseName), s.pages); err != nil {
 		return err
 	}
 	wal, err := s.disk.Open(s.path+walSuffix, os.O_RDONLY)
 	if err == nil {
-		err = errors.Join(s.write(filepath.Join(dir, databaseName+walSuffix), wal), wal.Close())
+		err = errors.Join(s.writeSyncedFile(filepath.Join(dir, databaseName+walSuffix), wal), wal.Close())
 	}
 	if err != nil && !missing(err) {
 		return err
@@ -92,24 +92,24 @@ func (s *Store) writeAsideFiles(dir, why string) error {
 	note := fmt.Sprintf("Found on %s: %s\n\n%s", time.Now().UTC().Format(time.RFC3339), why,
 		"This is the server's database as it was before it was repaired. The server removes it by itself once a majority of the\n"+
 			"servers is known to hold everything.\n")
-	return errors.Join(s.write(filepath.Join(dir, asideNote), strings.NewReader(note)), s.disk.Sync(dir))
+	return errors.Join(s.writeSyncedFile(filepath.Join(dir, repairBackupNote), strings.NewReader(note)), s.disk.Sync(dir))
 }
 
-// write creates the file at path with the contents of from, and syncs it.
-func (s *Store) write(path string, from io.ReaderAt) error {
+// writeSyncedFile creates the file at path with the contents of from, and syncs it.
+func (s *Store) writeSyncedFile(path string, from io.ReaderAt) error {
 	f, err := s.disk.Open(path, os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return err
 	}
-	err = each(from, func(b []byte, at int64) error {
+	err = forEachChunk(from, func(b []byte, at int64) error {
 		_, err := f.WriteAt(b, at)
 		return err
 	})
 	return errors.Join(err, f.Close(), s.disk.Sync(path))
 }
 
-// each reads f in chunks and calls fn with each chunk and its offset.
-func each(f io.ReaderAt, fn func(b []byte, at int64) error) error {
+// forEachChunk reads f in chunks and calls fn with each chunk and its offset.
+func forEachChunk(f io.ReaderAt, fn func(b []byte, at int64) error) error {
 	b := make([]byte, 64<<10)
 	for at := int64(0); ; {
 		n, err := f.ReadAt(b, at)
@@ -135,10 +135,10 @@ func (s *Store) releaseAside() error {
 	}
 	// Rename the copy first, so that a partly deleted one is never mistaken for a complete one.
 	draft := filepath.Join(s.dir, asideDraft)
-	return errors.Join(s.disk.Rename(filepath.Join(s.dir, asideName), draft), s.disk.RemoveAll(draft))
+	return errors.Join(s.disk.Rename(filepath.Join(s.dir, repairBackupDir), draft), s.disk.RemoveAll(draft))
 }
 
-// backUpBeforeInstall copies the database before a snapshot replaces rows that are corrupt or were condemned (found to
+// keepDamaged copies the database before a snapshot replaces rows that are corrupt or were condemned (found to
 // differ from the other servers'). Nothing else that a Save deletes needs a copy: log entries are deleted only once
 // intact rows contain their effects.
 func (s *Store) keepDamaged(v *replica.Save) error {

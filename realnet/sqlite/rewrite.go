@@ -34,32 +34,32 @@ const (
 
 // changes records how saves have modified the rows and the log since the previous round of a rewrite.
 type changes struct {
-	keys      []row.Row  // the changed rows, with only their key columns
-	cutFrom   raft.Index // the first log entry that was truncated or repaired, or 0
-	installed bool
+	keys              []row.Row  // the changed rows, with only their key columns
+	truncatedFrom     raft.Index // the first log entry that was truncated or repaired, or 0
+	snapshotInstalled bool
 }
 
 func (ch *changes) note(effects []row.Effect, cutFrom raft.Index, installed bool) {
 	for _, e := range effects {
 		ch.keys = append(ch.keys, row.Row{Table: e.Row.Table, Values: cloned(e.Row.Table, e.Row.Key())})
 	}
-	if cutFrom != 0 && (ch.cutFrom == 0 || cutFrom < ch.cutFrom) {
-		ch.cutFrom = cutFrom
+	if cutFrom != 0 && (ch.truncatedFrom == 0 || cutFrom < ch.truncatedFrom) {
+		ch.truncatedFrom = cutFrom
 	}
-	ch.installed = ch.installed || installed
+	ch.snapshotInstalled = ch.snapshotInstalled || installed
 }
 
 // rewrite is the state of a running rewrite: the draft database and the position up to which it has been filled.
 type rewrite struct {
 	store       *Store
 	draft       *conn       // the new database; nil once closed
-	table       int         // index of the table being copied; earlier tables are complete
-	after       []row.Value // last key copied from that table, or nil if there is none yet
+	tableIndex  int         // index of the table being copied; earlier tables are complete
+	lastKey     []row.Value // last key copied from that table, or nil if there is none yet
 	logCopiedTo raft.Index  // index of the last log entry copied
 	digest      row.Digest  // digest of the rows copied so far
 }
 
-var errInstalled = errors.New("a snapshot was installed meanwhile")
+var errSnapshotInstalled = errors.New("a snapshot was installed meanwhile")
 
 // rewriteIfStale rewrites the database if it may contain stale bytes of deleted rows.
 func (s *Store) rewriteIfStale(ctx context.Context) error {
@@ -83,7 +83,7 @@ func (s *Store) rewriteIfStale(ctx context.Context) error {
 		}
 		if err = s.rewrite(ctx); err == nil {
 			return nil
-		} else if !errors.Is(err, errInstalled) {
+		} else if !errors.Is(err, errSnapshotInstalled) {
 			return fmt.Errorf("copy the database into a new file: %w", endingInUse(err))
 		}
 	}
@@ -147,7 +147,7 @@ func (s *Store) rewrite(ctx context.Context) (err error) {
 // catchUp copies data into the new database until it is missing only the changes of the last few saves.
 func (r *rewrite) catchUp(ctx context.Context) error {
 	s := r.store
-	for pace := s.pace(); r.table < len(s.tables); {
+	for pace := s.pace(); r.tableIndex < len(s.tables); {
 		if _, err := r.copyRound(ctx); err != nil {
 			return err
 		}
@@ -191,7 +191,7 @@ func (r *rewrite) copyRound(ctx context.Context) (n int, err error) {
 	if err := r.copyChanged(ch, read); err != nil {
 		return 0, err
 	}
-	if r.table < len(s.tables) {
+	if r.tableIndex < len(s.tables) {
 		return len(ch.keys), r.copyBatch(read)
 	}
 	n = len(ch.keys) + int(last-min(last, r.logCopiedTo))
@@ -204,12 +204,12 @@ type viewFunc func(fn func(*conn, head) error) error
 // copyChanged recopies the rows that have changed since they were copied, and deletes truncated log entries from the
 // draft.
 func (r *rewrite) copyChanged(ch changes, read viewFunc) error {
-	if ch.installed {
-		return errInstalled
+	if ch.snapshotInstalled {
+		return errSnapshotInstalled
 	}
-	if ch.cutFrom != 0 && ch.cutFrom <= r.logCopiedTo {
-		r.logCopiedTo = ch.cutFrom - 1
-		if err := r.draft.run(cutSQL, int64(ch.cutFrom)); err != nil {
+	if ch.truncatedFrom != 0 && ch.truncatedFrom <= r.logCopiedTo {
+		r.logCopiedTo = ch.truncatedFrom - 1
+		if err := r.draft.run(cutSQL, int64(ch.truncatedFrom)); err != nil {
 			return err
 		}
 	}
@@ -240,16 +240,16 @@ func (r *rewrite) copyChanged(ch changes, read viewFunc) error {
 
 // isAheadOfCursor reports whether the copy has not reached this key yet, so that a later batch will include its row.
 func (r *rewrite) isAheadOfCursor(key row.Row) bool {
-	if i := slices.Index(r.store.tables, key.Table); i != r.table {
-		return i > r.table
+	if i := slices.Index(r.store.tables, key.Table); i != r.tableIndex {
+		return i > r.tableIndex
 	}
-	return r.after == nil || row.CompareKeys(key.Table, key.Values, r.after) > 0
+	return r.lastKey == nil || row.CompareKeys(key.Table, key.Values, r.lastKey) > 0
 }
 
 func (r *rewrite) copyBatch(read viewFunc) error {
 	var effects []row.Effect
 	err := read(func(c *conn, _ head) error {
-		return c.piece(r.store.tables[r.table], r.after, rowsPerBatch, func(found row.Row) error {
+		return c.piece(r.store.tables[r.tableIndex], r.lastKey, rowsPerBatch, func(found row.Row) error {
 			effects = append(effects, row.Effect{Op: row.Insert, Row: found})
 			return nil
 		})
@@ -258,10 +258,10 @@ func (r *rewrite) copyBatch(read viewFunc) error {
 		return err
 	}
 	if len(effects) < rowsPerBatch {
-		r.table++
-		r.after = nil
+		r.tableIndex++
+		r.lastKey = nil
 	} else {
-		r.after = effects[rowsPerBatch-1].Row.Key()
+		r.lastKey = effects[rowsPerBatch-1].Row.Key()
 	}
 	return r.draft.apply(r.store.tables, effects, &r.digest)
 }

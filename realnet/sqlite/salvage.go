@@ -71,9 +71,9 @@ func glean(d disk.Disk, dir string, tables []*row.Table) (*Remains, error) {
 		return nil, err
 	}
 	l.pageCount = max(l.pageCount, uint32(size/int64(l.pageSize)))
-	r := rowSalvager{pageOverlay: l, tables: slices.Concat(localTables, tables), found: map[string]row.Row{}}
+	r := rowSalvager{pageOverlay: l, tables: slices.Concat(localTables, tables), rowsByKey: map[string]row.Row{}}
 	r.scanPages()
-	return r.remains(tables), nil
+	return r.buildRemains(tables), nil
 }
 
 // defaultPageSize is the page size of every store that this package creates.
@@ -180,9 +180,9 @@ func (l *pageOverlay) readPage(n uint32, b []byte) error {
 // rowSalvager finds rows with valid checksums by scanning every page, without following the B-trees.
 type rowSalvager struct {
 	pageOverlay
-	tables []*row.Table
-	found  map[string]row.Row // keyed by table name and primary key
-	walk   pageWalk
+	tables    []*row.Table
+	rowsByKey map[string]row.Row // keyed by table name and primary key
+	walk      pageWalk
 }
 
 func (g *rowSalvager) scanPages() {
@@ -310,7 +310,7 @@ func (g *rowSalvager) payload(n *treePage, cell []byte, size int) ([]byte, bool)
 // columns only increase, so the version with the higher value in the first differing one wins.
 func (g *rowSalvager) addRow(r row.Row) {
 	key := string(row.Row{Table: r.Table, Values: r.Key()}.Append([]byte(r.Table.Name + "\x00")))
-	if old, ok := g.found[key]; ok {
+	if old, ok := g.rowsByKey[key]; ok {
 		for i, c := range r.Table.Columns {
 			if now, was := r.Values[i].Int, old.Values[i].Int; c.Kind == row.Int && now != was {
 				if now < was {
@@ -320,12 +320,12 @@ func (g *rowSalvager) addRow(r row.Row) {
 			}
 		}
 	}
-	g.found[key] = r
+	g.rowsByKey[key] = r
 }
 
-func (g *rowSalvager) remains(tables []*row.Table) *Remains {
+func (g *rowSalvager) buildRemains(tables []*row.Table) *Remains {
 	left := &Remains{Damage: g.damage}
-	for _, r := range g.found {
+	for _, r := range g.rowsByKey {
 		switch r.Table {
 		case logTable:
 			if e, err := entryOf(r); err == nil {

@@ -57,7 +57,7 @@ func (s *Store) shouldSkipZeroing(v *replica.Save) (bool, error) {
 	return zeros > max(left/2, 0), nil
 }
 
-// isFarLargerThan reports whether the database, whose size in bytes is the first argument, is far larger than the
+// dwarfs reports whether the database, whose size in bytes is the first argument, is far larger than the
 // snapshot that replaces its rows. In that case, a rewrite is also cheaper than zeroing and releasing its pages.
 func (s *Store) dwarfs(has int64, snap *replica.Snapshot) bool {
 	return has > 2*int64(snap.Size)+8*s.walLimit
