@@ -27,7 +27,7 @@ func TestPageExplainsEverySetting(t *testing.T) {
 		}
 	}
 	for _, key := range regexp.MustCompile(`'([a-z=-]+)':[\s\[]+'`).FindAllStringSubmatch(
-		pageSources()["parts/admin/settings.js"], -1,
+		webAppSources()["parts/admin/settings.js"], -1,
 	) {
 		got = append(got, key[1])
 	}

@@ -129,7 +129,7 @@ func (h *handler) checkUpload(w http.ResponseWriter, r *http.Request, who transf
 	return nil
 }
 
-func (h *handler) upload(w http.ResponseWriter, r *http.Request, who transfer.Caller) error {
+func (h *handler) serveUpload(w http.ResponseWriter, r *http.Request, who transfer.Caller) error {
 	key, err := queryNumber(r, "key", 64)
 	if err != nil {
 		return err
@@ -170,7 +170,7 @@ func mediaInfo(f chat.File) media.Info {
 	return media.Info{Type: mediaType, Width: f.Width, Height: f.Height}
 }
 
-func (h *handler) download(w http.ResponseWriter, r *http.Request, who transfer.Caller) error {
+func (h *handler) serveDownload(w http.ResponseWriter, r *http.Request, who transfer.Caller) error {
 	d, err := h.openFile(r, who)
 	if err != nil {
 		return err
@@ -199,7 +199,7 @@ func (h *handler) download(w http.ResponseWriter, r *http.Request, who transfer.
 	return nil
 }
 
-func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.Caller) error {
+func (h *handler) servePreview(w http.ResponseWriter, r *http.Request, who transfer.Caller) error {
 	d, err := h.openFile(r, who)
 	if err != nil {
 		return err

@@ -21,7 +21,7 @@ import (
 func attentionScript(t *testing.T, name string) string {
 	world, err := os.ReadFile("testdata/" + name + ".tmpl")
 	check(t, err)
-	sources := pageSources()
+	sources := webAppSources()
 	moduleSyntax := regexp.MustCompile(`(?m)^import [^;]*;|^export `)
 	return regexp.MustCompile(`// page: .*`).ReplaceAllStringFunc(string(world), func(line string) string {
 		file, pattern, isPart := strings.Cut(strings.TrimPrefix(line, "// page: "), " ")

@@ -30,8 +30,8 @@ const (
 	// that render messages.
 	sharedBanner = "//# allFunctionsCalledOnLoad\nwindow.Shared=(function(){'use strict';"
 
-	// needShared stops a module if sharedScript failed to load. page/start.js reports the cause.
-	needShared = "if (!window.Shared) await new Promise(() => {});"
+	// requireSharedSnippet stops a module if sharedScript failed to load. page/start.js reports the cause.
+	requireSharedSnippet = "if (!window.Shared) await new Promise(() => {});"
 )
 
 var (
@@ -39,8 +39,8 @@ var (
 	entryModules = []string{"main.js", "chat/update.js"}
 	// classicScripts import nothing, and keep their top-level names.
 	classicScripts = []string{"start.js", "worker.js", "net/outbox.js"}
-	// layers are the directories that the first visit needs, lowest first.
-	layers = []string{"lib", "net", "chat"}
+	// eagerLayers are the directories that the first visit needs, lowest first.
+	eagerLayers = []string{"lib", "net", "chat"}
 
 	oldestBrowsers = []api.Engine{
 		{Name: api.EngineSafari, Version: "16.4"},
@@ -83,9 +83,9 @@ func bundle(sources map[string]string, sourceMap api.SourceMap) (map[string]stri
 	return b.files, b.err
 }
 
-// isShared reports whether a source is bundled into sharedScript.
-func isShared(name string) bool {
-	return path.Ext(name) == ".js" && slices.Contains(layers, path.Dir(name)) &&
+// isSharedModule reports whether a source is bundled into sharedScript.
+func isSharedModule(name string) bool {
+	return path.Ext(name) == ".js" && slices.Contains(eagerLayers, path.Dir(name)) &&
 		!slices.Contains(entryModules, name) && !slices.Contains(classicScripts, name)
 }
 
@@ -109,7 +109,7 @@ func (b *bundler) exportAll(selects func(name string) bool) (code string) {
 
 // buildShared writes sharedScript and sharedModule, and returns the names that they export.
 func (b *bundler) buildShared() (exports []string) {
-	b.write(sharedScript, b.entryImports()+b.exportAll(isShared), "", sharedBanner)
+	b.writeBundle(sharedScript, b.entryImports()+b.exportAll(isSharedModule), "", sharedBanner)
 	// esbuild lists the exported names only in a module's last statement: export{a as name,b as other};
 	// Turning that into an assignment avoids building everything a second time as a classic script.
 	code := b.files[sharedScript]
@@ -151,7 +151,7 @@ func (b *bundler) entryImports() (code string) {
 // exports everything that its modules export, which tests rely on.
 func (b *bundler) buildModule(entry string, exports []string) {
 	code := b.sources[entry]
-	banner := needShared
+	banner := requireSharedSnippet
 	text := code
 	if !slices.Contains(entryModules, entry) {
 		banner = ""
@@ -163,7 +163,7 @@ func (b *bundler) buildModule(entry string, exports []string) {
 			return isInPart
 		})
 	}
-	b.write(entry, code, sharedStub(exports, text), banner)
+	b.writeBundle(entry, code, sharedStub(exports, text), banner)
 }
 
 // sharedStub returns a module that reads names from window.Shared. Omitting those that don't occur in text speeds
@@ -183,12 +183,12 @@ func sharedStub(exports []string, text string) string {
 	return stub.String()
 }
 
-// write bundles and minifies the module name, whose text is code. If shared isn't empty, it replaces all the shared
+// writeBundle bundles and minifies the module name, whose text is code. If shared isn't empty, it replaces all the shared
 // modules. Every import is resolved in memory, so the result doesn't depend on the machine.
-func (b *bundler) write(name, code, shared, banner string) {
+func (b *bundler) writeBundle(name, code, shared, banner string) {
 	result := api.Build(api.BuildOptions{
 		Stdin:   &api.StdinOptions{Contents: fmt.Sprintf("export * from '/%s';", name)},
-		Plugins: []api.Plugin{b.inMemory(name, code, shared)},
+		Plugins: []api.Plugin{b.inMemoryPlugin(name, code, shared)},
 		Bundle:  true, Format: api.FormatESModule, Engines: oldestBrowsers, Charset: api.CharsetUTF8,
 		Outfile: path.Base(name), // required by esbuild, but never written to disk
 		Banner:  map[string]string{"js": banner}, Sourcemap: b.sourceMap,
@@ -196,7 +196,7 @@ func (b *bundler) write(name, code, shared, banner string) {
 		MinifyWhitespace: true, MinifySyntax: true,
 		MinifyIdentifiers: name != "chat/update.js", // tests recognise its timers by their functions' names
 	})
-	b.record(result.Errors)
+	b.recordErrors(result.Errors)
 	for _, file := range result.OutputFiles {
 		if path.Ext(file.Path) == ".map" {
 			b.files[name+".map"] = string(file.Contents)
@@ -207,7 +207,7 @@ func (b *bundler) write(name, code, shared, banner string) {
 }
 
 // inMemoryPlugin returns the esbuild plugin that resolves and loads imports from b.sources instead of the disk.
-func (b *bundler) inMemory(name, code, shared string) api.Plugin {
+func (b *bundler) inMemoryPlugin(name, code, shared string) api.Plugin {
 	resolve := func(args api.OnResolveArgs) (api.OnResolveResult, error) {
 		target, isAbsolute := strings.CutPrefix(args.Path, "/")
 		if !isAbsolute {
@@ -217,7 +217,7 @@ func (b *bundler) inMemory(name, code, shared string) api.Plugin {
 		case args.Kind == api.ResolveJSDynamicImport:
 			return api.OnResolveResult{Path: "./" + strings.Repeat("../", strings.Count(name, "/")) + target,
 				External: true}, nil
-		case shared != "" && isShared(target):
+		case shared != "" && isSharedModule(target):
 			target = sharedScript
 		}
 		return api.OnResolveResult{Path: target, Namespace: "page"}, nil
@@ -249,11 +249,11 @@ func (b *bundler) minify(name, text string, loader api.Loader) {
 		options.Target = api.ES2017
 	}
 	result := api.Transform(text, options)
-	b.record(append(result.Errors, result.Warnings...)) // invalid CSS is only a warning
+	b.recordErrors(append(result.Errors, result.Warnings...)) // invalid CSS is only a warning
 	b.files[name] = string(result.Code)
 }
 
-func (b *bundler) record(messages []api.Message) {
+func (b *bundler) recordErrors(messages []api.Message) {
 	for _, text := range api.FormatMessages(messages, api.FormatMessagesOptions{}) {
 		b.err = errors.Join(b.err, errors.New(text))
 	}

@@ -78,7 +78,7 @@ func TestSourceMaps(t *testing.T) {
 		serveFile(w, httptest.NewRequest("GET", at, nil))
 		return w
 	}
-	for at, text := range currentPage().texts {
+	for at, text := range currentWebApp().texts {
 		inVersion, isVersioned := strings.CutPrefix(at, versionsPath)
 		_, name, _ := strings.Cut(inVersion, "/")
 		if isVersioned && sourceMaps()[name] != text {

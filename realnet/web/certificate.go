@@ -49,9 +49,9 @@ func (c *certificate) load() (*tls.Certificate, error) {
 	return c.lastGood, c.loadErr
 }
 
-// config returns a TLS configuration that offers only HTTP/1.1. Each connection then carries one request at a time, so
+// tlsConfig returns a TLS configuration that offers only HTTP/1.1. Each connection then carries one request at a time, so
 // the connection limits also bound concurrent requests.
-func (c *certificate) config() *tls.Config {
+func (c *certificate) tlsConfig() *tls.Config {
 	return &tls.Config{NextProtos: []string{"http/1.1"}, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		// The error is ignored here, because the watch goroutine raises a warning about it.
 		cert, _ := c.load()
@@ -62,11 +62,11 @@ func (c *certificate) config() *tls.Config {
 // watch refreshes the certificate's warnings and status every second until ctx ends.
 func (c *certificate) watch(ctx context.Context, g *realnet.Gateway) {
 	for httpbase.Pause(ctx, time.Second) {
-		c.report(g)
+		c.reportStatus(g)
 	}
 }
 
-func (c *certificate) report(g *realnet.Gateway) {
+func (c *certificate) reportStatus(g *realnet.Gateway) {
 	leaf := c.updateWarnings(g.Warn, time.Now())
 	name := cmp.Or(certifiedHost(leaf, nil), strings.Join(leaf.DNSNames, " "), c.certFile)
 	g.Certificates().ShowCertificate(&wire.CertificateStatus{Name: name, NotBeforeMs: leaf.NotBefore.UnixMilli(),

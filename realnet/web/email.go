@@ -20,7 +20,7 @@ import (
 func (h *handler) requestReset(w http.ResponseWriter, r *http.Request) {
 	fail := func(status int, code any, why string) { writeJSON(w, status, object{"code": code, "why": why}) }
 	var body struct{ Name string }
-	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxStepRequest)).Decode(&body)
+	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSignInStepBytes)).Decode(&body)
 	name := strings.TrimPrefix(strings.TrimSpace(body.Name), "@")
 	switch {
 	case err != nil || (!accountName.MatchString(name) && chat.CheckEmail(name) != nil):
@@ -42,7 +42,7 @@ const unsubscribeForm = `<form method="post">` +
 
 // offerUnsubscribe changes nothing, because mail scanners open links.
 func offerUnsubscribe(w http.ResponseWriter, _ *http.Request) {
-	writeCard(w, http.StatusOK, "Unsubscribe?",
+	writeStandalonePage(w, http.StatusOK, "Unsubscribe?",
 		`<p class="hint">You will no longer get emails about missed messages.</p>`+unsubscribeForm)
 }
 
@@ -53,25 +53,25 @@ func (h *handler) unsubscribe(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	switch err := h.gateway.Unsubscribe(ctx, r.URL.Query().Get("t")); {
 	case err == nil:
-		writeCard(w, http.StatusOK, "You are unsubscribed",
+		writeStandalonePage(w, http.StatusOK, "You are unsubscribed",
 			`<p class="hint">To get emails about missed messages again, turn them on in Settings &gt; Email.</p>`)
 	case errors.Is(err, realnet.ErrBadUnsubscribe):
-		writeCard(w, http.StatusBadRequest, "This link does not work",
+		writeStandalonePage(w, http.StatusBadRequest, "This link does not work",
 			`<p class="hint">Copy the whole link from the latest email, or turn emails off in Settings &gt; Email.</p>`)
 	default:
 		w.Header().Set("Retry-After", "60")
-		writeCard(w, http.StatusServiceUnavailable, "Could not unsubscribe",
+		writeStandalonePage(w, http.StatusServiceUnavailable, "Could not unsubscribe",
 			`<p class="hint">The servers are unavailable. Try again in a minute.</p>`+unsubscribeForm)
 	}
 }
 
-// markup is HTML that contains no user input.
-type markup string
+// trustedHTML is HTML that contains no user input.
+type trustedHTML string
 
-// writeCard writes a page that looks like the sign-in form, but needs no scripts, cookies or storage.
-func writeCard(w http.ResponseWriter, status int, title, content markup) {
+// writeStandalonePage writes a page that looks like the sign-in form, but needs no scripts, cookies or storage.
+func writeStandalonePage(w http.ResponseWriter, status int, title, content trustedHTML) {
 	var styles string
-	for path := range currentPage().texts {
+	for path := range currentWebApp().texts {
 		if strings.HasSuffix(path, "/page.css") {
 			styles = path
 		}

@@ -25,7 +25,7 @@ import (
 
 // origin returns the origin that r was sent to, in the form that browsers use in the Origin header.
 func (s *Site) origin(r *http.Request) string {
-	if s.encrypted(r) {
+	if s.isEncrypted(r) {
 		return "https://" + strings.TrimSuffix(strings.ToLower(r.Host), ":443")
 	}
 	return "http://" + strings.TrimSuffix(strings.ToLower(r.Host), ":80")
@@ -39,13 +39,13 @@ func (s *Site) baseURL(r *http.Request) string {
 	return s.origin(r)
 }
 
-// atOwnName reports whether r was sent to this server's own name under the domain.
-func (s *Site) atOwnName(r *http.Request) bool { return s.ownName != "" && s.origin(r) == s.ownName }
+// isAtOwnName reports whether r was sent to this server's own name under the domain.
+func (s *Site) isAtOwnName(r *http.Request) bool { return s.ownName != "" && s.origin(r) == s.ownName }
 
-// underDomain reports whether r was sent directly, not through a proxy, to the cluster's shared name or to this
+// isUnderDomain reports whether r was sent directly, not through a proxy, to the cluster's shared name or to this
 // server's own name under it.
-func (s *Site) underDomain(r *http.Request) bool {
-	return (s.sharedOrigin() != "" && s.origin(r) == s.sharedOrigin()) || s.atOwnName(r)
+func (s *Site) isUnderDomain(r *http.Request) bool {
+	return (s.sharedOrigin() != "" && s.origin(r) == s.sharedOrigin()) || s.isAtOwnName(r)
 }
 
 // sharedOrigin returns the origin whose DNS records point directly at the servers, or "" if there is none.
@@ -60,8 +60,8 @@ func isDNSName(host string) bool {
 	return host != "" && host != "localhost" && !parseAddr(strings.Trim(host, "[]")).IsValid()
 }
 
-// atOwnPort reports whether r was sent directly to this server's loopback address, not through a tunnel or a proxy.
-func (h *handler) atOwnPort(r *http.Request) bool {
+// isAtOwnPort reports whether r was sent directly to this server's loopback address, not through a tunnel or a proxy.
+func (h *handler) isAtOwnPort(r *http.Request) bool {
 	return pages.IsLoopback(h.address) && h.withRequestHost(r, h.address) == h.origin(r)
 }
 
@@ -80,7 +80,7 @@ func (h *handler) withRequestHost(r *http.Request, address string) string {
 
 // isMemberOrigin reports whether origin is the loopback web address of a current or former cluster member.
 func (h *handler) isMemberOrigin(r *http.Request, origin string) bool {
-	return h.atOwnPort(r) && slices.ContainsFunc(h.gateway.Pages().View().LoopbackOrigins, func(known string) bool {
+	return h.isAtOwnPort(r) && slices.ContainsFunc(h.gateway.Pages().View().LoopbackOrigins, func(known string) bool {
 		return h.withRequestHost(r, known) == origin
 	})
 }
@@ -100,9 +100,9 @@ func (h *handler) failoverAddresses(r *http.Request, view *pages.View) []string 
 // it can't.
 func (h *handler) addressFor(r *http.Request, note *wire.PageNote) string {
 	switch {
-	case h.atOwnPort(r):
+	case h.isAtOwnPort(r):
 		return h.withRequestHost(r, note.GetAddress())
-	case h.underDomain(r) && note.GetShared() == h.sharedOrigin():
+	case h.isUnderDomain(r) && note.GetShared() == h.sharedOrigin():
 		return note.GetAddress()
 	}
 	return ""
@@ -128,9 +128,9 @@ func (h *handler) cspOtherServers(r *http.Request) string {
 	scheme, _, _ := strings.Cut(h.origin(r), ":")
 	hosts := pages.Host(h.origin(r))
 	switch {
-	case h.underDomain(r):
+	case h.isUnderDomain(r):
 		hosts = "*." + pages.Host(h.sharedOrigin())
-	case !h.atOwnPort(r) || strings.HasPrefix(hosts, "["):
+	case !h.isAtOwnPort(r) || strings.HasPrefix(hosts, "["):
 		return ""
 	}
 	return fmt.Sprintf(" %s://%s:*", scheme, hosts)

@@ -122,7 +122,7 @@ func TestForwardedSchemes(t *testing.T) {
 	for says, want := range map[string]bool{
 		"https": true, "wss": true, "HTTPS": true, "https, wss": true, "": false, "ws": false, "https,http": false,
 	} {
-		if site.encrypted(
+		if site.isEncrypted(
 			&http.Request{RemoteAddr: "127.0.0.1:5", Header: http.Header{"X-Forwarded-Proto": {says}}},
 		) != want {
 			t.Errorf("%q: want %t", says, want)
@@ -241,8 +241,8 @@ func TestTicketsAndCookiesOfNames(t *testing.T) {
 func TestTicketsExpire(t *testing.T) {
 	var keys ticketKeys
 	key := keys.rotate()
-	first := seal(key, &device{1})
-	second := seal(key, &device{1})
+	first := encryptCredential(key, &device{1})
+	second := encryptCredential(key, &device{1})
 	keys.rotate()
 	if keys.redeem(first) == nil || keys.redeem(first) != nil || keys.redeem(nil) != nil {
 		t.Error("a ticket of the key before does not work exactly once")

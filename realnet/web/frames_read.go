@@ -22,7 +22,7 @@ import (
 // nulls, enums, signs or unknown fields. FuzzPlainFrame checks that both paths give the same result.
 func readFrame(text []byte, f *wire.ClientFrame) error {
 	r := plainJSON{rest: text}
-	if b := r.message(make([]byte, 0, len(text)), clientFrameFields); !r.failed && len(r.rest) == 0 {
+	if b := r.readMessage(make([]byte, 0, len(text)), clientFrameFields); !r.failed && len(r.rest) == 0 {
 		return wire.Codec{}.Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, f)
 	}
 	return protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(text, f)
@@ -73,8 +73,8 @@ type plainJSON struct {
 	failed bool
 }
 
-// skip consumes token if it comes next, and reports whether it did.
-func (r *plainJSON) skip(token string) (ok bool) {
+// consume consumes token if it comes next, and reports whether it did.
+func (r *plainJSON) consume(token string) (ok bool) {
 	r.rest, ok = bytes.CutPrefix(r.rest, []byte(token))
 	return ok
 }
@@ -84,51 +84,51 @@ func (r *plainJSON) require(ok bool) { r.failed = r.failed || !ok }
 // nextMember reports whether an object or array has another member. It consumes the separating comma or the closing
 // bracket.
 func (r *plainJSON) nextMember(first bool, end string) bool {
-	if r.failed || r.skip(end) {
+	if r.failed || r.consume(end) {
 		return false
 	}
-	r.require(first || r.skip(","))
+	r.require(first || r.consume(","))
 	return !r.failed
 }
 
-func (r *plainJSON) message(b []byte, fields plainFields) []byte {
-	r.require(r.skip("{"))
+func (r *plainJSON) readMessage(b []byte, fields plainFields) []byte {
+	r.require(r.consume("{"))
 	for seen := uint64(0); r.nextMember(seen == 0, "}"); {
-		f, known := fields[string(r.text())]
+		f, known := fields[string(r.readString())]
 		isNewField := known && seen&(1<<f.seenBit) == 0
-		r.require(isNewField && r.skip(":") && (!f.list || r.skip("[")))
+		r.require(isNewField && r.consume(":") && (!f.list || r.consume("[")))
 		seen |= 1 << f.seenBit
 		if !f.list {
-			b = r.value(b, &f)
+			b = r.readValue(b, &f)
 		}
 		for first := true; f.list && r.nextMember(first, "]"); first = false {
-			b = r.value(b, &f)
+			b = r.readValue(b, &f)
 		}
 	}
 	return b
 }
 
-func (r *plainJSON) value(b []byte, f *plainField) []byte {
+func (r *plainJSON) readValue(b []byte, f *plainField) []byte {
 	switch f.kind {
 	case protoreflect.Uint64Kind, protoreflect.Uint32Kind, protoreflect.Int64Kind:
-		n := r.number()
+		n := r.readNumber()
 		r.require(n <= math.MaxUint32 || f.kind != protoreflect.Uint32Kind)
 		return protowire.AppendVarint(protowire.AppendTag(b, f.number, protowire.VarintType), n)
 	case protoreflect.BoolKind:
-		is := r.skip("true")
-		r.require(is || r.skip("false"))
+		is := r.consume("true")
+		r.require(is || r.consume("false"))
 		return protowire.AppendVarint(protowire.AppendTag(b, f.number, protowire.VarintType), protowire.EncodeBool(is))
 	}
 	b = protowire.AppendTag(b, f.number, protowire.BytesType)
 	start := len(b)
 	switch f.kind {
 	case protoreflect.MessageKind:
-		b = r.message(b, f.fields)
+		b = r.readMessage(b, f.fields)
 	case protoreflect.StringKind:
-		b = append(b, r.text()...)
+		b = append(b, r.readString()...)
 	case protoreflect.BytesKind:
 		var err error
-		b, err = base64.StdEncoding.AppendDecode(b, r.text())
+		b, err = base64.StdEncoding.AppendDecode(b, r.readString())
 		r.require(err == nil)
 	default:
 		r.failed = true
@@ -137,9 +137,9 @@ func (r *plainJSON) value(b []byte, f *plainField) []byte {
 	return slices.Insert(b, start, protowire.AppendVarint(length[:0], uint64(len(b)-start))...)
 }
 
-// number reads an integer of up to 18 digits, which can't overflow a 64-bit field. The caller checks the range of
+// readNumber reads an integer of up to 18 digits, which can't overflow a 64-bit field. The caller checks the range of
 // uint32 fields.
-func (r *plainJSON) number() (n uint64) {
+func (r *plainJSON) readNumber() (n uint64) {
 	digits := 0
 	for ; digits < len(r.rest) && '0' <= r.rest[digits] && r.rest[digits] <= '9'; digits++ {
 		n = 10*n + uint64(r.rest[digits]-'0')
@@ -149,8 +149,8 @@ func (r *plainJSON) number() (n uint64) {
 	return n
 }
 
-func (r *plainJSON) text() (text []byte) {
-	r.require(r.skip(`"`))
+func (r *plainJSON) readString() (text []byte) {
+	r.require(r.consume(`"`))
 	text, rest, closed := bytes.Cut(r.rest, []byte(`"`))
 	r.rest = rest
 	for _, c := range text {

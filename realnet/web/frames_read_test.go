@@ -21,7 +21,7 @@ var plainFrames = []string{
 func TestUsualFramesArePlain(t *testing.T) {
 	for _, text := range plainFrames {
 		r := plainJSON{rest: []byte(text)}
-		r.message(nil, clientFrameFields)
+		r.readMessage(nil, clientFrameFields)
 		if r.failed || len(r.rest) > 0 {
 			t.Errorf("%s is left to protojson from %q on", text, r.rest)
 		}

@@ -22,7 +22,7 @@ var (
 
 // Each part, and the root with main.js, is above all layers.
 func mayImport(folder, other string) bool {
-	from, to := slices.Index(layers, folder), slices.Index(layers, other)
+	from, to := slices.Index(eagerLayers, folder), slices.Index(eagerLayers, other)
 	return folder == other || (to >= 0 && (from < 0 || to < from))
 }
 
@@ -33,10 +33,10 @@ func importFaults(sources map[string]string) (faults []string) {
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
 		folder := path.Dir(name)
 		code := comment.ReplaceAllString(sources[name], "")
-		if folder != "." && !slices.Contains(layers, folder) && path.Dir(folder)+"/" != partsFolder {
+		if folder != "." && !slices.Contains(eagerLayers, folder) && path.Dir(folder)+"/" != partsFolder {
 			report("%s is in no layer and no part", name)
 		}
-		if isShared(name) && strings.Contains(code, "export let ") {
+		if isSharedModule(name) && strings.Contains(code, "export let ") {
 			report("%s exports a variable, but other bundles would see only its first value", name)
 		}
 		for _, m := range staticImport.FindAllStringSubmatch(code, -1) {
@@ -89,7 +89,7 @@ func findCycle(imports map[string][]string) []string {
 
 // A file imports only from its own folder and from lower layers, and never in a cycle. Only its loader imports a part.
 func TestPageImports(t *testing.T) {
-	for _, fault := range importFaults(pageSources()) {
+	for _, fault := range importFaults(webAppSources()) {
 		t.Error(fault)
 	}
 }
@@ -114,7 +114,7 @@ func TestPageImportsFindPlantedFaults(t *testing.T) {
 		{"lib/state.js", `export let late = 0;`, "exports a variable"},
 		{"extra/new.js", ``, "in no layer"},
 	} {
-		sources := pageSources()
+		sources := webAppSources()
 		sources[c.file] += c.line
 		if got := importFaults(sources); len(got) != 1 || !strings.Contains(got[0], c.want) {
 			t.Errorf("%s in %s: got %q, want %q", c.line, c.file, got, c.want)

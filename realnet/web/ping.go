@@ -32,21 +32,21 @@ const (
 
 var errNoPong = errors.New("the browser has not answered a ping in time")
 
-// traffic tracks a socket's recent activity and estimates its send backlog.
-type traffic struct {
+// socketTraffic tracks a socket's recent activity and estimates its send backlog.
+type socketTraffic struct {
 	lastRead, lastWrite timestamp // time of the last frame in each direction
 	// drainedAt estimates when everything written so far will have arrived, assuming a rate of minBytesPerSecond.
 	drainedAt timestamp
 }
 
-func (t *traffic) recordWrite(bytes int) {
+func (t *socketTraffic) recordWrite(bytes int) {
 	t.lastWrite.setNow()
 	t.drainedAt.postpone(time.Duration(bytes) * time.Second / minBytesPerSecond)
 }
 
 // mayBeBacklogged reports whether a slow connection could be far behind. If its feed is then closed, the connection is
 // the likely cause, not the server.
-func (t *traffic) mayBeBacklogged() bool { return time.Until(t.drainedAt.get()) > maxBacklog }
+func (t *socketTraffic) mayBeBacklogged() bool { return time.Until(t.drainedAt.get()) > maxBacklog }
 
 // timestamp is a time that is safe for concurrent use.
 type timestamp struct {
@@ -90,7 +90,7 @@ func (m *timestamp) awaitQuiet(ctx context.Context, quiet time.Duration) bool {
 // It pauses the socket's frames while a pong is late and the tab is silent. Further frames would keep the tab on a
 // connection that works in only one direction, whereas silence makes the tab look for another server.
 func pingUntilSilent(
-	ctx context.Context, ping func(context.Context) error, t *traffic, sockets func() int64, pause func(<-chan struct{}),
+	ctx context.Context, ping func(context.Context) error, t *socketTraffic, sockets func() int64, pause func(<-chan struct{}),
 ) error {
 	for t.lastRead.setNow(); t.lastRead.awaitQuiet(ctx, pingInterval(sockets())); t.lastRead.setNow() {
 		backlog := min(max(time.Until(t.drainedAt.get()), 0), maxBacklog)

@@ -37,7 +37,7 @@ func TestSocketEndsWithoutPongs(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), stays)
 			defer cancel()
-			var passed traffic
+			var passed socketTraffic
 			passed.recordWrite(int(c.backlog))
 			for at := 4 * time.Second; at <= c.talks; at += 4 * time.Second {
 				time.AfterFunc(at, passed.lastRead.setNow)
@@ -69,7 +69,7 @@ func TestLatePongPausesFrames(t *testing.T) {
 			_ = pingUntilSilent(ctx, func(ctx context.Context) error {
 				httpbase.Pause(ctx, pong)
 				return ctx.Err()
-			}, new(traffic), func() int64 { return 1 }, func(until <-chan struct{}) {
+			}, new(socketTraffic), func() int64 { return 1 }, func(until <-chan struct{}) {
 				from := time.Since(begin)
 				<-until
 				paused <- fmt.Sprint("from ", from, " to ", time.Since(begin))

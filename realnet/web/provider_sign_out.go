@@ -78,7 +78,7 @@ func (h *handler) signOutAddress(w http.ResponseWriter, r *http.Request) {
 	}
 	if address != "" {
 		http.SetCookie(w, &http.Cookie{Name: h.signOutCookie(r), Value: string(key), Path: "/",
-			HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: h.encrypted(r)})
+			HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: h.isEncrypted(r)})
 	}
 	writeJSON(w, http.StatusOK, object{"address": address})
 }

@@ -12,7 +12,7 @@ import (
 // Only the browser knows its time zone, so it sends its local time as if it were UTC and interprets the dates in the
 // response in the same way.
 func (h *handler) parseSearchFilters(w http.ResponseWriter, r *http.Request) {
-	_, who := h.identify(r)
+	_, who := h.authenticate(r)
 	if who.GetCode() != "" {
 		writeJSON(w, statusOf(who), replyJSON(who))
 		return

@@ -18,7 +18,7 @@ const maxMatchesRequest = 2 << 20
 // serveMatches returns the ranges to highlight in search results, so that the matching rules aren't duplicated in
 // JavaScript. The ranges are pairs of UTF-16 offsets, which is how JavaScript indexes strings.
 func (h *handler) serveMatches(w http.ResponseWriter, r *http.Request) {
-	if _, who := h.identify(r); who.GetCode() != "" {
+	if _, who := h.authenticate(r); who.GetCode() != "" {
 		writeJSON(w, statusOf(who), replyJSON(who))
 		return
 	}

@@ -26,7 +26,7 @@ func (h *handler) contentPolicy(r *http.Request) string {
 	return "default-src 'none'; script-src 'self'; worker-src 'self'; style-src 'self'; manifest-src 'self'; " +
 		"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types service-worker; " +
 		"img-src 'self' blob:" + others + "; media-src 'self' blob:" + others + "; " +
-		"connect-src 'self'" + others + strings.Replace(others, "http", "ws", 1) + "; " + currentPage().scriptPolicy
+		"connect-src 'self'" + others + strings.Replace(others, "http", "ws", 1) + "; " + currentWebApp().scriptPolicy
 }
 
 func (h *handler) setSecurityHeaders(header http.Header, r *http.Request) {
@@ -58,7 +58,7 @@ func preflight(w http.ResponseWriter, _ *http.Request) {
 // checkTransport allows plain HTTP only from this machine, and only with a loopback host name. The host check prevents
 // DNS rebinding, in which another site points its own name at 127.0.0.1 to pass as the web app.
 func (s *Site) checkTransport(r *http.Request) error {
-	if s.encrypted(r) || (s.clientAddr(r).IsLoopback() && isLoopback(r.Host)) {
+	if s.isEncrypted(r) || (s.clientAddr(r).IsLoopback() && isLoopback(r.Host)) {
 		return nil
 	}
 	return errors.New(
@@ -103,9 +103,9 @@ func (h *handler) hasTrustedOrigin(r *http.Request) bool {
 	return origin != "" && (origin == h.origin(r) || origin == h.cfg.URL || h.isMemberOrigin(r, origin))
 }
 
-// encrypted reports whether the browser is using TLS, either directly or up to a trusted proxy. Traefik reports
+// isEncrypted reports whether the browser is using TLS, either directly or up to a trusted proxy. Traefik reports
 // WebSockets as "wss", and some proxies append to X-Forwarded-Proto instead of replacing it.
-func (s *Site) encrypted(r *http.Request) bool {
+func (s *Site) isEncrypted(r *http.Request) bool {
 	schemes := strings.Split(strings.ToLower(r.Header.Get("X-Forwarded-Proto")), ",")
 	plain := func(scheme string) bool { return !slices.Contains([]string{"https", "wss"}, strings.TrimSpace(scheme)) }
 	return r.TLS != nil || (s.isProxy(parseAddr(r.RemoteAddr)) && !slices.ContainsFunc(schemes, plain))

@@ -111,7 +111,7 @@ func TestOnlyProxiesAreBelieved(t *testing.T) {
 	} {
 		r := &http.Request{RemoteAddr: c.peer,
 			Header: http.Header{"X-Forwarded-For": {c.says}, "X-Forwarded-Proto": {"https"}}}
-		if got := fmt.Sprint(site.clientAddr(r), site.encrypted(r)); got != c.want {
+		if got := fmt.Sprint(site.clientAddr(r), site.isEncrypted(r)); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}

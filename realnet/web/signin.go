@@ -40,7 +40,7 @@ func (h *handler) cookieName(r *http.Request) string {
 	if len(cluster) == 0 {
 		cluster = hello.GetCluster()
 	}
-	if h.encrypted(r) {
+	if h.isEncrypted(r) {
 		// The __Host- prefix stops other subdomains from setting this cookie.
 		return fmt.Sprintf("__Host-parley-%.8x", cluster)
 	}
@@ -53,8 +53,8 @@ func (h *handler) setCookie(w http.ResponseWriter, r *http.Request, d *device) {
 	life := -time.Second
 	switch {
 	case d == nil:
-	case h.atOwnName(r):
-		value = seal(h.cookieKey, d)
+	case h.isAtOwnName(r):
+		value = encryptCredential(h.cookieKey, d)
 		life = cookieLifetime
 	default:
 		value = d[:]
@@ -62,7 +62,7 @@ func (h *handler) setCookie(w http.ResponseWriter, r *http.Request, d *device) {
 	}
 	http.SetCookie(w, &http.Cookie{Name: h.cookieName(r), Value: hex.EncodeToString(value), Path: "/",
 		MaxAge:   int(life.Seconds()),
-		HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: h.encrypted(r)})
+		HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: h.isEncrypted(r)})
 }
 
 // deviceOf returns the device in the session cookie of r, or nil if there is no valid cookie.
@@ -75,7 +75,7 @@ func (h *handler) deviceOf(r *http.Request) *device {
 	if err == nil && len(b) == len(device{}) {
 		return (*device)(b)
 	}
-	return unseal(h.cookieKey, b)
+	return decryptCredential(h.cookieKey, b)
 }
 
 // matchesDeviceParam reports whether the "device" parameter of r identifies d, the device in its cookie. They differ if
@@ -84,9 +84,9 @@ func matchesDeviceParam(r *http.Request, d *device) bool {
 	return d != nil && r.URL.Query().Get("device") == hex.EncodeToString(d.id())
 }
 
-// identify authenticates a request. It tries a stale local read first, so that the web app and the cluster view open
+// authenticate authenticates a request. It tries a stale local read first, so that the web app and the cluster view open
 // without a majority. This server may not know a new device yet, so a rejection is confirmed with a linearizable read.
-func (h *handler) identify(r *http.Request) (*device, *wire.Reply) {
+func (h *handler) authenticate(r *http.Request) (*device, *wire.Reply) {
 	d := h.deviceOf(r)
 	if d == nil {
 		return nil, &wire.Reply{Class: wire.Class_CLASS_NOT_APPLIED, Code: string(session.NoSession)}
@@ -102,9 +102,9 @@ func (h *handler) identify(r *http.Request) (*device, *wire.Reply) {
 	return d, h.callWithRetry(r, call)
 }
 
-// session serves the cluster's details, the signed-in user's identity, and whether this server is ready.
-func (h *handler) session(w http.ResponseWriter, r *http.Request) {
-	d, who := h.identify(r)
+// serveSession serves the cluster's details, the signed-in user's identity, and whether this server is ready.
+func (h *handler) serveSession(w http.ResponseWriter, r *http.Request) {
+	d, who := h.authenticate(r)
 	ready := statusOf(who) != http.StatusServiceUnavailable && h.gateway.Ready(r.Context())
 	answer := object{"hello": json.RawMessage(appendServerHelloJSON(nil, h.gateway.Hello())), "code": who.GetCode(),
 		"why": who.GetWhy(), "url": h.cfg.URL,

@@ -20,7 +20,7 @@ import (
 )
 
 // maxSignInStepBytes limits the body of a request that prepares a sign-in or a password reset.
-const maxStepRequest = 1 << 10
+const maxSignInStepBytes = 1 << 10
 
 var (
 	base64Of32Bytes = regexp.MustCompile(`^[\w-]{43}$`)
@@ -33,7 +33,7 @@ func (h *handler) providerAddress(w http.ResponseWriter, r *http.Request) {
 		State, Challenge string
 		Fresh            bool // make the provider ask for the user's credentials again
 	}
-	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxStepRequest)).Decode(&asked)
+	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSignInStepBytes)).Decode(&asked)
 	if err != nil || !base64Of32Bytes.MatchString(asked.State) || !base64Of32Bytes.MatchString(asked.Challenge) {
 		writeJSON(w, http.StatusBadRequest,
 			badRequest(errors.New("want JSON with a state and a challenge, each 32 bytes in base64url")))
@@ -75,7 +75,7 @@ func (h *handler) passkeyChallenge(w http.ResponseWriter, r *http.Request) {
 // authenticatorSeed generates a TOTP seed and its QR code. The seed belongs to no account until a command enrols it.
 func (h *handler) authenticatorSeed(w http.ResponseWriter, r *http.Request) {
 	var asked struct{ Name string }
-	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxStepRequest)).Decode(&asked)
+	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSignInStepBytes)).Decode(&asked)
 	if err != nil || !accountName.MatchString(asked.Name) {
 		writeJSON(w, http.StatusBadRequest, badRequest(errors.New("want JSON with the name of an account")))
 		return

@@ -23,7 +23,7 @@ func TestSignInStepsRefuseBadRequests(t *testing.T) {
 		{"/api/provider", "", "32 bytes"},
 		{"/api/challenge", "", "IP address"},
 		{"/api/authenticator", `{"name":"a?b"}`, "name of an account"},
-		{"/api/authenticator", strings.Repeat(" ", maxStepRequest) + `{"name":"ada"}`, "name of an account"},
+		{"/api/authenticator", strings.Repeat(" ", maxSignInStepBytes) + `{"name":"ada"}`, "name of an account"},
 	} {
 		_, answer := v.request("POST", c.path, c.body)
 		contains(t, answer, c.want)
@@ -39,7 +39,7 @@ func TestPagePaths(t *testing.T) {
 	for _, path := range pagePaths {
 		contains(t, v.want(http.StatusOK, "GET", path+"?code=1", ""), "<title>Parley")
 	}
-	contains(t, pageSources()["worker.js"], "'"+strings.Join(pagePaths, "', '")+"'")
+	contains(t, webAppSources()["worker.js"], "'"+strings.Join(pagePaths, "', '")+"'")
 }
 
 // A follower passes a proof on to the leader. A password alone gets no cookie, and no socket can open a device.

@@ -21,7 +21,7 @@ import (
 var signSeeds = flag.Int("sign-seeds", 0, "worlds of TestSignsFollowTheRule; 0: as many as its tier has")
 
 func signsScript() string {
-	sources := pageSources()
+	sources := webAppSources()
 	return sources["chat/unread.js"] + sources["chat/signs.js"]
 }
 

@@ -37,15 +37,15 @@ func releaseBuffer(b *bytes.Buffer) {
 	}
 }
 
-// relay connects one browser tab's WebSocket to its gateway session.
-type relay struct {
+// tabRelay connects one browser tab's WebSocket to its gateway session.
+type tabRelay struct {
 	ws   *websocket.Conn
 	conn *realnet.GatewayConn
 	// stream is what the WebSocket writes to: conn itself, or a TLS connection on top of it.
 	stream  net.Conn
 	session *realnet.GatewaySession
 	device  *device
-	traffic traffic
+	traffic socketTraffic
 }
 
 // serveSocket serves a browser tab's WebSocket until it closes.
@@ -69,7 +69,7 @@ func (h *handler) serveSocket(w http.ResponseWriter, r *http.Request) {
 	defer h.sockets.Add(-1)
 	ws.SetReadLimit(maxFrame)
 	ctx, end := context.WithCancelCause(r.Context())
-	p := &relay{ws: ws, conn: conn, stream: httpbase.StreamOf(r),
+	p := &tabRelay{ws: ws, conn: conn, stream: httpbase.StreamOf(r),
 		session: h.gateway.Open(ctx, conn, h.clientAddr(r)), device: d}
 	defer p.session.Close()
 	p.traffic.lastWrite.setNow()
@@ -122,14 +122,14 @@ var errMoved = errors.New("the page is to go to another server")
 // writeLastFrame writes the final frame to a tab that should move to another server, and returns errMoved. The frame
 // gives no reason, because that would make any version of the web app search for a server, which costs more than
 // switching to its standby.
-func (p *relay) writeLastFrame(f *wire.ServerFrame, beat *wire.Beat) error {
+func (p *tabRelay) writeLastFrame(f *wire.ServerFrame, beat *wire.Beat) error {
 	last := &wire.ServerFrame{Hello: f.Hello, Attached: f.Attached, Pushes: f.Pushes, Replies: f.Replies, Beat: beat}
 	return cmp.Or(p.writeFrame(last), errMoved)
 }
 
 func isDeviceClosed(c *wire.Closing) bool { return c.GetWhy() == wire.Why_WHY_DEVICE_CLOSED }
 
-func (p *relay) write(frame object) error {
+func (p *tabRelay) write(frame object) error {
 	text, err := json.Marshal(frame)
 	if err != nil {
 		return err
@@ -137,14 +137,14 @@ func (p *relay) write(frame object) error {
 	return p.writeText(func(b []byte) []byte { return append(b, text...) })
 }
 
-func (p *relay) writeFrame(f *wire.ServerFrame) error {
+func (p *tabRelay) writeFrame(f *wire.ServerFrame) error {
 	return p.writeText(func(b []byte) []byte { return appendServerFrameJSON(b, f) })
 }
 
 // writeText writes a text frame (RFC 6455, section 5.2) directly to the connection. It bypasses the WebSocket library,
 // whose locks and buffer add a sixth to the cost of a delivery. This is safe because every frame, including the
 // library's pings and pongs, is a single write.
-func (p *relay) writeText(appendText func([]byte) []byte) error {
+func (p *tabRelay) writeText(appendText func([]byte) []byte) error {
 	const (
 		finalText   = 0x81
 		longestHead = 10
@@ -170,7 +170,7 @@ func (p *relay) writeText(appendText func([]byte) []byte) error {
 
 // readLoop reads frames until an error occurs. After each frame it waits for pending output to drain, so that error
 // replies can't pile up and a tab that writes without reading counts as silent.
-func (p *relay) readLoop() (err error) {
+func (p *tabRelay) readLoop() (err error) {
 	for err == nil {
 		if err = p.read(); err == nil {
 			err = p.conn.Flush()
@@ -181,7 +181,7 @@ func (p *relay) readLoop() (err error) {
 
 // read forwards one frame to the session. It rejects invalid calls itself, because the server would close the session
 // and the web app would retry them forever.
-func (p *relay) read() error {
+func (p *tabRelay) read() error {
 	_, r, err := p.ws.Reader(context.Background())
 	if err != nil {
 		return err

@@ -66,8 +66,8 @@ const emojiPath = "/emoji.json"
 // partsFolder contains one folder for each part of the web app that is loaded on demand.
 const partsFolder = "parts/"
 
-// pageVersion is one built version of the web app, as the server sends it.
-type pageVersion struct {
+// webAppBuild is one built version of the web app, as the server sends it.
+type webAppBuild struct {
 	texts map[string]string // file contents by URL path
 	// scriptPolicy is the Content Security Policy directive that allows the two inline scripts of index.html by hash.
 	scriptPolicy string
@@ -76,7 +76,7 @@ type pageVersion struct {
 var indentation = regexp.MustCompile(`\n +`)
 
 // webAppSources returns the web app's embedded source files by their path below the page directory, such as lib/dom.js.
-func pageSources() map[string]string {
+func webAppSources() map[string]string {
 	sources := map[string]string{}
 	// The files are in memory, so nothing here can fail.
 	_ = fs.WalkDir(embedded, "page", func(name string, e fs.DirEntry, _ error) error {
@@ -90,12 +90,12 @@ func pageSources() map[string]string {
 	return sources
 }
 
-var currentPage = sync.OnceValue(func() pageVersion { return linkPage(bundlePage(api.SourceMapNone)) })
+var currentWebApp = sync.OnceValue(func() webAppBuild { return linkPage(bundlePage(api.SourceMapNone)) })
 
 // bundlePage bundles the web app's embedded sources. It panics if they don't compile, which any test that starts a web
 // server would notice.
 func bundlePage(sourceMap api.SourceMap) map[string]string {
-	sources := pageSources()
+	sources := webAppSources()
 	sources["index.html"] = indentation.ReplaceAllString(sources["index.html"], "\n")
 	bundled, err := bundle(sources, sourceMap)
 	if err != nil {
@@ -106,7 +106,7 @@ func bundlePage(sourceMap api.SourceMap) map[string]string {
 
 // linkPage assigns each file its URL path and inserts those paths into index.html. sources is keyed by path relative to
 // page/.
-func linkPage(sources map[string]string) pageVersion {
+func linkPage(sources map[string]string) webAppBuild {
 	all, _ := json.Marshal(sources) // map keys are sorted, so the hash is deterministic
 	version := fmt.Sprintf("%.8x", sha256.Sum256(all))
 	texts := map[string]string{}
@@ -134,8 +134,8 @@ func linkPage(sources map[string]string) pageVersion {
 			onDemand += tag
 		}
 	}
-	for name := range pageSources() {
-		if isShared(name) {
+	for name := range webAppSources() {
+		if isSharedModule(name) {
 			imports["/"+name] = versionsPath + version + "/" + sharedModule
 		}
 	}
@@ -147,7 +147,7 @@ func linkPage(sources map[string]string) pageVersion {
 		"<!-- modules -->", `<script type="importmap">`+string(importMap)+"</script>",
 		"<!-- on demand -->", onDemand,
 	).Replace(index)
-	return pageVersion{texts, fmt.Sprintf("script-src-elem 'self' '%s' '%s'",
+	return webAppBuild{texts, fmt.Sprintf("script-src-elem 'self' '%s' '%s'",
 		integrityHash(sources["start.js"]), integrityHash(string(importMap)))}
 }
 
@@ -161,7 +161,7 @@ func integrityHash(text string) string {
 var staticFiles = sync.OnceValue(func() map[string]*staticFile {
 	byPath := map[string]*staticFile{}
 	texts := legacyScripts()
-	maps.Copy(texts, currentPage().texts)
+	maps.Copy(texts, currentWebApp().texts)
 	maps.Copy(texts, iconFiles())
 	texts[emojiPath] = emoji.JSON()
 	texts["/emoji-keywords.txt"] = emojiKeywords

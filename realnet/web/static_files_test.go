@@ -40,8 +40,8 @@ func TestPageNamesItsFiles(t *testing.T) {
 
 // index.html links to the files of parts only in its template, so a browser starts without them.
 func TestPartsLoadOnDemand(t *testing.T) {
-	first, template, _ := strings.Cut(currentPage().texts["/index.html"], `<template id="on-demand">`+"\n")
-	for at := range currentPage().texts {
+	first, template, _ := strings.Cut(currentWebApp().texts["/index.html"], `<template id="on-demand">`+"\n")
+	for at := range currentWebApp().texts {
 		if isPart := strings.Contains(at, "/parts/"); strings.Contains(template, at) != isPart ||
 			(isPart && strings.Contains(first, at+`" integrity`)) {
 			t.Errorf("index.html has %s on the wrong side of the template", at)
@@ -66,7 +66,7 @@ func TestEmojiTableIsServed(t *testing.T) {
 	if second := get(first.Header().Get("ETag")); second.Code != http.StatusNotModified {
 		t.Errorf("the second answer is %d", second.Code)
 	}
-	if strings.Contains(currentPage().texts["/index.html"], emojiPath) {
+	if strings.Contains(currentWebApp().texts["/index.html"], emojiPath) {
 		t.Error("index.html names the table")
 	}
 }

@@ -40,8 +40,8 @@ type ticketKeys struct {
 }
 
 type ticketKey struct {
-	key  []byte
-	used map[string]bool
+	key      []byte
+	redeemed map[string]bool
 }
 
 // rotate generates and returns a new key. It discards the older of the two existing keys, which expires its tickets.
@@ -60,24 +60,24 @@ func (t *ticketKeys) redeem(ticket []byte) *device {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, k := range t.keys {
-		if d := unseal(k.key, ticket); d != nil && !k.used[string(ticket)] {
-			k.used[string(ticket)] = true
+		if d := decryptCredential(k.key, ticket); d != nil && !k.redeemed[string(ticket)] {
+			k.redeemed[string(ticket)] = true
 			return d
 		}
 	}
 	return nil
 }
 
-// seal encrypts a device's credential. It returns nil if there is no key.
-func seal(key []byte, d *device) []byte {
+// encryptCredential encrypts a device's credential. It returns nil if there is no key.
+func encryptCredential(key []byte, d *device) []byte {
 	if aead := httpbase.Sealer(key); aead != nil {
 		return aead.Seal(nil, nil, d[:], nil)
 	}
 	return nil
 }
 
-// unseal decrypts a credential. It returns nil unless sealed was encrypted with key.
-func unseal(key, sealed []byte) *device {
+// decryptCredential decrypts a credential. It returns nil unless sealed was encrypted with key.
+func decryptCredential(key, sealed []byte) *device {
 	if aead := httpbase.Sealer(key); aead != nil {
 		if b, err := aead.Open(nil, nil, sealed, nil); err == nil && len(b) == len(device{}) {
 			return (*device)(b)
@@ -110,7 +110,7 @@ type ticket struct {
 // issueTickets serves one single-use ticket per server, with which the browser can obtain a session cookie under that
 // server's host name. As for a WebSocket, the request must name its device in the query.
 func (h *handler) issueTickets(w http.ResponseWriter, r *http.Request) {
-	d, who := h.identify(r)
+	d, who := h.authenticate(r)
 	if who.GetCode() != "" {
 		writeJSON(w, statusOf(who), replyJSON(who))
 		return
@@ -121,7 +121,7 @@ func (h *handler) issueTickets(w http.ResponseWriter, r *http.Request) {
 	}
 	tickets := []ticket{}
 	for _, note := range h.gateway.Pages().View().Notes {
-		if sealed := seal(note.GetTicketKey(), d); sealed != nil && note.GetShared() == h.sharedOrigin() {
+		if sealed := encryptCredential(note.GetTicketKey(), d); sealed != nil && note.GetShared() == h.sharedOrigin() {
 			tickets = append(tickets, ticket{note.GetAddress(), sealed})
 		}
 	}

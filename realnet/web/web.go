@@ -186,7 +186,7 @@ func (s *Site) Serve(ctx context.Context, g *realnet.Gateway) {
 	h := newHandler(s, g, s.url(l.Addr(), g))
 	h.previewer = previewer
 	if s.cert != nil {
-		s.cert.report(g)
+		s.cert.reportStatus(g)
 		watching.Go(func() { s.cert.watch(ctx, g) })
 	}
 	h.listening.Store(true)
@@ -195,7 +195,7 @@ func (s *Site) Serve(ctx context.Context, g *realnet.Gateway) {
 	g.Logger().Info("chat in a browser", "url", h.pageURL, "listen", l.Addr().String())
 	l = g.Limit(l, s.isProxy)
 	if s.cert != nil {
-		l = tls.NewListener(l, s.cert.config())
+		l = tls.NewListener(l, s.cert.tlsConfig())
 	}
 	h.serve(ctx, l)
 }
@@ -260,7 +260,7 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 		BaseURL:        s.baseURL,
 		ClientAddr:     s.clientAddr,
 		Decide:         h.callWithRetry,
-		Download:       h.download,
+		Download:       h.serveDownload,
 		RefuseTransfer: writeFileError,
 	})
 	h.routes.HandleFunc("GET /", serveFile)
@@ -269,7 +269,7 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	h.routes.HandleFunc("OPTIONS /api/", h.sameOriginOnly(preflight))
 	h.routes.HandleFunc("POST /api/tickets", h.sameOriginOnly(h.issueTickets))
 	h.routes.HandleFunc("POST /api/cookie", h.sameOriginOnly(h.redeemTicket))
-	h.routes.HandleFunc("GET /api/session", h.session)
+	h.routes.HandleFunc("GET /api/session", h.serveSession)
 	h.routes.HandleFunc("POST /api/session", h.sameOriginOnly(h.signIn))
 	h.routes.HandleFunc("DELETE /api/session", h.sameOriginOnly(h.forgetDevice))
 	h.routes.HandleFunc("POST /api/provider", h.sameOriginOnly(h.providerAddress))
@@ -284,9 +284,9 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	h.routes.HandleFunc("POST /api/filters", h.sameOriginOnly(h.parseSearchFilters))
 	h.routes.HandleFunc("POST /api/matches", h.sameOriginOnly(h.serveMatches))
 	h.routes.HandleFunc("POST /api/files/check", h.sameOriginOnly(h.withTransfer(h.checkUpload)))
-	h.routes.HandleFunc("POST /api/files", h.sameOriginOnly(h.withTransfer(h.upload)))
-	h.routes.HandleFunc("GET /api/files/{key}", h.blockCrossSiteEmbeds(h.withTransfer(h.download)))
-	h.routes.HandleFunc("GET /api/files/{key}/preview", h.blockCrossSiteEmbeds(h.withTransfer(h.preview)))
+	h.routes.HandleFunc("POST /api/files", h.sameOriginOnly(h.withTransfer(h.serveUpload)))
+	h.routes.HandleFunc("GET /api/files/{key}", h.blockCrossSiteEmbeds(h.withTransfer(h.serveDownload)))
+	h.routes.HandleFunc("GET /api/files/{key}/preview", h.blockCrossSiteEmbeds(h.withTransfer(h.servePreview)))
 	h.routes.HandleFunc("GET /api/cluster", h.serveClusterStatus)
 	h.routes.HandleFunc("POST "+webapi.HooksPath+"{token...}", h.bots.ServeHook)
 	h.routes.HandleFunc("GET "+webapi.HooksPath, webapi.ExplainHook)
@@ -322,7 +322,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.bots.ServeMethod(w, r)
 	case webapi.UploadsWithTicket(r):
 		h.bots.ServeUpload(w, r)
-	case h.atOwnName(r) && !isAPI(r):
+	case h.isAtOwnName(r) && !isAPI(r):
 		// Redirect to the shared name, because a tab on this origin would have a separate outbox.
 		http.Redirect(w, r, h.cfg.URL+r.URL.EscapedPath(), http.StatusTemporaryRedirect)
 	default:
@@ -336,7 +336,7 @@ func isAPI(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, "/api/")
 
 // serveClusterStatus serves the status of all servers to administrators.
 func (h *handler) serveClusterStatus(w http.ResponseWriter, r *http.Request) {
-	_, who := h.identify(r)
+	_, who := h.authenticate(r)
 	switch {
 	case who.GetCode() != "":
 		writeJSON(w, statusOf(who), replyJSON(who))

@@ -111,7 +111,7 @@ func TestPageSize(t *testing.T) {
 	v := visit(t, start(t, Config{}, realnettest.Options{}), 0).with("Accept-Encoding", "gzip")
 	total := 0
 	byPart := map[string]int{}
-	for path := range currentPage().texts {
+	for path := range currentWebApp().texts {
 		answer, body := v.request("GET", path, "")
 		_, inParts, _ := strings.Cut(path, partsFolder)
 		part, _, _ := strings.Cut(inParts, "/")
