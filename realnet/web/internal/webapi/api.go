@@ -85,9 +85,9 @@ type API struct {
 	// use a separate one, so that unauthenticated clients can't delay bots that send the header.
 	parseSlot, anonymousParseSlot chan struct{}
 	// convertSlot admits one large payload at a time, which limits conversion to one CPU and one request's memory.
-	convertSlot chan struct{}
-	dates       dateCache
-	detached    detachedEnvelopes
+	convertSlot       chan struct{}
+	chunkDates        dateCache
+	detachedEnvelopes detachedEnvelopes
 }
 
 // New returns the Web API for a running server.
@@ -117,24 +117,24 @@ func CallsMethod(r *http.Request) bool {
 // apiCall is the state of one Web API request from a bot.
 type apiCall struct {
 	*API
-	r      *http.Request
-	ctx    context.Context
-	held   httpbase.HeldBytes
-	method string
-	args   apiArguments
-	token  string
-	hash   chat.InviteHash
+	r         *http.Request
+	ctx       context.Context
+	heldBytes httpbase.HeldBytes
+	method    string
+	args      apiArguments
+	token     string
+	tokenHash chat.InviteHash
 
 	warnings    []warning
 	isScheduled bool // the message is scheduled, so its mentions can't be resolved yet
 
 	// The remaining fields are filled in from the replica's state on each call of withView.
-	bot     chat.UID
-	botName string
-	level   uint8
-	maxBody int
-	maxPage int // the cluster's page-messages setting
-	options chat.BotOptions
+	bot             chat.UID
+	botName         string
+	level           uint8
+	maxBody         int
+	maxPageMessages int // the cluster's page-messages setting
+	options         chat.BotOptions
 	// caughtUp is set once this server has applied every write that was acknowledged before the request.
 	caughtUp bool
 }
@@ -142,8 +142,8 @@ type apiCall struct {
 // newCall starts a call with the same timeout as a webhook post. The caller must call end.
 func (a *API) newCall(r *http.Request, hash chat.InviteHash) (c *apiCall, end func()) {
 	ctx, cancel := a.cfg.Gateway.WithClusterTimeout(r.Context(), postTimeout)
-	c = &apiCall{API: a, r: r, ctx: ctx, held: httpbase.HeldBytes{Conn: httpbase.ConnOf(r)}, hash: hash}
-	return c, func() { cancel(); c.held.Release() }
+	c = &apiCall{API: a, r: r, ctx: ctx, heldBytes: httpbase.HeldBytes{Conn: httpbase.ConnOf(r)}, tokenHash: hash}
+	return c, func() { cancel(); c.heldBytes.Release() }
 }
 
 // ServeMethod handles a request for which CallsMethod is true.
@@ -185,7 +185,7 @@ func readCall(r *http.Request, method string, held *httpbase.HeldBytes) (body []
 func (c *apiCall) run(method string, body []byte) (object, error) {
 	turns := c.anonymousParseSlot
 	if token := botToken(c.r, ""); token != "" && len(body) > LargePayload {
-		c.hash = trust.TokenHash(token)
+		c.tokenHash = trust.TokenHash(token)
 		turns = c.parseSlot
 		if err := c.withView(func(botView) {}); err != nil {
 			return nil, err
@@ -205,7 +205,7 @@ func (c *apiCall) run(method string, body []byte) (object, error) {
 		return nil, slackError("not_authed", "send the header Authorization: Bearer TOKEN")
 	}
 	c.method = method
-	c.hash = trust.TokenHash(c.token)
+	c.tokenHash = trust.TokenHash(c.token)
 	// A post usually needs no linearizable read first, because Apply validates it.
 	if method != "chat.postMessage" {
 		if err := c.catchUp(); err != nil {
@@ -280,7 +280,7 @@ func (c *apiCall) catchUp() error {
 func (c *apiCall) withView(read func(botView)) error { return c.withViewAt(false, read) }
 
 func (c *apiCall) withViewAt(current bool, read func(botView)) error {
-	code := c.cfg.Gateway.LookAsBot(c.ctx, httpbase.ConnOf(c.r), c.hash, current, func(
+	code := c.cfg.Gateway.LookAsBot(c.ctx, httpbase.ConnOf(c.r), c.tokenHash, current, func(
 		m *replica.Machine, bot chat.UID,
 	) {
 		c.bot = bot
@@ -288,15 +288,15 @@ func (c *apiCall) withViewAt(current bool, read func(botView)) error {
 		c.maxBody = m.Settings().MaxBody
 		c.caughtUp = c.caughtUp || current
 		c.level = m.Chat().Level()
-		c.maxPage = m.Settings().PageMessages
+		c.maxPageMessages = m.Settings().PageMessages
 		c.options = m.BotOptions(bot)
 		read(botView{m.Chat(), m.Sessions(), c.API, bot, c.options})
 	})
 	return errorOfReply(replica.Reply{Code: code})
 }
 
-func (c *apiCall) ask(q replica.Query) (replica.Reply, error) {
-	r := c.cfg.Gateway.AskAsBot(c.ctx, c.hash, q)
+func (c *apiCall) query(q replica.Query) (replica.Reply, error) {
+	r := c.cfg.Gateway.AskAsBot(c.ctx, c.tokenHash, q)
 	return r, errorOfReply(r)
 }
 

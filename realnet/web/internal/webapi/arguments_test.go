@@ -79,10 +79,10 @@ func FuzzAPINames(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		seconds, number, _ := parseTS(text)
-		if s, n, ok := parseTS(tsOf(int64(seconds*1000), number+tsNumbers)); !ok || s != seconds || n != number {
+		if s, n, ok := parseTS(tsOf(int64(seconds*1000), number+tsFractionRange)); !ok || s != seconds || n != number {
 			t.Errorf("%d.%d comes back as %d.%d", seconds, number, s, n)
 		}
-		in, err := v.channel(text)
+		in, err := v.findChannel(text)
 		namesOther := err == nil && in.Partner != v.bot && in.Name != chat.General
 		if namesOther || (text == "UA2" && err != nil) {
 			t.Errorf("it names %+v, %v", in, err)

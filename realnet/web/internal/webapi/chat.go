@@ -29,7 +29,7 @@ func (c *apiCall) submit(key string, cmd chat.Command, refusal error) (replica.R
 
 // submitPost is like submit, but takes a complete replica.Post.
 func (c *apiCall) submitPost(key string, post replica.Post, refusal error) (replica.Reply, error) {
-	post.Hash = c.hash
+	post.Hash = c.tokenHash
 	if send, sends := c.args.retryFingerprint(post.Command); sends && key == "" {
 		post.Key = derivedKey(c.token, send)
 	} else if key == "" {
@@ -39,7 +39,7 @@ func (c *apiCall) submitPost(key string, post replica.Post, refusal error) (repl
 		copy(post.Key[:], sum[:])
 	}
 	if refusal == nil {
-		r, err := c.ask(post)
+		r, err := c.query(post)
 		if send, sends := post.Command.(chat.Send); sends && err == nil {
 			if missed := c.cfg.Gateway.MissedByPost(c.ctx, post.Hash, r.Result.Conversation, send.Body); missed != "" {
 				c.warn(mentionMissed, "not everyone was notified: "+missed)
@@ -50,7 +50,7 @@ func (c *apiCall) submitPost(key string, post replica.Post, refusal error) (repl
 	post.Command = nil
 	post.CheckOnly = true
 	if key != "" && c.bot != 0 && isPermanent(refusal) {
-		if r, err := c.ask(post); err != nil || r.Replayed {
+		if r, err := c.query(post); err != nil || r.Replayed {
 			return r, err
 		}
 	}
@@ -71,7 +71,7 @@ func (d apiDraft) post() replica.Post {
 
 // draftMessage prepares a new message. If thread is not empty, it is the Slack timestamp ID (ts) of a message in the
 // thread to reply to.
-func (c *apiCall) draft(in apiChannel, thread string, text slack.Post, files []chat.File) (apiDraft, error) {
+func (c *apiCall) draftMessage(in apiChannel, thread string, text slack.Post, files []chat.File) (apiDraft, error) {
 	d := apiDraft{in: in}
 	names := (&chat.Attachments{List: files}).Names()
 	body, err := c.finalText(text, d.in, c.maxTextBytes(names))
@@ -113,7 +113,7 @@ func (c *apiCall) draftOfCall(channel, thread, heading string) (apiDraft, error)
 			return apiDraft{}, err
 		}
 	}
-	in, err := c.channel(channel)
+	in, err := c.findChannel(channel)
 	if err != nil || in.Archived {
 		return apiDraft{}, cmp.Or(err, errArchived)
 	}
@@ -128,7 +128,7 @@ func (c *apiCall) draftOfCall(channel, thread, heading string) (apiDraft, error)
 	if heading != "" && text.Text != "" {
 		text = withHeading(heading, text)
 	}
-	return c.draft(in, thread, text, files)
+	return c.draftMessage(in, thread, text, files)
 }
 
 func (c *apiCall) postMessage() (object, error) {
@@ -173,7 +173,7 @@ func (c *apiCall) ephemeralRecipient() (to chat.Person, heading string, err erro
 	}
 	var found bool
 	err = c.withView(func(v botView) {
-		to, found = v.person(v.resolveIDs(c.args["user"])[0])
+		to, found = v.findAccount(v.resolveIDs(c.args["user"])[0])
 		found = found && v.isMember(to.UID, in)
 	})
 	if !found {
@@ -187,7 +187,7 @@ func (c *apiCall) ephemeralRecipient() (to chat.Person, heading string, err erro
 
 // writableChannel finds a conversation that is not archived, and of which the bot is a member.
 func (c *apiCall) writableChannel(text string) (apiChannel, error) {
-	in, err := c.channel(text)
+	in, err := c.findChannel(text)
 	if err == nil && !in.Archived && !in.Member {
 		return in, errNotMember
 	}
@@ -197,12 +197,12 @@ func (c *apiCall) writableChannel(text string) (apiChannel, error) {
 // storedMessageResponse builds the response for a stored message. This server has already applied it, so no majority is
 // needed.
 func (c *apiCall) storedMessageResponse(stored chat.Result) (object, error) {
-	in, _, shown, err := c.showStored(stored.Conversation, stored.Seq)
+	in, _, shown, err := c.formatStoredMessage(stored.Conversation, stored.Seq)
 	shown.Text = c.restoreMentions(shown.Text)
 	return object{"channel": c.channelID(in), "ts": shown.TS, "message": shown}, err
 }
 
-func (c *apiCall) showStored(
+func (c *apiCall) formatStoredMessage(
 	id chat.ConversationID, seq uint64,
 ) (in apiChannel, m chat.Message, _ apiMessage, err error) {
 	if in, err = c.channelByID(id); err == nil {
@@ -221,8 +221,8 @@ func (c *apiCall) showStored(
 // targetMessage finds the message identified by the "channel" argument and by the Slack timestamp ID (ts) in the named
 // argument.
 func (c *apiCall) targetMessage(argument string) (in apiChannel, m chat.Message, err error) {
-	if in, err = c.channel(c.args["channel"]); err == nil {
-		m, err = c.message(in, c.args[argument])
+	if in, err = c.findChannel(c.args["channel"]); err == nil {
+		m, err = c.messageByTS(in, c.args[argument])
 	}
 	if err == nil && m.Unsent() {
 		err = errNoMessage

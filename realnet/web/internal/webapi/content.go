@@ -93,10 +93,10 @@ func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error)
 	if err != nil || ids.isEmpty() {
 		return text, err
 	}
-	wanted := slices.Sorted(maps.Keys(ids.wanted))
+	wanted := slices.Sorted(maps.Keys(ids.wantedIDs))
 	err = c.withViewAt(!c.caughtUp, func(v botView) {
 		for i, number := range v.resolveIDs(wanted[:min(len(wanted), maxLookupBatch)]...) {
-			ids.known[wanted[i]] = v.nameOf(number)
+			ids.namesByID[wanted[i]] = v.nameOf(number)
 		}
 		c.addUserGroups(v.state, v.bot, &ids)
 	})
@@ -115,7 +115,7 @@ func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error)
 func (c *apiCall) finalText(text slack.Post, in apiChannel, most int) (string, error) {
 	mentions := func(string) bool { return true }
 	if len(text.Literals) > 0 && !c.isScheduled {
-		err := c.withViewAt(!c.caughtUp, func(v botView) { mentions = v.state.Mentionable(c.hash, in.Name) })
+		err := c.withViewAt(!c.caughtUp, func(v botView) { mentions = v.state.Mentionable(c.tokenHash, in.Name) })
 		if err != nil {
 			return "", err
 		}
@@ -184,7 +184,7 @@ func (c *apiCall) mergeUnchangedParts(m chat.Message, parts textParts) (textPart
 	if c.options.LegacyAPI || namesOwn == c.args.hasList("attachments") {
 		return parts, nil
 	}
-	r, err := c.ask(replica.FindAttachments{Conversation: m.Conversation, Seq: m.Seq, Written: max(m.Index, m.Edited)})
+	r, err := c.query(replica.FindAttachments{Conversation: m.Conversation, Seq: m.Seq, Written: max(m.Index, m.Edited)})
 	switch old := splitText(m.Text(), int(r.Result.Seq)); {
 	case r.Result.Code == chat.Retry:
 		return parts, errConcurrentEdit

@@ -11,7 +11,7 @@ import (
 	"parley/core/replica"
 )
 
-func (c *apiCall) showChannel(in apiChannel) object {
+func (c *apiCall) formatChannel(in apiChannel) object {
 	shown := object{"id": c.channelID(in), "is_channel": chat.IsRoom(in.Name), "is_im": in.Partner != 0,
 		"is_mpim":    in.Group,
 		"is_private": in.Private || in.Partner != 0, "is_archived": in.Archived, "is_member": in.Member,
@@ -31,8 +31,8 @@ func (c *apiCall) showChannel(in apiChannel) object {
 }
 
 func (c *apiCall) conversationInfo() (object, error) {
-	in, err := c.channel(c.args["channel"])
-	return object{"channel": c.showChannel(in)}, err
+	in, err := c.findChannel(c.args["channel"])
+	return object{"channel": c.formatChannel(in)}, err
 }
 
 // openConversation implements conversations.open. It changes nothing, because a conversation is created by its first
@@ -47,7 +47,7 @@ func (c *apiCall) openConversation() (object, error) {
 	var in apiChannel
 	var refusal error
 	err := c.withView(func(v botView) { in, refusal = v.conversationWith(v.resolveIDs(users...)) })
-	return object{"channel": c.showChannel(in), "already_open": in.ID != 0},
+	return object{"channel": c.formatChannel(in), "already_open": in.ID != 0},
 		cmp.Or(err, remapError(refusal, "channel_not_found", "user_not_found"))
 }
 
@@ -69,7 +69,7 @@ func (c *apiCall) listConversations() (object, error) { return c.listConversatio
 
 // userConversations lists the bot's conversations, or those of another user that the bot can see.
 func (c *apiCall) userConversations() (object, error) {
-	p, err := c.account(cmp.Or(c.args["user"], c.userID(c.bot)))
+	p, err := c.findAccount(cmp.Or(c.args["user"], c.userID(c.bot)))
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func (c *apiCall) listConversationsOf(member chat.UID) (object, error) {
 	lastShown := ""
 	for cursor := cmp.Or(page.after, string(activeRooms)); cursor != ""; {
 		list := cursor[0]
-		part, err := c.listPart(list, cursor[1:])
+		part, err := c.readListPage(list, cursor[1:])
 		if err != nil {
 			return nil, err
 		}
@@ -100,14 +100,14 @@ func (c *apiCall) listConversationsOf(member chat.UID) (object, error) {
 		}
 		for i, sum := range part.Conversations {
 			cursor = cursorAfter(list, sum)
-			if lacks[i] || !filter.keeps(list, sum) {
+			if lacks[i] || !filter.matches(list, sum) {
 				continue
 			}
 			// Return a full page only after finding one more item, so that its cursor never leads to an empty page.
 			if len(shown) == page.limit {
 				return page.response("channels", shown, lastShown), nil
 			}
-			shown = append(shown, c.showChannel(apiChannel{Summary: sum}))
+			shown = append(shown, c.formatChannel(apiChannel{Summary: sum}))
 			lastShown = cursor
 		}
 		if !part.More {
@@ -147,7 +147,7 @@ func (args apiArguments) conversationFilter() (conversationFilter, error) {
 	return conversationFilter{types: types, excludeArchived: args.flag("exclude_archived")}, nil
 }
 
-func (f conversationFilter) keeps(list byte, sum chat.Summary) bool {
+func (f conversationFilter) matches(list byte, sum chat.Summary) bool {
 	kind, _ := apiChannel{Summary: sum}.kind()
 	wantedType := slices.Contains(f.types, kind)
 	excluded := sum.Archived && f.excludeArchived
@@ -172,7 +172,7 @@ func startOfNextList(list byte) string {
 	return string(list+1) + "0"
 }
 
-func (c *apiCall) listPart(list byte, after string) (*replica.Listing, error) {
+func (c *apiCall) readListPage(list byte, after string) (*replica.Listing, error) {
 	var q replica.Query
 	switch id, err := strconv.ParseUint(after, 10, 63); {
 	case list == activeRooms:
@@ -184,22 +184,22 @@ func (c *apiCall) listPart(list byte, after string) (*replica.Listing, error) {
 	default:
 		return nil, errBadCursor
 	}
-	r, err := c.ask(q)
+	r, err := c.query(q)
 	return r.Listing, err
 }
 
-func (c *apiCall) members() (object, error) {
-	in, err := c.channel(c.args["channel"])
+func (c *apiCall) listMembers() (object, error) {
+	in, err := c.findChannel(c.args["channel"])
 	page, badPage := c.args.page(fmt.Sprint(c.method, in.ID), 100)
 	if err := cmp.Or(err, badPage); err != nil {
 		return nil, err
 	}
 	ids := []string{}
 	if in.Partner != 0 || in.ID == 0 {
-		for _, number := range append(in.others, uint64(c.bot), uint64(cmp.Or(in.Partner, c.bot))) {
+		for _, number := range append(in.otherMembers, uint64(c.bot), uint64(cmp.Or(in.Partner, c.bot))) {
 			ids = append(ids, c.userID(chat.UID(number)))
 		}
-	} else if r, err := c.ask(replica.ListMembers{Room: in.where()}); err != nil {
+	} else if r, err := c.query(replica.ListMembers{Room: in.where()}); err != nil {
 		return nil, err
 	} else {
 		for _, m := range r.Listing.Members {

@@ -39,7 +39,7 @@ func subscriptionFor(in apiChannel, mention bool) chat.EventSet {
 // findForEvent looks up a conversation for an event. If the bot has since lost access, it returns an unnamed private
 // room.
 func (v botView) findForEvent(id chat.ConversationID) apiChannel {
-	in, lost := v.find(chat.Where{ID: id})
+	in, lost := v.findConversation(chat.Where{ID: id})
 	if lost != nil {
 		return apiChannel{Summary: chat.Summary{ID: id, Private: true}}
 	}
@@ -59,9 +59,9 @@ func (o backlogCutoff) excludes(options chat.BotOptions, m *chat.Message, edit u
 	return (tooOld && cmp.Or(edit, m.Index) <= o.position) || (edit != 0 && !options.EditEvents)
 }
 
-// events returns the events that the bot subscribes to for a new message or, if edit is not 0, for the edit at that log
+// eventsForMessage returns the events that the bot subscribes to for a new message or, if edit is not 0, for the edit at that log
 // position. The bot's own messages produce no events, and a mention can produce two.
-func (c *apiCall) events(m chat.Message, edit uint64, opened backlogCutoff) ([]apiEvent, error) {
+func (c *apiCall) eventsForMessage(m chat.Message, edit uint64, opened backlogCutoff) ([]apiEvent, error) {
 	var options chat.BotOptions
 	var in apiChannel
 	err := c.withView(func(v botView) {

@@ -11,27 +11,27 @@ import (
 	"parley/core/chat"
 )
 
-// upload finds one of the bot's files by its upload key.
-func (v botView) upload(key uint64) (chat.PlacedFile, bool) {
+// findUpload finds one of the bot's files by its upload key.
+func (v botView) findUpload(key uint64) (chat.PlacedFile, bool) {
 	return v.state.FindFile(v.bot, v.state.FileOfUpload(v.bot, key))
 }
 
-// file finds a file by its file ID, its upload ID, or the key in a link to it.
-func (v botView) file(text string) (chat.PlacedFile, bool) {
+// findFile finds a file by its file ID, its upload ID, or the key in a link to it.
+func (v botView) findFile(text string) (chat.PlacedFile, bool) {
 	if key, ok := chat.ParseFileKey(text); ok {
 		f, found := v.state.FindFile(v.bot, key.ID)
 		return f, found && f.Key() == key
 	}
 	number := v.api.ids.Number(text)
-	if f, found := v.upload(number); found {
+	if f, found := v.findUpload(number); found {
 		return f, true
 	}
 	return v.state.FindFile(v.bot, chat.FileID(number))
 }
 
-// showFile returns Slack's file object for f. The permalink is the web app's URL for the file, which works for users
+// formatFile returns Slack's file object for f. The permalink is the web app's URL for the file, which works for users
 // who may read it.
-func (c *apiCall) showFile(f chat.File, owner chat.UID, title string) object {
+func (c *apiCall) formatFile(f chat.File, owner chat.UID, title string) object {
 	url := c.cfg.BaseURL(c.r) + FilesPath + f.Key().String()
 	mediaType, fileType := typesOf(f)
 	return object{"id": c.ids.ID('F', uint64(f.ID)), "name": f.Name, "title": cmp.Or(title, f.Name), "size": f.Size,
@@ -43,11 +43,11 @@ func (c *apiCall) showFile(f chat.File, owner chat.UID, title string) object {
 func (c *apiCall) fileInfo() (object, error) {
 	var f chat.PlacedFile
 	var found bool
-	err := c.withView(func(v botView) { f, found = v.file(c.args["file"]) })
+	err := c.withView(func(v botView) { f, found = v.findFile(c.args["file"]) })
 	if !found {
 		return nil, cmp.Or(err, slackError("file_not_found", ""))
 	}
-	shown := c.showFile(f.File, f.Owner, "")
+	shown := c.formatFile(f.File, f.Owner, "")
 	shown["id"] = c.args["file"]
 	shown["created"] = 0
 	shown["timestamp"] = 0
@@ -64,7 +64,7 @@ func (c *apiCall) fileInfo() (object, error) {
 
 // addShare adds details of the message that the file is attached to.
 func (c *apiCall) addShare(shown object, f chat.PlacedFile) error {
-	in, m, message, err := c.showStored(f.Conversation, f.Seq)
+	in, m, message, err := c.formatStoredMessage(f.Conversation, f.Seq)
 	if err != nil {
 		return err
 	}
@@ -98,18 +98,18 @@ func titleLines(named []namedFile, files []chat.File) string {
 	var lines []string
 	for i, f := range files {
 		if title := chat.CleanLine(named[i].Title, maxNameBytes); title != "" && chat.FileName(title) != f.Name {
-			lines = append(lines, "*"+title+endOfTitle(f))
+			lines = append(lines, "*"+title+titleSuffix(f))
 		}
 	}
 	return strings.Join(lines, "\n")
 }
 
-func endOfTitle(f chat.File) string { return "* (" + f.Name + ")" }
+func titleSuffix(f chat.File) string { return "* (" + f.Name + ")" }
 
 // titleIn returns the title of a file from its message's title lines, or "".
 func titleIn(m *chat.Message, f chat.File) string {
 	for line := range strings.SplitSeq(m.Body, "\n") {
-		if title, ok := strings.CutSuffix(line, endOfTitle(f)); ok && m.Program && strings.HasPrefix(title, "*") {
+		if title, ok := strings.CutSuffix(line, titleSuffix(f)); ok && m.Program && strings.HasPrefix(title, "*") {
 			return title[1:]
 		}
 	}
@@ -144,7 +144,7 @@ func (c *apiCall) linkedFiles(in apiChannel, most int) (files []chat.File, _ err
 	}
 	err := c.withViewAt(!c.caughtUp, func(v botView) {
 		for _, text := range references {
-			switch f, found := v.file(text); {
+			switch f, found := v.findFile(text); {
 			case found && (slices.Contains(files, f.File) || (f.Conversation != 0 && f.Conversation == in.ID)):
 			case found && f.Conversation == 0 && len(files) < most:
 				files = append(files, f.File)

@@ -50,7 +50,7 @@ func (c *apiCall) beginUpload() (object, error) {
 		return nil, slackError("invalid_arguments", "want a filename, and a length above 0")
 	}
 	t := apiTicket{Key: rand.Uint64() | 1, Size: size, Name: chat.FileName(c.args["filename"])}
-	err = c.cfg.Gateway.MayUpload(c.ctx, httpbase.ConnOf(c.r), botCaller(c.hash), t.Key, size)
+	err = c.cfg.Gateway.MayUpload(c.ctx, httpbase.ConnOf(c.r), botCaller(c.tokenHash), t.Key, size)
 	return object{"upload_url": c.ticketURL(uploadPath, t, time.Hour), "file_id": c.ids.ID('F', t.Key)},
 		errorOfTransfer(err)
 }
@@ -149,7 +149,7 @@ func (c *apiCall) completeUpload() (object, error) {
 		shown[i] = object{}
 		// A retry succeeds even if the files can no longer be found.
 		if files != nil {
-			shown[i] = c.showFile(files[i], c.bot, "")
+			shown[i] = c.formatFile(files[i], c.bot, "")
 		}
 		shown[i]["id"] = named[i].ID
 		shown[i]["title"] = named[i].Title
@@ -168,7 +168,7 @@ func (args apiArguments) describesMessage() bool {
 func (c *apiCall) findUploads(named []namedFile) (files []chat.File, _ error) {
 	err := c.withView(func(v botView) {
 		for _, n := range named {
-			if f, ok := v.upload(c.ids.Number(n.ID)); ok {
+			if f, ok := v.findUpload(c.ids.Number(n.ID)); ok {
 				files = append(files, f.File)
 			}
 		}
@@ -191,7 +191,7 @@ func (c *apiCall) shareFiles(channels string, named []namedFile, files []chat.Fi
 		return err
 	}
 	send := func(key string, in apiChannel, files []chat.File) error {
-		d, err := c.draft(in, c.args["thread_ts"], text, files)
+		d, err := c.draftMessage(in, c.args["thread_ts"], text, files)
 		_, err = c.submitPost(key, d.post(), err)
 		return err
 	}
@@ -292,7 +292,7 @@ func (c *apiCall) copyFiles(files []chat.File, purpose string) (copies []chat.Fi
 		var original, copied chat.PlacedFile
 		err := c.withView(func(v botView) {
 			original, _ = v.state.FindFile(v.bot, f.ID)
-			copied, _ = v.upload(key)
+			copied, _ = v.findUpload(key)
 		})
 		if original.Conversation != 0 {
 			err = slackError("file_not_found", "it has been sent already")
@@ -313,7 +313,7 @@ func (c *apiCall) copyFiles(files []chat.File, purpose string) (copies []chat.Fi
 func (c *apiCall) copyFile(f chat.File, key uint64) (chat.File, error) {
 	ctx := c.r.Context()
 	conn := httpbase.ConnOf(c.r)
-	bot := botCaller(c.hash)
+	bot := botCaller(c.tokenHash)
 	source, err := c.cfg.Gateway.OpenFile(ctx, conn, bot, f.ID)
 	if err != nil {
 		return f, errorOfTransfer(err)

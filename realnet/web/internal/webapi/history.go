@@ -14,14 +14,14 @@ import (
 	"parley/realnet/wire"
 )
 
-// tsNumbers is the range of the fractional part of a ts, Slack's message ID. A ts consists of the message's date in
+// tsFractionRange is the range of the fractional part of a ts, Slack's message ID. A ts consists of the message's date in
 // seconds and the last six digits of its sequence number, so it never changes and can be resolved without an index.
 // Exports use a date-based ts, which isn't suitable here because later messages can change it, but calls may still pass
 // one.
-const tsNumbers = 1_000_000
+const tsFractionRange = 1_000_000
 
 func tsOf(dateMs int64, seq uint64) string {
-	return fmt.Sprintf("%010d.%06d", max(dateMs, 0)/1000, seq%tsNumbers)
+	return fmt.Sprintf("%010d.%06d", max(dateMs, 0)/1000, seq%tsFractionRange)
 }
 
 // parseTS parses a Slack timestamp ID (ts) or a time in seconds. Trailing zeros may be missing, because some programs
@@ -42,9 +42,9 @@ func (c *apiCall) readHistory(in apiChannel, q replica.History) (*replica.Thread
 	if in.ID == 0 {
 		return &replica.Thread{}, nil
 	}
-	r, err := c.ask(q)
+	r, err := c.query(q)
 	for i := 0; err == nil && i < len(r.Thread.Messages); i++ {
-		c.held.Add(len(r.Thread.Messages[i].Body))
+		c.heldBytes.Add(len(r.Thread.Messages[i].Body))
 	}
 	return r.Thread, err
 }
@@ -59,7 +59,7 @@ func (c *apiCall) messageAt(in apiChannel, seq uint64) (chat.Message, error) {
 
 // messageByTS finds a message by its Slack timestamp ID (ts). It accepts this API's format, and falls back to the
 // date-based format of Slack and of exports.
-func (c *apiCall) message(in apiChannel, ts string) (chat.Message, error) {
+func (c *apiCall) messageByTS(in apiChannel, ts string) (chat.Message, error) {
 	seconds, millionths, ok := parseTS(ts)
 	if !ok {
 		return chat.Message{}, errNoMessage
@@ -80,8 +80,8 @@ func dateOfTS(seconds, millionths uint64) int64 { return int64(seconds*1000 + mi
 // messageBySeqTS finds a message by a Slack timestamp ID (ts) whose fraction holds the last digits of the message's
 // sequence number. The seconds must match too, so that a ts from before a restore can't resolve to a new message.
 func (c *apiCall) messageBySeqTS(in apiChannel, seconds, millionths uint64) (chat.Message, error) {
-	for millions := int64(in.Last / tsNumbers); millions >= 0 && millionths < tsNumbers; millions-- {
-		seq := uint64(millions)*tsNumbers + millionths
+	for millions := int64(in.Last / tsFractionRange); millions >= 0 && millionths < tsFractionRange; millions-- {
+		seq := uint64(millions)*tsFractionRange + millionths
 		if seq < in.First || seq > in.Last {
 			continue
 		}
@@ -109,7 +109,7 @@ func unambiguousMessageAt(dateMs int64, seq uint64, around []chat.Message) (chat
 
 // threadRoot finds the first message of a thread by the ts of any of its messages.
 func (c *apiCall) threadRoot(in apiChannel, ts string) (chat.Message, error) {
-	m, err := c.message(in, ts)
+	m, err := c.messageByTS(in, ts)
 	if err == nil && m.Placement != chat.InConversation {
 		m, err = c.messageAt(in, m.ReplyTo)
 	}
@@ -118,7 +118,7 @@ func (c *apiCall) threadRoot(in apiChannel, ts string) (chat.Message, error) {
 
 // resolveBoundary converts the "oldest" or "latest" argument to a cut, which is a position between two messages. If the
 // argument identifies a message, side says whether the cut is before or after it.
-func (c *apiCall) boundary(t timeline, argument string, side side, unset cut) (cut, error) {
+func (c *apiCall) resolveBoundary(t timeline, argument string, side side, unset timelineCut) (timelineCut, error) {
 	seconds, millionths, ok := parseTS(cmp.Or(c.args[argument], "0"))
 	if !ok {
 		return unset, slackError("invalid_ts_"+argument, "")
@@ -160,22 +160,22 @@ type boundaryCandidate struct {
 // historyRange is the range of messages that a call requests.
 type historyRange struct {
 	apiPage
-	window
+	timelineWindow
 	cursor uint64 // sequence number at the end of the previous page, or 0
 }
 
-// forwardMark is the cursor prefix for a history that is read from oldest to newest.
-const forwardMark = "+"
+// forwardCursorPrefix is the cursor prefix for a history that is read from oldest to newest.
+const forwardCursorPrefix = "+"
 
 func (c *apiCall) parseRange() (s historyRange, err error) {
-	in, err := c.channel(c.args["channel"])
+	in, err := c.findChannel(c.args["channel"])
 	if err != nil {
 		return s, err
 	}
 	if s.apiPage, err = c.args.page(fmt.Sprint(c.method, in.ID), 100); err != nil {
 		return s, err
 	}
-	if s.cursor, err = strconv.ParseUint(strings.TrimPrefix(cmp.Or(s.after, "0"), forwardMark), 10, 63); err != nil {
+	if s.cursor, err = strconv.ParseUint(strings.TrimPrefix(cmp.Or(s.after, "0"), forwardCursorPrefix), 10, 63); err != nil {
 		return s, errBadCursor
 	}
 	if s.timeline, err = c.timeline(in); err != nil {
@@ -187,24 +187,24 @@ func (c *apiCall) parseRange() (s historyRange, err error) {
 		oldest = before
 		latest = after
 	}
-	if s.from, err = c.boundary(s.timeline, "oldest", oldest, s.start()); err != nil {
+	if s.from, err = c.resolveBoundary(s.timeline, "oldest", oldest, s.start()); err != nil {
 		return s, err
 	}
-	s.to, err = c.boundary(s.timeline, "latest", latest, s.end())
-	s.limit = min(s.limit, c.maxPage)
+	s.to, err = c.resolveBoundary(s.timeline, "latest", latest, s.end())
+	s.limit = min(s.limit, c.maxPageMessages)
 	return s, err
 }
 
-// history implements conversations.history. Each page lists the newest message first. If only "oldest" is given,
+// listHistory implements conversations.history. Each page lists the newest message first. If only "oldest" is given,
 // pagination starts there and moves forward, unless the bot has the legacy-api setting.
-func (c *apiCall) history() (object, error) {
+func (c *apiCall) listHistory() (object, error) {
 	s, err := c.parseRange()
 	if err != nil {
 		return nil, err
 	}
 	s.forward = s.from != s.start() && s.to == s.end() && !c.options.LegacyAPI
 	if s.cursor != 0 {
-		s.forward = strings.HasPrefix(s.after, forwardMark)
+		s.forward = strings.HasPrefix(s.after, forwardCursorPrefix)
 		if err := s.skipThrough(s.cursor); err != nil {
 			return nil, err
 		}
@@ -221,15 +221,15 @@ func (c *apiCall) history() (object, error) {
 	if s.forward {
 		slices.Reverse(list)
 		if next != "" {
-			next = forwardMark + next
+			next = forwardCursorPrefix + next
 		}
 	}
 	return c.rangeResponse(s, list, next)
 }
 
-// replies implements conversations.replies. It lists replies in thread order, and the first page starts with the
+// listReplies implements conversations.replies. It lists replies in thread order, and the first page starts with the
 // thread's root.
-func (c *apiCall) replies() (object, error) {
+func (c *apiCall) listReplies() (object, error) {
 	s, err := c.parseRange()
 	if err != nil {
 		return nil, err
@@ -252,8 +252,8 @@ func (s historyRange) repliesTo(root uint64) (list []chat.Message, next string, 
 	done := s.cursor
 	end := s.in.Last + 1
 	if len(s.unorderedRuns) == 0 {
-		done = max(done, s.from.next-1)
-		end = s.to.next
+		done = max(done, s.from.nextSeq-1)
+		end = s.to.nextSeq
 	}
 	for reads := range maxReads {
 		page, err := s.c.readHistory(s.in, replica.History{Root: root, After: done, Limit: pageSize(s.limit, reads)})
@@ -261,7 +261,7 @@ func (s historyRange) repliesTo(root uint64) (list []chat.Message, next string, 
 			return nil, "", err
 		}
 		for _, m := range page.Messages {
-			if m.Seq != root && s.has(m) && !isDeletedWithoutReplies(&m) {
+			if m.Seq != root && s.contains(m) && !isDeletedWithoutReplies(&m) {
 				if len(list) == s.limit {
 					return list, fmt.Sprint(done), nil
 				}
@@ -389,7 +389,7 @@ func (c *apiCall) formatMessage(m *chat.Message, idOf func(name string) string) 
 		shown.Edited = object{"user": shown.User, "ts": shown.TS}
 	}
 	for _, f := range cmp.Or(m.Files, &chat.Attachments{}).List {
-		shown.Files = append(shown.Files, c.showFile(f, m.Author, titleIn(m, f)))
+		shown.Files = append(shown.Files, c.formatFile(f, m.Author, titleIn(m, f)))
 	}
 	a := cmp.Or(m.Activity, &chat.Activity{})
 	if a.Replies > 0 {

@@ -92,7 +92,7 @@ var payloads = []struct{ sender, contentType, body, to, text string }{ // text "
 // Each sender's way to post gives its text.
 func TestPayloadsOfSenders(t *testing.T) {
 	imported := newSlackIDs()
-	imported.known = map[string]string{"U1": "ada", "C1": "#ops"}
+	imported.namesByID = map[string]string{"U1": "ada", "C1": "#ops"}
 	for _, p := range payloads {
 		m, err := readPayload(p.contentType, []byte(p.body), imported.names(), chat.BotOptions{})
 		text := chat.Disarm(m.text.Text, m.text.Literals, MaxPayload, func(string) bool { return true })

@@ -95,7 +95,7 @@ func (a *API) ServeHook(w http.ResponseWriter, r *http.Request) {
 		tryAgain(fmt.Sprintf("the request has not arrived whole within %v", httpbase.RequestWithin), 0).write(w,
 			r, false)
 	default:
-		a.recordHookRejection(r, a.post(r, data)).write(w, r, true)
+		a.recordHookRejection(r, a.handleHookPost(r, data)).write(w, r, true)
 	}
 }
 
@@ -110,9 +110,9 @@ func readBoundedBody(r *http.Request, held *httpbase.HeldBytes) (body []byte, fi
 
 func hookToken(r *http.Request) string { return strings.TrimSuffix(r.PathValue("token"), "/") }
 
-// post converts and submits a webhook payload. It returns when the message is committed or rejected, or after
+// handleHookPost converts and submits a webhook payload. It returns when the message is committed or rejected, or after
 // postTimeout.
-func (a *API) post(r *http.Request, body []byte) hookResponse {
+func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 	token := hookToken(r)
 	if token == "" || strings.Contains(token, "/") {
 		return noService
@@ -140,7 +140,7 @@ func (a *API) post(r *http.Request, body []byte) hookResponse {
 	read := func() (hookMessage, error) {
 		return readPayload(r.Header.Get("Content-Type"), body, ids.names(), sender)
 	}
-	m, err := a.convert(ctx, len(body), read)
+	m, err := a.convertPayload(ctx, len(body), read)
 	dependsOnSender := m.mentionsOff && len(m.text.Literals) > 0
 	if err == nil && (dependsOnSender || !ids.isEmpty()) {
 		if checked := send(replica.Post{CheckOnly: true}); checked.status != http.StatusOK {
@@ -150,7 +150,7 @@ func (a *API) post(r *http.Request, body []byte) hookResponse {
 		if err != nil || a.lookUpForHook(ctx, &ids) != nil {
 			return tryAgain("the server reaches no majority", 0)
 		}
-		m, err = a.convert(ctx, len(body), read)
+		m, err = a.convertPayload(ctx, len(body), read)
 	}
 	to := m.to
 	text := m.text
@@ -189,7 +189,7 @@ func (a *API) post(r *http.Request, body []byte) hookResponse {
 // lookUpForHook resolves the Slack IDs in a webhook's text and stores their names in ids.known.
 func (a *API) lookUpForHook(ctx context.Context, ids *slackIDs) error {
 	return a.cfg.Gateway.Look(ctx, func(s *chat.State) {
-		ids.known = s.ImportedNames(ids.wanted)
+		ids.namesByID = s.ImportedNames(ids.wantedIDs)
 		a.addUserGroups(s, 0, ids)
 	})
 }
@@ -211,7 +211,7 @@ func (a *API) warningFor(text slack.Post, body string, ids slackIDs) string {
 	return strings.Join(words, ",")
 }
 
-func (a *API) convert(ctx context.Context, size int, read func() (hookMessage, error)) (hookMessage, error) {
+func (a *API) convertPayload(ctx context.Context, size int, read func() (hookMessage, error)) (hookMessage, error) {
 	if size > LargePayload {
 		select {
 		case a.convertSlot <- struct{}{}:

@@ -26,7 +26,7 @@ func (c *apiCall) reactionsOf() (object, error) {
 		c.warn("argument_ignored", fmt.Sprintf("even with full, a reaction names only its first %d users",
 			chat.MaxShownReactors))
 	}
-	items, err := c.showItems(in, m)
+	items, err := c.formatItems(in, m)
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +34,7 @@ func (c *apiCall) reactionsOf() (object, error) {
 }
 
 func (c *apiCall) listPins() (object, error) {
-	in, err := c.channel(c.args["channel"])
+	in, err := c.findChannel(c.args["channel"])
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +42,7 @@ func (c *apiCall) listPins() (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	items, err := c.showItems(in, pinned...)
+	items, err := c.formatItems(in, pinned...)
 	if err != nil {
 		return nil, err
 	}
@@ -63,13 +63,13 @@ func (c *apiCall) pinnedIn(in apiChannel) (pinned []chat.Message, _ error) {
 			c.warn("too_many_pins", fmt.Sprintf("only the newest %d pinned messages are listed", len(pinned)))
 			break
 		}
-		r, err := c.ask(q)
+		r, err := c.query(q)
 		if err != nil {
 			return nil, err
 		}
 		for _, hit := range r.Found.Hits {
 			if m := hit.Message; m.Activity != nil && m.Activity.PinnedBy != "" { // it may have just been unpinned
-				c.held.Add(len(m.Body))
+				c.heldBytes.Add(len(m.Body))
 				pinned = append(pinned, m)
 			}
 		}
@@ -78,7 +78,7 @@ func (c *apiCall) pinnedIn(in apiChannel) (pinned []chat.Message, _ error) {
 	return pinned, nil
 }
 
-func (c *apiCall) showItems(in apiChannel, list ...chat.Message) ([]object, error) {
+func (c *apiCall) formatItems(in apiChannel, list ...chat.Message) ([]object, error) {
 	shown, err := c.formatMessages(in, list...)
 	items := make([]object, len(shown))
 	for i, message := range shown {

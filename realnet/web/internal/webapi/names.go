@@ -22,7 +22,7 @@ func (a *API) userID(uid chat.UID) string { return a.ids.ID('U', uint64(uid)) }
 type apiChannel struct {
 	chat.Summary
 	// otherMembers lists the members, except the bot, of a group DM that has no messages and therefore no ID yet.
-	others []uint64
+	otherMembers []uint64
 	// byID is set if the caller identified the conversation by ID, so that another one that reuses its name must not
 	// match.
 	byID bool
@@ -35,7 +35,7 @@ func (a *API) channelID(in apiChannel) string {
 	case in.Partner != 0:
 		return a.ids.ID('D', uint64(in.Partner))
 	case in.ID == 0:
-		return a.ids.ListID('G', in.others)
+		return a.ids.ListID('G', in.otherMembers)
 	case in.Private:
 		return a.ids.ID('G', uint64(in.ID))
 	}
@@ -90,14 +90,14 @@ func (v botView) resolveIDs(ids ...string) []uint64 {
 	return numbers
 }
 
-// person finds an account that has not been deleted.
-func (v botView) person(number uint64) (chat.Person, bool) {
+// findAccount finds an account that has not been deleted.
+func (v botView) findAccount(number uint64) (chat.Person, bool) {
 	p, ok := v.state.Person(v.bot, v.state.ShownName(chat.UID(number)))
 	return p, ok && uint64(p.UID) == number
 }
 
-// channel resolves the ID of a conversation or user, or a name in the form that webhooks accept.
-func (v botView) channel(text string) (apiChannel, error) {
+// findChannel resolves the ID of a conversation or user, or a name in the form that webhooks accept.
+func (v botView) findChannel(text string) (apiChannel, error) {
 	if text = strings.TrimSpace(text); text == "" || len(text) > maxNameBytes {
 		return apiChannel{}, errNoChannel
 	}
@@ -109,7 +109,7 @@ func (v botView) channel(text string) (apiChannel, error) {
 	}
 	name := conversationOf(text)
 	if chat.IsRoom(name) {
-		return v.find(chat.Where{Name: name})
+		return v.findConversation(chat.Where{Name: name})
 	}
 	var people []uint64
 	for one := range strings.SplitSeq(name, ",") {
@@ -119,7 +119,7 @@ func (v botView) channel(text string) (apiChannel, error) {
 	return v.conversationWith(people)
 }
 
-func (v botView) find(w chat.Where) (apiChannel, error) {
+func (v botView) findConversation(w chat.Where) (apiChannel, error) {
 	sum, code := v.state.Find(v.bot, w)
 	if code != chat.OK {
 		return apiChannel{}, errNoChannel
@@ -131,12 +131,12 @@ func (v botView) find(w chat.Where) (apiChannel, error) {
 // conversation with that account.
 func (v botView) channelByNumber(number uint64) (apiChannel, error) {
 	if id, _, ok := v.state.Conversation(v.bot, chat.UID(number)); ok {
-		return v.find(chat.Where{ID: id})
+		return v.findConversation(chat.Where{ID: id})
 	}
-	if p, ok := v.person(number); ok {
+	if p, ok := v.findAccount(number); ok {
 		return apiChannel{Summary: chat.Summary{Name: p.Name, Partner: p.UID, Member: true, First: 1}, byID: true}, nil
 	}
-	return v.find(chat.Where{ID: chat.ConversationID(number)})
+	return v.findConversation(chat.Where{ID: chat.ConversationID(number)})
 }
 
 // conversationWith finds the direct or group conversation between the bot and the given users.
@@ -145,7 +145,7 @@ func (v botView) conversationWith(people []uint64) (apiChannel, error) {
 	people = slices.DeleteFunc(slices.Compact(people), func(n uint64) bool { return n == uint64(v.bot) })
 	names := []string{v.state.ShownName(v.bot)}
 	for _, number := range people {
-		p, ok := v.person(number)
+		p, ok := v.findAccount(number)
 		names = append(names, p.Name)
 		if !ok {
 			return apiChannel{}, errNoChannel
@@ -158,17 +158,17 @@ func (v botView) conversationWith(people []uint64) (apiChannel, error) {
 		return apiChannel{}, slackError("too_many_users", "")
 	}
 	name := strings.Join(names, ",")
-	if in, err := v.find(chat.Where{Name: name}); err == nil {
+	if in, err := v.findConversation(chat.Where{Name: name}); err == nil {
 		return in, nil
 	}
 	return apiChannel{Summary: chat.Summary{Name: name, Group: true, Private: true, Member: true, Members: len(names),
-		First: 1}, others: people}, nil
+		First: 1}, otherMembers: people}, nil
 }
 
 // isMember reports whether a user belongs to a conversation that the bot can see.
 func (v botView) isMember(uid chat.UID, in apiChannel) bool {
 	if in.ID == 0 {
-		return uid == v.bot || uid == in.Partner || slices.Contains(in.others, uint64(uid))
+		return uid == v.bot || uid == in.Partner || slices.Contains(in.otherMembers, uint64(uid))
 	}
 	sum, _ := v.state.Find(uid, in.where())
 	return sum.Member
@@ -176,10 +176,10 @@ func (v botView) isMember(uid chat.UID, in apiChannel) bool {
 
 // nameOf returns the name for an account or room number, such as "ada" or "#ops", or "" if it is unknown.
 func (v botView) nameOf(number uint64) string {
-	if p, ok := v.person(number); ok {
+	if p, ok := v.findAccount(number); ok {
 		return p.Name
 	}
-	if in, _ := v.find(chat.Where{ID: chat.ConversationID(number)}); chat.IsRoom(in.Name) {
+	if in, _ := v.findConversation(chat.Where{ID: chat.ConversationID(number)}); chat.IsRoom(in.Name) {
 		return in.Name
 	}
 	return ""
@@ -197,15 +197,15 @@ func (v botView) idOf(name string) string {
 	if p, ok := v.state.Person(v.bot, name); ok {
 		return v.api.userID(p.UID)
 	}
-	if in, err := v.find(chat.Where{Name: name}); err == nil {
+	if in, err := v.findConversation(chat.Where{Name: name}); err == nil {
 		return v.api.channelID(in)
 	}
 	return ""
 }
 
-// channel finds a conversation. If it seems missing or archived, that is confirmed with a linearizable read.
-func (c *apiCall) channel(text string) (in apiChannel, err error) {
-	find := func(v botView) { in, err = v.channel(text) }
+// findChannel finds a conversation. If it seems missing or archived, that is confirmed with a linearizable read.
+func (c *apiCall) findChannel(text string) (in apiChannel, err error) {
+	find := func(v botView) { in, err = v.findChannel(text) }
 	failed := c.withView(find)
 	if failed == nil && (err != nil || in.Archived) && !c.caughtUp {
 		failed = c.withViewAt(true, find)
@@ -216,7 +216,7 @@ func (c *apiCall) channel(text string) (in apiChannel, err error) {
 // channelByID finds the conversation that a command's result refers to. It doesn't accept a copy of that conversation
 // that was restored from a backup, whose sequence numbers may differ.
 func (c *apiCall) channelByID(id chat.ConversationID) (apiChannel, error) {
-	in, err := c.channel(c.ids.ID('C', uint64(id)))
+	in, err := c.findChannel(c.ids.ID('C', uint64(id)))
 	if err == nil && in.ID != id {
 		return apiChannel{}, errNoChannel
 	}

@@ -38,7 +38,7 @@ func (c *apiCall) recordRejection(method string, err error) {
 	channel := cmp.Or(c.args["channel"], c.args["channel_id"], c.args["channels"])
 	if c.bot != 0 && channel != "" {
 		_ = c.withView(func(v botView) { // if this fails, the channel's ID is shown instead
-			in, _ := v.channel(channel)
+			in, _ := v.findChannel(channel)
 			channel = cmp.Or(in.Name, channel)
 		})
 	}

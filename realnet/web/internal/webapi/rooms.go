@@ -19,9 +19,9 @@ const (
 	maxInvited  = 100
 )
 
-// room finds the room that the "channel" argument names.
-func (c *apiCall) room() (apiChannel, error) {
-	in, err := c.channel(c.args["channel"])
+// targetRoom finds the room that the "channel" argument names.
+func (c *apiCall) targetRoom() (apiChannel, error) {
+	in, err := c.findChannel(c.args["channel"])
 	if err == nil && !chat.IsRoom(in.Name) {
 		err = slackError("method_not_supported_for_channel_type", "")
 	}
@@ -35,14 +35,14 @@ func (c *apiCall) changeRoom(change chat.ChangeRoom, refusal error) (object, err
 		return nil, err
 	}
 	in, err := c.channelByID(r.Result.Conversation)
-	return object{"channel": c.showChannel(in)}, err
+	return object{"channel": c.formatChannel(in)}, err
 }
 
-func (c *apiCall) join() (object, error) {
-	in, err := c.room()
+func (c *apiCall) joinRoom() (object, error) {
+	in, err := c.targetRoom()
 	if err == nil && in.Member && !in.Archived {
 		c.warn("already_in_channel", "the bot is a member already")
-		return object{"channel": c.showChannel(in)}, nil
+		return object{"channel": c.formatChannel(in)}, nil
 	}
 	return c.changeRoom(chat.ChangeRoom{Op: chat.JoinRoom, Room: in.where()}, rejectIfArchived(in, err))
 }
@@ -63,7 +63,7 @@ func (c *apiCall) createRoom() (object, error) {
 }
 
 func (c *apiCall) setTopic() (object, error) {
-	in, err := c.room()
+	in, err := c.targetRoom()
 	given, ok := c.args["topic"]
 	topic, badTopic := c.convertContent(apiArguments{"text": given})
 	if !ok {
@@ -75,8 +75,8 @@ func (c *apiCall) setTopic() (object, error) {
 	return c.changeRoom(change, cmp.Or(rejectIfArchived(in, err), badTopic))
 }
 
-func (c *apiCall) leave() (object, error) {
-	in, err := c.room()
+func (c *apiCall) leaveRoom() (object, error) {
+	in, err := c.targetRoom()
 	_, err = c.submit(c.idempotencyKey(), chat.ChangeRoom{Op: chat.LeaveRoom, Room: in.where()}, err)
 	if hasErrorCode(err, "not_in_channel") {
 		return object{"not_in_channel": true}, nil
@@ -84,8 +84,8 @@ func (c *apiCall) leave() (object, error) {
 	return object{}, err
 }
 
-func (c *apiCall) archive() (object, error) {
-	in, err := c.room()
+func (c *apiCall) archiveRoom() (object, error) {
+	in, err := c.targetRoom()
 	_, err = c.submit(c.idempotencyKey(), chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in.where()}, rejectIfArchived(in, err))
 	return object{}, remapError(err, "is_archived", "already_archived")
 }
@@ -98,10 +98,10 @@ type invitee struct {
 
 var errInChannel = slackError("already_in_channel", "")
 
-// invite submits one command per user. It skips existing members, so retrying a call that failed halfway invites the
+// inviteUsers submits one command per user. It skips existing members, so retrying a call that failed halfway invites the
 // remaining users.
-func (c *apiCall) invite() (object, error) {
-	in, people, err := c.invitees()
+func (c *apiCall) inviteUsers() (object, error) {
+	in, people, err := c.resolveInvitees()
 	if err != nil {
 		return nil, err
 	}
@@ -125,9 +125,9 @@ func (c *apiCall) invite() (object, error) {
 	return c.conversationInfo()
 }
 
-// invitees resolves the users to invite. It fails if an ID is invalid, unless the "force" argument is set.
-func (c *apiCall) invitees() (in apiChannel, people []invitee, err error) {
-	in, err = c.room()
+// resolveInvitees resolves the users to invite. It fails if an ID is invalid, unless the "force" argument is set.
+func (c *apiCall) resolveInvitees() (in apiChannel, people []invitee, err error) {
+	in, err = c.targetRoom()
 	ids := listArgument(c.args["users"])
 	switch {
 	case err != nil || in.Archived:
@@ -151,7 +151,7 @@ func (c *apiCall) invitees() (in apiChannel, people []invitee, err error) {
 }
 
 func (v botView) invitee(id string, number uint64, in apiChannel) invitee {
-	p, found := v.person(number)
+	p, found := v.findAccount(number)
 	who := invitee{id: id, name: p.Name}
 	switch {
 	case !found:

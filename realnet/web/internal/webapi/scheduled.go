@@ -76,7 +76,7 @@ func (c *apiCall) scheduledFilter() (scheduledFilter, error) {
 	if c.args["channel"] == "" {
 		return f, nil
 	}
-	in, err := c.channel(c.args["channel"])
+	in, err := c.findChannel(c.args["channel"])
 	f.channel = c.channelID(in)
 	return f, remapError(err, "channel_not_found", "invalid_channel")
 }
@@ -90,7 +90,7 @@ type listedMessage struct {
 // date returns when the message is due, or was due if it couldn't be sent.
 func (m listedMessage) date() int64 { return cmp.Or(m.Due, m.LastDue) }
 
-func (f scheduledFilter) keeps(m listedMessage) bool {
+func (f scheduledFilter) matches(m listedMessage) bool {
 	inChannel := f.channel == "" || f.channel == m.channel
 	return m.Kind == chat.ScheduledMessage && inChannel && f.oldest <= m.date() && m.date() <= f.latest
 }
@@ -114,7 +114,7 @@ func (c *apiCall) listScheduledMessages() (object, error) {
 		list = list[:page.limit]
 		next = fmt.Sprint(uint64(list[page.limit-1].ID))
 	}
-	shown, err := c.showScheduled(list)
+	shown, err := c.formatScheduled(list)
 	return page.response("scheduled_messages", shown, next), err
 }
 
@@ -130,8 +130,8 @@ func (c *apiCall) findScheduled(
 			items, more = v.state.ScheduledOf(v.bot, after, step)
 			for _, item := range items {
 				after = item.ID
-				if m := (listedMessage{item, v.channelOfScheduled(item)}); filter.keeps(m) {
-					c.held.Add(len(m.Body))
+				if m := (listedMessage{item, v.channelOfScheduled(item)}); filter.matches(m) {
+					c.heldBytes.Add(len(m.Body))
 					list = append(list, m)
 				}
 			}
@@ -144,7 +144,7 @@ func (c *apiCall) findScheduled(
 func (v botView) channelOfScheduled(item chat.Scheduled) string {
 	in, err := v.channelByNumber(uint64(item.ToUID))
 	if item.ToUID == 0 {
-		in, err = v.channel(item.To)
+		in, err = v.findChannel(item.To)
 	}
 	if err != nil {
 		return v.api.ids.ID('C', uint64(item.ToUID))
@@ -152,7 +152,7 @@ func (v botView) channelOfScheduled(item chat.Scheduled) string {
 	return v.api.channelID(in)
 }
 
-func (c *apiCall) showScheduled(list []listedMessage) ([]object, error) {
+func (c *apiCall) formatScheduled(list []listedMessage) ([]object, error) {
 	drafts := make([]chat.Message, len(list))
 	for i, m := range list {
 		drafts[i] = chat.Message{Author: c.bot, Body: m.Body, Files: m.Files}

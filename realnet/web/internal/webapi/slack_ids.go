@@ -12,18 +12,18 @@ import (
 // slackIDs resolves the Slack IDs in a text. A first conversion collects them, the server's event loop looks them up,
 // and a second conversion substitutes their names.
 type slackIDs struct {
-	wanted map[string]bool // IDs of users and channels to look up
-	groups map[string]bool // user group IDs, and @-prefixed user labels that might name a group
-	known  map[string]string
+	wantedIDs map[string]bool // IDs of users and channels to look up
+	groups    map[string]bool // user group IDs, and @-prefixed user labels that might name a group
+	namesByID map[string]string
 }
 
 func newSlackIDs() slackIDs {
-	return slackIDs{wanted: map[string]bool{}, groups: map[string]bool{}, known: map[string]string{}}
+	return slackIDs{wantedIDs: map[string]bool{}, groups: map[string]bool{}, namesByID: map[string]string{}}
 }
 
 var slackID = regexp.MustCompile(`^[UWCG][A-Z0-9]+$`)
 
-func (ids *slackIDs) isEmpty() bool { return len(ids.wanted) == 0 && len(ids.groups) == 0 }
+func (ids *slackIDs) isEmpty() bool { return len(ids.wantedIDs) == 0 && len(ids.groups) == 0 }
 
 func (ids *slackIDs) names() slack.Names {
 	return slack.Names{
@@ -38,8 +38,8 @@ func (ids *slackIDs) find(id string, room bool) string {
 	if !slackID.MatchString(id) {
 		return ""
 	}
-	ids.wanted[id] = true
-	if name, isRoom := strings.CutPrefix(ids.known[id], "#"); isRoom == room {
+	ids.wantedIDs[id] = true
+	if name, isRoom := strings.CutPrefix(ids.namesByID[id], "#"); isRoom == room {
 		return name
 	}
 	return ""
@@ -49,7 +49,7 @@ func (ids *slackIDs) group(text string) string {
 	if len(ids.groups) < maxLookupBatch && len(text) <= maxNameBytes {
 		ids.groups[text] = true
 	}
-	return ids.known[text]
+	return ids.namesByID[text]
 }
 
 // mayBeGroup reports whether name may be a user group. It is also true for a name that wasn't looked up because the
@@ -61,7 +61,7 @@ func (ids *slackIDs) mayBeGroup(name string) bool {
 // unknownGroupID returns an ID in the text that matches no user group, or "".
 func (ids *slackIDs) unknownGroupID() string {
 	for _, text := range slices.Sorted(maps.Keys(ids.groups)) {
-		if ids.known[text] == "" && !strings.HasPrefix(text, "@") {
+		if ids.namesByID[text] == "" && !strings.HasPrefix(text, "@") {
 			return text
 		}
 	}

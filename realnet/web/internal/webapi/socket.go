@@ -85,19 +85,19 @@ func (v botView) socketSignIn(token session.Token) (call replica.Call, _ error) 
 
 // botSocket connects a Socket Mode WebSocket to the bot's feed.
 type botSocket struct {
-	api     *API
-	r       *http.Request // its context is cancelled when the socket closes
-	ws      *websocket.Conn
-	session *realnet.GatewaySession
-	hash    chat.InviteHash
-	device  session.DeviceID
-	secret  [wire.SecretLen]byte // the device's secret
-	bot     chat.UID
-	botID   string
-	began   time.Time // the origin of the redelivery machine's clock
+	api       *API
+	r         *http.Request // its context is cancelled when the socket closes
+	ws        *websocket.Conn
+	session   *realnet.GatewaySession
+	hash      chat.InviteHash
+	device    session.DeviceID
+	secret    [wire.SecretLen]byte // the device's secret
+	bot       chat.UID
+	botID     string
+	startTime time.Time // the origin of the redelivery machine's clock
 
 	// The followFeed goroutine owns these fields. backlogCutoff doesn't change once envelopes have been sent.
-	opened        backlogCutoff
+	backlogCutoff backlogCutoff
 	attached      bool   // the first subscription has started
 	lastProcessed uint64 // number of the last feed event turned into envelopes
 
@@ -105,8 +105,8 @@ type botSocket struct {
 	end     context.CancelCauseFunc
 
 	// These signals wake pingLoop, redeliverLoop and syncNotes, respectively.
-	pingNow, ponged, noteSooner signal
-	silenceTimer                *time.Timer // closes the socket; reset by every pong and acknowledgement
+	pingNow, pongReceived, noteSooner signal
+	silenceTimer                      *time.Timer // closes the socket; reset by every pong and acknowledgement
 
 	mu      sync.Mutex // guards the fields below and session.Send
 	machine redelivery.Machine
@@ -116,7 +116,7 @@ type botSocket struct {
 	acked   uint64 // last feed event acknowledged to the cluster
 	// heldMarks holds the delivery receipts of direct messages whose events haven't been acknowledged to the cluster
 	// yet.
-	marks []heldMark
+	heldMarks []heldMark
 }
 
 var (
@@ -137,10 +137,10 @@ func (a *API) ServeSocket(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, end := context.WithCancelCause(r.Context())
 	defer end(nil)
-	s := &botSocket{api: a, r: r.WithContext(ctx), hash: t.hash(), began: time.Now(), end: end,
-		pingNow: newSignal(), ponged: newSignal(), noteSooner: newSignal(),
+	s := &botSocket{api: a, r: r.WithContext(ctx), hash: t.hash(), startTime: time.Now(), end: end,
+		pingNow: newSignal(), pongReceived: newSignal(), noteSooner: newSignal(),
 		device: session.DeviceID(t.Device[:wire.IDLen]), secret: [wire.SecretLen]byte(t.Device[wire.IDLen:])}
-	if err := s.call(s.identify); isPermanent(err) {
+	if err := s.withCall(s.identify); isPermanent(err) {
 		http.Error(w, err.Error(), http.StatusForbidden)
 		return
 	} else if err != nil {
@@ -156,13 +156,13 @@ func (a *API) ServeSocket(w http.ResponseWriter, r *http.Request) {
 	s.silenceTimer = time.AfterFunc(silenceTimeout, func() { end(errSilent) })
 	defer s.silenceTimer.Stop()
 	s.start(s.readAcks)
-	s.start(s.ping)
+	s.start(s.pingLoop)
 	end(s.followFeed())
 	// Save the delivery state before the bot learns of the disconnect and reconnects.
 	s.writeLastNote()
 	s.disconnect(context.Cause(ctx))
 	s.running.Wait()
-	a.detached.put(s.bot, inspect(s, (*redelivery.Machine).Detached))
+	a.detachedEnvelopes.put(s.bot, inspect(s, (*redelivery.Machine).Detached))
 	s.writeLastNote()
 }
 
@@ -178,7 +178,7 @@ func (s *botSocket) start(part func() error) {
 	s.running.Go(func() { s.end(part()) })
 }
 
-func (s *botSocket) call(do func(*apiCall) error) error {
+func (s *botSocket) withCall(do func(*apiCall) error) error {
 	c, end := s.api.newCall(s.r, s.hash)
 	defer end()
 	return do(c)
@@ -205,8 +205,8 @@ func (s *botSocket) disconnect(why error) {
 	_ = s.ws.CloseNow()
 }
 
-// ping sends pings even when the socket is busy, because libraries treat a server that doesn't ping as dead.
-func (s *botSocket) ping() error {
+// pingLoop sends pings even when the socket is busy, because libraries treat a server that doesn't ping as dead.
+func (s *botSocket) pingLoop() error {
 	for ctx := s.r.Context(); ; {
 		select {
 		case <-time.After(s.pingPause()):
@@ -220,7 +220,7 @@ func (s *botSocket) ping() error {
 		}
 		s.silenceTimer.Reset(silenceTimeout)
 		s.step(redelivery.Pong{Pinged: pinged})
-		s.ponged.send()
+		s.pongReceived.send()
 	}
 }
 
@@ -234,7 +234,7 @@ func (s *botSocket) pingPause() time.Duration {
 // followFeed sends the hello frame and then the bot's feed. An election ends a subscription, in which case it
 // subscribes again.
 func (s *botSocket) followFeed() error {
-	s.opened.dateMs = time.Now().UnixMilli()
+	s.backlogCutoff.dateMs = time.Now().UnixMilli()
 	err := s.write(s.r.Context(), object{"type": "hello", "num_connections": 1,
 		"connection_info": object{"app_id": s.api.appID()}, "debug_info": object{"host": s.r.Host}})
 	for served := time.Now(); err == nil && s.keepsWaitingForFeed(time.Since(served)); {
@@ -300,13 +300,13 @@ func (s *botSocket) handleAttached(a *wire.Attached) error {
 		return nil
 	}
 	s.attached = true
-	s.opened.position = a.GetIndex()
-	if err := s.readStored(s.r.Context()); err != nil {
+	s.backlogCutoff.position = a.GetIndex()
+	if err := s.loadDeliveryState(s.r.Context()); err != nil {
 		return err
 	}
 	s.start(s.syncNotes)
 	s.markProcessed(a.GetAfter())
-	if err := s.sendDue(); err != nil {
+	if err := s.redeliverDue(); err != nil {
 		return err
 	}
 	// Start this only now, because two concurrent senders would reorder the envelopes.
@@ -327,9 +327,9 @@ func (s *botSocket) handlePush(push *wire.Push) error {
 	e := p.Event
 	switch {
 	case e.Kind == chat.MessageEvent && p.Message != nil:
-		err = s.sendNew(e.N, *p.Message, 0)
+		err = s.sendFeedEvent(e.N, *p.Message, 0)
 	case e.Kind == chat.EditEvent && p.Message != nil:
-		err = s.sendNew(e.N, *p.Message, e.Index)
+		err = s.sendFeedEvent(e.N, *p.Message, e.Index)
 	case e.Kind == chat.CatchUpEvent:
 		err = s.sendDeferred(e)
 	}
@@ -338,7 +338,7 @@ func (s *botSocket) handlePush(push *wire.Push) error {
 	}
 	if p.Room == "" && (e.Kind == chat.MessageEvent || e.Kind == chat.CatchUpEvent) {
 		s.mu.Lock()
-		s.marks = append(s.marks, heldMark{e.N, chat.Mark{Conversation: e.Conversation, Seq: e.To}})
+		s.heldMarks = append(s.heldMarks, heldMark{e.N, chat.Mark{Conversation: e.Conversation, Seq: e.To}})
 		s.mu.Unlock()
 	}
 	s.markProcessed(e.N)
@@ -363,7 +363,7 @@ func (s *botSocket) sendDeferred(e chat.Event) error {
 			if after = m.Seq; after > e.To {
 				break
 			}
-			if err := s.sendNew(e.N, m, 0); err != nil {
+			if err := s.sendFeedEvent(e.N, m, 0); err != nil {
 				return err
 			}
 		}

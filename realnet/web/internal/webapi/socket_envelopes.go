@@ -80,7 +80,7 @@ func (s signal) wait(ctx context.Context) bool {
 	}
 }
 
-func (s *botSocket) now() time.Duration { return time.Since(s.began) }
+func (s *botSocket) now() time.Duration { return time.Since(s.startTime) }
 
 // step feeds one input to the redelivery state machine. It advances the cursor of the bot's event feed and wakes other
 // goroutines, and leaves the rest of the output to the caller.
@@ -142,9 +142,9 @@ func inspect[T any](s *botSocket, read func(*redelivery.Machine) T) T {
 // acknowledgeFeed acknowledges the feed up to cursor. The caller holds mu.
 func (s *botSocket) acknowledgeFeed(cursor uint64, hurry bool) {
 	ack := replica.Ack{Sub: s.sub, N: cursor, Now: hurry}
-	for len(s.marks) > 0 && s.marks[0].event <= cursor {
-		mark := s.marks[0].Mark
-		s.marks = s.marks[1:]
+	for len(s.heldMarks) > 0 && s.heldMarks[0].event <= cursor {
+		mark := s.heldMarks[0].Mark
+		s.heldMarks = s.heldMarks[1:]
 		ack.Marks = slices.DeleteFunc(ack.Marks, func(m chat.Mark) bool { return m.Conversation == mark.Conversation })
 		ack.Marks = append(ack.Marks, mark)
 	}
@@ -153,19 +153,19 @@ func (s *botSocket) acknowledgeFeed(cursor uint64, hurry bool) {
 	_ = s.session.Send(&wire.ClientFrame{Acks: []*wire.Ack{wire.EncodeAck(&ack)}})
 }
 
-// sendNew offers the envelopes for a feed event: a new message or, if edit is not 0, the edit at that log position.
-func (s *botSocket) sendNew(event uint64, m chat.Message, edit uint64) error {
+// sendFeedEvent offers the envelopes for a feed event: a new message or, if edit is not 0, the edit at that log position.
+func (s *botSocket) sendFeedEvent(event uint64, m chat.Message, edit uint64) error {
 	events, err := s.eventsOf(m, edit)
 	for i := 0; err == nil && i < len(events); i++ {
 		place := chat.EnvelopePlace{After: event - 1, Seq: m.Seq, Mention: events[i].isMention()}
-		err = s.offer(chat.Envelope{Place: place, Conversation: m.Conversation, Edit: edit}, m, events[i])
+		err = s.offerEnvelope(chat.Envelope{Place: place, Conversation: m.Conversation, Edit: edit}, m, events[i])
 	}
 	return err
 }
 
 func (s *botSocket) eventsOf(m chat.Message, edit uint64) (events []apiEvent, err error) {
-	err = s.call(func(c *apiCall) (err error) {
-		events, err = c.events(m, edit, s.opened)
+	err = s.withCall(func(c *apiCall) (err error) {
+		events, err = c.eventsForMessage(m, edit, s.backlogCutoff)
 		return err
 	})
 	return events, err
@@ -173,7 +173,7 @@ func (s *botSocket) eventsOf(m chat.Message, edit uint64) (events []apiEvent, er
 
 // offerEnvelope writes a Socket Mode envelope if the redelivery state machine decides to send it. It blocks while too
 // many envelopes are unacknowledged or unread.
-func (s *botSocket) offer(envelope chat.Envelope, m chat.Message, e apiEvent) error {
+func (s *botSocket) offerEnvelope(envelope chat.Envelope, m chat.Message, e apiEvent) error {
 	// Include the time in the event ID, because log indexes are reused after a restore.
 	id := fmt.Sprintf("Ev%.12X",
 		sha256.Sum256(fmt.Appendln(nil, s.botID, e.kind, cmp.Or(envelope.Edit, m.Index), m.Time)))
@@ -199,7 +199,7 @@ func (s *botSocket) offer(envelope chat.Envelope, m chat.Message, e apiEvent) er
 
 // readMessages returns the next few messages of a conversation, or none if the bot may not read it.
 func (s *botSocket) readMessages(in chat.ConversationID, after uint64) (messages []chat.Message, _ error) {
-	err := s.call(func(c *apiCall) error {
+	err := s.withCall(func(c *apiCall) error {
 		page, err := c.readHistory(apiChannel{Summary: chat.Summary{ID: in}},
 			replica.History{After: after, Limit: messagesPerRead})
 		if err == nil {
@@ -216,18 +216,18 @@ func (s *botSocket) readMessages(in chat.ConversationID, after uint64) (messages
 // redeliverLoop sends the redeliveries that become due after each pong. It runs concurrently with the sending of new
 // envelopes.
 func (s *botSocket) redeliverLoop() error {
-	for s.ponged.wait(s.r.Context()) {
-		if err := s.sendDue(); err != nil {
+	for s.pongReceived.wait(s.r.Context()) {
+		if err := s.redeliverDue(); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// sendDue redelivers the envelopes that are due. It reads their messages again, so that pending envelopes store no text
+// redeliverDue redelivers the envelopes that are due. It reads their messages again, so that pending envelopes store no text
 // and erased text is never redelivered.
-func (s *botSocket) sendDue() (err error) {
-	if list := s.api.detached.take(s.bot); len(list) > 0 {
+func (s *botSocket) redeliverDue() (err error) {
+	if list := s.api.detachedEnvelopes.take(s.bot); len(list) > 0 {
 		s.step(redelivery.Inherited{Envelopes: list})
 	}
 	var page []chat.Message
@@ -255,7 +255,7 @@ func (s *botSocket) redeliver(envelope chat.Envelope, m chat.Message) error {
 	}
 	for _, e := range events {
 		if e.isMention() == envelope.Place.Mention {
-			return s.offer(envelope, m, e)
+			return s.offerEnvelope(envelope, m, e)
 		}
 	}
 	s.step(redelivery.Gone{Place: envelope.Place})
@@ -281,7 +281,7 @@ func (s *botSocket) readAcks() error {
 
 // loadDeliveryState reads from the replica which envelopes the bot hasn't acknowledged, and passes that to the
 // redelivery state machine. It also checks the token.
-func (s *botSocket) readStored(ctx context.Context) error {
+func (s *botSocket) loadDeliveryState(ctx context.Context) error {
 	var stored redelivery.Stored
 	err := s.withView(ctx, func(v botView) {
 		// The result is zero if the device was signed out, in which case the feed closes too.
@@ -322,7 +322,7 @@ func (s *botSocket) syncNotes() error {
 		if s.writeNote(ctx, s.step(redelivery.Tick{})) != nil {
 			httpbase.Pause(ctx, time.Second)
 		}
-		if err := s.readStored(ctx); err != nil {
+		if err := s.loadDeliveryState(ctx); err != nil {
 			return err
 		}
 		readAt = s.now()
@@ -338,7 +338,7 @@ func (s *botSocket) writeLastNote() {
 	out := s.step(redelivery.Close{})
 	if out.Note != nil && s.writeNote(ctx, out) == nil {
 		// If this fails, the next Close writes the note again.
-		_ = s.readStored(ctx)
+		_ = s.loadDeliveryState(ctx)
 	}
 }
 

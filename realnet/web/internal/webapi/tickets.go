@@ -40,7 +40,7 @@ func openAPITicket(key []byte, text string, now time.Time) (t apiTicket, ok bool
 }
 
 func (c *apiCall) ticketURL(path string, t apiTicket, life time.Duration) string {
-	t.Hash = c.hash[:]
+	t.Hash = c.tokenHash[:]
 	t.Until = time.Now().Add(life).Unix()
 	return c.cfg.BaseURL(c.r) + path + "?ticket=" + t.seal(c.cfg.Gateway.ClusterSecret(path))
 }

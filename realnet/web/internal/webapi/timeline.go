@@ -24,12 +24,12 @@ type timeline struct {
 	// unorderedRuns lists the sequence number ranges of older messages that an import or restore appended out of date
 	// order.
 	unorderedRuns [][2]uint64
-	newest        int64
+	newestDate    int64
 }
 
 func (c *apiCall) timeline(in apiChannel) (timeline, error) {
 	t := timeline{c: c, in: in}
-	err := c.withView(func(v botView) { t.unorderedRuns, t.newest = v.state.OutOfOrder(in.ID) })
+	err := c.withView(func(v botView) { t.unorderedRuns, t.newestDate = v.state.OutOfOrder(in.ID) })
 	return t, err
 }
 
@@ -53,7 +53,7 @@ func (t timeline) orderedUpTo(seq uint64) uint64 {
 	return seq
 }
 
-func (t timeline) inRun(seq uint64) bool { return t.orderedFrom(seq) != seq }
+func (t timeline) isInUnorderedRun(seq uint64) bool { return t.orderedFrom(seq) != seq }
 
 // sortKey orders messages by date, and then by sequence number.
 type sortKey struct {
@@ -70,16 +70,20 @@ func (a sortKey) compare(b sortKey) int {
 // timelineCut is a position between two messages of a conversation in date order. Messages that were stored in order
 // are compared by sequence number, so that a server's wrong clock can't hide messages from a bot that resumes from the
 // last timestamp it saw.
-type cut struct {
+type timelineCut struct {
 	// nextSeq is the sequence number of the first message after this position, among those stored in date order.
-	next uint64
+	nextSeq uint64
 	// at places the messages that were stored out of date order: those with this sort key or a later one come after the
 	// position.
 	at sortKey
 }
 
-func (t timeline) start() cut { return cut{max(t.in.First, 1), sortKey{dateMs: math.MinInt64}} }
-func (t timeline) end() cut   { return cut{t.in.Last + 1, sortKey{dateMs: math.MaxInt64}} }
+func (t timeline) start() timelineCut {
+	return timelineCut{max(t.in.First, 1), sortKey{dateMs: math.MinInt64}}
+}
+func (t timeline) end() timelineCut {
+	return timelineCut{t.in.Last + 1, sortKey{dateMs: math.MaxInt64}}
+}
 
 // side says whether a position in the timeline is before or after a given message.
 type side uint64
@@ -89,23 +93,23 @@ const (
 	after  side = 1
 )
 
-func (t timeline) cutBeside(m chat.Message, s side) (cut, error) {
+func (t timeline) cutBeside(m chat.Message, s side) (timelineCut, error) {
 	at := sortKey{m.Date, m.Seq + uint64(s)}
-	if t.inRun(m.Seq) {
+	if t.isInUnorderedRun(m.Seq) {
 		return t.cutAt(at)
 	}
-	return cut{at.seq, at}, nil
+	return timelineCut{at.seq, at}, nil
 }
 
-func (t timeline) cutAt(at sortKey) (cut, error) {
-	from, to := t.start().next, t.end().next
+func (t timeline) cutAt(at sortKey) (timelineCut, error) {
+	from, to := t.start().nextSeq, t.end().nextSeq
 	for from < to {
 		middle := (from + to) / 2
 		seq := t.orderedFrom(middle)
 		if seq >= to {
 			to = middle
 		} else if m, err := t.c.messageAt(t.in, seq); err != nil && err != errNoMessage {
-			return cut{}, err
+			return timelineCut{}, err
 		} else if sortKeyOf(m).compare(at) < 0 {
 			// A message that was just erased has a zero date, so it counts as old.
 			from = seq + 1
@@ -113,26 +117,26 @@ func (t timeline) cutAt(at sortKey) (cut, error) {
 			to = middle
 		}
 	}
-	return cut{from, at}, nil
+	return timelineCut{from, at}, nil
 }
 
 // findByDate returns the single message that a date identifies, and the timeline position just before that date. It
 // returns errNoMessage if there is no match or the date is ambiguous.
-func (t timeline) findByDate(dateMs int64) (m chat.Message, at cut, err error) {
+func (t timeline) findByDate(dateMs int64) (m chat.Message, at timelineCut, err error) {
 	if at, err = t.cutAt(sortKey{dateMs: dateMs}); err != nil {
 		return m, at, err
 	}
-	w := window{timeline: t, from: at, to: cut{at: sortKey{dateMs: dateMs + 1}}, forward: true, withHidden: true}
+	w := timelineWindow{timeline: t, from: at, to: timelineCut{at: sortKey{dateMs: dateMs + 1}}, forward: true, withHidden: true}
 	found, err := w.mergeRuns(nil, 2)
 	if err != nil {
 		return m, at, err
 	}
-	if seq := t.orderedFrom(at.next); seq <= t.in.Last {
+	if seq := t.orderedFrom(at.nextSeq); seq <= t.in.Last {
 		page, err := t.c.readHistory(t.in, replica.History{Before: seq + 2, Limit: 32})
 		if err != nil {
 			return m, at, err
 		}
-		around := slices.DeleteFunc(page.Messages, func(m chat.Message) bool { return t.inRun(m.Seq) })
+		around := slices.DeleteFunc(page.Messages, func(m chat.Message) bool { return t.isInUnorderedRun(m.Seq) })
 		if len(found) == 0 {
 			m, err = unambiguousMessageAt(dateMs, seq, around)
 			return m, at, err
@@ -147,23 +151,23 @@ func (t timeline) findByDate(dateMs int64) (m chat.Message, at cut, err error) {
 
 // timelineWindow is the range of a conversation's messages between two positions, together with the direction in which
 // it is read.
-type window struct {
+type timelineWindow struct {
 	timeline
-	from, to cut
+	from, to timelineCut
 	forward  bool
 	// withHidden also includes thread replies and deleted messages from the ranges that were stored out of date order.
 	withHidden bool
 }
 
-func (w window) has(m chat.Message) bool {
-	if w.inRun(m.Seq) {
+func (w timelineWindow) contains(m chat.Message) bool {
+	if w.isInUnorderedRun(m.Seq) {
 		return w.from.at.compare(sortKeyOf(m)) <= 0 && sortKeyOf(m).compare(w.to.at) < 0
 	}
-	return w.from.next <= m.Seq && m.Seq < w.to.next
+	return w.from.nextSeq <= m.Seq && m.Seq < w.to.nextSeq
 }
 
 // order compares a and b in reading order, and is negative if a comes first.
-func (w window) order(a, b sortKey) int {
+func (w timelineWindow) order(a, b sortKey) int {
 	if w.forward {
 		return a.compare(b)
 	}
@@ -171,7 +175,7 @@ func (w window) order(a, b sortKey) int {
 }
 
 // skipThrough shrinks the window to exclude message seq and everything before it in reading order.
-func (w *window) skipThrough(seq uint64) (err error) {
+func (w *timelineWindow) skipThrough(seq uint64) (err error) {
 	var m chat.Message
 	if len(w.unorderedRuns) > 0 { // the date matters only if there are unordered runs
 		if m, err = w.c.messageAt(w.in, seq); err != nil && err != errNoMessage {
@@ -188,7 +192,7 @@ func (w *window) skipThrough(seq uint64) (err error) {
 }
 
 // firstN returns the window's first n messages in reading order.
-func (w window) firstN(n int) ([]chat.Message, error) {
+func (w timelineWindow) firstN(n int) ([]chat.Message, error) {
 	list, err := w.firstOrdered(n)
 	if err != nil {
 		return nil, err
@@ -204,9 +208,9 @@ func pageSize(missing, reads int) int { return missing + 10*reads }
 
 // firstOrdered returns the window's first n messages, ignoring those that were stored out of date order. After maxReads
 // reads it also counts deleted messages, so that it terminates.
-func (w window) firstOrdered(n int) (list []chat.Message, _ error) {
-	first := w.orderedFrom(w.from.next)
-	last := w.orderedUpTo(w.to.next - 1)
+func (w timelineWindow) firstOrdered(n int) (list []chat.Message, _ error) {
+	first := w.orderedFrom(w.from.nextSeq)
+	last := w.orderedUpTo(w.to.nextSeq - 1)
 	for reads := 0; first <= last && len(list) < n; reads++ {
 		q := replica.History{Before: last + 1, Limit: pageSize(n-len(list), reads), WithoutReplies: true}
 		if w.forward {
@@ -221,7 +225,7 @@ func (w window) firstOrdered(n int) (list []chat.Message, _ error) {
 			slices.Reverse(page.Messages)
 		}
 		for _, m := range page.Messages {
-			if !w.inRun(m.Seq) && w.has(m) && (!isDeletedWithoutReplies(&m) || reads >= maxReads) {
+			if !w.isInUnorderedRun(m.Seq) && w.contains(m) && (!isDeletedWithoutReplies(&m) || reads >= maxReads) {
 				list = append(list, m)
 			}
 		}
@@ -239,7 +243,7 @@ func (w window) firstOrdered(n int) (list []chat.Message, _ error) {
 
 // mergeRuns merges the messages that were stored out of date order into list, which is in reading order, and keeps the
 // first n.
-func (w window) mergeRuns(list []chat.Message, n int) ([]chat.Message, error) {
+func (w timelineWindow) mergeRuns(list []chat.Message, n int) ([]chat.Message, error) {
 	for _, ch := range w.chunks() {
 		if len(list) == n && w.order(sortKeyOf(list[n-1]), ch.nearest) < 0 {
 			break
@@ -249,7 +253,7 @@ func (w window) mergeRuns(list []chat.Message, n int) ([]chat.Message, error) {
 			return nil, err
 		}
 		for _, m := range messages {
-			if hidden := m.Placement == chat.InThread || isDeletedWithoutReplies(&m); !w.has(m) || (hidden && !w.withHidden) {
+			if hidden := m.Placement == chat.InThread || isDeletedWithoutReplies(&m); !w.contains(m) || (hidden && !w.withHidden) {
 				continue
 			}
 			i, _ := slices.BinarySearchFunc(list, m, func(a, b chat.Message) int {
@@ -276,14 +280,14 @@ type candidateChunk struct {
 	nearest sortKey
 }
 
-func (w window) chunks() (list []candidateChunk) {
+func (w timelineWindow) chunks() (list []candidateChunk) {
 	for _, run := range w.unorderedRuns {
 		for first, end := max(run[0], w.in.First), min(run[1], w.in.Last); first <= end; {
 			ch := chunk{w.in.ID, first, min(first/chunkSize*chunkSize+chunkSize-1, end)}
 			first = ch.last + 1
-			dates, known := w.c.dates.get(ch)
+			dates, known := w.c.chunkDates.get(ch)
 			if !known {
-				dates = dateRange{math.MinInt64, w.newest}
+				dates = dateRange{math.MinInt64, w.newestDate}
 			}
 			switch {
 			case dates.newest < w.from.at.dateMs || dates.oldest > w.to.at.dateMs:
@@ -305,7 +309,7 @@ func (c *apiCall) readChunk(ch chunk) (list []chat.Message, _ error) {
 	}
 	dates := dateRange{math.MaxInt64, math.MinInt64}
 	for next := ch.last + 1; next > ch.first; {
-		r, err := c.ask(replica.History{Conversation: ch.conversation, Before: next, Limit: int(next - ch.first)})
+		r, err := c.query(replica.History{Conversation: ch.conversation, Before: next, Limit: int(next - ch.first)})
 		if err != nil || len(r.Thread.Messages) == 0 { // the bot may no longer read the rest
 			return list, err
 		}
@@ -315,7 +319,7 @@ func (c *apiCall) readChunk(ch chunk) (list []chat.Message, _ error) {
 	for _, m := range list {
 		dates = dateRange{min(dates.oldest, m.Date), max(dates.newest, m.Date)}
 	}
-	c.dates.put(ch, dates)
+	c.chunkDates.put(ch, dates)
 	return list, nil
 }
 

@@ -44,7 +44,7 @@ func (a *API) addUserGroups(s *chat.State, viewer chat.UID, ids *slackIDs) {
 			label = ""
 		}
 		if id, name := s.IdentifyUserGroup(viewer, chat.UserGroupID(numbers[text]), label); id != 0 {
-			ids.known[text] = name
+			ids.namesByID[text] = name
 		}
 	}
 }
@@ -71,7 +71,7 @@ func (c *apiCall) memberIDs(g chat.UserGroup) []string {
 	return ids
 }
 
-func (c *apiCall) showUserGroup(g chat.UserGroup, withUsers bool) object {
+func (c *apiCall) formatUserGroup(g chat.UserGroup, withUsers bool) object {
 	shown := object{"id": c.userGroupID(g.ID), "team_id": c.teamID(), "name": g.Name, "handle": g.Name,
 		"description": g.Description, "user_count": len(g.Members), "date_create": g.Created / 1000,
 		"date_update":  g.Updated / 1000,
@@ -87,12 +87,12 @@ func (c *apiCall) showUserGroup(g chat.UserGroup, withUsers bool) object {
 func (c *apiCall) listUserGroups() (object, error) {
 	shown := []object{}
 	for q := (replica.ListUserGroups{}); c.level >= chat.Everyday; {
-		r, err := c.ask(q)
+		r, err := c.query(q)
 		if err != nil {
 			return nil, err
 		}
 		for _, g := range r.UserGroups.List {
-			shown = append(shown, c.showUserGroup(g, c.args.flag("include_users")))
+			shown = append(shown, c.formatUserGroup(g, c.args.flag("include_users")))
 			q.After = g.Name
 		}
 		if !r.UserGroups.More {
@@ -122,7 +122,7 @@ func (c *apiCall) setUserGroupMembers() (object, error) {
 		return nil, remapError(err, "restricted_action", "permission_denied")
 	}
 	g, err = c.userGroup()
-	return object{"usergroup": c.showUserGroup(g, true)}, err
+	return object{"usergroup": c.formatUserGroup(g, true)}, err
 }
 
 // namesOfUsers converts a list of user IDs to names. Like Slack, it rejects an empty list, so that a broken on-call
@@ -137,7 +137,7 @@ func (c *apiCall) namesOfUsers(list string) (names []string, refusal error) {
 	}
 	err := c.withView(func(v botView) {
 		for i, number := range v.resolveIDs(ids...) {
-			p, found := v.person(number)
+			p, found := v.findAccount(number)
 			if !found {
 				refusal = slackError("invalid_users", "nobody has the id "+chat.CutText(ids[i], 40))
 			}
@@ -152,7 +152,7 @@ func (c *apiCall) namesOfUsers(list string) (names []string, refusal error) {
 func (c *apiCall) listEmoji() (object, error) {
 	urls := map[string]string{}
 	for q, more := (replica.ListEmoji{}), true; more; {
-		r, err := c.ask(q)
+		r, err := c.query(q)
 		if err != nil {
 			return nil, err
 		}

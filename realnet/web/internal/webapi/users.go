@@ -31,9 +31,9 @@ func (c *apiCall) teamInfo() (object, error) {
 		"email_domain": "", "icon": object{"image_default": true}}}, nil
 }
 
-// showProfile returns Slack's profile object. Like showUser, it uses constants for fields that libraries require but
+// formatProfile returns Slack's profile object. Like formatUser, it uses constants for fields that libraries require but
 // Parley doesn't store.
-func (c *apiCall) showProfile(p chat.Person) object {
+func (c *apiCall) formatProfile(p chat.Person) object {
 	name := cmp.Or(p.DisplayName, p.Name)
 	profile := object{"real_name": name, "real_name_normalized": name, "display_name": p.Name,
 		"display_name_normalized": p.Name,
@@ -45,10 +45,10 @@ func (c *apiCall) showProfile(p chat.Person) object {
 	return profile
 }
 
-func (c *apiCall) showUser(p chat.Person) object {
+func (c *apiCall) formatUser(p chat.Person) object {
 	return object{"id": c.userID(p.UID), "team_id": c.teamID(), "name": p.Name,
 		"real_name": cmp.Or(p.DisplayName, p.Name),
-		"profile":   c.showProfile(p), "deleted": p.Suspended, "is_admin": p.Admin,
+		"profile":   c.formatProfile(p), "deleted": p.Suspended, "is_admin": p.Admin,
 		"is_restricted": p.Guest, "is_bot": p.Bot,
 		"is_owner": false, "is_primary_owner": false, "is_ultra_restricted": false, "is_app_user": false, "updated": 0}
 }
@@ -58,14 +58,14 @@ func (c *apiCall) listUsers() (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := c.ask(replica.ListPeople{After: page.after, Limit: page.limit})
+	r, err := c.query(replica.ListPeople{After: page.after, Limit: page.limit})
 	if err != nil {
 		return nil, err
 	}
 	shown := []object{}
 	next := ""
 	for _, p := range r.People.List {
-		shown = append(shown, c.showUser(p))
+		shown = append(shown, c.formatUser(p))
 		if r.People.More {
 			next = p.Name
 		}
@@ -73,13 +73,13 @@ func (c *apiCall) listUsers() (object, error) {
 	return page.response("members", shown, next), nil
 }
 
-// account finds an account by ID. It also finds authors that aren't listed anywhere, namely webhooks and deleted
+// findAccount finds an account by ID. It also finds authors that aren't listed anywhere, namely webhooks and deleted
 // accounts, unless the bot is a guest.
-func (c *apiCall) account(id string) (p chat.Person, _ error) {
+func (c *apiCall) findAccount(id string) (p chat.Person, _ error) {
 	var found bool
 	err := c.withView(func(v botView) {
 		uid := chat.UID(v.resolveIDs(id)[0])
-		p, found = v.person(uint64(uid))
+		p, found = v.findAccount(uint64(uid))
 		if !found && v.state.Sees(v.bot, uid) && !v.state.IsGuest(v.bot) && !v.state.IsErased(uid) {
 			name, _ := v.state.Name(uid)
 			p = chat.Person{UID: uid, Name: name, Bot: v.state.IsProgram(uid), Suspended: !v.state.HasToken(uid)}
@@ -93,13 +93,13 @@ func (c *apiCall) account(id string) (p chat.Person, _ error) {
 }
 
 func (c *apiCall) userInfo() (object, error) {
-	p, err := c.account(c.args["user"])
-	return object{"user": c.showUser(p)}, err
+	p, err := c.findAccount(c.args["user"])
+	return object{"user": c.formatUser(p)}, err
 }
 
 func (c *apiCall) userProfile() (object, error) {
-	p, err := c.account(cmp.Or(c.args["user"], c.userID(c.bot)))
-	return object{"profile": c.showProfile(p)}, err
+	p, err := c.findAccount(cmp.Or(c.args["user"], c.userID(c.bot)))
+	return object{"profile": c.formatProfile(p)}, err
 }
 
 func (c *apiCall) lookUpByEmail() (object, error) {
@@ -107,7 +107,7 @@ func (c *apiCall) lookUpByEmail() (object, error) {
 }
 
 func (c *apiCall) botInfo() (object, error) {
-	p, err := c.account(cmp.Or(c.args["bot"], c.userID(c.bot)))
+	p, err := c.findAccount(cmp.Or(c.args["bot"], c.userID(c.bot)))
 	if err != nil || !p.Bot {
 		return nil, remapError(cmp.Or(err, errNoUser), "user_not_found", "bot_not_found")
 	}
