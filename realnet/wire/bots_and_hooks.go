@@ -11,7 +11,7 @@ import (
 // This file encodes and decodes webhooks, bots and imports.
 
 // botAndHookCodecs encode, decode and validate the commands and queries for bots and webhooks.
-var botAndHookRows = []*callRow{
+var botAndHookCodecs = []*callCodec{
 	call(
 		func(c chat.CreateHook) *Call_CreateHook {
 			return &Call_CreateHook{&CreateHook{Room: encodeWhere(c.Room), Name: c.Name, Hash: clone(c.Hash[:])}}

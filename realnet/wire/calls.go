@@ -11,7 +11,7 @@ import (
 )
 
 // A callCodec describes how one type of command or query is encoded in a Call, decoded and validated.
-type callRow struct {
+type callCodec struct {
 	coreType  reflect.Type   // the command or query type, such as chat.Send
 	wireTypes []reflect.Type // the matching oneof types, such as *Call_Send
 	encode    func(any) isCall_What
@@ -22,8 +22,8 @@ type callRow struct {
 
 // call builds the codec for the command or query type C. check rejects strings that no well-behaved client sends (see
 // Check).
-func call[C any, W isCall_What](encode func(C) W, decode func(*Call) (C, error), check func(C) error) *callRow {
-	return &callRow{
+func call[C any, W isCall_What](encode func(C) W, decode func(*Call) (C, error), check func(C) error) *callCodec {
+	return &callCodec{
 		coreType: reflect.TypeFor[C](), wireTypes: []reflect.Type{reflect.TypeFor[W]()},
 		encode: func(c any) isCall_What { return encode(c.(C)) },
 		decode: func(w *Call) (any, error) { return decode(w) },
@@ -32,25 +32,25 @@ func call[C any, W isCall_What](encode func(C) W, decode func(*Call) (C, error),
 }
 
 // withWireTypes lists the oneof types of a command that can be encoded as any of several.
-func (r *callRow) withWireTypes(fields ...reflect.Type) *callRow {
+func (r *callCodec) withWireTypes(fields ...reflect.Type) *callCodec {
 	r.wireTypes = fields
 	return r
 }
 
 // sinceLevel sets the feature level that introduced a query. A server that supports the level serves the query even if
 // the level isn't active yet.
-func (r *callRow) sinceLevel(level uint8) *callRow {
+func (r *callCodec) sinceLevel(level uint8) *callCodec {
 	return r.sinceLevelFunc(func(any) uint8 { return level })
 }
 
 // sinceLevelFunc is like sinceLevel, for a query whose level depends on which of its fields are set.
-func (r *callRow) sinceLevelFunc(level func(query any) uint8) *callRow {
+func (r *callCodec) sinceLevelFunc(level func(query any) uint8) *callCodec {
 	r.level = level
 	return r
 }
 
 // callCodecs has one codec for each command and query that clients can send.
-var callRows = slices.Concat([]*callRow{
+var callCodecs = slices.Concat([]*callCodec{
 	// Accounts.
 	call(
 		func(c chat.Signup) *Call_Signup { return &Call_Signup{&Signup{Name: c.Name, Label: c.Label}} },
@@ -443,14 +443,15 @@ var callRows = slices.Concat([]*callRow{
 		},
 		func(c chat.Set) error { return errors.Join(text("name", c.Name), text("value", c.Value)) },
 	),
-}, conversationRows, choiceRows, fileRows, emojiRows, notifyRows, erasureRows, botAndHookRows, offboardingRows,
-	signInRows, factorRows,
-	scheduledRows, userGroupRows, emailRows)
+}, conversationCodecs, preferenceCodecs, fileCodecs, emojiCodecs, notifyCodecs, erasureCodecs,
+	botAndHookCodecs, offboardingCodecs,
+	signInCodecs, factorCodecs,
+	scheduledCodecs, userGroupCodecs, emailCodecs)
 
 // codecsByType finds the codec of a command or query by its core type or by any of its protobuf oneof types.
-var rowsByType = func() map[reflect.Type]*callRow {
-	rows := map[reflect.Type]*callRow{}
-	for _, row := range callRows {
+var codecsByType = func() map[reflect.Type]*callCodec {
+	rows := map[reflect.Type]*callCodec{}
+	for _, row := range callCodecs {
 		rows[row.coreType] = row
 		for _, field := range row.wireTypes {
 			rows[field] = row
@@ -459,19 +460,19 @@ var rowsByType = func() map[reflect.Type]*callRow {
 	return rows
 }()
 
-// codecFor returns the codec for cmd, or for query q if cmd is nil, together with that value. The codec is nil if
+// rowOf returns the codec for cmd, or for query q if cmd is nil, together with that value. The codec is nil if
 // clients can't send the type.
-func rowOf(cmd chat.Command, q replica.Query) (*callRow, any) {
+func rowOf(cmd chat.Command, q replica.Query) (*callCodec, any) {
 	var what any = q
 	if cmd != nil {
 		what = cmd
 	}
-	return rowsByType[reflect.TypeOf(what)], what
+	return codecsByType[reflect.TypeOf(what)], what
 }
 
 // decodeWhat decodes the command or query in a call.
 func decodeWhat(w *Call) (chat.Command, replica.Query, error) {
-	row := rowsByType[reflect.TypeOf(w.GetWhat())]
+	row := codecsByType[reflect.TypeOf(w.GetWhat())]
 	if row == nil {
 		return nil, nil, unknown("neither a command nor a query that this server knows")
 	}

@@ -12,7 +12,7 @@ import (
 
 // conversationCodecs encode, decode and validate the calls for reactions, pins, threads, profiles, room options and
 // typing indicators.
-var conversationRows = []*callRow{
+var conversationCodecs = []*callCodec{
 	call(
 		func(c chat.React) *Call_React {
 			return &Call_React{&React{In: encodeWhere(c.In), Seq: c.Seq, Emoji: c.Emoji, Remove: c.Remove}}

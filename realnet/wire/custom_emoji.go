@@ -8,7 +8,7 @@ import (
 )
 
 // emojiCodecs encode, decode and validate the commands and queries for custom emoji.
-var emojiRows = []*callRow{
+var emojiCodecs = []*callCodec{
 	call(
 		func(c chat.AddEmoji) *Call_AddEmoji {
 			return &Call_AddEmoji{&AddEmoji{Name: c.Name, File: uint64(c.File)}}

@@ -9,7 +9,7 @@ import (
 
 // emailCodecs encode, decode and validate the commands and queries for email. A chat.MailLink is never transmitted,
 // because a client that could choose a link's code could confirm an address without receiving its email.
-var emailRows = []*callRow{
+var emailCodecs = []*callCodec{
 	call(
 		func(c chat.SetEmail) *Call_SetEmail { return &Call_SetEmail{&SetEmail{Address: c.Address}} },
 		func(w *Call) (chat.SetEmail, error) { return chat.SetEmail{Address: w.GetSetEmail().GetAddress()}, nil },

@@ -13,7 +13,7 @@ import (
 // nil argument.
 
 // erasureCodecs encode, decode and validate the commands and queries for erasure, moderation and retention.
-var erasureRows = []*callRow{
+var erasureCodecs = []*callCodec{
 	call(
 		func(c chat.RemoveMessage) *Call_RemoveMessage {
 			return &Call_RemoveMessage{&RemoveMessage{In: encodeWhere(c.In), Seq: c.Seq}}

@@ -8,7 +8,7 @@ import (
 )
 
 // factorCodecs encode, decode and validate the commands and queries for 2FA.
-var factorRows = []*callRow{
+var factorCodecs = []*callCodec{
 	call(
 		func(chat.AddFactor) *Call_AddFactor { return &Call_AddFactor{&AddFactor{}} },
 		func(*Call) (chat.AddFactor, error) { return chat.AddFactor{}, nil },

@@ -13,7 +13,7 @@ import (
 // This file encodes and decodes attachments and their replication status.
 
 // fileCodecs encode, decode and validate the commands for attachments and profile photos.
-var fileRows = []*callRow{
+var fileCodecs = []*callCodec{
 	call(
 		func(c chat.DropFile) *Call_DropFile { return &Call_DropFile{&DropFile{File: uint64(c.File)}} },
 		func(w *Call) (chat.DropFile, error) {

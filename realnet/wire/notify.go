@@ -11,7 +11,7 @@ import (
 // This file encodes and decodes notification settings and Web Push subscriptions.
 
 // notifyCodecs encode, decode and validate the commands and queries for notifications.
-var notifyRows = []*callRow{
+var notifyCodecs = []*callCodec{
 	call(
 		func(c chat.SetNotify) *Call_SetNotify {
 			return &Call_SetNotify{&SetNotify{Parts: uint32(c.Parts), Settings: encodeNotifySettings(c.Settings)}}

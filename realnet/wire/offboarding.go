@@ -8,7 +8,7 @@ import (
 )
 
 // offboardingCodecs encode, decode and validate the calls for offboarding a user and transferring what they own.
-var offboardingRows = []*callRow{
+var offboardingCodecs = []*callCodec{
 	call(
 		func(c chat.Offboard) *Call_Offboard {
 			return &Call_Offboard{&Offboard{

@@ -8,7 +8,7 @@ import (
 )
 
 // preferenceCodecs encode, decode and validate the calls for an account's preferences and sidebar.
-var choiceRows = []*callRow{
+var preferenceCodecs = []*callCodec{
 	call(
 		func(c chat.SetChoice) *Call_SetChoice { return &Call_SetChoice{&SetChoice{Key: c.Key, Value: c.Value}} },
 		func(w *Call) (chat.SetChoice, error) {

@@ -10,7 +10,7 @@ import (
 
 // scheduledCodecs encode, decode and validate the calls for scheduled messages, reminders and status expiries. Unknown
 // kinds, placements and operations are left for Apply to reject.
-var scheduledRows = []*callRow{
+var scheduledCodecs = []*callCodec{
 	call(
 		func(c chat.Schedule) *Call_Schedule {
 			return &Call_Schedule{&Schedule{

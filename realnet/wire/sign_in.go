@@ -6,12 +6,12 @@ import (
 	"parley/core/chat"
 )
 
-// maxProofBytes limits Secrets.Proof, the credential (such as a 2FA code or passkey assertion) that accompanies a
+// maxProof limits Secrets.Proof, the credential (such as a 2FA code or passkey assertion) that accompanies a
 // command.
 const maxProof = 16 << 10
 
 // signInCodecs encode, decode and validate the commands for signing in without a password.
-var signInRows = []*callRow{
+var signInCodecs = []*callCodec{
 	call(
 		func(c chat.SignIn) *Call_SignIn {
 			return &Call_SignIn{&SignIn{Name: c.Name, Label: c.Label, Takeover: c.Takeover}}

@@ -7,12 +7,12 @@ import (
 	"parley/core/replica"
 )
 
-// maxPeople limits the list of names in a ChangeUserGroup, in bytes. A full group with the longest possible names needs
+// maxMemberListBytes limits the list of names in a ChangeUserGroup, in bytes. A full group with the longest possible names needs
 // about half of it.
-const maxPeople = 64 << 10
+const maxMemberListBytes = 64 << 10
 
 // userGroupCodecs encode, decode and validate the commands and queries for user groups.
-var userGroupRows = []*callRow{
+var userGroupCodecs = []*callCodec{
 	call(
 		func(c chat.ChangeUserGroup) *Call_ChangeUserGroup {
 			return &Call_ChangeUserGroup{&ChangeUserGroup{
@@ -34,7 +34,7 @@ var userGroupRows = []*callRow{
 			}
 			return errors.Join(text("name", c.Name), text("new name", c.NewName),
 				longText("description", c.Description),
-				textUpTo("people", c.People, maxPeople))
+				textUpTo("people", c.People, maxMemberListBytes))
 		},
 	),
 	call(
