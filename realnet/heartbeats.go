@@ -23,7 +23,7 @@ const beatInterval = 700 * time.Millisecond
 type beats struct {
 	due   time.Duration // time of the next tick; 0 if no session wants heartbeats
 	ticks uint64
-	// lost lists the unreachable servers as of the previous round.
+	// lostServers lists the unreachable servers as of the previous round.
 	lostServers    []raft.ID
 	probeSucceeded atomic.Bool // whether a read probe has succeeded since the last tick
 }
