@@ -8,20 +8,22 @@ import { customKey } from './custom_emoji.js';
 
 /** @typedef {Received.Activity} Activity */
 /**
- * A message, or a pushed change to its activity.
+ * Subject is anything that identifies a message and may carry its reactions, pin and thread summary: the message
+ * itself, or a change that the server pushed.
  * @typedef {{conversation: number, seq: number, activity?: Activity}} Subject
  */
 /**
- * A reference to a message, with its log index.
+ * Target identifies the message to react to or pin. index is the Raft log index at which the message was posted.
  * @typedef {{conversation: number, seq: number, index: number}} Target
  */
 /**
- * An optimistic update: a reaction if emoji is set, and otherwise a pin. index is the log index at which it was
- * applied, or Infinity while it is pending.
+ * Wish is an optimistic update to a message: a reaction if emoji is set, and otherwise a pin. index is the log index at
+ * which the cluster applied it, or Infinity while it is pending.
  * @typedef {{conversation: number, seq: number, emoji?: string, remove: boolean, index: number}} Wish
  */
 
-// The number of messages whose activity is cached, which is far more than are displayed at once.
+// The maximum number of messages whose reactions, pin and thread summary are cached. It is far more than are displayed
+// at once.
 const KEPT = 5000;
 const USUAL = '👍 ✅ 👀 🎉 ❤️ 😂 🙌 🙏';
 
@@ -40,13 +42,13 @@ const NONE = {
 };
 
 /**
- * An LRU cache of activity by message, least recently used first.
+ * An LRU cache of each message's reactions, pin and thread summary, least recently used first.
  * @type {Map<string, Activity>}
  */
 const newest = new Map();
 /**
- * This tab's optimistic updates. Each is kept until the cached activity includes it, because the command's reply can
- * arrive before the push.
+ * The reactions and pins that this tab shows optimistically. Each is kept until the cached server state includes it,
+ * because the command's reply can arrive before the server pushes the change.
  * @type {Wish[]}
  */
 let wishes = [];
@@ -65,7 +67,7 @@ const listeners = [];
 export const onActivity = (listener) => listeners.push(listener);
 
 /**
- * tell notifies the listeners of onActivity about a message.
+ * tell notifies the onActivity listeners that a message's reactions, pin or thread summary may have changed.
  * @param {Subject} m
  */
 export const tell = ({ conversation, seq }) => listeners.forEach((listener) => listener(conversation, seq));
@@ -80,8 +82,8 @@ const isSame = (a, b) => a.conversation === b.conversation && a.seq === b.seq;
 export const emojiKey = (emoji) => emoji.replaceAll('\ufe0f', '');
 
 /**
- * takeActivity caches the activity that a server sent for a message, unless the cached version is newer. It returns the
- * newer version.
+ * takeActivity caches the reactions, pin and thread summary that a server sent for a message, unless the cached version
+ * is newer. It returns the newer of the two versions.
  * @param {Subject} m
  * @param {boolean} [isFresh] whether m has just arrived from a server. It then also replaces a version with the same
  *   changed index, because erasing an account removes reactions without advancing that index
@@ -105,7 +107,8 @@ export function takeActivity(m, isFresh) {
 }
 
 /**
- * activityOf returns a message's activity for display: the newest cached version plus the user's pending changes.
+ * activityOf returns a message's reactions, pin and thread summary for display: the newest cached version plus the
+ * user's pending changes.
  * @param {Subject} m
  */
 export function activityOf(m) {
@@ -116,7 +119,7 @@ export function activityOf(m) {
 }
 
 /**
- * granted returns the activity with an optimistic update applied. It is idempotent.
+ * granted returns a copy of a message's activity with one optimistic reaction or pin applied. It is idempotent.
  * @param {Activity} a
  * @param {Wish} wish
  * @returns {Activity}

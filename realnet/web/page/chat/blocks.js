@@ -5,7 +5,8 @@
 import { parse } from './markup.js';
 
 /**
- * A parsed line, with the additional kinds "heading" and "row". Only a table's first row has aligns.
+ * Block is a parsed line of a message that can also be a heading or a table row. Only a table's first row has aligns,
+ * the column alignments.
  * @typedef {Line & {cells?: Span[][], aligns?: string[]}} Block
  */
 

@@ -14,7 +14,7 @@ import { WINDOW, firstOf, isShownIn, join, spanIn, spanOf, within } from './span
 // The number of messages that an entry is trimmed to when the cache is full.
 const SCREEN = 30;
 const MAX_CHARACTERS = 8_000_000;
-// The size charged for each message in addition to its text.
+// The number of characters that each message counts towards the cache's size limit, in addition to its text.
 const OVERHEAD = 200;
 
 /**
@@ -32,7 +32,8 @@ const OVERHEAD = 200;
  * @type {Map<string, Entry>}
  */
 const entries = new Map();
-let editedIndex = 0; // the log index of the last pushed edit
+// The log index of the last message edit that the server pushed.
+let editedIndex = 0;
 
 /** @param {Entry} entry */
 const sizeOf = (entry) => entry.span.messages.reduce((sum, m) => sum + m.body.length + OVERHEAD, 0);
@@ -51,14 +52,14 @@ export function cache({ id, first }, root, span, seq) {
 }
 
 /**
- * cached returns the cached span of a conversation or thread. It may be missing edits that were made while the app was
- * offline.
+ * cached returns the cached range of messages for a conversation or thread. It may be missing edits that were made
+ * while the app was offline.
  * @param {Conversation} c
  * @param {number} root
  */
 export function cached(c, root) {
   const key = `${c.id}/${root}`;
-  // The visible history has changed, for example because the user left a private room.
+  // Drop the entry if the user's first visible message has changed, for example because they left a private room.
   if (entries.get(key)?.first !== c.first) entries.delete(key);
   return entries.get(key)?.span;
 }
@@ -77,12 +78,14 @@ export function offlineSpan(c, root, seq) {
     .filter((span) => span.messages.length > 0)
     .sort((a, b) => a.to - b.to);
   const nearest = spans.find((span) => span.to >= seq) ?? spans.at(-1);
-  // Stay within WINDOW, because join would otherwise truncate the span and might drop seq.
+  // Merge the cached ranges only up to WINDOW messages. Beyond that, join would truncate the result and might drop the
+  // requested message.
   return nearest && spans.reduce((a, b) => (a.messages.length + b.messages.length > WINDOW ? a : join(a, b)), nearest);
 }
 
 /**
- * keepUnseen adds undisplayed messages to a cache entry. If they would leave a gap, they replace the entry.
+ * keepUnseen caches messages that were received but not displayed, for use while offline. If they aren't contiguous
+ * with the messages already in the cache entry, they replace those.
  * @param {string} key
  * @param {number} id
  * @param {number} root
@@ -96,8 +99,8 @@ function keepUnseen(key, id, root, page) {
 }
 
 /**
- * askAndKeep is like ask, but also caches the history that unread.js fetches. A response that predates the last edit
- * isn't cached, because it may contain erased text.
+ * askAndKeep sends a query to the server, and caches any message history in the response for offline use. A response
+ * that predates the last pushed edit isn't cached, because it may contain erased text.
  * @type {typeof ask}
  */
 export const askAndKeep = async (query) => {
@@ -115,7 +118,8 @@ export const askAndKeep = async (query) => {
 };
 
 /**
- * dropUnseen drops a conversation's undisplayed messages when the feed may have missed edits to them.
+ * dropUnseen drops a conversation's cached messages that were never displayed. It is called when the account's event
+ * feed may have missed edits to them.
  * @param {number} id
  */
 function dropUnseen(id) {
@@ -143,8 +147,8 @@ function trim() {
 }
 
 /**
- * withPushed returns an entry's span with a pushed message applied: it appends the next message, or replaces an edited
- * one.
+ * withPushed returns a cache entry's messages after applying one that the server pushed. It appends a new message, or
+ * replaces an edited one.
  * @param {Entry} entry
  * @param {Message} m
  * @returns {Span}

@@ -14,7 +14,8 @@ import { ask, askAhead } from '../net/connection.js';
 import { aboutMessage, run } from '../net/sender.js';
 import { joined } from './conversations.js';
 
-const NEARLY_FULL = 900; // the limit is 1,000 keys
+// The number of stored preferences at which stale ones are deleted. An account can store 1,000.
+const NEARLY_FULL = 900;
 
 /**
  * The preferences by key, oldest first.
@@ -28,7 +29,7 @@ let choicesIndex = 0;
  */
 let sections = [];
 /**
- * This tab's optimistic changes, which the cluster hasn't confirmed yet.
+ * The preference changes that this tab has applied optimistically, and that the cluster hasn't confirmed yet.
  * @type {Map<string, {value: string}>}
  */
 const wishes = new Map();
@@ -42,7 +43,8 @@ export const allChoices = () => [...choices];
 export const storedSections = () => sections;
 
 /**
- * restoreChoices loads the preferences and sections of the stored last visit.
+ * restoreChoices loads the preferences and sidebar sections that the browser stored during the last visit, for an
+ * offline start.
  * @param {[string, string][]} all
  * @param {Received.Section[]} sidebar
  */
@@ -92,7 +94,8 @@ export async function choose(key, value) {
   wishes.set(key, wish);
   emit('chosen');
   try {
-    // aboutMessage guards against a restore, after which the IDs in a key may refer to something else.
+    // A key contains conversation and message IDs, which a cluster restore may reassign. aboutMessage ties the command
+    // to the current log position to guard against that.
     await Promise.all([
       value && choices.size >= NEARLY_FULL && sweep(),
       run({ setChoice: { key, value } }, null, aboutMessage(state)),

@@ -106,7 +106,8 @@ export class Composer {
   #shown = 0;
   /** @type {Draft} */
   #draft = { text: '' };
-  // The text at the last Tab completion. A second Tab on the same text moves the focus out of the field.
+  // The field's text when Tab last triggered autocompletion. A second Tab on the same text moves the focus out of the
+  // field.
   #completed = '';
   /** @type {import('../parts/find/find.js').Suggestions | null} */
   #suggestions = null;
@@ -148,7 +149,8 @@ export class Composer {
   }
 
   /**
-   * show switches to conversation c, or to its thread at root, and loads the draft for it.
+   * show switches the composer to a conversation, or to one of its threads if root is set, and loads the matching
+   * draft.
    * @param {Conversation} c
    */
   show(c, root = 0) {
@@ -356,7 +358,7 @@ export class Composer {
     return () => now() === before;
   }
 
-  /** submit sends the draft, or schedules it for the time due. */
+  /** submit sends the draft. If due is set, it schedules the message for that time instead. */
   async submit(due = 0) {
     const { edit } = this.#draft;
     const target = targetOf(this.#draft);
@@ -448,8 +450,8 @@ export class Composer {
     const place = root
       ? { replyTo: root, placement: this.#also.checked && !c.repliesOnly ? 'PLACEMENT_BOTH' : 'PLACEMENT_THREAD' }
       : { replyTo: replyTo?.seq };
-    // A 0.5 tab may release the held command without filling in its attachment IDs. The placeholder ID 0 makes servers
-    // reject it in that case.
+    // A message with attachments waits in the outbox for its uploads, and a tab running version 0.5 may send it without
+    // filling in the attachment IDs. The placeholder ID 0 makes servers reject it in that case.
     /** @type {(fields: Sent.Send) => Command} */
     const commandOf = (fields) =>
       due ? { schedule: { ...fields, kind: 'SCHEDULED_KIND_MESSAGE', due, files: files && [0] } } : { send: fields };
@@ -457,7 +459,8 @@ export class Composer {
     const command = edit
       ? { edit: { in: { id: c.id }, seq: edit.message.seq, body: whole } }
       : commandOf({ ...send, ...place });
-    // If the root isn't loaded, state.index is an upper bound for its log index.
+    // Find the message that this command refers to. If it is a thread root that isn't loaded, state.index serves as an
+    // upper bound for its log index.
     const named = targetOf(this.#draft) ?? (root ? (this.#timeline.held(root) ?? state) : undefined);
     this.#set(edit ? { text, files, replyTo } : { text: '' });
     if (!edit) {
@@ -489,7 +492,7 @@ export class Composer {
     const [shown, text] = [this.#shown, this.#input.value];
     await this.#refreshTarget();
     if (this.#shown !== shown || this.#input.value !== text) return;
-    // The target no longer exists, and refreshTarget has already told the user.
+    // The message being quoted or edited no longer exists, and refreshTarget has already told the user.
     if (targetOf(this.#draft)?.index !== target.index) return;
     if (isConfirmed(target)) return this.submit(due);
     toast('Not sent, because the original message cannot be loaded while you are offline. Your draft was kept.');

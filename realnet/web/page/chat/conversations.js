@@ -67,8 +67,9 @@ export const NO_CONVERSATION = {
 };
 
 /**
- * isNewsOf reports whether c is an updated summary of the conversation shown. A DM or group DM has no ID until its
- * first message, so it is matched by partner or name. A closed group DM may have the same name as a new one.
+ * isNewsOf reports whether a received summary describes the conversation that is shown. A DM or group DM has no ID
+ * until its first message, so it is matched by partner or name. A group DM must also be writable, because a closed one
+ * may have the same name as a new one.
  * @param {Conversation} c
  * @param {Conversation} shown
  */
@@ -125,8 +126,9 @@ export const pushedMessage = (push) => push.message && messageOf(push.message, p
 export const threadMessages = (thread) => thread.messages.map((m, i) => messageOf(m, thread, thread.authors[i]));
 
 /**
- * take caches a summary unless a newer one is known. The summary of an inaccessible conversation contains only its ID.
- * added is ignored below feature level 8, where its badge couldn't be cleared.
+ * take caches a conversation's summary unless a newer one is known. The summary of an inaccessible conversation
+ * contains only its ID. The added flag (someone added the user to this room) is ignored below feature level 8, where
+ * its badge couldn't be cleared.
  * @param {Received.Summary} summary
  * @param {number} index
  */
@@ -181,7 +183,8 @@ export async function findConversation(id) {
   return summaries.get(id);
 }
 
-// checkOpenGroup finds out whether a deleted account has closed the open group DM, because no event announces that.
+// checkOpenGroup asks the server whether the open group DM was closed because a member's account was deleted. No event
+// announces that.
 export async function checkOpenGroup() {
   const c = state.open;
   if (!c?.id || !c.group || !isWritable(c) || othersIn(c).every(personOf)) return;

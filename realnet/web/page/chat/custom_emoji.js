@@ -59,7 +59,8 @@ async function lookUp() {
     if (utf8([...names, dataset.emoji].join()).length > MAX_ASKED) break;
     names.add(dataset.emoji ?? '');
   }
-  // A version change replaces the map, so a stale response is written to the discarded one.
+  // Capture the current map. If the emoji list changes during the query, keys is replaced and the stale response goes
+  // into the discarded map.
   const answers = keys;
   const reply = await ask({ listEmoji: { only: [...names].join() } }).catch(() => null);
   for (const name of names) answers.set(name, reply?.emoji.list.find((e) => e.name === name)?.file?.key ?? '');

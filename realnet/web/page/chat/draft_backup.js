@@ -17,7 +17,9 @@ import { encodeTargets, hasID, joinDrafts, loadDraft, saveDraft } from './drafts
 
 const BACKUPS = 'draft backups';
 
-/** @returns {Backup[]} the newest first, because restoreDraft prepends */
+/**
+ * @returns {Backup[]} the backups of drafts that are being sent, newest first, because restoreDraft prepends each text
+ */
 const backups = () => JSON.parse(remembered(BACKUPS) || '[]');
 
 /** @param {Backup[]} list */
@@ -78,11 +80,12 @@ export const recoverDrafts = () => (recovery ??= recover(backups()));
 async function recover(list) {
   if (list.length === 0) return false;
   const box = await readBox().catch(() => null);
-  // The messages may be in the unreadable outbox, so keep the backups for the next load.
+  // The outbox can't be read, so it is unknown whether these drafts were queued. Keep the backups for the next page
+  // load.
   if (!box) return false;
   const lines = [...textsIn(box), ...box.receipts];
   for (const { id, conversation, to, root, at, draft } of list) {
-    // After a restore, the ID may belong to another conversation.
+    // After the cluster is restored from a backup, the stored conversation ID may belong to another conversation.
     let c = joined().find((other) => other.id === conversation);
     if (c && c.name !== to && !(await hasSurvived(at).catch(() => false))) c = undefined;
     if (!lines.some((line) => hasID(line, id)))

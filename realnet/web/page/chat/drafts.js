@@ -80,7 +80,8 @@ const origins = () => JSON.parse(stored(ORIGINS) || '{}');
 const setOrigin = (key, origin) => store(ORIGINS, JSON.stringify({ ...origins(), [key]: origin }));
 
 /**
- * The identities of the root messages of opened threads, keyed by keyOf.
+ * Fingerprints (see identity) of the root messages of opened threads, keyed by conversation and root. They reveal
+ * whether a draft's thread survived a cluster restore.
  * @type {Map<string, string>}
  */
 const roots = new Map();
@@ -105,7 +106,7 @@ function nameOf(c, root) {
 }
 
 /**
- * loadDraft returns the draft for c, or for its thread at root.
+ * loadDraft returns the stored draft for a conversation, or for one of its threads if root is set.
  * @param {Conversation} c
  * @param {number} root
  * @returns {Draft}
@@ -116,8 +117,8 @@ export function loadDraft(c, root) {
 }
 
 /**
- * encodeTargets serialises a draft's targets without the quoted message's content, because an erasure can't reach the
- * storage of a closed app.
+ * encodeTargets serialises everything in a draft except its text: the attachments, the edit and the quoted message. It
+ * omits the quoted message's content, because a later erasure couldn't remove it from the storage of a closed app.
  * @param {Omit<Draft, 'text'>} targets
  */
 export const encodeTargets = ({ replyTo, ...rest }) =>
@@ -165,7 +166,8 @@ export function draftPlaces() {
 async function isIntact({ name, conversation, to, root, rootIdentity, at }) {
   if (!root) return joined().some((c) => c.id === conversation && [name, to].includes(c.name)) || hasSurvived(at);
   if (await hasSurvived(at)) return true;
-  // This can fail, because the conversation may be lost too.
+  // Check that the thread's root is still the same message. The query can fail, because a cluster restore may have lost
+  // the conversation too.
   const reply = await ask({ history: { conversation, after: root - 1, limit: 1 } }).catch(() => null);
   return Boolean(reply && threadMessages(reply.thread).some((m) => identity(m) === rootIdentity));
 }
@@ -223,7 +225,8 @@ export const joinDrafts = (a, b) => ({
 export const isDraftKey = (key) => /\/(draft|target) /.test(key ?? '');
 
 /**
- * fetchAgain returns the current version of m, or undefined if the conversation no longer contains it.
+ * fetchAgain refetches the message that a draft quotes or edits. It returns undefined if the conversation no longer
+ * contains that message.
  * @param {number} conversation
  * @param {Received.Message & {pending?: string}} m
  */
@@ -264,9 +267,9 @@ async function fetchPending(id) {
 }
 
 /**
- * retarget returns the draft with its quoted or edited message old replaced by the current version, today. If that
- * message was lost or deleted, the reference is dropped, and the changed text of an edit is appended to the new
- * message.
+ * retarget updates a draft after the message that it quotes or edits was refetched: old is the stored version and today
+ * is the current one. If the message was lost or deleted, the draft stops referring to it, and any edited text is
+ * appended to the draft's own text.
  * @param {Draft} draft
  * @param {Message} old
  * @param {Message | undefined} today

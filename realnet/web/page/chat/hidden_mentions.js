@@ -17,7 +17,8 @@ import { linkToMessage } from './places.js';
 
 /** @typedef {{m: Received.Message, author: string}} Mention */
 
-const COUNTED = 32; // the cap on a summary's mention count
+// A conversation's summary counts unread mentions only up to this number.
+const COUNTED = 32;
 const MAX_PAGES = 10;
 const MANY = 20; // more unread messages than fit on a screen
 
@@ -49,8 +50,8 @@ const isHidden = (m) =>
   !activityOf({ conversation: m.conversation, seq: m.replyTo }).following;
 
 /**
- * fetchUnread fetches the unread mentions in c, oldest first. It filters the server's list, which covers all
- * conversations.
+ * fetchUnread fetches a conversation's unread mentions, oldest first. It filters the server's list of mentions, which
+ * covers all conversations.
  * @param {Conversation} c
  */
 async function fetchUnread(c) {
@@ -66,7 +67,8 @@ async function fetchUnread(c) {
 }
 
 /**
- * unreadMentions returns the unread mentions up to c.last, oldest first.
+ * unreadMentions returns a conversation's unread mentions, oldest first. It reuses the previous result if the read
+ * marker and mention count are unchanged.
  * @param {Conversation} c
  */
 async function unreadMentions(c) {

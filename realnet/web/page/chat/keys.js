@@ -55,7 +55,8 @@ function markRead(timeline) {
  */
 
 /**
- * composerAt returns the composer that a key press at target is meant for.
+ * composerAt returns the message input (of the conversation, the thread or the Threads view) that should receive a key
+ * pressed on the target element.
  * @param {EventTarget | null} target
  * @param {Panes} panes
  */

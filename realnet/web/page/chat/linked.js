@@ -20,14 +20,16 @@ import { TO_MESSAGE, forwardIn, ownHash } from './own_links.js';
  */
 
 const MAX_QUOTES = 3; // linked messages shown per message
-const MAX_DEPTH = 2; // allows a forward of a forward
+// The maximum nesting of linked messages. A depth of 2 shows a forward of a forward.
+const MAX_DEPTH = 2;
 
 /** @param {Message} [old] */
 const keep = (old) => old;
 
 export class LinkedMessages {
   /**
-   * The links by URL fragment. A response takes effect only if its Link object is still in the map.
+   * The state of each message link, by URL fragment. Refetching a link replaces its object, so a stale response has no
+   * effect.
    * @type {Map<string, Link>}
    */
   #links = new Map();

@@ -13,7 +13,8 @@ import { closesStyle, opensStyle } from './style_edges.js';
 // [label](url), URL and @name.
 const PIECES =
   /(?<!`)(?:`{3,}(?!`)([^]+?)`{3,}|(``?)([^`\n]+)\2(?!`))|\[([^[\]\n]+)\]\(((?:https?:\/\/|mailto:)(?:[^\0- ()]|\([^\0- ()]*\))+)\)|(?<![a-z\d])(?:(?:https?:\/\/|(?<![./-])www\.)(?:[^\0- <>"`@]|(?<=[!-\x7f])@)*|@([\w.-]+))/gi;
-// MARKS matches the tokens between those of PIECES: line prefixes, emoji, #room and style delimiters.
+// MARKS matches the formatting tokens in the text outside code, links and mentions: line prefixes, emoji, #room and
+// style delimiters.
 const MARKS =
   /\n(?:(>)(?![=>_.<:\d-]) ?|( *(?:[-*•]|\d{1,2}\.)) )?|(?<![a-zA-Z\d:])(?::[a-z\d_+'-]+:)+(?![a-zA-Z\d:])|(?<![a-zA-Z\d&/])#|\*+|_+|~+/gu;
 /**
@@ -100,7 +101,7 @@ export function broadcastIn(text) {
 }
 
 /**
- * isTold reports whether the server has determined if a message mentions its reader.
+ * isTold reports whether the server has already marked a message as mentioning, or not mentioning, the user.
  * @param {{mention?: Received.Mention}} m
  */
 export const isTold = (m) => m.mention === 'MENTION_YES' || m.mention === 'MENTION_NO';

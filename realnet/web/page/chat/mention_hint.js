@@ -24,7 +24,7 @@ const MAX_NAMES = 10; // names checked per message; each costs a query
 const LATE_MS = 3000;
 
 /**
- * The outbox's receipts as of its last change.
+ * The outbox's records of delivered messages, as of its last change.
  * @type {Receipt[]}
  */
 let receipts = [];
@@ -38,7 +38,8 @@ const isKnown = (name) => personOf(name) || userGroupOf(name) || isBroadcast(nam
 const namesIn = (text) => mentionedNames(text, isKnown);
 
 /**
- * mentionsIn reduces a text to its mentions, which is all that check needs from the text before an edit.
+ * mentionsIn returns only the mentions in a text, one per line. It is stored for the text before an edit, so that the
+ * app can tell which mentions the edit added.
  * @param {string} text
  */
 export const mentionsIn = (text) =>
@@ -92,7 +93,7 @@ export class MentionHint {
   }
 
   /**
-   * check tells the author about ineffective mentions in a message that was sent to c.
+   * check tells the author of a delivered message which of its mentions didn't notify anyone, and why.
    * @param {Conversation} c
    * @param {string} text
    * @param {string | undefined} replaced the text before an edit
@@ -200,8 +201,8 @@ export class MentionHint {
 }
 
 /**
- * isUntold reports whether a receipt's mentions still need checking. A message scheduled for a conversation that
- * doesn't exist yet has nothing to check.
+ * isUntold reports whether a delivered message still has to be checked for mentions that notified nobody. A message
+ * scheduled for a conversation that doesn't exist yet has nothing to check.
  * @param {Receipt} r
  */
 const isUntold = (r) =>

@@ -1,5 +1,5 @@
-// Renders @names and #rooms in message text. Each appears as plain text until the app knows that the user or room
-// exists.
+// Renders @name mentions and #room links in message text. Each appears as plain text until the app knows that the user
+// or room exists.
 
 import { supports } from '../lib/capabilities.js';
 import { el } from '../lib/dom.js';
@@ -13,7 +13,8 @@ import { userGroupOf } from './usergroups.js';
 const FRESH_MS = 300000;
 const PER_LOOK = 20; // rooms looked up per batch; each costs a query
 const MAX_ROOM_NAME = 80;
-const MAX_ENDS = 4; // the maximum number of shorter readings of one room name
+// The maximum number of prefixes that are tried as the room name when no space follows a #name.
+const MAX_ENDS = 4;
 
 /**
  * Cached room lookups by current or former name. An id of 0 means that the account can't see such a room.
@@ -26,7 +27,7 @@ const rooms = new Map();
  */
 const readings = new WeakMap();
 /**
- * The user group links through which a message mentioned the user.
+ * The rendered @group mentions that mention the current user as a member of that group.
  * @type {WeakSet<Element>}
  */
 const mine = new WeakSet();
@@ -42,8 +43,9 @@ const keyOf = (typed) => typed.normalize().toLowerCase();
 export const isBroadcast = (name) => supports('broadcasts') && BROADCASTS.includes(name.toLowerCase());
 
 /**
- * punctuatedName returns the user group or user that a link refers to if that name includes the punctuation after the
- * link, as in @ops-. It returns an empty string if the name without the punctuation is also a user's.
+ * punctuatedName handles a mention followed by punctuation, as in "@ops-". It returns the name including the
+ * punctuation if a user or user group has that name and no user has the name without it. Otherwise it returns an empty
+ * string.
  * @param {HTMLElement} node
  */
 function punctuatedName({ dataset: { name = '', word = '' } }) {

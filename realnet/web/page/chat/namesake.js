@@ -57,8 +57,9 @@ export async function grant(name, label, action) {
 }
 
 /**
- * showNamesake shows a warning in place if c is a DM with a namesake. The recipient can't change afterwards, because a
- * message carries the recipient's ID. For a group DM that doesn't exist yet, each member is checked.
+ * showNamesake fills an element with a warning if a DM's recipient has reused the name of a deleted account. The
+ * recipient can't change afterwards, because a message carries the recipient's ID. For a group DM that doesn't exist
+ * yet, each member is checked.
  * @param {HTMLElement} place
  * @param {Conversation} c
  */

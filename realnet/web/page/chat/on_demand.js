@@ -38,8 +38,8 @@ const linksOf = (part) =>
   );
 
 /**
- * loader returns a function that loads a part once. It downloads all of the part's files before adding any link to the
- * document, because a browser never retries a module that failed to load.
+ * loader returns a function that loads a lazily loaded module (a folder in parts) once. It downloads all of the
+ * folder's files before adding any link to the document, because a browser never retries a module that failed to load.
  * @template T
  * @param {string} part
  * @param {() => Promise<T>} start
@@ -78,8 +78,8 @@ export const fileViews = loader('files', async () => (views = await import('../p
 let views;
 
 /**
- * withViews calls use with parts/files/files.js, synchronously if it is loaded and otherwise once it arrives. It
- * retries a failed load for as long as node is in the document.
+ * withViews passes the attachment rendering module, parts/files/files.js, to a callback. The call is synchronous if the
+ * module is already loaded. A failed load is retried for as long as node is in the document.
  * @template T
  * @param {Element} node
  * @param {(loaded: NonNullable<typeof views>) => T} use
@@ -90,8 +90,8 @@ export function withViews(node, use) {
   fileViews().then(use, () => setTimeout(() => node.isConnected && withViews(node, use), 3000));
 }
 
-// startListeners loads the parts that only listen for events. It retries until it succeeds, because no user action
-// would load them.
+// startListeners loads the on-demand modules that only listen for events. It retries until it succeeds, because no user
+// action would load them.
 function startListeners() {
   Promise.all([notifying(), erasing(), writing(), resuming(), scheduling()]).catch(() => {
     clearTimeout(startTimer);
@@ -99,9 +99,10 @@ function startListeners() {
   });
 }
 
-// prefetch fills the browser's cache while the origin server is reachable, which also works without a service worker.
-// It also starts the parts that listen for events: upload (pasted or dropped files), notifications (messages), writing
-// (keys), offline (the conversation list), later (scheduled items) and erasure.
+// prefetch downloads the on-demand modules into the browser's cache while the origin server is reachable, which also
+// works without a service worker. It also starts the modules that listen for events: upload (pasted or dropped files),
+// notifications (messages), writing (keys), offline (the conversation list), later (scheduled messages and reminders)
+// and erasure.
 export const prefetch = () =>
   Promise.allSettled([
     uploading(),

@@ -43,8 +43,9 @@ const hasLeftThread = (line) => Boolean(line.root) && !line.about;
 export const threadOf = (line) => (line.about && line.root) || 0;
 
 /**
- * isFor reports whether a pending message belongs to c. The first message of a conversation has no ID, so it is matched
- * by name. A failed message must match by name too, because a restore or rollback may have reassigned the ID.
+ * isFor reports whether an unsent message belongs to a conversation. A conversation has no ID before its first message,
+ * so that message is matched by name. A failed message must match by name too, because a cluster restore or rollback
+ * may have reassigned the ID.
  * @param {Line} line
  * @param {Pick<Conversation, 'name'> & Partial<Conversation>} c
  */
@@ -119,7 +120,8 @@ on('outbox', (changed) => {
   for (const line of box ? failed : []) (state.open && isFor(line, state.open) ? speak : toast)(whyFailed(line));
   box = changed;
   render();
-  // Don't do this on every change, because two tabs that know different names would keep overwriting each other.
+  // Update room names only after a new failure. On every outbox change, two tabs that know different names would keep
+  // overwriting each other.
   if (failed.length > 0) followRenames();
 });
 on('changed', followRenames);

@@ -32,7 +32,8 @@ const SCHEDULED = 'The message has already been scheduled. You can delete it in 
 const messageIn = ({ command }) => command?.send ?? command?.schedule;
 
 /**
- * hasArrived reports whether the feed has delivered a pending message before the outbox received its reply.
+ * hasArrived reports whether a message that is still in the outbox already appears in the conversation. The account's
+ * event feed can deliver it before the send command's reply arrives.
  * @param {Line} line
  * @param {Message[]} messages
  */
@@ -160,7 +161,8 @@ export class PendingRows {
    * @param {Message | undefined} sent the user's last delivered message
    */
   lastEditable(sent) {
-    // Later messages overtake a message that has failed or is waiting for its uploads.
+    // An unsent message that has failed or is waiting for its uploads doesn't count as the last one if a newer message
+    // has been delivered.
     const isPassed = (/** @type {Line} */ { code, files, added }) =>
       (code || files) && sent && added < Number(sent.date);
     const texts = this.lines.filter((line) => !line.command?.edit && !isPassed(line)).sort((a, b) => a.added - b.added);

@@ -26,13 +26,13 @@ const PER_REFRESH = 90;
 const HOOK = / \(bot\)$/; // the name suffix of a sender without an account, such as a webhook
 
 /**
- * The users by lower-case name. looks contains the skeletons of a user's names (see people_alike.js), the displayed
- * name first.
+ * The cached user profiles, by lower-case account name. looks contains the normalised forms that are used to detect
+ * look-alike names (see people_alike.js), with that of the displayed name first.
  * @type {Map<string, Person & {looks: string[]}>}
  */
 const people = new Map();
 /**
- * The number of users whose name has each skeleton.
+ * The number of users that share each normalised name (skeleton). A count above 1 means that their names look alike.
  * @type {Map<string, number>}
  */
 const bearers = new Map([
@@ -61,7 +61,8 @@ let timer = 0;
 const keyOf = (name) => name.toLowerCase();
 
 /**
- * runIfSupported is runNow, except that it rejects the command as version 0.2 would if the capability is missing.
+ * runIfSupported runs a command if the cluster supports a capability. Otherwise it rejects with E_BAD_REQUEST, as a
+ * version 0.2 server would.
  * @param {import('../lib/capabilities.js').Capability} capability
  * @param {Command} command
  */
@@ -157,8 +158,8 @@ export function labelOf(name) {
 export const nameOf = (name, inList = false) => bind(el(inList ? 'span.person.listed' : 'span.person'), name);
 
 /**
- * authorOf is like nameOf, for a message's author. The message's program flag marks a bot, because a new or deleted bot
- * may not be in the directory.
+ * authorOf returns an element with the name of a message's author. The message's program flag adds the bot badge,
+ * because a new or deleted bot may not be in the user directory.
  * @param {string} name
  * @param {boolean} [program]
  */
@@ -235,14 +236,14 @@ export const titleOf = (c) =>
 export const groupOf = (group) => `Group of ${othersIn(group).length + 1}`;
 
 /**
- * audienceOf is like titleOf, for text that may be truncated. It adds a prefix so that a group DM can't be mistaken for
- * a DM with its first member.
+ * audienceOf returns a conversation's title for places where it may be truncated. It prefixes a group DM with its size,
+ * so that it can't be mistaken for a DM with its first member.
  * @param {{name: string}} c
  */
 export const audienceOf = (c) => (isGroup(c) ? `${groupOf(c)}: ${titleOf(c)}` : titleOf(c));
 
 /**
- * headingOf is like titleOf, but returns elements.
+ * headingOf returns a conversation's title as DOM elements, in which user names update automatically.
  * @param {{name: string}} c
  * @returns {import('../lib/dom.js').Child}
  */
@@ -316,7 +317,7 @@ export async function readDirectory(query = ask) {
 }
 
 /**
- * restorePeople loads the directory of the stored last visit.
+ * restorePeople loads the user directory that the browser stored during the last visit, for an offline start.
  * @param {Person[]} all
  * @param {boolean} isWhole
  */

@@ -31,7 +31,8 @@ export const address = () => ((history.state?.account ?? accountKey()) === accou
 export const linkToThread = (id, root, seq) => `${linkTo(id)}/t/${root}${seq ? `/${seq}` : ''}`;
 
 /**
- * linkToMessage returns the link to m, which opens its thread if m appears only there.
+ * linkToMessage returns the link to a message. The link opens the thread if the message is a reply that appears only
+ * there.
  * @param {Received.Message} m
  */
 export const linkToMessage = (m) =>
@@ -67,8 +68,9 @@ export function beginVisit(c, root, seq) {
 const keyOf = (name, root) => (root ? `${name} ${root}` : `${name}`);
 
 /**
- * placeFor returns the stored reading position for c, or for its thread at root. It returns undefined if there is none
- * or seq takes precedence. null means that the user was at the end, so the view opens at the first unread message.
+ * placeFor returns the stored scroll position for a conversation, or for one of its threads if root is set. It returns
+ * undefined if there is none, or if a link to message seq takes precedence. null means that the user was at the end, so
+ * the view opens at the first unread message.
  * @param {{id: number}} c
  * @param {number} root
  * @param {number | undefined} seq

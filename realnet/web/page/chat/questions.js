@@ -9,9 +9,14 @@ import { listed } from './text.js';
 import { directoryOf, typedNames, withAccount } from './typed_names.js';
 import { userGroupNames, userGroupsIn } from './usergroups.js';
 
-const SMALL_ROOM = 20; // the most members that can be notified without confirmation
+// A mention that would notify more members than this, such as @channel in a large room, needs the author's
+// confirmation.
+const SMALL_ROOM = 20;
 const MAX_CHOICES = 8;
-/** SLASH_COMMAND matches the commands of parts/commands. A leading space makes them ordinary text. */
+/**
+ * SLASH_COMMAND matches the slash commands that the web app implements, in parts/commands. With a leading space, they
+ * are ordinary text.
+ */
 export const SLASH_COMMAND = /^\/(call|dm|dnd|invite|remind|status|topic)(?!\S)/i;
 const SLACK_COMMAND =
   /^\/(active|apps|archive|away|collapse|expand|gif|giphy|help|huddle|join|kick|leave|me|msg|mute|open|poll|remove|rename|search|shortcuts|shrug|who|zoom)(?!\S)/i;

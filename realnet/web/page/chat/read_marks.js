@@ -35,8 +35,9 @@ export function readConversation(scroller, { id, read }, limit) {
 }
 
 /**
- * markUnread moves the read mark of a conversation, or of its thread at root, back to just before m. A reply that
- * appears in both counts as read once the conversation's mark has passed it, so that mark moves too.
+ * markUnread marks a message as unread, by moving the read marker of its conversation or thread back to just before it.
+ * A reply that appears in both places counts as read once the conversation's marker has passed it, so that marker moves
+ * too.
  * @param {Received.Message} m
  * @param {number} root
  */

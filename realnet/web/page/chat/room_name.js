@@ -4,7 +4,8 @@
 import { RIGHT_TO_LEFT, el } from '../lib/dom.js';
 import { joined } from './conversations.js';
 
-const IN_SIGHT = 18; // the characters that fit in a row with an unread count
+// The number of characters of a room's name that fit in a sidebar row with an unread count.
+const IN_SIGHT = 18;
 
 /**
  * tellingEnd returns the suffix, from the last separator on, that must stay visible to distinguish a long name from a

@@ -107,7 +107,8 @@ async function find() {
   const root = Number(rootText) || (seq ? await findRoot(c, seq) : 0);
   const loaded = root && (await threading().catch(showError));
   if (loaded) panes.thread ??= new loaded.ThreadPane(leaveThread);
-  const latest = joined().find((o) => o.id === c.id) ?? c; // a newer summary may have arrived meanwhile
+  // Prefer the cached summary of the conversation, because a newer one may have arrived during the requests above.
+  const latest = joined().find((o) => o.id === c.id) ?? c;
   return root && !loaded ? { c: latest } : { c: latest, root, seq };
 }
 
@@ -187,7 +188,8 @@ async function show(c, root, seq) {
   if (!stays) composer.show(c);
   recount();
   state.thread = root;
-  // Record the root now, because the thread's own timeline may not be able to load it while offline.
+  // Record the thread's root message for its draft now, because the thread's own timeline may not be able to load it
+  // while offline.
   if (root) noteRoot(timeline.held(root));
   const opening = [begun || showMessages(), root && panes.thread?.show(c, root, seq, visit)];
   emit('opened');

@@ -43,7 +43,7 @@ import { newReplies } from './waiting.js';
 
 const GROUP_MS = 5 * 60 * 1000;
 const EDIT_MS = 24 * 3600 * 1000;
-// A longer text is collapsed to the height set in page.css.
+// A message with more lines than this is collapsed to the height set in page.css, with a "Show more" button.
 const FOLD_LINES = 20;
 const LINE = 110; // estimated characters per line on a wide screen
 
@@ -227,7 +227,8 @@ function drawMessage(message, row, act) {
   };
   for (const [name, isOn] of Object.entries(classes)) message.classList.toggle(name, !notice && Boolean(isOn));
   message.dataset.seq = `${row.seq}`;
-  // A notice has no actions, except that one with user-written text, such as a topic, can be reported or removed.
+  // A system notice has no actions, except that one with user-written text, such as a new topic, can be reported or
+  // removed.
   const actions = row.actions.filter(
     (action) => !notice || (/^(set|renamed) /.test(body) && /report|remove/.test(action)),
   );
@@ -270,7 +271,8 @@ function renderSaid(keep, row, id, act) {
 }
 
 /**
- * renderReminder returns a placeholder that parts/later fills and keeps up to date.
+ * renderReminder returns an empty element for the buttons below a delivered reminder or a notice about a scheduled
+ * message. The module parts/later fills it and keeps it up to date.
  * @param {Row} row
  */
 function renderReminder({ conversation, seq, index, body }) {

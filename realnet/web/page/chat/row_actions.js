@@ -57,7 +57,8 @@ export const ACTIONS = {
 
 /** @typedef {keyof typeof ACTIONS} Action */
 
-const forFingers = matchMedia('(max-width: 700px), (pointer: coarse)'); // matches activity.css
+// Matches narrow and touch screens, on which a tap opens the action sheet. activity.css uses the same media query.
+const forFingers = matchMedia('(max-width: 700px), (pointer: coarse)');
 let hadKeyboard = false; // whether the on-screen keyboard was open at the last pointerdown
 
 // hasKeyboard infers from the viewport height whether the on-screen keyboard is open. No browser reports this, and a

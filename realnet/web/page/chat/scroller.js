@@ -9,13 +9,16 @@ import { isPresent } from './presence.js';
 import { rootOf } from './span.js';
 import { View } from './view.js';
 
-const LEGIBLE_PX = 70; // the height of a name and two lines of text
+// A message counts as readable once this much of it is on screen: the height of a name and two lines of text.
+const LEGIBLE_PX = 70;
 
 let scrollers = 0;
 
 export class Scroller {
   element = el('section.scroller', { tabIndex: 0 });
-  view = new View(); // replaced by the timeline
+  // The displayed messages and their scroll state. The timeline replaces this object whenever it jumps to another
+  // range.
+  view = new View();
   #number = ++scrollers;
   // Element IDs are prefixed, because another timeline may show the same messages.
   idPrefix = this.#number > 1 ? `m${this.#number}-` : 'm';
@@ -29,10 +32,11 @@ export class Scroller {
     if (scrollers === 1) this.element.id = 'scroller';
   }
 
-  // isInSight returns false while a thread or the phone's sidebar covers the messages.
+  // isInSight reports whether the message list is visible. It isn't while a thread or the phone's sidebar covers it.
   isInSight = () => this.element.clientHeight > 0 && getComputedStyle(this.element).visibility === 'visible';
 
-  // isLooking returns false while the user is away, another window has the focus or something covers the messages.
+  // isLooking reports whether the user is probably looking at the messages. It is false while the user is away, another
+  // window has the focus or something covers the messages.
   isLooking = () => isPresent() && !document.hidden && document.hasFocus() && !theDialog().open && this.isInSight();
 
   below = () => this.element.scrollHeight - this.element.scrollTop - this.element.clientHeight;

@@ -22,7 +22,7 @@ const BUILT_IN = {
 const DEFAULTS = [STARRED, ROOMS, DIRECT].map((id) => ({ id, name: '', collapsed: false, conversations: [] }));
 
 /**
- * This tab's optimistic changes, which the cluster hasn't confirmed yet.
+ * The sections that this tab has optimistically collapsed or expanded, by ID, until the cluster confirms the change.
  * @type {Map<number, {collapsed: boolean}>}
  */
 const toggling = new Map();
@@ -60,7 +60,8 @@ export function sectionFinder() {
  * @param {Sent.ChangeSidebar} change
  */
 export async function changeSidebar(change, send = run) {
-  // aboutMessage guards against a restore, after which the IDs may refer to something else.
+  // The change contains section and conversation IDs, which a cluster restore may reassign. aboutMessage ties the
+  // command to the current log position to guard against that.
   await send({ changeSidebar: change }, null, aboutMessage(state));
   await refreshChoices();
 }

@@ -4,8 +4,8 @@
 import { $, fill } from '../lib/dom.js';
 
 const RECENT = 3; // DMs that stay in view below a long list of rooms, even if they are read
-// The share of the sidebar's height that sticky unread DMs may take, and the smaller total up to which read DMs also
-// stick.
+// The limits for sticky rows, as fractions of the sidebar's height. Unread DMs may take up to URGENT_SHARE. Read DMs
+// are added only while all sticky rows together stay within RECENT_SHARE.
 const [URGENT_SHARE, RECENT_SHARE] = [0.6, 0.4];
 
 const list = $('lists');
@@ -18,8 +18,9 @@ const find = (css) => /** @type {HTMLElement[]} */ ([...list.querySelectorAll(cs
 const heightOf = (nodes) => nodes.reduce((total, node) => total + node.offsetHeight, 0);
 
 /**
- * stick chooses the rows that stick, as far as they fit. Unread DMs stick to both edges, and so does the open DM, which
- * would otherwise vanish once it is read. The first rows under Direct messages stick to the bottom.
+ * stick chooses the sidebar rows that stay in view during scrolling, as many as fit. Unread DMs stick to both edges,
+ * and so does the open DM, which would otherwise vanish once it is read. The first rows under Direct messages stick to
+ * the bottom.
  */
 function stick() {
   const urgent = [...find('li:has(> .dm.waits)'), ...find('li:has(> .dm[aria-current])')];
@@ -65,7 +66,7 @@ function render() {
   const beyond = { above: [], below: [] };
   for (const row of find(':not(.docked) > .waits')) {
     const [box, margin] = [row.getBoundingClientRect(), margins(row)];
-    // Once the top button is shown, it covers one more row.
+    // Once a row is out of view above, the "unread above" button appears and covers one more row.
     if (box.top + box.height / 4 < top + margin.top + (beyond.above.length > 0 ? box.height : 0))
       beyond.above.unshift(row);
     if (box.bottom - box.height / 4 > bottom - margin.bottom) beyond.below.push(row);
@@ -81,7 +82,7 @@ function render() {
       stick();
     }
     $(edge).classList.toggle('primary', personal.length > 0);
-    // Prefer a row with a mention or DM.
+    // The button scrolls to the nearest unread row with a mention or DM, or else to the nearest unread row.
     $(edge).onclick = () => {
       const row = personal[0] ?? rows[0];
       row.scrollIntoView({ block: 'center' });

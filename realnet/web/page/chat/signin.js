@@ -185,7 +185,8 @@ export async function openDevice(call, flow) {
         return (
           flow.again?.() ??
           openDevice(call, flow).catch((error) => {
-            // The code expired while the user was deciding.
+            // The one-time code expired while the user was deciding whether to sign out the other device, so show its
+            // form again.
             if (error.field === 'code') textFields(fill($('signin'), card))[0].select();
             throw error;
           })

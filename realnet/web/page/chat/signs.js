@@ -12,7 +12,7 @@ import { countsAll, markOf, streamKey } from './unread.js';
  * @typedef {{conversation: number, root: number, read: number, unread: number, lastReply: number}} Followed
  */
 /**
- * Facts contains the inputs of signsOf.
+ * Facts contains everything that the unread indicators are computed from.
  * @typedef {object} Facts
  * @property {number} me
  * @property {Conversation[]} conversations the conversations that the user is a member of
@@ -66,7 +66,8 @@ export function signsOf(facts) {
 }
 
 /**
- * isNewMention reports whether the user has yet to see a mention in c.
+ * isNewMention reports whether the user has yet to see a message that mentions them. For a reply in a followed thread,
+ * the thread's own read marker decides.
  * @param {Mention} m
  * @param {Conversation} c
  * @param {Pick<Facts, 'threads' | 'seen'>} facts
@@ -100,7 +101,8 @@ function countIn(c, withNews, all, facts) {
     .filter((t) => t.n);
   const inBoth = threads.flatMap((t) => t.waiting.filter((m) => m.inBoth));
   const inThreadsOnly = sum(threads, (t) => t.n) - inBoth.length;
-  const replies = inThreadsOnly + (all ? 0 : inBoth.length); // the replies that messages doesn't already count
+  // The unread thread replies that aren't already included in the conversation's message count below.
+  const replies = inThreadsOnly + (all ? 0 : inBoth.length);
   const messages = all ? facts.unread.count(c, 0, markOf(c)).n : 0;
   const personal =
     mentionsOutside + unfollowed.length + inThreadsOnly + sum(inBoth, ({ seq }) => !listed.some((m) => m.seq === seq));
@@ -133,7 +135,8 @@ function signOf(c, withNews, facts) {
   );
   const showsReplies = !isRoom && !muted; // a room's replies are counted under Threads instead
   const unread = messages + (showsReplies ? replies : 0);
-  // The + 1 allows for a notice that follows the join, as c.added does.
+  // The "new" badge of a room that the user was added to is cleared once they have opened it. The + 1 allows for a
+  // system notice that follows the join, as the server's added flag does.
   const wasOpened = c.read <= parseInt(choiceOf(`opened:${c.id}`)) + 1;
   const added = Boolean(c.added) && !muted && !c.archived && !wasOpened;
   const waits = unread + mentions > 0 || added;
@@ -150,7 +153,8 @@ function signOf(c, withNews, facts) {
     drafts,
     total,
     root,
-    // The number of messages that trigger notifications, unless c is muted.
+    // The number of unread messages that trigger a notification at the conversation's notification level, unless it is
+    // muted.
     personal: (alerts || (isRoom ? 'mentions' : 'all')) === 'all' ? total : personal,
     threads: threads.map((t) => ({ root: t.root, n: t.n, inList: showsReplies || t.mentioned })),
     starred: Boolean(choiceOf(`star:${c.id}`)),

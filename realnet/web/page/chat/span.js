@@ -21,13 +21,15 @@ import { threadMessages } from './conversations.js';
 export const WINDOW = 300; // the maximum number of messages in a span
 
 /**
- * rootOf returns the root of the thread that m is a reply in, or 0.
+ * rootOf returns the sequence number of the first message of a reply's thread, or 0 if the message isn't a thread
+ * reply.
  * @param {Received.Message} m
  */
 export const rootOf = (m) => (m.placement === 'PLACEMENT_THREAD' || m.placement === 'PLACEMENT_BOTH' ? m.replyTo : 0);
 
 /**
- * isShownIn reports whether m appears in the thread at root, or in the conversation itself if root is 0.
+ * isShownIn reports whether a message appears in the thread that starts at sequence number root, or in the conversation
+ * itself if root is 0.
  * @param {number} root
  * @param {Message} m
  */
@@ -59,7 +61,8 @@ export async function fetchSpan(c, root, range) {
 }
 
 /**
- * spanIn converts the response to spanQuery into a span.
+ * spanIn converts the response to a history query into a span: the messages, and the range of sequence numbers that
+ * they cover.
  * @param {Received.Thread} thread
  * @param {Conversation} c
  * @param {number} root
@@ -98,8 +101,8 @@ export function within(span, from, to) {
 }
 
 /**
- * join merges a page into a span if they touch or overlap, and ignores a page that would leave a gap. If the result
- * exceeds WINDOW, messages are dropped from the end opposite the page.
+ * join merges a fetched page of messages into the loaded range (span) if they touch or overlap, and ignores a page that
+ * would leave a gap. If the result exceeds WINDOW messages, it is trimmed at the end opposite the page.
  * @param {Span} span
  * @param {Span} page
  * @returns {Span}
@@ -122,8 +125,8 @@ export function join(span, page) {
 }
 
 /**
- * spanOf returns the span that a pushed message adds to a conversation, or to its thread at root. The span has no
- * messages if m doesn't appear there.
+ * spanOf returns the one-message range that a pushed message adds to a conversation, or to its thread if root is set.
+ * If the message doesn't appear there, the range covers its sequence number but is empty.
  * @param {number} root
  * @param {Message} m
  * @returns {Span}

@@ -38,7 +38,8 @@ function draw(place) {
 }
 
 /**
- * showSuspended renders the notice for c in place and keeps it up to date.
+ * showSuspended fills an element with a notice about a DM's recipients who are suspended or have never signed in, and
+ * keeps it up to date.
  * @param {HTMLElement} place
  * @param {{name: string}} c
  */

@@ -155,7 +155,7 @@ function emojiOf(typed) {
 }
 
 /**
- * renderEmoji renders an emoji, and shows its name until the emoji table has loaded.
+ * renderEmoji renders an emoji that was typed as :name:. It shows that text until the emoji table has loaded.
  * @param {string} typed
  */
 function renderEmoji(typed) {

@@ -38,7 +38,7 @@ import { describeBeginning, describeRows } from './timeline_rows.js';
 import { PAGE, PHONE_PAGE, STEP, View, rangesAround } from './view.js';
 
 const DAY_PX = 8; // the height of a row's margin, which doesn't count as visible
-// More messages are fetched when the user scrolls within this distance of either end of the span.
+// More messages are fetched when the user scrolls within this distance of either end of the loaded messages.
 const AHEAD_PX = 2000;
 
 // A Timeline lives as long as the tab. Its owner adds element to the document and calls show for each conversation.
@@ -60,7 +60,9 @@ export class Timeline {
 
   #conversation = NO_CONVERSATION;
   #root = 0; // the root of the displayed thread, or 0 for the conversation itself
-  #mark = { read: 0, unread: 0 }; // the read mark as of its last change
+  // The user's read marker and unread count for these messages, as last seen by the timeline. It is kept to detect
+  // changes.
+  #mark = { read: 0, unread: 0 };
   #visit = ''; // the ID of the history entry that shows the conversation
   #changeTimer = 0;
   #willRender = false;
@@ -101,9 +103,9 @@ export class Timeline {
   }
 
   /**
-   * show opens c, or its thread at root, at message seq, where Infinity means the end. Without seq, it opens at the
-   * stored reading position or the first unread message. A history entry that the user returns to opens where it was
-   * left.
+   * show opens a conversation, or one of its threads if root is set, scrolled to message seq (Infinity means the end).
+   * Without seq, it opens at the stored reading position or the first unread message. A browser history entry that the
+   * user returns to opens where it was left.
    * @param {Conversation} c
    * @param {{root?: number, seq?: number, visit?: string}} where
    */
@@ -133,7 +135,8 @@ export class Timeline {
     this.#offerLatest();
     const known = cached(c, root);
     const wanted = this.#wanted();
-    // The cache must also have a screenful after the target message, so that it can be scrolled to the top.
+    // Use the cached messages only if they include a screenful after the target message, so that it can be scrolled to
+    // the top.
     const hasRest = known && (!seq || covers(known, Math.min(wanted + PHONE_PAGE, c.last)));
     if (c.gone || !c.id || (hasRest && covers(known, wanted === Infinity ? c.last : wanted))) {
       this.#present(known ?? emptySpan(c.first));
@@ -141,8 +144,8 @@ export class Timeline {
     }
     if (!state.online) this.#openFromCache();
     let span = v.opening && (await this.#fetchAround(wanted));
-    // The target may have changed: a thread's read mark arrives with its messages, and any mark may have moved while
-    // the app was offline.
+    // The message to open at may have changed during the fetch. A thread's read marker arrives with its messages, and
+    // any read marker may have moved while the app was offline.
     const hasMoved = v.waited && this.#wanted() !== wanted;
     if (span && this.#view === v && (hasMoved || this.#wanted() < Math.min(wanted, span.from)))
       span = await this.#fetchAround(this.#wanted());
@@ -171,9 +174,10 @@ export class Timeline {
     const wanted = this.#wanted();
     const known = offlineSpan(c, this.#root, wanted);
     const { seq, place } = this.#view.opening;
-    // During a failover, wait for the next server instead of showing a span without the requested message.
+    // If the cache lacks the requested message during a failover, wait for the next server instead of showing other
+    // messages.
     if ((place || Number.isFinite(seq)) && known && !covers(known, wanted) && !outage()) return;
-    // The read mark must not skip unread messages that aren't cached.
+    // If older unread messages are missing from the cache, don't advance the read marker, because it would skip them.
     if (known && known.from > wanted) this.#view.keepUnread = this.#currentMark().unread > known.messages.length;
     if (known || c.last < c.first) return this.#present(known ?? emptySpan(c.first));
     if (this.#view.waited) return;
@@ -199,7 +203,7 @@ export class Timeline {
     v.span = span;
     this.#merge(span);
     if (place && this.held(place.seq)?.time === place.time) this.#scroller.goTo(place);
-    // After a restore, the stored sequence number may refer to another message, so reopen without the position.
+    // After a cluster restore, the stored reading position may refer to another message, so reopen without it.
     else if (place && state.online) return void this.#open(this.#conversation);
     else this.#center(seq);
     v.place = this.#scroller.currentPlace();
@@ -257,7 +261,8 @@ export class Timeline {
   }
 
   /**
-   * held returns a loaded message by sequence number, including the thread's root.
+   * held returns the loaded message with a sequence number, which may be the thread's root, or undefined if it isn't
+   * loaded.
    * @param {number} seq
    */
   held(seq) {
@@ -330,7 +335,8 @@ export class Timeline {
     this.#render();
   }
 
-  // extend fetches more messages when the user is near an end of the span and more exist beyond it.
+  // extend fetches more messages when the user has scrolled near either end of the loaded ones and more exist beyond
+  // it.
   async #extend() {
     const v = this.#view;
     if (!state.online) this.#extendFromCache();
@@ -351,7 +357,7 @@ export class Timeline {
     if (this.#view !== v || !page || page.to < page.from) return;
     // If scrolling has resumed, discard the page and refetch, because a page that is held back could miss an erasure.
     if (range.before && this.#scroller.isFlicked()) return void this.#extend();
-    // Stop following the end, because this many messages would scroll past unseen.
+    // Stop auto-scrolling to the newest message, because this many messages would scroll past unseen.
     if (range.after !== undefined && page.messages.length > 5) v.atEnd = false;
     this.#merge(page);
     this.#extend();
@@ -365,12 +371,12 @@ export class Timeline {
     const known = offlineSpan(this.#conversation, this.#root, next);
     if (!known || !covers(known, next)) return;
     const rest = known.messages.filter((m) => m.seq >= next);
-    // Stop following the end, because this many messages would scroll past unseen.
+    // Stop auto-scrolling to the newest message, because this many messages would scroll past unseen.
     if (rest.length > 5) v.atEnd = false;
     this.#merge(within(known, next, rest[PAGE]?.seq ?? Infinity));
   }
 
-  // refresh refetches the span, because edits, reactions and replies may have been missed.
+  // refresh refetches all loaded messages, because the tab may have missed edits, reactions and replies.
   async #refresh() {
     const v = this.#view;
     if (!state.online) return; // refresh runs again after the next reconnect
@@ -469,7 +475,8 @@ export class Timeline {
     const m = this.held(seq);
     if (!m) return;
     if (action === 'markUnread') return this.#markUnread(m);
-    // Stop following the end, so that the user can keep reading where the text was cut off.
+    // When the user expands a long message, stop auto-scrolling to the newest one, so that they can keep reading where
+    // the text was cut off.
     if (action === 'unfold') this.#view.atEnd = false;
     else this.composer?.compose(action, m);
   }
@@ -564,8 +571,8 @@ export class Timeline {
     const was = this.#mark;
     const { read, unread } = (this.#mark = this.#currentMark());
     if (v.opening) return;
-    // A mark that moved back means "mark unread" on another device. The exception is unfollowing a thread, which also
-    // resets its mark.
+    // A read marker that moved back means that the user chose "Mark unread" on another device. The exception is
+    // unfollowing a thread, which also resets its marker.
     if (read < was.read && (unread || !this.#root)) v.keepUnread = true;
     if (unread && !was.unread && (!this.#scroller.isLooking() || !v.atEnd || unread > 1 || v.keepUnread))
       v.readUpTo = read;
@@ -573,14 +580,16 @@ export class Timeline {
   }
 
   /**
-   * blank removes the content of erased accounts' messages, for which the feed sends no events.
+   * blank removes the content of displayed messages whose authors' accounts were erased. The server pushes no edit
+   * events for those messages.
    * @param {IsErased} isErased
    */
   #blank(isErased) {
     const v = this.#view;
     // Reopen the view, because a response from before the erasure may be in flight.
     if (v.opening) return this.#conversation.id && this.#open(this.#conversation, v.opening.seq, v.opening.place);
-    v.blank(isErased); // a placeholder until refresh has refetched them
+    // Blank the messages locally until refresh has refetched them.
+    v.blank(isErased);
     this.#merge(v.span);
     return this.#refresh();
   }
@@ -602,7 +611,7 @@ export class Timeline {
     }
     this.#markChanged();
     if (this.#changeTimer) return;
-    // Wait briefly before fetching, because the feed usually delivers the new message first.
+    // Wait briefly before fetching, because the account's event feed usually delivers the new message first.
     this.#changeTimer = setTimeout(() => {
       this.#changeTimer = 0;
       if (!this.#view.loading) this.#renderSoon();
@@ -628,7 +637,8 @@ export class Timeline {
     else this.#scrolled();
   }
 
-  // poll refreshes a room that the user is previewing, because only members receive events and activity.
+  // poll refreshes a room that the user is previewing without having joined, because the server pushes new messages and
+  // reactions only to members.
   #poll() {
     const c = this.#conversation;
     if (!c.id || c.member || c.gone || !state.online || document.hidden) return;

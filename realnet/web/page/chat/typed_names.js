@@ -21,7 +21,8 @@ const UNSPACED_SCRIPTS = [
 const scriptOf = (c) => (continuesWord(c) ? 0 : OTHER_SCRIPT + 1 + UNSPACED_SCRIPTS.findIndex((s) => s.test(c)));
 
 /**
- * endsName reports whether name can end before the text after. It can't end inside a word in a single script.
+ * endsName reports whether a mentioned name can end where the following text (after) begins. A name can't end in the
+ * middle of a word, unless the script changes there.
  * @param {string} name
  * @param {string} after
  */

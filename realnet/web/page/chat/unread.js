@@ -9,7 +9,8 @@
  * @typedef {{seq: number, hasText: boolean, inBoth: boolean}} Known
  */
 /**
- * The known unread messages of a conversation or thread. Sequence numbers in (from, to] have been fetched.
+ * Stream holds the individually known unread messages of one conversation or thread. Sequence numbers in (from, to]
+ * have been fetched.
  * @typedef {{known: Map<number, Known>, from: number, to: number}} Stream
  */
 /**
@@ -18,9 +19,11 @@
  */
 /** @typedef {Pick<Received.Message, 'conversation' | 'seq' | 'index' | 'replyTo' | 'placement'>} Mention */
 
-// Up to EXACT unread messages are all fetched. With more than that, the app only needs to find one that isn't deleted.
+// If a conversation or thread has at most this many unread messages, the app fetches them all to get an exact count.
+// With more, it only needs to find one that isn't deleted.
 export const EXACT = 50;
-const MAX_KNOWN = 1000; // per conversation or thread
+// The maximum number of unread messages that are fetched for one conversation or thread.
+const MAX_KNOWN = 1000;
 const THREAD_COUNTS = 32; // the cap on a server's count of unread replies
 const MENTION_PAGES = 5;
 
@@ -43,7 +46,7 @@ export const countsAll = (alerts) => !alerts || alerts === 'all';
 
 export class Unread {
   /**
-   * The streams, keyed by streamKey.
+   * The known unread messages of each conversation and thread, keyed by streamKey.
    * @type {Map<string, Stream>}
    */
   #streams = new Map();
@@ -52,7 +55,8 @@ export class Unread {
    * @type {Mention[]}
    */
   mentions = [];
-  #mentionsFor = ''; // the counts at which mentions was fetched
+  // The unread counts at the time when the mentions were fetched. They are fetched again when the counts change.
+  #mentionsFor = '';
 
   /** @param {number} conversation @param {number} root */
   #stream(conversation, root) {
@@ -73,7 +77,7 @@ export class Unread {
   }
 
   /**
-   * pushed records a new or changed message from the feed.
+   * pushed records a new or changed message from the account's event feed, for counting unread messages.
    * @param {Received.Message} m
    * @param {number} me
    */
@@ -97,8 +101,9 @@ export class Unread {
   }
 
   /**
-   * count returns the number of unread messages after a read mark in c, or in its thread at root. waiting lists the
-   * ones that are known individually.
+   * count returns the number of unread messages (n) after a read marker in a conversation, or in its thread if root is
+   * set. It corrects the server's count for deleted messages. waiting lists the unread messages that are known
+   * individually.
    * @param {Received.Summary} c
    * @param {number} root
    * @param {Mark} mark
@@ -110,8 +115,8 @@ export class Unread {
   }
 
   /**
-   * update fetches the missing details. It sends one query at a time, so that a tab with many conversations doesn't
-   * overload its server.
+   * update fetches the unread messages and mentions that are needed to correct the server's unread counts. It sends one
+   * query at a time, so that a tab with many conversations doesn't overload its server.
    * @param {Facts} facts
    * @param {typeof Ask} ask
    */
@@ -142,10 +147,11 @@ export class Unread {
     if (mark.read < stream.from || mark.read > stream.to) stream.to = mark.read;
     stream.from = mark.read;
     const atMost = root && mark.unread >= THREAD_COUNTS ? Infinity : Math.min(mark.unread, MAX_KNOWN);
-    // Stop if forget has replaced the stream.
+    // Fetch pages of unread messages. Stop if forget has discarded the cached ones meanwhile.
     while (stream.to < last && stream === this.#stream(c.id, root)) {
       const { known, waiting } = this.count(c, root, mark);
-      // The count may be capped even when it is low, because the user's own replies count towards the servers' cap.
+      // The server caps its count of a thread's unread replies. Even a low count may be capped, because the user's own
+      // replies count towards the cap.
       const mayBeCapped = root && mark.unread > 0 && waiting.length === 0;
       if ((known >= atMost && !mayBeCapped) || (atMost > EXACT && waiting.length > 0)) return;
       const limit = mark.unread > EXACT && !known ? 1 : EXACT;

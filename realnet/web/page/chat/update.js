@@ -13,13 +13,15 @@ import './installed.js';
 
 // Service workers are unavailable in some private windows.
 const workers = /** @type {ServiceWorkerContainer | undefined} */ (navigator.serviceWorker);
-// Whether the app was loaded from the server and not from the cache. A worker may claim the tab later.
+// Whether the app was loaded from the server and not from the service worker's cache. It is recorded now, because a
+// worker may take control of the tab later.
 const fromServer = !workers?.controller;
 
 await Start.running; // start.js handles loading until then
 
 const WORKER = '/worker.js';
-const ANSWERS = 12; // consecutive responses that must report the other version
+// The tab updates only after this many consecutive responses have reported the same other version.
+const ANSWERS = 12;
 const MIN_PAUSE_MS = 60000;
 const MAX_PAUSE_MS = 60 * 60000;
 // A visibility change triggers a check if the last one is older than this.
@@ -34,9 +36,11 @@ const IDLE_MS = 10000;
 const onlyTheWorker = { createScriptURL: () => WORKER };
 /** @type {typeof onlyTheWorker} */
 const policy = Reflect.get(window, 'trustedTypes')?.createPolicy('service-worker', onlyTheWorker) ?? onlyTheWorker;
-const expected = sessionStorage.getItem('updating'); // the target version if this module triggered the reload, or null
+// The version that this tab reloaded itself to update to, or null if the page was loaded for another reason.
+const expected = sessionStorage.getItem('updating');
 /**
- * The different version that the server has consistently reported, and since when.
+ * The app version that the server has consistently reported instead of this tab's, and since when. It is null if there
+ * is none.
  * @type {{version: string, since: number} | null}
  */
 let other = null;
@@ -91,9 +95,9 @@ async function keep(page, replace) {
   await cache.add(new Request('/icon.svg', { signal: AbortSignal.timeout(RECHECK_MS) })).catch(() => {});
 }
 
-// forget clears the cache for a 0.2 server, whose web app would never replace the cached one. A proxy's own page looks
-// the same, so a worker that may have a push subscription stays registered, because unregistering would cancel it. With
-// an empty cache, the worker passes every request through.
+// forget clears the cached app files when the server runs version 0.2, whose web app would never replace them. A
+// proxy's own page looks like version 0.2 too, so a service worker that may have a push subscription stays registered:
+// unregistering would cancel it. With an empty cache, the worker passes every request through.
 async function forget() {
   if (!workers) return;
   await caches.delete(Start.CACHE);

@@ -19,7 +19,8 @@ const userGroups = new Map();
  */
 const sizes = new Map();
 let readsBegun = 0;
-let readTaken = 0; // the number of the read whose result is in userGroups
+// The ordinal of the fetch whose result is in userGroups, so that an older fetch that finishes late can't overwrite it.
+let readTaken = 0;
 let isDue = false;
 let isReading = false;
 

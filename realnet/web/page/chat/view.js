@@ -27,7 +27,8 @@ export class View {
    */
   quotes = new Map();
   /**
-   * The sequence numbers of the messages that represent a run that fold has collapsed.
+   * Consecutive erased or removed messages are collapsed into the last of them. This set contains the sequence numbers
+   * of those last messages.
    * @type {Set<number>}
    */
   runs = new Set();
@@ -42,7 +43,7 @@ export class View {
    * @type {Place | null}
    */
   place = null;
-  // Whether the view opened late, in which case it must not take the focus from the composer.
+  // Whether the view had to wait for a connection before opening. It must not take the focus from the composer then.
   waited = false;
   loading = true;
   atEnd = false; // whether the view scrolls to follow new messages
@@ -71,7 +72,7 @@ export class View {
   }
 
   /**
-   * dropBefore drops the expired messages before sequence number first.
+   * dropBefore drops the loaded messages before sequence number first, which the retention policy has erased.
    * @param {number} first
    * @param {number} root the thread's root, or 0
    */
@@ -94,8 +95,8 @@ export class View {
 }
 
 /**
- * rangesAround returns the ranges to fetch in order to open at seq: the page that contains seq, and possibly one before
- * it.
+ * rangesAround returns the history ranges to fetch in order to open a conversation at message seq: the page that
+ * contains that message, and possibly a short one before it.
  * @param {number} seq
  * @param {number} first
  * @param {number} last

@@ -1,5 +1,5 @@
-// Collects the inputs for signsOf and caches its result. Code that shows an unread indicator reads it from here after
-// the "counted" event.
+// Collects the state from which signs.js computes the unread indicators, and caches the result. Code that shows an
+// unread indicator reads it from here after the "counted" event.
 
 /** @import { Facts, Followed, Sign } from './signs.js' */
 import { supports } from '../lib/capabilities.js';
@@ -16,7 +16,8 @@ import { isNewMention, signsOf, sum } from './signs.js';
 import { Unread, streamKey } from './unread.js';
 
 const PAGE = 100;
-// The feed has usually delivered the message that a summary counts within this time.
+// After a conversation's unread count changes, the app waits this long before querying, because the account's event
+// feed usually delivers the new message by then.
 const FEED_MS = 300;
 // After a server fails, its tabs spread their queries over this period.
 const RETURN_MS = 10000;
@@ -25,7 +26,7 @@ const unread = new Unread();
 /** @type {Map<string, Followed>} */
 const threads = new Map();
 /**
- * The keys in threads that haven't been confirmed since the last reconnect.
+ * The keys of the cached followed threads that the server hasn't listed again since the last reconnect.
  * @type {Set<string>}
  */
 let unconfirmed = new Set();
@@ -33,12 +34,14 @@ let unconfirmed = new Set();
 export const drafts = [];
 let timer = 0;
 /**
- * The state of askForTheRest. "outdated" means that the inputs changed during its queries.
+ * The state of the background queries that refine the unread counts (askForTheRest). "outdated" means that their inputs
+ * changed, so they must run again.
  * @type {'idle' | 'asking' | 'outdated'}
  */
 let phase = 'idle';
 let hasListed = false;
-// The cursor in the thread list below which olderUnread last found no unread threads.
+// A pagination cursor in the list of followed threads. The last scan found no unread threads older than this, so the
+// next scan can stop here.
 let readBelow = 0;
 /**
  * The threads that loadMentionedThreads has already queried.
@@ -131,7 +134,8 @@ function note(m) {
   const thread = following ? { conversation: m.conversation, root: m.seq, read, unread: n, lastReply } : undefined;
   if (JSON.stringify(thread) === JSON.stringify(threads.get(key))) return;
   unconfirmed.delete(key);
-  if (n && read < (threads.get(key)?.read ?? 0)) readBelow = 0; // marked as unread, so the next scan must reach it
+  // The thread was marked as unread, so the next scan for unread threads must not stop before it.
+  if (n && read < (threads.get(key)?.read ?? 0)) readBelow = 0;
   if (thread) threads.set(key, thread);
   else threads.delete(key);
   recountSoon();
@@ -151,8 +155,9 @@ async function pageOfThreads(before, onlyUnread) {
 }
 
 /**
- * olderUnread returns the unread threads after the first page. Without an index, the server must read every followed
- * thread, so a tab asks for that only once. Later calls stop after the oldest thread that was unread then.
+ * olderUnread returns the unread followed threads that are older than the first page. A server without a thread index
+ * must read every followed thread for this, so a tab requests a full scan only once. Later calls stop after the oldest
+ * thread that was unread then.
  * @param {number} before
  */
 async function olderUnread(before) {
@@ -220,7 +225,7 @@ on('seen', (replies) => {
   const mentions = sum(fresh, (m) => unread.mentions.some(({ index }) => index === m.index));
   const last = fresh.at(-1);
   if (!c || !last || inBoth + mentions === 0 || inBoth < unreadIn(c) || mentions < c.mentions) return;
-  // If this fails, the indicator simply remains.
+  // Ignore a failure, which only leaves the unread indicator in place.
   run({ markRead: { in: { id: c.id }, seq: last.seq } }, null, aboutMessage(last)).catch(() => {});
 });
 
@@ -239,7 +244,7 @@ on('push', ({ event, message }) => {
   if (message) unread.pushed(message, state.me.uid);
   if (event.kind === 'EVENT_KIND_EDIT') recountSoon();
 });
-// If this fails, the badge remains.
+// Opening a room that the user was added to clears its "new" badge. If that fails, the badge remains.
 on('opened', () => acceptRoom(signs.conversations.get(state.open?.id ?? 0)).catch(() => {}));
 on('resumed', loadDrafts);
 on('drafted', loadDrafts);
