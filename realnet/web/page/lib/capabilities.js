@@ -23,7 +23,7 @@ const known = (level) => () => state.hello.level >= level;
 const inForce = (level) => () => state.hello.levelInForce >= level;
 
 const CAPABILITIES = {
-  bots: known(7), // bot accounts
+  bots: known(7), // creating and managing bot accounts
   fileList: known(7),
   formerRoomNames: known(7), // finding a room by an earlier name
   groupConversations: known(7),
@@ -41,8 +41,9 @@ const CAPABILITIES = {
   webhooks: known(7),
   broadcasts: inForce(7), // @channel, @here and quoted replies count as mentions
   changePreviews: inForce(7), // describing the consequences of a change before it is confirmed
-  erasure: inForce(7), // reports, removals and retention
-  notificationSettings: inForce(7), // stored with the account instead of in the browser
+  erasure: inForce(7), // reporting and removing messages, and retention policies
+  // Notification settings are stored with the account instead of in the browser.
+  notificationSettings: inForce(7),
   uploads: inForce(7),
   warningRoom: inForce(7), // #parley is the administrators' room, rather than an ordinary one
 
@@ -59,18 +60,21 @@ const CAPABILITIES = {
   suspendedOwnersIgnored: inForce(8), // a room whose owners are all suspended has no owner
   webhookTakeover: inForce(8),
 
-  forgivingSearch: known(9), // matches more than whole words
-  moreSearchFilters: known(9), // has:, is:, with: and others, and excluded words
+  forgivingSearch: known(9), // search matches more than whole words
+  // Search supports has:, is:, with: and other filters, and excluding words.
+  moreSearchFilters: known(9),
   pinsInRetentionPreview: known(9),
-  successorPreview: known(9), // which of an offboarded user's rooms a successor is in
+  // The offboarding preview shows which of the user's rooms the account that takes them over is already in.
+  successorPreview: known(9),
   botSettings: inForce(9),
   demotionLeavesWarningRoom: inForce(9), // servers remove a demoted administrator from #parley
   markThreadUnread: inForce(9),
   refusedAddresses: inForce(9), // blocking an offboarded user's SSO address
 
-  negatedSearchFilters: known(10), // -from: and -in:
+  negatedSearchFilters: known(10), // the -from: and -in: search filters
   searchAliases: known(10),
-  botEventOptions: inForce(10), // event selection, unlimited retries and the API of version 0.4
+  // A bot can select its events, have unlimited retries and use the API of version 0.4.
+  botEventOptions: inForce(10),
   clusterLinks: inForce(10), // every tab understands links that name their cluster
   customEmoji: inForce(10),
   reminders: inForce(10),
@@ -78,12 +82,15 @@ const CAPABILITIES = {
   statusExpiry: inForce(10),
   userGroups: inForce(10),
 
-  excludedForms: known(11), // -word excludes a word's forms rather than a prefix
+  // In a search, -word excludes the forms of that word rather than every word with that prefix.
+  excludedForms: known(11),
   partialSearch: known(11), // a slow search returns its results so far
-  unreadThreads: known(11), // the server can filter the list of threads
-  threadIndex: inForce(11), // that filter is fast however many threads the user follows
+  unreadThreads: known(11), // the server can list only the unread threads
+  // Listing the unread threads is fast, however many threads the user follows.
+  threadIndex: inForce(11),
   roomReminders: inForce(11), // owners manage a room's recurring reminders, and an occurrence can be skipped
-  holds: inForce(11), // holding scheduled items for review
+  // An account's scheduled messages and reminders can be held for review.
+  holds: inForce(11),
   legacyOptions: inForce(11), // older bots and webhooks can keep their behaviour
   repeatIntervals: inForce(11), // reminders that skip weeks or months
   sections: inForce(11), // custom sidebar sections

@@ -125,7 +125,8 @@ export function reconcile(parent, items, keyOf, render, idOf) {
 
 /** @typedef {Element | false | '' | 0 | null | undefined | Part[]} Part */
 /**
- * A memoiser that returns the previous part if facts are unchanged, and otherwise renders a new one.
+ * Keep memoises the rendering of one part of an element. It returns the previously rendered part if the data that it
+ * depends on (facts) is unchanged, and otherwise calls render.
  * @typedef {<P extends Part>(facts: unknown, render: () => P) => P} Keep
  */
 
@@ -133,9 +134,9 @@ export function reconcile(parent, items, keyOf, render, idOf) {
 const keptParts = new WeakMap();
 
 /**
- * redraw is like fill, for an element that is rendered repeatedly. A part that keep reuses never leaves the document,
- * so it preserves its scroll position, text selection and media playback. Children that other code appended also
- * remain.
+ * redraw replaces the children of an element that is rendered repeatedly. Children that the render callback memoises
+ * with keep never leave the document, so they preserve their scroll position, text selection and media playback.
+ * Children that other code appended also remain.
  * @template {Element} E
  * @param {E} parent
  * @param {(keep: Keep) => Part} render

@@ -13,8 +13,10 @@ export const state = {
   device: '',
   index: 0, // the highest log index that any server has reported
   check: 0, // the server's checksum of the log up to index
-  firstIndex: 0, // the log index at which this tab's first feed started
-  resumedIndex: 0, // the log index of the stored last visit, if the app started from it
+  // The log index at which this tab first attached to the account's event feed.
+  firstIndex: 0,
+  // If the app started offline from the data stored during the last visit, this is that data's log index.
+  resumedIndex: 0,
   // Whether the conversation list has been loaded, from a server or from the stored last visit.
   hasList: false,
   zoneChanges: 0, // the number of times the device's time zone has changed
@@ -22,7 +24,7 @@ export const state = {
   url: '', // the web app's public URL, for links that are shared
   online: false, // whether the event feed is attached
   /**
-   * The conversation in the URL. Its id is 0 until it has a message.
+   * The open conversation, which the URL names. A new conversation's id is 0 until it has a message.
    * @type {Conversation | null}
    */
   open: null,
@@ -125,7 +127,8 @@ export const emit = (event, ...values) => listeners[event].forEach((listener) =>
 export const accountKey = () => `${state.me.uid}:${state.me.name}`;
 
 /**
- * stored and store read and write the account's values in localStorage, such as drafts and preferences.
+ * stored returns one of the account's values in localStorage, such as a draft or preference, or an empty string. store
+ * writes one.
  * @param {string} name
  */
 export const stored = (name) => localStorage.getItem(`${accountKey()}/${name}`) ?? '';
