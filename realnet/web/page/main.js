@@ -34,11 +34,13 @@ import { signIn } from './chat/signin.js';
 import { recount } from './chat/waiting.js';
 
 const SIGN_IN_PATHS = ['/approve', '/email', '/rescue', '/reset', '/signin'];
-// If no server has responded within this time, the app starts offline from the stored last visit.
+// If no server has responded within this time, the app starts offline with the data that it stored during the last
+// visit.
 const RESUME_MS = 3000;
 
 let bannerTimer = 0;
-// Drafts are checked only once, because a restore or rollback reloads the app.
+// Drafts are checked for lost conversations only once per page load, because the app reloads after a cluster restore or
+// rollback.
 let areDraftsChecked = false;
 
 function banner(text = '') {
@@ -193,8 +195,8 @@ async function catchUp() {
   afterRush(() => emit('reconnected'));
 }
 
-// openAddress opens the route in the URL before emitting "listed", so that the first messages get the network and CPU
-// before other work.
+// openAddress opens the conversation that the URL names. It starts this before emitting the "listed" event
+// (conversation list loaded), so that the first messages get the network and CPU before that event's listeners.
 async function openAddress() {
   const opening = route(true).catch(showError);
   await Promise.race([opening, sleep(0)]);
@@ -262,7 +264,7 @@ addEventListener('unhandledrejection', (event) => showError(event.reason));
 $('writing').before(panes.timeline.element);
 $('writing').append(panes.composer.element);
 
-// Start is undefined if a proxy's Content Security Policy blocks start.js.
+// Wait for the bootstrap script, start.js. window.Start is undefined if a proxy's Content Security Policy blocks it.
 await window.Start?.ready();
 setTimeout(() => state.device || resume(NO_ANSWER), RESUME_MS);
 const session = await awaitSession();

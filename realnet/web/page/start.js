@@ -6,12 +6,13 @@
 
 /** @typedef {{url: string, integrity: string, onDemand?: boolean}} PageFile */
 /**
- * Version is empty for version 0.2 and for a page that isn't Parley's.
+ * Page is a fetched index.html, with the app version and the files that it lists. version is empty for release 0.2 and
+ * for a page that isn't Parley's.
  * @typedef {{version: string, files: PageFile[], response: Response}} Page
  */
 /**
- * Requests that a signed-in browser sends to the app's origin while the scripts load. The code that takes over a field
- * deletes it.
+ * Early holds the requests that a signed-in browser starts while the scripts are still loading, to speed up startup.
+ * The code that takes over one of these requests deletes its field.
  * @typedef {object} Early
  * @property {WebSocket} [socket] an opened socket on which nothing has been sent
  * @property {{device: string, stop: AbortController, result: Promise<{answer: any, tookMs: number}>}} [session] the
@@ -25,7 +26,7 @@ var Start = (() => {
   const DOWNLOAD_MS = 15000;
   // After this many consecutive reloads of one version, reloads back off exponentially, starting at one minute.
   const QUICK_RELOADS = 4;
-  // This many of the first reloads use the service worker's cached files, without contacting a server.
+  // The number of initial reload attempts that use the service worker's cached files, without contacting a server.
   const KEPT_RELOADS = 2;
   // The early session request and socket are discarded if the app hasn't taken them over within this time.
   const EARLY_MS = 5000;

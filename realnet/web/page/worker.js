@@ -214,11 +214,12 @@ async function onSubscriptionChange({ oldSubscription: old, newSubscription }) {
  */
 let showing = Promise.resolve();
 
-// A new worker waits until the last tab has closed. Don't call skipWaiting: if a request races with the switch,
-// Chromium defers the switch until the next load, which then hangs or loses requests.
+// A new version of this service worker waits until the last tab has closed. Don't call skipWaiting: if a request races
+// with the switch between workers, Chromium defers the switch until the next page load, which then hangs or loses
+// requests.
 
-// Claim the tab of the first visit, which also needs the cached files: it loads some on demand, and the browser's HTTP
-// cache may have evicted them.
+// Take control of the tab that installed this worker, so that it can use the cached files too. That tab loads some
+// files on demand, and the browser's HTTP cache may have evicted them by then.
 worker.addEventListener('activate', (event) => event.waitUntil(worker.clients.claim()));
 
 worker.addEventListener('fetch', (event) => {
