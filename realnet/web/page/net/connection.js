@@ -30,7 +30,8 @@ export { isSignedOut };
 export { request } from './servers.js';
 
 /**
- * A server frame. Package web adds error, servers and address.
+ * Frame is a message that the server sends on the WebSocket: the protobuf ServerFrame, plus the error, servers and
+ * address fields that the Go package web adds.
  * @typedef {Partial<Omit<Received.ServerFrame, 'hello'> & {hello: Hello, error: string, servers: string[], address:
  *   string}>} Frame
  */
@@ -78,7 +79,7 @@ let slowUntil = 0;
 // acknowledgement costs the server as much as an event.
 const ACK_MS = 7000;
 const ACK_EVENTS = 32;
-// PROBE is the call ID of a whoami that is sent only as a health check.
+// PROBE is the call ID that is reserved for health checks, which are sent as whoami queries.
 const PROBE = 0;
 const LOST = /** @type {Received.Reply} */ ({ class: 'CLASS_UNKNOWN', code: 'E_OFFLINE' });
 const OLDER = /** @type {Received.Reply} */ ({
@@ -124,19 +125,20 @@ let watch = null;
  * @type {AbortController | null}
  */
 let search = null;
-// leaving is true if the last server was unresponsive or unusable, so that the next search tries the others first.
+// leaving is true if the last server was unresponsive or unusable, so that the next search for a server tries the
+// others first.
 let leaving = false;
 // The connected server's own address. The socket may have reached it through a host name that all servers share.
 let own = '';
 let ownID = 0; // the connected server's ID
 /**
- * A second socket, which asks a standby whether the connected server has failed.
+ * A second WebSocket, opened to another server to ask whether the connected server has failed.
  * @type {WebSocket | null}
  */
 let inquiry = null;
 let lastID = 0;
-// n is the number of the last event received, acked is the last one acknowledged, and since is the log index at which
-// the feed was attached.
+// The tab's position in the account's event feed. n is the number of the last event received, acked is the last one
+// acknowledged, and since is the log index at which the feed was attached.
 let feed = { n: 0, acked: 0, since: 0 };
 /**
  * The pending calls by ID, oldest first.
@@ -144,7 +146,8 @@ let feed = { n: 0, acked: 0, since: 0 };
  */
 const calls = new Map();
 /**
- * Feed frames that are buffered until a quorum has confirmed the device.
+ * Frames from the account's event feed that are buffered at startup, until a quorum has confirmed that the device is
+ * still signed in.
  * @type {Frame[] | null}
  */
 let held = null;
@@ -178,7 +181,8 @@ export function connect(open) {
   const mine = newWatch(performance.now(), tripMs, watch);
   watch = mine;
   own = address;
-  leaving = true; // until the feed is attached
+  // Treat the server as unusable until the event feed is attached.
+  leaving = true;
   const url = socketURL(address);
   const early = takeEarlySocket(url);
   socket = open ?? early ?? new WebSocket(url);
@@ -277,7 +281,7 @@ async function reconnect() {
   if (search || over || isCached) return;
   search = new AbortController();
   const { signal } = search;
-  // Other tabs are probably searching for the same reason, so expect a reconnection surge.
+  // Other tabs have probably lost the same server and are searching too, so expect a reconnection surge.
   if (watch) expectRush(watch, performance.now());
   const found = await findServer(leaving || Boolean(socket), signal, watch ? rushMs(watch) : 0);
   if (signal.aborted) return;
@@ -349,8 +353,8 @@ function drop(why = 'Connection lost.', extraMs = yieldMs() / RUSH_RETURNS) {
 }
 
 /**
- * abandon is like drop, for a server that would probably fail again. The backoff is longer, because the server may be
- * overloaded.
+ * abandon closes the socket and schedules a reconnect that tries other servers first, because this one would probably
+ * fail again. The backoff is longer than usual, because the server may be overloaded.
  * @param {string} [why]
  */
 function abandon(why) {
@@ -408,9 +412,9 @@ async function attach() {
   if (who) askForFeed(who);
 }
 
-// attachAtOnce is the fast path for a tab that has shown nothing yet. It pipelines its first requests, but uses no
-// response until identify has succeeded. A lagging server may reject the feed, in which case the next connection sends
-// the requests sequentially.
+// attachAtOnce is the fast way to attach the event feed, for a tab that has shown nothing yet. It pipelines the first
+// requests, but uses no response until a quorum has confirmed the session. A lagging server may reject the feed, in
+// which case the next connection sends the requests sequentially.
 async function attachAtOnce() {
   const frames = (held = /** @type {Frame[]} */ ([]));
   askForFeed(position());
@@ -506,15 +510,17 @@ function receive({ error, hello, beat, servers, address, attached = [], pushes =
   for (const c of closings) {
     const code = ENDINGS[c.why];
     if (code) end(code, c.by);
-    else drop((c.why !== 'WHY_NO_SESSION' && c.by) || undefined); // reconnect determines the exact cause
+    // The device may have been signed out. The reconnect requests the session, which determines the exact cause.
+    else drop((c.why !== 'WHY_NO_SESSION' && c.by) || undefined);
   }
 }
 
 /** @param {Received.Push[]} pushes */
 function takePushes(pushes) {
   const settled = feed.n === feed.acked;
-  // mayWait is the number of events that may remain unacknowledged. Room events stop when the queue is half full, and a
-  // 0.2 server doesn't report the queue's size.
+  // mayWait is the number of events that may remain unacknowledged. It is at most a quarter of the server's delivery
+  // queue, because room events stop when that queue is half full. It is 0 for a version 0.2 server, which doesn't
+  // report the queue's size.
   let mayWait = Math.min(ACK_EVENTS, (state.hello.policy.maxQueue || 0) / 4);
   /** @type {Map<number, number>} */
   const marks = new Map();
@@ -535,7 +541,8 @@ function takePushes(pushes) {
     // Acknowledge immediately if an author is waiting for the delivery status, or if a notice would otherwise reappear
     // after a reload.
     if (!push.room || !push.message) mayWait = 0;
-    if (marks.size === 100) acknowledge(marks); // the most that fit in one frame
+    // One acknowledgement frame can carry the positions of at most 100 conversations.
+    if (marks.size === 100) acknowledge(marks);
   }
   if (feed.n - feed.acked > mayWait) acknowledge(marks);
   // Add jitter, so that a room's members don't all acknowledge at the same time.

@@ -23,9 +23,11 @@ const MAX_TRIP_MS = 2000;
 const MAX_STRIKES = 4;
 export const VISIBLE_BEAT_MS = 700;
 const HIDDEN_BEAT_MS = 4900;
-const LATE_MS = 500; // how late a heartbeat may be, in addition to the round-trip time
+// How late a heartbeat may be, in addition to the round-trip time, before the tab asks another server about it.
+const LATE_MS = 500;
 const MAX_LAG_MS = 3000;
-const HIDDEN_RETURN_MS = 4000; // the reconnection window if the server sends no heartbeats
+// The period over which hidden tabs spread their reconnects, until a heartbeat specifies one.
+const HIDDEN_RETURN_MS = 4000;
 
 // A "rush" is the reconnection surge after a server with many tabs fails. The remaining servers are slow for a while,
 // and every search would slow them further. During a rush, which expires after RUSH_MS, timeouts therefore grow by
@@ -57,14 +59,17 @@ export function newWatch(now, tripMs, last) {
     tripMs: Math.min(tripMs, MAX_TRIP_MS),
     strikes,
     wantedMs: 0, // the heartbeat interval that the tab requested
-    beatMs: 0, // equal to wantedMs once a heartbeat has arrived, and 0 before
-    // Jitter in [0, 1). One message may be the last frame for all hidden tabs, which must not all ask a standby at
-    // once.
+    // The heartbeat interval that is in effect. It is 0 until a heartbeat arrives after the request, and then equals
+    // wantedMs.
+    beatMs: 0,
+    // A random factor in [0, 1) that delays a hidden tab's reaction to a late heartbeat. All hidden tabs may have
+    // received their last frame at the same moment, and must not all contact another server at once.
     lag: 0,
-    inquired: false, // whether a standby was asked about the current silence
+    // Whether the tab has already asked another server if this one has failed, since the last frame arrived.
+    inquired: false,
     returnMs: HIDDEN_RETURN_MS,
-    // The time that all tabs need to reconnect: the last positive returnMs from any server. It decreases only while the
-    // cluster is healthy.
+    // The estimated time that all of a server's tabs need to reconnect, taken from returnMs in the heartbeats of any
+    // server. It decreases only while the cluster is healthy.
     crowdMs: last?.crowdMs ?? 0,
     rushUntil: now + RUSH_MS,
     refusedAt: Infinity, // when the server began to report that it has no quorum
@@ -85,8 +90,8 @@ export function opened(watch, now) {
 }
 
 /**
- * heard records the arrival of a frame. Any frame clears a suspicion, because the probe's response may be queued behind
- * it.
+ * heard records the arrival of a frame from the server. Any frame clears the suspicion that the server has failed,
+ * because the response to the health probe may be queued behind it.
  * @param {Watch} watch
  * @param {number} now
  */
@@ -147,7 +152,8 @@ export function expectRush(watch, now) {
 export const rushMs = (watch) => Math.max(0, Math.min(watch.rushUntil - watch.heard, RUSH_RETURNS * watch.crowdMs));
 
 /**
- * lateAt returns the time at which a heartbeat is late enough to ask a standby.
+ * lateAt returns the time at which the next heartbeat is so late that the tab should ask another server whether this
+ * one has failed.
  * @param {Watch} watch
  */
 function lateAt(watch) {
@@ -231,8 +237,8 @@ export function watchStep(watch, now) {
   return 'probe';
 }
 
-// ---- Persistent state. Each host has its own session cookie, and a host that was unreachable may have an outdated
-// one.
+// ---- State that persists across page loads: the server list and the signed-in device. Each host has its own session
+// cookie, and a host that was unreachable may have an outdated one.
 
 /**
  * @typedef {object} Memory
@@ -293,7 +299,8 @@ const REFUSED_MS = 250;
 // The delay before retrying an address that hasn't responded. A retry can help if it is a proxy or has several DNS
 // records.
 const SILENT_MS = 1500;
-// How long a search that has a fallback result keeps waiting for a good one.
+// How long a search for a server keeps waiting for a fully usable one after it has found a fallback, such as a server
+// without a quorum.
 const SETTLE_MS = 5000;
 const GIVE_UP_MS = 10000;
 
@@ -360,7 +367,8 @@ export function toAsk(search, now) {
 }
 
 /**
- * answered records the response to a request that was sent at the time asked. answer is null if the request failed.
+ * answered records one server's response during a search, and keeps it if it is the best so far. asked is the time at
+ * which the request was sent, and answer is null if it failed.
  * @template {Answer} A
  * @param {Search<A>} search
  * @param {string} address
@@ -409,8 +417,8 @@ export function searchEnd({ best, memory, all, began, extraMs }) {
 export const searchDue = (search) => Math.min(searchEnd(search), ...search.all.map((c) => c.due));
 
 /**
- * learn updates the persistent state from the result of a search. The server list from a server without a quorum is
- * used only if none is known, because that server may not know that it was replaced.
+ * learn updates the stored server list and signed-in device from the result of a search. The server list from a server
+ * without a quorum is used only if none is known, because that server may not know that it was replaced.
  * @param {Memory} memory
  * @param {string} home
  * @param {Found<Answer>} found

@@ -11,10 +11,11 @@ export const FAILOVER_MS = 5000;
 const LONGEST_MS = 30000;
 const OVERLOAD_MS = 3000; // how long a query is retried while the server is overloaded
 
-let lostAt = performance.now(); // when the feed was lost, or the app started
+let lostAt = performance.now(); // when the connection was lost, or the app started
 let verdict = '';
 
-// failoverBegins records that the feed has just been lost.
+// failoverBegins records that the connection to the server has just been lost, which starts the time allowed for a
+// failover.
 export function failoverBegins() {
   lostAt = performance.now();
   verdict = '';

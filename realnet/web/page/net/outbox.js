@@ -55,12 +55,14 @@
  * }} NewLine
  */
 /**
- * A queued command. after is the tab's log index at the first attempt.
+ * Line is a command in the outbox. dseq is its device sequence number, or 0 until one is assigned. after is the highest
+ * log index that the tab had seen at the first attempt.
  * @typedef {NewLine & {added: number, dseq: number, tries: number, givenUp: string, after: number}} Line
  */
 /**
- * A record of an applied message. seq is its sequence number in conversation, and is missing for scheduled messages and
- * in receipts from earlier versions. For unreached, see Result.
+ * Receipt records a message that the cluster has applied. seq is its sequence number in the conversation, and is
+ * missing for scheduled messages and in receipts from earlier versions. unreached lists the members of mentioned user
+ * groups who weren't notified.
  * @typedef {Line & Anchor & {seq?: number, unreached?: string, unreachedCount?: number}} Receipt
  */
 /** @typedef {{id: string, device: string, connection: string, rollbacks: number, call: Sent.Call}} Attempt */
@@ -68,21 +70,24 @@
 /** @typedef {ReturnType<typeof Outbox.empty>} Box */
 
 const Outbox = (() => {
-  // No device reaches this sequence number, so the response to a Void that uses it reveals the next free number.
+  // The sequence number of a probe. No device ever reaches it, so the cluster rejects a no-op command that uses it, and
+  // the response reveals the device's next free number.
   const PROBE = 2 ** 52;
   // Without a response, any tab retries after this time. The delay doubles with each attempt.
   const REPEAT_MS = 3000;
   const MAX_PAUSE_MS = 10000;
-  // How long other tabs wait for the tab that holds a command's password.
+  // A command's password is never stored, so only the tab that queued the command can send it. Other tabs wait this
+  // long before they cancel it.
   const PASSWORD_MS = 30000;
   const MAX_RECEIPTS = 100;
   const MAX_TABS = 16;
-  // The low bits of a checksum identify its log entry. See core/replica/rollback.go.
+  // The part of a log checksum below this modulus depends on the log's hash chain, which a restore starts anew.
+  // anchorIn clears that part. See core/replica/rollback.go.
   const ENTRY_SUMS = 2 ** 20;
   const CLOCK_SLACK_MS = 600000; // the tolerated clock skew between a device and a server
 
-  // Retrying can't fix these errors. Their class is "not applied", which isn't final, so the command's sequence number
-  // must be closed with a Void.
+  // Retrying can't fix these errors. They mean "not applied", which doesn't rule out that another attempt is applied,
+  // so the outbox must use up the command's sequence number with a no-op (Void).
   const HOPELESS = [
     'E_BAD_PASSWORD',
     'E_SHORT_PASSWORD',
@@ -96,21 +101,26 @@ const Outbox = (() => {
     return {
       device: '',
       epoch: 0, // the cluster's epoch, which a restore changes
-      left: 0, // the previous epoch
-      falseEpoch: false, // whether epoch, a timestamp, was in the future when first seen
-      // The anchor is sent with every attempt, and a cluster that was rolled back past it rejects the attempt.
+      left: 0, // the cluster's epoch before the last restore
+      // Whether the epoch, which is a timestamp, was in the future when first seen. A lower epoch may then supersede
+      // it.
+      falseEpoch: false,
+      // The anchor is a log position and checksum that is sent with every attempt. A cluster that was rolled back past
+      // that position rejects the attempt, which reveals the rollback.
       anchor: /** @type {Anchor & {inherited?: boolean} | null} */ (null),
-      // nextAnchor replaces anchor once the cluster has accepted anchor.
+      // A newer log position that replaces anchor once the cluster has confirmed that it still has the current one.
       nextAnchor: /** @type {Anchor | null} */ (null),
-      // The most recent connections on which the cluster accepted the anchor.
+      // The IDs of the most recent connections on which the cluster confirmed that its log still contains the anchor
+      // position.
       checked: /** @type {string[]} */ ([]),
-      rollbacks: 0, // the number of times the anchor was rejected
+      rollbacks: 0, // the number of cluster rollbacks detected
       notice: '', // the code of a notice to show the user, such as E_RESTORED
       next: 0, // the device's next free sequence number, or 0 if unknown
       due: 0, // the earliest time for the next attempt
       stopped: '', // the error code that ended the device's session, if any
       waiting: '', // the error code of the last attempt that wasn't applied
-      // The pending commands, in order. Only the first has a sequence number.
+      // The pending commands, in order. Only the first has been assigned a sequence number, because they are sent one
+      // at a time.
       lines: /** @type {Line[]} */ ([]),
       // Messages that are waiting for their uploads and don't block other commands. parts/upload/pending.js moves them
       // to lines.
@@ -174,9 +184,10 @@ const Outbox = (() => {
   }
 
   /**
-   * wentBack handles a rollback in which the cluster lost the entry at index and all later ones. It marks the lost
-   * receipts as failed and moves the anchor back to the last remaining receipt. The next probe tests that anchor, and
-   * this repeats until the cluster accepts one or none is left.
+   * wentBack handles a rollback in which the cluster lost the log entry at index and all later ones. It marks the sent
+   * messages that were lost as failed. It then moves the anchor, the log position used to detect rollbacks, back to the
+   * last remaining sent message. The next probe tests that position, and this repeats until the cluster accepts one or
+   * none is left.
    * @param {Box} box
    * @param {number} index
    */
@@ -211,8 +222,8 @@ const Outbox = (() => {
   }
 
   /**
-   * unchecked reports whether the anchor has yet to be verified on this connection. Until then, the cluster may have
-   * been rolled back unnoticed.
+   * unchecked reports whether the server on this connection has yet to confirm the outbox's stored log position (the
+   * anchor). Until it does, the cluster may have been rolled back unnoticed.
    * @param {Box} box
    * @param {{connection: string}} session
    */
@@ -230,16 +241,18 @@ const Outbox = (() => {
     for (const r of box.receipts) if (!survived(r, session)) box.failed.push({ ...r, code: 'E_RESTORED' });
     box.receipts = box.receipts.filter((r) => survived(r, session));
     for (const line of box.failed) detach(line, session);
-    // Keep an anchor, because the backup may have been taken after a rollback, with different entries at the surviving
-    // positions.
+    // Keep a log position to verify, because the backup may have been taken after a rollback, with different entries at
+    // the surviving positions.
     const newest = box.anchor && survived(box.anchor, session) ? box.anchor : box.receipts.at(-1);
     Object.assign(box, { anchor: newest ? anchorIn(box.epoch, newest) : null, checked: [] });
   }
 
   /**
-   * anchorIn converts a position to an anchor that the cluster of an epoch can verify. A restore starts a new hash
-   * chain, so a check from an earlier epoch keeps only the part that is verified against the restored state.
-   * @param {number} epoch @param {Anchor & {inherited?: boolean}} at
+   * anchorIn converts a log position and checksum into a form that the cluster can verify in the given epoch. A restore
+   * starts a new hash chain, so a checksum from an earlier epoch keeps only the part that can be verified against the
+   * restored state.
+   * @param {number} epoch
+   * @param {Anchor & {inherited?: boolean}} at
    */
   function anchorIn(epoch, at) {
     const { index, check = 0 } = at;
@@ -253,8 +266,9 @@ const Outbox = (() => {
   }
 
   /**
-   * detach replaces a command that refers to a lost message with its fallback, because another message will reuse that
-   * sequence number. It reports whether it replaced the command.
+   * detach handles a queued command that refers to a message lost in a restore or rollback, whose sequence number
+   * another message will reuse. It replaces the command with its fallback, which has no such reference, and reports
+   * whether it did.
    * @param {Line} line
    * @param {Session} session
    */
@@ -312,7 +326,8 @@ const Outbox = (() => {
     if (line.history && line.history !== historyOf(box) && line.dseq === box.next && !line.givenUp)
       line.givenUp = 'E_NO_SUCH_FILE';
     if (line.tries === 0) line.after = session.index; // the command can only be applied at a later index
-    anchorAt(box, session); // detects a later rollback past this position
+    // Record the tab's log position, so that a later rollback past it is detected.
+    anchorAt(box, session);
     line.tries++;
     const command = line.givenUp ? { void: {} } : line.command;
     return begin(box, session, now, line.id, { ...command, dseq: line.dseq, through: line.dseq - 1 });
@@ -346,9 +361,10 @@ const Outbox = (() => {
   }
 
   /**
-   * rely must be called before queueing a command that refers to a message or attachment. It advances the anchor to the
-   * tab's log position, so that the outbox detects if the referenced data is lost. That position may date from after a
-   * rollback, so it must not replace an unverified anchor that would reveal the rollback.
+   * rely must be called before queueing a command that refers to a message or attachment. It advances the outbox's
+   * rollback checkpoint (the anchor) to the tab's log position, so that the outbox detects if the referenced data is
+   * lost. If the current anchor is still unverified, the new position waits in nextAnchor, because replacing the anchor
+   * could hide a rollback.
    * @param {Box} box
    * @param {Anchor & {connection: string}} session
    */
@@ -388,7 +404,8 @@ const Outbox = (() => {
 
     const line = box.lines[0];
     if (!line || line.id !== sent.id || line.dseq !== sent.call.dseq) return [];
-    // A 0.2 server doesn't check anchors, so a sequence gap is the only sign of a rollback.
+    // A version 0.2 server doesn't verify log checksums, so a gap in the device's sequence numbers is the only sign of
+    // a rollback.
     if (reply.code === 'E_SEQ_GAP') return wentBack(box, Infinity);
     if (!isDecided(reply)) {
       if (HOPELESS.includes(reply.code) && !line.givenUp) return giveUp(box, line, reply.code);
@@ -431,8 +448,9 @@ const Outbox = (() => {
     box.waiting = '';
 
     if (sent.call.void) return [settle(box, forgotten || reused ? 'E_UNKNOWN' : line.givenUp)];
-    // Only the log index reveals that a result belongs to an earlier, identical command. The replayed flag isn't
-    // enough, because a former leader that catches up from a snapshot sets it even for a first attempt.
+    // Detect a cached result that belongs to an earlier, identical command with the same sequence number: its log index
+    // predates this command's first attempt. The replayed flag isn't enough, because a former leader that catches up
+    // from a snapshot sets it even for a first attempt.
     const earlier = reply.replayed && reply.index <= line.after;
     if (reused || earlier || (forgotten && line.tries === 1)) {
       line.dseq = line.tries = 0;
@@ -454,7 +472,8 @@ const Outbox = (() => {
     if (reply.code !== 'E_SEQ_GAP') return later(box, reply, now);
     box.due = 0;
     box.waiting = '';
-    // Either the probe only verified the anchor, or another tab has already set the number.
+    // The next sequence number is already known: either this probe only checked for a rollback, or another tab has set
+    // the number.
     if (box.next !== 0) return [];
     box.next = reply.expected;
 
@@ -520,8 +539,8 @@ const Outbox = (() => {
   }
 
   /**
-   * cancel withdraws a command. If it was already sent, it may have been applied, so a Void with its sequence number
-   * determines the outcome.
+   * cancel withdraws a command. If it was already sent, it may have been applied. The outbox then sends a no-op (Void)
+   * with the same sequence number, whose response reveals the outcome.
    * @param {Box} box
    * @param {string} id
    * @returns {Settled[]}

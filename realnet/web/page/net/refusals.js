@@ -43,7 +43,8 @@ const LIMITS = {
 };
 
 /**
- * FIXED is like LIMITS, for limits that aren't configurable.
+ * FIXED contains the error message for each limit that isn't configurable, keyed by the limit's name. # is replaced
+ * with its value.
  * @type {Record<string, string | undefined>}
  */
 const FIXED = {

@@ -107,7 +107,8 @@ async function transact(change, mayRepeat = true) {
 }
 
 /**
- * update is like transact, for changes that may settle commands or create work. It notifies all tabs.
+ * update applies a change to the stored outbox that may complete commands or queue new ones. It then notifies all tabs,
+ * so that they resolve their waiting callers and send the next command.
  * @param {(box: Box) => Settled[] | void} change
  */
 export async function update(change) {
@@ -141,8 +142,8 @@ async function pump() {
   if (box.device !== state.device) location.reload(); // another tab has signed in again
   if (!sent) return;
   const reply = await call({ ...sent.call, ...(!sent.call.void && waiting.get(sent.id)?.passwords) });
-  // The disk is too full even for the Void that cancels the command, so the waiting dialog gets no result. Show the
-  // error as a toast.
+  // The server's disk is too full even for the no-op that cancels the command, so the waiting dialog gets no result.
+  // Show the error as a toast instead.
   if (reply.code === 'E_NO_SPACE' && sent.call.void && box.lines.some((l) => l.dialog)) toast(explain(reply.code));
   // If storing the result fails, the timer retries the command.
   await update((b) => Outbox.answer(b, sent, reply, Date.now())).catch(() => {});
@@ -158,7 +159,8 @@ export function startSender() {
 }
 
 /**
- * aboutMessage returns the about field for a command that refers to a message by sequence number. See Outbox.add.
+ * aboutMessage returns the log position of a message that a command refers to, and an optional fallback command. With
+ * it, the outbox can detect that a restore or rollback has lost the message and may reuse its sequence number.
  * @param {{index: number}} message
  * @param {Command} [instead]
  */
@@ -206,8 +208,8 @@ export function watchCancel() {
 }
 
 /**
- * runNow is like run, for a dialog that waits for the reply. In an outage, or if the user cancels during a failover, it
- * throws a Refusal and queues nothing.
+ * runNow queues a command and returns its reply, for a dialog in which the user is waiting. In an outage, or if the
+ * user cancels during a failover, it throws a Refusal and queues nothing.
  * @param {Command} command
  * @param {Passwords | null} [passwords]
  * @param {About} [about]

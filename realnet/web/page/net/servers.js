@@ -43,11 +43,11 @@ const COOKIE_MS = 8000;
 const RENEW_MS = 12 * 3600 * 1000;
 
 const home = location.origin;
-let current = { address: home, tripMs: 0 }; // the result of the last search
+let current = { address: home, tripMs: 0 }; // the server that the last search chose
 let renewedAt = Date.now();
 let cookieWork = new AbortController();
 /**
- * An in-memory copy, used if writing to localStorage failed.
+ * An in-memory copy of the server list and signed-in device, used if writing them to localStorage failed.
  * @type {Memory | null}
  */
 let unstored = null;
