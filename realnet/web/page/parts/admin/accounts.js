@@ -37,7 +37,8 @@ import { offboard, offboardDeleted } from './offboard.js';
 let ways;
 
 const RESET_HOURS = 24;
-const INVITE_DAYS = 30; // matches chat.MaxClaimLifeNs
+// The lifetime of a personal invite. It matches the servers' maximum, chat.MaxClaimLifeNs.
+const INVITE_DAYS = 30;
 
 /** @param {Account} a */
 const roleOf = (a) => (a.admin ? 'Administrator' : a.guest ? 'Guest' : 'Member');
@@ -249,7 +250,7 @@ async function confirmRestriction(name, kind, label, text, action) {
       await runNow({ setBotToken: { name: bot } });
       revoked.add(bot);
     }
-    // The holds come last, so that a failed hold leaves no token valid.
+    // Hold the bots' scheduled messages only after revoking all tokens, so that a failure here leaves no token valid.
     if (!hold.querySelector('input')?.checked) return;
     for (const bot of revoked) await holdScheduled(bot);
   });

@@ -119,5 +119,6 @@ on('online', () => wake());
 on('zoneChanged', () => wake());
 on('erased', () => wake());
 on('userGroupsChanged', () => wake());
-// Refresh when a message is deleted, or when the servers (author 0) announce a report.
+// Refresh the visible section when a message is deleted, or when the servers post one, which may announce a report.
+// Messages from the servers have author 0.
 on('push', ({ message }) => (message?.unsent || message?.author === 0) && wake());

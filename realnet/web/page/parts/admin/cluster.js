@@ -141,11 +141,14 @@ function riskOf(members = []) {
     : 'One server and no backup: if its disk fails, everything is lost';
 }
 
-/** @param {string} text a finding, which the server writes in lower case. A leading server name isn't capitalised */
+/**
+ * @param {string} text a health finding, which the server writes in lower case. A leading server name, such as n1,
+ *   isn't capitalised
+ */
 const asSentence = (text) => `${/^n\d/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1)}.`;
 
 /**
- * The verdicts by health value, for an older server that sends no verdict.
+ * The cluster health summaries to show for each health value, if an older server sends no summary (verdict) of its own.
  * @type {Record<string, Cluster['verdict']>}
  */
 const OLDER_VERDICTS = {

@@ -34,7 +34,8 @@ export function showEmailInvite(options) {
     const invite = { lifeNs: nanoseconds(Number(days) * 24), admin: role === 'admin', guest: role === 'guest' };
     for (const [done, address] of addresses.entries()) {
       await runNow({ mailInvite: { address, ...invite } }).catch((error) => {
-        list.value = addresses.slice(done).join('\n'); // so that a retry invites no one twice
+        // Keep only the addresses that weren't invited in the field, so that a retry invites no one twice.
+        list.value = addresses.slice(done).join('\n');
         const progress = done ? ` Already sent and removed from the list: ${count(done, 'invite')}.` : '';
         throw new Error(`Could not invite ${address}. ${error.message}${progress}`);
       });
@@ -45,7 +46,7 @@ export function showEmailInvite(options) {
 }
 
 /**
- * offerPersonalInvite returns a button that emails a personal invite for an unclaimed account.
+ * offerPersonalInvite returns a button that emails a link with which a user can claim their imported account.
  * @param {Received.Account} account
  * @param {number} days
  */

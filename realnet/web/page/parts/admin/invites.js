@@ -84,7 +84,7 @@ export function showInvite() {
           ? new Error(`${error.message} You can change this in Administration > Settings.`)
           : error;
       });
-      // The user has closed the dialog. The code is never shown, so the invite is unusable.
+      // The user closed the dialog before the invite was created. Its secret code is never shown, so nobody can use it.
       if (!isShown()) return;
       showLink(
         'Invite people',

@@ -70,7 +70,8 @@ const renderReminder = ({ id, room }) => [
 ];
 
 /**
- * renderUnattended lists the reminders and user groups that would otherwise stop working unnoticed.
+ * renderUnattended lists the departing user's recurring reminders, and the user groups in which they are the only
+ * member. These would otherwise stop working unnoticed.
  * @param {Received.Belongings} b
  * @param {Child} [action]
  */
@@ -89,7 +90,8 @@ const renderUnattended = (b, action) => [
 ];
 
 /**
- * renderHolds lists the bot messages that offboarding holds for review. Servers before 0.8 don't report them.
+ * renderHolds lists the bots' scheduled messages that offboarding pauses for review. Servers before version 0.8 don't
+ * report them.
  * @param {Received.Belongings} b
  * @param {string} text
  */
@@ -205,7 +207,8 @@ function openLater() {
 async function showDone(b, did, isShown) {
   const { stepsElsewhere, tryBelongings } = await directory();
   const after = await tryBelongings(b.name);
-  // Fetch them again, because the tokens still worked while the confirmation dialog was open.
+  // Fetch the bots' webhooks again, because the bots' tokens could still create more while the confirmation dialog was
+  // open.
   const botHooks = await renderBotHooks(b);
   if (!isShown()) return toast(`${b.name} was offboarded.`);
   dialog(
@@ -293,7 +296,8 @@ export async function offboard(name, uid) {
           await runNow({ offboard: command }, null, aboutMessage(reply));
           await back.close();
           if (b.admin) await dismissFromWarnings(name);
-          // On failure, the next refresh updates them.
+          // Refresh the user's profile and the conversation list. A failure is ignored, because the next refresh
+          // updates them.
           Promise.all([askAbout([name]), loadConversations()]).catch(() => {});
           await showDone(b, command, isStillShown);
         };
@@ -304,7 +308,8 @@ export async function offboard(name, uid) {
   );
   if (b.rooms.length > 0) $('handover').after(renderMembership(name, $('dialog').querySelector('[name=to]')));
   offerCancel();
-  $('dialog-title').focus(); // so that a stray key press can't confirm
+  // Focus the title, so that a stray key press can't confirm the offboarding.
+  $('dialog-title').focus();
 }
 
 export const offboardDeleted = () =>

@@ -23,7 +23,7 @@ import { setText, showRows } from './elements.js';
 /** @param {Received.Report[]} reports */
 function casesOf(reports) {
   /**
-   * The cases, keyed by the message's log index.
+   * The reports grouped by the message that they are about, keyed by that message's log index.
    * @type {Map<number, Case>}
    */
   const cases = new Map();

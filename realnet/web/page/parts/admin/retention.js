@@ -16,7 +16,8 @@ import { row, showRows } from './elements.js';
 
 const DAY_SEC = 86400;
 const MAX_DAYS = 36500;
-const FOREVER = -1; // a room's "keep everything", which overrides the cluster's policy
+// The retention value with which a room keeps everything, overriding the cluster's policy.
+const FOREVER = -1;
 
 /** @param {number} seconds */
 const shown = (seconds) => (seconds > 0 ? keptFor(seconds) : 'No limit');

@@ -168,7 +168,8 @@ const CHOICES = {
 /** @param {string} digits */
 const grouped = (digits) => BigInt(digits).toLocaleString();
 
-const IN_BYTES = ['max-body', 'daily-bytes']; // servers accept only a plain number for these
+// The size settings for which servers accept only a plain number of bytes, without a unit.
+const IN_BYTES = ['max-body', 'daily-bytes'];
 /** @type {Record<string, string>} */
 const TIME_UNITS = { s: 'second', m: 'minute', h: 'hour', d: 'day' };
 
@@ -204,13 +205,15 @@ function secondsIn(text) {
 }
 
 /**
- * asValue converts a value from the display format of describe to the format that servers accept.
+ * asValue converts a setting's value as the user typed it, such as "12 hours" or "64 MiB", to the format that servers
+ * accept.
  * @param {Setting} s
  * @param {string} typed
  */
 function asValue({ name, range, hasUnits }, typed) {
   if (IN_BYTES.includes(name) && bytesIn(typed)) return bytesIn(typed);
-  if (name === 'lease' && secondsIn(typed)) return `${secondsIn(typed)}`; // servers accept only a number
+  // Servers accept the offline timeout (lease) only as a number of seconds.
+  if (name === 'lease' && secondsIn(typed)) return `${secondsIn(typed)}`;
   if (hasUnits) return withShortUnits(typed);
   // Accept thousands separators, because the app displays numbers with them.
   return range && /^\d{1,3}([\s,.'’]\d{3})+$/.test(typed) ? typed.replace(/\D/g, '') : typed;
