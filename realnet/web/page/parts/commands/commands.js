@@ -26,7 +26,8 @@ import { userGroupOf } from '../../chat/usergroups.js';
  * @property {(words: string, c: Conversation) => Promise<unknown>} run runs the command with the text after its name
  */
 
-const MAX_NAMED = 3; // the most users that a confirmation names
+// The confirmation after /invite lists at most this many users by name, and otherwise gives their number.
+const MAX_NAMED = 3;
 
 /** @type {SlashCommand[]} */
 const COMMANDS = [
@@ -74,8 +75,8 @@ export function commandOptions(letters, c) {
 }
 
 /**
- * commandIn returns the action of a typed command, a message to send instead, or null if the command isn't available in
- * c.
+ * commandIn parses a typed slash command. It returns a function that runs the command, the text of a message to send
+ * instead (for /call), or null if the command isn't available in this conversation.
  * @param {string} typed
  * @param {Conversation} c
  */
@@ -111,8 +112,8 @@ async function pause(words) {
 }
 
 /**
- * endOfPause parses the time at which a pause ends. The error for an ambiguous time lists the possible readings,
- * because a slash command has no buttons to offer them.
+ * endOfPause parses the time in /dnd at which notifications resume. The error for an ambiguous time lists the possible
+ * interpretations, because a slash command has no buttons to offer them.
  * @param {string} words
  */
 async function endOfPause(words) {
@@ -126,11 +127,13 @@ async function endOfPause(words) {
 }
 
 /**
- * accountNames is like withAccountNames, but throws if the user cancels, so that the command stays in the composer.
+ * accountNames replaces the typed display names in a command's arguments with account names, asking the user about
+ * ambiguous ones. It throws if the user cancels, so that the command stays in the composer.
  * @param {string} words
  */
 async function accountNames(words) {
-  if (state.online) await updateDirectory(askNow); // no event announces new accounts
+  // Refresh the user directory, because no event announces new accounts.
+  if (state.online) await updateDirectory(askNow);
   const text = await withAccountNames(words);
   if (text === null) throw new Error('The command was cancelled.');
   return text;
