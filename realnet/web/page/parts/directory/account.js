@@ -255,7 +255,7 @@ async function signOut() {
  */
 async function leave(command, goOn = () => location.replace('/')) {
   await Promise.race([command, ended]);
-  // If this fails, the sign-in screen clears the notifications instead.
+  // Remove this device's notifications. If that fails or takes too long, the sign-in screen clears them instead.
   await Promise.race([
     notifying()
       .then((loaded) => loaded.forgetDevice())

@@ -58,7 +58,8 @@ export function addPeople(room, members, showRoom, typed = []) {
 }
 
 /**
- * admitAll is like admit, for several users. A single confirmation covers all guests and reused account names.
+ * admitAll adds several users to a room. If any of them is a guest or has reused a deleted account's name, it first
+ * asks for a single confirmation.
  * @param {Received.Summary} room
  * @param {string[]} names
  * @param {() => Promise<unknown>} add

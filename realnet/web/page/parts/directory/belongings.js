@@ -15,13 +15,13 @@ const list = (names) =>
   names.slice(0, MOST_NAMES).join(', ') + (names.length > MOST_NAMES ? ` and ${names.length - MOST_NAMES} more` : '');
 
 /**
- * tryBelongings fetches an account's belongings. It returns undefined if the server is too old or the request fails, so
- * no change may depend on its result.
+ * tryBelongings fetches the rooms, webhooks, bots and invites that an account owns. It returns undefined if the server
+ * is too old or the request fails, so no change may depend on its result.
  * @param {string} name
  */
 export async function tryBelongings(name) {
   if (!supports('belongings')) return undefined;
-  // Also refresh the policy, which stepsElsewhere reads.
+  // Also refresh the cluster's policy, because stepsElsewhere reads the SSO provider and support contact from it.
   const [reply] = await Promise.all([
     askNow({ listBelongings: { name } }).catch(() => undefined),
     state.online && !personOf(name)?.bot && refreshPolicy(),

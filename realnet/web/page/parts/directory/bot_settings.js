@@ -5,7 +5,7 @@ import { button, checkbox, el, field, formDialog, thisDialog, toast } from '../.
 import { aboutMessage, runNow } from '../../net/sender.js';
 import { checkSame } from '../../chat/namesake.js';
 
-// Values of chat.BotOption.
+// The numbers by which commands identify a bot's options. They must match chat.BotOption on the server.
 const [REPEAT_WINDOW, BACKLOG, EDIT_EVENTS, LEGACY_API, EVENTS, RETRY_FOREVER] = [1, 2, 3, 4, 5, 6];
 const [LEGACY_MENTIONS, LEGACY_RETRIES] = [7, 8];
 
@@ -21,9 +21,10 @@ const EVENT_NAMES = [
   ['message.mpim', 'Messages in group DMs'],
   ['app_mention', 'Mentions of the bot'],
 ];
-const ALL_EVENTS = 2 ** EVENT_NAMES.length - 1; // stored as 0
+// The bit mask of all events. The server stores this subscription as 0.
+const ALL_EVENTS = 2 ** EVENT_NAMES.length - 1;
 
-/** @param {number} events a chat.EventSet */
+/** @param {number} events a bit mask of the subscribed events (chat.EventSet), where 0 means all */
 const eventChoices = (events) =>
   el(
     'fieldset.choices',
@@ -35,7 +36,7 @@ const eventChoices = (events) =>
 
 /**
  * @param {object} values the form's values
- * @returns {number} a chat.EventSet
+ * @returns {number} a bit mask of the selected events (chat.EventSet), where 0 means all
  */
 function chosenEvents(values) {
   const events = EVENT_NAMES.reduce((sum, [name], bit) => (name in values ? sum + 2 ** bit : sum), 0);

@@ -94,7 +94,8 @@ export function showCard(name, back) {
 
 /**
  * @param {string} name
- * @param {boolean} isMissing whether a server has responded, so that a user who isn't in the directory doesn't exist
+ * @param {boolean} isMissing whether the server has been asked about this user. If so, a user who isn't in the cached
+ *   directory doesn't exist
  */
 function renderCard(name, isMissing) {
   const p = personOf(name);

@@ -85,7 +85,8 @@ export function chooseSeveral({ title, take, action, tickLabel, mayTick, leaveOu
     try {
       await take([...chosen], chosen);
     } finally {
-      draw(); // take deselects the users that it has processed
+      // Redraw even after an error, because the take callback deselects the users that it has processed.
+      draw();
     }
   };
   const go = button('', submit, '.primary');

@@ -49,7 +49,7 @@ export function cleanRooms() {
         ? 'Private rooms keep their members, and group DMs stay open. For a colleague who is leaving, use Offboard under Accounts.'
         : 'This cannot be undone.',
     ),
-    // The name is required, because an empty name would select different rooms.
+    // The creator's name is required, because the command would select a different set of rooms without it.
     field(
       'Created by',
       'name',

@@ -51,8 +51,8 @@ export const addressField = (b) =>
   );
 
 /**
- * renderMembership shows which of a departing user's rooms the successor named in input is a member of. It updates as
- * the input changes.
+ * renderMembership shows which of a departing user's rooms the account that takes them over is a member of. That
+ * account is named in an input field, and the text updates as the field changes.
  * @param {string} name the departing user's name
  * @param {HTMLInputElement | null} input
  */
@@ -75,8 +75,8 @@ export function renderMembership(name, input) {
 }
 
 /**
- * dismissFromWarnings removes a demoted administrator from #parley. From feature level 9, the servers do this
- * themselves.
+ * dismissFromWarnings removes a demoted administrator from #parley, the room in which servers post warnings. From
+ * feature level 9, the servers do this themselves.
  * @param {string} name
  */
 export async function dismissFromWarnings(name) {

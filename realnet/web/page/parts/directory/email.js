@@ -14,7 +14,8 @@ export async function reviewEmail(wasStolen) {
   if (!wasStolen && !state.hello.policy.mailResets) return '';
   try {
     const { address } = (await askNow({ showEmail: {} })).email;
-    if (wasStolen) await runNow({ removeEmail: {} }); // even without an address, because the read may be stale
+    // Remove the address even if the query found none, because that response may be stale.
+    if (wasStolen) await runNow({ removeEmail: {} });
     if (!address) return '';
     if (!wasStolen) return `Reset links go to ${address}.`;
     return `${address} was removed from your account. If it is yours, add it again in Settings > Email.`;

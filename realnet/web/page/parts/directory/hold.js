@@ -7,7 +7,7 @@ import { count } from '../../lib/numbers.js';
 import { runNow } from '../../net/sender.js';
 
 /**
- * holdField returns a checkbox with the form name "hold".
+ * holdField returns the checkbox "Hold scheduled messages for review", whose form field is named "hold".
  * @param {string} [more] an additional sentence for the hint
  */
 export const holdField = (more = '') =>
@@ -19,8 +19,8 @@ export const holdField = (more = '') =>
   );
 
 /**
- * holdScheduled holds an account's scheduled messages. Call it after the revocation, when an intruder can no longer
- * schedule anything.
+ * holdScheduled pauses an account's scheduled messages until they are reviewed. Call it after revoking the compromised
+ * credential, when an intruder can no longer schedule anything.
  * @param {string} name the account's name
  * @returns {Promise<string>} a message that describes the result
  */
@@ -32,7 +32,8 @@ export async function holdScheduled(name) {
 }
 
 /**
- * confirmRevocation is like confirm, with a holdField. Its action must call holdIfChosen once access is revoked.
+ * confirmRevocation asks the user to confirm revoking a device or token, and offers to hold the account's scheduled
+ * messages for review. Its action must call holdIfChosen once access is revoked.
  * @param {{name: string, title: string, text: Child, label: string, style?: Classes}} question
  * @param {(holdIfChosen: () => Promise<void>) => unknown} action
  */

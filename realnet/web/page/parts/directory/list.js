@@ -81,7 +81,8 @@ export class PeopleList {
   #more = button('More', () => this.#showMore());
   #wanted = STEP;
   /**
-   * The names returned by the list query, which every server version supports.
+   * The account names that the server returned for the typed prefix. Unlike the user directory, this query works with
+   * every server version.
    * @type {string[]}
    */
   #listed = [];
@@ -197,7 +198,7 @@ export class PeopleList {
   /** @param {KeyboardEvent} event */
   async #key(event) {
     if (event.isComposing || event.defaultPrevented || !['Enter', 'ArrowDown'].includes(event.key)) return;
-    // Otherwise Enter would also press the button that regains the focus.
+    // Prevent the default action, or Enter would also press the button that regains the focus when the dialog closes.
     event.preventDefault();
     if (event.key === 'ArrowDown') this.#rows.querySelector('button')?.focus();
     else if (await this.first()) this.#rows.querySelector('button')?.click();

@@ -44,7 +44,8 @@ addRefusals({
   },
 });
 
-// drawToken generates a random token in the format of trust.NewToken, and its hash.
+// drawToken generates a random bot or webhook token, in the same format as the server's trust.NewToken. It returns the
+// token and its SHA-256 hash.
 async function drawToken() {
   const token = Array.from(
     crypto.getRandomValues(new Uint8Array(32)),
@@ -291,7 +292,8 @@ export function createBot() {
     form(fields, 'Create bot', async (values) => {
       const name = values.name.trim();
       await giveToken(name, (hash) => runIfSupported('bots', { createBot: { name, hash } }));
-      askAbout([name]).catch(() => {}); // on failure, the next refresh adds the bot
+      // Fetch the new bot's profile. If that fails, the next refresh of the user directory adds it.
+      askAbout([name]).catch(() => {});
     }),
   );
 }

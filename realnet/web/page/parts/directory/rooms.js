@@ -58,7 +58,8 @@ async function fetchMembers(id) {
   return listing;
 }
 
-const MAX_UNKNOWN = 90; // three queries' worth of names
+// The maximum number of uncached member profiles to fetch for a room, which takes three queries.
+const MAX_UNKNOWN = 90;
 const ROOMS_AT_ONCE = 100;
 
 /**

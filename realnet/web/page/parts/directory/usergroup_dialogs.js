@@ -35,7 +35,7 @@ import { byShownName, renderPerson } from './list.js';
 
 /** @typedef {'CREATE' | 'RENAME' | 'DESCRIBE' | 'DELETE' | 'MANAGERS' | 'ADD' | 'REMOVE' | 'MEMBERS'} Op */
 
-const MAX_DESCRIPTION = 140; // characters
+const MAX_DESCRIPTION = 140; // in characters
 const DELETED = 'This user group was deleted.';
 
 /** @param {{result?: {label?: string} | null}} reply */
@@ -65,8 +65,8 @@ let drawAgain = () => {};
 on('userGroups', () => drawAgain());
 
 /**
- * follow calls draw immediately, once the server has responded, and after each change to the user groups while the
- * current dialog is open.
+ * follow keeps a user group dialog up to date. It calls draw immediately, again once the server has responded, and
+ * after each change to the user groups while the dialog is open.
  * @param {HTMLElement} asking
  * @param {(isRead: boolean) => void} draw renders the content. isRead is true once the groups have been fetched since
  *   the dialog opened
@@ -107,14 +107,16 @@ function showFollowing(title, id, render) {
  * @param {Sent.ChangeUserGroup} fields
  */
 async function change(op, fields) {
-  // aboutMessage guards against a restore, after which the ID may belong to another group.
+  // A cluster restore may reassign the group's ID. aboutMessage ties the command to the current log position to guard
+  // against that.
   const about = fields.id ? aboutMessage(state) : undefined;
   const reply = await runNow({ changeUserGroup: { op: `USER_GROUP_OP_${op}`, ...fields } }, null, about).catch(
     (/** @type {Refusal} */ error) => {
       throw Object.assign(error, { message: CAUSES[error.code] ?? error.message });
     },
   );
-  await readUserGroups(askNow).catch(() => {}); // on failure, the next connection refetches them
+  // Refetch the user groups. If that fails, the next connection does it.
+  await readUserGroups(askNow).catch(() => {});
   return reply.result?.seq ?? 0;
 }
 
