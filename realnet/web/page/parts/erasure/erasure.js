@@ -18,7 +18,8 @@ import './stored.js';
 
 export { remove, report, reportsBadge, showOpenReports } from './reports.js';
 
-let after = state.resumedIndex || state.firstIndex; // all erasures up to this log index have been applied
+// This tab has applied all erasures up to this log index.
+let after = state.resumedIndex || state.firstIndex;
 let turn = Promise.resolve();
 let isWaiting = false; // whether a query is queued but not yet sent
 let areSummariesStale = false;
@@ -56,8 +57,8 @@ async function dropErased() {
   ).catch(() => {});
 }
 
-// readSummaries refetches the summaries, whose first sequence numbers, retention and counts an erasure can change.
-// Servers don't push them in that case.
+// readSummaries refetches the conversation list, because an erasure can change a conversation's first message,
+// retention period and unread counts. Servers don't push those changes.
 async function readSummaries() {
   await loadConversations();
   const c = state.open;
@@ -82,8 +83,8 @@ function catchUp() {
 }
 
 /**
- * tellRemoved tells the user that they were removed from a room. It first checks whether the room was deleted, which
- * also removes its members.
+ * tellRemoved tells the user that they were removed from a room, or that the room was deleted. The removal event is the
+ * same in both cases, so it asks the server which applies.
  * @param {EventPush} push
  */
 export async function tellRemoved({ room, event }) {
@@ -104,7 +105,10 @@ function followGeneral() {
   if (general) location.replace(linkTo(general.id));
 }
 
-/** heard handles the "erasing" event. main.js forwards the event, because it may fire before this file has loaded. */
+/**
+ * heard fetches and applies new erasures after the server has signalled one (the "erasing" event). main.js forwards the
+ * event, because it may fire before this file has loaded.
+ */
 export function heard() {
   areSummariesStale = true;
   catchUp();

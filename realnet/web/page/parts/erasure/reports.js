@@ -15,8 +15,9 @@ import { nameOf, oneLine } from '../../chat/people.js';
  * @typedef {Text & {conversation: number, seq: number, index: number, name: string}} Subject
  */
 
-const MAX_REASON = 500; // bytes
-// The polling interval. No event announces that another administrator has closed a report.
+const MAX_REASON = 500; // in bytes
+// The interval for polling the number of open reports, because no event announces that another administrator has closed
+// one.
 const COUNT_MS = 60000;
 
 /** @param {Subject} m */
@@ -93,7 +94,7 @@ function countReports() {
 
 on('listed', countReports);
 on('erased', countReports);
-// The user's role has changed.
+// Update the badges if the user has become an administrator or stopped being one.
 on('counted', () => isCounted !== (state.me.admin && supports('erasure')) && countReports());
 // Recount when a message is removed, or when the servers (author 0) announce a report in #parley.
 on('push', ({ message }) => (message?.author === 0 || message?.removedBy) && countReports());

@@ -17,13 +17,15 @@ import { panes } from '../../chat/routes.js';
 
 const PAGE = 20; // messages per query; one page may cover several receipts
 const PAUSE_MS = 100; // the pause between queries, so that the user's requests go first
-// The minimum interval between full checks. After a shorter disconnection, the feed delivers the missed events.
+// The minimum interval between checks of all stored sent messages against the server. After a shorter disconnection,
+// the account's event feed delivers the missed edits.
 const RECHECK_MS = 600000;
-// A receipt from an earlier version has no sequence number and can't be checked, so it expires after this time.
+// An earlier version recorded sent messages (receipts) without their sequence numbers. Such a record can't be checked
+// against the server, so it is deleted after this time.
 const UNNUMBERED_MS = 7 * 86400000;
 
 /**
- * The outbox's receipts as of its last change.
+ * The outbox's records of delivered messages, as of its last change.
  * @type {Receipt[]}
  */
 let receipts = [];
@@ -55,7 +57,8 @@ const dropReceipts = (isErased) =>
   });
 
 /**
- * isReplaced reports whether m is a receipt's message and has been edited or deleted since.
+ * isReplaced reports whether a message is the one that an outbox receipt records, and has been edited or deleted since
+ * it was sent.
  * @param {Receipt} r
  * @param {Message} m
  */
@@ -63,12 +66,13 @@ const isReplaced = (r, m) =>
   m.edited > r.index && (r.seq ? r.conversation === m.conversation && r.seq === m.seq : r.index === m.index);
 
 /**
- * checkReceipts deletes the receipts of messages that were edited or erased. It keeps a receipt whose message was lost
- * in a restore or rollback, because the outbox offers to resend that text.
+ * checkReceipts deletes the outbox's stored copies (receipts) of sent messages that have since been edited or erased.
+ * It keeps the copy of a message that was lost in a restore or rollback, because the outbox offers to resend that text.
  * @param {number} [only] the ID of a single conversation to check
  */
 async function checkReceipts(only) {
-  await update(() => {}); // refreshes receipts from the stored outbox
+  // An empty update reloads the receipts from the stored outbox.
+  await update(() => {});
   await dropReceipts((r) => !r.seq && Date.now() - r.added > UNNUMBERED_MS);
   /** @type {Message[]} */
   let page = [];
@@ -133,7 +137,8 @@ async function checkTargets() {
   }
 }
 
-// checkAll checks the drafts and, if they are due, the receipts. A failed check is retried on the next connection.
+// checkAll checks the message copies in drafts for erased text, and those in the outbox too unless they were checked
+// recently. A failed check is retried on the next connection.
 function checkAll() {
   if (!supports('erasure')) return;
   const isDue = performance.now() - checkedAt > RECHECK_MS;
