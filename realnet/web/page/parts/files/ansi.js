@@ -45,7 +45,8 @@ function styleAfter({ hue, bold }, parameters) {
  * @param {string} text
  */
 export function renderColours(text) {
-  const pieces = text.split(SEQUENCE); // text pieces, separated by the two capture groups
+  // The result repeats in threes: a piece of text, and then the next sequence's parameters and final byte.
+  const pieces = text.split(SEQUENCE);
   /** @type {(Node | string)[]} */
   const nodes = [];
   let style = { hue: 0, bold: false };

@@ -3,7 +3,8 @@
 // Surprise measures, in bits, how unusual each character is in that encoding's languages.
 
 const SAMPLE_BYTES = 1000;
-// A bonus for the browser's language, which decides when a text is too short to classify.
+// The score bonus, in bits, for an encoding that suits the browser's language. It decides the guess when a text is too
+// short to classify.
 const OWN_LANGUAGE_BITS = 10;
 
 /**
@@ -46,7 +47,7 @@ export const ENCODINGS = {
  */
 function bitsOfUsual(encoding, usual) {
   const bits = new Map();
-  // Lower trail bytes encode the rare characters of later extensions.
+  // Skip the lower trail bytes of the EUC and GBK encodings, which encode only the rare characters of later extensions.
   const firstTrail = /euc|gbk/.test(encoding) ? 0xa1 : 0x40;
   for (const part of usual.split(' ')) {
     const [first, last] = part.split('-').map((hex) => parseInt(hex, 16));

@@ -45,8 +45,9 @@ const messages = new Map();
 let sweeping = 0;
 
 /**
- * showFiles fills list, or returns the row's previous list if the row is being re-rendered. Reusing it keeps media
- * playing, because a browser continues playback if the element is back in the document before the script ends.
+ * showFiles renders a message's attachments into list. If the message is being re-rendered, it returns the previous
+ * list element instead. Reusing it keeps media playing, because a browser continues playback if the element is back in
+ * the document before the script ends.
  * @param {HTMLElement} list
  * @param {Shared} m
  * @param {string} id the ID of the message's element
@@ -76,7 +77,8 @@ function showFile(box, f, m, id) {
   /** @param {Child[]} content */
   function show(...content) {
     const hadFocus = box.contains(document.activeElement);
-    // In a report, files are shown outside a timeline, so there is no article.
+    // The controls are tab stops only while their message has the focus. A reported message is shown outside a timeline
+    // and has no article element, so its controls always are.
     const isSelected = box.closest('article')?.contains(document.activeElement) ?? true;
     /** @type {NodeListOf<HTMLElement>} */
     const controls = fill(box, content).querySelectorAll('a, button, audio, video');

@@ -27,12 +27,13 @@ const PROGRESS_MS = 3000;
 const ANSWER_MS = 60000;
 
 /**
- * The file that each element loads. repeated means that it has already failed once on a server that has the file.
+ * The attachment that each image or player loads. repeated means that loading has already failed once on a server that
+ * has the file.
  * @type {WeakMap<Element, {path: string, repeated: boolean}>}
  */
 const sources = new WeakMap();
 /**
- * The requests that ask has in flight.
+ * The attachment requests that are in flight, so that they can be aborted after a failover.
  * @type {Set<AbortController>}
  */
 const asking = new Set();
@@ -133,7 +134,8 @@ async function reach(path, bytes) {
       attempt = 1;
     }
     if (isFinal(refusal.code) || refusal.code === 'E_BUCKET' || attempt === ATTEMPTS) throw new Unavailable(refusal);
-    await awaitFailover().catch(() => {}); // even in an outage, a server may have the file
+    // Continue even in an outage, because a server without a quorum may still have the file.
+    await awaitFailover().catch(() => {});
     if (urlOf(path) === url && state.connection === connection && refusal.status !== 429)
       await (leaving ??= findServer(true).finally(() => {
         leaving = null;
@@ -181,7 +183,8 @@ export function loadInto(node, path, failed) {
   node.onerror = async () => {
     const [before, playing] = [node.src, node instanceof HTMLMediaElement && !node.paused];
     const found = await reach(path).catch((/** @type {Unavailable} */ error) => error);
-    if (node.src !== before) return; // the node has switched servers meanwhile
+    // The element was pointed at another server during the check.
+    if (node.src !== before) return;
     if (found instanceof Unavailable) return void failed(found.code);
     if (found === before && source.repeated) return void failed('');
     source.repeated = found === before;
@@ -244,7 +247,8 @@ export function downloadLink(f, ...content) {
     event.preventDefault();
     if (link.ariaBusy) return;
     link.ariaBusy = 'true';
-    link.classList.add('uploading'); // stops chat/update.js from reloading the tab
+    // While any element has this class, chat/update.js doesn't reload the tab, which would interrupt the download.
+    link.classList.add('uploading');
     await download(path, f).finally(() => {
       link.ariaBusy = null;
       link.classList.remove('uploading');

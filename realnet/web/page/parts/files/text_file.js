@@ -96,8 +96,8 @@ export function renderTextFile(f, words, download) {
     if (content) content.remove();
     else card.after(await renderContent(f));
     toggle.ariaExpanded = `${!content}`;
-    // Scroll after the next frame, because a timeline that follows its end may by then have pushed the card off the
-    // screen.
+    // Scroll the card into view after the next frame, because a timeline that auto-scrolls to its end may have pushed
+    // it off the screen by then.
     requestAnimationFrame(() => setTimeout(() => card.parentElement?.scrollIntoView({ block: 'nearest' })));
   }
   toggle.ariaExpanded = 'false';
