@@ -27,7 +27,8 @@ async function othersOf(c) {
 /** @param {Conversation} from @param {Conversation} to @returns {Promise<Audience>} */
 export async function audienceFor(from, to) {
   const isPublic = isRoom(from) && !from.private;
-  // Needs no query, so it also works offline.
+  // Everyone can read a forward from a public room into a room without guests. This case needs no query, so it also
+  // works offline.
   const isOpenToAll = isPublic && isRoom(to) && !to.guests && !state.me.guest;
   const readers = (isOpenToAll ? [] : await othersOf(to)).filter(({ guest }) => guest || !isPublic);
   const members = new Set(readers.length > 0 ? (await othersOf(from)).map(({ name }) => name) : []);

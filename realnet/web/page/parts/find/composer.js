@@ -62,7 +62,8 @@ export class Suggestions {
   #directory = null;
   /** @type {Promise<void> | null} */
   #finding = null;
-  #dismissed = -1; // the offset of the name whose list the user dismissed
+  // The text offset of the partly typed name for which the user dismissed the suggestions, or -1.
+  #dismissed = -1;
   #isComposing = false;
 
   /** @param {HTMLTextAreaElement} input @param {() => Conversation} conversation @param {() => boolean} takesCommands */
@@ -177,7 +178,7 @@ export class Suggestions {
     /** @type {Promise<void>} */
     const finding = (this.#finding = commanding()
       .then((loaded) => loaded.commandOptions(part, this.#conversation()))
-      .catch(() => []) // retried at the next keystroke
+      .catch(() => []) // a failed load is retried at the next keystroke
       .then((options) => {
         if (this.#finding !== finding) return;
         this.#finding = null;

@@ -97,8 +97,8 @@ async function firstSince(c, root, since) {
 }
 
 /**
- * searchDay uses the search index to find a day that is out of order, because an import can append old messages after
- * newer ones.
+ * searchDay uses the search index to find the first message of a day. The search by sequence number can miss it,
+ * because an import can append old messages after newer ones.
  * @param {Conversation} c
  * @param {number} since
  */

@@ -51,8 +51,10 @@ import { OptionList } from './list.js';
 import { Directory, byFit } from './names.js';
 
 const MAX_COPIED = 128 << 20; // the byte limit on copied files, which are held in memory
-const OFFERED = 5; // suggestions shown; few enough to keep the comment visible
-const MAX_FILES = 10; // matches chat.MaxFiles
+// The number of suggested recipients, which is small enough to keep the comment field visible.
+const OFFERED = 5;
+// The maximum number of attachments in a message. It matches chat.MaxFiles on the server.
+const MAX_FILES = 10;
 
 /** @param {Conversation} c */
 const takesMessages = (c) => isWritable(c) && !c.repliesOnly;
@@ -152,7 +154,7 @@ class Forwarding {
   );
   #forward = /** @type {HTMLButtonElement} */ (this.#form.lastChild);
   /**
-   * Resolves when the audience for the selected recipient is displayed.
+   * A promise that resolves once the dialog shows who in the selected conversation can read the forwarded message.
    * @type {Promise<void> | undefined}
    */
   #looking;
@@ -296,8 +298,8 @@ const bodyOf = (words, files) =>
 const excessOf = (body) => utf8(body).length - state.hello.policy.maxBody;
 
 /**
- * withCopy returns a comment followed by a copy of m's text. Mentions in the copy get a full-width ＠, so that no one is
- * notified again.
+ * withCopy returns the user's comment followed by a copy of a message's text. Mentions in the copy get a full-width ＠,
+ * so that no one is notified again.
  * @param {string} comment
  * @param {Row | Message} m
  * @param {File[]} files the attachments. If the text is too long, it is appended here as a file

@@ -49,7 +49,8 @@ export class OptionList {
   }
 
   /**
-   * show displays options and makes usual the active one, unless the user has selected another.
+   * show displays the options and preselects the one passed as usual, unless the user has selected another with the
+   * arrow keys.
    * @param {string} name
    * @param {Option[]} options
    * @param {Option} [usual]

@@ -36,7 +36,8 @@ const WAIT_MS = 2000; // how long a key press waits for the server's results
 const BROADCASTS = { here: 'members who are online', channel: 'all members', everyone: 'all members' };
 
 /**
- * The latest responses to queries that don't depend on the typed text.
+ * The latest responses to the autocomplete queries that don't depend on the typed text, such as a room's members. All
+ * lists share them.
  * @type {Map<string, Page<unknown>>}
  */
 const known = new Map();
@@ -161,7 +162,8 @@ export class Directory {
   }
 
   /**
-   * people returns the matching users, with the members of c first. Without c, the user's DM partners come first.
+   * people returns the users that match the typed text, with the given conversation's members first. Without a
+   * conversation, the user's DM partners come first.
    * @param {string} typed
    * @param {Conversation} [c]
    */
@@ -239,7 +241,8 @@ export class Directory {
       const { listing } = await askNow({ listRooms: { after: before, limit: prefix ? 20 : PAGE } });
       return { items: listing.conversations, more: listing.more };
     });
-    // Take membership from joined and not from the cached response, because the user may have left since.
+    // Take the user's membership from the live conversation list and not from the cached response, because they may
+    // have left a room since.
     const others = listed.filter((c) => !c.private).map((c) => ({ ...c, member: false }));
     const byID = new Map([...others, ...joined().filter(isRoom)].map((c) => [c.id, c]));
     const rooms = best(
@@ -288,7 +291,8 @@ export class Directory {
   }
 
   /**
-   * ask returns the cached response for key, and starts fetching it if this Directory hasn't yet.
+   * ask returns the cached response for a query, if any. It also starts the query, once for each autocomplete list, to
+   * refresh that response.
    * @template T
    * @param {typeof known} answers
    * @param {string} key

@@ -120,7 +120,8 @@ export async function askFor(query) {
     if (JSON.stringify(again) === JSON.stringify(search)) throw error;
     return askNow({ search: again });
   });
-  checkServer(query); // a different server may have responded after a failover
+  // Check again, because after a failover an older server may have sent the response.
+  checkServer(query);
   return reply;
 }
 

@@ -39,7 +39,7 @@ let newest = {};
  * @type {HTMLElement | null}
  */
 let followed = null;
-let typed = ''; // the input that newest was parsed from
+let typed = ''; // the text typed for the most recent search
 let place = ''; // the conversation that the checkbox restricts the search to
 /**
  * Maps each row in hits to its message.
@@ -228,7 +228,8 @@ async function findMatches(words, texts) {
 }
 
 /**
- * textOfHit returns a result's message. It marks one that the servers wrote, so that textOf displays it without IDs.
+ * textOfHit returns the message of a search result. It gives a reminder from the servers their author name, so that it
+ * is displayed without internal IDs.
  * @param {Received.Hit} hit
  */
 function textOfHit({ in: where, message }) {
