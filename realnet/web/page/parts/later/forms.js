@@ -21,14 +21,16 @@ import { allItems, isMessage, isOwnReminder, isStatusEnd, manage, readItems, run
 import { SentMeanwhile } from './sent_meanwhile.js';
 import { TimeField, dueText, nextOccurrence, presetsOf, whenOf } from './time_field.js';
 
-const MAX_REMINDER = 4000; // matches maxReminder in core/chat
-const [TEXT_PART, TIME_PART] = [1, 2]; // bits of chat.ScheduledParts
+// The maximum size in bytes of a user's reminder for themselves. It matches the server's limit in core/chat.
+const MAX_REMINDER = 4000;
+// The bits that tell the server which parts of a scheduled message or reminder to change (chat.ScheduledParts).
+const [TEXT_PART, TIME_PART] = [1, 2];
 
 const SEND_TIMES = ['In 1 hour', 'Tomorrow', 'Next Monday'];
 const REMINDER_TIMES = ['In 20 minutes', 'In 1 hour', 'In 3 hours', 'Tomorrow', 'Next Monday'];
 
-// ending returns the function that closes the next dialog. In a narrow window that dialog replaces the Later list, so
-// closing it reopens the list.
+// ending returns the function with which to close the dialog that is about to open. In a narrow window, that dialog
+// replaces the list of scheduled messages and reminders (Later), so the function reopens the list.
 export const ending = () => (document.querySelector('dialog[open] .later-panel') ? showLater : closeDialog);
 
 /**
@@ -54,7 +56,8 @@ function askTime(title, presets, label, choose, { above, below, mayRepeat, initi
     form(time.element, label, () => take(time.value())),
     below,
   );
-  if (isTouchScreen()) $('dialog-title').focus(); // a keyboard would cover the presets
+  // Don't focus the text field on a touch screen, because the keyboard would cover the preset times.
+  if (isTouchScreen()) $('dialog-title').focus();
 }
 
 /** @param {(due: number) => unknown} choose @param {Child} above */
@@ -139,7 +142,7 @@ export const putOff = (item) =>
   });
 
 /**
- * agree asks for confirmation before deleting a scheduled item or sending it immediately.
+ * agree asks for confirmation before deleting a scheduled message or reminder, or sending it immediately.
  * @param {Item} item
  * @param {'CANCEL' | 'SEND_NOW'} op
  * @param {string} label
@@ -178,8 +181,9 @@ export function checkSize(body, isOwn) {
 }
 
 /**
- * asOthersRead runs the composer's mention checks on a text and then shows the form again. It returns the text with
- * account names, or null if the user cancels.
+ * asOthersRead prepares a text that other users will read: it resolves typed names to account names and asks for any
+ * confirmations, as the composer does. It shows the form again if a prompt replaced it. It returns the resulting text,
+ * or null if the user cancels.
  * @param {string} typed
  * @param {Conversation | undefined} c
  * @param {() => void} showAgain
@@ -195,8 +199,8 @@ export async function asOthersRead(typed, c, showAgain, earlier) {
 }
 
 /**
- * change shows the form for editing a scheduled item. It sends only the changed part, text or time, because another
- * device may have changed the other.
+ * change shows the form for editing a scheduled message or reminder. It sends only the changed part, text or time,
+ * because another device may have changed the other.
  * @param {Item} item
  * @param {Conversation} [c]
  */
@@ -281,8 +285,8 @@ export async function statusEndField() {
 }
 
 /**
- * resume releases a held item at its scheduled time. If that has passed, a recurring reminder continues with its next
- * occurrence.
+ * resume reactivates a scheduled message or reminder that was held for review, with its original time. If that time has
+ * passed, a recurring reminder continues with its next occurrence.
  * @param {Item} item
  */
 export function resume({ id, lastDue, repeat }) {

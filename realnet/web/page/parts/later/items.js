@@ -17,11 +17,12 @@ const PAGE = 500;
 const PAUSE_MS = 300; // the pause between refetches, which coalesces a burst of changes
 
 /**
- * The cached items, or null until a server has responded.
+ * The account's scheduled messages, reminders and status expiry, or null until a server has responded.
  * @type {Item[] | null}
  */
 let items = null;
-let itemsIndex = 0; // the log index at which the fetch of items began
+// The log index at which the cached list was read, so that an older response can't replace it.
+let itemsIndex = 0;
 /** @type {(() => unknown)[]} */
 const listeners = [];
 /**
@@ -30,18 +31,22 @@ const listeners = [];
  */
 let phase = 'idle';
 /**
- * The IDs of the outbox's receipts as of its last change.
+ * The IDs of the delivered commands that the outbox listed at its last change. They reveal which ones are newly
+ * delivered.
  * @type {Set<string> | null}
  */
 let knownReceipts = null;
 
 /**
- * onItems registers a listener that is called after each fetch of the list.
+ * onItems registers a listener that is called after each fetch of the account's scheduled messages and reminders.
  * @param {() => unknown} listener
  */
 export const onItems = (listener) => listeners.push(listener);
 
-/** allItems returns the items sorted by due time, with those that have none first. */
+/**
+ * allItems returns the account's scheduled messages and reminders, sorted by due time. Those without a due time come
+ * first.
+ */
 export const allItems = () => items ?? [];
 
 /** @param {Item} item */
@@ -57,14 +62,15 @@ export const isOwnReminder = (item) => item.kind === 'SCHEDULED_KIND_REMINDER' &
 export const hasReminded = (item) => item.state === 'SCHEDULED_STATE_REMINDED';
 
 /**
- * isStuck reports whether an item failed or was held, and is waiting for its author to act.
+ * isStuck reports whether a scheduled message or reminder has failed or been put on hold, and is waiting for its author
+ * to act.
  * @param {Item} item
  */
 export const isStuck = (item) => item.state === 'SCHEDULED_STATE_FAILED' || item.state === 'SCHEDULED_STATE_HELD';
 
 /**
- * isFor reports whether an item is addressed to c. A group DM has no ID before its first message, so it is then matched
- * by its members.
+ * isFor reports whether a scheduled message or reminder is addressed to a conversation. A group DM has no ID before its
+ * first message, so it is then matched by its members.
  * @param {Item} item
  * @param {Conversation} c
  */
@@ -76,7 +82,7 @@ export function isFor({ to, toUid }, c) {
 }
 
 /**
- * readItems fetches the whole list.
+ * readItems fetches all of the account's scheduled messages and reminders, caches them and notifies the listeners.
  * @param {typeof ask} query
  */
 export async function readItems(query) {
@@ -100,9 +106,9 @@ export async function readItems(query) {
 
 export const hasItems = () => items !== null;
 
-// dropReceipts deletes the outbox receipts of items that are no longer scheduled, because the browser would never learn
-// if their messages were erased. A receipt that was lost in a restore or rollback is kept, because the outbox offers to
-// resend its text.
+// dropReceipts deletes the outbox's stored copies (receipts) of messages that are no longer scheduled, because the
+// browser would never learn if they were later erased. It keeps the copy of one that was lost in a restore or rollback,
+// because the outbox offers to resend its text.
 async function dropReceipts() {
   for (const { id, command, epoch, index, check } of (await readBox()).receipts) {
     if (!command?.schedule || index > itemsIndex) continue;
@@ -131,8 +137,9 @@ export async function refreshItems() {
 }
 
 /**
- * runOn runs a command that refers to an item and possibly to attachments. Their IDs are log indexes, which a restore
- * may reassign, so the command is guarded with aboutMessage.
+ * runOn runs a command that refers to a scheduled message or reminder, and possibly to attachments. Their IDs are log
+ * indexes, which a cluster restore may reassign, so the command is tied to the highest of them. It refetches the list
+ * afterwards.
  * @param {number[]} ids
  * @param {Command} command
  */
@@ -144,7 +151,7 @@ export const manage = (item, op, due) =>
   runOn([item.id], { manageScheduled: { id: item.id, op: `SCHEDULED_OP_${op}`, due } });
 
 /**
- * tellScheduled shows a toast for an item that the cluster has accepted.
+ * tellScheduled shows a toast when the cluster has accepted a new scheduled message or reminder.
  * @param {Sent.Schedule} schedule
  */
 function tellScheduled(schedule) {
@@ -159,7 +166,8 @@ on('outbox', ({ receipts }) => {
   knownReceipts = new Set(receipts.map((r) => r.id));
   if (!schedule) return;
   tellScheduled(schedule);
-  refreshItems(); // the item may have been sent before its reply arrived
+  // Refetch the list, because the message may already have been sent by the time the command's reply arrived.
+  refreshItems();
 });
 on('notifyChanged', refreshItems);
 on('upgraded', refreshItems);

@@ -1,4 +1,5 @@
-// Renders the Later list, its count in the sidebar, and the buttons below a delivered reminder.
+// Renders the list of scheduled messages and reminders (Later), its count in the sidebar, and the buttons below a
+// delivered reminder.
 
 /** @import { Child } from '../../lib/dom.js' */
 /** @import { Conversation } from '../../chat/conversations.js' */
@@ -69,8 +70,8 @@ const conversationOf = (item) => joined().find((c) => isFor(item, c));
  */
 
 /**
- * subjectIn parses the subject from a delivered reminder's text. The list no longer has it once the reminder is done or
- * has fired again.
+ * subjectIn finds the message that a delivered reminder is about by parsing the reminder's text. The list of reminders
+ * no longer has that information once the reminder is done or has fired again.
  * @param {string} lead the start of the text, such as "Reminder about message 12 in #ops"
  * @returns {Subject}
  */
@@ -114,13 +115,15 @@ function renderTarget(item) {
 }
 
 /**
- * isInReview reports whether an item is held for review. The label matches chat.ReviewLabel.
+ * isInReview reports whether a scheduled message or reminder is held for review, because someone else may have had
+ * access to the account. The label matches chat.ReviewLabel.
  * @param {Item} item
  */
 const isInReview = (item) => item.state === 'SCHEDULED_STATE_HELD' && item.label === 'review';
 
 /**
- * troubleOf describes why an item was held, failed or was sent late. It returns an empty string otherwise.
+ * troubleOf describes why a scheduled message or reminder was held, failed or was sent late. It returns an empty string
+ * otherwise.
  * @param {Item} item
  */
 function troubleOf(item) {
@@ -192,13 +195,14 @@ function renderItem(item) {
 }
 
 /**
- * keyOf returns a key that covers everything an item's rendering depends on.
+ * keyOf returns a key that changes whenever the row of a scheduled message or reminder needs re-rendering.
  * @param {Item} item
  */
 const keyOf = (item) => JSON.stringify([item, aboutOf(item), conversationOf(item)?.name, state.zoneChanges]);
 
 /**
- * rank sorts the items that need the user's attention first.
+ * rank returns the sort key that puts failed or held entries first, then delivered reminders, and then everything that
+ * is still scheduled.
  * @param {Item} item
  */
 const rank = (item) => (isStuck(item) ? 0 : hasReminded(item) ? 1 : 2);

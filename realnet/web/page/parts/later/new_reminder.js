@@ -63,8 +63,8 @@ class ReminderForm {
     this.#targets.map((c) => el('option', titleOf(c))),
   );
   /**
-   * A name that followed the recipient and is therefore part of the text. It is null until a recipient has been moved
-   * out of the text.
+   * The name at the start of the text after the recipient has been moved out of it, such as @bob in "#ops @bob is
+   * away". It must stay in the text. It is null until a recipient has been moved.
    * @type {string | null}
    */
   #keptName = null;
@@ -120,8 +120,8 @@ class ReminderForm {
   // moveTime moves the time from the text into its own field.
   #moveTime() {
     const line = this.#line();
-    // Strip the "to" of "me to call Bob" first, because partsOf throws if there is no time, and the form then shows the
-    // text.
+    // Strip the "to" of "me to call Bob" now. If the line has no time, partsOf throws and the form shows the text as it
+    // is.
     if (this.#keptName !== null) this.#text.value = this.#text.value.replace(/^to\s+/, '');
     const { at, text } = partsOf(line);
     this.#text.value = text;

@@ -56,7 +56,8 @@ const CONTINUATION = pattern(
   / (?:@?CLOCK|(?:at |@)\d\d?|at NUMBER|PART|tonight) (?:.* )?‸\(?(?:ZONE(?: time)?|OFFSET|REGION\/\S+)\)? /,
   /^ (?:at )?CLOCK ‸[-–—∙·] (?:DAY|DATE) /,
 );
-// CLOCK_CONTINUATION is like CONTINUATION, but applies only while no time of day has been found.
+// CLOCK_CONTINUATION matches further words that continue a time, such as "by end of day". It applies only while no time
+// of day has been found.
 const CLOCK_CONTINUATION = pattern(
   / ‸(?:after|before|by|from|between|until|till|about|[-–—]) (?:CLOCK|\d\d? (?:RANGE|and) \d\S*) /,
   / ‸(?:midday|lunchtime|eod|cob|(?:by )?end of (?:the )?day|(?:early|late) (?:in the )?PART) /,
@@ -90,8 +91,8 @@ const ZONE_OR_TEXT = pattern(/ (?:[cmp]t|eastern|central|mountain|pacific) $/);
 const DAY_OR_TEXT = pattern(/ the NTH $/);
 const HAS_MONTH = pattern(/ (?:MONTH|REPEAT) /);
 const DELAY_PART = pattern(/(\d+ *|\ban? +)(UNIT)(?![a-z])/g);
-// WEAK_END matches an ending that belongs to the time only if CLEAR_END also matches, as in "9:00 Berlin time call Bob"
-// but not "9:00 Berlin time capsule".
+// WEAK_END matches last words that may belong to either the time or the reminder's text. They count as the time only if
+// CLEAR_END also matches, as in "9:00 Berlin time call Bob" but not "9:00 Berlin time capsule".
 const WEAK_END = pattern(
   / (?:CLOCK|at \d\d?) (?:(?:NEAR|WEEKDAY) )?(?:PLACE time|OFTEN|weekends|(?:work ?|working |business )days) $/,
 );
@@ -111,7 +112,8 @@ const BAD_START = pattern(
 );
 const BARE_DELAY = pattern(/^ (?:half )?AMOUNT(?:and a half )?UNIT(?:\b|\d)/);
 
-// ANOTHER_TIME matches a text that may contain the start of the time that follows it, or a second time.
+// ANOTHER_TIME applies when the time comes after the reminder's text. It matches a text that may contain the start of
+// that time, or a second time.
 const ANOTHER_TIME = pattern(
   / (?:NEAR|(?:on|next|this|last) (?:DAY|DATE)|(?:next|this|last) (?:LONG|PART)|in the PART) /,
   / (?:(?:at|around) CLOCK|@ ?CLOCK|in (?:\S+ ){1,3}LONG|in (?:half )?AMOUNT(?:UNIT)|on the NTH of) /,
@@ -187,7 +189,7 @@ function cutFirst(line, context) {
     if (isPart || !end) end = typed[i].index + typed[i][0].length;
     if (!isPart) break;
   }
-  // After a delay, "from now on" is text.
+  // In "in 2 hours from now on …", the words "from now on" belong to the reminder's text and not to the time.
   const isFromNowOn = /^ +(on|onwards?|until|till)([\s,.:;!]|$)/i.test(line.slice(end));
   if (isFromNowOn && !plain(line.slice(0, end)).includes(' every '))
     end = line.slice(0, end).replace(/,? +from +now$/i, '').length;

@@ -64,7 +64,8 @@ const manage = ({ id, to }, op, fields) =>
   runOn([id], { manageReminder: { id, op: `REMINDER_OP_${op}`, room: to, ...fields } }).finally(readRoomReminders);
 
 /**
- * maySkip reports whether an item's next occurrence can be skipped. It also applies to the user's own reminders.
+ * maySkip reports whether the next occurrence of a recurring reminder can be skipped. It applies to both room reminders
+ * and the user's own.
  * @param {Item} item
  */
 export const maySkip = (item) => supports('roomReminders') && Boolean(item.repeat) && item.due > 0;

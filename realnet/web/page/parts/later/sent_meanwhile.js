@@ -41,7 +41,8 @@ export class SentMeanwhile {
   /** @param {string} text */
   #asSent = (text) => (isMessage(this.#item) ? text : `Reminder: ${text}`);
 
-  // check looks for the sent message once the item has left the scheduled list. If that fails, Save looks again.
+  // check looks for the sent message in its conversation once it is no longer listed as scheduled. If the lookup fails,
+  // it is repeated when the user saves.
   check() {
     const waits = allItems().some(({ id, body }) => id === this.#item.id && body);
     if (!waits && this.notice.closest('dialog[open]')) this.#find().catch(() => {});

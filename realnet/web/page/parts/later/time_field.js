@@ -10,7 +10,8 @@ import { EVERY_DAY, WORK_DAYS, parseTime, readTime, readingsOf } from './times.j
 
 /** @typedef {{due: number, repeat?: Received.Repeat | null}} When */
 
-const MAX_AHEAD_MS = 366 * 86400000; // matches maxAheadMs in core/chat
+// How far ahead a message or reminder can be scheduled. It matches the server's limit in core/chat.
+const MAX_AHEAD_MS = 366 * 86400000;
 const TICK_MS = 1000;
 const EXAMPLES = [
   'in 1 hour',
@@ -124,8 +125,8 @@ function asTyped({ due, repeat }) {
  */
 
 /**
- * understand parses a typed time, or throws an Error. The Error has readings if the user must choose between am and pm.
- * A recurrence that is being edited keeps its time zone, unless the text names another.
+ * understand parses a typed time, or throws an Error. If the user must choose between am and pm, the Error lists both
+ * variants in its readings field. A recurrence that is being edited keeps its time zone, unless the text names another.
  * @param {string} typed
  * @param {Options} options
  * @returns {When}
@@ -152,7 +153,7 @@ export function understand(typed, { mayRepeat, initial, isEnd } = {}) {
 }
 
 /**
- * nextOccurrence returns the first occurrence that is later than both the item's due time and now.
+ * nextOccurrence returns the first occurrence of a recurring reminder that is later than both its due time and now.
  * @param {When} item
  */
 export function nextOccurrence(item) {
@@ -259,7 +260,8 @@ export class TimeField {
   #updatePicker() {
     const when = this.#shown instanceof Error ? null : this.#shown;
     const value = when && !when.repeat ? wallTime(when.due).replace(' ', 'T') : '';
-    const hasPicked = this.#picker.value.replace('T', ' ') === this.#input.value; // the picked time may be invalid
+    // Don't clear a time that the user has just picked, even if it is invalid.
+    const hasPicked = this.#picker.value.replace('T', ' ') === this.#input.value;
     if (!hasPicked && this.#picker.value !== value && document.activeElement !== this.#picker)
       this.#picker.value = value;
   }

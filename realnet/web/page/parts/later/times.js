@@ -29,7 +29,8 @@ const [SECOND, MINUTE, HOUR, DAY] = [1000, 60000, 3600000, 86400000];
 const MAX_LENGTH = 200;
 const FIRST_PLAIN_HOUR = 7; // a bare hour below this, as in "at 3", could be am or pm
 const LONGEST_LEAP_GAP = 8; // the most years between two leap days
-const MOST_APART = { week: 52, month: 12 }; // match chat.MaxWeeksApart and chat.MaxMonthsApart
+// The longest recurrence intervals. They match chat.MaxWeeksApart and chat.MaxMonthsApart on the server.
+const MOST_APART = { week: 52, month: 12 };
 
 export const EVERY_DAY = 127;
 export const WORK_DAYS = 62;
@@ -162,7 +163,8 @@ function fixedZone([, sign, hours, minutes = '0']) {
 }
 
 /**
- * phaseOf returns the phase at which a recurrence includes day. It mirrors chat.Repeat.Including.
+ * phaseOf returns the phase of a recurrence that includes a given day. For a recurrence every n weeks or months, the
+ * phase is the week or month number modulo n. It mirrors chat.Repeat.Including.
  * @param {Received.Repeat} repeat
  * @param {number} day
  */
@@ -377,8 +379,8 @@ class Reader {
     const repeat = { ...cycle, zone: this.zone.name, minute: this.clock / MINUTE, phase: 0 };
     const { was } = this.context;
     const keepsCycle = was?.interval === repeat.interval && !was.monthDay === !repeat.monthDay;
-    // An edited recurrence keeps its phase. Otherwise the first matching day determines which weeks or months are
-    // included.
+    // The phase selects the weeks or months in which a recurrence with an interval occurs. An edited recurrence keeps
+    // its phase. Otherwise the first matching day determines it.
     if (keepsCycle && !startText && !anchor) repeat.phase = was.phase;
     else repeat.phase = phaseOf(repeat, anchor || this.nextDay({ ...repeat, interval: 0 }, start));
     return { due: this.on(this.nextDay(repeat, start)), repeat };
@@ -471,7 +473,7 @@ export function readTime(typed, context) {
 }
 
 /**
- * parseTime is like readTime, but throws the error.
+ * parseTime parses a typed time or recurrence. It throws an Error if the text isn't a valid future time.
  * @param {string} typed
  * @param {Context} context
  */
