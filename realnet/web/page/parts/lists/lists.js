@@ -94,7 +94,8 @@ async function fetchSaved(saved) {
   const t = reply?.thread;
   const m = t && threadMessages(t).find(({ seq, unsent }) => seq === saved.seq && !unsent);
   if (t && m) return [{ message: m, author: m.name, in: t.room || (t.memberA === state.me.uid ? t.nameB : t.nameA) }];
-  setSaved(saved, false).catch(() => {}); // retried the next time the list opens
+  // Remove the message from the saved list. If that fails, it is retried the next time the list opens.
+  setSaved(saved, false).catch(() => {});
   return [];
 }
 
@@ -142,7 +143,7 @@ function showOfConversation(part, kindFor) {
   return showList(part, kindFor(state.open));
 }
 
-// The pin and file lists follow the open conversation.
+// When the user opens another conversation, switch the visible list of pins or files to that conversation.
 on('opened', () => {
   if (!ofConversation || !isOnScreen(ofConversation.part) || ofConversation.id === state.open?.id) return;
   if (!state.open?.id) return closePanel();

@@ -51,7 +51,8 @@ class LiveList {
   elements = [this.#rows, this.#hint, this.#more];
   #pages = 0; // the number of pages loaded
   #next = 0;
-  // The note from kind.lacks as of the last fetch. An item that is removed later doesn't count as missing.
+  // The note on what the list is missing, such as older mentions. It is computed at each fetch, so a message that is
+  // removed later doesn't count as missing.
   #lacking = '';
   /**
    * A promise chain that runs one fetch at a time.

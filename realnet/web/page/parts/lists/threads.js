@@ -25,7 +25,8 @@ import { timeOf, when } from '../../chat/text.js';
 import { streamKey } from '../../chat/unread.js';
 import { followedThreads, newReplies, signs } from '../../chat/waiting.js';
 
-const CARDS = 15; // cards added at a time for threads without unread replies
+// The number of threads without unread replies that are added to the view at a time.
+const CARDS = 15;
 const REPLIES = 30; // replies per card; the rest are in the thread pane
 const LOOK_MS = 700;
 // The message actions that a card offers. The others are available in the thread pane.
@@ -167,7 +168,8 @@ class Card {
   /** @param {number} seq */
   #markUnread(seq) {
     const m = this.replies.find((reply) => reply.seq === seq);
-    this.#marked = Infinity; // stops viewing the card from advancing the read mark
+    // Stop advancing the read marker while this card is on screen, which would undo "Mark unread".
+    this.#marked = Infinity;
     this.#read = Math.min(this.#read, seq - 1);
     return m && markUnread(m, this.seq);
   }
@@ -228,7 +230,8 @@ export class ThreadsView {
 
   constructor() {
     $('writing').before(this.#element);
-    $('threads').addEventListener('click', () => this.isShown() && this.#begin()); // re-sorts unread threads to the top
+    // Clicking Threads again reloads the view, which sorts the unread threads to the top.
+    $('threads').addEventListener('click', () => this.isShown() && this.#begin());
     on('counted', () => this.#isReady && this.#update());
     on(
       'push',
