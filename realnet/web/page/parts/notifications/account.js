@@ -31,7 +31,8 @@ const DEFAULTS = { pausedUntil: 0, quietFrom: 0, quietTo: 0, quietDays: 0, zone:
 const TICK_MS = 15000;
 
 /**
- * The latest state from the cluster, or null if none has arrived or the feature level is below 7.
+ * The account's notification settings and push subscription, as last fetched. It is null if they haven't arrived or the
+ * cluster's feature level is below 7.
  * @type {Received.NotifyState | null}
  */
 let account = null;
@@ -39,7 +40,7 @@ let account = null;
 let reading = Promise.resolve();
 let isCarrying = false;
 /**
- * This tab's optimistic changes, which the cluster hasn't confirmed yet.
+ * The notification levels that this tab has set optimistically, by conversation ID, until the cluster confirms them.
  * @type {Map<number, {alerts: Alerts}>}
  */
 const wishes = new Map();

@@ -22,7 +22,8 @@ import { notifyState, refresh, settingsChanged, whenFresh } from './account.js';
  * @property {string} [failure] why the last attempt failed
  */
 
-const MEMORY = 'web push'; // a localStorage key
+// The localStorage key under which the state of the push subscription is stored.
+const MEMORY = 'web push';
 // The timeout for push operations. Chromium never responds if it can't reach its push service.
 const WAIT_MS = 15000;
 const REPAIRS_PER_HOUR = 3;
@@ -166,7 +167,8 @@ function countRepair() {
 async function reconcile(asked, gone) {
   if (isOver || !workers || !window.PushManager) return;
   const wanted = choice() === 'on' && permission() === 'granted';
-  if (wanted && !supports('notificationSettings')) return; // this server may just be lagging
+  // Keep the subscription, because this server may just be lagging behind the cluster's feature level.
+  if (wanted && !supports('notificationSettings')) return;
   const manager = (wanted ? await inTime(workers.ready, NO_WORKER) : registration)?.pushManager;
   const held = manager && (await inTime(manager.getSubscription(), NO_SERVICE));
   if (!manager || (!wanted && !held && !memory().endpoint)) return;
@@ -196,19 +198,19 @@ async function keepSubscribed(manager, held, cluster, asked, gone) {
   if (fitting?.endpoint === cluster.endpoint)
     return memorize({ endpoint: cluster.endpoint, device, epoch, failure: '' });
   const known = memory();
-  // Don't reuse a subscription that was registered before. It has either expired at the push service, or may still
-  // receive pushes meant for another account.
+  // Don't reuse a browser subscription that was registered with a cluster before but isn't the current one there. It
+  // has either expired at the push service, or may still receive pushes meant for another account.
   const usable = fitting?.endpoint === known.endpoint ? null : fitting;
-  // The app on another port of this host is the same device but has its own subscription. The more recent subscription
-  // wins.
+  // The app on another port of this host shares this device's cookie but has its own push subscription. If that one has
+  // replaced ours in the cluster, leave it, so that the two don't keep replacing each other.
   if (!asked && fitting && !usable && cluster.endpoint && known.device === device && known.epoch === epoch) return;
   try {
     if (!usable && !asked) countRepair();
     if (!usable) await unsubscribeBrowser(held);
     await subscribeCluster(usable ?? (await subscribeBrowser(manager, key)), key);
   } catch (error) {
-    // Unsubscribe so that the tab shows notifications itself. This happens only after a failure, because a Subscribe
-    // inherits the queued messages while an Unsubscribe drops them.
+    // Subscribing failed, so remove the cluster's old subscription and let the tab show notifications itself. It isn't
+    // removed earlier, because a new subscription inherits the queued notifications while unsubscribing drops them.
     if (cluster.endpoint) await inTime(runNow({ unsubscribe: {} }), NO_SERVER);
     throw error;
   }
@@ -237,7 +239,7 @@ function reconcileSoon() {
   isQueued = true;
   inTurn(async () => {
     isQueued = false;
-    // While offline, the next connection reconciles instead.
+    // While offline, skip the subscription check. It runs again on the next connection.
     if (state.online) await reconcile(false).catch((error) => state.online && noteFailure(error));
   });
 }

@@ -63,7 +63,8 @@ const needsHomeScreen = () => !permission() && Reflect.get(navigator, 'standalon
  */
 let parts = [];
 let untaken = ''; // why the push service rejected the last test notification
-let actions = 0; // counts device actions, so that only the latest shows its result
+// Counts the clicks on this device's notification buttons, so that only the latest one shows its result.
+let actions = 0;
 
 /**
  * part renders a part of the dialog, and re-renders it only when the result of describe changes, because the user may
@@ -143,7 +144,8 @@ export function showNotifications() {
         ]
       : el('p.hint', 'Pausing, quiet hours and hiding message previews also require upgraded servers.'),
   );
-  $('dialog-title').focus(); // instead of a quiet hours field far below
+  // Focus the title. The dialog would otherwise focus its first text field, which is far below in Quiet hours.
+  $('dialog-title').focus();
   if (email) load(email, async () => (await signingIn()).renderEmailNotifications());
   prepare();
 }
@@ -235,7 +237,8 @@ function renderButtons(facts, tested) {
 async function turnOnAndTest() {
   untaken = '';
   await turnOn();
-  return hasWebPush() ? sendTest().catch(() => '') : ''; // describeDevice reports any relevant failure
+  // A failed test is ignored here, because the dialog's device status reports any failure that matters.
+  return hasWebPush() ? sendTest().catch(() => '') : '';
 }
 
 async function sendTest() {
@@ -260,7 +263,7 @@ const describePause = () => (isPaused() ? describeEnd(settings().pausedUntil) : 
 
 /** describeEnd says when a pause ends, as in "until 5:30 PM". @param {number} until */
 export function describeEnd(until) {
-  // The latest time that a Date can represent.
+  // 8.64e15 is the latest time that a Date can represent, so a later end means an indefinite pause.
   if (until >= Math.min(PAUSED_FOR_EVER, 8.64e15)) return 'until you resume';
   const isOn = (/** @type {number} */ days) =>
     new Date(until).toDateString() === new Date(new Date().setHours(24 * days)).toDateString();
@@ -326,7 +329,8 @@ let changing = Promise.resolve();
 const changeQuiet = (change) =>
   (changing = changing.catch(() => {}).then(() => changeSettings('quiet', { ...settings(), ...change(settings()) })));
 
-const NO_DAYS = 128; // matches chat.NoQuietDays
+// The value that clears all quiet days. It matches chat.NoQuietDays on the server.
+const NO_DAYS = 128;
 
 /** @param {number} day 0 is Sunday */
 function renderDay(day) {

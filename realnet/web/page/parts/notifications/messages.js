@@ -24,15 +24,19 @@ import { ring } from './ring.js';
 import { show, threadActivity } from './shown.js';
 import { chime, isSoundOn, silence } from './sound.js';
 
-const LOOK_BACK = 50; // messages fetched per conversation after a gap
-const MAX_CONVERSATIONS = 5; // any further conversations share one notification
+// The number of recent messages fetched per conversation to find those missed while offline or paused.
+const LOOK_BACK = 50;
+// The number of conversations with missed messages that get their own notification. Any others share one.
+const MAX_CONVERSATIONS = 5;
 const MAX_SEEN = 1000;
 
-let heard = state.index; // the log index up to which messages are processed, except for a gap
-// The log index after which the gap starts, or 0 if there is none. Messages from before the app was opened only count
-// as unread and don't notify.
+// The highest log index of a message event that this module has received.
+let heard = state.index;
+// The log index after which messages were missed because the app was offline or notifications were paused, or 0 if none
+// were. Messages from before the app was opened only count as unread and don't notify.
 let gapAfter = state.firstIndex;
-let isListed = true; // whether the summaries were fetched on the current connection
+// Whether the conversation list has been fetched on the current connection.
+let isListed = true;
 /**
  * The log indexes of the most recently processed messages.
  * @type {Set<number>}
@@ -48,8 +52,8 @@ const isWanted = (id) => isPagesTurn() && alertsOf(id) !== 'mute';
 const isOpen = (id) => isPresent() && document.hasFocus() && state.open?.id === id;
 
 /**
- * isInSight reports whether the user can see where m appears. In a narrow window, an open thread covers its
- * conversation.
+ * isInSight reports whether the user is looking at the conversation or thread in which a message appears. In a narrow
+ * window, an open thread covers its conversation.
  * @param {Message} m
  */
 const isInSight = (m) =>
@@ -123,8 +127,8 @@ async function followed(messages) {
 }
 
 /**
- * notify is like show, but ignores errors. The test button in the dialog reports if the browser can't show
- * notifications.
+ * notify shows a notification and ignores errors. The test button in the Notifications dialog reports if the browser
+ * can't show notifications.
  * @type {typeof show}
  */
 const notify = (...values) => show(...values).catch(() => {});
@@ -155,8 +159,8 @@ function showMessage(m, room) {
 }
 
 /**
- * tellMissed shows a notification for the unread messages in c that the feed didn't deliver individually. It reports
- * whether there were any.
+ * tellMissed shows one notification for a conversation's unread messages that the account's event feed didn't deliver
+ * individually. It reports whether there were any.
  * @param {Conversation} c
  * @param {(m: Message) => boolean} isMissed
  */
@@ -194,8 +198,9 @@ async function tellMissed(c, isMissed) {
   return true;
 }
 
-// closeGap notifies about the messages in the gap. It uses the summaries instead of the feed, because another tab may
-// have acknowledged the events or another device may have read the messages.
+// closeGap notifies the user about unread messages that arrived while the app was offline or notifications were paused.
+// It uses the conversation list instead of the event feed, because another tab may have acknowledged the events or
+// another device may have read the messages.
 async function closeGap() {
   await whenFresh();
   if (!gapAfter || !isListed || (isSilent() && isPagesTurn())) return;

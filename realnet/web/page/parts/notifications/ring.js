@@ -14,7 +14,8 @@ import { playRingtone } from './sound.js';
 const RING_MS = 30000;
 
 const banner = el('div', { id: 'ringing', role: 'alert' });
-$('app').prepend(banner); // first, so that Tab reaches it quickly
+// The incoming call banner comes first in the document, so that the Tab key reaches it quickly.
+$('app').prepend(banner);
 const tabs = new BroadcastChannel(`${accountKey()}/calls`);
 
 /** @type {Message | null} */
@@ -30,8 +31,9 @@ function stop() {
 /** @param {Message} m */
 const callID = (m) => `${m.conversation}:${m.seq}`;
 
-// answer stops the ringing in all tabs and on all devices. A read mark can't do that, because an open conversation is
-// read immediately. The message is marked as read unless that would also mark earlier messages.
+// answer stops an incoming call's ringing in all tabs and on all devices, by storing the call's ID as a preference. The
+// read marker can't serve for that, because an open conversation is read immediately. The call message is also marked
+// as read, unless that would mark earlier messages too.
 function answer() {
   const m = ringing;
   if (!m) return;

@@ -88,7 +88,8 @@ export async function show(title, text, tag, subject = {}, link = undefined) {
 }
 
 /**
- * threadActivity returns a thread's activity, refetching it if the cached version predates reply seq.
+ * threadActivity returns a thread's summary, including the user's read marker and whether they follow it. It refetches
+ * the summary if the cached one predates the reply with sequence number seq.
  * @param {number} conversation
  * @param {number} root
  * @param {number} seq
@@ -138,7 +139,8 @@ async function closeErased() {
   }
 }
 
-// countOnIcon updates the badge only while online, because pushes may otherwise have set a newer count.
+// countOnIcon updates the unread badge on the installed app's icon. It does so only while online, because a push
+// notification may otherwise have set a newer count.
 const countOnIcon = () => state.online && showBadge(signs.badge);
 
 // Close the notification for a reply once it is seen in its thread, and tell the cluster so that it isn't pushed. The

@@ -6,9 +6,12 @@
 import { accountKey, sleep, store, stored } from '../../lib/state.js';
 import { hasCalls } from '../../chat/calls.js';
 
-const CLAIM_MS = 60000; // how long a message stays claimed, so that a slow tab doesn't repeat its sound
-const YIELD_MS = 150; // lets the tab that shows the message claim it first
-const PAUSE_MS = 2000; // a burst of messages plays one sound
+// How long a tab holds the lock for a message's sound, so that a slower tab doesn't play it again.
+const CLAIM_MS = 60000;
+// The delay before playing a sound. It lets a tab that is displaying the message suppress the sound first.
+const YIELD_MS = 150;
+// The minimum interval between sounds, so that a burst of messages plays only one.
+const PAUSE_MS = 2000;
 
 /** @typedef {[hertz: number, startSeconds: number][]} Tune */
 /** @type {Tune} */
