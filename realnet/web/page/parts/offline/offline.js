@@ -74,12 +74,13 @@ function save() {
   clearTimeout(timer);
   timer = 0;
   if (!state.hasList || state.device !== knownDevice()) return;
-  // An offline tab must not recreate a deleted visit or overwrite a newer one.
+  // An offline tab must not recreate the stored offline data after it was deleted, or overwrite a newer copy.
   if (!state.online && (storedVisit()?.index ?? Infinity) > state.index) return;
   try {
     localStorage.setItem(LAST_VISIT, JSON.stringify(describeVisit()));
   } catch {
-    forgetVisit(); // the storage is full, and drafts matter more
+    // The storage is full, so delete the offline data to leave room for drafts.
+    forgetVisit();
   }
 }
 
@@ -87,7 +88,8 @@ function saveSoon() {
   timer ||= setTimeout(save, SAVE_MS);
 }
 
-// restoreVisit loads the stored visit into the app's state, and reports whether there was one.
+// restoreVisit loads the data stored during the last visit into the app's state, for an offline start. It reports
+// whether there was any.
 export function restoreVisit() {
   const visit = storedVisit();
   if (!visit || (state.device && state.device !== visit.session.device)) return false;
@@ -107,7 +109,8 @@ export function restoreVisit() {
 
 on('listed', saveSoon);
 on('counted', saveSoon);
-on('typed', saveSoon); // the draft may now quote a different message
+// The stored data includes the messages that drafts may quote or edit, and typing may have changed those.
+on('typed', saveSoon);
 on('userGroups', saveSoon);
 onPeople(saveSoon);
 // Save when the tab is hidden, because a phone may kill it without any further event.
