@@ -13,7 +13,8 @@ import { renderAnyEmoji } from './team.js';
 
 export { loadCategories, renderAnyEmoji, search, showTeamEmoji };
 
-const COLUMNS = 8; // matches picker.css
+// The number of emoji in each row of the grid. It must match picker.css.
+const COLUMNS = 8;
 const MAX_FOUND = 200;
 const TONES = ['Default', 'Light', 'Medium light', 'Medium', 'Medium dark', 'Dark'];
 
@@ -220,7 +221,8 @@ class Picker {
     event.preventDefault();
     if (event.key === 'Escape') return closeDialog(); // by default, a search field would only clear itself
     if (event.key === 'ArrowDown') return this.#focus(this.#cells()[0]);
-    if (this.#input.value) await this.#loading; // so that the result doesn't depend on typing speed
+    // Wait for the emoji table before Enter picks the first match, so that the result doesn't depend on typing speed.
+    if (this.#input.value) await this.#loading;
     if (this.element.offsetParent) this.#cells()[0]?.click();
   }
 

@@ -4,7 +4,8 @@ import { el } from '../../lib/dom.js';
 import { askNow } from '../../net/connection.js';
 import { asCustom, emojiVersion, learnEmoji } from '../../chat/custom_emoji.js';
 
-// askForEmoji fetches the whole list.
+// askForEmoji fetches all pages of the team's custom emoji list and caches them. It also returns whether the user may
+// add emoji.
 export async function askForEmoji() {
   const version = emojiVersion();
   /** @type {Received.CustomEmoji[]} */
