@@ -109,7 +109,8 @@ async function closeRow(c) {
 /** @param {Sign['c']} c */
 async function offerLeaving(c) {
   const { afterLeaving } = await directory();
-  focusSection(c); // so that closing the dialog returns the focus there
+  // Focus the section heading first, so that closing the dialog returns the focus there.
+  focusSection(c);
   confirm(`Leave ${titleOf(c)}?`, afterLeaving(c), 'Leave', () => changeRoom('LEAVE', c));
 }
 
