@@ -131,9 +131,11 @@ export async function helpWithLostPhone(name, uid) {
   confirm(`Reset 2FA for ${name}?`, text, 'Sign out and reset', async () => {
     await checkSame(name, uid);
     const signOut = () => runNow({ endDevices: { name, all: true } });
-    await signOut(); // first, so that the lost phone can't add a new factor
+    // Sign out all devices before the reset, so that the lost phone can't add a new second factor.
+    await signOut();
     await runFresh({ resetFactors: { name } }, null, task);
-    await signOut(); // again, because its passkey worked until the reset
+    // Sign out again, because the lost phone's passkey could still sign in until the reset.
+    await signOut();
     toast(`${name} was signed out, and their 2FA was reset.`);
   });
 }

@@ -90,8 +90,8 @@ export function codeField(hasApp = true) {
 }
 
 /**
- * codeProof converts a typed code to a proof. It rejects a malformed code locally, because the servers would count it
- * as a failed guess.
+ * codeProof converts a typed authenticator or recovery code to the credential fields of a sign-in call. It rejects a
+ * malformed code locally, because the servers would count it as a failed guess.
  * @param {string} typed
  * @returns {Proof}
  */

@@ -91,7 +91,8 @@ async function editAddress(value = '') {
 
 /** @param {string} address */
 async function setAddress(address) {
-  if (state.hello.policy.openAuth) await runNow({ prove: {} }); // there is no password to ask for
+  // This cluster doesn't use passwords, so reauthenticate without prompting the user.
+  if (state.hello.policy.openAuth) await runNow({ prove: {} });
   await thenShowEmail(runFresh({ setEmail: { address } }, null, { name: 'email' }));
   toast(`A confirmation link is on its way to ${address}.`);
 }

@@ -11,7 +11,8 @@ import { codeField, codeProof, showDialog } from './elements.js';
 import { passkeyProof, whyNoPasskeys } from './passkey.js';
 import { leaveForProvider, providerName } from './provider.js';
 
-const FRESH_MS = 10 * 60000; // matches chat.recentAuthNs
+// How long a reauthentication stays valid. It matches the servers' limit in core/chat.
+const FRESH_MS = 10 * 60000;
 const TITLE = 'Confirm your identity';
 
 export const noteProof = () => localStorage.setItem(PROVED, `${Date.now()}`);
@@ -73,9 +74,9 @@ function showProofs(factors, task, proved) {
 }
 
 /**
- * needFreshProof replaces the current dialog until the user has reauthenticated. It never resolves if the user closes
- * the dialog or is redirected to the identity provider. The stored time of the last proof only avoids a needless
- * prompt, and the servers still enforce the limit.
+ * needFreshProof makes the user reauthenticate in the current dialog, unless they did so recently. It never resolves if
+ * the user closes the dialog or is redirected to the identity provider. The stored time of the last reauthentication
+ * only avoids a needless prompt, and the servers still enforce the limit.
  * @param {Task} task the dialog to open after returning from the identity provider
  */
 export async function needFreshProof(task = { name: 'ways' }) {
@@ -88,7 +89,8 @@ export async function needFreshProof(task = { name: 'ways' }) {
 }
 
 /**
- * runFresh is like runNow, but reauthenticates and retries if the command requires a fresh proof.
+ * runFresh runs a sensitive command. If the servers require a recent authentication, it has the user reauthenticate and
+ * then retries.
  * @param {Command} command
  * @param {Passwords | null} [secrets]
  * @param {Task} [task]

@@ -51,7 +51,8 @@ function showWhomToAsk(showLogin) {
 
 // readLink parses the link in the URL, ignoring any characters that an email client appended.
 function readLink() {
-  addEventListener('hashchange', () => location.reload()); // another link was pasted
+  // Reload if the user pastes another link into the address bar, which changes only the URL fragment.
+  addEventListener('hashchange', () => location.reload());
   const [, name, code, suffix] =
     location.hash.match(/^#([\w.-]{1,64})\.([\w-]{22})(?![\w-])(\/welcome|\/email)?/) ?? [];
   return name ? { name, code, welcome: suffix === '/welcome', emailed: suffix === '/email' } : null;
@@ -137,7 +138,8 @@ export function resetPassword(signedInAs) {
 }
 
 /**
- * rescue shows the screen for a rescue link. It waits for a click, because mail scanners open links.
+ * rescue shows the screen for a single-use sign-in link from an operator. It waits for a click before using the link,
+ * because mail scanners open links.
  * @param {string} signedInAs
  */
 export function rescue(signedInAs) {

@@ -8,7 +8,8 @@ import { Refusal } from '../../net/refusals.js';
 import { base64url, randomBytes } from './elements.js';
 
 const ALGORITHMS = [-7, -8, -257]; // ES256, EdDSA, RS256
-const TIMEOUT_MS = 300000; // half of a challenge's lifetime
+// The timeout for the browser's passkey prompt, which is half the lifetime of the server's challenge.
+const TIMEOUT_MS = 300000;
 
 // whyNoPasskeys returns the reason why passkeys can't be used here, or an empty string.
 export function whyNoPasskeys() {

@@ -10,8 +10,8 @@ import { showCard } from '../../chat/signin.js';
 import { base64url, randomBytes, showDialog, textButton } from './elements.js';
 
 /**
- * The task of deleting an account to free its SSO identity. address may contain an invite, so it must stay in this tab,
- * like Trip.from.
+ * GiveUp is the task of deleting an account so that its SSO identity can be linked to another. address is the URL to
+ * open afterwards. It may contain an invite code, so it must not leave this tab.
  * @typedef {{name: 'give up', why: string, address: string}} GiveUp
  */
 /**
@@ -35,7 +35,8 @@ import { base64url, randomBytes, showDialog, textButton } from './elements.js';
  * @typedef {Purpose & {state: string, verifier: string, device: string, from: string}} Trip
  */
 
-export const TRIP = 'provider trip'; // a sessionStorage key, so that only this tab can finish the trip
+// The sessionStorage key for the state of an SSO redirect, so that only the tab that started it can finish it.
+export const TRIP = 'provider trip';
 // The localStorage key that is set once an SSO account has signed in with this browser.
 const USED = 'provider used';
 
@@ -76,7 +77,8 @@ export function withSignOutLink(node) {
 export async function leaveForProvider(purpose) {
   const from = purpose.from ?? location.pathname + location.search + location.hash;
   const { providerPage } = state.hello.policy;
-  // The provider redirects only to providerPage, which can't read this origin's storage.
+  // The identity provider redirects back only to the cluster's main address (providerPage). A page there can't read
+  // this origin's storage, so the sign-in must start there too.
   if (providerPage && providerPage !== location.origin) {
     return (theDialog().open ? showDialog : showCard)(
       'Open Parley at its main address',
@@ -85,7 +87,8 @@ export async function leaveForProvider(purpose) {
       !theDialog().open && textButton('Back', () => location.reload()),
     );
   }
-  // Approving a terminal needs a fresh proof, which would otherwise take a second redirect.
+  // Make the identity provider prompt for credentials if it may still have another user's session. Also do so when
+  // approving a terminal, which needs a recent authentication and would otherwise take a second redirect.
   const fresh = purpose.fresh ?? (providerKnowsBrowser() || from.startsWith('/approve'));
   /** @type {Trip} */
   const trip = {

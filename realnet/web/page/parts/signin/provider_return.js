@@ -53,8 +53,8 @@ export function continueSignOut() {
 }
 
 /**
- * takeTrip returns and deletes the stored trip if the URL's state parameter matches it. Accepting any other response
- * could sign this browser in to an attacker's account.
+ * takeTrip returns and deletes the state that was stored before the SSO redirect, if the URL's state parameter matches
+ * it. Accepting any other response could sign this browser in to an attacker's account.
  */
 export function takeTrip() {
   /** @type {Trip | null} */
@@ -67,7 +67,8 @@ export function takeTrip() {
 
 /**
  * @param {Trip} trip
- * @param {{confirm?: boolean, kept?: boolean}} [more] see ssoworker.browserProof
+ * @param {{confirm?: boolean, kept?: boolean}} [more] confirm asks the server to let the user choose a name before it
+ *   creates an account. kept means that the leader has already redeemed the code
  * @returns {Proof}
  */
 function proofOf({ verifier }, more) {
@@ -78,8 +79,8 @@ function proofOf({ verifier }, more) {
 }
 
 /**
- * repeatOnce returns an error handler that repeats the redirect once if the code was used up without a response, as
- * when the leader fails. The provider has a session by then, so it needn't prompt again.
+ * repeatOnce returns an error handler that repeats the SSO redirect once if the authorisation code was used up without
+ * a response, as when the leader fails. The identity provider has a session by then, so it needn't prompt again.
  * @param {Trip} trip
  * @returns {(error: Refusal) => Promise<unknown>}
  */
@@ -198,7 +199,8 @@ function attemptSignIn(trip, goOn, kept = false) {
   /** @type {Flow} */
   const flow = {
     back,
-    again: () => beginAgain(false), // no new prompt, as the provider has just accepted the user
+    // Repeat the redirect without a new prompt, because the identity provider has just accepted the user.
+    again: () => beginAgain(false),
     done: (reply) => greet(trip, reply, enter),
     askForName(proposal) {
       noteUnlinked('');
