@@ -86,7 +86,8 @@ export class ThreadPane {
     [this.#conversation, this.#root] = [NO_CONVERSATION, 0];
     this.#timeline.show(NO_CONVERSATION);
     $('thread').hidden = true;
-    fill(this.#subject); // a hidden pane wouldn't learn that its message was erased
+    // Clear the root message's text, because a hidden pane wouldn't learn if that message were erased.
+    fill(this.#subject);
     this.composer.show(NO_CONVERSATION);
     return { opener: this.#opener, hadFocus };
   }
