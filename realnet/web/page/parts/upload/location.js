@@ -73,7 +73,8 @@ function eraseGPS(bytes, at) {
       ({ tag, type, count }) => tag === GPS_POINTER && [4, 13].includes(type) && count === 1,
     )?.value ?? 0;
   const entries = directory(start);
-  if (!entries.some(({ tag }) => tag > 0 && tag <= LAST_GPS_TAG)) return false; // tag 0 is only the version
+  // GPS tag 0 is only the format version, so a directory without other tags contains no location.
+  if (!entries.some(({ tag }) => tag > 0 && tag <= LAST_GPS_TAG)) return false;
   for (const { type, count, value } of entries) {
     const size = TYPE_BYTES[type] * count;
     if (size > 4 && size <= 4096 && value >= 8) tiff.fill(0, value, value + size);
@@ -234,7 +235,7 @@ function eraseInPNG(bytes) {
   const changed = beginning(/^(eXIf|iTXt|tEXt)/).filter(erase);
   if (changed.length + beginning(/^(tEXt|zTXt|iTXt)exif:GPS/).length === 0) return false;
   const copies = beginning(/^(tEXt|zTXt|iTXt)(exif:GPS|Raw profile type (exif|APP1|iptc|8bim|xmp))/);
-  // Change them to a private chunk type, which decoders skip.
+  // Blank these copies of the metadata and change them to a private PNG chunk type, which decoders skip.
   for (const chunk of copies) chunk.fill(0).set(new TextEncoder().encode('skIp'));
   for (const chunk of [...changed, ...copies]) view.setUint32(chunk.byteOffset + chunk.length, crc32(chunk));
   return true;

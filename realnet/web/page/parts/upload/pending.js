@@ -21,7 +21,7 @@ const SWEEP_MS = 10000;
  */
 let box = null;
 /**
- * The versionOf keys of the messages whose uploads this tab is waiting for.
+ * Keys for the unsent messages whose uploads this tab is already waiting for (see versionOf).
  * @type {Set<string>}
  */
 const awaited = new Set();
@@ -36,7 +36,8 @@ const idsIn = (lines) => lines.flatMap((line) => line.files ?? []).map((f) => f.
 const versionOf = (line) => [line.id, line.round, idsIn([line])].join();
 
 /**
- * move removes a message from the held list and passes it to place, unless it has changed meanwhile.
+ * move takes a message off the outbox's list of those waiting for uploads, and passes it to the place callback. It does
+ * nothing if the message has changed meanwhile.
  * @param {Line} line
  * @param {(box: Box, line: Line) => void} place
  */
@@ -47,14 +48,16 @@ const move = (line, place) =>
   });
 
 /**
- * release queues a held message for sending. Its body uses the file names that the server assigned.
+ * release queues a message for sending once its attachments are uploaded. Its body uses the file names that the server
+ * assigned.
  * @param {Line} line
  * @param {Uploaded[]} uploads
  */
 const release = (line, uploads) =>
   move(line, (b, held) => {
     const files = uploads.map((u) => u.file);
-    // A mix of histories never equals the current one, which forces a new round of uploads.
+    // Record the cluster history in which the files got their IDs. If a restore or rollback happened between two
+    // uploads, the joined value never equals the current history, so the outbox has the files uploaded again.
     held.history = [...new Set(uploads.map((u) => u.history))].join();
     const body = withFiles(
       held.words ?? '',
@@ -165,6 +168,7 @@ async function sweep() {
 export function resume() {
   on('outbox', follow);
   for (const f of inDrafts()) uploadOf(f).start();
-  // sweep reads the outbox, which also triggers follow. If the storage fails, the reload banner reports it.
+  // sweep reads the outbox, which emits the "outbox" event and so resumes the waiting messages. If the storage fails,
+  // the reload banner reports it.
   return sweep().catch(() => {});
 }

@@ -1,6 +1,7 @@
 // Image processing in the browser: thumbnails, profile photos and resized emoji.
 
-const MAX_PIXELS = 52e6; // the same limit as on the servers
+// The maximum number of pixels in an image. The servers have the same limit.
+const MAX_PIXELS = 52e6;
 const MAX_EMOJI_BYTES = 256 << 10;
 const MAX_EMOJI_SIDE = 1024;
 const SHRUNK_SIDE = 128;

@@ -23,7 +23,8 @@ import { UNREADABLE, idOf, newKey, transfer } from './transfer.js';
  * }} Status
  */
 
-const MAX_COPY = 256 << 20; // bytes
+// The size in bytes of the largest file that is copied into memory before it is stored in the browser.
+const MAX_COPY = 256 << 20;
 
 const tabs = new BroadcastChannel('uploads');
 /**
@@ -41,7 +42,7 @@ const listeners = [];
 export const onUploads = (listener) => listeners.push(listener);
 
 function changed() {
-  // The class stops chat/update.js from reloading the tab.
+  // While the body has the class "uploading", chat/update.js doesn't reload the tab.
   document.body.classList.toggle(
     'uploading',
     [...uploads.values()].some((u) => u.isAtRisk() || u.status.phase === 'sending'),
@@ -69,9 +70,11 @@ function limited(n) {
   };
 }
 
-const reading = limited(1); // one at a time, because the whole photo is in memory
+// Strips location metadata from one file at a time, because the whole photo is in memory.
+const reading = limited(1);
 const drawing = limited(1);
-const sending = limited(2); // a browser opens only six connections to a server
+// Runs two uploads at a time, because a browser opens only six connections to a server.
+const sending = limited(2);
 
 /**
  * copyOf copies a file's contents, because a private window would otherwise store only its path. It skips a large file,
@@ -83,8 +86,8 @@ const copyOf = (blob) =>
     ? blob
     : new Response(blob.stream(), { headers: { 'Content-Type': blob.type } }).blob().catch(() => blob);
 
-// currentHistory returns the outbox's Outbox.historyOf. A file's ID is a log index, which a restore or rollback
-// reassigns, so it is valid only within the history in which it was uploaded.
+// currentHistory returns an identifier that changes with every cluster restore or rollback. A file's ID is a log index,
+// which those reassign, so the ID is valid only while this identifier is unchanged.
 async function currentHistory() {
   let history = '';
   await update((box) => {
@@ -94,8 +97,8 @@ async function currentHistory() {
 }
 
 /**
- * uploadBlob uploads a file with transfer, and advances the outbox's anchor so that it detects a rollback that loses
- * the file.
+ * uploadBlob uploads a file. It then records the current log position in the outbox, so that the outbox detects a
+ * cluster rollback that loses the file.
  * @param {Blob} blob
  * @param {string} name
  * @param {string} key
@@ -175,8 +178,8 @@ class Upload {
   }
 
   /**
-   * stored returns the result of an upload from the given round or a later one. It uploads the file if necessary, even
-   * after an earlier rejection.
+   * stored returns the completed upload, uploading the file if necessary, even after an earlier rejection. round
+   * increases each time the cluster reports the file as missing, and a result from an earlier round isn't reused.
    */
   async stored(round = 0) {
     while (!this.#stored || this.#stored.round < round) {
@@ -214,8 +217,8 @@ class Upload {
   }
 
   /**
-   * store uploads the file, and must be called with its lock held. Each round uses its own idempotency key, because the
-   * previous key may map to an unusable file.
+   * store uploads the file, and must be called with the file's cross-tab lock held. Each re-upload (round) uses its own
+   * idempotency key, because the previous key may map to an unusable file.
    * @param {number} round
    */
   async #store(round) {

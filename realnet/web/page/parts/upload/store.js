@@ -3,11 +3,13 @@
 import { accountKey } from '../../lib/state.js';
 
 /**
- * The cluster's response to an upload. See WithFiles for history.
+ * Uploaded is a file that the cluster has stored. history changes with every restore or rollback, and the file's ID is
+ * valid only while it is unchanged.
  * @typedef {{file: Received.File, history: string}} Uploaded
  */
 /**
- * A completed upload. See WithFiles for round.
+ * Stored is a completed upload. round is the number of times that the cluster had reported the file as missing before
+ * this upload.
  * @typedef {Uploaded & {round: number}} Stored
  */
 /**
@@ -26,7 +28,8 @@ let isDeleted = false; // set at sign-out, after which the database must not be 
 function openDatabase() {
   return new Promise((resolve, reject) => {
     if (isDeleted) throw new Error('This browser was signed out.');
-    const opening = indexedDB.open(accountKey()); // deleted by forgetOutbox
+    // The account's own database, which forgetOutbox deletes at sign-out.
+    const opening = indexedDB.open(accountKey());
     opening.onupgradeneeded = () => TABLES.forEach((table) => opening.result.createObjectStore(table));
     opening.onerror = () => reject(opening.error);
     opening.onsuccess = () => {

@@ -10,12 +10,15 @@ import { chosenServer, findServer } from '../../net/servers.js';
 // The stall timeout once the socket has failed over to another server. The upload isn't aborted at once, because a slow
 // connection can also cause a failover.
 const LEFT_MS = 2000;
-const SILENT_MS = 60000; // the stall timeout otherwise
+// How long an upload may make no progress before it is aborted, if there has been no failover.
+const SILENT_MS = 60000;
 // After the last byte, the timeout is extended at this rate while the servers replicate the file.
 const BYTES_PER_MS = 1000;
-// The limit on consecutive failures while the socket stays connected, in which case the cause isn't a failed server.
+// An upload gives up after this many consecutive failures during which the WebSocket stayed connected, because the
+// cause then isn't a failed server.
 const MAX_BREAKS = 5;
-const MAX_WASTED = 4; // the limit on complete uploads that end in a retryable error
+// An upload gives up after the whole file has been sent this many times and met a retryable error each time.
+const MAX_WASTED = 4;
 
 /**
  * LIMITS contains the error message for each upload limit. # is replaced with the limit's value.

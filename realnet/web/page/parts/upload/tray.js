@@ -17,7 +17,8 @@ import { mayBePicture } from './picture.js';
 import { attach, forget, onUploads, uploadOf } from './queue.js';
 import { explainUpload } from './transfer.js';
 
-export const MAX_FILES = 10; // matches chat.MaxFiles
+// The maximum number of attachments in a message. It matches chat.MaxFiles on the server.
+export const MAX_FILES = 10;
 export const TOO_MANY = `A message can have up to ${MAX_FILES} files.`;
 const FOLDER = 'Folders cannot be attached. Attach the individual files or a ZIP archive instead.';
 
@@ -75,7 +76,7 @@ export function renderTile(attached, remove, canRemove = () => true) {
     tile.classList.add('thumbnail');
     upload.thumbnail().then((picture) => {
       if (!picture) return tile.classList.remove('thumbnail');
-      // A copy, because another tile may show the same canvas.
+      // Draw a copy of the thumbnail, because a canvas can be in only one tile and another may show the same file.
       const copy = el('canvas', { width: picture.width, height: picture.height });
       copy.getContext('2d')?.drawImage(picture, 0, 0);
       fill(face, copy);
@@ -213,7 +214,8 @@ export class Tray {
     const why =
       refused.length > 0
         ? `Not sent: ${inWords(refused)} could not be uploaded. Try again, or remove ${refused.length > 1 ? 'them' : 'it'}.`
-        : uploads.length > MAX_FILES && `${TOO_MANY} Remove some.`; // possible after two drafts were merged
+        // A draft can exceed the file limit after two drafts were merged.
+        : uploads.length > MAX_FILES && `${TOO_MANY} Remove some.`;
     if (why) toast(why);
     else this.#turnedAway = [];
     return Boolean(why);
