@@ -22,7 +22,7 @@ import { closesStyle, opensStyle } from '../../chat/style_edges.js';
  * @typedef {{text: string, marks?: string, href?: string, code?: boolean}} Run
  */
 
-const MAX_HTML = 4e6; // characters
+const MAX_HTML = 4e6; // in characters
 const MAX_DEPTH = 200;
 const TOKENS = /<!--[^]*?(?:-->|$)|<(\/?)([a-z!?][^\s/>]*)((?:"[^"]*"?|[^">]+)*)>?|[^<]+|</gi;
 /** @type {Record<string, string | undefined>} */
@@ -87,7 +87,8 @@ function runsOf(html, hasTable) {
   const runs = [];
   /** @type {Context[]} */
   const open = [{ tag: '', marks: '', href: '', code: false, spaces: false, skip: false, cell: false, quote: false }];
-  let [gap, marker, rows, columns] = ['', '', 0, 0]; // gap and marker are emitted before the next text
+  // Gap and marker are the pending line break and list or heading marker, which are written before the next text.
+  let [gap, marker, rows, columns] = ['', '', 0, 0];
 
   /** @param {string} text @param {Context} context */
   function write(text, { marks, href, code, spaces, skip, cell, quote }) {

@@ -157,7 +157,8 @@ addEventListener('keydown', (event) => {
   event.preventDefault();
 });
 
-// Phone keyboards don't report keys, but they do report a line break.
+// Continue a list when the user starts a new line. This uses beforeinput, because phone keyboards report a line break
+// but no keys.
 addEventListener('beforeinput', (event) => {
   const input = event.inputType === 'insertLineBreak' && fieldOf(event);
   if (input && continueList(input)) event.preventDefault();
