@@ -211,10 +211,10 @@ export class Tray {
     if (this.#draft.edit) return false;
     const uploads = this.#uploads();
     const refused = uploads.filter((u) => u.status.phase === 'refused').map((u) => u.attached.name);
+    // A draft can exceed the file limit after two drafts were merged.
     const why =
       refused.length > 0
         ? `Not sent: ${inWords(refused)} could not be uploaded. Try again, or remove ${refused.length > 1 ? 'them' : 'it'}.`
-        // A draft can exceed the file limit after two drafts were merged.
         : uploads.length > MAX_FILES && `${TOO_MANY} Remove some.`;
     if (why) toast(why);
     else this.#turnedAway = [];
