@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package status
 
 import (
