@@ -185,13 +185,14 @@ func (w *World) rollBackAfterSilence(r *plan.Roll) {
 	w.run(w.now + timing.Heartbeat)
 	rollBack := victim.snapshotDisk(true)
 	_, committed := w.awaitCommit([]time.Duration{2 * time.Second, slowResume}[r.UpTo(2)])
-	if w.failure != nil || !w.mayDamage(victim) {
+	if w.failure != nil {
 		return
 	}
-	w.MarkIf(committed, rollbackAfterAbsence, victim.Name)
-
-	w.setCut(absent, w.Servers, true)
-	rollBack()
+	if w.mayDamage(victim) { // otherwise only the partition heals
+		w.MarkIf(committed, rollbackAfterAbsence, victim.Name)
+		w.setCut(absent, w.Servers, true)
+		rollBack()
+	}
 	for _, s := range holders {
 		if s.Paused {
 			s.resume()
