@@ -47,10 +47,11 @@ type App struct {
 	Commands []string
 	// Started is set when the command begins to run. Later errors are not treated as usage errors.
 	Started bool
-	// Decided is set once the cluster has committed a command. A later failure to record history is then only a
-	// warning.
+	// Decided is set once the cluster has committed a command. From then on, a failure to write the recorded operation
+	// history is only a warning, because the command has taken effect.
 	Decided atomic.Bool
-	// noFeed is the limit error with which a server rejected the feed, if any.
+	// noFeed holds the error with which a server rejected this client's subscription to its event feed because a limit
+	// was reached. It is nil if that has not happened.
 	noFeed   atomic.Pointer[client.LimitError]
 	recorder *recording.Recorder
 	input    *textinput.Reader // wraps Stdin; created on first use

@@ -38,8 +38,8 @@ var commandPattern = regexp.MustCompile(` '[^']*'| "[^"]*"|\b(parley(?: [a-z-]+)
 // must be quoted so that it is left unchanged.
 func (a *App) Complete(hint string) string { return a.complete(hint, "%") }
 
-// complete implements Complete. It replaces each % in the flags with percent, which lets callers escape a format
-// string.
+// complete adds this invocation's connection flags to every parley command in a hint. Each % in the flags is replaced
+// with percent, so a caller can pass "%%" if the result is used as a format string.
 func (a *App) complete(hint, percent string) string {
 	return commandPattern.ReplaceAllStringFunc(hint, func(match string) string {
 		command := match

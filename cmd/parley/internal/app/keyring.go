@@ -50,7 +50,8 @@ func (a *App) matchesServers(k trust.ClusterKeys) bool {
 	})
 }
 
-// recallKeys initialises the keyring with the keys that the profile has stored for the configured servers.
+// recallKeys initialises the keyring with the public keys that the terminal profile has stored for the configured
+// servers.
 func (a *App) recallKeys() error {
 	known, err := a.readKeys()
 	var keys trust.ClusterKeys

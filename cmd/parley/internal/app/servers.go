@@ -39,7 +39,8 @@ func (a *App) readServers() (k knownServers, err error) {
 	return k, nil
 }
 
-// recallServers loads the servers stored in the profile, unless servers were configured in another way.
+// recallServers loads the server addresses stored in the terminal profile, unless servers were configured in another
+// way.
 func (a *App) recallServers() error {
 	if a.Settings.ServersFrom != "" {
 		return nil

@@ -2,7 +2,8 @@ package app
 
 import "parley/cmd/parley/internal/wording"
 
-// Standard output and standard error are reworded independently, because either can be redirected.
+// Messages have two wordings: the original text, which scripts depend on, and a clearer one for terminals. The choice
+// is made separately for standard output and standard error, because either can be redirected.
 
 // Reword returns the text to print to standard output for a confirmation. Standard output also carries user text, so
 // nothing there is reworded unless the caller asks.
