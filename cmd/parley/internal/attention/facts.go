@@ -14,11 +14,12 @@ import (
 type Facts struct {
 	Choices Choices
 
-	// threads holds followed threads, sorted by root. It includes at least those with unread replies.
+	// threads holds each conversation's followed threads, sorted by the sequence number of their root message. It
+	// includes at least the threads with unread replies.
 	threads map[chat.ConversationID][]thread
 	// mentions holds the mentions that appear only in threads, sorted by sequence number.
 	mentions map[chat.ConversationID][]message
-	// followed records whether the account follows each thread in Mentions.Roots.
+	// followed records whether the account follows each thread whose root message was passed to SetMentions.
 	followed map[Place]bool
 	unread   map[Place]*unreadMessages
 }
@@ -28,7 +29,7 @@ type thread struct {
 	*chat.Activity
 }
 
-// message holds the fields of another user's message that affect unread counts.
+// unreadMessage holds the fields of another user's message that affect unread counts.
 type message struct {
 	seq, root       uint64
 	hasText, inBoth bool
@@ -60,8 +61,8 @@ func conversationMark(c *chat.Summary) readMark {
 // count.
 const maxExactUnread = 50
 
-// isExact reports whether there are unread messages and few enough to inspect individually. In a thread (root != 0),
-// the servers stop counting at chat.KeptNumbers.
+// canCountExactly reports whether there are unread messages and few enough to inspect individually. In a thread (root
+// != 0), the servers stop counting at chat.KeptNumbers.
 func (m readMark) isExact(root uint64) bool {
 	return m.unread > 0 && m.unread <= maxExactUnread && (root == 0 || m.unread < chat.KeptNumbers)
 }
@@ -102,8 +103,10 @@ func (f *Facts) SetFollowing(at Place, following bool) {
 
 // Mentions is the newest part of the account's list of mentions.
 type Mentions struct {
-	List  []event.Event
-	Roots []event.Event // see MentionCheck.NeedsRootOf
+	List []event.Event
+	// Roots holds the root messages of the threads in which a listed mention may already have been read.
+	// MentionCheck.NeedsRootOf selects them.
+	Roots []event.Event
 }
 
 // SetMentions replaces the known mentions.
@@ -131,7 +134,8 @@ type MentionCheck struct {
 	LastReply uint64
 }
 
-// MayCountReplies reports whether a mention that the servers count may be a reply.
+// MayCountReplies reports whether the servers' count of unread mentions in a conversation may include replies in
+// threads.
 func MayCountReplies(c *chat.Summary) bool { return c.Mentions > 0 && c.UnreadReplies > 0 }
 
 // MentionCheckFor returns the MentionCheck for a conversation, and whether the mention list is needed for it.
@@ -155,7 +159,8 @@ func (check MentionCheck) NeedsRootOf(e *event.Event) bool {
 	return e.Conversation == check.Conversation && e.Placement == chat.InThread && check.Mentions > 0 && e.Seq > check.Read
 }
 
-// IsSettledBy reports whether list, a prefix of the mention list, includes every mention that the servers count.
+// IsSettledBy reports whether list, the newest part of the account's mention list, already includes every unread
+// mention that the servers count in the conversation.
 func (check MentionCheck) IsSettledBy(list []event.Event) bool {
 	n := uint64(0)
 	for _, e := range list {
@@ -208,7 +213,8 @@ func (f *Facts) unreadAt(at Place) *unreadMessages {
 
 func (s *unreadMessages) add(e *event.Event) {
 	m := messageOf(e)
-	if old, found := s.known[e.Seq]; found && !old.hasText { // e predates the message's deletion
+	// The message is already known to be deleted, so this event carries an outdated copy of it.
+	if old, found := s.known[e.Seq]; found && !old.hasText {
 		m.hasText = false
 	}
 	s.known[e.Seq] = m
@@ -221,7 +227,8 @@ func (f *Facts) Fill(g Gap, page []event.Event) {
 	s.after = g.After
 	maps.DeleteFunc(s.known, func(seq uint64, _ message) bool { return seq <= g.After })
 	for _, e := range page {
-		if !e.Own() && (g.Root != 0 || mayBeOvercounted(&e)) { // the servers may undercount in a thread
+		// In a thread, keep every message from other users, because the servers' unread count may be too low there.
+		if !e.Own() && (g.Root != 0 || mayBeOvercounted(&e)) {
 			s.add(&e)
 		}
 	}

@@ -21,13 +21,15 @@ type Sign struct {
 	Threads  int  // followed threads with unread replies
 	Added    bool // the user was added to this room and has not opened it
 
-	Muted    bool
-	Personal bool // something unread is of a kind that notifies the user
+	Muted bool
+	// Personal is true if something unread is of a kind that notifies the user, such as a mention.
+	Personal bool
 	Starred  bool
 	// HiddenIfRead is true if the sidebar hides the conversation unless it is unread, is open or has a draft.
 	HiddenIfRead bool
 
-	Here bool // something is unread in the conversation itself, outside threads
+	// Here is true if something is unread in the conversation itself, as opposed to its threads.
+	Here bool
 	// Leads points to the threads with unread messages: those with mentions first, and oldest first within each kind.
 	Leads []Lead
 }
@@ -44,8 +46,8 @@ type Lead struct {
 // Waits reports whether the conversation should be highlighted as unread.
 func (s Sign) Waits() bool { return s.Unread+s.Mentions > 0 || s.Added }
 
-// countsAll reports whether every message counts as unread at a notification level. At other levels, only mentions
-// count.
+// countsEveryMessage reports whether every message counts as unread at a notification level. At other levels, only
+// mentions count.
 func countsAll(level chat.NotifyLevel) bool {
 	return level == chat.NotifyDefault || level == chat.NotifyEverything
 }
@@ -108,7 +110,8 @@ func (l Lead) rank() int {
 // It corrects the servers' count, which ignores the read marks of threads.
 func (f *Facts) newMentions(c *chat.Summary, seen Replies) (outside int, inThreads []message) {
 	outside = int(c.Mentions)
-	if _, needed := f.MentionCheckFor(c); !needed { // f.mentions may be stale
+	// The mention list is not refreshed for this conversation, so the cached mentions may be stale.
+	if _, needed := f.MentionCheckFor(c); !needed {
 		return outside, nil
 	}
 	for _, m := range f.mentions[c.ID] {

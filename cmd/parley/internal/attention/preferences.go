@@ -76,8 +76,8 @@ func (c Choices) Closed(s *chat.Summary) bool {
 	return value != "" && parseNumber(value) == s.Last
 }
 
-// opened reports whether the user has opened a room since being added to it. Like chat.Summary.Added, it allows for the
-// notice that follows a join.
+// wasOpened reports whether the user has opened a room since being added to it. The read marker may be one message
+// further than it was then, to allow for the notice that follows a join.
 func (c Choices) opened(s *chat.Summary) bool {
 	value := c.byConversation[choiceKey{"opened", s.ID}]
 	return value != "" && s.Read <= parseNumber(value)+1
@@ -103,7 +103,8 @@ func Close(s *chat.Summary, on bool) chat.SetChoice {
 	return setOrClear(choiceKey{"closed", s.ID}.String(), on, s.Last)
 }
 
-// Accept returns the command that clears Sign.Added for a conversation.
+// Accept returns the command that records that the user has opened a room that they were added to, which clears the
+// room's "added" indicator.
 func Accept(s *chat.Summary) chat.SetChoice {
 	return setOrClear(choiceKey{"opened", s.ID}.String(), true, s.Read)
 }

@@ -48,7 +48,8 @@ type Place struct {
 type Reader struct {
 	visits  map[Place]*Visit
 	replies Replies
-	// paused holds the read marks that stopped before a mention in a thread.
+	// stoppedMarks holds, for each conversation, a read marker that could not advance past an unseen mention in a
+	// thread.
 	paused map[chat.ConversationID]Stop
 	// markedUnreadFrom holds the first message that the user has marked as unread since the last Take.
 	markedUnreadFrom map[chat.ConversationID]uint64
@@ -58,7 +59,7 @@ type Reader struct {
 // who don't follow it.
 type Replies map[event.MessageID]bool
 
-// maxReplies limits Reader.replies. The set is cleared when it reaches this size.
+// maxReplies limits how many shown replies a Reader remembers. The set is cleared when it reaches this size.
 const maxReplies = 10000
 
 // Visit records which messages of one conversation or thread were shown.
@@ -68,9 +69,10 @@ type Visit struct {
 	skipTo uint64
 	resume Stop
 
-	Last uint64 // upper bound for the read mark
-	// Here is like Last, but excludes replies that were shown only in their thread. A script's read mark moves here
-	// even if earlier messages were not shown.
+	// Last is the highest sequence number that was shown or skipped. The read marker never advances beyond it.
+	Last uint64
+	// Here is the highest sequence number shown, not counting replies that were shown only in their thread. For a
+	// script, the read marker moves to it even if earlier messages were not shown.
 	Here uint64
 }
 
@@ -87,9 +89,11 @@ type Stop struct {
 	Seq  uint64
 	// Left is an upper bound on the number of messages from Seq to the end of the conversation.
 	Left uint64
-	// Mention is the root of the message's thread if the message is a mention that appears only in that thread.
+	// Mention is set if the read marker stopped before a mention that appears only in a thread. It is the sequence
+	// number of that thread's root message.
 	Mention uint64
-	// Clear is set together with Mention. It is where the read mark would be if it weren't for such mentions.
+	// Clear is the position that the read marker would have reached if unseen mentions in threads had not stopped it.
+	// It is set together with Mention.
 	Clear uint64
 }
 
@@ -165,8 +169,8 @@ func (r *Reader) KeepUnread(from event.MessageID) {
 	}
 }
 
-// pause records a read mark that stopped before a mention. stop may come from a batch that was taken before a call to
-// KeepUnread, so it is clamped.
+// recordStop remembers a read marker that stopped before a mention. The user may have marked messages as unread since
+// the stop was computed, so its target position is clamped to keep them unread.
 func (r *Reader) pause(stop Stop) {
 	if seq, found := r.markedUnreadFrom[stop.Conversation]; found {
 		stop.Clear = min(stop.Clear, seq-1)
@@ -257,7 +261,8 @@ func (b Batch) Printed() (event.ReadMarks, event.ThreadMarks) {
 // FirstUnseen.
 func (v *Visit) Passes(read uint64) uint64 {
 	at := max(read, v.skipTo)
-	if v.resume.Seq == read+1 { // otherwise the mark has moved since it stopped
+	// Resume from an earlier stop only if the read marker has not moved since.
+	if v.resume.Seq == read+1 {
 		at = max(at, v.resume.Clear)
 	}
 	for v.shown[at+1] {

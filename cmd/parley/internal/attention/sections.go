@@ -6,7 +6,7 @@ import (
 	"parley/core/chat"
 )
 
-// WithSections returns the choices with the sidebar from a server's response.
+// WithSections returns a copy of the preferences that uses the sidebar sections from a server's response.
 func (c Choices) WithSections(list []chat.Section) Choices {
 	c.sections = list
 	return c
