@@ -14,8 +14,8 @@ import (
 	"parley/core/replica"
 )
 
-// This file fetches the inputs for package attention. Older servers don't support all of these queries, in which case
-// the results are empty.
+// This file fetches the data from which package attention computes unread indicators and read markers. Older servers
+// don't support all of these queries, in which case the results are empty.
 
 // ignoreNotFound returns nil if err says that a conversation or message does not exist or is not visible to this
 // account. Otherwise it returns err.
@@ -35,7 +35,7 @@ func (s *Session) SummaryOf(ctx context.Context, id chat.ConversationID) (chat.S
 	return chat.Summary{ID: id}, ignoreNotFound(err)
 }
 
-// listUntil pages through a message list, without fetching quotes, until the list ends or enough returns true.
+// listMessagesUntil pages through a message list, without fetching quotes, until the list ends or enough returns true.
 func (s *Session) listUntil(
 	ctx context.Context, q replica.ListMessages, enough func([]event.Event) bool,
 ) (list []event.Event, _ error) {
@@ -54,7 +54,8 @@ func (s *Session) listUntil(
 	}
 }
 
-// UnreadThreads fetches the input for attention.Facts.SetThreads.
+// UnreadThreads fetches the root messages of the followed threads that have unread replies, for
+// attention.Facts.SetThreads.
 func (s *Session) UnreadThreads(ctx context.Context) ([]event.Event, error) {
 	return s.listUntil(ctx, unreadThreads, func([]event.Event) bool { return false })
 }
@@ -63,7 +64,8 @@ func (s *Session) UnreadThreads(ctx context.Context) ([]event.Event, error) {
 // threads.
 const maxMentions = 500
 
-// MentionsFor fetches the input for attention.Facts.SetMentions.
+// MentionsFor fetches the account's newest mentions, as far back as the checks require, and the root messages of the
+// threads in which they may already have been read.
 func (s *Session) MentionsFor(ctx context.Context, checks []attention.MentionCheck) (m attention.Mentions, err error) {
 	if len(checks) == 0 {
 		return m, nil
@@ -87,7 +89,8 @@ func (s *Session) MentionsFor(ctx context.Context, checks []attention.MentionChe
 	return m, err
 }
 
-// PagesOf fetches the input for attention.Facts.Fill: one page of history for each gap.
+// PagesOf fetches one page of history for each range of unread messages in gaps. The caller passes the pages to
+// attention.Facts.Fill to get exact unread counts.
 func (s *Session) PagesOf(ctx context.Context, gaps []attention.Gap) ([][]event.Event, error) {
 	pages := make([][]event.Event, len(gaps))
 	return pages, Together(len(gaps), func(i int) (err error) {
@@ -114,11 +117,13 @@ func (s *Session) NotifyRules(ctx context.Context) (NotifyRules, error) {
 	return NotifyRulesOf(reply.Notify), err
 }
 
-// maxGaps limits the history pages that Signs fetches. The remaining conversations and threads use the servers' counts.
+// maxGapFetches limits the history pages that Signs fetches to correct unread counts. The remaining conversations and
+// threads use the servers' counts.
 const maxGaps = 48
 
-// Signs returns the unread indicator of each conversation in list. Because of maxGaps, the counts are most accurate for
-// the first conversations. seen may be nil.
+// Signs returns the unread indicator of each conversation in list. Only a limited number of history pages is fetched,
+// so the counts are most accurate for the first conversations. seen holds the replies that were already shown, and may
+// be nil.
 func (s *Session) Signs(ctx context.Context, list []chat.Summary, seen attention.Replies) ([]attention.Sign, error) {
 	rules, err := s.NotifyRules(ctx)
 	if err != nil {
@@ -233,7 +238,8 @@ func (s *Session) markThread(ctx context.Context, at attention.Place, b attentio
 	return stop, MoveThreadMarks(ctx, s.Link, event.ThreadMarks{root: markBeforeStop(stop.Seq, v.Last)})
 }
 
-// markBeforeStop returns the sequence number before stop, or last if stop is 0.
+// markBeforeStop returns the new position of a read marker: just before the first unseen message (stop), or at the last
+// shown message if stop is 0.
 func markBeforeStop(stop, last uint64) uint64 {
 	if stop == 0 {
 		return last

@@ -37,8 +37,8 @@ func (s *Session) ExplainClosed(ctx context.Context, name string, err error) err
 	return err
 }
 
-// readdressed returns q with its conversation set to address. It returns nil for other query types, which identify
-// their conversation differently.
+// withConversationAddress returns a copy of the query that targets the conversation at address. It returns nil for
+// query types that identify their conversation differently.
 func readdressed(q replica.Query, address string) replica.Query {
 	switch q := q.(type) {
 	case replica.ListConversations:

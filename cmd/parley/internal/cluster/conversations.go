@@ -38,8 +38,8 @@ func (s *Session) WholeName(name string) string {
 	return format.WholeGroup(name, s.Profile.Device.Account)
 }
 
-// Query is like Ask, but uses d in error messages. It also resolves the plain names of a closed group to that group,
-// and the name of a deleted account to the DM with that account.
+// Query runs a query like Ask, and uses the given details in error messages. It also resolves the member names of a
+// closed group DM to that group, and the name of a deleted account to the DM with that account.
 func (s *Session) Query(ctx context.Context, q replica.Query, d problem.Details) (replica.Reply, error) {
 	reply, err := s.Ask(ctx, q)
 	// Ask's error already says who revoked the device.

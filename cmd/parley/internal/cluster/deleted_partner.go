@@ -27,7 +27,8 @@ func parsePartner(typed string) chat.Where {
 	return chat.Where{Name: strings.TrimSuffix(typed, deletedSuffix)}
 }
 
-// conversationsWithDeleted returns the DMs with deleted accounts that match meant, a result of parsePartner.
+// conversationsWithDeleted returns the IDs of the DMs with deleted accounts that match the given name and optional
+// conversation ID.
 func (s *Session) conversationsWithDeleted(ctx context.Context, meant chat.Where) (ids []chat.ConversationID, _ error) {
 	all, err := s.Conversations(ctx)
 	for _, c := range all {
@@ -53,8 +54,8 @@ func (s *Session) CheckAddress(ctx context.Context, typed string) error {
 	return refusal
 }
 
-// deletedPartner returns the DM with the deleted account that typed refers to, if err is E_NO_SUCH_USER. Otherwise it
-// returns 0 and err. If several deleted accounts had the name, the error lists their addresses.
+// findDeletedPartnerDM returns the ID of the DM with the deleted account that the user named, if err is E_NO_SUCH_USER.
+// Otherwise it returns 0 and err. If several deleted accounts had the name, the error lists their addresses.
 func (s *Session) deletedPartner(ctx context.Context, typed string, err error) (chat.ConversationID, error) {
 	meant := parsePartner(typed)
 	if !format.ValidName(meant.Name) || !problem.HasCode(err, string(chat.NoSuchUser)) {

@@ -20,8 +20,8 @@ const (
 	displayNamesTimeout = time.Second
 )
 
-// displayNames caches the display names of authors. It is keyed by UID, so an old message never shows the display name
-// of a newer account with the same name.
+// displayNameCache caches the display names of authors. It is keyed by UID, so an old message never shows the display
+// name of a newer account with the same name.
 type displayNames struct {
 	mu    sync.Mutex
 	known map[chat.UID]displayName

@@ -29,7 +29,7 @@ const erasureQueryTimeout = time.Second
 // copiesRemainWarning is printed if the profile's files cannot be rewritten.
 const copiesRemainWarning = "this profile still has copies of erased messages"
 
-// erasureList is the response to replica.ListErased.
+// erasureList holds the erasures that a server reported, and the log position at which it read them.
 type erasureList struct {
 	chat.Erasures
 	pos replica.Pos
@@ -65,7 +65,8 @@ func (s *Session) fetchErasures(ctx context.Context, link app.Link, uid chat.UID
 	return erasureList{}, err
 }
 
-// dropCopies removes erased messages from the profile's files. inbox is nil unless the caller has it open.
+// removeErasedCopies removes erased messages from the terminal profile's files. inbox is nil unless the caller has it
+// open.
 func (s *Session) dropCopies(link app.Link, uid chat.UID, news erasureList, inbox *profile.Inbox) error {
 	x := &event.Erased{InHistory: inHistory(link, news.pos.Epoch)}
 	x.Add(news.Erasures)
@@ -96,10 +97,11 @@ func (s *Session) dropReceived(x *event.Erased, inbox *profile.Inbox) (done bool
 	return err == nil, err
 }
 
-// inHistory returns the event.Erased.InHistory function for a cluster whose current epoch is present. The function
-// reports whether a log position survived all restores.
+// survivedRestores returns a function that reports whether a log position from some epoch is still part of the
+// cluster's history. Each restore from a backup starts a new epoch, and present is the current one.
 func inHistory(link app.Link, present uint64) func(epoch, pos uint64) bool {
-	kept := map[uint64]uint64{} // caches link.Kept, which needs the link's goroutine
+	// Cache the last surviving position of each epoch, because link.Kept has to wait for the link's goroutine.
+	kept := map[uint64]uint64{}
 	return func(epoch, pos uint64) bool {
 		if max(epoch, 1) == max(present, 1) {
 			return true
@@ -134,7 +136,7 @@ func (s *Session) DropReplaced(ctx context.Context, reply replica.Reply, was eve
 	s.Warn("this profile keeps the older text", errors.Join(err, s.Profile.ReviseReceipt(reply, was.Date, body)))
 }
 
-// dateOf returns a message's timestamp, or 0 if no server responds in time.
+// fetchMessageDate returns a message's timestamp, or 0 if no server responds in time.
 func (s *Session) dateOf(ctx context.Context, id event.MessageID) int64 {
 	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(erasureQueryTimeout))
 	defer cancel()
@@ -180,7 +182,7 @@ func (r *Reader) applyErasures(ctx context.Context, events []event.Event) {
 	}
 }
 
-// wasDeleted reports whether the removal event e was caused by the deletion of the room.
+// wasRoomDeleted reports whether an event that removed the user from a room was caused by the deletion of that room.
 func (r *Reader) wasDeleted(ctx context.Context, e chat.Event) bool {
 	ctx, cancel := context.WithTimeout(ctx, r.session.Settings.Scaled(erasureQueryTimeout))
 	defer cancel()

@@ -19,8 +19,8 @@ import (
 	"parley/realnet/client"
 )
 
-// Reader consumes a profile's feed. Only one process per profile can have a Reader. Each event is stored in the inbox,
-// then acknowledged, and then shown.
+// Reader consumes the account's event feed for one terminal profile. Only one process per profile can have a Reader.
+// Each event is stored in the local inbox file, then acknowledged to the cluster, and then shown.
 type Reader struct {
 	session *Session
 	lock    *client.FileLock
@@ -30,25 +30,31 @@ type Reader struct {
 
 	// committedCursor is the last event whose acknowledgement is known to be committed.
 	committedCursor uint64
-	// MaxCatchUp limits the messages fetched for a room's catch-up event. 0 means no limit.
+	// MaxCatchUp limits the messages fetched for a catch-up event, which stands for room messages that did not fit in
+	// the account's queue. 0 means no limit.
 	MaxCatchUp uint64
 	// WaitForServers makes a room's catch-up retry indefinitely while the servers are unavailable.
 	WaitForServers bool
-	// caughtUp is set when a room's catch-up event arrives. Receive resets it.
+	// sawRoomCatchUp is set when the feed delivers a catch-up event for a room, after which more such events may
+	// follow. Receive resets it.
 	caughtUp bool
 	// Crossings counts the restores and rollbacks that have renumbered the feed.
 	Crossings int
 
-	Live  bool           // also collect live changes (see live.go)
-	Reads bool           // with Live, also collect read mark changes
+	// Live makes the Reader also collect live changes: pushes that are not stored, such as reactions and typing
+	// indicators.
+	Live bool
+	// Reads adds changes of read markers to the live changes. It requires Live.
+	Reads bool
 	live  []replica.Push // live changes not yet returned by TakeLive
 	names map[chat.ConversationID]string
 
 	erased          event.Erased // erasures seen so far (see erased.go)
 	erasuresPending bool         // there may be erasures that have not been fetched
 
-	notify        NotifyRules // settings cached by PrepareAlerts
-	notifyCurrent bool        // notify is up to date
+	notify NotifyRules // settings cached by PrepareAlerts
+	// notifyCurrent is true while the cached notification settings are up to date.
+	notifyCurrent bool
 
 	userGroupsChanged bool
 }
@@ -121,7 +127,8 @@ func (r *Reader) Open(ctx context.Context) (g Grant, err error) {
 	g.from = r.Inbox.Start(r.session.Profile.Device, link.Pos().Epoch)
 	g.from.Reads = r.Reads
 	g.from.Level = chat.NewestLevel
-	g.from.Live = true // erasures are announced as live changes
+	// Always subscribe to live changes, because that is how the servers announce erasures.
+	g.from.Live = true
 	if g.Feed, err = link.Watch(ctx, g.from); isRollback(err) {
 		g.from = client.WatchFrom{Cursor: true, Level: chat.NewestLevel, Live: true, Reads: r.Reads}
 		g.rolledBack = true
@@ -168,8 +175,8 @@ func (r *Reader) Begin(ctx context.Context, g Grant) error {
 	return nil
 }
 
-// enterEpoch switches the inbox to a new epoch after a restore, continuing after event number after. It does nothing if
-// the epoch is unchanged.
+// enterEpoch switches the inbox to the new epoch that a restore from a backup started. The feed continues after the
+// given event number. It does nothing if the epoch is unchanged.
 func (r *Reader) enterEpoch(epoch, after uint64) error {
 	if max(epoch, 1) == r.Inbox.CurrentEpoch() {
 		return nil
@@ -196,7 +203,7 @@ func (r *Reader) handleRollback(after uint64, anchor session.Anchor) error {
 	return r.Inbox.GoBack(after, anchor)
 }
 
-// pump copies pushes from the feed to a channel until the feed ends, and then sends the error.
+// forwardPushes copies pushes from the event feed to a channel until the feed ends, and then sends the error.
 func pump(ctx context.Context, f app.Feed, pushes chan<- Push) {
 	defer onpanic.CleanUp()
 	for {
@@ -338,7 +345,8 @@ func listMarks(marks map[chat.ConversationID]uint64) []chat.Mark {
 	return list
 }
 
-// convert turns a feed event into client events. That is usually one event, but a catch-up yields one per message.
+// toClientEvents converts a feed event into client events. That is usually one event, but a catch-up event, which
+// stands for a range of messages, yields one per message.
 func (r *Reader) convert(ctx context.Context, p *replica.Push) ([]event.Event, error) {
 	names := p.Names
 	if p.Room != "" {
@@ -383,7 +391,8 @@ func (r *Reader) roomEvent(kind string, p *replica.Push) event.Event {
 		Change: p.Event.Kind}
 }
 
-// erasedEvent returns an event that marks the messages from the start of p's range through to as erased.
+// erasedEvent returns an event that marks a range of messages as erased. The range starts with the first message of the
+// pushed event and ends at sequence number to.
 func (r *Reader) erasedEvent(p *replica.Push, to uint64) event.Event {
 	e := r.roomEvent(event.KindSkipped, p)
 	if p.Room == "" {
@@ -420,7 +429,7 @@ func (r *Reader) catchUpRoom(ctx context.Context, p *replica.Push) ([]event.Even
 	return events, err
 }
 
-// catchUp fetches the messages that were deferred while the queue was full.
+// fetchDeferredMessages fetches the direct messages that were not queued for this account because its queue was full.
 func (r *Reader) catchUp(ctx context.Context, p *replica.Push) ([]event.Event, error) {
 	var events []event.Event
 	err := r.forEachMessage(ctx, p, func(m *chat.Message) {
@@ -436,7 +445,7 @@ func (r *Reader) catchUp(ctx context.Context, p *replica.Push) ([]event.Event, e
 	return events, err
 }
 
-// undeliverable returns events for the ranges of the user's own messages that a deleted account never received.
+// undeliverableEvents returns events for the ranges of the user's own messages that a deleted account never received.
 // Messages written by the deleted account are excluded, so there may be several ranges or none.
 func (r *Reader) undeliverable(ctx context.Context, p *replica.Push) ([]event.Event, error) {
 	var events []event.Event
@@ -460,7 +469,8 @@ func (r *Reader) undeliverable(ctx context.Context, p *replica.Push) ([]event.Ev
 	return events, err
 }
 
-// forEachMessage fetches the messages in p's range, except erased ones, and calls take for each.
+// forEachMessage fetches the range of messages that a pushed event refers to, and calls take for each one that is not
+// erased.
 func (r *Reader) forEachMessage(ctx context.Context, p *replica.Push, take func(*chat.Message)) error {
 	for after := p.Event.From - 1; after < p.Event.To; {
 		q := replica.History{Members: p.Members, After: after, Limit: min(int(p.Event.To-after), 100)}

@@ -7,8 +7,9 @@ import (
 	"parley/core/chat"
 )
 
-// OfferHold returns a note for an interactive user who has revoked access to an account without holding its scheduled
-// items. An empty name means the user's own account. command is the command that holds the items.
+// OfferHold returns a note that warns an interactive user, after revoking access to an account, that its scheduled
+// messages will still be sent. The note suggests command, which holds them for review. An empty name means the user's
+// own account.
 func (s *Session) OfferHold(ctx context.Context, name, command string) (notes []string) {
 	if !s.CanAsk() {
 		return nil

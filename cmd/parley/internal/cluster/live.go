@@ -29,14 +29,16 @@ func (r *Reader) NameOf(ctx context.Context, id chat.ConversationID) string {
 	return r.names[id]
 }
 
-// Changed returns the message that c refers to, with its activity updated from c.
+// Changed fetches the message whose reactions, pin or thread summary changed, and returns it with the pushed values
+// applied.
 func (r *Reader) Changed(ctx context.Context, c *replica.ActivityChange) (_ event.Event, found bool) {
 	e, found := r.message(ctx, c.Conversation, c.Seq)
 	if blocks := (blockList{session: r.session}); !found || blocks.hideEdit(ctx, &e) {
 		return event.Event{}, false
 	}
 	a := c.Activity
-	if e.Unsent() { // the push does not reflect the deletion
+	// The message was deleted, but the pushed change may still list its reactions and pin.
+	if e.Unsent() {
 		a.Reactions = nil
 		a.PinnedBy = ""
 	}
@@ -44,8 +46,8 @@ func (r *Reader) Changed(ctx context.Context, c *replica.ActivityChange) (_ even
 	return e, true
 }
 
-// MayBeReply reports whether c was caused by a reply in the message's thread. It returns true if that can't be
-// determined.
+// MayBeReply reports whether a pushed change to a message was caused by a new reply in its thread. It returns true if
+// that can't be determined.
 func (r *Reader) MayBeReply(ctx context.Context, c *replica.ActivityChange) bool {
 	if c.Activity.LastReply == 0 {
 		return false

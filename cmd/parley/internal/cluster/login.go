@@ -25,17 +25,21 @@ type Login struct {
 	Password string
 	Takeover bool
 	Invite   []byte // the invite code for a signup, or the link's code with Reset
-	Reset    bool   // Password is the new password
+	// Reset is true when the user redeems a password reset link. Password is then the new password.
+	Reset bool
 
-	Claims bool // with Reset, the link was a personal invite
+	// Claims is true if the link redeemed with Reset was a personal invite.
+	Claims bool
 
 	DisplayName string // optional display name to set after a signup
 
-	Proof       // if Proof.Browser is set, Name may be empty
-	Rescue bool // Invite is the code of an operator's rescue link
+	// Proof is a 2FA code or a request for browser approval. With browser approval, Name may be empty.
+	Proof
+	// Rescue is true if Invite holds the code of a rescue link, which an operator issued to sign the user in.
+	Rescue bool
 }
 
-// IsFor reports whether c can renew a device of the named account.
+// IsFor reports whether this is a plain sign-in that can renew an existing device of the named account.
 func (c Login) IsFor(name string) bool {
 	return !c.Signup && !c.Reset && (c.Name == "" || format.SameName(name, c.Name))
 }
@@ -88,8 +92,8 @@ func (s *Session) awaitLogin(ctx context.Context, r client.Request, name string,
 	return s.AwaitWith(ctx, r, problem.Details{Name: name}, c.Password, c.Proof)
 }
 
-// prepareApproval prevents, before a browser approval, the errors that would force the user to enter a second code in
-// the browser.
+// prepareApproval runs before a sign-in that is approved in a browser. It removes avoidable causes of failure, because
+// each new attempt makes the user enter another code in the browser.
 func (s *Session) prepareApproval(ctx context.Context, c *Login) error {
 	if !c.Browser {
 		return nil
@@ -142,8 +146,8 @@ func (s *Session) addPasswordHint(ctx context.Context, err error) {
 	}
 }
 
-// PrepareLogin prepares the profile's device for c. If an earlier signup or sign-in never got a response, PrepareLogin
-// retries it. done is true if the device is then signed in, so c need not be sent.
+// PrepareLogin prepares the terminal profile's device for a signup or sign-in. If an earlier attempt never got a
+// response, PrepareLogin retries it. done is true if the device is then signed in, so no new request is needed.
 func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Reply, done bool, err error) {
 	d := s.Profile.Device
 	wasTakenOver := d.Known() && d.Over
@@ -183,7 +187,8 @@ func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Repl
 	return reply, false, s.newDevice(c)
 }
 
-// canRetry reports whether c has the right kind of credential to retry an earlier sign-in that is still pending.
+// canRetry reports whether this sign-in has the right kind of credential to retry an earlier one that is still pending
+// in the outbox.
 func (c Login) canRetry(d *profile.Device, pending []client.PendingLine) bool {
 	if c.Browser || c.Rescue {
 		return len(pending) == 1 && pending[0].Command == c.command(d)

@@ -19,7 +19,7 @@ const (
 	featureLevelTimeout = time.Second
 )
 
-// mentionRules caches whether the cluster is below feature level 7.
+// mentionLevelCache caches whether the cluster is below feature level 7, where only account names count as mentions.
 type mentionRules struct {
 	mu        sync.Mutex
 	onlyNames bool
@@ -27,7 +27,7 @@ type mentionRules struct {
 	queriedAt time.Time
 }
 
-// dropNewerMentions clears the kinds of mention that the cluster's feature level does not support. It queries the
+// dropUnsupportedMentions clears the kinds of mention that the cluster's feature level does not support. It queries the
 // servers only if events contains such a mention.
 func (s *Session) dropNewerMentions(ctx context.Context, events []event.Event) {
 	for i := range events {

@@ -42,11 +42,14 @@ func (s *Session) History(
 	return list, begins, err
 }
 
-// fetchPages implements Messages. It also returns the last response.
+// fetchPages pages through a history query until it has limit messages (0 means all), and returns them in ascending
+// order together with the last response.
 func (s *Session) fetchPages(
 	ctx context.Context, q replica.History, limit int,
 ) (_ []event.Event, last replica.Thread, _ error) {
-	var closed string              // a closed group's address; a newer group may reuse its plain name
+	// Closed is the full address of a closed group DM. It is needed because a newer group may have the same member
+	// names.
+	var closed string
 	if format.HasMembers(q.With) { // resolve the ID, so that all pages come from one room
 		room, err := s.Summary(ctx, q.With)
 		if err != nil || room.ID == 0 { // a group without messages
@@ -134,7 +137,7 @@ func (s *Session) PageEvents(reply replica.Reply) []event.Event {
 // wantedMessages maps a conversation's history query to the sequence numbers to fetch from it.
 type wantedMessages map[replica.History][]uint64
 
-// add requests message seq of e's conversation.
+// add requests the message with sequence number seq from the conversation that the event belongs to.
 func (w *wantedMessages) add(e *event.Event, seq uint64) {
 	if *w == nil {
 		*w = wantedMessages{}

@@ -69,7 +69,8 @@ func (n NotifyRules) Notifies(e *event.Event, now time.Time) bool {
 	})
 }
 
-// mentionsReader computes chat.Reasons.Mentioned. A warning posted by the servers also counts as a mention.
+// mentionsReader reports whether a message counts as a mention of this account for notifications. That includes a
+// warning that the servers posted in a room.
 func mentionsReader(e *event.Event) bool { return e.MentionsMe() || (e.InRoom() && e.From == 0) }
 
 // mayNotify reports whether any settings could make an event trigger a notification.

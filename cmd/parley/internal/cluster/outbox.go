@@ -36,7 +36,8 @@ func (s *Session) EachPending(yield func(client.PendingLine) bool) {
 func (s *Session) ShowSettled(line client.PendingLine, reply replica.Reply, err error) error {
 	if err != nil {
 		s.Note("%d %s: %s", line.DSeq, safe.Text(render.Describe(line.Command)), safe.Text(s.RewordNote(problem.From(err).Text)))
-		// Its due time may have passed while it was in the outbox.
+		// A scheduled message can be rejected because its due time passed while it was in the outbox. Print its text so
+		// that it is not lost.
 		if c, ok := line.Command.(chat.Schedule); ok && c.Body != "" {
 			s.Note("its text was: %s", safe.Text(c.Body))
 		}

@@ -85,7 +85,7 @@ func (s *Session) NewApp(ctx context.Context, name string) *CodeQuestion {
 // approvalTimeout is how long the terminal waits for approval from a browser.
 const approvalTimeout = 10 * time.Minute
 
-// AwaitWith is like Await, for a request that needs a password, a Proof or both.
+// AwaitWith submits a request together with a password, a 2FA code or a browser approval, and waits for its outcome.
 func (s *Session) AwaitWith(
 	ctx context.Context, r client.Request, d problem.Details, password string, p Proof,
 ) (replica.Reply, error) {

@@ -47,7 +47,7 @@ func (s *Session) addQuotes(ctx context.Context, events []event.Event, hidden fu
 	s.dropNewerMentions(ctx, events)
 }
 
-// addSubjects adds to each reminder the author and date of the message that it refers to, if the output is
+// addReminderSubjects adds to each reminder the author and date of the message that it refers to, if the output is
 // human-readable and the servers respond in time.
 func (s *Session) addSubjects(ctx context.Context, events []event.Event) {
 	var reminders []*event.Event
@@ -89,7 +89,8 @@ func (s *Session) MessageToAnswer(ctx context.Context, name string, seq uint64) 
 	return list[0], nil
 }
 
-// noSuchMessage returns the error for a sequence number that is missing from page t.
+// noSuchMessage returns the error for a message that is missing from a page of history. If the message was erased, the
+// error says so.
 func (s *Session) noSuchMessage(ctx context.Context, t *replica.Thread, name string, seq uint64) error {
 	p := problem.Refusal(0, "E_NO_SUCH_MESSAGE", problem.Details{Name: name, Seq: seq}).Local()
 	if seq < t.First {

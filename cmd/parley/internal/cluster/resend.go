@@ -48,7 +48,8 @@ func (s *Session) Again(ctx context.Context, r profile.Receipt, resent Resent) (
 	return cmd, nil
 }
 
-// pageAt reads message seq of a conversation. The page is empty if the account has no such conversation.
+// fetchSingleMessagePage reads the message with sequence number seq. The page is empty if the account has no such
+// conversation.
 func (s *Session) pageAt(ctx context.Context, id chat.ConversationID, seq uint64) (*replica.Thread, error) {
 	reply, err := askFresh(ctx, s.Link, replica.History{Conversation: id, After: seq - 1, Limit: 1})
 	if reply.Thread != nil {

@@ -25,7 +25,8 @@ import (
 // AuditHint tells the user what to do about lost messages.
 const AuditHint = "run parley audit --resend to send them again, or parley audit --dismiss to ignore them"
 
-// Audit is the result of comparing the profile's receipts with the cluster's history.
+// Audit is the result of comparing the terminal profile's receipts for sent messages with the cluster's history, to
+// find messages that were lost in a restore or rollback.
 type Audit struct {
 	Epoch   uint64
 	present int
@@ -75,7 +76,8 @@ func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, 
 		})
 		switch {
 		case i >= 0:
-			if m := t.Messages[i]; m.Edited != 0 && m.Body != r.Body { // edit events are not added to a long queue
+			// Pick up edits here too, because the feed omits edit events while the account's queue is long.
+			if m := t.Messages[i]; m.Edited != 0 && m.Body != r.Body {
 				edited = append(edited,
 					event.Event{Conversation: m.Conversation, Seq: m.Seq, Date: m.Date, Body: m.Body})
 			}
@@ -93,7 +95,7 @@ func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, 
 	return f, nil
 }
 
-// auditPages caches the most recently fetched page of each conversation.
+// auditPageCache caches the most recently fetched history page of each conversation while receipts are compared.
 type auditPages map[replica.History]*replica.Thread
 
 // pageFor returns the page that should contain a receipt's message. It is empty if the account has no such
@@ -119,8 +121,8 @@ func (pages auditPages) pageFor(ctx context.Context, link app.Link, r profile.Re
 	return pages[conv], nil
 }
 
-// askFresh performs a linearizable read even with --stale, because messages would also appear to be missing on a
-// lagging server.
+// queryLinearizable performs a linearizable read even with --stale, because messages would also appear to be missing on
+// a lagging server.
 func askFresh(ctx context.Context, link app.Link, q replica.Query) (replica.Reply, error) {
 	reply, err := link.Ask(ctx, q, false)
 	if errors.As(err, new(*client.UnknownError)) {
@@ -157,8 +159,8 @@ func (s *Session) SameHistory() (check func() error) {
 	}
 }
 
-// TellOutdated prints a warning if n reports a pending command that a restore or rollback invalidated. It reports
-// whether it did.
+// TellOutdated prints a warning if the client's notification says that a restore or rollback invalidated a pending
+// command. It reports whether it printed one.
 func (s *Session) TellOutdated(n client.Note) (told bool) {
 	if n.Kind != client.Settled || n.Reply == nil || n.Reply.Code != string(session.Outdated) {
 		return false

@@ -57,7 +57,7 @@ func (s *Session) scheduledPage(ctx context.Context, q replica.Query, d problem.
 	return reply.Scheduled, err
 }
 
-// ScheduledLine returns the output line that describes an item's state after a command.
+// ScheduledLine returns the output line that describes the state of a scheduled message or reminder after a command.
 func (s *Session) ScheduledLine(item render.Scheduled, state string, reply replica.Reply) JobLine {
 	object := item.Object(state)
 	object.Pos = uint64(reply.Pos.Index)
@@ -83,8 +83,9 @@ func (s *Session) ShowLine(line JobLine) {
 	}
 }
 
-// TellScheduled prints the outcome if n concerns a Schedule command from an earlier process, whose due time may have
-// passed while it was in the outbox. It reports whether it handled n.
+// TellScheduled handles the client's notification about a Schedule command that an earlier process left in the outbox.
+// It prints the outcome, because the due time may have passed in the meantime, and reports whether it handled the
+// notification.
 func (s *Session) TellScheduled(n client.Note) (told bool) {
 	c, isSchedule := n.Command.(chat.Schedule)
 	if n.Kind != client.Settled || n.Reply == nil || !isSchedule {

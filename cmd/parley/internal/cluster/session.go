@@ -41,11 +41,17 @@ type Session struct {
 	authenticated atomic.Bool // the cluster has accepted a request from this device
 	HoldOutbox    bool        // don't send pending outbox entries automatically
 
-	ComparesReceipts    atomic.Bool  // the running command compares the receipts, so RestoreNews need not
-	auditMu             sync.Mutex   // held by RestoreNews
-	lastRollbackWarning atomic.Int64 // Unix time of the last call to WentBack
+	// ComparesReceipts is set if the running command itself checks for sent messages that were lost, so RestoreNews can
+	// skip that check.
+	ComparesReceipts atomic.Bool
+	// auditMu serialises the checks for lost messages in RestoreNews.
+	auditMu sync.Mutex
+	// lastRollbackWarning is the Unix time at which a cluster rollback was last detected. It suppresses duplicate
+	// warnings.
+	lastRollbackWarning atomic.Int64
 
-	erasuresHandled atomic.Bool // Close need not fetch erasures
+	// erasuresHandled is set if Close need not query for erased messages and remove their local copies.
+	erasuresHandled atomic.Bool
 
 	displayNames displayNames
 	mentionRules mentionRules
@@ -193,7 +199,7 @@ func (s *Session) Connect() error {
 	cfg.Store = box
 	cfg.Hold = s.HoldOutbox
 	cfg.FollowRestore = true
-	// Close retries and warns on failure.
+	// The error is ignored here, because Session.Close stores the addresses again and warns if that fails.
 	cfg.MembersChanged = func(members []string) { _ = s.KeepServers(false, members) }
 	link, err := s.Dial(cfg)
 	if err != nil {

@@ -35,13 +35,14 @@ func (s *Session) explainUnconfirmed(ctx context.Context, cmd chat.Command, err 
 	return unconfirmedError{p.AtTerminal(outcome + ": " + diagnose(s.Link.Status(ctx))), err}
 }
 
-// unconfirmedError reports as shown, and still matches the client's error.
+// unconfirmedError pairs the error to show to the user with the client's original error, so that errors.As finds
+// either.
 type unconfirmedError struct{ shown, cause error }
 
 func (e unconfirmedError) Error() string   { return e.cause.Error() }
 func (e unconfirmedError) Unwrap() []error { return []error{e.shown, e.cause} }
 
-// diagnose says why servers in the given state did not confirm a command.
+// describeUnconfirmedCause uses the servers' status to explain why they did not confirm a command.
 func diagnose(list []client.ServerStatus) string {
 	var down []string
 	hasLeader := false

@@ -69,7 +69,7 @@ func (r *Reader) refresh(ctx context.Context, events []event.Event) error {
 	return blocks.err
 }
 
-// shownOrQuoted returns the messages whose text appears in events, directly or as a quote.
+// messagesToRefresh returns the messages whose text appears in events, directly or as a quote.
 func shownOrQuoted(events []event.Event) (wanted wantedMessages) {
 	for i := range events {
 		if e := &events[i]; e.HasText() {
@@ -82,8 +82,8 @@ func shownOrQuoted(events []event.Event) (wanted wantedMessages) {
 	return wanted
 }
 
-// applyEdit updates e with the current version (now) of a message that it shows or quotes. If this account must not see
-// the edit, the old text is erased instead, as it would be in the feed.
+// applyEdit updates an event with the current version (now) of a message that it shows or quotes. If this account must
+// not see the edit, the old text is erased instead, as it would be in the feed.
 func (r *Reader) applyEdit(ctx context.Context, e *event.Event, now event.Event, blocks *blockList) {
 	if !now.Edited {
 		return
@@ -141,8 +141,8 @@ func (b *blockList) has(ctx context.Context, name string) bool {
 	return slices.ContainsFunc(b.names, func(blocked string) bool { return format.SameName(blocked, name) })
 }
 
-// hideEdit reports whether a message from history has edited text that the feed would not deliver to this account. See
-// chat.State.FollowsEdits.
+// shouldHideEdit reports whether a message from history has edited text that the event feed would not deliver to this
+// account, for example because its author is blocked. See chat.State.FollowsEdits.
 func (b *blockList) hideEdit(ctx context.Context, m *event.Event) bool {
 	if !m.Edited || m.Unsent() || m.InRoom() || m.Own() {
 		return false
