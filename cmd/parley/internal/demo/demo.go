@@ -37,7 +37,7 @@ type demo struct {
 	record    *recording.Recorder
 	ada       *chatter
 	bob       *chatter
-	elected   string // the leader named in the "leader" step
+	elected   string // the server that was first elected leader
 }
 
 // stepTimeout returns the time after which a step fails.
