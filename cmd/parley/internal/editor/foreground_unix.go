@@ -40,7 +40,9 @@ func keepTerminal(enter, leave, resized func()) (stop func()) {
 			select {
 			case <-done:
 				return
-			case <-awake: // the kernel ignored the stop, as no shell could resume us
+			case <-awake:
+				// The kernel ignored the stop signal, because no shell could resume this process. Take over the
+				// terminal again.
 				awake = nil
 				enter()
 			case s := <-c:
@@ -104,6 +106,7 @@ func Suspend() {
 	suspendAll()
 	select {
 	case <-continued:
-	case <-time.After(time.Second): // the kernel ignored the stop, as no shell could resume us
+	case <-time.After(time.Second):
+		// The kernel ignored the stop signal, because no shell could resume this process.
 	}
 }

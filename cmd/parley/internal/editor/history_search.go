@@ -7,8 +7,10 @@ import (
 // historySearch recalls earlier input lines. Up and Down step through the history, and Ctrl+R searches it.
 type historySearch struct {
 	history *History
-	depth   int    // how many entries back the line is; 0 is the new line
-	draft   string // the new line's text, saved by the first Up
+	// depth is how many entries back in the history the current line is. It is 0 for a new line.
+	depth int
+	// draft holds the text of the new line while the user browses the history.
+	draft string
 
 	searching bool
 	query     string
@@ -67,7 +69,7 @@ func (r *historySearch) search(k key, line *lineBuffer) bool {
 	return true
 }
 
-// find searches backwards for the query, starting at the entry that is from lines back.
+// find searches the input history backwards for the query, starting the given number of entries back.
 func (r *historySearch) find(line *lineBuffer, from int) {
 	for at := from; at <= r.history.Len() && r.query != ""; at++ {
 		if text := r.history.At(at - 1); strings.Contains(text, r.query) && text != line.text {
