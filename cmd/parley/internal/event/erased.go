@@ -78,7 +78,7 @@ func (x *Erased) Blank(e *Event) (changed bool) {
 	return true
 }
 
-// AsErased returns a placeholder for e that marks the messages from…to of its conversation as erased.
+// AsErased returns a placeholder event that marks a range of messages in this event's conversation as erased.
 func (e *Event) AsErased(from, to uint64) Event {
 	return Event{N: e.N, Epoch: e.Epoch, Pos: e.Pos, Kind: KindSkipped, Me: e.Me, Members: e.Members,
 		Names: e.Names, Seq: from, To: to,

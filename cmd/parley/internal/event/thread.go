@@ -10,7 +10,7 @@ func (e *Event) Root() uint64 {
 	return e.ReplyTo
 }
 
-// Answers records that e replies to quoted, which is either the quoted message or the root of e's thread.
+// Answers records that this message replies to quoted, which is either the quoted message or the root of its thread.
 func (e *Event) Answers(quoted *Event) {
 	e.Quote = quoted.AsQuote()
 	e.QuotedUID = quoted.From
@@ -58,7 +58,7 @@ func MarksOf(roots []Event) ThreadMarks {
 	return m
 }
 
-// Unread reports whether e is a reply in one of these threads and comes after the thread's mark.
+// Unread reports whether a message is a reply in one of these threads and comes after that thread's read marker.
 func (m ThreadMarks) Unread(e *Event) bool {
 	mark, found := m[MessageID{e.Conversation, e.Root()}]
 	return found && e.Seq > mark
