@@ -10,8 +10,8 @@ import (
 	"parley/cmd/parley/internal/problem"
 )
 
-// This file implements the verbs that are built into the dialogue, mostly because they prompt for further input. All
-// other verbs run as jobs.
+// This file implements the line-mode commands that are built into the Dialogue state machine, mostly because they
+// prompt for further input. All other commands run as jobs, which they share with the one-shot commands.
 
 // List handles \list [PREFIX].
 func (d *Dialogue) List(c Call) []Action {
@@ -38,8 +38,8 @@ func (d *Dialogue) Delete(Call) []Action {
 	return nil
 }
 
-// RunAndDelete runs a job that prints warnings, and then calls Delete. In a pipe the job is skipped, because the
-// script's response is already fixed.
+// RunAndDelete runs a job that prints warnings, and then asks to confirm the account's deletion. In a pipe the warnings
+// are skipped, because the script's response is already fixed.
 func (d *Dialogue) RunAndDelete(warn cluster.Job, c Call) []Action {
 	if !d.terminal {
 		return d.Delete(c)

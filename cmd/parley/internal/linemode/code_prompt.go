@@ -7,8 +7,8 @@ import (
 	"parley/cmd/parley/internal/render"
 )
 
-// codeWanted is the result of an enter (sign-in) action, instead of enterDone, when a 2FA code is needed and a user is
-// at the terminal. A script's next line is never used as a code.
+// codeWanted is the result of a sign-in attempt that needs a 2FA code. It occurs only if a user is at the terminal, so
+// a script's next line is never used as a code.
 type codeWanted struct {
 	login    cluster.Login // includes the password
 	question *cluster.CodeQuestion

@@ -185,7 +185,7 @@ func (m *shell) question() editor.Question {
 	return q
 }
 
-// completer returns the function for Question.Complete.
+// completer returns the function that the line editor calls to get the candidates for Tab.
 func (m *shell) completer(d Dialogue, link app.Link) func(line string, pos int) []string {
 	d.emojiOnTab = func(prefix string) []string {
 		ctx, cancel := context.WithTimeout(m.ctx, m.Settings.Scaled(completionTimeout))

@@ -9,7 +9,7 @@ import (
 // Irreversible operations are described before they run. At a terminal the user is then asked to confirm, while a
 // script must pass the same flag as for the one-shot command.
 
-// RunPlan runs a plan's job once the plan is confirmed.
+// RunPlan runs an irreversible operation after showing its warning and getting the user's confirmation.
 func (d *Dialogue) RunPlan(planner cluster.Planner, given cluster.Consent) []Action {
 	return d.confirmPlan(planner, given, func(d *Dialogue, p cluster.Plan) []Action { return d.Run(p.Do) })
 }
@@ -21,7 +21,8 @@ func (d *Dialogue) RunPlanAndLeave(planner cluster.Planner, given cluster.Consen
 	})
 }
 
-// Warn calls yes. At a terminal, it first shows any warning in the plan and asks for confirmation.
+// Warn shows the planner's warning, if any, and calls yes once the user has confirmed. In a pipe, it calls yes
+// immediately.
 func (d *Dialogue) Warn(planner cluster.Planner, yes func(*Dialogue) []Action) []Action {
 	if !d.terminal {
 		return yes(d)
@@ -29,7 +30,8 @@ func (d *Dialogue) Warn(planner cluster.Planner, yes func(*Dialogue) []Action) [
 	return d.confirmPlan(planner, cluster.Consent{}, func(d *Dialogue, _ cluster.Plan) []Action { return yes(d) })
 }
 
-// DeleteAndErase handles \delete --erase. The plan only describes the operation and has no job.
+// DeleteAndErase handles \delete --erase. The planner only supplies the warning, and the deletion follows the password
+// prompt.
 func (d *Dialogue) DeleteAndErase(planner cluster.Planner, given cluster.Consent) []Action {
 	return d.confirmPlan(planner, given, func(d *Dialogue, _ cluster.Plan) []Action {
 		d.erases = true
@@ -63,7 +65,7 @@ func (d *Dialogue) confirmPlan(
 	})
 }
 
-// confirmation is a plan that is waiting for the user's response.
+// confirmation is an irreversible operation that is waiting for the user to confirm it.
 type confirmation struct {
 	plan cluster.Plan
 	yes  func(*Dialogue, cluster.Plan) []Action
@@ -79,8 +81,8 @@ func (d *Dialogue) answerPlan(line string) []Action {
 	return c.yes(d, c.plan)
 }
 
-// AskFirst defers the actions that a verb has just returned until the plan is confirmed. The plan needs no job. If the
-// verb rejected its line or is asking its own question, the actions are returned unchanged.
+// AskFirst postpones the actions that a command has just returned until the user has confirmed the planner's warning.
+// If the command rejected its line or is asking its own question, the actions are returned unchanged.
 func (d *Dialogue) AskFirst(planner cluster.Planner, work []Action) []Action {
 	if d.mode != busy {
 		return work

@@ -28,8 +28,8 @@ func (d *Dialogue) TransferAndRun(upload, then cluster.Job) []Action {
 	return d.work(runTransfer{runJob{upload, func(d *Dialogue) []Action { return d.Run(then) }}})
 }
 
-// fullScreenText returns a line's text for the terminal UI. It is shorter for scheduled items, which the UI lists
-// separately.
+// fullScreenText returns an output line's text for the terminal UI. It is shorter for scheduled messages and reminders,
+// which the UI lists separately.
 func fullScreenText(line say) string {
 	item, _ := line.object.(render.ScheduledJSON)
 	return cmp.Or(item.Brief, line.text)

@@ -15,13 +15,15 @@ import (
 
 // This file shows live reactions, pins and typing indicators at a terminal. None of them are written to a pipe.
 
-// A live update carries a message's complete activity, so line mode compares it with the previous one to find what
-// changed. If there is no previous one, it prints the current state.
+// A live update carries all of a message's reactions, its pin and its thread summary (its "activity"), so line mode
+// compares it with the previous one to find what changed. If there is no previous one, it prints the current state.
 
-// maxActivities bounds the size of Dialogue.activities. The map is cleared when it reaches this size.
+// maxActivities limits the number of messages whose reactions and pin are cached. The cache is cleared when it reaches
+// this size.
 const maxActivities = 10000
 
-// noteActivity caches a message's activity unless a newer one is cached, and returns the previous entry.
+// noteActivity caches a message's reactions, pin and thread summary unless newer ones are cached, and returns the
+// previous entry.
 func (d *Dialogue) noteActivity(id event.MessageID, a chat.Activity) (before chat.Activity, known bool) {
 	if d.activities == nil || len(d.activities) >= maxActivities {
 		d.activities = map[event.MessageID]chat.Activity{}
@@ -32,15 +34,16 @@ func (d *Dialogue) noteActivity(id event.MessageID, a chat.Activity) (before cha
 	return before, known
 }
 
-// noteActivities calls noteActivity for each event. An event without an activity, such as a new message, is cached with
-// an empty one.
+// noteActivities caches the reactions, pin and thread summary of each message. A message that has none, such as a new
+// one, gets an empty entry.
 func (d *Dialogue) noteActivities(events ...event.Event) {
 	for _, e := range events {
 		d.noteActivity(event.MessageID{Conversation: e.Conversation, Seq: e.Seq}, *cmp.Or(e.Activity, &chat.Activity{}))
 	}
 }
 
-// sameReactionsAndPin reports whether two activities differ at most in their thread.
+// sameReactionsAndPin reports whether two states of a message have the same reactions and pin. Their thread summaries
+// may differ.
 func sameReactionsAndPin(a, b chat.Activity) bool {
 	same := func(a, b chat.Reaction) bool { return a.Emoji == b.Emoji && slices.Equal(a.Names, b.Names) }
 	return a.PinnedBy == b.PinnedBy && slices.EqualFunc(a.Reactions, b.Reactions, same)
@@ -122,7 +125,8 @@ func (d Dialogue) typesMessage(line string) bool {
 	return escaped || d.callsMembers(line) || !strings.ContainsAny(line[:1], `\/@#`)
 }
 
-// announceTyping returns the function for Question.Edited, which sends typing indicators on a best-effort basis.
+// announceTyping returns the callback for edits of the input line, which sends typing indicators on a best-effort
+// basis.
 func (m *shell) announceTyping() func(line string) {
 	d := m.dialogue
 	link := m.Link

@@ -75,7 +75,7 @@ func (m *shell) serverName(server string) string {
 	return server
 }
 
-// heard handles a connection event from the client.
+// heard handles a connection event from the client, such as a lost server or a restore, and tells the user about it.
 func (m *shell) heard(n client.Note) {
 	if m.TellScheduled(n) || m.TellOutdated(n) {
 		return
@@ -92,7 +92,8 @@ func (m *shell) heard(n client.Note) {
 		n.Trying[i] = m.serverName(server)
 	}
 	object := render.ConnectionObject(n)
-	if n.Kept > 0 && m.Link != nil { // the client's count includes read marks
+	// The client's count of pending commands includes read marker updates, which the user doesn't need to know about.
+	if n.Kept > 0 && m.Link != nil {
 		n.Kept = min(n.Kept, len(m.Unanswered()))
 	}
 	if m.screen != nil { // the terminal UI keeps its own live count

@@ -19,11 +19,13 @@ import (
 
 // pendingSend is a message that line mode has submitted but that has no response yet.
 type pendingSend struct {
-	id   uint64
-	to   string
-	uid  chat.UID // the intended account, if known
+	id uint64
+	to string
+	// uid is the ID of the intended account or room, if known. It guards against a reused name.
+	uid  chat.UID
 	body string
-	slow bool // already shown as pending
+	// slow is set once the message has been shown as pending, because its acknowledgement is late.
+	slow bool
 
 	replyTo   uint64
 	placement chat.Placement
@@ -42,7 +44,8 @@ func (l pendingSend) command() chat.Send {
 type pendingSends struct {
 	lastID uint64
 	under  map[uint64]*pendingSend // unacknowledged messages, by ID
-	acked  map[event.Place]bool    // already shown, but not yet seen in the feed
+	// acked holds the messages that were shown on acknowledgement but have not yet arrived in the event feed.
+	acked map[event.Place]bool
 	// held buffers the user's own messages from the feed, because they may duplicate a message in flight.
 	held []event.Event
 	// late counts the messages that were shown as pending and then acknowledged, until that is reported.
@@ -93,8 +96,8 @@ func (l *pendingSends) pending() bool {
 	return false
 }
 
-// done records the response to a message. r is nil if the message was rejected. It returns the message, and the held
-// events that are now known to be from another device and must be shown.
+// done records the response to a message, whose result is nil if it was rejected. It returns the message, and the
+// buffered feed events that are now known to be from another device and must be shown.
 func (l *pendingSends) done(id uint64, r *chat.Result) (was pendingSend, others []event.Event) {
 	was = *l.under[id]
 	delete(l.under, id)
@@ -249,8 +252,8 @@ func (d *Dialogue) came(e event.Event) []Action {
 	if d.terminal && e.Kind == event.KindMessage {
 		d.noteActivities(e)
 	}
-	// If recall printed this reply, it can now count as seen in its thread, because the feed has delivered the earlier
-	// replies too.
+	// A reply that was printed from history when the conversation was opened can now count as seen in its thread,
+	// because the feed has delivered the earlier replies too.
 	if d.isShownFromHistory(&e) {
 		d.reading.ShowInThread(e)
 	}

@@ -66,7 +66,7 @@ func (m *shell) markShown() <-chan struct{} {
 	return done
 }
 
-// marksMoved is the outcome of markShown at a terminal.
+// marksMoved is the outcome of advancing the read markers for a user at a terminal.
 type marksMoved struct {
 	batch attention.Batch
 	stops []attention.Stop
@@ -124,7 +124,7 @@ func (m *shell) keyPressed() {
 	}
 }
 
-// awaitMarks waits for markShown, with a timeout so that quitting is not delayed for long.
+// awaitMarks waits until the read markers have been updated, with a timeout so that quitting is not delayed for long.
 func (m *shell) awaitMarks(marked <-chan struct{}) {
 	select {
 	case <-marked:

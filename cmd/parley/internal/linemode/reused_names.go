@@ -19,7 +19,8 @@ type question struct {
 	no   func(*Dialogue) []Action
 }
 
-// confirmPerson calls q.yes, first asking for confirmation if p's name was reused.
+// confirmPerson calls the question's yes callback. If the account has reused a deleted account's name, it first asks
+// the user to confirm.
 func (d *Dialogue) confirmPerson(p cluster.Person, q question) []Action {
 	if p.Namesake == 0 {
 		return q.yes(d)
@@ -78,8 +79,8 @@ func (d *Dialogue) RunFor(
 	})
 }
 
-// writeOnce is like write, for \send, which doesn't change the current conversation. At a terminal, it first looks up a
-// recipient other than the current one.
+// writeOnce sends a message for \send, which doesn't change the current conversation. At a terminal, it first looks up
+// a recipient other than the current one, to detect a reused name.
 func (d *Dialogue) writeOnce(to, text string) []Action {
 	if !d.terminal || text == "" || !format.ValidName(to) || format.SameName(to, d.to) {
 		return d.write(to, text)

@@ -24,9 +24,9 @@ import (
 	"parley/realnet/client"
 )
 
-// Screen runs line mode's shell as the backend of a full-screen view. The shell still reads the feed, resumes the
-// outbox, handles restores and runs verbs. It prints nothing and marks nothing as read, and instead reports to the
-// view.
+// Screen runs line mode's I/O loop (the shell type) as the backend of the full-screen terminal UI. The loop still reads
+// the event feed, resumes the outbox, handles restores and runs commands. It prints nothing and marks nothing as read,
+// and instead reports to the view.
 //
 // Any goroutine may call the exported methods. Only Run and Complete block.
 type Screen struct {
@@ -42,7 +42,7 @@ type Screen struct {
 	running    *Command
 	printed    Printed // output not yet sent to the view
 	state      State   // the state last sent to the view
-	outageText string  // see State.Trouble
+	outageText string  // describes the current outage, if any
 	// inheritedOutbox holds the commands that were in the outbox at startup and are still pending.
 	inheritedOutbox []client.PendingLine
 	// backlog is the number of the last event that arrived while the user was away. Those events don't trigger alerts.
@@ -52,7 +52,8 @@ type Screen struct {
 // Place is a conversation, or one of its threads.
 type Place struct {
 	Name string
-	UID  chat.UID // see chat.Send.ToUID
+	// UID is the ID of the DM partner or room. It guards against a name that has been reused.
+	UID  chat.UID
 	Root uint64
 }
 
@@ -91,7 +92,8 @@ type (
 		Prompt string   // a question awaiting Answer or Interrupt
 		Secret bool
 
-		UnreadFrom event.MessageID // see cluster.JobResult
+		// UnreadFrom is the first message that the command marked as unread, or zero if there is none.
+		UnreadFrom event.MessageID
 	}
 	// Quoted identifies a message. In is a conversation address, such as @bob or #ops.
 	Quoted struct {
@@ -106,7 +108,8 @@ type (
 		Transfer bool   // Interrupt can cancel the running command
 		// Waiting lists the pending operations other than messages, one sanitised line each.
 		Waiting string
-		Unsaved bool // some of Waiting may not be in the outbox
+		// Unsaved is true if some pending operations may not be in the outbox yet, and would be lost on exit.
+		Unsaved bool
 	}
 	// Alert is the escape sequence that rings the bell or shows a notification.
 	Alert string
@@ -159,7 +162,8 @@ func (s *Screen) Run(view View) error {
 	return m.finish(m.atConsole())
 }
 
-// takeUp is the equivalent of shell.takeUp for a Screen, which is already connected and prints no greeting.
+// takeUp resumes the signed-in session for the terminal UI: it tracks the messages left in the outbox and attaches to
+// the event feed. Unlike line mode, it prints no greeting.
 func (s *Screen) takeUp() {
 	m := s.shell
 	m.dialogue.step(resumed{m.Profile.Device.Account})
@@ -177,14 +181,14 @@ func (s *Screen) Send(c chat.Send) (id uint64) {
 	return id
 }
 
-// post is the equivalent of shell.post for a Screen.
+// post submits a message that a command or an earlier process created, and tells the view that it is being sent.
 func (s *Screen) post(l pendingSend, r client.Request) {
 	id := s.lastID.Add(1)
 	s.tell(Sending{id, l.command()})
 	s.start(id, &l, r)
 }
 
-// start submits r and reports its outcome to the view. It dereferences l only on the shell's goroutine.
+// start submits a message and reports its outcome to the view. It reads the pendingSend only on the shell's goroutine.
 func (s *Screen) start(id uint64, l *pendingSend, r client.Request) {
 	m := s.shell
 	r.Done = func(o client.Outcome) {
@@ -263,7 +267,7 @@ func (s *Screen) advance() {
 		d.to = c.Name
 		d.toUID = c.UID
 		d.thread = thread{in: c.Name, root: c.Root, replyTo: c.ReplyTo}
-		// Only the view knows what was shown.
+		// Reset line mode's record of shown messages, because only the view knows what was on screen.
 		d.reading = attention.Reader{}
 		d.told = nil
 		m.step(typed{c.Line})
@@ -307,8 +311,8 @@ func (s *Screen) report() {
 	s.tell(p)
 }
 
-// show is the equivalent of shell.show for a Screen. It passes events to the view, and prints only notices that don't
-// appear in any history.
+// show passes feed events to the view and raises alerts for them. It prints only notices that don't appear in any
+// conversation's history.
 func (s *Screen) show(events []event.Event) {
 	m := s.shell
 	d := &s.shell.dialogue

@@ -11,7 +11,8 @@ import (
 	"parley/realnet/client"
 )
 
-// Withdraw cancels a pending message: see cluster.Session.Withdraw. The view receives the outcome as Answered.
+// Withdraw cancels a message that is still in the outbox. later is the number of identical messages that were sent
+// after it. The view receives the outcome as Answered.
 func (s *Screen) Withdraw(c chat.Send, later int) {
 	s.Session.Warn("if you leave before the servers are back, the message is sent after all",
 		s.Session.Withdraw(c, later))

@@ -69,7 +69,7 @@ func (m *shell) answered(l pendingSend, o client.Outcome) {
 	}
 }
 
-// lookUp executes a read-only action.
+// lookUp runs the query for a read-only command (\list, \history, \outbox or \status), and returns the lines to print.
 func (m *shell) lookUp(ctx context.Context, a Action) input {
 	var acts []Action
 	add := func(text string, object any) { acts = append(acts, say{text: text, object: object}) }
@@ -120,7 +120,8 @@ func (m *shell) who(ctx context.Context, name string, recall bool) met {
 	if t := reply.Thread; err == nil && t != nil && slices.ContainsFunc(t.Messages, func(m chat.Message) bool {
 		return m.Placement == chat.InThread
 	}) {
-		// The first query omits this field, because an older server would reject it.
+		// Query again without thread replies. The first query doesn't ask for that, because an older server would
+		// reject it.
 		q.WithoutReplies = true
 		reply, err = m.Ask(ctx, q)
 	}

@@ -23,7 +23,8 @@ type thread struct {
 	root  uint64
 	quote *event.Quote // quote of the root message
 
-	replyTo uint64 // used outside a thread: see Command.ReplyTo
+	// replyTo is the message that an upload or scheduled message quotes. It is used only outside a thread.
+	replyTo uint64
 }
 
 // place makes a message a reply in the thread, if there is one.
@@ -118,7 +119,7 @@ func (d *Dialogue) closedThread(t cluster.Thread, text string) []Action {
 	return append(d.pastLines(t.Messages), d.hint("%s", safe.Text(closed.Text))...)
 }
 
-// recipient returns the Send.ToUID value for a message's conversation.
+// recipient returns the ID of the DM partner or room that a reply to this message must be addressed to.
 func recipient(e *event.Event) chat.UID {
 	if e.Members[1] == e.Me && !e.InRoom() {
 		return chat.UID(e.Members[0])
@@ -148,8 +149,8 @@ func (d *Dialogue) showThread(t cluster.Thread) []Action {
 	return slices.Concat(acts, d.pastLines(replies), d.hint(`you are replying in the thread; type \thread to leave it`))
 }
 
-// hasAllUnread reports whether replies includes all of the thread's unread replies. a is the root's activity, and may
-// be nil.
+// hasAllUnread reports whether replies includes all of the thread's unread replies, according to the root message's
+// thread summary, which may be nil.
 func hasAllUnread(a *chat.Activity, replies []event.Event) bool {
 	if a == nil {
 		return true
