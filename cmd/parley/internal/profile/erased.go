@@ -28,8 +28,8 @@ type ErasedMark struct {
 	Inbox    uint64   `json:"inbox"`
 }
 
-// ErasedMark returns the account's mark. If there is none, it returns zero positions, so all erasures are applied
-// again.
+// ErasedMark returns the log positions up to which erasures have been applied to the account's local files. If none are
+// stored, it returns zero positions, so all erasures are applied again.
 func (p *Profile) ErasedMark(uid chat.UID) (m ErasedMark) {
 	data, _ := os.ReadFile(p.Path("erased"))
 	if json.Unmarshal(data, &m) != nil || m.UID != uid {
@@ -38,7 +38,7 @@ func (p *Profile) ErasedMark(uid chat.UID) (m ErasedMark) {
 	return m
 }
 
-// SetErasedMark saves the mark.
+// SetErasedMark saves the log positions up to which erasures have been applied.
 func (p *Profile) SetErasedMark(m ErasedMark) error {
 	data, err := json.Marshal(m)
 	if err != nil {

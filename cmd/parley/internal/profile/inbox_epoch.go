@@ -14,11 +14,13 @@ import (
 // inboxEpoch identifies the cluster history that the inbox's cursor refers to.
 type inboxEpoch struct {
 	Epoch uint64 `json:"epoch,omitempty"` // 0 means the first epoch
-	Had   uint64 `json:"had,omitempty"`   // the cursor in the previous epoch
-	Kept  uint64 `json:"kept,omitempty"`  // the last log entry that the two epochs share
+	// Had is the number of the last event that the inbox stored before the restore.
+	Had  uint64 `json:"had,omitempty"`
+	Kept uint64 `json:"kept,omitempty"` // the last log entry that the two epochs share
 
-	Newest   int64 `json:"newest,omitempty"`    // timestamp of the newest stored message; 0 if unknown
-	HadUntil int64 `json:"had_until,omitempty"` // Newest in the previous epoch
+	Newest int64 `json:"newest,omitempty"` // timestamp of the newest stored message; 0 if unknown
+	// HadUntil is the timestamp of the newest message that the inbox stored before the restore.
+	HadUntil int64 `json:"had_until,omitempty"`
 
 	Anchor session.Anchor `json:"anchor,omitzero"` // log checksum for detecting a rollback
 }
@@ -26,8 +28,9 @@ type inboxEpoch struct {
 // CurrentEpoch returns the cursor's epoch, counting from 1.
 func (e inboxEpoch) CurrentEpoch() uint64 { return max(e.Epoch, 1) }
 
-// StoredBefore reports whether the inbox already stored an event before the restore. An earlier rollback that this
-// device missed could have reused the event's number, so only a message that is no newer than HadUntil counts.
+// StoredBefore reports whether the inbox already stored an event before the cluster was restored. An earlier rollback
+// that this device missed could have reused the event's number, so a message counts only if it is no newer than the
+// last one stored then.
 func (e inboxEpoch) StoredBefore(p *replica.Push) bool {
 	old := e.HadUntil == 0 || (p.Event.Kind == chat.MessageEvent && p.Message != nil && p.Message.Date <= e.HadUntil)
 	return p.Event.N <= e.Had && p.Event.Index <= e.Kept && old

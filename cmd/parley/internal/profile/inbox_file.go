@@ -28,11 +28,12 @@ import (
 // never acknowledged. Versions 0.1 and 0.2 treat the whole file as a tail and write no index.
 
 type inboxFile struct {
-	path   string
-	file   *os.File
-	size   int64
-	packed int64 // where the tail begins
-	shown  int   // events shown since the file was opened or rewritten
+	path string
+	file *os.File
+	size int64
+	// packed is the file offset at which the compacted sections end and the append-only tail begins.
+	packed int64
+	shown  int // events shown since the file was opened or rewritten
 }
 
 // inboxLine is one line of the file: a feed position (Base), an event, or a record that an event was shown.
@@ -40,8 +41,9 @@ type inboxLine struct {
 	Base  *inboxBase   `json:"base,omitempty"`
 	Index *inboxIndex  `json:"index,omitempty"` // only on the first line
 	Event *event.Event `json:"event,omitempty"`
-	Order uint64       `json:"order,omitempty"` // for an event in a section; see Inbox.count
-	Shown *inboxShown  `json:"shown,omitempty"`
+	// Order is the event's position in arrival order across all conversations. It is set only for events in a section.
+	Order uint64      `json:"order,omitempty"`
+	Shown *inboxShown `json:"shown,omitempty"`
 }
 
 type inboxBase struct {
@@ -51,7 +53,8 @@ type inboxBase struct {
 }
 
 type inboxIndex struct {
-	Count    uint64    `json:"count"` // see Inbox.count
+	// Count is the counter from which stored events get their Order.
+	Count    uint64    `json:"count"`
 	Sections []section `json:"sections"`
 }
 
@@ -62,7 +65,7 @@ type section struct {
 	offset  int64
 }
 
-// mayBe reports whether event.IsIn(name) could be true for an event in the section.
+// mayBe reports whether the section may contain events of the named conversation, without loading it.
 func (s *section) mayBe(name string) bool {
 	if id := chat.ParseWhere(name).ID; id != 0 {
 		return s.Members == event.MembersOf([2]chat.UID{}, id)

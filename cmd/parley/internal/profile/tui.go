@@ -16,7 +16,7 @@ import (
 // IDs may be reused after a cluster restore.
 type SavedPlace struct {
 	Name      string   `json:"name"`
-	Recipient chat.UID `json:"recipient,omitempty"` // see chat.Send.ToUID
+	Recipient chat.UID `json:"recipient,omitempty"` // ID of the DM partner or room
 	Members   int      `json:"members,omitempty"`
 	Root      uint64   `json:"root,omitempty"`
 	Draft     string   `json:"draft,omitempty"`

@@ -28,7 +28,8 @@ type UploadRecord struct {
 	Files []event.File `json:"files"`
 	Keys  []uint64     `json:"keys"` // the upload key of each file
 
-	TypedAt int64 `json:"typed_at,omitempty"` // for a scheduled message, the base of a relative time
+	// TypedAt is when a scheduled message was first typed. A relative time such as "in 1 hour" is measured from it.
+	TypedAt int64 `json:"typed_at,omitempty"`
 
 	path string
 	lock *client.FileLock
