@@ -97,8 +97,9 @@ func abbreviateNames(names []string, count int) string {
 	return strings.Join(names, ", ")
 }
 
-// ActivityNews returns a line for each reaction or pin change that other users have made since before. For another
-// user's message, it reports only the first use of each emoji, so that a large room does not flood the screen.
+// ActivityNews returns a line for each reaction or pin change that other users have made to a message since its
+// previous state. For another user's message, it reports only the first use of each emoji, so that a large room does
+// not flood the screen.
 func (p Painter) ActivityNews(e *event.Event, before chat.Activity) (lines []string) {
 	tell := func(words string) {
 		lines = append(lines, fmt.Sprintf("%s: %s message %d (%s)",
@@ -176,7 +177,7 @@ func activityFields(a *chat.Activity) (f ActivityFields) {
 	return f
 }
 
-// ActivityJSON is the JSON object for a message's activity after a change.
+// ActivityJSON is the JSON object for a message's reactions, pin and thread summary after a change.
 type ActivityJSON struct {
 	V    int    `json:"v"`
 	T    string `json:"t"` // always "activity"
@@ -186,7 +187,8 @@ type ActivityJSON struct {
 	ActivityFields
 }
 
-// ActivityObject returns the JSON object for a message's activity. e must have an Activity.
+// ActivityObject returns the JSON object for a message's reactions, pin and thread summary. The event's Activity must
+// not be nil.
 func ActivityObject(e *event.Event) ActivityJSON {
 	return ActivityJSON{1, "activity", e.Activity.Changed, format.Address(e.Peer()), e.Seq, activityFields(e.Activity)}
 }

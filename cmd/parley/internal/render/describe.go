@@ -21,8 +21,8 @@ func DetailsOf(cmd chat.Command) problem.Details {
 	return d
 }
 
-// describeCommand describes a command the way that a user would type it, and returns its error details. A command
-// without a case here is described by its Info.Name and the message that it refers to.
+// describeCommand describes a command the way that a user would type it, and returns the details for error messages
+// about it. A command without a case here is described by its generic name and the message that it refers to.
 func describeCommand(cmd chat.Command) (string, problem.Details) {
 	switch c := cmd.(type) {
 	case nil:

@@ -178,7 +178,8 @@ func (p Painter) quote(q *event.Quote) string {
 	return fmt.Sprintf(`%s: "%s"`, safe.Text(q.From), safe.Line(p.Excerpt(q.Body), maxQuoteRunes))
 }
 
-// NameIn returns the account's own spelling of its name if the reply includes it, and otherwise asked.
+// NameIn returns an account's name in its own spelling, if the server's reply includes it. Otherwise it returns the
+// name as the user typed it.
 func NameIn(asked string, r *replica.Reply) string {
 	if r.Name != "" {
 		return r.Name

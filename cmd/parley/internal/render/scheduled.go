@@ -22,10 +22,12 @@ type Scheduled struct {
 	Zone  *time.Location // the zone in which times are shown
 	Quote *event.Quote   // the message that a reminder refers to; nil if not fetched
 
-	HidesNumbers bool // omit the sequence number, because the UI shows the message itself
+	// HidesNumbers omits the sequence number of the message that a reminder refers to, because the UI shows the message
+	// itself.
+	HidesNumbers bool
 }
 
-// ScheduledOf returns the item that command c creates. files lists its attachments.
+// ScheduledOf returns the scheduled message or reminder that a Schedule command creates. files lists its attachments.
 func ScheduledOf(c chat.Schedule, id chat.ScheduledID, zone *time.Location, files []event.File) Scheduled {
 	item := chat.Scheduled{ID: id, Kind: c.Kind, State: chat.Pending, Due: c.Due, Repeat: c.Repeat,
 		To: c.To, Body: c.Body,
@@ -35,7 +37,7 @@ func ScheduledOf(c chat.Schedule, id chat.ScheduledID, zone *time.Location, file
 	return s
 }
 
-// SetFiles replaces the item's attachments.
+// SetFiles replaces the scheduled message's attachments.
 func (s *Scheduled) SetFiles(files []event.File) {
 	s.Files = nil
 	if len(files) > 0 {
@@ -48,7 +50,7 @@ func (s *Scheduled) SetFiles(files []event.File) {
 	}
 }
 
-// FileList returns the item's attachments.
+// FileList returns the scheduled message's attachments.
 func (s Scheduled) FileList() []event.File {
 	if s.Files == nil {
 		return nil
@@ -62,22 +64,23 @@ func (s Scheduled) Text() string {
 	return text
 }
 
-// Repeats reports whether the item is recurring.
+// Repeats reports whether this is a recurring reminder.
 func (s Scheduled) Repeats() bool { return s.Repeat != chat.Repeat{} }
 
-// IsOwnReminder reports whether the item is a reminder for its own author.
+// IsOwnReminder reports whether this is a reminder for its own author.
 func (s Scheduled) IsOwnReminder() bool { return s.Kind == chat.Reminder && s.To == "" }
 
-// IsOver reports whether the item is a reminder that has fired and won't fire again unless it is snoozed.
+// IsOver reports whether this is a reminder that has fired and won't fire again unless it is snoozed.
 func (s Scheduled) IsOver() bool { return s.State == chat.Reminded && s.Due == 0 }
 
-// IsStuck reports whether the item failed or was held, and needs its author's action.
+// IsStuck reports whether the scheduled message or reminder failed or was held back, and needs its author's action.
 func (s Scheduled) IsStuck() bool { return s.State == chat.Failed || s.State == chat.Held }
 
-// IsInReview reports whether the item was held after access to the account was revoked.
+// IsInReview reports whether the scheduled message or reminder was held for review after access to the account was
+// revoked.
 func (s Scheduled) IsInReview() bool { return s.State == chat.Held && s.Label == chat.ReviewLabel }
 
-// When formats the item's next due time or, if there is none, its last one.
+// When formats the next due time or, if there is none, the last one.
 func (s Scheduled) When() string {
 	t := when.Time{At: time.UnixMilli(cmp.Or(s.Due, s.LastDue)).In(s.Zone)}
 	if s.Due != 0 {
@@ -86,7 +89,7 @@ func (s Scheduled) When() string {
 	return safe.Text(t.String())
 }
 
-// What describes the item's kind and recipient.
+// What describes what was scheduled and for whom, such as "message to bob".
 func (s Scheduled) What(me string) string {
 	to := safe.Text(format.WithoutMe(s.To, me))
 	switch {
@@ -111,7 +114,7 @@ func (s Scheduled) What(me string) string {
 	return "message to " + to
 }
 
-// Why explains why the item was not sent. It returns "" unless IsStuck is true.
+// Why explains why a scheduled message or reminder was not sent. It returns "" unless it failed or was held back.
 func (s Scheduled) Why() string {
 	switch {
 	case s.IsInReview():
@@ -140,10 +143,10 @@ var (
 	}
 )
 
-// StateWord returns the name of the item's state, as used in text and JSON.
+// StateWord returns the name of the scheduling state, such as "held", as used in text and JSON.
 func (s Scheduled) StateWord() string { return cmp.Or(scheduledStates[s.State], "unknown") }
 
-// ScheduledLine formats all details of an item, including its full text.
+// ScheduledLine formats all details of a scheduled message or reminder, including its full text.
 func (p Painter) ScheduledLine(s Scheduled, state string) string {
 	line := fmt.Sprintf("%d  %s  %s  %s", s.ID, state, s.When(), s.What(p.Me))
 	if s.Quote != nil {
@@ -158,7 +161,8 @@ func (p Painter) ScheduledLine(s Scheduled, state string) string {
 	return line
 }
 
-// Brief returns a short confirmation of a change to the item, for a UI that shows the item itself elsewhere.
+// Brief returns a short confirmation of a change to a scheduled message or reminder, for a UI that shows the details
+// elsewhere.
 func (s Scheduled) Brief(state string) string {
 	switch {
 	case state != s.StateWord():
@@ -169,7 +173,7 @@ func (s Scheduled) Brief(state string) string {
 	return "Scheduled: " + s.When()
 }
 
-// ScheduledJSON is the JSON object for an item that parley later lists or changes.
+// ScheduledJSON is the JSON object for a scheduled message or reminder that "parley later" lists or changes.
 type ScheduledJSON struct {
 	V     int              `json:"v"`
 	T     string           `json:"t"` // always "scheduled"
@@ -198,7 +202,7 @@ type ScheduledJSON struct {
 	Code string `json:"code,omitempty"`
 	Why  string `json:"why,omitempty"`
 
-	Brief string `json:"-"` // see Scheduled.Brief
+	Brief string `json:"-"` // short confirmation for the terminal UI
 }
 
 type repeatJSON struct {
@@ -212,7 +216,7 @@ type repeatJSON struct {
 	Month       time.Month `json:"month,omitempty"` // set for a yearly repeat
 }
 
-// Object returns the item's JSON object with the given state.
+// Object returns the JSON object for the scheduled message or reminder, with the given state.
 func (s Scheduled) Object(state string) ScheduledJSON {
 	o := ScheduledJSON{V: 1, T: "scheduled", ID: s.ID, Kind: cmp.Or(scheduledKinds[s.Kind], "unknown"),
 		State: state, Reply: s.ReplyTo, Author: s.Author,
@@ -248,7 +252,8 @@ func (s Scheduled) Object(state string) ScheduledJSON {
 	return o
 }
 
-// aboutSchedule implements describeCommand for chat.Schedule.
+// describeSchedule describes a Schedule command the way that a user would type it, and returns the details for error
+// messages about it.
 func aboutSchedule(c chat.Schedule) (string, problem.Details) {
 	at := time.UnixMilli(c.Due).In(format.Now().Location()).Format(time.RFC3339)
 	switch {

@@ -38,13 +38,14 @@ type UnreachedFields struct {
 	UnreachedCount uint64   `json:"unreached_count,omitempty"`
 }
 
-// UnreachedOf extracts the UnreachedFields from the result of a message or edit.
+// UnreachedOf extracts, from the result of a message or edit, the members of mentioned user groups who were not
+// notified.
 func UnreachedOf(r chat.Result) UnreachedFields {
 	return UnreachedFields{commaList(r.Unreached), r.UnreachedCount}
 }
 
-// Unreached is the human-readable form of UnreachedOf. It names the conversation, because the response may arrive long
-// after the message was written.
+// Unreached returns a note that lists the members of a mentioned user group who were not notified. It names the
+// conversation, because the response may arrive long after the message was written.
 func Unreached(conversation string, r chat.Result) string {
 	place := safe.Text(conversation)
 	if !chat.IsRoom(conversation) {
