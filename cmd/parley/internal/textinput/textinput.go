@@ -11,10 +11,10 @@ import (
 // Reader reads messages, passwords and the configuration.
 type Reader = textio.Reader
 
-// NewReader is [textio.NewReader].
+// NewReader returns a Reader for the text in source.
 func NewReader(source io.Reader) *Reader { return textio.NewReader(source) }
 
-// UnixLines is [textio.UnixLines].
+// UnixLines normalises the line endings in a text. See [textio.UnixLines].
 func UnixLines(s string) string { return textio.UnixLines(s) }
 
 // Check returns an error that locates the problem if s is not valid text. what names s in the message, such as "the
