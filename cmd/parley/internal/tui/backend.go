@@ -20,7 +20,7 @@ import (
 type backend interface {
 	desktop
 
-	// These methods don't block. See linemode.Screen.
+	// These methods pass messages and commands to line mode, which executes them. They don't block.
 	Send(chat.Send) (id uint64)
 	Do(linemode.Command)
 	Answer(text string)
@@ -28,7 +28,8 @@ type backend interface {
 	IsVerb(word string) bool
 	IsMultiline(verb string) bool
 
-	// These methods block on a server or the disk, so the model calls them only asynchronously, through ask or do.
+	// These methods block on a server or the disk, so the model calls them only on another goroutine, through
+	// queryAsync or runAsync.
 	Complete(conversation, line string) []string
 	overview(staleParts) (overview, error)
 	summary(name string) (chat.Summary, error)
@@ -65,9 +66,10 @@ type Jobs struct {
 
 // Found is the result of a search.
 type Found struct {
-	Hits   []event.Event
-	Query  replica.Search // as sent, with display names resolved
-	Advice string         // how to broaden a search with no results
+	Hits []event.Event
+	// Query is the search as it was sent to the server, after display names were resolved to accounts.
+	Query  replica.Search
+	Advice string // how to broaden a search with no results
 
 	StoppedAt uint64 // where to continue a search that timed out, or 0
 	Building  bool   // the server is still building its index
@@ -81,14 +83,19 @@ type clusterBackend struct {
 	jobs Jobs
 }
 
-// overview holds fresh data for the stale parts of the conversation list.
+// listUpdate holds freshly fetched data for the parts of the conversation list that were stale.
 type overview struct {
-	conversations []chat.Summary      // an inaccessible conversation has only its ID
-	rules         cluster.NotifyRules // set if stale.choices
-	choices       attention.Choices   // set if stale.choices
-	scheduled     []chat.Scheduled    // set if stale.choices
-	scheduledErr  error               // the servers are too old to support scheduling
-	threads       []event.Event       // roots of unread threads; set if stale.threads
+	// conversations holds the refetched summaries. A conversation that the account can't access has only its ID.
+	conversations []chat.Summary
+	// rules holds the notification settings. It and the next two fields are set only if the preferences were stale.
+	rules     cluster.NotifyRules
+	choices   attention.Choices // stars, closed conversations and saved messages
+	scheduled []chat.Scheduled  // scheduled messages and reminders
+	// scheduledErr is set if the servers are too old to support scheduled messages.
+	scheduledErr error
+	// unreadThreadRoots holds the root messages of threads with unread replies. It is set only if the threads were
+	// stale.
+	threads []event.Event
 }
 
 func (b clusterBackend) overview(due staleParts) (o overview, _ error) {

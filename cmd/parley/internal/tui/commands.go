@@ -8,7 +8,7 @@ import (
 	"parley/cmd/parley/internal/linemode"
 )
 
-// command runs a line-mode verb in the active pane. An upload or scheduled message counts as the next message, so it
+// runCommand runs a slash command in the active pane. An upload or scheduled message counts as the next message, so it
 // takes over the draft's quote.
 func (m *model) command(line string) {
 	m.output = output{}
@@ -46,7 +46,7 @@ func (m *model) asDraft(text string) string {
 	return text[:i+1] + text[i:]
 }
 
-// verbBeforeLines returns the verb at the start of a multi-line text, or "".
+// verbOfMultilineText returns the name of the slash command that a multi-line text starts with, or "" if there is none.
 func (m *model) verbBeforeLines(text string) string {
 	word, _ := linemode.CutWord(text)
 	if strings.Contains(text, "\n") && strings.IndexAny(word, `\/`) == 0 && m.isCommandWord(word[1:]) {
@@ -86,26 +86,28 @@ var ircHints = map[string]string{
 
 func verbFor(word string) string { return cmp.Or(ircVerbs[word], word) }
 
-// isCommandWord reports whether typedCommand recognises word.
+// isCommandWord reports whether word names a slash command, an IRC-style alias of one, or an IRC command that has a
+// hint.
 func (m *model) isCommandWord(word string) bool {
 	return word == "query" || ircHints[word] != "" || m.backend.IsVerb(verbFor(word))
 }
 
-// typedCommand runs the command in a draft. An unknown command stays in the draft, because it may be text such as "/tmp
-// is full".
+// runDraftCommand runs the slash command in a draft. An unknown command stays in the draft, because it may be text such
+// as "/tmp is full".
 func (m *model) typedCommand(d *draft) {
 	line := d.Text()
 	word, rest := linemode.CutWord(line[1:])
 	mark := line[:1]
 	verb := verbFor(word)
 	if !m.isCommandWord(word) {
-		m.command(line) // line mode suggests a similar verb
+		// Run the unknown command anyway, so that line mode reports it and suggests a similar one.
+		m.command(line)
 		return
 	}
 	name := format.Bare(strings.TrimSpace(rest))
 	hasList := word == "later" || word == "remind"
 	wantsList := (hasList && name == "list") || (word == "later" && name == "")
-	// Times are often rejected, so restore the draft on failure.
+	// The time in a /schedule or /remind command is easy to mistype, so restore the draft if the command fails.
 	if (word == "schedule" || word == "remind") && !wantsList {
 		m.commandFromDraft(m.active, "/"+line[1:])
 		return

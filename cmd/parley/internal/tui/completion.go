@@ -21,7 +21,8 @@ type completion struct {
 	tabPressed bool // Tab was pressed, possibly before words arrived
 }
 
-// completing returns the focused field, or nil, and the verb to prepend to its text for line mode's completer.
+// completionTarget returns the focused text field that Tab completes, or nil. For a dialog, it also returns the command
+// to prepend to the text, which tells line mode's completer what kind of word to expect.
 func (m *model) completing() (_ *editor.Field, verb string) {
 	switch d := m.dialog(); {
 	case d != nil && d.completesAs != "":
@@ -32,7 +33,8 @@ func (m *model) completing() (_ *editor.Field, verb string) {
 	return nil, ""
 }
 
-// suggest requests completions as soon as a sigil such as @ shows what kind of word is being typed, or Tab is pressed.
+// requestCompletions fetches completions as soon as a sigil such as @ shows what kind of word is being typed, or Tab is
+// pressed.
 func (m *model) suggest() {
 	c := &m.completion
 	f, verb := m.completing()
@@ -50,7 +52,8 @@ func (m *model) suggest() {
 		return
 	}
 	c.requested = true
-	if word == "@" || word == "＠" { // new accounts don't produce events
+	// Reload the directory of users, because the event feed does not announce new accounts.
+	if word == "@" || word == "＠" {
 		m.loadDirectory(func() {})
 	}
 	in := m.main.in.Name

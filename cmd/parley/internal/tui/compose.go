@@ -25,9 +25,11 @@ import (
 // draft is the unsent input for a conversation or thread.
 type draft struct {
 	editor.Field
-	target  *event.Event // the message being quoted or, if editing, replaced
+	// target is the message that the draft quotes or, if editing is true, the message being edited.
+	target  *event.Event
 	editing bool
-	stashed string // the draft text saved during an edit
+	// textBeforeEdit holds the draft's own text while the user edits an earlier message.
+	stashed string
 
 	dropped []droppedFiles // files whose paths were pasted
 
@@ -36,16 +38,17 @@ type draft struct {
 
 const maxInputHistory = 100
 
-// remember adds the current text to the input history.
+// addToHistory adds the draft's current text to the input history.
 func (d *draft) remember() {
 	others := slices.DeleteFunc(d.inputHistory, func(text string) bool { return text == d.Text() })
 	d.inputHistory = slices.Insert(others[:min(len(others), maxInputHistory-1)], 0, d.Text())
 }
 
-// recalled returns how many steps back the current text is in the input history, or 0 if it is new.
+// historyDepth returns how many steps back the current text is in the input history, or 0 if it is new.
 func (d *draft) recalled() int { return slices.Index(d.inputHistory, d.Text()) + 1 }
 
-// recall moves back through the input history, or forward towards an empty field. It never replaces new text.
+// stepThroughHistory moves back through the input history, or forward towards an empty field. It never replaces new
+// text.
 func (d *draft) recall(steps int) {
 	switch to := d.recalled() + steps; {
 	case d.recalled() == 0 && d.Text() != "", to > len(d.inputHistory):
@@ -120,7 +123,8 @@ func (m *model) sendText(p *pane, text string) {
 	}
 }
 
-// rejectText is like fail, for an error about a message's text.
+// rejectText shows an error about a message's text. If the text is too large, the error includes its size and suggests
+// sending it as a file.
 func (m *model) rejectText(text string, err error) {
 	if problem.HasCode(err, string(chat.TooLarge)) {
 		err = linemode.TooLarge(text)
@@ -133,7 +137,8 @@ func (c *conversation) canJoin() bool {
 	return chat.IsRoom(c.Name) && !c.Member && isOpenToAll
 }
 
-// confirmPartner asks for confirmation before the first message to an account that has reused a deleted account's name.
+// confirmReusedName asks for confirmation before the first message to an account that has reused a deleted account's
+// name.
 func (m *model) confirmPartner(yes func()) {
 	c := m.main.in
 	if c.namesake == 0 || c.namesakeOK {
@@ -146,8 +151,8 @@ func (m *model) confirmPartner(yes func()) {
 	})
 }
 
-// confirmReach asks for confirmation before a message notifies many members of a large room, or a user group that the
-// sender may not intend.
+// confirmMassMention asks for confirmation before a message notifies many members of a large room, or a user group that
+// the sender may not intend.
 func (m *model) confirmReach(c *conversation, text string, yes func()) {
 	question := ""
 	if cluster.MayMention(text) {
@@ -195,8 +200,10 @@ func (m *model) warnUnreachable(to, body string) {
 // outgoingMessage is a message sent from this device that is not yet in its pane's history.
 type outgoingMessage struct {
 	chat.Send
-	id    uint64
-	from  place  // where it was typed; zero if sent by a verb or an earlier process
+	id uint64
+	// from is the conversation or thread in which the message was typed. It is zero if a slash command or an earlier
+	// process sent the message.
+	from  place
 	after uint64 // the conversation's last sequence number when it was sent
 	seq   uint64 // 0 until acknowledged
 

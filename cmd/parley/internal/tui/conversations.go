@@ -18,22 +18,31 @@ import (
 // message gives it an ID.
 type conversation struct {
 	chat.Summary
-	label          string   // sanitised display name
-	namesake       int64    // see cluster.Person.Namesake
-	namesakeOK     bool     // the user confirmed messaging a reused name
-	savedRecipient chat.UID // recipient saved by the last run; 0 once the list has loaded
+	label string // sanitised display name
+	// nameReusedSince is the deletion time of an earlier account with the same name as this DM's partner, or 0 if there
+	// is none.
+	namesake int64
+	// reusedNameConfirmed is set once the user has confirmed that they want to message the new account with that name.
+	namesakeOK bool
+	// savedRecipient is the ID of the partner or room, as saved by the previous run. It is used until the conversation
+	// list has loaded, and is then reset to 0.
+	savedRecipient chat.UID
 
-	sign      attention.Sign // unread badge, set by recount
-	section   int            // index into attention.Choices.Sections, set by recount
-	accepted  bool           // the user has seen that they were added
-	accessErr error          // why the account can no longer read it, or nil
+	// Indicator describes what is unread in the conversation, for its sidebar badge. It is set by recountUnread.
+	sign attention.Sign
+	// section is the index of the sidebar section that lists the conversation. It is set by recountUnread.
+	section int
+	// addedBadgeCleared is set once the user has opened a room that they were added to.
+	accepted  bool
+	accessErr error // why the account can no longer read it, or nil
 }
 
-// unread counts the messages after the read mark, whether or not they need attention. It excludes replies that appear
-// only in threads.
+// unreadCount counts the messages after the read marker, whether or not they need attention. It excludes replies that
+// appear only in threads.
 func (c *conversation) unread() uint64 { return c.Unread - min(c.Unread, c.UnreadReplies) }
 
-// recipient returns the value for chat.Send.ToUID.
+// recipient returns the ID of the DM partner, room or group DM. It is sent with each message, so that the message can't
+// reach a different account or room that has taken the name.
 func (c *conversation) recipient() chat.UID {
 	if format.HasMembers(c.Name) {
 		return cmp.Or(chat.UID(c.ID), c.savedRecipient)
@@ -53,9 +62,12 @@ type conversationList struct {
 	stale    staleParts
 	requests throttle
 
-	headings      []heading              // from the last layout
+	// headings holds the position of each sidebar section's heading in the last layout.
+	headings      []heading
 	scrollOffsets map[chat.SectionID]int // index of the first visible conversation per section
-	scrolledIn    *conversation          // the open conversation when the list was last scrolled
+	// openWhenScrolled is the conversation that was open when the user last scrolled the sidebar. While it stays open,
+	// the sidebar does not scroll back to it.
+	scrolledIn *conversation
 }
 
 // staleParts records which parts of the conversation list must be refetched.
@@ -148,7 +160,7 @@ func (m *model) applySummaries(list []chat.Summary, all bool) {
 	m.merge(slices.DeleteFunc(list, func(s chat.Summary) bool { return s.Name == "" })...)
 }
 
-// merge adds or updates conversations from summaries, and returns the conversation for the last summary.
+// mergeSummaries adds or updates conversations from summaries, and returns the conversation for the last summary.
 func (m *model) merge(summaries ...chat.Summary) (c *conversation) {
 	l := &m.list
 	byID := make(map[chat.ConversationID]*conversation, len(l.all))

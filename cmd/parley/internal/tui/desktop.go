@@ -28,8 +28,8 @@ type desktop interface {
 	// These methods return promptly.
 	Withdraw(c chat.Send, later int)
 	areFiles(paths []string) bool
-	// runEditor hands the terminal to the user's editor. If parley exits in the meantime, the next run appends the
-	// editor's saved text to at.Draft.
+	// runEditor hands the terminal to the user's external editor. If parley exits in the meantime, the next run appends
+	// the editor's saved text to the draft.
 	runEditor(at profile.SavedPlace, text string, done func(profile.Edited, error) tea.Msg) tea.Cmd
 
 	// These methods block.
@@ -50,7 +50,8 @@ func (b clusterBackend) runEditor(at profile.SavedPlace, text string, done func(
 	cmd := exec.CommandContext(b.ctx, words[0], append(words[1:], e.Path())...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // let the editor restore the terminal
 	cmd.WaitDelay = time.Second
-	cmd.Stdin = b.Session.Stdin // a pasteInput would reach the editor as a pipe
+	// Pass the real terminal, because the UI's paste-detecting wrapper would reach the editor as a pipe.
+	cmd.Stdin = b.Session.Stdin
 	return tea.ExecProcess(cmd, func(failed error) tea.Msg {
 		wasKilled := b.ctx.Err() != nil || (cmd.ProcessState != nil && !cmd.ProcessState.Exited())
 		err := e.Read(wasKilled)

@@ -25,19 +25,25 @@ type dialog struct {
 
 	enterLabel string // label for Enter, where "ok" would mislead
 
-	typingAccepts bool // typing chooses the first item and continues in the draft
+	// typingAccepts makes any typed text choose the first item, close the dialog and continue in the draft.
+	typingAccepts bool
 
 	height int // rows reserved for items, to keep the layout stable
 	items  []item
 	chosen int
 
-	filter      func(text string) []item // returns the items for the typed text; may be nil
-	onEnter     func(text string)        // called for Enter without items, or for y; may be nil
-	onCancel    func()                   // may be nil
-	completesAs string                   // the verb whose arguments Tab completes
+	filter func(text string) []item // returns the items for the typed text; may be nil
+	// onEnter is called when the user presses Enter in a dialog without items, or confirms a yes/no question. It may be
+	// nil.
+	onEnter  func(text string)
+	onCancel func() // may be nil
+	// completesAs is a slash command. If it is set, Tab completes the field as if it held that command's arguments.
+	completesAs string
 
-	messageIDs  []event.MessageID // in a list of messages, the message for each item
-	pendingHits *hits             // the latest list request; other responses are dropped
+	messageIDs []event.MessageID // in a list of messages, the message for each item
+	// pendingHits identifies the dialog's latest request for a list of messages. Responses to earlier requests are
+	// dropped.
+	pendingHits *hits
 }
 
 type dialogKind uint8
@@ -49,7 +55,7 @@ const (
 	confirmDialog
 )
 
-// item is a row of a list.
+// item is a selectable row of a list dialog or of the sidebar.
 type item struct {
 	left, right string
 	choose      func()
@@ -145,7 +151,7 @@ type renderedBox struct {
 	firstItem int
 }
 
-// drawHeader draws at most height rows, of which the last is empty.
+// drawHeader draws the lines above a list dialog's items, followed by a blank row, in at most height rows.
 func (m *model) drawHeader(d *dialog, width, height int) (rows []string) {
 	if len(d.header) == 0 || height < 2 {
 		return nil
@@ -160,7 +166,7 @@ func (m *model) moveInDialog(step int) {
 	m.ruler.moveInField(&m.dialog().field, m.width-m.layout.sidebar-2*boxMargin-2, step)
 }
 
-// drawDialog draws at most height rows.
+// drawDialog renders a dialog as a box of at most height rows.
 func (m *model) drawDialog(d *dialog, width, height int) (s renderedBox) {
 	inner := width - 2*boxMargin
 	var lines []string

@@ -73,7 +73,8 @@ func (f droppedFiles) label() string {
 	return oneLine(filepath.Base(f.paths[0]))
 }
 
-// droppedIn returns the files dropped into a draft and the remaining text. It returns none for a command or an edit.
+// pastedFilesIn returns the files whose paths were pasted into a draft, and the remaining text. It returns none for a
+// command or an edit.
 func (m *model) droppedIn(d *draft) (all droppedFiles, caption string) {
 	word, _ := linemode.CutWord(d.Text())
 	if d.editing || (strings.IndexAny(word, `\/`) == 0 && m.backend.IsVerb(cmp.Or(ircVerbs[word[1:]], word[1:]))) {
@@ -89,7 +90,8 @@ func (m *model) droppedIn(d *draft) (all droppedFiles, caption string) {
 	return all, strings.TrimSpace(caption)
 }
 
-// filesOf is like droppedIn, but also detects paths that the terminal typed instead of pasting.
+// filesInDraft returns the files dropped into a draft and the remaining text, whether the terminal pasted their paths
+// or typed them.
 func (m *model) filesOf(d *draft) (_ droppedFiles, caption string) {
 	if whole := m.filesNamedBy(d.Text()); whole.paths != nil && !d.editing {
 		return whole, ""

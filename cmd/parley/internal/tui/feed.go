@@ -27,7 +27,7 @@ func (m *model) panes() []*pane {
 	return append([]*pane{m.thread}, m.recent...)
 }
 
-// inPanes calls do for the panes of a conversation.
+// forEachPaneOf calls do for every cached pane of a conversation, including its open thread.
 func (m *model) inPanes(id chat.ConversationID, do func(*pane)) {
 	for _, p := range m.panes() {
 		if p.in.ID == id {
@@ -114,7 +114,9 @@ func (m *model) applyLiveUpdate(push replica.Push) {
 	case push.Erased:
 		m.applyErasure()
 		m.reloadAll()
-	case push.Read != nil && push.Read.ID == 0: // sent after switching servers
+	case push.Read != nil && push.Read.ID == 0:
+		// A read marker update without a conversation is sent after switching servers, when changes may have been
+		// missed.
 		m.reloadAll()
 	case push.Read != nil:
 		m.list.stale.add(push.Read.ID)
@@ -157,8 +159,8 @@ func (m *model) refreshPreview() {
 	m.inPanes(c.ID, (*pane).reload)
 }
 
-// restored discards all state that depends on IDs or sequence numbers after a restore. Conversations are matched again
-// by name.
+// resetAfterRestore discards all state that depends on IDs or sequence numbers, after the cluster was restored from a
+// backup. Conversations are matched again by name.
 func (m *model) restored() {
 	m.restoreEpoch++
 	interrupted := m.active.root != 0 || m.draft().target != nil || len(m.dialogs) > 0

@@ -15,7 +15,8 @@ import (
 // fieldRow is one wrapped row of a field, as a byte range of its text.
 type fieldRow struct{ begin, end int }
 
-// nextTyped is like next, for typed or pasted text that has not been sanitised.
+// nextTyped measures the first character of typed or pasted text, which has not been sanitised. An unsafe character is
+// shown as an escape.
 func (r ruler) nextTyped(text string) (shown string, size, width int) {
 	if c, size := utf8.DecodeRuneInString(text); c != '\t' && !safe.Harmless(c) {
 		return safe.Escape(c), size, len(safe.Escape(c))

@@ -138,11 +138,12 @@ func (m *model) askForSearch() {
 	}
 }
 
-// search starts a search, or continues it if h stopped early.
+// search starts a message search, or continues one that timed out.
 func (m *model) search(d *dialog, h hits) {
 	m.loadMessageList(d, &h, "No results.", func() ([]event.Event, error) {
 		found, err := m.backend.search(h.typed, h.stoppedAt)
-		if err == nil { // no race: the model reads h only after this returns
+		// There is no data race, because the model reads the result list only after this function returns.
+		if err == nil {
 			h.query = found.Query
 			h.advice = found.Advice
 			h.stoppedAt = found.StoppedAt
@@ -223,7 +224,7 @@ const (
 	hitMargins    = 38 // approximate width of a row excluding the excerpt
 )
 
-// listHits appends rows to the results in h. It selects the last opened result, if that is among them.
+// listHits appends rows to a result list and its dialog. It selects the last opened result, if that is among them.
 func (m *model) listHits(d *dialog, h *hits, rows []hitRow) {
 	d.items = d.items[:len(h.list)]
 	d.messageIDs = d.messageIDs[:len(h.list)]

@@ -24,14 +24,18 @@ import (
 )
 
 const (
-	maxOriginals   = 3 // per message
-	forwardDepth   = 2 // includes a forward of a forward
+	maxOriginals = 3 // linked messages shown below one message
+	// forwardDepth is how many levels of linked messages are shown, so a forward of a forward is included.
+	forwardDepth   = 2
 	originalsBatch = 16
-	originalsPoll  = 15 * time.Second // rooms that the user hasn't joined send no events
-	originalBar    = "┃ "
+	// originalsPoll is how often linked messages are refetched from rooms that the user hasn't joined, which send no
+	// events.
+	originalsPoll = 15 * time.Second
+	originalBar   = "┃ "
 )
 
-// forwards caches the originals shown in the panes. Drawing adds the ones it needs, and loadOriginals fetches them.
+// linkedMessageCache caches the messages that are shown in place of links (the originals of forwards). Drawing adds the
+// ones it needs, and loadOriginals fetches them.
 type forwards struct {
 	site      *site // nil until fetched
 	siteStale bool
@@ -40,7 +44,7 @@ type forwards struct {
 	polledAt  time.Time
 }
 
-// original is a message that a link refers to.
+// linkedMessage is a cached copy of a message that a link refers to.
 type original struct {
 	event.Event      // zero if inaccessible or not yet fetched
 	fetched     bool // a server has responded
@@ -49,9 +53,10 @@ type original struct {
 	drawn      bool // drawn since the last redrawOriginals
 }
 
-// site holds what is needed to recognise links to this cluster.
+// clusterAddress holds what is needed to recognise links to messages in this cluster.
 type site struct {
-	id         string   // see client.Client.OriginID
+	// id is the cluster ID that links to messages carry a prefix of. See client.Client.OriginID.
+	id         string
 	webAppURLs []string // as reported by the servers
 }
 
@@ -103,7 +108,7 @@ func (s *site) messageAt(url string) (id event.MessageID, ok bool) {
 	return id, slices.ContainsFunc(s.webAppURLs, func(page string) bool { return originOf(page) == originOf(parts[1]) })
 }
 
-// reference is a link to a message.
+// messageReference is a link to a message, found in the text of another message.
 type reference struct {
 	to      event.MessageID
 	forward string // the link's text, if it is alone on its line
@@ -133,7 +138,8 @@ func (s *site) referencesIn(text string) (list []reference) {
 	return list[:min(len(list), maxOriginals)]
 }
 
-// references returns the messages that e links to, or nil until the site has been fetched.
+// references returns the messages that an event's text links to. It returns nil until this cluster's ID and web
+// addresses have been fetched.
 func (f *forwards) references(e *event.Event) []reference {
 	if f.site == nil || !mayLinkToMessage(e) {
 		return nil
@@ -211,8 +217,8 @@ func describeLocation(e *event.Event) string {
 	return where
 }
 
-// redrawOriginals invalidates the rendering of all messages with links. Originals that are not drawn again are then
-// evicted.
+// redrawOriginals invalidates the rendering of all messages that link to other messages. Linked messages that are not
+// drawn again are then evicted from the cache.
 func (m *model) redrawOriginals() {
 	for _, o := range m.forwards.originals {
 		o.drawn = false
@@ -226,7 +232,8 @@ func (m *model) redrawOriginals() {
 	}
 }
 
-// loadOriginals evicts unused originals and fetches stale ones. Call it after laying out the panes.
+// loadOriginals evicts the linked messages that are no longer drawn, and fetches stale ones. Call it after laying out
+// the panes.
 func (m *model) loadOriginals() {
 	f := &m.forwards
 	maps.DeleteFunc(f.originals, func(_ event.MessageID, o *original) bool { return !o.drawn })
@@ -275,8 +282,8 @@ func (m *model) loadSite() {
 	})
 }
 
-// followOriginals updates the cache from backend messages, so that no original stays visible after an edit, an erasure
-// or a loss of access.
+// followOriginals updates the cache of linked messages from backend events, so that no forwarded text stays visible
+// after an edit, an erasure or a loss of access.
 func (m *model) followOriginals(msg tea.Msg) {
 	f := &m.forwards
 	if f.originals == nil {
@@ -330,8 +337,8 @@ func (m *model) applyToOriginals(e event.Event) {
 	}
 }
 
-// invalidateOriginals marks the matching originals for refetching. If keep is set, their text stays visible until the
-// response arrives.
+// invalidateOriginals marks the matching linked messages for refetching. If keep is set, their text stays visible until
+// the response arrives.
 func (m *model) invalidateOriginals(keep bool, isStale func(event.MessageID, *original) bool) {
 	changed := false
 	for id, o := range m.forwards.originals {
@@ -349,7 +356,7 @@ func (m *model) invalidateOriginals(keep bool, isStale func(event.MessageID, *or
 	}
 }
 
-// originalsOf returns the originals shown below a message, recursively up to depth.
+// originalsOf returns the linked (forwarded) messages that are shown below a message, recursively up to depth.
 func (m *model) originalsOf(e *event.Event, depth int) (list []event.Event) {
 	for _, r := range m.forwards.references(e) {
 		if o := m.forwards.originals[r.to]; depth > 0 && o != nil && o.Seq != 0 {
@@ -360,7 +367,8 @@ func (m *model) originalsOf(e *event.Event, depth int) (list []event.Event) {
 	return list
 }
 
-// originalItems returns list items for going to a message's originals and for opening their attachments and links.
+// originalItems returns list items for going to the messages that a message forwards, and for opening their attachments
+// and links.
 func (m *model) originalItems(e *event.Event) (items []item) {
 	for _, o := range m.originalsOf(e, forwardDepth) {
 		label := "message from " + oneLine(o.Author()) + " " + describeLocation(&o)
@@ -376,7 +384,8 @@ func (m *model) originalItems(e *event.Event) (items []item) {
 	return items
 }
 
-// filesToSave returns one list item for the message, and one for each of its originals, if they have attachments.
+// filesToSave returns one list item for the message, and one for each message that it forwards, if they have
+// attachments.
 func (m *model) filesToSave(e *event.Event) (items []item) {
 	if hasFiles(e) {
 		own := *e

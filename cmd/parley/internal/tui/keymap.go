@@ -17,7 +17,8 @@ type keymap struct {
 type binding struct {
 	action
 	bound []string
-	// added lists the keys in bound that are not defaults. They take precedence over other actions' defaults.
+	// customKeys lists the bound keys that are not this action's defaults. They take precedence over other actions'
+	// defaults.
 	added []string
 	line  int // line in the key bindings file, or 0 for the defaults
 }

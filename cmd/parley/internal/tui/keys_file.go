@@ -144,8 +144,9 @@ func (earlier bindings) checkConflicts(b *binding) error {
 	return nil
 }
 
-// displaces reports whether binding key to b removes it from other. An action with a wider scope keeps its default key
-// in the remaining contexts: with "reply = ctrl+k", that key is still go-to in the draft field.
+// displaces reports whether binding a key to this action removes the key from the other action. An action with a wider
+// scope keeps its default key in the remaining contexts: with "reply = ctrl+k", that key is still go-to in the draft
+// field.
 func (b *binding) displaces(key string, other *binding) bool {
 	isNarrower := b.scopes&^other.scopes == 0 && b.scopes != other.scopes
 	keepsDefault := isNarrower && !slices.Contains(other.added, key)

@@ -23,28 +23,31 @@ import (
 // This file implements the UI for scheduled messages and reminders. Its dialogs collect the input, and verbs make the
 // changes.
 
-// scheduledState holds the account's scheduled items and the state of their dialogs.
+// scheduledState holds the account's scheduled messages and reminders, and the state of their dialogs.
 type scheduledState struct {
-	items         []chat.Scheduled
-	failure       error // set if the servers are too old to support scheduling
-	list          *dialog
-	roomReminders []chat.Scheduled // see loadRoomReminders
+	items   []chat.Scheduled
+	failure error // set if the servers are too old to support scheduling
+	list    *dialog
+	// roomReminders holds other users' recurring reminders in the rooms that this account manages.
+	roomReminders []chat.Scheduled
 
-	zone        func() (*time.Location, error) // the local time zone, or UTC on error
-	displayZone *time.Location                 // result of zone when the list was fetched; nil until then
+	zone func() (*time.Location, error) // the local time zone, or UTC on error
+	// displayZone is the local time zone at the time the list was fetched. It is nil until then.
+	displayZone *time.Location
 	// restoreText maps a running command line to the function that restores its text if it fails.
 	restoreText map[string]func()
 }
 
-// listed returns the rows of the list.
+// listed returns the entries of the "Later" dialog: the account's own scheduled messages and reminders, followed by
+// other users' room reminders.
 func (l *scheduledState) listed() []chat.Scheduled { return slices.Concat(l.items, l.roomReminders) }
 
 func (m *model) scheduled(item chat.Scheduled) render.Scheduled {
 	return render.Scheduled{Scheduled: item, Zone: m.later.displayZone, HidesNumbers: true}
 }
 
-// applyScheduled stores the fetched items. If the list is open, the selection stays on the same item, because the user
-// may be about to press Enter.
+// applyScheduled stores the fetched scheduled messages and reminders. If their list is open, the selection stays on the
+// same entry, because the user may be about to press Enter.
 func (m *model) applyScheduled(items []chat.Scheduled, failure error) {
 	l := &m.later
 	before := l.listed()
@@ -62,8 +65,8 @@ func (m *model) applyScheduled(items []chat.Scheduled, failure error) {
 	m.fillLater(d)
 }
 
-// commandWithText is like command, for a line with text that is stored nowhere else. giveBack is called to restore the
-// text if the command fails.
+// commandWithText runs a slash command that contains text which is stored nowhere else. giveBack is called to restore
+// the text if the command fails.
 func (m *model) commandWithText(c linemode.Command, giveBack func()) {
 	m.output = output{}
 	m.later.restoreText[c.Line] = giveBack
@@ -123,7 +126,7 @@ func (m *model) askWhenToSend(p *pane, then func(at string)) {
 	m.askForTime(title, timesToSend, chat.Scheduled{}, then)
 }
 
-// asksForFile reports whether the "send a file" dialog is open and has input.
+// hasFileDialogInput reports whether the "send a file" dialog is open and has input.
 func (m *model) asksForFile() bool {
 	return m.dialog().completesAs == uploadVerb && strings.TrimSpace(m.dialog().field.Text()) != ""
 }
@@ -181,8 +184,8 @@ func (m *model) deliveredReminder(id event.MessageID) (_ chat.Scheduled, found b
 	return chat.Scheduled{}, false
 }
 
-// remindOf sets a reminder about a message. If the message is itself a delivered reminder, it offers that reminder's
-// actions instead.
+// askForReminder sets a reminder about a message. If the message is itself a delivered reminder, it offers that
+// reminder's actions instead.
 func (m *model) remindOf(e event.Event) {
 	m.active.selected = 0
 	if item, found := m.deliveredReminder(idOf(&e)); found {
@@ -207,7 +210,8 @@ func (m *model) remindersAbout(id event.MessageID) (lines []string) {
 	return lines
 }
 
-// isScheduledFor reports whether an item will be sent to a place. A conversation includes its threads.
+// isScheduledFor reports whether a scheduled message will be sent to the given conversation or thread. A conversation
+// includes its threads.
 func isScheduledFor(item chat.Scheduled, at place) bool {
 	sameKind := format.HasMembers(item.To) == format.HasMembers(at.in.Name)
 	isThere := item.To != "" && sameKind && item.ToUID == at.in.recipient()
@@ -217,7 +221,7 @@ func isScheduledFor(item chat.Scheduled, at place) bool {
 	return isThere && (at.root == 0 || (item.Placement != chat.InConversation && item.ReplyTo == at.root))
 }
 
-// scheduledBelow returns the indicator shown below a pane for its scheduled items, or "" if there are none.
+// scheduledIndicator returns the label shown below a pane that counts its scheduled messages, or "" if there are none.
 func (m *model) scheduledBelow(p *pane) string {
 	waiting := count(m.later.items, func(item chat.Scheduled) bool {
 		return isScheduledFor(item, p.place) && item.State == chat.Pending
@@ -235,8 +239,8 @@ func (m *model) scheduledBelow(p *pane) string {
 	return ""
 }
 
-// laterEntry returns the sidebar's "Later" row, if there are any items. It counts the items that need attention, or all
-// items if none do.
+// scheduledSidebarEntry returns the sidebar's "Later" row, if there are scheduled messages or reminders. It counts
+// those that need attention, or all of them if none do.
 func (m *model) laterEntry() []item {
 	needsAnswer := func(item chat.Scheduled) bool { return item.State == chat.Reminded || m.scheduled(item).IsStuck() }
 	switch n := count(m.later.items, needsAnswer); {
@@ -281,7 +285,8 @@ func (m *model) fillLater(d *dialog) {
 	}
 }
 
-// offerActions shows an item's details and available actions. The first action never discards or sends anything.
+// offerScheduledActions shows the details of a scheduled message or reminder and the available actions. The first
+// action never discards or sends anything.
 func (m *model) offerActions(one chat.Scheduled) {
 	if one.Author != "" {
 		m.offerRoomActions(one)

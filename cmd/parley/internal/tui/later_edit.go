@@ -12,8 +12,8 @@ import (
 	"parley/core/replica"
 )
 
-// askForText prompts for an item's new text, or for the text with which to take over another user's reminder. If the
-// change is rejected, it reopens the prompt so that the text is not lost.
+// askForText prompts for the new text of a scheduled message or reminder, or for the text with which to take over
+// another user's reminder. If the change is rejected, it reopens the prompt so that the text is not lost.
 func (m *model) askForText(one chat.Scheduled, text string) {
 	const rows = 5
 	d := &dialog{title: "New text", fieldRows: rows, enterLabel: "save"}
@@ -34,8 +34,8 @@ func (m *model) askForText(one chat.Scheduled, text string) {
 	m.push(d)
 }
 
-// offerToEditSent looks for the message of an item that may have been sent while its text was being edited. If the
-// message exists, the open dialog edits that instead.
+// offerToEditSent checks whether a scheduled message was sent while the user was editing its text. If so, the open
+// dialog edits the sent message instead.
 func (m *model) offerToEditSent(one chat.Scheduled, d *dialog) {
 	const latest = 200
 	if one.To == "" || m.scheduled(one).Repeats() {

@@ -17,8 +17,9 @@ var (
 	timesToRemind = []string{"in 20 minutes", "in 1 hour", "in 3 hours", "tomorrow 9:00", "next week"}
 )
 
-// askForTime prompts for a time and previews the parsed result while the user types. The parameter of is the item being
-// scheduled, and only its Kind and Repeat are used. then receives the chosen time as a TIME argument (see timeItem).
+// askForTime prompts for the time of a scheduled message or reminder, and previews the parsed result while the user
+// types. Only the Kind and Repeat fields of the item are used. The callback receives the chosen time in the form that
+// slash commands accept.
 func (m *model) askForTime(title string, offers []string, of chat.Scheduled, then func(at string)) {
 	_, noZone := m.later.zone()
 	m.fail(noZone)

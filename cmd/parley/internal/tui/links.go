@@ -146,7 +146,7 @@ func distinct(links []link) []link {
 func hasLinks(e *event.Event) bool        { return len(linksOf(e)) > 0 }
 func hasLinksOrFiles(e *event.Event) bool { return hasFiles(e) || hasLinks(e) }
 
-// offer runs the only item, or lets the user choose if there are several.
+// runOrChoose runs the action of the only list item, or lets the user choose if there are several.
 func (m *model) offer(title string, items []item) {
 	if len(items) == 1 {
 		items[0].choose()
@@ -215,7 +215,7 @@ func (m *model) showLinks() {
 	m.choose("Links", items)
 }
 
-// copy sets the clipboard through the terminal, so it also works over SSH.
+// copyToClipboard sets the clipboard through the terminal, so it also works over SSH.
 func (m *model) copy(text string) {
 	m.cmds = append(m.cmds, tea.SetClipboard(text))
 	m.flash("Copied, if your terminal supports it.")

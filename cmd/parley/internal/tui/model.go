@@ -55,11 +55,13 @@ type model struct {
 
 	dialogs []*dialog // a stack; the last dialog is shown and has focus
 	output  output
-	hits    *hits // nil until a result is opened
-	state   linemode.State
+	// lastResults is the search or message list from which the user last opened a result. It is nil until then.
+	hits  *hits
+	state linemode.State
 
 	printedMessages []event.MessageID // messages whose text appears in output
-	previewedAt     time.Time         // see refreshPreview
+	// previewedAt is when the open room was last polled, which is needed if the account hasn't joined it.
+	previewedAt time.Time
 }
 
 // tick is the Bubble Tea message sent once per second.
@@ -84,8 +86,8 @@ func newModel(b backend, me, first string, now time.Time) *model {
 	return m
 }
 
-// ask runs request on another goroutine, where it must not access the model. then runs in a later Update, unless the
-// cluster was restored in the meantime.
+// queryAsync runs request on another goroutine, where it must not access the model. The callback receives the result in
+// a later Update, unless the cluster was restored in the meantime.
 func ask[T any](m *model, request func() (T, error), then func(T, error)) {
 	history := m.restoreEpoch
 	m.cmds = append(m.cmds, func() tea.Msg {
@@ -98,7 +100,8 @@ func ask[T any](m *model, request func() (T, error), then func(T, error)) {
 	})
 }
 
-// do is like ask, for a command. Its outcome is delivered even after a restore.
+// runAsync runs a state-changing request on another goroutine. Unlike with queryAsync, the callback receives the
+// outcome even if the cluster was restored in the meantime.
 func (m *model) do(request func() error, then func(error)) {
 	m.cmds = append(m.cmds, func() tea.Msg {
 		err := request()
@@ -126,7 +129,8 @@ func (m *model) fromTerminal(msg tea.Msg) {
 	case tea.WindowSizeMsg:
 		m.width, m.height = msg.Width, msg.Height
 	case tea.ModeReportMsg:
-		// Bubble Tea enables the mode on the same responses.
+		// The terminal supports grapheme clusters. Bubble Tea enables that mode on the same responses, so measure text
+		// accordingly.
 		if msg.Mode == ansi.ModeUnicodeCore && (msg.Value.IsSet() || msg.Value == ansi.ModeReset) {
 			m.ruler = ruler{ansi.GraphemeWidth}
 		}

@@ -13,10 +13,12 @@ import (
 // output holds the text that commands have printed. It never takes focus from the draft, because it can appear at any
 // time.
 type output struct {
-	lines     []string
-	transient bool // a single line shown temporarily in the status line
+	lines []string
+	// transient is true if the output is a single line that is shown temporarily in the status line.
+	transient bool
 	since     time.Time
-	isHelp    bool // q also closes it, as in a pager
+	// isHelp is true if the output is the help text, which q also closes, as in a pager.
+	isHelp bool
 
 	rows   []string // lines wrapped to width
 	width  int
@@ -44,7 +46,7 @@ func (m *model) flash(line string) {
 	m.output.since = m.now
 }
 
-// fail prints err, if it is not nil.
+// showError prints an error and its hint in the output box. It does nothing if err is nil.
 func (m *model) fail(err error) {
 	if err != nil {
 		p := problem.From(err)
@@ -104,7 +106,7 @@ func (m *model) showVerbPrompt(p linemode.Printed) {
 	m.push(d)
 }
 
-// drawOutput draws at most height rows.
+// drawOutput renders the box with command output in at most height rows.
 func (m *model) drawOutput(width, height int) []string {
 	o := &m.output
 	if len(o.lines) == 0 || o.transient || height < minBoxHeight {

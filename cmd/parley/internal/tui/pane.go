@@ -19,53 +19,57 @@ type place struct {
 	root uint64
 }
 
-// pane shows a sliding window of a place's history. A conversation's sequence numbers have no gaps, so loadedThrough
-// determines exactly whether an event extends the window or a page is missing.
+// pane shows a sliding window of the history of a conversation or thread. A conversation's sequence numbers have no
+// gaps, so loadedThrough determines exactly whether an event extends the window or a page is missing.
 type pane struct {
 	place
 	messages []*message // contiguous and in order
 	hasOlder bool
-	// loadedThrough is the sequence number up to which the window contains every message of the place, from its first
-	// message on.
+	// loadedThrough is the sequence number up to which the window is complete: from its first message on, it has every
+	// message of the conversation or thread.
 	loadedThrough uint64
 	notes         []string
 
-	loaded     bool
-	stale      bool // the window must be refetched
-	loading    bool // one request runs at a time
-	generation int  // incremented by discard, to drop responses in flight
+	loaded  bool
+	stale   bool // the window must be refetched
+	loading bool // one request runs at a time
+	// generation is incremented whenever the window is discarded, so that responses still in flight are ignored.
+	generation int
 	// pendingUpdates holds the changes that arrived during a fetch, which may be newer than the fetched page.
 	pendingUpdates []func(*event.Event) bool
 	failure        error
 	failedAt       time.Time
 
-	top         position // scroll position; zero follows the newest message
-	seqAtBottom uint64   // loadedThrough when the view last reached the bottom
-	selected    uint64   // selected message, or 0 if the draft has focus
+	top position // scroll position; zero follows the newest message
+	// seqAtBottom is the last sequence number that was loaded when the view last reached the bottom.
+	seqAtBottom uint64
+	selected    uint64 // selected message, or 0 if the draft has focus
 
 	read           uint64 // last message shown or skipped
 	skipMode       skipMode
 	pinnedToUnread bool // top was set automatically to keep an unread message visible
-	// showNewDivider draws a "new" divider above the first message from another user after newAfter.
+	// showNewDivider draws a "new" divider above the first message from another user after newDividerAfter.
 	showNewDivider bool
 	newAfter       uint64
-	halfRead       bool // had unread messages when last visible
+	// leftPartlyRead is true if the pane still had unread messages when it was last visible.
+	halfRead bool
 
 	seenReplies map[uint64]bool // in a thread, the replies visible during this visit
 
-	// These fields are set by arrange and layOutRows.
+	// These fields hold the pane's geometry and rendered rows. They are recomputed after every update.
 	x, width, height int // height counts only message rows
 	rows             []row
 	offset           int // index of the first visible row
 }
 
-// skipMode determines how noteShown treats the messages above the view after a jump to the end.
+// skipMode determines whether the messages above the view count as read after a jump to the end.
 type skipMode uint8
 
 const (
-	skipNone   skipMode = iota
-	skipRead            // nothing was unread when the visit began
-	skipUnread          // the user jumped to the end, so they count as read
+	skipNone skipMode = iota
+	skipRead          // nothing was unread when the visit began
+	// skipUnread means that the user jumped to the end, so the skipped messages count as read.
+	skipUnread
 )
 
 // position is a row offset from the start of a message. It is unaffected by rows added above that message.
@@ -79,7 +83,7 @@ const (
 	windowSize = 5 * pageSize // bounds memory use and the work after a resize
 )
 
-// enter starts a visit, at the first unread message or at the end.
+// enter positions the pane when the user opens it: at the first unread message, or at the end.
 func (p *pane) enter(read uint64, hasUnread bool) {
 	p.selected = 0
 	p.read = read
@@ -137,7 +141,8 @@ func (p *pane) reload() { p.stale = true }
 
 func (p *pane) hasNewer() bool { return p.loadedThrough < p.in.Last }
 
-// contains reports whether a message of the conversation belongs to this place.
+// contains reports whether a message belongs in this thread or, if there is no thread root, in the conversation's main
+// view.
 func (at place) contains(placement chat.Placement, replyTo uint64) bool {
 	if at.root == 0 {
 		return placement != chat.InThread
@@ -158,7 +163,7 @@ func (p *pane) add(e event.Event) {
 	}
 }
 
-// change calls apply for each message, and redraws those for which it reports a change.
+// updateMessages calls apply for each loaded message, and redraws those for which it reports a change.
 func (p *pane) change(apply func(*event.Event) bool) {
 	if p.loading {
 		p.pendingUpdates = append(p.pendingUpdates, apply)
@@ -177,7 +182,8 @@ func (p *pane) index(seq uint64) (i int, exact bool) {
 
 // trim drops the messages that are farthest from the view.
 func (p *pane) trim() {
-	size := max(windowSize, 4*p.height+2*pageSize) // any smaller, and load would refetch dropped messages
+	// With a smaller window, prefetching would immediately reload the dropped messages.
+	size := max(windowSize, 4*p.height+2*pageSize)
 	excess := len(p.messages) - size
 	if excess <= 0 {
 		return
@@ -191,7 +197,7 @@ func (p *pane) trim() {
 	p.loadedThrough = p.messages[size-1].Seq
 }
 
-// load fetches the next page that the view needs, prefetching one screen ahead.
+// loadNextPage fetches the next page of history that the view needs, prefetching one screen ahead.
 func (m *model) load(p *pane) {
 	retries := p.failure == nil || (m.now.After(p.failedAt) && problem.From(p.failure).Exit == exit.NotApplied)
 	mayAsk := p.stale || retries

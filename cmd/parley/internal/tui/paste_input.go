@@ -73,7 +73,7 @@ func (in *pasteInput) mayBeginPaste(chunk []byte) bool {
 	return in.state == noPaste && len(chunk) > 1 && plainTextPattern.Match(chunk) && !severalLinesPattern.Match(chunk)
 }
 
-// mark returns chunk with any missing paste markers added.
+// addPasteMarkers returns a chunk of input with any missing bracketed paste markers added.
 func (in *pasteInput) mark(chunk []byte) []byte {
 	before := in.state
 	in.followMarkers(chunk)
@@ -99,7 +99,7 @@ func (in *pasteInput) mark(chunk []byte) []byte {
 	return slices.Concat(chunk, []byte(pasteEnd))
 }
 
-// followMarkers tracks the terminal's own markers.
+// followMarkers updates the paste state from the bracketed paste markers that the terminal itself sent.
 func (in *pasteInput) followMarkers(chunk []byte) {
 	seen := slices.Concat(in.tail, chunk)
 	switch start, end := bytes.LastIndex(seen, []byte(pasteStart)), bytes.LastIndex(seen, []byte(pasteEnd)); {

@@ -12,8 +12,9 @@ import (
 // peopleCache holds the display names and presence of the users visible in the sidebar. Both are polled, because
 // neither produces events.
 type peopleCache struct {
-	known    map[string]person // keyed by account name
-	visible  []string          // set by sidebarEntries
+	known map[string]person // keyed by account name
+	// visible lists the accounts that the sidebar currently shows.
+	visible  []string
 	requests throttle
 
 	// accountByName maps a case- and accent-folded account or display name to its account, or to "" if it is ambiguous.
@@ -112,7 +113,7 @@ const onlineSign = "●"
 func (m *model) nameInList(c *conversation) (name string, online bool) {
 	p := &m.people
 	names := strings.Split(format.WithoutMe(c.Name, m.paint.Me), ",")
-	// This covers names such as "eve (deleted)".
+	// A closed group DM, or a DM with a deleted account such as "eve (deleted)", has no display names to look up.
 	if c.Archived || slices.ContainsFunc(names, func(name string) bool { return !format.ValidName(name) }) {
 		return c.label, false
 	}

@@ -84,8 +84,8 @@ func (m *model) noteShown(p *pane) {
 	m.acceptRoom(p.in)
 }
 
-// advanceRead moves p.read past every message that ends in or above the view, and reports those that end in it as
-// shown.
+// advanceRead moves the pane's read position past every message that ends in or above the view, and reports those that
+// end in it as shown.
 func (m *model) advanceRead(p *pane) {
 	leftOut := false
 	i, _ := p.index(p.read + 1)
@@ -152,7 +152,7 @@ func (m *model) acceptRoom(c *conversation) {
 	m.do(func() error { return m.backend.choose(choice) }, func(error) {}) // on failure, other devices keep the badge
 }
 
-// followMark applies a read mark that another device or a command has moved.
+// followMark updates the pane after another device or a command has moved the conversation's read marker.
 func (p *pane) followMark(was, read uint64) {
 	switch {
 	case p.root != 0:

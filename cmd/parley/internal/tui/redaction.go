@@ -66,8 +66,8 @@ func (m *model) applyEdit(e event.Event) {
 	m.refreshListRows(hit)
 }
 
-// redact removes the matching messages from everything outside the panes. Unless certain is set, quoted messages are
-// refetched instead of being dropped.
+// redact removes the text of the matching messages from command output, open lists and drafts' quotes. Unless the loss
+// of access is certain, quoted messages are refetched instead of being dropped.
 func (m *model) redact(hit func(event.MessageID) bool, certain bool) {
 	m.closeOutput(hit)
 	m.refreshListRows(hit)

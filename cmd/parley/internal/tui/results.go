@@ -13,21 +13,25 @@ import (
 	"parley/realnet/client"
 )
 
-// hits is a list of results: a search, the mentions, the threads or the saved messages. The model keeps the list from
-// which a message was last opened.
+// resultList is a list of messages: search results, the mentions, the threads or the saved messages. The model keeps
+// the list from which a message was last opened.
 type hits struct {
-	list         []event.Event // without message text, which may be erased later
-	current      int           // index of the last opened result
-	restoreEpoch int           // model.restoreEpoch when the list was fetched
-	threads      bool          // each result opens its thread
+	list    []event.Event // without message text, which may be erased later
+	current int           // index of the last opened result
+	// restoreEpoch is the number of cluster restores seen when the list was fetched. After another restore, the list is
+	// invalid.
+	restoreEpoch int
+	threads      bool // each result opens its thread
 
 	typed  string         // the search text; empty for other lists
-	query  replica.Search // the query sent for typed
-	advice string         // see Found.Advice
+	query  replica.Search // the query that was sent to the server
+	advice string         // how to broaden a search with no results
 
-	placeWidth int    // width of the conversation column
-	stoppedAt  uint64 // see Found.StoppedAt
-	building   bool   // see Found.Building
+	placeWidth int // width of the conversation column
+	// stoppedAt is the position at which to continue a search that timed out, or 0 if the search finished.
+	stoppedAt uint64
+	// indexBuilding is true if the server is still building its search index.
+	building bool
 }
 
 func (m *model) hasHits() bool { return m.hits != nil && m.hits.restoreEpoch == m.restoreEpoch }
@@ -68,7 +72,7 @@ func (m *model) hitNumber(p *pane) string {
 	return fmt.Sprintf("result %d of %d · ", m.hits.current+1, len(m.hits.list))
 }
 
-// searchThatFound returns the search whose current result is e, or nil.
+// searchThatFound returns the search whose current result is the given message, or nil.
 func (m *model) searchThatFound(e *event.Event) *hits {
 	if m.hasHits() && m.hits.typed != "" && m.hits.isOpened(e) {
 		return m.hits

@@ -32,8 +32,8 @@ func (m *model) loadRoomReminders(d *dialog) {
 	})
 }
 
-// offerRoomActions is the equivalent of offerActions for another user's reminder. Each action needs confirmation,
-// because the author is notified.
+// offerRoomActions shows the details of another user's room reminder and the available actions. Each action needs
+// confirmation, because the author is notified.
 func (m *model) offerRoomActions(one chat.Scheduled) {
 	s := m.scheduled(one)
 	d := &dialog{kind: listDialog, title: capitalized(s.What(m.paint.Me)), header: []string{s.When()}}

@@ -239,8 +239,8 @@ func (m *model) formatted(text string) string {
 	return painted
 }
 
-// reactions renders a message's reactions, with the user's own in brackets. A non-breaking space keeps each emoji with
-// its count.
+// formatReactions renders a message's reactions, with the user's own in brackets. A non-breaking space keeps each emoji
+// with its count.
 func reactions(a *chat.Activity) string {
 	var parts []string
 	for _, r := range a.Reactions {

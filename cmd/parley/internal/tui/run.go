@@ -84,7 +84,8 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 	}
 	in, _, _ := s.Terminal() // Check has verified that there is a terminal
 	t := newTerminal(m, ended, tea.WithInput(newPasteInput(in)), tea.WithOutput(s.Stdout), tea.WithColorProfile(colours))
-	context.AfterFunc(ctx, t.quit) // line mode may be blocked on a server
+	// Quit the UI directly on cancellation, because line mode may be blocked waiting for a server.
+	context.AfterFunc(ctx, t.quit)
 	_, _ = io.WriteString(s.Stdout, saveTitle)
 	err = screen.Run(t)
 	_, _ = io.WriteString(s.Stdout, restoreTitle)

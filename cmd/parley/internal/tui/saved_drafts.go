@@ -32,8 +32,8 @@ func (s *saveState) adoptEdited(e profile.Edited) {
 	s.due = true
 }
 
-// withEdited merges the text that an earlier run left in external editors into its saved state. A later entry for the
-// same draft replaces an earlier one.
+// mergeEditorText merges the text that an earlier run left in external editors into its saved drafts. A later entry for
+// the same draft replaces an earlier one.
 func (m *model) withEdited(saved []profile.SavedPlace, edited []profile.Edited, rescued []string) []profile.SavedPlace {
 	for _, e := range edited {
 		m.saving.adoptEdited(e)
@@ -55,7 +55,7 @@ func (m *model) withEdited(saved []profile.SavedPlace, edited []profile.Edited, 
 	return saved
 }
 
-// resume restores the state saved by an earlier run.
+// restoreSavedState restores the conversation names and drafts saved by an earlier run.
 func (m *model) resume(saved []profile.SavedPlace) {
 	m.saving.saved = saved
 	named := map[string]*conversation{}
@@ -99,7 +99,7 @@ func (at place) saved(draft string) profile.SavedPlace {
 	return profile.SavedPlace{Name: c.Name, Recipient: c.recipient(), Members: c.Members, Root: at.root, Draft: draft}
 }
 
-// toSave returns the state to save: the conversations, followed by the drafts.
+// stateToSave returns what the next run needs to start offline: the conversations, followed by the drafts.
 func (m *model) toSave() (list []profile.SavedPlace) {
 	for _, c := range m.list.all {
 		if c.Member && !c.Archived && (c.ID != 0 || c.savedRecipient != 0) {
@@ -152,7 +152,7 @@ func saveAndDrop(save func([]profile.SavedPlace) error, list []profile.SavedPlac
 	return err
 }
 
-// unsaved counts the drafts that quitting would lose.
+// countUnsavedDrafts counts the drafts that quitting would lose.
 func (m *model) unsaved() (n int) {
 	for at, d := range m.drafts {
 		if d.Text() != "" && (d.editing || at.in.Name == "" || m.saving.failure != nil) {
@@ -162,8 +162,8 @@ func (m *model) unsaved() (n int) {
 	return n
 }
 
-// placeStore saves the state to the profile. Bubble Tea doesn't wait for its commands on exit, so placeStore rejects
-// any write that arrives after saveLast.
+// draftStore saves the drafts and conversation names to the terminal profile. Bubble Tea doesn't wait for its commands
+// on exit, so draftStore rejects any write that arrives after saveLast.
 type placeStore struct {
 	profile *profile.Profile
 	mu      sync.Mutex

@@ -14,9 +14,11 @@ var builtInTitles = map[chat.SectionID]string{chat.StarredSection: "Starred", ch
 // section is a sidebar section and the rows allocated to it.
 type section struct {
 	chat.Section
-	all        []*conversation
-	scrollable []*conversation // the conversations in all without a reserved row
-	height     int             // rows allocated to scrollable
+	all []*conversation
+	// scrollable holds the section's conversations that have no reserved sidebar row and may therefore scroll out of
+	// view.
+	scrollable []*conversation
+	height     int // rows allocated to the scrollable conversations
 }
 
 func (s *section) title() string {

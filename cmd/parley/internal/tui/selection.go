@@ -32,7 +32,8 @@ func (m *model) replyInThread(e event.Event) {
 	}
 }
 
-// replyWithQuote quotes e in the draft. Thread replies can't have quotes, so in a thread it only focuses the draft.
+// replyWithQuote quotes a message in the draft. Thread replies can't have quotes, so in a thread it only focuses the
+// draft.
 func (m *model) replyWithQuote(e event.Event) {
 	d := m.draft()
 	d.cancel()
@@ -134,7 +135,8 @@ func emojiNames(typed string) []string {
 	switch {
 	case typed == "":
 		return []string{"+1", "heart", "joy", "tada", "eyes", "white_check_mark", "pray"}
-	case typed == "1": // the + of "+1" opened the picker
+	case typed == "1":
+		// The user typed "+1", but the + was consumed as the key that opens the picker.
 		return []string{"+1"}
 	case !safe.PlainASCII(typed) && emojiname.Check(typed) != nil: // a literal emoji
 		return []string{typed}

@@ -34,7 +34,7 @@ func (m *model) badge(c *conversation) string {
 	return strings.Join(parts, " ")
 }
 
-// heading is the row at which a section starts.
+// heading records the sidebar row at which a section starts.
 type heading struct {
 	id chat.SectionID
 	y  int
@@ -90,9 +90,9 @@ func countedItem(label string, n int, open func()) item {
 	return item{bold(label), urgent(strconv.Itoa(n)), open}
 }
 
-// reserveRows chooses, by priority, the conversations that are always visible. Starred conversations get only a share,
-// because they may have nothing unread. While the user is scrolling, only urgent conversations are reserved, so that
-// there are rows left to scroll.
+// reserveRows chooses, by priority, the conversations that are always visible in the sidebar. Starred conversations get
+// only a share of the rows, because they may have nothing unread. While the user is scrolling, only urgent
+// conversations are reserved, so that there are rows left to scroll.
 func (m *model) reserveRows(shown []*conversation, most int) (reserved []*conversation) {
 	reserve := func(list []*conversation, upTo int, fits func(*conversation) bool) {
 		for _, c := range list {
@@ -118,7 +118,7 @@ func (m *model) reserveRows(shown []*conversation, most int) (reserved []*conver
 
 // shareRows divides the free rows among the sections. The open conversation always gets a row.
 func shareRows(sections []section, open *conversation, free int) {
-	// give allocates up to rows rows round-robin among the matching sections.
+	// give allocates at most the given number of rows, round-robin, among the matching sections.
 	give := func(rows int, fits func(*section) bool) {
 		for before := -1; before != free; {
 			before = free

@@ -13,8 +13,8 @@ import (
 // This file computes what is unread and implements the "next unread" key. Package attention makes the decisions, while
 // this file fetches its inputs and caches the result.
 
-// unreadState is the part of conversationList that recount derives. Caching it keeps key presses cheap with thousands
-// of conversations.
+// unreadState caches the unread counts and sidebar order derived from the conversation list, which keeps key presses
+// cheap with thousands of conversations.
 type unreadState struct {
 	changed    bool            // the other fields need recomputing
 	ordered    []*conversation // in sidebar order, including hidden conversations
@@ -22,9 +22,12 @@ type unreadState struct {
 	mentions   int
 	threads    int // number of threads with unread replies
 
-	checks, lastChecked []attention.MentionCheck // mention checks needed now, and those last fetched
-	gaps                []attention.Gap          // the most urgent missing message ranges
-	factRequests        throttle
+	// checks lists the conversations whose threads may contain unread mentions. lastChecked is its value when the
+	// mention list was last fetched.
+	checks, lastChecked []attention.MentionCheck
+	// gaps holds the most urgent ranges of history that must be fetched to make the unread counts exact.
+	gaps         []attention.Gap
+	factRequests throttle
 }
 
 // maxGapsPerFetch bounds the load on the servers when the UI starts with many unread conversations.
@@ -88,13 +91,14 @@ func (m *model) urgency(c *conversation) int {
 	return urgencyUnread
 }
 
-// facts is the result of backend.facts.
+// unreadDetails holds the mentions and history pages that were fetched to make the unread counts exact.
 type facts struct {
 	mentions attention.Mentions
-	pages    [][]event.Event // one for each gap
+	pages    [][]event.Event // one page of history per requested range
 }
 
-// refreshFacts fetches the details that conversation summaries lack. The first frame doesn't wait for them.
+// refreshFacts fetches the mentions and unread messages that are needed to correct the servers' unread counts. The
+// first frame doesn't wait for them.
 func (m *model) refreshFacts() {
 	l := &m.list
 	checks := l.checks
@@ -188,7 +192,8 @@ func rankOfLead(c *conversation, lead attention.Lead) int {
 	return threadRank
 }
 
-// isAt reports whether the open thread was opened at the position that lead points to.
+// isThreadOpenAt reports whether the given unread thread is already open, at the message that the "next unread" key
+// would jump to.
 func (m *model) isAt(c *conversation, lead attention.Lead) bool {
 	t := m.thread
 	return t != nil && t.place == place{c, lead.Root} && (lead.Seq == 0 || t.newAfter == lead.Seq-1)

@@ -14,16 +14,16 @@ import (
 // This file tracks the user's input that hasn't reached the cluster yet: messages, changes to messages, commands and
 // drafts.
 
-// pendingChange is a request started by a key, such as a reaction, that is waiting for the cluster.
+// pendingChange is a request started by a key press, such as adding a reaction, that is waiting for the cluster.
 type pendingChange struct {
-	description string // sanitised
+	description string // sanitised text for the list of pending changes
 	// in, seq and restoreEpoch identify the affected message. in is nil if there is none.
 	in           *conversation
 	seq          uint64
 	restoreEpoch int
 }
 
-// doPending is like do, but shows the request as pending until it finishes.
+// runPendingChange runs a request on another goroutine, and shows it to the user as pending until it finishes.
 func (m *model) doPending(c *pendingChange, request func() error, then func(error)) {
 	c.restoreEpoch = m.restoreEpoch
 	m.changes = append(m.changes, c)
@@ -39,7 +39,7 @@ func (m *model) waitingCommands() []string {
 	return strings.FieldsFunc(m.state.Waiting, func(r rune) bool { return r == '\n' })
 }
 
-// pending counts the messages, changes and commands that are waiting for the cluster.
+// countPending counts the messages, changes and commands that are waiting for the cluster.
 func (m *model) pending() int {
 	return count(m.outgoing, (*outgoingMessage).isPending) + len(m.changes) + len(m.waitingCommands())
 }
@@ -50,8 +50,8 @@ func (m *model) mayLoseChanges() bool {
 	return slices.ContainsFunc(m.changes, func(c *pendingChange) bool { return c.in != nil }) || m.state.Unsaved
 }
 
-// unsentAbout returns the lines to show below a message: its pending changes, a draft in its closed thread, and its
-// reminders.
+// annotationsBelow returns the lines to show below a message: its pending changes, a draft in its closed thread, and
+// its reminders.
 func (m *model) unsentAbout(p *pane, seq uint64) (lines []string) {
 	for _, c := range m.changes {
 		if c.in == p.in && c.seq == seq && c.restoreEpoch == m.restoreEpoch {
@@ -98,7 +98,7 @@ func (m *model) showUnsent() {
 		note: "No pending messages or drafts."})
 }
 
-// draftPlaces returns the places that have a non-empty draft.
+// draftPlaces returns the conversations and threads that have a non-empty draft.
 func (m *model) draftPlaces() (list []place) {
 	for at, d := range m.drafts {
 		if at.in.Name != "" && (d.Text() != "" || d.stashed != "") {
@@ -141,7 +141,7 @@ func (m *model) askToWithdraw(o *outgoingMessage) {
 }
 
 // withdraw cancels a pending message and immediately restores its text, so that it can be corrected offline. If a
-// server already has the message, the cluster decides which came first, and answered reports the outcome.
+// server already has the message, the cluster decides which came first, and handleSendOutcome reports the result.
 func (m *model) withdraw(o *outgoingMessage) {
 	i := slices.Index(m.outgoing, o)
 	if i < 0 || !o.isPending() {
@@ -170,8 +170,8 @@ func (m *model) withdraw(o *outgoingMessage) {
 	m.returnToField(at, o.Send)
 }
 
-// returnToField appends a message's text to the draft, escaped so that Enter sends both as text, and restores its
-// quote.
+// restoreToDraft appends a withdrawn or rejected message's text to the draft, escaped so that Enter sends both as text,
+// and restores its quote.
 func (m *model) returnToField(at place, c chat.Send) {
 	d := m.draftAt(at)
 	begun, _ := m.parseDraft(d.unsent())
@@ -222,7 +222,8 @@ func (d *draft) setUnsent(whole string) {
 	}
 }
 
-// unsent returns the draft's text for a new message, which is stashed during an edit. d may be nil.
+// unsentText returns the draft's text for a new message, which is set aside while an earlier message is being edited.
+// The draft may be nil.
 func (d *draft) unsent() string {
 	switch {
 	case d == nil:

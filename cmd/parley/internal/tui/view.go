@@ -14,7 +14,7 @@ import (
 // layout holds the positions and sizes of the screen's parts. The sidebar is on the left. To its right are the panes,
 // with command output and any dialog below them. The status line and key hint bar are at the bottom.
 type layout struct {
-	sidebar    int // width, or 0 if hidden
+	sidebar    int // width of the sidebar, or 0 if it is hidden
 	entries    []item
 	currentY   int // sidebar row of the open conversation; 0 if not visible
 	panes      []*pane
@@ -224,7 +224,8 @@ func (m *model) title(p *pane) string {
 	return titled(" "+cmp.Or(c.label, "Parley")+" ") + " " + faint(strings.Join(facts, " · "))
 }
 
-// belowMessages returns a pane's footer: the completions, or else the typing indicator and the scroll status.
+// paneFooter returns the line below a pane's messages: the completions, or else the typing indicator and the scroll
+// status.
 func (m *model) belowMessages(p *pane) string {
 	if words := m.completion.view(m.userGroups); words != "" && p == m.active && m.dialog() == nil {
 		return " " + words
