@@ -157,7 +157,8 @@ func typedSet(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return d.Run(settings(words))
 }
 
-// settings returns a job that lists all settings (no words), shows one (a name) or changes one (a name and a value).
+// settingsJob returns a job that lists all cluster settings (no words), shows one (a name) or changes one (a name and a
+// value).
 func settings(words []string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		reply, err := s.Query(ctx, replica.ListSettings{}, problem.Details{})

@@ -143,7 +143,7 @@ func wrongArguments(cmd *cobra.Command, text string) *problem.Error {
 	return p.AtTerminal(withUsage(cmd, wording.ForTerminal(text)))
 }
 
-// tooFew reports whether a command that rejects n arguments would accept up to three more.
+// hasTooFewArgs reports whether a command that rejects n arguments would accept up to three more.
 func tooFew(check cobra.PositionalArgs, cmd *cobra.Command, n int) bool {
 	return slices.ContainsFunc([]int{1, 2, 3}, func(more int) bool { return check(cmd, make([]string, n+more)) == nil })
 }

@@ -94,7 +94,7 @@ func resendMessage(ctx context.Context, s *cluster.Session, r profile.Receipt, r
 	if err != nil {
 		return err
 	}
-	// The key includes the chain checksum because log positions are reused after a rollback.
+	// The idempotency key includes the message's chain checksum, because log positions are reused after a rollback.
 	key := fmt.Sprintf("parley audit %d %d %s", r.Epoch, r.Pos, r.Chain)
 	reply, err := s.Await(ctx, client.Request{Command: cmd, Key: key, Patient: true}, problem.Details{Name: r.To}, nil)
 	// An earlier run sent the message and crashed. Its command differed because the thread or group DM was in another

@@ -54,8 +54,8 @@ func (p *passwords) orBrowser(ctx context.Context, s *cluster.Session, proof *cl
 	return password, err
 }
 
-// withCodes calls try. While it fails for lack of a valid 2FA code and standard input is a terminal, withCodes prompts
-// for a code, stores it in c.Proof and retries.
+// withCodes runs an authentication attempt. While it fails for lack of a valid 2FA code and standard input is a
+// terminal, withCodes prompts for a code, stores it in the login parameters and retries.
 func withCodes(ctx context.Context, s *cluster.Session, c *cluster.Login, try func() error) error {
 	for {
 		err := try()

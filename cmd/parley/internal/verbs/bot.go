@@ -66,7 +66,8 @@ func botCommand(job func(name string) cluster.Job, long string) func(*app.App) *
 	}
 }
 
-// tokenCommand is botCommand for a job that revokes the current token.
+// tokenCommand creates a bot command that invalidates the bot's current token. It adds the --hold-scheduled flag, which
+// holds the bot's scheduled messages for review.
 func tokenCommand(revoke func(name string) cluster.Job, long string) func(*app.App) *cobra.Command {
 	return func(a *app.App) *cobra.Command {
 		var hold holdOption
@@ -114,7 +115,8 @@ func typedBot(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	switch words, hold := cutHold(c.Rest); {
 	case len(words) == 2 && jobs[words[0]] != nil:
 		return d.Run(hold.wrap(words[1], withUserName(words[1], jobs[words[0]])))
-	case hold.on: // no other action takes the flag
+	case hold.on:
+		// Only "token" and "revoke" accept --hold-scheduled, so fall through to the usage error.
 	case len(words) == 0, len(words) == 1 && words[0] == "list":
 		return d.Run(listBots)
 	case len(words) == 2 && words[0] == "create":
@@ -138,7 +140,7 @@ func listBots(ctx context.Context, s *cluster.Session) (cluster.JobResult, error
 	return r, err
 }
 
-// addBotDetails appends a bot's details to the last line of r.
+// addBotDetails appends a bot's details to the last line of a job's result.
 func addBotDetails(r *cluster.JobResult, a chat.Account) {
 	for _, line := range overview.BotDetails(a) {
 		r.Lines[len(r.Lines)-1].Text += "\n" + safe.Text(line)
@@ -174,7 +176,8 @@ func issueToken(name, state string, command func(chat.InviteHash) chat.Command) 
 		default:
 			r.Notes = []string{overview.TokenNote(name)}
 		}
-		// r.Pos stays zero so that --quiet still prints the token.
+		// The result's log position stays zero, because --quiet suppresses results that have one and the token must be
+		// printed.
 		r.Add(made, token)
 		return r, nil
 	}

@@ -106,7 +106,8 @@ func nameOrFlag(cmd *cobra.Command, list []string, set bool, flag string) (strin
 	return name, nil
 }
 
-// cleanUp returns a job that resubmits cmd until it changes nothing, and reports the totals.
+// repeatUntilUnchanged returns a job that resubmits a room clean-up command until it changes nothing, and reports the
+// totals.
 func cleanUp(cmd chat.Command, name string, spared func(uint64) string, words func(cleanedJSON) string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		did := cleanedJSON{V: 1, T: "cleaned"}

@@ -57,7 +57,7 @@ func (a completer) completeArguments(kinds []argument, words []string) cobra.Com
 	}
 }
 
-// emoji completes an emoji name, adding both colons if the user typed the first.
+// completeEmoji completes an emoji name, adding both colons if the user typed the first.
 func (a completer) emoji(cmd *cobra.Command, begun string, withStandard bool) (names []string) {
 	prefix, colons := strings.CutPrefix(begun, ":")
 	if a.Configure(cmd.Flags()) == nil {
@@ -74,7 +74,7 @@ func (a completer) emoji(cmd *cobra.Command, begun string, withStandard bool) (n
 	return names
 }
 
-// people completes an account name, the last name in a group DM address, or a room name after a #.
+// completePeople completes an account name, the last name in a group DM address, or a room name after a #.
 func (a completer) people(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
 	if a.Configure(cmd.Flags()) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
@@ -122,7 +122,7 @@ func completeNames(ctx context.Context, s *cluster.Session, begun string) (names
 	return names
 }
 
-// userGroups completes a user group name, with or without the @. Shells that support descriptions also show its
+// completeUserGroups completes a user group name, with or without the @. Shells that support descriptions also show its
 // members.
 func (a completer) userGroups(cmd *cobra.Command, begun string) (names []string) {
 	if a.Configure(cmd.Flags()) != nil {
@@ -139,7 +139,7 @@ func (a completer) userGroups(cmd *cobra.Command, begun string) (names []string)
 	return names
 }
 
-// rooms completes a room name, with or without the #.
+// completeRooms completes a room name, with or without the #.
 func (a completer) rooms(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
 	names, directive := a.people(cmd, nil, format.Room(begun))
 	for i := range names {
@@ -148,7 +148,7 @@ func (a completer) rooms(cmd *cobra.Command, _ []string, begun string) ([]string
 	return names, directive
 }
 
-// profiles completes --profile.
+// completeProfiles completes the name of a terminal profile for --profile.
 func (a completer) profiles(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 	var names []string
 	if a.Configure(cmd.Flags()) == nil {

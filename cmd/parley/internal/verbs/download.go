@@ -72,7 +72,7 @@ is complete.`,
 	return cmd
 }
 
-// typedDownload handles \download [#ROOM|@NAME] [N [NAME…]] in line mode.
+// handleDownloadLine handles \download [#ROOM|@NAME] [N [NAME…]] in line mode.
 func typedDownload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words, _, whole := linemode.CutPaths(c.Rest)
 	name, words := cutConversation(words)

@@ -71,8 +71,8 @@ backups until they are pruned.`,
 	}
 }
 
-// typedAboutMessage handles \edit, \unsend and \reply in line mode's current conversation. Without arguments, each
-// lists recent messages with their numbers.
+// handleMessageActionLine handles \edit, \unsend and \reply in line mode's current conversation. Without arguments,
+// each lists recent messages with their numbers.
 func typedAboutMessage(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	rest := strings.TrimLeft(c.Rest, " ")
 	how := `\` + c.Verb + " N TEXT; omit N or use . for the latest message"
@@ -110,8 +110,8 @@ func typedAboutMessage(d *linemode.Dialogue, c linemode.Call) []linemode.Action 
 var errLastMessagePending = &problem.Error{Exit: exit.NotApplied, Text: "your last message is still on its way",
 	Hint: "try again when it is sent"}
 
-// showNumbers returns a job that lists the latest messages of the current conversation or thread with their numbers,
-// followed by the usage text how.
+// listNumberedMessages returns a job that lists the latest messages of the current conversation or thread with their
+// numbers, followed by the given usage text.
 func showNumbers(d *linemode.Dialogue, how string) cluster.Job {
 	q := replica.History{With: d.Conversation(), Root: d.Thread(), Latest: true}
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
@@ -202,7 +202,8 @@ func editOrDelete(m messageRef, body string) cluster.Job {
 		receipt.UnreachedFields = render.UnreachedOf(reply.Result)
 		s.TellUnreached(name, reply.Result)
 		text = fmt.Sprintf("Message %d to %s %s", seq, s.Painter().WithoutNameColours().Conversation(name), text)
-		if body == "" { // an edit's confirmation ends with user text
+		// Reword only a deletion's confirmation, because an edit's confirmation ends with the user's own text.
+		if body == "" {
 			text = s.Reword(text)
 		}
 		r := cluster.Decided(reply, receipt, text)
@@ -211,7 +212,8 @@ func editOrDelete(m messageRef, body string) cluster.Job {
 	}
 }
 
-// explainTooLate updates p with the remaining options for a message that is more than a day old.
+// explainTooLate rewrites the error for editing or deleting a message that is more than a day old, so that it lists the
+// user's remaining options.
 func explainTooLate(ctx context.Context, s *cluster.Session, p *problem.Error, m messageRef, unsend bool) {
 	const always = "; an operator can lift this limit with the take-back setting"
 	if unsend {

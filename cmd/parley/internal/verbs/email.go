@@ -100,7 +100,8 @@ func showEmail(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ 
 
 const confirmHint = "open the emailed link within 24 hours, or paste it into parley email confirm"
 
-// changeEmail sends a command and describes its result. It fills in the common fields of change.
+// changeEmail returns a job that submits an email settings command and prints its result. It fills in the common fields
+// of the JSON output.
 func changeEmail(cmd chat.Command, change emailChangeJSON, text string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		reply, err := s.Decide(ctx, cmd, problem.Details{Name: change.Name})
@@ -209,7 +210,8 @@ func reviewEmail(ctx context.Context, s *cluster.Session, wasStolen bool, change
 	if problem.HasCode(err, "E_OLDER_SERVER") {
 		return nil
 	}
-	// The read may be stale, so it only decides what to print.
+	// The address that was just read may be stale, so remove it unconditionally and use the read only to decide what to
+	// print.
 	if _, err := removeEmail("")(ctx, s); err != nil {
 		s.Note(advice)
 		return err

@@ -294,8 +294,8 @@ func eraseUser(p chat.Preview) cluster.Job {
 	}
 }
 
-// typedDelete handles \delete in line mode. A line that might be a mistyped --erase is never treated as a plain
-// deletion, after which only an administrator could erase the messages.
+// handleDeleteAccountLine handles \delete in line mode. A line that might be a mistyped --erase is never treated as a
+// plain deletion, after which only an administrator could erase the messages.
 func typedDelete(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if !strings.Contains(c.Rest, "--") && !strings.Contains(c.Rest, "erase") {
 		if d.FullScreen() && strings.TrimSpace(c.Rest) != "" {

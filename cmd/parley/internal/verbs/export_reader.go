@@ -37,7 +37,8 @@ func newExportReader(ctx context.Context, s *cluster.Session) *exportReader {
 		byName: map[string]chat.UID{}}
 }
 
-// source returns the export's source, apart from attachment contents, and the number of messages.
+// buildSource collects the accounts and conversations that the export writer needs, and returns them with the total
+// number of messages. The caller adds the function that fetches attachments.
 func (r *exportReader) source() (from slackexport.Source, messages int64, _ error) {
 	me, err := r.s.Identity(r.ctx)
 	if err != nil {

@@ -158,7 +158,7 @@ requires feature level 11.
 	}
 }
 
-// typedHook handles \hook in line mode. The room can appear anywhere in the line and defaults to the current
+// handleHookLine handles \hook in line mode. The room can appear anywhere in the line and defaults to the current
 // conversation.
 func typedHook(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words := strings.Fields(c.Rest)
@@ -218,7 +218,7 @@ func newHookURL(ctx context.Context, s *cluster.Session) (string, chat.InviteHas
 	return page + "/hooks/" + token, hash, err
 }
 
-// showURL builds the result of a command that assigns a webhook URL. err is the command's error.
+// hookURLResult builds the result of a command that assigns a webhook URL. err is the command's error.
 func showURL(made hookJSON, err error) (r cluster.JobResult, _ error) {
 	switch {
 	case isOutcomeUnknown(err):
@@ -236,7 +236,8 @@ func showURL(made hookJSON, err error) (r cluster.JobResult, _ error) {
 		r.Notes = append(r.Notes,
 			"the URL works only on the server's own machine; for others, the cluster needs a domain or a proxy")
 	}
-	// r.Pos stays zero so that --quiet still prints the URL.
+	// The result's log position stays zero, because --quiet suppresses results that have one and the URL must be
+	// printed.
 	r.Add(made, safe.Text(made.URL))
 	return r, nil
 }
@@ -417,8 +418,8 @@ func revokeHook(room chat.Where, which string) cluster.Job {
 	}
 }
 
-// findHook returns the single webhook that matches which: an ID, a name, or "" for the room's only webhook. An ID takes
-// precedence over a numeric name.
+// findHook returns the single webhook that the user named by ID or name, or the room's only webhook if the argument is
+// empty. An ID takes precedence over a numeric name.
 func findHook(hooks []chat.Hook, room chat.Where, which string) (chat.Hook, error) {
 	var named []chat.Hook
 	for _, h := range hooks {
@@ -433,7 +434,7 @@ func findHook(hooks []chat.Hook, room chat.Where, which string) (chat.Hook, erro
 	switch len(named) {
 	case 0:
 		p := problem.Refusal(0, string(chat.NoSuchHook), d).Local()
-		// The error never quotes which, because the user may have passed the secret URL.
+		// The error never repeats the user's argument, because it may be the secret URL.
 		if which == "" {
 			p.Text = room.Name + " has no webhook"
 		}

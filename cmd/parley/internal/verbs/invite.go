@@ -176,7 +176,7 @@ func revokeInvite(name string) cluster.Job {
 	}
 }
 
-// invitation asks a server for the cluster's addresses and keys, and for the web app's URL.
+// fetchInvitation asks a server for the cluster's addresses and keys, and for the web app's URL.
 func invitation(ctx context.Context, s *cluster.Session) (in trust.Invitation, page string, err error) {
 	// A server that is too old to support blocking users also has no TLS, which an invite requires.
 	if err := requireBlockSupport(ctx, s); err != nil {

@@ -52,7 +52,8 @@ type laterAction struct {
 	do                    laterStep
 }
 
-// laterStep updates item to its state after the action, and returns the command to submit and the state to print.
+// scheduledItemStep implements one "later" action on a scheduled message or reminder. It updates item to its state
+// after the action, and returns the command to submit and the state to print.
 type laterStep func(ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime) (c chat.Command, state string, _ error)
 
 var laterActions = []laterAction{
@@ -193,7 +194,8 @@ func typedLater(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	at := typedTime{text: rest}
 	job := func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		r, err := laterActions[i].do.job(id, at)(ctx, s)
-		// Clear the position so that a message sent now is still printed when it arrives in the feed.
+		// Clear the result's log position. Otherwise line mode would treat a message sent now as already reported, and
+		// not print it when it arrives in the feed.
 		r.Pos = 0
 		return r, err
 	}
@@ -240,12 +242,12 @@ func addQuote(ctx context.Context, s *cluster.Session, item *render.Scheduled) e
 	return err
 }
 
-// job returns a job that runs the step. It fetches the item first in order to print its text, but the cluster still
-// decides whether the command arrived in time.
+// job returns a job that applies the action to a scheduled message or reminder. It fetches the item first in order to
+// print its text, but the cluster still decides whether the command arrived in time.
 func (step laterStep) job(id string, at typedTime) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
 		var item render.Scheduled
-		// A step that parses a time reports an invalid zone itself.
+		// The error is ignored here, because an action that parses a time reports an invalid time zone itself.
 		item.Zone, _ = at.location(s)
 		sameHistory := s.SameHistory()
 		if item.Scheduled, err = findManaged(ctx, s, id); err != nil {
@@ -361,7 +363,8 @@ func sendNow(_ context.Context, _ *cluster.Session, item *render.Scheduled, _ ty
 	return chat.ManageScheduled{ID: item.ID, Op: chat.SendScheduledNow}, "sent", nil
 }
 
-// cancelScheduled cancels an item. A delivered reminder can no longer be cancelled, so it is marked as done instead.
+// cancelScheduled cancels a scheduled message or reminder. A delivered reminder can no longer be cancelled, so it is
+// marked as done instead.
 func cancelScheduled(
 	ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime,
 ) (chat.Command, string, error) {
@@ -380,7 +383,7 @@ func markDone(
 	return chat.ManageScheduled{ID: item.ID, Op: chat.ReminderDone}, "done", nil
 }
 
-// scheduledIDs completes the ID of a scheduled item, with a description of each.
+// scheduledIDs completes the ID of a scheduled message or reminder, with a description of each.
 func (a completer) scheduledIDs(cmd *cobra.Command) (ids []string, _ cobra.ShellCompDirective) {
 	if a.Configure(cmd.Flags()) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp

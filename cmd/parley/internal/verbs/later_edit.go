@@ -81,8 +81,8 @@ func uploadArguments(ctx context.Context, s *cluster.Session, to string, list []
 	return uploadFiles(ctx, s, list, nil)
 }
 
-// typedLaterEdit handles \later edit ID [--remove-file NAME…] [--file FILE…] [--] [TEXT]. rest is the line after the
-// ID.
+// handleLaterEditLine handles \later edit ID [--remove-file NAME…] [--file FILE…] [--] [TEXT]. rest is the line after
+// the ID.
 func typedLaterEdit(d *linemode.Dialogue, c linemode.Call, id, rest string) []linemode.Action {
 	e := &scheduledEdit{id: id}
 	ok := e.parseLine(rest)
@@ -127,8 +127,8 @@ func (e *scheduledEdit) parseLine(rest string) (ok bool) {
 	return whole && (e.hasText || len(e.paths)+len(e.remove) > 0)
 }
 
-// upload returns the job that runs before e.job. It validates the edit against the item first, to avoid uploading files
-// for a change that would be rejected.
+// upload returns the job that uploads the new attachments before the edit is submitted. It validates the edit against
+// the scheduled message first, to avoid uploading files for a change that would be rejected.
 func (e *scheduledEdit) upload(store uploader) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		if len(e.paths) == 0 {
@@ -159,7 +159,7 @@ func (e *scheduledEdit) upload(store uploader) cluster.Job {
 	}
 }
 
-// keptFiles returns the item's attachments, except those being removed.
+// keptFiles returns the scheduled message's attachments, except those being removed.
 func (e *scheduledEdit) keptFiles(item render.Scheduled) ([]event.File, error) {
 	files := item.FileList()
 	for _, name := range e.remove {

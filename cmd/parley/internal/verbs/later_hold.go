@@ -19,7 +19,8 @@ import (
 	"parley/core/chat"
 )
 
-// This file holds scheduled items for review and resumes them. An empty account name means the user's own account.
+// This file holds (suspends) an account's scheduled messages and reminders until the user has reviewed them, and
+// resumes them. An empty account name means the user's own account.
 
 type heldJSON struct {
 	V    int    `json:"v"`
@@ -55,12 +56,15 @@ func holdScheduled(name string) cluster.Job {
 	}
 }
 
-// holdOption is the --hold-scheduled flag of a command that revokes access.
+// holdOption is the --hold-scheduled flag of a command that revokes access to an account. The flag also suspends the
+// account's scheduled messages, which an intruder may have written.
 type holdOption struct {
 	on          bool
 	interactive bool // in line mode or parley tui
 
-	keepsDevices bool // without the flag, an intruder stays signed in
+	// keepsDevices is true if the command leaves other devices signed in unless the flag is set, so an intruder would
+	// keep access.
+	keepsDevices bool
 }
 
 func (h *holdOption) addTo(cmd *cobra.Command) *cobra.Command {
@@ -68,13 +72,14 @@ func (h *holdOption) addTo(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// cutHold removes the flag from a typed line and returns the other words.
+// cutHoldFlag removes --hold-scheduled from a line-mode command and returns the other words.
 func cutHold(line string) ([]string, holdOption) {
 	words, on := cutFlag(strings.Fields(line), "--"+overview.HoldFlag)
 	return words, holdOption{on: on, interactive: true}
 }
 
-// wrap extends a job that revokes access to an account so that it then holds the scheduled items, or offers to.
+// wrap extends a job that revokes access to an account so that it then holds the account's scheduled messages for
+// review, or suggests doing so.
 func (h holdOption) wrap(name string, revoke cluster.Job) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		r, err := revoke(ctx, s)
@@ -91,7 +96,8 @@ func (h holdOption) wrap(name string, revoke cluster.Job) cluster.Job {
 	}
 }
 
-// finish is the equivalent of wrap for a command that prints its own result. revoked is that command's error.
+// finish holds the account's scheduled messages for review, or suggests doing so, after a revocation that printed its
+// own result. revoked is the revocation's error.
 func (h holdOption) finish(ctx context.Context, s *cluster.Session, name string, revoked error) error {
 	notes, err := h.holdOrOffer(ctx, s, name, revoked)
 	noteAll(s, notes)
@@ -141,8 +147,8 @@ func resumeScheduled(
 		item.StateWord(), nil
 }
 
-// resumeTime returns the time for which a held item was scheduled. If that has passed, a recurring reminder continues
-// with its next occurrence.
+// resumeTime returns the original due time of a scheduled message or reminder that is held for review. If that has
+// passed, a recurring reminder continues with its next occurrence.
 func resumeTime(item *render.Scheduled) (when.Time, error) {
 	switch due := time.UnixMilli(item.LastDue); {
 	case due.After(time.Now()):

@@ -18,10 +18,10 @@ import (
 	"parley/cmd/parley/internal/when"
 )
 
-// A script cannot correct a line that is rejected, so its lines fall back to the legacy grammar of package when. A TIME
-// without a text needs no fallback, because the current grammar accepts every legacy time.
+// A script cannot correct a line that is rejected, so its lines fall back to the legacy time grammar of release 0.6. A
+// TIME argument without message text needs no fallback, because the current grammar accepts every legacy time.
 
-// grammar selects the words that a TIME may contain.
+// grammar selects which set of words a TIME argument may contain: the current one, or that of release 0.6.
 type grammar uint8
 
 const (
@@ -43,7 +43,7 @@ func (g grammar) checkEnd(at, text string) error {
 	return when.CheckEnd(at, text)
 }
 
-// parse parses text using t's grammar.
+// parse parses a time phrase with the current or the legacy grammar, whichever was selected for this argument.
 func (t typedTime) parse(text string, now time.Time) (when.Time, error) {
 	if t.grammar == legacyGrammar {
 		return when.ParseLegacy(text, now)
@@ -57,8 +57,9 @@ type timedText struct {
 	text string
 }
 
-// chooseScriptSplit returns the split to try first, with the other as its fallback if that may be needed. The legacy
-// split is also preferred if the current one consumes words of the text that don't affect the time.
+// chooseScriptSplit chooses how to split a script's line into a time and a text: with the current grammar or the legacy
+// one. It returns the split to try first, with the other as its fallback if that may be needed. The legacy split is
+// preferred if the current one consumes words of the text that don't affect the time.
 func chooseScriptSplit(current, legacy timedText, isCurrentValid, isLegacyValid bool) timedText {
 	// "" and "-" are placeholders, not literal text.
 	losesWords := !slices.Contains([]string{legacy.text, "", "-"}, current.text)
@@ -72,8 +73,9 @@ func chooseScriptSplit(current, legacy timedText, isCurrentValid, isLegacyValid 
 	return current
 }
 
-// orFallback runs the job for a split, and the job for its fallback if the split is rejected. The decision waits until
-// now because it depends on the time zone, and on when an idempotency key was first used.
+// withLegacyFallback runs the job for one way of splitting a line into a time and a text. If that is rejected as
+// invalid, it runs the job for the legacy split. The decision waits until now because it depends on the time zone, and
+// on when an idempotency key was first used.
 func orFallback(split timedText, jobFor func(timedText) cluster.Job) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		r, err := jobFor(split)(ctx, s)
@@ -92,7 +94,8 @@ func isInvalidInput(err error) bool {
 	return err != nil && slices.Contains([]int{exit.Usage, exit.Data, exit.Config}, problem.From(err).Exit)
 }
 
-// splitInLineMode splits a line using the current grammar at a terminal, and using chooseScriptSplit otherwise.
+// splitInLineMode splits a line into a time and a text. It uses the current grammar at a terminal, and may fall back to
+// the legacy grammar for a script.
 func splitInLineMode(
 	d *linemode.Dialogue, line string, split func(grammar, string) (typedTime, string), needsText bool,
 ) (typedTime, string) {
@@ -127,7 +130,8 @@ func (o *scheduleRequest) parseScriptArguments(cmd *cobra.Command, list []string
 	switch {
 	case o.at.grammar == legacyGrammar:
 		return legacyWords
-	case isStdin(legacyWords): // a fallback needs a known text
+	case isStdin(legacyWords):
+		// The legacy split would read its text from standard input, so it can't serve as a fallback.
 		o.at.fallback = nil
 	}
 	return words
@@ -135,8 +139,8 @@ func (o *scheduleRequest) parseScriptArguments(cmd *cobra.Command, list []string
 
 func joinWords(words []string) string { return textinput.UnixLines(strings.Join(words, " ")) }
 
-// allowLegacyText switches t to the legacy grammar if the text after a script's --at starts with a word that only the
-// current grammar treats as part of the time.
+// allowLegacyText switches to the legacy time grammar if the text after a script's --at starts with a word that only
+// the current grammar treats as part of the time.
 func (t *typedTime) allowLegacyText(words []string) {
 	legacy := *t
 	legacy.grammar = legacyGrammar

@@ -214,8 +214,8 @@ func (o *scheduleRequest) remind(about messageRef, mayAsk bool) cluster.Job {
 	}
 }
 
-// typedRemind handles \remind [me|#ROOM|@NAME] TIME TEXT, or TEXT TIME. Without a name, the reminder is for the user,
-// regardless of the current conversation.
+// handleRemindLine handles \remind [me|#ROOM|@NAME] TIME TEXT, or TEXT TIME. Without a name, the reminder is for the
+// user, regardless of the current conversation.
 func typedRemind(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	o := &scheduleRequest{Schedule: chat.Schedule{Kind: chat.Reminder}}
 	to, rest := cutRecipient(c.Rest)
@@ -235,7 +235,7 @@ func typedRemind(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return o.confirm(d, func(d *linemode.Dialogue) []linemode.Action { return d.Run(o.job) })
 }
 
-// typedRemindAbout handles \remind-about [#ROOM|@NAME] N TIME [TEXT].
+// handleRemindAboutLine handles \remind-about [#ROOM|@NAME] N TIME [TEXT], which sets a reminder about message N.
 func typedRemindAbout(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	const how = `\remind-about N TIME [TEXT] reminds you of message N; . is the last one`
 	name, rest := cutRecipient(c.Rest)

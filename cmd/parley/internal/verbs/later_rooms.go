@@ -54,7 +54,8 @@ func listRoomReminders(words []string, at typedTime) cluster.Job {
 	}
 }
 
-// findManaged is like findScheduled, but also searches the reminders of the rooms that the account manages.
+// findOwnOrRoomReminder looks up an ID among the account's scheduled messages and reminders, and then among the
+// reminders of the rooms that the account manages.
 func findManaged(ctx context.Context, s *cluster.Session, word string) (chat.Scheduled, error) {
 	own, missing := findScheduled(ctx, s, word)
 	id, _ := strconv.ParseUint(word, 10, 63)
@@ -68,7 +69,8 @@ func findManaged(ctx context.Context, s *cluster.Session, word string) (chat.Sch
 	return item, nil
 }
 
-// requireAuthor returns an error if item belongs to another user and only its author may submit c.
+// requireAuthor returns an error if a reminder belongs to another user and the command is one that only its author may
+// submit.
 func requireAuthor(item chat.Scheduled, c chat.Command) error {
 	if _, manages := c.(chat.ManageReminder); manages || item.Author == "" {
 		return nil

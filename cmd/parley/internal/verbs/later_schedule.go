@@ -119,7 +119,7 @@ func (o *scheduleRequest) check(needsText bool) error {
 	return textinput.CheckBody(o.Body)
 }
 
-// typedSchedule handles \schedule [#ROOM|@NAME] TIME [--file FILE…] [--] TEXT.
+// handleScheduleLine handles \schedule [#ROOM|@NAME] TIME [--file FILE…] [--] TEXT.
 func typedSchedule(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	const usage = `usage: \schedule TIME TEXT, or \schedule TIME --file FILE… -- TEXT; TIME is such as tomorrow 9:00`
 	o := &scheduleRequest{Schedule: scheduledSend(d.Draft())}

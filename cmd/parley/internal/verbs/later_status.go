@@ -41,7 +41,7 @@ func statusUntil(at typedTime, text string) cluster.Job {
 	}
 }
 
-// typedStatusUntil handles \status-until TIME [TEXT].
+// handleStatusUntilLine handles \status-until TIME [TEXT], which sets a status that expires.
 func typedStatusUntil(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	at, text := splitInLineMode(d, c.Rest, grammar.cutTime, false)
 	if at.text == "" {

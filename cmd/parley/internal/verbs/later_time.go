@@ -36,9 +36,10 @@ type typedTime struct {
 	zone      string // value of --zone
 	mayRepeat bool
 	separator separator
-	// splitErr is a *when.Error that explains why text may be only part of the time, or may include message text.
+	// splitErr is set if the boundary between the time and the message text is ambiguous. It is a *when.Error that
+	// explains why.
 	splitErr error
-	// was is the existing recurrence of the reminder being changed.
+	// previousRepeat is the existing recurrence of the reminder being changed.
 	was     chat.Repeat
 	grammar grammar
 	// fallback is the legacy interpretation of a script's line, which is tried if this TIME is rejected.
@@ -108,7 +109,8 @@ func (t *typedTime) askHalf(ctx context.Context, a *app.App, key string) error {
 	return nil
 }
 
-// confirmAmPm is the equivalent of askHalf for line mode, which supports only yes/no questions.
+// confirmAmPm asks a line-mode user whether an ambiguous time such as "at 4:30" means pm. It is a yes/no question,
+// because line mode supports no other kind.
 func (t *typedTime) confirmAmPm(d *linemode.Dialogue, then func(*linemode.Dialogue) []linemode.Action) []linemode.Action {
 	readings := t.amPmVariants()
 	if readings == nil {
@@ -261,7 +263,7 @@ func unquotedPrefix(list []string) []string {
 	return list
 }
 
-// readOnce is like read, for a command with an optional idempotency key. Every run with the same key must submit the
+// readOnce parses the time for a command with an optional idempotency key. Every run with the same key must submit the
 // same command, so "in 20 minutes" is relative to the first run. Call done after submitting the command. Until then,
 // other runs with the key block.
 func (t typedTime) readOnce(

@@ -39,7 +39,8 @@ func listMentions(limit int) cluster.Job {
 		rooms, _ := s.Conversations(ctx)
 		list, err := s.ListMessages(ctx, replica.ListMessages{Kind: replica.Mentions}, limit, nil)
 		for i := range list {
-			list[i].Mention = true // even if an edit removed the @here
+			// Every listed message counts as a mention, even if an edit has since removed the @here.
+			list[i].Mention = true
 		}
 		if limit == 0 || len(list) < limit {
 			r.Notes = unlistedMentions(s, rooms, list)
@@ -52,8 +53,8 @@ func listMentions(limit int) cluster.Job {
 	}
 }
 
-// unlistedMentions returns a note for each room whose unread mention count exceeds its unread mentions in the complete
-// list.
+// unlistedMentions returns a note for each room in which the servers count more unread mentions than the complete
+// mention list contains.
 func unlistedMentions(s *cluster.Session, rooms []chat.Summary, list []event.Event) (notes []string) {
 	for _, room := range rooms {
 		missing := int(room.Mentions)

@@ -28,7 +28,7 @@ func parseMessage(list []string) (messageRef, error) {
 	return messageRef{name: name, seq: seq}, cmp.Or(cluster.CheckConversation(name), err)
 }
 
-// withValidAddress returns a job that runs job only if Session.CheckAddress accepts name.
+// withValidAddress wraps a job so that it first checks that name is a valid conversation address.
 func withValidAddress(name string, job cluster.Job) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		if err := s.CheckAddress(ctx, name); err != nil {

@@ -93,7 +93,8 @@ func planRemoval(m messageRef) cluster.Planner {
 	}
 }
 
-// planRemoveEvent returns the plan for removing the message e from the named conversation.
+// planRemoveEvent returns the confirmation prompt and the job for a moderator's removal of a message from the named
+// conversation.
 func planRemoveEvent(s *cluster.Session, e *event.Event, name string) (cluster.Plan, error) {
 	d := problem.Details{Name: name, Seq: e.Seq, Removes: true}
 	if e.Unsent() {

@@ -124,7 +124,8 @@ notifications and line mode.`,
 	}
 }
 
-// typedNotifications handles \notifications. A level without a conversation applies to the current conversation.
+// handleNotificationsLine handles \notifications. A notification level without a conversation applies to the current
+// conversation.
 func typedNotifications(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words := strings.Fields(c.Rest)
 	if name, _ := cutConversation(words); name == "" && len(words) == 1 {
@@ -143,8 +144,8 @@ func typedNotifications(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 	return d.Run(job)
 }
 
-// notifications returns a job that lists all settings (no words), shows a conversation's level (one word) or changes it
-// (two words).
+// notificationsJob returns a job that lists all notification settings (no words), shows a conversation's notification
+// level (one word) or changes it (two words).
 func notifications(words []string) (cluster.Job, error) {
 	if len(words) == 0 {
 		return listNotifications, nil
@@ -217,7 +218,7 @@ func queryNotifyState(ctx context.Context, s *cluster.Session) (*replica.NotifyS
 	return requireList(reply.Notify, err)
 }
 
-// chooseLevel returns a job that changes a conversation's level, unless choose is nil, and prints it.
+// chooseLevel returns a job that changes a conversation's notification level, unless choose is nil, and prints it.
 func chooseLevel(typed string, choose levelChoice) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		name := format.Bare(typed)

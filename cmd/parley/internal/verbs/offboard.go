@@ -53,11 +53,12 @@ func offboardCommand(a *app.App) *cobra.Command {
 
 // offboarding holds the information gathered before offboarding a user.
 type offboarding struct {
-	before      *chat.Belongings
-	cmd         chat.Offboard
-	botHooks    departure.BotHooks
-	reentry     departure.WaysBack
-	nameWarning []string // warns that the successor's name was reused
+	before   *chat.Belongings
+	cmd      chat.Offboard
+	botHooks departure.BotHooks
+	reentry  departure.WaysBack
+	// nameWarning warns that the user who inherits the rooms and webhooks has a name that was reused.
+	nameWarning []string
 }
 
 func lookUpOffboarding(
@@ -133,8 +134,8 @@ func planOffboard(name string, o *departure.Options) cluster.Planner {
 	}
 }
 
-// checkHandover validates the successor before the confirmation prompt. It returns a warning if the successor's name
-// was reused.
+// checkHandover validates the user who will inherit the departing user's rooms and webhooks, before the confirmation
+// prompt. It returns a warning if that user's name was reused.
 func checkHandover(ctx context.Context, s *cluster.Session, cmd chat.Offboard) (warning []string, _ error) {
 	d := problem.Details{Name: cmd.To}
 	if !format.ValidName(cmd.To) {
@@ -195,8 +196,8 @@ func findReentryRoutes(ctx context.Context, s *cluster.Session, b *chat.Belongin
 	return departure.FindWaysBack(b, invites.Invites.Open, settings.Settings.Settings)
 }
 
-// dismissFromWarningRoom removes a demoted administrator from chat.WarningRoom. From feature level Continuity on, the
-// servers do this themselves.
+// dismissFromWarningRoom removes a demoted administrator from the room in which the servers post their warnings. From
+// feature level chat.Continuity on, the servers do this themselves.
 func dismissFromWarningRoom(ctx context.Context, s *cluster.Session, name string) (notes []string) {
 	// A recorded history with an operation in that room can't be checked for linearizability.
 	if s.Settings.Record != "" {
@@ -218,8 +219,8 @@ func dismissFromWarningRoom(ctx context.Context, s *cluster.Session, name string
 	return nil
 }
 
-// tryBelongings returns what an account owns, or nil if the server is slow or too old. Use the result only for notes,
-// never to decide a change.
+// lookUpBelongings returns what an account owns, such as rooms and webhooks, or nil if the server is slow or too old.
+// Use the result only for notes, never to decide a change.
 func tryBelongings(ctx context.Context, s *cluster.Session, name string) *chat.Belongings {
 	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
@@ -227,7 +228,8 @@ func tryBelongings(ctx context.Context, s *cluster.Session, name string) *chat.B
 	return reply.Belongings
 }
 
-// consequences describes what a change will do to an account's belongings. Call it before the change.
+// consequences describes what a change to an account, such as demoting or deleting it, will do to what it owns. Call it
+// before the change.
 func consequences(ctx context.Context, s *cluster.Session, name string, change departure.Change) []string {
 	b := tryBelongings(ctx, s, name)
 	notes := departure.Consequences(b, change, parleyCommandLine)

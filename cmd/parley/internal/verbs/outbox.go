@@ -149,7 +149,8 @@ func voidAll(ctx context.Context, s *cluster.Session) error {
 	return nil
 }
 
-// voidLine voids one command and prints the outcome. closed means that the device was closed, and has been forgotten.
+// voidPendingCommand cancels one command in the outbox and prints the outcome. closed is true if the device turned out
+// to be signed out, and has been removed from the profile.
 func voidLine(ctx context.Context, s *cluster.Session, line client.PendingLine) (closed bool, err error) {
 	inTime, cancel := context.WithCancel(ctx)
 	timer := time.AfterFunc(s.Timeout, cancel)

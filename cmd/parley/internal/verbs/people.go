@@ -224,7 +224,8 @@ func typedPhoto(d *linemode.Dialogue, c linemode.Call, text string) []linemode.A
 	})
 }
 
-// ownProfile returns a job that updates the fields in texts, which is keyed by flag name, and prints the profile.
+// ownProfileJob returns a job that updates fields of the user's own profile and prints it. texts holds the new values,
+// keyed by flag name.
 func ownProfile(texts map[string]string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		page, err := directoryPage(ctx, s, replica.ListPeople{Only: s.Profile.Device.Account})
@@ -245,8 +246,8 @@ func ownProfile(texts map[string]string) cluster.Job {
 	}
 }
 
-// changeProfile applies the changes to the cluster and to me. It validates the texts first, so that an invalid text
-// leaves the photo unchanged.
+// changeProfile applies profile changes to the cluster and to the local copy in me. It validates the texts first, so
+// that an invalid text leaves the photo unchanged.
 func changeProfile(ctx context.Context, s *cluster.Session, me *personJSON, texts map[string]string) error {
 	var parts chat.ProfileParts
 	for _, part := range profileFields {

@@ -37,7 +37,7 @@ func messageCommand(job func(messageRef) cluster.Job) func(*app.App) *cobra.Comm
 func pin(m messageRef) cluster.Job   { return setPin(m, false) }
 func unpin(m messageRef) cluster.Job { return setPin(m, true) }
 
-// typedPin handles \pin and \unpin in line mode.
+// handlePinLine handles \pin and \unpin in line mode.
 func typedPin(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return runOnMessage(d, c, "", func(m messageRef, _ []string) cluster.Job { return setPin(m, c.Verb == "unpin") })
 }
@@ -91,7 +91,7 @@ func listPins(name string, limit int) cluster.Job {
 	}
 }
 
-// withLimit adds a --limit flag, whose default is usual, to a command that prints a list.
+// withLimit adds a --limit flag with the given default to a command that prints a list.
 func withLimit(
 	usual int, cmd *cobra.Command, run func(cmd *cobra.Command, list []string, limit int) error,
 ) *cobra.Command {

@@ -248,7 +248,7 @@ func onlyUnread(word string) (cluster.Job, error) {
 func saveMessage(m messageRef) cluster.Job   { return setSaved(m, true) }
 func unsaveMessage(m messageRef) cluster.Job { return setSaved(m, false) }
 
-// typedSave handles \save and \unsave in line mode.
+// handleSaveLine handles \save and \unsave in line mode.
 func typedSave(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return runOnMessage(d, c, "", func(m messageRef, _ []string) cluster.Job { return setSaved(m, c.Verb == "save") })
 }

@@ -77,7 +77,8 @@ func makeResetLink(name string, life trust.Lifetime) cluster.Job {
 			in.Code = code
 			link := trust.ResetLink{Invitation: in, Name: name}.Text(page)
 			warning, notes := reusedNameWarning(s, name, reply.Result.Recreated)
-			// r.Pos stays zero so that --quiet still prints the link.
+			// The result's log position stays zero, because --quiet suppresses results that have one and the link must
+			// be printed.
 			r.Add(resetLinkJSON{1, "reset", name, link, time.Duration(life).Milliseconds(), warning}, safe.Text(link))
 			r.Notes = append(notes, overview.ResetNote(name, life))
 			return r, nil
@@ -138,7 +139,8 @@ signs you in without a password or code.`,
 	return cmd
 }
 
-// useResetLink sets the password of the link's account and signs in. If c has a name, it must match that account.
+// useResetLink sets the password of the link's account and signs in. If the user passed an account name, it must match
+// that account.
 func useResetLink(ctx context.Context, a *app.App, text string, c cluster.Login, pw *passwords) error {
 	text, err := linkText(ctx, a, text, "Reset link: ")
 	if err != nil {
@@ -157,7 +159,7 @@ func useResetLink(ctx context.Context, a *app.App, text string, c cluster.Login,
 		return err
 	}
 	c.Claims = c.Claims || strings.Contains(text, "/welcome")
-	// The currently signed-in device may be the one that was lost.
+	// A rescue link takes over from the currently signed-in device, because that may be the one that was lost.
 	c.Takeover = c.Rescue
 	c.Reset = !c.Rescue
 	c.Name = link.Name

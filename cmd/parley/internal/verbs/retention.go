@@ -56,8 +56,8 @@ and asks for confirmation. In a script, pass --yes. Erasure cannot be undone.`,
 	return cmd
 }
 
-// typedRetention handles \retention. It never defaults to the current room: as in a shell, a number alone applies to
-// the cluster.
+// handleRetentionLine handles \retention. It never defaults to the current room: as in a shell, a number alone applies
+// to the cluster.
 func typedRetention(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words, given := cutConsent(c.Rest)
 	if len(words) > 2 {
@@ -80,7 +80,8 @@ func planRetention(words []string, given cluster.Consent) (cluster.Planner, erro
 			return nil, err
 		}
 	}
-	// A script's variable was probably empty, and the script would mistake exit code 0 for a successful change.
+	// Reject --yes without a value. A script's variable was probably empty, and the script would mistake exit code 0
+	// for a successful change.
 	if len(words) == 0 && given.Yes {
 		return nil, &problem.Error{Exit: exit.Usage, Text: "--yes needs a retention to set",
 			Hint: "parley retention --help"}

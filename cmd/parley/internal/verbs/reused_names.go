@@ -61,15 +61,16 @@ func lookUpBriefly(ctx context.Context, s *cluster.Session, name string) cluster
 	return p
 }
 
-// grant is a command that gives a named account access or permissions. Unlike a Send, it can't be bound to a UID.
+// accessGrant is a command that gives a named account access or permissions, such as a room invitation. Unlike a
+// message, it can't be bound to an account ID, so the client checks for a reused name.
 type grant struct {
 	name          string
 	confirmedUser cluster.Person // the account that the user saw or confirmed; zero in a script
 	undo          string         // command line that reverses the grant
 }
 
-// decide submits the grant. If the name was reused and the user hasn't been warned, it returns the date on which the
-// earlier account was deleted, and otherwise 0.
+// decide submits the command that grants access. If the account's name was reused and the user hasn't been warned, it
+// returns the date on which the earlier account was deleted, and otherwise 0.
 func (g grant) decide(
 	ctx context.Context, s *cluster.Session, decide func() (replica.Reply, error),
 ) (_ replica.Reply, namesake int64, _ error) {

@@ -33,7 +33,7 @@ type roomVerb struct {
 	successText      string      // template for problem.Details.Fill
 }
 
-// roomRow fills in a table entry with the handlers of a roomVerb.
+// roomTableEntry completes a command table entry with the handlers for a command that acts on one room.
 func roomRow(op chat.RoomOp, state, done string, row verb) verb {
 	v := roomVerb{op: op, state: state, successText: done, minArgs: len(row.arguments) - 1, maxArgs: len(row.arguments) - 1}
 	_, v.arguments, _ = strings.Cut(row.use, " ROOM")
@@ -123,7 +123,8 @@ func (v roomVerb) run(ctx context.Context, a *app.App, room string, words []stri
 	})
 }
 
-// askFirst asks the user to confirm the grantee, if the verb grants something, and then the verb's consequences.
+// confirmChange asks the user to confirm a reused account name, if the command grants access to that account, and then
+// any side effects of the change.
 func (v roomVerb) askFirst(
 	ctx context.Context, s *cluster.Session, room string, words []string,
 ) (meant cluster.Person, err error) {

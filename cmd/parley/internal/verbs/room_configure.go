@@ -34,7 +34,7 @@ type configureVerb struct {
 	usage        string           // usage text for line mode
 }
 
-// configureRow fills in a table entry with the handlers of a configureVerb.
+// configureTableEntry completes a command table entry with the handlers for a command that configures a room.
 func configureRow(op chat.ConfigureOp, row verb) verb {
 	return configureVerb{op: op}.complete(row)
 }
@@ -201,7 +201,8 @@ func configureRoom(c chat.ConfigureRoom) cluster.Job {
 	}
 }
 
-// describeConfigured describes the result of c. room is the room's state before c.
+// describeConfigured returns the JSON and the text that describe an applied room configuration change, given the room's
+// state before it.
 func describeConfigured(c chat.ConfigureRoom, room chat.Summary) (out roomConfiguredJSON, text string) {
 	out.RoomJSON = render.RoomJSON{V: 1, T: "room", Conv: room.Name, ID: uint64(room.ID)}
 	switch c.Op {

@@ -43,7 +43,8 @@ func guestHistoryWarning(name string, room chat.Summary) string {
 	return safe.Text(fmt.Sprintf("%s is a guest, and as a member reads all that was ever said in %s", name, room.Name))
 }
 
-// lastMemberWarning returns a warning if c makes the only member of a private room leave it, and nil otherwise.
+// lastMemberWarning returns a warning if the command makes the only member of a private room leave it, and nil
+// otherwise.
 func lastMemberWarning(ctx context.Context, s *cluster.Session, c chat.ChangeRoom) []string {
 	if c.Op != chat.LeaveRoom {
 		return nil
@@ -59,7 +60,8 @@ func lastMemberWarning(ctx context.Context, s *cluster.Session, c chat.ChangeRoo
 	return nil
 }
 
-// warning plans the confirmation prompt for a change. The plan has no job.
+// warning returns the planner for the prompt that precedes inviting a guest or leaving a private room as its last
+// member. The plan only asks and runs nothing.
 func (v roomVerb) warning(name, user string) cluster.Planner {
 	in := chat.ParseWhere(name)
 	return func(ctx context.Context, s *cluster.Session) (p cluster.Plan, _ error) {

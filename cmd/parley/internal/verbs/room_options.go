@@ -15,7 +15,7 @@ import (
 	"parley/core/replica"
 )
 
-// optionRow fills in the table entry of a verb that takes a room and "on" or "off".
+// optionTableEntry completes the command table entry of a command that takes a room and "on" or "off".
 func optionRow(option chat.RoomOption, row verb) verb {
 	row.arguments = []argument{argRoom, argWord}
 	row.words = []string{"on", "off"}

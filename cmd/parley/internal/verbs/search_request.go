@@ -32,7 +32,9 @@ type searchRequest struct {
 type searchMode int
 
 const (
-	autoSearchMode searchMode = iota // forgivingIfSupported for humans, exact for scripts
+	// autoSearchMode matches other word forms for human readers if the server supports that, and exact words for
+	// scripts.
+	autoSearchMode searchMode = iota
 	exact
 	forgiving
 	forgivingIfSupported // falls back to whole words on an older server
@@ -60,8 +62,9 @@ type searchResult struct {
 	end   render.SearchJSON
 	query replica.Search
 
-	stoppedAt uint64 // next searchRequest.before, if the search timed out
-	building  bool   // the server is still building its index
+	// stoppedAt is the position from which to continue, if the search timed out.
+	stoppedAt uint64
+	building  bool // the server is still building its index
 }
 
 func (r searchRequest) run(ctx context.Context, s *cluster.Session) (searchResult, error) {

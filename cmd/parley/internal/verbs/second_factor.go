@@ -83,7 +83,8 @@ web app.`, addAuthenticatorApp)
 }
 
 func addAuthenticatorApp(ctx context.Context, s *cluster.Session, p *reauthenticator, _ []string) (r cluster.JobResult, _ error) {
-	// Try without a factor first, so that any error other than BadProof is reported before the user scans a key.
+	// Try the command without an authenticator key first. It must fail with BadProof, and any other error is then
+	// reported before the user scans a key.
 	if err := addFactor(ctx, s, p, cluster.Proof{}); !problem.HasCode(err, string(chat.BadProof)) {
 		return r, err
 	}
@@ -147,7 +148,7 @@ func removeFactor(ctx context.Context, s *cluster.Session, p *reauthenticator, l
 		return r, err
 	}
 	id, _ := strconv.ParseUint(list[0], 10, 64)
-	// Fail before the user spends a code.
+	// Check the ID first, so that the user doesn't use up a 2FA code on a command that will fail.
 	if !slices.ContainsFunc(l.List, func(f chat.Factor) bool { return f.ID == id }) {
 		return r, problem.Refusal(0, string(chat.NoSuchFactor), problem.Details{}).Local()
 	}

@@ -38,8 +38,8 @@ func threadFlag(cmd *cobra.Command, usage string) func() (uint64, error) {
 	}
 }
 
-// typedThread handles \thread [#ROOM|@NAME] N [TEXT] and \also. Without arguments, both list recent messages with their
-// numbers, except that \thread leaves the current thread if there is one.
+// handleThreadLine handles \thread [#ROOM|@NAME] N [TEXT] and \also. Without arguments, both list recent messages with
+// their numbers, except that \thread leaves the current thread if there is one.
 func typedThread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	how := `\thread N shows a thread, and plain lines then go there; \thread N TEXT replies once`
 	placement := chat.InThread
@@ -65,7 +65,8 @@ func typedThread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case text != "" && textinput.CheckBody(text) != nil:
 		return d.Refuse(textinput.CheckBody(text))
 	case m.seq == cluster.LastMessage && m.root == 0 && d.Unanswered():
-		// This matters only outside a thread. Inside one, any "last" message resolves to the same thread.
+		// While a send is pending, "last" would select the message before it. That matters only outside a thread,
+		// because inside one, any message resolves to the same thread.
 		return d.Refuse(errLastMessagePending)
 	default:
 		return d.OpenThread(m.name, text, placement, func(ctx context.Context, s *cluster.Session) (uint64, error) {
@@ -78,7 +79,7 @@ func typedThread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 func follow(m messageRef) cluster.Job   { return setFollowing(m, false) }
 func unfollow(m messageRef) cluster.Job { return setFollowing(m, true) }
 
-// typedFollow handles \follow and \unfollow. Without arguments, they apply to the current thread.
+// handleFollowLine handles \follow and \unfollow. Without arguments, they apply to the current thread.
 func typedFollow(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	stop := c.Verb == "unfollow"
 	if strings.TrimSpace(c.Rest) == "" && d.Thread() != 0 {

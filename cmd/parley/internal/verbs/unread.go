@@ -119,8 +119,8 @@ func markAll(ctx context.Context, s *cluster.Session) (cluster.JobResult, error)
 	return r, err
 }
 
-// typedMark handles \mark read|unread [CONV] [N]. Inside a thread, "\mark read" and "\mark unread [N]" apply to the
-// thread.
+// handleMarkLine handles \mark read|unread [CONV] [N]. Inside a thread, "\mark read" and "\mark unread [N]" apply to
+// the thread.
 func typedMark(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	const how = `\mark unread or \mark read, then #ROOM or @NAME, then perhaps the number of a message`
 	words := strings.Fields(c.Rest)
@@ -339,7 +339,7 @@ func markUnread(name string, seq uint64) cluster.Job {
 	}
 }
 
-// moveMark moves the read mark of c and describes its new position.
+// moveMark moves a conversation's read marker and describes its new position.
 func moveMark(ctx context.Context, s *cluster.Session, c chat.Summary, cmd chat.MarkRead) (cluster.JobResult, error) {
 	state := "read"
 	words := "read up to"

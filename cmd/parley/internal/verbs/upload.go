@@ -47,7 +47,7 @@ func withProgress(ctx context.Context, a *app.App) context.Context {
 	return progress.With(ctx, line)
 }
 
-// showStep shows the progress of an operation on a file until end is called.
+// showFileProgress shows the progress of an operation on a file until end is called.
 func showStep(ctx context.Context, doing, name string, size int64) (end func()) {
 	return progress.From(ctx).Start(doing+" "+safe.Line(name, 20), size, progress.Bytes)
 }
@@ -366,7 +366,7 @@ func describeFiles(ctx context.Context, list []outgoingFile) (files []event.File
 
 func sameFile(a, b event.File) bool { return a.Name == b.Name && a.SHA256 == b.SHA256 }
 
-// typedUpload handles \upload. After the upload, the message is sent like any other line-mode message.
+// handleUploadLine handles \upload. After the upload, the message is sent like any other line-mode message.
 func typedUpload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	paths, text, whole := linemode.CutPaths(c.Rest)
 	paths, removeLocation := cutFlag(paths, "--remove-location")
@@ -386,7 +386,7 @@ func typedUpload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	})
 }
 
-// uploadTyped uploads the files named in a line-mode command.
+// uploadFromLineMode uploads the files named in a line-mode command.
 func uploadTyped(
 	ctx context.Context, s *cluster.Session, verb, to, text string, list []outgoingFile,
 ) ([]event.File, error) {

@@ -172,7 +172,8 @@ func withUser(a *app.App, name string, do func(s *cluster.Session, name string) 
 	return err
 }
 
-// changeUser submits cmd and prints the account: out in JSON mode, and otherwise its name followed by text.
+// changeUser submits an administrator's command on an account and prints the result: the given object with --json, and
+// otherwise the account's name followed by text.
 func changeUser(
 	ctx context.Context, s *cluster.Session, cmd chat.Command, out render.AccountJSON, text string, passwords ...string,
 ) error {

@@ -67,7 +67,7 @@ type userGroupAction struct {
 	minArgs, maxArgs int              // argument counts, including the group name
 	flags            []string
 
-	Long string // as in cobra.Command
+	Long string // long help text
 }
 
 // unlimitedArgs is the maxArgs of a subcommand that takes a list of users or free text.
@@ -261,8 +261,8 @@ func userGroupName(typed string) (string, error) {
 	return name, nil
 }
 
-// people returns the names in words as a comma-separated list. The words may contain @ prefixes and commas. An empty
-// list requires a flag, because it is probably an unset shell variable.
+// parseMemberNames returns the account names in words as a comma-separated list. The words may contain @ prefixes and
+// commas. An empty list requires a flag, because it is probably an unset shell variable.
 func (c userGroupCall) people(words []string) (string, error) {
 	var names []string
 	for _, word := range words {

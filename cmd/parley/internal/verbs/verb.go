@@ -66,7 +66,7 @@ const (
 	argNumber // a message's sequence number
 	argEmoji
 	argCustomEmoji
-	argWord      // one of verb.words
+	argWord      // one of the command's fixed keywords
 	argPaths     // any number of files to send
 	argHistories // any number of recorded history files
 	argScheduled // the ID of a scheduled message or a reminder
