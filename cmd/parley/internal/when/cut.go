@@ -144,8 +144,8 @@ func patternText(text string) string {
 	return " " + strings.Join(words, " ") + " "
 }
 
-// continuation returns how many words, starting at words[i], continue the preceding time. isText reports that the text
-// starts at words[i], even if that word is usually part of a time.
+// countContinuingWords returns how many words, starting at words[i], continue the preceding time phrase. isText reports
+// that the message text starts at words[i], even if that word is usually part of a time.
 func continuation(words []string, i int) (n int, isText bool) {
 	before := strings.Join(slices.Concat([]string{""}, words[:i], []string{""}), " ")
 	text := before + "‸" + strings.Join(words[i:min(len(words), i+maxTimeWords)], " ") + " "

@@ -33,7 +33,7 @@ var (
 
 const legacyUnit = `(?:[smhdw]|secs?|seconds?|mins?|minutes?|hrs?|hours?|days?|weeks?|months?)`
 
-// CutLegacy is Cut for the legacy grammar.
+// CutLegacy splits a line into its leading time and the remaining text, using the grammar of release 0.6.
 func CutLegacy(line string) (at, text string) {
 	if separatorPattern.MatchString(line) {
 		return Cut(line)
@@ -56,7 +56,7 @@ func CutLegacy(line string) (at, text string) {
 	return strings.TrimSpace(line[:end]), textAfter(line, end)
 }
 
-// CheckLegacyEnd is CheckEnd for a time that CutLegacy has found.
+// CheckLegacyEnd returns an *Error if a time that CutLegacy found might end with words that belong to the message text.
 func CheckLegacyEnd(at string) error {
 	if isDelayOutOfOrder(strings.ToLower(at)) {
 		return ambiguousEndError(at)
@@ -64,7 +64,7 @@ func CheckLegacyEnd(at string) error {
 	return nil
 }
 
-// ParseLegacy is Parse for the legacy grammar.
+// ParseLegacy parses a time phrase relative to now, using the grammar of release 0.6.
 func ParseLegacy(text string, now time.Time) (Time, error) {
 	p := newParser(text, now)
 	t, err := p.read(text, p.parseLegacy)
@@ -94,9 +94,9 @@ func (p *parser) parseLegacy(text string) (Time, error) {
 	return p.parseDayPart(text)
 }
 
-// AddsNothing reports whether at always means the same as the shorter legacyAt does in the legacy grammar, as with "in
-// 2 hours from now" and "in 2 hours". It tests each day of the week, spread over a year, because "friday this week" is
-// not always "friday".
+// AddsNothing reports whether the extra words in a time phrase leave its meaning the same as that of the shorter phrase
+// in the legacy grammar, as with "in 2 hours from now" and "in 2 hours". It tests each day of the week, spread over a
+// year, because "friday this week" is not always "friday".
 func AddsNothing(at, legacyAt string, now time.Time) bool {
 	const daysApart = 53
 	isKnown := false

@@ -95,15 +95,16 @@ type parser struct {
 	hasDay    bool   // the text specifies a day
 	// impliesDay is set for a recurrence such as "every month", which takes its day from the start date.
 	impliesDay bool
-	isOnTheNth bool // a bare "15th" is a date only after "on the"
+	// isOnTheNth is set if the text contains a phrase such as "on the 15th". Only then is a bare "15th" a date.
+	isOnTheNth bool
 }
 
 // Parse parses text relative to now, in now's zone unless the text names another. Unknown words are never ignored. Any
 // error is an *Error.
 func Parse(text string, now time.Time) (Time, error) { return ParseChange(text, now, chat.Repeat{}) }
 
-// ParseChange is like Parse, for rescheduling an item whose recurrence is was. If the interval is unchanged and the
-// text has no start date, the item keeps recurring in the same weeks or months.
+// ParseChange parses a new time for a reminder that already has a recurrence. If the interval is unchanged and the text
+// has no start date, the reminder keeps recurring in the same weeks or months.
 func ParseChange(text string, now time.Time, was chat.Repeat) (Time, error) {
 	_, t, err := read(text, now, was)
 	if err != nil {
@@ -192,7 +193,7 @@ func (p *parser) parse(text string) (Time, error) {
 	return p.parseDayPart(applyRules(wordOrders, withoutFillers(text)))
 }
 
-// timestamp parses a text that matches instantPattern.
+// parseTimestamp parses an RFC 3339 timestamp.
 func (p *parser) timestamp(text string) (Time, error) {
 	at, err := time.Parse(time.RFC3339, strings.ToUpper(text[:10]+"t"+text[11:]))
 	if err != nil || badOffsetPattern.MatchString(text) {
@@ -255,7 +256,8 @@ func (p *parser) extractTimeOfDay(text string) (string, error) {
 	return text, nil
 }
 
-// hour returns the hour of a match of clockPattern on the 24-hour clock. part is zero if the text names none.
+// resolveHour converts a matched time of day to an hour on the 24-hour clock. part is the part of the day that the text
+// names, such as the evening, or zero.
 func (p *parser) hour(m []string, part partOfDay) (int, error) {
 	hour := parseDigits(m[2])
 	half := m[5]
@@ -278,8 +280,8 @@ func (p *parser) hour(m []string, part partOfDay) (int, error) {
 	return hour, nil
 }
 
-// delay parses a duration such as "1h30m" or "2 weeks". Days and months preserve the time of day across daylight saving
-// changes.
+// parseDelay parses a duration such as "1h30m" or "2 weeks". Days and months preserve the time of day across daylight
+// saving changes.
 func (p *parser) delay(text string) (at time.Time, ok bool) {
 	var sum calendarDuration
 	if text == "" {
@@ -313,7 +315,7 @@ func (p *parser) delay(text string) (at time.Time, ok bool) {
 	return fromWallClock(day.Add(wallClock(p.now).Sub(p.today)), p.now.Location()).Add(sum.elapsed), true
 }
 
-// day parses any phrase that names a single day.
+// parseDay parses any phrase that names a single day.
 func (p *parser) day(text string) (time.Time, error) {
 	switch {
 	case text == "" && p.midnight, text == "tomorrow":
@@ -346,8 +348,8 @@ func (p *parser) day(text string) (time.Time, error) {
 	return day, err
 }
 
-// weekday resolves "friday", "this friday" or "next friday" if which is "", "this" or "next". If week is set, it
-// resolves "friday this week" or "friday next week".
+// resolveWeekday returns the date of "friday", "this friday" or "next friday", depending on the qualifier in which. If
+// week is set, it resolves "friday this week" or "friday next week".
 func (p *parser) weekday(which string, weekday int, week string) (time.Time, error) {
 	today := int(p.today.Weekday())
 	ahead := (weekday - today + 7) % 7
@@ -376,7 +378,7 @@ func (p *parser) nextMonthDay(n int) (time.Time, error) {
 	return time.Time{}, p.impossible("day of a month")
 }
 
-// date validates and returns a date. If year is empty, it uses the first year in which the date has not passed.
+// resolveDate validates and returns a date. If year is empty, it uses the first year in which the date has not passed.
 func (p *parser) date(year string, month, dayNumber int) (time.Time, error) {
 	const longestLeapGap = 8
 	first := p.today.Year()

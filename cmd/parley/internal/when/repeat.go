@@ -15,7 +15,7 @@ var (
 	yearDayPattern  = pattern(`^DATE$`)
 )
 
-// repeat parses the text after "every".
+// parseRepeat parses a recurrence, given the text after "every".
 func (p *parser) repeat(text string) (Time, error) {
 	text, startText, hasStart := strings.Cut(text, " starting ")
 	start := p.today
@@ -51,7 +51,7 @@ func (p *parser) repeat(text string) (Time, error) {
 	return Time{At: p.next(every, after), Every: every}, nil
 }
 
-// next returns the first occurrence of r after the given Unix time in milliseconds.
+// nextOccurrence returns the first occurrence of a recurrence after the given Unix time in milliseconds.
 func (p *parser) next(r chat.Repeat, after int64) time.Time {
 	zone := p.now.Location()
 	// Any valid name will do, since the callback supplies the offsets and the real zone may be unnamed.

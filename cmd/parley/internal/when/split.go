@@ -109,7 +109,8 @@ func startsInText(at string) bool {
 	return isLength || badStartPattern().MatchString(words)
 }
 
-// isUncertainAfter reports whether text may contain part of the time t that p parsed from the words after it.
+// isUncertainAfter reports whether the text that precedes a parsed time may itself contain part of that time, which
+// makes the split ambiguous.
 func (p *parser) isUncertainAfter(text string, t Time) bool {
 	words := patternText(text)
 	switch {
