@@ -12,7 +12,8 @@ import (
 // Scripts may match a released message, so only a terminal gets its new wording. Never pass these functions text that a
 // user wrote, except as a value inside a message.
 
-// Reword returns the wording of message that suits w.
+// Reword returns the clearer terminal wording of a message if the writer is a terminal, and otherwise the original
+// message.
 func Reword(w io.Writer, message string) string {
 	if relay, ok := w.(Relay); ok {
 		return Reword(relay.Destination(), message)
@@ -28,7 +29,7 @@ type Relay interface {
 	Destination() io.Writer
 }
 
-// Through returns a Relay that writes to wrap(w).
+// Through wraps a writer in a way that still lets Reword see whether the final destination is a terminal.
 func Through(wrap func(io.Writer) io.Writer, w io.Writer) io.Writer { return wrapped{wrap(w), w} }
 
 type wrapped struct {
@@ -54,7 +55,8 @@ type Problems []string
 // Error joins the messages.
 func (p Problems) Error() string { return strings.Join(p, "; ") }
 
-// rewordError returns the text of err that suits w. A wording may end with a hint, which is dropped if hasHint is set.
+// rewordError returns an error's text, reworded if the writer is a terminal. The rewording may end with a hint, which
+// is dropped if the caller prints its own (hasHint).
 func rewordError(w io.Writer, err error, hasHint bool) string {
 	if problems, ok := errors.AsType[Problems](err); ok && problems.Error() == err.Error() {
 		var reworded Problems
