@@ -93,7 +93,7 @@ func (rs Reports) isChangingMembers() bool {
 		slices.ContainsFunc(rs.Members(), (*wire.MemberStatus).GetLeaving)
 }
 
-// whyNotReady returns the reason why voter id can't take over from the stopping server right now, or "" if it can.
+// whyCannotTakeOver returns the reason why a voter can't take over from the stopping server right now, or "" if it can.
 func (c *cluster) whyNotReady(id, stopping raft.ID, commit uint64) string {
 	r := c.Reports.Of(id)
 	leader := c.Reports.leader()

@@ -157,7 +157,8 @@ func (c *cluster) checkData(id raft.ID, add addFinding) {
 		add(CatchingUp, "%v is new and is still copying the data", id)
 	case r.GetMending()+r.GetQuarantine() != "":
 		add(Repairing, "%v is repairing its data from the other servers", id)
-	case !c.isCatchingUp(id) || !c.follows(id, c.leader) || r.GetFull(): // not behind, or reported elsewhere
+	case !c.isCatchingUp(id) || !c.follows(id, c.leader) || r.GetFull():
+		// The server is not behind, or another finding already explains why it is.
 	case member(c.Reports.Of(c.leader.ID), id).GetSnapshot():
 		// Don't show entry counts, which don't increase during a snapshot transfer.
 		add(CatchingUp, "%v is catching up from a snapshot", id)

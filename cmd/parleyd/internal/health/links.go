@@ -17,7 +17,9 @@ const (
 	// syncs.
 	linkWithinMs    = 5000
 	syncsBeforeLink = 4
-	longestSyncMs   = 5000 // a longer sync is a stall, which must not hide a broken link
+	// longestSyncMs caps the sync time that is allowed for. A longer sync is a stall, which must not hide a broken
+	// link.
+	longestSyncMs = 5000
 
 	flappingReconnects = 3
 	lossyLinkPercent   = 5
@@ -35,7 +37,7 @@ func isConnected(m *wire.MemberStatus) bool {
 	return (m.GetLinked() && m.GetLinkError() == "") || m.GetDetoured()
 }
 
-// hears reports whether a server is connected to a peer and has just heard from that peer.
+// hasHeardFrom reports whether a server is connected to a peer and has just heard from that peer.
 func hears(r *wire.StatusReply, peer raft.ID) bool {
 	m := member(r, peer)
 	return isConnected(m) && WasHeardLately(m)

@@ -19,8 +19,8 @@ func (c *cluster) redundancy() (canLose int, spare []raft.ID) {
 	return canLose, filter(c.voters, func(id raft.ID) bool { return c.survivesAny(without(fit, id), 0) })
 }
 
-// survivesAny reports whether the fit servers still include a working majority after the given number of them have
-// failed, no matter which ones.
+// survivesLosses reports whether the healthy servers still include a working majority after the given number of them
+// have failed, no matter which ones.
 func (c *cluster) survivesAny(fit []raft.ID, losses int) bool {
 	if c.Reports.linkedGroup(nil, fit, c.quorum()) == nil || c.allShortOfSpace(fit) {
 		return false
@@ -33,10 +33,10 @@ func without(ids []raft.ID, id raft.ID) []raft.ID {
 	return filter(ids, func(other raft.ID) bool { return other != id })
 }
 
-// provenAfterMs is how long a server in a crash loop must stay up before it counts again.
+// reliableAfterCrashMs is how long a server in a crash loop must stay up before the cluster can rely on it again.
 const provenAfterMs = 60_000
 
-// whyUnfit returns the reason why the cluster can't rely on a voter, or "" if it can.
+// whyUnreliable returns the reason why the cluster can't rely on a voter, or "" if it can.
 func (c *cluster) whyUnfit(id raft.ID, l Leadership) string {
 	r := c.Reports.Of(id)
 	switch {

@@ -55,7 +55,7 @@ func (rs Reports) voters() (ids []raft.ID) {
 	return ids
 }
 
-// member returns what the server that sent r reports about member id, or nil.
+// memberStatusIn returns what one server's status report says about another member, or nil.
 func member(r *wire.StatusReply, id raft.ID) *wire.MemberStatus {
 	for _, m := range r.GetMembers() {
 		if raft.ID(m.GetId()) == id {

@@ -68,7 +68,7 @@ type Leadership struct {
 	ForMs int64
 }
 
-// cluster is the evidence with what Judge has derived from it so far.
+// cluster holds the servers' status reports, together with the voters and the leader that Judge has derived from them.
 type cluster struct {
 	Evidence
 	voters []raft.ID // excluding voters that are being removed
