@@ -70,8 +70,8 @@ type stopAnswer struct {
 	Reason  string `json:"reason"`
 
 	noResponse bool // no server responded
-	othersTurn bool // see health.Verdict.HasTurn
-	slowDisks  bool // see health.Answer
+	othersTurn bool // it is another server's turn to stop
+	slowDisks  bool // the cluster would keep working, but depend on slow disks
 }
 
 // stopQuestion queries a cluster to decide whether one server can be stopped.
@@ -79,7 +79,7 @@ type stopQuestion struct {
 	server    string // name or address of the server to stop
 	addresses []string
 	keys      realnet.ClusterKeys
-	public    map[string]string // see cli.PublicAddresses
+	public    map[string]string // maps advertised addresses to public ones
 }
 
 const (
@@ -126,8 +126,8 @@ const (
 		"restart the servers one at a time, and wait each time until parleyd status says that the cluster can lose a server"
 )
 
-// serverToStop returns the name or address of the server to check. Call it after whom, which may have located the data
-// directory.
+// serverToStop returns the name or address of the server that --can-stop asks about. Call it after the servers to query
+// have been determined, which may have located the data directory.
 func (f *statusFlags) serverToStop(addresses []string) (string, error) {
 	switch {
 	case f.canStop.server != "":

@@ -33,7 +33,7 @@ func offsetOf(dateMs int64, sent time.Time, roundTrip time.Duration) clockOffset
 }
 
 // aheadOf returns the part of the difference between two clocks that round-trip times can't explain. It is negative if
-// c is behind.
+// this clock is behind the other.
 func (c clockOffset) aheadOf(other clockOffset) (ms int64) {
 	if !c.known || !other.known {
 		return 0

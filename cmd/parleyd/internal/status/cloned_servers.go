@@ -9,16 +9,18 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 )
 
-// copyTopic, followed by a server's name, is the topic of a warning that a clone of that server has been started.
+// clonedServerTopic, followed by a server's name, is the topic of a warning that a clone of that server has been
+// started.
 const copyTopic = "cluster copy of "
 
-// copyView describes a clone of a server's data directory that was started alongside the original.
+// clonedServerView describes a clone of a server's data directory that was started alongside the original.
 type copyView struct {
 	Of   string `json:"of"`
 	Text string `json:"text"`
 }
 
-// separateCopies moves the warnings about cloned servers from m.Warnings to m.copies.
+// separateCloneWarnings moves the warnings about cloned servers out of a member's ordinary warnings, so that they don't
+// count as health problems.
 func (m *MemberView) separateCopies() {
 	m.Warnings = slices.Clone(m.Warnings)
 	m.warningTopics = slices.Clone(m.warningTopics)
@@ -31,7 +33,7 @@ func (m *MemberView) separateCopies() {
 	}
 }
 
-// findCopies lists each clone once, no matter how many servers have rejected it.
+// collectClones lists each cloned server once, no matter how many servers have rejected it.
 func (v *View) findCopies() {
 	for _, m := range v.Members {
 		v.Copies = append(v.Copies, m.copies...)

@@ -33,7 +33,7 @@ type domainView struct {
 	PageOff []string `json:"page_off,omitempty"`
 
 	OldNames []oldNameView `json:"old_names,omitempty"`
-	// By server: its --domain flag, if that differs from Name.
+	// Flags maps a server's name to its --domain flag, if that differs from the cluster's domain.
 	Flags map[string]string `json:"outdated_flags,omitempty"`
 }
 

@@ -16,13 +16,14 @@ const erasureOverdueAfter = 10 * time.Minute
 
 // erasureView is the cluster-wide status of data erasure.
 type erasureView struct {
-	Last         uint64    `json:"last"` // log index of the last erasure or sweep step; 0 if there was none
-	Done         bool      `json:"done"` // true if MayHold is empty
-	MayHold      []Holding `json:"may_hold"`
-	ToDelete     uint64    `json:"to_delete"` // erased messages whose rows the sweep has yet to delete
-	Blanking     bool      `json:"blanking"`  // a sweep for erased accounts and replaced texts is running
-	RetentionSec int64     `json:"retention_sec"`
-	Reports      uint32    `json:"open_reports"`
+	Last    uint64    `json:"last"` // log index of the last erasure or sweep step; 0 if there was none
+	Done    bool      `json:"done"` // no server may still hold erased data
+	MayHold []Holding `json:"may_hold"`
+	// ToDelete counts the erased messages whose database rows the background sweep has yet to delete.
+	ToDelete     uint64 `json:"to_delete"`
+	Blanking     bool   `json:"blanking"` // a sweep for erased accounts and replaced texts is running
+	RetentionSec int64  `json:"retention_sec"`
+	Reports      uint32 `json:"open_reports"`
 }
 
 // Holding is a reason why a server may still hold erased data. A server can have several.
@@ -36,8 +37,9 @@ type Holding struct {
 
 // memberErasure is one server's progress with erasing data.
 type memberErasure struct {
-	Last          uint64 `json:"last"`   // log index of the last erasure that the server has applied
-	Purged        uint64 `json:"purged"` // its store and search index are clean up to this erasure
+	Last uint64 `json:"last"` // log index of the last erasure that the server has applied
+	// Purged is the log index of the last erasure whose data is gone from the server's store and search index.
+	Purged        uint64 `json:"purged"`
 	WaitingMs     int64  `json:"waiting_ms"`
 	Why           string `json:"why,omitempty"` // what is delaying the purge
 	SweepingMs    int64  `json:"sweeping_ms"`

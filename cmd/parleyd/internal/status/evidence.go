@@ -12,8 +12,8 @@ import (
 	"parley/realnet"
 )
 
-// This file collects the health.Evidence for a verdict: the servers' reports, and the reasons why other servers sent
-// none.
+// This file collects the input for the cluster's health verdict: the servers' status reports, and the reasons why other
+// servers sent none.
 
 // connClosedPattern matches the errors of a connection that was accepted and then closed. It matches text, because gRPC
 // doesn't preserve error values.

@@ -29,15 +29,16 @@ type filesView struct {
 
 // memberFiles is the status of one server's attachments.
 type memberFiles struct {
-	Held         int64  `json:"held"`
-	HeldBytes    int64  `json:"held_bytes"`
-	Lacking      int64  `json:"lacking"`
-	LackingBytes int64  `json:"lacking_bytes"`
-	Damaged      int64  `json:"damaged"`    // the subset of Lacking whose local copy is corrupt
-	StalledMs    int64  `json:"stalled_ms"` // how long it has been missing files without fetching any
-	Scanning     bool   `json:"scanning"`   // it hasn't scanned its disk yet, so the counts above are 0
-	NoRoom       bool   `json:"no_room"`
-	BucketError  string `json:"bucket_error,omitempty"`
+	Held         int64 `json:"held"`
+	HeldBytes    int64 `json:"held_bytes"`
+	Lacking      int64 `json:"lacking"`
+	LackingBytes int64 `json:"lacking_bytes"`
+	Damaged      int64 `json:"damaged"`    // the subset of Lacking whose local copy is corrupt
+	StalledMs    int64 `json:"stalled_ms"` // how long it has been missing files without fetching any
+	// Scanning is true until the server has scanned its disk for attachments. The counts above are 0 until then.
+	Scanning    bool   `json:"scanning"`
+	NoRoom      bool   `json:"no_room"`
+	BucketError string `json:"bucket_error,omitempty"`
 
 	DiskFree     int64 `json:"disk_free_bytes,omitempty"` // set if attachments are on a separate disk
 	DiskAway     bool  `json:"disk_away,omitempty"`       // the attachment disk is not mounted

@@ -99,7 +99,8 @@ func (v *View) upgradeAdvice() string {
 // lines that scripts expect.
 func (v *View) printLevel(w io.Writer) (err error) {
 	switch {
-	case v.onScreen && v.Leader != "" && v.upgradeAdvice() == "": // the level follows the table
+	case v.onScreen && v.Leader != "" && v.upgradeAdvice() == "":
+		// The feature level was already printed below the table, and there is no advice to add.
 	case v.isBrief():
 		_, err = fmt.Fprintln(w, v.upgradeAdvice())
 	case v.onScreen:
@@ -138,7 +139,8 @@ func (v *View) printUpgradeNotes(warnings, remarks io.Writer) {
 	}
 }
 
-// shortProblems returns v.Wrong, with the link errors of each locked-out server replaced by a single sentence.
+// shortProblems returns the cluster's problems. For a server that its peers reject because it doesn't support the
+// active feature level, the link errors are replaced by a single sentence.
 func (v *View) shortProblems() []string {
 	list := slices.Clone(v.Wrong)
 	for _, m := range v.Members {

@@ -23,7 +23,8 @@ func indexBuildOf(r *wire.StatusReply) *indexBuild {
 	return &indexBuild{b.GetDone(), b.GetTotal(), b.GetLeftMs()}
 }
 
-// printIndexBuilds prints only at a terminal, like printTasks.
+// printIndexBuilds prints the progress of search index builds. It prints only at a terminal, because scripts depend on
+// the piped output.
 func (v *View) printIndexBuilds(w io.Writer) {
 	if !v.onScreen {
 		return

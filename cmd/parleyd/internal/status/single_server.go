@@ -34,7 +34,7 @@ type ServerView struct {
 	siteView
 
 	ifDown   string // hint to show if it doesn't respond; may be empty
-	onScreen bool   // see View.onScreen
+	onScreen bool   // output goes to a terminal
 }
 
 // AskOne returns the status of the server at address.

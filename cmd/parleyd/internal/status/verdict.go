@@ -29,7 +29,7 @@ type findingView struct {
 	Servers []string     `json:"servers"`
 	Text    string       `json:"text"`
 	Next    string       `json:"next,omitempty"`
-	// InProblems means that View.Wrong has its own sentence for this finding.
+	// InProblems is true if the status's list of problems already has its own sentence for this finding.
 	InProblems bool `json:"in_problems,omitempty"`
 }
 
@@ -77,11 +77,13 @@ func (v *View) summary() string {
 	return "Unknown: this machine reaches too few servers to tell whether the cluster accepts messages"
 }
 
-// isInProblems reports whether a finding also appears in v.Wrong, and therefore affects the exit code.
+// isInProblems reports whether a finding also appears in the status's list of problems, and therefore affects the exit
+// code.
 func (v *View) isInProblems(f health.Finding) bool {
 	switch f.Cause {
 	case health.CrashLoop, health.DNS, health.SlowDisk, health.FlappingLink, health.PacketLoss, health.SlowLink,
-		health.DiskErrors: // for DiskErrors, v.Wrong says only that the server doesn't respond
+		// For DiskErrors, the list of problems says only that the server doesn't respond.
+		health.DiskErrors:
 		return false
 	case health.CatchingUp, health.DiskStalled:
 		return slices.ContainsFunc(v.Members, func(m MemberView) bool {

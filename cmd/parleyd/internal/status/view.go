@@ -47,7 +47,8 @@ type View struct {
 
 	Verdict verdictView `json:"verdict"`
 
-	TLSErrors []string `json:"tls_errors,omitempty"` // the subset of Wrong that concerns encryption
+	// TLSErrors repeats the problems that concern encryption between servers.
+	TLSErrors []string `json:"tls_errors,omitempty"`
 
 	Files *filesView `json:"files,omitempty"`
 
@@ -61,18 +62,22 @@ type View struct {
 
 	Pages []pageView `json:"pages,omitempty"`
 
-	// NoAdministrator doesn't count as a problem, because a cluster may intentionally have no administrator.
+	// NoAdministrator is true if no administrator can sign in. That doesn't count as a problem, because it may be
+	// intentional.
 	NoAdministrator bool `json:"no_administrator,omitempty"`
 
-	// StrandedPasskeys doesn't count as a problem, because only the passkeys' owners can replace them.
+	// StrandedPasskeys describes passkeys that no longer work because the web app's name changed. That doesn't count as
+	// a problem, because only their owners can replace them.
 	StrandedPasskeys string `json:"stranded_passkeys,omitempty"`
 
 	siteView
 
-	// Copies don't count as problems, because the cluster is healthy and the clone may have been stopped.
+	// Copies lists clones of servers that were started alongside the original. They don't count as problems, because
+	// the cluster is healthy and the clone may have been stopped.
 	Copies []copyView `json:"copies,omitempty"`
 
-	// Rollbacks don't count as problems, because a device's report may be false.
+	// Rollbacks lists the accounts whose devices report that the cluster has lost history. They don't count as
+	// problems, because a device's report may be false.
 	Rollbacks []rollbackView    `json:"rollback_reports,omitempty"`
 	topics    map[string]string // maps the text of each member's problem to its topic
 	judged    health.Verdict
@@ -141,8 +146,12 @@ type MemberView struct {
 	// SlowDisk means that its syncs take over a second. That doesn't count as a problem, because it still serves.
 	SlowDisk bool `json:"slow_disk,omitempty"`
 
-	newestLevel uint32 // newest level that it supports; 0 if below chat.Continuity or not reported
-	lockedOut   bool   // it is running, but peers reject it because it lacks the active level
+	// newestLevel is the newest feature level that the server supports. It is 0 if that is below chat.Continuity or was
+	// not reported.
+	newestLevel uint32
+	// lockedOut is true if the server is running, but its peers reject it because it doesn't support the active feature
+	// level.
+	lockedOut bool
 
 	warningTopics, toldWarnings []string
 
@@ -152,10 +161,13 @@ type MemberView struct {
 	scheduled *scheduledView
 	mail      *mailView
 
-	isRunning bool // it responds to this machine, or another server has just heard from it
+	// isRunning is true if the server responds to this machine, or another server has just heard from it.
+	isRunning bool
 
-	digest   row.Digest
-	diverged bool // as leader, it found diverged data and no copy known to be correct
+	digest row.Digest
+	// diverged is true if the server, as leader, found that the servers hold different data and no copy is known to be
+	// correct.
+	diverged bool
 }
 
 // judge combines the members' reports into a View.
@@ -284,8 +296,8 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	return d
 }
 
-// findOlder determines the active feature level and which servers run an older version, according to the leader. A
-// leader of version 0.1 doesn't track that, so servers that report no level count as older too.
+// findOlderServers determines the active feature level and which servers run an older version, according to the leader.
+// A leader of version 0.1 doesn't track that, so servers that report no level count as older too.
 func (v *View) findOlder(replies map[uint64]*wire.StatusReply) {
 	var lead *wire.StatusReply
 	for id, r := range replies {
@@ -378,7 +390,7 @@ func (m *MemberView) problems(leads bool) (list []problem) {
 	return append(list, m.erasureProblems(leads)...)
 }
 
-// margin describes how many more servers can fail.
+// describeRedundancy describes how many more servers can fail.
 func (v *View) margin() string {
 	if !v.judged.IsAvailable() {
 		return "takes no new messages: too few servers can store them"

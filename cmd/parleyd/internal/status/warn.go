@@ -27,7 +27,7 @@ type problem struct {
 
 const warnTimeout = 10 * time.Second // per warning command; the next check retries
 
-// judgeEvery is the polling interval of Watch when warnings to administrators are turned off.
+// healthCheckInterval is the polling interval of Watch when warnings to administrators are turned off.
 const judgeEvery = 15 * time.Second
 
 // Watch periodically evaluates the health of the cluster until ctx ends. data is the local server's directory, and
@@ -122,7 +122,8 @@ func (v *View) warningLook(self string) (l chat.WarningLook, ok bool) {
 	return l, ok
 }
 
-// topic names a server only if the finding is about a single server, because the set of affected links keeps changing.
+// topic returns the stable key under which administrators are warned about this finding. It names a server only if the
+// finding is about a single server, because the set of affected links keeps changing.
 func (f *findingView) topic() string {
 	subject := "cluster"
 	if len(f.Servers) == 1 {
