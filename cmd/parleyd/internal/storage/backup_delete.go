@@ -110,8 +110,8 @@ func (d *deleteFlags) checkRestoreConfirmed(ctx context.Context) error {
 	return nil
 }
 
-// shouldKeep reports whether the command skips l, with a reason if the operator might expect l to be deleted. named is
-// true if the flags select at least one kind of leftover.
+// shouldKeep reports whether "backup delete" skips a leftover backup, with a reason if the operator might expect it to
+// be deleted. named is true if the flags select at least one kind of leftover.
 func (d *deleteFlags) shouldKeep(ctx context.Context, f *backupFolder, l leftoverBackup,
 	named bool) (stays bool, why string) {
 	switch {
@@ -157,7 +157,7 @@ func (d *deleteFlags) findFolders(ctx context.Context, io cli.Stdio) ([]*backupF
 	}
 	f.findLeftovers(ctx, plan.recipient != "")
 	b := f.newestGood(time.Now())
-	// Drop a former folder that is really f under another path.
+	// Skip a former backup folder that is really the current one under another path.
 	folders = slices.DeleteFunc(folders, func(former *backupFolder) bool {
 		return b != nil && former.find(b.name) != nil && !former.differsFrom(ctx, f, b.name)
 	})
@@ -168,7 +168,7 @@ func (d *deleteFlags) findFolders(ctx context.Context, io cli.Stdio) ([]*backupF
 	return append(folders, f), nil
 }
 
-// deleteLeftovers deletes f.leftovers and the attachments that no other backup needs.
+// deleteLeftovers deletes the folder's leftover backups, and the attachments that no other backup needs.
 func (f *backupFolder) deleteLeftovers(ctx context.Context, io cli.Stdio) error {
 	if len(f.leftovers) == 0 {
 		return nil
@@ -183,7 +183,8 @@ func (f *backupFolder) deleteLeftovers(ctx context.Context, io cli.Stdio) error 
 		fmt.Fprintln(io.Out, "deleted", cli.OneLine(f.path(l.name)))
 	}
 	owner := f.prefix
-	// The server may be writing a backup here, so use a different owner to avoid clearing its claim.
+	// The server may be writing a backup here, so clean up under a different owner name, which leaves the server's
+	// claim on its attachments in place.
 	if !f.isFormer {
 		owner = "delete-" + owner
 	}

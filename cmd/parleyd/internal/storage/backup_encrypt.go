@@ -50,8 +50,8 @@ func (c *creation) mustFollowSetting(ctx context.Context) error {
 	return err
 }
 
-// encrypt calls write with w, wrapped in age encryption if the backup has recipients. The ciphertext's checksum is
-// accumulated in c.written.
+// encrypt passes the writer to the write function, wrapped in age encryption if the backup has recipients. It records
+// the ciphertext's checksum, so that the file can be verified without the key.
 func (c *creation) encrypt(w io.Writer, write func(io.Writer) error) error {
 	if c.recipients == nil {
 		return write(w)

@@ -25,10 +25,10 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// This file adds attachments to backups and restores them. A backup is first written with rows only, as a draft, and
-// verified. If the rows refer to attachments, it is then rewritten with their contents or, for a scheduled backup, with
-// only their list. Attachments are read directly from the server's disk, so this works whether or not the server is
-// running.
+// This file adds attachments to backups and restores them. A backup is first written with only its database rows, as a
+// draft, and verified. If the rows refer to attachments, it is then rewritten with their contents or, for a scheduled
+// backup, with only their list. Attachments are read directly from the server's disk, so this works whether or not the
+// server is running.
 
 // holdFiles prevents the server from deleting attachments that the snapshot will refer to. If the hold fails, any
 // attachment that is deleted meanwhile is reported as missing.
@@ -50,7 +50,8 @@ func (c *creation) attachmentSources(b *backup.Backup) *fileSources {
 	return s
 }
 
-// writeWhole rewrites the rows-only backup in draft to w with its attachments, and updates b.Sum.
+// writeWhole writes the complete backup: the database rows from the draft file, followed by the attachments. It updates
+// the backup's checksum.
 func (c *creation) writeWhole(ctx context.Context, w io.Writer, b *backup.Backup, draft string) error {
 	if len(b.Files) == 0 {
 		return c.writeBuffered(w, func(w io.Writer) error { return writeRows(ctx, w, b, draft) })
@@ -60,7 +61,8 @@ func (c *creation) writeWhole(ctx context.Context, w io.Writer, b *backup.Backup
 	return c.writeFrom(ctx, w, b, from, filepath.Dir(draft))
 }
 
-// writeFrom rewrites b to w with the attachments found in from, and updates b.Sum.
+// writeFrom writes a backup together with its attachments, which it takes from the given sources. It updates the
+// backup's checksum.
 func (c *creation) writeFrom(
 	ctx context.Context, w io.Writer, b *backup.Backup, from *fileSources, scratch string,
 ) error {
@@ -86,7 +88,8 @@ func (c *creation) writeBuffered(w io.Writer, write func(io.Writer) error) error
 	return cmp.Or(err, buffered.Flush())
 }
 
-// writeRows rewrites the rows-only backup in draft to w, adding the list of attachments if there are any.
+// writeRows writes a backup's database rows from the draft file, adding the list of attachments, without their
+// contents, if there are any.
 func writeRows(ctx context.Context, w io.Writer, b *backup.Backup, draft string) error {
 	defer showRowCopy(ctx, b)()
 	if len(b.Files) > 0 {
@@ -105,8 +108,8 @@ func writeRows(ctx context.Context, w io.Writer, b *backup.Backup, draft string)
 var errReadBack = cli.Fail(cli.ExitDisk, errors.New("the backup does not read back as it was written"),
 	"check that disk (see dmesg)")
 
-// withFiles writes the rows of b and its attachments to a new file in the directory own, verifies the file by reading
-// it back, and returns its path.
+// withFiles writes a backup's database rows and attachments to a new file in the given work directory, verifies the
+// file by reading it back, and returns its path.
 func (c *creation) withFiles(ctx context.Context, b *backup.Backup, draft, own string) (whole string, err error) {
 	whole = filepath.Join(own, "whole")
 	needed := int64(b.Head.Size) + backupfiles.Bytes(b.Files)
@@ -365,7 +368,7 @@ func noSpaceHint(dir string) string {
 		" a link to an empty folder on a larger disk"
 }
 
-// restoreWithoutFiles creates a data directory from a backup's rows only.
+// restoreWithoutFiles creates a data directory from a backup's database rows, skipping its attachments.
 func restoreWithoutFiles(ctx context.Context, b *backup.Backup, dir string, h realnet.Home) error {
 	return showRestore(ctx, "restoring", b, func() error {
 		return b.RestoreWith(dir, h, func(realnet.FileFolder) error { return nil })
@@ -431,7 +434,7 @@ func confirmRestoreAdvice(dir string, b *backup.Backup) string {
 // attachmentCheck is the result of the scheduler's last check of the shared attachment folder.
 type attachmentCheck struct {
 	backupName string    // the latest backup at the time of the check
-	readAt     time.Time // that backup's readAt at the time
+	readAt     time.Time // when that backup had last been verified
 	problem    string
 
 	retryAt time.Time // when the result expires

@@ -44,7 +44,7 @@ type backupFolder struct {
 	names         []string         // all backups in the folder
 	manifestSizes map[string]int64 // by backup name
 
-	leftovers     []leftoverBackup // see findLeftovers
+	leftovers     []leftoverBackup // backups that no schedule will prune
 	isUnencrypted map[string]bool  // cached by findLeftovers, by backup name
 }
 
@@ -63,13 +63,14 @@ type backupFile struct {
 	nameTime     time.Time   // the time in the file's name
 	info         fs.FileInfo // of the target, if the file is a symbolic link
 
-	readAt  time.Time // zero if not verified since it last changed
+	// readAt is when the file was last verified. It is zero if the file has not been verified since it last changed.
+	readAt  time.Time
 	head    backup.Head
 	readErr error // why verification failed
 	foreign bool  // may belong to another server, so it is never pruned
 
 	recipients   string                // fingerprint of the recipients; empty if unencrypted
-	missingFiles backupfiles.Shortfall // set by checkFiles
+	missingFiles backupfiles.Shortfall // attachments that the shared folder is missing
 }
 
 const backupTimeLayout = "20060102T150405Z"
@@ -164,8 +165,8 @@ func (f *backupFolder) list(ctx context.Context) error {
 	return err
 }
 
-// classify adds an entry to f.files or f.inherited, depending on its name. known is the same file in the previous
-// listing, or nil.
+// classifyEntry uses a file's name to list it as one of this server's backups, or as one inherited from before a
+// restore or rollback. known is the same file in the previous listing, or nil.
 func (f *backupFolder) classify(e fs.FileInfo, known *backupFile) {
 	parts := backupName.FindStringSubmatch(strings.Replace(e.Name(), preRollbackSuffix, ".backup", 1))
 	if parts == nil {
@@ -205,7 +206,7 @@ func (f *backupFolder) ancestor(id string) (realnet.Ancestor, bool) {
 	return realnet.Ancestor{}, false
 }
 
-// verify checks that a file is intact and is the backup that its name claims, and stores the result in b. It doesn't
+// verify checks that a backup file is intact and is the backup that its name claims, and records the result. It doesn't
 // repeat the test restore that ran when the backup was created.
 func (f *backupFolder) verify(ctx context.Context, b *backupFile, now time.Time) {
 	b.readAt = now
@@ -268,8 +269,8 @@ func (f *backupFolder) checkFiles(ctx context.Context, recheck func([]chat.File)
 	return nil
 }
 
-// readAll lists and verifies the server's backups, for a command. If files is set, it also verifies attachments: all of
-// them in a directory, and a sample in a bucket.
+// listAndVerify lists and verifies the server's backups, for a command. If files is set, it also verifies attachments:
+// all of them in a directory, and a sample in a bucket.
 func (f *backupFolder) readAll(ctx context.Context, files bool) error {
 	if err := f.list(ctx); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -286,7 +287,7 @@ func (f *backupFolder) readAll(ctx context.Context, files bool) error {
 	return f.checkFiles(ctx, slices.Clone, time.Now())
 }
 
-// problem returns the reason why b is not a good backup, or "" if no problem is known. It defines "good" for the status
+// problem returns the reason why a backup is not good, or "" if no problem is known. It defines "good" for the status
 // report and all commands.
 func (b *backupFile) problem(now time.Time) string {
 	if why := b.fileProblem(now); why != "" || b.missingFiles.Files == 0 {
@@ -347,7 +348,7 @@ func (f *backupFolder) protectedPrefixes() map[string]bool {
 // pruned.
 const preRollbackSuffix = ".before-rollback.backup"
 
-// move renames a backup. It copies any manifest first, so that the backup is never without one.
+// renameBackup renames a backup. It copies any manifest first, so that the backup is never without one.
 func (f *backupFolder) move(ctx context.Context, b *backupFile, to string) error {
 	if size, has := f.manifestSizes[b.name]; has {
 		if err := copyWithin(
@@ -404,8 +405,8 @@ func (f *backupFolder) removeOrphanedManifests(ctx context.Context) {
 	}
 }
 
-// sweep deletes unreferenced attachments and the unfinished work of removed servers. owner is used as
-// backupfiles.Folder.Owner.
+// deleteUnusedFiles deletes the attachments that no backup refers to, and the unfinished work of removed servers. owner
+// identifies the caller among the servers that share the folder.
 func (f *backupFolder) sweep(ctx context.Context, owner string) error {
 	shared := backupfiles.Folder{Place: f.Place(), Owner: owner, Removed: f.removedServers()}
 	if !f.inBucket() {
@@ -422,8 +423,8 @@ func (f *backupFolder) sweep(ctx context.Context, owner string) error {
 	return shared.Sweep(ctx)
 }
 
-// prune deletes the backups older than the newest plan.keep intact ones. plan.last must be the backup that was just
-// created.
+// prune deletes old backups, keeping as many intact ones as the backup plan specifies. The plan's latest backup must be
+// the one that was just created.
 func (f *backupFolder) prune(ctx context.Context, plan BackupPlan, now time.Time) (err error) {
 	if err := f.renamePreRollback(ctx, plan); err != nil {
 		return err

@@ -46,7 +46,8 @@ var (
 // removedServers returns a predicate for names that start with the prefix of a server that was removed from the
 // cluster.
 func (f *backupFolder) removedServers() func(name string) bool {
-	home, unknown := realnet.LoadHome(f.dataDir) // reload, because f.home has the membership at startup
+	// Reload the configuration, because the cached one has the membership from when the server started.
+	home, unknown := realnet.LoadHome(f.dataDir)
 	return func(name string) bool {
 		rest, ours := strings.CutPrefix(name, clusterPrefix(f.home))
 		node, _, _ := strings.Cut(rest, "-")
@@ -56,8 +57,8 @@ func (f *backupFolder) removedServers() func(name string) bool {
 	}
 }
 
-// findLeftovers classifies the backups found by list and sets f.leftovers. encrypts is true if new backups are
-// encrypted.
+// findLeftovers determines which of the listed backups no schedule will prune, and why. encrypts is true if new backups
+// are encrypted.
 func (f *backupFolder) findLeftovers(ctx context.Context, encrypts bool) {
 	f.leftovers = nil
 	spared := f.protectedPrefixes()
@@ -81,7 +82,8 @@ func (f *backupFolder) findLeftovers(ctx context.Context, encrypts bool) {
 			kind = leftoverRemovedServer
 		case !backupName.MatchString(strings.Replace(name, preRollbackSuffix, ".backup", 1)):
 			kind = leftoverRenamed
-		case b == nil: // pruned by the server that wrote it
+		case b == nil:
+			// This is another server's backup, which that server prunes.
 		case f.isFormer:
 			kind = leftoverFormerFolder
 		case errors.Is(b.readErr, backupfiles.ErrNoManifest):
@@ -163,7 +165,8 @@ func formerFolders(
 			return (b.name == plan.last || (b.prefix == f.prefix && b.name > plan.last)) &&
 				!f.differsFrom(ctx, newBackupFolder(plan.Dir, data, home), b.name)
 		}
-		if plan.Dir != "" && slices.ContainsFunc(f.files, inUse) { // the plan's folder under another path
+		// This is the current backup folder under another path.
+		if plan.Dir != "" && slices.ContainsFunc(f.files, inUse) {
 			continue
 		}
 		f.isFormer = true

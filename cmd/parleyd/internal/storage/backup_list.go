@@ -83,7 +83,7 @@ func historyOf(data string, home *realnet.Home) history {
 	return ids
 }
 
-// has reports whether h contains an ID that starts with id.
+// has reports whether one of the cluster IDs starts with the given prefix.
 func (h history) has(id string) bool {
 	return slices.ContainsFunc(h, func(whole string) bool { return strings.HasPrefix(whole, id) })
 }

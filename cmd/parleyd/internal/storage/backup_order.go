@@ -25,7 +25,8 @@ func (f *backupFolder) hasComparableIndex(b *backupFile) bool {
 
 func (p BackupPlan) isFutureDated(b *backupFile) bool { return strings.Contains(p.futureDated, b.name) }
 
-// futureDatedNames returns the new value of plan.futureDated, after plan.last has been created.
+// futureDatedNames returns the names of this server's backups that are dated later than one created after them, which
+// means that the clock was set back. Call it after creating a backup.
 func (f *backupFolder) futureDatedNames(plan BackupPlan) string {
 	var names []string
 	for _, b := range f.files {

@@ -34,13 +34,16 @@ type BackupPlan struct {
 	recipient string // the backup-recipient setting; empty for no encryption
 
 	fromFlags, fromCluster scheduleSettings
-	formerDir              string // fromFlags.dir before this start; kept while the new folder fails
+	// formerDir is the value of --backups before this start. It stays remembered for as long as the new folder can't
+	// accept a backup.
+	formerDir string
 
 	// last and lastMountPoint are persisted, so that a lost backup or unmounted disk is detected even after a restart.
 	last           string // name of the latest backup
 	lastMountPoint string // mount point of the disk that holds it
 
-	futureDated string // space-separated backups dated later than one created after them
+	// futureDated lists, separated by spaces, the backups whose date is later than that of a backup created after them.
+	futureDated string
 }
 
 // scheduleSettings is the schedule requested by a server or its cluster, in command-line syntax. An empty field is
@@ -138,7 +141,7 @@ type Schedule struct {
 	flagValues   BackupPlan       // destination for flag parsing
 	changedFlags setup.Remembered // the flags that were passed
 	backupState
-	leftovers atomic.Pointer[[]string] // see watchFormerFolders
+	leftovers atomic.Pointer[[]string] // status notes about backups in former folders
 }
 
 // AddFlags adds the backup flags to the serve command.
@@ -325,7 +328,7 @@ their checksums, so no key is needed.`,
 	return cmd
 }
 
-// planOf loads the server's configuration and backup plan. command is used in the usage error.
+// loadHomeAndPlan loads the server's configuration and backup plan. command is used in the usage error.
 func planOf(data, command string) (home *realnet.Home, plan BackupPlan, err error) {
 	if data == "" {
 		return nil, plan, cli.Usage("%s needs --data DIR", command)

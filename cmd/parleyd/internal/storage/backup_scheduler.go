@@ -43,7 +43,9 @@ type scheduler struct {
 	lastErr   error      // from the last attempt, or the pruning after it
 	blockedBy error      // why no attempt is possible; nil if one is
 
-	lost backupLoss // reported until the next backup that isn't a replacement
+	// lostBackup records that the latest backup went missing or became corrupt. It is reported until the next regular
+	// backup, not just until its replacement.
+	lost backupLoss
 
 	files attachmentCheck
 
@@ -59,8 +61,10 @@ type backupLoss struct {
 }
 
 const (
-	maxRetryDelay         = 10 * time.Minute // upper bound for retryDelay
-	maxNoQuorumRetryDelay = 30 * time.Second // lower cap without a majority, since those attempts write nothing
+	maxRetryDelay = 10 * time.Minute // upper bound for retryDelay
+	// maxNoQuorumRetryDelay caps the backoff while the cluster has no majority. It is shorter because those attempts
+	// write nothing.
+	maxNoQuorumRetryDelay = 30 * time.Second
 
 	bucketScanInterval      = 10 * time.Minute // time between bucket listings
 	bucketRetryInterval     = 30 * time.Second // time until the next listing after a failure
@@ -71,7 +75,8 @@ const (
 	minDiskRate     = 256 << 10        // bytes per second; a slower disk is reported as hung
 	diskTimeoutBase = 10 * time.Second // time allowed for any disk operation, regardless of size
 	rereadRate      = 64 << 10         // bytes per second reread to detect bit rot
-	maxBytesPerScan = 64 << 20         // a scan starts no further backup after reading this much
+	// maxBytesPerScan is how much one scan of the folder reads before it stops verifying further backups.
+	maxBytesPerScan = 64 << 20
 )
 
 func newScheduler(data string, home *realnet.Home, plan BackupPlan, state *backupState, log *slog.Logger) *scheduler {
@@ -404,7 +409,7 @@ func (s *scheduler) save() {
 	s.saveErr = err
 }
 
-// report persists the plan and publishes the backup status.
+// publishStatus persists the backup plan and publishes the backup status.
 //
 // A lost or overmounted folder is a problem until the next regular backup or a restart. A bad latest backup (deleted,
 // corrupt, replaced or future-dated) is a problem until it is replaced. A bad earlier backup is only a note.

@@ -17,10 +17,11 @@ type backupState struct {
 }
 
 type backupReport struct {
-	every    realnet.Lifetime
-	newest   time.Time // time of the newest good backup; zero if there is none
-	problems []string  // make status exit with 1, and set parley_backup_failed
-	notes    []string  // informational only
+	every  realnet.Lifetime
+	newest time.Time // time of the newest good backup; zero if there is none
+	// problems make parleyd status exit with 1, and set the parley_backup_failed metric.
+	problems []string
+	notes    []string // informational only
 }
 
 // diskWait is a disk operation in progress, which is reported as a problem if it doesn't finish in time.

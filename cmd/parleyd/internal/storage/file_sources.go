@@ -52,8 +52,8 @@ func (s *fileSources) addPeers(data string) {
 	}
 }
 
-// addBuckets adds the buckets that the rows refer to, using the credentials in the data directory. There are two while
-// attachments are being migrated.
+// addBuckets adds the S3 buckets that a backup's attachment records refer to, using the credentials in the data
+// directory. There are two while attachments are being migrated.
 func (s *fileSources) addBuckets(data string, rows *backup.FileRows) {
 	added := map[string]bool{"": true}
 	for _, f := range rows.Files {
@@ -133,7 +133,7 @@ func (s *fileSources) addBackupBucket(ctx context.Context, url, data string) err
 	return checkHasKey(ctx, at.String(), p)
 }
 
-// checkHasKey fails early if every backup in p needs a key that was not supplied.
+// checkHasKey fails early if every backup in a folder or bucket needs a decryption key that was not supplied.
 func checkHasKey(ctx context.Context, name string, p backupstore.Place) error {
 	if err := (backupfiles.Folder{Place: p}).CheckKeys(ctx, accessOf(ctx).identities); err != nil {
 		return keyError(name, err)

@@ -115,7 +115,7 @@ func (r *recovery) advice() string {
 		"nothing is ever erased from their directories or from the old files here: delete them once the new cluster has all that you need\n"
 }
 
-// create builds the new data directory in next, by exporting the old server as a backup and restoring that.
+// createFromOwnData builds the new data directory in next, by exporting the old server as a backup and restoring that.
 func (r *recovery) create(ctx context.Context, next, scratch string, hold func() error) error {
 	old, err := realnet.LoadHome(r.data)
 	if err != nil {
@@ -157,7 +157,8 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 	return r.build(ctx, b, &from, next, old, &home)
 }
 
-// build restores a backup's rows into the directory next. The attachments stay in the server's existing directory.
+// buildDataDir restores a backup's database rows into the directory next. The attachments stay in the server's existing
+// directory.
 func (r *recovery) build(
 	ctx context.Context, b *backup.Backup, from *fileSources, next string, old, home *realnet.Home,
 ) error {
@@ -210,7 +211,7 @@ func (r *recovery) newHome(b *backup.Backup, old *realnet.Home, address, claim s
 	if err != nil {
 		return realnet.Home{}, err
 	}
-	// Keep the claims against all earlier clusters, because their servers could also come back.
+	// Keep the claims that make the servers of all earlier clusters stop, because those servers could also come back.
 	if !r.trial {
 		copy(birth.Ancestors, old.Ancestors)
 	}

@@ -18,7 +18,7 @@ import (
 // recover --from restores a backup in place. It keeps the old store and needs no second directory, which a Kubernetes
 // pod wouldn't have.
 
-// restore builds the new data directory from a backup, without reading the old store.
+// createFromBackup builds the new data directory from a backup, without reading the old store.
 func (r *recovery) restore(ctx context.Context, warnings io.Writer, next string, hold func() error) error {
 	old, err := realnet.LoadHome(r.data)
 	if err != nil {
