@@ -16,32 +16,32 @@ type Facts struct {
 
 	// threads holds each conversation's followed threads, sorted by the sequence number of their root message. It
 	// includes at least the threads with unread replies.
-	threads map[chat.ConversationID][]thread
+	threads map[chat.ConversationID][]followedThread
 	// mentions holds the mentions that appear only in threads, sorted by sequence number.
-	mentions map[chat.ConversationID][]message
+	mentions map[chat.ConversationID][]unreadMessage
 	// followed records whether the account follows each thread whose root message was passed to SetMentions.
 	followed map[Place]bool
 	unread   map[Place]*unreadMessages
 }
 
-type thread struct {
+type followedThread struct {
 	root uint64
 	*chat.Activity
 }
 
 // unreadMessage holds the fields of another user's message that affect unread counts.
-type message struct {
+type unreadMessage struct {
 	seq, root       uint64
 	hasText, inBoth bool
 }
 
-func messageOf(e *event.Event) message {
-	return message{e.Seq, e.Root(), !e.Unsent(), e.Placement == chat.InBoth}
+func messageOf(e *event.Event) unreadMessage {
+	return unreadMessage{e.Seq, e.Root(), !e.Unsent(), e.Placement == chat.InBoth}
 }
 
 // unreadMessages holds the known unread messages of a conversation or thread.
 type unreadMessages struct {
-	known map[uint64]message
+	known map[uint64]unreadMessage
 	// fetched is true if the messages with sequence numbers above after were read from history. The feed supplies newer
 	// ones.
 	fetched bool
@@ -51,7 +51,7 @@ type unreadMessages struct {
 // readMark is a read position together with the servers' count of unread messages after it.
 type readMark struct{ read, unread uint64 }
 
-func (t thread) readMark() readMark { return readMark{t.Read, t.Unread} }
+func (t followedThread) readMark() readMark { return readMark{t.Read, t.Unread} }
 
 func conversationMark(c *chat.Summary) readMark {
 	return readMark{max(c.Read, max(c.First, 1)-1), c.Unread - min(c.Unread, c.UnreadReplies)}
@@ -63,27 +63,27 @@ const maxExactUnread = 50
 
 // canCountExactly reports whether there are unread messages and few enough to inspect individually. In a thread (root
 // != 0), the servers stop counting at chat.KeptNumbers.
-func (m readMark) isExact(root uint64) bool {
+func (m readMark) canCountExactly(root uint64) bool {
 	return m.unread > 0 && m.unread <= maxExactUnread && (root == 0 || m.unread < chat.KeptNumbers)
 }
 
 // SetThreads replaces the known followed threads, given their roots. Threads without unread replies may be omitted.
 func (f *Facts) SetThreads(roots []event.Event) {
-	f.threads = map[chat.ConversationID][]thread{}
+	f.threads = map[chat.ConversationID][]followedThread{}
 	for _, e := range roots {
 		if e.Activity != nil {
-			f.threads[e.Conversation] = append(f.threads[e.Conversation], thread{e.Seq, e.Activity})
+			f.threads[e.Conversation] = append(f.threads[e.Conversation], followedThread{e.Seq, e.Activity})
 		}
 	}
 	for _, list := range f.threads {
-		slices.SortFunc(list, func(a, b thread) int { return cmp.Compare(a.root, b.root) })
+		slices.SortFunc(list, func(a, b followedThread) int { return cmp.Compare(a.root, b.root) })
 	}
 }
 
 // Thread returns the activity of a thread, or nil if SetThreads did not include it.
 func (f *Facts) Thread(at Place) *chat.Activity {
 	list := f.threads[at.Conversation]
-	if i, found := slices.BinarySearchFunc(list, at.Root, func(t thread, root uint64) int {
+	if i, found := slices.BinarySearchFunc(list, at.Root, func(t followedThread, root uint64) int {
 		return cmp.Compare(t.root, root)
 	}); found {
 		return list[i].Activity
@@ -115,7 +115,7 @@ func (f *Facts) SetMentions(m Mentions) {
 	for _, e := range m.Roots {
 		f.followed[Place{e.Conversation, e.Seq}] = e.Activity != nil && e.Activity.Following
 	}
-	f.mentions = map[chat.ConversationID][]message{}
+	f.mentions = map[chat.ConversationID][]unreadMessage{}
 	for _, e := range slices.Backward(m.List) {
 		if e.Placement == chat.InThread && !e.Unsent() {
 			f.mentions[e.Conversation] = append(f.mentions[e.Conversation], messageOf(&e))
@@ -188,11 +188,11 @@ func (f *Facts) GapsIn(c *chat.Summary, level chat.NotifyLevel) (gaps []Gap) {
 		at := Place{c.ID, root}
 		s := f.unread[at]
 		isKnown := s != nil && s.fetched && s.after <= m.read
-		if c.Member && m.isExact(root) && !isKnown {
+		if c.Member && m.canCountExactly(root) && !isKnown {
 			gaps = append(gaps, Gap{at, m.read})
 		}
 	}
-	if countsAll(level) {
+	if countsEveryMessage(level) {
 		add(0, conversationMark(c))
 	}
 	for _, t := range f.threads[c.ID] {
@@ -201,12 +201,12 @@ func (f *Facts) GapsIn(c *chat.Summary, level chat.NotifyLevel) (gaps []Gap) {
 	return gaps
 }
 
-func (f *Facts) unreadAt(at Place) *unreadMessages {
+func (f *Facts) findOrAddUnread(at Place) *unreadMessages {
 	if f.unread == nil {
 		f.unread = map[Place]*unreadMessages{}
 	}
 	if f.unread[at] == nil {
-		f.unread[at] = &unreadMessages{known: map[uint64]message{}}
+		f.unread[at] = &unreadMessages{known: map[uint64]unreadMessage{}}
 	}
 	return f.unread[at]
 }
@@ -222,10 +222,10 @@ func (s *unreadMessages) add(e *event.Event) {
 
 // Fill records the messages that were fetched for a gap.
 func (f *Facts) Fill(g Gap, page []event.Event) {
-	s := f.unreadAt(g.Place)
+	s := f.findOrAddUnread(g.Place)
 	s.fetched = true
 	s.after = g.After
-	maps.DeleteFunc(s.known, func(seq uint64, _ message) bool { return seq <= g.After })
+	maps.DeleteFunc(s.known, func(seq uint64, _ unreadMessage) bool { return seq <= g.After })
 	for _, e := range page {
 		// In a thread, keep every message from other users, because the servers' unread count may be too low there.
 		if !e.Own() && (g.Root != 0 || mayBeOvercounted(&e)) {
@@ -244,10 +244,10 @@ func (f *Facts) Follow(e *event.Event) {
 		return
 	}
 	if e.Placement != chat.InThread {
-		f.unreadAt(Place{Conversation: e.Conversation}).add(e)
+		f.findOrAddUnread(Place{Conversation: e.Conversation}).add(e)
 	}
 	if e.Root() != 0 {
-		f.unreadAt(Place{e.Conversation, e.Root()}).add(e)
+		f.findOrAddUnread(Place{e.Conversation, e.Root()}).add(e)
 	}
 }
 

@@ -48,7 +48,7 @@ func (s Sign) Waits() bool { return s.Unread+s.Mentions > 0 || s.Added }
 
 // countsEveryMessage reports whether every message counts as unread at a notification level. At other levels, only
 // mentions count.
-func countsAll(level chat.NotifyLevel) bool {
+func countsEveryMessage(level chat.NotifyLevel) bool {
 	return level == chat.NotifyDefault || level == chat.NotifyEverything
 }
 
@@ -60,7 +60,7 @@ func (f *Facts) SignOf(c *chat.Summary, level chat.NotifyLevel, seen Replies) Si
 	isRoom := chat.IsRoom(c.Name)
 	s := Sign{Muted: level == chat.NotifyNothing, Starred: f.Choices.Starred(c.ID)}
 	s.HiddenIfRead = f.Choices.OnlyUnread || f.Choices.Closed(c)
-	s.Added = c.Added && !s.Muted && !c.Archived && !f.Choices.opened(c)
+	s.Added = c.Added && !s.Muted && !c.Archived && !f.Choices.wasOpened(c)
 
 	outside, inThreads := f.newMentions(c, seen)
 	s.Mentions = outside + len(inThreads)
@@ -70,7 +70,7 @@ func (f *Facts) SignOf(c *chat.Summary, level chat.NotifyLevel, seen Replies) Si
 		}
 	}
 	messages := 0
-	if countsAll(level) {
+	if countsEveryMessage(level) {
 		messages, _ = f.countUnread(c, 0, conversationMark(c))
 	}
 	replies := 0 // unread replies not already included in messages
@@ -81,10 +81,10 @@ func (f *Facts) SignOf(c *chat.Summary, level chat.NotifyLevel, seen Replies) Si
 		}
 		s.Threads++
 		replies += n
-		if countsAll(level) {
+		if countsEveryMessage(level) {
 			replies -= inBoth
 		}
-		mentioned := slices.ContainsFunc(inThreads, func(m message) bool { return m.root == t.root })
+		mentioned := slices.ContainsFunc(inThreads, func(m unreadMessage) bool { return m.root == t.root })
 		s.Leads = append(s.Leads, Lead{Root: t.root, Mentioned: mentioned})
 	}
 	slices.SortStableFunc(s.Leads, func(a, b Lead) int { return cmp.Compare(a.rank(), b.rank()) })
@@ -108,7 +108,7 @@ func (l Lead) rank() int {
 
 // newMentions returns the number of unread mentions in the conversation itself, and the unread mentions in its threads.
 // It corrects the servers' count, which ignores the read marks of threads.
-func (f *Facts) newMentions(c *chat.Summary, seen Replies) (outside int, inThreads []message) {
+func (f *Facts) newMentions(c *chat.Summary, seen Replies) (outside int, inThreads []unreadMessage) {
 	outside = int(c.Mentions)
 	// The mention list is not refreshed for this conversation, so the cached mentions may be stale.
 	if _, needed := f.MentionCheckFor(c); !needed {
@@ -125,7 +125,7 @@ func (f *Facts) newMentions(c *chat.Summary, seen Replies) (outside int, inThrea
 	return max(outside, 0), inThreads
 }
 
-func (f *Facts) isNewInThread(c *chat.Summary, m message, seen Replies) bool {
+func (f *Facts) isNewInThread(c *chat.Summary, m unreadMessage, seen Replies) bool {
 	if a := f.Thread(Place{c.ID, m.root}); a != nil {
 		return a.Unread > 0 && m.seq > a.Read
 	}
@@ -156,7 +156,7 @@ func (f *Facts) HiddenMention(c *chat.Summary, seen Replies) (_ Lead, found bool
 // its conversation.
 func (f *Facts) countUnread(c *chat.Summary, root uint64, at readMark) (n, inBoth int) {
 	s := f.unread[Place{c.ID, root}]
-	if s == nil || !at.isExact(root) {
+	if s == nil || !at.canCountExactly(root) {
 		return int(at.unread), 0
 	}
 	known := 0

@@ -78,7 +78,7 @@ func (c Choices) Closed(s *chat.Summary) bool {
 
 // wasOpened reports whether the user has opened a room since being added to it. The read marker may be one message
 // further than it was then, to allow for the notice that follows a join.
-func (c Choices) opened(s *chat.Summary) bool {
+func (c Choices) wasOpened(s *chat.Summary) bool {
 	value := c.byConversation[choiceKey{"opened", s.ID}]
 	return value != "" && s.Read <= parseNumber(value)+1
 }
@@ -112,7 +112,7 @@ func Accept(s *chat.Summary) chat.SetChoice {
 // AcceptAll returns an Accept command for each room that the user was added to and has not opened.
 func (c Choices) AcceptAll(list []chat.Summary) (accepts []chat.SetChoice) {
 	for i := range list {
-		if s := &list[i]; s.Added && !c.opened(s) {
+		if s := &list[i]; s.Added && !c.wasOpened(s) {
 			accepts = append(accepts, Accept(s))
 		}
 	}

@@ -46,11 +46,11 @@ type Place struct {
 
 // Reader accumulates the messages shown to the user until the read marks are advanced. The zero value is ready to use.
 type Reader struct {
-	visits  map[Place]*Visit
-	replies Replies
+	visits       map[Place]*Visit
+	shownReplies Replies
 	// stoppedMarks holds, for each conversation, a read marker that could not advance past an unseen mention in a
 	// thread.
-	paused map[chat.ConversationID]Stop
+	stoppedMarks map[chat.ConversationID]Stop
 	// markedUnreadFrom holds the first message that the user has marked as unread since the last Take.
 	markedUnreadFrom map[chat.ConversationID]uint64
 }
@@ -66,8 +66,8 @@ const maxReplies = 10000
 type Visit struct {
 	shown map[uint64]bool
 	// skipTo is the sequence number up to which the user chose to skip messages.
-	skipTo uint64
-	resume Stop
+	skipTo       uint64
+	previousStop Stop
 
 	// Last is the highest sequence number that was shown or skipped. The read marker never advances beyond it.
 	Last uint64
@@ -97,7 +97,7 @@ type Stop struct {
 	Clear uint64
 }
 
-func (r *Reader) visit(at Place) *Visit {
+func (r *Reader) findOrAddVisit(at Place) *Visit {
 	if r.visits == nil {
 		r.visits = map[Place]*Visit{}
 	}
@@ -108,7 +108,7 @@ func (r *Reader) visit(at Place) *Visit {
 }
 
 func (r *Reader) recordShown(at Place, seq uint64, here bool) {
-	v := r.visit(at)
+	v := r.findOrAddVisit(at)
 	v.shown[seq] = true
 	v.Last = max(v.Last, seq)
 	if here {
@@ -136,10 +136,10 @@ func (r *Reader) ShowInThread(events ...event.Event) {
 		if !canBeUnread(&e) || e.Root() == 0 {
 			continue
 		}
-		if r.replies == nil {
-			r.replies = Replies{}
+		if r.shownReplies == nil {
+			r.shownReplies = Replies{}
 		}
-		r.replies[event.MessageID{Conversation: e.Conversation, Seq: e.Seq}] = true
+		r.shownReplies[event.MessageID{Conversation: e.Conversation, Seq: e.Seq}] = true
 		r.recordShown(Place{e.Conversation, e.Root()}, e.Seq, true)
 		r.recordShown(Place{Conversation: e.Conversation}, e.Seq, false)
 	}
@@ -147,7 +147,7 @@ func (r *Reader) ShowInThread(events ...event.Event) {
 
 // Skip records that the user skipped the messages up to seq. Mentions in threads are not skipped.
 func (r *Reader) Skip(at Place, seq uint64) {
-	v := r.visit(at)
+	v := r.findOrAddVisit(at)
 	v.skipTo = max(v.skipTo, seq)
 	v.Last = max(v.Last, seq)
 }
@@ -160,8 +160,8 @@ func (r *Reader) KeepUnread(from event.MessageID) {
 		r.markedUnreadFrom = map[chat.ConversationID]uint64{}
 	}
 	r.markedUnreadFrom[id] = min(cmp.Or(r.markedUnreadFrom[id], from.Seq), from.Seq)
-	if stop, found := r.paused[id]; found {
-		r.pause(stop)
+	if stop, found := r.stoppedMarks[id]; found {
+		r.recordStop(stop)
 	}
 	if v := r.visits[Place{Conversation: id}]; v != nil {
 		maps.DeleteFunc(v.shown, func(seq uint64, _ bool) bool { return seq >= from.Seq })
@@ -171,26 +171,26 @@ func (r *Reader) KeepUnread(from event.MessageID) {
 
 // recordStop remembers a read marker that stopped before a mention. The user may have marked messages as unread since
 // the stop was computed, so its target position is clamped to keep them unread.
-func (r *Reader) pause(stop Stop) {
+func (r *Reader) recordStop(stop Stop) {
 	if seq, found := r.markedUnreadFrom[stop.Conversation]; found {
 		stop.Clear = min(stop.Clear, seq-1)
 	}
-	if r.paused == nil {
-		r.paused = map[chat.ConversationID]Stop{}
+	if r.stoppedMarks == nil {
+		r.stoppedMarks = map[chat.ConversationID]Stop{}
 	}
-	r.paused[stop.Conversation] = stop
+	r.stoppedMarks[stop.Conversation] = stop
 }
 
 // Retry makes the next batch reconsider a read mark that stopped before a mention, because an edit may have removed the
 // mention.
 func (r *Reader) Retry(id chat.ConversationID) {
-	if _, found := r.paused[id]; found {
-		r.visit(Place{Conversation: id})
+	if _, found := r.stoppedMarks[id]; found {
+		r.findOrAddVisit(Place{Conversation: id})
 	}
 }
 
 // Replies returns the replies that were shown. The caller must not modify the set.
-func (r *Reader) Replies() Replies { return r.replies }
+func (r *Reader) Replies() Replies { return r.shownReplies }
 
 // IsDue reports whether any read mark may need to advance.
 func (r *Reader) IsDue() bool { return len(r.visits) > 0 }
@@ -201,15 +201,15 @@ func (r *Reader) Take() Batch {
 	if !r.IsDue() {
 		return b
 	}
-	b.Replies = maps.Clone(r.replies)
+	b.Replies = maps.Clone(r.shownReplies)
 	r.visits = nil
 	r.markedUnreadFrom = nil
-	if len(r.replies) >= maxReplies {
-		r.replies = nil
+	if len(r.shownReplies) >= maxReplies {
+		r.shownReplies = nil
 	}
 	for at, v := range b.Visits {
-		if stop, found := r.paused[at.Conversation]; found && at.Root == 0 {
-			v.resume = stop
+		if stop, found := r.stoppedMarks[at.Conversation]; found && at.Root == 0 {
+			v.previousStop = stop
 			v.Last = max(v.Last, stop.Clear)
 		}
 	}
@@ -220,12 +220,12 @@ func (r *Reader) Take() Batch {
 func (r *Reader) Done(b Batch, stops []Stop) {
 	for at := range b.Visits {
 		if at.Root == 0 {
-			delete(r.paused, at.Conversation)
+			delete(r.stoppedMarks, at.Conversation)
 		}
 	}
 	for _, stop := range stops {
 		if stop.Mention != 0 {
-			r.pause(stop)
+			r.recordStop(stop)
 		}
 	}
 }
@@ -233,7 +233,7 @@ func (r *Reader) Done(b Batch, stops []Stop) {
 // PutBack merges a batch that could not be sent back into the Reader.
 func (r *Reader) PutBack(b Batch) {
 	for at, old := range b.Visits {
-		v := r.visit(at)
+		v := r.findOrAddVisit(at)
 		maps.Copy(v.shown, old.shown)
 		v.skipTo = max(v.skipTo, old.skipTo)
 		v.Last = max(v.Last, old.Last)
@@ -262,8 +262,8 @@ func (b Batch) Printed() (event.ReadMarks, event.ThreadMarks) {
 func (v *Visit) Passes(read uint64) uint64 {
 	at := max(read, v.skipTo)
 	// Resume from an earlier stop only if the read marker has not moved since.
-	if v.resume.Seq == read+1 {
-		at = max(at, v.resume.Clear)
+	if v.previousStop.Seq == read+1 {
+		at = max(at, v.previousStop.Clear)
 	}
 	for v.shown[at+1] {
 		at++
