@@ -36,7 +36,7 @@ func (s *Session) SummaryOf(ctx context.Context, id chat.ConversationID) (chat.S
 }
 
 // listMessagesUntil pages through a message list, without fetching quotes, until the list ends or enough returns true.
-func (s *Session) listUntil(
+func (s *Session) listMessagesUntil(
 	ctx context.Context, q replica.ListMessages, enough func([]event.Event) bool,
 ) (list []event.Event, _ error) {
 	for q.Limit = HistoryPage; ; {
@@ -57,7 +57,7 @@ func (s *Session) listUntil(
 // UnreadThreads fetches the root messages of the followed threads that have unread replies, for
 // attention.Facts.SetThreads.
 func (s *Session) UnreadThreads(ctx context.Context) ([]event.Event, error) {
-	return s.listUntil(ctx, unreadThreads, func([]event.Event) bool { return false })
+	return s.listMessagesUntil(ctx, unreadThreads, func([]event.Event) bool { return false })
 }
 
 // maxMentions limits how much of the mention list is fetched. Older mentions are counted as if they were not in
@@ -70,7 +70,7 @@ func (s *Session) MentionsFor(ctx context.Context, checks []attention.MentionChe
 	if len(checks) == 0 {
 		return m, nil
 	}
-	m.List, err = s.listUntil(ctx, replica.ListMessages{Kind: replica.Mentions}, func(list []event.Event) bool {
+	m.List, err = s.listMessagesUntil(ctx, replica.ListMessages{Kind: replica.Mentions}, func(list []event.Event) bool {
 		isOpen := func(check attention.MentionCheck) bool { return !check.IsSettledBy(list) }
 		return len(list) >= maxMentions || !slices.ContainsFunc(checks, isOpen)
 	})
@@ -119,7 +119,7 @@ func (s *Session) NotifyRules(ctx context.Context) (NotifyRules, error) {
 
 // maxGapFetches limits the history pages that Signs fetches to correct unread counts. The remaining conversations and
 // threads use the servers' counts.
-const maxGaps = 48
+const maxGapFetches = 48
 
 // Signs returns the unread indicator of each conversation in list. Only a limited number of history pages is fetched,
 // so the counts are most accurate for the first conversations. seen holds the replies that were already shown, and may
@@ -140,7 +140,7 @@ func (s *Session) Signs(ctx context.Context, list []chat.Summary, seen attention
 	for i := range list {
 		gaps = append(gaps, facts.GapsIn(&list[i], rules.Level(list[i].ID))...)
 	}
-	gaps = gaps[:min(len(gaps), maxGaps)]
+	gaps = gaps[:min(len(gaps), maxGapFetches)]
 	pages, _ := s.PagesOf(ctx, gaps) // a missing page falls back to the servers' count
 	for i, g := range gaps {
 		facts.Fill(g, pages[i])

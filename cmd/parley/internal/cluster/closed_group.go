@@ -39,7 +39,7 @@ func (s *Session) ExplainClosed(ctx context.Context, name string, err error) err
 
 // withConversationAddress returns a copy of the query that targets the conversation at address. It returns nil for
 // query types that identify their conversation differently.
-func readdressed(q replica.Query, address string) replica.Query {
+func withConversationAddress(q replica.Query, address string) replica.Query {
 	switch q := q.(type) {
 	case replica.ListConversations:
 		q.Only = chat.ParseWhere(address)

@@ -53,7 +53,7 @@ func (s *Session) Query(ctx context.Context, q replica.Query, d problem.Details)
 	if len(closed) == 0 {
 		return s.retryWithDeletedPartner(ctx, q, d.Name, reply, err)
 	}
-	if q = readdressed(q, closed[0]); q == nil || len(closed) > 1 {
+	if q = withConversationAddress(q, closed[0]); q == nil || len(closed) > 1 {
 		return reply, problem.ClosedGroup(closed...)
 	}
 	d.Name = closed[0]

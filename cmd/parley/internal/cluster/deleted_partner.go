@@ -56,7 +56,7 @@ func (s *Session) CheckAddress(ctx context.Context, typed string) error {
 
 // findDeletedPartnerDM returns the ID of the DM with the deleted account that the user named, if err is E_NO_SUCH_USER.
 // Otherwise it returns 0 and err. If several deleted accounts had the name, the error lists their addresses.
-func (s *Session) deletedPartner(ctx context.Context, typed string, err error) (chat.ConversationID, error) {
+func (s *Session) findDeletedPartnerDM(ctx context.Context, typed string, err error) (chat.ConversationID, error) {
 	meant := parsePartner(typed)
 	if !format.ValidName(meant.Name) || !problem.HasCode(err, string(chat.NoSuchUser)) {
 		return 0, err
@@ -83,14 +83,14 @@ func (s *Session) deletedPartner(ctx context.Context, typed string, err error) (
 func (s *Session) retryWithDeletedPartner(
 	ctx context.Context, q replica.Query, name string, reply replica.Reply, err error,
 ) (replica.Reply, error) {
-	if readdressed(q, name) == nil {
+	if withConversationAddress(q, name) == nil {
 		return reply, err
 	}
-	id, err := s.deletedPartner(ctx, name, err)
+	id, err := s.findDeletedPartnerDM(ctx, name, err)
 	if id == 0 {
 		return reply, err
 	}
-	return s.Ask(ctx, readdressed(q, fmt.Sprintf("#direct:%d", id))) // the servers parse an ID only after a room name
+	return s.Ask(ctx, withConversationAddress(q, fmt.Sprintf("#direct:%d", id))) // the servers parse an ID only after a room name
 }
 
 // withConversationID returns cmd with its conversation set to id, if the command is still meaningful in a DM with a

@@ -22,12 +22,12 @@ const (
 
 // displayNameCache caches the display names of authors. It is keyed by UID, so an old message never shows the display
 // name of a newer account with the same name.
-type displayNames struct {
+type displayNameCache struct {
 	mu    sync.Mutex
-	known map[chat.UID]displayName
+	known map[chat.UID]cachedDisplayName
 }
 
-type displayName struct {
+type cachedDisplayName struct {
 	text      string
 	queriedAt time.Time
 }
@@ -49,7 +49,7 @@ func (s *Session) addDisplayNames(ctx context.Context, events []event.Event) {
 			break
 		}
 		for _, p := range reply.People.List {
-			c.known[p.UID] = displayName{p.DisplayName, time.Now()}
+			c.known[p.UID] = cachedDisplayName{p.DisplayName, time.Now()}
 		}
 	}
 	for i := range events {
@@ -61,15 +61,15 @@ func (s *Session) addDisplayNames(ctx context.Context, events []event.Event) {
 
 // namesToRefresh returns the authors whose cache entries are missing or expired, and marks them as queried. If the
 // query fails, they keep their cached display name.
-func (c *displayNames) namesToRefresh(events []event.Event, now time.Time) (names []string) {
+func (c *displayNameCache) namesToRefresh(events []event.Event, now time.Time) (names []string) {
 	if c.known == nil {
-		c.known = map[chat.UID]displayName{}
+		c.known = map[chat.UID]cachedDisplayName{}
 	}
 	for i := range events {
 		e := &events[i]
 		if old := c.known[chat.UID(e.From)]; e.HasText() && format.ValidName(e.Author()) &&
 			now.Sub(old.queriedAt) > displayNameTTL {
-			c.known[chat.UID(e.From)] = displayName{old.text, now}
+			c.known[chat.UID(e.From)] = cachedDisplayName{old.text, now}
 			names = append(names, e.Author())
 		}
 	}

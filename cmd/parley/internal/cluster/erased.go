@@ -67,8 +67,8 @@ func (s *Session) fetchErasures(ctx context.Context, link app.Link, uid chat.UID
 
 // removeErasedCopies removes erased messages from the terminal profile's files. inbox is nil unless the caller has it
 // open.
-func (s *Session) dropCopies(link app.Link, uid chat.UID, news erasureList, inbox *profile.Inbox) error {
-	x := &event.Erased{InHistory: inHistory(link, news.pos.Epoch)}
+func (s *Session) removeErasedCopies(link app.Link, uid chat.UID, news erasureList, inbox *profile.Inbox) error {
+	x := &event.Erased{InHistory: survivedRestores(link, news.pos.Epoch)}
 	x.Add(news.Erasures)
 	if x.IsEmpty() {
 		return nil
@@ -82,14 +82,14 @@ func (s *Session) dropCopies(link app.Link, uid chat.UID, news erasureList, inbo
 	if sent == nil {
 		mark.Receipts = pos
 	}
-	done, received := s.dropReceived(x, inbox)
+	done, received := s.removeErasedFromInbox(x, inbox)
 	if done {
 		mark.Inbox = pos
 	}
 	return errors.Join(sent, received, s.Profile.SetErasedMark(mark))
 }
 
-func (s *Session) dropReceived(x *event.Erased, inbox *profile.Inbox) (done bool, err error) {
+func (s *Session) removeErasedFromInbox(x *event.Erased, inbox *profile.Inbox) (done bool, err error) {
 	if inbox == nil {
 		return s.Profile.ChangeInbox(func(in *profile.Inbox) error { return in.Drop(x) })
 	}
@@ -99,7 +99,7 @@ func (s *Session) dropReceived(x *event.Erased, inbox *profile.Inbox) (done bool
 
 // survivedRestores returns a function that reports whether a log position from some epoch is still part of the
 // cluster's history. Each restore from a backup starts a new epoch, and present is the current one.
-func inHistory(link app.Link, present uint64) func(epoch, pos uint64) bool {
+func survivedRestores(link app.Link, present uint64) func(epoch, pos uint64) bool {
 	// Cache the last surviving position of each epoch, because link.Kept has to wait for the link's goroutine.
 	kept := map[uint64]uint64{}
 	return func(epoch, pos uint64) bool {
@@ -118,7 +118,7 @@ func (s *Session) DropErased(ctx context.Context) {
 	s.erasuresHandled.Store(true)
 	if d := s.Profile.Device; d.Known() && s.Profile.HasCopies() {
 		news, _ := s.fetchErasures(ctx, s.Link, d.UID, false)
-		s.Warn(copiesRemainWarning, s.dropCopies(s.Link, d.UID, news, nil))
+		s.Warn(copiesRemainWarning, s.removeErasedCopies(s.Link, d.UID, news, nil))
 	}
 }
 
@@ -128,7 +128,7 @@ func (s *Session) DropErased(ctx context.Context) {
 func (s *Session) DropReplaced(ctx context.Context, reply replica.Reply, was event.Event, body, removedBy string) {
 	id := event.MessageID{Conversation: reply.Result.Conversation, Seq: reply.Result.Seq}
 	if was.Date == 0 && s.Profile.HasCopies() {
-		was.Date = s.dateOf(ctx, id)
+		was.Date = s.fetchMessageDate(ctx, id)
 	}
 	_, err := s.Profile.ChangeInbox(func(in *profile.Inbox) error {
 		return in.Replace(reply.Pos.Epoch, id, body, removedBy)
@@ -137,7 +137,7 @@ func (s *Session) DropReplaced(ctx context.Context, reply replica.Reply, was eve
 }
 
 // fetchMessageDate returns a message's timestamp, or 0 if no server responds in time.
-func (s *Session) dateOf(ctx context.Context, id event.MessageID) int64 {
+func (s *Session) fetchMessageDate(ctx context.Context, id event.MessageID) int64 {
 	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(erasureQueryTimeout))
 	defer cancel()
 	reply, _ := s.Link.Ask(ctx, replica.History{Conversation: id.Conversation, After: id.Seq - 1, Limit: 1}, false)
@@ -154,7 +154,7 @@ func (s *Session) dateOf(ctx context.Context, id event.MessageID) int64 {
 func (s *Session) DropAccount(uid chat.UID, inbox *profile.Inbox) {
 	var x event.Erased
 	x.Add(chat.Erasures{Accounts: []chat.UID{uid}})
-	_, err := s.dropReceived(&x, inbox)
+	_, err := s.removeErasedFromInbox(&x, inbox)
 	s.Warn(copiesRemainWarning, errors.Join(err, s.Profile.DropSent(&x), s.Profile.DropKeys(uid)))
 }
 
@@ -163,10 +163,10 @@ func (s *Session) DropAccount(uid chat.UID, inbox *profile.Inbox) {
 func (r *Reader) dropErased(news erasureList) {
 	s := r.session
 	if news.pos.Epoch != 0 {
-		r.erased.InHistory = inHistory(s.Link, news.pos.Epoch)
+		r.erased.InHistory = survivedRestores(s.Link, news.pos.Epoch)
 	}
 	r.erased.Add(news.Erasures)
-	s.Warn(copiesRemainWarning, s.dropCopies(s.Link, s.Profile.Device.UID, news, r.Inbox))
+	s.Warn(copiesRemainWarning, s.removeErasedCopies(s.Link, s.Profile.Device.UID, news, r.Inbox))
 }
 
 // applyErasures fetches new erasures if the feed has announced any, and blanks erased messages in events before they
@@ -183,7 +183,7 @@ func (r *Reader) applyErasures(ctx context.Context, events []event.Event) {
 }
 
 // wasRoomDeleted reports whether an event that removed the user from a room was caused by the deletion of that room.
-func (r *Reader) wasDeleted(ctx context.Context, e chat.Event) bool {
+func (r *Reader) wasRoomDeleted(ctx context.Context, e chat.Event) bool {
 	ctx, cancel := context.WithTimeout(ctx, r.session.Settings.Scaled(erasureQueryTimeout))
 	defer cancel()
 	reply, _ := r.session.Link.Ask(ctx, replica.ListErased{After: raft.Index(e.Index - 1)}, true)

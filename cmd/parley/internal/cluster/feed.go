@@ -37,7 +37,7 @@ type Reader struct {
 	WaitForServers bool
 	// sawRoomCatchUp is set when the feed delivers a catch-up event for a room, after which more such events may
 	// follow. Receive resets it.
-	caughtUp bool
+	sawRoomCatchUp bool
 	// Crossings counts the restores and rollbacks that have renumbered the feed.
 	Crossings int
 
@@ -45,14 +45,14 @@ type Reader struct {
 	// indicators.
 	Live bool
 	// Reads adds changes of read markers to the live changes. It requires Live.
-	Reads bool
-	live  []replica.Push // live changes not yet returned by TakeLive
-	names map[chat.ConversationID]string
+	Reads             bool
+	liveChanges       []replica.Push // live changes not yet returned by TakeLive
+	conversationNames map[chat.ConversationID]string
 
 	erased          event.Erased // erasures seen so far (see erased.go)
 	erasuresPending bool         // there may be erasures that have not been fetched
 
-	notify NotifyRules // settings cached by PrepareAlerts
+	notifyRules NotifyRules // settings cached by PrepareAlerts
 	// notifyCurrent is true while the cached notification settings are up to date.
 	notifyCurrent bool
 
@@ -90,7 +90,7 @@ func (s *Session) OpenReader() (*Reader, error) {
 		return nil, err
 	}
 	s.erasuresHandled.Store(true)
-	return &Reader{session: s, lock: lock, Inbox: in, names: map[chat.ConversationID]string{}}, nil
+	return &Reader{session: s, lock: lock, Inbox: in, conversationNames: map[chat.ConversationID]string{}}, nil
 }
 
 // Close detaches from the feed, closes the inbox and releases the lock.
@@ -171,7 +171,7 @@ func (r *Reader) Begin(ctx context.Context, g Grant) error {
 	r.notifyCurrent = false
 	r.erasuresPending = g.erasuresUnknown
 	r.dropErased(g.erased)
-	go pump(ctx, g.Feed, r.Pushes)
+	go forwardPushes(ctx, g.Feed, r.Pushes)
 	return nil
 }
 
@@ -183,7 +183,7 @@ func (r *Reader) enterEpoch(epoch, after uint64) error {
 	}
 	r.committedCursor = after
 	r.Crossings++
-	clear(r.names)
+	clear(r.conversationNames)
 	r.erased = event.Erased{}
 	return r.Inbox.EnterEpoch(r.session.Profile.Device, epoch, after, r.session.Link.Kept)
 }
@@ -198,13 +198,13 @@ func (r *Reader) handleRollback(after uint64, anchor session.Anchor) error {
 	}
 	r.committedCursor = after
 	r.Crossings++
-	clear(r.names)
+	clear(r.conversationNames)
 	r.erased = event.Erased{}
 	return r.Inbox.GoBack(after, anchor)
 }
 
 // forwardPushes copies pushes from the event feed to a channel until the feed ends, and then sends the error.
-func pump(ctx context.Context, f app.Feed, pushes chan<- Push) {
+func forwardPushes(ctx context.Context, f app.Feed, pushes chan<- Push) {
 	defer onpanic.CleanUp()
 	for {
 		p, err := f.Next(ctx)
@@ -291,9 +291,9 @@ func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 			r.erasuresPending = r.erasuresPending || p.push.Erased
 			r.userGroupsChanged = r.userGroupsChanged || p.push.UserGroupsChanged
 			if r.Live {
-				r.live = append(r.live, p.push)
+				r.liveChanges = append(r.liveChanges, p.push)
 			}
-			if len(r.live) >= batchSize || len(r.Pushes) == 0 {
+			if len(r.liveChanges) >= batchSize || len(r.Pushes) == 0 {
 				break
 			}
 			p = <-r.Pushes
@@ -311,7 +311,7 @@ func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 			}
 			clear(marks)
 		}
-		more, err := r.convert(ctx, &p.push)
+		more, err := r.toClientEvents(ctx, &p.push)
 		if err != nil {
 			return nil, err
 		}
@@ -347,7 +347,7 @@ func listMarks(marks map[chat.ConversationID]uint64) []chat.Mark {
 
 // toClientEvents converts a feed event into client events. That is usually one event, but a catch-up event, which
 // stands for a range of messages, yields one per message.
-func (r *Reader) convert(ctx context.Context, p *replica.Push) ([]event.Event, error) {
+func (r *Reader) toClientEvents(ctx context.Context, p *replica.Push) ([]event.Event, error) {
 	names := p.Names
 	if p.Room != "" {
 		names = [2]string{p.Room, p.Author}
@@ -373,13 +373,13 @@ func (r *Reader) convert(ctx context.Context, p *replica.Push) ([]event.Event, e
 	case kind == chat.CatchUpEvent && p.Room != "":
 		return r.catchUpRoom(ctx, p)
 	case kind == chat.CatchUpEvent:
-		return r.catchUp(ctx, p)
+		return r.fetchDeferredMessages(ctx, p)
 	case p.Room != "":
 		e := r.roomEvent(event.KindMembership, p)
-		e.Erased = kind == chat.RemovedEvent && r.wasDeleted(ctx, p.Event)
+		e.Erased = kind == chat.RemovedEvent && r.wasRoomDeleted(ctx, p.Event)
 		return []event.Event{e}, nil
 	}
-	return r.undeliverable(ctx, p)
+	return r.undeliverableEvents(ctx, p)
 }
 
 // roomEvent returns a room event of a kind other than a message.
@@ -404,7 +404,7 @@ func (r *Reader) erasedEvent(p *replica.Push, to uint64) event.Event {
 // catchUpRoom fetches the room messages that were not queued because the user's queue was too long. A user who has
 // since left a private room gets none of them.
 func (r *Reader) catchUpRoom(ctx context.Context, p *replica.Push) ([]event.Event, error) {
-	r.caughtUp = true
+	r.sawRoomCatchUp = true
 	after := p.Event.From - 1
 	to := p.Event.To
 	if r.MaxCatchUp > 0 && to-after > r.MaxCatchUp {
@@ -430,7 +430,7 @@ func (r *Reader) catchUpRoom(ctx context.Context, p *replica.Push) ([]event.Even
 }
 
 // fetchDeferredMessages fetches the direct messages that were not queued for this account because its queue was full.
-func (r *Reader) catchUp(ctx context.Context, p *replica.Push) ([]event.Event, error) {
+func (r *Reader) fetchDeferredMessages(ctx context.Context, p *replica.Push) ([]event.Event, error) {
 	var events []event.Event
 	err := r.forEachMessage(ctx, p, func(m *chat.Message) {
 		e := r.session.Profile.Device.Event(p.Members, p.Names, p.Pos, m)
@@ -447,7 +447,7 @@ func (r *Reader) catchUp(ctx context.Context, p *replica.Push) ([]event.Event, e
 
 // undeliverableEvents returns events for the ranges of the user's own messages that a deleted account never received.
 // Messages written by the deleted account are excluded, so there may be several ranges or none.
-func (r *Reader) undeliverable(ctx context.Context, p *replica.Push) ([]event.Event, error) {
+func (r *Reader) undeliverableEvents(ctx context.Context, p *replica.Push) ([]event.Event, error) {
 	var events []event.Event
 	me := r.session.Profile.Device.UID
 	err := r.forEachMessage(ctx, p, func(m *chat.Message) {
@@ -507,11 +507,11 @@ func (s *Session) FeedEnd(ctx context.Context) (uint64, error) {
 // again.
 func (r *Reader) Receive(ctx context.Context) error {
 	for first := true; ; first = false {
-		r.caughtUp = false
+		r.sawRoomCatchUp = false
 		if err := r.receiveQueued(ctx); err != nil {
 			return err
 		}
-		if (!first && !r.caughtUp) || r.committedCursor >= r.Inbox.Cursor {
+		if (!first && !r.sawRoomCatchUp) || r.committedCursor >= r.Inbox.Cursor {
 			return nil
 		}
 		inTime, cancel := context.WithTimeout(ctx, r.session.Settings.Timeout)

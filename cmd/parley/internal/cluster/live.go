@@ -13,27 +13,27 @@ import (
 
 // TakeLive returns the live changes received since the last call. They are collected only if Reader.Live is set.
 func (r *Reader) TakeLive() []replica.Push {
-	list := r.live
-	r.live = nil
+	list := r.liveChanges
+	r.liveChanges = nil
 	return list
 }
 
 // NameOf returns a conversation's name, which live changes don't include. It returns "" if no server responds.
 func (r *Reader) NameOf(ctx context.Context, id chat.ConversationID) string {
-	if r.names[id] == "" {
+	if r.conversationNames[id] == "" {
 		reply, err := r.session.Link.Ask(ctx, replica.ListConversations{Only: chat.Where{ID: id}}, true)
 		if err == nil && reply.Listing != nil && len(reply.Listing.Conversations) > 0 {
-			r.names[id] = reply.Listing.Conversations[0].Name
+			r.conversationNames[id] = reply.Listing.Conversations[0].Name
 		}
 	}
-	return r.names[id]
+	return r.conversationNames[id]
 }
 
 // Changed fetches the message whose reactions, pin or thread summary changed, and returns it with the pushed values
 // applied.
 func (r *Reader) Changed(ctx context.Context, c *replica.ActivityChange) (_ event.Event, found bool) {
-	e, found := r.message(ctx, c.Conversation, c.Seq)
-	if blocks := (blockList{session: r.session}); !found || blocks.hideEdit(ctx, &e) {
+	e, found := r.fetchMessage(ctx, c.Conversation, c.Seq)
+	if blocks := (blockList{session: r.session}); !found || blocks.shouldHideEdit(ctx, &e) {
 		return event.Event{}, false
 	}
 	a := c.Activity
@@ -52,11 +52,11 @@ func (r *Reader) MayBeReply(ctx context.Context, c *replica.ActivityChange) bool
 	if c.Activity.LastReply == 0 {
 		return false
 	}
-	last, found := r.message(ctx, c.Conversation, c.Activity.LastReply)
+	last, found := r.fetchMessage(ctx, c.Conversation, c.Activity.LastReply)
 	return !found || last.Pos == c.Activity.Changed
 }
 
-func (r *Reader) message(ctx context.Context, id chat.ConversationID, seq uint64) (_ event.Event, found bool) {
+func (r *Reader) fetchMessage(ctx context.Context, id chat.ConversationID, seq uint64) (_ event.Event, found bool) {
 	reply, err := r.session.Link.Ask(ctx, replica.History{Conversation: id, After: seq - 1, Limit: 1}, true)
 	if page := r.session.PageEvents(reply); err == nil && len(page) > 0 && page[0].Seq == seq {
 		return page[0], true

@@ -20,7 +20,7 @@ const (
 )
 
 // mentionLevelCache caches whether the cluster is below feature level 7, where only account names count as mentions.
-type mentionRules struct {
+type mentionLevelCache struct {
 	mu        sync.Mutex
 	onlyNames bool
 	upgraded  bool // a server reported level 7 or above, so stop querying
@@ -29,7 +29,7 @@ type mentionRules struct {
 
 // dropUnsupportedMentions clears the kinds of mention that the cluster's feature level does not support. It queries the
 // servers only if events contains such a mention.
-func (s *Session) dropNewerMentions(ctx context.Context, events []event.Event) {
+func (s *Session) dropUnsupportedMentions(ctx context.Context, events []event.Event) {
 	for i := range events {
 		e := &events[i]
 		if !e.Mention || e.MentionTold != chat.MentionUntold {

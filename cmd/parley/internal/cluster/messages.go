@@ -73,7 +73,7 @@ func (s *Session) fetchPages(
 			q.WithoutReplies = false
 			continue
 		}
-		id, err := s.deletedPartner(ctx, q.With, err)
+		id, err := s.findDeletedPartnerDM(ctx, q.With, err)
 		if id != 0 {
 			q.With = ""
 			q.Conversation = id

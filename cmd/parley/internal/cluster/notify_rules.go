@@ -93,18 +93,18 @@ func (r *Reader) PrepareAlerts(ctx context.Context, events []event.Event) Notify
 	if !r.notifyCurrent && slices.ContainsFunc(events, func(e event.Event) bool { return mayNotify(&e) }) {
 		reply, err := r.session.askOptional(ctx, replica.ShowNotify{})
 		if r.notifyCurrent = err == nil || problem.HasCode(err, string(replica.OlderServer)); r.notifyCurrent {
-			r.notify = NotifyRulesOf(reply.Notify)
+			r.notifyRules = NotifyRulesOf(reply.Notify)
 		} else {
-			r.notify.HideText = true
+			r.notifyRules.HideText = true
 		}
 	}
 	blocks := blockList{session: r.session}
 	now := time.Now()
 	for i := range events {
 		// Only rooms need this check, because the feed never delivers DMs from blocked users.
-		if e := &events[i]; e.InRoom() && r.notify.Notifies(e, now) {
+		if e := &events[i]; e.InRoom() && r.notifyRules.Notifies(e, now) {
 			e.Blocked = blocks.has(ctx, e.Author())
 		}
 	}
-	return r.notify
+	return r.notifyRules
 }

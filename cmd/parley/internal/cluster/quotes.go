@@ -18,7 +18,7 @@ func (s *Session) AddQuotes(ctx context.Context, events []event.Event) {
 // addQuotes is like AddQuotes, but does not quote fetched messages for which hidden returns true.
 func (s *Session) addQuotes(ctx context.Context, events []event.Event, hidden func(*event.Event) bool) {
 	s.addDisplayNames(ctx, events)
-	s.addSubjects(ctx, events)
+	s.addReminderSubjects(ctx, events)
 	known := map[event.Place]*event.Event{}
 	direct := s.Painter().People
 	var wanted wantedMessages
@@ -44,12 +44,12 @@ func (s *Session) addQuotes(ctx context.Context, events []event.Event, hidden fu
 			e.Answers(&quoted)
 		}
 	}
-	s.dropNewerMentions(ctx, events)
+	s.dropUnsupportedMentions(ctx, events)
 }
 
 // addReminderSubjects adds to each reminder the author and date of the message that it refers to, if the output is
 // human-readable and the servers respond in time.
-func (s *Session) addSubjects(ctx context.Context, events []event.Event) {
+func (s *Session) addReminderSubjects(ctx context.Context, events []event.Event) {
 	var reminders []*event.Event
 	for i := range events {
 		if _, seq, _ := events[i].Subject(); seq != 0 {

@@ -25,7 +25,7 @@ func (s *Session) Again(ctx context.Context, r profile.Receipt, resent Resent) (
 		cmd.ToUID = chat.UID(r.Members[1])
 	}
 	if chat.IsGroup(r.To) {
-		t, err := s.pageAt(ctx, id, 1)
+		t, err := s.fetchSingleMessagePage(ctx, id, 1)
 		if err != nil {
 			return cmd, err
 		}
@@ -37,7 +37,7 @@ func (s *Session) Again(ctx context.Context, r profile.Receipt, resent Resent) (
 		return cmd, nil
 	}
 	if cmd.ReplyTo = resent[event.MessageID{Conversation: id, Seq: r.Thread}]; cmd.ReplyTo == 0 {
-		t, err := s.pageAt(ctx, id, r.Thread)
+		t, err := s.fetchSingleMessagePage(ctx, id, r.Thread)
 		// A message that reused the root's sequence number after the restore is newer than the reply.
 		if err != nil || len(t.Messages) == 0 || t.Messages[0].Seq != r.Thread || t.Messages[0].Date > r.Date {
 			return cmd, err
@@ -50,8 +50,8 @@ func (s *Session) Again(ctx context.Context, r profile.Receipt, resent Resent) (
 
 // fetchSingleMessagePage reads the message with sequence number seq. The page is empty if the account has no such
 // conversation.
-func (s *Session) pageAt(ctx context.Context, id chat.ConversationID, seq uint64) (*replica.Thread, error) {
-	reply, err := askFresh(ctx, s.Link, replica.History{Conversation: id, After: seq - 1, Limit: 1})
+func (s *Session) fetchSingleMessagePage(ctx context.Context, id chat.ConversationID, seq uint64) (*replica.Thread, error) {
+	reply, err := queryLinearizable(ctx, s.Link, replica.History{Conversation: id, After: seq - 1, Limit: 1})
 	if reply.Thread != nil {
 		return reply.Thread, nil
 	}

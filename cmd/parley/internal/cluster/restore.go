@@ -47,7 +47,7 @@ func (f Audit) String() string {
 // CompareReceipts checks that the cluster has a message with each receipt's sequence number and chain hash. It first
 // deletes the receipts of erased messages.
 func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, err error) {
-	me, err := askFresh(ctx, link, replica.Whoami{})
+	me, err := queryLinearizable(ctx, link, replica.Whoami{})
 	if err != nil {
 		return f, err
 	}
@@ -56,15 +56,15 @@ func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, 
 		return f, err
 	}
 	s.erasuresHandled.Store(true)
-	s.Warn(copiesRemainWarning, s.dropCopies(link, me.Identity.UID, erased, nil))
+	s.Warn(copiesRemainWarning, s.removeErasedCopies(link, me.Identity.UID, erased, nil))
 	list, torn, err := s.Profile.Receipts(me.Identity.UID)
 	if err != nil {
 		return f, fmt.Errorf("read the receipts: %w", err)
 	}
 	f.Epoch = me.Pos.Epoch
 	f.unchecked = torn
-	pages := auditPages{}
-	stands := inHistory(link, f.Epoch)
+	pages := auditPageCache{}
+	stands := survivedRestores(link, f.Epoch)
 	var edited []event.Event
 	for _, r := range list {
 		t, err := pages.pageFor(ctx, link, r)
@@ -96,11 +96,11 @@ func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, 
 }
 
 // auditPageCache caches the most recently fetched history page of each conversation while receipts are compared.
-type auditPages map[replica.History]*replica.Thread
+type auditPageCache map[replica.History]*replica.Thread
 
 // pageFor returns the page that should contain a receipt's message. It is empty if the account has no such
 // conversation.
-func (pages auditPages) pageFor(ctx context.Context, link app.Link, r profile.Receipt) (*replica.Thread, error) {
+func (pages auditPageCache) pageFor(ctx context.Context, link app.Link, r profile.Receipt) (*replica.Thread, error) {
 	conv := replica.History{Members: [2]chat.UID{chat.UID(r.Members[0]), chat.UID(r.Members[1])}}
 	if r.InRoom() {
 		conv = replica.History{Conversation: chat.ConversationID(r.Conversation)}
@@ -112,7 +112,7 @@ func (pages auditPages) pageFor(ctx context.Context, link app.Link, r profile.Re
 	q := conv
 	q.After = r.Seq - 1
 	q.Limit = HistoryPage
-	reply, err := askFresh(ctx, link, q)
+	reply, err := queryLinearizable(ctx, link, q)
 	if err != nil && !strings.HasPrefix(reply.Code, "E_NO_SUCH_") && reply.Code != string(chat.NotMember) &&
 		reply.Code != string(replica.OlderServer) {
 		return nil, err
@@ -123,7 +123,7 @@ func (pages auditPages) pageFor(ctx context.Context, link app.Link, r profile.Re
 
 // queryLinearizable performs a linearizable read even with --stale, because messages would also appear to be missing on
 // a lagging server.
-func askFresh(ctx context.Context, link app.Link, q replica.Query) (replica.Reply, error) {
+func queryLinearizable(ctx context.Context, link app.Link, q replica.Query) (replica.Reply, error) {
 	reply, err := link.Ask(ctx, q, false)
 	if errors.As(err, new(*client.UnknownError)) {
 		return reply, context.DeadlineExceeded

@@ -53,8 +53,8 @@ type Session struct {
 	// erasuresHandled is set if Close need not query for erased messages and remove their local copies.
 	erasuresHandled atomic.Bool
 
-	displayNames displayNames
-	mentionRules mentionRules
+	displayNames displayNameCache
+	mentionRules mentionLevelCache
 
 	initialOutbox []client.PendingLine // outbox entries left by earlier processes
 	stopNotes     chan struct{}        // closed to stop handleNotes; nil if it is not running
@@ -264,7 +264,7 @@ func (s *Session) Decide(
 	if withConversationID(cmd, 0) == nil {
 		return reply, err
 	}
-	id, err := s.deletedPartner(ctx, d.Name, err)
+	id, err := s.findDeletedPartnerDM(ctx, d.Name, err)
 	if id == 0 {
 		return reply, err
 	}

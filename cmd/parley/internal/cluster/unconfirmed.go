@@ -32,7 +32,7 @@ func (s *Session) explainUnconfirmed(ctx context.Context, cmd chat.Command, err 
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(diagnosisTimeout))
 	defer cancel()
-	return unconfirmedError{p.AtTerminal(outcome + ": " + diagnose(s.Link.Status(ctx))), err}
+	return unconfirmedError{p.AtTerminal(outcome + ": " + describeUnconfirmedCause(s.Link.Status(ctx))), err}
 }
 
 // unconfirmedError pairs the error to show to the user with the client's original error, so that errors.As finds
@@ -43,7 +43,7 @@ func (e unconfirmedError) Error() string   { return e.cause.Error() }
 func (e unconfirmedError) Unwrap() []error { return []error{e.shown, e.cause} }
 
 // describeUnconfirmedCause uses the servers' status to explain why they did not confirm a command.
-func diagnose(list []client.ServerStatus) string {
+func describeUnconfirmedCause(list []client.ServerStatus) string {
 	var down []string
 	hasLeader := false
 	for _, server := range list {

@@ -33,21 +33,21 @@ func (r *Reader) Unread(ctx context.Context, names ...string) ([]event.Event, er
 // to a long queue. A message that is not found keeps its text: either the account has left the private room, or the
 // message was lost in a restore.
 func (r *Reader) Refresh(ctx context.Context, events []event.Event) error {
-	err := r.refresh(ctx, events)
+	err := r.refreshOnce(ctx, events)
 	for err != nil && r.WaitForServers && ctx.Err() == nil && problem.From(err).Exit == exit.NotApplied {
 		time.Sleep(app.BetweenRounds)
-		err = r.refresh(ctx, events)
+		err = r.refreshOnce(ctx, events)
 	}
 	return err
 }
 
-func (r *Reader) refresh(ctx context.Context, events []event.Event) error {
-	present, err := r.session.fetchMessages(ctx, shownOrQuoted(events))
+func (r *Reader) refreshOnce(ctx context.Context, events []event.Event) error {
+	present, err := r.session.fetchMessages(ctx, messagesToRefresh(events))
 	if err != nil {
 		return err
 	}
 	r.session.addDisplayNames(ctx, events)
-	r.session.addSubjects(ctx, events)
+	r.session.addReminderSubjects(ctx, events)
 	blocks := blockList{session: r.session}
 	for i := range events {
 		e := &events[i]
@@ -64,13 +64,13 @@ func (r *Reader) refresh(ctx context.Context, events []event.Event) error {
 		r.applyEdit(ctx, e, quoted, &blocks)
 		blocks.dropMention(ctx, e)
 	}
-	r.session.dropNewerMentions(ctx, events)
+	r.session.dropUnsupportedMentions(ctx, events)
 	r.Inbox.Revise(events)
 	return blocks.err
 }
 
 // messagesToRefresh returns the messages whose text appears in events, directly or as a quote.
-func shownOrQuoted(events []event.Event) (wanted wantedMessages) {
+func messagesToRefresh(events []event.Event) (wanted wantedMessages) {
 	for i := range events {
 		if e := &events[i]; e.HasText() {
 			wanted.add(e, e.Seq)
@@ -90,7 +90,7 @@ func (r *Reader) applyEdit(ctx context.Context, e *event.Event, now event.Event,
 	}
 	now.Epoch = e.Epoch
 	now.Former = e.Former
-	if blocks.hideEdit(ctx, &now) {
+	if blocks.shouldHideEdit(ctx, &now) {
 		trial := *e
 		outdated := trial.Follow(&now)
 		if !outdated || blocks.err != nil || r.session.belowTeamsLevel(ctx) {
@@ -106,14 +106,14 @@ func (r *Reader) applyEdit(ctx context.Context, e *event.Event, now event.Event,
 func (r *Reader) prepareEvents(ctx context.Context, events []event.Event) {
 	s := r.session
 	blocks := blockList{session: r.session}
-	s.addQuotes(ctx, events, func(quoted *event.Event) bool { return blocks.hideEdit(ctx, quoted) })
+	s.addQuotes(ctx, events, func(quoted *event.Event) bool { return blocks.shouldHideEdit(ctx, quoted) })
 	event.DropUnsent(events)
 	var edited []event.Event // the user's own edits, possibly from another device
 	for i := range events {
 		e := &events[i]
 		blocks.dropMention(ctx, e)
 		if r.Live && e.Conversation != 0 {
-			r.names[e.Conversation] = e.Peer()
+			r.conversationNames[e.Conversation] = e.Peer()
 		}
 		if e.Own() && e.Edited {
 			edited = append(edited, *e)
@@ -143,7 +143,7 @@ func (b *blockList) has(ctx context.Context, name string) bool {
 
 // shouldHideEdit reports whether a message from history has edited text that the event feed would not deliver to this
 // account, for example because its author is blocked. See chat.State.FollowsEdits.
-func (b *blockList) hideEdit(ctx context.Context, m *event.Event) bool {
+func (b *blockList) shouldHideEdit(ctx context.Context, m *event.Event) bool {
 	if !m.Edited || m.Unsent() || m.InRoom() || m.Own() {
 		return false
 	}
