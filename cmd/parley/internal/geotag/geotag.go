@@ -23,7 +23,7 @@ var bigEndian = binary.BigEndian
 // Remove returns the file's content with location metadata removed, and whether there was any. It detects the format
 // from the content. The result reads from file, which is not modified.
 func Remove(file *io.SectionReader) (_ *io.SectionReader, found bool, _ error) {
-	head, err := read(file, span{0, 12})
+	head, err := readSpan(file, span{0, 12})
 	if err != nil {
 		return nil, false, err
 	}
@@ -42,7 +42,7 @@ func Remove(file *io.SectionReader) (_ *io.SectionReader, found bool, _ error) {
 		return file, false, nil
 	}
 	for _, s := range spans {
-		b, err := read(file, s)
+		b, err := readSpan(file, s)
 		if err != nil {
 			return nil, false, err
 		}
@@ -56,7 +56,7 @@ func Remove(file *io.SectionReader) (_ *io.SectionReader, found bool, _ error) {
 
 type span struct{ at, size int64 }
 
-func read(file *io.SectionReader, s span) ([]byte, error) {
+func readSpan(file *io.SectionReader, s span) ([]byte, error) {
 	b := make([]byte, min(s.size, file.Size()-s.at, maxBytes))
 	_, err := io.ReadFull(io.NewSectionReader(file, s.at, s.size), b)
 	return b, err

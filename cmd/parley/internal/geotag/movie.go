@@ -33,7 +33,7 @@ func boxesIn(b []byte) (list []box) {
 // gigabytes of video.
 func metadataOfMovie(file *io.SectionReader) (spans []span, _ error) {
 	for at, n := int64(0), 0; at+16 <= file.Size() && n < maxParts; n++ {
-		head, err := read(file, span{at, 16})
+		head, err := readSpan(file, span{at, 16})
 		if err != nil {
 			return nil, err
 		}
