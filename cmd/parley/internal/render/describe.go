@@ -52,7 +52,7 @@ func describeCommand(cmd chat.Command) (string, problem.Details) {
 		}
 		return "send " + c.To, problem.Details{Name: c.To}
 	case chat.Schedule:
-		return aboutSchedule(c)
+		return describeSchedule(c)
 	case chat.ChangeScheduled:
 		return fmt.Sprint("later ", ifElse(c.Parts == chat.ScheduledText, "edit ", "move "), c.ID), problem.Details{}
 	case chat.ManageReminder:
@@ -151,7 +151,7 @@ func describeCommand(cmd chat.Command) (string, problem.Details) {
 	case chat.SetBotOption:
 		return "bot set " + c.Name, problem.Details{Name: c.Name, Bot: true}
 	case chat.ChangeUserGroup:
-		return aboutUserGroup(c)
+		return describeUserGroupCommand(c)
 	case chat.SetChoice:
 		return ifElse(c.Value == "", "remove the choice ", "choose ") + c.Key, problem.Details{}
 	case chat.DropFile:

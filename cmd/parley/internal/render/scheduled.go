@@ -254,7 +254,7 @@ func (s Scheduled) Object(state string) ScheduledJSON {
 
 // describeSchedule describes a Schedule command the way that a user would type it, and returns the details for error
 // messages about it.
-func aboutSchedule(c chat.Schedule) (string, problem.Details) {
+func describeSchedule(c chat.Schedule) (string, problem.Details) {
 	at := time.UnixMilli(c.Due).In(format.Now().Location()).Format(time.RFC3339)
 	switch {
 	case c.Kind == chat.StatusEnd:

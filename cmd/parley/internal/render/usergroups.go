@@ -70,7 +70,7 @@ var userGroupChanges = map[chat.UserGroupOp]string{
 	chat.SetUserGroupMembers: "set",
 }
 
-func aboutUserGroup(c chat.ChangeUserGroup) (string, problem.Details) {
+func describeUserGroupCommand(c chat.ChangeUserGroup) (string, problem.Details) {
 	d := problem.Details{Name: c.Name, UserGroup: c.Name}
 	if c.Op == chat.RenameUserGroup {
 		d.Name = c.NewName
