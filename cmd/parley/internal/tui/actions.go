@@ -48,10 +48,10 @@ const (
 // must never modify a message.
 func actionTable() []action {
 	return []action{
-		{name: "yes", keys: "y Y ctrl+y", scopes: inQuestion, help: "confirm", hint: staticHint("yes"), do: (*model).accept},
+		{name: "yes", keys: "y Y ctrl+y", scopes: inQuestion, help: "confirm", hint: staticHint("yes"), do: (*model).acceptDialog},
 		{name: "no", keys: "n", scopes: inQuestion, help: "cancel (any other key also cancels)", hint: staticHint("no"),
-			do: (*model).dismiss},
-		{name: "choose", keys: "enter", scopes: inDialog, help: "choose the selected item", do: (*model).accept,
+			do: (*model).cancelDialog},
+		{name: "choose", keys: "enter", scopes: inDialog, help: "choose the selected item", do: (*model).acceptDialog,
 			enabled: func(m *model) bool { return m.hasItems() || m.dialog().onEnter != nil },
 			hint:    func(m *model) string { return cmp.Or(m.dialog().enterLabel, "ok") }},
 		{name: "send", keys: "enter", scopes: inField, help: "send the message or run the command", do: (*model).submit,
@@ -62,15 +62,15 @@ func actionTable() []action {
 		{name: "send-later", keys: "alt+e", scopes: inField, help: "schedule the message", do: (*model).sendLater,
 			hint: hintIf((*model).hasTyped, "later")},
 		{name: "send-file-later", keys: "alt+e", scopes: inDialog, help: "schedule the file whose path you typed",
-			do: (*model).sendFileLater, enabled: (*model).asksForFile, hint: staticHint("later")},
+			do: (*model).sendFileLater, enabled: (*model).hasFileDialogInput, hint: staticHint("later")},
 		{name: "text-new-line", keys: "ctrl+j alt+enter shift+enter", scopes: inDialog,
 			help: "insert a new line in a scheduled message",
-			hint: staticHint("new line"), enabled: (*model).editsLines, do: func(m *model) { m.dialog().insert("\n") }},
+			hint: staticHint("new line"), enabled: (*model).isMultilineDialog, do: func(m *model) { m.dialog().insert("\n") }},
 		{name: "text-up", keys: "up", scopes: inDialog, help: "move up in a scheduled message",
-			enabled: (*model).editsLines,
+			enabled: (*model).isMultilineDialog,
 			do:      func(m *model) { m.moveInDialog(-1) }},
 		{name: "text-down", keys: "down", scopes: inDialog, help: "move down in a scheduled message",
-			enabled: (*model).editsLines,
+			enabled: (*model).isMultilineDialog,
 			do:      func(m *model) { m.moveInDialog(1) }},
 		{name: "complete", keys: "tab", scopes: inTextInput, help: "complete @name, #room, :emoji or commands",
 			enabled: (*model).canComplete, do: func(m *model) { m.completion.next() },
@@ -81,11 +81,12 @@ func actionTable() []action {
 		{name: "choice-up", keys: "up ctrl+p shift+tab", scopes: inDialog, help: "select the previous item",
 			do: func(m *model) { m.dialog().move(-1) }},
 		{name: "recall", keys: "ctrl+p ctrl+up", scopes: inField, help: "recall earlier input",
-			do: func(m *model) { m.draft().recall(1) }},
+			do: func(m *model) { m.draft().stepThroughHistory(1) }},
 		{name: "recall-next", keys: "ctrl+n ctrl+down", scopes: inField, help: "recall later input",
-			enabled: func(m *model) bool { return m.draft().recalled() > 0 }, do: func(m *model) { m.draft().recall(-1) }},
+			enabled: func(m *model) bool { return m.draft().historyDepth() > 0 },
+			do:      func(m *model) { m.draft().stepThroughHistory(-1) }},
 		{name: "back", keys: "esc", scopes: inPanes | inDialog, help: "close a list, the output, a quote or the thread",
-			do: (*model).back, hint: (*model).backHint},
+			do: (*model).handleBackKey, hint: (*model).backHint},
 		{name: "close-help", keys: "q", scopes: inHelp, help: "close this help", do: func(m *model) {
 			m.output = output{}
 		}},
@@ -93,14 +94,14 @@ func actionTable() []action {
 			hint: hintIf(func(m *model) bool { return !m.hasTyped() }, "select")},
 		{name: "down", keys: "down", scopes: inField, help: "move down a line", do: func(m *model) { m.moveInDraft(1) }},
 		{name: "stop", keys: "ctrl+c", scopes: inPanes | inDialog, help: "stop a transfer, or clear the field",
-			do:   (*model).stop,
+			do:   (*model).handleStopKey,
 			hint: hintIf(func(m *model) bool { return m.state.Transfer && m.dialog() == nil }, "stop")},
 		{name: "leave-if-empty", keys: "ctrl+d", scopes: inField, help: "quit if the field is empty",
 			enabled: func(m *model) bool { return !m.hasTyped() }, do: (*model).leave},
 
 		{name: "unsent", keys: "alt+w", scopes: inPanes, help: "show drafts, or withdraw pending messages",
 			do: (*model).showUnsent, hint: hintIf(func(m *model) bool {
-				return m.state.Trouble != "" && m.pending() > 0
+				return m.state.Trouble != "" && m.countPending() > 0
 			}, "not sent")},
 		{name: "next-hit", keys: "alt+n f3", scopes: inPanes, help: "go to the next search or list result",
 			pairedWith: "previous-hit",
@@ -141,7 +142,7 @@ func actionTable() []action {
 		{name: "save-for-later", keys: "alt+b", scopes: onMessage, help: "save or unsave it",
 			enabled: whenSelected(hasText), do: onSelected((*model).toggleSaved)},
 		{name: "remind", keys: "alt+r", scopes: onMessage, help: "set, complete or snooze a reminder",
-			hint: staticHint("remind"), enabled: whenSelected(hasText), do: onSelected((*model).remindOf)},
+			hint: staticHint("remind"), enabled: whenSelected(hasText), do: onSelected((*model).askForReminder)},
 		{name: "mark-unread", keys: "alt+m", scopes: onMessage, help: "mark it as unread",
 			enabled: whenSelected(hasText), do: onSelected((*model).markUnread)},
 
@@ -265,10 +266,10 @@ func (m *model) isAtEndOfField() bool {
 	return m.active.selected != 0 || !m.hasTyped() || (atEnd && m.active.top.seq != 0)
 }
 
-func (m *model) back() {
+func (m *model) handleBackKey() {
 	switch {
 	case m.dialog() != nil:
-		m.dismiss()
+		m.cancelDialog()
 	case len(m.layout.output) > 0:
 		m.output = output{}
 	case m.active.selected != 0:
@@ -294,10 +295,10 @@ func (m *model) backHint() string {
 	return ""
 }
 
-func (m *model) stop() {
+func (m *model) handleStopKey() {
 	switch {
 	case m.dialog() != nil:
-		m.dismiss()
+		m.cancelDialog()
 	case m.state.Transfer:
 		m.backend.Interrupt()
 	case m.active.selected != 0:
@@ -322,11 +323,11 @@ func (m *model) upInField() {
 }
 
 func (m *model) openPrevious() {
-	if len(m.recent) < 2 {
+	if len(m.recentPanes) < 2 {
 		m.flash("No previous conversation.")
 		return
 	}
-	m.open(m.recent[1].in)
+	m.open(m.recentPanes[1].in)
 }
 
 func (m *model) switchPane() {

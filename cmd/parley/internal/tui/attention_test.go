@@ -116,7 +116,7 @@ func (w watcher) PressKey() { w.press("left") }
 func (w watcher) WalkAway() { w.walkAway() }
 
 func (w watcher) Sign() attentiontest.Sign {
-	s := w.in().sign
+	s := w.in().indicator
 	return attentiontest.Sign{Unread: s.Unread, Mentions: s.Mentions, Threads: s.Threads,
 		Personal: s.Personal, Added: s.Added,
 		Starred: s.Starred, Unlisted: !slices.Contains(w.m.sidebarConversations(), w.in())}

@@ -31,7 +31,7 @@ type backend interface {
 	// These methods block on a server or the disk, so the model calls them only on another goroutine, through
 	// queryAsync or runAsync.
 	Complete(conversation, line string) []string
-	overview(staleParts) (overview, error)
+	overview(staleParts) (listUpdate, error)
 	summary(name string) (chat.Summary, error)
 	directory() ([]directoryEntry, error)
 	page(replica.History) (cluster.Page, error)
@@ -42,12 +42,12 @@ type backend interface {
 	react(in string, seq uint64, emoji string, remove bool) error
 	customEmoji() ([]chat.CustomEmoji, error)
 	message(event.MessageID) (event.Event, error)
-	site() (site, error)
+	site() (clusterAddress, error)
 	originals([]event.MessageID) ([]event.Event, error)
 	savedMessages() ([]event.Event, error)
 	roomReminders() ([]chat.Scheduled, error)
 	people(names []string) ([]chat.Person, error)
-	facts([]attention.MentionCheck, []attention.Gap) (facts, error)
+	facts([]attention.MentionCheck, []attention.Gap) (unreadDetails, error)
 	markShown(attention.Batch) ([]attention.Stop, error)
 	choose(chat.SetChoice) error
 	changeSidebar(chat.ChangeSidebar) error
@@ -78,13 +78,13 @@ type Found struct {
 // clusterBackend is the production implementation of backend.
 type clusterBackend struct {
 	*linemode.Screen
-	*placeStore
+	*draftStore
 	ctx  context.Context
 	jobs Jobs
 }
 
 // listUpdate holds freshly fetched data for the parts of the conversation list that were stale.
-type overview struct {
+type listUpdate struct {
 	// conversations holds the refetched summaries. A conversation that the account can't access has only its ID.
 	conversations []chat.Summary
 	// rules holds the notification settings. It and the next two fields are set only if the preferences were stale.
@@ -95,20 +95,20 @@ type overview struct {
 	scheduledErr error
 	// unreadThreadRoots holds the root messages of threads with unread replies. It is set only if the threads were
 	// stale.
-	threads []event.Event
+	unreadThreadRoots []event.Event
 }
 
-func (b clusterBackend) overview(due staleParts) (o overview, _ error) {
+func (b clusterBackend) overview(due staleParts) (o listUpdate, _ error) {
 	s := b.Session
 	var parts []func() (err error)
 	add := func(part func() (err error)) { parts = append(parts, part) }
 	if due.threads {
 		add(func() (err error) {
-			o.threads, err = s.UnreadThreads(b.ctx)
+			o.unreadThreadRoots, err = s.UnreadThreads(b.ctx)
 			return err
 		})
 	}
-	if due.choices {
+	if due.preferences {
 		add(func() (err error) {
 			o.rules, err = s.NotifyRules(b.ctx)
 			return err
@@ -147,7 +147,7 @@ func (b clusterBackend) conversations(due staleParts) (list []chat.Summary, _ er
 	return list, nil
 }
 
-func (b clusterBackend) facts(checks []attention.MentionCheck, gaps []attention.Gap) (f facts, err error) {
+func (b clusterBackend) facts(checks []attention.MentionCheck, gaps []attention.Gap) (f unreadDetails, err error) {
 	if f.mentions, err = b.Session.MentionsFor(b.ctx, checks); err != nil {
 		return f, err
 	}

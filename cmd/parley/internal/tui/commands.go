@@ -10,9 +10,9 @@ import (
 
 // runCommand runs a slash command in the active pane. An upload or scheduled message counts as the next message, so it
 // takes over the draft's quote.
-func (m *model) command(line string) {
+func (m *model) runCommand(line string) {
 	m.output = output{}
-	c := linemode.Command{Place: m.active.forShell(), Line: line}
+	c := linemode.Command{Place: m.active.toLineModePlace(), Line: line}
 	word, _ := linemode.CutWord(line[1:])
 	if d := m.draft(); (word == "upload" || word == "schedule") && d.target != nil && !d.editing {
 		c.ReplyTo = d.target.Seq
@@ -47,7 +47,7 @@ func (m *model) asDraft(text string) string {
 }
 
 // verbOfMultilineText returns the name of the slash command that a multi-line text starts with, or "" if there is none.
-func (m *model) verbBeforeLines(text string) string {
+func (m *model) verbOfMultilineText(text string) string {
 	word, _ := linemode.CutWord(text)
 	if strings.Contains(text, "\n") && strings.IndexAny(word, `\/`) == 0 && m.isCommandWord(word[1:]) {
 		return word[1:]
@@ -58,17 +58,17 @@ func (m *model) verbBeforeLines(text string) string {
 // askTextOrCommand asks whether multi-line input that starts with a verb is pasted text or a command, whose arguments
 // could be private.
 func (m *model) askTextOrCommand(p *pane, d *draft) {
-	verb := m.verbBeforeLines(d.Text())
+	verb := m.verbOfMultilineText(d.Text())
 	send := func() { m.sendText(p, d.Text()) }
 	if !m.backend.IsVerb(verb) || !m.backend.IsMultiline(verb) {
 		m.confirm("/"+verb+" only accepts one line. Send these lines as a message?", send)
 		return
 	}
 	// As with a dropped file, pressing Enter again or continuing to type sends it as text.
-	m.push(&dialog{kind: listDialog, title: "These lines start with /" +
+	m.pushDialog(&dialog{kind: listDialog, title: "These lines start with /" +
 		verb, height: 2, typingAccepts: true, items: []item{
 		{left: "send them as a message to " + p.in.label, choose: send},
-		{left: "run the command", choose: func() { m.typedCommand(d) }},
+		{left: "run the command", choose: func() { m.runDraftCommand(d) }},
 	}})
 }
 
@@ -94,14 +94,14 @@ func (m *model) isCommandWord(word string) bool {
 
 // runDraftCommand runs the slash command in a draft. An unknown command stays in the draft, because it may be text such
 // as "/tmp is full".
-func (m *model) typedCommand(d *draft) {
+func (m *model) runDraftCommand(d *draft) {
 	line := d.Text()
 	word, rest := linemode.CutWord(line[1:])
 	mark := line[:1]
 	verb := verbFor(word)
 	if !m.isCommandWord(word) {
 		// Run the unknown command anyway, so that line mode reports it and suggests a similar one.
-		m.command(line)
+		m.runCommand(line)
 		return
 	}
 	name := format.Bare(strings.TrimSpace(rest))
@@ -112,7 +112,7 @@ func (m *model) typedCommand(d *draft) {
 		m.commandFromDraft(m.active, "/"+line[1:])
 		return
 	}
-	d.remember()
+	d.addToHistory()
 	d.Clear()
 	m.output = output{}
 	switch {
@@ -127,7 +127,7 @@ func (m *model) typedCommand(d *draft) {
 	case ircHints[word] != "":
 		m.print(ircHints[word])
 	default:
-		m.command(mark + verb + line[len(mark+word):])
+		m.runCommand(mark + verb + line[len(mark+word):])
 		m.output.isHelp = verb == "help"
 	}
 }

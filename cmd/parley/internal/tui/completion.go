@@ -23,7 +23,7 @@ type completion struct {
 
 // completionTarget returns the focused text field that Tab completes, or nil. For a dialog, it also returns the command
 // to prepend to the text, which tells line mode's completer what kind of word to expect.
-func (m *model) completing() (_ *editor.Field, verb string) {
+func (m *model) completionTarget() (_ *editor.Field, verb string) {
 	switch d := m.dialog(); {
 	case d != nil && d.completesAs != "":
 		return &d.field, d.completesAs
@@ -35,9 +35,9 @@ func (m *model) completing() (_ *editor.Field, verb string) {
 
 // requestCompletions fetches completions as soon as a sigil such as @ shows what kind of word is being typed, or Tab is
 // pressed.
-func (m *model) suggest() {
+func (m *model) requestCompletions() {
 	c := &m.completion
-	f, verb := m.completing()
+	f, verb := m.completionTarget()
 	if f == nil {
 		*c = completion{}
 		return
@@ -57,7 +57,7 @@ func (m *model) suggest() {
 		m.loadDirectory(func() {})
 	}
 	in := m.main.in.Name
-	ask(m, func() ([]string, error) { return m.backend.Complete(in, verb+line), nil }, func(words []string, _ error) {
+	queryAsync(m, func() ([]string, error) { return m.backend.Complete(in, verb+line), nil }, func(words []string, _ error) {
 		if c.field == f && c.line == line && c.tabCount == 0 {
 			c.words = words
 			if c.tabPressed {

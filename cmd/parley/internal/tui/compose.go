@@ -29,7 +29,7 @@ type draft struct {
 	target  *event.Event
 	editing bool
 	// textBeforeEdit holds the draft's own text while the user edits an earlier message.
-	stashed string
+	textBeforeEdit string
 
 	dropped []droppedFiles // files whose paths were pasted
 
@@ -39,19 +39,19 @@ type draft struct {
 const maxInputHistory = 100
 
 // addToHistory adds the draft's current text to the input history.
-func (d *draft) remember() {
+func (d *draft) addToHistory() {
 	others := slices.DeleteFunc(d.inputHistory, func(text string) bool { return text == d.Text() })
 	d.inputHistory = slices.Insert(others[:min(len(others), maxInputHistory-1)], 0, d.Text())
 }
 
 // historyDepth returns how many steps back the current text is in the input history, or 0 if it is new.
-func (d *draft) recalled() int { return slices.Index(d.inputHistory, d.Text()) + 1 }
+func (d *draft) historyDepth() int { return slices.Index(d.inputHistory, d.Text()) + 1 }
 
 // stepThroughHistory moves back through the input history, or forward towards an empty field. It never replaces new
 // text.
-func (d *draft) recall(steps int) {
-	switch to := d.recalled() + steps; {
-	case d.recalled() == 0 && d.Text() != "", to > len(d.inputHistory):
+func (d *draft) stepThroughHistory(steps int) {
+	switch to := d.historyDepth() + steps; {
+	case d.historyDepth() == 0 && d.Text() != "", to > len(d.inputHistory):
 	case to == 0:
 		d.Set("")
 	default:
@@ -63,13 +63,13 @@ func (d *draft) recall(steps int) {
 func (d *draft) cancel() {
 	if d.editing {
 		if old, _ := event.CutFiles(d.target.Body, d.target.Files); d.Text() != old && d.Text() != "" {
-			d.remember()
+			d.addToHistory()
 		}
-		d.Set(d.stashed)
+		d.Set(d.textBeforeEdit)
 	}
 	d.target = nil
 	d.editing = false
-	d.stashed = ""
+	d.textBeforeEdit = ""
 }
 
 func (m *model) draft() *draft { return m.draftAt(m.active.place) }
@@ -84,7 +84,7 @@ func (m *model) draftAt(at place) *draft {
 	return m.drafts[at]
 }
 
-func (at place) forShell() linemode.Place {
+func (at place) toLineModePlace() linemode.Place {
 	return linemode.Place{Name: at.in.FullName(), UID: at.in.recipient(), Root: at.root}
 }
 
@@ -98,11 +98,11 @@ func (m *model) submit() {
 	case d.editing:
 		m.saveEdit(p.place, d)
 	case text == "" && p.in.canJoin():
-		m.command(`\join ` + p.in.Name)
+		m.runCommand(`\join ` + p.in.Name)
 	case strings.TrimSpace(text) == "":
 	case isCommand:
-		m.typedCommand(d)
-	case m.verbBeforeLines(d.Text()) != "":
+		m.runDraftCommand(d)
+	case m.verbOfMultilineText(d.Text()) != "":
 		m.askTextOrCommand(p, d)
 	default:
 		m.sendText(p, text)
@@ -119,7 +119,7 @@ func (m *model) sendText(p *pane, text string) {
 		m.rejectText(text, textinput.CheckBody(text))
 	default:
 		text = m.withAccountNames(text, "")
-		m.confirmPartner(func() { m.confirmReach(p.in, text, func() { m.send(p, text) }) })
+		m.confirmReusedName(func() { m.confirmMassMention(p.in, text, func() { m.send(p, text) }) })
 	}
 }
 
@@ -129,7 +129,7 @@ func (m *model) rejectText(text string, err error) {
 	if problem.HasCode(err, string(chat.TooLarge)) {
 		err = linemode.TooLarge(text)
 	}
-	m.fail(err)
+	m.showError(err)
 }
 
 func (c *conversation) canJoin() bool {
@@ -139,21 +139,21 @@ func (c *conversation) canJoin() bool {
 
 // confirmReusedName asks for confirmation before the first message to an account that has reused a deleted account's
 // name.
-func (m *model) confirmPartner(yes func()) {
+func (m *model) confirmReusedName(yes func()) {
 	c := m.main.in
-	if c.namesake == 0 || c.namesakeOK {
+	if c.nameReusedSince == 0 || c.reusedNameConfirmed {
 		yes()
 		return
 	}
-	m.confirm(m.paint.Recreated(c.Name, c.namesake)+". Message the new account?", func() {
-		c.namesakeOK = true
+	m.confirm(m.paint.Recreated(c.Name, c.nameReusedSince)+". Message the new account?", func() {
+		c.reusedNameConfirmed = true
 		yes()
 	})
 }
 
 // confirmMassMention asks for confirmation before a message notifies many members of a large room, or a user group that
 // the sender may not intend.
-func (m *model) confirmReach(c *conversation, text string, yes func()) {
+func (m *model) confirmMassMention(c *conversation, text string, yes func()) {
 	question := ""
 	if cluster.MayMention(text) {
 		question = cluster.MentionQuestionFor(c.Summary, text, m.knownPeople(), m.userGroups)
@@ -189,7 +189,7 @@ func (m *model) warnUnreachable(to, body string) {
 	if !cluster.MayMention(body) {
 		return
 	}
-	ask(m, func() ([]string, error) { return m.backend.mentionNotes(to, body), nil }, func(notes []string, _ error) {
+	queryAsync(m, func() ([]string, error) { return m.backend.mentionNotes(to, body), nil }, func(notes []string, _ error) {
 		if len(notes) > 0 {
 			m.print(notes...)
 			m.loadDirectory(func() {})
@@ -221,10 +221,10 @@ func (m *model) send(p *pane, text string) {
 		c.ReplyTo = d.target.Seq
 	}
 	m.outgoing = append(m.outgoing, &outgoingMessage{Send: c, id: m.backend.Send(c), from: p.place, after: p.in.Last})
-	d.remember()
+	d.addToHistory()
 	*d = draft{inputHistory: d.inputHistory}
 	m.output = output{}
-	m.typedAt = time.Time{}
+	m.typingAnnouncedAt = time.Time{}
 	p.showNewDivider = false
 	m.saving.due = true
 	p.toEnd()
@@ -255,14 +255,14 @@ func (m *model) outgoingIn(p *pane) (list []*outgoingMessage) {
 	return list
 }
 
-func (m *model) answered(a linemode.Answered) {
+func (m *model) handleSendOutcome(a linemode.Answered) {
 	i := slices.IndexFunc(m.outgoing, func(o *outgoingMessage) bool { return o.id == a.ID })
 	o := m.outgoing[i]
 	if a.Err != nil { // line mode prints the error and the text
 		m.outgoing = slices.Delete(m.outgoing, i, i+1)
 		returns := problem.From(a.Err).Class == "rejected" && !o.withdrawn
 		if d := m.drafts[o.from]; returns && d != nil && d.Text() == "" && d.target == nil {
-			m.returnToField(o.from, o.Send)
+			m.restoreToDraft(o.from, o.Send)
 		}
 		return
 	}
@@ -286,7 +286,7 @@ func (m *model) saveEdit(at place, d *draft) {
 		m.rejectText(text, err)
 		return
 	}
-	d.remember()
+	d.addToHistory()
 	d.cancel()
 	if old, _ := event.CutFiles(e.Body, e.Files); old == text {
 		return
@@ -294,7 +294,7 @@ func (m *model) saveEdit(at place, d *draft) {
 	text = m.withAccountNames(text, e.Body)
 	m.warnUnreachable(in, text)
 	c := &pendingChange{description: "edit to " + safe.Line(text, 200), in: at.in, seq: e.Seq}
-	m.doPending(c, func() error { return m.backend.revise(in, e.Seq, text) }, func(err error) {
+	m.runPendingChange(c, func() error { return m.backend.revise(in, e.Seq, text) }, func(err error) {
 		if err != nil {
 			m.rejectText(text, err)
 			m.print("not saved (" + m.keys.keyName("recall") + " restores the text): " + safe.Line(text, 40))
@@ -307,12 +307,12 @@ func (m *model) announceTyping() {
 	p := m.active
 	d := m.draft()
 	_, isCommand := m.parseDraft(d.Text())
-	if isCommand || d.editing || p.in.ID == 0 || m.now.Sub(m.typedAt) < replica.TypingEvery {
+	if isCommand || d.editing || p.in.ID == 0 || m.now.Sub(m.typingAnnouncedAt) < replica.TypingEvery {
 		return
 	}
-	m.typedAt = m.now
+	m.typingAnnouncedAt = m.now
 	q := replica.Typing{In: chat.Where{ID: p.in.ID}, Root: p.root}
-	m.do(func() error { return m.backend.typing(q) }, func(error) {})
+	m.runAsync(func() error { return m.backend.typing(q) }, func(error) {})
 }
 
 // openEditor opens the draft in an external editor. The result goes back into the draft, so nothing is sent without
@@ -322,7 +322,7 @@ func (m *model) openEditor() {
 	m.active.selected = 0
 	at := m.active.place
 	before := d.Text()
-	m.cmds = append(m.cmds, m.backend.runEditor(at.saved(d.stashed), before, func(e profile.Edited, err error) tea.Msg {
+	m.cmds = append(m.cmds, m.backend.runEditor(at.saved(d.textBeforeEdit), before, func(e profile.Edited, err error) tea.Msg {
 		return asyncResult(func() {
 			m.saving.adoptEdited(e)
 			outcome := "your draft is unchanged"
@@ -335,7 +335,7 @@ func (m *model) openEditor() {
 				m.print("not sent, because message numbers may have changed: " + safe.Text(d.Text()))
 			}
 			if err != nil {
-				m.fail(fmt.Errorf("run $EDITOR: %w; %s", err, outcome))
+				m.showError(fmt.Errorf("run $EDITOR: %w; %s", err, outcome))
 			}
 		})
 	}))
@@ -345,9 +345,9 @@ func (m *model) askForFile() {
 	d := &dialog{title: "Send a file to " + m.main.in.label, completesAs: uploadVerb,
 		note: "Type a path or drop a file here. Tab completes. Add a message after --"}
 	d.onEnter = func(text string) {
-		m.close(d)
+		m.closeDialog(d)
 		m.active.toEnd()
-		m.command(uploadVerb + text)
+		m.runCommand(uploadVerb + text)
 	}
-	m.confirmPartner(func() { m.push(d) })
+	m.confirmReusedName(func() { m.pushDialog(d) })
 }

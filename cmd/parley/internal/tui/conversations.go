@@ -21,25 +21,25 @@ type conversation struct {
 	label string // sanitised display name
 	// nameReusedSince is the deletion time of an earlier account with the same name as this DM's partner, or 0 if there
 	// is none.
-	namesake int64
+	nameReusedSince int64
 	// reusedNameConfirmed is set once the user has confirmed that they want to message the new account with that name.
-	namesakeOK bool
+	reusedNameConfirmed bool
 	// savedRecipient is the ID of the partner or room, as saved by the previous run. It is used until the conversation
 	// list has loaded, and is then reset to 0.
 	savedRecipient chat.UID
 
 	// Indicator describes what is unread in the conversation, for its sidebar badge. It is set by recountUnread.
-	sign attention.Sign
+	indicator attention.Sign
 	// section is the index of the sidebar section that lists the conversation. It is set by recountUnread.
 	section int
 	// addedBadgeCleared is set once the user has opened a room that they were added to.
-	accepted  bool
-	accessErr error // why the account can no longer read it, or nil
+	addedBadgeCleared bool
+	accessErr         error // why the account can no longer read it, or nil
 }
 
 // unreadCount counts the messages after the read marker, whether or not they need attention. It excludes replies that
 // appear only in threads.
-func (c *conversation) unread() uint64 { return c.Unread - min(c.Unread, c.UnreadReplies) }
+func (c *conversation) unreadCount() uint64 { return c.Unread - min(c.Unread, c.UnreadReplies) }
 
 // recipient returns the ID of the DM partner, room or group DM. It is sent with each message, so that the message can't
 // reach a different account or room that has taken the name.
@@ -67,16 +67,16 @@ type conversationList struct {
 	scrollOffsets map[chat.SectionID]int // index of the first visible conversation per section
 	// openWhenScrolled is the conversation that was open when the user last scrolled the sidebar. While it stays open,
 	// the sidebar does not scroll back to it.
-	scrolledIn *conversation
+	openWhenScrolled *conversation
 }
 
 // staleParts records which parts of the conversation list must be refetched.
 type staleParts struct {
-	ids                   []chat.ConversationID
-	all, threads, choices bool
+	ids                       []chat.ConversationID
+	all, threads, preferences bool
 }
 
-var allStale = staleParts{all: true, threads: true, choices: true}
+var allStale = staleParts{all: true, threads: true, preferences: true}
 
 // maxSingleFetches is the maximum number of conversations refetched individually. Beyond that, fetching the whole list
 // is cheaper.
@@ -92,12 +92,12 @@ func (s *staleParts) add(id chat.ConversationID) {
 func (m *model) refreshList() {
 	l := &m.list
 	due := m.list.stale
-	isDue := due.all || due.threads || due.choices || len(due.ids) > 0
+	isDue := due.all || due.threads || due.preferences || len(due.ids) > 0
 	if !isDue || !l.requests.begin() {
 		return
 	}
 	l.stale = staleParts{}
-	ask(m, func() (overview, error) { return m.backend.overview(due) }, func(o overview, err error) {
+	queryAsync(m, func() (listUpdate, error) { return m.backend.overview(due) }, func(o listUpdate, err error) {
 		l.requests.running = false
 		if err == nil {
 			m.applyOverview(due, o)
@@ -111,12 +111,12 @@ func (m *model) refreshList() {
 	})
 }
 
-func (m *model) applyOverview(due staleParts, o overview) {
+func (m *model) applyOverview(due staleParts, o listUpdate) {
 	l := &m.list
 	if due.threads {
-		l.facts.SetThreads(o.threads)
+		l.facts.SetThreads(o.unreadThreadRoots)
 	}
-	if due.choices {
+	if due.preferences {
 		l.rules = o.rules
 		l.facts.Choices = o.choices
 		l.changed = true
@@ -154,14 +154,14 @@ func (m *model) applySummaries(list []chat.Summary, all bool) {
 			c.Member = !chat.IsRoom(c.Name) // servers don't list conversations with no messages
 		case wasExpected && !isThere && c.accessErr == nil:
 			c.Member = false
-			m.inPanes(c.ID, (*pane).reload) // reloading shows whether it is still readable
+			m.forEachPaneOf(c.ID, (*pane).reload) // reloading shows whether it is still readable
 		}
 	}
-	m.merge(slices.DeleteFunc(list, func(s chat.Summary) bool { return s.Name == "" })...)
+	m.mergeSummaries(slices.DeleteFunc(list, func(s chat.Summary) bool { return s.Name == "" })...)
 }
 
 // mergeSummaries adds or updates conversations from summaries, and returns the conversation for the last summary.
-func (m *model) merge(summaries ...chat.Summary) (c *conversation) {
+func (m *model) mergeSummaries(summaries ...chat.Summary) (c *conversation) {
 	l := &m.list
 	byID := make(map[chat.ConversationID]*conversation, len(l.all))
 	byName := map[string]*conversation{} // conversations without an ID
@@ -193,18 +193,18 @@ func (m *model) applySummary(c *conversation, s chat.Summary) {
 	s.Last = max(s.Last, c.Last) // the feed may be ahead of the response
 	c.Summary = s
 	if was.Name != s.Name {
-		c.label = m.label(s.Name)
+		c.label = m.conversationLabel(s.Name)
 	}
 	switch {
 	case was.ID != s.ID || c.accessErr != nil:
 		// Events are routed by ID, so this conversation's panes have missed some.
-		m.inPanes(c.ID, (*pane).reload)
+		m.forEachPaneOf(c.ID, (*pane).reload)
 	case s.First > was.First:
 		m.dropBefore(c, s.First)
 	}
 	c.accessErr = nil
 	if was.Member && s.Member && was.Read != s.Read {
-		m.inPanes(c.ID, func(p *pane) { p.followMark(was.Read, s.Read) })
+		m.forEachPaneOf(c.ID, func(p *pane) { p.followMark(was.Read, s.Read) })
 	}
 }
 
@@ -221,21 +221,21 @@ func (l *conversationList) byID(id chat.ConversationID) *conversation {
 	return nil
 }
 
-func (m *model) label(name string) string {
+func (m *model) conversationLabel(name string) string {
 	return oneLine(strings.ReplaceAll(format.WithoutMe(name, m.paint.Me), ",", ", "))
 }
 
 // sidebarConversations returns the conversations that the sidebar lists, in order.
 func (m *model) sidebarConversations() []*conversation {
-	m.recount()
+	m.recountUnread()
 	return slices.DeleteFunc(slices.Clone(m.list.ordered), func(c *conversation) bool {
-		isHiddenIfRead := !c.Member || c.Archived || c.sign.HiddenIfRead || m.isCollapsed(c)
-		isLeftOut := isHiddenIfRead && !c.sign.Waits()
+		isHiddenIfRead := !c.Member || c.Archived || c.indicator.HiddenIfRead || m.isCollapsed(c)
+		isLeftOut := isHiddenIfRead && !c.indicator.Waits()
 		return isLeftOut && c != m.main.in && !m.hasDraft(c)
 	})
 }
 
-func (m *model) muted(c *conversation) bool { return c.sign.Muted }
+func (m *model) isMuted(c *conversation) bool { return c.indicator.Muted }
 
 func (m *model) openFirst() {
 	shown := m.sidebarConversations()
@@ -256,11 +256,11 @@ const maxRecentPanes = 12
 // open shows a conversation at its first unread message, or at its end.
 func (m *model) open(c *conversation) {
 	p := &pane{place: place{in: c}}
-	if i := slices.IndexFunc(m.recent, func(p *pane) bool { return p.in == c }); i >= 0 {
-		p = m.recent[i]
-		m.recent = slices.Delete(m.recent, i, i+1)
+	if i := slices.IndexFunc(m.recentPanes, func(p *pane) bool { return p.in == c }); i >= 0 {
+		p = m.recentPanes[i]
+		m.recentPanes = slices.Delete(m.recentPanes, i, i+1)
 	}
-	m.recent = slices.Insert(m.recent[:min(len(m.recent), maxRecentPanes-1)], 0, p)
+	m.recentPanes = slices.Insert(m.recentPanes[:min(len(m.recentPanes), maxRecentPanes-1)], 0, p)
 	// Keep text typed before the list loaded.
 	if early := m.draftAt(m.main.place); m.main.in.Name == "" && c.Name != "" {
 		m.draftAt(p.place).Insert(early.Text())
@@ -269,12 +269,12 @@ func (m *model) open(c *conversation) {
 	m.main = p
 	m.active = p
 	m.thread = nil
-	m.list.scrolledIn = nil
+	m.list.openWhenScrolled = nil
 	read := c.Read
-	if m.marks.inFlight.Visits[p.forMarks()] != nil { // the read mark update is still in flight
+	if m.marks.inFlight.Visits[p.toAttentionPlace()] != nil { // the read mark update is still in flight
 		read = max(read, p.read)
 	}
-	p.enter(read, c.unread() > 0 && read < c.Last)
+	p.enter(read, c.unreadCount() > 0 && read < c.Last)
 }
 
 // findNamed returns the account's conversation of that name, or nil.
@@ -298,20 +298,20 @@ func (m *model) openNamed(name string, open func(*conversation)) {
 	}
 	// While offline, accept the name. The servers validate it when a message is sent.
 	if m.startsOffline() && cluster.CheckRecipient(name) == nil {
-		open(m.merge(chat.Summary{Name: name, Member: true}))
+		open(m.mergeSummaries(chat.Summary{Name: name, Member: true}))
 		return
 	}
-	waiting := &dialog{title: "Opening " + m.label(name) + "…"}
-	m.push(waiting)
-	ask(m, func() (chat.Summary, error) { return m.backend.summary(name) }, func(s chat.Summary, err error) {
+	waiting := &dialog{title: "Opening " + m.conversationLabel(name) + "…"}
+	m.pushDialog(waiting)
+	queryAsync(m, func() (chat.Summary, error) { return m.backend.summary(name) }, func(s chat.Summary, err error) {
 		switch {
 		case !slices.Contains(m.dialogs, waiting):
 		case err != nil:
-			m.close(waiting)
+			m.closeDialog(waiting)
 			m.offerDestinations("Go to: "+oneLine(problem.From(err).TerminalText()), format.WithoutMe(name, m.paint.Me))
 		default:
-			m.close(waiting)
-			open(m.merge(s))
+			m.closeDialog(waiting)
+			open(m.mergeSummaries(s))
 			m.draft().Insert(waiting.field.Text())
 		}
 	})
@@ -322,11 +322,11 @@ func (m *model) openNamed(name string, open func(*conversation)) {
 func (m *model) openThread(root uint64, a *chat.Activity) {
 	c := m.main.in
 	m.thread = &pane{place: place{c, root}}
-	a = cmp.Or(a, m.list.facts.Thread(m.thread.forMarks()), &chat.Activity{})
-	if i := slices.IndexFunc(c.sign.Leads, func(lead attention.Lead) bool {
+	a = cmp.Or(a, m.list.facts.Thread(m.thread.toAttentionPlace()), &chat.Activity{})
+	if i := slices.IndexFunc(c.indicator.Leads, func(lead attention.Lead) bool {
 		return lead.Root == root && lead.Seq != 0
 	}); i >= 0 {
-		m.thread.enter(c.sign.Leads[i].Seq-1, true)
+		m.thread.enter(c.indicator.Leads[i].Seq-1, true)
 	} else {
 		m.thread.enter(max(a.Read, root), a.Unread > 0)
 	}

@@ -28,9 +28,9 @@ type dialog struct {
 	// typingAccepts makes any typed text choose the first item, close the dialog and continue in the draft.
 	typingAccepts bool
 
-	height int // rows reserved for items, to keep the layout stable
-	items  []item
-	chosen int
+	height        int // rows reserved for items, to keep the layout stable
+	items         []item
+	selectedIndex int
 
 	filter func(text string) []item // returns the items for the typed text; may be nil
 	// onEnter is called when the user presses Enter in a dialog without items, or confirms a yes/no question. It may be
@@ -43,7 +43,7 @@ type dialog struct {
 	messageIDs []event.MessageID // in a list of messages, the message for each item
 	// pendingHits identifies the dialog's latest request for a list of messages. Responses to earlier requests are
 	// dropped.
-	pendingHits *hits
+	pendingHits *resultList
 }
 
 type dialogKind uint8
@@ -68,44 +68,44 @@ func (m *model) dialog() *dialog {
 	return m.dialogs[len(m.dialogs)-1]
 }
 
-func (m *model) push(d *dialog) {
+func (m *model) pushDialog(d *dialog) {
 	d.refresh()
 	m.dialogs = append(m.dialogs, d)
 }
 
-func (m *model) close(d *dialog) {
+func (m *model) closeDialog(d *dialog) {
 	m.dialogs = slices.DeleteFunc(m.dialogs, func(open *dialog) bool { return open == d })
 }
 
 func (d *dialog) refresh() {
 	if d.filter != nil {
 		d.items = d.filter(d.field.Text())
-		d.chosen = 0
+		d.selectedIndex = 0
 	}
 }
 
-func (d *dialog) move(step int) { d.chosen = max(0, min(d.chosen+step, len(d.items)-1)) }
+func (d *dialog) move(step int) { d.selectedIndex = max(0, min(d.selectedIndex+step, len(d.items)-1)) }
 
 func (m *model) confirm(question string, yes func()) {
-	m.push(&dialog{kind: confirmDialog, note: question, onEnter: func(string) { yes() }})
+	m.pushDialog(&dialog{kind: confirmDialog, note: question, onEnter: func(string) { yes() }})
 }
 
-func (m *model) accept() {
+func (m *model) acceptDialog() {
 	switch d := m.dialog(); {
 	case len(d.items) > 0:
-		m.close(d)
-		d.items[d.chosen].choose()
+		m.closeDialog(d)
+		d.items[d.selectedIndex].choose()
 	case d.kind == confirmDialog:
-		m.close(d)
+		m.closeDialog(d)
 		d.onEnter("y")
 	case d.onEnter != nil:
 		d.onEnter(d.field.Text())
 	}
 }
 
-func (m *model) dismiss() {
+func (m *model) cancelDialog() {
 	d := m.dialog()
-	m.close(d)
+	m.closeDialog(d)
 	if d.onCancel != nil {
 		d.onCancel()
 	}
@@ -114,8 +114,8 @@ func (m *model) dismiss() {
 // focusTextInput prepares for typed or pasted text. It reports whether a text field has focus, and shows a hint if not.
 func (m *model) focusTextInput() bool {
 	if d := m.dialog(); d != nil && d.typingAccepts {
-		d.chosen = 0
-		m.accept()
+		d.selectedIndex = 0
+		m.acceptDialog()
 	}
 	if d := m.dialog(); d != nil && (d.kind == listDialog || d.kind == confirmDialog) {
 		m.flash("You cannot type here. Press " + m.keys.keyName("back") + " to go back.")
@@ -160,7 +160,7 @@ func (m *model) drawHeader(d *dialog, width, height int) (rows []string) {
 	return append(rows[:min(len(rows), height-1, shortListRows)], "")
 }
 
-func (m *model) editsLines() bool { return m.dialog().fieldRows > 1 }
+func (m *model) isMultilineDialog() bool { return m.dialog().fieldRows > 1 }
 
 func (m *model) moveInDialog(step int) {
 	m.ruler.moveInField(&m.dialog().field, m.width-m.layout.sidebar-2*boxMargin-2, step)
@@ -190,16 +190,16 @@ func (m *model) drawDialog(d *dialog, width, height int) (s renderedBox) {
 	fixed := len(lines)
 	room := max(1, min(d.height, height-2-len(lines)))
 	s.itemsFrom = 1 + fixed
-	s.firstItem = d.chosen / room * room
+	s.firstItem = d.selectedIndex / room * room
 	for i := s.firstItem; i < min(len(d.items), s.firstItem+room); i++ {
-		lines = append(lines, m.drawItem(d.items[i], inner, i == d.chosen))
+		lines = append(lines, m.drawItem(d.items[i], inner, i == d.selectedIndex))
 	}
 	if note := cmp.Or(m.ruler.cut(m.completion.view(m.userGroups), inner), d.note); len(d.items) == 0 && note != "" {
 		lines = append(lines, m.ruler.wrap(note, inner)...)
 	}
 	title := bold(d.title)
 	if len(d.items) > room {
-		title += faint(fmt.Sprintf(" %d of %d", d.chosen+1, len(d.items)))
+		title += faint(fmt.Sprintf(" %d of %d", d.selectedIndex+1, len(d.items)))
 	} else if d.title == "" {
 		title = ""
 	}

@@ -75,7 +75,7 @@ func (f droppedFiles) label() string {
 
 // pastedFilesIn returns the files whose paths were pasted into a draft, and the remaining text. It returns none for a
 // command or an edit.
-func (m *model) droppedIn(d *draft) (all droppedFiles, caption string) {
+func (m *model) pastedFilesIn(d *draft) (all droppedFiles, caption string) {
 	word, _ := linemode.CutWord(d.Text())
 	if d.editing || (strings.IndexAny(word, `\/`) == 0 && m.backend.IsVerb(cmp.Or(ircVerbs[word[1:]], word[1:]))) {
 		return droppedFiles{}, ""
@@ -92,23 +92,23 @@ func (m *model) droppedIn(d *draft) (all droppedFiles, caption string) {
 
 // filesInDraft returns the files dropped into a draft and the remaining text, whether the terminal pasted their paths
 // or typed them.
-func (m *model) filesOf(d *draft) (_ droppedFiles, caption string) {
+func (m *model) filesInDraft(d *draft) (_ droppedFiles, caption string) {
 	if whole := m.filesNamedBy(d.Text()); whole.paths != nil && !d.editing {
 		return whole, ""
 	}
-	return m.droppedIn(d)
+	return m.pastedFilesIn(d)
 }
 
 // offerFiles asks whether to send the paths in the draft as text or as files. It reports whether there are any.
 func (m *model) offerFiles() bool {
 	p := m.active
 	d := m.draft()
-	files, caption := m.filesOf(d)
+	files, caption := m.filesInDraft(d)
 	if files.paths == nil || p.in.Name == "" {
 		return false
 	}
 	upload := func() {
-		d.remember()
+		d.addToHistory()
 		d.Set("")
 		d.dropped = nil
 		line := uploadVerb + files.quoted()
@@ -118,13 +118,13 @@ func (m *model) offerFiles() bool {
 			line += " -- " + caption
 		}
 		p.toEnd()
-		m.command(line)
+		m.runCommand(line)
 	}
 	text, _ := m.parseDraft(d.Text())
 	// Users often press Enter twice or keep typing, so text is the default and uploading needs a deliberate choice.
-	m.push(&dialog{kind: listDialog, title: "Send to " + p.in.label, height: 2, typingAccepts: true, items: []item{
+	m.pushDialog(&dialog{kind: listDialog, title: "Send to " + p.in.label, height: 2, typingAccepts: true, items: []item{
 		{left: "the path as text", choose: func() { m.sendText(p, text) }},
-		{left: "the file: " + files.label(), choose: func() { m.confirmPartner(upload) }},
+		{left: "the file: " + files.label(), choose: func() { m.confirmReusedName(upload) }},
 	}})
 	return true
 }

@@ -22,13 +22,13 @@ type typist struct {
 // panes returns all panes that the feed keeps up to date.
 func (m *model) panes() []*pane {
 	if m.thread == nil {
-		return m.recent
+		return m.recentPanes
 	}
-	return append([]*pane{m.thread}, m.recent...)
+	return append([]*pane{m.thread}, m.recentPanes...)
 }
 
 // forEachPaneOf calls do for every cached pane of a conversation, including its open thread.
-func (m *model) inPanes(id chat.ConversationID, do func(*pane)) {
+func (m *model) forEachPaneOf(id chat.ConversationID, do func(*pane)) {
 	for _, p := range m.panes() {
 		if p.in.ID == id {
 			do(p)
@@ -36,7 +36,7 @@ func (m *model) inPanes(id chat.ConversationID, do func(*pane)) {
 	}
 }
 
-func (m *model) received(r linemode.Received) {
+func (m *model) handleReceived(r linemode.Received) {
 	// Apply typing indicators first, so that a message clears its author's indicator.
 	for _, push := range r.Live {
 		if t := push.Typist; t != nil {
@@ -65,11 +65,13 @@ func (m *model) applyEvent(e event.Event) {
 	switch e.Kind {
 	case event.KindMessage:
 		m.clearTyping(e.Author())
-		m.people.noteMessageFrom(e.Author())
+		m.peopleCache.noteMessageFrom(e.Author())
 		l.stale.threads = l.stale.threads || e.Root() != 0
-		m.inPanes(e.Conversation, func(p *pane) { p.add(e) })
+		m.forEachPaneOf(e.Conversation, func(p *pane) { p.add(e) })
 	case event.KindEdit:
-		m.inPanes(e.Conversation, func(p *pane) { p.change(func(old *event.Event) bool { return followEdit(old, e) }) })
+		m.forEachPaneOf(e.Conversation, func(p *pane) {
+			p.updateMessages(func(old *event.Event) bool { return followEdit(old, e) })
+		})
 		m.applyEdit(e)
 		if e.Root() != 0 { // the edit may have added or removed a mention
 			l.lastChecked = nil
@@ -79,7 +81,7 @@ func (m *model) applyEvent(e event.Event) {
 	case event.KindMembership:
 		m.applyMembership(e)
 	case event.KindSkipped:
-		m.inPanes(e.Conversation, (*pane).reload)
+		m.forEachPaneOf(e.Conversation, (*pane).reload)
 		l.forgetFacts(e.Conversation)
 		l.stale.threads = true
 	}
@@ -97,7 +99,7 @@ func (m *model) applyMembership(e event.Event) {
 	case isOut: // a guest loses access even to a public room
 		m.redact(func(id event.MessageID) bool { return id.Conversation == e.Conversation }, false)
 	}
-	m.inPanes(e.Conversation, (*pane).reload)
+	m.forEachPaneOf(e.Conversation, (*pane).reload)
 }
 
 func followEdit(old *event.Event, edit event.Event) (changed bool) {
@@ -110,7 +112,9 @@ func (m *model) applyLiveUpdate(push replica.Push) {
 	case c != nil:
 		m.list.stale.threads = m.list.stale.threads || c.Activity.Replies > 0
 		m.list.facts.SetFollowing(attention.Place{Conversation: c.Conversation, Root: c.Seq}, c.Activity.Following)
-		m.inPanes(c.Conversation, func(p *pane) { p.change(func(e *event.Event) bool { return followActivity(e, c) }) })
+		m.forEachPaneOf(c.Conversation, func(p *pane) {
+			p.updateMessages(func(e *event.Event) bool { return followActivity(e, c) })
+		})
 	case push.Erased:
 		m.applyErasure()
 		m.reloadAll()
@@ -121,7 +125,7 @@ func (m *model) applyLiveUpdate(push replica.Push) {
 	case push.Read != nil:
 		m.list.stale.add(push.Read.ID)
 	case push.NotifyChanged:
-		m.list.stale.choices = true
+		m.list.stale.preferences = true
 	}
 }
 
@@ -156,12 +160,12 @@ func (m *model) refreshPreview() {
 		return
 	}
 	m.previewedAt = m.now
-	m.inPanes(c.ID, (*pane).reload)
+	m.forEachPaneOf(c.ID, (*pane).reload)
 }
 
 // resetAfterRestore discards all state that depends on IDs or sequence numbers, after the cluster was restored from a
 // backup. Conversations are matched again by name.
-func (m *model) restored() {
+func (m *model) resetAfterRestore() {
 	m.restoreEpoch++
 	interrupted := m.active.root != 0 || m.draft().target != nil || len(m.dialogs) > 0
 	for at, d := range m.drafts {
@@ -185,18 +189,18 @@ func (m *model) restored() {
 	m.dialogs = slices.DeleteFunc(m.dialogs, func(d *dialog) bool { return d.onCancel == nil })
 	m.marks = readMarks{}
 	m.completion = completion{}
-	m.recent = nil
+	m.recentPanes = nil
 	m.typists = nil
-	m.later.items = nil
+	m.scheduling.items = nil
 	m.list.requests = throttle{}
 	m.list.unreadState = unreadState{changed: true}
 	m.list.facts = attention.Facts{}
-	m.people.requests = throttle{}
+	m.peopleCache.requests = throttle{}
 	m.open(m.main.in)
 	m.reloadAll()
 	// Capture further typing, which was intended for a thread, quote or dialog and not for the conversation.
 	if interrupted {
-		m.push(&dialog{title: "The cluster was restored. Press " + m.keys.keyName("back") + " to continue",
+		m.pushDialog(&dialog{title: "The cluster was restored. Press " + m.keys.keyName("back") + " to continue",
 			kind: listDialog})
 	}
 }

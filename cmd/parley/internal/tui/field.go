@@ -85,7 +85,7 @@ func (m *model) paste(text string) {
 	switch d := m.dialog(); {
 	case !takes:
 	case len(text) > maxPasteBytes:
-		m.fail(linemode.TooLarge(text))
+		m.showError(linemode.TooLarge(text))
 	case d == nil:
 		m.active.selected = 0
 		m.draft().Insert(text)

@@ -37,10 +37,10 @@ func (m *model) offerDestinations(title, typed string) {
 	d.field.Set(typed)
 	d.filter = func(text string) []item { return matchDestinations(all, text) }
 	d.onEnter = func(text string) {
-		m.close(d)
+		m.closeDialog(d)
 		m.openNamed(format.Bare(strings.ReplaceAll(text, " ", "")), m.open)
 	}
-	m.push(d)
+	m.pushDialog(d)
 	m.loadDirectory(func() {
 		all = m.destinations()
 		// Refresh only an empty list, so that the selection doesn't change just before Enter.
@@ -52,7 +52,7 @@ func (m *model) offerDestinations(title, typed string) {
 
 func (m *model) loadDirectory(then func()) {
 	// Ignore errors, because the conversation list is usable without the directory.
-	ask(m, m.backend.directory, func(list []directoryEntry, _ error) {
+	queryAsync(m, m.backend.directory, func(list []directoryEntry, _ error) {
 		if len(list) > 0 {
 			m.list.directory = list
 			then()
@@ -66,7 +66,7 @@ func (m *model) destinations() (all []destination) {
 		about[l.name] = l.about
 	}
 	add := func(name, right string, choose func()) {
-		label := m.label(name)
+		label := m.conversationLabel(name)
 		text := oneLine(about[name])
 		d := destination{item{label, right, choose}, searchable(label), searchable(text)}
 		if text != "" {
@@ -129,32 +129,32 @@ func (m *model) askForSearch() {
 		d.note = faint(`Words, "exact", -not, from:@ada, in:#ops, has:link or on:monday`)
 		return nil
 	}
-	d.onEnter = func(text string) { m.search(d, hits{typed: text}) }
-	m.push(d)
-	if m.hits != nil && m.hits.typed != "" {
-		d.field.Set(m.hits.typed)
+	d.onEnter = func(text string) { m.search(d, resultList{searchText: text}) }
+	m.pushDialog(d)
+	if m.lastResults != nil && m.lastResults.searchText != "" {
+		d.field.Set(m.lastResults.searchText)
 		d.prefilled = true
-		d.onEnter(m.hits.typed)
+		d.onEnter(m.lastResults.searchText)
 	}
 }
 
 // search starts a message search, or continues one that timed out.
-func (m *model) search(d *dialog, h hits) {
+func (m *model) search(d *dialog, h resultList) {
 	m.loadMessageList(d, &h, "No results.", func() ([]event.Event, error) {
-		found, err := m.backend.search(h.typed, h.stoppedAt)
+		found, err := m.backend.search(h.searchText, h.stoppedAt)
 		// There is no data race, because the model reads the result list only after this function returns.
 		if err == nil {
 			h.query = found.Query
 			h.advice = found.Advice
 			h.stoppedAt = found.StoppedAt
-			h.building = found.Building
+			h.indexBuilding = found.Building
 		}
 		return found.Hits, err
 	})
 }
 
 // offerToContinue appends a "continue" row to the results of a search that timed out.
-func (m *model) offerToContinue(d *dialog, h *hits) {
+func (m *model) offerToContinue(d *dialog, h *resultList) {
 	reopen := func() { m.dialogs = append(m.dialogs, d) } // choosing a row closes the dialog
 	d.items = append(d.items, item{left: accent("Continue searching older messages"), choose: func() {
 		reopen()
@@ -171,8 +171,8 @@ func (m *model) showThreads() {
 
 func (m *model) showList(title, empty string, kind replica.ListKind) {
 	d := &dialog{kind: listDialog, title: title}
-	m.push(d)
-	m.loadMessageList(d, &hits{threads: kind == replica.FollowedThreads}, empty, func() ([]event.Event, error) {
+	m.pushDialog(d)
+	m.loadMessageList(d, &resultList{opensThreads: kind == replica.FollowedThreads}, empty, func() ([]event.Event, error) {
 		return m.backend.list(kind)
 	})
 }
@@ -184,7 +184,7 @@ type hitRow struct {
 }
 
 // loadMessageList fetches messages and shows them as the items of a dialog.
-func (m *model) loadMessageList(d *dialog, h *hits, empty string, request func() ([]event.Event, error)) {
+func (m *model) loadMessageList(d *dialog, h *resultList, empty string, request func() ([]event.Event, error)) {
 	d.note = faint("Loading…")
 	h.restoreEpoch = m.restoreEpoch
 	d.pendingHits = h
@@ -199,12 +199,12 @@ func (m *model) loadMessageList(d *dialog, h *hits, empty string, request func()
 		}
 		return rows, err
 	}
-	ask(m, find, func(rows []hitRow, err error) {
+	queryAsync(m, find, func(rows []hitRow, err error) {
 		if d.pendingHits != h {
 			return
 		}
 		d.note = empty
-		if h.building {
+		if h.indexBuilding {
 			d.title = "Search (still indexing older messages)"
 		} else if h.advice != "" {
 			d.note += " " + capitalized(h.advice) + "."
@@ -225,15 +225,15 @@ const (
 )
 
 // listHits appends rows to a result list and its dialog. It selects the last opened result, if that is among them.
-func (m *model) listHits(d *dialog, h *hits, rows []hitRow) {
+func (m *model) listHits(d *dialog, h *resultList, rows []hitRow) {
 	d.items = d.items[:len(h.list)]
 	d.messageIDs = d.messageIDs[:len(h.list)]
-	d.chosen = len(h.list)
+	d.selectedIndex = len(h.list)
 	for i := range d.items {
 		d.items[i].choose = func() { m.openHit(h, i) }
 	}
 	for _, e := range rows {
-		h.placeWidth = min(max(h.placeWidth, m.ruler.width(m.label(e.Peer()))), maxPlaceWidth)
+		h.conversationWidth = min(max(h.conversationWidth, m.ruler.width(m.conversationLabel(e.Peer()))), maxPlaceWidth)
 	}
 	for _, e := range rows {
 		i := len(h.list)
@@ -242,10 +242,10 @@ func (m *model) listHits(d *dialog, h *hits, rows []hitRow) {
 			text = m.quote(e.AsQuote())
 		}
 		right := cmp.Or(m.unreadLabel(&e.Event), faint(m.timeOf(e.Date).Format("2 Jan")))
-		if d.prefilled && m.hasHits() && m.hits.isOpened(&e.Event) {
-			d.chosen = i
+		if d.prefilled && m.hasHits() && m.lastResults.isOpened(&e.Event) {
+			d.selectedIndex = i
 		}
-		left := bold(m.ruler.fit(m.label(e.Peer()), h.placeWidth)) + " " + text
+		left := bold(m.ruler.fit(m.conversationLabel(e.Peer()), h.conversationWidth)) + " " + text
 		d.items = append(d.items, item{left: left, right: right, choose: func() { m.openHit(h, i) }})
 		d.messageIDs = append(d.messageIDs, idOf(&e.Event))
 		e.Body = ""

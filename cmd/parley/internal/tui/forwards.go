@@ -36,16 +36,16 @@ const (
 
 // linkedMessageCache caches the messages that are shown in place of links (the originals of forwards). Drawing adds the
 // ones it needs, and loadOriginals fetches them.
-type forwards struct {
-	site      *site // nil until fetched
+type linkedMessageCache struct {
+	site      *clusterAddress // nil until fetched
 	siteStale bool
-	originals map[event.MessageID]*original
+	originals map[event.MessageID]*linkedMessage
 	fetching  bool // one request runs at a time
 	polledAt  time.Time
 }
 
 // linkedMessage is a cached copy of a message that a link refers to.
-type original struct {
+type linkedMessage struct {
 	event.Event      // zero if inaccessible or not yet fetched
 	fetched     bool // a server has responded
 	// needsFetch is set if the message must be fetched again. While it is set, a response in flight is ignored.
@@ -54,13 +54,13 @@ type original struct {
 }
 
 // clusterAddress holds what is needed to recognise links to messages in this cluster.
-type site struct {
+type clusterAddress struct {
 	// id is the cluster ID that links to messages carry a prefix of. See client.Client.OriginID.
 	id         string
 	webAppURLs []string // as reported by the servers
 }
 
-func (b clusterBackend) site() (s site, err error) {
+func (b clusterBackend) site() (s clusterAddress, err error) {
 	s.id, err = b.Session.Link.OriginID(b.ctx)
 	if err != nil {
 		return s, err
@@ -93,7 +93,7 @@ func originOf(address string) string {
 }
 
 // messageAt returns the message that a URL refers to, if it belongs to this cluster.
-func (s *site) messageAt(url string) (id event.MessageID, ok bool) {
+func (s *clusterAddress) messageAt(url string) (id event.MessageID, ok bool) {
 	const markDigits = 8
 	parts := messageLink.FindStringSubmatch(url)
 	if parts == nil {
@@ -109,7 +109,7 @@ func (s *site) messageAt(url string) (id event.MessageID, ok bool) {
 }
 
 // messageReference is a link to a message, found in the text of another message.
-type reference struct {
+type messageReference struct {
 	to      event.MessageID
 	forward string // the link's text, if it is alone on its line
 }
@@ -117,7 +117,7 @@ type reference struct {
 func mayLinkToMessage(e *event.Event) bool { return !e.Notice && strings.Contains(e.Body, "#/c/") }
 
 // referencesIn returns the distinct messages that a text links to.
-func (s *site) referencesIn(text string) (list []reference) {
+func (s *clusterAddress) referencesIn(text string) (list []messageReference) {
 	for _, line := range markup.Parse(text) {
 		spans := slices.DeleteFunc(line.Spans, func(span markup.Span) bool {
 			return strings.TrimSpace(span.Text) == ""
@@ -127,11 +127,11 @@ func (s *site) referencesIn(text string) (list []reference) {
 			if !ok {
 				continue
 			}
-			if !slices.ContainsFunc(list, func(r reference) bool { return r.to == id }) {
-				list = append(list, reference{to: id})
+			if !slices.ContainsFunc(list, func(r messageReference) bool { return r.to == id }) {
+				list = append(list, messageReference{to: id})
 			}
 			if line.Kind == markup.Text && span.Kind == markup.Link && len(spans) == 1 {
-				list[slices.IndexFunc(list, func(r reference) bool { return r.to == id })].forward = span.Text
+				list[slices.IndexFunc(list, func(r messageReference) bool { return r.to == id })].forward = span.Text
 			}
 		}
 	}
@@ -140,7 +140,7 @@ func (s *site) referencesIn(text string) (list []reference) {
 
 // references returns the messages that an event's text links to. It returns nil until this cluster's ID and web
 // addresses have been fetched.
-func (f *forwards) references(e *event.Event) []reference {
+func (f *linkedMessageCache) references(e *event.Event) []messageReference {
 	if f.site == nil || !mayLinkToMessage(e) {
 		return nil
 	}
@@ -154,14 +154,14 @@ func (m *model) bodyWithOriginals(e *event.Event, width, depth int) string {
 	}
 	f := &m.forwards
 	if f.originals == nil { // initialise on the first link
-		f.originals = map[event.MessageID]*original{}
+		f.originals = map[event.MessageID]*linkedMessage{}
 		f.siteStale = true
 	}
 	own := *e
 	var below []string
 	for _, r := range f.references(e) {
 		if f.originals[r.to] == nil {
-			f.originals[r.to] = &original{needsFetch: true}
+			f.originals[r.to] = &linkedMessage{needsFetch: true}
 		}
 		o := f.originals[r.to]
 		o.drawn = true
@@ -186,7 +186,7 @@ func withoutLine(text, line string) string {
 	return strings.Join(slices.DeleteFunc(strings.Split(text, "\n"), isIt), "\n")
 }
 
-func (m *model) drawOriginal(o *original, isForward bool, width, depth int) string {
+func (m *model) drawOriginal(o *linkedMessage, isForward bool, width, depth int) string {
 	switch {
 	case !o.fetched:
 		return faint("Forwarded: loading…")
@@ -236,7 +236,7 @@ func (m *model) redrawOriginals() {
 // the panes.
 func (m *model) loadOriginals() {
 	f := &m.forwards
-	maps.DeleteFunc(f.originals, func(_ event.MessageID, o *original) bool { return !o.drawn })
+	maps.DeleteFunc(f.originals, func(_ event.MessageID, o *linkedMessage) bool { return !o.drawn })
 	if f.fetching {
 		return
 	}
@@ -245,7 +245,7 @@ func (m *model) loadOriginals() {
 		return
 	}
 	var ids []event.MessageID
-	var asked []*original
+	var asked []*linkedMessage
 	for id, o := range f.originals {
 		if o.needsFetch && len(ids) < originalsBatch {
 			o.needsFetch = false
@@ -257,7 +257,7 @@ func (m *model) loadOriginals() {
 		return
 	}
 	f.fetching = true
-	ask(m, func() ([]event.Event, error) { return m.backend.originals(ids) }, func(list []event.Event, err error) {
+	queryAsync(m, func() ([]event.Event, error) { return m.backend.originals(ids) }, func(list []event.Event, err error) {
 		f.fetching = false
 		for i, o := range asked {
 			if err == nil && !o.needsFetch {
@@ -273,7 +273,7 @@ func (m *model) loadSite() {
 	f := &m.forwards
 	f.siteStale = false
 	f.fetching = true
-	ask(m, m.backend.site, func(s site, err error) {
+	queryAsync(m, m.backend.site, func(s clusterAddress, err error) {
 		f.fetching = false
 		if err == nil {
 			f.site = &s
@@ -289,13 +289,13 @@ func (m *model) followOriginals(msg tea.Msg) {
 	if f.originals == nil {
 		return
 	}
-	all := func(event.MessageID, *original) bool { return true }
+	all := func(event.MessageID, *linkedMessage) bool { return true }
 	switch msg := msg.(type) {
 	case tick:
 		if time.Time(msg).Sub(f.polledAt) >= originalsPoll {
 			f.polledAt = time.Time(msg)
 			f.siteStale = f.siteStale || f.site == nil
-			m.invalidateOriginals(true, func(id event.MessageID, o *original) bool {
+			m.invalidateOriginals(true, func(id event.MessageID, o *linkedMessage) bool {
 				c := m.list.byID(id.Conversation)
 				return !o.fetched || (o.Seq != 0 && (c == nil || !c.Member))
 			})
@@ -305,7 +305,7 @@ func (m *model) followOriginals(msg tea.Msg) {
 		m.invalidateOriginals(true, all)
 	case linemode.Restored:
 		m.redrawOriginals()
-		m.forwards = forwards{}
+		m.forwards = linkedMessageCache{}
 	case linemode.Received:
 		for _, e := range msg.Events {
 			m.applyToOriginals(e)
@@ -319,11 +319,11 @@ func (m *model) followOriginals(msg tea.Msg) {
 }
 
 func (m *model) applyToOriginals(e event.Event) {
-	isIn := func(id event.MessageID, _ *original) bool { return id.Conversation == e.Conversation }
+	isIn := func(id event.MessageID, _ *linkedMessage) bool { return id.Conversation == e.Conversation }
 	switch {
 	case e.Former:
 	case e.Kind == event.KindEdit:
-		m.invalidateOriginals(true, func(id event.MessageID, o *original) bool {
+		m.invalidateOriginals(true, func(id event.MessageID, o *linkedMessage) bool {
 			isIt := isIn(id, o) && id.Seq == e.Seq
 			if isIt && o.Seq != 0 {
 				o.Follow(&e)
@@ -339,14 +339,14 @@ func (m *model) applyToOriginals(e event.Event) {
 
 // invalidateOriginals marks the matching linked messages for refetching. If keep is set, their text stays visible until
 // the response arrives.
-func (m *model) invalidateOriginals(keep bool, isStale func(event.MessageID, *original) bool) {
+func (m *model) invalidateOriginals(keep bool, isStale func(event.MessageID, *linkedMessage) bool) {
 	changed := false
 	for id, o := range m.forwards.originals {
 		if !isStale(id, o) {
 			continue
 		}
 		if !keep {
-			*o = original{}
+			*o = linkedMessage{}
 		}
 		o.needsFetch = true
 		changed = true
@@ -399,7 +399,7 @@ func (m *model) filesToSave(e *event.Event) (items []item) {
 		if hasFiles(&o) {
 			label := "files from " + oneLine(o.Author()) + " " + describeLocation(&o)
 			items = append(items, item{left: label, choose: func() {
-				m.command(fmt.Sprintf(`\download %s %d`, in, o.Seq))
+				m.runCommand(fmt.Sprintf(`\download %s %d`, in, o.Seq))
 			}})
 		}
 	}
@@ -409,4 +409,4 @@ func (m *model) filesToSave(e *event.Event) (items []item) {
 func (m *model) showsFiles() bool {
 	return m.selection() != nil && len(m.filesToSave(m.selection())) > 0
 }
-func (m *model) saveShownFiles() { m.offer("Save", m.filesToSave(m.selection())) }
+func (m *model) saveShownFiles() { m.runOrChoose("Save", m.filesToSave(m.selection())) }

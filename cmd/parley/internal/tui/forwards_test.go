@@ -14,11 +14,11 @@ import (
 	"parley/core/replica"
 )
 
-func (w *team) site() (site, error) {
+func (w *team) site() (clusterAddress, error) {
 	if w.down {
-		return site{}, context.DeadlineExceeded
+		return clusterAddress{}, context.DeadlineExceeded
 	}
-	return site{id: "5f3a09c1deadbeef", webAppURLs: []string{"http://127.0.0.1:8080", "", "https://Chat.example/"}}, nil
+	return clusterAddress{id: "5f3a09c1deadbeef", webAppURLs: []string{"http://127.0.0.1:8080", "", "https://Chat.example/"}}, nil
 }
 
 func (w *team) originals(ids []event.MessageID) (list []event.Event, _ error) {

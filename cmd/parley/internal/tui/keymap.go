@@ -16,18 +16,18 @@ type keymap struct {
 // binding is an action and its current keys.
 type binding struct {
 	action
-	bound []string
+	boundKeys []string
 	// customKeys lists the bound keys that are not this action's defaults. They take precedence over other actions'
 	// defaults.
-	added []string
-	line  int // line in the key bindings file, or 0 for the defaults
+	customKeys []string
+	line       int // line in the key bindings file, or 0 for the defaults
 }
 
 type bindings []*binding
 
 func defaultKeys() (k keymap) {
 	for _, a := range actionTable() {
-		k.bindings = append(k.bindings, &binding{action: a, bound: strings.Fields(a.keys)})
+		k.bindings = append(k.bindings, &binding{action: a, boundKeys: strings.Fields(a.keys)})
 	}
 	return k
 }
@@ -43,10 +43,10 @@ func (list bindings) named(name string) *binding {
 // forKey returns the binding that handles a key, or nil.
 func (list bindings) forKey(key string) (first *binding) {
 	for _, b := range list {
-		if slices.Contains(b.added, key) {
+		if slices.Contains(b.customKeys, key) {
 			return b
 		}
-		if first == nil && slices.Contains(b.bound, key) {
+		if first == nil && slices.Contains(b.boundKeys, key) {
 			first = b
 		}
 	}
@@ -57,7 +57,7 @@ func (list bindings) forKey(key string) (first *binding) {
 // does.
 func (list bindings) label(name string) string {
 	b := cmp.Or(list.named(name), &binding{})
-	for _, key := range b.bound {
+	for _, key := range b.boundKeys {
 		if list.forKey(key) == b {
 			return shortLabel(key)
 		}
@@ -70,10 +70,10 @@ func (k keymap) keyName(name string) string {
 	switch b := k.named(name); {
 	case b == nil:
 		panic(fmt.Sprintf("tui: there is no action %q", name))
-	case len(b.bound) == 0:
+	case len(b.boundKeys) == 0:
 		return "(no key for " + name + ")"
 	default:
-		return longLabel(b.bound[0])
+		return longLabel(b.boundKeys[0])
 	}
 }
 

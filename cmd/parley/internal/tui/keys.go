@@ -41,7 +41,7 @@ func (m *model) enabledBindings() (list bindings) {
 	return list
 }
 
-func (m *model) press(k tea.KeyPressMsg) {
+func (m *model) handleKeyPress(k tea.KeyPressMsg) {
 	possible := m.enabledBindings()
 	for _, name := range keyNames(k.Key(), m.scope() == inQuestion) {
 		if b := possible.forKey(name); b != nil {
@@ -53,7 +53,7 @@ func (m *model) press(k tea.KeyPressMsg) {
 	case isInUnknownLayout(k.Key()):
 		m.usePlainKeys()
 	case d != nil && d.kind == confirmDialog:
-		m.dismiss()
+		m.cancelDialog()
 	case k.Text != "":
 		m.typeText(k.Text)
 	}
@@ -121,10 +121,10 @@ func (m *model) showHelp() {
 func (m *model) helpLine(b *binding) string {
 	const keyColumns = 9
 	labels := []string{"no key"}
-	if len(b.bound) > 0 {
+	if len(b.boundKeys) > 0 {
 		labels = nil
 	}
-	for _, k := range b.bound {
+	for _, k := range b.boundKeys {
 		labels = append(labels, shortLabel(k))
 	}
 	text := b.help

@@ -59,11 +59,11 @@ func parseKeys(text string) (k keymap, faults []string) {
 	}
 	for _, b := range changed {
 		for _, other := range k.bindings {
-			had := len(other.bound)
-			other.bound = slices.DeleteFunc(other.bound, func(key string) bool {
+			had := len(other.boundKeys)
+			other.boundKeys = slices.DeleteFunc(other.boundKeys, func(key string) bool {
 				return other.line == 0 && b.displaces(key, other)
 			})
-			if had > 0 && len(other.bound) == 0 {
+			if had > 0 && len(other.boundKeys) == 0 {
 				const fault = "line %d uses the only remaining key for %[2]s; add %[2]s = KEY, or %[2]s = none"
 				faults = append(faults, fmt.Sprintf(fault, b.line, other.name))
 			}
@@ -95,12 +95,12 @@ func (k keymap) parseLine(line string) (*binding, error) {
 		if (isCharacter(key) || key == "space") && b.scopes&inTextInput != 0 {
 			return nil, fmt.Errorf("%q is needed for typing; give %s a key with ctrl or alt", key, name)
 		}
-		if slices.Contains(b.bound, key) {
+		if slices.Contains(b.boundKeys, key) {
 			continue
 		}
-		b.bound = append(b.bound, key)
+		b.boundKeys = append(b.boundKeys, key)
 		if !slices.Contains(strings.Fields(b.keys), key) {
-			b.added = append(b.added, key)
+			b.customKeys = append(b.customKeys, key)
 		}
 	}
 	return b, nil
@@ -135,8 +135,8 @@ func (earlier bindings) checkConflicts(b *binding) error {
 		if other.name == b.name {
 			return fmt.Errorf("line %d already binds %s; list all its keys on one line", other.line, b.name)
 		}
-		for _, key := range b.bound {
-			if slices.Contains(other.bound, key) && (b.displaces(key, other) || other.displaces(key, b)) {
+		for _, key := range b.boundKeys {
+			if slices.Contains(other.boundKeys, key) && (b.displaces(key, other) || other.displaces(key, b)) {
 				return fmt.Errorf("line %d already binds %s to %s", other.line, longLabel(key), other.name)
 			}
 		}
@@ -149,8 +149,8 @@ func (earlier bindings) checkConflicts(b *binding) error {
 // field.
 func (b *binding) displaces(key string, other *binding) bool {
 	isNarrower := b.scopes&^other.scopes == 0 && b.scopes != other.scopes
-	keepsDefault := isNarrower && !slices.Contains(other.added, key)
-	return slices.Contains(b.added, key) && b.scopes&other.scopes != 0 && !keepsDefault
+	keepsDefault := isNarrower && !slices.Contains(other.customKeys, key)
+	return slices.Contains(b.customKeys, key) && b.scopes&other.scopes != 0 && !keepsDefault
 }
 
 var (

@@ -21,7 +21,7 @@ func TestActionTable(t *testing.T) {
 			t.Errorf("F1 names %s %d times", a.name, n)
 		}
 		k, faults := parseKeys(a.name + " = " + a.keys)
-		if got := strings.Join(k.named(a.name).bound, " "); got != a.keys || faults != nil {
+		if got := strings.Join(k.named(a.name).boundKeys, " "); got != a.keys || faults != nil {
 			t.Errorf("%s = %s gives %q, and the faults %q", a.name, a.keys, got, faults)
 		}
 	}
@@ -38,7 +38,7 @@ func TestSpellingsOfKeys(t *testing.T) {
 		"ctrl+Ы": "ctrl+ы",
 	} {
 		k, faults := parseKeys("  PIN\t= " + written)
-		if got := strings.Join(k.named("pin").bound, " "); got != want || faults != nil {
+		if got := strings.Join(k.named("pin").boundKeys, " "); got != want || faults != nil {
 			t.Errorf("%s: got %q, want %q; faults %q", written, got, want, faults)
 		}
 	}

@@ -43,13 +43,13 @@ type scheduledState struct {
 func (l *scheduledState) listed() []chat.Scheduled { return slices.Concat(l.items, l.roomReminders) }
 
 func (m *model) scheduled(item chat.Scheduled) render.Scheduled {
-	return render.Scheduled{Scheduled: item, Zone: m.later.displayZone, HidesNumbers: true}
+	return render.Scheduled{Scheduled: item, Zone: m.scheduling.displayZone, HidesNumbers: true}
 }
 
 // applyScheduled stores the fetched scheduled messages and reminders. If their list is open, the selection stays on the
 // same entry, because the user may be about to press Enter.
 func (m *model) applyScheduled(items []chat.Scheduled, failure error) {
-	l := &m.later
+	l := &m.scheduling
 	before := l.listed()
 	l.items = items
 	l.failure = failure
@@ -58,18 +58,18 @@ func (m *model) applyScheduled(items []chat.Scheduled, failure error) {
 	if !slices.Contains(m.dialogs, d) {
 		return
 	}
-	if d.chosen < len(before) {
-		id := before[d.chosen].ID
-		d.chosen = max(0, slices.IndexFunc(l.listed(), func(item chat.Scheduled) bool { return item.ID == id }))
+	if d.selectedIndex < len(before) {
+		id := before[d.selectedIndex].ID
+		d.selectedIndex = max(0, slices.IndexFunc(l.listed(), func(item chat.Scheduled) bool { return item.ID == id }))
 	}
-	m.fillLater(d)
+	m.fillScheduledList(d)
 }
 
 // commandWithText runs a slash command that contains text which is stored nowhere else. giveBack is called to restore
 // the text if the command fails.
 func (m *model) commandWithText(c linemode.Command, giveBack func()) {
 	m.output = output{}
-	m.later.restoreText[c.Line] = giveBack
+	m.scheduling.restoreText[c.Line] = giveBack
 	m.backend.Do(c)
 }
 
@@ -79,8 +79,8 @@ func (m *model) restoreTextOnFailure(p linemode.Printed) {
 	if p.Ends == nil {
 		return
 	}
-	giveBack := m.later.restoreText[p.Ends.Line]
-	delete(m.later.restoreText, p.Ends.Line)
+	giveBack := m.scheduling.restoreText[p.Ends.Line]
+	delete(m.scheduling.restoreText, p.Ends.Line)
 	if p.Failed && giveBack != nil {
 		giveBack()
 	}
@@ -91,7 +91,7 @@ func (m *model) sendLater() {
 	p := m.active
 	d := m.draft()
 	text, isCommand := m.parseDraft(d.Text())
-	files, caption := m.filesOf(d)
+	files, caption := m.filesInDraft(d)
 	switch {
 	case p.in.Name == "":
 		m.flash("Press " + m.keys.keyName("go-to") + " to choose a conversation first.")
@@ -102,7 +102,7 @@ func (m *model) sendLater() {
 	case files.paths == nil:
 		m.scheduleDraft(p, " -- "+text)
 	default:
-		m.push(&dialog{kind: listDialog, title: "Send later to " + p.in.label, height: 2, items: []item{
+		m.pushDialog(&dialog{kind: listDialog, title: "Send later to " + p.in.label, height: 2, items: []item{
 			{left: "the path as text", choose: func() { m.scheduleDraft(p, " -- "+text) }},
 			{left: "the file: " + files.label(), choose: func() {
 				m.scheduleDraft(p, " --file "+files.quoted()+" -- "+caption)
@@ -113,7 +113,7 @@ func (m *model) sendLater() {
 
 // scheduleDraft asks for the time and schedules the draft. content is the part of the /schedule line after the time.
 func (m *model) scheduleDraft(p *pane, content string) {
-	m.confirmPartner(func() {
+	m.confirmReusedName(func() {
 		m.askWhenToSend(p, func(at string) { m.commandFromDraft(p, "/schedule "+at+content) })
 	})
 }
@@ -127,7 +127,7 @@ func (m *model) askWhenToSend(p *pane, then func(at string)) {
 }
 
 // hasFileDialogInput reports whether the "send a file" dialog is open and has input.
-func (m *model) asksForFile() bool {
+func (m *model) hasFileDialogInput() bool {
 	return m.dialog().completesAs == uploadVerb && strings.TrimSpace(m.dialog().field.Text()) != ""
 }
 
@@ -135,8 +135,8 @@ func (m *model) asksForFile() bool {
 func (m *model) sendFileLater() {
 	file := m.dialog()
 	m.askWhenToSend(m.active, func(at string) {
-		m.close(file)
-		m.command("/schedule " + at + " --file " + file.field.Text())
+		m.closeDialog(file)
+		m.runCommand("/schedule " + at + " --file " + file.field.Text())
 	})
 }
 
@@ -151,7 +151,7 @@ func (m *model) commandFromDraft(p *pane, line string) {
 		return
 	}
 	d := m.draftAt(p.place)
-	c := linemode.Command{Place: p.forShell(), Line: line}
+	c := linemode.Command{Place: p.toLineModePlace(), Line: line}
 	kept := draft{target: d.target}
 	if strings.HasPrefix(line, "/schedule ") && d.target != nil {
 		c.ReplyTo = d.target.Seq
@@ -159,7 +159,7 @@ func (m *model) commandFromDraft(p *pane, line string) {
 	}
 	typed := d.Text()
 	files := d.dropped
-	d.remember()
+	d.addToHistory()
 	kept.inputHistory = d.inputHistory
 	*d = kept
 	m.saving.due = true
@@ -176,7 +176,7 @@ func (m *model) commandFromDraft(p *pane, line string) {
 // deliveredReminder returns the reminder that was delivered as message id, if it has not been snoozed or marked as
 // done.
 func (m *model) deliveredReminder(id event.MessageID) (_ chat.Scheduled, found bool) {
-	for _, item := range m.later.items {
+	for _, item := range m.scheduling.items {
 		if item.State == chat.Reminded && item.SentIn == id.Conversation && item.SentSeq == id.Seq {
 			return item, true
 		}
@@ -186,14 +186,14 @@ func (m *model) deliveredReminder(id event.MessageID) (_ chat.Scheduled, found b
 
 // askForReminder sets a reminder about a message. If the message is itself a delivered reminder, it offers that
 // reminder's actions instead.
-func (m *model) remindOf(e event.Event) {
+func (m *model) askForReminder(e event.Event) {
 	m.active.selected = 0
 	if item, found := m.deliveredReminder(idOf(&e)); found {
-		m.offerActions(item)
+		m.offerScheduledActions(item)
 		return
 	}
 	m.askForTime("Remind me of this message: when?", timesToRemind, chat.Scheduled{Kind: chat.Reminder}, func(at string) {
-		m.command(fmt.Sprintf("/remind-about %d %s --", e.Seq, at))
+		m.runCommand(fmt.Sprintf("/remind-about %d %s --", e.Seq, at))
 	})
 }
 
@@ -202,7 +202,7 @@ func (m *model) remindersAbout(id event.MessageID) (lines []string) {
 	if _, found := m.deliveredReminder(id); found {
 		lines = append(lines, "select it and press "+m.keys.keyName("remind")+": done, or snooze")
 	}
-	for _, item := range m.later.items {
+	for _, item := range m.scheduling.items {
 		if item.AboutSeq == id.Seq && item.About.ID == id.Conversation && item.Due != 0 {
 			lines = append(lines, "reminder: "+m.scheduled(item).When())
 		}
@@ -222,11 +222,11 @@ func isScheduledFor(item chat.Scheduled, at place) bool {
 }
 
 // scheduledIndicator returns the label shown below a pane that counts its scheduled messages, or "" if there are none.
-func (m *model) scheduledBelow(p *pane) string {
-	waiting := count(m.later.items, func(item chat.Scheduled) bool {
+func (m *model) scheduledIndicator(p *pane) string {
+	waiting := count(m.scheduling.items, func(item chat.Scheduled) bool {
 		return isScheduledFor(item, p.place) && item.State == chat.Pending
 	})
-	stuck := count(m.later.items, func(item chat.Scheduled) bool {
+	stuck := count(m.scheduling.items, func(item chat.Scheduled) bool {
 		return isScheduledFor(item, p.place) && m.scheduled(item).IsStuck()
 	})
 	key := faint(" " + m.keys.keyName("later") + " ")
@@ -241,37 +241,37 @@ func (m *model) scheduledBelow(p *pane) string {
 
 // scheduledSidebarEntry returns the sidebar's "Later" row, if there are scheduled messages or reminders. It counts
 // those that need attention, or all of them if none do.
-func (m *model) laterEntry() []item {
+func (m *model) scheduledSidebarEntry() []item {
 	needsAnswer := func(item chat.Scheduled) bool { return item.State == chat.Reminded || m.scheduled(item).IsStuck() }
-	switch n := count(m.later.items, needsAnswer); {
+	switch n := count(m.scheduling.items, needsAnswer); {
 	case n > 0:
 		return []item{countedItem("Later", n, m.showLater)}
-	case len(m.later.items) > 0:
-		return []item{{"Later", faint(strconv.Itoa(len(m.later.items))), m.showLater}}
+	case len(m.scheduling.items) > 0:
+		return []item{{"Later", faint(strconv.Itoa(len(m.scheduling.items))), m.showLater}}
 	}
 	return nil
 }
 
 func (m *model) showLater() {
-	m.list.stale.choices = m.list.stale.choices || m.later.failure != nil // retry, since an upgrade sends no event
-	m.later.list = &dialog{kind: listDialog, title: "Later"}
-	m.loadRoomReminders(m.later.list)
-	m.fillLater(m.later.list)
-	m.push(m.later.list)
+	m.list.stale.preferences = m.list.stale.preferences || m.scheduling.failure != nil // retry, since an upgrade sends no event
+	m.scheduling.list = &dialog{kind: listDialog, title: "Later"}
+	m.loadRoomReminders(m.scheduling.list)
+	m.fillScheduledList(m.scheduling.list)
+	m.pushDialog(m.scheduling.list)
 }
 
-func (m *model) fillLater(d *dialog) {
+func (m *model) fillScheduledList(d *dialog) {
 	d.items = nil
-	d.height = min(len(m.later.listed()), longListRows)
+	d.height = min(len(m.scheduling.listed()), longListRows)
 	d.note = "Nothing is scheduled. " + m.keys.keyName("send-later") +
 		" sends a draft later, and /remind sets a reminder."
 	switch {
-	case m.later.failure != nil:
-		d.note = safe.Text(problem.From(m.later.failure).TerminalText())
-	case m.later.displayZone == nil:
+	case m.scheduling.failure != nil:
+		d.note = safe.Text(problem.From(m.scheduling.failure).TerminalText())
+	case m.scheduling.displayZone == nil:
 		d.note = faint("Loading…")
 	}
-	for _, one := range m.later.listed() {
+	for _, one := range m.scheduling.listed() {
 		s := m.scheduled(one)
 		right := faint(m.timeOf(s.Due).Format("Mon 2 Jan 15:04"))
 		if s.Repeats() {
@@ -281,13 +281,13 @@ func (m *model) fillLater(d *dialog) {
 			right = urgent(s.StateWord())
 		}
 		d.items = append(d.items,
-			item{bold(s.What(m.paint.Me)) + "  " + oneLine(s.Body), right, func() { m.offerActions(one) }})
+			item{bold(s.What(m.paint.Me)) + "  " + oneLine(s.Body), right, func() { m.offerScheduledActions(one) }})
 	}
 }
 
 // offerScheduledActions shows the details of a scheduled message or reminder and the available actions. The first
 // action never discards or sends anything.
-func (m *model) offerActions(one chat.Scheduled) {
+func (m *model) offerScheduledActions(one chat.Scheduled) {
 	if one.Author != "" {
 		m.offerRoomActions(one)
 		return
@@ -301,7 +301,7 @@ func (m *model) offerActions(one chat.Scheduled) {
 		d.header = append(d.header, oneLine(s.Body))
 	}
 	verb := func(word, rest string) {
-		m.command(strings.TrimSpace(fmt.Sprintf("/later %s %d %s", word, s.ID, rest)))
+		m.runCommand(strings.TrimSpace(fmt.Sprintf("/later %s %d %s", word, s.ID, rest)))
 	}
 	offer := func(holds bool, label string, choose func()) {
 		if holds {
@@ -331,7 +331,7 @@ func (m *model) offerActions(one chat.Scheduled) {
 		m.confirm("Delete it, including its text and files?", func() { verb("cancel", "") })
 	})
 	d.height = len(d.items)
-	m.push(d)
+	m.pushDialog(d)
 	if s.About.Name != "" {
 		about := event.MessageID{Conversation: s.About.ID, Seq: s.AboutSeq}
 		d.messageIDs = []event.MessageID{about}
@@ -342,10 +342,10 @@ func (m *model) offerActions(one chat.Scheduled) {
 // openMessageAt opens a message by ID. It fetches the message first, because it may be a reply in a thread.
 func (m *model) openMessageAt(id event.MessageID) {
 	from := m.active.place
-	ask(m, func() (event.Event, error) { return m.backend.message(id) }, func(e event.Event, err error) {
+	queryAsync(m, func() (event.Event, error) { return m.backend.message(id) }, func(e event.Event, err error) {
 		switch {
 		case e.Seq == 0:
-			m.fail(cmp.Or(err, errors.New("that message was erased, or you no longer have access")))
+			m.showError(cmp.Or(err, errors.New("that message was erased, or you no longer have access")))
 		case m.active.place == from && m.dialog() == nil:
 			// Open it only if the user hasn't moved on, because a late response must not redirect their input.
 			m.openMessage(e, false)

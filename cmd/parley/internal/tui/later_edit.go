@@ -24,14 +24,14 @@ func (m *model) askForText(one chat.Scheduled, text string) {
 	}
 	d.field.Set(text)
 	d.onEnter = func(text string) {
-		m.close(d)
-		c := linemode.Command{Place: m.active.forShell(), Line: fmt.Sprintf("/later %s %d -- %s", action, one.ID, text)}
+		m.closeDialog(d)
+		c := linemode.Command{Place: m.active.toLineModePlace(), Line: fmt.Sprintf("/later %s %d -- %s", action, one.ID, text)}
 		m.commandWithText(c, func() {
 			m.askForText(one, text)
 			m.offerToEditSent(one, m.dialog())
 		})
 	}
-	m.push(d)
+	m.pushDialog(d)
 }
 
 // offerToEditSent checks whether a scheduled message was sent while the user was editing its text. If so, the open
@@ -49,8 +49,8 @@ func (m *model) offerToEditSent(one chat.Scheduled, d *dialog) {
 	if one.Kind == chat.Reminder {
 		lead = "Reminder: "
 	}
-	ask(m, func() (cluster.Page, error) { return m.backend.page(q) }, func(p cluster.Page, _ error) {
-		waits := slices.ContainsFunc(m.later.items, func(item chat.Scheduled) bool {
+	queryAsync(m, func() (cluster.Page, error) { return m.backend.page(q) }, func(p cluster.Page, _ error) {
+		waits := slices.ContainsFunc(m.scheduling.items, func(item chat.Scheduled) bool {
 			return item.ID == one.ID && item.State != chat.SentLate
 		})
 		i := slices.IndexFunc(p.Messages, func(e event.Event) bool {
@@ -65,17 +65,17 @@ func (m *model) offerToEditSent(one chat.Scheduled, d *dialog) {
 				m.rejectText(text, err)
 				return
 			}
-			m.close(d)
-			m.editSent(one.To, p.Messages[i].Seq, lead+text, func() { m.push(d) })
+			m.closeDialog(d)
+			m.editSent(one.To, p.Messages[i].Seq, lead+text, func() { m.pushDialog(d) })
 		}
 	})
 }
 
 func (m *model) editSent(in string, seq uint64, text string, askAgain func()) {
 	m.output = output{}
-	m.do(func() error { return m.backend.revise(in, seq, text) }, func(err error) {
+	m.runAsync(func() error { return m.backend.revise(in, seq, text) }, func(err error) {
 		if err != nil {
-			m.fail(err)
+			m.showError(err)
 			askAgain()
 		}
 	})

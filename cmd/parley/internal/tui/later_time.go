@@ -21,8 +21,8 @@ var (
 // types. Only the Kind and Repeat fields of the item are used. The callback receives the chosen time in the form that
 // slash commands accept.
 func (m *model) askForTime(title string, offers []string, of chat.Scheduled, then func(at string)) {
-	_, noZone := m.later.zone()
-	m.fail(noZone)
+	_, noZone := m.scheduling.zone()
+	m.showError(noZone)
 	d := &dialog{title: title, height: len(offers)}
 	d.filter = func(typed string) (items []item) {
 		texts := []string{typed}
@@ -44,7 +44,7 @@ func (m *model) askForTime(title string, offers []string, of chat.Scheduled, the
 		}
 		return items
 	}
-	m.push(d)
+	m.pushDialog(d)
 }
 
 // timeItem returns the list item for a parsed time. A delay is measured from when Enter is pressed, while any other
@@ -68,7 +68,7 @@ func (m *model) readTime(text string, of chat.Scheduled) (_ when.Time, refusal s
 	zone, keepsZone := cluster.LoadZone(of.Repeat.Zone)
 	if !keepsZone {
 		// askForTime has already reported any error, and each time is shown with its zone.
-		zone, _ = m.later.zone()
+		zone, _ = m.scheduling.zone()
 	}
 	due, err := when.ParseChange(text, m.now.In(zone), of.Repeat)
 	if e, refused := errors.AsType[*when.Error](err); refused {

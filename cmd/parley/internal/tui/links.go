@@ -131,10 +131,10 @@ func unclosedLink(text string) string {
 // linksOf returns the distinct links in a message.
 func linksOf(e *event.Event) []link {
 	text, _ := event.CutFiles(e.Body, e.Files)
-	return distinct(linksIn(text))
+	return distinctLinks(linksIn(text))
 }
 
-func distinct(links []link) []link {
+func distinctLinks(links []link) []link {
 	seen := map[string]bool{}
 	return slices.DeleteFunc(links, func(l link) bool {
 		isRepeat := seen[l.target]
@@ -147,16 +147,16 @@ func hasLinks(e *event.Event) bool        { return len(linksOf(e)) > 0 }
 func hasLinksOrFiles(e *event.Event) bool { return hasFiles(e) || hasLinks(e) }
 
 // runOrChoose runs the action of the only list item, or lets the user choose if there are several.
-func (m *model) offer(title string, items []item) {
+func (m *model) runOrChoose(title string, items []item) {
 	if len(items) == 1 {
 		items[0].choose()
 		return
 	}
-	m.choose(title, items)
+	m.showChoiceList(title, items)
 }
 
-func (m *model) choose(title string, items []item) {
-	m.push(&dialog{kind: listDialog, title: title, items: items, height: min(len(items), longListRows)})
+func (m *model) showChoiceList(title string, items []item) {
+	m.pushDialog(&dialog{kind: listDialog, title: title, items: items, height: min(len(items), longListRows)})
 }
 
 func (m *model) openLinkOrFile(e event.Event) {
@@ -168,15 +168,15 @@ func (m *model) openLinkOrFile(e event.Event) {
 		items = append(items,
 			item{left: "↓ " + render.FileName(f), right: render.FileSize(f), choose: func() { m.openFile(f) }})
 	}
-	m.offer("Open", items)
+	m.runOrChoose("Open", items)
 }
 
 func (m *model) copyLinkOf(e event.Event) {
 	var items []item
 	for _, l := range linksOf(&e) {
-		items = append(items, item{left: l.shown, choose: func() { m.copy(l.target) }})
+		items = append(items, item{left: l.shown, choose: func() { m.copyToClipboard(l.target) }})
 	}
-	m.offer("Copy", items)
+	m.runOrChoose("Copy", items)
 }
 
 // minTokenLength is the length from which a word in command output is offered for copying, such as a parley:// link, a
@@ -200,23 +200,23 @@ func (m *model) showLinks() {
 	var items []item
 	for word := range strings.FieldsSeq(printed) {
 		if len(word) >= minTokenLength && len(linksIn(word)) == 0 {
-			items = append(items, item{left: faint("copy ") + word, choose: func() { m.copy(word) }})
+			items = append(items, item{left: faint("copy ") + word, choose: func() { m.copyToClipboard(word) }})
 		}
 	}
-	for _, l := range distinct(append(links, linksIn(m.main.in.Topic)...)) {
+	for _, l := range distinctLinks(append(links, linksIn(m.main.in.Topic)...)) {
 		items = append(items,
 			item{left: faint("open ") + l.shown, choose: func() { m.openLink(l) }},
-			item{left: faint("copy ") + l.shown, choose: func() { m.copy(l.target) }})
+			item{left: faint("copy ") + l.shown, choose: func() { m.copyToClipboard(l.target) }})
 	}
 	if len(items) == 0 {
 		m.flash("No links on the screen.")
 		return
 	}
-	m.choose("Links", items)
+	m.showChoiceList("Links", items)
 }
 
 // copyToClipboard sets the clipboard through the terminal, so it also works over SSH.
-func (m *model) copy(text string) {
+func (m *model) copyToClipboard(text string) {
 	m.cmds = append(m.cmds, tea.SetClipboard(text))
 	m.flash("Copied, if your terminal supports it.")
 }
@@ -224,7 +224,7 @@ func (m *model) copy(text string) {
 // openLink opens a link in the browser. If that fails, for example over SSH, it copies the link instead.
 func (m *model) openLink(l link) {
 	m.flash("Opening " + m.ruler.cut(l.shown, m.width/2))
-	m.do(func() error { return m.backend.openLink(l.uri()) }, func(err error) {
+	m.runAsync(func() error { return m.backend.openLink(l.uri()) }, func(err error) {
 		if err != nil {
 			m.cmds = append(m.cmds, tea.SetClipboard(l.target))
 			m.print("Could not open the link: "+oneLine(problem.From(err).TerminalText()),
@@ -247,7 +247,9 @@ func (m *model) openFile(f event.File) {
 		return
 	}
 	m.flash("Opening " + name)
-	m.doPending(&pendingChange{description: "open " + name}, func() error { return m.backend.openFile(f) }, func(err error) {
+	m.runPendingChange(&pendingChange{description: "open " + name}, func() error {
+		return m.backend.openFile(f)
+	}, func(err error) {
 		if err != nil {
 			m.print("Could not open "+name+": "+oneLine(problem.From(err).TerminalText()),
 				m.keys.keyName("save-files")+" saves it.")

@@ -31,33 +31,33 @@ type model struct {
 	listHidden    bool
 	presence      attention.Presence
 
-	list   conversationList
-	people peopleCache
+	list        conversationList
+	peopleCache peopleCache
 	// initialName is the conversation named on the command line, or else the one that was open in the last run.
 	initialName string
 	main        *pane   // never nil; its conversation has no name until one is opened
 	thread      *pane   // nil, or a thread of main's conversation
 	active      *pane   // the focused pane: main or thread
-	recent      []*pane // conversation panes kept up to date, most recently visited first
+	recentPanes []*pane // conversation panes kept up to date, most recently visited first
 
-	drafts     map[place]*draft
-	draftRoots map[*conversation][]uint64 // thread roots that have an entry in drafts
-	saving     saveState
-	outgoing   []*outgoingMessage
-	changes    []*pendingChange
-	completion completion
-	userGroups cluster.UserGroups
-	typists    []typist
-	typedAt    time.Time // when the last typing indicator was sent
-	marks      readMarks
-	forwards   forwards
-	later      scheduledState
+	drafts            map[place]*draft
+	draftRoots        map[*conversation][]uint64 // thread roots that have an entry in drafts
+	saving            saveState
+	outgoing          []*outgoingMessage
+	pendingChanges    []*pendingChange
+	completion        completion
+	userGroups        cluster.UserGroups
+	typists           []typist
+	typingAnnouncedAt time.Time // when the last typing indicator was sent
+	marks             readMarks
+	forwards          linkedMessageCache
+	scheduling        scheduledState
 
 	dialogs []*dialog // a stack; the last dialog is shown and has focus
 	output  output
 	// lastResults is the search or message list from which the user last opened a result. It is nil until then.
-	hits  *hits
-	state linemode.State
+	lastResults *resultList
+	state       linemode.State
 
 	printedMessages []event.MessageID // messages whose text appears in output
 	// previewedAt is when the open room was last polled, which is needed if the account hasn't joined it.
@@ -78,9 +78,9 @@ func newModel(b backend, me, first string, now time.Time) *model {
 	m.paint.Me = me
 	m.main = &pane{place: place{in: &conversation{}}}
 	m.active = m.main
-	m.list.stale = staleParts{all: true, choices: true}
-	m.people.known = map[string]person{}
-	m.later = scheduledState{zone: func() (*time.Location, error) { return m.now.Location(), nil },
+	m.list.stale = staleParts{all: true, preferences: true}
+	m.peopleCache.known = map[string]person{}
+	m.scheduling = scheduledState{zone: func() (*time.Location, error) { return m.now.Location(), nil },
 		restoreText: map[string]func(){}}
 	m.presence.NoteInput(now)
 	return m
@@ -88,7 +88,7 @@ func newModel(b backend, me, first string, now time.Time) *model {
 
 // queryAsync runs request on another goroutine, where it must not access the model. The callback receives the result in
 // a later Update, unless the cluster was restored in the meantime.
-func ask[T any](m *model, request func() (T, error), then func(T, error)) {
+func queryAsync[T any](m *model, request func() (T, error), then func(T, error)) {
 	history := m.restoreEpoch
 	m.cmds = append(m.cmds, func() tea.Msg {
 		result, err := request()
@@ -102,7 +102,7 @@ func ask[T any](m *model, request func() (T, error), then func(T, error)) {
 
 // runAsync runs a state-changing request on another goroutine. Unlike with queryAsync, the callback receives the
 // outcome even if the cluster was restored in the meantime.
-func (m *model) do(request func() error, then func(error)) {
+func (m *model) runAsync(request func() error, then func(error)) {
 	m.cmds = append(m.cmds, func() tea.Msg {
 		err := request()
 		return asyncResult(func() { then(err) })
@@ -113,14 +113,14 @@ func (m *model) Init() tea.Cmd { return nil }
 
 func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	m.cmds = nil
-	m.fromTerminal(msg)
+	m.handleTerminalMsg(msg)
 	m.followOriginals(msg)
-	m.fromBackend(msg)
+	m.handleBackendMsg(msg)
 	m.reconcile()
 	return m, tea.Batch(m.cmds...)
 }
 
-func (m *model) fromTerminal(msg tea.Msg) {
+func (m *model) handleTerminalMsg(msg tea.Msg) {
 	switch msg.(type) {
 	case tea.KeyPressMsg, tea.PasteMsg, tea.MouseClickMsg, tea.MouseWheelMsg, tea.FocusMsg:
 		m.noteUserInput()
@@ -139,7 +139,7 @@ func (m *model) fromTerminal(msg tea.Msg) {
 	case tea.BlurMsg:
 		m.presence.Blurred = true
 	case tea.KeyPressMsg:
-		m.press(msg)
+		m.handleKeyPress(msg)
 	case tea.PasteMsg:
 		m.paste(msg.Content)
 	case tea.MouseClickMsg:
@@ -149,20 +149,20 @@ func (m *model) fromTerminal(msg tea.Msg) {
 	}
 }
 
-func (m *model) fromBackend(msg tea.Msg) {
+func (m *model) handleBackendMsg(msg tea.Msg) {
 	switch msg := msg.(type) {
 	case asyncResult:
 		msg()
 	case tick:
 		m.tick(time.Time(msg))
 	case linemode.Received:
-		m.received(msg)
+		m.handleReceived(msg)
 	case linemode.Sending:
 		m.outgoing = append(m.outgoing, &outgoingMessage{id: msg.ID, Send: msg.Send})
 	case linemode.Answered:
-		m.answered(msg)
+		m.handleSendOutcome(msg)
 	case linemode.Printed:
-		m.printed(msg)
+		m.handlePrinted(msg)
 		m.noteQuoted(msg.Quoted)
 		m.leaveClosed(msg)
 		m.restoreTextOnFailure(msg)
@@ -179,7 +179,7 @@ func (m *model) fromBackend(msg tea.Msg) {
 		m.loadDirectory(func() {})
 		m.reloadAll()
 	case linemode.Restored:
-		m.restored()
+		m.resetAfterRestore()
 	}
 }
 
@@ -188,7 +188,7 @@ func (m *model) tick(now time.Time) {
 	m.saving.due = true
 	m.list.requests.startedThisTick = 0
 	m.list.factRequests.startedThisTick = 0
-	m.people.requests.startedThisTick = 0
+	m.peopleCache.requests.startedThisTick = 0
 	m.marks.requests.startedThisTick = 0
 	m.refreshPreview()
 	m.typists = slices.DeleteFunc(m.typists, func(t typist) bool { return now.After(t.until) })
@@ -201,11 +201,11 @@ func (m *model) reconcile() {
 	if len(m.output.lines) == 0 {
 		m.printedMessages = nil
 	}
-	m.recount()
-	m.arrange()
+	m.recountUnread()
+	m.computeLayout()
 	for _, p := range m.layout.panes {
 		m.layOutRows(p)
-		m.load(p)
+		m.loadNextPage(p)
 		m.noteShown(p)
 	}
 	m.loadOriginals()
@@ -213,7 +213,7 @@ func (m *model) reconcile() {
 	m.refreshList()
 	m.refreshFacts()
 	m.refreshPeople()
-	m.suggest()
+	m.requestCompletions()
 	m.save()
 }
 
@@ -237,7 +237,7 @@ func (t *throttle) begin() bool {
 // leave quits, first asking for confirmation if anything would be lost.
 func (m *model) leave() {
 	quit := func() { m.cmds = append(m.cmds, tea.Quit) }
-	switch drafts := m.unsaved(); {
+	switch drafts := m.countUnsavedDrafts(); {
 	case m.state.Transfer:
 		m.confirm("A file transfer is in progress. Quit anyway?", quit)
 	case m.mayLoseChanges():

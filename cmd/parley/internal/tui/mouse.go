@@ -32,7 +32,7 @@ func (m *model) wheel(at tea.Mouse) {
 
 func (m *model) click(at tea.Mouse) {
 	switch p := m.paneAt(at); {
-	case at.Button != tea.MouseLeft || m.tooSmall():
+	case at.Button != tea.MouseLeft || m.isTooSmall():
 	case at.Y == m.height-1:
 		m.clickKey(at.X)
 	case m.dialog() != nil:
@@ -61,10 +61,10 @@ func (m *model) clickDialog(at tea.Mouse) {
 	y := at.Y - m.layout.dialogY()
 	switch i := s.firstItem + y - s.itemsFrom; {
 	case y < 0 || at.X < m.layout.sidebar:
-		m.dismiss()
+		m.cancelDialog()
 	case y >= s.itemsFrom && y < len(s.lines)-1 && i < len(d.items):
-		d.chosen = i
-		m.accept()
+		d.selectedIndex = i
+		m.acceptDialog()
 	}
 }
 

@@ -47,16 +47,16 @@ func (m *model) flash(line string) {
 }
 
 // showError prints an error and its hint in the output box. It does nothing if err is nil.
-func (m *model) fail(err error) {
+func (m *model) showError(err error) {
 	if err != nil {
 		p := problem.From(err)
 		m.print(strings.TrimSpace(safe.Text(p.TerminalText()) + "\n" + safe.Text(p.Hint)))
 	}
 }
 
-func (m *model) printed(p linemode.Printed) {
+func (m *model) handlePrinted(p linemode.Printed) {
 	// Switch conversation only if the user is still waiting, because a late result must not redirect their input.
-	waits := p.Ends != nil && p.Ends.Place == m.active.forShell() && m.draft().Text() == "" && m.dialog() == nil
+	waits := p.Ends != nil && p.Ends.Place == m.active.toLineModePlace() && m.draft().Text() == "" && m.dialog() == nil
 	switch {
 	case p.Moves != nil && waits:
 		m.output = output{}
@@ -99,11 +99,11 @@ func (m *model) showVerbPrompt(p linemode.Printed) {
 		d.kind = secretDialog
 	}
 	d.onEnter = func(text string) {
-		m.close(d)
+		m.closeDialog(d)
 		m.output = output{}
 		m.backend.Answer(text)
 	}
-	m.push(d)
+	m.pushDialog(d)
 }
 
 // drawOutput renders the box with command output in at most height rows.

@@ -49,10 +49,10 @@ type pane struct {
 	skipMode       skipMode
 	pinnedToUnread bool // top was set automatically to keep an unread message visible
 	// showNewDivider draws a "new" divider above the first message from another user after newDividerAfter.
-	showNewDivider bool
-	newAfter       uint64
+	showNewDivider  bool
+	newDividerAfter uint64
 	// leftPartlyRead is true if the pane still had unread messages when it was last visible.
-	halfRead bool
+	leftPartlyRead bool
 
 	seenReplies map[uint64]bool // in a thread, the replies visible during this visit
 
@@ -88,7 +88,7 @@ func (p *pane) enter(read uint64, hasUnread bool) {
 	p.selected = 0
 	p.read = read
 	p.seenReplies = nil
-	p.newAfter = read
+	p.newDividerAfter = read
 	p.showNewDivider = hasUnread
 	if hasUnread {
 		p.moveTo(read + 1)
@@ -164,7 +164,7 @@ func (p *pane) add(e event.Event) {
 }
 
 // updateMessages calls apply for each loaded message, and redraws those for which it reports a change.
-func (p *pane) change(apply func(*event.Event) bool) {
+func (p *pane) updateMessages(apply func(*event.Event) bool) {
 	if p.loading {
 		p.pendingUpdates = append(p.pendingUpdates, apply)
 	}
@@ -198,7 +198,7 @@ func (p *pane) trim() {
 }
 
 // loadNextPage fetches the next page of history that the view needs, prefetching one screen ahead.
-func (m *model) load(p *pane) {
+func (m *model) loadNextPage(p *pane) {
 	retries := p.failure == nil || (m.now.After(p.failedAt) && problem.From(p.failure).Exit == exit.NotApplied)
 	mayAsk := p.stale || retries
 	if p.loading || !m.list.loaded || p.in.Name == "" || !mayAsk {
@@ -223,16 +223,16 @@ func (m *model) load(p *pane) {
 	default:
 		return
 	}
-	m.fetch(p, q, anew)
+	m.fetchPage(p, q, anew)
 }
 
-func (m *model) fetch(p *pane, q replica.History, anew bool) {
+func (m *model) fetchPage(p *pane, q replica.History, anew bool) {
 	p.loading = true
 	p.stale = false
 	p.pendingUpdates = nil
 	jumps := p.generation
 	last := p.in.Last
-	ask(m, func() (cluster.Page, error) { return m.backend.page(q) }, func(page cluster.Page, err error) {
+	queryAsync(m, func() (cluster.Page, error) { return m.backend.page(q) }, func(page cluster.Page, err error) {
 		if p.generation != jumps {
 			return
 		}
@@ -260,7 +260,7 @@ func (m *model) fetch(p *pane, q replica.History, anew bool) {
 
 func (p *pane) applyPage(q replica.History, page cluster.Page, anew bool) {
 	p.in.Last = max(p.in.Last, page.Last)
-	p.in.namesake = page.Partner.Namesake
+	p.in.nameReusedSince = page.Partner.Namesake
 	p.in.Partner = cmp.Or(p.in.Partner, page.Partner.UID)
 	if anew {
 		p.messages = nil
@@ -275,7 +275,7 @@ func (p *pane) applyPage(q replica.History, page cluster.Page, anew bool) {
 		p.extend(page, page.More && !q.Latest)
 	}
 	for _, apply := range p.pendingUpdates {
-		p.change(apply)
+		p.updateMessages(apply)
 	}
 	p.trim()
 }

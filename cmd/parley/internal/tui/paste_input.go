@@ -65,7 +65,7 @@ func (in *pasteInput) Read(p []byte) (int, error) {
 		more, err = in.File.Read(p[n:room])
 		n += more
 	}
-	return copy(p, in.mark(p[:n])), err
+	return copy(p, in.addPasteMarkers(p[:n])), err
 }
 
 // mayBeginPaste reports whether more input could show that a chunk is the start of a paste.
@@ -74,7 +74,7 @@ func (in *pasteInput) mayBeginPaste(chunk []byte) bool {
 }
 
 // addPasteMarkers returns a chunk of input with any missing bracketed paste markers added.
-func (in *pasteInput) mark(chunk []byte) []byte {
+func (in *pasteInput) addPasteMarkers(chunk []byte) []byte {
 	before := in.state
 	in.followMarkers(chunk)
 	text := plainTextPattern.FindSubmatch(chunk)

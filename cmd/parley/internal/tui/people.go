@@ -37,7 +37,7 @@ const maxPeoplePerQuery = 100
 
 // refreshPeople fetches the visible users' entries. It doesn't refresh existing entries while the user is away.
 func (m *model) refreshPeople() {
-	p := &m.people
+	p := &m.peopleCache
 	present := m.presence.IsPresent(m.now)
 	due := slices.DeleteFunc(slices.Clone(p.visible), func(name string) bool {
 		known, found := p.known[name]
@@ -49,7 +49,7 @@ func (m *model) refreshPeople() {
 	slices.Sort(due)
 	due = slices.Compact(due)
 	due = due[:min(len(due), maxPeoplePerQuery)]
-	ask(m, func() ([]chat.Person, error) { return m.backend.people(due) }, func(list []chat.Person, err error) {
+	queryAsync(m, func() ([]chat.Person, error) { return m.backend.people(due) }, func(list []chat.Person, err error) {
 		p.requests.running = false
 		for _, name := range due {
 			unlisted := person{fetchedAt: m.now}
@@ -111,7 +111,7 @@ const onlineSign = "●"
 // nameInList returns the sidebar label of a DM or group DM. A group DM shows only first names, so that more members
 // fit.
 func (m *model) nameInList(c *conversation) (name string, online bool) {
-	p := &m.people
+	p := &m.peopleCache
 	names := strings.Split(format.WithoutMe(c.Name, m.paint.Me), ",")
 	// A closed group DM, or a DM with a deleted account such as "eve (deleted)", has no display names to look up.
 	if c.Archived || slices.ContainsFunc(names, func(name string) bool { return !format.ValidName(name) }) {

@@ -15,10 +15,10 @@ import (
 func (m *model) isMember() bool { return m.main.in.Member && m.main.in.ID != 0 }
 
 func (m *model) toggleStar() {
-	if m.main.in.sign.Starred {
-		m.command("/unstar")
+	if m.main.in.indicator.Starred {
+		m.runCommand("/unstar")
 	} else {
-		m.command("/star")
+		m.runCommand("/star")
 	}
 }
 
@@ -26,9 +26,9 @@ func (m *model) isClosed(c *conversation) bool { return m.list.facts.Choices.Clo
 
 func (m *model) toggleClosed() {
 	if m.isClosed(m.main.in) {
-		m.command("/reopen")
+		m.runCommand("/reopen")
 	} else {
-		m.command("/close")
+		m.runCommand("/close")
 	}
 }
 
@@ -37,17 +37,17 @@ func (m *model) toggleClosed() {
 // their input.
 func (m *model) leaveClosed(p linemode.Printed) {
 	isClose := p.Ends != nil && !p.Failed && strings.TrimSpace(p.Ends.Line[1:]) == "close"
-	if !isClose || p.Ends.Place != m.active.forShell() || m.hasTyped() || m.dialog() != nil {
+	if !isClose || p.Ends.Place != m.active.toLineModePlace() || m.hasTyped() || m.dialog() != nil {
 		return
 	}
 	var others []*conversation
-	for _, visited := range m.recent {
+	for _, visited := range m.recentPanes {
 		others = append(others, visited.in)
 	}
 	shown := m.sidebarConversations()
 	others = append(others, shown...)
 	if i := slices.IndexFunc(others, func(c *conversation) bool {
-		return c != m.main.in && !c.sign.Waits() && slices.Contains(shown, c)
+		return c != m.main.in && !c.indicator.Waits() && slices.Contains(shown, c)
 	}); i >= 0 {
 		m.open(others[i])
 	}
@@ -57,20 +57,20 @@ func (m *model) isSaved(e *event.Event) bool { return m.list.facts.Choices.IsSav
 
 func (m *model) toggleSaved(e event.Event) {
 	if m.isSaved(&e) {
-		m.command(fmt.Sprint("/unsave ", e.Seq))
+		m.runCommand(fmt.Sprint("/unsave ", e.Seq))
 	} else {
-		m.command(fmt.Sprint("/save ", e.Seq))
+		m.runCommand(fmt.Sprint("/save ", e.Seq))
 	}
 }
 
 func (m *model) showSaved() {
 	d := &dialog{kind: listDialog, title: "Saved"}
-	m.push(d)
-	m.loadMessageList(d, &hits{}, "No saved messages. Select a message and press "+m.keys.keyName("save-for-later")+".",
+	m.pushDialog(d)
+	m.loadMessageList(d, &resultList{}, "No saved messages. Select a message and press "+m.keys.keyName("save-for-later")+".",
 		m.backend.savedMessages)
 }
 
 func (m *model) markUnread(e event.Event) {
 	m.active.selected = 0
-	m.command(fmt.Sprint("/mark unread ", e.Seq))
+	m.runCommand(fmt.Sprint("/mark unread ", e.Seq))
 }

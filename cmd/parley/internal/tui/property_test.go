@@ -143,13 +143,13 @@ func (s session) checkScreen() {
 	v := s.m.View()
 	s.closesItsLinks(v.Content)
 	lines := strings.Split(styles.ReplaceAllString(v.Content, ""), "\n")
-	if len(lines) != s.m.height && !s.m.tooSmall() {
+	if len(lines) != s.m.height && !s.m.isTooSmall() {
 		s.Fatalf("%d lines in a terminal of %d", len(lines), s.m.height)
 	}
 	for _, line := range lines {
 		// A terminal that has not said how it measures may do it either way.
 		for _, width := range []int{s.m.ruler.method.StringWidth(line), ansi.StringWidth(line)} {
-			if width > s.m.width || (width < s.m.width && !s.m.tooSmall()) {
+			if width > s.m.width || (width < s.m.width && !s.m.isTooSmall()) {
 				s.Fatalf("%d columns in a terminal of %d: %+q", width, s.m.width, line)
 			}
 		}

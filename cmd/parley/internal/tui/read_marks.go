@@ -21,7 +21,7 @@ func (r *readMarks) unsent() attention.Reader {
 	return r.Reader
 }
 
-func (at place) forMarks() attention.Place {
+func (at place) toAttentionPlace() attention.Place {
 	return attention.Place{Conversation: at.in.ID, Root: at.root}
 }
 
@@ -64,7 +64,7 @@ func (m *model) noteShown(p *pane) {
 	present := m.presence.IsPresent(m.now)
 	if !present && p.firstUnread() != 0 && p.skipMode == skipNone {
 		p.showNewDivider = true
-		p.newAfter = p.read
+		p.newDividerAfter = p.read
 	}
 	if !p.loaded {
 		return
@@ -80,7 +80,7 @@ func (m *model) noteShown(p *pane) {
 	if !p.hasNewer() {
 		p.skipMode = skipNone
 	}
-	p.halfRead = p.hasNewer() || p.firstUnread() != 0
+	p.leftPartlyRead = p.hasNewer() || p.firstUnread() != 0
 	m.acceptRoom(p.in)
 }
 
@@ -104,15 +104,15 @@ func (m *model) advanceRead(p *pane) {
 	}
 	hasMark := p.in.Member && p.in.ID != 0 // a conversation gets its ID with its first message
 	if p.skipMode == skipUnread && hasMark && (leftOut || m.hasUnread(p.place)) {
-		m.marks.Skip(p.forMarks(), p.read)
+		m.marks.Skip(p.toAttentionPlace(), p.read)
 	}
 }
 
 func (m *model) hasUnread(at place) bool {
 	if at.root == 0 {
-		return at.in.unread() > 0
+		return at.in.unreadCount() > 0
 	}
-	a := m.list.facts.Thread(at.forMarks())
+	a := m.list.facts.Thread(at.toAttentionPlace())
 	return a != nil && a.Unread > 0
 }
 
@@ -143,13 +143,13 @@ func (m *model) noteReplies(p *pane) {
 
 // acceptRoom clears the "new" badge of a room that the account was added to, even if it has no messages to read.
 func (m *model) acceptRoom(c *conversation) {
-	if !c.sign.Added || c.accepted {
+	if !c.indicator.Added || c.addedBadgeCleared {
 		return
 	}
-	c.accepted = true
+	c.addedBadgeCleared = true
 	m.list.changed = true
 	choice := attention.Accept(&c.Summary)
-	m.do(func() error { return m.backend.choose(choice) }, func(error) {}) // on failure, other devices keep the badge
+	m.runAsync(func() error { return m.backend.choose(choice) }, func(error) {}) // on failure, other devices keep the badge
 }
 
 // followMark updates the pane after another device or a command has moved the conversation's read marker.
@@ -158,7 +158,7 @@ func (p *pane) followMark(was, read uint64) {
 	case p.root != 0:
 	case read < was:
 		p.showNewDivider = true
-		p.newAfter = read
+		p.newDividerAfter = read
 	case read > p.read:
 		p.read = read
 		if p.pinnedToUnread {
@@ -174,7 +174,7 @@ func (m *model) sendMarks() {
 	}
 	batch := r.Take()
 	r.inFlight = batch
-	ask(m, func() ([]attention.Stop, error) { return m.backend.markShown(batch) }, func(
+	queryAsync(m, func() ([]attention.Stop, error) { return m.backend.markShown(batch) }, func(
 		stops []attention.Stop, err error,
 	) {
 		r.requests.running = false

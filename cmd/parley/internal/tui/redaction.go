@@ -36,7 +36,7 @@ func (m *model) revokeAccess(c *conversation, why error) {
 
 // dropBefore removes the messages before first, which were erased or which a private room hides from newer members.
 func (m *model) dropBefore(c *conversation, first uint64) {
-	m.inPanes(c.ID, func(p *pane) {
+	m.forEachPaneOf(c.ID, func(p *pane) {
 		p.messages = slices.DeleteFunc(p.messages, func(msg *message) bool { return msg.Seq < first })
 		p.reload() // refresh quotes of the removed messages
 	})
@@ -46,7 +46,7 @@ func (m *model) dropBefore(c *conversation, first uint64) {
 // applyErasure handles an erasure whose scope is unknown. It discards the hidden panes, which would otherwise show
 // their old messages until reloaded.
 func (m *model) applyErasure() {
-	for _, p := range m.recent {
+	for _, p := range m.recentPanes {
 		if p != m.main {
 			p.discard()
 		}
@@ -90,7 +90,7 @@ func idOf(e *event.Event) event.MessageID {
 func (m *model) refetchQuote(d *draft) {
 	about := d.target
 	id := idOf(about)
-	ask(m, func() (event.Event, error) { return m.backend.message(id) }, func(e event.Event, err error) {
+	queryAsync(m, func() (event.Event, error) { return m.backend.message(id) }, func(e event.Event, err error) {
 		if err == nil && d.target == about {
 			m.updateQuote(d, e)
 		}
@@ -152,10 +152,10 @@ func (m *model) refreshListRows(hit func(event.MessageID) bool) {
 			}
 			row := &d.items[i]
 			row.left = faint("…")
-			ask(m, func() (event.Event, error) { return m.backend.message(id) }, func(e event.Event, err error) {
+			queryAsync(m, func() (event.Event, error) { return m.backend.message(id) }, func(e event.Event, err error) {
 				switch {
 				case e.Seq != 0:
-					row.left = bold(m.label(e.Peer())) + " " + m.quote(e.AsQuote())
+					row.left = bold(m.conversationLabel(e.Peer())) + " " + m.quote(e.AsQuote())
 				case err == nil:
 					row.left = faint("(this message was erased, or you no longer have access)")
 				}

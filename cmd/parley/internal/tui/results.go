@@ -15,35 +15,37 @@ import (
 
 // resultList is a list of messages: search results, the mentions, the threads or the saved messages. The model keeps
 // the list from which a message was last opened.
-type hits struct {
+type resultList struct {
 	list    []event.Event // without message text, which may be erased later
 	current int           // index of the last opened result
 	// restoreEpoch is the number of cluster restores seen when the list was fetched. After another restore, the list is
 	// invalid.
 	restoreEpoch int
-	threads      bool // each result opens its thread
+	opensThreads bool // each result opens its thread
 
-	typed  string         // the search text; empty for other lists
-	query  replica.Search // the query that was sent to the server
-	advice string         // how to broaden a search with no results
+	searchText string         // the search text; empty for other lists
+	query      replica.Search // the query that was sent to the server
+	advice     string         // how to broaden a search with no results
 
-	placeWidth int // width of the conversation column
+	conversationWidth int // width of the conversation column
 	// stoppedAt is the position at which to continue a search that timed out, or 0 if the search finished.
 	stoppedAt uint64
 	// indexBuilding is true if the server is still building its search index.
-	building bool
+	indexBuilding bool
 }
 
-func (m *model) hasHits() bool { return m.hits != nil && m.hits.restoreEpoch == m.restoreEpoch }
+func (m *model) hasHits() bool {
+	return m.lastResults != nil && m.lastResults.restoreEpoch == m.restoreEpoch
+}
 
-func (m *model) openHit(h *hits, i int) {
-	m.hits = h
+func (m *model) openHit(h *resultList, i int) {
+	m.lastResults = h
 	h.current = i
-	m.openMessage(h.list[i], h.threads)
+	m.openMessage(h.list[i], h.opensThreads)
 }
 
 func (m *model) stepThroughHits(step int) {
-	h := m.hits
+	h := m.lastResults
 	switch to := h.current + step; {
 	case to >= 0 && to < len(h.list):
 		m.openHit(h, to)
@@ -56,12 +58,12 @@ func (m *model) stepThroughHits(step int) {
 	}
 }
 
-func (h *hits) isOpened(e *event.Event) bool {
+func (h *resultList) isOpened(e *event.Event) bool {
 	return e.Conversation == h.list[h.current].Conversation && e.Seq == h.list[h.current].Seq
 }
 
 func (m *model) isAtHit() bool {
-	return m.hasHits() && m.selection() != nil && m.hits.isOpened(m.selection())
+	return m.hasHits() && m.selection() != nil && m.lastResults.isOpened(m.selection())
 }
 
 // hitNumber returns the "result N of M" prefix for the selected message, or "" if it isn't the current result.
@@ -69,13 +71,13 @@ func (m *model) hitNumber(p *pane) string {
 	if p != m.active || !m.isAtHit() {
 		return ""
 	}
-	return fmt.Sprintf("result %d of %d · ", m.hits.current+1, len(m.hits.list))
+	return fmt.Sprintf("result %d of %d · ", m.lastResults.current+1, len(m.lastResults.list))
 }
 
 // searchThatFound returns the search whose current result is the given message, or nil.
-func (m *model) searchThatFound(e *event.Event) *hits {
-	if m.hasHits() && m.hits.typed != "" && m.hits.isOpened(e) {
-		return m.hits
+func (m *model) searchThatFound(e *event.Event) *resultList {
+	if m.hasHits() && m.lastResults.searchText != "" && m.lastResults.isOpened(e) {
+		return m.lastResults
 	}
 	return nil
 }
@@ -83,8 +85,8 @@ func (m *model) searchThatFound(e *event.Event) *hits {
 const reverseOn = "\x1b[7m"
 
 // highlight shows the search's matches in reverse video. text must be sanitised and may contain styles.
-func (h *hits) highlight(text string) string {
-	if h == nil || h.typed == "" {
+func (h *resultList) highlight(text string) string {
+	if h == nil || h.searchText == "" {
 		return text
 	}
 	matches := client.SearchMatches(h.query, ansi.Strip(text))
@@ -124,7 +126,7 @@ func (h *hits) highlight(text string) string {
 }
 
 // excerpt returns a one-line excerpt of a result, starting at most lead columns before the first match.
-func (h *hits) excerpt(r ruler, text string, lead int) string {
+func (h *resultList) excerpt(r ruler, text string, lead int) string {
 	const mostRunes = 300
 	text = strings.Join(strings.Fields(text), " ")
 	matches := client.SearchMatches(h.query, text)

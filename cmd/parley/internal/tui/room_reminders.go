@@ -21,14 +21,14 @@ func (b clusterBackend) roomReminders() ([]chat.Scheduled, error) {
 
 // loadRoomReminders fetches the rooms' reminders each time the list is opened, because changes produce no events.
 func (m *model) loadRoomReminders(d *dialog) {
-	m.later.roomReminders = nil
-	ask(m, m.backend.roomReminders, func(list []chat.Scheduled, err error) {
-		if m.later.list != d || !slices.Contains(m.dialogs, d) {
+	m.scheduling.roomReminders = nil
+	queryAsync(m, m.backend.roomReminders, func(list []chat.Scheduled, err error) {
+		if m.scheduling.list != d || !slices.Contains(m.dialogs, d) {
 			return
 		}
-		m.fail(err)
-		m.later.roomReminders = slices.DeleteFunc(list, func(one chat.Scheduled) bool { return one.Author == m.paint.Me })
-		m.fillLater(d)
+		m.showError(err)
+		m.scheduling.roomReminders = slices.DeleteFunc(list, func(one chat.Scheduled) bool { return one.Author == m.paint.Me })
+		m.fillScheduledList(d)
 	})
 }
 
@@ -47,7 +47,7 @@ func (m *model) offerRoomActions(one chat.Scheduled) {
 	d.header = append(d.header, text)
 	offer := func(label, question, word string) {
 		d.items = append(d.items, item{left: label, choose: func() {
-			m.confirm(question, func() { m.command(fmt.Sprintf("/later %s %d", word, s.ID)) })
+			m.confirm(question, func() { m.runCommand(fmt.Sprintf("/later %s %d", word, s.ID)) })
 		}})
 	}
 	d.items = append(d.items, item{left: "take it over", choose: func() { m.askForText(one, s.Body) }})
@@ -56,5 +56,5 @@ func (m *model) offerRoomActions(one chat.Scheduled) {
 	}
 	offer("cancel it", "Delete it for the whole room? Its author is notified.", "cancel")
 	d.height = len(d.items)
-	m.push(d)
+	m.pushDialog(d)
 }

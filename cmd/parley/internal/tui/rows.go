@@ -26,7 +26,7 @@ type renderKey struct {
 	width    int
 	heading  bool
 	inThread bool
-	search   *hits // the search whose matches are highlighted; may be nil
+	search   *resultList // the search whose matches are highlighted; may be nil
 }
 
 // row is one line of a pane. The rows of a pane are sorted by seq.
@@ -64,7 +64,7 @@ func (m *model) layOutRows(p *pane) {
 	previous := &message{}
 	awaitsNew := p.showNewDivider
 	for _, msg := range p.messages {
-		isNew := awaitsNew && msg.Seq > p.newAfter && !msg.Own()
+		isNew := awaitsNew && msg.Seq > p.newDividerAfter && !msg.Own()
 		awaitsNew = awaitsNew && !isNew
 		m.addMessage(p, previous, msg, isNew)
 		previous = msg
@@ -114,11 +114,11 @@ func (m *model) addMessage(p *pane, previous, msg *message, isNew bool) {
 	}
 	if s := (renderKey{m.ruler, p.width - 2, !continues, p.root != 0, m.searchThatFound(&msg.Event)}); msg.rows == nil ||
 		msg.renderKey != s {
-		msg.rows = m.draw(&msg.Event, s)
+		msg.rows = m.renderMessage(&msg.Event, s)
 		msg.renderKey = s
 	}
 	p.rows = append(p.rows, msg.rows...)
-	for _, line := range m.unsentAbout(p, msg.Seq) {
+	for _, line := range m.annotationsBelow(p, msg.Seq) {
 		p.rows = append(p.rows, row{indent + faint(line), msg.Seq, textRow})
 	}
 }
@@ -162,7 +162,7 @@ func divider(label string, width int) string {
 	return strings.Repeat("─", rest/2) + " " + label + " " + strings.Repeat("─", rest-rest/2)
 }
 
-func (m *model) draw(e *event.Event, s renderKey) (rows []row) {
+func (m *model) renderMessage(e *event.Event, s renderKey) (rows []row) {
 	add := func(kind rowKind, text string) {
 		for _, line := range m.ruler.wrap(text, s.width-len(indent)) {
 			rows = append(rows, row{indent + line, e.Seq, kind})
@@ -180,10 +180,10 @@ func (m *model) draw(e *event.Event, s renderKey) (rows []row) {
 	}
 	add(kind, s.search.highlight(m.bodyWithOriginals(e, s.width-len(indent), forwardDepth)))
 	if a := e.Activity; a != nil && !e.Unsent() && (len(a.Reactions) > 0 || a.PinnedBy != "") {
-		add(kind, reactions(a))
+		add(kind, formatReactions(a))
 	}
 	if a := e.Activity; a != nil && a.Replies > 0 && !s.inThread {
-		add(repliesRow, m.ruler.cut(replies(a), s.width-len(indent)))
+		add(repliesRow, m.ruler.cut(formatReplyCount(a), s.width-len(indent)))
 	}
 	return rows
 }
@@ -241,7 +241,7 @@ func (m *model) formatted(text string) string {
 
 // formatReactions renders a message's reactions, with the user's own in brackets. A non-breaking space keeps each emoji
 // with its count.
-func reactions(a *chat.Activity) string {
+func formatReactions(a *chat.Activity) string {
 	var parts []string
 	for _, r := range a.Reactions {
 		part := fmt.Sprintf("%s\u00a0%d", oneLine(r.Emoji), r.Count)
@@ -256,7 +256,7 @@ func reactions(a *chat.Activity) string {
 	return strings.Join(parts, "  ")
 }
 
-func replies(a *chat.Activity) string {
+func formatReplyCount(a *chat.Activity) string {
 	text := accent(fmt.Sprintf("%d replies", a.Replies))
 	if a.Replies == 1 {
 		text = accent("1 reply")

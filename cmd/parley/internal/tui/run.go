@@ -68,9 +68,9 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 	if s.Painter().HasColours() {
 		colours = colorprofile.ANSI // the terminal's own palette suits its background, light or dark
 	}
-	file := &placeStore{profile: screen.Session.Profile}
+	file := &draftStore{profile: screen.Session.Profile}
 	m := newModel(clusterBackend{screen, file, ctx, jobs}, s.Profile.Device.Account, first, time.Now())
-	m.later.zone = func() (*time.Location, error) { return jobs.Zone(s.Getenv) }
+	m.scheduling.zone = func() (*time.Location, error) { return jobs.Zone(s.Getenv) }
 	m.readProfile(file.profile)
 	// Closing a window sends two SIGHUPs, one from the shell and one from the kernel. The second must not kill the
 	// process before the drafts are saved.
@@ -78,7 +78,7 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 	signal.Notify(hangups, syscall.SIGHUP)
 	var notSaved error
 	ended := func() {
-		notSaved = saveAndDrop(file.saveLast, m.toSave(), m.saving.edited)
+		notSaved = saveAndDrop(file.saveLast, m.stateToSave(), m.saving.edited)
 		signal.Stop(hangups)
 		screen.Leave()
 	}
@@ -104,14 +104,14 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 // readProfile loads the key bindings and the state left by an earlier run. Errors are shown but are not fatal.
 func (m *model) readProfile(p *profile.Profile) {
 	path, keys, err := p.KeysFile()
-	m.fail(err)
+	m.showError(err)
 	m.useKeys(path, keys)
-	m.fail(p.DropOpened())
+	m.showError(p.DropOpened())
 	saved, err := p.SavedPlaces()
-	m.fail(err)
+	m.showError(err)
 	edited, rescued, err := p.LeftInEditors()
-	m.fail(err)
-	m.resume(m.withEdited(saved, edited, rescued))
+	m.showError(err)
+	m.restoreSavedState(m.mergeEditorText(saved, edited, rescued))
 }
 
 // These sequences push and pop the terminal's window title, which Bubble Tea would leave empty on exit.

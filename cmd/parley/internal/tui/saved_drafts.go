@@ -34,7 +34,7 @@ func (s *saveState) adoptEdited(e profile.Edited) {
 
 // mergeEditorText merges the text that an earlier run left in external editors into its saved drafts. A later entry for
 // the same draft replaces an earlier one.
-func (m *model) withEdited(saved []profile.SavedPlace, edited []profile.Edited, rescued []string) []profile.SavedPlace {
+func (m *model) mergeEditorText(saved []profile.SavedPlace, edited []profile.Edited, rescued []string) []profile.SavedPlace {
 	for _, e := range edited {
 		m.saving.adoptEdited(e)
 		s := e.Place
@@ -45,7 +45,7 @@ func (m *model) withEdited(saved []profile.SavedPlace, edited []profile.Edited, 
 			m.draft().appendText(s.Draft)
 		default:
 			saved = append(saved, s)
-			m.print("The text from your editor was saved as a draft in " + m.label(s.Name) + ". " +
+			m.print("The text from your editor was saved as a draft in " + m.conversationLabel(s.Name) + ". " +
 				m.keys.keyName("unsent") + " lists all drafts.")
 		}
 	}
@@ -56,13 +56,13 @@ func (m *model) withEdited(saved []profile.SavedPlace, edited []profile.Edited, 
 }
 
 // restoreSavedState restores the conversation names and drafts saved by an earlier run.
-func (m *model) resume(saved []profile.SavedPlace) {
+func (m *model) restoreSavedState(saved []profile.SavedPlace) {
 	m.saving.saved = saved
 	named := map[string]*conversation{}
 	for _, s := range saved {
 		if named[s.Name] == nil {
 			summary := chat.Summary{Name: s.Name, Members: s.Members, Member: true}
-			named[s.Name] = &conversation{Summary: summary, label: m.label(s.Name), savedRecipient: s.Recipient}
+			named[s.Name] = &conversation{Summary: summary, label: m.conversationLabel(s.Name), savedRecipient: s.Recipient}
 			m.list.all = append(m.list.all, named[s.Name])
 		}
 		if s.Open && m.initialName == "" {
@@ -90,7 +90,7 @@ func (m *model) dropUnlisted() {
 
 // hasDraft reports whether a conversation or any of its threads has a draft.
 func (m *model) hasDraft(c *conversation) bool {
-	hasOne := func(root uint64) bool { return m.drafts[place{c, root}].unsent() != "" }
+	hasOne := func(root uint64) bool { return m.drafts[place{c, root}].unsentText() != "" }
 	return hasOne(0) || slices.ContainsFunc(m.draftRoots[c], hasOne)
 }
 
@@ -100,7 +100,7 @@ func (at place) saved(draft string) profile.SavedPlace {
 }
 
 // stateToSave returns what the next run needs to start offline: the conversations, followed by the drafts.
-func (m *model) toSave() (list []profile.SavedPlace) {
+func (m *model) stateToSave() (list []profile.SavedPlace) {
 	for _, c := range m.list.all {
 		if c.Member && !c.Archived && (c.ID != 0 || c.savedRecipient != 0) {
 			s := place{in: c}.saved("")
@@ -110,7 +110,7 @@ func (m *model) toSave() (list []profile.SavedPlace) {
 	}
 	firstDraft := len(list)
 	for at, d := range m.drafts {
-		if text := d.unsent(); text != "" && at.in.Name != "" {
+		if text := d.unsentText(); text != "" && at.in.Name != "" {
 			list = append(list, at.saved(text))
 		}
 	}
@@ -126,18 +126,18 @@ func (m *model) save() {
 		return
 	}
 	s.due = false
-	list := m.toSave()
+	list := m.stateToSave()
 	edited := s.edited
 	if slices.Equal(list, s.saved) && len(edited) == 0 {
 		return
 	}
 	s.running = true
-	m.do(func() error { return saveAndDrop(m.backend.save, list, edited) }, func(err error) {
+	m.runAsync(func() error { return saveAndDrop(m.backend.save, list, edited) }, func(err error) {
 		if err == nil {
 			s.saved = list
 			s.edited = s.edited[len(edited):]
 		} else if s.failure == nil {
-			m.fail(err)
+			m.showError(err)
 		}
 		s.running = false
 		s.failure = err
@@ -153,7 +153,7 @@ func saveAndDrop(save func([]profile.SavedPlace) error, list []profile.SavedPlac
 }
 
 // countUnsavedDrafts counts the drafts that quitting would lose.
-func (m *model) unsaved() (n int) {
+func (m *model) countUnsavedDrafts() (n int) {
 	for at, d := range m.drafts {
 		if d.Text() != "" && (d.editing || at.in.Name == "" || m.saving.failure != nil) {
 			n++
@@ -164,13 +164,13 @@ func (m *model) unsaved() (n int) {
 
 // draftStore saves the drafts and conversation names to the terminal profile. Bubble Tea doesn't wait for its commands
 // on exit, so draftStore rejects any write that arrives after saveLast.
-type placeStore struct {
+type draftStore struct {
 	profile *profile.Profile
 	mu      sync.Mutex
 	closed  bool
 }
 
-func (f *placeStore) save(list []profile.SavedPlace) error {
+func (f *draftStore) save(list []profile.SavedPlace) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {
@@ -179,7 +179,7 @@ func (f *placeStore) save(list []profile.SavedPlace) error {
 	return f.profile.SavePlaces(list)
 }
 
-func (f *placeStore) saveLast(list []profile.SavedPlace) error {
+func (f *draftStore) saveLast(list []profile.SavedPlace) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.closed = true

@@ -24,7 +24,7 @@ func (w *team) restart(first string) *team {
 	w.m = newModel(w, "ada", first, noon)
 	w.requests = nil
 	w.answers = nil
-	w.m.resume(w.saved)
+	w.m.restoreSavedState(w.saved)
 	return w.start(120, 36)
 }
 

@@ -57,7 +57,7 @@ func (m *model) isCollapsed(c *conversation) bool {
 
 // toggleOpenSection collapses or expands the section of the open conversation.
 func (m *model) toggleOpenSection() {
-	m.recount()
+	m.recountUnread()
 	m.toggleSection(m.list.facts.Choices.Sections()[m.main.in.section])
 }
 
@@ -66,9 +66,9 @@ func (m *model) toggleSection(s chat.Section) {
 	if s.Collapsed {
 		change.Op = chat.ExpandSection
 	}
-	m.do(func() error { return m.backend.changeSidebar(change) }, func(err error) {
+	m.runAsync(func() error { return m.backend.changeSidebar(change) }, func(err error) {
 		if err != nil {
-			m.fail(err)
+			m.showError(err)
 		}
 	})
 }

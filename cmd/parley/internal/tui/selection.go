@@ -48,7 +48,7 @@ func (m *model) edit(e event.Event) {
 	d.cancel()
 	d.target = &e
 	d.editing = true
-	d.stashed = d.Text()
+	d.textBeforeEdit = d.Text()
 	m.active.selected = 0
 	text, _ := event.CutFiles(e.Body, e.Files)
 	d.Set(text)
@@ -59,17 +59,17 @@ func (m *model) confirmDelete(e event.Event) {
 	c := &pendingChange{description: "delete", in: m.main.in, seq: e.Seq}
 	m.confirm("Delete this message? This cannot be undone.", func() {
 		m.active.selected = 0
-		m.doPending(c, func() error { return m.backend.revise(in, e.Seq, "") }, m.fail)
+		m.runPendingChange(c, func() error { return m.backend.revise(in, e.Seq, "") }, m.showError)
 	})
 }
 
 // copyText copies a message's text. It sanitises the text, because it may be pasted into a terminal.
 func (m *model) copyText(e event.Event) {
 	text, _ := event.CutFiles(e.Body, e.Files)
-	m.copy(strings.ReplaceAll(safe.Text(cmp.Or(text, e.Body)), safe.Continuation, "\n"))
+	m.copyToClipboard(strings.ReplaceAll(safe.Text(cmp.Or(text, e.Body)), safe.Continuation, "\n"))
 }
 
-func (m *model) saveFiles(e event.Event) { m.command(fmt.Sprint(`\download `, e.Seq)) }
+func (m *model) saveFiles(e event.Event) { m.runCommand(fmt.Sprint(`\download `, e.Seq)) }
 
 func (m *model) togglePin(e event.Event) {
 	verb := `\pin `
@@ -78,7 +78,7 @@ func (m *model) togglePin(e event.Event) {
 		verb = `\unpin `
 		question = "Unpin this message for everyone?"
 	}
-	m.confirm(question, func() { m.command(fmt.Sprint(verb, e.Seq)) })
+	m.confirm(question, func() { m.runCommand(fmt.Sprint(verb, e.Seq)) })
 }
 
 // askForReaction opens the emoji picker, listing the message's existing reactions first. Choosing one of the user's own
@@ -91,7 +91,7 @@ func (m *model) askForReaction(e event.Event) {
 		c := &pendingChange{description: "react with " + oneLine(emoji), in: m.main.in, seq: e.Seq}
 		it := item{left: oneLine(emoji) + "  " + oneLine(words), choose: func() {
 			m.active.selected = 0
-			m.doPending(c, func() error { return m.backend.react(in, e.Seq, emoji, mine) }, m.fail)
+			m.runPendingChange(c, func() error { return m.backend.react(in, e.Seq, emoji, mine) }, m.showError)
 		}}
 		if mine {
 			it.right = faint("remove")
@@ -120,9 +120,9 @@ func (m *model) askForReaction(e event.Event) {
 		return items
 	}
 	d := &dialog{title: "React", height: shortListRows, note: "No matching emoji.", filter: filter}
-	m.push(d)
+	m.pushDialog(d)
 	// Ignore errors, because the standard emoji are usable without the custom ones.
-	ask(m, m.backend.customEmoji, func(list []chat.CustomEmoji, _ error) {
+	queryAsync(m, m.backend.customEmoji, func(list []chat.CustomEmoji, _ error) {
 		custom = list
 		// Refresh only an empty list, so that the selection doesn't change just before Enter.
 		if len(d.items) == 0 {

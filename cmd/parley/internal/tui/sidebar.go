@@ -17,7 +17,7 @@ func (m *model) badge(c *conversation) string {
 	if m.hasDraft(c) && c != m.main.in {
 		parts = append(parts, faint("draft"))
 	}
-	s := c.sign
+	s := c.indicator
 	if s.Mentions > 0 && s.Muted {
 		parts = append(parts, faint(fmt.Sprint("@", s.Mentions)))
 	} else if s.Mentions > 0 {
@@ -56,8 +56,8 @@ func (m *model) sidebarEntries(height int) []item {
 		})
 	}
 	shareRows(sections, m.main.in, free-len(reserved))
-	m.people.visible = nil
-	m.people.indexDirectory(m.list.directory)
+	m.peopleCache.visible = nil
+	m.peopleCache.indexDirectory(m.list.directory)
 	m.list.headings = nil
 	for _, s := range sections {
 		m.list.headings = append(m.list.headings, heading{s.ID, len(entries)})
@@ -76,9 +76,9 @@ func (m *model) messageListEntries() []item {
 	if n := len(l.facts.Choices.Saved); n > 0 {
 		entries = append(entries, item{"Saved", faint(strconv.Itoa(n)), m.showSaved})
 	}
-	entries = append(entries, m.laterEntry()...)
+	entries = append(entries, m.scheduledSidebarEntry()...)
 	if l.facts.Choices.OnlyUnread {
-		entries = append(entries, item{faint("/only-unread"), faint("on"), func() { m.command("/only-unread off") }})
+		entries = append(entries, item{faint("/only-unread"), faint("on"), func() { m.runCommand("/only-unread off") }})
 	}
 	return entries
 }
@@ -105,13 +105,13 @@ func (m *model) reserveRows(shown []*conversation, most int) (reserved []*conver
 		}
 	}
 	isUrgent := func(c *conversation) bool { return m.urgency(c) == urgencyPersonal }
-	if m.list.scrolledIn == m.main.in {
+	if m.list.openWhenScrolled == m.main.in {
 		reserve(m.list.withUnread, most*2/3, isUrgent)
 		return reserved
 	}
 	reserve(m.list.withUnread, most, isUrgent)
-	reserve(shown, len(reserved)+(most-len(reserved))/3, func(c *conversation) bool { return c.sign.Starred })
-	reserve(m.list.withUnread, most, func(c *conversation) bool { return c.sign.Waits() })
+	reserve(shown, len(reserved)+(most-len(reserved))/3, func(c *conversation) bool { return c.indicator.Starred })
+	reserve(m.list.withUnread, most, func(c *conversation) bool { return c.indicator.Waits() })
 	reserve(shown, most, m.hasDraft)
 	return reserved
 }
@@ -145,7 +145,7 @@ func shareRows(sections []section, open *conversation, free int) {
 // it.
 func (m *model) addSection(entries []item, s section, reserved []*conversation) []item {
 	top := m.list.scrollOffsets[s.ID]
-	if i := slices.Index(s.scrollable, m.main.in); i >= 0 && m.list.scrolledIn != m.main.in &&
+	if i := slices.Index(s.scrollable, m.main.in); i >= 0 && m.list.openWhenScrolled != m.main.in &&
 		(i < top || i >= top+s.height) {
 		top = i - s.height/2
 	}
@@ -185,9 +185,9 @@ func (m *model) entryOf(c *conversation) item {
 	}
 	switch {
 	case c == m.main.in:
-	case c.sign.Muted:
+	case c.indicator.Muted:
 		it.left = faint(it.left)
-	case c.sign.Waits():
+	case c.indicator.Waits():
 		it.left = bold(it.left)
 	}
 	it.left += sign
@@ -203,7 +203,7 @@ func (m *model) scrollList(y, rows int) {
 			break
 		}
 	}
-	l.scrolledIn = m.main.in
+	l.openWhenScrolled = m.main.in
 }
 
 func (l *conversationList) scrollTo(id chat.SectionID, top int) {

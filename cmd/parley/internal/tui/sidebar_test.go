@@ -88,7 +88,7 @@ func TestListFollowsChoices(t *testing.T) {
 	w.press("^k bob enter")
 	w.lists("bob")
 	w.tell(linemode.Printed{Lines: []string{"closed"},
-		Ends: &linemode.Command{Place: w.m.active.forShell(), Line: "/close"}})
+		Ends: &linemode.Command{Place: w.m.active.toLineModePlace(), Line: "/close"}})
 	w.sees("Message #general", 1)
 }
 
@@ -171,7 +171,7 @@ func BenchmarkKeyWithManyConversations(b *testing.B) {
 		list = append(list,
 			chat.Summary{ID: chat.ConversationID(100 + i), Name: name, Member: true, Unread: 1, Last: 1})
 	}
-	w.m.merge(list...)
+	w.m.mergeSummaries(list...)
 	for b.Loop() {
 		w.m.Update(keyOf("left"))
 		w.m.View()

@@ -293,7 +293,7 @@ func (w *team) summary(name string) (chat.Summary, error) {
 	return s, nil
 }
 
-func (w *team) overview(due staleParts) (o overview, _ error) {
+func (w *team) overview(due staleParts) (o listUpdate, _ error) {
 	if w.down {
 		return o, context.DeadlineExceeded
 	}
@@ -353,7 +353,7 @@ func (w *team) markShown(b attention.Batch) ([]attention.Stop, error) {
 	return nil, nil
 }
 
-func (w *team) facts(_ []attention.MentionCheck, gaps []attention.Gap) (f facts, _ error) {
+func (w *team) facts(_ []attention.MentionCheck, gaps []attention.Gap) (f unreadDetails, _ error) {
 	f.mentions.List, _ = w.list(replica.Mentions)
 	slices.Reverse(f.mentions.List)
 	for _, g := range gaps {

@@ -33,7 +33,7 @@ type unreadState struct {
 // maxGapsPerFetch bounds the load on the servers when the UI starts with many unread conversations.
 const maxGapsPerFetch = 8
 
-func (m *model) recount() {
+func (m *model) recountUnread() {
 	l := &m.list
 	if !l.changed {
 		return
@@ -41,14 +41,14 @@ func (m *model) recount() {
 	l.unreadState = unreadState{lastChecked: l.lastChecked, factRequests: l.factRequests}
 	sections := make([][]*conversation, len(l.facts.Choices.Sections()))
 	for _, c := range l.all {
-		c.sign = l.facts.SignOf(&c.Summary, l.rules.Level(c.ID), m.marks.Replies())
-		c.accepted = c.accepted && c.Added
-		c.sign.Added = c.sign.Added && !c.accepted
-		l.mentions += c.sign.Mentions
-		l.threads += c.sign.Threads
+		c.indicator = l.facts.SignOf(&c.Summary, l.rules.Level(c.ID), m.marks.Replies())
+		c.addedBadgeCleared = c.addedBadgeCleared && c.Added
+		c.indicator.Added = c.indicator.Added && !c.addedBadgeCleared
+		l.mentions += c.indicator.Mentions
+		l.threads += c.indicator.Threads
 		c.section = l.facts.Choices.SectionOf(&c.Summary)
 		sections[c.section] = append(sections[c.section], c)
-		if c.sign.Waits() || len(c.sign.Leads) > 0 {
+		if c.indicator.Waits() || len(c.indicator.Leads) > 0 {
 			l.withUnread = append(l.withUnread, c)
 		}
 		if check, needed := l.facts.MentionCheckFor(&c.Summary); needed {
@@ -83,16 +83,16 @@ const (
 
 func (m *model) urgency(c *conversation) int {
 	switch {
-	case !c.sign.Waits():
+	case !c.indicator.Waits():
 		return urgencyNone
-	case c.sign.Personal:
+	case c.indicator.Personal:
 		return urgencyPersonal
 	}
 	return urgencyUnread
 }
 
 // unreadDetails holds the mentions and history pages that were fetched to make the unread counts exact.
-type facts struct {
+type unreadDetails struct {
 	mentions attention.Mentions
 	pages    [][]event.Event // one page of history per requested range
 }
@@ -113,7 +113,7 @@ func (m *model) refreshFacts() {
 		return
 	}
 	l.lastChecked = l.checks
-	ask(m, func() (facts, error) { return m.backend.facts(checks, gaps) }, func(f facts, err error) {
+	queryAsync(m, func() (unreadDetails, error) { return m.backend.facts(checks, gaps) }, func(f unreadDetails, err error) {
 		l.factRequests.running = false
 		l.changed = true
 		if err != nil {
@@ -161,11 +161,11 @@ func (m *model) nextUnreadTarget() (best unreadTarget, found bool) {
 		}
 	}
 	for _, c := range m.list.withUnread {
-		if c.sign.Here && c != m.main.in {
+		if c.indicator.Here && c != m.main.in {
 			offer(unreadTarget{in: c, rank: m.rankOf(c)})
 		}
-		for _, lead := range c.sign.Leads {
-			if !m.isAt(c, lead) {
+		for _, lead := range c.indicator.Leads {
+			if !m.isThreadOpenAt(c, lead) {
 				offer(unreadTarget{c, lead, rankOfLead(c, lead)})
 			}
 		}
@@ -174,7 +174,7 @@ func (m *model) nextUnreadTarget() (best unreadTarget, found bool) {
 }
 
 func (m *model) rankOf(c *conversation) int {
-	if i := slices.IndexFunc(m.recent, func(p *pane) bool { return p.in == c && p.halfRead }); i >= 0 {
+	if i := slices.IndexFunc(m.recentPanes, func(p *pane) bool { return p.in == c && p.leftPartlyRead }); i >= 0 {
 		return i - maxRecentPanes
 	}
 	return m.urgency(c)
@@ -182,11 +182,11 @@ func (m *model) rankOf(c *conversation) int {
 
 func rankOfLead(c *conversation, lead attention.Lead) int {
 	switch {
-	case lead.Mentioned && c.sign.Muted:
+	case lead.Mentioned && c.indicator.Muted:
 		return urgencyUnread
 	case lead.Mentioned:
 		return mentionRank
-	case !chat.IsRoom(c.Name) && !c.sign.Muted:
+	case !chat.IsRoom(c.Name) && !c.indicator.Muted:
 		return urgencyPersonal
 	}
 	return threadRank
@@ -194,13 +194,13 @@ func rankOfLead(c *conversation, lead attention.Lead) int {
 
 // isThreadOpenAt reports whether the given unread thread is already open, at the message that the "next unread" key
 // would jump to.
-func (m *model) isAt(c *conversation, lead attention.Lead) bool {
+func (m *model) isThreadOpenAt(c *conversation, lead attention.Lead) bool {
 	t := m.thread
-	return t != nil && t.place == place{c, lead.Root} && (lead.Seq == 0 || t.newAfter == lead.Seq-1)
+	return t != nil && t.place == place{c, lead.Root} && (lead.Seq == 0 || t.newDividerAfter == lead.Seq-1)
 }
 
 func (m *model) openNextUnread() {
-	m.recount()
+	m.recountUnread()
 	s, found := m.nextUnreadTarget()
 	if !found {
 		m.flash("No other unread messages.")
@@ -219,7 +219,7 @@ func (m *model) openNextUnread() {
 
 // threadIndicator returns a notice of unread replies in the open conversation, whose root may be far off screen, or "".
 func (m *model) threadIndicator(p *pane) string {
-	i := slices.IndexFunc(p.in.sign.Leads, func(lead attention.Lead) bool { return !m.isAt(p.in, lead) })
+	i := slices.IndexFunc(p.in.indicator.Leads, func(lead attention.Lead) bool { return !m.isThreadOpenAt(p.in, lead) })
 	if p.root != 0 || i < 0 || m.dialog() != nil {
 		return ""
 	}
@@ -228,9 +228,9 @@ func (m *model) threadIndicator(p *pane) string {
 		key = faint(" " + m.keys.keyName("next-unread") + " ")
 	}
 	switch {
-	case p.in.sign.Leads[i].Mentioned:
+	case p.in.indicator.Leads[i].Mentioned:
 		return urgent("mention in a thread") + key
-	case !chat.IsRoom(p.in.Name) && !p.in.sign.Muted:
+	case !chat.IsRoom(p.in.Name) && !p.in.indicator.Muted:
 		return accent("new replies") + key
 	}
 	return ""

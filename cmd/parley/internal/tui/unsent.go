@@ -24,11 +24,11 @@ type pendingChange struct {
 }
 
 // runPendingChange runs a request on another goroutine, and shows it to the user as pending until it finishes.
-func (m *model) doPending(c *pendingChange, request func() error, then func(error)) {
+func (m *model) runPendingChange(c *pendingChange, request func() error, then func(error)) {
 	c.restoreEpoch = m.restoreEpoch
-	m.changes = append(m.changes, c)
-	m.do(request, func(err error) {
-		m.changes = slices.DeleteFunc(m.changes, func(other *pendingChange) bool { return other == c })
+	m.pendingChanges = append(m.pendingChanges, c)
+	m.runAsync(request, func(err error) {
+		m.pendingChanges = slices.DeleteFunc(m.pendingChanges, func(other *pendingChange) bool { return other == c })
 		then(err)
 	})
 }
@@ -40,26 +40,26 @@ func (m *model) waitingCommands() []string {
 }
 
 // countPending counts the messages, changes and commands that are waiting for the cluster.
-func (m *model) pending() int {
-	return count(m.outgoing, (*outgoingMessage).isPending) + len(m.changes) + len(m.waitingCommands())
+func (m *model) countPending() int {
+	return count(m.outgoing, (*outgoingMessage).isPending) + len(m.pendingChanges) + len(m.waitingCommands())
 }
 
 // mayLoseChanges reports whether a pending operation may not be in the outbox yet. For example, an edit first has to
 // fetch its message.
 func (m *model) mayLoseChanges() bool {
-	return slices.ContainsFunc(m.changes, func(c *pendingChange) bool { return c.in != nil }) || m.state.Unsaved
+	return slices.ContainsFunc(m.pendingChanges, func(c *pendingChange) bool { return c.in != nil }) || m.state.Unsaved
 }
 
 // annotationsBelow returns the lines to show below a message: its pending changes, a draft in its closed thread, and
 // its reminders.
-func (m *model) unsentAbout(p *pane, seq uint64) (lines []string) {
-	for _, c := range m.changes {
+func (m *model) annotationsBelow(p *pane, seq uint64) (lines []string) {
+	for _, c := range m.pendingChanges {
 		if c.in == p.in && c.seq == seq && c.restoreEpoch == m.restoreEpoch {
 			lines = append(lines, "pending: "+c.description)
 		}
 	}
 	isThreadOpen := m.thread != nil && m.thread.root == seq
-	if p.root == 0 && !isThreadOpen && m.drafts[place{p.in, seq}].unsent() != "" {
+	if p.root == 0 && !isThreadOpen && m.drafts[place{p.in, seq}].unsentText() != "" {
 		lines = append(lines, "you have a draft in this thread")
 	}
 	return append(lines, m.remindersAbout(event.MessageID{Conversation: p.in.ID, Seq: seq})...)
@@ -74,10 +74,10 @@ func (m *model) showUnsent() {
 	cannotWithdraw := func() { m.flash("Only messages can be withdrawn.") }
 	for _, o := range m.outgoing {
 		if o.isPending() {
-			add(bold(m.label(o.To)), oneLine(o.Body), o.state(), func() { m.askToWithdraw(o) })
+			add(bold(m.conversationLabel(o.To)), oneLine(o.Body), o.state(), func() { m.askToWithdraw(o) })
 		}
 	}
-	for _, c := range m.changes {
+	for _, c := range m.pendingChanges {
 		where := ""
 		if c.in != nil {
 			where = bold(c.in.label) + fmt.Sprintf(" message %d:", c.seq)
@@ -94,14 +94,14 @@ func (m *model) showUnsent() {
 		}
 		add(bold(at.in.label), oneLine(m.drafts[at].Text()), state, func() { m.openPlace(at) })
 	}
-	m.push(&dialog{kind: listDialog, title: "Not sent yet", items: items, height: min(len(items), longListRows),
+	m.pushDialog(&dialog{kind: listDialog, title: "Not sent yet", items: items, height: min(len(items), longListRows),
 		note: "No pending messages or drafts."})
 }
 
 // draftPlaces returns the conversations and threads that have a non-empty draft.
 func (m *model) draftPlaces() (list []place) {
 	for at, d := range m.drafts {
-		if at.in.Name != "" && (d.Text() != "" || d.stashed != "") {
+		if at.in.Name != "" && (d.Text() != "" || d.textBeforeEdit != "") {
 			list = append(list, at)
 		}
 	}
@@ -158,7 +158,7 @@ func (m *model) withdraw(o *outgoingMessage) {
 		at.in = m.findNamed(o.To)
 	}
 	if at.in == nil {
-		at.in = m.merge(chat.Summary{Name: format.WholeGroup(o.To, m.paint.Me), Member: true})
+		at.in = m.mergeSummaries(chat.Summary{Name: format.WholeGroup(o.To, m.paint.Me), Member: true})
 	}
 	if o.Placement != chat.InConversation {
 		at.root = o.ReplyTo
@@ -167,14 +167,14 @@ func (m *model) withdraw(o *outgoingMessage) {
 	if at != m.active.place {
 		m.openPlace(at)
 	}
-	m.returnToField(at, o.Send)
+	m.restoreToDraft(at, o.Send)
 }
 
 // restoreToDraft appends a withdrawn or rejected message's text to the draft, escaped so that Enter sends both as text,
 // and restores its quote.
-func (m *model) returnToField(at place, c chat.Send) {
+func (m *model) restoreToDraft(at place, c chat.Send) {
 	d := m.draftAt(at)
-	begun, _ := m.parseDraft(d.unsent())
+	begun, _ := m.parseDraft(d.unsentText())
 	d.setUnsent(m.asDraft(strings.Trim(begun+"\n"+withoutFiles(c), "\n")))
 	switch {
 	case c.ReplyTo == 0 || c.Placement != chat.InConversation:
@@ -200,7 +200,7 @@ func (m *model) restoreQuote(at place, seq uint64) {
 }
 
 func (m *model) reportNotWithdrawn(o *outgoingMessage) {
-	m.print("Too late to withdraw: the message to " + m.label(o.To) +
+	m.print("Too late to withdraw: the message to " + m.conversationLabel(o.To) +
 		" was delivered. To delete it, select it and press " +
 		m.keys.keyName("take-back") + ".")
 }
@@ -212,11 +212,11 @@ func withoutFiles(c chat.Send) string {
 }
 
 // appendText adds text to the draft on a new line.
-func (d *draft) appendText(text string) { d.setUnsent(strings.Trim(d.unsent()+"\n"+text, "\n")) }
+func (d *draft) appendText(text string) { d.setUnsent(strings.Trim(d.unsentText()+"\n"+text, "\n")) }
 
 func (d *draft) setUnsent(whole string) {
 	if d.editing {
-		d.stashed = whole
+		d.textBeforeEdit = whole
 	} else {
 		d.Set(whole)
 	}
@@ -224,12 +224,12 @@ func (d *draft) setUnsent(whole string) {
 
 // unsentText returns the draft's text for a new message, which is set aside while an earlier message is being edited.
 // The draft may be nil.
-func (d *draft) unsent() string {
+func (d *draft) unsentText() string {
 	switch {
 	case d == nil:
 		return ""
 	case d.editing:
-		return d.stashed
+		return d.textBeforeEdit
 	}
 	return d.Text()
 }

@@ -83,7 +83,7 @@ func TestTextOfTheEditorIsKept(t *testing.T) {
 	old := profile.SavedPlace{Name: "bob", Recipient: otherUID, Draft: "older"}
 	left := profile.Edited{Place: profile.SavedPlace{Name: "bob", Recipient: otherUID}, Text: "newer\n"}
 	w.m = newModel(w, "ada", "bob", noon)
-	w.m.resume(w.m.withEdited([]profile.SavedPlace{old}, []profile.Edited{left}, nil))
+	w.m.restoreSavedState(w.m.mergeEditorText([]profile.SavedPlace{old}, []profile.Edited{left}, nil))
 	w.start(120, 36).sees("saved as a draft in bob", 1)
 	if last := w.saved[len(w.saved)-1]; last.Draft != "newer" || len(w.m.saving.edited) > 0 {
 		t.Errorf("saved %+v, and still holds %+v", last, w.m.saving.edited)

@@ -36,11 +36,11 @@ const (
 	minBoxHeight      = 3 // one row plus its border
 )
 
-func (m *model) tooSmall() bool { return m.width < minWidth || m.height < minHeight }
+func (m *model) isTooSmall() bool { return m.width < minWidth || m.height < minHeight }
 
-func (m *model) arrange() {
+func (m *model) computeLayout() {
 	m.layout = layout{}
-	if m.tooSmall() {
+	if m.isTooSmall() {
 		return
 	}
 	l := &m.layout
@@ -89,7 +89,7 @@ func (m *model) drawDraft(p *pane, height int) renderedBox {
 	title := ""
 	if d.editing {
 		title = bold("Edit your message")
-	} else if files, _ := m.droppedIn(d); files.paths != nil {
+	} else if files, _ := m.pastedFilesIn(d); files.paths != nil {
 		title = bold(m.keys.keyName("send")+" offers to send the file: ") + files.label()
 	} else if d.target != nil {
 		title = bold("Reply to ") + m.quote(d.target.AsQuote())
@@ -123,7 +123,7 @@ func (at place) placeholder() string {
 func (m *model) View() tea.View {
 	v := tea.View{AltScreen: true, ReportFocus: true, MouseMode: tea.MouseModeCellMotion, WindowTitle: m.windowTitle()}
 	v.KeyboardEnhancements.ReportAlternateKeys = true
-	if m.tooSmall() {
+	if m.isTooSmall() {
 		v.Content = m.ruler.cut(fmt.Sprintf("Needs at least %d×%d", minWidth, minHeight), m.width)
 		return v
 	}
@@ -188,7 +188,7 @@ func (m *model) drawPane(p *pane, field renderedBox) []string {
 		}
 		lines = append(lines, margin+r.text)
 	}
-	lines = append(padded(lines, 1+p.height), m.belowMessages(p))
+	lines = append(padded(lines, 1+p.height), m.paneFooter(p))
 	for i := range lines {
 		lines[i] = m.ruler.fit(lines[i], p.width)
 	}
@@ -209,13 +209,13 @@ func (m *model) title(p *pane) string {
 	if c.Guests > 0 {
 		facts = append(facts, format.Count(c.Guests, "guest"))
 	}
-	if c.sign.Starred {
+	if c.indicator.Starred {
 		facts = append(facts, "starred")
 	}
 	if m.isClosed(c) {
 		facts = append(facts, "closed")
 	}
-	if m.muted(c) {
+	if m.isMuted(c) {
 		facts = append(facts, "muted")
 	}
 	if c.Topic != "" {
@@ -226,7 +226,7 @@ func (m *model) title(p *pane) string {
 
 // paneFooter returns the line below a pane's messages: the completions, or else the typing indicator and the scroll
 // status.
-func (m *model) belowMessages(p *pane) string {
+func (m *model) paneFooter(p *pane) string {
 	if words := m.completion.view(m.userGroups); words != "" && p == m.active && m.dialog() == nil {
 		return " " + words
 	}
@@ -246,7 +246,7 @@ func (m *model) belowMessages(p *pane) string {
 	case p.hasUnreadAbove() && m.dialog() == nil:
 		right = accent("↑ unread") + faint(" "+m.keys.keyName("end")+" skips ")
 	default:
-		right = cmp.Or(m.threadIndicator(p), m.scheduledBelow(p))
+		right = cmp.Or(m.threadIndicator(p), m.scheduledIndicator(p))
 	}
 	return m.ruler.justify(" "+m.paint.Typists(names), right, p.width)
 }
@@ -260,7 +260,7 @@ func (m *model) statusLine() string {
 		connection = faint("○ connecting to " + oneLine(m.state.Server))
 	}
 	var parts []string
-	if n := m.pending(); n > 0 {
+	if n := m.countPending(); n > 0 {
 		parts = append(parts, fmt.Sprintf("%d pending", n))
 	}
 	switch unread := m.unreadElsewhere(); {
@@ -306,7 +306,7 @@ func (m *model) unreadElsewhere() string {
 
 // windowTitle returns the window title, which counts the conversations with unread messages that notify the user.
 func (m *model) windowTitle() string {
-	if n := count(m.list.withUnread, func(c *conversation) bool { return c.sign.Personal }); n > 0 {
+	if n := count(m.list.withUnread, func(c *conversation) bool { return c.indicator.Personal }); n > 0 {
 		return fmt.Sprintf("(%d) Parley", n)
 	}
 	return "Parley"
