@@ -75,7 +75,9 @@ func listUsersCommand(a *app.App) *cobra.Command {
 	}
 }
 
-func typedUsers(d *linemode.Dialogue, _ linemode.Call) []linemode.Action { return d.Run(listUsers) }
+func handleUsersLine(d *linemode.Dialogue, _ linemode.Call) []linemode.Action {
+	return d.Run(listUsers)
+}
 
 func listUsers(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 	return listAccounts(ctx, s, func(chat.Account) bool { return true })
@@ -142,11 +144,11 @@ func setCommand(a *app.App) *cobra.Command {
 		Aliases: []string{"set"}, // matches parleyd set
 		Long: `Show all cluster settings, or only the setting NAME. Pass a VALUE to change the
 setting. Only administrators can use this command.`,
-		RunE: func(cmd *cobra.Command, list []string) error { return runSingle(cmd.Context(), a, settings(list)) },
+		RunE: func(cmd *cobra.Command, list []string) error { return runSingle(cmd.Context(), a, settingsJob(list)) },
 	}
 }
 
-func typedSet(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleSetLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words := strings.Fields(c.Rest)
 	if len(words) > 1 {
 		words = []string{words[0], strings.Join(words[1:], " ")}
@@ -154,12 +156,12 @@ func typedSet(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 			words[1] = ""
 		}
 	}
-	return d.Run(settings(words))
+	return d.Run(settingsJob(words))
 }
 
 // settingsJob returns a job that lists all cluster settings (no words), shows one (a name) or changes one (a name and a
 // value).
-func settings(words []string) cluster.Job {
+func settingsJob(words []string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		reply, err := s.Query(ctx, replica.ListSettings{}, problem.Details{})
 		list, err := requireList(reply.Settings, err)

@@ -103,7 +103,7 @@ func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 		}
 		text := "too many arguments"
 		switch {
-		case strings.Contains(cmd.Use, " ") && tooFew(check, cmd, len(list)):
+		case strings.Contains(cmd.Use, " ") && hasTooFewArgs(check, cmd, len(list)):
 			return wrongArguments(cmd, "something is missing").AtTerminal(withUsage(cmd, missingArgument(cmd, len(list))))
 		case len(list) == 1:
 			text = fmt.Sprintf("%q is one argument too many", list[0])
@@ -144,7 +144,7 @@ func wrongArguments(cmd *cobra.Command, text string) *problem.Error {
 }
 
 // hasTooFewArgs reports whether a command that rejects n arguments would accept up to three more.
-func tooFew(check cobra.PositionalArgs, cmd *cobra.Command, n int) bool {
+func hasTooFewArgs(check cobra.PositionalArgs, cmd *cobra.Command, n int) bool {
 	return slices.ContainsFunc([]int{1, 2, 3}, func(more int) bool { return check(cmd, make([]string, n+more)) == nil })
 }
 

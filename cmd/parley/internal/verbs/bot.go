@@ -20,7 +20,7 @@ var botVerbs = []verb{
 	{use: "bot", short: "Manage bot accounts and tokens (admin)", group: groupAdministration, command: parentCommand,
 		line: `\bot WHAT [NAME]`, help: "manage bots: create, list, set, token or revoke",
 		section: linemode.ForAdministrators,
-		words:   []string{"create", "list", "set", "token", "revoke"}, typed: typedBot},
+		words:   []string{"create", "list", "set", "token", "revoke"}, typed: handleBotLine},
 	{use: "bot create NAME", short: "Create a bot and print its token", command: botCommand(createBot,
 		`Create a bot account and print its token, which the bot uses instead of a
 password. The token is a secret and is shown only once. A new bot is not in any
@@ -110,9 +110,9 @@ func setBot(bot, setting, value string) (cluster.Job, error) {
 	}), err
 }
 
-func typedBot(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleBotLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	jobs := map[string]func(string) cluster.Job{"token": replaceToken, "revoke": revokeToken}
-	switch words, hold := cutHold(c.Rest); {
+	switch words, hold := cutHoldFlag(c.Rest); {
 	case len(words) == 2 && jobs[words[0]] != nil:
 		return d.Run(hold.wrap(words[1], withUserName(words[1], jobs[words[0]])))
 	case hold.on:

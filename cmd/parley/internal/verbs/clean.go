@@ -48,7 +48,7 @@ parley user offboard instead.`,
 				return &problem.Error{Exit: exit.Usage, Text: "cleaning up rooms can be undone only room by room",
 					Hint: "add --yes to confirm"}
 			}
-			return runSingle(cmd.Context(), a, cleanUp(chat.CleanRooms{Name: name, Deleted: deleted,
+			return runSingle(cmd.Context(), a, repeatUntilUnchanged(chat.CleanRooms{Name: name, Deleted: deleted,
 				Spam: spam}, name, overview.SparedNote, func(did cleanedJSON) string {
 				return fmt.Sprintf("Archived %s, and ended %s.",
 					format.Count(did.Rooms, "room"), format.Count(did.Memberships, "membership"))
@@ -79,7 +79,7 @@ access to its history. Use parley block NAME to prevent further invitations.`,
 				return err
 			}
 			return runSingle(cmd.Context(), a,
-				cleanUp(chat.LeaveRooms{InvitedBy: name}, name, stayedNote, func(did cleanedJSON) string {
+				repeatUntilUnchanged(chat.LeaveRooms{InvitedBy: name}, name, stayedNote, func(did cleanedJSON) string {
 					return fmt.Sprintf("You have left %s.", format.Count(did.Memberships, "room"))
 				}))
 		},
@@ -108,7 +108,7 @@ func nameOrFlag(cmd *cobra.Command, list []string, set bool, flag string) (strin
 
 // repeatUntilUnchanged returns a job that resubmits a room clean-up command until it changes nothing, and reports the
 // totals.
-func cleanUp(cmd chat.Command, name string, spared func(uint64) string, words func(cleanedJSON) string) cluster.Job {
+func repeatUntilUnchanged(cmd chat.Command, name string, spared func(uint64) string, words func(cleanedJSON) string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		did := cleanedJSON{V: 1, T: "cleaned"}
 		for {

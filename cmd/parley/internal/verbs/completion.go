@@ -34,20 +34,20 @@ func (a completer) completeArguments(kinds []argument, words []string) cobra.Com
 		case kind == argHistories:
 			return []string{"jsonl"}, cobra.ShellCompDirectiveFilterFileExt
 		case kind == argConversations, kind == argPeople:
-			return a.people(cmd, list, begun)
+			return a.completePeople(cmd, list, begun)
 		case len(list) >= len(kinds):
 		case kind == argPerson, kind == argConversation:
-			return a.people(cmd, list, begun)
+			return a.completePeople(cmd, list, begun)
 		case kind == argUserGroup:
-			return a.userGroups(cmd, begun), cobra.ShellCompDirectiveNoFileComp
+			return a.completeUserGroups(cmd, begun), cobra.ShellCompDirectiveNoFileComp
 		case kind == argRoom:
-			return a.rooms(cmd, list, begun)
+			return a.completeRooms(cmd, list, begun)
 		case kind == argScheduled:
 			return a.scheduledIDs(cmd)
 		case kind == argNumber:
 			return []string{"last"}, cobra.ShellCompDirectiveNoFileComp
 		case kind == argEmoji, kind == argCustomEmoji:
-			return a.emoji(cmd, begun, kind == argEmoji), cobra.ShellCompDirectiveNoFileComp
+			return a.completeEmoji(cmd, begun, kind == argEmoji), cobra.ShellCompDirectiveNoFileComp
 		case kind == argWord:
 			return words, cobra.ShellCompDirectiveNoFileComp
 		case kind == argRole:
@@ -58,7 +58,7 @@ func (a completer) completeArguments(kinds []argument, words []string) cobra.Com
 }
 
 // completeEmoji completes an emoji name, adding both colons if the user typed the first.
-func (a completer) emoji(cmd *cobra.Command, begun string, withStandard bool) (names []string) {
+func (a completer) completeEmoji(cmd *cobra.Command, begun string, withStandard bool) (names []string) {
 	prefix, colons := strings.CutPrefix(begun, ":")
 	if a.Configure(cmd.Flags()) == nil {
 		a.withSession(cmd.Context(), func(ctx context.Context, s *cluster.Session) {
@@ -75,7 +75,7 @@ func (a completer) emoji(cmd *cobra.Command, begun string, withStandard bool) (n
 }
 
 // completePeople completes an account name, the last name in a group DM address, or a room name after a #.
-func (a completer) people(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
+func (a completer) completePeople(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
 	if a.Configure(cmd.Flags()) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
@@ -124,7 +124,7 @@ func completeNames(ctx context.Context, s *cluster.Session, begun string) (names
 
 // completeUserGroups completes a user group name, with or without the @. Shells that support descriptions also show its
 // members.
-func (a completer) userGroups(cmd *cobra.Command, begun string) (names []string) {
+func (a completer) completeUserGroups(cmd *cobra.Command, begun string) (names []string) {
 	if a.Configure(cmd.Flags()) != nil {
 		return nil
 	}
@@ -140,8 +140,8 @@ func (a completer) userGroups(cmd *cobra.Command, begun string) (names []string)
 }
 
 // completeRooms completes a room name, with or without the #.
-func (a completer) rooms(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
-	names, directive := a.people(cmd, nil, format.Room(begun))
+func (a completer) completeRooms(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
+	names, directive := a.completePeople(cmd, nil, format.Room(begun))
 	for i := range names {
 		names[i] = begun + names[i][len(format.Room(begun)):]
 	}
@@ -149,7 +149,7 @@ func (a completer) rooms(cmd *cobra.Command, _ []string, begun string) ([]string
 }
 
 // completeProfiles completes the name of a terminal profile for --profile.
-func (a completer) profiles(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+func (a completer) completeProfiles(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 	var names []string
 	if a.Configure(cmd.Flags()) == nil {
 		names = a.Dirs.Profiles()
@@ -173,11 +173,11 @@ func (a completer) completeFlags(cmd *cobra.Command) {
 		complete := cobra.FixedCompletions(flagValues[f.Name], cobra.ShellCompDirectiveNoFileComp)
 		switch {
 		case f.Name == "profile":
-			complete = a.profiles
+			complete = a.completeProfiles
 		case f.Name == "room":
-			complete = a.rooms
+			complete = a.completeRooms
 		case f.Name == "in", f.Name == "about":
-			complete = a.people
+			complete = a.completePeople
 		case strings.Contains(f.Usage, "`FILE`"), strings.Contains(f.Usage, "`OUT`"):
 			complete = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault)
 		}

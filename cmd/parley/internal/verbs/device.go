@@ -81,7 +81,7 @@ account, this device stays signed in.`,
 	})
 }
 
-func typedDevices(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleDevicesLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	switch words := strings.Fields(c.Rest); len(words) {
 	case 0:
 		return d.Run(listDevices(""))
@@ -91,15 +91,15 @@ func typedDevices(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return d.Invalid(c.Line, `usage: \devices, or for administrators \devices NAME`)
 }
 
-func typedEndDevice(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	if words, hold := cutHold(c.Rest); len(words) == 1 {
+func handleEndDeviceLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	if words, hold := cutHoldFlag(c.Rest); len(words) == 1 {
 		return d.Run(hold.wrap("", endDevices("", words[0])))
 	}
 	return d.Invalid(c.Line, `usage: \end ID or \end others; \devices lists the IDs`)
 }
 
-func typedLogOutUser(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	if words, hold := cutHold(c.Rest); len(words) == 1 || len(words) == 2 {
+func handleKickLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	if words, hold := cutHoldFlag(c.Rest); len(words) == 1 || len(words) == 2 {
 		return d.Run(hold.wrap(words[0], logOutUser(words)))
 	}
 	return d.Invalid(c.Line, `usage: \kick NAME, or \kick NAME ID for one device; \devices NAME lists the IDs`)

@@ -73,7 +73,7 @@ is complete.`,
 }
 
 // handleDownloadLine handles \download [#ROOM|@NAME] [N [NAME…]] in line mode.
-func typedDownload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleDownloadLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words, _, whole := linemode.CutPaths(c.Rest)
 	name, words := cutConversation(words)
 	m := messageRef{name: cmp.Or(name, d.Conversation())}
@@ -234,7 +234,7 @@ func saveAttachment(ctx context.Context, s *cluster.Session, f event.File, dir, 
 }
 
 func fetchAttachment(ctx context.Context, s *cluster.Session, f event.File, to io.Writer) error {
-	defer showStep(ctx, "downloading", f.Name, f.Size)()
+	defer showFileProgress(ctx, "downloading", f.Name, f.Size)()
 	_, err := s.Link.Download(ctx,
 		client.Download{File: f.Key(), To: to, Size: f.Size, Progress: progress.From(ctx).Set})
 	if errors.As(err, new(*fs.PathError)) && !errors.Is(err, syscall.EPIPE) {
@@ -266,7 +266,7 @@ parley download CONV NUMBER.`,
 // defaultFileLimit is the default number of messages whose attachments are listed.
 const defaultFileLimit = 50
 
-func typedFiles(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleFilesLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	name := cmp.Or(format.Bare(strings.TrimSpace(c.Rest)), d.Conversation())
 	if name == "" {
 		return d.Invalid(c.Line, noConversationHint)

@@ -73,7 +73,7 @@ backups until they are pruned.`,
 
 // handleMessageActionLine handles \edit, \unsend and \reply in line mode's current conversation. Without arguments,
 // each lists recent messages with their numbers.
-func typedAboutMessage(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleMessageActionLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	rest := strings.TrimLeft(c.Rest, " ")
 	how := `\` + c.Verb + " N TEXT; omit N or use . for the latest message"
 	if c.Verb == "unsend" {
@@ -89,7 +89,7 @@ func typedAboutMessage(d *linemode.Dialogue, c linemode.Call) []linemode.Action 
 	case d.Conversation() == "":
 		return d.Invalid(c.Line, noConversationHint)
 	case rest == "":
-		return d.Run(showNumbers(d, how))
+		return d.Run(listNumberedMessages(d, how))
 	case (c.Verb == "unsend") != (text == ""):
 		return d.Invalid(c.Line, how)
 	case text != "" && bad != nil:
@@ -112,7 +112,7 @@ var errLastMessagePending = &problem.Error{Exit: exit.NotApplied, Text: "your la
 
 // listNumberedMessages returns a job that lists the latest messages of the current conversation or thread with their
 // numbers, followed by the given usage text.
-func showNumbers(d *linemode.Dialogue, how string) cluster.Job {
+func listNumberedMessages(d *linemode.Dialogue, how string) cluster.Job {
 	q := replica.History{With: d.Conversation(), Root: d.Thread(), Latest: true}
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		list, err := s.Messages(ctx, q, 10)

@@ -41,7 +41,7 @@ var emojiVerbs = []verb{
 	{use: "emoji remove NAME", short: "Remove a custom emoji", arguments: []argument{argCustomEmoji},
 		command: removeEmojiCommand},
 	{line: `\emoji [WHAT …]`, help: "list custom emoji, add NAME FILE, or remove NAME", section: linemode.Anywhere,
-		arguments: []argument{argPaths, argEmoji}, words: []string{"add", "list", "remove"}, typed: typedEmoji},
+		arguments: []argument{argPaths, argEmoji}, words: []string{"add", "list", "remove"}, typed: handleEmojiLine},
 }
 
 type emojiJSON struct {
@@ -113,7 +113,7 @@ until someone adds another emoji with that name.`,
 	}
 }
 
-func typedEmoji(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleEmojiLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	what, rest := linemode.CutWord(strings.TrimSpace(c.Rest))
 	paths, text, whole := linemode.CutPaths(rest)
 	arePaths := whole && text == "" && !slices.Contains(paths, "-") && !slices.Contains(paths, "")

@@ -24,38 +24,38 @@ import (
 // erasureVerbs are the command table's entries for erasure, moderation (moderate.go) and retention (retention.go).
 var erasureVerbs = []verb{
 	{line: `\delete --erase`, help: "delete your account and erase your messages", section: linemode.ForAccount,
-		typed: typedDelete},
+		typed: handleDeleteAccountLine},
 	{use: "retention [ROOM] [DAYS|off|cluster]", short: "Show or set how long messages are kept", group: groupMessages,
 		arguments: []argument{argRoom, argWord}, words: []string{"off", "cluster"}, command: retentionCommand,
 		line: `\retention [#ROOM]`, help: "show the retention period; add DAYS or off to set it",
-		section: linemode.Anywhere, typed: typedRetention},
+		section: linemode.Anywhere, typed: handleRetentionLine},
 	{use: "report CONV NUMBER [REASON…]", short: "Report a message to the administrators", group: groupMessages,
 		arguments: oneMessage, command: reportCommand,
 		line: `\report N [REASON]`, help: "report a message to the administrators", section: linemode.InConversation,
-		typed: typedReport},
+		typed: handleReportLine},
 	{use: "remove CONV NUMBER", short: "Remove anyone's message from a room (owner or admin)", group: groupMessages,
 		arguments: oneMessage, command: removeCommand,
 		line: `\remove-message N`, help: "remove anyone's message (owners only)", section: linemode.InRoom,
-		typed: typedRemove},
+		typed: handleRemoveMessageLine},
 
 	{use: "reports", short: "List reported messages (admin)", group: groupAdministration, command: reportsCommand,
 		line: `\reports [HOW ID]`, help: "list reports, or remove or dismiss by ID",
 		section: linemode.ForAdministrators,
-		words:   []string{"remove", "dismiss"}, typed: typedReports},
+		words:   []string{"remove", "dismiss"}, typed: handleReportsLine},
 	{use: "reports remove ID", short: "Remove a reported message", command: resolveReportCommand(true)},
 	{use: "reports dismiss ID", short: "Dismiss all reports on a message and keep the message",
 		command: resolveReportCommand(false)},
 	{use: "room delete ROOM", short: "Delete a room and erase its messages and files (admin)",
 		arguments: []argument{argRoom}, command: deleteRoomCommand,
 		line: `\delete-room #ROOM`, help: "delete a room and erase its contents", section: linemode.ForAdministrators,
-		typed: typedDeleteRoom},
+		typed: handleDeleteRoomLine},
 	{use: "user erase NAME", short: "Delete a user and erase their messages, reactions and files",
 		arguments: []argument{argPerson}, command: eraseUserCommand,
 		line: `\erase NAME`, help: "delete a user and erase their messages", section: linemode.ForAdministrators,
-		typed: typedEraseUser},
+		typed: handleEraseLine},
 	{use: "actions", short: "Show the audit log (admin)", group: groupAdministration, command: actionsCommand,
 		line: `\actions [N]`, help: "show the latest audit log entries", section: linemode.ForAdministrators,
-		typed: typedActions},
+		typed: handleActionsLine},
 }
 
 // confirmed builds the plan for a destructive operation, prints its warning, and prompts for confirmation unless the
@@ -169,7 +169,7 @@ To delete an archived room, include its ID as shown by parley room list --all.`,
 	return cmd
 }
 
-func typedDeleteRoom(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleDeleteRoomLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words, given := cutConsent(c.Rest)
 	if len(words) != 1 {
 		return d.Invalid(c.Line, `usage: \delete-room #ROOM`)
@@ -235,7 +235,7 @@ With --deleted, the command shows the account ID and you confirm with NAME:ID.`,
 	return cmd
 }
 
-func typedEraseUser(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleEraseLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words, given := cutConsent(c.Rest)
 	words, deleted := cutFlag(words, "--deleted")
 	if len(words) != 1 {
@@ -296,7 +296,7 @@ func eraseUser(p chat.Preview) cluster.Job {
 
 // handleDeleteAccountLine handles \delete in line mode. A line that might be a mistyped --erase is never treated as a
 // plain deletion, after which only an administrator could erase the messages.
-func typedDelete(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleDeleteAccountLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if !strings.Contains(c.Rest, "--") && !strings.Contains(c.Rest, "erase") {
 		if d.FullScreen() && strings.TrimSpace(c.Rest) != "" {
 			return d.Invalid(c.Line, `use \unsend N to delete a message; \delete on its own deletes your account`)

@@ -115,7 +115,7 @@ func writeExport(
 	ctx context.Context, s *cluster.Session, out io.Writer, scratch string,
 ) (sum slackexport.Summary, _ error) {
 	r := newExportReader(ctx, s)
-	from, messages, err := r.source()
+	from, messages, err := r.buildSource()
 	if err != nil {
 		return sum, err
 	}

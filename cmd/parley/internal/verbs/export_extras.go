@@ -12,7 +12,7 @@ import (
 func (r *exportReader) readExtras(from *slackexport.Source) error {
 	from.Owner = r.me
 	for _, read := range []func(*slackexport.Source) (replica.Reply, bool, error){
-		r.moreUserGroups, r.moreEmoji, r.moreScheduled, r.sections, r.email,
+		r.readUserGroupPage, r.readEmojiPage, r.readScheduledPage, r.readSections, r.readEmail,
 	} {
 		for more := true; more; {
 			reply, hasMore, err := read(from)
@@ -25,7 +25,7 @@ func (r *exportReader) readExtras(from *slackexport.Source) error {
 	return nil
 }
 
-func (r *exportReader) moreUserGroups(from *slackexport.Source) (_ replica.Reply, more bool, _ error) {
+func (r *exportReader) readUserGroupPage(from *slackexport.Source) (_ replica.Reply, more bool, _ error) {
 	var q replica.ListUserGroups
 	if n := len(from.UserGroups); n > 0 {
 		q.After = from.UserGroups[n-1].Name
@@ -43,7 +43,7 @@ func (r *exportReader) moreUserGroups(from *slackexport.Source) (_ replica.Reply
 	return reply, reply.UserGroups.More, nil
 }
 
-func (r *exportReader) moreEmoji(from *slackexport.Source) (_ replica.Reply, more bool, _ error) {
+func (r *exportReader) readEmojiPage(from *slackexport.Source) (_ replica.Reply, more bool, _ error) {
 	var q replica.ListEmoji
 	if n := len(from.Emoji); n > 0 {
 		q.After = from.Emoji[n-1].Name
@@ -56,7 +56,7 @@ func (r *exportReader) moreEmoji(from *slackexport.Source) (_ replica.Reply, mor
 	return reply, reply.Emoji.More, nil
 }
 
-func (r *exportReader) moreScheduled(from *slackexport.Source) (_ replica.Reply, more bool, _ error) {
+func (r *exportReader) readScheduledPage(from *slackexport.Source) (_ replica.Reply, more bool, _ error) {
 	var q replica.ListScheduled
 	if n := len(from.Scheduled); n > 0 {
 		q.After = from.Scheduled[n-1].ID
@@ -69,7 +69,7 @@ func (r *exportReader) moreScheduled(from *slackexport.Source) (_ replica.Reply,
 	return reply, reply.Scheduled.More, nil
 }
 
-func (r *exportReader) sections(from *slackexport.Source) (_ replica.Reply, more bool, _ error) {
+func (r *exportReader) readSections(from *slackexport.Source) (_ replica.Reply, more bool, _ error) {
 	reply, err := r.s.Ask(r.ctx, replica.ListChoices{})
 	if reply.Choices != nil {
 		from.Sections = reply.Choices.Sections
@@ -77,7 +77,7 @@ func (r *exportReader) sections(from *slackexport.Source) (_ replica.Reply, more
 	return reply, false, err
 }
 
-func (r *exportReader) email(*slackexport.Source) (_ replica.Reply, more bool, _ error) {
+func (r *exportReader) readEmail(*slackexport.Source) (_ replica.Reply, more bool, _ error) {
 	reply, err := r.s.Ask(r.ctx, replica.ShowEmail{})
 	if me, known := r.accounts[r.me]; known && reply.Email != nil {
 		me.Email = reply.Email.Address

@@ -39,7 +39,7 @@ func newExportReader(ctx context.Context, s *cluster.Session) *exportReader {
 
 // buildSource collects the accounts and conversations that the export writer needs, and returns them with the total
 // number of messages. The caller adds the function that fetches attachments.
-func (r *exportReader) source() (from slackexport.Source, messages int64, _ error) {
+func (r *exportReader) buildSource() (from slackexport.Source, messages int64, _ error) {
 	me, err := r.s.Identity(r.ctx)
 	if err != nil {
 		return from, 0, err
@@ -55,7 +55,7 @@ func (r *exportReader) source() (from slackexport.Source, messages int64, _ erro
 	}
 	for _, id := range slices.Sorted(maps.Keys(r.summaries)) {
 		sum := r.summaries[id]
-		c, err := r.describe(sum)
+		c, err := r.describeConversation(sum)
 		if problem.HasCode(err, string(chat.NoSuchRoom)) { // deleted or left since it was listed
 			continue
 		} else if err != nil {
@@ -175,7 +175,7 @@ func (r *exportReader) listConversations() error {
 	return nil
 }
 
-func (r *exportReader) describe(sum chat.Summary) (slackexport.Conversation, error) {
+func (r *exportReader) describeConversation(sum chat.Summary) (slackexport.Conversation, error) {
 	c := slackexport.Conversation{ID: sum.ID, Name: sum.Name, Topic: sum.Topic, Archived: sum.Archived}
 	if sum.Partner != 0 {
 		c.Type = slackexport.Direct
@@ -225,7 +225,7 @@ func (r *exportReader) messages(c *slackexport.Conversation) iter.Seq2[slackexpo
 			}
 			for i := 0; i < len(t.Messages) && t.Messages[i].Seq <= sum.Last; i++ {
 				progress.From(r.ctx).Add(1)
-				if !yield(r.message(&t.Messages[i]), nil) {
+				if !yield(r.convertMessage(&t.Messages[i]), nil) {
 					return
 				}
 			}
@@ -237,7 +237,7 @@ func (r *exportReader) messages(c *slackexport.Conversation) iter.Seq2[slackexpo
 // exportPageSize is the number of messages requested per query. The cluster may return fewer.
 const exportPageSize = 500
 
-func (r *exportReader) message(from *chat.Message) slackexport.Message {
+func (r *exportReader) convertMessage(from *chat.Message) slackexport.Message {
 	m := slackexport.MessageOf(from)
 	activity := cmp.Or(from.Activity, &chat.Activity{})
 	if m.Pinned = activity.PinnedBy != ""; m.Pinned {

@@ -32,7 +32,7 @@ import (
 var hookVerbs = []verb{
 	{use: "hook", short: "Manage a room's incoming webhooks (owner)", group: groupMessages, command: parentCommand,
 		line: `\hook WHAT [NAME]`, help: "manage webhooks: create, list, set, take or revoke", section: linemode.InRoom,
-		words: []string{"create", "list", "set", "take", "revoke"}, typed: typedHook},
+		words: []string{"create", "list", "set", "take", "revoke"}, typed: handleHookLine},
 	{use: "hook create ROOM [NAME]", short: "Create a webhook and print its URL", arguments: []argument{argRoom},
 		command: createHookCommand},
 	{use: "hook list [ROOM]", short: "List a room's webhooks, or all webhooks (admin)", arguments: []argument{argRoom},
@@ -160,7 +160,7 @@ requires feature level 11.
 
 // handleHookLine handles \hook in line mode. The room can appear anywhere in the line and defaults to the current
 // conversation.
-func typedHook(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleHookLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words := strings.Fields(c.Rest)
 	room := d.Conversation()
 	if i := slices.IndexFunc(words, chat.IsRoom); i >= 0 {
@@ -206,7 +206,7 @@ func createHook(room chat.Where, name string) cluster.Job {
 				problem.Details{Name: name, Room: room.Name})
 			made := hookJSON{V: 1, T: "hook", State: "created", ID: reply.Result.UID, Name: name, Conv: room.Name,
 				URL: address, Pos: uint64(reply.Pos.Index)}
-			return showURL(made, err)
+			return hookURLResult(made, err)
 		}
 	})
 }
@@ -219,7 +219,7 @@ func newHookURL(ctx context.Context, s *cluster.Session) (string, chat.InviteHas
 }
 
 // hookURLResult builds the result of a command that assigns a webhook URL. err is the command's error.
-func showURL(made hookJSON, err error) (r cluster.JobResult, _ error) {
+func hookURLResult(made hookJSON, err error) (r cluster.JobResult, _ error) {
 	switch {
 	case isOutcomeUnknown(err):
 		made.State = "pending"
@@ -375,7 +375,7 @@ func takeHook(newURL bool) hookJob {
 			taken.By = s.Profile.Device.Account
 			taken.Pos = uint64(reply.Pos.Index)
 			if newURL {
-				return showURL(taken, err)
+				return hookURLResult(taken, err)
 			}
 			return cluster.Decided(reply, taken,
 				s.Reword(safe.Text(fmt.Sprintf("The webhook %s of %s is yours, with the same URL.", h.Name, h.RoomName)))), err

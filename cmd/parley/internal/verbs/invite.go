@@ -59,7 +59,7 @@ for setting up another device, or when sign-up is open to everyone.`,
 				return err
 			}
 			defer s.Close()
-			in, page, err := invitation(cmd.Context(), s)
+			in, page, err := fetchInvitation(cmd.Context(), s)
 			if err != nil {
 				return err
 			}
@@ -129,7 +129,7 @@ invite are not affected. Only administrators can use this command.`,
 	}
 }
 
-func openInvites(ctx context.Context, s *cluster.Session) ([]chat.OpenInvite, error) {
+func fetchOpenInvites(ctx context.Context, s *cluster.Session) ([]chat.OpenInvite, error) {
 	reply, err := s.Query(ctx, replica.ListInvites{}, problem.Details{})
 	if err != nil {
 		return nil, err
@@ -141,7 +141,7 @@ func openInvites(ctx context.Context, s *cluster.Session) ([]chat.OpenInvite, er
 }
 
 func listInvites(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-	open, err := openInvites(ctx, s)
+	open, err := fetchOpenInvites(ctx, s)
 	for _, v := range open {
 		listed := invites.Describe(v)
 		r.Add(openInviteJSON{1, "invite", "open", listed}, safe.Text(listed.String()))
@@ -154,7 +154,7 @@ func listInvites(ctx context.Context, s *cluster.Session) (r cluster.JobResult, 
 
 func revokeInvite(name string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		open, err := openInvites(ctx, s)
+		open, err := fetchOpenInvites(ctx, s)
 		if err != nil {
 			return r, err
 		}
@@ -177,7 +177,7 @@ func revokeInvite(name string) cluster.Job {
 }
 
 // fetchInvitation asks a server for the cluster's addresses and keys, and for the web app's URL.
-func invitation(ctx context.Context, s *cluster.Session) (in trust.Invitation, page string, err error) {
+func fetchInvitation(ctx context.Context, s *cluster.Session) (in trust.Invitation, page string, err error) {
 	// A server that is too old to support blocking users also has no TLS, which an invite requires.
 	if err := requireBlockSupport(ctx, s); err != nil {
 		return in, "", err

@@ -28,20 +28,20 @@ import (
 // laterVerbs are the command table's entries for scheduled messages, reminders and status expiry.
 var laterVerbs = append([]verb{
 	{line: `\schedule TIME TEXT`, help: "schedule a message, for example for tomorrow 9:00", section: linemode.ForLater,
-		typed: typedSchedule, multiline: true},
+		typed: handleScheduleLine, multiline: true},
 	{use: "remind [#ROOM|@NAME] TIME [TEXT…]", short: "Set a one-time or recurring reminder", group: groupMessages,
 		arguments: []argument{argNewRoom, argText}, command: remindCommand,
 		line: `\remind TIME TEXT`, help: "remind yourself, or put #ROOM first to remind a room",
 		section: linemode.ForLater,
-		typed:   typedRemind, multiline: true},
+		typed:   handleRemindLine, multiline: true},
 	{line: `\remind-about N TIME`, help: "remind yourself of message N", section: linemode.ForLater,
-		typed: typedRemindAbout},
+		typed: handleRemindAboutLine},
 	{line: `\status-until TIME`, help: "clear your status at TIME; add text to set it too", section: linemode.ForLater,
-		typed: typedStatusUntil},
+		typed: handleStatusUntilLine},
 	{use: "later", short: "Manage scheduled messages and reminders", group: groupMessages, command: laterCommand,
 		line: `\later [ACTION ID]`, help: "list or change items; --rooms lists those of rooms", section: linemode.ForLater,
 		words: []string{"edit", "move", "send", "cancel", "put-off", "done", "hold", "resume", "skip", "take"},
-		typed: typedLater, multiline: true},
+		typed: handleLaterLine, multiline: true},
 }, laterSubcommands()...)
 
 // laterAction is a subcommand of "later" that takes an ID and at most a time or a text. "later edit" is in
@@ -49,12 +49,14 @@ var laterVerbs = append([]verb{
 type laterAction struct {
 	word, argUsage, short string // argUsage describes the arguments after the ID
 	aliases               []string
-	do                    laterStep
+	do                    scheduledItemStep
 }
 
 // scheduledItemStep implements one "later" action on a scheduled message or reminder. It updates item to its state
 // after the action, and returns the command to submit and the state to print.
-type laterStep func(ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime) (c chat.Command, state string, _ error)
+type scheduledItemStep func(
+	ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime,
+) (c chat.Command, state string, _ error)
 
 var laterActions = []laterAction{
 	{"move", " TIME", "Reschedule an item, including one that failed or is held", nil, moveScheduled},
@@ -170,7 +172,7 @@ func (action laterAction) acceptsArgs(hasRest bool) bool {
 	return strings.Contains(action.argUsage, "[") || hasRest == (action.argUsage != "")
 }
 
-func typedLater(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleLaterLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	word, rest := linemode.CutWord(strings.TrimLeft(c.Rest, " "))
 	id, rest := linemode.CutWord(strings.TrimLeft(rest, " "))
 	i := slices.IndexFunc(laterActions, func(action laterAction) bool {
@@ -182,9 +184,9 @@ func typedLater(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case word == "--rooms" && strings.TrimSpace(rest) == "":
 		return d.Run(listRoomReminders(strings.Fields(id), typedTime{}))
 	case word == "edit":
-		return typedLaterEdit(d, c, id, rest)
+		return handleLaterEditLine(d, c, id, rest)
 	case word == "hold" && strings.TrimSpace(rest) == "":
-		return d.Run(holdNamed(strings.Fields(id)))
+		return d.Run(holdScheduledFor(strings.Fields(id)))
 	case i < 0:
 		return d.Invalid(c.Line, `usage: \later alone, or with edit, move, send, cancel, put-off or done, and an ID`)
 	case id == "" || !laterActions[i].acceptsArgs(strings.TrimSpace(rest) != ""):
@@ -244,13 +246,13 @@ func addQuote(ctx context.Context, s *cluster.Session, item *render.Scheduled) e
 
 // job returns a job that applies the action to a scheduled message or reminder. It fetches the item first in order to
 // print its text, but the cluster still decides whether the command arrived in time.
-func (step laterStep) job(id string, at typedTime) cluster.Job {
+func (step scheduledItemStep) job(id string, at typedTime) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
 		var item render.Scheduled
 		// The error is ignored here, because an action that parses a time reports an invalid time zone itself.
 		item.Zone, _ = at.location(s)
 		sameHistory := s.SameHistory()
-		if item.Scheduled, err = findManaged(ctx, s, id); err != nil {
+		if item.Scheduled, err = findOwnOrRoomReminder(ctx, s, id); err != nil {
 			return r, err
 		}
 		c, state, err := step(ctx, s, &item, at)
@@ -308,7 +310,7 @@ func moveScheduled(
 		return snoozeReminder(ctx, s, item, at)
 	}
 	at.mayRepeat = item.Kind == chat.Reminder
-	at.was = item.Repeat
+	at.previousRepeat = item.Repeat
 	if s.CanAsk() { // scripts rely on the local zone
 		at.zone = cmp.Or(at.zone, item.Repeat.Zone)
 	}

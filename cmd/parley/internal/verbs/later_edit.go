@@ -83,7 +83,7 @@ func uploadArguments(ctx context.Context, s *cluster.Session, to string, list []
 
 // handleLaterEditLine handles \later edit ID [--remove-file NAME…] [--file FILE…] [--] [TEXT]. rest is the line after
 // the ID.
-func typedLaterEdit(d *linemode.Dialogue, c linemode.Call, id, rest string) []linemode.Action {
+func handleLaterEditLine(d *linemode.Dialogue, c linemode.Call, id, rest string) []linemode.Action {
 	e := &scheduledEdit{id: id}
 	ok := e.parseLine(rest)
 	if !ok {
@@ -96,7 +96,7 @@ func typedLaterEdit(d *linemode.Dialogue, c linemode.Call, id, rest string) []li
 	return d.TransferAndRun(e.upload(func(
 		ctx context.Context, s *cluster.Session, to string, list []outgoingFile,
 	) ([]event.File, error) {
-		return uploadTyped(ctx, s, `\later edit ID --file`, to, "", list)
+		return uploadFromLineMode(ctx, s, `\later edit ID --file`, to, "", list)
 	}), e.job)
 }
 
@@ -174,7 +174,7 @@ func (e *scheduledEdit) keptFiles(item render.Scheduled) ([]event.File, error) {
 }
 
 func (e *scheduledEdit) job(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-	r, err := laterStep(e.change).job(e.id, typedTime{})(ctx, s)
+	r, err := scheduledItemStep(e.change).job(e.id, typedTime{})(ctx, s)
 	s.DropFiles(ctx, e.added, err)
 	return r, err
 }

@@ -37,11 +37,13 @@ resume, move or send it. Administrators can pass another user or a bot as NAME.
 
 Use this if someone else had access to the account. Revoke that access first, or
 pass --hold-scheduled to the command that does. This requires feature level 11.`,
-		RunE: func(cmd *cobra.Command, list []string) error { return runSingle(cmd.Context(), a, holdNamed(list)) },
+		RunE: func(cmd *cobra.Command, list []string) error {
+			return runSingle(cmd.Context(), a, holdScheduledFor(list))
+		},
 	}
 }
 
-func holdNamed(words []string) cluster.Job {
+func holdScheduledFor(words []string) cluster.Job {
 	if len(words) == 0 {
 		return holdScheduled("")
 	}
@@ -73,7 +75,7 @@ func (h *holdOption) addTo(cmd *cobra.Command) *cobra.Command {
 }
 
 // cutHoldFlag removes --hold-scheduled from a line-mode command and returns the other words.
-func cutHold(line string) ([]string, holdOption) {
+func cutHoldFlag(line string) ([]string, holdOption) {
 	words, on := cutFlag(strings.Fields(line), "--"+overview.HoldFlag)
 	return words, holdOption{on: on, interactive: true}
 }

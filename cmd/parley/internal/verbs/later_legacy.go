@@ -48,7 +48,7 @@ func (t typedTime) parse(text string, now time.Time) (when.Time, error) {
 	if t.grammar == legacyGrammar {
 		return when.ParseLegacy(text, now)
 	}
-	return when.ParseChange(text, now, t.was)
+	return when.ParseChange(text, now, t.previousRepeat)
 }
 
 // timedText is one way to split a line into a TIME and a text.
@@ -76,7 +76,7 @@ func chooseScriptSplit(current, legacy timedText, isCurrentValid, isLegacyValid 
 // withLegacyFallback runs the job for one way of splitting a line into a time and a text. If that is rejected as
 // invalid, it runs the job for the legacy split. The decision waits until now because it depends on the time zone, and
 // on when an idempotency key was first used.
-func orFallback(split timedText, jobFor func(timedText) cluster.Job) cluster.Job {
+func withLegacyFallback(split timedText, jobFor func(timedText) cluster.Job) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		r, err := jobFor(split)(ctx, s)
 		if split.at.fallback == nil || !isInvalidInput(err) {

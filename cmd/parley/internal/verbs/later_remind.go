@@ -216,7 +216,7 @@ func (o *scheduleRequest) remind(about messageRef, mayAsk bool) cluster.Job {
 
 // handleRemindLine handles \remind [me|#ROOM|@NAME] TIME TEXT, or TEXT TIME. Without a name, the reminder is for the
 // user, regardless of the current conversation.
-func typedRemind(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleRemindLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	o := &scheduleRequest{Schedule: chat.Schedule{Kind: chat.Reminder}}
 	to, rest := cutRecipient(c.Rest)
 	if to != "" {
@@ -236,7 +236,7 @@ func typedRemind(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 }
 
 // handleRemindAboutLine handles \remind-about [#ROOM|@NAME] N TIME [TEXT], which sets a reminder about message N.
-func typedRemindAbout(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleRemindAboutLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	const how = `\remind-about N TIME [TEXT] reminds you of message N; . is the last one`
 	name, rest := cutRecipient(c.Rest)
 	number, rest := linemode.CutWord(strings.TrimLeft(rest, " "))
@@ -250,7 +250,7 @@ func typedRemindAbout(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case m.name == "":
 		return d.Invalid(c.Line, noConversationHint)
 	case strings.TrimSpace(c.Rest) == "":
-		return d.Run(showNumbers(d, how))
+		return d.Run(listNumberedMessages(d, how))
 	case !isNumber || o.at.text == "":
 		return d.Invalid(c.Line, how)
 	case err != nil:

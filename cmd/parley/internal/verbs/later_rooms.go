@@ -56,7 +56,7 @@ func listRoomReminders(words []string, at typedTime) cluster.Job {
 
 // findOwnOrRoomReminder looks up an ID among the account's scheduled messages and reminders, and then among the
 // reminders of the rooms that the account manages.
-func findManaged(ctx context.Context, s *cluster.Session, word string) (chat.Scheduled, error) {
+func findOwnOrRoomReminder(ctx context.Context, s *cluster.Session, word string) (chat.Scheduled, error) {
 	own, missing := findScheduled(ctx, s, word)
 	id, _ := strconv.ParseUint(word, 10, 63)
 	if id == 0 || !problem.HasCode(missing, string(chat.Gone)) {

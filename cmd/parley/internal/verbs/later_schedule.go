@@ -44,7 +44,7 @@ func withTime(c chat.Schedule, due when.Time) chat.Schedule {
 }
 
 func (o *scheduleRequest) job(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-	return orFallback(timedText{o.at, o.Body}, func(split timedText) cluster.Job {
+	return withLegacyFallback(timedText{o.at, o.Body}, func(split timedText) cluster.Job {
 		attempt := *o
 		attempt.at = split.at
 		attempt.Body = split.text
@@ -120,7 +120,7 @@ func (o *scheduleRequest) check(needsText bool) error {
 }
 
 // handleScheduleLine handles \schedule [#ROOM|@NAME] TIME [--file FILE…] [--] TEXT.
-func typedSchedule(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleScheduleLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	const usage = `usage: \schedule TIME TEXT, or \schedule TIME --file FILE… -- TEXT; TIME is such as tomorrow 9:00`
 	o := &scheduleRequest{Schedule: scheduledSend(d.Draft())}
 	to, rest := cutRecipient(c.Rest)
@@ -157,7 +157,7 @@ func typedSchedule(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 
 func (o *scheduleRequest) upload(list []outgoingFile) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
-		if o.files, err = uploadTyped(ctx, s, `\schedule TIME --file`, o.To, o.Body, list); err != nil {
+		if o.files, err = uploadFromLineMode(ctx, s, `\schedule TIME --file`, o.To, o.Body, list); err != nil {
 			return r, err
 		}
 		o.Body = event.WithFiles(o.Body, o.files)

@@ -42,14 +42,14 @@ func statusUntil(at typedTime, text string) cluster.Job {
 }
 
 // handleStatusUntilLine handles \status-until TIME [TEXT], which sets a status that expires.
-func typedStatusUntil(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleStatusUntilLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	at, text := splitInLineMode(d, c.Rest, grammar.cutTime, false)
 	if at.text == "" {
 		return d.Invalid(c.Line, `usage: \status-until TIME [TEXT], as in \status-until 14:00 at lunch`)
 	}
 	return at.confirmAmPm(d, func(d *linemode.Dialogue) []linemode.Action {
 		jobFor := func(split timedText) cluster.Job { return statusUntil(split.at, split.text) }
-		return d.Run(orFallback(timedText{at, text}, jobFor))
+		return d.Run(withLegacyFallback(timedText{at, text}, jobFor))
 	})
 }
 
@@ -66,7 +66,7 @@ func profileUntil(at typedTime, texts map[string]string) cluster.Job {
 		if err != nil || len(texts) == 0 {
 			return ends, err
 		}
-		rest, err := ownProfile(texts)(ctx, s)
+		rest, err := ownProfileJob(texts)(ctx, s)
 		ends.Failed = err
 		ends.Lines = append(ends.Lines, rest.Lines...)
 		return ends, nil

@@ -40,8 +40,8 @@ type typedTime struct {
 	// explains why.
 	splitErr error
 	// previousRepeat is the existing recurrence of the reminder being changed.
-	was     chat.Repeat
-	grammar grammar
+	previousRepeat chat.Repeat
+	grammar        grammar
 	// fallback is the legacy interpretation of a script's line, which is tried if this TIME is rejected.
 	fallback *timedText
 }

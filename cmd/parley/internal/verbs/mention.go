@@ -28,7 +28,7 @@ if you were online, and replies that quote you.`,
 	})
 }
 
-func typedMentions(d *linemode.Dialogue, _ linemode.Call) []linemode.Action {
+func handleMentionsLine(d *linemode.Dialogue, _ linemode.Call) []linemode.Action {
 	return d.Run(listMentions(defaultSearchLimit))
 }
 

@@ -95,7 +95,7 @@ func runOnMessage(
 	case m.name == "":
 		return d.Invalid(c.Line, noConversationHint)
 	case len(words) == 0:
-		return d.Run(showNumbers(d, how))
+		return d.Run(listNumberedMessages(d, how))
 	case !ok:
 		return d.Invalid(c.Line, how)
 	case m.seq == cluster.LastMessage && d.Unanswered():

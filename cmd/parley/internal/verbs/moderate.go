@@ -54,14 +54,14 @@ For messages in DMs and group DMs, use parley report.`,
 	return cmd
 }
 
-func typedRemove(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleRemoveMessageLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	const how = `\remove-message N; use . as N for the latest message`
 	words, given := cutConsent(c.Rest)
 	switch m, _, ok := parseTypedMessage(d, words, 0); {
 	case m.name == "":
 		return d.Invalid(c.Line, noConversationHint)
 	case len(words) == 0:
-		return d.Run(showNumbers(d, how))
+		return d.Run(listNumberedMessages(d, how))
 	case !ok, len(words) == 1 && strings.ContainsAny(words[0][:1], "#@"):
 		return d.Invalid(c.Line, how)
 	case m.seq == cluster.LastMessage && d.Unanswered():
@@ -143,12 +143,12 @@ so quote anything important in your reason.`,
 			if err != nil {
 				return err
 			}
-			return runSingle(cmd.Context(), a, report(m, strings.Join(list[2:], " ")))
+			return runSingle(cmd.Context(), a, reportMessage(m, strings.Join(list[2:], " ")))
 		},
 	}
 }
 
-func typedReport(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleReportLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	const how = `\report N REASON; use . as N for the latest message from someone else`
 	words := strings.Fields(c.Rest)
 	n := 1
@@ -159,15 +159,15 @@ func typedReport(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case m.name == "":
 		return d.Invalid(c.Line, noConversationHint)
 	case len(words) == 0:
-		return d.Run(showNumbers(d, how))
+		return d.Run(listNumberedMessages(d, how))
 	case !ok, len(words) < n:
 		return d.Invalid(c.Line, how)
 	default:
-		return d.Run(report(m, strings.Join(words[n:], " ")))
+		return d.Run(reportMessage(m, strings.Join(words[n:], " ")))
 	}
 }
 
-func report(m messageRef, reason string) cluster.Job {
+func reportMessage(m messageRef, reason string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		name := s.WholeName(m.name)
 		cmd := chat.ReportMessage{In: chat.ParseWhere(name), Seq: m.seq, Reason: reason}
@@ -248,7 +248,7 @@ func resolveReportCommand(remove bool) func(*app.App) *cobra.Command {
 	}
 }
 
-func typedReports(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleReportsLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	const how = `\reports remove ID removes a message, \reports dismiss ID leaves it`
 	words, given := cutConsent(c.Rest)
 	if len(words) == 0 {
@@ -289,7 +289,9 @@ func listReports(how string) cluster.Job {
 
 const editedSinceReport = "It was edited after this report, and the reported text is erased."
 
-func editedSince(r replica.Report) bool { return r.Message.Edited > r.ID && !r.Message.Unsent() }
+func isEditedSinceReport(r replica.Report) bool {
+	return r.Message.Edited > r.ID && !r.Message.Unsent()
+}
 
 func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 	e := s.HitEvent(one.Hit, replica.Pos{})
@@ -305,7 +307,7 @@ func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 	text += fmt.Sprintf("\n  message %d of %s in %s, %s: %s",
 		e.Seq, safe.Text(one.Author), safe.Text(one.In), format.Clock(e.Date), body)
 	switch {
-	case editedSince(one):
+	case isEditedSinceReport(one):
 		text += "\n  " + editedSinceReport
 	case !s.StdoutIsTerminal():
 		// The text is still the reported text, so keep the two-line format that scripts expect.
@@ -313,7 +315,7 @@ func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 		text += "\n  It was last edited before this report."
 	}
 	r.Add(reportJSON{1, "report", one.ID, one.By, render.TimeJSON(one.Date), one.Reason, render.EventObject(&e),
-		editedSince(one)}, text)
+		isEditedSinceReport(one)}, text)
 }
 
 // planResolveReport plans either the removal of a reported message or the dismissal of its reports.
@@ -333,7 +335,7 @@ func planResolveReport(id uint64, remove bool) cluster.Planner {
 			p, err := planRemoveEvent(s, &e, name)
 			if err != nil {
 				problem.From(err).Hint = fmt.Sprintf("parley reports dismiss %d closes the report", id)
-			} else if editedSince(page.Reports[i]) {
+			} else if isEditedSinceReport(page.Reports[i]) {
 				p.Warning = slices.Insert(p.Warning, 1, editedSinceReport)
 			}
 			return p, err
@@ -374,7 +376,7 @@ not affected by erasure.`,
 	return cmd
 }
 
-func typedActions(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleActionsLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	limit := defaultActionLimit
 	word := strings.TrimSpace(c.Rest)
 	if word != "" {

@@ -31,15 +31,15 @@ var notifyVerbs = []verb{
 		arguments: []argument{argConversation, argWord}, words: render.NotifyLevels, command: notificationsCommand,
 		line:    `\notifications [WHAT]`,
 		help:    "show settings, or set this conversation to everything, mentions, nothing or default",
-		section: linemode.ForNotifications, typed: typedNotifications},
+		section: linemode.ForNotifications, typed: handleNotificationsLine},
 	{use: "mute CONV", short: "Turn off notifications for a conversation", group: groupNotifications,
 		arguments: []argument{argConversation}, command: muteCommand(mute),
 		line: `\mute [#ROOM|@NAME]`, help: "mute the current or named conversation", section: linemode.ForNotifications,
-		typed: typedMute(mute)},
+		typed: muteLineHandler(mute)},
 	{use: "unmute CONV", short: "Turn notifications for a conversation back on", group: groupNotifications,
 		arguments: []argument{argConversation}, command: muteCommand(unmute),
 		line: `\unmute [#ROOM|@NAME]`, help: "unmute the conversation", section: linemode.ForNotifications,
-		typed: typedMute(unmute)},
+		typed: muteLineHandler(unmute)},
 	notifySettingVerb(parsePause, pauseHelp, verb{
 		use: "pause [TIME]", short: "Pause all notifications (do not disturb)",
 		words: []string{"30m", "1h", "2h", "1d"},
@@ -115,7 +115,7 @@ to change what you are notified about:
 These settings are stored in your account. They apply to the web app, push
 notifications and line mode.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
-			job, err := notifications(list)
+			job, err := notificationsJob(list)
 			if err != nil {
 				return err
 			}
@@ -126,7 +126,7 @@ notifications and line mode.`,
 
 // handleNotificationsLine handles \notifications. A notification level without a conversation applies to the current
 // conversation.
-func typedNotifications(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleNotificationsLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words := strings.Fields(c.Rest)
 	if name, _ := cutConversation(words); name == "" && len(words) == 1 {
 		words = []string{d.Conversation(), words[0]}
@@ -137,7 +137,7 @@ func typedNotifications(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 	case len(words) == 2 && words[0] == "":
 		return d.Invalid(c.Line, noConversationHint)
 	}
-	job, err := notifications(words)
+	job, err := notificationsJob(words)
 	if err != nil {
 		return d.Refuse(err)
 	}
@@ -146,7 +146,7 @@ func typedNotifications(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 
 // notificationsJob returns a job that lists all notification settings (no words), shows a conversation's notification
 // level (one word) or changes it (two words).
-func notifications(words []string) (cluster.Job, error) {
+func notificationsJob(words []string) (cluster.Job, error) {
 	if len(words) == 0 {
 		return listNotifications, nil
 	}
@@ -200,7 +200,7 @@ see which conversations are muted.`,
 	}
 }
 
-func typedMute(choose levelChoice) func(*linemode.Dialogue, linemode.Call) []linemode.Action {
+func muteLineHandler(choose levelChoice) func(*linemode.Dialogue, linemode.Call) []linemode.Action {
 	return func(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		switch name := cmp.Or(strings.TrimSpace(c.Rest), d.Conversation()); {
 		case name == "":

@@ -53,10 +53,10 @@ func offboardCommand(a *app.App) *cobra.Command {
 
 // offboarding holds the information gathered before offboarding a user.
 type offboarding struct {
-	before   *chat.Belongings
-	cmd      chat.Offboard
-	botHooks departure.BotHooks
-	reentry  departure.WaysBack
+	belongings *chat.Belongings
+	cmd        chat.Offboard
+	botHooks   departure.BotHooks
+	reentry    departure.WaysBack
 	// nameWarning warns that the user who inherits the rooms and webhooks has a name that was reused.
 	nameWarning []string
 }
@@ -83,19 +83,19 @@ func lookUpOffboarding(
 	cmd.To = to
 	namesake, err := checkHandover(ctx, s, cmd)
 	ofBots := departure.FindBotHooks(ctx, b, func(ctx context.Context, bot string) *chat.Belongings {
-		return tryBelongings(ctx, s, bot)
+		return lookUpBelongings(ctx, s, bot)
 	})
 	return &offboarding{b, cmd, ofBots, findReentryRoutes(ctx, s, b), namesake}, err
 }
 
 func (f *offboarding) object() belongingsJSON {
-	return belongingsJSON{1, "belongings", departure.Describe(f.before, f.cmd, f.botHooks, f.reentry)}
+	return belongingsJSON{1, "belongings", departure.Describe(f.belongings, f.cmd, f.botHooks, f.reentry)}
 }
 
 // lines returns the plan's lines followed by the related notes.
 func (f *offboarding) lines(s *cluster.Session, plan []string) []string {
 	if s.Painter().People {
-		plan = append(plan, departure.HoldNotes(f.before, f.cmd)...)
+		plan = append(plan, departure.HoldNotes(f.belongings, f.cmd)...)
 	}
 	return append(safeLines(append(plan, f.botHooks.Notes(f.cmd.Name, parleyCommandLine)...)), f.nameWarning...)
 }
@@ -106,9 +106,9 @@ func showOffboarding(name string, o *departure.Options) cluster.Job {
 		if err != nil {
 			return r, err
 		}
-		plan := departure.PlanForPipe(f.before, f.cmd)
+		plan := departure.PlanForPipe(f.belongings, f.cmd)
 		if s.Painter().People {
-			plan = departure.Plan(f.before, f.cmd)
+			plan = departure.Plan(f.belongings, f.cmd)
 		}
 		r.Add(f.object(), strings.Join(f.lines(s, plan), "\n"))
 		r.Notes = safeLines(f.reentry.Notes(f.cmd.Name, o.EndInvites, parleyCommandLine))
@@ -129,7 +129,7 @@ func planOffboard(name string, o *departure.Options) cluster.Planner {
 			}
 		}
 		back := safeLines(f.reentry.Notes(f.cmd.Name, o.EndInvites, parleyCommandLine))
-		return cluster.Plan{Warning: append(f.lines(s, departure.Plan(f.before, f.cmd)), back...), Object: f.object(),
+		return cluster.Plan{Warning: append(f.lines(s, departure.Plan(f.belongings, f.cmd)), back...), Object: f.object(),
 			Question: "Offboard " + safe.Text(f.cmd.Name) + "?", Do: f.job(o.EndInvites)}, nil
 	}
 }
@@ -154,7 +154,7 @@ func checkHandover(ctx context.Context, s *cluster.Session, cmd chat.Offboard) (
 }
 
 func (f *offboarding) job(endInvites bool) cluster.Job {
-	before := f.before
+	before := f.belongings
 	cmd := f.cmd
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		reply, err := s.Decide(ctx, cmd, problem.Details{Name: cmd.Name})
@@ -170,7 +170,7 @@ func (f *offboarding) job(endInvites bool) cluster.Job {
 		if held := reply.Result.Discarded; held > 0 && s.Painter().People {
 			notes = append(notes, departure.HeldNote(held))
 		}
-		r.Notes = safeLines(append(departure.ToDo(before, tryBelongings(ctx, s, cmd.Name), cmd, parleyCommandLine), notes...))
+		r.Notes = safeLines(append(departure.ToDo(before, lookUpBelongings(ctx, s, cmd.Name), cmd, parleyCommandLine), notes...))
 		return r, nil
 	}
 }
@@ -221,7 +221,7 @@ func dismissFromWarningRoom(ctx context.Context, s *cluster.Session, name string
 
 // lookUpBelongings returns what an account owns, such as rooms and webhooks, or nil if the server is slow or too old.
 // Use the result only for notes, never to decide a change.
-func tryBelongings(ctx context.Context, s *cluster.Session, name string) *chat.Belongings {
+func lookUpBelongings(ctx context.Context, s *cluster.Session, name string) *chat.Belongings {
 	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
 	reply, _ := s.Link.Ask(ctx, replica.ListBelongings{Name: name}, false)
@@ -231,7 +231,7 @@ func tryBelongings(ctx context.Context, s *cluster.Session, name string) *chat.B
 // consequences describes what a change to an account, such as demoting or deleting it, will do to what it owns. Call it
 // before the change.
 func consequences(ctx context.Context, s *cluster.Session, name string, change departure.Change) []string {
-	b := tryBelongings(ctx, s, name)
+	b := lookUpBelongings(ctx, s, name)
 	notes := departure.Consequences(b, change, parleyCommandLine)
 	if b != nil && change != departure.Demotion && b.UID != s.Profile.Device.UID {
 		notes = append(notes, findReentryRoutes(ctx, s, b).Notes(b.Name, false, parleyCommandLine)...)

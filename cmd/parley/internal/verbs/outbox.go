@@ -100,14 +100,14 @@ func retryAll(ctx context.Context, s *cluster.Session, pw *passwords) error {
 	var failed error
 	for line := range s.EachPending {
 		if line.Withdrawn {
-			if closed, err := voidLine(ctx, s, line); closed || err != nil {
+			if closed, err := voidPendingCommand(ctx, s, line); closed || err != nil {
 				return errors.Join(failed, err)
 			}
 			continue
 		}
 		var passwords []string
 		if info := chat.InfoOf(line.Command); line.Secret && (info.ChecksPassword || info.SetsPassword) {
-			list, err := secretsFor(ctx, s, line, pw)
+			list, err := promptForPasswords(ctx, s, line, pw)
 			if err != nil {
 				return err
 			}
@@ -122,7 +122,7 @@ func retryAll(ctx context.Context, s *cluster.Session, pw *passwords) error {
 	return failed
 }
 
-func secretsFor(ctx context.Context, s *cluster.Session, line client.PendingLine, pw *passwords) ([]string, error) {
+func promptForPasswords(ctx context.Context, s *cluster.Session, line client.PendingLine, pw *passwords) ([]string, error) {
 	if c, ok := line.Command.(chat.ResetPassword); ok {
 		next, err := pw.forOther(ctx, c.Name, client.ServerPolicy{})
 		return []string{"", next}, err
@@ -142,7 +142,7 @@ func voidAll(ctx context.Context, s *cluster.Session) error {
 		return err
 	}
 	for line := range s.EachPending {
-		if closed, err := voidLine(ctx, s, line); closed || err != nil {
+		if closed, err := voidPendingCommand(ctx, s, line); closed || err != nil {
 			return err
 		}
 	}
@@ -151,7 +151,7 @@ func voidAll(ctx context.Context, s *cluster.Session) error {
 
 // voidPendingCommand cancels one command in the outbox and prints the outcome. closed is true if the device turned out
 // to be signed out, and has been removed from the profile.
-func voidLine(ctx context.Context, s *cluster.Session, line client.PendingLine) (closed bool, err error) {
+func voidPendingCommand(ctx context.Context, s *cluster.Session, line client.PendingLine) (closed bool, err error) {
 	inTime, cancel := context.WithCancel(ctx)
 	timer := time.AfterFunc(s.Timeout, cancel)
 	reply, err := s.Link.Void(inTime, line.DSeq)

@@ -26,38 +26,38 @@ var peopleVerbs = []verb{
 	{use: "me", short: "Show or change your display name, title, status and photo", group: groupAccount,
 		command: meCommand,
 		line:    `\me [PART TEXT]`, help: "show your profile, or set name, title, status or photo",
-		section: linemode.ForAccount, typed: typedMe},
+		section: linemode.ForAccount, typed: handleMeLine},
 	{use: "people [WORDS…]", short: "List people, their titles and who is online", group: groupMessages,
 		arguments: []argument{argPerson}, command: peopleCommand,
-		line: `\people [WORDS]`, help: "list people and who is online", section: linemode.Anywhere, typed: typedPeople},
+		line: `\people [WORDS]`, help: "list people and who is online", section: linemode.Anywhere, typed: handlePeopleLine},
 
-	configureRow(chat.UnarchiveRoom, verb{
+	configureTableEntry(chat.UnarchiveRoom, verb{
 		use: "room unarchive ROOM", short: "Unarchive a room if its name is still available (owner)",
 		arguments: []argument{argNewRoom},
 		line:      `\unarchive #ROOM`, help: "unarchive a room", section: linemode.Anywhere}),
-	configureRow(chat.FreeRoomName, verb{
+	configureTableEntry(chat.FreeRoomName, verb{
 		use: "room free OLD", short: "Release a renamed room's former name (owner)", arguments: []argument{argNewRoom},
 		line: `\free #OLD`, help: "release a room's former name", section: linemode.Anywhere}),
-	configureRow(0, verb{
+	configureTableEntry(0, verb{
 		use: "room info ROOM", short: "Show a room's details, former names and history visibility",
 		arguments: []argument{argRoom},
 		line:      `\info`, help: "show owners, former names and history visibility", section: linemode.InRoom}),
-	configureRow(chat.RenameRoom, verb{
+	configureTableEntry(chat.RenameRoom, verb{
 		use: "room rename ROOM NEW", short: "Rename a room; the old name keeps working (owner)",
 		arguments: []argument{argRoom, argNewRoom},
 		line:      `\rename NEW`, help: "rename the room; the old name keeps working", section: linemode.InRoom}),
-	configureRow(chat.ShareHistory, verb{
+	configureTableEntry(chat.ShareHistory, verb{
 		use: "room share ROOM", short: "Let all members read a private room's full history (owner)",
 		arguments: []argument{argRoom},
 		line:      `\share`, help: "let new members read a private room's history", section: linemode.InRoom}),
-	configureRow(chat.HideHistory, verb{
+	configureTableEntry(chat.HideHistory, verb{
 		use: "room unshare ROOM", short: "Hide messages sent before each member joined a private room (owner)",
 		arguments: []argument{argRoom},
 		line:      `\unshare`, help: "hide messages sent before each member joined", section: linemode.InRoom}),
-	optionRow(chat.OwnersOnly, verb{
+	optionTableEntry(chat.OwnersOnly, verb{
 		use: "room owners-only ROOM on|off", short: "Allow only owners to post; others can reply in threads (owner)",
 		line: `\ownersonly on|off`, help: "allow only owners to post outside threads", section: linemode.InRoom}),
-	optionRow(chat.AutoJoin, verb{
+	optionTableEntry(chat.AutoJoin, verb{
 		use: "room auto-join ROOM on|off", short: "Add new users to a public room automatically (admin)",
 		line: `\autojoin on|off`, help: "add new users to the room automatically", section: linemode.InRoom}),
 }
@@ -176,7 +176,7 @@ of the day.
 				}
 				return runSingle(cmd.Context(), a, profileUntil(until, texts))
 			}
-			return runSingle(cmd.Context(), a, ownProfile(texts))
+			return runSingle(cmd.Context(), a, ownProfileJob(texts))
 		},
 	}
 	cmd.Flags().StringVar(&until.text, "until", "", "clear the status at `TIME`")
@@ -189,15 +189,15 @@ of the day.
 	return cmd
 }
 
-func typedMe(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleMeLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	word, text := linemode.CutWord(strings.TrimSpace(c.Rest))
 	word = strings.TrimPrefix(word, "--")
 	text = strings.TrimSpace(text)
 	switch {
 	case word == "":
-		return d.Run(ownProfile(nil))
+		return d.Run(ownProfileJob(nil))
 	case word == photoWord && text != "":
-		return typedPhoto(d, c, text)
+		return handlePhotoLine(d, c, text)
 	case text == "" || !slices.ContainsFunc(profileFields, func(part profileField) bool { return part.word == word }):
 		hint := `usage: \me name TEXT, \me title TEXT, \me status TEXT or \me photo FILE; '' removes one`
 		if d.FullScreen() {
@@ -208,10 +208,10 @@ func typedMe(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case text == "''":
 		text = ""
 	}
-	return d.Run(ownProfile(map[string]string{word: text}))
+	return d.Run(ownProfileJob(map[string]string{word: text}))
 }
 
-func typedPhoto(d *linemode.Dialogue, c linemode.Call, text string) []linemode.Action {
+func handlePhotoLine(d *linemode.Dialogue, c linemode.Call, text string) []linemode.Action {
 	paths, _, whole := linemode.CutPaths(text)
 	if len(paths) != 1 || !whole || paths[0] == "-" {
 		return d.Invalid(c.Line, `usage: \me photo FILE; put a path with spaces in quotes`)
@@ -220,13 +220,13 @@ func typedPhoto(d *linemode.Dialogue, c linemode.Call, text string) []linemode.A
 		if err := requireTerminal(s, `\me photo`); err != nil {
 			return cluster.JobResult{}, err
 		}
-		return ownProfile(map[string]string{photoWord: linemode.ExpandHome(paths[0], s.Getenv)})(ctx, s)
+		return ownProfileJob(map[string]string{photoWord: linemode.ExpandHome(paths[0], s.Getenv)})(ctx, s)
 	})
 }
 
 // ownProfileJob returns a job that updates fields of the user's own profile and prints it. texts holds the new values,
 // keyed by flag name.
-func ownProfile(texts map[string]string) cluster.Job {
+func ownProfileJob(texts map[string]string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		page, err := directoryPage(ctx, s, replica.ListPeople{Only: s.Profile.Device.Account})
 		if err != nil {
@@ -309,7 +309,7 @@ those words. Matching ignores case and accents.`,
 	return cmd
 }
 
-func typedPeople(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handlePeopleLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words := strings.Fields(c.Rest)
 	rest := slices.DeleteFunc(slices.Clone(words), func(word string) bool { return word == "--online" })
 	return d.Run(listPeople(strings.Join(rest, " "), len(rest) < len(words)))

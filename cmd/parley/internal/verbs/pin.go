@@ -38,7 +38,7 @@ func pin(m messageRef) cluster.Job   { return setPin(m, false) }
 func unpin(m messageRef) cluster.Job { return setPin(m, true) }
 
 // handlePinLine handles \pin and \unpin in line mode.
-func typedPin(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handlePinLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return runOnMessage(d, c, "", func(m messageRef, _ []string) cluster.Job { return setPin(m, c.Verb == "unpin") })
 }
 
@@ -68,7 +68,7 @@ func pinsCommand(a *app.App) *cobra.Command {
 	})
 }
 
-func typedPins(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handlePinsLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	name := cmp.Or(format.Bare(strings.TrimSpace(c.Rest)), d.Conversation())
 	if name == "" {
 		return d.Invalid(c.Line, noConversationHint)

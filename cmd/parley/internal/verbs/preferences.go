@@ -42,18 +42,18 @@ var preferenceVerbs = []verb{
 	{use: "only-unread [on|off]", short: "Show only unread conversations in the sidebar", group: groupList,
 		arguments: []argument{argWord}, words: []string{"on", "off"}, command: onlyUnreadCommand,
 		line: `\only-unread [on|off]`, help: "show only unread conversations", section: linemode.ForList,
-		typed: typedOnlyUnread},
+		typed: handleOnlyUnreadLine},
 	{use: "save CONV NUMBER", short: "Save a message for later", group: groupList, arguments: oneMessage,
 		command: messageCommand(saveMessage), line: `\save N`, help: "save message N for later",
 		section: linemode.ForList,
-		typed:   typedSave},
+		typed:   handleSaveLine},
 	{use: "unsave CONV NUMBER", short: "Remove a message from your saved messages", group: groupList,
 		arguments: oneMessage,
 		command:   messageCommand(unsaveMessage), line: `\unsave N`, help: "remove message N from your saved messages",
 		section: linemode.ForList,
-		typed:   typedSave},
+		typed:   handleSaveLine},
 	{use: "saved", short: "List saved messages, most recently saved first", group: groupList, command: savedCommand,
-		line: `\saved`, help: "list saved messages", section: linemode.ForList, typed: typedSaved},
+		line: `\saved`, help: "list saved messages", section: linemode.ForList, typed: handleSavedLine},
 }
 
 // conversationVerb fills in the table entry of a command that takes one conversation. In line mode, the argument
@@ -216,7 +216,7 @@ open conversation. Omit the argument to show the current setting.`,
 	}
 }
 
-func typedOnlyUnread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleOnlyUnreadLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	job, err := onlyUnread(strings.TrimSpace(c.Rest))
 	if err != nil {
 		return d.Refuse(err)
@@ -249,7 +249,7 @@ func saveMessage(m messageRef) cluster.Job   { return setSaved(m, true) }
 func unsaveMessage(m messageRef) cluster.Job { return setSaved(m, false) }
 
 // handleSaveLine handles \save and \unsave in line mode.
-func typedSave(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleSaveLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return runOnMessage(d, c, "", func(m messageRef, _ []string) cluster.Job { return setSaved(m, c.Verb == "save") })
 }
 
@@ -303,7 +303,7 @@ if it is deleted or erased, or if you lose access to it.`,
 	})
 }
 
-func typedSaved(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleSavedLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if strings.TrimSpace(c.Rest) != "" {
 		return d.Invalid(c.Line, `\saved lists your saved messages, and \save N saves one`)
 	}

@@ -46,7 +46,7 @@ message.`,
 }
 
 // handleReactLine handles \react and \unreact in line mode.
-func typedReact(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleReactLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return runOnMessage(d, c, " EMOJI", func(m messageRef, words []string) cluster.Job {
 		return react(m, words[0], c.Verb == "unreact")
 	})

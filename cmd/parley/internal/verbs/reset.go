@@ -55,7 +55,7 @@ invite, which you can send with --email.`,
 	return cmd
 }
 
-func typedResetLink(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleResetLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if words := strings.Fields(c.Rest); len(words) == 1 {
 		return d.Run(makeResetLink(words[0], overview.ResetLife))
 	}
@@ -65,7 +65,7 @@ func typedResetLink(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 func makeResetLink(name string, life trust.Lifetime) cluster.Job {
 	return withUserName(name, func(name string) cluster.Job {
 		return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-			in, page, err := invitation(ctx, s)
+			in, page, err := fetchInvitation(ctx, s)
 			if err != nil {
 				return r, err
 			}

@@ -58,7 +58,7 @@ and asks for confirmation. In a script, pass --yes. Erasure cannot be undone.`,
 
 // handleRetentionLine handles \retention. It never defaults to the current room: as in a shell, a number alone applies
 // to the cluster.
-func typedRetention(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleRetentionLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words, given := cutConsent(c.Rest)
 	if len(words) > 2 {
 		return d.Invalid(c.Line, `usage: \retention [#ROOM] [DAYS|off|cluster]`)

@@ -63,7 +63,7 @@ func lookUpBriefly(ctx context.Context, s *cluster.Session, name string) cluster
 
 // accessGrant is a command that gives a named account access or permissions, such as a room invitation. Unlike a
 // message, it can't be bound to an account ID, so the client checks for a reused name.
-type grant struct {
+type accessGrant struct {
 	name          string
 	confirmedUser cluster.Person // the account that the user saw or confirmed; zero in a script
 	undo          string         // command line that reverses the grant
@@ -71,7 +71,7 @@ type grant struct {
 
 // decide submits the command that grants access. If the account's name was reused and the user hasn't been warned, it
 // returns the date on which the earlier account was deleted, and otherwise 0.
-func (g grant) decide(
+func (g accessGrant) decide(
 	ctx context.Context, s *cluster.Session, decide func() (replica.Reply, error),
 ) (_ replica.Reply, namesake int64, _ error) {
 	// The prompt may have been open for a long time, so check that the name still refers to the same account.

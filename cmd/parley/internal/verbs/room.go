@@ -34,7 +34,7 @@ type roomVerb struct {
 }
 
 // roomTableEntry completes a command table entry with the handlers for a command that acts on one room.
-func roomRow(op chat.RoomOp, state, done string, row verb) verb {
+func roomTableEntry(op chat.RoomOp, state, done string, row verb) verb {
 	v := roomVerb{op: op, state: state, successText: done, minArgs: len(row.arguments) - 1, maxArgs: len(row.arguments) - 1}
 	_, v.arguments, _ = strings.Cut(row.use, " ROOM")
 	if slices.Contains(row.arguments, argText) {
@@ -77,7 +77,7 @@ func listRoomsCommand(a *app.App) *cobra.Command {
 	return cmd
 }
 
-func typedRooms(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleRoomsLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if strings.TrimSpace(c.Rest) == "all" {
 		return d.Run(listAllRooms)
 	}
@@ -115,7 +115,7 @@ func (v roomVerb) run(ctx context.Context, a *app.App, room string, words []stri
 		return err
 	}
 	return runSingle(ctx, a, func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		meant, err := v.askFirst(ctx, s, room, words)
+		meant, err := v.confirmChange(ctx, s, room, words)
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
@@ -125,7 +125,7 @@ func (v roomVerb) run(ctx context.Context, a *app.App, room string, words []stri
 
 // confirmChange asks the user to confirm a reused account name, if the command grants access to that account, and then
 // any side effects of the change.
-func (v roomVerb) askFirst(
+func (v roomVerb) confirmChange(
 	ctx context.Context, s *cluster.Session, room string, words []string,
 ) (meant cluster.Person, err error) {
 	name, question := v.grantee(words)
@@ -282,10 +282,10 @@ func decideChange(
 	decide := func() (replica.Reply, error) { return s.Decide(ctx, c, d) }
 	switch {
 	case c.Op == chat.InviteMember:
-		return grant{c.User, meant, fmt.Sprintf("parley room remove '%s' %s", c.Room.Name, c.User)}.decide(ctx,
+		return accessGrant{c.User, meant, fmt.Sprintf("parley room remove '%s' %s", c.Room.Name, c.User)}.decide(ctx,
 			s, decide)
 	case c.Op == chat.SetMemberRole && c.Owner:
-		return grant{c.User, meant, fmt.Sprintf("parley room role '%s' %s member", c.Room.Name, c.User)}.decide(ctx,
+		return accessGrant{c.User, meant, fmt.Sprintf("parley room role '%s' %s member", c.Room.Name, c.User)}.decide(ctx,
 			s, decide)
 	}
 	reply, err := decide()

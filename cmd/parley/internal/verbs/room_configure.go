@@ -35,7 +35,7 @@ type configureVerb struct {
 }
 
 // configureTableEntry completes a command table entry with the handlers for a command that configures a room.
-func configureRow(op chat.ConfigureOp, row verb) verb {
+func configureTableEntry(op chat.ConfigureOp, row verb) verb {
 	return configureVerb{op: op}.complete(row)
 }
 

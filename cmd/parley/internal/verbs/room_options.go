@@ -16,7 +16,7 @@ import (
 )
 
 // optionTableEntry completes the command table entry of a command that takes a room and "on" or "off".
-func optionRow(option chat.RoomOption, row verb) verb {
+func optionTableEntry(option chat.RoomOption, row verb) verb {
 	row.arguments = []argument{argRoom, argWord}
 	row.words = []string{"on", "off"}
 	return configureVerb{option: option}.complete(row)

@@ -83,7 +83,7 @@ func usesForgivingSearch(args []string, atTerminal bool) bool {
 	return has(forgivingFlag) || has(forgivingFlag+"=true") || (atTerminal && !isTurnedOff)
 }
 
-func typedSearch(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleSearchLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	in, words := cutConversation(strings.Fields(c.Rest))
 	if len(words) == 0 {
 		return d.Invalid(c.Line, `\search WORDS, \search #ROOM WORDS or \search @NAME WORDS`)

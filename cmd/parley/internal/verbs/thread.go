@@ -40,7 +40,7 @@ func threadFlag(cmd *cobra.Command, usage string) func() (uint64, error) {
 
 // handleThreadLine handles \thread [#ROOM|@NAME] N [TEXT] and \also. Without arguments, both list recent messages with
 // their numbers, except that \thread leaves the current thread if there is one.
-func typedThread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleThreadLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	how := `\thread N shows a thread, and plain lines then go there; \thread N TEXT replies once`
 	placement := chat.InThread
 	if c.Verb == "also" {
@@ -59,7 +59,7 @@ func typedThread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case len(words) == 0 && d.Thread() != 0 && placement == chat.InThread:
 		return d.LeaveThread()
 	case len(words) == 0:
-		return d.Run(showNumbers(d, how))
+		return d.Run(listNumberedMessages(d, how))
 	case !ok, text == "" && placement == chat.InBoth:
 		return d.Invalid(c.Line, how)
 	case text != "" && textinput.CheckBody(text) != nil:
@@ -80,7 +80,7 @@ func follow(m messageRef) cluster.Job   { return setFollowing(m, false) }
 func unfollow(m messageRef) cluster.Job { return setFollowing(m, true) }
 
 // handleFollowLine handles \follow and \unfollow. Without arguments, they apply to the current thread.
-func typedFollow(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleFollowLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	stop := c.Verb == "unfollow"
 	if strings.TrimSpace(c.Rest) == "" && d.Thread() != 0 {
 		return d.Run(setFollowing(messageRef{name: d.Conversation(), seq: d.Thread()}, stop))
@@ -210,7 +210,7 @@ run parley mark read CONV --thread NUMBER.`,
 // defaultThreadLimit is the default number of threads listed.
 const defaultThreadLimit = 50
 
-func typedThreads(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleThreadsLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	word := strings.TrimSpace(c.Rest)
 	if word != "" && word != "all" {
 		return d.Invalid(c.Line, `\threads lists the threads with news, \threads all each one that you follow`)

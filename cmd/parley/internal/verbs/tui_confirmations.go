@@ -106,7 +106,7 @@ func withConfirmations(list linemode.Verbs) linemode.Verbs {
 
 // confirmationFor returns the planner that confirms a command, or nil if the command needs no confirmation.
 func confirmationFor(call linemode.Call, open string) cluster.Planner {
-	words, _ := cutHold(call.Rest)
+	words, _ := cutHoldFlag(call.Rest)
 	c := typedCall{room: open, words: words}
 	// Room verbs also accept a room without its # as their first argument.
 	arguments, isRoomVerb := map[string]int{"remove": 1, "role": 2, "archive": 0, "leave": 0, "share": 0}[call.Verb]

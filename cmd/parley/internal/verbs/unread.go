@@ -59,7 +59,7 @@ many of those messages appear only in threads.`,
 	return cmd
 }
 
-func typedUnread(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleUnreadLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return d.Run(countUnread(format.Bare(strings.TrimSpace(c.Rest)), `\threads`, d.ShownReplies()))
 }
 
@@ -121,7 +121,7 @@ func markAll(ctx context.Context, s *cluster.Session) (cluster.JobResult, error)
 
 // handleMarkLine handles \mark read|unread [CONV] [N]. Inside a thread, "\mark read" and "\mark unread [N]" apply to
 // the thread.
-func typedMark(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleMarkLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	const how = `\mark unread or \mark read, then #ROOM or @NAME, then perhaps the number of a message`
 	words := strings.Fields(c.Rest)
 	if len(words) == 0 {

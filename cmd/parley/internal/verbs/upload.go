@@ -48,7 +48,7 @@ func withProgress(ctx context.Context, a *app.App) context.Context {
 }
 
 // showFileProgress shows the progress of an operation on a file until end is called.
-func showStep(ctx context.Context, doing, name string, size int64) (end func()) {
+func showFileProgress(ctx context.Context, doing, name string, size int64) (end func()) {
 	return progress.From(ctx).Start(doing+" "+safe.Line(name, 20), size, progress.Bytes)
 }
 
@@ -104,7 +104,7 @@ func openFiles(ctx context.Context, s *cluster.Session, list []outgoingFile, lim
 		case f.path == "-" && s.StdinIsTerminal(): // no progress line while the user is typing
 			f.Source, err = spool.Read(ctx, s.Stdin)
 		case f.path == "-":
-			end := showStep(ctx, "reading", f.name, 0)
+			end := showFileProgress(ctx, "reading", f.name, 0)
 			f.Source, err = spool.Read(ctx, s.Stdin)
 			end()
 		default:
@@ -191,7 +191,7 @@ func uploadFiles(
 		if keys != nil {
 			u.Key = keys[i]
 		}
-		end := showStep(ctx, "uploading", f.name, f.Size())
+		end := showFileProgress(ctx, "uploading", f.name, f.Size())
 		stored, err := s.Link.Upload(ctx, u)
 		end()
 		if errors.As(err, new(*fs.PathError)) || errors.Is(err, localfile.ErrChanged) {
@@ -353,7 +353,7 @@ func saveRecord(record *profile.UploadRecord) error {
 // describeFiles returns the name, size and hash of each file.
 func describeFiles(ctx context.Context, list []outgoingFile) (files []event.File, _ error) {
 	for _, f := range list {
-		end := showStep(ctx, "reading", f.name, f.Size())
+		end := showFileProgress(ctx, "reading", f.name, f.Size())
 		sum, err := f.Sum(ctx, progressWriter{progress.From(ctx)})
 		end()
 		if err != nil {
@@ -367,7 +367,7 @@ func describeFiles(ctx context.Context, list []outgoingFile) (files []event.File
 func sameFile(a, b event.File) bool { return a.Name == b.Name && a.SHA256 == b.SHA256 }
 
 // handleUploadLine handles \upload. After the upload, the message is sent like any other line-mode message.
-func typedUpload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleUploadLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	paths, text, whole := linemode.CutPaths(c.Rest)
 	paths, removeLocation := cutFlag(paths, "--remove-location")
 	to := d.Conversation()
@@ -382,12 +382,12 @@ func typedUpload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		return d.Refuse(err)
 	}
 	return d.SendFiles(text, func(ctx context.Context, s *cluster.Session) ([]event.File, error) {
-		return uploadTyped(ctx, s, `\upload`, to, text, list)
+		return uploadFromLineMode(ctx, s, `\upload`, to, text, list)
 	})
 }
 
 // uploadFromLineMode uploads the files named in a line-mode command.
-func uploadTyped(
+func uploadFromLineMode(
 	ctx context.Context, s *cluster.Session, verb, to, text string, list []outgoingFile,
 ) ([]event.File, error) {
 	if err := requireTerminal(s, verb); err != nil {

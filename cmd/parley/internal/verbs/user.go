@@ -138,7 +138,7 @@ func promote(ctx context.Context, s *cluster.Session, name string) error {
 	if err != nil {
 		return err
 	}
-	reply, namesake, err := grant{name, meant,
+	reply, namesake, err := accessGrant{name, meant,
 		"parley user role " + name + " member"}.decide(ctx, s, func() (replica.Reply, error) {
 		return administer(ctx, s, chat.SetRole{Name: name, Admin: true}, problem.Details{Name: name})
 	})

@@ -36,7 +36,7 @@ var userGroupVerbs = []verb{
 		section: linemode.Anywhere,
 		words: []string{"list", "show", "create", "add", "remove", "set", "managers", "rename",
 			"describe", "delete"},
-		namesFollow: true, typed: typedUserGroup},
+		namesFollow: true, typed: handleUserGroupLine},
 	{use: "usergroup list", short: "List user groups", command: userGroupCommand("list")},
 	{use: "usergroup show NAME", short: "Show a user group's members and managers", arguments: oneUserGroup,
 		command: userGroupCommand("show")},
@@ -153,7 +153,7 @@ func userGroupCommand(name string) func(*app.App) *cobra.Command {
 const userGroupUsage = `usage: \usergroup [NAME], \usergroup create|add|remove|set|managers NAME PERSON…, ` +
 	`\usergroup rename NAME NEW, \usergroup describe NAME TEXT or \usergroup delete NAME`
 
-func typedUserGroup(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleUserGroupLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	call, ok := parseUserGroupCall(c.Rest)
 	if !ok {
 		return d.Invalid(c.Line, userGroupUsage)
@@ -240,7 +240,7 @@ func (c userGroupCall) command() (cmd chat.ChangeUserGroup, err error) {
 	case chat.DescribeUserGroup:
 		cmd.Description = strings.Join(rest, " ")
 	default:
-		cmd.People, err = c.people(rest)
+		cmd.People, err = c.parseMemberNames(rest)
 	}
 	if err == nil && !utf8.ValidString(cmd.Description) {
 		err = problem.Refusal(0, string(chat.BadText), descriptionLimit).Local()
@@ -263,7 +263,7 @@ func userGroupName(typed string) (string, error) {
 
 // parseMemberNames returns the account names in words as a comma-separated list. The words may contain @ prefixes and
 // commas. An empty list requires a flag, because it is probably an unset shell variable.
-func (c userGroupCall) people(words []string) (string, error) {
+func (c userGroupCall) parseMemberNames(words []string) (string, error) {
 	var names []string
 	for _, word := range words {
 		for name := range strings.FieldsFuncSeq(word, func(r rune) bool { return r == ',' }) {

@@ -73,7 +73,7 @@ func TestEveryVerbIsComplete(t *testing.T) {
 func TestIncompleteVerbIsNamed(t *testing.T) {
 	whole := verb{use: "poke CONV", short: "Poke", group: groupMessages, arguments: []argument{argConversation},
 		command: parentCommand,
-		line:    `\poke`, help: "poke", section: linemode.InConversation, typed: typedUnread}
+		line:    `\poke`, help: "poke", section: linemode.InConversation, typed: handleUnreadLine}
 	for want, damage := range map[string]func(*verb){
 		"":                          func(*verb) {},
 		"use is missing":            func(v *verb) { v.use = "" },
