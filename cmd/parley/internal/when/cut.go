@@ -109,7 +109,7 @@ func Cut(line string) (at, text string) {
 	words := strings.Fields(patternText(first))
 	end := 0
 	for i := 0; i < min(len(bounds), len(words)); i++ {
-		n, isText := continuation(words, i)
+		n, isText := countContinuingWords(words, i)
 		switch {
 		case n > 0:
 			i = min(i+n, len(bounds)) - 1
@@ -146,7 +146,7 @@ func patternText(text string) string {
 
 // countContinuingWords returns how many words, starting at words[i], continue the preceding time phrase. isText reports
 // that the message text starts at words[i], even if that word is usually part of a time.
-func continuation(words []string, i int) (n int, isText bool) {
+func countContinuingWords(words []string, i int) (n int, isText bool) {
 	before := strings.Join(slices.Concat([]string{""}, words[:i], []string{""}), " ")
 	text := before + "‸" + strings.Join(words[i:min(len(words), i+maxTimeWords)], " ") + " "
 	if textPattern().MatchString(text) || (zoneWordPattern().MatchString(text) && !afterZonePattern().MatchString(text)) {

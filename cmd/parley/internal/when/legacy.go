@@ -77,11 +77,11 @@ func ParseLegacy(text string, now time.Time) (Time, error) {
 func (p *parser) parseLegacy(text string) (Time, error) {
 	text = strings.ToLower(text)
 	if instantPattern.MatchString(text) {
-		return p.timestamp(text)
+		return p.parseTimestamp(text)
 	}
 	text = " " + legacyTimestampPattern().ReplaceAllString(text, "$1 ") + " "
 	if partPattern().MatchString(text) {
-		return Time{}, p.unknown()
+		return Time{}, p.unknownError()
 	}
 	text, err := p.extractTimeOfDay(text)
 	if err != nil {
@@ -89,7 +89,7 @@ func (p *parser) parseLegacy(text string) (Time, error) {
 	}
 	text = withoutFillers(text)
 	if !legacyFormPattern().MatchString(text) {
-		return Time{}, p.unknown()
+		return Time{}, p.unknownError()
 	}
 	return p.parseDayPart(text)
 }

@@ -136,7 +136,7 @@ func (p *parser) read(text string, parse func(string) (Time, error)) (Time, erro
 		err = p.checkZone(t)
 	}
 	if err == nil && !t.At.After(p.now) {
-		err = p.past(t.At)
+		err = p.pastError(t.At)
 	}
 	return t, err
 }
@@ -173,7 +173,7 @@ func OfStatusEnd(text string) string {
 func (p *parser) parse(text string) (Time, error) {
 	text = strings.TrimRight(text, ".:;!")
 	if lower := strings.ToLower(text); instantPattern.MatchString(lower) {
-		return p.timestamp(lower)
+		return p.parseTimestamp(lower)
 	}
 	text, err := p.extractZone(text)
 	if err != nil {
@@ -182,7 +182,7 @@ func (p *parser) parse(text string) (Time, error) {
 	text = normalize(text)
 	for word := range strings.FieldsSeq(text) {
 		if numericPattern.MatchString(word) && !isoPattern.MatchString(word) {
-			return Time{}, p.ambiguous("countries read "+word+" in different ways", `"4 March", "2027-03-04" or "9:30"`)
+			return Time{}, p.ambiguousError("countries read "+word+" in different ways", `"4 March", "2027-03-04" or "9:30"`)
 		}
 	}
 	p.isOnTheNth = onTheNthPattern().MatchString(text)
@@ -194,10 +194,10 @@ func (p *parser) parse(text string) (Time, error) {
 }
 
 // parseTimestamp parses an RFC 3339 timestamp.
-func (p *parser) timestamp(text string) (Time, error) {
+func (p *parser) parseTimestamp(text string) (Time, error) {
 	at, err := time.Parse(time.RFC3339, strings.ToUpper(text[:10]+"t"+text[11:]))
 	if err != nil || badOffsetPattern.MatchString(text) {
-		return Time{}, p.impossible("date or time")
+		return Time{}, p.impossibleError("date or time")
 	}
 	p.hasClock = true
 	p.hasDay = true
@@ -213,15 +213,15 @@ func withoutFillers(text string) string {
 func (p *parser) parseDayPart(text string) (Time, error) {
 	p.hasDay = text != ""
 	if p.midnight && p.hasDay && text != "every day" {
-		return Time{}, p.ambiguous("midnight may begin that day or end it", `"0:00" or "23:59"`)
+		return Time{}, p.ambiguousError("midnight may begin that day or end it", `"0:00" or "23:59"`)
 	}
 	if days, repeats := strings.CutPrefix(text, "every "); repeats || (p.hasClock && rangePattern().MatchString(text)) {
-		return p.repeat(days)
+		return p.parseRepeat(days)
 	}
-	if at, ok := p.delay(strings.TrimPrefix(text, "in ")); ok {
+	if at, ok := p.parseDelay(strings.TrimPrefix(text, "in ")); ok {
 		return Time{At: at}, nil
 	}
-	day, err := p.day(text)
+	day, err := p.parseDay(text)
 	return Time{At: p.atTimeOfDay(day)}, err
 }
 
@@ -245,7 +245,7 @@ func (p *parser) extractTimeOfDay(text string) (string, error) {
 		if !strings.HasPrefix(text[from:], m[0]) || (bare && m[1] == "") {
 			continue
 		}
-		hour, err := p.hour(m, part)
+		hour, err := p.resolveHour(m, part)
 		if err != nil {
 			return "", err
 		}
@@ -258,7 +258,7 @@ func (p *parser) extractTimeOfDay(text string) (string, error) {
 
 // resolveHour converts a matched time of day to an hour on the 24-hour clock. part is the part of the day that the text
 // names, such as the evening, or zero.
-func (p *parser) hour(m []string, part partOfDay) (int, error) {
+func (p *parser) resolveHour(m []string, part partOfDay) (int, error) {
 	hour := parseDigits(m[2])
 	half := m[5]
 	hasPart := part != partOfDay{}
@@ -266,23 +266,23 @@ func (p *parser) hour(m []string, part partOfDay) (int, error) {
 	isEarly := hour > 0 && hour < firstPlainHour
 	switch {
 	case !hourExists || parseDigits(m[3]) > 59 || parseDigits(m[4]) > 59:
-		return 0, p.impossible("time of day")
+		return 0, p.impossibleError("time of day")
 	case half == "a":
 		hour %= 12
 	case half == "p", part.first >= 12 && hour < 12:
 		hour = hour%12 + 12
 	case m[3] == "" && isEarly && !hasPart:
-		return 0, p.ambiguous("that may be at night or in the afternoon", fmt.Sprintf(`"%dpm" or "%dam"`, hour, hour))
+		return 0, p.ambiguousError("that may be at night or in the afternoon", fmt.Sprintf(`"%dpm" or "%dam"`, hour, hour))
 	}
 	if hasPart && (hour < part.first || hour > part.last) {
-		return 0, p.ambiguous("that hour is not in that part of the day", `"tomorrow 1am" or "tomorrow 8pm"`)
+		return 0, p.ambiguousError("that hour is not in that part of the day", `"tomorrow 1am" or "tomorrow 8pm"`)
 	}
 	return hour, nil
 }
 
 // parseDelay parses a duration such as "1h30m" or "2 weeks". Days and months preserve the time of day across daylight
 // saving changes.
-func (p *parser) delay(text string) (at time.Time, ok bool) {
+func (p *parser) parseDelay(text string) (at time.Time, ok bool) {
 	var sum calendarDuration
 	if text == "" {
 		return at, false
@@ -316,7 +316,7 @@ func (p *parser) delay(text string) (at time.Time, ok bool) {
 }
 
 // parseDay parses any phrase that names a single day.
-func (p *parser) day(text string) (time.Time, error) {
+func (p *parser) parseDay(text string) (time.Time, error) {
 	switch {
 	case text == "" && p.midnight, text == "tomorrow":
 		return p.today.AddDate(0, 0, 1), nil
@@ -332,31 +332,31 @@ func (p *parser) day(text string) (time.Time, error) {
 		return p.nextMonthDay(parseDigits(monthDayPattern().FindStringSubmatch(text)[1]))
 	}
 	if m := weekdayPattern().FindStringSubmatch(text); m != nil {
-		return p.weekday(m[1], indexByPrefix(weekdays, m[2]), m[3])
+		return p.resolveWeekday(m[1], indexByPrefix(weekdays, m[2]), m[3])
 	}
 	if m := isoPattern.FindStringSubmatch(text); m != nil {
-		return p.date(m[1], parseDigits(m[2]), parseDigits(m[3]))
+		return p.resolveDate(m[1], parseDigits(m[2]), parseDigits(m[3]))
 	}
 	m := datePattern.FindStringSubmatch(text)
 	if m == nil || indexByPrefix(months, m[3]+m[4]) < 0 || (m[1] != "" && indexByPrefix(weekdays, m[1]) < 0) {
-		return time.Time{}, p.unknown()
+		return time.Time{}, p.unknownError()
 	}
-	day, err := p.date(m[6], indexByPrefix(months, m[3]+m[4])+1, parseDigits(m[2]+m[5]))
+	day, err := p.resolveDate(m[6], indexByPrefix(months, m[3]+m[4])+1, parseDigits(m[2]+m[5]))
 	if err == nil && m[1] != "" && indexByPrefix(weekdays, m[1]) != int(day.Weekday()) {
-		return day, p.ambiguous(day.Format("2 January 2006 is a Monday"), day.Format(`"Mon 2 Jan"`))
+		return day, p.ambiguousError(day.Format("2 January 2006 is a Monday"), day.Format(`"Mon 2 Jan"`))
 	}
 	return day, err
 }
 
 // resolveWeekday returns the date of "friday", "this friday" or "next friday", depending on the qualifier in which. If
 // week is set, it resolves "friday this week" or "friday next week".
-func (p *parser) weekday(which string, weekday int, week string) (time.Time, error) {
+func (p *parser) resolveWeekday(which string, weekday int, week string) (time.Time, error) {
 	today := int(p.today.Weekday())
 	ahead := (weekday - today + 7) % 7
 	isLaterToday := which == "" && p.hasClock && p.atTimeOfDay(p.today).After(p.now)
 	switch {
 	case week != "" && (weekday == 0 || today == 0):
-		return time.Time{}, p.ambiguous("a week may begin on Sunday or on Monday", `"sunday" or "1 March"`)
+		return time.Time{}, p.ambiguousError("a week may begin on Sunday or on Monday", `"sunday" or "1 March"`)
 	case week == "this":
 		ahead = weekday - today
 	case week == "next":
@@ -375,11 +375,11 @@ func (p *parser) nextMonthDay(n int) (time.Time, error) {
 			return day, nil
 		}
 	}
-	return time.Time{}, p.impossible("day of a month")
+	return time.Time{}, p.impossibleError("day of a month")
 }
 
 // resolveDate validates and returns a date. If year is empty, it uses the first year in which the date has not passed.
-func (p *parser) date(year string, month, dayNumber int) (time.Time, error) {
+func (p *parser) resolveDate(year string, month, dayNumber int) (time.Time, error) {
 	const longestLeapGap = 8
 	first := p.today.Year()
 	last := first + longestLeapGap
@@ -394,7 +394,7 @@ func (p *parser) date(year string, month, dayNumber int) (time.Time, error) {
 			return day, nil
 		}
 	}
-	return time.Time{}, p.impossible("date")
+	return time.Time{}, p.impossibleError("date")
 }
 
 // atTimeOfDay returns the instant of the parsed time of day on the given day.
@@ -415,19 +415,19 @@ const (
 	lineExamples   = `"tomorrow 9:00"`
 )
 
-func (p *parser) unknown() error {
+func (p *parser) unknownError() error {
 	return &Error{Unknown, fmt.Sprintf("%q is not a time that Parley knows", p.typed), examples}
 }
 
-func (p *parser) impossible(what string) error {
+func (p *parser) impossibleError(what string) error {
 	return &Error{Impossible, fmt.Sprintf("%q is impossible: there is no such %s", p.typed, what), examples}
 }
 
-func (p *parser) ambiguous(why, example string) error {
+func (p *parser) ambiguousError(why, example string) error {
 	return &Error{Ambiguous, fmt.Sprintf("%q is ambiguous: %s", p.typed, why), example}
 }
 
-func (p *parser) past(at time.Time) error {
+func (p *parser) pastError(at time.Time) error {
 	msg := fmt.Sprintf("%q is in the past: it means %s", p.typed, Instant(at))
 	return &Error{Past, msg, fmt.Sprintf(`"tomorrow %s" or "in 20 minutes"`, at.Format("15:04"))}
 }

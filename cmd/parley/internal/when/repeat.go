@@ -16,13 +16,13 @@ var (
 )
 
 // parseRepeat parses a recurrence, given the text after "every".
-func (p *parser) repeat(text string) (Time, error) {
+func (p *parser) parseRepeat(text string) (Time, error) {
 	text, startText, hasStart := strings.Cut(text, " starting ")
 	start := p.today
 	after := p.now.UnixMilli()
 	if hasStart {
 		var err error
-		if start, err = p.day(startText); err != nil {
+		if start, err = p.parseDay(startText); err != nil {
 			return Time{}, err
 		}
 		after = max(after, fromWallClock(start, p.now.Location()).UnixMilli()-1)
@@ -46,13 +46,13 @@ func (p *parser) repeat(text string) (Time, error) {
 		// The first matching day determines in which weeks or months the item recurs.
 		always := every
 		always.Interval = 0
-		every = every.Including(p.next(always, after))
+		every = every.Including(p.nextOccurrence(always, after))
 	}
-	return Time{At: p.next(every, after), Every: every}, nil
+	return Time{At: p.nextOccurrence(every, after), Every: every}, nil
 }
 
 // nextOccurrence returns the first occurrence of a recurrence after the given Unix time in milliseconds.
-func (p *parser) next(r chat.Repeat, after int64) time.Time {
+func (p *parser) nextOccurrence(r chat.Repeat, after int64) time.Time {
 	zone := p.now.Location()
 	// Any valid name will do, since the callback supplies the offsets and the real zone may be unnamed.
 	r.Zone = "UTC"
@@ -86,11 +86,11 @@ func (p *parser) parseRecurrence(text string, start time.Time) (r chat.Repeat, a
 	case period == "month" && monthDayPattern().MatchString(days):
 		r.MonthDay = parseDigits(monthDayPattern().FindStringSubmatch(days)[1])
 		if r.MonthDay < 1 || r.MonthDay > 31 {
-			return r, anchor, p.impossible("day of a month")
+			return r, anchor, p.impossibleError("day of a month")
 		}
 	case period == "year" && yearDayPattern().MatchString(days):
 		var err error
-		if anchor, err = p.day(days); err != nil {
+		if anchor, err = p.parseDay(days); err != nil {
 			return r, anchor, err
 		}
 		r.MonthDay = anchor.Day()

@@ -94,7 +94,7 @@ func cutTrailingTime(line string, now time.Time) (at, text string, doubt error) 
 		if at == "" {
 			at = last
 			text = before
-			doubt = cmp.Or(err, p.ambiguous("the text before it may contain part of the time", lineExamples))
+			doubt = cmp.Or(err, p.ambiguousError("the text before it may contain part of the time", lineExamples))
 		}
 		if isWhole {
 			break

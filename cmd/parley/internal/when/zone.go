@@ -51,13 +51,13 @@ func (p *parser) extractZone(text string) (string, error) {
 	}
 	switch {
 	case zone == nil && m[3] != "":
-		return "", p.ambiguous("several time zones are called "+m[3], zoneExamples)
+		return "", p.ambiguousError("several time zones are called "+m[3], zoneExamples)
 	case zone == nil:
 		return "", &Error{Unknown, fmt.Sprintf("%q is not a time that Parley knows", p.typed), zoneExamples}
 	}
 	there := p.now.In(zone)
 	if !dayOf(there).Equal(p.today) && nearDayPattern().MatchString(strings.ToLower(text)) {
-		return "", p.ambiguous(there.Format("it is Monday in that time zone"), zoneExamples)
+		return "", p.ambiguousError(there.Format("it is Monday in that time zone"), zoneExamples)
 	}
 	p.now = there
 	p.today = dayOf(there)
@@ -111,10 +111,10 @@ func (p *parser) checkZone(t Time) error {
 	case p.hasZone && !p.hasClock:
 		return &Error{Unknown, fmt.Sprintf("%q has a time zone, but no time of day", p.typed), zoneExamples}
 	case p.zoneHours != "" && parseDigits(p.zoneHours)*3600 != offsetAt(t.At, zone):
-		return p.ambiguous(fmt.Sprintf("%s uses another offset on that date", zone),
+		return p.ambiguousError(fmt.Sprintf("%s uses another offset on that date", zone),
 			fmt.Sprintf(`"%s %s"`, t.At.Format("Monday 15:04"), zone))
 	case t.Repeats() && p.hasZone && t.Every.Zone == "":
-		return p.ambiguous("an offset does not say when daylight saving time begins", `"every day 9:00 Europe/Berlin"`)
+		return p.ambiguousError("an offset does not say when daylight saving time begins", `"every day 9:00 Europe/Berlin"`)
 	}
 	return nil
 }
