@@ -51,7 +51,7 @@ func (v *Verdict) CanStop(id raft.ID, commit uint64) Answer {
 	var able []raft.ID
 	var troubles []string
 	for _, other := range others {
-		if trouble := c.whyNotReady(other, id, commit); trouble != "" {
+		if trouble := c.whyCannotTakeOver(other, id, commit); trouble != "" {
 			troubles = append(troubles, fmt.Sprintf("%v %s", other, trouble))
 		} else {
 			able = append(able, other)
@@ -94,10 +94,10 @@ func (rs Reports) isChangingMembers() bool {
 }
 
 // whyCannotTakeOver returns the reason why a voter can't take over from the stopping server right now, or "" if it can.
-func (c *cluster) whyNotReady(id, stopping raft.ID, commit uint64) string {
+func (c *cluster) whyCannotTakeOver(id, stopping raft.ID, commit uint64) string {
 	r := c.Reports.Of(id)
 	leader := c.Reports.leader()
-	unfitness := c.whyUnfit(id, Leadership{ID: raft.ID(leader.GetId()), Term: leader.GetTerm()})
+	unfitness := c.whyUnreliable(id, Leadership{ID: raft.ID(leader.GetId()), Term: leader.GetTerm()})
 	// A server that isn't serving the web app may stop even if the others aren't either. Otherwise, a wrong flag on all
 	// servers could never be fixed.
 	stops := c.Reports.Of(stopping)

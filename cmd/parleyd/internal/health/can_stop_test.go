@@ -27,7 +27,7 @@ func healthy(voters int) (rs Reports) {
 		rs = append(rs, r)
 	}
 	rs[0].Role = wire.Role_ROLE_LEADER
-	member(rs[0], 1).Match = 0 // a leader follows only the progress of others
+	memberStatusIn(rs[0], 1).Match = 0 // a leader follows only the progress of others
 	return rs
 }
 
@@ -58,8 +58,8 @@ func TestCanStop(t *testing.T) {
 		{5, func(rs *Reports) { *rs = rs.without(3) }, true, "n1, n4 and n5 are a majority"},
 		{5, func(rs *Reports) { *rs = rs.without(3).without(4) }, false, "n3 does not answer; n4 does not answer"},
 		{2, func(*Reports) {}, false, "only two voters"},
-		{2, func(rs *Reports) { member(rs.Of(1), 1).Learner = true }, true, "the only voter"},
-		{2, func(rs *Reports) { member(rs.Of(1), 2).Learner = true }, true, "n1 is a majority"},
+		{2, func(rs *Reports) { memberStatusIn(rs.Of(1), 1).Learner = true }, true, "the only voter"},
+		{2, func(rs *Reports) { memberStatusIn(rs.Of(1), 2).Learner = true }, true, "n1 is a majority"},
 		{3, func(rs *Reports) { rs.Of(3).StalledMs = 20_000 }, false, "n3 waits for its disk"},
 		{3, func(rs *Reports) { rs.Of(3).DiskTestOverdue = true }, false, "n3 waits for its disk"},
 		{3, func(rs *Reports) { rs.Of(1).DiskTestOverdue = true }, false, "n1 waits for its disk"},
@@ -70,11 +70,11 @@ func TestCanStop(t *testing.T) {
 		{3, func(rs *Reports) { rs.Of(3).Full = true }, false, "n3 has a full disk"},
 		{3, func(rs *Reports) { rs.Of(3).Term = 1 }, false, "n3 follows no leader"},
 		{3, func(rs *Reports) { rs.Of(3).Applied = 7 }, false, "n3 is behind, at entry 7 of 100"},
-		{3, func(rs *Reports) { member(rs.Of(1), 3).Match = 8 }, false, "n3 is behind, at entry 8 of 100"},
-		{3, func(rs *Reports) { member(rs.Of(1), 3).Linked = false }, false, "n3 has no link to n1"},
-		{3, func(rs *Reports) { member(rs.Of(3), 1).Linked = false }, false, "n1 has no link to n3"},
-		{3, func(rs *Reports) { member(rs.Of(1), 3).LinkError = "routed through n2" }, false, "n1 has no link to n3"},
-		{3, func(rs *Reports) { member(rs.Of(3), 2).Linked = false }, true, "n1 and n3 are a majority"},
+		{3, func(rs *Reports) { memberStatusIn(rs.Of(1), 3).Match = 8 }, false, "n3 is behind, at entry 8 of 100"},
+		{3, func(rs *Reports) { memberStatusIn(rs.Of(1), 3).Linked = false }, false, "n3 has no link to n1"},
+		{3, func(rs *Reports) { memberStatusIn(rs.Of(3), 1).Linked = false }, false, "n1 has no link to n3"},
+		{3, func(rs *Reports) { memberStatusIn(rs.Of(1), 3).LinkError = "routed through n2" }, false, "n1 has no link to n3"},
+		{3, func(rs *Reports) { memberStatusIn(rs.Of(3), 2).Linked = false }, true, "n1 and n3 are a majority"},
 		{3, func(rs *Reports) { rs.Of(3).WebPending = true }, false, "n3 is not serving the web app yet"},
 		{3, func(rs *Reports) {
 			rs.Of(2).WebPending = true
@@ -85,7 +85,7 @@ func TestCanStop(t *testing.T) {
 			rs.Of(3).UptimeMs = 9000
 		}, false, "n3 keeps crashing"},
 		{3, func(rs *Reports) { rs.Of(1).Diverged = true }, false, "different data"},
-		{3, func(rs *Reports) { member(rs.Of(1), 3).Leaving = true }, false, "being changed"},
+		{3, func(rs *Reports) { memberStatusIn(rs.Of(1), 3).Leaving = true }, false, "being changed"},
 		{3, func(rs *Reports) { rs.Of(1).MembersIndex = commit + 1 }, false, "being changed"},
 		{3, func(rs *Reports) { rs.Of(1).ShortOfSpace = true }, true, "are a majority"},
 		{3, func(rs *Reports) {
@@ -137,7 +137,7 @@ func TestCanStopAgreesWithAllSubsets(t *testing.T) {
 			if from == to {
 				rs.Of(raft.ID(to)).Applied = 0
 			} else {
-				member(rs.Of(raft.ID(to)), raft.ID(from)).Linked = false
+				memberStatusIn(rs.Of(raft.ID(to)), raft.ID(from)).Linked = false
 			}
 		}
 		want := slices.Contains(slices.Collect(maps.Values(intact)), true)

@@ -159,7 +159,7 @@ func (c *cluster) checkData(id raft.ID, add addFinding) {
 		add(Repairing, "%v is repairing its data from the other servers", id)
 	case !c.isCatchingUp(id) || !c.follows(id, c.leader) || r.GetFull():
 		// The server is not behind, or another finding already explains why it is.
-	case member(c.Reports.Of(c.leader.ID), id).GetSnapshot():
+	case memberStatusIn(c.Reports.Of(c.leader.ID), id).GetSnapshot():
 		// Don't show entry counts, which don't increase during a snapshot transfer.
 		add(CatchingUp, "%v is catching up from a snapshot", id)
 	default:
@@ -168,7 +168,7 @@ func (c *cluster) checkData(id raft.ID, add addFinding) {
 }
 
 func (c *cluster) isCatchingUp(id raft.ID) bool {
-	progress := member(c.Reports.Of(c.leader.ID), id)
+	progress := memberStatusIn(c.Reports.Of(c.leader.ID), id)
 	return progress.GetSnapshot() || progress.GetBehindMs() > maxBehindMs
 }
 
@@ -178,7 +178,7 @@ func (c *cluster) isCrashLooping(id raft.ID) bool {
 		return r.GetCrashes() >= crashLoopThreshold && r.GetUptimeMs() < stableAfterMs
 	}
 	for _, r := range c.Reports {
-		if m := member(r, id); m.GetRestarts() >= crashLoopThreshold && m.GetHeardMs() < provenAfterMs {
+		if m := memberStatusIn(r, id); m.GetRestarts() >= crashLoopThreshold && m.GetHeardMs() < reliableAfterCrashMs {
 			return !c.isRunning(id) && c.failure(id) == Refused
 		}
 	}

@@ -38,8 +38,8 @@ func isConnected(m *wire.MemberStatus) bool {
 }
 
 // hasHeardFrom reports whether a server is connected to a peer and has just heard from that peer.
-func hears(r *wire.StatusReply, peer raft.ID) bool {
-	m := member(r, peer)
+func hasHeardFrom(r *wire.StatusReply, peer raft.ID) bool {
+	m := memberStatusIn(r, peer)
 	return isConnected(m) && WasHeardLately(m)
 }
 
@@ -111,8 +111,8 @@ func otherLinksText(links []link) string {
 func (c *cluster) checkLink(l link) (Cause, string) {
 	a := c.Reports.Of(l[0])
 	b := c.Reports.Of(l[1])
-	ab := member(a, l[1])
-	ba := member(b, l[0])
+	ab := memberStatusIn(a, l[1])
+	ba := memberStatusIn(b, l[0])
 	graceMs := TimeToLinkMs(max(a.GetFsyncP99Us(), b.GetFsyncP99Us()))
 	isSettled := (a == nil || a.GetUptimeMs() > graceMs) && (b == nil || b.GetUptimeMs() > graceMs)
 	for _, m := range []*wire.MemberStatus{ab, ba} {
@@ -142,7 +142,7 @@ func (c *cluster) checkLink(l link) (Cause, string) {
 // that.
 func (c *cluster) locallyUnreachableFindings(running, slow []raft.ID) []Finding {
 	hidden := filter(running, func(id raft.ID) bool {
-		isUnresolved := slices.Contains(c.DNSFailing, member(c.Reports.Newest(), id).GetAddress())
+		isUnresolved := slices.Contains(c.DNSFailing, memberStatusIn(c.Reports.Newest(), id).GetAddress())
 		return c.Reports.Of(id) == nil && !isUnresolved && !slices.Contains(slow, id)
 	})
 	if len(hidden) == 0 {

@@ -12,21 +12,21 @@ import (
 
 // redundancy returns how many arbitrary voters the cluster can lose, and the voters that it could lose individually.
 func (c *cluster) redundancy() (canLose int, spare []raft.ID) {
-	fit := filter(c.voters, func(id raft.ID) bool { return c.whyUnfit(id, c.leader) == "" })
-	for canLose < len(c.voters) && c.survivesAny(fit, canLose+1) {
+	fit := filter(c.voters, func(id raft.ID) bool { return c.whyUnreliable(id, c.leader) == "" })
+	for canLose < len(c.voters) && c.survivesLosses(fit, canLose+1) {
 		canLose++
 	}
-	return canLose, filter(c.voters, func(id raft.ID) bool { return c.survivesAny(without(fit, id), 0) })
+	return canLose, filter(c.voters, func(id raft.ID) bool { return c.survivesLosses(without(fit, id), 0) })
 }
 
 // survivesLosses reports whether the healthy servers still include a working majority after the given number of them
 // have failed, no matter which ones.
-func (c *cluster) survivesAny(fit []raft.ID, losses int) bool {
+func (c *cluster) survivesLosses(fit []raft.ID, losses int) bool {
 	if c.Reports.linkedGroup(nil, fit, c.quorum()) == nil || c.allShortOfSpace(fit) {
 		return false
 	}
 	return losses == 0 ||
-		!slices.ContainsFunc(fit, func(id raft.ID) bool { return !c.survivesAny(without(fit, id), losses-1) })
+		!slices.ContainsFunc(fit, func(id raft.ID) bool { return !c.survivesLosses(without(fit, id), losses-1) })
 }
 
 func without(ids []raft.ID, id raft.ID) []raft.ID {
@@ -34,10 +34,10 @@ func without(ids []raft.ID, id raft.ID) []raft.ID {
 }
 
 // reliableAfterCrashMs is how long a server in a crash loop must stay up before the cluster can rely on it again.
-const provenAfterMs = 60_000
+const reliableAfterCrashMs = 60_000
 
 // whyUnreliable returns the reason why the cluster can't rely on a voter, or "" if it can.
-func (c *cluster) whyUnfit(id raft.ID, l Leadership) string {
+func (c *cluster) whyUnreliable(id raft.ID, l Leadership) string {
 	r := c.Reports.Of(id)
 	switch {
 	case r == nil:
@@ -54,7 +54,7 @@ func (c *cluster) whyUnfit(id raft.ID, l Leadership) string {
 		return "follows no leader that answers"
 	case c.isCatchingUp(id):
 		return behindText(c.savedIndex(id), c.Reports.Commit())
-	case c.isCrashLooping(id) && r.GetUptimeMs() < provenAfterMs:
+	case c.isCrashLooping(id) && r.GetUptimeMs() < reliableAfterCrashMs:
 		return "keeps crashing"
 	}
 	return ""
@@ -70,7 +70,7 @@ func behindText(has, commit uint64) string {
 func (c *cluster) savedIndex(id raft.ID) uint64 {
 	has := c.Reports.Of(id).GetApplied()
 	if leader := c.Reports.leader(); raft.ID(leader.GetId()) != id {
-		has = min(has, member(leader, id).GetMatch())
+		has = min(has, memberStatusIn(leader, id).GetMatch())
 	}
 	return has
 }
@@ -78,7 +78,7 @@ func (c *cluster) savedIndex(id raft.ID) uint64 {
 // hasLink reports whether one server has a direct link to another. Both must agree, because servers up to 0.6 can't
 // tell whether an incoming link is routed through a third server.
 func (rs Reports) hasLink(from, to raft.ID) bool {
-	return member(rs.Of(to), from).GetLinked() && member(rs.Of(from), to).GetLinkError() == ""
+	return memberStatusIn(rs.Of(to), from).GetLinked() && memberStatusIn(rs.Of(from), to).GetLinkError() == ""
 }
 
 // linkedGroup extends group with candidates until it has size servers that are all linked to each other. It returns nil

@@ -56,7 +56,7 @@ func (rs Reports) voters() (ids []raft.ID) {
 }
 
 // memberStatusIn returns what one server's status report says about another member, or nil.
-func member(r *wire.StatusReply, id raft.ID) *wire.MemberStatus {
+func memberStatusIn(r *wire.StatusReply, id raft.ID) *wire.MemberStatus {
 	for _, m := range r.GetMembers() {
 		if raft.ID(m.GetId()) == id {
 			return m

@@ -17,7 +17,7 @@ func (c *cluster) restartFindings() (list []Finding) {
 		id := raft.ID(r.GetId())
 		awaited := asIDs(r.GetAwaitedPeers())
 		ahead := asIDs(r.GetPeersAhead())
-		votes := func(peer raft.ID) bool { return !member(r, peer).GetLearner() }
+		votes := func(peer raft.ID) bool { return !memberStatusIn(r, peer).GetLearner() }
 		switch {
 		case len(ahead) > 0 && !slices.ContainsFunc(ahead, votes):
 			list = append(list, Finding{Cause: LearnerAhead, Servers: ahead, Text: fmt.Sprintf(

@@ -132,7 +132,7 @@ func (c *cluster) confirmedLeader() (newest Leadership) {
 		l := Leadership{raft.ID(r.GetLeader()), r.GetTerm(), r.GetLeaderForMs()}
 		own := c.Reports.Of(l.ID)
 		leads := r == own && r.GetRole() == wire.Role_ROLE_LEADER
-		vouches := own == nil && hears(r, l.ID)
+		vouches := own == nil && hasHeardFrom(r, l.ID)
 		if (!leads && !vouches) || r.GetStalledMs() > 0 || l.Term < newest.Term {
 			continue
 		}
@@ -156,18 +156,18 @@ func (c *cluster) isRunning(id raft.ID) bool {
 		return true
 	}
 	if leader := c.Reports.leader(); leader != nil { // the leader exchanges heartbeats with every server
-		return hears(leader, id)
+		return hasHeardFrom(leader, id)
 	}
 	return slices.ContainsFunc(c.Reports, func(r *wire.StatusReply) bool {
 		// Followers send each other nothing, so an open connection is all that one knows of another.
 		leader := raft.ID(r.GetLeader())
-		return hears(r, leader) && isConnected(member(r, id))
+		return hasHeardFrom(r, leader) && isConnected(memberStatusIn(r, id))
 	})
 }
 
 // failure returns the reason why server id sent no report.
 func (c *cluster) failure(id raft.ID) Failure {
-	return c.Failures[member(c.Reports.Newest(), id).GetAddress()]
+	return c.Failures[memberStatusIn(c.Reports.Newest(), id).GetAddress()]
 }
 
 func (c *cluster) mayBeRunning(id raft.ID) bool { return c.isRunning(id) || c.failure(id) != Refused }

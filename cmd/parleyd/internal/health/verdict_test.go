@@ -22,8 +22,8 @@ func (e *Evidence) lose(why Failure, ids ...raft.ID) {
 	e.hide(why, ids...)
 	for _, r := range e.Reports {
 		for _, id := range ids {
-			member(r, id).Linked = false
-			member(r, id).LinkError = "lost"
+			memberStatusIn(r, id).Linked = false
+			memberStatusIn(r, id).LinkError = "lost"
 		}
 	}
 }
@@ -37,7 +37,7 @@ func (e *Evidence) depose() {
 
 // at returns what one server reports about another.
 func (e *Evidence) at(server, about raft.ID) *wire.MemberStatus {
-	return member(e.Reports.Of(server), about)
+	return memberStatusIn(e.Reports.Of(server), about)
 }
 
 func (e *Evidence) detour(a, b raft.ID) {
