@@ -16,7 +16,7 @@ import (
 // A terminal shows a healthy cluster on one screen. The brief form omits statistics, but never a warning.
 
 func (v *View) isBrief() bool {
-	return v.onScreen && !v.verbose && v.Health == "ok" && v.judged.State == health.Healthy
+	return v.onScreen && !v.verbose && v.Health == "ok" && v.healthVerdict.State == health.Healthy
 }
 
 // printBriefTable prints the servers. It keeps their keys, because clients ask users to compare those.

@@ -12,7 +12,7 @@ import (
 func TestCopyReachesAdministrators(t *testing.T) {
 	v := judgeReplies(map[uint64]*wire.StatusReply{1: {
 		Id: 1, Leader: 1, Role: wire.Role_ROLE_LEADER, Members: []*wire.MemberStatus{{Id: 1, Linked: true}},
-		WarningTopics: []string{copyTopic + "n3"}, Warnings: []string{"a copy of n3 was started"},
+		WarningTopics: []string{clonedServerTopic + "n3"}, Warnings: []string{"a copy of n3 was started"},
 	}})
 	look, _ := v.warningLook("n1")
 	if v.Health != "ok" || len(look.Seen) != 1 || look.Seen[0].Text != "a copy of n3 was started" {

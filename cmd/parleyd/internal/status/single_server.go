@@ -57,7 +57,7 @@ func AskOne(ctx context.Context, address string, keys realnet.ClusterKeys) *Serv
 			self = m
 		}
 	}
-	v := &ServerView{Version: 1, Cluster: r.GetClusterName(), Server: describe(self, r)}
+	v := &ServerView{Version: 1, Cluster: r.GetClusterName(), Server: describeMember(self, r)}
 	v.addSite(v.Server.ID, r)
 	v.WebPush = v.Server.push
 	v.Scheduled = v.Server.scheduled

@@ -23,8 +23,8 @@ func TestBrokenLinkIsNoOutage(t *testing.T) {
 				Members: []*wire.MemberStatus{{Id: 1, LinkError: "timeout"}, {Id: 2}, {Id: 3}}},
 		})
 		namesLink := slices.Contains(v.Wrong, "n3 has no link to n1: timeout")
-		if v.Health != health || (health == "degraded" && (!namesLink || v.margin() != "can lose 0 more")) {
-			t.Errorf("n2 reports %v: %s, %s, %q", seenByN2, v.Health, v.margin(), v.Wrong)
+		if v.Health != health || (health == "degraded" && (!namesLink || v.describeRedundancy() != "can lose 0 more")) {
+			t.Errorf("n2 reports %v: %s, %s, %q", seenByN2, v.Health, v.describeRedundancy(), v.Wrong)
 		}
 	}
 }

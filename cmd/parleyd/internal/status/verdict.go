@@ -34,9 +34,9 @@ type findingView struct {
 }
 
 func (v *View) describeVerdict() verdictView {
-	view := verdictView{State: v.judged.State, Summary: v.summary(), CanLose: v.judged.CanLose,
-		Spare: namesOf(v.judged.Spare), Findings: []findingView{}}
-	for _, f := range v.judged.Findings {
+	view := verdictView{State: v.healthVerdict.State, Summary: v.summary(), CanLose: v.healthVerdict.CanLose,
+		Spare: namesOf(v.healthVerdict.Spare), Findings: []findingView{}}
+	for _, f := range v.healthVerdict.Findings {
 		next := v.nextStep(f.Cause)
 		if f.Cause == health.BrokenLink {
 			next = brokenLinkStep(f)
@@ -56,17 +56,17 @@ func namesOf(ids []raft.ID) []string {
 }
 
 func (v *View) summary() string {
-	margin := fmt.Sprintf(" and can lose %d servers", v.judged.CanLose)
+	margin := fmt.Sprintf(" and can lose %d servers", v.healthVerdict.CanLose)
 	switch {
-	case v.judged.CanLose == 1:
+	case v.healthVerdict.CanLose == 1:
 		margin = " and can lose 1 server"
-	case v.judged.CanLose > 1:
+	case v.healthVerdict.CanLose > 1:
 	case v.hasHiddenServer():
 		margin = ", but this machine cannot confirm that it has a spare server"
 	default:
 		margin = ", but has no spare server"
 	}
-	switch v.judged.State {
+	switch v.healthVerdict.State {
 	case health.Healthy:
 		return "Healthy: the cluster accepts messages" + margin
 	case health.Degraded:
@@ -94,13 +94,13 @@ func (v *View) isInProblems(f health.Finding) bool {
 }
 
 func (v *View) hasCause(cause health.Cause) bool {
-	return slices.ContainsFunc(v.judged.Findings, func(f health.Finding) bool { return f.Cause == cause })
+	return slices.ContainsFunc(v.healthVerdict.Findings, func(f health.Finding) bool { return f.Cause == cause })
 }
 
 // findingsOf returns the joined texts of all findings with the given cause, and the servers that they affect.
 func (v *View) findingsOf(cause health.Cause) (texts string, servers []raft.ID) {
 	var list []string
-	for _, f := range v.judged.Findings {
+	for _, f := range v.healthVerdict.Findings {
 		if f.Cause == cause {
 			list = append(list, cli.OneLine(f.Text))
 			servers = append(servers, f.Servers...)
@@ -155,7 +155,7 @@ func (v *View) nextStep(cause health.Cause) string {
 // this machine's own connections.
 func (v *View) brokenLinkSteps() string {
 	var steps []string
-	for _, f := range v.judged.Findings {
+	for _, f := range v.healthVerdict.Findings {
 		if f.Cause == health.BrokenLink {
 			steps = append(steps, brokenLinkStep(f))
 		}
@@ -170,11 +170,11 @@ func brokenLinkStep(f health.Finding) string {
 
 // remedy returns the next step for the most serious finding. If there is no leader, it also covers the stopped servers.
 func (v *View) remedy() string {
-	if len(v.judged.Findings) == 0 {
+	if len(v.healthVerdict.Findings) == 0 {
 		return ""
 	}
-	cause := v.judged.Findings[0].Cause
-	if v.judged.State == health.Unknown {
+	cause := v.healthVerdict.Findings[0].Cause
+	if v.healthVerdict.State == health.Unknown {
 		return "check the status on another server, because the cluster may still be working. Then " +
 			v.nextStep(cause) + ". If the machines are permanently lost, see docs/operating/troubleshooting.md. " +
 			cli.MovedRemedy
@@ -186,11 +186,11 @@ func (v *View) remedy() string {
 	if v.Leader == "" && (v.hasCause(health.Down) || cause == health.Unreachable || cause == health.BrokenLink) {
 		steps = append(steps, cli.MovedRemedy)
 	}
-	if v.judged.IsAvailable() && (cause == health.Down || cause == health.Unreachable) {
+	if v.healthVerdict.IsAvailable() && (cause == health.Down || cause == health.Unreachable) {
 		steps = append(steps, v.replacementStep(cause))
 	}
 	// The servers may be working behind a firewall, so don't suggest parleyd recover.
-	if v.judged.MajorityStopped {
+	if v.healthVerdict.MajorityStopped {
 		steps = append(steps, "A firewall can make a running server look stopped, so check on its own machine",
 			cli.UnknownMajorityRemedy)
 	}
@@ -231,7 +231,7 @@ func (v *View) remedyIfNoResponse() string {
 func (v *View) printVerdict(w io.Writer) {
 	fmt.Fprintf(w, "%s.\n", v.Verdict.Summary)
 	var causes []health.Cause
-	for _, f := range v.judged.Findings {
+	for _, f := range v.healthVerdict.Findings {
 		causes = append(causes, f.Cause)
 	}
 	for i, cause := range slices.Compact(causes) {

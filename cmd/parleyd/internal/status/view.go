@@ -74,14 +74,14 @@ type View struct {
 
 	// Copies lists clones of servers that were started alongside the original. They don't count as problems, because
 	// the cluster is healthy and the clone may have been stopped.
-	Copies []copyView `json:"copies,omitempty"`
+	Copies []clonedServerView `json:"copies,omitempty"`
 
 	// Rollbacks lists the accounts whose devices report that the cluster has lost history. They don't count as
 	// problems, because a device's report may be false.
-	Rollbacks []rollbackView    `json:"rollback_reports,omitempty"`
-	topics    map[string]string // maps the text of each member's problem to its topic
-	judged    health.Verdict
-	ifNobody  string // hint to show if no server responds; may be empty
+	Rollbacks     []rollbackView    `json:"rollback_reports,omitempty"`
+	topics        map[string]string // maps the text of each member's problem to its topic
+	healthVerdict health.Verdict
+	ifNobody      string // hint to show if no server responds; may be empty
 
 	dir      cli.ServerDir // used to complete the commands in hints
 	onScreen bool          // output goes to a terminal, so its wording needn't be stable for scripts
@@ -156,7 +156,7 @@ type MemberView struct {
 	warningTopics, toldWarnings []string
 
 	push   *pushView
-	copies []copyView
+	copies []clonedServerView
 
 	scheduled *scheduledView
 	mail      *mailView
@@ -173,7 +173,7 @@ type MemberView struct {
 // judge combines the members' reports into a View.
 func judge(evidence health.Evidence, problems ...string) *View {
 	v := &View{Version: 1, Members: []MemberView{}, Wrong: append([]string{}, problems...), Older: []string{},
-		judged: health.Judge(evidence)}
+		healthVerdict: health.Judge(evidence)}
 	replies := map[uint64]*wire.StatusReply{}
 	for _, r := range evidence.Reports {
 		replies[r.GetId()] = r
@@ -190,8 +190,8 @@ func judge(evidence health.Evidence, problems ...string) *View {
 	v.Login = cli.Either(first.GetPolicy().GetMultiLogin(), "multi", "exclusive")
 	for _, m := range first.GetMembers() {
 		r := replies[m.GetId()]
-		member := describe(m, r)
-		member.isRunning = v.judged.IsRunning(raft.ID(m.GetId()))
+		member := describeMember(m, r)
+		member.isRunning = v.healthVerdict.IsRunning(raft.ID(m.GetId()))
 		v.Members = append(v.Members, member)
 		if r != nil {
 			v.Up++
@@ -200,13 +200,13 @@ func judge(evidence health.Evidence, problems ...string) *View {
 			v.StrandedPasskeys = cmp.Or(v.StrandedPasskeys, r.GetStrandedPasskeys())
 		}
 	}
-	if l := v.judged.Leader; l.ID != 0 {
+	if l := v.healthVerdict.Leader; l.ID != 0 {
 		v.Leader = realnet.NodeName(l.ID)
 		v.Term = l.Term
 		v.LeadsMs = l.ForMs
 		v.LeaderUnreachable = replies[uint64(l.ID)] == nil
 	}
-	v.findOlder(replies)
+	v.findOlderServers(replies)
 	v.findKeys(replies)
 	v.findLinks(replies)
 	v.findRollbacks(replies)
@@ -214,14 +214,14 @@ func judge(evidence health.Evidence, problems ...string) *View {
 	v.findDomain(replies)
 	v.findFiles(replies)
 	v.findLeaderStats()
-	v.findCopies()
+	v.collectClones()
 	v.Erasure = erasureOf(v.Members...)
 	v.compareDigests()
 	v.computeHealth()
 	return v
 }
 
-func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
+func describeMember(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	d := MemberView{ID: realnet.NodeName(raft.ID(m.GetId())), Address: m.GetAddress(), Role: "voter", State: "down"}
 	if m.GetLearner() || m.GetLeaving() {
 		d.Role = cli.Either(m.GetLearner(), "learner", "outgoing")
@@ -268,7 +268,7 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	d.DetailsHidden = r.GetDetailsHidden()
 	d.warningTopics = r.GetWarningTopics()
 	d.toldWarnings = r.GetToldWarnings()
-	d.separateCopies()
+	d.separateCloneWarnings()
 	d.newestLevel = r.GetNewestLevel()
 	d.PaceLargeRooms = r.GetPaceLargeRooms()
 	d.NoLegacy = r.GetNoLegacy()
@@ -298,7 +298,7 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 
 // findOlderServers determines the active feature level and which servers run an older version, according to the leader.
 // A leader of version 0.1 doesn't track that, so servers that report no level count as older too.
-func (v *View) findOlder(replies map[uint64]*wire.StatusReply) {
+func (v *View) findOlderServers(replies map[uint64]*wire.StatusReply) {
 	var lead *wire.StatusReply
 	for id, r := range replies {
 		v.Level = max(v.Level, r.GetLevel(), uint32(chat.FirstLevel))
@@ -391,11 +391,11 @@ func (m *MemberView) problems(leads bool) (list []problem) {
 }
 
 // describeRedundancy describes how many more servers can fail.
-func (v *View) margin() string {
-	if !v.judged.IsAvailable() {
+func (v *View) describeRedundancy() string {
+	if !v.healthVerdict.IsAvailable() {
 		return "takes no new messages: too few servers can store them"
 	}
-	return fmt.Sprintf("can lose %d more", v.judged.CanLose)
+	return fmt.Sprintf("can lose %d more", v.healthVerdict.CanLose)
 }
 
 func (v *View) computeHealth() {
@@ -414,8 +414,8 @@ func (v *View) computeHealth() {
 	default:
 		v.Health = "ok"
 	}
-	if len(v.judged.Findings) == 0 && len(v.Wrong) > 0 {
-		v.judged.AddProblem(v.Wrong[0])
+	if len(v.healthVerdict.Findings) == 0 && len(v.Wrong) > 0 {
+		v.healthVerdict.AddProblem(v.Wrong[0])
 	}
 	v.Verdict = v.describeVerdict()
 }
@@ -548,7 +548,7 @@ func (v *View) printMargin(w io.Writer) {
 	case v.onScreen && v.upgradeAdvice() == "":
 		fmt.Fprintf(w, "Feature level: %d\n", v.Level)
 	case !v.onScreen:
-		fmt.Fprintln(w, v.margin())
+		fmt.Fprintln(w, v.describeRedundancy())
 	}
 }
 

@@ -49,7 +49,7 @@ func TestStatusCountsFullDisksAsLost(t *testing.T) {
 		for id := range uint64(full) {
 			replies[3-id].Full = true
 		}
-		if got := judgeReplies(replies).margin(); !strings.HasPrefix(got, want) {
+		if got := judgeReplies(replies).describeRedundancy(); !strings.HasPrefix(got, want) {
 			t.Errorf("%d disks full: %q, want %q", full, got, want)
 		}
 	}

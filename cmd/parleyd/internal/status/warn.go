@@ -28,7 +28,7 @@ type problem struct {
 const warnTimeout = 10 * time.Second // per warning command; the next check retries
 
 // healthCheckInterval is the polling interval of Watch when warnings to administrators are turned off.
-const judgeEvery = 15 * time.Second
+const healthCheckInterval = 15 * time.Second
 
 // Watch periodically evaluates the health of the cluster until ctx ends. data is the local server's directory, and
 // listen is its listening address. Watch passes each verdict to publish, or nil if there is none. Unless after is 0, it
@@ -39,7 +39,7 @@ func Watch(
 	defer publish(nil)
 	watch := chat.WarningWatch{After: after}
 	began := time.Now()
-	looks := time.NewTicker(cmp.Or(watch.Interval(), judgeEvery))
+	looks := time.NewTicker(cmp.Or(watch.Interval(), healthCheckInterval))
 	defer looks.Stop()
 	for {
 		select {
@@ -54,7 +54,7 @@ func Watch(
 			publish(nil)
 			continue
 		}
-		publish(&v.judged)
+		publish(&v.healthVerdict)
 		if after == 0 {
 			continue
 		}
@@ -117,7 +117,7 @@ func (v *View) warningLook(self string) (l chat.WarningLook, ok bool) {
 		}
 	}
 	for _, c := range v.Copies {
-		l.Seen = append(l.Seen, chat.Warn{Topic: copyTopic + c.Of, Text: truncateWarning(c.Text)})
+		l.Seen = append(l.Seen, chat.Warn{Topic: clonedServerTopic + c.Of, Text: truncateWarning(c.Text)})
 	}
 	return l, ok
 }
