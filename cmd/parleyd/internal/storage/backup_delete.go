@@ -95,7 +95,7 @@ func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
 // checkRestoreConfirmed fails if this cluster was restored from another one and may be a test restore, because the
 // original could still need its backups. Only a running server knows whether the restore was confirmed.
 func (d *deleteFlags) checkRestoreConfirmed(ctx context.Context) error {
-	if home, _, err := planOf(d.data, "backup delete"); err != nil || len(home.Ancestors) == 0 {
+	if home, _, err := loadHomeAndPlan(d.data, "backup delete"); err != nil || len(home.Ancestors) == 0 {
 		return err
 	}
 	_, o, err := readExternalConfig(ctx, d.data)
@@ -139,7 +139,7 @@ func (f *backupFolder) isOfThisCluster(ctx context.Context, name string) bool {
 
 // findFolders returns the server's current and former backup folders, with their leftovers.
 func (d *deleteFlags) findFolders(ctx context.Context, io cli.Stdio) ([]*backupFolder, error) {
-	home, plan, err := planOf(d.data, "backup delete")
+	home, plan, err := loadHomeAndPlan(d.data, "backup delete")
 	if err != nil {
 		return nil, err
 	}
@@ -152,7 +152,7 @@ func (d *deleteFlags) findFolders(ctx context.Context, io cli.Stdio) ([]*backupF
 		return folders, nil
 	}
 	f := newBackupFolder(plan.Dir, d.data, home)
-	if err := f.readAll(ctx, d.yes); err != nil {
+	if err := f.listAndVerify(ctx, d.yes); err != nil {
 		return nil, err
 	}
 	f.findLeftovers(ctx, plan.recipient != "")
@@ -188,7 +188,7 @@ func (f *backupFolder) deleteLeftovers(ctx context.Context, io cli.Stdio) error 
 	if !f.isFormer {
 		owner = "delete-" + owner
 	}
-	if err := f.sweep(ctx, owner); err != nil {
+	if err := f.deleteUnusedFiles(ctx, owner); err != nil {
 		return fmt.Errorf("delete the files of these backups: %w", err)
 	}
 	fmt.Fprintf(io.Err, "the files that only they needed are gone too%s\n",

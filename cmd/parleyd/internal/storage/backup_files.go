@@ -445,10 +445,11 @@ type attachmentCheck struct {
 func (s *scheduler) checkAttachments(ctx context.Context) {
 	last := s.folder.find(s.plan.last)
 	if !last.isIntact(s.now()) {
-		s.files = attachmentCheck{}
+		s.lastFileCheck = attachmentCheck{}
 		return
 	}
-	if last.name == s.files.backupName && last.readAt.Equal(s.files.readAt) && s.now().Before(s.files.retryAt) {
+	if last.name == s.lastFileCheck.backupName && last.readAt.Equal(s.lastFileCheck.readAt) &&
+		s.now().Before(s.lastFileCheck.retryAt) {
 		return
 	}
 	defer s.warnIfSlow(last.info.Size(), s.plan.Dir+" does not answer")()
@@ -464,10 +465,10 @@ func (s *scheduler) checkAttachments(ctx context.Context) {
 		known.problem = fmt.Sprintf("the latest backup lacks %s: %s",
 			cli.AmountOfFiles(l.Files, l.Bytes), s.explainMissingFiles(l.Bytes))
 	}
-	if known.problem != "" && known.problem != s.files.problem {
+	if known.problem != "" && known.problem != s.lastFileCheck.problem {
 		s.log.Warn(known.problem)
 	}
-	s.files = known
+	s.lastFileCheck = known
 }
 
 // explainMissingFiles returns the likely reason why attachments totalling the given size are missing from the folder,
@@ -493,7 +494,7 @@ func (s *scheduler) sweepFiles(ctx context.Context) {
 		bytes += b.info.Size()
 	}
 	defer s.warnIfSlow(bytes, s.plan.Dir+" does not answer")()
-	if err := s.folder.sweep(ctx, s.folder.prefix); err != nil && ctx.Err() == nil {
+	if err := s.folder.deleteUnusedFiles(ctx, s.folder.prefix); err != nil && ctx.Err() == nil {
 		s.lastErr = fmt.Errorf("the files of old backups pile up: %w", err)
 		s.log.Error("the files of old backups cannot be deleted", "err", err)
 	}

@@ -64,10 +64,10 @@ type backupFile struct {
 	info         fs.FileInfo // of the target, if the file is a symbolic link
 
 	// readAt is when the file was last verified. It is zero if the file has not been verified since it last changed.
-	readAt  time.Time
-	head    backup.Head
-	readErr error // why verification failed
-	foreign bool  // may belong to another server, so it is never pruned
+	readAt    time.Time
+	head      backup.Head
+	readErr   error // why verification failed
+	isForeign bool  // may belong to another server, so it is never pruned
 
 	recipients   string                // fingerprint of the recipients; empty if unencrypted
 	missingFiles backupfiles.Shortfall // attachments that the shared folder is missing
@@ -159,7 +159,7 @@ func (f *backupFolder) list(ctx context.Context) error {
 		if strings.HasSuffix(e.Name(), ".backup") {
 			f.names = append(f.names, e.Name())
 		}
-		f.classify(e, known[e.Name()])
+		f.classifyEntry(e, known[e.Name()])
 	}
 	slices.SortFunc(f.files, f.newestFirst)
 	return err
@@ -167,7 +167,7 @@ func (f *backupFolder) list(ctx context.Context) error {
 
 // classifyEntry uses a file's name to list it as one of this server's backups, or as one inherited from before a
 // restore or rollback. known is the same file in the previous listing, or nil.
-func (f *backupFolder) classify(e fs.FileInfo, known *backupFile) {
+func (f *backupFolder) classifyEntry(e fs.FileInfo, known *backupFile) {
 	parts := backupName.FindStringSubmatch(strings.Replace(e.Name(), preRollbackSuffix, ".backup", 1))
 	if parts == nil {
 		return
@@ -210,7 +210,7 @@ func (f *backupFolder) ancestor(id string) (realnet.Ancestor, bool) {
 // repeat the test restore that ran when the backup was created.
 func (f *backupFolder) verify(ctx context.Context, b *backupFile, now time.Time) {
 	b.readAt = now
-	b.foreign = false
+	b.isForeign = false
 	b.recipients = ""
 	if b.head, b.readErr = f.readHead(ctx, b.info); b.readErr != nil && b.info.Mode().IsRegular() &&
 		!errors.As(b.readErr, new(bucketReadError)) {
@@ -224,7 +224,7 @@ func (f *backupFolder) verify(ctx context.Context, b *backupFile, now time.Time)
 	}
 	switch h := &b.head; {
 	case h.Cluster != f.clusterByPrefix[b.prefix] || !strings.HasSuffix(b.prefix, "-"+h.Node+"-"):
-		b.foreign = true
+		b.isForeign = true
 		b.readErr = fmt.Errorf("it holds a backup of server %q of cluster %.8q", h.Node, h.Cluster)
 	case h.Taken.Before(b.nameTime):
 		b.readErr = fmt.Errorf("it holds an older backup, of %s", h.Taken.Format(time.RFC3339))
@@ -241,7 +241,7 @@ func (f *backupFolder) verifyEncrypted(ctx context.Context, b *backupFile) {
 		b.readErr = bucketReadError{err}
 	case err != nil: // it may still be restorable with the key
 		b.readErr = err
-		b.foreign = true
+		b.isForeign = true
 	case m != nil:
 		b.head = backup.Head{Cluster: m.Cluster, Node: m.Node, Taken: m.Taken, Index: m.Index}
 		b.recipients = m.Recipients
@@ -271,7 +271,7 @@ func (f *backupFolder) checkFiles(ctx context.Context, recheck func([]chat.File)
 
 // listAndVerify lists and verifies the server's backups, for a command. If files is set, it also verifies attachments:
 // all of them in a directory, and a sample in a bucket.
-func (f *backupFolder) readAll(ctx context.Context, files bool) error {
+func (f *backupFolder) listAndVerify(ctx context.Context, files bool) error {
 	if err := f.list(ctx); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -349,7 +349,7 @@ func (f *backupFolder) protectedPrefixes() map[string]bool {
 const preRollbackSuffix = ".before-rollback.backup"
 
 // renameBackup renames a backup. It copies any manifest first, so that the backup is never without one.
-func (f *backupFolder) move(ctx context.Context, b *backupFile, to string) error {
+func (f *backupFolder) renameBackup(ctx context.Context, b *backupFile, to string) error {
 	if size, has := f.manifestSizes[b.name]; has {
 		if err := copyWithin(
 			ctx, f.Place(), b.name+backupfiles.ManifestSuffix, to+backupfiles.ManifestSuffix, size,
@@ -407,7 +407,7 @@ func (f *backupFolder) removeOrphanedManifests(ctx context.Context) {
 
 // deleteUnusedFiles deletes the attachments that no backup refers to, and the unfinished work of removed servers. owner
 // identifies the caller among the servers that share the folder.
-func (f *backupFolder) sweep(ctx context.Context, owner string) error {
+func (f *backupFolder) deleteUnusedFiles(ctx context.Context, owner string) error {
 	shared := backupfiles.Folder{Place: f.Place(), Owner: owner, Removed: f.removedServers()}
 	if !f.inBucket() {
 		entries, _ := os.ReadDir(f.path("")) // Sweep reports the error
@@ -436,7 +436,7 @@ func (f *backupFolder) prune(ctx context.Context, plan BackupPlan, now time.Time
 	spared := f.protectedPrefixes()
 	f.files = slices.DeleteFunc(f.files, func(b *backupFile) bool {
 		switch {
-		case b.name == plan.last || spared[b.prefix] || b.foreign || b.readAt.IsZero():
+		case b.name == plan.last || spared[b.prefix] || b.isForeign || b.readAt.IsZero():
 		case keep == 0:
 			failed := f.delete(ctx, b.name)
 			err = cmp.Or(err, failed)

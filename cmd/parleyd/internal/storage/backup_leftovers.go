@@ -88,7 +88,7 @@ func (f *backupFolder) findLeftovers(ctx context.Context, encrypts bool) {
 			kind = leftoverFormerFolder
 		case errors.Is(b.readErr, backupfiles.ErrNoManifest):
 			kind = leftoverUnchecked
-		case encrypts && !b.foreign && isPlain(name):
+		case encrypts && !b.isForeign && isPlain(name):
 			kind = leftoverUnencrypted
 		}
 		if kind != nil {

@@ -45,7 +45,7 @@ func (f *backupFolder) renamePreRollback(ctx context.Context, plan BackupPlan) (
 		switch {
 		case !f.hasComparableIndex(b):
 		case b.head.Index > lowest:
-			err = errors.Join(err, f.move(ctx, b, strings.TrimSuffix(b.name, ".backup")+preRollbackSuffix))
+			err = errors.Join(err, f.renameBackup(ctx, b, strings.TrimSuffix(b.name, ".backup")+preRollbackSuffix))
 			return true
 		case !plan.isFutureDated(b):
 			lowest = b.head.Index

@@ -297,7 +297,7 @@ func (s *Schedule) runPlan(
 		scheduler.settings = settings
 		// A joining server starts with the cluster's initial settings, so catch up before the first backup.
 		if plan.fromFlags.dir == "" && plan.last == "" {
-			scheduler.report()
+			scheduler.publishStatus()
 			catchUp()
 			if ctx.Err() != nil {
 				return
@@ -329,7 +329,7 @@ their checksums, so no key is needed.`,
 }
 
 // loadHomeAndPlan loads the server's configuration and backup plan. command is used in the usage error.
-func planOf(data, command string) (home *realnet.Home, plan BackupPlan, err error) {
+func loadHomeAndPlan(data, command string) (home *realnet.Home, plan BackupPlan, err error) {
 	if data == "" {
 		return nil, plan, cli.Usage("%s needs --data DIR", command)
 	}
@@ -343,7 +343,7 @@ func planOf(data, command string) (home *realnet.Home, plan BackupPlan, err erro
 }
 
 func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
-	home, plan, err := planOf(data, "backup schedule")
+	home, plan, err := loadHomeAndPlan(data, "backup schedule")
 	if err != nil {
 		return err
 	}
@@ -363,7 +363,7 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 		cli.Printf(io.Out, "it encrypts them for %v\n", recipients)
 	}
 	folder := newBackupFolder(plan.Dir, data, home)
-	if err := folder.readAll(ctx, true); err != nil {
+	if err := folder.listAndVerify(ctx, true); err != nil {
 		return err
 	}
 	t := tabwriter.NewWriter(io.Out, 0, 0, 2, ' ', 0)

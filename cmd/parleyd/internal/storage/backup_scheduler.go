@@ -45,9 +45,9 @@ type scheduler struct {
 
 	// lostBackup records that the latest backup went missing or became corrupt. It is reported until the next regular
 	// backup, not just until its replacement.
-	lost backupLoss
+	lostBackup backupLoss
 
-	files attachmentCheck
+	lastFileCheck attachmentCheck
 
 	retryDelay time.Duration // doubles while attempts fail or their backups disappear
 	retryAt    time.Time
@@ -89,7 +89,7 @@ func newScheduler(data string, home *realnet.Home, plan BackupPlan, state *backu
 }
 
 func (s *scheduler) run(ctx context.Context) {
-	s.report() // report first, because accessing the folder may hang
+	s.publishStatus() // report first, because accessing the folder may hang
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for ctx.Err() == nil {
@@ -111,7 +111,7 @@ func (s *scheduler) step(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
-	s.report()
+	s.publishStatus()
 	now := s.now()
 	last := s.folder.find(s.plan.last)
 	name := s.folder.nameAt(now)
@@ -171,14 +171,15 @@ func (s *scheduler) scanFolder(ctx context.Context) {
 	var blocked error
 	if why := s.folder.find(s.plan.last).fileProblem(now); why == "" {
 		s.plan.lastMountPoint = mount
-		if s.lost.name == s.plan.last { // the lost backup has reappeared
-			s.lost = backupLoss{}
+		if s.lostBackup.name == s.plan.last { // the lost backup has reappeared
+			s.lostBackup = backupLoss{}
 			s.lastErr = nil
 		}
 	} else {
 		blocked = s.checkFolderUsable(listed, mount)
-		if s.plan.last != "" && s.lost.name != s.plan.last {
-			s.lost = backupLoss{s.plan.last, why, s.lost.wholeFolder || listed != nil || mount != s.plan.lastMountPoint}
+		if s.plan.last != "" && s.lostBackup.name != s.plan.last {
+			s.lostBackup = backupLoss{s.plan.last, why,
+				s.lostBackup.wholeFolder || listed != nil || mount != s.plan.lastMountPoint}
 			s.log.Warn("the latest backup is lost", "file", s.folder.path(s.plan.last), "why", why)
 		}
 	}
@@ -262,7 +263,7 @@ func (s *scheduler) attemptBackup(ctx context.Context, name string, replaces boo
 	if ctx.Err() != nil {
 		return
 	}
-	defer s.report()
+	defer s.publishStatus()
 	s.retryDelay = min(max(2*s.retryDelay, time.Second), time.Duration(s.plan.every), maxRetryDelay)
 	if exit := new(cli.Error); errors.As(err, &exit) && exit.Code == cli.ExitNobody {
 		s.retryDelay = min(s.retryDelay, maxNoQuorumRetryDelay)
@@ -274,7 +275,7 @@ func (s *scheduler) attemptBackup(ctx context.Context, name string, replaces boo
 		return
 	}
 	if !replaces {
-		s.lost = backupLoss{}
+		s.lostBackup = backupLoss{}
 		s.retryDelay = 0
 		s.retryAt = time.Time{}
 	}
@@ -283,7 +284,7 @@ func (s *scheduler) attemptBackup(ctx context.Context, name string, replaces boo
 	s.plan.lastMountPoint = mountPoint(s.plan.Dir)
 	s.lastErr = nil
 	s.plan.futureDated = s.folder.futureDatedNames(s.plan)
-	s.save() // persist the new name before pruning the previous backup
+	s.savePlan() // persist the new name before pruning the previous backup
 	if err := s.folder.prune(ctx, s.plan, s.now()); err != nil {
 		s.lastErr = fmt.Errorf("old backups pile up: %w", err)
 		s.log.Error("an old backup cannot be deleted", "err", err)
@@ -292,7 +293,7 @@ func (s *scheduler) attemptBackup(ctx context.Context, name string, replaces boo
 	s.folder.probeDeletion(ctx)
 	s.sweepFiles(ctx)
 	s.checkAttachments(ctx)
-	s.report()
+	s.publishStatus()
 	s.log.Info("backup made and verified", "file", s.folder.path(name))
 }
 
@@ -392,7 +393,7 @@ func (s *scheduler) newFolderFails() bool {
 	return isNewFolder && (s.blockedBy != nil || (s.lastErr != nil && !noMajority))
 }
 
-func (s *scheduler) save() {
+func (s *scheduler) savePlan() {
 	plan := s.plan
 	if s.newFolderFails() {
 		plan.fromFlags.dir = plan.formerDir
@@ -413,8 +414,8 @@ func (s *scheduler) save() {
 //
 // A lost or overmounted folder is a problem until the next regular backup or a restart. A bad latest backup (deleted,
 // corrupt, replaced or future-dated) is a problem until it is replaced. A bad earlier backup is only a note.
-func (s *scheduler) report() {
-	s.save()
+func (s *scheduler) publishStatus() {
+	s.savePlan()
 	now := s.now()
 	r := &backupReport{every: s.plan.every, notes: s.folder.statusNotes(now)}
 	last := s.folder.find(s.plan.last)
@@ -433,16 +434,16 @@ func (s *scheduler) report() {
 				" is remembered; a start with --backups default or --backups off ends that")
 		}
 	}
-	switch lost := s.folder.path(s.lost.name) + " is lost: " + s.lost.why; {
-	case s.lost.name == "":
+	switch lost := s.folder.path(s.lostBackup.name) + " is lost: " + s.lostBackup.why; {
+	case s.lostBackup.name == "":
 	case !last.isIntact(now):
 		r.problems = append(r.problems, lost)
-	case s.lost.wholeFolder:
+	case s.lostBackup.wholeFolder:
 		r.problems = append(r.problems,
 			"the earlier backups in "+s.plan.Dir+
 				" are gone, and a new one was made. Check that this is the right disk. "+
 				"This warning ends with the next backup or restart")
-	case s.folder.find(s.lost.name) == nil: // otherwise statusNotes already covers it
+	case s.folder.find(s.lostBackup.name) == nil: // otherwise statusNotes already covers it
 		r.notes = append(r.notes, lost+". A new one was made")
 	}
 	// This also happens after a server is replaced or restored, because both forget --backups.
@@ -453,8 +454,8 @@ func (s *scheduler) report() {
 		r.notes = append(r.notes,
 			"whoever can read the bucket can read all messages. parleyd set backup-recipient KEY encrypts them")
 	}
-	if s.files.problem != "" {
-		r.problems = append(r.problems, s.files.problem)
+	if s.lastFileCheck.problem != "" {
+		r.problems = append(r.problems, s.lastFileCheck.problem)
 	}
 	if s.saveErr != nil {
 		r.problems = append(r.problems, "the schedule cannot be remembered: "+s.saveErr.Error())

@@ -91,9 +91,9 @@ func (r *recovery) run(ctx context.Context, std cli.Stdio) error {
 	}
 	kept, err := realnet.ReplaceHome(r.data, func(next, scratch string, hold func() error) error {
 		if r.from != "" {
-			return r.restore(ctx, std.Err, next, hold)
+			return r.createFromBackup(ctx, std.Err, next, hold)
 		}
-		return r.create(ctx, next, scratch, hold)
+		return r.createFromOwnData(ctx, next, scratch, hold)
 	})
 	if err != nil {
 		return cli.ExplainDataError(r.data, err)
@@ -116,7 +116,7 @@ func (r *recovery) advice() string {
 }
 
 // createFromOwnData builds the new data directory in next, by exporting the old server as a backup and restoring that.
-func (r *recovery) create(ctx context.Context, next, scratch string, hold func() error) error {
+func (r *recovery) createFromOwnData(ctx context.Context, next, scratch string, hold func() error) error {
 	old, err := realnet.LoadHome(r.data)
 	if err != nil {
 		return err
@@ -154,12 +154,12 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 	if err != nil {
 		return err
 	}
-	return r.build(ctx, b, &from, next, old, &home)
+	return r.buildDataDir(ctx, b, &from, next, old, &home)
 }
 
 // buildDataDir restores a backup's database rows into the directory next. The attachments stay in the server's existing
 // directory.
-func (r *recovery) build(
+func (r *recovery) buildDataDir(
 	ctx context.Context, b *backup.Backup, from *fileSources, next string, old, home *realnet.Home,
 ) error {
 	address := home.Address(home.ID)

@@ -19,7 +19,7 @@ import (
 // pod wouldn't have.
 
 // createFromBackup builds the new data directory from a backup, without reading the old store.
-func (r *recovery) restore(ctx context.Context, warnings io.Writer, next string, hold func() error) error {
+func (r *recovery) createFromBackup(ctx context.Context, warnings io.Writer, next string, hold func() error) error {
 	old, err := realnet.LoadHome(r.data)
 	if err != nil {
 		return err
@@ -63,7 +63,7 @@ func (r *recovery) restore(ctx context.Context, warnings io.Writer, next string,
 		fmt.Fprintf(&r.report, "restored index %d of %s\n", b.Head.Index, StreamName(file))
 		warnErasuresUndone(&r.report, r.data, b)
 		warnAccessRestored(&r.report, r.data, b)
-		return r.build(ctx, b, from, next, old, &home)
+		return r.buildDataDir(ctx, b, from, next, old, &home)
 	})
 }
 
