@@ -157,8 +157,8 @@ func previewErasure(ctx context.Context, data string, q replica.PreviewErasure) 
 
 const listRoomsRemedy = "to see all rooms, run parleyd room list"
 
-// previewRoom is previewErasure for a room name that the operator typed. If the argument includes an ID, the cluster
-// ignores the name, so this function checks that both match to catch a mistyped ID.
+// previewRoom asks the cluster what an erasure would remove from the room that the operator named. If the argument
+// includes an ID, the cluster ignores the name, so this function checks that both match to catch a mistyped ID.
 func previewRoom(ctx context.Context, data string, q replica.PreviewErasure) (chat.Preview, error) {
 	q.Name = normalizeRoomArg(q.Name)
 	p, err := previewErasure(ctx, data, q)

@@ -143,7 +143,8 @@ func (f *mailFlags) printTest(results []mailTestResult) error {
 func (f *mailFlags) off(ctx context.Context) error {
 	relay, _, err := cli.AskMail(ctx, f.data, &wire.MailRequest{})
 	if relay.IsOn() {
-		// Keep NoResets, so that turning email on again doesn't re-enable password resets.
+		// Keep the setting that disables password resets by email, so that turning email on again doesn't re-enable
+		// them.
 		err = f.store(ctx, chat.MailRelay{NoResets: relay.NoResets})
 	}
 	if err != nil {

@@ -129,8 +129,8 @@ func changeMembers(
 	return members, err
 }
 
-// requestMemberChange is cli.AskServer with hints for a membership change, which operators often attempt while servers
-// are down.
+// requestMemberChange sends a membership change to the running server. It adds specific hints to errors, because
+// operators often attempt such a change while servers are down.
 func requestMemberChange(ctx context.Context, data string, call func(context.Context) error) error {
 	if data == "" {
 		return cli.ErrNoData

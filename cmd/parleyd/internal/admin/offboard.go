@@ -105,8 +105,8 @@ func (f *userFlags) revokeInvites(ctx context.Context, list []chat.OpenInvite) e
 	return nil
 }
 
-// warningRoomNotes warns that a demoted administrator stays in the private room for warnings, as happens below feature
-// level Continuity. The operator can't remove anyone from a room.
+// warningRoomNotes warns that a demoted administrator stays in the private room where the servers post their warnings,
+// as happens below feature level chat.Continuity. The operator can't remove anyone from a room.
 func (f *userFlags) warningRoomNotes(ctx context.Context, b *chat.Belongings) []string {
 	if !b.Admin || status.AskOwn(ctx, f.data).GetLevel() >= uint32(chat.Continuity) {
 		return nil
@@ -123,7 +123,8 @@ func (f *userFlags) printDeparture(listed departure.Listed, held uint64, text st
 	return err
 }
 
-// checkHandover validates the account that is to take over, before the operator is asked to confirm.
+// checkHandover validates the account that will inherit what the departing user owns, before the operator is asked to
+// confirm.
 func (f *userFlags) checkHandover(ctx context.Context, cmd chat.Offboard) error {
 	if cmd.To == "" {
 		return nil

@@ -17,7 +17,7 @@ import (
 
 const recordUsage = "record the change in a new `FILE` for parley check --join"
 
-// recordOperator calls recordCall for a command whose only argument is a name.
+// recordOperator writes the history file for --record, for an operator command whose only argument is a name.
 func recordOperator(ctx context.Context, path, data, kind, name string) error {
 	return recordCall(ctx, path, data, lin.Event{Op: lin.OpAdmin, Kind: kind, Name: name})
 }

@@ -196,7 +196,7 @@ func (f *retentionFlags) confirm(ctx context.Context, io cli.Stdio, warning stri
 	return err
 }
 
-// print shows the retention period of the room or cluster that p describes.
+// print shows the retention period of the room or cluster that an erasure preview describes.
 func (f *retentionFlags) print(io cli.Stdio, p chat.Preview, seconds, clusterSec int64) error {
 	shown := map[string]any{"v": 1, "retention_sec": seconds, "erased": overview.PreviewOf(p)}
 	text := overview.RetentionIs(p.Name, seconds)

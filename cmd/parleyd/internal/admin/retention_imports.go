@@ -21,8 +21,8 @@ type importedAge struct {
 
 const agesByDate = "imported messages age by their own dates"
 
-// readImportedAge computes an importedAge by previewing the cluster's retention period and that of each room with its
-// own.
+// readImportedAge determines how retention applies to imported messages, by previewing the cluster's retention period
+// and that of each room that has its own.
 func readImportedAge(ctx context.Context, data string, now time.Time) (age importedAge, err error) {
 	cluster, err := previewErasure(ctx, data, replica.PreviewErasure{Kind: replica.PreviewRetention})
 	if err != nil || cluster.ByDate {

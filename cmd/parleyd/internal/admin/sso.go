@@ -194,8 +194,8 @@ func (f *ssoFlags) printRemovedUsers(ctx context.Context) error {
 	return nil
 }
 
-// confirmLockOut lists the users who can sign in only through provider p, and returns an error unless the operator
-// confirms.
+// confirmLockOut lists the users who can sign in only through the given identity provider, and returns an error unless
+// the operator confirms.
 func (f *ssoFlags) confirmLockOut(ctx context.Context, p chat.Provider, lockedOut []string, hint string) error {
 	if len(lockedOut) == 0 {
 		return nil

@@ -24,7 +24,8 @@ func (f *ssoSetFlags) apply(ctx context.Context, old, next chat.Provider, locked
 	case replacesIssuer && from != old.Issuer:
 		return cli.Usage("--moved-from is %q, but the issuer until now is %s", from, old.Issuer)
 	default:
-		// A move keeps accounts linked, so only stricter access rules can lock users out.
+		// Moving to a new issuer URL keeps accounts linked to their SSO identities, so only stricter access rules can
+		// lock users out.
 		old.Issuer = next.Issuer
 		if err := f.confirmChange(ctx, old, next, lockedOut); err != nil {
 			return err

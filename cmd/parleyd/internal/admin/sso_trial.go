@@ -82,8 +82,8 @@ func (t ssoTrial) hintFor(refusal string) string {
 	return "to begin again: parleyd sso test"
 }
 
-// describeReauthentication describes whether the provider honoured prompt=login in a test that lasted for took. It
-// compares only timestamps from the provider's own clock, so clock skew doesn't matter.
+// describeReauthentication describes whether the identity provider honoured prompt=login during a test sign-in of the
+// given duration. It compares only timestamps from the provider's own clock, so clock skew doesn't matter.
 func describeReauthentication(v *wire.TrialVerdict, asked url.Values, took time.Duration) string {
 	var at struct {
 		Issued   float64 `json:"iat"`

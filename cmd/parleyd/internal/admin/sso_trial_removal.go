@@ -71,7 +71,8 @@ func (t ssoTrial) scopeAdvice() string {
 		strings.Join(append(scopes, "offline_access"), ",")
 }
 
-// tokenLifetime returns the lifetime of the refresh token in r, or 0 if the provider didn't report one.
+// tokenLifetime returns the lifetime of the refresh token in the identity provider's reply, or 0 if the provider didn't
+// report one.
 func tokenLifetime(r *wire.ProviderReply) time.Duration {
 	return time.Duration(cmp.Or(r.GetRefresh().GetTokenLifeSec(), r.GetSignIn().GetTokenLifeSec())) * time.Second
 }
@@ -107,7 +108,7 @@ func failureOf(r *wire.ProviderReply) chat.TokenFailure { return chat.TokenFailu
 
 var httpStatus = regexp.MustCompile(`status \d{3}`)
 
-// providerResponse returns the provider's part of the failure reason in r, without Parley's prefix.
+// providerResponse returns the identity provider's own part of a failure reason, without Parley's prefix.
 func providerResponse(r *wire.ProviderReply) string {
 	reason := cli.OneLine(r.GetReason())
 	if at := httpStatus.FindStringIndex(reason); at != nil && !strings.Contains(reason, "UserInfo") {
@@ -168,8 +169,8 @@ func (t ssoTrial) tryRemoval(ctx context.Context, first, dead *wire.ProviderRepl
 	}
 }
 
-// evaluateRemoval describes how the leader would interpret the refresh result r. seen reports that it would detect a
-// removal.
+// evaluateRemoval describes how the leader would interpret the result of refreshing the test user's token. seen reports
+// that it would detect the user's removal at the identity provider.
 func (t ssoTrial) evaluateRemoval(ctx context.Context, first, dead, r *wire.ProviderReply) (text string, seen bool) {
 	const effect = "Somebody who is removed in this way loses all devices within about "
 	const condition = ", if other accounts are renewed meanwhile"

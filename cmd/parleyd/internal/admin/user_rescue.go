@@ -42,8 +42,8 @@ func (f *userFlags) rescue(ctx context.Context, args []string) error {
 			name, shortDuration(life)))
 }
 
-// createLink submits create, which registers code as a reset or rescue link, and returns the link as formatted by
-// linkFormatter.
+// createLink submits the command that registers a secret code for a password reset or rescue link, and returns the link
+// to give to the user.
 func (f *userFlags) createLink(
 	ctx context.Context, name string, code []byte, page string, create chat.Command,
 ) (string, error) {

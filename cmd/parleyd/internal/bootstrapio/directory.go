@@ -14,7 +14,8 @@ import (
 	"parley/realnet"
 )
 
-// prepareDirectory creates a founder's data directory, or checks that it is empty.
+// prepareDirectory creates the data directory for one of a new cluster's initial servers (a founder), or checks that it
+// is empty.
 func prepareDirectory(cfg Config) error {
 	if cli.Exists(cfg.Dir, recoveryDirName) {
 		_, err := realnet.LoadHome(cfg.Dir) // its error explains how to finish the recovery
@@ -32,8 +33,9 @@ func prepareDirectory(cfg Config) error {
 	return durable.SyncDir(filepath.Dir(filepath.Clean(cfg.Dir)))
 }
 
-// checkCanCreate starts to create a server and aborts, leaving nothing behind. A founder must not confirm that it is
-// empty and then fail after the others have become servers.
+// checkCanCreate checks that a server can be created in the data directory, by starting to create one and aborting.
+// During bootstrap, an initial server must not confirm that it is empty and then fail after the others have become
+// servers.
 func checkCanCreate(cfg Config) error {
 	giveUp := errors.New("only a trial")
 	home := realnet.Home{Birth: cfg.Birth, ID: 1}

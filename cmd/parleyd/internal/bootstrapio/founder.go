@@ -93,7 +93,8 @@ func (s *shell) run(ctx context.Context) (err error) {
 }
 
 func (s *shell) tick(ctx context.Context) error {
-	// A single founder never presents its secret to a peer, but must still have one.
+	// The only initial server of a cluster never presents the shared bootstrap secret to a peer, but must still have
+	// one.
 	if len(s.Founders) == 1 {
 		if _, err := readKey(s.SecretFile); err != nil {
 			s.logWaitReason(err.Error())
@@ -153,7 +154,8 @@ func (s *shell) logWaitReason(why string) {
 	}
 }
 
-// waitReason explains why a round didn't create a cluster, or returns "" if the replies show no reason.
+// waitReason explains why a round of the bootstrap protocol didn't create a cluster, or returns "" if the replies show
+// no reason.
 func (s *shell) waitReason(replies []reply) (why string) {
 	first := s.record.Volume
 	if s.founderIndex() != 0 {

@@ -26,7 +26,7 @@ type founderRecord struct {
 	Advertise, Listen string
 }
 
-// hasBegun reports whether this founder has promised or decided anything.
+// hasBegun reports whether this initial server has promised or decided anything in the bootstrap protocol.
 func (r *founderRecord) hasBegun() bool { return r.Promised != 0 || r.Cluster != "" }
 
 func readRecord(dir string) (r founderRecord, err error) {
@@ -43,7 +43,7 @@ func (r *founderRecord) write(dir string) error {
 	return durable.Replace(filepath.Join(dir, recordFileName), durable.Bytes(text))
 }
 
-// openRecord loads the directory's record, or creates the directory and a new record.
+// openRecord loads the bootstrap state stored in the data directory, or creates the directory and a new state file.
 func openRecord(cfg Config) (founderRecord, error) {
 	r, err := readRecord(cfg.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -66,14 +66,15 @@ func openRecord(cfg Config) (founderRecord, error) {
 	return r, r.write(cfg.Dir)
 }
 
-// Addresses returns the addresses of the founder that is waiting in dir.
+// Addresses returns the advertised and listening addresses of the initial server that is waiting in dir for its cluster
+// to be created.
 func Addresses(dir string) (advertise, listen string, err error) {
 	r, err := readRecord(dir)
 	return r.Advertise, r.Listen, err
 }
 
-// Forget deletes the founder's record. It must be called before the server first runs, so that the record can't be used
-// to create the same server again.
+// Forget deletes the bootstrap state file. It must be called before the server first runs, so that the file can't be
+// used to create the same server again.
 func Forget(dir string) error {
 	err := os.Remove(filepath.Join(dir, recordFileName))
 	if errors.Is(err, fs.ErrNotExist) {

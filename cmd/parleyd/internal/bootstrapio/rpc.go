@@ -43,7 +43,8 @@ func readMessage(from io.Reader) (m message, err error) {
 	if err := json.NewDecoder(io.LimitReader(from, maxMessageBytes)).Decode(&m); err != nil {
 		return message{}, err
 	}
-	// A zero sender would match a founder that hasn't made a promise.
+	// Reject a request without a sender, because a zero sender would match the state of an initial server that has made
+	// no promise yet.
 	if m.Request.Round != 0 && m.Request.From == 0 {
 		return message{}, errors.New("the request names no sender")
 	}

@@ -58,8 +58,8 @@ func (h holdFile) read() (string, error) {
 	return textfile.Decode(text), err
 }
 
-// await polls the file until its hold state equals held. It returns false if ctx ends first. Read errors are logged and
-// don't change the state.
+// await polls the maintenance hold file until the hold is on or off, as held specifies. It returns false if ctx ends
+// first. Read errors are logged and don't change the state.
 func (h holdFile) await(ctx context.Context, held bool, log *slog.Logger) bool {
 	for failed := false; ; {
 		select {
@@ -85,7 +85,8 @@ func (h holdFile) releaseRemedy() string {
 	return "empty or delete " + string(h)
 }
 
-// runUnlessHeld waits for any current hold to end, then calls run with a context that the next hold cancels.
+// runUnlessHeld waits for any current maintenance hold to end, then calls run with a context that the next hold
+// cancels.
 func (f *foundFlags) runUnlessHeld(ctx context.Context, io cli.Stdio, run func(context.Context) error) error {
 	file := holdFile(f.holdFile)
 	held, err := file.isHeld()
@@ -128,8 +129,8 @@ func (f *foundFlags) runUnlessHeld(ctx context.Context, io cli.Stdio, run func(c
 	return err
 }
 
-// waitWhileHeld serves health checks until the hold ends. It modifies no data, but makes the directory private, because
-// commands reject a directory that Kubernetes has made group-accessible.
+// waitWhileHeld serves health checks until the maintenance hold ends. It modifies no data, but makes the directory
+// private, because commands reject a directory that Kubernetes has made group-accessible.
 func (f *foundFlags) waitWhileHeld(ctx context.Context, log *slog.Logger) error {
 	file := holdFile(f.holdFile)
 	if bootstrapio.HoldsServer(f.serve.data) {

@@ -57,7 +57,7 @@ func (l *logWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Destination implements cli.Relay.
+// Destination returns the underlying writer, so that callers can tell whether the log goes to a terminal.
 func (l *logWriter) Destination() io.Writer { return l.w }
 
 func (l *logWriter) run() {

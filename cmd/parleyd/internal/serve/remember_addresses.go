@@ -61,7 +61,7 @@ func (m *addressMemory) setFlags(values setup.Remembered, names ...string) {
 	}
 }
 
-// readCommandLine fills in m.given. Calls after the first do nothing.
+// readCommandLine records which address flags were passed on the command line. Calls after the first do nothing.
 func (m *addressMemory) readCommandLine() error {
 	if m.given != nil {
 		return nil

@@ -81,7 +81,7 @@ func (f *DomainFlags) Noting(serve func(context.Context, *realnet.Gateway)) func
 	}
 }
 
-// Found is like Request, for a newly created data directory. It also prints the operator's next steps.
+// Found stores the requested domain in a newly created data directory, and prints the operator's next steps.
 func (f *DomainFlags) Found(w io.Writer, dir string) error {
 	command := f.command
 	if command == nil || command.Name == "" {
@@ -99,7 +99,8 @@ func (f *DomainFlags) Found(w io.Writer, dir string) error {
 	return nil
 }
 
-// AfterCreating wraps the function that creates a founding server's data directory, so that it also calls Found.
+// AfterCreating wraps the function that creates an initial server's data directory, so that it also stores the
+// requested domain there.
 func (f *DomainFlags) AfterCreating(
 	w io.Writer, create func(string, realnet.Home) error,
 ) func(string, realnet.Home) error {

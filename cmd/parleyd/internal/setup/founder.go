@@ -27,7 +27,7 @@ type Founder struct {
 	peers              string
 }
 
-// AddFlags declares the flags of a founder.
+// AddFlags declares the flags that describe one of a new cluster's initial servers.
 func (f *Founder) AddFlags(cmd *cobra.Command) {
 	fl := cmd.Flags()
 	fl.StringVar(&f.Name, "name", "", "the `NAME` of this server: n1, n2, and so on")
@@ -46,7 +46,7 @@ type Founding struct {
 	Create  func(dir string, h realnet.Home) error
 }
 
-// Found creates the founder's data directory and prints the next steps.
+// Found creates the data directory of one of a new cluster's initial servers, and prints the next steps.
 func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
 	id, err := realnet.ParseNode(f.Name)
 	if err != nil {

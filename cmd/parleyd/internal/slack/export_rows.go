@@ -23,8 +23,8 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// exportRows is a private copy of a cluster's rows at one log position. An export can take hours, and such a long read
-// of the server's own store would block its checkpoints and purges.
+// exportRows is a private copy of a cluster's database at one log position. An export can take hours, and such a long
+// read of the server's own store would block its checkpoints and purges.
 type exportRows struct {
 	home     *realnet.Home
 	cluster  string
