@@ -94,7 +94,7 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 // NewClientPool returns a pool in which clients share connections. It is an alias of [client.NewPool].
 func NewClientPool(owners, perConn int) *ClientPool { return client.NewPool(owners, perConn) }
 
-// OpenOutbox opens the file that stores a device's unsent commands. It is an alias of [client.OpenOutbox].
+// OpenOutbox opens the file that stores a device's pending commands. It is an alias of [client.OpenOutbox].
 func OpenOutbox(path, lockPath string, device session.DeviceID) (*OutboxFile, error) {
 	return client.OpenOutbox(path, lockPath, device)
 }
@@ -104,7 +104,8 @@ func OpenOutboxUnder(lock *FileLock, path string, device session.DeviceID) (*Out
 	return client.OpenOutboxUnder(lock, path, device)
 }
 
-// CreateOutbox creates the file that stores a device's unsent commands. It is an alias of [client.CreateOutbox].
+// CreateOutbox recreates a missing outbox for a device that has already been used. It is an alias of
+// [client.CreateOutbox].
 func CreateOutbox(lock *FileLock, path string, device session.DeviceID) error {
 	return client.CreateOutbox(lock, path, device)
 }

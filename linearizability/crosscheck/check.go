@@ -41,7 +41,7 @@ type Report struct {
 	passed, failed []*partition
 	accounts       *accounts
 	faults         []lin.Event
-	// rename, if set, maps each account name to the name that the visualisation shows.
+	// rename, if set, maps the name of each account and fault target to the name that the visualisation shows.
 	rename func(string) string
 }
 

@@ -75,8 +75,8 @@ func (p *partition) add(c *call, op operation, optional bool) {
 // hasGaps reports whether the conversation has sequence numbers that no acknowledged send received.
 func (p *partition) hasGaps() bool { return uint64(len(p.ackedSeqs)) < p.highestSeq }
 
-// isUnneeded reports whether an operation with an unknown outcome can be left out because no response depends on it. If
-// a valid order with it exists, so does one without it.
+// isUnneeded reports whether an optional operation, which need not have taken effect, can be left out because no
+// response depends on it. If a valid order with it exists, so does one without it.
 func (p *partition) isUnneeded(e *entry) bool {
 	if !e.optional {
 		return false

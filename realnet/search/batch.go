@@ -57,7 +57,7 @@ type batch struct {
 	logPosition            // the index's position after the batch is written
 	documents   []document // sorted by entry
 	audiences   map[chat.ConversationID]chat.Audience
-	// Erasures lists the bulk erasures as of storeIndex or later.
+	// erasures lists the bulk erasures as of storeIndex or later.
 	erasures    *erasures
 	threadRoots map[rootRef]bool // thread roots of the replies in documents
 	bytes       int

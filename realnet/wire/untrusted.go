@@ -21,7 +21,7 @@ type Untrusted struct {
 
 const (
 	maxFrameParts = 4*MaxItems + 1 // a ClientFrame's four lists, plus a hello
-	// maxFrameMarks limits the read markers in all the acknowledgements of one frame.
+	// maxFrameMarks limits the delivery receipts in all the acknowledgements of one frame.
 	maxFrameMarks = 16 * MaxMarks
 
 	partMemory = 512

@@ -34,7 +34,7 @@ type Worker struct {
 	exchangeSlots  chan struct{} // a semaphore with maxExchanges slots
 	claims         claimsCache
 
-	// lastUncheckedRefresh is the most recent token refresh that returned no claims, or nil.
+	// lastUncheckedRefresh is the most recent token refresh that returned a new token but no claims, or nil.
 	lastUncheckedRefresh atomic.Pointer[uncheckedRefresh]
 
 	mu             sync.Mutex

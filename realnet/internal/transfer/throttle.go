@@ -57,7 +57,7 @@ func (t *Throttle) isSaveSlow(now time.Duration) bool {
 }
 
 // Saved records that a save of the store has finished. If it was slow, the delay between the transfers' turns is
-// doubled.
+// doubled, up to maxGap and at most once per minWidenInterval.
 func (t *Throttle) Saved(now time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -98,7 +98,8 @@ func (c *fuzzer) someItem(name string) chat.ScheduledID {
 	return 1
 }
 
-// anyRevision returns a random command that changes, cancels or sends a scheduled message or reminder.
+// anyRevision returns a random command that changes, cancels, sends, snoozes or completes a scheduled message or
+// reminder.
 func (c *fuzzer) anyRevision(id chat.ScheduledID) chat.Command {
 	if c.oneIn(2) {
 		return chat.ManageScheduled{ID: id, Op: chat.ScheduledOp(1 + c.upTo(5)), Due: c.anyDue()}

@@ -29,8 +29,8 @@ const (
 // separately to its dueNotice lines.
 const linesInNotice = 5
 
-// Awaiting returns the first scheduled message or reminder that the leader must act on at a date, or nil. It is either
-// due or has a pending notice.
+// Awaiting returns the first scheduled message, reminder or status expiry that the leader must act on at a date, or
+// nil. It is either due or has a pending notice.
 func (m *Model) Awaiting(date int64) (next *Item) {
 	if len(m.scheduler.notices) > 0 {
 		return m.scheduler.notices[0].about
@@ -45,7 +45,8 @@ func (m *Model) Awaiting(date int64) (next *Item) {
 	return next
 }
 
-// SendRate returns how many of one account's scheduled messages may be sent per second, or 0 for no limit.
+// SendRate returns how many of one account's scheduled messages and reminders may be sent per second, or 0 for no
+// limit.
 func (m *Model) SendRate() int { return m.settings.sendRate }
 
 // confirmItems applies a ConfirmRestore to the scheduled items.

@@ -147,8 +147,8 @@ func (m *Model) refuseProof(a *Account, p chat.Proof) chat.Result {
 		chat.Retry))
 }
 
-// effectiveProof returns the authentication by which a sign-in is judged. A device approval or a single-use password
-// counts as the authentication of the device that created it.
+// effectiveProof returns the authentication by which a sign-in or reauthentication is judged. A device approval or a
+// single-use password counts as the authentication of the device that created it.
 func (m *Model) effectiveProof(a *Account, p chat.Proof) proof {
 	if p.Way == chat.ByApproval || p.Way == chat.BySinglePassword {
 		return a.grants[p.Way].proof

@@ -93,7 +93,7 @@ func New(w view.World, found Findings) *Checks {
 	return k
 }
 
-// reset discards the checkers' state. It keeps only the statistics, and the import exports, posts and credentials that
+// reset discards the checkers' state. It keeps only the statistics, and the chat exports, posts and credentials that
 // clients have submitted.
 func (k *Checks) reset() {
 	p := k.w.Plan()

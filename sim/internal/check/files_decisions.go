@@ -163,7 +163,7 @@ func (f *fileFacts) jobDone(in *replica.FileDone) {
 	}
 }
 
-// hear records a report, unless a newer one from the same peer has already arrived.
+// recordReport records a report, unless a newer one from the same peer has already arrived.
 func (f *fileFacts) recordReport(r *reportedState, now time.Duration) {
 	if old := f.peerReports[r.from]; old.reportedState == nil || r.boot > old.boot || (r.boot == old.boot && r.seq > old.seq) {
 		f.peerReports[r.from] = receivedReport{r, now}

@@ -9,7 +9,7 @@ import (
 	"parley/sim/plan"
 )
 
-// schedule schedules the plan's timed faults and arms its triggered ones.
+// scheduleFaults schedules the plan's timed faults and arms its triggered ones.
 func (w *World) scheduleFaults() {
 	for _, f := range w.Plan.Faults {
 		if f.When != "" {

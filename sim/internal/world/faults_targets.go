@@ -114,7 +114,7 @@ func (w *World) connectedFollower() *Server {
 	return nil
 }
 
-// held returns the number of entries at the end of a server's log that are on no other disk.
+// countUnreplicatedEntries returns the number of entries at the end of a server's log that are on no other disk.
 func (w *World) countUnreplicatedEntries(s *Server) int {
 	n := 0
 	for i := s.Disk.Last(); i > s.Disk.Compact.Index; i-- {

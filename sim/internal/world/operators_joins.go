@@ -26,7 +26,7 @@ const (
 	sameJoinAgain
 	memberWithNewToken
 	addressOfMember
-	// Joining at the address of the server that is being replaced is valid, unlike the other cases.
+	// Joining at the address of the server that is being replaced is valid, and so not really a mistake.
 	addressOfReplaced
 	unknownToken
 	transferToAnyServer // including a learner, or a server that is being removed

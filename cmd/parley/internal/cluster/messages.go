@@ -47,7 +47,7 @@ func (s *Session) History(
 func (s *Session) fetchPages(
 	ctx context.Context, q replica.History, limit int,
 ) (_ []event.Event, last replica.Thread, _ error) {
-	// Closed is the full address of a closed group DM. It is needed because a newer group may have the same member
+	// closed is the full address of a closed group DM. It is needed because a newer group may have the same member
 	// names.
 	var closed string
 	if format.HasMembers(q.With) { // resolve the ID, so that all pages come from one room

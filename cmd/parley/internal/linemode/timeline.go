@@ -179,7 +179,7 @@ func (d *Dialogue) recall(events []event.Event) []Action {
 }
 
 // isShownFromHistory reports whether a message from the feed was already printed from history when the user opened its
-// conversation. Thread replies are never printed that way.
+// conversation. Replies that appear only in a thread are never printed that way.
 func (d *Dialogue) isShownFromHistory(e *event.Event) bool {
 	r := d.talks[e.Members]
 	return e.Placement != chat.InThread && r.from > 0 && r.from <= e.Seq && e.Seq <= r.to

@@ -28,7 +28,7 @@ type conversation struct {
 	// list has loaded, and is then reset to 0.
 	savedRecipient chat.UID
 
-	// Indicator describes what is unread in the conversation, for its sidebar badge. It is set by recountUnread.
+	// indicator describes what is unread in the conversation, for its sidebar badge. It is set by recountUnread.
 	indicator attention.Sign
 	// section is the index of the sidebar section that lists the conversation. It is set by recountUnread.
 	section int

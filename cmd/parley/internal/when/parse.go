@@ -103,8 +103,8 @@ type parser struct {
 // error is an *Error.
 func Parse(text string, now time.Time) (Time, error) { return ParseChange(text, now, chat.Repeat{}) }
 
-// ParseChange parses a new time for a reminder that already has a recurrence. If the interval is unchanged and the text
-// has no start date, the reminder keeps recurring in the same weeks or months.
+// ParseChange parses a new time for a scheduled message or reminder whose current recurrence, if any, is was. If the
+// interval is unchanged and the text has no start date, the reminder keeps recurring in the same weeks or months.
 func ParseChange(text string, now time.Time, was chat.Repeat) (Time, error) {
 	_, t, err := read(text, now, was)
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 // applies as if the room had never been deleted.
 type roomCopy struct {
 	*roomRestore
-	// Dest is the new room, as left by any earlier run. Its Mark is the backup's sequence number of the last message
+	// dest is the new room, as left by any earlier run. Its Mark is the backup's sequence number of the last message
 	// copied.
 	dest           chat.ImportedConversation
 	skipped        uint64            // number of oldest messages that retention has erased or would erase

@@ -27,8 +27,8 @@ export class View {
    */
   quotes = new Map();
   /**
-   * Consecutive erased or removed messages are collapsed into the last of them. This set contains the sequence numbers
-   * of those last messages.
+   * Consecutive erased or removed messages by one author are collapsed into the last of them. This set contains the
+   * sequence numbers of those last messages.
    * @type {Set<number>}
    */
   runs = new Set();

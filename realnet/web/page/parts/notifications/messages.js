@@ -30,7 +30,7 @@ const LOOK_BACK = 50;
 const MAX_CONVERSATIONS = 5;
 const MAX_SEEN = 1000;
 
-// The highest log index of a message event that this module has received.
+// The log index up to which messages have been processed, apart from any that gapAfter marks as missed.
 let heard = state.index;
 // The log index after which messages were missed because the app was offline or notifications were paused, or 0 if none
 // were. Messages from before the app was opened only count as unread and don't notify.

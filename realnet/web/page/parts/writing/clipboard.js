@@ -87,7 +87,7 @@ function runsOf(html, hasTable) {
   const runs = [];
   /** @type {Context[]} */
   const open = [{ tag: '', marks: '', href: '', code: false, spaces: false, skip: false, cell: false, quote: false }];
-  // Gap and marker are the pending line break and list or heading marker, which are written before the next text.
+  // gap and marker are the pending line break and list or heading marker, which are written before the next text.
   let [gap, marker, rows, columns] = ['', '', 0, 0];
 
   /** @param {string} text @param {Context} context */
