@@ -63,6 +63,7 @@ func wantAcknowledged(t *testing.T, c *Case, n int) {
 
 // Every JSON example in the simulator's documentation is a plan that passes and does what its text claims.
 func TestDocumentedPlans(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	pages, err := filepath.Glob("docs/*.md")
 	if err != nil {
@@ -94,9 +95,6 @@ func runExample(t *testing.T, text string) *Case {
 	p, err := ReadPlan(strings.NewReader(text))
 	if err != nil {
 		t.Fatal(err)
-	}
-	if p.Load != nil {
-		tier.Slow(t)
 	}
 	c := NewCase(p)
 	if c.Result.Failure != nil {

@@ -135,7 +135,7 @@ var rooms = []room{
 	{name: "sim/internal/workload", ours: ofSim("timing describe coverage chatmodel chatfuzz check world"), std: simStd},
 	{name: "sim/internal/simtest", ours: ofSim("result world workload"), std: simStd},
 	{name: "sim/internal/shrink", ours: ofSim("describe tape result"), std: simStd, tests: inSim("world simtest")},
-	{name: "sim/internal/report", ours: ofSim("describe coverage tape check result shrink") + "internal/simnames " + judge, std: simStd,
+	{name: "sim/internal/report", ours: ofSim("describe coverage tape check result shrink") + "internal/simnames " + judge, std: simStd + " regexp",
 		tests: inSim("world simtest")},
 	{name: "sim", ours: ofSim("timing disk coverage tape check result world workload shrink report") + judge, std: simStd,
 		// The wire is a codec of packets that tests plug in.

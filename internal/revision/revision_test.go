@@ -5,13 +5,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"parley/internal/tier"
 )
 
 // A checkout has a commit, and only changes to tracked files make it modified.
 func TestCheckoutStates(t *testing.T) {
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip(err)
-	}
+	tier.Tool(t, "git")
 	root := t.TempDir()
 	git := func(args ...string) {
 		options := []string{"-C", root, "-c", "user.name=Ada", "-c", "user.email=ada@example.com", "-c", "commit.gpgsign=false"}

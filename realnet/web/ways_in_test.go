@@ -25,22 +25,22 @@ import (
 // routeHandlers has each handler that a route names, with a request for it. FILE is a file of the account, and SECRET a
 // credential. Those without a request act for no account.
 var routeHandlers = map[string]string{
-	"serveFile": "", "manifest": "", "ready": "", "preflight": "", "webapi.ExplainHook": "",
+	"serveFile": "", "manifest": "", "serveReadiness": "", "preflight": "", "webapi.ExplainHook": "",
 	"forgetDevice": "", "func": "", // the list of servers
 	"finishSignOut":   "",
 	"providerAddress": "", "signOutAddress": "", "providerLogout": "", "passkeyChallenge": "", "authenticatorSeed": "",
 	"requestReset": "", "offerUnsubscribe": "", "unsubscribe": "",
-	"session": "", "redeemTicket": "", "socket": "", // these answer everybody, so the test looks at what they give
+	"serveSession": "", "redeemTicket": "", "serveSocket": "", // these answer everybody, so the test looks at what they give
 
-	"signIn":       "POST /api/session",
-	"issueTickets": "POST /api/tickets",
-	"filters":      "POST /api/filters",
-	"matches":      "POST /api/matches",
-	"checkUpload":  "POST /api/files/check",
-	"upload":       "POST /api/files",
-	"download":     "GET /api/files/FILE",
-	"preview":      "GET /api/files/FILE/preview",
-	"cluster":      "GET /api/cluster",
+	"signIn":             "POST /api/session",
+	"issueTickets":       "POST /api/tickets",
+	"parseSearchFilters": "POST /api/filters",
+	"serveMatches":       "POST /api/matches",
+	"checkUpload":        "POST /api/files/check",
+	"serveUpload":        "POST /api/files",
+	"serveDownload":      "GET /api/files/FILE",
+	"servePreview":       "GET /api/files/FILE/preview",
+	"serveClusterStatus": "GET /api/cluster",
 
 	"bots.ServeHook":     "POST " + webapi.HooksPath + "SECRET",
 	"bots.ServeSocket":   "GET " + webapi.SocketPath,
@@ -158,7 +158,7 @@ func (v *visitor) wantEveryRouteRefused(device, secret string, file uploaded) {
 		}
 		method, path, _ := strings.Cut(strings.NewReplacer("FILE", file.Key, "SECRET", secret).Replace(request), " ")
 		body := map[string]string{"signIn": `{"login":{"name":"ada"},"password":"` + secret + `"}`,
-			"bots.ServeHook": `{"text":"hi"}`, "upload": "x"}[name]
+			"bots.ServeHook": `{"text":"hi"}`, "serveUpload": "x"}[name]
 		if answer, said := v.request(
 			method, path+"?key=1&size=1&name=x&ticket="+secret+"&device="+device, body,
 		); !refusal.MatchString(said) {
