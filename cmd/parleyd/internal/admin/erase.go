@@ -92,7 +92,7 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 	if cli.RefusalOf(err) == chat.NoSuchUser {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("no %saccount has had the name %.40q, or it is erased already",
 			cli.Either(f.deleted, "deleted ", ""), name),
-			"to see the current accounts, run parleyd user list"+cli.Either(f.deleted, "",
+			"parleyd user list shows the current accounts"+cli.Either(f.deleted, "",
 				"; --deleted means an earlier account of that name"))
 	} else if err != nil {
 		return err

@@ -56,6 +56,8 @@ var podHints = []struct{ pattern, instead string }{
 	{`files import SOURCE((?: --data [^\s,"\\]+)?)`, "files import$1 - < BACKUP"},
 	{`mail set --password-file FILE((?: --data [^\s,"\\]+)?)`, "mail set$1 --password-file - < FILE"},
 	{`sso set --client-secret-file FILE((?: --data [^\s,"\\]+)?)`, "sso set$1 --client-secret-file - < FILE"},
+	{`stop all servers, and run parleyd recover --data LEARNER_DIR on the learner`,
+		"hold all pods, and run  parleyd recover --data {data}  in the pod of the learner"},
 	{`stop them, and recover the one whose log ends latest \(parleyd log inspect --data EACH_DIR\)`,
 		"hold their pods too, and recover the one whose log ends latest (parleyd log inspect in each)"},
 	{`start this server again, or stop that one and recover there`,
