@@ -222,7 +222,7 @@ func (t typedTime) explainError(refusal *when.Error) error {
 	err := badTime(refusal.Msg, hint)
 	if refusal.Cause == when.Unknown && t.separator == sepInferred && !strings.ContainsAny(t.text, " 0123456789") {
 		// The parser only tried the first word of the text.
-		problem.From(err).AtTerminal(`no time found; add one, such as "in 20 minutes"`)
+		_ = problem.From(err).AtTerminal(`no time found; add one, such as "in 20 minutes"`)
 	}
 	return err
 }

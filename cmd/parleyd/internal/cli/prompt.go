@@ -97,7 +97,7 @@ func NewPassword(ctx context.Context, io Stdio, name string) (string, error) {
 	}
 	if _, typed := TerminalOf(io); !typed {
 		if strings.TrimSpace(password) != password {
-			Println(io.Err, "the password begins or ends with a space, which is taken as part of it")
+			_, _ = Println(io.Err, "the password begins or ends with a space, which is taken as part of it")
 		}
 		return password, nil
 	}
