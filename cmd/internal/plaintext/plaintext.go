@@ -91,7 +91,10 @@ func (c Catalog) fill(terminal string, values []string) string {
 		parts := Reference.FindStringSubmatch(reference)
 		position, _ := strconv.Atoi(parts[1])
 		value := values[position-1]
-		switch filter, singular, plural := parts[2], parts[3], parts[4]; {
+		filter := parts[2]
+		singular := parts[3]
+		plural := parts[4]
+		switch {
 		case filter == "message":
 			return c.Reword(value)
 		case filter != "":

@@ -36,7 +36,11 @@ func TestQuickStartWithSeparateServers(t *testing.T) {
 	if len(blocks) != 5 {
 		t.Fatalf("the section has %d code blocks, want 5", len(blocks))
 	}
-	start, bob, alice, failover, afterwards := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4]
+	start := blocks[0]
+	bob := blocks[1]
+	alice := blocks[2]
+	failover := blocks[3]
+	afterwards := blocks[4]
 
 	home := t.TempDir()
 	bin := t.TempDir()
