@@ -101,6 +101,7 @@ func TestTUIWithdrawsThroughAKill(t *testing.T) {
 	w.see("lost its quorum")
 	w.see("pending: react")
 	w.line("mistake")
+	w.see("2 pending") // two lines that arrive together count as a paste
 	w.line("kept")
 	w.see("3 pending")
 	w.press("M-w", "Enter", "y")
