@@ -339,7 +339,10 @@ func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger
 	f.monitoring.server.Store(server)
 	defer f.monitoring.server.Store(nil)
 	defer background(ctx, f.backups.OpenShipper(ctx, f.data, cfg.LogTap, logger))()
-	defer background(ctx, func(ctx context.Context) { f.backups.Run(ctx, f.data, server, logger) })()
+	// The scheduler ends as soon as the server begins to stop, because the server then rejects requests for a backup.
+	scheduling, endScheduling := context.WithCancel(ctx)
+	defer background(ctx, func(context.Context) { f.backups.Run(scheduling, f.data, server, logger) })()
+	defer endScheduling()
 	defer background(ctx, func(ctx context.Context) {
 		status.Watch(ctx, f.data, server.Addr(), f.warnAfter, f.monitoring.verdict.Store, logger)
 	})()
