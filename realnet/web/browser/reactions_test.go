@@ -116,8 +116,7 @@ func TestReactionsByKeysAndByFinger(t *testing.T) {
 	ada.keys("tada\r")
 	ada.reactionsAre("*❤️ 2 You and " + markup + "|*🎉 1 You")
 	pick()
-	// A browser sends the close event later, so the previous picker's event can arrive while this one is open.
-	ada.until("document.querySelector('dialog[open]').dispatchEvent(new Event('close'))")
+	ada.receiveLateClose()
 	ada.keys(kb.Escape)
 	ada.until("document.activeElement.closest('article')")
 	pick()

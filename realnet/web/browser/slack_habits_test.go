@@ -27,6 +27,7 @@ func TestSlackHabitsShowTheWay(t *testing.T) {
 	} {
 		ada.say(command)
 		ada.sees("dialog p", way)
+		ada.receiveLateClose()
 		ada.click("Send as text")
 		ada.sees(".body", command[:3])
 	}

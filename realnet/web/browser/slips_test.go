@@ -217,3 +217,9 @@ func TestDirectionsStayInTheirTexts(t *testing.T) {
 	ada.sees(".quote", "א")
 	ada.is("x('.quote', 'א') < innerWidth && texts('.quote')[0].endsWith('ב👍')")
 }
+
+// receiveLateClose gives the open dialog the close event of the previous one, which a browser can deliver that late.
+func (p *tab) receiveLateClose() {
+	p.t.Helper()
+	p.until("document.querySelector('dialog[open]').dispatchEvent(new Event('close'))")
+}

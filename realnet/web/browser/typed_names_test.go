@@ -27,6 +27,7 @@ func TestNamesInEveryScript(t *testing.T) {
 	ada.say("@Ольга, привет")
 	ada.sees("h2", "Who do you mean?")
 	ada.lookIfAsked("whom")
+	ada.receiveLateClose()
 	ada.click("@olga2")
 	ada.until(marked, "@olga2")
 	ada.say("@Ольга, пока")
