@@ -33,11 +33,17 @@ func TestFormattingToolbar(t *testing.T) {
 	ada.keys("\r")
 	ada.act("word", "Reply in thread")
 	ada.until("all('.toolbar').length === 2")
-	ada.do(chromedp.EmulateViewport(360, 760))
-	ada.sees("#thread .check .name", "Also send to #general")
-	// The label is not cut off. Some fonts overflow their line by a pixel or two.
-	ada.is("all('#thread .check .name').every((e) => e.scrollWidth <= e.clientWidth && e.scrollHeight < e.clientHeight + 4)")
+	ada.keys("a reply")
 	ada.look("toolbar")
+	for _, width := range []int64{1920, 1366, 1340, 1310, 1280, 1250, 1220, 1190, 1160, 1100, 1024, 900, 720, 360} {
+		ada.do(chromedp.EmulateViewport(width, 650))
+		ada.sees("#thread .check .name", "Also send to #general")
+		// The label is not cut off. Some fonts overflow their line by a pixel or two.
+		ada.is("all('#thread .check .name').every((e) => e.scrollWidth <= e.clientWidth && e.scrollHeight < e.clientHeight + 4)")
+		// A composer's buttons wrap together.
+		ada.is(`all('.formats').every((first) => all('.send-later').every((last) =>
+			last.form !== first.form || Math.abs(last.offsetTop - first.offsetTop) < 8))`)
+	}
 	ada.do(chromedp.Reload())
 	ada.until("all('.toolbar').length === 2")
 	ada.click("Formatting toolbar")
