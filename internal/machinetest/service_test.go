@@ -60,7 +60,9 @@ func (s *service) upgrade() {
 	const askProcess = "systemctl show parleyd -p MainPID"
 	process := s.run(askProcess)
 	s.peers[1].stop()
-	s.install("PARLEY_DIST", "n1 may not stop", "n3 does not answer", "still runs the old one")
+	// apt gives the package's scripts a terminal, but dpkg leaves them the pipe.
+	s.install("PARLEY_DIST", "n1 cannot be stopped safely", "waiting: the other servers would not form a majority",
+		"n3 is not responding", "still runs the old one")
 	s.enter(askProcess, strings.TrimSpace(process))
 	s.peers[1].start(s.t)
 	s.enter("sudo dpkg --install *.deb", "n1 may stop")

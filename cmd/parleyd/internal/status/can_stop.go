@@ -176,7 +176,7 @@ func (f *canStopFlags) await(ctx context.Context, io cli.Stdio, q *stopQuestion)
 			return answer, nil
 		case f.wait > 0 && !told[topic]:
 			told[topic] = true
-			fmt.Fprintf(io.Err, "waiting: %s\n", answer.Reason)
+			fmt.Fprintf(io.Err, "waiting: %s\n", cli.Reword(io.Err, answer.Reason))
 		}
 		if !answer.CanStop {
 			lastNo = time.Now()
