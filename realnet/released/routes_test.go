@@ -63,7 +63,12 @@ var labelValue = regexp.MustCompile(`="(?:[^"\\]|\\.)*"`)
 func (r release) visitRoutes(t *testing.T, version binaries) *visitor {
 	s := found(t, version, 1, "init")
 	metrics := realnettest.FreeAddresses(t, 1)[0]
-	page := s.servePage(version, "--metrics", metrics)
+	flags := []string{"--metrics", metrics}
+	hasVerdict := r.Level >= chat.Safeguards
+	if hasVerdict {
+		flags = append(flags, "--warn-after", "2m") // checks the cluster's health every 3 s
+	}
+	page := s.servePage(version, flags...)
 	monitor := "http://" + metrics
 	v := newVisitor(t, page)
 
@@ -111,6 +116,11 @@ func (r release) visitRoutes(t *testing.T, version binaries) *visitor {
 
 	for _, path := range []string{"/healthz", "/readyz", "/debug/pprof/", "/debug/pprof/heap"} {
 		v.request(200, "GET", monitor+path, "")
+	}
+	if hasVerdict { // its metrics are absent until the first check
+		realnettest.Until(t, "the first health check", func() bool {
+			return strings.Contains(newVisitor(t, page).request(200, "GET", monitor+"/metrics", ""), "parley_cluster_available")
+		})
 	}
 	for line := range strings.Lines(v.request(200, "GET", monitor+"/metrics", "")) {
 		if strings.HasPrefix(line, "# TYPE parley") {
