@@ -171,7 +171,7 @@ func (n nodes) upgradeOldChart() {
 
 	n.run("helm upgrade parley parley-chat-*.tgz --no-hooks --reuse-values")
 	n.await(`kubectl get statefulset parley -o jsonpath='{.status.observedGeneration}'`, "2")
-	n.run("kubectl delete pods --all --force")
+	n.run("kubectl delete pods --all --force --wait=false")
 	n.wantZones("aab")
 	n.run(serverPods+"-o yaml", "ScheduleAnyway")
 }
@@ -183,7 +183,7 @@ func (n nodes) loseNode() {
 	n.wantZones("aab")
 	const volumeOfPod0 = "kubectl get pvc data-parley-0 -o jsonpath={.spec.volumeName}"
 	lost := n.run(volumeOfPod0)
-	n.run(n.manual.command("kubectl delete pvc") + " --timeout=2m")
+	n.run(n.manual.command("kubectl delete pvc"))
 	n.addVolumes("")
 	n.awaitZones(3)
 	if n.run(volumeOfPod0) == lost {

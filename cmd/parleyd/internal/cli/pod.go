@@ -42,7 +42,7 @@ func (p Pod) expand(text string) string {
 		"{exec}", kubectl+" exec -i "+p.name+" --",
 		"{hold}", kubectl+" annotate --overwrite pod "+p.name+" parley/hold=true",
 		"{unhold}", kubectl+" annotate pod "+p.name+" parley/hold-",
-		"{empty}", kubectl+" delete pvc/data-"+p.name+" pod/"+p.name,
+		"{empty}", kubectl+" delete pvc/data-"+p.name+" pod/"+p.name+" --wait=false",
 		"{upgrade}", "upgrade the Helm release "+p.release,
 		"{shell}", "the image has no shell, but  "+kubectl+
 			" debug -it POD --image=busybox --target=parleyd --profile=restricted  "+
