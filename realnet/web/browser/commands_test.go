@@ -90,9 +90,15 @@ func TestSlashCommands(t *testing.T) {
 	ada.sees(".reactions", "👀")
 	ada.say("+🎉")
 	ada.until("/is a path.*👀.*🎉/s.test(texts('article').at(-1)) && all('.reactions [aria-pressed=true]').length === 2")
+	// A quote selects another message, and is cleared only if the reaction is added.
+	ada.act(" /topic is a command", "Quote")
 	ada.say("+:nonesuch:")
 	ada.sees("#toast", "no emoji named :nonesuch:")
-	ada.hasDraft("+:nonesuch:")
+	talk := pane{ada, "#talk"}
+	talk.composes("+:nonesuch:", "Replying to ada")
+	ada.say("+:wave:")
+	ada.until("texts('article').some((t) => /is a command.*👋/s.test(t))")
+	talk.composes("", "")
 	ada.say("/help")
 	ada.sees("#dialog-title", "Formatting and shortcuts")
 	ada.click("Close")

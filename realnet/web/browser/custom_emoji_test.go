@@ -12,6 +12,7 @@ import (
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp/kb"
 
 	"parley/core/chat"
 	"parley/internal/tier"
@@ -192,6 +193,17 @@ func TestManyCustomEmoji(t *testing.T) {
 	ada.write(".picker input", "e1")
 	ada.until("all('.picker .grid img').some((i) => i.alt === ':e1:' && i.naturalWidth)")
 	ada.lookIfAsked("emoji-picker")
+
+	// After a lone +, the picker completes a reaction.
+	ada.keys(kb.Escape)
+	ada.write("#text", "+")
+	ada.click("Insert an emoji")
+	ada.write(".picker input", "e199")
+	ada.until("all('.picker .grid img').some((i) => i.alt === ':e199:')")
+	ada.keys("\r")
+	ada.hasDraft("+:e199: ")
+	ada.keys("\r")
+	ada.seesEmoji(".reactions", ":e199:")
 }
 
 // A page that has left its server gets new pictures from the next one.

@@ -224,6 +224,13 @@ func TestGroupByKeyboard(t *testing.T) {
 	ada.sees(".error", "3 to 9 people")
 	ada.is("all(':checked').length === 8")
 	ada.look("new-group-full")
+
+	// The second Enter counts even if it arrives while the first one is waiting for the server.
+	ada.keys(kb.Escape)
+	ada.click("New message")
+	ada.keys("young")
+	ada.is("[1, 2].map(() => document.activeElement.dispatchEvent(new KeyboardEvent('keydown', { key: 'Enter' })))")
+	ada.until("texts('#title').join() === 'Çy Young'")
 }
 
 // A group closes when one of its people goes. It does not take the place of a new group with the same names, and it

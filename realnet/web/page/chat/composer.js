@@ -343,8 +343,9 @@ export class Composer {
   async #pickEmoji() {
     const { showPicker } = await picking();
     const { value, selectionStart, selectionEnd } = this.#input;
-    // :name: isn't recognised as an emoji inside a word, so it may need a leading space.
-    const gap = value.slice(selectionStart - 1, selectionStart).trim() && ' ';
+    // :name: isn't recognised as an emoji inside a word, so it may need a leading space. A lone + starts a reaction.
+    const before = value.slice(0, selectionStart);
+    const gap = before !== '+' && /\S$/.test(before) ? ' ' : '';
     showPicker(
       this.#emoji.getBoundingClientRect(),
       (emoji) => typeInto(this.#input, emoji[0] === ':' ? `${gap}${emoji} ` : emoji, selectionStart, selectionEnd),
@@ -396,20 +397,21 @@ export class Composer {
   #react(emoji) {
     const [c, root] = [this.#conversation, this.#root];
     const m = this.#draft.replyTo ?? this.#timeline.lastMessage();
-    return this.#runCommand(async () => (await commanding()).reactWith(emoji, c, root, m));
+    return this.#runCommand(async () => (await commanding()).reactWith(emoji, c, root, m), true);
   }
 
   /**
    * runCommand runs a slash command. It clears the field first, because the command may open another conversation, and
    * restores the text if the command fails.
    * @param {() => Promise<unknown>} command
+   * @param {boolean} [usesQuote] whether to clear and restore the quote as well
    */
-  async #runCommand(command) {
-    const [c, root, { text }] = [this.#conversation, this.#root, this.#draft];
-    this.#set({ ...this.#draft, text: '' });
+  async #runCommand(command, usesQuote) {
+    const [c, root, { text, replyTo }] = [this.#conversation, this.#root, this.#draft];
+    this.#set({ ...this.#draft, text: '', replyTo: usesQuote ? undefined : replyTo });
     await command().catch((error) => {
       const since = loadDraft(c, root);
-      saveDraft(c, root, joinDrafts({ ...since, text }, since));
+      saveDraft(c, root, joinDrafts({ ...since, text, replyTo: since.replyTo ?? replyTo }, since));
       this.load();
       showError(error);
     });

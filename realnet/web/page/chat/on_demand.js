@@ -2,7 +2,7 @@
 // folder. static_files.go lists their files in #on-demand, so they always match this tab's version.
 
 import { $, button, dialog, el, field, fill, form, load, textFields, thisDialog } from '../lib/dom.js';
-import { emit, remember, remembered, state } from '../lib/state.js';
+import { remember, remembered, state } from '../lib/state.js';
 import { closePanel } from './panel.js';
 
 /** @type {{section: string, end: AbortController} | null} */
@@ -138,7 +138,7 @@ export function showSearch() {
   const [beside] = textFields($('panel'));
   if (beside) {
     beside.focus();
-    emit('switching');
+    beside.dispatchEvent(new Event('switching'));
     return beside.select();
   }
   const meanwhile = { edited: false, entered: false };

@@ -72,7 +72,6 @@ export const state = {
  * @property {[]} renamed the team name has changed
  * @property {[]} emojiChanged a custom emoji was added or removed
  * @property {[]} returnedToPanel Back has restored a list of results, which may be stale
- * @property {[]} switching the user asked for the quick switcher while search results are open
  * @property {[]} erasing a bulk erasure has happened or a retention policy has changed. parts/erasure/erasure.js
  *   fetches the details
  * @property {[isErased: IsErased, accounts: boolean]} erased listeners must drop their copies of the matching messages.
@@ -97,7 +96,6 @@ const listeners = {
   renamed: [],
   emojiChanged: [],
   returnedToPanel: [],
-  switching: [],
   activity: [],
   typist: [],
   composing: [],

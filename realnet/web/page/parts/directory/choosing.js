@@ -92,6 +92,7 @@ export function chooseSeveral({ title, take, action, tickLabel, mayTick, leaveOu
   const go = button('', submit, '.primary');
   const bar = el('div.chosen', chips, go);
   const groups = el('div.buttons', { role: 'group', ariaLabel: 'User groups' });
+  let enters = 0; // presses since the last edit. The list may wait for the server before it handles the first one
   const list = new PeopleList({
     label: 'Name',
     recentFirst: isGroupDM,
@@ -101,6 +102,7 @@ export function chooseSeveral({ title, take, action, tickLabel, mayTick, leaveOu
       if (!isGroupDM || !mayTick(name)) return false;
       if (chosen.has(name)) list.clear();
       else toggle(name);
+      if (enters > 1 && chosen.has(name)) go.click();
       return true;
     },
     leaveOut: (name) => leaveOut(name, chosen.size),
@@ -202,7 +204,10 @@ export function chooseSeveral({ title, take, action, tickLabel, mayTick, leaveOu
     event.preventDefault();
     if (chosen.size > 0) go.click();
   });
-  list.input.addEventListener('input', drawGroups);
+  list.input.addEventListener('input', () => {
+    enters = 0;
+    drawGroups();
+  });
   // Detect a comma through beforeinput, because on-screen keyboards don't report key names.
   list.input.addEventListener('beforeinput', (event) => {
     if (event.data !== ',' || !help) return;
@@ -216,6 +221,7 @@ export function chooseSeveral({ title, take, action, tickLabel, mayTick, leaveOu
         event.preventDefault();
         return void tickFirst();
       }
+      if (event.key === 'Enter' && !event.isComposing && !event.repeat) enters++;
       const last = [...chosen].at(-1);
       if (!last || list.input.value || event.repeat || !['Enter', 'Backspace'].includes(event.key)) return;
       event.preventDefault();

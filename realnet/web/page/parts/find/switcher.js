@@ -3,7 +3,7 @@
 
 /** @import { Option } from './list.js' */
 import { clearErrors, el, textFields } from '../../lib/dom.js';
-import { on, remember, state } from '../../lib/state.js';
+import { remember, state } from '../../lib/state.js';
 import { isOnScreen, showPanel } from '../../chat/panel.js';
 import { OptionList, ROWS, complete } from './list.js';
 import { Directory, EXACT, byFit } from './names.js';
@@ -107,7 +107,7 @@ export function startSwitcher(form, meanwhile) {
     offer();
   });
   input.addEventListener('blur', () => (isSwitching = false));
-  on('switching', () => (isSwitching = true));
+  input.addEventListener('switching', () => (isSwitching = true));
   form.addEventListener('submit', () => {
     showResults();
     moveToPanel();
