@@ -34,7 +34,7 @@ func TestMissingCredentialsHintHasThePath(t *testing.T) {
 func TestRestoreAdviceWorks(t *testing.T) {
 	tier.Slow(t)
 	c := newContinuousSite(t, 1, servertest.NewFakeS3(t).URL+"/backups")
-	says(t, cli.ExitOK, "last few seconds may not be in the backup", "backup", "history", "--identity", c.key,
+	says(t, cli.ExitOK, "after the last restorable point", "backup", "history", "--identity", c.key,
 		"--data", c.s.Dirs[0])
 	c.s.Kill(0)
 	s := serversIn(t, t.TempDir())

@@ -66,16 +66,16 @@ func (d ServerDir) StartCommand() string {
 	return "parleyd serve --data " + shell.Path(d.path)
 }
 
-// StartCommandWith is like StartCommand, but also passes flags to the server. For the system service, it appends a
-// line that says where to put them. A pod takes its flags from the chart, so they are left out.
-func (d ServerDir) StartCommandWith(flags string) string {
+// StartCommandWith is like StartCommand, but also passes flags to the server. For the system service, it also
+// returns a line that says where to put them first. A pod takes its flags from the chart, so they are left out.
+func (d ServerDir) StartCommandWith(flags string) (preparation, command string) {
 	switch {
 	case d.inPod():
-		return d.StartCommand()
+		return "", d.StartCommand()
 	case d.Service:
-		return d.StartCommand() + "\nBefore you do, add  " + flags + "  to PARLEYD_FLAGS in /etc/default/parleyd."
+		return "First add  " + flags + "  to PARLEYD_FLAGS in /etc/default/parleyd.\n", d.StartCommand()
 	}
-	return d.StartCommand() + " " + flags
+	return "", d.StartCommand() + " " + flags
 }
 
 // frozenRemedy returns the hint for a server whose process exists but doesn't respond.

@@ -6,10 +6,11 @@ import "testing"
 func TestStartCommandWithFlags(t *testing.T) {
 	for want, dir := range map[string]ServerDir{
 		"parleyd serve --data d --backups URL": {path: "d"},
-		"sudo systemctl enable --now parleyd\n" +
-			"Before you do, add  --backups URL  to PARLEYD_FLAGS in /etc/default/parleyd.": {path: "d", Service: true},
+		"First add  --backups URL  to PARLEYD_FLAGS in /etc/default/parleyd.\n" +
+			"sudo systemctl enable --now parleyd": {path: "d", Service: true},
 	} {
-		if got := dir.StartCommandWith("--backups URL"); got != want {
+		preparation, command := dir.StartCommandWith("--backups URL")
+		if got := preparation + command; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

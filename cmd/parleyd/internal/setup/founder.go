@@ -111,7 +111,9 @@ func printStartCommand(w io.Writer, dir cli.ServerDir, bucket string) {
 		flag := "--backups " + shell.Path(bucket)
 		fmt.Fprintf(w, "warning: new backups are saved in the bucket only if you start the server with  %s\n"+
 			"Omit that flag for a test restore, whose backups must not mix with the live cluster's.\n", flag)
-		start = dir.StartCommandWith(flag)
+		preparation, command := dir.StartCommandWith(flag)
+		fmt.Fprint(w, preparation)
+		start = command
 	}
 	cli.Printf(w, "run it with:  %s\n", start)
 }

@@ -176,6 +176,9 @@ func printHistory(w io.Writer, views []branchView) error {
 			fmt.Fprintf(t, "%s\t%d\t--at %d\t%s\n", e.Time.Format(time.RFC3339), e.Index, e.RestoreAt, cli.OneLine(e.What))
 		}
 	}
-	fmt.Fprintln(t, "Changes from the last few seconds may not be in the backup yet.")
+	if slices.ContainsFunc(views, func(v branchView) bool { return len(v.Ranges) > 0 }) {
+		fmt.Fprintln(t, "Changes after the last restorable point cannot be restored. "+
+			"A running server normally adds them within seconds.")
+	}
 	return t.Flush()
 }
