@@ -61,8 +61,9 @@ const maxCallBytes = 256 << 10
 // The things that happen to a trunk.
 type (
 	trunkOpened struct {
-		trunk  *trunk
-		stream grpc.BidiStreamingClient[wire.ClientFrame, wire.ServerFrame]
+		trunk    *trunk
+		stream   grpc.BidiStreamingClient[wire.ClientFrame, wire.ServerFrame]
+		received *transport.Received
 	}
 	trunkFrame struct {
 		trunk *trunk
@@ -109,7 +110,9 @@ func (t *trunk) run(ctx context.Context, pool *Pool) error {
 		}
 		return err
 	}
-	t.owner.post(nil, trunkOpened{t, stream})
+	// Calling Context ties the stream to its connection. Otherwise gRPC could reconnect inside Recv, and hold the stream's
+	// lock while the owner needs it.
+	t.owner.post(nil, trunkOpened{t, stream, transport.ReceivedOn(stream.Context())})
 	for {
 		frame, err := stream.Recv()
 		if err != nil {
@@ -126,7 +129,7 @@ func (t *trunk) run(ctx context.Context, pool *Pool) error {
 
 func (e trunkOpened) happen(*Client) {
 	if t := e.trunk; !t.closed {
-		t.stream, t.received = e.stream, transport.ReceivedOn(e.stream.Context())
+		t.stream, t.received = e.stream, e.received
 		t.touch()
 	}
 }
