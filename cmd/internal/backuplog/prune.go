@@ -50,6 +50,7 @@ func PlanPruning(s *Survey, head Head, bases []Base) Pruning {
 	isLive := p.keepLive(s, head, regular)
 	wasMarked := s.markedStretches(isLive)
 	marked := maps.Clone(wasMarked)
+	abandonedFloors := map[Link]uint64{} // by the end of the branch
 	for _, tip := range s.tips() {
 		if isLive[tip] {
 			continue
@@ -60,6 +61,7 @@ func PlanPruning(s *Survey, head Head, bases []Base) Pruning {
 		floor := base.Index
 		if isAbandoned {
 			floor = p.pin(bases, start, tip.To.Index)
+			abandonedFloors[tip.To] = floor
 		} else if hasBase {
 			p.Needed = append(p.Needed, base.Name)
 		}
@@ -71,17 +73,29 @@ func PlanPruning(s *Survey, head Head, bases []Base) Pruning {
 		}
 	}
 	p.markers = s.markersFor(marked)
-	// A run without segments may still have attachments, whose entries are in a later run.
-	oldest, found := firstBase(regular, 0, math.MaxUint64)
-	for _, r := range s.Runs {
-		if _, hasFloor := p.floors[r.Run]; !hasFloor && found {
-			p.floors[r.Run] = oldest.Index
-		}
+	if len(regular) > 0 {
+		p.keepStrayAttachments(s, regular[0], abandonedFloors)
 	}
 	if len(bases) > 0 && bases[0].Index == 0 {
 		clear(p.floors)
 	}
 	return p
+}
+
+// keepStrayAttachments sets the floors of the runs without segments. Such a run may still have attachments, whose
+// entries are in a later run. The oldest full backup can need them, and so can an abandoned branch that ends after them.
+func (p *Pruning) keepStrayAttachments(s *Survey, oldest Base, abandonedFloors map[Link]uint64) {
+	for _, r := range s.Runs {
+		if _, hasFloor := p.floors[r.Run]; hasFloor {
+			continue
+		}
+		p.floors[r.Run] = oldest.Index
+		for end, floor := range abandonedFloors {
+			if r.After < end.Index {
+				lower(p.floors, r.Run, floor)
+			}
+		}
+	}
 }
 
 // markedStretches returns the stretches that are marked as abandoned or continue a marked one, except for the live

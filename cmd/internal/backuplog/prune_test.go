@@ -79,3 +79,26 @@ func TestFirstBackupAfterAGapIsNeeded(t *testing.T) {
 		t.Errorf("the needed backups are %q", got)
 	}
 }
+
+// A server can stop after it has uploaded an attachment, but before it has uploaded the attachment's entry. An abandoned
+// branch keeps such an attachment even after its full backup has expired, but doesn't keep later ones.
+func TestAbandonedBranchKeepsAttachmentsOfARunWithoutSegments(t *testing.T) {
+	place := newMemoryPlace()
+	before := newHistory(9)
+	after := before.fork(7, 20, "second")
+	before.ship(t, place, Run{1, "0000000a"}, 3)
+	before.ship(t, place, Run{3, "0000000c"}, 7, 9)
+	after.ship(t, place, Run{7, "0000000d"}, 10)
+	after.ship(t, place, Run{10, "0000000f"}, 20)
+	needed := testOwner.path(Run{3, "0000000b"}, attachmentName{Index: 5, ID: 1}.String())
+	expired := testOwner.path(Run{10, "0000000e"}, attachmentName{Index: 11, ID: 2}.String())
+	place.objects[needed] = nil
+	place.objects[expired] = nil
+	pruneTestPlace(t, place, Head{Series: "0000000f", Link: linkOf(after[20])},
+		Base{Name: "first", Index: 1}, Base{Name: "second", Index: 15})
+	pruneTestPlace(t, place, Head{Series: "0000000f", Link: linkOf(after[20])},
+		Base{Name: "first", Index: 1, IsKept: true}, Base{Name: "second", Index: 15})
+	if names := place.names(""); !slices.Contains(names, needed) || slices.Contains(names, expired) {
+		t.Errorf("pruning has left %q, want %s without %s", names, needed, expired)
+	}
+}
