@@ -23,6 +23,8 @@ type forwarding struct {
 	// leaderProbe is the last background stream that was opened to test whether the leader is reachable again, or nil.
 	leaderProbe *trunk
 	nextCheck   time.Duration
+	// reached is the address at which leaderProbe has succeeded, until core/session has been told.
+	reached string
 }
 
 const (
@@ -36,7 +38,8 @@ const (
 func (c *Client) forwardTo() raft.ID {
 	f := &c.forwarding
 	if f.leaderProbe != nil && f.leaderProbe.hello != nil {
-		delete(c.reach.failed, f.leaderProbe.key.Address)
+		f.reached = f.leaderProbe.key.Address
+		delete(c.reach.failed, f.reached)
 		f.leaderProbe = nil
 	}
 	switch err := c.reach.failed[f.address]; {
@@ -85,8 +88,23 @@ func (c *Client) redirectTarget(l *clientLink, node raft.ID, address string) int
 		if c.forwardTo() != 0 && c.undialable == f.address && c.owner.clock() < c.owner.shunnedUntil[f.address] {
 			return -1
 		}
+		c.reportReachedLeader()
 	}
 	return c.leader(l, node, address)
+}
+
+// reportReachedLeader ends the backoff for a leader that the probe has reached. Followers no longer forward to it, so
+// commands would otherwise wait for the rest of that backoff.
+func (c *Client) reportReachedLeader() {
+	f := &c.forwarding
+	if f.reached == "" {
+		return
+	}
+	server := c.placeOf(f.reached)
+	f.reached = ""
+	if server >= 0 {
+		c.step(session.ServerUp{Server: server})
+	}
 }
 
 // commandAnswered stops forwarding through followers once the leader has applied a command directly. After a forwarded
