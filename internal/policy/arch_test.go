@@ -220,7 +220,7 @@ var rooms = []room{
 	{name: "realnet/client", ours: "internal/host " + inRealnet("filelock fingerprint hostport socket transport searchtext") + machines +
 		" internal/durable internal/onpanic core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
-		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
+		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest golang.org/x/net/http2 " + goCmp},
 	{name: "realnet", ours: "internal/logtap internal/adminsocket internal/disk internal/host internal/latency internal/mailconfig " +
 		inRealnet("blob transfer buildinfo certs lastcontact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		inRealnet("attachments worker mailworker pushworker ssoworker timezone") +
