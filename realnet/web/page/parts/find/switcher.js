@@ -107,6 +107,7 @@ export function startSwitcher(form, meanwhile) {
     offer();
   });
   input.addEventListener('blur', () => (isSwitching = false));
+  // showSearch sends this event if the user presses Ctrl+K while the results are open.
   input.addEventListener('switching', () => (isSwitching = true));
   form.addEventListener('submit', () => {
     showResults();
