@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/replica/storagetest"
 )
 
 // A commit notice waits only while commands arrive back to back, and only for commitNoticeDelay. No other
@@ -93,6 +96,34 @@ func TestUrgentCommitNotices(t *testing.T) {
 	if !isDelayed(maxPushesToDelay) {
 		t.Error("an ordinary notice is no longer delayed")
 	}
+}
+
+// The event loop wakes up for a delayed notice instead of leaving it until the next heartbeat.
+func TestLoopWakesForCommitNotice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := raft.Config{ID: 1, Voters: []raft.ID{1, 2, 3}, Seed: 1, Chain: raft.Chain{1}}
+		store, err := storagetest.NewMemory(storagetest.Birth{Node: 1, Chain: cfg.Chain,
+			Genesis: replica.Genesis(chat.DefaultSettings()), Tables: replica.Catalogue()}).Open([16]byte{}, 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		recovered, err := store.Recover()
+		if err != nil {
+			t.Fatal(err)
+		}
+		l := &loop{Server: &Server{started: time.Now()}}
+		if l.machine, err = replica.New(replica.Config{Raft: cfg, Epoch: 1}, recovered, 0); err != nil {
+			t.Fatal(err)
+		}
+		l.machine.Step(0, replica.Tick{}, &l.out)
+		if wake := l.wake(); wake <= commitNoticeDelay {
+			t.Fatalf("without a notice, the loop already wakes after %v", wake)
+		}
+		l.commitNotices.followers = []followerNotices{{id: 2, windowEnd: commitNoticeDelay, delayed: &raft.Message{}}}
+		if wake := l.wake(); wake != commitNoticeDelay {
+			t.Errorf("the loop wakes after %v, want %v", wake, commitNoticeDelay)
+		}
+	})
 }
 
 func describeSends(sends []replica.PeerMessage) string {
