@@ -27,6 +27,10 @@ var ErrTwin = errors.New("another server with the same directory runs, and was t
 // the machine at its other end loses power: see socket.Watchdog.
 const twinTimeout = 20 * time.Second
 
+// twinCauses ends the errors that reject a possible twin, which a peer can't yet tell from a restart after a power cut.
+const twinCauses = "was its directory copied, and runs twice? " +
+	"If it has just restarted after a power cut, this clears within 20 seconds"
+
 // countLife adds n to the number of open incoming links from one incarnation (process run) of the peer.
 func (p *peer) countLife(life []byte, n int) {
 	p.mu.Lock()
@@ -43,8 +47,8 @@ func (p *peer) checkTwin(life []byte) error {
 	if len(p.lives) > 0 && p.lives[string(life)] == 0 {
 		// A dead link must time out within twinTimeout, however slow it has been.
 		p.timeout.Shorten()
-		return fmt.Errorf("%s still has a link from another %s: was its directory copied, and runs twice?",
-			NodeName(p.server.home.ID), NodeName(p.id))
+		return fmt.Errorf("%s still has a link from another %s: %s",
+			NodeName(p.server.home.ID), NodeName(p.id), twinCauses)
 	}
 	return nil
 }
@@ -60,8 +64,7 @@ func (p *peer) suspectsTwin() bool {
 func (s *Server) mayMeet(p *peer) error {
 	for _, other := range *s.roster.peers.Load() {
 		if other.suspectsTwin() && !p.suspectsTwin() {
-			return fmt.Errorf("%v has a link from another %v: was its directory copied, and runs twice?",
-				other.id, s.home.ID)
+			return fmt.Errorf("%v has a link from another %v: %s", other.id, s.home.ID, twinCauses)
 		}
 	}
 	return nil
