@@ -91,7 +91,7 @@ func (p *Pruning) keepStrayAttachments(s *Survey, oldest Base, abandonedFloors m
 		}
 		p.floors[r.Run] = oldest.Index
 		for end, floor := range abandonedFloors {
-			if r.After < end.Index {
+			if r.Lowest <= end.Index {
 				lower(p.floors, r.Run, floor)
 			}
 		}
@@ -274,7 +274,8 @@ func (s *Survey) HasAbandoned() bool {
 	return slices.ContainsFunc(s.Runs, func(r RunSummary) bool { return len(r.markers) > 0 })
 }
 
-// DeleteAbandoned deletes the segments that are marked as abandoned, and the attachments that only they can need.
+// DeleteAbandoned deletes the segments that are marked as abandoned, and the attachments that only they can need. It
+// leaves the attachments of a run without segments to pruning, because the run may be the start of a live branch.
 func DeleteAbandoned(ctx context.Context, p backupstore.Place, s *Survey) error {
 	for _, r := range s.Runs {
 		if len(r.markers) == 0 {

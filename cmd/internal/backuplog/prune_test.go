@@ -102,3 +102,22 @@ func TestAbandonedBranchKeepsAttachmentsOfARunWithoutSegments(t *testing.T) {
 		t.Errorf("pruning has left %q, want %s without %s", names, needed, expired)
 	}
 }
+
+// An attachment after the end of an abandoned branch expires, even if its run began before that end.
+func TestAbandonedBranchDoesNotKeepLaterAttachments(t *testing.T) {
+	place := newMemoryPlace()
+	before := newHistory(9)
+	after := before.fork(7, 40, "second")
+	before.ship(t, place, Run{1, "0000000a"}, 7, 9)
+	after.ship(t, place, Run{7, "0000000d"}, 20)
+	after.ship(t, place, Run{20, "0000000f"}, 40)
+	expired := testOwner.path(Run{7, "0000000d"}, attachmentName{Index: 22, ID: 1}.String())
+	place.objects[expired] = nil
+	head := Head{Series: "0000000f", Link: linkOf(after[40])}
+	pruneTestPlace(t, place, head, Base{Name: "first", Index: 1}, Base{Name: "second", Index: 21})
+	pruneTestPlace(t, place, head, Base{Name: "first", Index: 1, IsKept: true}, Base{Name: "second", Index: 21})
+	pruneTestPlace(t, place, head, Base{Name: "first", Index: 1, IsKept: true}, Base{Name: "third", Index: 30})
+	if names := place.names(""); slices.Contains(names, expired) {
+		t.Errorf("pruning has left %q, want them without %s", names, expired)
+	}
+}
