@@ -412,6 +412,7 @@ export class Composer {
     await command().catch((error) => {
       const since = loadDraft(c, root);
       saveDraft(c, root, joinDrafts({ ...since, text, replyTo: since.replyTo ?? replyTo }, since));
+      if (usesQuote) this.#draft.replyTo ??= replyTo; // for load, because the stored draft omits the quoted text
       this.load();
       showError(error);
     });
