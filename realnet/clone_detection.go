@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"parley/core/raft"
 	"parley/realnet/internal/transport"
 	"parley/realnet/wire"
 )
@@ -28,8 +29,10 @@ var ErrTwin = errors.New("another server with the same directory runs, and was t
 const twinTimeout = 20 * time.Second
 
 // twinCauses ends the errors that reject a possible twin, which a peer can't yet tell from a restart after a power cut.
-const twinCauses = "was its directory copied, and runs twice? " +
-	"If it has just restarted after a power cut, this clears within 20 seconds"
+func twinCauses(id raft.ID) string {
+	return fmt.Sprintf("was its directory copied, and runs twice? "+
+		"If %s has just restarted after a power cut, this clears within %v", NodeName(id), twinTimeout)
+}
 
 // countLife adds n to the number of open incoming links from one incarnation (process run) of the peer.
 func (p *peer) countLife(life []byte, n int) {
@@ -48,7 +51,7 @@ func (p *peer) checkTwin(life []byte) error {
 		// A dead link must time out within twinTimeout, however slow it has been.
 		p.timeout.Shorten()
 		return fmt.Errorf("%s still has a link from another %s: %s",
-			NodeName(p.server.home.ID), NodeName(p.id), twinCauses)
+			NodeName(p.server.home.ID), NodeName(p.id), twinCauses(p.id))
 	}
 	return nil
 }
@@ -64,7 +67,7 @@ func (p *peer) suspectsTwin() bool {
 func (s *Server) mayMeet(p *peer) error {
 	for _, other := range *s.roster.peers.Load() {
 		if other.suspectsTwin() && !p.suspectsTwin() {
-			return fmt.Errorf("%v has a link from another %v: %s", other.id, s.home.ID, twinCauses)
+			return fmt.Errorf("%v has a link from another %v: %s", other.id, s.home.ID, twinCauses(s.home.ID))
 		}
 	}
 	return nil

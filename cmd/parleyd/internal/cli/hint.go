@@ -73,7 +73,7 @@ func (d ServerDir) StartCommandWith(flags string) (preparation, command string) 
 	case d.inPod():
 		return "", d.StartCommand()
 	case d.Service:
-		return "First add  " + flags + "  to PARLEYD_FLAGS in /etc/default/parleyd.\n", d.StartCommand()
+		return "Unless this is a test, first add  " + flags + "  to PARLEYD_FLAGS in /etc/default/parleyd.\n", d.StartCommand()
 	}
 	return "", d.StartCommand() + " " + flags
 }

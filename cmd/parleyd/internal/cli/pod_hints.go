@@ -66,7 +66,7 @@ var podHints = []struct{ pattern, instead string }{
 	{`start the server that is to be believed`, "end the hold of the pod that is to be believed"},
 	{`parleyd condemn --help`, "hold the pods that are wrong, and see parleyd help condemn"},
 	{`parleyd join --data NEW_DIR here(, with an empty directory)?`,
-		"parleyd found join here, after  {empty}  has deleted all of this pod's data"},
+		"parleyd found join here, after  {empty}  has deleted all of this pod's data and the pod has been recreated"},
 	{`parleyd join --data NEW_DIR makes a new one, in an empty directory`,
 		"parleyd found join makes a new one, in a pod with an empty volume"},
 	{`run  parleyd join --data DIR  on [^\n]* and paste`,

@@ -6,7 +6,7 @@ import "testing"
 func TestStartCommandWithFlags(t *testing.T) {
 	for want, dir := range map[string]ServerDir{
 		"parleyd serve --data d --backups URL": {path: "d"},
-		"First add  --backups URL  to PARLEYD_FLAGS in /etc/default/parleyd.\n" +
+		"Unless this is a test, first add  --backups URL  to PARLEYD_FLAGS in /etc/default/parleyd.\n" +
 			"sudo systemctl enable --now parleyd": {path: "d", Service: true},
 	} {
 		preparation, command := dir.StartCommandWith("--backups URL")
