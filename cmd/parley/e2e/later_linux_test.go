@@ -48,7 +48,7 @@ func TestLaterAtATerminal(t *testing.T) {
 	w := openWindow(t, cluster.addresses())
 	daily := strings.Fields(w.as("ada", "remind", "every day 9:00 Asia/Tokyo", "stand-up"))[0]
 	w.as("bob", "send", "ada", "sign the lease")
-	about := strings.Fields(w.as("ada", "remind", "--about", "bob", "--message", "last", "1h"))[0]
+	about := strings.Fields(w.as("ada", "remind", "--about", "bob", "--message", "last", "tomorrow 8am"))[0]
 	w.line("./tui")
 	w.see("Message bob")
 	w.line("/remind me to leave on friday at 4:30")
