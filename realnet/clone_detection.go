@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"parley/core/raft"
 	"parley/realnet/internal/transport"
 	"parley/realnet/wire"
 )
@@ -28,12 +27,6 @@ var ErrTwin = errors.New("another server with the same directory runs, and was t
 // the machine at its other end loses power: see socket.Watchdog.
 const twinTimeout = 20 * time.Second
 
-// twinCauses ends the errors that reject a possible twin, which a peer can't yet tell from a restart after a power cut.
-func twinCauses(id raft.ID) string {
-	return fmt.Sprintf("was its directory copied, and runs twice? "+
-		"If %s has just restarted after a power cut, this clears within %v", NodeName(id), twinTimeout)
-}
-
 // countLife adds n to the number of open incoming links from one incarnation (process run) of the peer.
 func (p *peer) countLife(life []byte, n int) {
 	p.mu.Lock()
@@ -50,8 +43,8 @@ func (p *peer) checkTwin(life []byte) error {
 	if len(p.lives) > 0 && p.lives[string(life)] == 0 {
 		// A dead link must time out within twinTimeout, however slow it has been.
 		p.timeout.Shorten()
-		return fmt.Errorf("%s still has a link from another %s: %s",
-			NodeName(p.server.home.ID), NodeName(p.id), twinCauses(p.id))
+		return fmt.Errorf("%s still has a link from another %s: was its directory copied, and runs twice?",
+			NodeName(p.server.home.ID), NodeName(p.id))
 	}
 	return nil
 }
@@ -67,7 +60,8 @@ func (p *peer) suspectsTwin() bool {
 func (s *Server) mayMeet(p *peer) error {
 	for _, other := range *s.roster.peers.Load() {
 		if other.suspectsTwin() && !p.suspectsTwin() {
-			return fmt.Errorf("%v has a link from another %v: %s", other.id, s.home.ID, twinCauses(s.home.ID))
+			return fmt.Errorf("%v has a link from another %v: was its directory copied, and runs twice?",
+				other.id, s.home.ID)
 		}
 	}
 	return nil
@@ -85,6 +79,8 @@ func (s *sender) noteTwin(err error) {
 		s.twinSince = 0
 	case s.twinSince == 0:
 		s.twinSince = srv.now()
+		srv.log.Info("a peer still has a link from another run of this server. After a power cut, this clears by itself",
+			"peer", NodeName(s.peer.id), "within", twinTimeout)
 	case srv.now() >= s.twinSince+twinTimeout:
 		srv.fail("meet the other servers", ErrTwin)
 	}

@@ -354,6 +354,7 @@ func TestCopyOfRunningServer(t *testing.T) {
 	s.Signal(2, syscall.SIGCONT)
 	s.Launch(twin, parleyd("serve", "--data", s.Dirs[twin], "--advertise", s.Addresses[twin]))
 	s.AwaitText(twin, "runs twice")
+	s.AwaitText(twin, "After a power cut") // until it times out, a copy looks like a restart
 	s.untilCopyIsNamed("n3")
 	s.Kill(twin)
 	s.Kill(0)
