@@ -57,7 +57,7 @@
 //
 // Rollbacks and copies: notices a directory that was rolled back or runs twice, and a cluster that has a successor.
 //
-//	lives.go witness.go rejoin.go rejoin_absent.go clone_detection.go successor.go
+//	lives.go witness.go rejoin.go rejoin_absent.go clone_detection.go ancestors.go successor.go
 //
 // Client sessions: a client's frames, what waits to be sent to it, and what it does not need to be sent.
 //

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -18,11 +17,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/successor"
 	"parley/internal/disk"
 	"parley/realnet/internal/fingerprint"
-	"parley/realnet/internal/lastcontact"
 	"parley/realnet/internal/socket"
 	"parley/realnet/internal/succession"
 	"parley/realnet/trust"
@@ -38,113 +35,6 @@ import (
 // before it opens any link. A successor calls the old servers, because it may have a new address. An old server that
 // accepts a proof asks the other members whether they object. If none does, it saves the proof, stops, and notifies
 // them.
-
-// Ancestor is a cluster from which this one was restored, directly or indirectly.
-type Ancestor struct {
-	Cluster string `json:"cluster"`
-	Epoch   uint64 `json:"epoch"`
-	Index   uint64 `json:"index"` // last entry that both clusters have in common
-
-	// Claim is a secret with which the restored cluster can make the ancestor's servers stop permanently. It may be
-	// empty.
-	Claim string `json:"claim,omitempty"`
-}
-
-// origin returns the ID of the oldest ancestor, or the cluster's own ID if it has none. Clients identify a cluster by
-// it, so that the identity survives a restore.
-func (b *Birth) origin() []byte {
-	if len(b.Ancestors) == 0 {
-		return b.Cluster[:]
-	}
-	id, _ := hex.DecodeString(b.Ancestors[0].Cluster) // backup.Read has validated it
-	return id
-}
-
-// fork returns the last log index that the cluster shares with the one that it was restored from, or 0 if it wasn't
-// restored.
-func (b *Birth) fork() uint64 {
-	if len(b.Ancestors) == 0 {
-		return 0
-	}
-	return b.Ancestors[len(b.Ancestors)-1].Index
-}
-
-// tellAncestors adds the cluster's origin and ancestors to a hello.
-func (b *Birth) tellAncestors(h *wire.ServerHello) {
-	for _, a := range b.Ancestors {
-		h.Origin = b.origin()
-		h.Ancestors = append(h.Ancestors, &wire.Ancestor{Epoch: a.Epoch, Index: a.Index})
-	}
-}
-
-func (b *Birth) id() string { return hex.EncodeToString(b.Cluster[:]) }
-
-// ancestor returns the ancestor with the given cluster ID, or nil.
-func (b *Birth) ancestor(cluster string) *Ancestor {
-	if i := slices.IndexFunc(b.Ancestors, func(a Ancestor) bool { return a.Cluster == cluster }); i >= 0 {
-		return &b.Ancestors[i]
-	}
-	return nil
-}
-
-// ---- Claims.
-
-// BackupClaim returns the secret that a cluster restored from this server's backup uses to stop the old servers. It is
-// stored in Ancestor.Claim.
-func (h *Home) BackupClaim() string { return h.encodeClaim(false, &succession.Grant{}) }
-
-// InPlace reports whether a recovery at address replaces this server itself, as opposed to being a test on a copy of
-// its directory. At a different address it requires evidence that the directory is the original, because a false
-// positive would stop a healthy cluster permanently.
-func (h *Home) InPlace(address string) bool {
-	last, _ := lastcontact.Read(disk.System{}, h.dir) // a missing record just means no evidence
-	return last.Original(h.dir) || (!last.Copied(h.dir) && replica.SameAddress(address, h.Address(h.ID)))
-}
-
-// RecoveryClaim returns the secret (Ancestor.Claim) that a cluster recovered at address uses to stop the old servers.
-// answering lists the members that are still running. If they form a majority or include this server, the claim can't
-// stop any server and stops is false.
-func (w *Whole) RecoveryClaim(address string, answering []raft.ID) (claim string, stops bool) {
-	h := w.Home
-	runs := func(id raft.ID) bool { return slices.Contains(answering, id) }
-	inPlace := h.InPlace(address) && !runs(h.ID)
-	switch {
-	case runs(h.ID) || h.Configuration().Quorum(runs):
-		return h.encodeClaim(inPlace, nil), false
-	case !inPlace:
-		return h.BackupClaim(), true
-	}
-	kept := replica.KeptBy(&w.Found)
-	boot := max(kept.Boot, 1) - 1 // opening the copy incremented the boot counter
-	at := succession.Position{Boot: boot, Term: kept.Hard.Term, Vote: uint64(kept.Hard.Vote), Last: kept.Last}
-	return h.encodeClaim(true, &succession.Grant{InPlace: &at}), true
-}
-
-// maxClaimVoucherBytes limits the size of the membership voucher inside a succession claim, because the claim becomes
-// part of the token that the restored cluster's founders share.
-const maxClaimVoucherBytes = 4 * voucherLinkBytes
-
-// encodeClaim returns the claim with which a restored cluster can take over from this one. It lists the members. It
-// also contains the grant, signed with this server's key, unless grant is nil or the server has no private key.
-func (h *Home) encodeClaim(inPlace bool, grant *succession.Grant) string {
-	keys, err := readKeys(disk.System{}, h.dir, h)
-	if h.dir == "" || err != nil {
-		return ""
-	}
-	c := succession.Claim{InPlace: inPlace}
-	for _, m := range h.Servers() {
-		c.Servers = append(c.Servers, succession.Server{ID: m.ID, Address: m.Address, Key: keys.of(m.ID)})
-	}
-	if private, err := readPrivateKey(disk.System{}, filepath.Join(h.dir, keyName)); err == nil && grant != nil {
-		grant.Cluster = h.id()
-		grant.Signer = h.ID
-		grant.Voucher = h.voucher()[:min(len(h.voucher()), maxClaimVoucherBytes)]
-		c.Sign(*grant, private)
-	}
-	return c.Encode()
-}
-
-// ---- Calls between a cluster and its successor.
 
 // lineage runs both sides of the succession protocol for one server. It stops this server if a restored cluster has
 // replaced its cluster, and tells the servers of the cluster that this one was restored from to stop.
