@@ -177,7 +177,7 @@ func printHistory(w io.Writer, views []branchView) error {
 		}
 	}
 	if slices.ContainsFunc(views, func(v branchView) bool { return len(v.Ranges) > 0 }) {
-		fmt.Fprintln(t, "Changes after the last restorable point are not in the backup. "+
+		fmt.Fprintln(t, "Changes after the last restorable point are not in the backup.\n"+
 			"A running server normally adds them within seconds.")
 	}
 	return t.Flush()
