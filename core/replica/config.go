@@ -106,6 +106,12 @@ type Config struct {
 
 	// LegacyMail schedules emails as in input logs before format 10. It is set only to replay those logs.
 	LegacyMail bool
+
+	// RaiseAfter is how long this server must have supported its newest feature level before it agrees to raise the
+	// level automatically: see internal/autoraise. Servers use DefaultRaiseAfter. With 0 it never agrees, as in input
+	// logs before format 11.
+	RaiseAfter   time.Duration
+	SupportedFor time.Duration // how much of that time had passed at this start: see Tenure
 }
 
 func (c Config) withDefaults() Config {

@@ -27,8 +27,9 @@ import (
 // refuses to open a store that contains one (see mayOpen).
 //
 // Raising the level rules out a downgrade, so only the level that the cluster was created with (Config.Level) takes
-// effect automatically. Higher levels wait until an operator requests them with Require. For backward compatibility, a
-// command that needs a level up to maxOnDemandLevel also counts as a request.
+// effect immediately. The newest level follows once all members have supported it for a day (see internal/autoraise),
+// or sooner if an operator requests it with Require. For backward compatibility, a command that needs a level up to
+// maxOnDemandLevel also counts as a request.
 
 // maxOnDemandLevel is the highest feature level that takes effect merely because a command needs it. Version 0.2
 // promised this behaviour for the commands that it introduced.
@@ -148,6 +149,9 @@ func (m *Machine) demand(level uint8) {
 // attainableLevel returns the highest level that is both wanted and supported by all members, or 0 if there is none. A
 // level that is waiting for a member's upgrade doesn't block a lower one.
 func (m *Machine) attainableLevel() uint8 {
+	if m.raiser.Agreed(m.raiseHost()) {
+		return m.knows()
+	}
 	return max(m.levelIfSupported(m.levels.asked), m.levelIfSupported(m.cfg.Level))
 }
 
@@ -340,6 +344,8 @@ func (m *Machine) levelToRaise() (level uint8, due bool) {
 	switch {
 	case m.unfit() || m.role.Leader == 0:
 		return level, false
+	case m.raiser.Agreed(m.raiseHost()):
+		return m.knows(), true
 	case m.leads():
 		if !m.ready || m.resigning || max(level, m.cfg.Level) <= m.chat.Level() {
 			return level, false

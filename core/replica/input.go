@@ -422,6 +422,8 @@ type PeerMessage struct {
 
 	Survey  *LogSurvey    // from a restarted replica, and back: see rejoin.go
 	History *HistoryCheck // to the sender of a snapshot, and back: see snapshot_history_check.go
+
+	Raise *RaisePoll // from the leader, and back: see internal/autoraise
 }
 
 // Presence tells the leader which devices are attached here and how far they have acknowledged, or that a feature level
@@ -539,6 +541,7 @@ const (
 	BallastWanted    // the shell is to release some of its ballast, and then send Disk: see space_reserve.go
 	DiskStalled      // a Save has been out for Config.StallAfter, so the replica has stopped serving: see disk_stall.go
 	DiskBack         // that Save is answered, and the replica serves again
+	BackupWanted     // the shell is to take a backup before the feature level rises, and then send BackedUp
 )
 
 // Output is what a Step asks of the shell, which owns it. All of it may be done at once and in any
