@@ -92,6 +92,20 @@ func named(name string) (r release) {
 			logs:   []inputLog{{2922, 10}, {23669, 98}},
 			people: peopleOf07, commandCount: 276, flagCount: 2955, programs: programsOf07, warning: "yan, zoe",
 			scheduledFiles: 13, exported: `{"read":108,"imported":108,"files":{"imported":6},"user_groups":3,"emoji":2}`}
+	case "0.8":
+		r = release{port: 26220, servers: []int{1, 2, 4}, accounts: 99,
+			backupRows: []string{"account 106", "message 110", "room 24", "file 13", "program 11",
+				"choice 6", "room_option 2",
+				"import_note 7", "shared_mention 1", "provider_link 5", "second_factor 2", "passkey 1",
+				"refused_address 1",
+				"provider_token 4", "message_layout 5", "bot 1", "restored_room 3", "restored_member 3",
+				"bot_option 6", "bot_delivery 1", "provider_standing 5", "scheduled 18", "user_group 3", "mentioned 6",
+				"message_layout_key 5", "mentioned_key 4", "unread_thread 3", "scheduled_interval 6",
+				"sidebar_section 5", "sidebar_conversation 2", "call_url 1", "missed_mention 1",
+				"mail_relay 1", "email 11", "mail_invitation 6", "mail_failure 7"},
+			logs:   []inputLog{{3450, 10}, {28248, 99}},
+			people: peopleOf08, warning: "yan, zoe",
+			scheduledFiles: 13, exported: `{"read":110,"imported":110,"files":{"imported":6},"user_groups":3,"emoji":2}`}
 	default:
 		panic("release " + name + " needs a case here")
 	}

@@ -15,8 +15,18 @@ import (
 
 // peopleOf07 checks the team of 0.6 as stored by 0.7, and the features that 0.7 added.
 func peopleOf07(t *testing.T, s *servers, dir string, who func(home string) person) {
+	storedSafeguards(t, s, dir, who, time.Date(2027, 1, 4, 16, 10, 0, 0, time.UTC))
+}
+
+// peopleOf08 checks the team of 0.7 as stored by 0.8.
+func peopleOf08(t *testing.T, s *servers, dir string, who func(home string) person) {
+	storedSafeguards(t, s, dir, who, time.Date(2027, 1, 5, 18, 45, 0, 0, time.UTC))
+}
+
+// storedSafeguards checks what releases have stored since 0.7.
+func storedSafeguards(t *testing.T, s *servers, dir string, who func(home string) person, codesUsedUntil time.Time) {
 	sameObjects(t, who("home-wim").parley("outbox", "--json"), `{"withdrawn":true}`)
-	storedEveryday(t, s, dir, who, time.Date(2027, 1, 4, 16, 10, 0, 0, time.UTC))
+	storedEveryday(t, s, dir, who, codesUsedUntil)
 	s.hasSettings(map[string]string{"call-url": "https://meet.example.com/{id}"})
 	sameObjects(t, askWithStoredCookie(t, s.page, dir, "cleo", "listChoices"),
 		`{"choices":{"sections":`+textOf(t, dir, "expected", "sections.json")+`}}`)

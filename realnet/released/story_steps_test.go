@@ -73,7 +73,7 @@ func (c chapter) steps() (steps []storyStep) {
 }
 
 // nextRelease is the name of the steps that no release has yet.
-const nextRelease = "0.8"
+const nextRelease = "0.9"
 
 // stepsOf returns the steps for the comparison with a release.
 func (c chapter) stepsOf(release string) []storyStep {
