@@ -11,6 +11,7 @@ import (
 
 	"parley/core/chat"
 	"parley/realnet/internal/testport"
+	"parley/realnet/trust"
 )
 
 // A server that reaches a peer, and has no link from it, says so after a while and until there is one.
@@ -84,7 +85,7 @@ func TestJoinSaysThatTimeRanOut(t *testing.T) {
 	t.Parallel()
 	silent := testport.Listen(t)
 	cert := certificate(Birth{}, 2)
-	token := JoinToken{Servers: []string{silent.Addr().String()}, Keys: []Key{{1}}}
+	token := JoinToken{Servers: []string{silent.Addr().String()}, Keys: []trust.Key{{1}}}
 	ctx, stop := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer stop()
 	_, err := token.requestJoin(ctx, cert, nil)

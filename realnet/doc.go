@@ -29,7 +29,7 @@
 // The frame: opens a server, runs its loop, and commits in groups. Begin with server.go and loop.go.
 //
 //	server.go loop.go fatal_error.go gathered.go commit_notices.go loop_keepalive.go loop_notes.go loop_waits.go
-//	settings.go exposure.go aliases.go
+//	settings.go exposure.go
 //
 // The directory: what a server and its cluster are founded with, and how the directory is made or replaced.
 //

@@ -19,7 +19,9 @@ import (
 	"parley/core/replica"
 	"parley/internal/tier"
 	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -92,8 +94,8 @@ func TestUpgradeErasesReplacedTexts(t *testing.T) {
 
 // releasedPerson is a device of the released cluster.
 type releasedPerson struct {
-	*realnet.Client
-	keys      realnet.ClusterKeys
+	*client.Client
+	keys      trust.ClusterKeys
 	addresses []string
 }
 
@@ -131,7 +133,7 @@ func serveReleased(t *testing.T, dirs []string, profile string) (p releasedPerso
 		})
 	}
 	var device struct{ Device, Secret string }
-	var keys struct{ Clusters []realnet.ClusterKeys }
+	var keys struct{ Clusters []trust.ClusterKeys }
 	files := readTree(profile)
 	home, err := realnet.LoadHome(dirs[0])
 	if err := errors.Join(
@@ -141,11 +143,11 @@ func serveReleased(t *testing.T, dirs []string, profile string) (p releasedPerso
 	}
 	p.keys = keys.Clusters[0]
 	p.keys.StatusKey = wire.StatusKey(home.Secret)
-	cfg := realnet.ClientConfig{Servers: p.addresses, Keys: realnet.NewKeyring(keys.Clusters[0], nil),
+	cfg := client.Config{Servers: p.addresses, Keys: trust.NewKeyring(keys.Clusters[0], nil),
 		Timeout: realnettest.Patience}
 	_, _ = hex.Decode(cfg.Device[:], []byte(device.Device)) // else it has no session
 	_, _ = hex.Decode(cfg.Secret[:], []byte(device.Secret))
-	if p.Client, err = realnet.NewClient(cfg); err != nil {
+	if p.Client, err = client.New(cfg); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { p.Close() })

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"parley/realnet"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -23,11 +24,11 @@ func TestStatusDetailsNeedADirectory(t *testing.T) {
 	other := own
 	other.StatusKey = wire.StatusKey([]byte("of another cluster"))
 	for name, c := range map[string]struct {
-		keys     realnet.ClusterKeys
+		keys     trust.ClusterKeys
 		accounts uint64
 	}{
-		"a stranger": {realnet.ClusterKeys{}, 0}, "with an invite": {invited, 0}, "with a wrong key": {other, 0},
-		"with the directory": {own, 2}, "the same in clear text": {realnet.ClusterKeys{StatusKey: own.StatusKey}, 2},
+		"a stranger": {trust.ClusterKeys{}, 0}, "with an invite": {invited, 0}, "with a wrong key": {other, 0},
+		"with the directory": {own, 2}, "the same in clear text": {trust.ClusterKeys{StatusKey: own.StatusKey}, 2},
 	} {
 		r, err := c.keys.AskStatus(g.ctx, address)
 		hidden := c.accounts == 0
@@ -43,7 +44,7 @@ func TestStatusDetailsNeedADirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cc.Close()
-	impostor := realnet.Key{1}
+	impostor := trust.Key{1}
 	r, err := wire.NewChatClient(cc).Status(g.ctx,
 		&wire.StatusRequest{Proof: wire.ProveStatus(own.StatusKey, impostor[:])})
 	if err != nil || !r.GetDetailsHidden() {

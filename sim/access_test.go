@@ -29,7 +29,7 @@ func TestTakeoversAndGuestUploads(t *testing.T) {
 	} {
 		met := 0
 		for seed, left := uint64(0), 20; left > 0; seed++ {
-			if p := Generate(seed, Std); fits(&p) {
+			if p := Generate(seed, plan.Std); fits(&p) {
 				r := Run(p)
 				judge(t, fmt.Sprint("-run TestTakeoversAndGuestUploads # seed ", seed), &r)
 				met += r.Stats.Marks[mark]

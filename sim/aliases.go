@@ -97,3 +97,10 @@ type (
 	// Watch holds callbacks that observe replicas without modifying them.
 	Watch = world.Watch
 )
+
+// Lite is the smallest Profile. Package plan defines the others.
+const Lite = plan.Lite
+
+// Certificate names the part of the "history" checker that relies on the log positions returned to clients. See
+// Options.Without.
+const Certificate = check.Certificate

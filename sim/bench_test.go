@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"parley/sim/plan"
 )
 
 // How fast worlds go by, all checkers on: events a second, and milliseconds for a seed in the median.
@@ -13,7 +15,7 @@ func BenchmarkSeeds(b *testing.B) {
 	for _, c := range []struct {
 		profile Profile
 		seeds   uint64
-	}{{Lite, 100}, {Std, 20}} {
+	}{{plan.Lite, 100}, {plan.Std, 20}} {
 		b.Run(string(c.profile), func(b *testing.B) {
 			var events uint64
 			var took []time.Duration

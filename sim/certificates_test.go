@@ -4,6 +4,8 @@ import (
 	"flag"
 	"slices"
 	"testing"
+
+	"parley/sim/plan"
 )
 
 var certificateWorlds = flag.Int("certificate-worlds", 2, "how many worlds TestCertificatesUnderFaults runs")
@@ -13,7 +15,7 @@ func TestCertificatesUnderFaults(t *testing.T) {
 	t.Parallel()
 	var looks uint64
 	for seed, n := uint64(0), 0; n < *certificateWorlds; seed++ {
-		p := Generate(seed, Lite)
+		p := Generate(seed, plan.Lite)
 		if !slices.ContainsFunc(p.Ops, func(op Op) bool { return op.Kind == "certify" }) {
 			continue
 		}

@@ -39,13 +39,13 @@ func chatsThroughFaults(r *Result) bool {
 func TestPeopleChatThroughFaults(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	if r := runSeed(4711, Lite); !chatsThroughFaults(&r) {
+	if r := runSeed(4711, plan.Lite); !chatsThroughFaults(&r) {
 		early, all := sentInChaos(r.History)
 		t.Errorf("seed 4711 acknowledges %d of its %d messages during the chaos", early, all)
 	}
 	lively := 0
 	for seed := range uint64(len(ran)) {
-		if r := runSeed(seed, Lite); chatsThroughFaults(&r) {
+		if r := runSeed(seed, plan.Lite); chatsThroughFaults(&r) {
 			lively++
 		}
 	}
@@ -74,7 +74,7 @@ func TestNewKindsOfFaultsLeaveLiteWorldsAlive(t *testing.T) {
 		}
 		return 100 * after / before
 	}
-	if lite, std := growth(Lite), growth(Std); lite > 125 || std < 175 {
+	if lite, std := growth(plan.Lite), growth(plan.Std); lite > 125 || std < 175 {
 		t.Errorf("lite plans have %d %% of their faults, and std plans %d %%", lite, std)
 	}
 }

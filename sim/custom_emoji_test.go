@@ -19,7 +19,7 @@ func TestCustomEmojiUnderFaults(t *testing.T) {
 		coverage.EmojiKept,
 		coverage.EmojiRemoved, coverage.EmojiOutlivedAdder}
 	for seed, left := uint64(0), 60; left > 0 && len(unmet) > 0; seed++ {
-		p := Generate(seed, Std)
+		p := Generate(seed, plan.Std)
 		if !slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == "emoji" }) {
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/tier"
+	"parley/sim/plan"
 )
 
 // documentedPlans holds, for each page, a check of what the text claims about each of its example plans.
@@ -18,7 +19,7 @@ var documentedPlans = map[string][]func(*testing.T, *Case){
 	"README.md": {func(t *testing.T, c *Case) {
 		crash := c.Result.Pinned.Faults[0]
 		sent := c.Result.Plan.Ops[0].At
-		if crash.Kind != Crash || sent <= crash.At || sent >= crash.At+crash.For || c.Result.Stats.Elections < 2 {
+		if crash.Kind != plan.Crash || sent <= crash.At || sent >= crash.At+crash.For || c.Result.Stats.Elections < 2 {
 			t.Errorf("the message is not sent while the leader is down: %v", c.Result.String())
 		}
 		wantAcknowledged(t, c, 1)
@@ -35,7 +36,7 @@ var documentedPlans = map[string][]func(*testing.T, *Case){
 		}
 	}},
 	"docs/load.md": {func(t *testing.T, c *Case) {
-		if s := c.Result.Stats; s.Faults[Crash] != 1 || s.Elections == 0 || s.Acknowledged == 0 { // excludes set-up
+		if s := c.Result.Stats; s.Faults[plan.Crash] != 1 || s.Elections == 0 || s.Acknowledged == 0 { // excludes set-up
 			t.Errorf("no failover under load: %v", c.Result.String())
 		}
 	}},

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+
+	"parley/sim/plan"
 )
 
 var erasureWorlds = flag.Int("erasure-worlds", 1, "how many worlds TestErasureUnderFaults runs")
@@ -44,7 +46,7 @@ func TestErasureUnderFaults(t *testing.T) {
 // them for the same.
 func TestEditWithoutAuthorMayBeErasedLater(t *testing.T) {
 	t.Parallel()
-	if r := Run(withUniqueIdentifiers(1355734503, Lite)); r.Failure != nil {
+	if r := Run(withUniqueIdentifiers(1355734503, plan.Lite)); r.Failure != nil {
 		t.Error(r.Failure)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"parley/core/raft"
 	"parley/internal/tier"
+	"parley/sim/plan"
 )
 
 // panicInLeader dereferences nil once a leader has applied a few entries.
@@ -60,7 +61,7 @@ func TestShrunkRunKeepsItsSeedAndHasAShorterReport(t *testing.T) {
 	for _, c := range []struct {
 		options Options
 		plan    Plan
-	}{{panickingOptions(), Generate(4711, Lite)}, {Options{}, Canary(4711)}} {
+	}{{panickingOptions(), Generate(4711, plan.Lite)}, {Options{}, Canary(4711)}} {
 		s := Shrink(ShrinkOptions{Plan: c.plan, Options: c.options})
 		original := c.options.Case(c.plan)
 		shrunk := c.options.Case(s.Now.Plan)

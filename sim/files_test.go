@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"parley/internal/tier"
+	"parley/sim/plan"
 )
 
 // A server that gets one entry at a time needs over a minute to catch up. It serves a download then, and the world
@@ -11,7 +12,7 @@ import (
 func TestDownloadFromAServerFarBehind(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()
-	if r := Run(withUniqueIdentifiers(55102964, Std)); r.Failure != nil {
+	if r := Run(withUniqueIdentifiers(55102964, plan.Std)); r.Failure != nil {
 		t.Error(r.Failure)
 	}
 }
@@ -21,7 +22,7 @@ func TestDownloadFromAServerFarBehind(t *testing.T) {
 func TestUploadAtAServerThatTheLoadOutruns(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()
-	if r := Run(withUniqueIdentifiers(60206528, Std)); r.Failure != nil {
+	if r := Run(withUniqueIdentifiers(60206528, plan.Std)); r.Failure != nil {
 		t.Error(r.Failure)
 	}
 }

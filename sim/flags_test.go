@@ -13,6 +13,7 @@ import (
 
 	"parley/internal/revision"
 	"parley/internal/simnames"
+	"parley/sim/plan"
 )
 
 // runPlan runs a plan as the flags say. again is how to repeat it.
@@ -36,7 +37,7 @@ func tellState(t *testing.T, r *Result) {
 
 // seedFlags are the flags that run the world of a seed.
 func seedFlags(seed uint64, profile Profile) string {
-	if profile == Lite {
+	if profile == plan.Lite {
 		return fmt.Sprintf("-seed=%d", seed)
 	}
 	return fmt.Sprintf("-seed=%d -profile=%s", seed, profile)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"parley/internal/tier"
+	"parley/sim/plan"
 )
 
 var rewriteFlag = flag.Bool("rewrite", false, "with TestGolden: replace testdata/traces.golden with today's traces")
@@ -18,7 +19,7 @@ const goldenFile = "testdata/traces.golden"
 var goldenSeeds = []struct {
 	profile Profile
 	seed    uint64
-}{{Lite, 1}, {Lite, 2}, {Lite, 3}, {Lite, 5}, {Lite, 8}, {Lite, 13}, {Std, 1}, {Std, 2}, {UnderLoad, 38}, {Lite, 32}}
+}{{plan.Lite, 1}, {plan.Lite, 2}, {plan.Lite, 3}, {plan.Lite, 5}, {plan.Lite, 8}, {plan.Lite, 13}, {plan.Std, 1}, {plan.Std, 2}, {plan.UnderLoad, 38}, {plan.Lite, 32}}
 
 // A seed has the same trace on every architecture, whatever the runtime is told: .ci/determinism runs
 // this test on all that the machine has. What changes worlds changes the file:

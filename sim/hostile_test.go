@@ -50,7 +50,7 @@ func crashOf(p Plan, events uint64) (text string) {
 // hostile is a plan that nobody would write, if it is one.
 func hostile(seed uint64) (Plan, bool) {
 	r := Dice(seed).Roll(2, plan.HashText("hostile"))
-	p := Generate(seed, []Profile{Lite, Lite, Std}[r.UpTo(3)])
+	p := Generate(seed, []Profile{plan.Lite, plan.Lite, plan.Std}[r.UpTo(3)])
 	for range r.UpTo(4) {
 		switch r.UpTo(4) {
 		case 0:

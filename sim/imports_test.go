@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+
+	"parley/sim/plan"
 )
 
 var importWorlds = flag.Int("import-worlds", 1, "how many worlds TestImportsAndPostsUnderFaults runs")
@@ -42,7 +44,7 @@ func TestImportsAndPostsUnderFaults(t *testing.T) {
 // and the world ends.
 func TestLoginMeetsAnImportedAccount(t *testing.T) {
 	t.Parallel()
-	if r := Run(withUniqueIdentifiers(1621121563, Lite)); r.Failure != nil {
+	if r := Run(withUniqueIdentifiers(1621121563, plan.Lite)); r.Failure != nil {
 		t.Error(r.Failure)
 	}
 }
@@ -50,7 +52,7 @@ func TestLoginMeetsAnImportedAccount(t *testing.T) {
 // A follower gets the entry of its post inside a snapshot. It tells the sender to ask again, and does not let it wait.
 func TestPostIsAnsweredAfterASnapshot(t *testing.T) {
 	t.Parallel()
-	if r := Run(withUniqueIdentifiers(1166869061, Lite)); r.Failure != nil {
+	if r := Run(withUniqueIdentifiers(1166869061, plan.Lite)); r.Failure != nil {
 		t.Error(r.Failure)
 	}
 }

@@ -4,6 +4,9 @@ import (
 	"flag"
 	"slices"
 	"testing"
+
+	"parley/sim/internal/coverage"
+	"parley/sim/plan"
 )
 
 var limitWorlds = flag.Int("limit-worlds", 2, "how many worlds TestLimitsUnderFaults runs")
@@ -17,7 +20,7 @@ func TestLimitsUnderFaults(t *testing.T) {
 	seed, _ := seedRange(t, 1)
 	for n := 0; n < *limitWorlds; seed++ {
 		p := Generate(seed, Profile(*profileFlag))
-		if !slices.ContainsFunc(p.Ops, func(o Op) bool { return o.Kind == DoLimit }) {
+		if !slices.ContainsFunc(p.Ops, func(o Op) bool { return o.Kind == plan.DoLimit }) {
 			continue
 		}
 		n++
@@ -31,7 +34,7 @@ func TestLimitsUnderFaults(t *testing.T) {
 		}
 	}
 	t.Logf("%5d worlds: too many refusals for the judge to pass them", vacuous)
-	for _, m := range []Mark{RoomLimitReached, DailyLimitReached, RoomsCleaned, InvitationUndone} {
+	for _, m := range []Mark{coverage.RoomLimitReached, coverage.DailyLimitReached, coverage.RoomsCleaned, coverage.InvitationUndone} {
 		t.Logf("%5d worlds: %s", met[m], m)
 	}
 }

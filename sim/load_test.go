@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parley/internal/tier"
+	"parley/sim/plan"
 )
 
 func loadPlan(t *testing.T, load, faults string) Plan {
@@ -25,7 +26,7 @@ func TestLoadScenes(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	for seed := range uint64(7) {
-		p := Generate(seed, UnderLoad)
+		p := Generate(seed, plan.UnderLoad)
 		p.Load.Pages = 105
 		p.Load.Messages = 2
 		p.Load.BusyRoom = 0
@@ -120,7 +121,7 @@ func TestProductionSettingsAreMostCommon(t *testing.T) {
 	t.Parallel()
 	n := 0
 	for seed := range uint64(200) {
-		k := Generate(seed, Lite).Knobs
+		k := Generate(seed, plan.Lite).Knobs
 		avoidsDelays := k.Distant && k.TakeBursts && k.Adaptive
 		all := avoidsDelays && k.CutWithRows && k.TrackLost && k.CountQueued
 		if all && min(k.SlowSave, k.BusyDelay, k.KeepAway, k.StaleFor, k.ShortDelay, k.DrainEvery) > 0 {

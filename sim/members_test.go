@@ -5,6 +5,7 @@ import (
 
 	"parley/internal/tier"
 	"parley/sim/internal/check"
+	"parley/sim/internal/coverage"
 	"parley/sim/internal/timing"
 	"parley/sim/plan"
 )
@@ -20,13 +21,13 @@ func TestTheLowestVoterTakesOver(t *testing.T) {
 		for seed := from; seed <= to; seed++ {
 			r := Run(Plan{Format: 1, Seed: seed, Voters: 3 + 2*int(seed%2), Clients: 1,
 				Chaos: Span(5 * timing.ElectionBase),
-				Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []Op{{ID: 1, Kind: DoList}},
+				Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []Op{{ID: 1, Kind: plan.DoList}},
 				Failovers: true, Prefer: prefer})
 			if r.Failure != nil {
 				t.Fatalf("seed %d: %v", seed, r.Failure)
 			}
-			lowest += r.Stats.Marks[LowestLeads]
-			others += r.Stats.Marks[HigherLeads]
+			lowest += r.Stats.Marks[coverage.LowestLeads]
+			others += r.Stats.Marks[coverage.HigherLeads]
 		}
 		t.Logf("prefer: %t; the lowest took over %d times of %d", prefer, lowest, lowest+others)
 		if lowest == 0 || (others == 0) != prefer {
@@ -40,7 +41,7 @@ func TestTheLowestVoterTakesOver(t *testing.T) {
 func TestReadDoesNotWaitForALevelThatNeverComes(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()
-	p := withUniqueIdentifiers(1340645488, Std)
+	p := withUniqueIdentifiers(1340645488, plan.Std)
 	// These knobs would make it another world.
 	p.Knobs.CutWithRows = false
 	p.Knobs.KeepAway = 0
@@ -60,7 +61,7 @@ func TestHeldChanges(t *testing.T) {
 	marks := map[Mark]int{}
 	for seed := from; seed <= to; seed++ {
 		r := Run(Plan{Format: 1, Seed: seed, Voters: 3 + 2*int(seed%2), Clients: 1, Chaos: Span(timing.ElectionBase),
-			Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []Op{{ID: 1, Kind: DoList}},
+			Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []Op{{ID: 1, Kind: plan.DoList}},
 			Faults: []Fault{{ID: 1, Kind: "held-changes"}}})
 		if r.Failure != nil {
 			t.Errorf("seed %d: %v", seed, r.Failure)

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"parley/internal/tier"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
 )
 
 // A run that is recorded is the same run, and the tape is whole: every event is on it, nothing has a cause
@@ -13,8 +15,8 @@ func TestATapeChangesNothing(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()
 	for seed := range uint64(8) {
-		p := Generate(seed, Lite)
-		plain := runSeed(seed, Lite)
+		p := Generate(seed, plan.Lite)
+		plain := runSeed(seed, plan.Lite)
 		c := NewCase(p)
 		if plain.Trace != c.Result.Trace {
 			t.Errorf("seed %d: trace %016x, recorded %016x", seed, plain.Trace, c.Result.Trace)
@@ -33,9 +35,9 @@ func TestATapeChangesNothing(t *testing.T) {
 		for _, f := range c.Tape.Facts {
 			name := Fact{Say: f.Say, Nth: f.Nth, N: f.N}
 			switch f.Kind {
-			case FactSent:
+			case tape.FactSent:
 				under[name]++
-			case FactArrived, FactMissed:
+			case tape.FactArrived, tape.FactMissed:
 				if under[name]--; under[name] < 0 {
 					t.Fatalf("seed %d: %v arrives and was not sent", seed, f.Say)
 				}
@@ -46,7 +48,7 @@ func TestATapeChangesNothing(t *testing.T) {
 
 // A run that is stopped at an event ends there, is no failure, and shows everybody.
 func TestARunStopsWhereItIsAsked(t *testing.T) {
-	r := RunWith(Generate(3, Lite), Options{Until: 500})
+	r := RunWith(Generate(3, plan.Lite), Options{Until: 500})
 	if r.Failure != nil || r.Stats.Events != 500 {
 		t.Errorf("%v after %d events", r.Failure, r.Stats.Events)
 	}

@@ -9,6 +9,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/sim"
+	"parley/sim/plan"
 )
 
 // oneLeader remembers who led each term, and speaks if that changes.
@@ -79,7 +80,7 @@ func TestOwnFailures(t *testing.T) {
 	}
 	o.Without = []string{"few-entries"}
 	settled = 0
-	p, _ = p.Without(string(sim.AddServer), string(sim.ReplaceServer), string(sim.RemoveServer), "late-join",
+	p, _ = p.Without(string(plan.AddServer), string(plan.ReplaceServer), string(plan.RemoveServer), "late-join",
 		"wrong-change", "older-join", "lost-newcomer")
 	if r := sim.RunWith(p, o); r.Failure != nil || settled != p.Voters {
 		t.Errorf("%v; %d of %d replicas are looked at in the end", r.Failure, settled, p.Voters)

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"parley/sim/internal/report"
+	"parley/sim/plan"
 )
 
 var (
@@ -31,9 +32,9 @@ func wantPlainLines(t *testing.T, text string, columns int) {
 // The report of any passing seed fits on one screen, and uses no raw IDs or obsolete words.
 func TestPassReportFitsOneScreen(t *testing.T) {
 	t.Parallel()
-	results := []Result{runSeed(4711, Lite), runSeed(38, UnderLoad)}
+	results := []Result{runSeed(4711, plan.Lite), runSeed(38, plan.UnderLoad)}
 	for seed := range uint64(20) {
-		results = append(results, runSeed(seed+1, Lite))
+		results = append(results, runSeed(seed+1, plan.Lite))
 	}
 	for _, r := range results {
 		text := PassReport(&r, "how")

@@ -56,7 +56,7 @@ func ClientPoints(p Plan) []Point { return Options{}.newWorld(p).ClientPoints() 
 // Canary returns a plan that must fail, to prove that a batch of runs can detect bugs. It takes the seed's plan, makes
 // one disk acknowledge saves that it doesn't keep, and removes other faults so that nothing else can cause the failure.
 func Canary(seed uint64) Plan {
-	p := Generate(seed, Lite)
+	p := Generate(seed, plan.Lite)
 	p.Note = "a canary: it must fail"
 	p.Beyond = false
 	p.Older = nil
@@ -78,14 +78,14 @@ func Canary(seed uint64) Plan {
 		p.Knobs.PurgeAfter = Span(5 * time.Second)
 	}
 	p.Network = Network{DelayMin: p.Network.DelayMin, DelayMax: p.Network.DelayMax}
-	p.Faults = []Fault{{ID: 1, Kind: LyingDisk, On: "n2", At: Span(time.Second), For: Span(time.Second)}}
+	p.Faults = []Fault{{ID: 1, Kind: plan.LyingDisk, On: "n2", At: Span(time.Second), For: Span(time.Second)}}
 	return p
 }
 
 // Short returns a plan with few faults and operations that still covers elections, commands, reads, feeds, snapshots
 // and a restart. It has few enough crash points to try them all.
 func Short(seed uint64) Plan {
-	p := Generate(seed, Lite)
+	p := Generate(seed, plan.Lite)
 	p.Voters = 3
 	p.Clients = 2
 	p.Beyond = false
@@ -97,11 +97,11 @@ func Short(seed uint64) Plan {
 	p.Knobs.Effects = min(p.Knobs.Effects, Span(20*time.Millisecond))
 	p.Knobs.KeepEntries = min(p.Knobs.KeepEntries, 4)
 	p.Faults = []Fault{
-		{ID: 1, Kind: Crash, On: "n1", At: Span(400 * time.Millisecond), For: Span(300 * time.Millisecond)},
+		{ID: 1, Kind: plan.Crash, On: "n1", At: Span(400 * time.Millisecond), For: Span(300 * time.Millisecond)},
 	}
 	p.Ops = nil
 	for c := range p.Clients {
-		for i, kind := range []OpKind{DoSend, DoHistory, DoPasswd, DoHurry, DoList, DoQuit, DoSend} {
+		for i, kind := range []OpKind{plan.DoSend, plan.DoHistory, plan.DoPasswd, plan.DoHurry, plan.DoList, plan.DoQuit, plan.DoSend} {
 			p.Ops = append(p.Ops, Op{ID: uint64(c)<<32 + uint64(i) + 1, Client: c, Kind: kind, To: 1 - c,
 				Rest: Span(20 * time.Millisecond)})
 		}

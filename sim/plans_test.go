@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"parley/internal/tier"
+	"parley/sim/plan"
 )
 
 // A plan that was written and read again is the same plan, and runs the same.
 func TestAPlanSurvivesItsFile(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()
-	for _, profile := range []Profile{Lite, Std, Long} {
+	for _, profile := range []Profile{plan.Lite, plan.Std, plan.Long} {
 		for seed := range uint64(20) {
 			p := Generate(seed, profile)
 			if err := p.Check(); err != nil {
@@ -25,7 +26,7 @@ func TestAPlanSurvivesItsFile(t *testing.T) {
 			if !bytes.Equal(again.Encode(), p.Encode()) {
 				t.Errorf("seed %d %s: written twice, and differs", seed, profile)
 			}
-			if profile == Lite && seed < 3 {
+			if profile == plan.Lite && seed < 3 {
 				if a, b := Run(p), Run(again); a.Trace != b.Trace {
 					t.Errorf("seed %d: trace %016x, from the file %016x", seed, a.Trace, b.Trace)
 				}
@@ -36,7 +37,7 @@ func TestAPlanSurvivesItsFile(t *testing.T) {
 
 // Plans that make no sense are refused, with the reason.
 func TestBadPlansAreRefused(t *testing.T) {
-	p := Generate(1, Lite)
+	p := Generate(1, plan.Lite)
 	good := string(p.Encode())
 	for _, c := range []struct{ from, to, why string }{
 		{`"format": 1`, `"format": 9`, "its format is 9"},
@@ -86,7 +87,7 @@ func TestPlansByHandHaveDefaults(t *testing.T) {
 }
 
 func FuzzReadPlan(f *testing.F) {
-	p := Generate(1, Lite)
+	p := Generate(1, plan.Lite)
 	f.Add(p.Encode())
 	f.Add([]byte(`{"format":1}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -104,7 +105,7 @@ func FuzzReadPlan(f *testing.F) {
 func TestGeneratedFaultsHaveIDsOfTheirOwn(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(300) {
-		for _, profile := range []Profile{Lite, Std} {
+		for _, profile := range []Profile{plan.Lite, plan.Std} {
 			kinds := map[uint64]FaultKind{}
 			for _, f := range Generate(seed, profile).Faults {
 				if other, taken := kinds[f.ID]; taken {

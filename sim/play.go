@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parley/sim/internal/report"
+	"parley/sim/plan"
 )
 
 // lessonFiles contains the playground's fault-free plan and its lessons. The first line of a plan's note is its title.
@@ -140,7 +141,7 @@ func checkPlayable(p *Plan) error {
 // restartsTooOften reports whether a fault schedules too many restarts. These faults queue all their restarts up front,
 // before the event limit can stop the run.
 func restartsTooOften(f Fault) bool {
-	return (f.Kind == OldImage || f.Kind == LostSuffix) && f.Arg > maxPlayItems
+	return (f.Kind == plan.OldImage || f.Kind == plan.LostSuffix) && f.Arg > maxPlayItems
 }
 
 func tooLargeToPlay(format string, args ...any) error {

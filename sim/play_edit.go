@@ -9,6 +9,7 @@ import (
 
 	"parley/sim/internal/disk"
 	"parley/sim/internal/report"
+	"parley/sim/plan"
 )
 
 // playgroundEdit is one click in the playground. It either removes a fault from a plan or appends a fault, a timed send
@@ -34,7 +35,7 @@ const (
 )
 
 // isCall reports whether the edit adds a client operation rather than a fault.
-func (e *playgroundEdit) isCall() bool { return e.Do == string(DoSend) || e.Do == doRead }
+func (e *playgroundEdit) isCall() bool { return e.Do == string(plan.DoSend) || e.Do == doRead }
 
 func (e *playgroundEdit) apply(p Plan) (Plan, error) {
 	change := e.add
@@ -59,7 +60,7 @@ func (e *playgroundEdit) add(p *Plan) error {
 	}
 	e.id = unusedID(p)
 	switch e.Do {
-	case string(DoSend):
+	case string(plan.DoSend):
 		return e.addSend(p)
 	case doRead:
 		return e.addRead(p)
@@ -122,7 +123,7 @@ func (e *playgroundEdit) addSend(p *Plan) error {
 		return errors.New("a message needs a text")
 	}
 	p.Ops = append(slices.Clip(p.Ops),
-		Op{ID: e.id, Kind: DoSend, Client: from, To: to, At: e.At, Text: unusedText(p, e.Text)})
+		Op{ID: e.id, Kind: plan.DoSend, Client: from, To: to, At: e.At, Text: unusedText(p, e.Text)})
 	return nil
 }
 
@@ -133,7 +134,7 @@ func (e *playgroundEdit) addRead(p *Plan) error {
 		return errors.New("a read needs the two clients of a conversation")
 	}
 	at := max(e.At, 1) // an operation with At 0 would be part of the client's script
-	p.Ops = append(slices.Clip(p.Ops), Op{ID: e.id, Kind: DoHistory, Client: reader, To: other, At: at})
+	p.Ops = append(slices.Clip(p.Ops), Op{ID: e.id, Kind: plan.DoHistory, Client: reader, To: other, At: at})
 	return nil
 }
 
@@ -143,17 +144,17 @@ func (e *playgroundEdit) addFault(p *Plan) error {
 		f.Nth = 1
 	}
 	switch f.Kind {
-	case Crash, Pause, Suspend, Stall, ClientCrash:
-	case Isolate, OneWay, Deaf:
+	case plan.Crash, plan.Pause, plan.Suspend, plan.Stall, plan.ClientCrash:
+	case plan.Isolate, plan.OneWay, plan.Deaf:
 		if p.Machines() == 1 {
 			return errors.New("a single server has no links")
 		}
-	case PowerCut:
+	case plan.PowerCut:
 		f.On = ""
-	case Rot: // corrupts a running server's disk, and has no duration
+	case plan.Rot: // corrupts a running server's disk, and has no duration
 		f.For = 0
 		f.Arg = 2 * uint64(slices.IndexFunc(disk.Rots(), func(r disk.Rot) bool { return r.Name == "row changed" }))
-	case CutLink:
+	case plan.CutLink:
 		from := serverOf(p, e.On)
 		to := serverOf(p, e.To)
 		if from == 0 || to == 0 || to == from {
@@ -162,7 +163,7 @@ func (e *playgroundEdit) addFault(p *Plan) error {
 		n := p.Machines()
 		// The number of servers between the two; the low bit cuts both directions.
 		f.Arg = uint64((to-from-1+n)%n)<<1 | 1
-	case ClientCut:
+	case plan.ClientCut:
 		server := serverOf(p, e.To)
 		if server == 0 {
 			return errors.New("this link needs a client and a server")
@@ -171,7 +172,7 @@ func (e *playgroundEdit) addFault(p *Plan) error {
 	default:
 		return fmt.Errorf("there is no action %q", e.Do)
 	}
-	if f.For == 0 && f.Kind != Rot {
+	if f.For == 0 && f.Kind != plan.Rot {
 		return errors.New("this fault needs a duration")
 	}
 	p.Faults = append(slices.Clip(p.Faults), f)

@@ -95,7 +95,7 @@ func TestPictureLosesNoMessage(t *testing.T) {
 	tier.Nightly(t, "play")
 	found := 0
 	for seed := range uint64(12) {
-		c := NewCase(Generate(seed, Lite))
+		c := NewCase(Generate(seed, plan.Lite))
 		picture, err := report.Picture(&c)
 		if err != nil || strings.Contains(string(picture), "although it was acknowledged") {
 			t.Errorf("seed %d: the picture tells of a lost message, or fails: %v", seed, err)
@@ -234,7 +234,7 @@ func TestEditKeepsThePast(t *testing.T) {
 	from, to := seedRange(t, tier.Size[uint64](0, 24))
 	plans := []Plan{readPlan(t, "lessons/leader-dies.json"), readPlan(t, "lessons/calm.json"), Short(1), Short(2)}
 	for seed := from; seed <= to; seed++ {
-		plans = append(plans, Generate(seed, Lite))
+		plans = append(plans, Generate(seed, plan.Lite))
 	}
 	for i, p := range plans {
 		r := plan.Dice(p.Seed).Roll(0, uint64(i))
@@ -290,12 +290,12 @@ func TestTapeRecordsANotificationDrill(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	for seed := range uint64(60) {
-		p := Generate(seed, Lite)
+		p := Generate(seed, plan.Lite)
 		if !p.HasNotifications() {
 			continue
 		}
 		c := NewCase(p)
-		if c.Result.Trace != runSeed(seed, Lite).Trace {
+		if c.Result.Trace != runSeed(seed, plan.Lite).Trace {
 			t.Errorf("seed %d runs differently with a tape", seed)
 		}
 		if slices.ContainsFunc(c.Tape.Facts, func(f Fact) bool { return f.Text == "the leader oversleeps" }) {
@@ -307,7 +307,7 @@ func TestTapeRecordsANotificationDrill(t *testing.T) {
 
 // The picture has a plain sentence for each kind of fault.
 func TestEveryFaultIsExplained(t *testing.T) {
-	p := Generate(1, Lite)
+	p := Generate(1, plan.Lite)
 	for _, spec := range (Options{}).catalog().Faults {
 		family, text := report.ExplainFault(spec.Kind, "@")
 		if family == "" || (strings.Contains(text, "@") && spec.SampleTarget(&p) == "") {

@@ -17,7 +17,7 @@ func TestWholeClusterGoesBack(t *testing.T) {
 	t.Parallel()
 	met := map[Mark]int{}
 	for seed := range uint64(*rollbackWorlds) {
-		p := Generate(seed, Lite)
+		p := Generate(seed, plan.Lite)
 		p.Faults = append(p.Faults, Fault{ID: 1 << 20, Kind: plan.ClusterRollback, On: "n1", Arg: seed / 2 % 2})
 		if seed%2 == 0 {
 			p.Knobs.KeepEntries = 1

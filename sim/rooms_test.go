@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	lin "parley/linearizability"
+	"parley/sim/internal/coverage"
 )
 
 var roomWorlds = flag.Int("room-worlds", 4, "how many worlds TestRoomsUnderFaults runs")
@@ -50,9 +51,12 @@ func TestRoomsUnderFaults(t *testing.T) {
 		}
 	}
 	t.Logf("%d worlds, %d with mixed versions, %d undecided without positions", *roomWorlds, mixed, undecided)
-	for _, m := range []Mark{RoomCatchUp, RoomJoinDeferred, RoomLeftBehind, RoomPastHidden, RoomAdministered,
-		RoomOnOldDevice, EditShown,
-		EditTooLate, EditOfUnsent, MentionCounted, MarkPushedOn, BlockedEditHidden, OlderOwnCounted, MembersAnnounced} {
+	for _, m := range []Mark{
+		coverage.RoomCatchUp, coverage.RoomJoinDeferred, coverage.RoomLeftBehind, coverage.RoomPastHidden,
+		coverage.RoomAdministered, coverage.RoomOnOldDevice, coverage.EditShown, coverage.EditTooLate,
+		coverage.EditOfUnsent, coverage.MentionCounted, coverage.MarkPushedOn, coverage.BlockedEditHidden,
+		coverage.OlderOwnCounted, coverage.MembersAnnounced,
+	} {
 		t.Logf("%5d worlds: %s", met[m], m)
 	}
 }

@@ -22,7 +22,7 @@ var ruleWorlds = flag.Uint64("rule-worlds", 0, "how many worlds TestRules runs (
 // rulesPlan has one server, no faults, and a crowd that tries all rules. Every second plan has erasure. In four of
 // twenty, the crowd tries the ways to sign in instead.
 func rulesPlan(seed uint64) Plan {
-	p := Plan{Format: 1, Profile: Lite, Seed: seed, Voters: 1, Clients: 1, Chaos: plan.Span(125 * time.Millisecond),
+	p := Plan{Format: 1, Profile: plan.Lite, Seed: seed, Voters: 1, Clients: 1, Chaos: plan.Span(125 * time.Millisecond),
 		Knobs:   plan.PlainKnobs(),
 		Network: plan.PlainNetwork(), AllRules: true, Password: seed%3 != 0, Multi: seed%5 < 2}
 	if seed%2 == 1 {

@@ -20,6 +20,7 @@ import (
 	"parley/internal/tier"
 	lin "parley/linearizability"
 	"parley/sim/internal/describe"
+	"parley/sim/plan"
 )
 
 var (
@@ -112,7 +113,7 @@ func readPlan(t *testing.T, name string) Plan {
 // TestSeeds runs worlds from seeds: the one of -seed, those of -seeds, or else a fixed set.
 func TestSeeds(t *testing.T) {
 	from, to := seedRange(t, 60)
-	if !slices.Contains([]Profile{Lite, Std, Long, UnderLoad}, Profile(*profileFlag)) {
+	if !slices.Contains([]Profile{plan.Lite, plan.Std, plan.Long, plan.UnderLoad}, Profile(*profileFlag)) {
 		t.Fatalf("-profile=%s: want lite, std, long or load", *profileFlag)
 	}
 	if *htmlFlag != "" && from != to {
@@ -121,7 +122,7 @@ func TestSeeds(t *testing.T) {
 	var all Stats
 	var judged, unmodelled, nothing int
 	vacuous, profile := 0, Profile(*profileFlag)
-	if *seedFlag+*seedsFlag == "" && profile == Lite {
+	if *seedFlag+*seedsFlag == "" && profile == plan.Lite {
 		fillRan(from, to)
 	}
 	for seed := from; ; seed++ {
@@ -176,7 +177,7 @@ func TestSeeds(t *testing.T) {
 	if seeds >= 50 && unmodelled > judged/10 {
 		t.Errorf("%d of %d operations were refused for reasons that the judge has no model of: the workload is off", unmodelled, judged)
 	}
-	if seeds >= 50 && profile != UnderLoad && all.Porcupine.Percent() < 90 {
+	if seeds >= 50 && profile != plan.UnderLoad && all.Porcupine.Percent() < 90 {
 		t.Errorf("Porcupine has decided too little: %#v", all.Porcupine)
 	}
 }
@@ -190,7 +191,7 @@ var ran [101]struct {
 // runSeed is Run for the plan of a seed. What it gives is not to be changed.
 func runSeed(seed uint64, profile Profile) Result {
 	o := watched(Options{}, seedFlags(seed, profile))
-	if profile != Lite || seed >= uint64(len(ran)) {
+	if profile != plan.Lite || seed >= uint64(len(ran)) {
 		return RunWith(Generate(seed, profile), o)
 	}
 	ran[seed].Do(func() { ran[seed].Result = RunWith(Generate(seed, profile), o) })
@@ -204,7 +205,7 @@ func fillRan(from, to uint64) {
 	for seed := from; seed <= to; seed++ {
 		cores <- struct{}{}
 		running.Go(func() {
-			runSeed(seed, Lite)
+			runSeed(seed, plan.Lite)
 			<-cores
 		})
 	}
@@ -253,7 +254,7 @@ func writeHistory(t *testing.T, name string, r *Result) {
 }
 
 func TestHistoryWithBadTextCanBeWritten(t *testing.T) {
-	r := runSeed(1, Lite)
+	r := runSeed(1, plan.Lite)
 	history := lin.History{Meta: r.History.Meta, Events: slices.Clone(r.History.Events)}
 	i := slices.IndexFunc(history.Events, func(e lin.Event) bool { return e.Op == lin.OpSend })
 	history.Events[i].Body = "bad\xff"
@@ -317,7 +318,7 @@ func BenchmarkCertificate(b *testing.B) {
 	var all, judged time.Duration
 	for b.Loop() {
 		for seed := uint64(1); seed <= seeds; seed++ {
-			p := Generate(seed, Lite)
+			p := Generate(seed, plan.Lite)
 			p.Search = false
 			start := time.Now()
 			r := Run(p)
@@ -337,7 +338,7 @@ func BenchmarkCertificate(b *testing.B) {
 
 // Another process comes to the same trace.
 func TestAnotherProcessSeesTheSameRun(t *testing.T) {
-	r := Run(Generate(17, Lite))
+	r := Run(Generate(17, plan.Lite))
 	want := r.String()
 	cmd := exec.Command(os.Args[0], "-test.run=^TestSeeds$", "-test.v", "-seed=17")
 	cmd.Env = append(os.Environ(), "GOGC=20", "GOMAXPROCS=1")
@@ -353,12 +354,12 @@ func TestARunIsTheSameEveryTime(t *testing.T) {
 	seeds := []uint64{3, 11, 29}
 	first := map[uint64]uint64{}
 	for _, seed := range seeds {
-		first[seed] = Run(Generate(seed, Lite)).Trace
+		first[seed] = Run(Generate(seed, plan.Lite)).Trace
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(5))
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	for i := len(seeds) - 1; i >= 0; i-- {
-		if again := Run(Generate(seeds[i], Lite)).Trace; again != first[seeds[i]] {
+		if again := Run(Generate(seeds[i], plan.Lite)).Trace; again != first[seeds[i]] {
 			t.Errorf("seed %d: trace %016x, then %016x", seeds[i], first[seeds[i]], again)
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"flag"
 	"slices"
 	"testing"
+
+	"parley/sim/plan"
 )
 
 var settingWorlds = flag.Int("setting-worlds", 4, "how many worlds TestSettingsChangeUnderFaults runs")
@@ -11,8 +13,8 @@ var settingWorlds = flag.Int("setting-worlds", 4, "how many worlds TestSettingsC
 // The first worlds whose plans change settings pass all checkers and the judge.
 func TestSettingsChangeUnderFaults(t *testing.T) {
 	for seed, n := uint64(0), 0; n < *settingWorlds; seed++ {
-		p := Generate(seed, Lite)
-		if !slices.ContainsFunc(p.Ops, func(op Op) bool { return op.Kind == DoSet }) {
+		p := Generate(seed, plan.Lite)
+		if !slices.ContainsFunc(p.Ops, func(op Op) bool { return op.Kind == plan.DoSet }) {
 			continue
 		}
 		n++

@@ -14,7 +14,7 @@ var successorWorlds = flag.Uint64("successor-worlds", 7, "how many worlds TestSe
 func TestServersStopOnlyForASuccessor(t *testing.T) {
 	t.Parallel()
 	for seed := range *successorWorlds {
-		r := Run(Plan{Format: 1, Profile: Lite, Seed: seed, Voters: 3 + int(seed%3), Clients: 1, Chaos: 1e9,
+		r := Run(Plan{Format: 1, Profile: plan.Lite, Seed: seed, Voters: 3 + int(seed%3), Clients: 1, Chaos: 1e9,
 			Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(),
 			Faults: []Fault{{ID: 1, Kind: world.Successor, On: "n1", Arg: seed}}})
 		if marks := r.Stats.Marks; r.Failure != nil || marks[world.StoppedForGood] == 0 ||

@@ -65,7 +65,7 @@ func TestEveryCheckerLooks(t *testing.T) {
 	t.Parallel()
 	var all Evaluations
 	for seed := range uint64(len(ran)) {
-		r := runSeed(seed, Lite)
+		r := runSeed(seed, plan.Lite)
 		for i, n := range r.Stats.Checks {
 			all[i] += n
 		}
@@ -85,7 +85,7 @@ func TestSeedsDoAllThereIs(t *testing.T) {
 	ops, faults := map[OpKind]int{}, map[FaultKind]int{}
 	var all Stats
 	for seed := range uint64(len(ran)) {
-		r := runSeed(seed, Lite)
+		r := runSeed(seed, plan.Lite)
 		for _, o := range r.Plan.Ops {
 			ops[o.Kind]++
 		}
@@ -106,7 +106,7 @@ func TestSeedsDoAllThereIs(t *testing.T) {
 	for k, n := range faults {
 		// Some faults wait for a rare moment, so any change of timing may move them to a later seed.
 		// Others are too expensive for lite runs.
-		for _, profile := range []Profile{Lite, Std} {
+		for _, profile := range []Profile{plan.Lite, plan.Std} {
 			for seed := uint64(len(ran)); n == 0 && seed < 400; seed++ {
 				p := Generate(seed, profile)
 				if slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == k }) {
@@ -126,11 +126,11 @@ func TestSeedsDoAllThereIs(t *testing.T) {
 // No seed draws what Parley does not promise to survive; a plan written by hand may hold it.
 func TestNoSeedDrawsWhatIsForHands(t *testing.T) {
 	tier.Slow(t)
-	if slices.Contains(FaultKinds(), LyingDisk) {
-		t.Errorf("%s is among the faults of seeds: %v", LyingDisk, FaultKinds())
+	if slices.Contains(FaultKinds(), plan.LyingDisk) {
+		t.Errorf("%s is among the faults of seeds: %v", plan.LyingDisk, FaultKinds())
 	}
 	for seed := range uint64(50) {
-		for _, f := range Generate(seed, Std).Faults {
+		for _, f := range Generate(seed, plan.Std).Faults {
 			if !slices.Contains(FaultKinds(), f.Kind) {
 				t.Errorf("seed %d draws %v", seed, f)
 			}
@@ -161,7 +161,7 @@ func TestEveryCanaryDies(t *testing.T) {
 // seen by several, its own replica among them: when it starts again, its peers have seen more than it holds.
 func TestACheckerCanBeLeftOut(t *testing.T) {
 	p := Canary(1)
-	p.Faults = append(p.Faults, Fault{ID: 2, Kind: Crash, On: "n2", At: 2 * p.Faults[0].At, For: p.Faults[0].For})
+	p.Faults = append(p.Faults, Fault{ID: 2, Kind: plan.Crash, On: "n2", At: 2 * p.Faults[0].At, For: p.Faults[0].For})
 	var spoke []string
 	for range 4 {
 		r := RunWith(p, Options{Without: spoke})
@@ -182,7 +182,7 @@ func TestACheckerCanBeLeftOut(t *testing.T) {
 func TestAKindOfFaultCanBeLeftOut(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()
-	p := Generate(8, Lite)
+	p := Generate(8, plan.Lite)
 	for _, f := range slices.CompactFunc(slices.Clone(p.Faults), func(a, b Fault) bool { return a.Kind == b.Kind }) {
 		less, err := p.Without(string(f.Kind), "loss")
 		if err != nil {
@@ -206,7 +206,7 @@ func TestThePinnedPlanRunsTheSame(t *testing.T) {
 	t.Parallel()
 	waited := 0
 	for seed := range uint64(24) {
-		r := runSeed(seed, Lite)
+		r := runSeed(seed, plan.Lite)
 		for _, f := range r.Plan.Faults {
 			if f.When != "" {
 				waited++
@@ -232,7 +232,7 @@ func TestThePinnedPlanRunsTheSame(t *testing.T) {
 // Some kinds of faults change a world by being planned: they bring spare machines, operators or a drill.
 func TestFaultsThatNeverStruckStillShapeThePinnedPlan(t *testing.T) {
 	t.Parallel()
-	p := Generate(1, Lite)
+	p := Generate(1, plan.Lite)
 	p.Spares = 1
 	p.Faults = nil
 	for i, kind := range []FaultKind{plan.AddServer, "push-uneven"} {

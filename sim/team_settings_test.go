@@ -4,6 +4,8 @@ import (
 	"flag"
 	"slices"
 	"testing"
+
+	"parley/sim/plan"
 )
 
 var teamWorlds = flag.Int("team-worlds", 2, "how many worlds TestTeamSettingsUnderFaults runs")
@@ -12,7 +14,7 @@ var teamWorlds = flag.Int("team-worlds", 2, "how many worlds TestTeamSettingsUnd
 // founded with them.
 func TestTeamSettingsUnderFaults(t *testing.T) {
 	for seed, n := uint64(0), 0; n < *teamWorlds; seed++ {
-		p := Generate(seed, Lite)
+		p := Generate(seed, plan.Lite)
 		if p.Team != (n%2 == 0) || !slices.ContainsFunc(p.Ops, func(op Op) bool { return op.Kind == "team-setting" }) {
 			continue
 		}

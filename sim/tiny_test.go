@@ -7,6 +7,7 @@ import (
 	"time"
 
 	lin "parley/linearizability"
+	"parley/sim/plan"
 )
 
 var tinyFlag = flag.String("tiny", "", "with -history: run the small example world with this name (tiny_test.go lists them)")
@@ -19,13 +20,13 @@ var tinyWorlds = map[string]struct {
 	keep    int // of the faults that the seed drew
 	scripts [2][]OpKind
 }{
-	"talk":     {3, false, 0, [2][]OpKind{{DoSend, DoSend, DoHistory}, {DoSend, DoList}}},
-	"recreate": {5, false, 0, [2][]OpKind{{DoSend, DoSend, DoHistory}, {DoSend, DoDelete, DoSend}}},
-	"logout":   {8, false, 0, [2][]OpKind{{DoSend, DoHistory, DoSend}, {DoSend, DoLogout, DoHistory}}},
-	"cursors":  {8, false, 0, [2][]OpKind{{DoSend}, {DoLogout, DoLogout}}},
-	"takeover": {9, false, 0, [2][]OpKind{{DoSend, DoHistory}, {DoTakeover, DoSend}}},
-	"multi":    {11, true, 0, [2][]OpKind{{DoSend, DoHistory}, {DoTakeover, DoSend}}},
-	"faults":   {23, false, 4, [2][]OpKind{{DoSend, DoSend, DoSend, DoHistory}, {DoSend, DoHistory}}},
+	"talk":     {3, false, 0, [2][]OpKind{{plan.DoSend, plan.DoSend, plan.DoHistory}, {plan.DoSend, plan.DoList}}},
+	"recreate": {5, false, 0, [2][]OpKind{{plan.DoSend, plan.DoSend, plan.DoHistory}, {plan.DoSend, plan.DoDelete, plan.DoSend}}},
+	"logout":   {8, false, 0, [2][]OpKind{{plan.DoSend, plan.DoHistory, plan.DoSend}, {plan.DoSend, plan.DoLogout, plan.DoHistory}}},
+	"cursors":  {8, false, 0, [2][]OpKind{{plan.DoSend}, {plan.DoLogout, plan.DoLogout}}},
+	"takeover": {9, false, 0, [2][]OpKind{{plan.DoSend, plan.DoHistory}, {plan.DoTakeover, plan.DoSend}}},
+	"multi":    {11, true, 0, [2][]OpKind{{plan.DoSend, plan.DoHistory}, {plan.DoTakeover, plan.DoSend}}},
+	"faults":   {23, false, 4, [2][]OpKind{{plan.DoSend, plan.DoSend, plan.DoSend, plan.DoHistory}, {plan.DoSend, plan.DoHistory}}},
 }
 
 func tiny(t *testing.T, name string) Plan {
@@ -34,7 +35,7 @@ func tiny(t *testing.T, name string) Plan {
 	if !ok {
 		t.Fatalf("there is no tiny world %q", name)
 	}
-	p := Generate(world.seed, Lite)
+	p := Generate(world.seed, plan.Lite)
 	p.Clients, p.Voters, p.Multi, p.Password = 2, 3, world.multi, false
 	p.Knobs.Window, p.Knobs.Lease, p.Knobs.MaxQueue = 1, Span(time.Hour), 10_000
 	p.Faults = p.Faults[:min(world.keep, len(p.Faults))]
@@ -51,7 +52,7 @@ func tiny(t *testing.T, name string) Plan {
 		for i, k := range kinds {
 			op := Op{ID: uint64(c*100 + i + 1), Client: c, Kind: k, To: 1 - c, Rest: Span(time.Millisecond)}
 			switch k {
-			case DoDelete, DoLogout, DoTakeover:
+			case plan.DoDelete, plan.DoLogout, plan.DoTakeover:
 				op.Rest = Span(2 * time.Second) // there is something to lose
 			}
 			p.Ops = append(p.Ops, op)

@@ -18,7 +18,7 @@ func TestWorldsUpgradeDuringChaos(t *testing.T) {
 	t.Parallel()
 	raised := 0
 	for seed := range uint64(len(ran)) {
-		r := runSeed(seed, Lite)
+		r := runSeed(seed, plan.Lite)
 		raised += min(1, r.Stats.Marks[raisedInChaos])
 	}
 	if raised < len(ran)/6 {
@@ -34,7 +34,7 @@ func TestEveryOperationMeetsAnUpgrade(t *testing.T) {
 	catalog := Options{}.catalog()
 	met := map[OpKind]bool{}
 	for seed := uint64(0); seed < 1000 && len(met) < len(catalog.Ops); seed++ {
-		if p := catalog.Generate(seed, Lite); p.Has(plan.Upgrade) {
+		if p := catalog.Generate(seed, plan.Lite); p.Has(plan.Upgrade) {
 			for _, op := range p.Ops {
 				met[op.Kind] = true
 			}

@@ -12,6 +12,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/tier"
 	"parley/realnet/wire"
+	"parley/sim/plan"
 )
 
 // throughTheWire is what really crosses a link between servers.
@@ -33,8 +34,8 @@ func TestTheWireChangesNothing(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	for seed := range uint64(10) {
-		p := Generate(seed, Lite)
-		a := runSeed(seed, Lite)
+		p := Generate(seed, plan.Lite)
+		a := runSeed(seed, plan.Lite)
 		b := RunWith(p, Options{Codec: throughTheWire})
 		if a.Trace != b.Trace || b.Failure != nil {
 			t.Errorf("seed %d: trace %016x, through the wire %016x, %v", seed, a.Trace, b.Trace, b.Failure)

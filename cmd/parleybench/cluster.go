@@ -14,6 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/loopback"
 )
 
@@ -169,7 +170,7 @@ func (c *cluster) addresses() (list []string) {
 }
 
 // leader asks the replicas who leads. They agree when the one that leads says so itself.
-func (c *cluster) leader(ctx context.Context, status func(context.Context) []realnet.ServerStatus) *process {
+func (c *cluster) leader(ctx context.Context, status func(context.Context) []client.ServerStatus) *process {
 	for ctx.Err() == nil {
 		for _, s := range status(ctx) {
 			if s.Err == nil && s.Role == "leader" {

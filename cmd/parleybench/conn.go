@@ -11,13 +11,13 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/realnet"
+	netclient "parley/realnet/client"
 )
 
 // conn is one connection: an account with a device.
 type conn struct {
 	load    *load
-	client  *realnet.Client
+	client  *netclient.Client
 	device  session.DeviceID
 	name    string
 	partner *conn
@@ -43,10 +43,10 @@ func (c *conn) signup(ctx context.Context) (err error) {
 }
 
 // contact is a Signup or a Login.
-func (l *load) contact(ctx context.Context, client *realnet.Client, cmd chat.Command) (chat.UID, error) {
-	done := make(chan realnet.Outcome, 1)
-	client.Start(realnet.Request{
-		Command: cmd, Password: l.o.password, Timeout: contactTimeout, Done: func(o realnet.Outcome) { done <- o },
+func (l *load) contact(ctx context.Context, client *netclient.Client, cmd chat.Command) (chat.UID, error) {
+	done := make(chan netclient.Outcome, 1)
+	client.Start(netclient.Request{
+		Command: cmd, Password: l.o.password, Timeout: contactTimeout, Done: func(o netclient.Outcome) { done <- o },
 	})
 	select {
 	case out := <-done:
@@ -94,7 +94,7 @@ func (c *conn) ask(due time.Duration, then func()) {
 	}
 	k := l.o.mix.pick()
 	c.waiting.Add(1)
-	r := realnet.Request{Timeout: l.o.timeout, Done: func(out realnet.Outcome) {
+	r := netclient.Request{Timeout: l.o.timeout, Done: func(out netclient.Outcome) {
 		c.waiting.Add(-1)
 		l.answered(k, due, &out)
 		then()
@@ -113,7 +113,7 @@ func (c *conn) ask(due time.Duration, then func()) {
 
 // answered takes an outcome in. A second has the answers that came in it, latencies are of the
 // requests that were due in it, however late they were answered.
-func (l *load) answered(k kind, due time.Duration, out *realnet.Outcome) {
+func (l *load) answered(k kind, due time.Duration, out *netclient.Outcome) {
 	now := clock()
 	code, unknown := failure(out)
 	if code != "" {

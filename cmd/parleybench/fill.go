@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"parley/core/chat"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // fill has the cluster hold what a run wants to find there.
@@ -56,9 +56,9 @@ func writeFrom[C chat.Command](ctx context.Context, conns []*conn, n int, messag
 			over.Done()
 			return
 		}
-		c.client.Start(realnet.Request{
+		c.client.Start(client.Request{
 			Command: message(c), Timeout: contactTimeout,
-			Done: func(out realnet.Outcome) {
+			Done: func(out client.Outcome) {
 				if code, _ := failure(&out); code != "" {
 					fail(fmt.Errorf("store messages: %s", code))
 				}

@@ -14,6 +14,7 @@ import (
 	"parley/cmd/parleybench/internal/pushmock"
 	"parley/core/chat"
 	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // floodBenchmark measures other users' sends while one account repeats one kind of command as fast as the default
@@ -159,7 +160,7 @@ func (f *flooder) flood(ctx context.Context, kind floodKind) map[string]int {
 		open <- struct{}{}
 		r := kind.request(f, i)
 		r.Timeout = contactTimeout
-		r.Done = func(out realnet.Outcome) { // callbacks never run concurrently
+		r.Done = func(out client.Outcome) { // callbacks never run concurrently
 			code, _ := failure(&out)
 			answers[code]++
 			<-open

@@ -7,14 +7,14 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // floodKind is one kind of flood. request returns its ith request. A flood always has an even number of requests, so
 // commands that alternate leave the room unchanged.
 type floodKind struct {
 	name    string
-	request func(f *flooder, i int) realnet.Request
+	request func(f *flooder, i int) client.Request
 }
 
 // floodKinds covers what a member or owner can do to a room. Mentions come last, because their notifications continue
@@ -68,7 +68,7 @@ var floodKinds = []floodKind{
 		return roundRobin(i, chat.Unsubscribe{}, chat.RevokeHook{ID: 1}, chat.EndDevices{Device: chat.DeviceID{1}},
 			chat.Suspend{Name: "p0"})
 	}),
-	{"typing", func(f *flooder, _ int) realnet.Request { return realnet.Request{Query: replica.Typing{In: f.room}} }},
+	{"typing", func(f *flooder, _ int) client.Request { return client.Request{Query: replica.Typing{In: f.room}} }},
 	commandFlood("edit", func(f *flooder, i int) chat.Command {
 		return chat.Edit{In: f.room, Seq: f.lastSeq, Body: [...]string{"@channel hello", "hello"}[i%2]}
 	}),
@@ -81,7 +81,7 @@ var floodKinds = []floodKind{
 }
 
 func commandFlood(name string, command func(f *flooder, i int) chat.Command) floodKind {
-	return floodKind{name, func(f *flooder, i int) realnet.Request { return realnet.Request{Command: command(f, i)} }}
+	return floodKind{name, func(f *flooder, i int) client.Request { return client.Request{Command: command(f, i)} }}
 }
 
 func roundRobin(i int, commands ...chat.Command) chat.Command { return commands[i%len(commands)] }

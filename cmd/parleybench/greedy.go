@@ -9,7 +9,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // greedy is an account that tries to monopolise a server. On each of its streams it requests large pages of long
@@ -17,8 +17,8 @@ import (
 // users.
 type greedy struct {
 	load    *load
-	pool    *realnet.ClientPool
-	clients []*realnet.Client
+	pool    *client.Pool
+	clients []*client.Client
 	name    string
 	answers atomic.Int64
 	bytes   atomic.Int64
@@ -37,12 +37,12 @@ func (l *load) indulge(ctx context.Context) error {
 	if l.o.greedy == 0 {
 		return nil
 	}
-	g := &greedy{load: l, pool: realnet.NewClientPool(1, 1), name: l.o.prefix + "-greedy"}
+	g := &greedy{load: l, pool: client.NewPool(1, 1), name: l.o.prefix + "-greedy"}
 	l.greedy = g
-	cfg := realnet.ClientConfig{Servers: l.servers, Device: session.DeviceID(random(16)), Secret: [32]byte(random(32)),
+	cfg := client.Config{Servers: l.servers, Device: session.DeviceID(random(16)), Secret: [32]byte(random(32)),
 		Agent: "parleybench", Pool: g.pool, Insecure: l.o.insecure, TLS: l.o.tlsConfig()}
 	for range l.o.greedy {
-		c, err := realnet.NewClient(cfg)
+		c, err := client.New(cfg)
 		if err != nil {
 			return err
 		}
@@ -67,20 +67,20 @@ func (g *greedy) send() chat.Send {
 func (g *greedy) begin() {
 	for i, c := range g.clients {
 		for range greedyHistoryReads {
-			g.ask(c, realnet.Request{Query: replica.History{With: g.name, Latest: true, Limit: greedyPageSize}})
+			g.ask(c, client.Request{Query: replica.History{With: g.name, Latest: true, Limit: greedyPageSize}})
 		}
 		for range greedyOtherRequests {
-			g.ask(c, realnet.Request{Query: replica.List{Limit: 1000}})
+			g.ask(c, client.Request{Query: replica.List{Limit: 1000}})
 			if i == 0 {
-				g.ask(c, realnet.Request{Command: g.send()})
+				g.ask(c, client.Request{Command: g.send()})
 			}
 		}
 	}
 }
 
-func (g *greedy) ask(c *realnet.Client, r realnet.Request) {
+func (g *greedy) ask(c *client.Client, r client.Request) {
 	r.Timeout = time.Minute
-	r.Done = func(out realnet.Outcome) {
+	r.Done = func(out client.Outcome) {
 		if g.load.stopping.Load() {
 			return
 		}

@@ -13,14 +13,14 @@ import (
 
 	"parley/cmd/parleybench/internal/day"
 	"parley/core/session"
-	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/recording"
 )
 
 // load is all connections of a run.
 type load struct {
 	o        *options
-	pool     *realnet.ClientPool
+	pool     *client.Pool
 	servers  []string
 	conns    []*conn
 	watchers []*watcher
@@ -43,7 +43,7 @@ type load struct {
 
 func newLoad(o *options, servers []string) *load {
 	return &load{
-		o: o, pool: realnet.NewClientPool(o.owners, o.share), servers: servers,
+		o: o, pool: client.NewPool(o.owners, o.share), servers: servers,
 		body: strings.Repeat("m", o.size), tally: newTally(), ended: make(chan struct{}),
 	}
 }
@@ -62,15 +62,15 @@ func (w *window) has(t time.Duration) bool {
 }
 
 // client makes a device of its own.
-func (l *load) client(device session.DeviceID) (*realnet.Client, error) {
-	cfg := realnet.ClientConfig{
+func (l *load) client(device session.DeviceID) (*client.Client, error) {
+	cfg := client.Config{
 		Servers: l.servers, Device: device, Secret: [32]byte(random(32)),
 		Agent: "parleybench", Pool: l.pool, Insecure: l.o.insecure, TLS: l.o.tlsConfig(),
 	}
 	if l.rec != nil {
 		cfg.Record = l.rec.Observe
 	}
-	return realnet.NewClient(cfg)
+	return client.New(cfg)
 }
 
 // connect makes the clients and signs up their accounts, all at once.
@@ -251,9 +251,9 @@ func random(n int) []byte {
 }
 
 // failure is what became of a request that the cluster did not grant; ok: it did.
-func failure(out *realnet.Outcome) (code string, unknown bool) {
-	var doubt *realnet.UnknownError
-	var not *realnet.NotAppliedError
+func failure(out *client.Outcome) (code string, unknown bool) {
+	var doubt *client.UnknownError
+	var not *client.NotAppliedError
 	switch {
 	case out.Err == nil:
 		return out.Reply.Code, false

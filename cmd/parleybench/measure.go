@@ -9,6 +9,7 @@ import (
 	"parley/cmd/parleybench/gauge"
 	"parley/core/raft"
 	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // measure does a run.
@@ -82,7 +83,7 @@ type cost struct {
 }
 
 // costs asks the servers, and the system about those that are ours.
-func costs(own *cluster, said []realnet.ServerStatus) (all []cost) {
+func costs(own *cluster, said []client.ServerStatus) (all []cost) {
 	for _, s := range said {
 		if s.Err != nil {
 			continue

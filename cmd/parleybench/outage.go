@@ -9,6 +9,7 @@ import (
 
 	"parley/cmd/parleybench/gauge"
 	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // outage is one leader that was killed or stopped under load.
@@ -74,7 +75,7 @@ func (l *load) steady(ctx context.Context, since time.Duration) {
 }
 
 // caughtUp waits until all replicas answer and have applied about the same.
-func caughtUp(ctx context.Context, status func(context.Context) []realnet.ServerStatus, n int) bool {
+func caughtUp(ctx context.Context, status func(context.Context) []client.ServerStatus, n int) bool {
 	ctx, cancel := context.WithTimeout(ctx, outagePatience)
 	defer cancel()
 	for ctx.Err() == nil {

@@ -12,7 +12,7 @@ import (
 	"parley/cmd/parleybench/gauge"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // This file benchmarks scheduled messages. Each client schedules direct messages to the next client.
@@ -128,8 +128,8 @@ type arrivals struct {
 
 // watch reads a recipient's feed, ignoring the messages that the recipient sent.
 func (a *arrivals) watch(ctx context.Context, c *conn) error {
-	var feed atomic.Pointer[realnet.Feed]
-	f, err := c.client.WatchFunc(ctx, realnet.WatchFrom{Cursor: true}, func(p replica.Push) {
+	var feed atomic.Pointer[client.Feed]
+	f, err := c.client.WatchFunc(ctx, client.WatchFrom{Cursor: true}, func(p replica.Push) {
 		if f := feed.Load(); f != nil && p.Event.N%ackEvery == 0 {
 			f.Ack(p.Event.N)
 		}

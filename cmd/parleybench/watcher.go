@@ -8,17 +8,17 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // watcher reads a feed and acknowledges it.
 type watcher struct {
 	load    *load
-	client  *realnet.Client
-	owned   *realnet.Client // the same, if nobody else closes it
+	client  *client.Client
+	owned   *client.Client // the same, if nobody else closes it
 	uid     chat.UID
 	self    bool // it also writes to itself
-	feed    atomic.Pointer[realnet.Feed]
+	feed    atomic.Pointer[client.Feed]
 	unacked int
 }
 
@@ -41,7 +41,7 @@ func (l *load) watch(ctx context.Context) error {
 const mostDevices = 64
 
 func (l *load) watchBusy(ctx context.Context) error {
-	clients := []*realnet.Client{l.busy.client}
+	clients := []*client.Client{l.busy.client}
 	for len(clients) < min(l.o.busy, mostDevices) {
 		client, err := l.client(session.DeviceID(random(16)))
 		if err != nil {
@@ -60,7 +60,7 @@ func (l *load) watchBusy(ctx context.Context) error {
 }
 
 func (w *watcher) attach(ctx context.Context) error {
-	f, err := w.client.WatchFunc(ctx, realnet.WatchFrom{Cursor: true}, w.event)
+	f, err := w.client.WatchFunc(ctx, client.WatchFrom{Cursor: true}, w.event)
 	if err != nil {
 		return fmt.Errorf("watch: %w", err)
 	}

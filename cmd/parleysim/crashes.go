@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/sim"
+	"parley/sim/plan"
 )
 
 // crashes is `parleysim crashes`: every crash point of one plan.
@@ -32,7 +33,7 @@ also crashed after every step of the client or its outbox. The command stops at 
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
 	}
 	f := cmd.Flags()
-	c.flags(f, string(sim.Lite))
+	c.flags(f, string(plan.Lite))
 	_ = f.MarkHidden("profile")
 	f.StringVar(&c.seed, "seed", "", "generate a short simulation from this seed (a number or any text)")
 	f.StringVar(&c.plan, "plan", "", planHelp)

@@ -16,6 +16,7 @@ import (
 
 	"parley/realnet/progress"
 	"parley/sim"
+	"parley/sim/plan"
 )
 
 // fleet is `parleysim fleet`: many worlds on all cores. Whatever the number of workers, what it says of
@@ -253,7 +254,7 @@ func (c *conditions) try(order int, seed uint64) outcome {
 	o.judged, o.outside = r.Report.Stats.Operations, r.Report.Stats.Outside
 	o.nothing = r.Vacuous && r.Report.Stats.Definite == 0
 	for _, op := range p.Ops {
-		if op.Kind != sim.DoRest {
+		if op.Kind != plan.DoRest {
 			o.asked++
 		}
 	}

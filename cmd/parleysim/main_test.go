@@ -16,6 +16,7 @@ import (
 	"parley/internal/tier"
 	"parley/realnet/diary"
 	"parley/sim"
+	"parley/sim/plan"
 )
 
 // result is what a command came to.
@@ -246,7 +247,7 @@ func TestEveryMomentIsACrashPoint(t *testing.T) {
 	if r := parleysim(t, "crashes", "--plan="+good); r.code != exitOK || !strings.Contains(r.out, "nothing found") {
 		t.Errorf("exit %d\n%s%s", r.code, r.out, r.err)
 	}
-	p.Faults = []sim.Fault{{ID: 1, At: 1, Kind: sim.LyingDisk, On: "n2"}, {ID: 2, At: 1, Kind: sim.LyingDisk, On: "n3"}}
+	p.Faults = []sim.Fault{{ID: 1, At: 1, Kind: plan.LyingDisk, On: "n2"}, {ID: 2, At: 1, Kind: plan.LyingDisk, On: "n3"}}
 	bad, kept := file(t, "bad.json", string(p.Encode())), filepath.Join(t.TempDir(), "kept.json")
 	if r := parleysim(t, "crashes", "--plan="+bad, "--save="+kept); r.code != exitNo || !strings.Contains(r.out, "FAIL ") {
 		t.Errorf("exit %d\n%s%s", r.code, r.out, r.err)

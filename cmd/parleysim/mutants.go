@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/realnet/progress"
-	"parley/sim"
+	"parley/sim/plan"
 )
 
 // sentinels are fast to die and of every class, or shown by the docs.
@@ -86,7 +86,7 @@ Your own patches don't need a header or a number. Change the code, then run:
 	f.IntVar(&c.from, "from", 0, "start at seed `N`")
 	f.IntVar(&c.number, "seeds", 300, "try `N` seeds")
 	f.IntVar(&c.most, "most", 0, fmt.Sprintf("try more seeds, up to `N`-1, until %d of them have found the bug", few))
-	f.StringVar(&c.profile, "profile", string(sim.Std), "simulation size: lite, std, long, load or mixed")
+	f.StringVar(&c.profile, "profile", string(plan.Std), "simulation size: lite, std, long, load or mixed")
 	f.IntVar(&c.shards, "shards", 1, "split the mutants into `N` shards and test only one shard")
 	f.IntVar(&c.shard, "shard", 1, "with --shards: test shard number `K`")
 	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), "number of bugs to test in parallel")

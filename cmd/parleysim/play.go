@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/sim"
+	"parley/sim/plan"
 )
 
 // playCommand implements `parleysim play`.
@@ -55,7 +56,7 @@ then runs in the browser.`,
 	f := cmd.Flags()
 	f.StringVar(&c.seed, "seed", "", "start with the simulation for this `SEED` (a number or any text)")
 	f.StringVar(&c.plan, "plan", "", "start with the plan in `FILE` (- for standard input)")
-	f.StringVar(&c.profile, "profile", string(sim.Lite), "simulation size for --seed: lite or std")
+	f.StringVar(&c.profile, "profile", string(plan.Lite), "simulation size for --seed: lite or std")
 	f.StringSliceVar(&c.noCheckers, "no-checker", nil,
 		"disable the checker `NAME` to see the consequences of a planted bug")
 	f.Uint16Var(&c.port, "port", 0, "listen on this `PORT` on 127.0.0.1 (default: a free port)")

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/sim"
+	"parley/sim/plan"
 )
 
 // replayCommand is `parleysim replay`.
@@ -33,7 +34,7 @@ server code, and stops at the first output that differs from the recording.`,
 		RunE:    func(*cobra.Command, []string) error { return c.run() },
 	}
 	f := cmd.Flags()
-	c.flags(f, string(sim.Lite))
+	c.flags(f, string(plan.Lite))
 	f.StringVar(&c.seed, "seed", "", seedHelp)
 	f.StringVar(&c.plan, "plan", "", planHelp)
 	f.StringVar(&c.diary, "diary", "", "replay a real server's input log from `FILE`")

@@ -13,6 +13,7 @@ import (
 
 	"parley/internal/revision"
 	"parley/sim"
+	"parley/sim/plan"
 )
 
 // runCommand is `parleysim run`.
@@ -40,7 +41,7 @@ With --shrink, a failing run is reduced to a minimal plan first, as by parleysim
 		RunE: func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
 	}
 	f := cmd.Flags()
-	c.flags(f, string(sim.Lite))
+	c.flags(f, string(plan.Lite))
 	f.StringVar(&c.seed, "seed", "", seedHelp)
 	f.StringVar(&c.plan, "plan", "", planHelp)
 	f.StringVar(&c.save, "save", "", "write the plan to `FILE`, naming the server or client that each fault hit")

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/sim"
+	"parley/sim/plan"
 )
 
 // shrinkCommand is `parleysim shrink`, and `parleysim report`, which shrinks first if so wanted.
@@ -78,7 +79,7 @@ client.`,
 
 func (c *shrinkCommand) common(cmd *cobra.Command) {
 	f := cmd.Flags()
-	c.flags(f, string(sim.Lite))
+	c.flags(f, string(plan.Lite))
 	_ = f.MarkHidden("twin")       // two runs say nothing here
 	_ = f.MarkHidden("no-checker") // what is left out cannot be what is told
 	f.StringVar(&c.seed, "seed", "", seedHelp)

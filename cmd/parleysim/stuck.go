@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/watchdog"
 	"parley/sim"
+	"parley/sim/plan"
 )
 
 // This file keeps an endless loop in a simulation from hanging the program.
@@ -34,7 +35,7 @@ func watched(o sim.Options) sim.Options {
 // isGenerated reports whether a plan is exactly the one that its seed generates.
 func isGenerated(p *sim.Plan) bool {
 	switch p.Profile {
-	case sim.Lite, sim.Std, sim.Long, sim.UnderLoad:
+	case plan.Lite, plan.Std, plan.Long, plan.UnderLoad:
 		generated := sim.Generate(p.Seed, p.Profile)
 		return bytes.Equal(generated.Encode(), p.Encode())
 	}

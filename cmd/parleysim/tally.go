@@ -9,6 +9,7 @@ import (
 
 	"parley/linearizability/crosscheck"
 	"parley/sim"
+	"parley/sim/plan"
 )
 
 // tally sums up worlds. It is the "summary" of a fleet's JSON: fields are only ever added.
@@ -183,7 +184,7 @@ func (t *tally) close(took time.Duration, interrupted bool) {
 	if n := len(t.Novelty); n == 0 || t.Novelty[n-1].Seeds != t.Seeds {
 		t.novelty()
 	}
-	if t.conditions.profile == string(sim.UnderLoad) { // such worlds have no marks, and no history
+	if t.conditions.profile == string(plan.UnderLoad) { // such worlds have no marks, and no history
 		return
 	}
 	common, _ := sim.Marks()

@@ -12,6 +12,7 @@ import (
 	"parley/core/replica"
 	"parley/realnet/wire"
 	"parley/sim"
+	"parley/sim/plan"
 )
 
 // conditions are what worlds are run under.
@@ -50,7 +51,7 @@ func (c *conditions) flags(f *pflag.FlagSet, profile string) {
 
 // check refuses what no world could be run under.
 func (c *conditions) check() error {
-	if !slices.Contains([]string{mixed, string(sim.Lite), string(sim.Std), string(sim.Long), string(sim.UnderLoad)}, c.profile) {
+	if !slices.Contains([]string{mixed, string(plan.Lite), string(plan.Std), string(plan.Long), string(plan.UnderLoad)}, c.profile) {
 		return usage("--profile=%s: want lite, std, long, load or mixed", c.profile)
 	}
 	if c.codec != "copy" && c.codec != "wire" {
@@ -78,9 +79,9 @@ func (c *conditions) check() error {
 func (c *conditions) plan(seed uint64) sim.Plan {
 	profile := sim.Profile(c.profile)
 	if c.profile == mixed {
-		profile = sim.Lite
+		profile = plan.Lite
 		if seed%4 == 0 {
-			profile = sim.Std
+			profile = plan.Std
 		}
 	}
 	return c.apply(sim.Generate(seed, profile))

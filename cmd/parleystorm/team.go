@@ -41,7 +41,7 @@ type team struct {
 	stop context.CancelFunc
 	fail func(error)
 	// keys holds the current members' addresses and public keys, for new devices.
-	keys            atomic.Pointer[realnet.ClusterKeys]
+	keys            atomic.Pointer[trust.ClusterKeys]
 	webhookURLs     atomic.Pointer[[]string]                    // webhook URLs of the current members
 	hooks           *http.Transport                             // used by the webhook senders
 	configureClient func(name string, cfg *client.Config) error // customises a new device's client
@@ -171,7 +171,7 @@ func (t *team) start(dir string, seed uint64, recorder *recording.Recorder) erro
 	return nil
 }
 
-func (t *team) add(name string, keys realnet.ClusterKeys, record func(client.Observation)) (*person, error) {
+func (t *team) add(name string, keys trust.ClusterKeys, record func(client.Observation)) (*person, error) {
 	p, err := t.newPerson(name, keys, record)
 	if err == nil {
 		t.people = append(t.people, p)
@@ -180,7 +180,7 @@ func (t *team) add(name string, keys realnet.ClusterKeys, record func(client.Obs
 }
 
 // newPerson creates a user and its client, with the addresses and keys that an invite would contain.
-func (t *team) newPerson(name string, keys realnet.ClusterKeys, record func(client.Observation)) (*person, error) {
+func (t *team) newPerson(name string, keys trust.ClusterKeys, record func(client.Observation)) (*person, error) {
 	invite := keys.Invitation(nil)
 	cfg := client.Config{Servers: invite.Servers, Keys: trust.NewKeyring(invite.ClusterKeys(), nil),
 		Secret: secretOf(name), Record: record}

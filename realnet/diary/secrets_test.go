@@ -46,7 +46,7 @@ func TestServersKeepNoSecrets(t *testing.T) {
 		return p
 	}
 	ada := signUp("adalovelace", c.Birth.FirstInvite(), "")
-	code, cmd := realnet.NewInvite(2, time.Hour, false)
+	code, cmd := trust.NewInvite(2, time.Hour, false)
 	signUp("eve", code, "E_NO_SUCH_INVITE")
 	do(ada, cmd, "")
 	bob := signUp("bob", code, "")

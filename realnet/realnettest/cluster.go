@@ -22,6 +22,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/loopback"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -230,7 +231,7 @@ func (c *Cluster) Close() {
 func (c *Cluster) Status(i int) *wire.StatusReply {
 	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	defer cancel()
-	r, _ := realnet.ClusterKeys{StatusKey: wire.StatusKey(c.Birth.Secret)}.AskStatus(ctx, c.addresses[i]) // no answer is an answer here
+	r, _ := trust.ClusterKeys{StatusKey: wire.StatusKey(c.Birth.Secret)}.AskStatus(ctx, c.addresses[i]) // no answer is an answer here
 	return r
 }
 

@@ -13,6 +13,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/tier"
 	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
 
@@ -30,7 +31,7 @@ func TestWebhooksAndImportsAndReleasedPrograms(t *testing.T) {
 	s.startAll(old)
 	s.leader(old)
 	ada := person{t: t, version: old, home: filepath.Join(t.TempDir(), "ada"), servers: s.Addresses}
-	bob, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: [16]byte{1}, Secret: [32]byte{1},
+	bob, err := client.New(client.Config{Servers: s.Addresses, Device: [16]byte{1}, Secret: [32]byte{1},
 		Timeout: realnettest.Patience})
 	if err != nil {
 		t.Fatal(err)
@@ -66,7 +67,7 @@ func TestWebhooksAndImportsAndReleasedPrograms(t *testing.T) {
 		_, upload := im.Upload(ctx, 1, "a", 1, strings.NewReader("a"))
 		for i, err := range []error{create, list, begin, batch, upload} {
 			if err == nil || !strings.Contains(err.Error(), words) ||
-				(i < 2 && !errors.As(err, new(*realnet.NotAppliedError))) {
+				(i < 2 && !errors.As(err, new(*client.NotAppliedError))) {
 				t.Errorf("call %d: %v, want %q", i, err, words)
 			}
 		}

@@ -19,7 +19,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/proctest"
 	"parley/internal/tier"
-	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 	"parley/sim/plan"
 )
@@ -216,12 +216,12 @@ func TestReleasedWithdrawalByGoProgram(t *testing.T) {
 		s.Stop(0, syscall.SIGTERM)
 
 		s.serve(today)
-		cfg := realnet.ClientConfig{Servers: s.Addresses, Device: [16]byte{1}, Secret: [32]byte{2}, // as in the program
+		cfg := client.Config{Servers: s.Addresses, Device: [16]byte{1}, Secret: [32]byte{2}, // as in the program
 			Timeout: realnettest.Patience}
-		outbox, err := realnet.OpenOutbox(path, path+".lock", cfg.Device)
+		outbox, err := client.OpenOutbox(path, path+".lock", cfg.Device)
 		check(t, err)
 		cfg.Store = outbox
-		kim, err := realnet.NewClient(cfg)
+		kim, err := client.New(cfg)
 		check(t, err)
 		defer kim.Close()
 		_, err = kim.Do(t.Context(), chat.Send{To: "ada", Body: "last"})

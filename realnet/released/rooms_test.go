@@ -10,7 +10,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/tier"
-	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
 
@@ -26,7 +26,7 @@ func TestRoomsAndReleasedPrograms(t *testing.T) {
 	s.leader(old)
 	ada := person{t: t, version: old, home: filepath.Join(t.TempDir(), "ada"), servers: s.Addresses}
 	ada.parley("signup", "ada")
-	bob, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: [16]byte{1}, Secret: [32]byte{1},
+	bob, err := client.New(client.Config{Servers: s.Addresses, Device: [16]byte{1}, Secret: [32]byte{1},
 		Timeout: realnettest.Patience})
 	if err != nil {
 		t.Fatal(err)
@@ -42,7 +42,7 @@ func TestRoomsAndReleasedPrograms(t *testing.T) {
 	}
 	tooOld := func(_ replica.Reply, err error) {
 		t.Helper()
-		if !errors.As(err, new(*realnet.NotAppliedError)) ||
+		if !errors.As(err, new(*client.NotAppliedError)) ||
 			!strings.Contains(err.Error(), "n1 runs an older version") {
 			t.Fatalf("rooms on a released server: %v", err)
 		}

@@ -19,7 +19,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/proctest"
 	"parley/internal/tier"
-	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/internal/webpush/pushtest"
 	"parley/realnet/realnettest"
 )
@@ -156,7 +156,7 @@ func (s *servers) killWithRowIn(table string) {
 
 // subscribe signs somebody up with a device that gets notifications. Names must differ in their first letter.
 func subscribe(t *testing.T, s *servers, service *pushtest.Service, name string) *pushtest.Device {
-	c, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: [16]byte{name[0]},
+	c, err := client.New(client.Config{Servers: s.Addresses, Device: [16]byte{name[0]},
 		Secret:  [32]byte{1},
 		Timeout: realnettest.Patience})
 	check(t, err)

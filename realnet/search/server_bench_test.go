@@ -18,7 +18,6 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
 	"parley/realnet/search"
@@ -102,7 +101,7 @@ func BenchmarkSearch(b *testing.B) {
 	}
 }
 
-func timeSearches(b *testing.B, asker *realnet.Client, typed func() string) {
+func timeSearches(b *testing.B, asker *client.Client, typed func() string) {
 	var tookMs, workedMs []float64
 	hits := 0
 	for b.Loop() {
@@ -130,11 +129,11 @@ func timeSearches(b *testing.B, asker *realnet.Client, typed func() string) {
 }
 
 // filledServer returns a client of a server that has indexed all messages.
-func filledServer(b *testing.B) *realnet.Client {
+func filledServer(b *testing.B) *client.Client {
 	settings := realnettest.Settings()
 	settings.MaxQueue = 1_000_000
 	c := realnettest.Start(b, realnettest.Options{Size: 1, Settings: &settings, Tuning: replica.Config{Share: 100}})
-	var clients []*realnet.Client
+	var clients []*client.Client
 	for i := range people {
 		clients = append(clients, signUp(b, c, i))
 		done(b, clients[i].Submit(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: fmt.Sprint("#r", i)},
@@ -161,10 +160,10 @@ func filledServer(b *testing.B) *realnet.Client {
 
 // write sends n messages of twelve words: a tenth to a public room, a tenth to a private one, and the rest to people.
 // One in twenty has a link, and one in a hundred is a reply in a thread.
-func write(b *testing.B, writer *realnet.Client, me, n int) {
+func write(b *testing.B, writer *client.Client, me, n int) {
 	random := rand.New(rand.NewPCG(1, uint64(me)))
 	say := speaker(random)
-	var open []<-chan realnet.Outcome
+	var open []<-chan client.Outcome
 	for i := range n {
 		to := []string{chat.General, fmt.Sprint("#r", me), fmt.Sprint("u", random.IntN(people))}[min(i%10, 2)]
 		send := chat.Send{To: to, Body: say(12)}

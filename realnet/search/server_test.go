@@ -9,13 +9,13 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
 
 // signUp makes the account u<n>.
-func signUp(t testing.TB, c *realnettest.Cluster, n int) *realnet.Client {
-	client, err := realnet.NewClient(realnet.ClientConfig{Servers: c.Addresses(), Device: session.DeviceID{1, byte(n)},
+func signUp(t testing.TB, c *realnettest.Cluster, n int) *client.Client {
+	client, err := client.New(client.Config{Servers: c.Addresses(), Device: session.DeviceID{1, byte(n)},
 		Timeout: realnettest.Patience})
 	if err != nil {
 		t.Fatal(err)
@@ -25,7 +25,7 @@ func signUp(t testing.TB, c *realnettest.Cluster, n int) *realnet.Client {
 	return client
 }
 
-func done(t testing.TB, outcome <-chan realnet.Outcome) {
+func done(t testing.TB, outcome <-chan client.Outcome) {
 	t.Helper()
 	if o := <-outcome; o.Err != nil || o.Reply.Code != "" {
 		t.Errorf("%q, %v", o.Reply.Code, o.Err)

@@ -21,6 +21,7 @@ import (
 	"parley/core/chat"
 	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/trust"
 )
 
 // The device's secret is in a cookie that scripts cannot read and other sites cannot send, and nowhere else.
@@ -215,7 +216,7 @@ func TestRequestsAndAnswersCount(t *testing.T) {
 
 // Only administrators see the cluster.
 func TestClusterViewIsForAdministrators(t *testing.T) {
-	c := start(t, Config{Cluster: func(_ context.Context, k realnet.ClusterKeys) any { return k.Servers }},
+	c := start(t, Config{Cluster: func(_ context.Context, k trust.ClusterKeys) any { return k.Servers }},
 		realnettest.Options{})
 	v := visit(t, c, 0)
 	v.want(http.StatusForbidden, "GET", "/api/cluster", "")

@@ -31,6 +31,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/internal/media"
 	"parley/realnet/internal/pages"
+	"parley/realnet/trust"
 	"parley/realnet/web/internal/httpbase"
 	"parley/realnet/web/internal/webapi"
 )
@@ -48,7 +49,7 @@ type Config struct {
 
 	// Cluster returns the status of the given servers for administrators, in the format of parleyd status --json. If it
 	// is nil, the web app has no cluster view.
-	Cluster func(context.Context, realnet.ClusterKeys) any
+	Cluster func(context.Context, trust.ClusterKeys) any
 
 	// Name is this server's own host name under the host of URL, such as n1.chat.example.com. It may include a port,
 	// which defaults to that of URL. Browser tabs fail over to these names. If it is empty, they don't fail over to
@@ -293,7 +294,7 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	h.routes.HandleFunc("GET "+webapi.SocketPath, h.bots.ServeSocket)
 	h.routes.HandleFunc("GET "+webapi.FilesPath+"{key}", h.bots.ServeDownload)
 	h.routes.HandleFunc("POST "+openid.LogoutPath, h.providerLogout)
-	h.routes.HandleFunc("GET "+realnet.ServersPath, func(w http.ResponseWriter, _ *http.Request) {
+	h.routes.HandleFunc("GET "+trust.ServersPath, func(w http.ResponseWriter, _ *http.Request) {
 		writeLine(w, fmt.Sprint(g.Invitation()))
 	})
 	return h

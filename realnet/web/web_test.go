@@ -20,6 +20,7 @@ import (
 
 	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -200,7 +201,7 @@ func TestCertificateIsReadAgain(t *testing.T) {
 	shows(1)
 	writeCertificate(t, cfg, 2)
 	shows(2)
-	_, err := realnet.ResolveInvitation(t.Context(), v.url+"/join")
+	_, err := trust.ResolveInvitation(t.Context(), v.url+"/join")
 	contains(t, fmt.Sprint(err), "certificate") // nobody has signed it
 }
 
@@ -211,7 +212,7 @@ func TestInviteLink(t *testing.T) {
 	keys, err := realnet.ReadKeys(c.Dir(0))
 	check(t, err)
 	want := keys.Invitation([]byte("0123456789abcdef"))
-	got, err := realnet.ResolveInvitation(t.Context(), " <"+want.Link(page)+">\n")
+	got, err := trust.ResolveInvitation(t.Context(), " <"+want.Link(page)+">\n")
 	if err != nil || got.String() != want.String() {
 		t.Errorf("got %v, %v; want %v", got, err, want)
 	}

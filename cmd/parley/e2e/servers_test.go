@@ -14,6 +14,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
+	"parley/realnet/trust"
 )
 
 // servers are real replicas in this process, on free ports.
@@ -130,7 +131,7 @@ func (s *servers) visitor(t *testing.T) *client.Client {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := client.New(client.Config{Servers: list, Keys: realnet.NewKeyring(realnet.ClusterKeys{StatusKey: keys.StatusKey}, nil)})
+	c, err := client.New(client.Config{Servers: list, Keys: trust.NewKeyring(trust.ClusterKeys{StatusKey: keys.StatusKey}, nil)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,8 +12,8 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/internal/tier"
-	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/trust"
 )
 
 // Without a majority, and with a frozen server, backup create ends with a command that works as written. That backup
@@ -30,7 +30,7 @@ func TestBackupWithoutMajority(t *testing.T) {
 	s.Kill(1)
 	s.Kill(2)
 	realnettest.Until(t, "no leader", func() bool {
-		return status.AskOne(t.Context(), s.Addresses[0], realnet.ClusterKeys{}).Health == "no leader"
+		return status.AskOne(t.Context(), s.Addresses[0], trust.ClusterKeys{}).Health == "no leader"
 	})
 	for _, why := range []string{"reaches no majority", "does not answer"} {
 		dir := t.TempDir()

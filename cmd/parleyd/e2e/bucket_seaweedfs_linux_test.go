@@ -127,7 +127,7 @@ func (s *seaweed) has(prefix string, f sentFile) bool {
 // bucketUser is an operator and a person at one cluster. said has all that commands have printed.
 type bucketUser struct {
 	*servers
-	person *realnet.Client
+	person *client.Client
 	said   *proctest.Log
 }
 
@@ -171,7 +171,7 @@ func (u *bucketUser) until(what string, fact func(*status.View) bool) {
 // connect makes the client of a new device.
 func (u *bucketUser) connect(device byte, first func(token [32]byte) chat.Command) {
 	secret := [32]byte{device}
-	c, err := realnet.NewClient(realnet.ClientConfig{Servers: u.Addresses, Device: [16]byte{device}, Secret: secret,
+	c, err := client.New(client.Config{Servers: u.Addresses, Device: [16]byte{device}, Secret: secret,
 		Timeout: realnettest.Patience})
 	if err != nil {
 		u.t.Fatal(err)

@@ -87,7 +87,7 @@ func TestRefusedUploadShowsInStatus(t *testing.T) {
 	c := realnettest.Start(t, realnettest.Options{Size: 1, OpenBucket: storage.BucketOpener(credentials)})
 	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
 	operator{t: t, dir: c.Dir(0)}.sees("files bucket "+s3.URL+"?region=test", cli.ExitOK, "")
-	ann, err := realnet.NewClient(realnet.ClientConfig{Servers: c.Addresses(), Device: [16]byte{1}, Secret: [32]byte{1},
+	ann, err := client.New(client.Config{Servers: c.Addresses(), Device: [16]byte{1}, Secret: [32]byte{1},
 		Timeout: realnettest.Patience})
 	if err != nil {
 		t.Fatal(err)

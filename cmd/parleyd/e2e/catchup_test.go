@@ -17,7 +17,7 @@ import (
 	"parley/core/chat"
 	"parley/core/session"
 	"parley/internal/tier"
-	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
 
@@ -131,14 +131,14 @@ func (s *servers) processor(i int) time.Duration {
 
 // talker is somebody who writes to somebody else.
 type talker struct {
-	client *realnet.Client
+	client *client.Client
 	to     string
 }
 
 func newTalker(t *testing.T, s *servers, i int) *talker {
 	t.Helper()
 	n := byte(i + 1)
-	client, err := realnet.NewClient(realnet.ClientConfig{
+	client, err := client.New(client.Config{
 		Servers: s.Addresses, Device: session.DeviceID{n}, Secret: [32]byte{n}, Agent: "test"})
 	if err != nil {
 		t.Fatal(err)
@@ -157,7 +157,7 @@ func flood(t *testing.T, talkers []*talker, n, size int) {
 	var all sync.WaitGroup
 	for _, one := range talkers {
 		all.Go(func() {
-			var under []<-chan realnet.Outcome
+			var under []<-chan client.Outcome
 			settle := func(left int) {
 				for ; len(under) > left; under = under[1:] {
 					if o := <-under[0]; o.Err != nil || o.Reply.Code != "" {
@@ -194,7 +194,7 @@ func measure(t *testing.T, talkers []*talker, enough func(answered int64) bool) 
 	t.Helper()
 	type message struct {
 		due    time.Time
-		answer <-chan realnet.Outcome
+		answer <-chan client.Outcome
 	}
 	var stop atomic.Bool
 	var answered atomic.Int64

@@ -20,6 +20,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/tier"
 	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
 
@@ -118,7 +119,7 @@ func bucketAlbum(
 	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
 	says(t, cli.ExitOK, "", "files", "bucket", s3.URL+"?region=test", "--data", c.Dir(0))
 	a = &album{t: t, content: map[chat.FileID][]byte{}}
-	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: c.Addresses(), Device: [16]byte{1}, Secret: [32]byte{1},
+	ada, err := client.New(client.Config{Servers: c.Addresses(), Device: [16]byte{1}, Secret: [32]byte{1},
 		Timeout: realnettest.Patience})
 	a.must(err)
 	t.Cleanup(func() { _ = ada.Close() })

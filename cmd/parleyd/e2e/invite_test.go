@@ -9,8 +9,8 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/tier"
-	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/trust"
 )
 
 // An operator lists invites at any level. Revoking waits for parleyd upgrade, and then takes an id or the
@@ -48,7 +48,7 @@ func TestOperatorListsAndRevokesInvites(t *testing.T) {
 	run(cli.ExitNo, "neither an id", "invite", "revoke", text[:len(text)-3])
 	run(cli.ExitOK, list.Invites[0].ID, "invite", "revoke", text, "--json")
 
-	in, _ := realnet.ParseInvitation(text)
+	in, _ := trust.ParseInvitation(text)
 	late := realnettest.NewPerson("eve", "secret", c.Addresses())
 	t.Cleanup(late.Close)
 	late.Secrets.Invite = string(in.Code)

@@ -13,8 +13,9 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/proctest"
-	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
+	"parley/realnet/trust"
 )
 
 // The invite that init prints lets somebody in, and so does that of parleyd invite. Without one nobody signs up.
@@ -36,19 +37,19 @@ func TestInitPrintsAnInvite(t *testing.T) {
 	_, codeless, _ := outcome(t, "invite", "--data", s.Dirs[0], "--no-code")
 	_, status, _ := outcome(t, "status", "--data", s.Dirs[0])
 	for i, text := range []string{regexp.MustCompile(`parley://\S+`).FindString(told), later, codeless} {
-		in, err := realnet.ParseInvitation(text)
+		in, err := trust.ParseInvitation(text)
 		if err != nil || !strings.Contains(status, in.Keys[0].String()) {
 			t.Fatalf("%q: %v; the status is\n%s", text, err, status)
 		}
-		c, err := realnet.NewClient(realnet.ClientConfig{Servers: in.Servers,
-			Keys: realnet.NewKeyring(in.ClusterKeys(), nil), Device: [16]byte{1, byte(i)}})
+		c, err := client.New(client.Config{Servers: in.Servers,
+			Keys: trust.NewKeyring(in.ClusterKeys(), nil), Device: [16]byte{1, byte(i)}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		done := make(chan realnet.Outcome, 1)
-		c.Start(realnet.Request{Command: chat.Signup{Name: name(i)}, Invite: in.Code,
-			Done: func(o realnet.Outcome) { done <- o }})
+		done := make(chan client.Outcome, 1)
+		c.Start(client.Request{Command: chat.Signup{Name: name(i)}, Invite: in.Code,
+			Done: func(o client.Outcome) { done <- o }})
 		if o := <-done; (o.Err == nil && o.Reply.Code == "") != (text != codeless) {
 			t.Errorf("signup %d: %q, %v", i, o.Reply.Code, o.Err)
 		}

@@ -20,7 +20,9 @@ import (
 	"parley/core/replica"
 	"parley/internal/tier"
 	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
+	"parley/realnet/trust"
 )
 
 // on runs a command on a server, wants it to work, and gives its output.
@@ -71,7 +73,7 @@ func (s *servers) vote(voters ...int) {
 		v := status.Ask(context.Background(), s.Addresses[voters[0]:][:1])
 		return v.Leader != "" && slices.EqualFunc(v.Members, voters, func(m status.MemberView, i int) bool {
 			return m.Address == s.Addresses[i] && m.Role == "voter" &&
-				status.AskOne(context.Background(), m.Address, realnet.ClusterKeys{}).Leader != ""
+				status.AskOne(context.Background(), m.Address, trust.ClusterKeys{}).Leader != ""
 		})
 	})
 }
@@ -89,7 +91,7 @@ func (s *servers) move(i int, flags ...string) {
 
 // writer sends numbered messages to itself with the real client. No request may fail.
 type writer struct {
-	client *realnet.Client
+	client *client.Client
 	name   string
 
 	mu      sync.Mutex
@@ -99,10 +101,10 @@ type writer struct {
 }
 
 func newWriter(t *testing.T, name string, addresses []string) *writer {
-	cfg := realnet.ClientConfig{Servers: slices.Clone(addresses), Timeout: realnettest.Patience, FollowRestore: true}
+	cfg := client.Config{Servers: slices.Clone(addresses), Timeout: realnettest.Patience, FollowRestore: true}
 	rand.Read(cfg.Device[:])
 	rand.Read(cfg.Secret[:])
-	client, err := realnet.NewClient(cfg)
+	client, err := client.New(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"parley/core/session"
 	"parley/internal/tier"
 	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
 
@@ -26,18 +27,18 @@ func TestRecoverAfterLosingTheMajority(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
-	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: session.DeviceID{1},
+	ada, err := client.New(client.Config{Servers: s.Addresses, Device: session.DeviceID{1},
 		FollowRestore: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer ada.Close()
 	var want []string
-	say := func() <-chan realnet.Outcome {
+	say := func() <-chan client.Outcome {
 		want = append(want, fmt.Sprint("message ", len(want)))
 		return ada.Submit(chat.Send{To: "ada", Body: want[len(want)-1]})
 	}
-	await := func(answer <-chan realnet.Outcome) {
+	await := func(answer <-chan client.Outcome) {
 		t.Helper()
 		select {
 		case o := <-answer:
@@ -75,10 +76,10 @@ func TestRecoverAfterLosingTheMajority(t *testing.T) {
 	s.start(lost[1])
 	pending = say()
 	realnettest.Until(t, "an old server to be passed over", func() bool {
-		done := make(chan realnet.Outcome, 1)
-		ada.Start(realnet.Request{Query: replica.Whoami{}, Timeout: 50 * time.Millisecond,
-			Done: func(o realnet.Outcome) { done <- o }})
-		return errors.Is((<-done).Err, realnet.ErrOlderEpoch)
+		done := make(chan client.Outcome, 1)
+		ada.Start(client.Request{Query: replica.Whoami{}, Timeout: 50 * time.Millisecond,
+			Done: func(o client.Outcome) { done <- o }})
+		return errors.Is((<-done).Err, client.ErrOlderEpoch)
 	})
 	s.start(last)
 	await(pending)
@@ -102,18 +103,18 @@ func TestLateSettleAfterRecover(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: session.DeviceID{1},
+	ada, err := client.New(client.Config{Servers: s.Addresses, Device: session.DeviceID{1},
 		FollowRestore: true})
 	ok(ada, err)
 	defer ada.Close()
 	ok(ada.Do(ctx, chat.Signup{Name: "ada"}))
 	ok(ada.Do(ctx, chat.Send{To: "ada", Body: "hi"}))
-	stalled, err := ada.Watch(ctx, realnet.WatchFrom{Cursor: true})
+	stalled, err := ada.Watch(ctx, client.WatchFrom{Cursor: true})
 	ok(stalled, err)
 	old, err := stalled.Next(ctx)
 	ok(old, err)
 	renewed := make(chan replica.Push, 16)
-	ahead, err := ada.WatchFunc(ctx, realnet.WatchFrom{Cursor: true}, func(p replica.Push) {
+	ahead, err := ada.WatchFunc(ctx, client.WatchFrom{Cursor: true}, func(p replica.Push) {
 		if p.Pos.Epoch != old.Pos.Epoch {
 			renewed <- p
 		}

@@ -17,7 +17,7 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/internal/tier"
-	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
 
@@ -28,7 +28,7 @@ var messagesAfterSnapshot = []string{"first note", "second note", "last note"}
 type rolledBackLeader struct {
 	*servers
 	restored, laggard, holder int
-	ada                       *realnet.Client
+	ada                       *client.Client
 }
 
 func rollBackLeader(t *testing.T) rolledBackLeader {
@@ -40,7 +40,7 @@ func rollBackLeader(t *testing.T) rolledBackLeader {
 		}
 	}
 	s := cluster(t, 3)
-	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: s.Addresses, Device: session.DeviceID{1}})
+	ada, err := client.New(client.Config{Servers: s.Addresses, Device: session.DeviceID{1}})
 	must(err)
 	t.Cleanup(func() { ada.Close() })
 	_, err = ada.Do(patient(t), chat.Signup{Name: "ada"})

@@ -14,6 +14,7 @@ import (
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/trust"
 )
 
 // The same commands make two servers and start them again. The first was killed before it wrote its token, and the
@@ -69,7 +70,7 @@ func TestTokenIsNotWrittenIntoALeftoverFile(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "token")
 	other := filepath.Join(dir, "other")
-	token := realnet.JoinToken{Servers: []string{"a.example:2056"}, Keys: []realnet.Key{{1}}, Code: make([]byte, 16)}
+	token := realnet.JoinToken{Servers: []string{"a.example:2056"}, Keys: []trust.Key{{1}}, Code: make([]byte, 16)}
 	if err := errors.Join(os.WriteFile(other, []byte("other"), 0o644), os.Link(other, file+".new"),
 		setup.WriteToken(cli.Stdio{Err: io.Discard}, file, token)); err != nil {
 		t.Fatal(err)
@@ -90,7 +91,7 @@ func TestWrappedTokens(t *testing.T) {
 	if code != cli.ExitOK {
 		t.Fatalf("init: exit code %d", code)
 	}
-	joiner := realnet.JoinToken{Servers: []string{"a.example:2056"}, Keys: []realnet.Key{{1}},
+	joiner := realnet.JoinToken{Servers: []string{"a.example:2056"}, Keys: []trust.Key{{1}},
 		Code: make([]byte, 16)}.String()
 	for token, parse := range map[string]func(string) (string, error){
 		founder: func(text string) (string, error) { b, err := realnet.ParseToken(text); return b.Token(), err },

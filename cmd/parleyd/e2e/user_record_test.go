@@ -11,7 +11,7 @@ import (
 	"parley/core/chat"
 	"parley/core/session"
 	lin "parley/linearizability"
-	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 	"parley/realnet/recording"
 )
@@ -32,7 +32,7 @@ func TestRecordedOperatorIsJudged(t *testing.T) {
 	recorder := recording.New(f, lin.LoginExclusive, fmt.Sprintf("%x-%d", c.Birth.Cluster, c.Birth.Epoch))
 	o := operator{t: t, dir: c.Dir(0)}
 	device := func(n byte, cmd chat.Command) {
-		client, err := realnet.NewClient(realnet.ClientConfig{Servers: c.Addresses(), Device: session.DeviceID{n},
+		client, err := client.New(client.Config{Servers: c.Addresses(), Device: session.DeviceID{n},
 			Record: recorder.Observe})
 		must(err)
 		defer client.Close()

@@ -26,7 +26,6 @@ import (
 	"parley/core/chat"
 	"parley/internal/proctest"
 	"parley/internal/tier"
-	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 )
@@ -44,7 +43,7 @@ func startHooked(t *testing.T, program string) *hookedCluster {
 	c := &hookedCluster{servers: cluster(t, 3)}
 	for _, address := range c.Addresses {
 		realnettest.Until(t, "the newest level", func() bool {
-			status, _ := realnet.ClusterKeys{}.AskStatus(t.Context(), address)
+			status, _ := trust.ClusterKeys{}.AskStatus(t.Context(), address)
 			return status.GetLevel() == uint32(chat.NewestLevel)
 		})
 	}
@@ -66,7 +65,7 @@ func startHooked(t *testing.T, program string) *hookedCluster {
 // page is the address at which a server takes webhooks.
 func (c *hookedCluster) page(i int) (url string) {
 	realnettest.Until(c.t, "a page", func() bool {
-		url = status.AnyPage(c.t.Context(), realnet.ClusterKeys{}, c.Addresses[i:i+1], "http://127.0.0.1:",
+		url = status.AnyPage(c.t.Context(), trust.ClusterKeys{}, c.Addresses[i:i+1], "http://127.0.0.1:",
 			realnettest.Patience)
 		return url != ""
 	})

@@ -7,13 +7,13 @@ import (
 	"testing"
 
 	lin "parley/linearizability"
-	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/recording"
 )
 
 // witness records what the clients of a test see. When the test ends the judge must find it
 // linearizable; if it does not, the history stays for parley check.
-func witness(t testing.TB) func(realnet.Observation) {
+func witness(t testing.TB) func(client.Observation) {
 	t.Helper()
 	var history bytes.Buffer
 	record := recording.New(inMemory{&history}, lin.LoginExclusive, "")

@@ -14,6 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/proctest"
 	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
 
@@ -124,15 +125,15 @@ const password = "correct {horse}"
 
 // person uses Parley without a browser.
 type person struct {
-	*realnet.Client
+	*client.Client
 	t testing.TB
 }
 
 func (c *cluster) person(first chat.Command) person {
-	cfg := realnet.ClientConfig{Servers: c.addresses, Timeout: realnettest.Patience}
+	cfg := client.Config{Servers: c.addresses, Timeout: realnettest.Patience}
 	rand.Read(cfg.Device[:])
 	rand.Read(cfg.Secret[:])
-	client, err := realnet.NewClient(cfg)
+	client, err := client.New(cfg)
 	check(c.t, err)
 	c.t.Cleanup(func() { _ = client.Close() })
 	p := person{client, c.t}

@@ -17,6 +17,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/loopback"
+	"parley/realnet/trust"
 )
 
 // ServeReplica runs one server of the demo. It ends with its standard input, whatever becomes of its parent.
@@ -94,7 +95,7 @@ func NewCluster(dir string) (_ *Cluster, err error) {
 	if err != nil {
 		return nil, err
 	}
-	ring := realnet.NewKeyring(realnet.ClusterKeys{StatusKey: keys.StatusKey}, nil)
+	ring := trust.NewKeyring(trust.ClusterKeys{StatusKey: keys.StatusKey}, nil)
 	c.visitor, err = client.New(client.Config{Servers: c.Servers(), Keys: ring, Agent: "parley demo"})
 	return c, err
 }

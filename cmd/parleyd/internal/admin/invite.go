@@ -17,18 +17,19 @@ import (
 	"parley/core/replica"
 	"parley/linearizability/transcribe"
 	"parley/realnet"
+	"parley/realnet/trust"
 )
 
 type inviteFlags struct {
 	data, record, email  string
 	uses                 int
-	lifetime             realnet.Lifetime
+	lifetime             trust.Lifetime
 	admin, guest, noCode bool
 }
 
 // InviteCommand returns the parleyd invite command.
 func InviteCommand(io cli.Stdio) *cobra.Command {
-	f := inviteFlags{lifetime: realnet.Lifetime(7 * 24 * time.Hour)}
+	f := inviteFlags{lifetime: trust.Lifetime(7 * 24 * time.Hour)}
 	cmd := &cobra.Command{
 		Use:   "invite --data DIR",
 		Short: "Create an invite for a new user",
@@ -84,7 +85,7 @@ func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
 			"parleyd: not all servers have a key yet. People who join with this cannot use those of an older version")
 	}
 	if !f.noCode {
-		code, create := realnet.NewInvite(f.uses, time.Duration(f.lifetime), f.admin)
+		code, create := trust.NewInvite(f.uses, time.Duration(f.lifetime), f.admin)
 		create.Guest = f.guest
 		if err := recordCall(ctx, f.record, f.data, transcribe.Command(create)); err != nil {
 			return err
@@ -287,7 +288,7 @@ func printInvites(
 
 // inviteText formats an invitation for sharing. The result is an HTTPS link if the invitation has a code and a server
 // with a known key serves the web app over HTTPS.
-func inviteText(ctx context.Context, keys realnet.ClusterKeys, in realnet.Invitation) string {
+func inviteText(ctx context.Context, keys trust.ClusterKeys, in trust.Invitation) string {
 	public := cli.Invitation(keys, in.Code)
 	if in.Code == nil {
 		return public.String()

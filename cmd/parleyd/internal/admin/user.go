@@ -24,14 +24,15 @@ import (
 	lin "parley/linearizability"
 	"parley/linearizability/transcribe"
 	"parley/realnet"
+	"parley/realnet/trust"
 )
 
 type userFlags struct {
 	io             cli.Stdio
 	data, record   string
 	json, yes      bool
-	resetLifetime  realnet.Lifetime
-	rescueLifetime realnet.Lifetime
+	resetLifetime  trust.Lifetime
+	rescueLifetime trust.Lifetime
 
 	erases, deleted bool // --erase and --deleted of parleyd user delete
 	confirmed       string
@@ -45,7 +46,7 @@ var historyKinds = map[string]string{"passwd": lin.AdminReset, "suspend": lin.Ad
 
 // UserCommand returns the parleyd user command.
 func UserCommand(io cli.Stdio) *cobra.Command {
-	f := &userFlags{io: io, resetLifetime: overview.ResetLife, rescueLifetime: realnet.Lifetime(time.Hour)}
+	f := &userFlags{io: io, resetLifetime: overview.ResetLife, rescueLifetime: trust.Lifetime(time.Hour)}
 	user := &cobra.Command{
 		Use: "user", Short: "List and manage accounts", Args: cli.NoArgs,
 		Long: `List and manage accounts through any running server. Each command waits until its change takes

@@ -25,7 +25,7 @@ func (f *userFlags) rescue(ctx context.Context, args []string) error {
 	name := args[0]
 	life := time.Duration(f.rescueLifetime)
 	if life > time.Duration(chat.MaxRescueLifeNs) {
-		return cli.Usage("--expires is %v, want at most %v", f.rescueLifetime, realnet.Lifetime(chat.MaxRescueLifeNs))
+		return cli.Usage("--expires is %v, want at most %v", f.rescueLifetime, trust.Lifetime(chat.MaxRescueLifeNs))
 	}
 	p, _, err := readProvider(ctx, f.data)
 	if err != nil {
@@ -63,7 +63,7 @@ func (f *userFlags) createLink(
 	return link(name, code), nil
 }
 
-func (f *userFlags) printLink(name, link string, life realnet.Lifetime, note string) error {
+func (f *userFlags) printLink(name, link string, life trust.Lifetime, note string) error {
 	if f.json {
 		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "name": name, "link": link,
 			"expires_in_ms": time.Duration(life).Milliseconds()})

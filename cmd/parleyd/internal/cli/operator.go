@@ -11,6 +11,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet"
+	"parley/realnet/trust"
 )
 
 // Operate submits an operator command to the server that is running in the directory data.
@@ -93,7 +94,7 @@ func ExplainRefused(err *realnet.RefusedError) error {
 			chat.MaxInviteUses, chat.MaxInviteLifeNs/int64(24*time.Hour))
 	case chat.BadReset:
 		return Usage("a reset link lasts %v at most, or %v for an imported account that is unclaimed",
-			realnet.Lifetime(chat.MaxResetLifeNs), realnet.Lifetime(chat.MaxClaimLifeNs))
+			trust.Lifetime(chat.MaxResetLifeNs), trust.Lifetime(chat.MaxClaimLifeNs))
 	case chat.IsBot:
 		return &Error{ExitNo, explainedRejection{err, "a bot has a token, and no password"},
 			"to replace its token, run parleyd bot token NAME"}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"parley/realnet"
+	"parley/realnet/trust"
 )
 
 // publicVariable lists the servers' public addresses. It is an environment variable rather than a flag, because the
@@ -26,7 +27,7 @@ func PublicAddresses() (map[string]string, error) {
 }
 
 // Invitation is like keys.Invitation, but uses the servers' public addresses.
-func Invitation(keys realnet.ClusterKeys, code []byte) realnet.Invitation {
+func Invitation(keys trust.ClusterKeys, code []byte) trust.Invitation {
 	public, _ := PublicAddresses() // a server refuses to start if they are invalid
 	in := keys.Invitation(code)
 	for i, address := range in.Servers {

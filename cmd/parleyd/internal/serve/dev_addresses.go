@@ -18,6 +18,7 @@ import (
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
 	"parley/realnet"
+	"parley/realnet/trust"
 	"parley/realnet/web"
 )
 
@@ -140,7 +141,7 @@ func newDevProxy(servers []string) *http.Server {
 }
 
 func dialAnyWebServer(ctx context.Context, servers []string) (net.Conn, error) {
-	address, ok := strings.CutPrefix(status.AnyPage(ctx, realnet.ClusterKeys{}, servers, "http://", time.Minute),
+	address, ok := strings.CutPrefix(status.AnyPage(ctx, trust.ClusterKeys{}, servers, "http://", time.Minute),
 		"http://")
 	if !ok {
 		return nil, errors.New("no server answers")

@@ -10,6 +10,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/realnet"
+	"parley/realnet/trust"
 )
 
 // devGreeting is the message that parleyd dev prints once its servers are listening.
@@ -25,7 +26,7 @@ func (g devGreeting) link() string {
 	if g.invite == nil {
 		return g.page.url
 	}
-	return realnet.Invitation{Code: g.invite}.Link(g.page.url)
+	return trust.Invitation{Code: g.invite}.Link(g.page.url)
 }
 
 func (g devGreeting) serverFlag() string {

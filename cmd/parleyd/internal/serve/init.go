@@ -12,6 +12,7 @@ import (
 	"parley/cmd/parleyd/internal/setup"
 	"parley/internal/exposure"
 	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/web"
 )
 
@@ -135,7 +136,7 @@ func isNewFounder(dir string) bool {
 }
 
 func (f *initFlags) makeFirst(ctx context.Context, io cli.Stdio, dir string) error {
-	address := cmp.Or(f.advertise, f.Listen, realnet.DefaultServers[0])
+	address := cmp.Or(f.advertise, f.Listen, client.DefaultServers[0])
 	if err := realnet.CheckAdvertised(address); err != nil {
 		return cli.Fail(cli.ExitUsage, err, "--advertise is the address that others connect to, and --listen is the address that the server binds to")
 	}

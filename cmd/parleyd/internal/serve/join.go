@@ -18,6 +18,7 @@ import (
 	"parley/cmd/parleyd/internal/setup"
 	"parley/internal/host"
 	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // JoinCommand returns the parleyd join command, which creates the data directory and then behaves like parleyd serve,
@@ -203,5 +204,5 @@ func defaultPort(ctx context.Context, host string, taken []string) string {
 			return strconv.Itoa(port)
 		}
 	}
-	return realnet.DefaultPort
+	return client.DefaultPort
 }

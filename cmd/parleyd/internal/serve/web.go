@@ -9,6 +9,7 @@ import (
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
 	"parley/realnet"
+	"parley/realnet/trust"
 	"parley/realnet/web"
 )
 
@@ -42,7 +43,7 @@ func (f *webFlags) check() error {
 	if f.cfg.Listen == "off" {
 		return nil
 	}
-	f.cfg.Cluster = func(ctx context.Context, keys realnet.ClusterKeys) any {
+	f.cfg.Cluster = func(ctx context.Context, keys trust.ClusterKeys) any {
 		return status.AskWithKeys(ctx, keys.Invitation(nil).Servers, keys)
 	}
 	site, err := web.New(f.cfg)

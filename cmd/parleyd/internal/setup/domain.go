@@ -17,6 +17,7 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/realnet"
+	"parley/realnet/trust"
 	"parley/realnet/web"
 	"parley/realnet/wire"
 )
@@ -147,7 +148,7 @@ func TellRecordsOfNewServer(ctx context.Context, w io.Writer, dir string, server
 
 // firstInviteText formats the first invite. It is an HTTPS link if a domain has been requested for the new cluster in
 // dir.
-func firstInviteText(dir string, in realnet.Invitation) (text string, isLink bool) {
+func firstInviteText(dir string, in trust.Invitation) (text string, isLink bool) {
 	if domain := web.RequestedDomain(dir); domain != "" {
 		return in.Link("https://" + domain), true
 	}

@@ -15,6 +15,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/realnet"
+	"parley/realnet/trust"
 )
 
 // DefaultPeers is the default of --peers: three servers on this machine.
@@ -198,7 +199,7 @@ func TellFirstInvite(io cli.Stdio, dir string, birth *realnet.Birth) error {
 		// If a server has run here, another invite may have created an administrator.
 		condition := cli.Either(cli.Exists(dir, "lives"), " if the team has none", "")
 		what = fmt.Sprintf("%s, a secret for %d people and %v. The first becomes administrator%s",
-			what, chat.FirstInviteUses, realnet.Lifetime(chat.FirstInviteLifeNs), condition)
+			what, chat.FirstInviteUses, trust.Lifetime(chat.FirstInviteLifeNs), condition)
 	case birth.Backup != "":
 		what = "to log in on another device, people run  parley join --login  and paste this"
 	case birth.Settings.ClosedRegistration:

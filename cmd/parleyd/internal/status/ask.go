@@ -9,6 +9,7 @@ import (
 
 	"parley/cmd/parleyd/internal/health"
 	"parley/realnet"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -100,7 +101,7 @@ func worthWaiting(latest map[string]memberReporter, open []string) bool {
 // FirstAnswer queries all servers concurrently, and returns the first text that pick extracts from a status. pick
 // receives nil for a server that doesn't respond in time.
 func FirstAnswer(
-	ctx context.Context, keys realnet.ClusterKeys, servers []string, within time.Duration,
+	ctx context.Context, keys trust.ClusterKeys, servers []string, within time.Duration,
 	pick func(*wire.StatusReply) (string, bool),
 ) string {
 	ctx, cancel := context.WithTimeout(ctx, within)

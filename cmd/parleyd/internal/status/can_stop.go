@@ -15,6 +15,7 @@ import (
 	"parley/cmd/parleyd/internal/health"
 	"parley/core/raft"
 	"parley/realnet"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -78,7 +79,7 @@ type stopAnswer struct {
 type stopQuestion struct {
 	server    string // name or address of the server to stop
 	addresses []string
-	keys      realnet.ClusterKeys
+	keys      trust.ClusterKeys
 	public    map[string]string // maps advertised addresses to public ones
 }
 

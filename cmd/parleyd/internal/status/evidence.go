@@ -10,6 +10,7 @@ import (
 
 	"parley/cmd/parleyd/internal/health"
 	"parley/realnet"
+	"parley/realnet/trust"
 )
 
 // This file collects the input for the cluster's health verdict: the servers' status reports, and the reasons why other
@@ -44,7 +45,7 @@ func classifyFailure(ctx context.Context, address string, err error) health.Fail
 	case strings.Contains(text, "lookup "):
 		// Check DNS errors first, because they may quote the name server's "connection refused".
 		return health.NoResponse
-	case errors.As(err, new(*realnet.TLSError)):
+	case errors.As(err, new(*trust.TLSError)):
 		return health.Unverified
 	case strings.Contains(text, "refused"):
 		return health.Refused
@@ -78,7 +79,7 @@ func (v *View) hasHiddenServer() bool {
 
 // refresh queries the responding servers again, because their first reports may predate the failure of a server
 // that never responded.
-func refresh(ctx context.Context, e *health.Evidence, addresses []string, keys realnet.ClusterKeys) {
+func refresh(ctx context.Context, e *health.Evidence, addresses []string, keys trust.ClusterKeys) {
 	answers, _ := AskEach(ctx, addresses, map[string]bool{}, keys)
 	for _, a := range answers {
 		if string(a.GetCluster()) == string(e.Reports[0].GetCluster()) {

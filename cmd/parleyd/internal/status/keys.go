@@ -9,6 +9,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
 	"parley/realnet"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -20,8 +21,8 @@ func (v *View) findKeys(replies map[uint64]*wire.StatusReply) {
 		r := replies[uint64(id)]
 		m.ClearClients = r.GetClearClients()
 		for _, other := range r.GetMembers() {
-			if key := other.GetKey(); other.GetId() == r.GetId() && len(key) == len(realnet.Key{}) {
-				m.Key = realnet.Key(key).String()
+			if key := other.GetKey(); other.GetId() == r.GetId() && len(key) == len(trust.Key{}) {
+				m.Key = trust.Key(key).String()
 			}
 			if why := other.GetTlsError(); why != "" {
 				v.TLSErrors = append(v.TLSErrors,

@@ -11,6 +11,7 @@ import (
 	"parley/cmd/parleyd/internal/health"
 	"parley/core/raft"
 	"parley/realnet"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -41,11 +42,11 @@ type ServerView struct {
 }
 
 // AskOne returns the status of the server at address.
-func AskOne(ctx context.Context, address string, keys realnet.ClusterKeys) *ServerView {
+func AskOne(ctx context.Context, address string, keys trust.ClusterKeys) *ServerView {
 	replies, errs := AskEach(ctx, []string{address}, map[string]bool{}, keys)
 	if len(replies) == 0 {
 		why := "no server answers at " + address
-		if errors.As(errs[0], new(*realnet.TLSError)) {
+		if errors.As(errs[0], new(*trust.TLSError)) {
 			why = errs[0].Error()
 		}
 		evidence := health.Evidence{Failures: map[string]health.Failure{}}

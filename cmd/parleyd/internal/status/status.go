@@ -21,6 +21,8 @@ import (
 	"parley/core/raft"
 	"parley/internal/adminsocket"
 	"parley/realnet"
+	"parley/realnet/client"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -82,7 +84,7 @@ data directory. Without --data, the command looks in $PARLEYD_DATA, ./parley-dat
 	}
 	fl := cmd.Flags()
 	cli.DataFlag(fl, &f.data, "query the cluster of the server in `DIR`")
-	fl.StringVar(&f.servers, "server", strings.Join(realnet.DefaultServers, ","),
+	fl.StringVar(&f.servers, "server", strings.Join(client.DefaultServers, ","),
 		"query the cluster at these comma-separated `HOST:PORT` addresses")
 	cli.JSONFlag(fl, &f.json)
 	fl.BoolVar(&f.only, "only", false, "query only the server specified by --server or --data")
@@ -93,11 +95,11 @@ data directory. Without --data, the command looks in $PARLEYD_DATA, ./parley-dat
 }
 
 // whom gives the addresses to ask, and the keys for them. hint says what to do if none of them answers; it may be empty.
-func (f *statusFlags) whom(ctx context.Context) (addresses []string, keys realnet.ClusterKeys, hint string, err error) {
+func (f *statusFlags) whom(ctx context.Context) (addresses []string, keys trust.ClusterKeys, hint string, err error) {
 	if f.data != "" && (!f.serversGiven || f.only) {
 		return f.serversOf(ctx, f.data)
 	}
-	if addresses, err = realnet.ServerAddresses(strings.Split(f.servers, ",")); err != nil {
+	if addresses, err = client.ServerAddresses(strings.Split(f.servers, ",")); err != nil {
 		return nil, keys, "", cli.Usage("--server: %v", err)
 	}
 	if f.data != "" { // behind NAT, this machine may reach its server only at an address that is no member's
@@ -130,7 +132,7 @@ func (f *statusFlags) whom(ctx context.Context) (addresses []string, keys realne
 }
 
 // serversOf is whom for a server's directory.
-func (f *statusFlags) serversOf(ctx context.Context, dir string) (addresses []string, keys realnet.ClusterKeys, hint string, err error) {
+func (f *statusFlags) serversOf(ctx context.Context, dir string) (addresses []string, keys trust.ClusterKeys, hint string, err error) {
 	f.data = dir // for cli.CompleteHints
 	home, err := realnet.LoadHome(dir)
 	if err == nil {
@@ -197,7 +199,7 @@ type statusView interface {
 	verdict() error
 }
 
-func (f *statusFlags) look(ctx context.Context, addresses []string, keys realnet.ClusterKeys, hint string) statusView {
+func (f *statusFlags) look(ctx context.Context, addresses []string, keys trust.ClusterKeys, hint string) statusView {
 	if f.only {
 		v := AskOne(ctx, addresses[0], keys)
 		v.ifDown = cmp.Or(v.ifDown, hint)
@@ -214,11 +216,11 @@ func (f *statusFlags) look(ctx context.Context, addresses []string, keys realnet
 
 // Ask asks the addresses, then whoever else they name as members.
 func Ask(ctx context.Context, addresses []string) *View {
-	return AskWithKeys(ctx, addresses, realnet.ClusterKeys{})
+	return AskWithKeys(ctx, addresses, trust.ClusterKeys{})
 }
 
 // AskWithKeys is Ask for a caller that knows the keys of the servers.
-func AskWithKeys(ctx context.Context, addresses []string, keys realnet.ClusterKeys) *View {
+func AskWithKeys(ctx context.Context, addresses []string, keys trust.ClusterKeys) *View {
 	var refused, foreign []string
 	var cluster string
 	var responded []string
@@ -232,7 +234,7 @@ func AskWithKeys(ctx context.Context, addresses []string, keys realnet.ClusterKe
 			if err == nil {
 				responded = append(responded, addresses[i])
 			}
-			if errors.As(err, new(*realnet.TLSError)) {
+			if errors.As(err, new(*trust.TLSError)) {
 				refused = append(refused, err.Error())
 			}
 		}
@@ -284,7 +286,7 @@ type Answer struct {
 }
 
 // AskEach asks the addresses for their status, and adds them to asked. It leaves out the answers that did not come.
-func AskEach(ctx context.Context, addresses []string, asked map[string]bool, keys realnet.ClusterKeys) ([]Answer, []error) {
+func AskEach(ctx context.Context, addresses []string, asked map[string]bool, keys trust.ClusterKeys) ([]Answer, []error) {
 	return askEach(ctx, addresses, asked, keys.AskStatus)
 }
 

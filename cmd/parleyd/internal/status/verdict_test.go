@@ -10,7 +10,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/health"
 	"parley/core/chat"
-	"parley/realnet"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -165,7 +165,7 @@ func TestFailureOfLookupIsNoRefusal(t *testing.T) {
 
 // An unexpected key does not show that a server has stopped, because a proxy or a wrong DNS record may be in the way.
 func TestUnexpectedKeyIsNoRefusal(t *testing.T) {
-	if got := classifyFailure(t.Context(), "", &realnet.TLSError{Server: "b:1"}); got != health.Unverified {
+	if got := classifyFailure(t.Context(), "", &trust.TLSError{Server: "b:1"}); got != health.Unverified {
 		t.Errorf("got failure %d", got)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/realnet"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -94,7 +95,7 @@ func (v *View) printMissingHTTPS(w io.Writer) {
 // AnyPage returns the web app's URL from the first server that reports one starting with scheme. It returns "" if none
 // does in time.
 func AnyPage(
-	ctx context.Context, keys realnet.ClusterKeys, servers []string, scheme string, within time.Duration,
+	ctx context.Context, keys trust.ClusterKeys, servers []string, scheme string, within time.Duration,
 ) string {
 	return FirstAnswer(ctx, keys, servers, within, func(status *wire.StatusReply) (string, bool) {
 		return status.GetPage(), strings.HasPrefix(status.GetPage(), scheme)

@@ -22,6 +22,7 @@ import (
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
 	"parley/realnet"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -29,7 +30,7 @@ import (
 // flags, which take precedence. The server persists both.
 type BackupPlan struct {
 	Dir   string // absolute path or bucket URL; empty if backups are off
-	every realnet.Lifetime
+	every trust.Lifetime
 	keep  int
 
 	recipient string // the backup-recipient setting; empty for no encryption
@@ -53,7 +54,7 @@ type BackupPlan struct {
 // unset.
 type scheduleSettings struct{ dir, every, keep string }
 
-var defaultPlan = BackupPlan{every: realnet.Lifetime(24 * time.Hour), keep: chat.DefaultBackupKeep}
+var defaultPlan = BackupPlan{every: trust.Lifetime(24 * time.Hour), keep: chat.DefaultBackupKeep}
 
 // defaultBackupFolder returns the backup folder for a server without --backups. It is inside the data directory, which
 // is the only place certain to be writable and to outlive a container. The system service has its own folder instead.

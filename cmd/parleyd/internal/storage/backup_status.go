@@ -8,7 +8,7 @@ import (
 
 	"parley/cmd/internal/backuplog"
 	"parley/cmd/parleyd/internal/cli"
-	"parley/realnet"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -23,7 +23,7 @@ type backupState struct {
 }
 
 type backupReport struct {
-	every  realnet.Lifetime
+	every  trust.Lifetime
 	newest time.Time // time of the newest good backup; zero if there is none
 	// location is one of the health.Backups… constants, or empty if the folder has not been examined yet.
 	location string

@@ -24,7 +24,9 @@ import (
 	"parley/internal/host"
 	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/client"
 	"parley/realnet/sqlite"
+	"parley/realnet/trust"
 	"parley/realnet/web"
 )
 
@@ -354,8 +356,8 @@ func (r *recovery) checkOtherServers(ctx context.Context, home *realnet.Home,
 	} else if err != nil {
 		return nil, cli.Misconfigured(err, "--force recovers without asking the other servers")
 	}
-	c, err := realnet.NewClient(realnet.ClientConfig{
-		Servers: slices.Sorted(maps.Keys(keys.Servers)), Keys: realnet.NewKeyring(keys, nil), Insecure: true,
+	c, err := client.New(client.Config{
+		Servers: slices.Sorted(maps.Keys(keys.Servers)), Keys: trust.NewKeyring(keys, nil), Insecure: true,
 		Agent: "parleyd recover", Network: host.From(ctx).Network,
 	})
 	if err != nil {
