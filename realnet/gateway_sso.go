@@ -17,23 +17,16 @@ func (g *Gateway) SignInAddress(ctx context.Context, state, challenge string, fr
 	return g.server.provider.SignInAddress(ctx, state, challenge, fresh)
 }
 
-// SignOutAddress returns the identity provider's URL for signing out. It is empty if the provider has no such URL or
-// doesn't respond. It is kept for compatibility. The web app uses BeginSignOut instead, because many providers require
-// an ID token to sign out.
-func (g *Gateway) SignOutAddress(ctx context.Context) string {
-	return g.server.provider.SignOutAddress(ctx)
-}
-
 // BeginSignOut returns the URL at which a browser obtains an authorisation code for FinishSignOut. If silent is set,
-// the provider is asked not to prompt the user. The result is empty if SignOutAddress is, or if this server doesn't
-// have the client secret.
+// the provider is asked not to prompt the user. The result is empty if the provider has no sign-out URL or doesn't
+// respond, or if this server doesn't have the client secret.
 func (g *Gateway) BeginSignOut(ctx context.Context, state, challenge string, silent bool) string {
 	return g.server.provider.BeginSignOut(ctx, state, challenge, silent)
 }
 
-// FinishSignOut exchanges the authorisation code in proofJSON for an ID token, and returns SignOutAddress with that
-// token added. The URL is secret and must only be used to navigate the browser. On failure it returns nil and logs the
-// cause.
+// FinishSignOut exchanges the authorisation code in proofJSON for an ID token, and returns the provider's sign-out URL
+// with that token added. The URL is secret and must only be used to navigate the browser. On failure it returns nil and
+// logs the cause.
 func (g *Gateway) FinishSignOut(ctx context.Context, proofJSON string) *url.URL {
 	return g.server.provider.FinishSignOut(ctx, proofJSON)
 }

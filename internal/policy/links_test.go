@@ -83,16 +83,11 @@ func brokenLinks(page, text string) (broken []string) {
 	return broken
 }
 
-// unlistedPages lists the pages under docs that the text of the index has no link to. A signpost needs none.
+// unlistedPages lists the pages under docs that the text of the index has no link to.
 func unlistedPages(t *testing.T, index string) (unlisted []string) {
 	listed := map[string]bool{indexPage: true}
 	for _, l := range linksIn(indexPage, index) {
 		listed[l.path] = true
-	}
-	for _, p := range printedPaths {
-		if p.printed != p.page {
-			listed[filepath.FromSlash(p.printed)] = true
-		}
 	}
 	err := filepath.WalkDir("docs", func(path string, _ fs.DirEntry, err error) error {
 		if filepath.Ext(path) == ".md" && !listed[path] {
@@ -131,80 +126,6 @@ func TestDocsLinksResolve(t *testing.T) {
 	planted := brokenLinks("README.md", `[a](#parley) [b](#none) [c](none.md) <img src="none.png">`)
 	if want := []string{"#none", "none.md", "none.png"}; !slices.Equal(planted, want) {
 		t.Errorf("of the planted links %q, found %q", want, planted)
-	}
-}
-
-// printedPath is a path that a release prints, and the page and section that answer its reader. If the page has moved,
-// a signpost at the printed path links to it.
-type printedPath struct{ printed, page, anchor string }
-
-// printedPaths are those in the hints, help texts and packaged files of 0.1 to 0.7. To list the paths that a new
-// release prints:
-//
-//	git grep -n '[a-z]/.*\.md' COMMIT -- ':!*.md' ':!*_test.go' | grep -v '// '
-var printedPaths = []printedPath{
-	{"docs/linearizability.md", "linearizability/README.md", "format"},
-	{"docs/mutants.md", "docs/internals/mutants.md", "method"},
-	{"docs/simulator.md", "docs/internals/simulator.md", "reading-a-failure"},
-	{"docs/recovery.md", "docs/operating/recovery.md", "restore-from-a-backup"},
-	{"docs/security.md", "docs/operating/security.md", "a-lost-key"},
-	{"docs/programming/linearizability.md", "linearizability/README.md", "format"},
-	{"docs/internals/storm.md", "cmd/parleystorm/README.md", "what-is-checked"},
-	{"docs/internals/mutants.md", "docs/internals/mutants.md", "method"},
-	{"docs/internals/simulator.md", "docs/internals/simulator.md", "reading-a-failure"},
-	{"docs/operating/containers.md", "docs/operating/containers.md", "one-server-on-each-machine"},
-	{"docs/operating/erasure.md", "docs/admin/retention.md", "check-that-erasure-has-finished"},
-	{"docs/operating/erasure.md", "docs/admin/retention.md", "what-remains"},
-	{"docs/operating/import.md", "docs/admin/import.md", "resume-an-interrupted-import"},
-	{"docs/operating/recovery.md", "docs/operating/recovery.md", "restore-from-a-backup"},
-	{"docs/operating/recovery.md", "docs/operating/recovery.md", "recover-from-a-rollback"},
-	{"docs/operating/security.md", "docs/operating/security.md", "a-lost-key"},
-	{"docs/operating/web-push.md", "docs/operating/web-push.md", "allow-outbound-connections"},
-	{"docs/operating/company-sign-in.md", "docs/admin/sso.md", "troubleshooting"},
-	{"docs/operating/kubernetes.md", "docs/operating/kubernetes.md", "enlarging-the-volumes"},
-	{"docs/operating/kubernetes.md", "docs/operating/kubernetes.md", "replacing-a-server"},
-	{"docs/operating/kubernetes.md", "docs/operating/kubernetes.md", "backups-and-restoring"},
-	{"docs/operating/troubleshooting.md", "docs/operating/troubleshooting.md", "the-disk-is-full"},
-	{"docs/programming/bots.md", "docs/programming/bots.md", "settings"},
-	{"docs/tutorial.md", "docs/tutorial.md", "what-you-need"},
-	{"cmd/parleystorm/README.md", "cmd/parleystorm/README.md", "what-is-checked"},
-	{"linearizability/README.md", "linearizability/README.md", "format"},
-	{"docs/admin/import.md", "docs/admin/import.md", "1-preview-the-import"},
-	{"docs/admin/sso.md", "docs/admin/sso.md", "1-register-parley-with-your-provider"},
-	{"docs/operating/email.md", "docs/operating/email.md", "configure-the-relay"},
-	{"docs/operating/email.md", "docs/operating/email.md", "troubleshooting"},
-	{"docs/operating/https.md", "docs/operating/https.md", "get-certificates-automatically"},
-	{"docs/operating/install.md", "docs/operating/install.md", "1-install-the-package"},
-	{"docs/operating/servers.md", "docs/operating/servers.md", "replace-a-server"},
-	{"docs/operating/troubleshooting.md", "docs/operating/troubleshooting.md", "nobody-can-send-messages"},
-	{"docs/operating/troubleshooting.md", "docs/operating/troubleshooting.md", "servers-have-different-data"},
-	{"docs/performance.md", "docs/performance.md", "a-working-day"},
-	{"sim/mutants/results.md", "sim/mutants/results.md", "results"},
-}
-
-func (p printedPath) leadsToAnswer() bool {
-	text, _ := os.ReadFile(p.printed) // a missing signpost has no links
-	isLinked := slices.ContainsFunc(linksIn(p.printed, string(text)), func(l link) bool {
-		return filepath.ToSlash(l.path) == p.page
-	})
-	return (p.printed == p.page || isLinked) && hasAnchor(p.page, p.anchor)
-}
-
-// Each path that a released program prints still leads to the answer.
-func TestDocsAnswerAtPathsThatReleasesPrint(t *testing.T) {
-	for _, p := range printedPaths {
-		if !p.leadsToAnswer() {
-			t.Errorf("a release prints %s, which does not lead to %s#%s", p.printed, p.page, p.anchor)
-		}
-	}
-	for name, planted := range map[string]printedPath{
-		"a missing signpost":         {"docs/none.md", "README.md", "parley"},
-		"a signpost to another page": {"docs/security.md", "README.md", "parley"},
-		"a missing section":          {"README.md", "README.md", "none"},
-	} {
-		if planted.leadsToAnswer() {
-			t.Errorf("%s goes unnoticed", name)
-		}
 	}
 }
 

@@ -71,7 +71,7 @@ func TestSocketNeedsItsCookie(t *testing.T) {
 // Every answer forbids inline code that it does not name by a hash, other sources, frames and referrers.
 func TestSecurityHeaders(t *testing.T) {
 	v := visit(t, start(t, Config{}, realnettest.Options{}), 0)
-	for _, path := range []string{"/", "/join", "/outbox.js", "/api/session", "/missing"} {
+	for _, path := range []string{"/", "/join", "/icon.svg", "/api/session", "/missing"} {
 		answer, _ := v.request("GET", path, "")
 		all := fmt.Sprint(answer.Header)
 		contains(t, all, "default-src 'none'", "script-src 'self';", "frame-ancestors 'none'",

@@ -160,8 +160,7 @@ func integrityHash(text string) string {
 // staticFiles returns all static files by URL path. Each file is compressed when it is first requested.
 var staticFiles = sync.OnceValue(func() map[string]*staticFile {
 	byPath := map[string]*staticFile{}
-	texts := legacyScripts()
-	maps.Copy(texts, currentWebApp().texts)
+	texts := maps.Clone(currentWebApp().texts)
 	maps.Copy(texts, iconFiles())
 	texts[emojiPath] = emoji.JSON()
 	texts["/emoji-keywords.txt"] = emojiKeywords

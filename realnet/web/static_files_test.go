@@ -29,13 +29,12 @@ func TestPageNamesItsFiles(t *testing.T) {
 		"worker-src 'self'", "trusted-types service-worker")
 
 	// Pages of other versions get none of these files, and no cache remembers that.
-	for _, at := range []string{"/v/0123456789abcdef/lib/dom.js", "/chat/row.js", "/page.css"} {
+	for _, at := range []string{"/v/0123456789abcdef/lib/dom.js", "/chat/row.js", "/main.js", "/page.css"} {
 		if answer, _ := v.request("GET", at, ""); answer.StatusCode != http.StatusNotFound ||
 			answer.Header.Get("Cache-Control") != "no-store" {
 			t.Errorf("%s: %s, %v", at, answer.Status, answer.Header)
 		}
 	}
-	contains(t, v.want(http.StatusOK, "GET", "/main.js", ""), "being upgraded")
 }
 
 // index.html links to the files of parts only in its template, so a browser starts without them.

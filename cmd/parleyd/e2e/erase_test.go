@@ -146,7 +146,7 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	o.sees("backup create "+file, cli.ExitOK, "verified")
 	next := operator{t: t, dir: filepath.Join(t.TempDir(), "n1")}
 	next.sees("backup restore --name n1 "+file, cli.ExitOK,
-		"Erase them again; see docs/operating/erasure.md warning: the backup's retention takes effect")
+		"Erase them again; see docs/admin/retention.md warning: the backup's retention takes effect")
 	c.Stop(0)
 	o.sees("backup create --damaged "+file+"2", cli.ExitOK,
 		"the retention of some rooms: the cluster's own is turned off")
