@@ -163,12 +163,12 @@ func (m *MemberView) erasureProblems(leads bool) (list []problem) {
 	}
 	if e.waiting() > erasureOverdueAfter {
 		list = append(list, problem{m.ID + " erasure",
-			fmt.Sprintf("%s still holds data that was erased %v ago%s. See docs/operating/erasure.md",
+			fmt.Sprintf("%s still holds data that was erased %v ago%s. See docs/admin/retention.md",
 				m.ID, e.waiting().Round(time.Minute), e.reasonSuffix())})
 	}
 	if leads && e.sweeping() > erasureOverdueAfter {
 		list = append(list, problem{"cluster erasure",
-			fmt.Sprintf("the servers have been deleting erased messages for %v, and are not done. See docs/operating/erasure.md",
+			fmt.Sprintf("the servers have been deleting erased messages for %v, and are not done. See docs/admin/retention.md",
 				e.sweeping().Round(time.Minute))})
 	}
 	return list

@@ -191,7 +191,7 @@ func reportNextEncryption(ctx context.Context, w io.Writer, file string, b *back
 func warnErasuresUndone(w io.Writer, dir string, b *backup.Backup) {
 	cli.Printf(w,
 		"warning: this brings back all that was erased after %s: messages that were taken back, edited or removed,\n"+
-			"deleted rooms, and erased accounts. Erase them again; see docs/operating/erasure.md\n",
+			"deleted rooms, and erased accounts. Erase them again; see docs/admin/retention.md\n",
 		b.Head.Taken.Format(time.RFC3339))
 	if hasRows(b, "retention") {
 		cli.Printf(w, "warning: the backup's retention takes effect as soon as the cluster starts, also if it was raised or turned off later.\n"+
