@@ -334,18 +334,22 @@ func TestEditNeedsItsFiles(t *testing.T) {
 	p.play([]step{{"ada", exit.No, "edit bob 1 new", "the answer is damaged"}})
 }
 
-// send tells of a photo's location, and removes it on request: also from standard input, and in a repeated run.
+// A photo loses its location unless --keep-location is passed: also from standard input, in a repeated run and later.
 func TestSendPhotoWithLocation(t *testing.T) {
 	tier.Slow(t)
 	p := newWithFolder(t)
 	p.stdin = string(geotagtest.JPEG())
 	p.write("p.jpg", p.stdin)
 	p.play([]step{
-		{"ada", 0, "send #ops --file $D/p.jpg --remove-location --id k", "without the location"},
-		{"ada", 0, "send #ops --file - --name p.jpg --remove-location --id k", "without the location"},
+		{"ada", 0, "send #ops --file $D/p.jpg --id k", `removed the location .* "p.jpg"; --keep-location`},
+		{"ada", 0, "send #ops --file - --name p.jpg --remove-location --id k", "removed the location"},
 		{"bob", 0, "download #ops last -o -", "!" + geotagtest.Place},
-		{"ada", 0, "send #ops --file $D/p.jpg", `^parley: "p.jpg" is sent with the location .* --remove-location`},
+		{"ada", 0, "send #ops --file $D/p.jpg --keep-location", "!location"},
 		{"bob", 0, "download #ops last -o -", geotagtest.Place},
-		{"ada", 0, "send #ops --file $D/a.txt --remove-location", "!location"},
+		{"ada", 0, "send #ops --file $D/a.txt", "!location"},
+		{"ada", 0, "send #ops --file $D/p.jpg --at 2h", "removed the location"},
+		{"ada", 0, "later edit last --file $D/p.jpg", "removed the location"},
+		{"ada", 0, "later edit last --file $D/p.jpg --keep-location", "!location"},
+		{"ada", exit.Usage, "send #ops --keep-location hi", "requires --file"},
 	})
 }

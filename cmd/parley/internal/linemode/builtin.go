@@ -7,6 +7,7 @@ import (
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
 )
 
@@ -66,12 +67,22 @@ func (d *Dialogue) Help(Call) []Action {
 
 // Send handles \send [NAME [TEXT]]. It prompts for any missing argument.
 func (d *Dialogue) Send(c Call) []Action {
-	to, text := CutWord(strings.TrimLeft(c.Rest, " "))
+	line := strings.TrimLeft(c.Rest, " ")
+	if group, text := format.CutSeveralNames(line, d.me); group != "" {
+		return d.confirmGroup(line, func(d *Dialogue) []Action { return d.sendTo(group, text) })
+	}
+	to, text := CutWord(line)
 	if to == "" {
 		d.mode = atTo
 		return nil
 	}
-	d.draftTo = d.whole(to)
+	return d.sendTo(to, text)
+}
+
+// sendTo sends one message to a typed recipient. It prompts for the text if that is empty, even if the recipient is
+// invalid, so that the next line doesn't go to the current conversation.
+func (d *Dialogue) sendTo(to, text string) []Action {
+	d.draftTo = to
 	if text == "" {
 		d.mode = atText
 		return nil

@@ -76,7 +76,7 @@ func (d Dialogue) completions(line string, pos int, names func(prefix string) []
 	case mark == "@":
 		fit = append(names(word), d.completeUserGroups(front, word, first)...)
 		if word != "" && format.HasMembers(d.to) {
-			fit = append(fit, withPrefix(wordsForAll, word)...)
+			fit = append(fit, withPrefix(format.MassMentions, word)...)
 		}
 	case first && front == "" && d.mode == atWork: // the mark is a command's \ or /
 		fit = withPrefix(d.verbs.names(), word)

@@ -21,13 +21,17 @@ func (d *Dialogue) RunPlanAndLeave(planner cluster.Planner, given cluster.Consen
 	})
 }
 
-// Warn shows the planner's warning, if any, and calls yes once the user has confirmed. In a pipe, it calls yes
-// immediately.
+// Confirm shows the planner's warning, if any, and calls yes once the user has confirmed or has passed --yes.
+func (d *Dialogue) Confirm(planner cluster.Planner, given cluster.Consent, yes func(*Dialogue) []Action) []Action {
+	return d.confirmPlan(planner, given, func(d *Dialogue, _ cluster.Plan) []Action { return yes(d) })
+}
+
+// Warn is like Confirm, but in a pipe it calls yes immediately.
 func (d *Dialogue) Warn(planner cluster.Planner, yes func(*Dialogue) []Action) []Action {
 	if !d.terminal {
 		return yes(d)
 	}
-	return d.confirmPlan(planner, cluster.Consent{}, func(d *Dialogue, _ cluster.Plan) []Action { return yes(d) })
+	return d.Confirm(planner, cluster.Consent{}, yes)
 }
 
 // DeleteAndErase handles \delete --erase. The planner only supplies the warning, and the deletion follows the password

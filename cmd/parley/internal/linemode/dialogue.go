@@ -32,7 +32,7 @@ type Dialogue struct {
 	toUID  chat.UID // the account that is meant by it, so that a later one of that name gets nothing; 0: not known
 	heard  string   // who wrote last
 	absent string   // who was said to be away
-	gone   string   // instead of to: who turned out not to exist, while a line for them may be half typed
+	gone   string   // instead of to: the conversation that further lines are meant for, but that is not open
 	thread thread   // of to, if plain lines go there. Invariant: between steps, it is zero or its conversation is to
 
 	entering cluster.Login // what is being typed at the door
@@ -59,7 +59,6 @@ type Dialogue struct {
 	now      time.Time // of this step; the shell sets it
 	day      string    // of the last message on the screen
 	talks    map[[2]uint64]recalled
-	rooms    map[string]bool // that were on the screen, in lower case
 
 	reading    attention.Reader                  // what was shown, and is not marked as read yet; the shell takes it
 	unreadFrom event.MessageID                   // the last cluster.JobResult.UnreadFrom; a screen takes it for its view
@@ -431,7 +430,7 @@ func (d *Dialogue) typed(line string) []Action {
 	case atCode:
 		return d.atCode(line)
 	case atTo:
-		d.mode, d.draftTo = atText, d.whole(strings.TrimSpace(line))
+		d.mode, d.draftTo = atText, strings.TrimSpace(line)
 	case atText:
 		d.mode = atWork
 		return d.writeOnce(d.draftTo, line)

@@ -89,16 +89,12 @@ func TestPlainWordsNeverGoAstray(t *testing.T) {
 		{typed{"@ivna I love you"}, "meet {ivna}>", "busy"},
 		{met{name: "ivna", like: []string{"ivan"}, err: unknown},
 			noRecipient + "\n-- not sent to ivna: I love you\n-- no user named ivna: did you mean @ivan? \\list shows all users", ""},
-		{typed{"really"}, invalidCommand + "\n-- choose a recipient first: @NAME really",
-			""},
-		{typed{"@ivan"}, "meet {ivan}>", "busy"},
-		{met{name: "ivan", uid: 7}, "", "[@ivan] "},
-		{typed{"@müller hi"}, invalidCommand + "\n-- @NAME TEXT writes to NAME. " + nameRule, ""},
+		{typed{"really"}, "-- not sent to ivna: really\n-- choose a recipient first: @NAME or #ROOM", ""},
 		{typed{"@carl hi"}, "meet {carl}>", "busy"},
 		{met{name: "carl", err: no("E_UNAVAILABLE", problem.Details{})}, `<send carl "hi">`, "[@carl] "},
 		{sendDone{2, stored(0), no("E_NO_SUCH_USER", problem.Details{Name: "carl"})},
 			noRecipient + "\n-- not sent to carl: hi", ""},
-		{typed{"and more"}, "-- not sent to carl: and more\n-- @NAME says who gets what you type", ""},
+		{typed{"and more"}, "-- not sent to carl: and more\n-- choose a recipient first: @NAME or #ROOM", ""},
 	})
 	d.to = "ivan"
 	d.toUID = 7

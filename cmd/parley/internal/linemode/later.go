@@ -6,6 +6,7 @@ import (
 
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
 )
@@ -19,6 +20,11 @@ func (d *Dialogue) Draft() chat.Send {
 
 // AtTerminal reports whether a user is reading the output and can correct a rejected line.
 func (d *Dialogue) AtTerminal() bool { return d.terminal }
+
+// CheckRecipients returns an error if the start of line doesn't identify one conversation beyond doubt.
+func (d *Dialogue) CheckRecipients(line string) error {
+	return problem.OfRecipients(strings.TrimLeft(line, " "), d.me)
+}
 
 // Whole returns the full name of the conversation that a typed word refers to.
 func (d *Dialogue) Whole(word string) string { return d.whole(word) }

@@ -6,6 +6,7 @@ import (
 
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/safe"
 )
 
@@ -81,7 +82,11 @@ func (d *Dialogue) RunFor(
 
 // writeOnce sends a message for \send, which doesn't change the current conversation. At a terminal, it first looks up
 // a recipient other than the current one, to detect a reused name.
-func (d *Dialogue) writeOnce(to, text string) []Action {
+func (d *Dialogue) writeOnce(typed, text string) []Action {
+	if err := problem.OfMention(typed); err != nil {
+		return append(d.failure(err, ""), d.unsaid(typed, text)...)
+	}
+	to := d.whole(typed)
 	if !d.terminal || text == "" || !format.ValidName(to) || format.SameName(to, d.to) {
 		return d.write(to, text)
 	}

@@ -34,6 +34,7 @@ type (
 		line string
 		room chat.Summary
 		past []event.Event // the last few messages
+		like []string      // the user's rooms with similar names, if there is no such room
 		err  error
 	}
 )
@@ -43,12 +44,14 @@ func (findRoom) isAct()    {}
 func (jobDone) isInput()   {}
 func (roomFound) isInput() {}
 
-// hash handles a line that starts with #. The line addresses a room only if the user is a member, and is otherwise
-// message text.
+// hash handles a line that starts with #. It addresses a room, unless its first word has only # signs, as in a heading.
 func (d *Dialogue) hash(line string) []Action {
 	switch room, text := CutWord(line); {
-	case !format.ValidRoom(room):
+	case strings.Trim(room, "#") == "":
 		return d.plain(line)
+	case !format.ValidRoom(room):
+		return d.roomNotOpened(roomFound{line: line,
+			err: problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: room}).Local()})
 	case format.SameName(room, d.to) && text != "":
 		d.thread = thread{}
 		return d.plain(text)
@@ -62,43 +65,39 @@ func (d *Dialogue) roomFound(in roomFound) []Action {
 		return d.unsaid(room, text)
 	}
 	d.mode = atWork
-	switch {
-	case in.room.Member:
-		d.to = in.room.Name
-		d.toUID = chat.UID(in.room.ID)
-		d.gone = ""
-		d.thread = thread{}
-		d.noteRoom(d.to)
-		if text != "" {
-			return d.plain(text)
-		}
-		return append(d.hint("%s: %s", safe.Text(d.to), render.RoomLine(in.room)), d.recall(in.past)...)
-	case in.err != nil && !problem.HasCode(in.err, "E_NO_SUCH_ROOM", "E_OLDER_SERVER"),
-		in.err != nil && d.rooms[strings.ToLower(format.NormalRoom(room))]:
-		// The lookup failed, the user was removed, or the room was archived. The text must not go to another
-		// conversation.
-		d.to = ""
-		d.toUID = 0
-		return append(d.failure(in.err, ""), d.unsaid(room, text)...)
-	case d.terminal && d.to == "":
-		err := cmp.Or(in.err, error(problem.Refusal(0, "E_NOT_MEMBER", problem.Details{Name: room})))
-		return append(d.failure(err, ""), d.unsaid(room, text)...)
-	case in.err == nil:
-		return append(d.hint(`you are not a member of %s, so this is text for %s; \join %[1]s joins it`, room, d.to),
-			d.plain(in.line)...)
+	if !in.room.Member {
+		return d.roomNotOpened(in)
 	}
-	return d.plain(in.line)
+	d.to = in.room.Name
+	d.toUID = chat.UID(in.room.ID)
+	d.gone = ""
+	d.thread = thread{}
+	if text != "" {
+		return d.plain(text)
+	}
+	return append(d.hint("%s: %s", safe.Text(d.to), render.RoomLine(in.room)), d.recall(in.past)...)
 }
 
-// noteRoom records that a user at a terminal has seen the named conversation, if it is a room.
-func (d *Dialogue) noteRoom(name string) {
-	if !d.terminal || !chat.IsRoom(name) {
-		return
+// roomNotOpened rejects a line for a room that the user can't write to. The name may be mistyped, so neither this line
+// nor the following ones go to the previous conversation.
+func (d *Dialogue) roomNotOpened(in roomFound) []Action {
+	room, text := CutWord(in.line)
+	previous := d.to
+	d.Deselect(room)
+	isUnknown := in.err == nil || problem.HasCode(in.err, "E_NO_SUCH_ROOM", "E_OLDER_SERVER", "E_BAD_NAME")
+	if isUnknown && previous == "" && !d.terminal {
+		return d.toWhom(in.line)
 	}
-	if d.rooms == nil {
-		d.rooms = map[string]bool{}
+	err := cmp.Or(in.err, error(problem.Refusal(0, "E_NOT_MEMBER", problem.Details{Name: room})))
+	acts := append(d.failure(err, ""), d.unsaid(room, text)...)
+	switch {
+	case len(in.like) > 0:
+		return append(acts, d.hint("did you mean %s?", safe.Text(strings.Join(in.like, " or ")))...)
+	case isUnknown && previous != "":
+		return append(acts, d.hint("to send text that starts with #, put the recipient first: %s %s",
+			d.address(previous), safe.Line(in.line, 20))...)
 	}
-	d.rooms[strings.ToLower(name)] = true
+	return acts
 }
 
 // notAMention warns a user in a room or group DM that a line starting with @NAME is a DM, not a mention.

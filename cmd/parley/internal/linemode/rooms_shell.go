@@ -6,9 +6,12 @@ import (
 	"maps"
 	"slices"
 
+	"parley/cmd/internal/suggest"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
 	"parley/core/replica"
 )
 
@@ -36,7 +39,24 @@ func (m *shell) findRoom(ctx context.Context, line string, recall bool) roomFoun
 			replica.History{Conversation: found.room.ID, Latest: true, WithoutReplies: true}, 5)
 		m.AcceptRooms(ctx, found.room)
 	}
+	if problem.HasCode(found.err, "E_NO_SUCH_ROOM") && m.hasPerson() {
+		found.like = m.similarRooms(ctx, name)
+	}
 	return found
+}
+
+// similarRooms returns the user's rooms whose names resemble a mistyped name.
+func (m *shell) similarRooms(ctx context.Context, name string) []string {
+	ctx, cancel := m.Briefly(ctx)
+	defer cancel()
+	list, _ := m.Conversations(ctx) // the suggestion is optional
+	var names []string
+	for _, c := range list {
+		if chat.IsRoom(c.Name) && !c.Archived {
+			names = append(names, c.Name)
+		}
+	}
+	return suggest.BySpelling(name, names)
 }
 
 // readState holds an account's read marks.

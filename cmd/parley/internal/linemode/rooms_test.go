@@ -2,6 +2,7 @@ package linemode
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"parley/cmd/parley/internal/event"
@@ -21,22 +22,22 @@ func inOps(author chat.UID, seq uint64, body string) event.Event {
 			Date: monday.UnixMilli()})
 }
 
-// A line that begins with # goes to a room only for a member. If nobody can say, it goes nowhere.
+// A line that starts with # goes to that room or nowhere, and so do the lines after it.
 func TestHashLineNeedsMembership(t *testing.T) {
-	const (
-		line   = "#ops hi"
-		asText = `<send bob "#ops hi">`
-	)
-	for _, c := range []exchange{
+	const line = "#ops hi"
+	play(t, &Dialogue{mode: atWork, me: "ada", to: "bob"}, []exchange{
+		{typed{line}, "findRoom {#ops hi}>", "busy"},
 		{roomFound{line: line, room: opsRoom}, `<send #ops "hi">`, "[#ops] "},
-		{roomFound{line: line, room: chat.Summary{ID: 9}}, asText, "[@bob] "},
-		{roomFound{line: line, err: no("E_NO_SUCH_ROOM", problem.Details{})}, asText, "[@bob] "},
-		{roomFound{line: line, err: no("E_OLDER_SERVER", problem.Details{})}, asText, "[@bob] "},
-		{roomFound{line: line, err: no("E_TIMEOUT", problem.Details{})},
-			"-- no answer in time\n-- not sent to #ops: hi", ""},
-	} {
-		play(t, &Dialogue{mode: atWork, me: "ada", to: "bob"},
-			[]exchange{{typed{line}, "findRoom {#ops hi}>", "busy"}, c})
+	})
+	for _, err := range []error{nil, no("E_NO_SUCH_ROOM", problem.Details{}), no("E_OLDER_SERVER", problem.Details{}),
+		no("E_TIMEOUT", problem.Details{})} {
+		for _, terminal := range []bool{true, false} {
+			d := &Dialogue{mode: atWork, me: "ada", to: "bob", terminal: terminal}
+			got := told(slices.Concat(d.step(roomFound{line: line, err: err}), d.step(typed{"more"})))
+			if !strings.Contains(got, "not sent to #ops: hi") || strings.Contains(got, "<send") {
+				t.Errorf("after %v, terminal %t: %s", err, terminal, got)
+			}
+		}
 	}
 }
 
@@ -58,20 +59,6 @@ func TestRoomAtTerminal(t *testing.T) {
 	})
 	if got, _ := printedMarks(d); got != 3 {
 		t.Errorf("seen up to message %d, want 3", got)
-	}
-}
-
-// What somebody types for a room that was on the screen, and is closed to them now, goes to nobody else.
-func TestLineForClosedRoomGoesNowhere(t *testing.T) {
-	for _, earlier := range []input{came{inOps(2, 1, "hi")}, roomFound{line: "#ops", room: opsRoom}} {
-		d := atTerminal()
-		d.step(earlier)
-		d.to = "#general"
-		none := &problem.Error{Code: "E_NO_SUCH_ROOM", Text: "no such room"}
-		play(t, d, []exchange{
-			{roomFound{line: "#1 again", err: none}, `<send #general "#1 again">`, "[#general] "},
-			{roomFound{line: "#OPS secret", err: none}, "-- no such room\n-- not sent to #OPS: secret", ""},
-		})
 	}
 }
 

@@ -89,8 +89,10 @@ type (
 		Failed bool
 		Ends   *Command // the command that has just finished
 		Moves  *Place   // the conversation or thread that it switched to
-		Prompt string   // a question awaiting Answer or Interrupt
-		Secret bool
+		// Deselects is set if the command has left its conversation without opening another one.
+		Deselects bool
+		Prompt    string // a question awaiting Answer or Interrupt
+		Secret    bool
 
 		// UnreadFrom is the first message that the command marked as unread, or zero if there is none.
 		UnreadFrom event.MessageID
@@ -301,6 +303,7 @@ func (s *Screen) report() {
 		if d.to != "" && (d.to != p.Ends.Name || d.thread.root != p.Ends.Root) {
 			p.Moves = &Place{d.to, d.toUID, d.thread.root}
 		}
+		p.Deselects = d.to == ""
 		d.to = ""
 		d.thread = thread{}
 		d.lastCall = Call{}

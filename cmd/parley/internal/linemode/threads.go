@@ -68,6 +68,10 @@ func (d *Dialogue) OpenThread(
 	name, text string, placement chat.Placement, find func(context.Context, *cluster.Session) (uint64, error),
 ) []Action {
 	var t cluster.Thread
+	current := Place{Name: d.to, UID: d.toUID}
+	if text == "" {
+		d.Deselect(name)
+	}
 	return d.work(runJob{
 		func(ctx context.Context, s *cluster.Session) (_ cluster.JobResult, err error) {
 			q := replica.History{With: name, Latest: true}
@@ -92,8 +96,8 @@ func (d *Dialogue) OpenThread(
 			if format.IsClosedGroup(to) {
 				return d.closedThread(t, text)
 			}
-			if format.SameName(to, d.to) && d.toUID != 0 {
-				uid = d.toUID
+			if format.SameName(to, current.Name) && current.UID != 0 {
+				uid = current.UID
 			}
 			found := thread{in: to, root: t.Root, quote: root.AsQuote()}
 			if text != "" {

@@ -154,7 +154,7 @@ func TestLastThreadWaitsForAnswer(t *testing.T) {
 	})
 }
 
-// At a terminal, @here begins a text for the room or group of the prompt. Elsewhere it names an account.
+// @here starts a text for the current conversation, and never names an account.
 func TestLineBeginsWithHere(t *testing.T) {
 	for _, c := range []struct {
 		to, line, want string
@@ -165,9 +165,8 @@ func TestLineBeginsWithHere(t *testing.T) {
 			"countMembers {{0 ada,bob,cy 0 @Channel: lunch? false 0 0 <nil> []}}>", true},
 		{"ada,bob,cy", "@everyone, lunch?",
 			"countMembers {{0 ada,bob,cy 0 @everyone, lunch? false 0 0 <nil> []}}>", true},
-		{"#ops", "@here,bob lunch?", "meet {ada,bob,here}>", true},
-		{"bob", "@here lunch?", "meet {here}>", true},
-		{"#ops", "@here lunch?", `<send here "lunch?">`, false},
+		{"bob", "@here lunch?", "countMembers {{0 bob 0 @here lunch? false 0 0 <nil> []}}>", true},
+		{"#ops", "@here lunch?", `<send #ops "@here lunch?">`, false},
 	} {
 		d := atTerminal()
 		d.to = c.to

@@ -34,9 +34,6 @@ type recalled struct{ from, to uint64 }
 // line formats an event. It omits the time if the event has no date or is an edit, whose date is that of the original
 // message.
 func (d *Dialogue) line(e *event.Event) []Action {
-	if d.me != "" {
-		d.noteRoom(e.Names[0])
-	}
 	if e.Date == 0 || e.Kind == event.KindEdit {
 		return []Action{say{text: d.paint.Line(e), object: render.EventObject(e), hang: len("-- ")}}
 	}

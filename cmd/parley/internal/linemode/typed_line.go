@@ -17,6 +17,7 @@ import (
 // command takes a line of somebody who is logged in.
 func (d *Dialogue) command(line string) []Action {
 	d.draftIn = thread{}
+	line = withASCIIPrefix(line)
 	switch {
 	case line == "" && (d.to != "" || d.terminal):
 		return nil
@@ -26,24 +27,36 @@ func (d *Dialogue) command(line string) []Action {
 		word, rest := CutWord(line[1:])
 		return d.backslash(Call{word, rest, line})
 	case strings.HasPrefix(line, "@") && !d.callsMembers(line):
-		return append(d.notAMention(line), d.at(line)...)
-	case chat.IsRoom(line):
+		return d.toNames(line)
+	case strings.HasPrefix(line, "#"):
 		return d.hash(line)
 	}
 	return d.plain(line)
 }
 
-// wordsForAll are the words that mention many members, behind an @.
-var wordsForAll = []string{"channel", "everyone", "here"}
+// withASCIIPrefix replaces a leading full-width ＠ or ＃, which East Asian input methods produce, so that the line is
+// recognised as an address.
+func withASCIIPrefix(line string) string {
+	if rest, found := strings.CutPrefix(line, "＠"); found {
+		return "@" + rest
+	}
+	if rest, found := strings.CutPrefix(line, "＃"); found {
+		return "#" + rest
+	}
+	return line
+}
 
-// callsMembers reports whether a line begins with @here, its like, or a user group, as a text for the prompt's room or group.
-// In a pipe such a word names an account, as scripts expect.
+// callsMembers reports whether a line starts with a mention of many members, and is therefore text for the current
+// conversation. User groups are known only at a terminal.
 func (d *Dialogue) callsMembers(line string) bool {
 	word, _ := CutWord(line)
+	if format.IsMassMention(word) {
+		return true
+	}
 	word, at := strings.CutPrefix(strings.ToLower(strings.TrimRight(word, ",:;!?")), "@")
 	bare := strings.TrimRight(word, ",:;.!?") // a name may end in a full stop, and so may a sentence
-	callsMany := slices.Contains(wordsForAll, bare) || d.userGroups.has(bare) || d.userGroups.has(word)
-	return at && d.terminal && format.HasMembers(d.to) && callsMany
+	isUserGroup := d.userGroups.has(bare) || d.userGroups.has(word)
+	return at && d.terminal && format.HasMembers(d.to) && isUserGroup
 }
 
 // CutWord splits off the first word. What follows the space after it is kept byte for byte.
@@ -62,6 +75,10 @@ func (d *Dialogue) backslash(c Call) []Action {
 		return d.Invalid(c.Line, "several lines need a recipient: type @NAME, then paste")
 	case v.Do != nil:
 		return v.Do(d, c)
+	}
+	// The command may be a mistyped \join, in which case the next lines are meant for that room.
+	if room := strings.TrimSpace(c.Rest); format.ValidRoom(room) {
+		d.Deselect(room)
 	}
 	return d.unknownCommand(c.Verb, c.Line)
 }
@@ -87,7 +104,8 @@ func (d *Dialogue) at(line string) []Action {
 		d.to = ""
 		return d.Invalid(line, "@NAME TEXT writes to NAME. "+nameRule)
 	case d.terminal && !known:
-		d.to, d.draftTo, d.draft = "", to, text
+		d.Deselect(to)
+		d.draftTo, d.draft = to, text
 		return d.work(meet{to})
 	}
 	d.to = to
@@ -128,6 +146,7 @@ func (d *Dialogue) met(in met) []Action {
 			d.draftFor = meant
 			return d.write(in.name, text)
 		}
+		d.gone = ""
 		if d.to, d.toUID = in.name, in.uid; text == "" {
 			return d.recall(in.past)
 		}
@@ -150,9 +169,7 @@ func (d *Dialogue) plain(text string) []Action {
 		d.draftIn = d.thread
 		return d.write(d.to, text)
 	case d.gone != "":
-		acts := d.unsaid(d.gone, text)
-		d.gone = ""
-		return append(acts, d.hint("@NAME says who gets what you type")...)
+		return append(d.unsaid(d.gone, text), d.hint("choose a recipient first: @NAME or #ROOM")...)
 	}
 	return d.toWhom(text)
 }

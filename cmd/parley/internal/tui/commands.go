@@ -6,6 +6,7 @@ import (
 
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
 )
 
 // runCommand runs a slash command in the active pane. An upload or scheduled message counts as the next message, so it
@@ -109,6 +110,12 @@ func (m *model) runDraftCommand(d *draft) {
 		m.runCommand(line)
 		return
 	}
+	addresses := verb == "send" || word == "query"
+	if recipient, _ := linemode.CutWord(strings.TrimSpace(rest)); addresses && problem.OfMention(recipient) != nil {
+		m.output = output{}
+		m.showError(problem.OfMention(recipient))
+		return
+	}
 	name := format.Bare(strings.TrimSpace(rest))
 	hasList := word == "later" || word == "remind"
 	wantsList := (hasList && name == "list") || (word == "later" && name == "")
@@ -127,14 +134,11 @@ func (m *model) runDraftCommand(d *draft) {
 		m.showLater()
 	case word == "status" && name != "":
 		m.print("/me status TEXT sets your status; /status alone shows the servers")
-	case word == "query" && name == "":
-		m.askWhereTo()
-	case word == "query":
-		m.openNamed(name, m.open)
+	case addresses && m.openRecipients(rest, word != "query"):
 	case ircHints[word] != "":
 		m.print(ircHints[word])
 	default:
-		m.runCommand(mark + verb + line[len(mark+word):])
+		m.runSwitchingCommand(mark + verb + line[len(mark+word):])
 		m.output.isHelp = verb == "help"
 	}
 }

@@ -39,9 +39,12 @@ type draft struct {
 const maxInputHistory = 100
 
 // addToHistory adds the draft's current text to the input history.
-func (d *draft) addToHistory() {
-	others := slices.DeleteFunc(d.inputHistory, func(text string) bool { return text == d.Text() })
-	d.inputHistory = slices.Insert(others[:min(len(others), maxInputHistory-1)], 0, d.Text())
+func (d *draft) addToHistory() { d.remember(d.Text()) }
+
+// remember adds text to the input history.
+func (d *draft) remember(text string) {
+	others := slices.DeleteFunc(d.inputHistory, func(other string) bool { return other == text })
+	d.inputHistory = slices.Insert(others[:min(len(others), maxInputHistory-1)], 0, text)
 }
 
 // historyDepth returns how many steps back the current text is in the input history, or 0 if it is new.

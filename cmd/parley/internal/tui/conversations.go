@@ -10,7 +10,6 @@ import (
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
 )
 
@@ -242,7 +241,7 @@ func (m *model) openFirst() {
 	general := m.findNamed(chat.General)
 	switch {
 	case m.initialName != "":
-		m.openNamed(m.initialName, m.open)
+		m.openNamed(m.initialName, "", m.open)
 	case general != nil:
 		m.open(general)
 	case len(shown) > 0:
@@ -286,35 +285,6 @@ func (m *model) findNamed(name string) *conversation {
 		}
 	}
 	return nil
-}
-
-// openNamed calls open with the named conversation. If it must query a server, a dialog captures input in the meantime,
-// so that nothing is typed into the previous conversation.
-func (m *model) openNamed(name string, open func(*conversation)) {
-	name = format.WholeGroup(name, m.paint.Me)
-	if c := m.findNamed(name); c != nil {
-		open(c)
-		return
-	}
-	// While offline, accept the name. The servers validate it when a message is sent.
-	if m.startsOffline() && cluster.CheckRecipient(name) == nil {
-		open(m.mergeSummaries(chat.Summary{Name: name, Member: true}))
-		return
-	}
-	waiting := &dialog{title: "Opening " + m.conversationLabel(name) + "…"}
-	m.pushDialog(waiting)
-	queryAsync(m, func() (chat.Summary, error) { return m.backend.summary(name) }, func(s chat.Summary, err error) {
-		switch {
-		case !slices.Contains(m.dialogs, waiting):
-		case err != nil:
-			m.closeDialog(waiting)
-			m.offerDestinations("Go to: "+oneLine(problem.From(err).TerminalText()), format.WithoutMe(name, m.paint.Me))
-		default:
-			m.closeDialog(waiting)
-			open(m.mergeSummaries(s))
-			m.draft().Insert(waiting.field.Text())
-		}
-	})
 }
 
 // openThread opens a thread of the current conversation at its first unread reply. a is the root's activity, and may be
@@ -365,7 +335,7 @@ func (m *model) openMessage(e event.Event, thread bool) {
 		show(c)
 		return
 	}
-	m.openNamed(e.Peer(), show)
+	m.openNamed(e.Peer(), "", show)
 }
 
 // openNeighbour opens the conversation above or below in the sidebar.

@@ -40,6 +40,11 @@ type dialog struct {
 	// completesAs is a slash command. If it is set, Tab completes the field as if it held that command's arguments.
 	completesAs string
 
+	// unsent returns the message text that the dialog holds for a conversation that isn't open yet. It may be nil.
+	unsent func() string
+	// awaits is the running command, without its slash, that opens the conversation called destination.
+	awaits, destination string
+
 	messageIDs []event.MessageID // in a list of messages, the message for each item
 	// pendingHits identifies the dialog's latest request for a list of messages. Responses to earlier requests are
 	// dropped.
@@ -77,6 +82,13 @@ func (m *model) closeDialog(d *dialog) {
 	m.dialogs = slices.DeleteFunc(m.dialogs, func(open *dialog) bool { return open == d })
 }
 
+func (d *dialog) unsentText() string {
+	if d.unsent == nil {
+		return ""
+	}
+	return d.unsent()
+}
+
 func (d *dialog) refresh() {
 	if d.filter != nil {
 		d.items = d.filter(d.field.Text())
@@ -106,6 +118,7 @@ func (m *model) acceptDialog() {
 func (m *model) cancelDialog() {
 	d := m.dialog()
 	m.closeDialog(d)
+	m.keepUnsent(d)
 	if d.onCancel != nil {
 		d.onCancel()
 	}

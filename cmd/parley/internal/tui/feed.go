@@ -186,6 +186,9 @@ func (m *model) resetAfterRestore() {
 		c.Mentions = 0
 	}
 	m.outgoing = slices.DeleteFunc(m.outgoing, func(o *outgoingMessage) bool { return o.seq != 0 })
+	for _, d := range m.dialogs {
+		m.keepUnsent(d)
+	}
 	m.dialogs = slices.DeleteFunc(m.dialogs, func(d *dialog) bool { return d.onCancel == nil })
 	m.marks = readMarks{}
 	m.completion = completion{}

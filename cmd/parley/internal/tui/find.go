@@ -26,23 +26,27 @@ type destination struct {
 	name, about string // case- and accent-folded
 }
 
-func (m *model) askWhereTo() { m.offerDestinations("Go to", "") }
+func (m *model) askWhereTo() { m.offerDestinations("Go to", "", "") }
 
 // offerDestinations opens the "go to" dialog. It lists the account's conversations immediately, and other rooms and
-// users once the directory has loaded.
-func (m *model) offerDestinations(title, typed string) {
-	all := m.destinations()
+// users once the directory has loaded. unsent is added to the draft of the chosen conversation.
+func (m *model) offerDestinations(title, typed, unsent string) {
+	all := m.destinations(unsent)
 	d := &dialog{title: title, height: shortListRows,
 		note: "No matches. Enter opens the exact name; ada,bob opens a group DM."}
 	d.field.Set(typed)
+	d.unsent = func() string { return unsent }
 	d.filter = func(text string) []item { return matchDestinations(all, text) }
 	d.onEnter = func(text string) {
 		m.closeDialog(d)
-		m.openNamed(format.Bare(strings.ReplaceAll(text, " ", "")), m.open)
+		if group, rest := format.CutSeveralNames(text, m.paint.Me); group != "" && rest == "" {
+			text = group
+		}
+		m.openNamed(format.Bare(strings.ReplaceAll(text, " ", "")), unsent, m.open)
 	}
 	m.pushDialog(d)
 	m.loadDirectory(func() {
-		all = m.destinations()
+		all = m.destinations(unsent)
 		// Refresh only an empty list, so that the selection doesn't change just before Enter.
 		if len(d.items) == 0 {
 			d.refresh()
@@ -60,7 +64,7 @@ func (m *model) loadDirectory(then func()) {
 	})
 }
 
-func (m *model) destinations() (all []destination) {
+func (m *model) destinations(unsent string) (all []destination) {
 	about := map[string]string{}
 	for _, l := range m.list.directory {
 		about[l.name] = l.about
@@ -80,11 +84,14 @@ func (m *model) destinations() (all []destination) {
 		return cmp.Or(m.urgency(b)-m.urgency(a), cmp.Compare(b.LastIndex, a.LastIndex))
 	})
 	for _, c := range mine {
-		add(c.FullName(), m.badge(c), func() { m.open(c) })
+		add(c.FullName(), m.badge(c), func() {
+			m.open(c)
+			m.addToDraft(unsent)
+		})
 	}
 	for _, l := range m.list.directory {
 		if _, other := about[l.name]; other {
-			add(l.name, "", func() { m.openNamed(l.name, m.open) })
+			add(l.name, "", func() { m.openNamed(l.name, unsent, m.open) })
 		}
 	}
 	return all

@@ -97,12 +97,11 @@ func TestKeysGiveCommands(t *testing.T) {
 		"up up up enter ^o a.txt enter":      `#general 1 \upload a.txt`,
 		"^f log enter down enter ^p y":       `#ops 0 \pin 1`,
 		"up ^d e y":                          "",
-		"up / s e n d enter":                 "#general 0 /send",
+		"up / w h o enter":                   "#general 0 /members",
 		"up + 1 enter":                       "react #general 4 👍 false",
-		"/dm enter":                          "#general 0 /send",
+		"/dm enter bob enter hi enter":       "bob 0 0 hi",
 		"/who enter":                         "#general 0 /members",
 		"/status enter":                      "#general 0 /status",
-		"/msg enter":                         "#general 0 /send",
 		"/tmp enter ^a / enter":              "#general 0 /tmp; #general 0 0 /tmp",
 		"/query enter bob enter hi enter":    "bob 0 0 hi",
 		"^k zzz enter ^u bob enter hi enter": "bob 0 0 hi",
@@ -111,7 +110,7 @@ func TestKeysGiveCommands(t *testing.T) {
 		"f1 q q enter":                       "#general 0 0 q",
 		"@channel enter n":                   "",
 		"@channel enter y":                   "#general 0 0 @channel",
-		`\send ^j bob enter`:                 "#general 0 \\send\nbob",
+		`\send ^j bob enter hi enter`:        "bob 0 0 hi",
 	} {
 		w := sampleTeam(t)
 		w.room(general).Members = 50

@@ -55,17 +55,8 @@ func (m *model) showError(err error) {
 }
 
 func (m *model) handlePrinted(p linemode.Printed) {
-	// Switch conversation only if the user is still waiting, because a late result must not redirect their input.
-	waits := p.Ends != nil && p.Ends.Place == m.active.toLineModePlace() && m.draft().Text() == "" && m.dialog() == nil
-	switch {
-	case p.Moves != nil && waits:
-		m.output = output{}
-		m.openNamed(p.Moves.Name, func(c *conversation) {
-			m.open(c)
-			if p.Moves.Root != 0 {
-				m.openThread(p.Moves.Root, nil)
-			}
-		})
+	switch moved := m.finishSwitch(p); {
+	case moved:
 	case p.Ends != nil && !p.Failed && len(p.Lines) == 1:
 		m.flash(p.Lines[0])
 	case len(p.Lines) > 0:

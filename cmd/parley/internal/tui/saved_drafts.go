@@ -159,6 +159,11 @@ func (m *model) countUnsavedDrafts() (n int) {
 			n++
 		}
 	}
+	for _, d := range m.dialogs {
+		if d.unsentText() != "" {
+			n++
+		}
+	}
 	return n
 }
 

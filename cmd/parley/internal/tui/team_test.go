@@ -224,7 +224,9 @@ func (w *team) IsMultiline(verb string) bool { return verb == "send" || verb == 
 
 func (w *team) IsVerb(word string) bool { return slices.Contains(w.VerbNames(), word) }
 
-func (w *team) VerbNames() []string { return []string{"send", "remind", "members", "status", "save"} }
+func (w *team) VerbNames() []string {
+	return []string{"send", "remind", "members", "status", "save", "join", "thread"}
+}
 
 func (w *team) revise(in string, seq uint64, body string) error {
 	return w.note("revise", in, seq, body)

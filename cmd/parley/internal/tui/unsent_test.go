@@ -113,7 +113,7 @@ func TestDroppedFile(t *testing.T) {
 		{"see:", "/a/b.png", "enter down next enter", "see:/a/b.png; next"},
 		{"", "/a/b.png", "^u hi enter", "hi"},
 		{"see:", "/a/gone.png", "enter", "see:/a/gone.png"},
-		{"/send ^j", "/a/b.png", "enter", "#general 0 /send\n/a/b.png"},
+		{"/send ^j bob ^j", "/a/b.png", "enter", "#general 0 /send\nbob\n/a/b.png"},
 	} {
 		w := newTeam(t).start(80, 24)
 		w.files = []string{"/a/b.png", "/a/my notes.txt", "/a/it's"}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -51,6 +52,11 @@ func cutConversation(words []string) (name string, rest []string) {
 		return "", words
 	}
 	return format.Bare(words[0]), words[1:]
+}
+
+// checkRecipientArguments returns an error if a command's first arguments don't identify one conversation beyond doubt.
+func checkRecipientArguments(list []string) error {
+	return problem.OfRecipients(strings.Join(unquotedPrefix(list), " "), "")
 }
 
 // spellings returns the names that identify a conversation's events. For a room, these include a name with its ID,

@@ -92,6 +92,9 @@ func handleMessageActionLine(d *linemode.Dialogue, c linemode.Call) []linemode.A
 		return d.Run(listNumberedMessages(d, how))
 	case (c.Verb == "unsend") != (text == ""):
 		return d.Invalid(c.Line, how)
+	case startsWithAddress(rest):
+		return d.Invalid(c.Line, `\`+c.Verb+` works only in the current conversation, so switch to the other one first. `+
+			`If these words are text, put the message number or . before them`)
 	case text != "" && bad != nil:
 		return d.Refuse(bad)
 	case c.Verb == "reply" && d.Thread() != 0:
@@ -104,6 +107,20 @@ func handleMessageActionLine(d *linemode.Dialogue, c linemode.Call) []linemode.A
 		return d.Refuse(errLastMessagePending)
 	}
 	return d.Run(editOrDelete(messageRef{d.Conversation(), seq, d.Thread()}, text))
+}
+
+// startsWithAddress reports whether a command's arguments start with #ROOM or "@NAME N", which is how other commands
+// name a message in another conversation.
+func startsWithAddress(rest string) bool {
+	name, words := cutConversation(strings.Fields(rest))
+	if name == "" || chat.IsRoom(name) {
+		return format.ValidRoom(name)
+	}
+	if len(words) == 0 {
+		return false
+	}
+	_, err := parseSeq(words[0])
+	return words[0] == "." || (err == nil && words[0] != "last")
 }
 
 // errLastMessagePending rejects a command on the user's last message while a send is still unconfirmed.

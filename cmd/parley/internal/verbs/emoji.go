@@ -334,9 +334,12 @@ func (a *emojiAdder) read(ctx context.Context, path string, d problem.Details) (
 		d.Label = "emoji-file=" + format.Size(chat.MaxEmojiBytes)
 		return nil, problem.Refusal(0, string(chat.TooLarge), d).Local()
 	}
-	without, _, err := geotag.Remove(f.SectionReader)
+	without, hadLocation, err := geotag.Remove(f.SectionReader)
 	if err != nil {
 		return nil, f.readError(err)
+	}
+	if hadLocation {
+		a.session.Note("removed the location metadata from the upload of %q", d.File)
 	}
 	picture, err := io.ReadAll(without)
 	if err != nil {

@@ -26,9 +26,9 @@ type scheduledEdit struct {
 	hasText bool     // if false, the text is unchanged
 	remove  []string // names of the attachments to remove
 
-	paths          []string // local files to attach
-	removeLocation bool
-	added          []event.File // the new attachments, once uploaded
+	paths        []string // local files to attach
+	keepLocation bool
+	added        []event.File // the new attachments, once uploaded
 }
 
 // uploader checks and uploads the files for a message.
@@ -68,8 +68,7 @@ read it from standard input.`,
 	}
 	cmd.Flags().StringArrayVar(&e.paths, "file", nil, "attach a `FILE` (repeatable)")
 	cmd.Flags().StringArrayVar(&e.remove, "remove-file", nil, "remove the attachment called `NAME` (repeatable)")
-	cmd.Flags().BoolVar(&e.removeLocation, "remove-location", false,
-		"remove location metadata from the photos and videos you attach")
+	locationFlags(cmd, &e.keepLocation)
 	return cmd
 }
 
@@ -103,7 +102,7 @@ func handleLaterEditLine(d *linemode.Dialogue, c linemode.Call, id, rest string)
 // parseLine parses the line after the ID and reports whether it specifies a change. A lone -- sets an empty text.
 func (e *scheduledEdit) parseLine(rest string) (ok bool) {
 	if first, _ := linemode.CutWord(rest); !slices.Contains(
-		[]string{"--", "--file", "--remove-file", "--remove-location"}, first,
+		[]string{"--", "--file", "--remove-file", "--keep-location", "--remove-location"}, first,
 	) {
 		e.text = rest
 		e.hasText = true
@@ -112,7 +111,7 @@ func (e *scheduledEdit) parseLine(rest string) (ok bool) {
 	words, text, whole := linemode.CutPaths(rest)
 	e.text = text
 	e.hasText = text != "" || len(words) == 0
-	words, e.removeLocation = cutFlag(words, "--remove-location")
+	words, e.keepLocation = cutLocationFlags(words)
 	list := &e.paths
 	for _, word := range words {
 		switch word {
@@ -151,7 +150,7 @@ func (e *scheduledEdit) upload(store uploader) cluster.Job {
 		case n > chat.MaxFiles:
 			return r, problem.Usage("a message has at most %d files, and these would be %d", chat.MaxFiles, n)
 		}
-		list, err := outgoingFiles(e.paths, "", e.removeLocation)
+		list, err := outgoingFiles(e.paths, "", e.keepLocation)
 		if err == nil {
 			e.added, err = store(ctx, s, item.To, list)
 		}

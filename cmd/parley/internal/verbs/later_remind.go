@@ -51,6 +51,9 @@ func remindCommand(a *app.App) *cobra.Command {
 		Long:        remindHelp,
 		Annotations: map[string]string{takesText: "TIME", keepsDashes: "yes"},
 		RunE: func(cmd *cobra.Command, list []string) (err error) {
+			if err := checkRecipientArguments(list); err != nil {
+				return err
+			}
 			var words []string
 			if a.CanAsk() {
 				words = o.parseArguments(list, cmd.Flags().Changed("at"))
@@ -218,6 +221,9 @@ func (o *scheduleRequest) remind(about messageRef, mayAsk bool) cluster.Job {
 // user, regardless of the current conversation.
 func handleRemindLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	o := &scheduleRequest{Schedule: chat.Schedule{Kind: chat.Reminder}}
+	if err := d.CheckRecipients(c.Rest); err != nil {
+		return d.Refuse(err)
+	}
 	to, rest := cutRecipient(c.Rest)
 	if to != "" {
 		o.To = d.Whole(to)

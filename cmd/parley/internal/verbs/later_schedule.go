@@ -123,6 +123,9 @@ func (o *scheduleRequest) check(needsText bool) error {
 func handleScheduleLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	const usage = `usage: \schedule TIME TEXT, or \schedule TIME --file FILE… -- TEXT; TIME is such as tomorrow 9:00`
 	o := &scheduleRequest{Schedule: scheduledSend(d.Draft())}
+	if err := d.CheckRecipients(c.Rest); err != nil {
+		return d.Refuse(err)
+	}
 	to, rest := cutRecipient(c.Rest)
 	if to != "" {
 		o.Schedule = scheduledSend(chat.Send{To: d.Whole(to)})
@@ -135,7 +138,7 @@ func handleScheduleLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 		o.at = typedTime{text: at}
 		paths, o.Body, whole = linemode.CutPaths(files)
 	}
-	paths, removeLocation := cutFlag(paths, "--remove-location")
+	paths, keepLocation := cutLocationFlags(paths)
 	paths, _ = cutFlag(paths, "--file") // --file may be repeated, as in a shell
 	switch {
 	case o.To == "":
@@ -143,7 +146,7 @@ func handleScheduleLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 	case o.at.text == "", !whole, slices.Contains(paths, "-"), o.Body == "" && len(paths) == 0:
 		return d.Invalid(c.Line, usage)
 	}
-	list, err := outgoingFiles(paths, "", removeLocation)
+	list, err := outgoingFiles(paths, "", keepLocation)
 	if err = cmp.Or(err, o.check(len(list) == 0)); err != nil {
 		return d.Refuse(err)
 	}

@@ -86,14 +86,18 @@ func handleRoomsLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 
 func (v roomVerb) command(a *app.App) *cobra.Command {
 	var private bool
+	var given cluster.Consent
 	cmd := &cobra.Command{
 		Args: args(cobra.RangeArgs(1+v.minArgs, 1+v.maxArgs)),
 		RunE: func(cmd *cobra.Command, list []string) error {
-			return v.run(cmd.Context(), a, format.Room(list[0]), list[1:], private)
+			return v.run(cmd.Context(), a, format.Room(list[0]), list[1:], private, given)
 		},
 	}
 	if v.op == chat.CreateRoom {
 		cmd.Flags().BoolVar(&private, "private", false, "make the room visible only to invited members")
+	}
+	if v.mayAbandon() {
+		cmd.Flags().BoolVar(&given.Yes, "yes", false, "confirm that a private room loses its last member")
 	}
 	if v.maxArgs > v.minArgs {
 		cmd.Annotations = map[string]string{takesText: "ROOM"}
@@ -109,13 +113,18 @@ the room.`
 
 // run executes the verb as a one-shot command. It validates the arguments before connecting, and asks for any
 // confirmation before changing anything.
-func (v roomVerb) run(ctx context.Context, a *app.App, room string, words []string, private bool) error {
+func (v roomVerb) run(
+	ctx context.Context, a *app.App, room string, words []string, private bool, given cluster.Consent,
+) error {
 	do, err := v.job(room, words, private)
 	if err != nil {
 		return err
 	}
 	return runSingle(ctx, a, func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		meant, err := v.confirmChange(ctx, s, room, words)
+		if err == nil && v.mayAbandon() {
+			_, err = confirmed(ctx, s, planAbandoning(room, words), given)
+		}
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
@@ -134,7 +143,7 @@ func (v roomVerb) confirmChange(
 			return meant, err
 		}
 	}
-	if s.CanAsk() {
+	if s.CanAsk() && name != "" {
 		_, err = confirmed(ctx, s, v.warning(room, name), cluster.Consent{})
 	}
 	return meant, err
@@ -148,6 +157,10 @@ func (v roomVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 		private = true
 		words = slices.Delete(words, i, i+1)
 	}
+	var given cluster.Consent
+	if v.mayAbandon() {
+		words, given.Yes = cutFlag(words, "--yes")
+	}
 	room := d.Conversation()
 	enters := v.op == chat.CreateRoom || v.op == chat.JoinRoom
 	switch {
@@ -156,6 +169,9 @@ func (v roomVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 		words = words[1:]
 	case enters, v.op == chat.ArchiveRoom:
 		room = ""
+	}
+	if enters && room != "" {
+		d.Deselect(room)
 	}
 	switch {
 	case !chat.IsRoom(room) || len(words) < v.minArgs || len(words) > v.maxArgs:
@@ -174,8 +190,13 @@ func (v roomVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 		return d.RunFor(name, question, v.warning(room, name), do)
 	case enters:
 		return d.RunAndEnter(do(cluster.Person{}), room)
-	case v.op == chat.LeaveRoom, v.op == chat.ArchiveRoom:
-		return d.Warn(v.warning(room, ""), func(d *linemode.Dialogue) []linemode.Action {
+	case v.op == chat.ArchiveRoom:
+		return d.RunAndLeave(do(cluster.Person{}), room)
+	case v.mayAbandon():
+		return d.Confirm(planAbandoning(room, words), given, func(d *linemode.Dialogue) []linemode.Action {
+			if v.op == chat.RemoveMember {
+				return d.Run(do(cluster.Person{}))
+			}
 			return d.RunAndLeave(do(cluster.Person{}), room)
 		})
 	}
@@ -241,7 +262,6 @@ func checkTopic(topic string) error {
 func (v roomVerb) change(c chat.ChangeRoom, meant cluster.Person) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		d := problem.Details{Room: c.Room.Name, Name: c.User}
-		lost := lastMemberWarning(ctx, s, c)
 		reply, namesake, err := decideChange(ctx, s, c, meant, d)
 		if err != nil {
 			return cluster.JobResult{}, explainRoomRefusal(ctx, s, c, err)
@@ -264,7 +284,7 @@ func (v roomVerb) change(c chat.ChangeRoom, meant cluster.Person) cluster.Job {
 		warning, notes := reusedNameWarning(s, c.User, namesake)
 		result := cluster.Decided(reply, roomChangeJSON{out, warning}, s.Reword(text))
 		if !s.Settings.JSON {
-			result.Notes = slices.Concat(notes, lost, roomNotes(ctx, s, c, reply.Result.Conversation))
+			result.Notes = slices.Concat(notes, roomNotes(ctx, s, c, reply.Result.Conversation))
 		}
 		return result, nil
 	}

@@ -43,31 +43,12 @@ func guestHistoryWarning(name string, room chat.Summary) string {
 	return safe.Text(fmt.Sprintf("%s is a guest, and as a member reads all that was ever said in %s", name, room.Name))
 }
 
-// lastMemberWarning returns a warning if the command makes the only member of a private room leave it, and nil
-// otherwise.
-func lastMemberWarning(ctx context.Context, s *cluster.Session, c chat.ChangeRoom) []string {
-	if c.Op != chat.LeaveRoom {
-		return nil
-	}
-	ctx, cancel := s.Briefly(ctx)
-	defer cancel()
-	if room, _ := roomWithMember(ctx, s, c.Room, ""); room.Private && room.Member && room.Members == 1 {
-		return []string{
-			safe.Text(room.Name) +
-				" is private and has no other member: without you, nobody can read it or open it again",
-		}
-	}
-	return nil
-}
-
-// warning returns the planner for the prompt that precedes inviting a guest or leaving a private room as its last
-// member. The plan only asks and runs nothing.
+// warning returns the planner for the prompt that precedes inviting a guest. The plan only asks and runs nothing.
 func (v roomVerb) warning(name, user string) cluster.Planner {
 	in := chat.ParseWhere(name)
 	return func(ctx context.Context, s *cluster.Session) (p cluster.Plan, _ error) {
 		if v.op != chat.InviteMember {
-			return cluster.Plan{Warning: lastMemberWarning(ctx, s, chat.ChangeRoom{Op: v.op, Room: in}),
-				Question: "Leave it?"}, nil
+			return p, nil
 		}
 		ctx, cancel := s.Briefly(ctx)
 		defer cancel()

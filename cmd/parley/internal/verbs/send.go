@@ -45,8 +45,8 @@ the thread or any reply.
 
 Attachments: pass --file FILE up to 10 times. The text is then optional. To
 attach standard input, use --file - with --name. If a server fails, the upload
-continues on another server. You are warned if a photo or video contains
-location metadata, which --remove-location removes.
+continues on another server. Location metadata is removed from photos and
+videos, unless you pass --keep-location to send the original bytes.
 
 Piped text: pass - as the text to send all of standard input as one message, or
 --lines to send each non-empty line separately. If --lines fails partway, it
@@ -70,6 +70,9 @@ The profile remembers the last 1000 keys, but a profile restored from a backup
 is missing the keys used since that backup.`,
 		Annotations: map[string]string{takesText: "TO"},
 		RunE: func(cmd *cobra.Command, list []string) (err error) {
+			if err := checkRecipientArguments(list); err != nil {
+				return err
+			}
 			o.to = format.Bare(list[0])
 			o.later = cmd.Flags().Changed("at")
 			if o.thread, err = thread(); err != nil {
@@ -84,7 +87,7 @@ is missing the keys used since that backup.`,
 			if err := o.at.askHalf(cmd.Context(), a, o.id); err != nil {
 				return err
 			}
-			files, err := outgoingFiles(o.paths, o.name, o.removeLocation)
+			files, err := outgoingFiles(o.paths, o.name, o.keepLocation)
 			if err != nil {
 				return err
 			}
@@ -138,7 +141,7 @@ is missing the keys used since that backup.`,
 	cmd.Flags().BoolVar(&o.also, "also", false, "with --thread, also show the reply in the conversation")
 	cmd.Flags().StringArrayVar(&o.paths, "file", nil, "attach a `FILE`, or - for standard input")
 	cmd.Flags().StringVar(&o.name, "name", "", "file `NAME` to show for standard input or a single attachment")
-	cmd.Flags().BoolVar(&o.removeLocation, "remove-location", false, "remove location metadata from the photos and videos you attach")
+	locationFlags(cmd, &o.keepLocation)
 	cmd.Flags().StringVar(&o.id, "id", "", "idempotency `KEY`: retries with the same key send only one message")
 	cmd.Flags().StringVar(&o.at.text, "at", "", "schedule the message for `TIME`")
 	o.at.zoneFlag(cmd)
@@ -177,7 +180,7 @@ type sending struct {
 	name  string
 	files []event.File // once they are uploaded
 
-	removeLocation bool
+	keepLocation bool
 
 	later bool // --at is given, if only with an empty text
 	at    typedTime
@@ -192,8 +195,8 @@ func (o *sending) check(rest []string) error {
 		return problem.Usage("--reply quotes a message in the conversation, and --thread replies in a thread: give one")
 	case o.also && o.thread == 0:
 		return problem.Usage("--also goes with --thread")
-	case o.removeLocation && len(o.paths) == 0:
-		return problem.Usage("--remove-location goes with --file")
+	case o.keepLocation && len(o.paths) == 0:
+		return problem.Usage("--keep-location requires --file")
 	case o.at.zone != "" && !o.later:
 		return problem.Usage("--zone goes with --at")
 	case o.lines && o.later:

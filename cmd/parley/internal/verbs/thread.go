@@ -53,7 +53,11 @@ func handleThreadLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		first, text = linemode.CutWord(strings.TrimLeft(text, " "))
 		words = append(words, first)
 	}
-	switch m, _, ok := parseTypedMessage(d, words, 0); {
+	m, _, ok := parseTypedMessage(d, words, 0)
+	if !ok && placement == chat.InThread && !format.SameName(m.name, d.Conversation()) {
+		d.Deselect(m.name)
+	}
+	switch {
 	case m.name == "":
 		return d.Invalid(c.Line, noConversationHint)
 	case len(words) == 0 && d.Thread() != 0 && placement == chat.InThread:

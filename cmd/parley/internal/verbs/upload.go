@@ -19,7 +19,6 @@ import (
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/geotag"
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/localfile"
 	"parley/cmd/parley/internal/problem"
@@ -66,12 +65,12 @@ type outgoingFile struct {
 	name string
 	*localfile.Source
 
-	removeLocation bool
+	keepLocation bool
 }
 
 // outgoingFiles validates the paths and determines the attachment names. name applies to standard input, or to the only
 // file.
-func outgoingFiles(paths []string, name string, removeLocation bool) (list []outgoingFile, _ error) {
+func outgoingFiles(paths []string, name string, keepLocation bool) (list []outgoingFile, _ error) {
 	stdin := slices.Index(paths, "-")
 	switch {
 	case len(paths) > chat.MaxFiles:
@@ -84,7 +83,7 @@ func outgoingFiles(paths []string, name string, removeLocation bool) (list []out
 		return nil, problem.Usage("--name names standard input, or the only --file")
 	}
 	for i, path := range paths {
-		f := outgoingFile{path: path, name: filepath.Base(path), removeLocation: removeLocation}
+		f := outgoingFile{path: path, name: filepath.Base(path), keepLocation: keepLocation}
 		if i == stdin || len(paths) == 1 {
 			f.name = cmp.Or(name, f.name)
 		}
@@ -218,23 +217,7 @@ func prepareUpload(ctx context.Context, s *cluster.Session, to, text string, lis
 	if err := checkRecipient(ctx, s, to); err != nil {
 		return err
 	}
-	return checkLocations(s, list)
-}
-
-// checkLocations removes location metadata from photos and videos if requested, and otherwise warns about it.
-func checkLocations(s *cluster.Session, list []outgoingFile) error {
-	for _, f := range list {
-		switch without, found, err := geotag.Remove(f.SectionReader); {
-		case err != nil:
-			return f.readError(err)
-		case found && f.removeLocation:
-			f.Source.SectionReader = without
-			s.Note("%q is sent without the location at which it was taken", f.name)
-		case found:
-			s.Note("%q is sent with the location at which it was taken; --remove-location leaves that out", f.name)
-		}
-	}
-	return nil
+	return removeLocations(s, list)
 }
 
 // sendFiles implements "parley send --file".
@@ -290,7 +273,7 @@ func retryKeyedMessage(
 	if err := openFiles(ctx, s, list, largest.Size); err != nil {
 		return err
 	}
-	if err := checkLocations(s, list); err != nil {
+	if err := removeLocations(s, list); err != nil {
 		return err
 	}
 	files, err := describeFiles(ctx, list)
@@ -369,15 +352,15 @@ func sameFile(a, b event.File) bool { return a.Name == b.Name && a.SHA256 == b.S
 // handleUploadLine handles \upload. After the upload, the message is sent like any other line-mode message.
 func handleUploadLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	paths, text, whole := linemode.CutPaths(c.Rest)
-	paths, removeLocation := cutFlag(paths, "--remove-location")
+	paths, keepLocation := cutLocationFlags(paths)
 	to := d.Conversation()
 	switch {
 	case to == "":
 		return d.Invalid(c.Line, noConversationHint)
 	case len(paths) == 0 || !whole || slices.Contains(paths, "-"):
-		return d.Invalid(c.Line, `usage: \upload FILE… [-- TEXT]; put a path with spaces in quotes`)
+		return d.Invalid(c.Line, `usage: \upload [--keep-location] FILE… [-- TEXT]; put a path with spaces in quotes`)
 	}
-	list, err := outgoingFiles(paths, "", removeLocation)
+	list, err := outgoingFiles(paths, "", keepLocation)
 	if err != nil {
 		return d.Refuse(err)
 	}

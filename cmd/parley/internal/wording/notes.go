@@ -116,9 +116,6 @@ var notes = []plaintext.Wording{
 		Terminal: "Save this URL. It will work once the command is confirmed."},
 	{Released: "the URL works only on the server's own machine; for others, the cluster needs a domain or a proxy",
 		Terminal: "This URL works only on the server's machine. To use it elsewhere, set up a domain or a proxy."},
-	{Released: "%q is sent with the location at which it was taken; --remove-location leaves that out",
-		Terminal: "{1} includes the location where it was taken. Use --remove-location to strip it."},
-	{Released: "%q is sent without the location at which it was taken", Terminal: "Removed the location from {1}."},
 
 	// Lists
 	{Released: "no bots", Terminal: "There are no bots."},
@@ -189,8 +186,6 @@ var notes = []plaintext.Wording{
 		Terminal: "{1} is a guest and will be able to read all new messages in {2}."},
 	{Released: "%s is a guest, and as a member reads all that was ever said in %s",
 		Terminal: "{1} is a guest and will be able to read the full history of {2}."},
-	{Released: "%s is private and has no other member: without you, nobody can read it or open it again",
-		Terminal: "You are the last member of the private room {1}. Without you, nobody can read or reopen it."},
 	{Released: "the webhook %s is refused from now on: give its sender a webhook of another room, or run %s",
 		Terminal: "the webhook {1} no longer works: replace it with a webhook in another room, or run {2}"},
 
@@ -217,7 +212,6 @@ var notes = []plaintext.Wording{
 	{Released: "if it is yours: 2|%s", Terminal: "if this is your account, type 2|{1} to sign in"},
 	{Released: "1|%s signs up", Terminal: "type 1|{1} to sign up"},
 	{Released: "in use on %s; 2|%s! takes over", Terminal: "signed in on {1}; type 2|{2}! to sign in here instead"},
-	{Released: "@NAME says who gets what you type", Terminal: "type @NAME to choose a recipient"},
 	{Released: "parley help", Terminal: "for usage, run parley help"},
 	{Released: "parley %s --help", Terminal: "for usage, run parley {1} --help"},
 	{Released: "\\notify off, \\notify bell or \\notify desktop",
@@ -228,8 +222,6 @@ var notes = []plaintext.Wording{
 	{Released: "new messages are shown, and nothing more", Terminal: "Alerts for new messages are off."},
 	{Released: "new messages show a notification, if this terminal can",
 		Terminal: "New messages will show a desktop notification, if this terminal supports them."},
-	{Released: "you are not a member of %s, so this is text for %s; \\join %[1]s joins it",
-		Terminal: "You are not a member of {1}, so this line goes to {2}. Type \\join {1} to join the room."},
 	{Released: "the last messages with %s; \\history shows more",
 		Terminal: "Latest messages in {1}. Type \\history to see more."},
 	{Released: "the last %d messages with %s", Terminal: "Last {1} messages with {2}:"},

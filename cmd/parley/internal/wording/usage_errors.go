@@ -14,7 +14,6 @@ var usageErrors = []plaintext.Wording{
 	{Released: "it is parley user %s", Terminal: "missing or invalid arguments\nusage: parley user {1}"},
 	{Released: "--confirm goes with --erase", Terminal: "--confirm requires --erase"},
 	{Released: "--also goes with --thread", Terminal: "--also requires --thread"},
-	{Released: "--remove-location goes with --file", Terminal: "--remove-location requires --file"},
 	{Released: "--zone goes with --at", Terminal: "--zone requires --at"},
 	{Released: "--no-replies goes with neither --replies nor --thread",
 		Terminal: "--no-replies cannot be combined with --replies or --thread"},

@@ -1,0 +1,58 @@
+package verbs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/cmd/internal/shell"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// A private room is archived when its last member leaves, and then no user can read it. Such a command therefore needs
+// a confirmation or --yes, and isn't submitted if the lookup fails.
+
+// mayAbandon reports whether the verb can leave a room without members.
+func (v roomVerb) mayAbandon() bool { return v.op == chat.LeaveRoom || v.op == chat.RemoveMember }
+
+// planAbandoning returns the planner for removing a member from a room. words is empty if the user is leaving, and
+// otherwise holds the member's name. The plan only asks and runs nothing.
+func planAbandoning(room string, words []string) cluster.Planner {
+	return func(ctx context.Context, s *cluster.Session) (p cluster.Plan, _ error) {
+		leaver := s.Profile.Device.Account
+		p.Question = "Leave it?"
+		if len(words) > 0 {
+			leaver = strings.TrimPrefix(words[0], "@")
+			p.Question = "Remove its last member?"
+		}
+		l, err := s.Listing(ctx, replica.ListMembers{Room: chat.ParseWhere(format.NormalRoom(room))}, room)
+		switch {
+		case problem.HasCode(err, string(chat.NoSuchRoom), string(chat.NotMember)):
+			return p, nil // the command reports this
+		case err != nil:
+			return p, err
+		}
+		isLeaver := func(m chat.RoomMember) bool { return format.SameName(m.Name, leaver) }
+		remains := func(m chat.RoomMember) bool { return !isLeaver(m) && !m.Suspended }
+		c := l.Conversations[0]
+		if c.Private && slices.ContainsFunc(l.Members, isLeaver) && !slices.ContainsFunc(l.Members, remains) {
+			p.Warning = abandonmentWarning(c, leaver)
+		}
+		return p, nil
+	}
+}
+
+func abandonmentWarning(room chat.Summary, leaver string) []string {
+	address := shell.Word(fmt.Sprintf("%s:%d", room.Name, room.ID))
+	return []string{
+		safe.Text(fmt.Sprintf("%s is private, and %s is its last active member. Afterwards, no one can read it.",
+			room.Name, leaver)),
+		safe.Text(fmt.Sprintf("Only an operator can undo this: parleyd room owner %s %s", address, leaver)),
+	}
+}

@@ -1,0 +1,43 @@
+package verbs
+
+import (
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/geotag"
+)
+
+// Photos and videos often record where they were taken. That metadata is removed before an upload, unless the user
+// passes --keep-location. --remove-location only states the default, and is accepted because scripts pass it.
+
+func locationFlags(cmd *cobra.Command, keep *bool) {
+	cmd.Flags().BoolVar(keep, "keep-location", false, "send photos and videos unchanged, including location metadata")
+	cmd.Flags().Bool("remove-location", false, "remove location metadata (the default)")
+	cmd.Flags().Lookup("remove-location").Hidden = true
+	cmd.MarkFlagsMutuallyExclusive("keep-location", "remove-location")
+}
+
+// cutLocationFlags is the line-mode equivalent of locationFlags. It returns the other words.
+func cutLocationFlags(words []string) (rest []string, keep bool) {
+	words, keep = cutFlag(words, "--keep-location")
+	words, remove := cutFlag(words, "--remove-location")
+	return words, keep && !remove
+}
+
+// removeLocations removes location metadata from the opened files, and names each file that it changes.
+func removeLocations(s *cluster.Session, list []outgoingFile) error {
+	for _, f := range list {
+		if f.keepLocation {
+			continue
+		}
+		without, found, err := geotag.Remove(f.SectionReader)
+		if err != nil {
+			return f.readError(err)
+		}
+		if found {
+			f.Source.SectionReader = without
+			s.Note("removed the location metadata from the upload of %q; --keep-location sends the original", f.name)
+		}
+	}
+	return nil
+}
