@@ -1,8 +1,6 @@
 package profile
 
 import (
-	"fmt"
-	"hash/fnv"
 	"os"
 	"path/filepath"
 
@@ -15,16 +13,15 @@ import (
 
 // Dirs are the directories that parley uses.
 type Dirs struct {
-	config   string   // config. Empty: there is none
-	State    string   // PROFILE/ and history
-	released []string // where released versions look for the locks of a profile
+	config string // config. Empty: there is none
+	State  string // PROFILE/ and history
 }
 
 // FindDirs follows PARLEY_HOME, which replaces all of them, or the XDG variables. What is no absolute path counts as
 // not set: nothing is read from wherever parley happens to be started.
 func FindDirs(getenv func(string) string) (Dirs, error) {
 	if home := getenv("PARLEY_HOME"); home != "" {
-		return Dirs{config: home, State: home, released: []string{filepath.Join(home, "run")}}, nil
+		return Dirs{config: home, State: home}, nil
 	}
 	base := func(variable, otherwise string) string {
 		if dir := getenv(variable); filepath.IsAbs(dir) {
@@ -39,15 +36,6 @@ func FindDirs(getenv func(string) string) (Dirs, error) {
 	if p.State == "" {
 		return Dirs{}, problem.BadConfig("set PARLEY_HOME to a directory of your own", "neither HOME nor XDG_STATE_HOME names a directory")
 	}
-	p.released = []string{filepath.Join(p.State, "run")}
-	runtime := getenv("XDG_RUNTIME_DIR")
-	if !filepath.IsAbs(runtime) { // cron and services lack it, while somebody who is logged in has it
-		runtime = fmt.Sprintf("/run/user/%d", os.Getuid())
-		if _, err := os.Stat(runtime); err != nil {
-			return p, nil
-		}
-	}
-	p.released = append(p.released, filepath.Join(runtime, "parley"))
 	return p, nil
 }
 
@@ -76,19 +64,9 @@ func (p Dirs) Profiles() (names []string) {
 	return names
 }
 
-// lock opens a lock of a profile. It lies beside what it protects, so that all who use the profile meet there. Released
-// versions look elsewhere, depending on their environment, and may run at the same time: those places are locked too,
-// as far as they can be.
+// lock opens a lock of a profile. It is next to what it protects, so that every process that uses the profile finds it.
 func (p Dirs) lock(profile, what string) (*client.FileLock, error) {
-	h := fnv.New32a()
-	h.Write([]byte(p.profile(profile)))
-	var also []string
-	for _, dir := range p.released {
-		if privateDir(dir) == nil {
-			also = append(also, filepath.Join(dir, fmt.Sprintf("%s-%08x.%s", profile, h.Sum32(), what)))
-		}
-	}
-	return client.OpenFileLocks(filepath.Join(p.profile(profile), what+".lock"), also...)
+	return client.OpenFileLock(p.File(profile, what+".lock"))
 }
 
 // ValidName reports whether name can be a directory beside our own files.

@@ -1,10 +1,10 @@
 package profile
 
 import (
-	"fmt"
-	"os"
 	"path/filepath"
 	"testing"
+
+	"parley/realnet/client"
 )
 
 // Nothing is read from or written to the directory in which parley happens to be started.
@@ -18,7 +18,7 @@ func TestPlacesAreAbsolute(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, path := range append(p.released, p.State, p.ConfigFile()) {
+		for _, path := range []string{p.State, p.ConfigFile()} {
 			if path != "" && !filepath.IsAbs(path) {
 				t.Errorf("%v: %s", env, path)
 			}
@@ -31,30 +31,27 @@ func TestPlacesAreAbsolute(t *testing.T) {
 	}
 }
 
-// A runtime directory that cannot be written, and one that is somebody else's, keep nobody from using the profile.
-func TestLockWithoutRuntimeDirectory(t *testing.T) {
-	dir := t.TempDir()
-	file := filepath.Join(dir, "file")
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
+// A profile's lock excludes 0.8, which locks the same file.
+func TestLockExcludesTheLastRelease(t *testing.T) {
+	p := Dirs{State: filepath.Join(t.TempDir(), "state")}
+	if _, err := Open(p, "default"); err != nil {
 		t.Fatal(err)
 	}
-	for i, runtime := range []string{file, "/proc/no/such", dir} {
-		env := map[string]string{"HOME": filepath.Join(dir, fmt.Sprint(i)), "XDG_RUNTIME_DIR": runtime}
-		p, err := FindDirs(func(name string) string { return env[name] })
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := Open(p, "default"); err != nil {
-			t.Fatal(err)
-		}
-		lock, err := p.lock("default", "outbox")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer lock.Close()
-		if mine, err := lock.TryLock(); !mine || err != nil {
-			t.Errorf("runtime directory %s: %t, %v", runtime, mine, err)
-		}
+	lock, err := p.lock("default", "outbox")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Close()
+	released, err := client.OpenFileLock(filepath.Join(p.State, "default", "outbox.lock"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer released.Close()
+	if err := released.Lock(); err != nil {
+		t.Fatal(err)
+	}
+	if mine, err := lock.TryLock(); mine || err != nil {
+		t.Errorf("TryLock: %t, %v", mine, err)
 	}
 }
 

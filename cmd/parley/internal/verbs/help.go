@@ -100,7 +100,6 @@ You rarely need to set the following variables:
                               and redrawing
   DISPLAY, WAYLAND_DISPLAY    tell tui that a desktop can open links and files
   SSH_CONNECTION              tells tui that it is running on a remote machine
-  XDG_RUNTIME_DIR             where versions 0.1 and 0.2 look for profile locks
   GOGC, GOMEMLIMIT            override check's garbage collector tuning
   PARLEY_CHECKS_APART         set by check for its large-file subprocess`
 
