@@ -67,7 +67,7 @@ func TestReleasedPageLeaderLacksAdministration(t *testing.T) {
 	ada.openConversation("#general")
 	c.person(chat.Signup{Name: "cy"})
 	ada.until("location.hash = '#/to/bob,cy'")
-	ada.sees("#toast", "parleyd upgrade")
+	ada.sees(".beginning", "parleyd upgrade")
 	ada.clicks("Find or create a room", "Create a room")
 	ada.submit("name", "Pläne")
 	ada.sees(".error", "Until the servers are upgraded")

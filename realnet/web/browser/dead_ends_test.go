@@ -34,7 +34,7 @@ func TestDraftForDeletedAccount(t *testing.T) {
 		ada.sees("p", "<b>for</b> "+name)
 		ada.look("draft-for-nobody")
 		ada.click("Discard")
-		ada.sees("#title", "#general")
+		ada.sees(".beginning", "No one has")
 		ada.seesNo(row)
 	}
 }

@@ -189,8 +189,10 @@ func lookAtOwnRoom(ada *tab, eve person) {
 	ada.sees(".readonly", "archived")
 	ada.click("Close")
 	ada.until("location.hash = '#/to/nobody'")
-	ada.sees("#toast", "No one")
-	ada.look("archived-toast")
+	ada.sees(".beginning", "No one")
+	ada.say("hello")
+	ada.sees("#toast", "Not sent")
+	ada.look("unopened-toast")
 }
 
 // converse fills a cluster with a team's morning. It returns somebody who has said nothing.

@@ -181,7 +181,7 @@ func TestWhileTheConnectionIsAway(t *testing.T) {
 	ada.until("texts('.error').join('')")
 	ada.click("Close")
 	ada.until("location.hash = '#/to/bob'")
-	ada.until("texts('#toast').join('') && location.hash.startsWith('#/c/') && texts('#title')[0] === '#ops'")
+	ada.sees(".beginning", "You are offline")
 	ada.openConversation("#unopened")
 	ada.shows("never shown")
 	ada.write("textarea", "typing")

@@ -29,7 +29,7 @@ import { avatarOf, nameOf, onPeople, showFromDirectory } from './chat/people.js'
 import './chat/persist.js';
 import { goTo } from './chat/places.js';
 import { browseRooms, choosePerson, showDetails } from './chat/rooms.js';
-import { adminSection, closeAdministration, panes, route } from './chat/routes.js';
+import { adminSection, closeAdministration, listenForAddress, panes, route } from './chat/routes.js';
 import { signIn } from './chat/signin.js';
 import { statusEmojiOf } from './chat/status.js';
 import { recount } from './chat/waiting.js';
@@ -176,7 +176,7 @@ function listen() {
     if (link) closeDialog();
     if (link?.hash === location.hash) route();
   });
-  addEventListener('hashchange', () => route());
+  listenForAddress();
   for (const event of ['online', 'offline', 'pageshow']) addEventListener(event, check);
   for (const event of ['visibilitychange', 'resume']) document.addEventListener(event, check);
   document.addEventListener('visibilitychange', renewCookies);

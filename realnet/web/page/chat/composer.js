@@ -6,7 +6,7 @@
 import { directed } from '../lib/direction.js';
 import { utf8 } from '../lib/bytes.js';
 import { button, confirm, el, fill, icon, reconcile, showError, toast, typeInto } from '../lib/dom.js';
-import { emit, isRoom, on, state } from '../lib/state.js';
+import { emit, isGroup, isRoom, on, state } from '../lib/state.js';
 import { isTouchScreen } from '../lib/touch.js';
 import { aboutMessage, correct, textsIn } from '../net/sender.js';
 import { filesOf, renderBrief, textOf, withFiles } from './attachments.js';
@@ -112,6 +112,8 @@ export class Composer {
   #completed = '';
   /** @type {import('../parts/find/find.js').Suggestions | null} */
   #suggestions = null;
+  // The value of #shown while a command that opens another conversation is running, and otherwise 0.
+  #leaving = 0;
 
   /**
    * @param {Pick<Timeline, 'composer' | 'held' | 'lastEditable' | 'lastMessage' | 'showLatest' |
@@ -168,6 +170,10 @@ export class Composer {
     if (c.name) recoverDrafts().then((hadBackups) => hadBackups && this.load());
   }
 
+  get conversation() {
+    return this.#conversation;
+  }
+
   // offerFocus focuses the field, except on a touch screen, where that would open the keyboard. It reports whether the
   // field has the focus.
   offerFocus() {
@@ -181,6 +187,7 @@ export class Composer {
    * @param {Message} message
    */
   compose(kind, message) {
+    if (this.#conversation.awaited) return toast(this.#conversation.awaited.why);
     const { edit, ...rest } = this.#draft;
     confirmTarget(message);
     if (edit && edit.text !== textOf(edit.message)) toast('Save or cancel your edit first.');
@@ -270,7 +277,7 @@ export class Composer {
         ? ['Only owners can post in this room. You can reply in threads.']
         : whyReadOnly(c, this.#root);
     this.#form.hidden = lines.length > 0;
-    this.#input.placeholder = this.#root ? 'Reply…' : `Message ${c.group ? 'the group: ' : ''}${titleOf(c)}`;
+    this.#input.placeholder = this.#root ? 'Reply…' : placeholderFor(c);
     this.#input.ariaLabel = this.#root ? 'Reply in thread' : 'Message';
     this.#alsoRow.hidden = !this.#root || Boolean(this.#draft.edit || c.repliesOnly);
     if (this.#root)
@@ -366,7 +373,7 @@ export class Composer {
     const target = targetOf(this.#draft);
     const typed = this.#input.value.trimEnd();
     const isEmpty = !withFiles(typed, this.#names());
-    if ((isEmpty && !edit) || this.tray?.blocksSending()) return;
+    if ((isEmpty && !edit) || this.#lacksRecipient() || this.tray?.blocksSending()) return;
     if (target && !isConfirmed(target)) return this.#submitOnceConfirmed(target, due);
     const pending = edit?.message.pending;
     const endEdit = () => this.#draft.edit && this.cancel();
@@ -379,7 +386,7 @@ export class Composer {
     if (mayBeCommand && emoji && typed === `+${emoji}`) return this.#react(emoji);
     const isCommand = mayBeCommand && SLASH_COMMAND.test(typed);
     const command = isCommand && (await commanding()).commandIn(typed, this.#conversation, this.#root);
-    if (command) return isSame() ? this.#runCommand(command) : undefined;
+    if (command) return isSame() ? this.#runSlashCommand(command) : undefined;
     const body = await withAccountNames(typed, edit?.message.body);
     if (body === null || !isSame()) return;
     const bytes = utf8(withFiles(body, this.#names())).length;
@@ -388,6 +395,22 @@ export class Composer {
     const correctCommand = (name, length) => isSame() && typeInto(this.#input, name, 0, length);
     const isWanted = (edit && !pending) || (await mayPost(this.#conversation, body, correctCommand));
     if (isWanted && isSame()) await (pending ? this.#correct(pending, body) : this.#post(body, due));
+  }
+
+  // lacksRecipient reports whether the conversation that the user addressed isn't open yet, and says so.
+  #lacksRecipient() {
+    const { awaited, name } = this.#conversation;
+    const why = this.#leaving === this.#shown ? 'The direct message is still opening.' : awaited?.why;
+    if (why) toast(`Not sent. ${why} Your text was kept.`);
+    return Boolean(why) || !name;
+  }
+
+  /** @param {{run: () => Promise<unknown>, opensConversation?: boolean}} command */
+  async #runSlashCommand({ run, opensConversation }) {
+    const shown = this.#shown;
+    if (opensConversation) this.#leaving = shown;
+    await this.#runCommand(run);
+    if (opensConversation && this.#leaving === shown) this.#leaving = 0;
   }
 
   /**
@@ -571,8 +594,13 @@ export class Composer {
   }
 }
 
+/** @param {Conversation} c */
+const placeholderFor = (c) =>
+  c.awaited && c.name === '#' ? 'Message' : `Message ${isGroup(c) ? 'the group: ' : ''}${titleOf(c)}`;
+
 /** @param {Conversation} c @param {number} root */
 function whyReadOnly(c, root) {
+  if (c.awaited) return [];
   if (isWritable(c))
     return root && root < c.first
       ? [

@@ -14,8 +14,9 @@ import { markOf } from './unread.js';
 
 /**
  * A conversation's summary. index is the log index at which it was current. gone means that the account can't see the
- * conversation, and deleted that it no longer exists.
- * @typedef {Received.Summary & {index: number, gone: boolean, deleted?: boolean}} Conversation
+ * conversation, and deleted that it no longer exists. awaited is set only for a placeholder (see awaited.js).
+ * @typedef {Received.Summary & {index: number, gone: boolean, deleted?: boolean, awaited?: {address: string, why:
+ *   string}}} Conversation
  */
 /**
  * A message with its author's name. pending is set for a message that is still in the outbox, and is its outbox ID.

@@ -97,6 +97,7 @@ export const noteRoot = (m) => m && roots.set(keyOf(m.conversation, m.seq), iden
  * @param {number} root
  */
 function nameOf(c, root) {
+  if (c.awaited) return c.awaited.address;
   if (root) return keyOf(c.id, root);
   const all = origins();
   const isTaken =
@@ -146,13 +147,36 @@ export function saveDraft(c, root, { text, ...targets }) {
   );
 }
 
+/**
+ * moveDraft appends the text and attachments of one draft to another, and reports whether there were any.
+ * @param {Conversation} from
+ * @param {number} fromRoot
+ * @param {Conversation} to
+ * @param {number} root
+ */
+export function moveDraft(from, fromRoot, to, root) {
+  const { text, files, ...targets } = loadDraft(from, fromRoot);
+  if (!text && !files) return false;
+  saveDraft(from, fromRoot, { ...targets, text: '' });
+  saveDraft(to, root, joinDrafts(loadDraft(to, root), { text, files }));
+  return true;
+}
+
+const draftNames = () => [
+  ...new Set(
+    Object.keys(localStorage)
+      .filter((key) => key.startsWith(`${accountKey()}/`) && isDraftKey(key) && !key.endsWith(ORIGINS))
+      .map((key) => key.slice(key.indexOf(' ') + 1)),
+  ),
+];
+
+// awaitedDrafts returns the URL fragments that have a draft because their conversation has not opened yet.
+export const awaitedDrafts = () => draftNames().filter((name) => name.startsWith('#/'));
+
 // draftPlaces returns the conversations and threads that have drafts. A conversation without messages has only a name.
 export function draftPlaces() {
   const all = Object.values(origins());
-  const names = Object.keys(localStorage)
-    .filter((key) => key.startsWith(`${accountKey()}/`) && isDraftKey(key) && !key.endsWith(ORIGINS))
-    .map((key) => key.slice(key.indexOf(' ') + 1));
-  return [...new Set(names)].flatMap(
+  return [...new Set(draftNames().map((name) => name.replace(/^#\/to\//, '')))].flatMap(
     (name) =>
       all.find((o) => o?.name === name) ??
       (name.includes('/') ? [] : { name, conversation: joined().find((c) => c.name === name)?.id ?? 0, root: 0 }),

@@ -11,11 +11,13 @@ import { supports } from '../lib/capabilities.js';
 import { $, confirm, showError } from '../lib/dom.js';
 import { emit, on, state, store, stored, teamName } from '../lib/state.js';
 import { askAhead, askNow } from '../net/connection.js';
+import { isLoss } from '../net/outage.js';
 import { Refusal } from '../net/refusals.js';
 import { withFiles } from './attachments.js';
+import { awaitedAt, beforeWriting, decoded } from './awaited.js';
 import { Composer } from './composer.js';
 import { NO_CONVERSATION, findConversation, findPerson, joined, linkTo } from './conversations.js';
-import { loadDraft, noteRoot, saveDraft } from './drafts.js';
+import { awaitedDrafts, loadDraft, moveDraft, noteRoot, saveDraft } from './drafts.js';
 import { askForFirstMessages } from './first_messages.js';
 import { renderHeader, renderPlainHeader } from './header.js';
 import { hideAdministration, listing, showAdministration, threading } from './on_demand.js';
@@ -25,6 +27,9 @@ import { Timeline } from './timeline.js';
 import { recount } from './waiting.js';
 
 const CONVERSATION = /^#\/(?:c\/(\d{1,15})(?:\/t\/(\d{1,15}))?(?:\/(\d{1,15}))?|to\/(.{1,1024}))$/;
+
+// The previous conversation stays on the screen this long while the next one is looked up, unless the user types.
+const LINGER_MS = 150;
 
 const timeline = new Timeline();
 const composer = new Composer(timeline);
@@ -36,6 +41,14 @@ export const panes = { timeline, composer, thread: null, threads: null };
 let shown = { address: '', id: 0, root: 0, visit: '' };
 // True while the account has no conversations, so that its first one opens automatically.
 let hasNothing = false;
+// routed is the URL fragment that the router last handled, and routedEarly one whose hashchange event is still to come.
+let routed = '';
+let routedEarly = '';
+/**
+ * The lookup of the conversation that the user has chosen, while it is in progress.
+ * @type {{hash: string} | null}
+ */
+let lookup = null;
 
 export const adminSection = () => state.me.admin && address().match(/^#\/admin\/(\w+)$/)?.[1];
 
@@ -46,20 +59,33 @@ export const closeAdministration = () => goTo(shown.address || '#/');
  *   navigation
  */
 export async function route(keepsList) {
+  routed = location.hash;
+  lookup = null;
   const section = adminSection();
   const lists = address() === THREADS && supports('threads') && (await listing().catch(showError));
   if (lists && address() !== THREADS) return; // the user navigated away during loading
   if (lists) panes.threads ??= new lists.ThreadsView();
   else if (!section) return openConversation();
+  closeConversation(keepsList);
+  if (!section) return showThreads();
+  panes.threads?.hide();
+  return showAdministration(section);
+}
+
+/** @param {boolean} [keepsList] as for route */
+function closeConversation(keepsList) {
   state.open = null;
   shown.id = 0;
   hideThread();
   emit('opened');
   if (!keepsList) $('app').classList.remove('menu');
   recount();
-  if (!section) return showThreads();
+}
+
+function hideOtherViews() {
+  hideAdministration();
   panes.threads?.hide();
-  return showAdministration(section);
+  $('talk').classList.remove('threads');
 }
 
 function showThreads() {
@@ -68,15 +94,6 @@ function showThreads() {
   $('talk').classList.add('threads');
   renderPlainHeader('Threads');
   return panes.threads?.show();
-}
-
-/** @param {string} name */
-function decoded(name) {
-  try {
-    return decodeURIComponent(name);
-  } catch {
-    return name; // matches no conversation, so the user sees an error
-  }
 }
 
 /** @param {number} conversation @param {number} seq */
@@ -94,43 +111,96 @@ async function findRoot(c, seq) {
   return m?.seq === seq && m.placement === 'PLACEMENT_THREAD' ? m.replyTo : 0;
 }
 
-// find resolves the URL to a conversation, thread and message. If the thread pane fails to load, only the conversation
-// opens.
-async function find() {
-  const [, id, rootText, seqText, name] = address().match(CONVERSATION) ?? [];
+/**
+ * find resolves a URL fragment to a conversation, thread and message.
+ * @param {string} hash
+ * @returns {Promise<{c?: Conversation, root?: number, seq?: number}>}
+ */
+async function find(hash) {
+  const [, id, rootText, seqText, name] = hash.match(CONVERSATION) ?? [];
   const c = id ? await findConversation(Number(id)) : name ? await findPerson(decoded(name)) : undefined;
   if (!c) return {};
   const seq = Number(seqText) || undefined;
   const root = Number(rootText) || (seq ? await findRoot(c, seq) : 0);
-  const loaded = root && (await threading().catch(showError));
-  if (loaded) panes.thread ??= new loaded.ThreadPane(leaveThread);
+  if (root && !panes.thread) {
+    const { ThreadPane } = await threading();
+    panes.thread ??= new ThreadPane(leaveThread);
+  }
   // Prefer the cached summary of the conversation, because a newer one may have arrived during the requests above.
-  const latest = joined().find((o) => o.id === c.id) ?? c;
-  return root && !loaded ? { c: latest } : { c: latest, root, seq };
+  return { c: joined().find((o) => o.id === c.id) ?? c, root, seq };
 }
 
 async function openConversation() {
-  const { hash } = location;
-  const found = await find().catch((/** @type {Error} */ error) => error);
-  if (found instanceof Error && !state.online && !state.open)
-    return timeline.showHeading(
+  const hash = address();
+  const mine = (lookup = { hash });
+  setTimeout(() => lookup === mine && !isInOpenConversation(hash) && showLookup(hash), LINGER_MS);
+  const found = await find(hash).catch((/** @type {Error} */ error) => error);
+  const isCurrent = lookup === mine && location.hash === routed;
+  if (lookup === mine) lookup = null;
+  if (found instanceof Error) return isCurrent ? showFailure(hash, found) : undefined;
+  if (isCurrent || !isAwaiting(hash)) handOver(hash, found);
+  if (!isCurrent) return;
+  hideOtherViews();
+  const { c = state.open ?? joined().find((o) => `${o.id}` === stored('open')) ?? joined().at(0), root = 0 } = found;
+  hasNothing = !c;
+  return c ? show(c, root, found.seq) : showWelcome();
+}
+
+/** @param {string} hash */
+const isInOpenConversation = (hash) => Number(hash.match(CONVERSATION)?.[1]) === shown.id;
+
+/** @param {string} hash */
+const isAwaiting = (hash) => decoded(address()) === decoded(hash) && Boolean(composer.conversation.awaited);
+
+/**
+ * handOver moves what the user wrote while a URL fragment was being resolved to the draft of its conversation.
+ * @param {string} hash
+ * @param {Awaited<ReturnType<typeof find>>} found
+ */
+function handOver(hash, { c, root = 0 }) {
+  if (!c || !moveDraft(awaitedAt(hash), 0, c, root)) return;
+  for (const other of [composer, panes.thread?.composer]) if (!other?.conversation.awaited) other?.load();
+}
+
+/**
+ * showLookup gives the composer to the conversation that is being looked up. The messages stay if the user has only
+ * chosen a thread or message among them.
+ * @param {string} hash
+ */
+function showLookup(hash) {
+  const c = awaitedAt(hash);
+  if (JSON.stringify(composer.conversation.awaited) === JSON.stringify(c.awaited)) return;
+  if (!isInOpenConversation(hash)) return showAwaited(c, 'Opening…', 'You can start writing.');
+  hideThread();
+  composer.show(c);
+}
+
+/** @param {Conversation} c @param {string} title @param {string} text */
+function showAwaited(c, title, text) {
+  hideOtherViews();
+  closeConversation();
+  renderPlainHeader('Parley');
+  timeline.show(NO_CONVERSATION);
+  timeline.showHeading(title, text);
+  composer.show(c);
+}
+
+/**
+ * showFailure explains why a conversation could not be opened. It doesn't return to the previous one, because the user
+ * may already be typing. Every reconnect tries again.
+ * @param {string} hash
+ * @param {Error} error
+ */
+function showFailure(hash, error) {
+  const code = error instanceof Refusal ? error.code : '';
+  if (isLoss(code) && !state.online)
+    return showAwaited(
+      awaitedAt(hash, 'This conversation will open when you reconnect.'),
       'You are offline',
       'This link will open when you reconnect. You can still write in the conversations in your sidebar.',
     );
-  if (found instanceof Error) showError(found);
-  if (location.hash !== hash) return;
-  hideAdministration();
-  panes.threads?.hide();
-  $('talk').classList.remove('threads');
-  const {
-    c = state.open ?? joined().find((o) => `${o.id}` === stored('open')) ?? joined().at(0),
-    root = 0,
-    seq,
-  } = found instanceof Error ? {} : found;
-  hasNothing = !c;
-  const showing = c ? show(c, root, seq) : showWelcome();
-  if (found instanceof Refusal && found.code === 'E_NO_SUCH_USER') offerDraft(decoded(hash.slice('#/to/'.length)));
-  return showing;
+  showAwaited(awaitedAt(hash, error.message), 'This conversation could not be opened', error.message);
+  if (code === 'E_NO_SUCH_USER') offerDraft(decoded(hash.slice('#/to/'.length)));
 }
 
 /**
@@ -173,6 +243,7 @@ async function show(c, root, seq) {
     history.replaceState({ ...history.state, followsConversation: true }, '');
   const visit = beginVisit(c, root, seq);
   const stays = isOpen && (root > 0 || (shown.root > 0 && (!seq || visit === shown.visit)));
+  routed = location.hash;
   shown = { address: location.hash, id: c.id, root, visit: stays ? shown.visit : visit };
   store('open', `${c.id}`);
   $('app').classList.remove('menu');
@@ -182,7 +253,7 @@ async function show(c, root, seq) {
   const begun = isFirst && !root && showMessages();
   if (!root) hideThread();
   renderHeader(c);
-  if (!stays) composer.show(c);
+  if (!stays || composer.conversation.awaited) composer.show(c);
   recount();
   state.thread = root;
   // Record the thread's root message for its draft now, because the thread's own timeline may not be able to load it
@@ -210,6 +281,33 @@ function leaveThread() {
   if (followsConversation) history.go(-1 - depth);
   else location.replace(linkTo(shown.id));
 }
+
+// listenForAddress routes whenever the URL fragment changes.
+export function listenForAddress() {
+  routed = location.hash;
+  addEventListener('hashchange', ({ newURL }) => {
+    const isHandled = routedEarly && newURL.endsWith(routedEarly);
+    routedEarly = '';
+    if (!isHandled) route();
+  });
+  // A key press can overtake the hashchange event.
+  beforeWriting(() => {
+    if (location.hash === routed) return;
+    routedEarly = location.hash;
+    route();
+  });
+  // This is a separate listener, because a cached conversation has opened by the time it runs.
+  beforeWriting(() => lookup && showLookup(lookup.hash));
+}
+
+// Move the drafts whose conversations could not be opened at the time. A failure leaves a draft where it is.
+on('listed', () => {
+  for (const hash of state.online ? awaitedDrafts() : [])
+    find(hash).then(
+      (found) => isAwaiting(hash) || handOver(hash, found),
+      () => {},
+    );
+});
 
 on('returning', () => {
   const [, id, root, seq] = Array.from(address().match(CONVERSATION) ?? [], Number);

@@ -415,7 +415,7 @@ export class Timeline {
   #render() {
     const [c, root, v] = [this.#conversation, this.#root, this.#view];
     // Don't render during full-screen playback, because replacing a video's row would exit full screen.
-    if (v.opening || this.#list.contains(document.fullscreenElement)) return;
+    if (!c.name || v.opening || this.#list.contains(document.fullscreenElement)) return;
     const rows = describeRows(c, root, v, (m) => ({ quoted: this.#quotedBy(m), linked: this.#linked.of(m.body) }));
     this.#scroller.keepStill(() => {
       reconcile(

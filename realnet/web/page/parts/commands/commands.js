@@ -8,6 +8,7 @@ import { askNow } from '../../net/connection.js';
 import { hasCalls } from '../../chat/calls.js';
 import { findPerson, isWritable, linkTo } from '../../chat/conversations.js';
 import { showAccount } from '../../chat/account.js';
+import { moveDraft } from '../../chat/drafts.js';
 import { notifying, richViews, scheduling, showHelp } from '../../chat/on_demand.js';
 import { directory, labelOf, personOf, titleOf, updateDirectory } from '../../chat/people.js';
 import { goTo } from '../../chat/places.js';
@@ -18,6 +19,7 @@ import { userGroupOf } from '../../chat/usergroups.js';
 import { startCall } from './call.js';
 import { askAboutCommand } from './mistakes.js';
 import { postTo } from './post.js';
+import { splitRecipients } from './recipients.js';
 
 export { reactWith } from './reaction.js';
 export { startCall };
@@ -29,6 +31,8 @@ export { startCall };
  * @property {(c: Conversation) => boolean} isOffered
  * @property {(words: string, c: Conversation, root: number) => Promise<unknown>} run runs the command with the text
  *   after its name. root is the composer's thread, or 0
+ * @property {boolean} [opensConversation] whether text that is typed while the command runs is meant for another
+ *   conversation
  */
 
 // The confirmation after /invite lists at most this many users by name, and otherwise gives their number.
@@ -60,7 +64,13 @@ const COMMANDS = [
   },
   { name: '/invite', help: 'Add @people to this room', isOffered: (c) => isRoom(c) && !state.me.guest, run: invite },
   { name: '/topic', help: 'Set the topic (room owners)', isOffered: isRoom, run: setTopic },
-  { name: '/dm', help: 'Send a direct message to @person', isOffered: () => true, run: openDM },
+  {
+    name: '/dm',
+    help: 'Send a direct message to @people',
+    isOffered: () => true,
+    run: openDM,
+    opensConversation: true,
+  },
   {
     name: '/poll',
     help: 'Ask a question and let people vote',
@@ -99,8 +109,8 @@ export function commandOptions(letters, c) {
 }
 
 /**
- * commandIn parses a typed slash command. It returns a function that runs the command, or null if there is no such
- * command in this conversation.
+ * commandIn parses a typed slash command. It returns the command, ready to run, or null if there is no such command in
+ * this conversation.
  * @param {string} typed
  * @param {Conversation} c
  * @param {number} root
@@ -109,11 +119,12 @@ export function commandIn(typed, c, root) {
   const [name] = typed.toLowerCase().split(/\s/, 1);
   const command = COMMANDS.find((other) => other.name === name && other.isOffered(c));
   if (!command) return null;
-  return () => {
+  const run = () => {
     // Clear any earlier command's error, which would appear to be about this command.
     fill($('toast'));
     return command.run(typed.slice(name.length).trim(), c, root);
   };
+  return { run, opensConversation: command.opensConversation };
 }
 
 /**
@@ -219,13 +230,18 @@ async function setTopic(topic, room) {
   });
 }
 
-/** @param {string} words */
-async function openDM(words) {
+/** @param {string} words @param {Conversation} from @param {number} root */
+async function openDM(words, from, root) {
   if (!words) return choosePerson();
-  const [, name = '', body = ''] = (await accountNames(words)).match(/^@?([\w.-]+)(?:\s+([^]*))?$/) ?? [];
-  if (!name) throw new Error('Name one person, as in “/dm @ada Hello”.');
-  const c = await findPerson(name);
-  if (!c || !isWritable(c)) throw new Error(`You can’t send messages to ${name}.`);
+  const { hash } = location;
+  const { names, body } = splitRecipients(await accountNames(words));
+  const c = await findPerson(names.join()).catch((error) => {
+    const unknown = error.code === 'E_NO_SUCH_USER' && names.find((name) => !personOf(name));
+    throw unknown ? new Error(`Not sent. No one has the account name ${unknown}.`) : error;
+  });
+  if (!c || !isWritable(c)) throw new Error(`You can’t send messages to ${listed(names)}.`);
   if (body) await postTo(c, 0, body);
-  return goTo(c.id ? linkTo(c.id) : `#/to/${c.name}`);
+  moveDraft(from, root, c, 0); // anything that the user has typed since the command
+  // If the user has moved on, they may be writing to someone else.
+  if (location.hash === hash) goTo(c.id ? linkTo(c.id) : `#/to/${c.name}`);
 }

@@ -182,25 +182,28 @@ export class Directory {
     const members = c && this.#members(c);
     const names = new Set([...accounts, ...everybody().map((p) => p.name), ...partners.keys(), ...(members ?? [])]);
     return best([
-      ...[...names].map((name) => {
-        const [partner, isMe, label] = [partners.get(name), name === state.me.name, calledOf(name)];
-        const isAbsent = members && !members.has(name);
-        // In a message, only an account name counts as an exact match.
-        const fit = Math.min(fitOf(typed, name), Math.max(fitOf(typed, label), c ? BEGINNING : EXACT));
-        return {
-          text: `@${name}`,
-          label,
-          icon: () => avatarOf(name, true),
-          note: [label !== name && `@${name}`, isMe ? 'you' : isAbsent && 'not in this conversation']
-            .filter(Boolean)
-            .join(' · '),
-          href: partner ? linkTo(partner.id) : `#/to/${name}`,
-          unread: c ? 0 : partner && countOf(partner),
-          fit,
-          near: members ? !isAbsent : Boolean(partner),
-          lastIndex: isMe ? -1 : (partner?.lastIndex ?? 0),
-        };
-      }),
+      // In a message, @channel is a mention even if an old account has that name.
+      ...[...names]
+        .filter((name) => !c || !Object.hasOwn(BROADCASTS, name.toLowerCase()))
+        .map((name) => {
+          const [partner, isMe, label] = [partners.get(name), name === state.me.name, calledOf(name)];
+          const isAbsent = members && !members.has(name);
+          // In a message, only an account name counts as an exact match.
+          const fit = Math.min(fitOf(typed, name), Math.max(fitOf(typed, label), c ? BEGINNING : EXACT));
+          return {
+            text: `@${name}`,
+            label,
+            icon: () => avatarOf(name, true),
+            note: [label !== name && `@${name}`, isMe ? 'you' : isAbsent && 'not in this conversation']
+              .filter(Boolean)
+              .join(' · '),
+            href: partner ? linkTo(partner.id) : `#/to/${name}`,
+            unread: c ? 0 : partner && countOf(partner),
+            fit,
+            near: members ? !isAbsent : Boolean(partner),
+            lastIndex: isMe ? -1 : (partner?.lastIndex ?? 0),
+          };
+        }),
       ...(c ? [...userGroupOptions(typed), ...broadcasts(typed, c)] : []),
     ]);
   }

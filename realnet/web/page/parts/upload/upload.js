@@ -36,7 +36,7 @@ let isOwnDrag = false;
 
 function addTrays() {
   for (const [composer, isShown] of /** @type {const} */ ([
-    [panes.composer, state.open],
+    [panes.composer, panes.composer.conversation.name],
     [panes.thread?.composer, state.thread],
     [panes.threads?.composer, false],
   ])) {
@@ -54,7 +54,11 @@ function paneAt(target) {
   const answering = panes.threads?.composer;
   if (answering?.element.isConnected && answering.tray && !theDialog().open)
     return { tray: answering.tray, section: $('talk'), title: 'your reply' };
-  if (!state.open || $('app').hidden || theDialog().open) return null;
+  if ($('app').hidden || theDialog().open) return null;
+  const { tray: awaiting, conversation, element } = panes.composer;
+  if (conversation.awaited && element.offsetParent)
+    return awaiting && { tray: awaiting, section: $('talk'), title: 'your message' };
+  if (!state.open) return null;
   const inThread = state.thread && ($('thread').contains(/** @type {Node} */ (target)) || !panes.timeline.isInSight());
   const tray = (inThread ? panes.thread?.composer : panes.composer)?.tray;
   return (
