@@ -138,12 +138,18 @@ async function openConversation() {
   const isCurrent = lookup === mine && location.hash === routed;
   if (lookup === mine) lookup = null;
   if (found instanceof Error) return isCurrent ? showFailure(hash, found) : undefined;
-  if (isCurrent || !isAwaiting(hash)) handOver(hash, found);
+  const wasWriting = (isCurrent || !isAwaiting(hash)) && handOver(hash, found);
   if (!isCurrent) return;
   hideOtherViews();
   const { c = state.open ?? joined().find((o) => `${o.id}` === stored('open')) ?? joined().at(0), root = 0 } = found;
   hasNothing = !c;
-  return c ? show(c, root, found.seq) : showWelcome();
+  if (!c) return showWelcome();
+  const showing = show(c, root, found.seq);
+  if (wasWriting) {
+    (root ? panes.thread?.composer : composer)?.focus();
+    emit('typed', c, root);
+  }
+  return showing;
 }
 
 /** @param {string} hash */
@@ -153,13 +159,15 @@ const isInOpenConversation = (hash) => Number(hash.match(CONVERSATION)?.[1]) ===
 const isAwaiting = (hash) => decoded(address()) === decoded(hash) && Boolean(composer.conversation.awaited);
 
 /**
- * handOver moves what the user wrote while a URL fragment was being resolved to the draft of its conversation.
+ * handOver moves what the user wrote while a URL fragment was being resolved to the draft of its conversation, and
+ * reports whether there was anything.
  * @param {string} hash
  * @param {Awaited<ReturnType<typeof find>>} found
  */
 function handOver(hash, { c, root = 0 }) {
-  if (!c || !moveDraft(awaitedAt(hash), 0, c, root)) return;
+  if (!c || !moveDraft(awaitedAt(hash), 0, c, root)) return false;
   for (const other of [composer, panes.thread?.composer]) if (!other?.conversation.awaited) other?.load();
+  return true;
 }
 
 /**

@@ -79,6 +79,7 @@ export class Timeline {
     on('reconnected', () => this.#refresh());
     on('erased', (isErased, accounts) => accounts && this.#blank(isErased));
     on('offline', () => this.#openFromCache());
+    on('typed', () => (this.#view.wasTypedIn = true));
     on('opened', () => this.#cameBack()); // a thread may have been covering the timeline
     onActivity((id, seq) => id === this.#conversation.id && this.#activityChanged(seq));
     onPeople(() => this.#renderSoon());
@@ -223,7 +224,7 @@ export class Timeline {
     if (dayLine) dayLine.scrollIntoView();
     else if (center) center.scrollIntoView({ block: 'center' });
     else this.#scroller.followEnd();
-    if (!this.#view.waited) node?.focus({ preventScroll: true });
+    if (!this.#view.waited && !this.#view.wasTypedIn) node?.focus({ preventScroll: true });
     if (node || !seq || seq === Infinity) return;
     toast(
       state.online

@@ -45,6 +45,8 @@ export class View {
   place = null;
   // Whether the view had to wait for a connection before opening. It must not take the focus from the composer then.
   waited = false;
+  // Whether the user has typed since the view began to open, in which case the composer also keeps the focus.
+  wasTypedIn = false;
   loading = true;
   atEnd = false; // whether the view scrolls to follow new messages
   endTop = 0; // scrollTop when the view was last at the end
