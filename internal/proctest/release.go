@@ -51,6 +51,12 @@ func Named(name string) Release {
 	return all[slices.IndexFunc(all, func(r Release) bool { return r.Name == name })]
 }
 
+// Latest returns the latest release, which is the only one whose programs must work with today's.
+func Latest() Release {
+	all := Releases(0)
+	return all[len(all)-1]
+}
+
 // Source returns a directory that contains the release's source tree. .ci/promises uses the same directory, so Go
 // compiles it only once.
 func (r Release) Source(t testing.TB) string {
