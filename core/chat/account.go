@@ -247,20 +247,28 @@ func (s *State) stale(a *account, ev Evidence) bool {
 }
 
 // Passwd gives the account the credential in the evidence.
-type Passwd struct{ CloseOthers bool }
+type Passwd struct {
+	CloseOthers bool // sign out the other devices. Leave it unset only if the user has asked to keep them
+	Keep        Keep
+}
 
-func (Passwd) info() Info {
+func (c Passwd) info() Info {
 	return Info{
-		Kind: 4, Name: "passwd", Level: FirstLevel, From: FromAccounts, Rate: Unlimited,
+		Kind: 4, Name: "passwd", Level: c.Keep.level(FirstLevel), From: FromAccounts, Rate: Unlimited,
 		ChecksPassword: true, SetsPassword: true, Ways: waysOf(ByFreshProof),
 	}
 }
 
-func (c Passwd) appendTo(b []byte) []byte { return appendFlag(b, c.CloseOthers) }
+func (c Passwd) appendTo(b []byte) []byte { return c.Keep.appendTo(appendFlag(b, c.CloseOthers)) }
 
-func (Passwd) decode(r *reader) Command { return Passwd{CloseOthers: r.flag()} }
+func (Passwd) decode(r *reader) Command { return Passwd{CloseOthers: r.flag(), Keep: r.keep()} }
 
-func (c Passwd) apply(s *State, x execution) { s.passwd(x.at, x.device, c, x.evidence, x.out) }
+func (c Passwd) apply(s *State, x execution) {
+	s.passwd(x.at, x.device, c, x.evidence, x.out)
+	if x.out.Result.Code == OK {
+		s.revokeCreated(x, x.caller(), c.Keep)
+	}
+}
 
 func (s *State) passwd(at Stamp, d *device, c Passwd, ev Evidence, out *Outcome) {
 	a := d.owner

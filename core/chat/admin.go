@@ -48,25 +48,49 @@ func (x execution) by() UID {
 	return x.caller().uid
 }
 
-// SetRole makes an account an administrator, a guest or, if neither flag is set, a member. The account stays in its
-// rooms, but a former administrator may be removed from the rooms that receive server warnings (see
-// dismissFromWarningRooms).
+// SetRole makes an account an administrator, a guest or, if neither flag is set, a member. A former administrator may
+// be removed from the rooms that receive server warnings (see dismissFromWarningRooms).
 type SetRole struct {
 	Name  string
 	Admin bool
 	Guest bool
+	// Rooms is a comma-separated list of the rooms that a new guest stays in, each with its '#'. From feature level
+	// SafeDefaults on, which a non-empty list requires, the guest is removed from all other rooms.
+	Rooms string
 }
 
+// The bits that follow the fixed fields of an encoded SetRole.
+const (
+	roleIsGuest = 1 << iota
+	roleHasRooms
+)
+
 func (c SetRole) info() Info {
-	return Info{Kind: 11, Name: "setrole", Level: featureLevelForRole(c.Guest), From: FromAdmins | FromOperators, Rate: Unlimited}
+	level := featureLevelForRole(c.Guest)
+	if c.Rooms != "" {
+		level = SafeDefaults
+	}
+	return Info{Kind: 11, Name: "setrole", Level: level, From: FromAdmins | FromOperators, Rate: Unlimited,
+		Bytes: len(c.Rooms)}
 }
 
 func (c SetRole) appendTo(b []byte) []byte {
-	return appendLater(appendFlag(appendText(b, c.Name), c.Admin), byte(bit(c.Guest)))
+	b = appendFlag(appendText(b, c.Name), c.Admin)
+	b = appendLater(b, byte(roleIsGuest*bit(c.Guest)|roleHasRooms*bit(c.Rooms != "")))
+	if c.Rooms != "" {
+		b = appendText(b, c.Rooms)
+	}
+	return b
 }
 
 func (SetRole) decode(r *reader) Command {
-	return SetRole{Name: r.text(), Admin: r.flag(), Guest: r.later(1) != 0}
+	c := SetRole{Name: r.text(), Admin: r.flag()}
+	later := r.later(roleIsGuest | roleHasRooms)
+	c.Guest = later&roleIsGuest != 0
+	if later&roleHasRooms != 0 {
+		c.Rooms = r.nonEmptyText()
+	}
+	return c
 }
 
 func (c SetRole) apply(s *State, x execution) {
@@ -74,20 +98,33 @@ func (c SetRole) apply(s *State, x execution) {
 		x.out.Result.Code = NotAllowed
 		return
 	}
-	if a := s.targetAccount(x.by(), c.Name, x.out); a != nil {
-		wasAdmin := a.admin
-		s.setAdmin(a, c.Admin)
-		if !c.Admin {
-			s.dismissFromWarningRooms(x)
-		}
-		wasGuest := a.isGuest()
-		s.setGuest(a, c.Guest)
-		if wasGuest {
-			s.giveTimeToLink(x.at, a)
-		}
-		if !wasAdmin {
-			s.repeatWarnings(x, a)
-		}
+	a := s.targetAccount(x.by(), c.Name, x.out)
+	if a == nil {
+		return
+	}
+	kept, unknown := s.roomsNamed(c.Rooms)
+	if c.Guest && unknown != "" {
+		x.out.Result = Result{Code: NoSuchRoom, Label: CutText(unknown, maxLabel)}
+		return
+	}
+	wasAdmin := a.admin
+	s.setAdmin(a, c.Admin)
+	if !c.Admin {
+		s.dismissFromWarningRooms(x)
+	}
+	if wasAdmin && !c.Admin { // the token of an administrator bot would give the role back
+		s.pauseWhere(x, PausedByDeparture, func(p *program) bool { return p.isHeldBy(a) && p.account.admin })
+	}
+	wasGuest := a.isGuest()
+	if c.Guest && !wasGuest {
+		s.endMemberAccess(x, a, kept)
+	}
+	s.setGuest(a, c.Guest)
+	if wasGuest {
+		s.giveTimeToLink(x.at, a)
+	}
+	if !wasAdmin {
+		s.repeatWarnings(x, a)
 	}
 }
 
@@ -95,7 +132,8 @@ func (c SetRole) audit(*Outcome) string {
 	return "gave " + c.Name + " the role " + roleName(c.Admin, c.Guest)
 }
 
-// Suspend signs out an account's devices and prevents it from signing in. Messages to the account are queued.
+// Suspend signs out an account's devices and prevents it from signing in. Messages to the account are queued. From
+// feature level SafeDefaults on, it also pauses the account's bots and webhooks, and revokes the shared invites.
 type Suspend struct{ Name string }
 
 func (Suspend) info() Info {
@@ -111,9 +149,17 @@ func (Suspend) decode(r *reader) Command { return Suspend{Name: r.text()} }
 
 func (c Suspend) apply(s *State, x execution) {
 	if a := s.targetAccount(x.by(), c.Name, x.out); a != nil {
-		s.setSuspended(a, true)
-		s.closeAll(a, nil, DeviceClosed, x.out)
+		if !a.suspended {
+			s.pauseHeldBy(x, a, PausedBySuspension)
+		}
+		s.suspend(x, a)
 	}
+}
+
+func (s *State) suspend(x execution, a *account) {
+	s.setSuspended(a, true)
+	s.closeAll(a, nil, DeviceClosed, x.out)
+	s.endSharedInvites(a)
 }
 
 func (c Suspend) audit(*Outcome) string { return "suspended " + c.Name }
@@ -132,6 +178,7 @@ func (Resume) decode(r *reader) Command { return Resume{Name: r.text()} }
 func (c Resume) apply(s *State, x execution) {
 	if a := s.targetAccount(x.by(), c.Name, x.out); a != nil && a.suspended {
 		s.setSuspended(a, false)
+		s.endSuspensionPauses(a)
 		s.repeatWarnings(x, a)
 	}
 }
@@ -140,16 +187,19 @@ func (c Resume) audit(*Outcome) string { return "resumed " + c.Name }
 
 // ResetPassword replaces an account's password hash with one that the leader computed and attached to the log entry,
 // and signs out the account's devices. From feature level Teams on, it also revokes the account's invites.
-type ResetPassword struct{ Name string }
+type ResetPassword struct {
+	Name string
+	Keep Keep // the email address is removed regardless
+}
 
-func (ResetPassword) info() Info {
-	return Info{Kind: 14, Name: "resetpassword", Level: Administrators, From: FromAdmins,
+func (c ResetPassword) info() Info {
+	return Info{Kind: 14, Name: "resetpassword", Level: c.Keep.level(Administrators), From: FromAdmins,
 		Rate: Unlimited, SetsPassword: true}
 }
 
-func (c ResetPassword) appendTo(b []byte) []byte { return appendText(b, c.Name) }
+func (c ResetPassword) appendTo(b []byte) []byte { return c.Keep.appendTo(appendText(b, c.Name)) }
 
-func (ResetPassword) decode(r *reader) Command { return ResetPassword{Name: r.text()} }
+func (ResetPassword) decode(r *reader) Command { return ResetPassword{Name: r.text(), Keep: r.keep()} }
 
 func (c ResetPassword) apply(s *State, x execution) {
 	if a := s.targetAccount(x.by(), c.Name, x.out); a != nil && a.program {
@@ -160,28 +210,38 @@ func (c ResetPassword) apply(s *State, x execution) {
 		s.setPassword(x.at, a, x.evidence.Hash)
 		s.closeAll(a, nil, DeviceClosed, x.out)
 		s.Mail().revokeAddress(x, a) // an attacker with the old password may have added the address
+		s.revokeCreated(x, a, c.Keep)
 	}
 }
 
-func (c ResetPassword) audit(*Outcome) string { return "reset the password of " + c.Name }
-
-// SetPassword is the operator's version of ResetPassword. The command itself contains the password hash.
-type SetPassword struct{ Name, Hash string }
-
-func (SetPassword) info() Info {
-	return Info{Kind: 41, Name: "setpassword", Level: Members, From: FromOperators, Rate: Unlimited}
+func (c ResetPassword) audit(*Outcome) string {
+	return "reset the password of " + c.Name + c.Keep.auditSuffix()
 }
 
-func (c SetPassword) appendTo(b []byte) []byte { return appendText(appendText(b, c.Name), c.Hash) }
+// SetPassword is the operator's version of ResetPassword. The command itself contains the password hash.
+type SetPassword struct {
+	Name, Hash string
+	Keep       Keep
+}
 
-func (SetPassword) decode(r *reader) Command { return SetPassword{Name: r.text(), Hash: r.text()} }
+func (c SetPassword) info() Info {
+	return Info{Kind: 41, Name: "setpassword", Level: c.Keep.level(Members), From: FromOperators, Rate: Unlimited}
+}
+
+func (c SetPassword) appendTo(b []byte) []byte {
+	return c.Keep.appendTo(appendText(appendText(b, c.Name), c.Hash))
+}
+
+func (SetPassword) decode(r *reader) Command {
+	return SetPassword{Name: r.text(), Hash: r.text(), Keep: r.keep()}
+}
 
 func (c SetPassword) apply(s *State, x execution) {
 	x.evidence.Hash = strings.Clone(c.Hash)
-	ResetPassword{c.Name}.apply(s, x)
+	ResetPassword{c.Name, c.Keep}.apply(s, x)
 }
 
-func (c SetPassword) audit(out *Outcome) string { return ResetPassword{c.Name}.audit(out) }
+func (c SetPassword) audit(out *Outcome) string { return ResetPassword{c.Name, c.Keep}.audit(out) }
 
 // DeleteUser is the operator's version of DeleteAccount. It does nothing if the account is already deleted, and never
 // deletes a newer account with the same name.
@@ -229,6 +289,7 @@ func (s *State) deleteUser(at Stamp, c DeleteUser, out *Outcome) {
 // revoked, because lifting the suspension would let them post again.
 func (s *State) removeAccount(at Stamp, a *account, out *Outcome) {
 	s.endHooks(func(p *program) bool { return a.suspended && p.responsible == a.uid })
+	s.endSharedInvites(a)
 	s.setSuspended(a, false)
 	s.endAccount(at, a, out)
 }
@@ -318,6 +379,8 @@ type Account struct {
 	GivenUp     GivenUp    `json:"given_up,omitzero"`
 
 	Email string `json:"email,omitempty"` // confirmed or SSO-verified address
+
+	Paused Pause `json:"paused,omitempty"` // why a bot is paused
 }
 
 func (s *State) isUnclaimed(a *account) bool {
@@ -336,6 +399,7 @@ func (s *State) Accounts(from string, limit int) (list []Account) {
 		shown.HasToken = a.program && a.hash != ""
 		shown.Unclaimed = s.isUnclaimed(a)
 		shown.TokenHolder = s.tokenHolder(a)
+		shown.Paused = s.pauseOf(a.uid)
 		shown.Options = s.BotOptions(a.uid)
 		shown.LastRefusal = s.botRecord(a.uid).refusal
 		shown.GivenUp = s.deliveryRecord(a.uid).givenUp

@@ -80,17 +80,20 @@ func (CreateBot) audit(out *Outcome) string {
 type SetBotToken struct {
 	Name string
 	Hash InviteHash
+	Keep Keep
 }
 
-func (SetBotToken) info() Info {
-	return Info{Kind: 61, Name: "setbottoken", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited,
-		WhenDiskIsShort: true}
+func (c SetBotToken) info() Info {
+	return Info{Kind: 61, Name: "setbottoken", Level: c.Keep.level(Teams), From: FromAdmins | FromOperators,
+		Rate: Unlimited, WhenDiskIsShort: true}
 }
 
-func (c SetBotToken) appendTo(b []byte) []byte { return append(appendText(b, c.Name), c.Hash[:]...) }
+func (c SetBotToken) appendTo(b []byte) []byte {
+	return c.Keep.appendTo(append(appendText(b, c.Name), c.Hash[:]...))
+}
 
 func (SetBotToken) decode(r *reader) Command {
-	return SetBotToken{Name: r.text(), Hash: InviteHash(r.token())}
+	return SetBotToken{Name: r.text(), Hash: InviteHash(r.token()), Keep: r.keep()}
 }
 
 func (c SetBotToken) apply(s *State, x execution) {
@@ -106,6 +109,7 @@ func (c SetBotToken) apply(s *State, x execution) {
 		x.out.Result = Result{Code: BadToken}
 	default:
 		s.replaceToken(x, p, c.Hash)
+		s.revokeCreated(x, a, c.Keep)
 		x.out.Name = a.name
 		if p.hasToken() {
 			s.Schedules().announceHold(x.at, s.responsibleUsers(a), a, "they were scheduled with an earlier token")
@@ -124,16 +128,31 @@ func (s *State) replaceToken(x execution, bot *program, hash InviteHash) {
 	s.closeAll(bot.account, nil, DeviceClosed, x.out)
 }
 
-// recordTokenHolder records which user received a bot's new token, which is normally the caller. If the caller is
-// itself a bot, the account responsible for the caller's own token is recorded instead.
+// recordTokenHolder records who received a bot's new token, which is normally the caller. If the caller is itself a bot
+// below feature level SafeDefaults, the account responsible for the caller's own token is recorded instead.
 func (s *State) recordTokenHolder(x execution, bot *program) {
 	holder := cmp.Or(x.by(), bot.account.uid)
-	if caller := s.program(x.by()); caller != nil {
+	switch caller := s.program(x.by()); {
+	case caller == nil:
+	case s.level < SafeDefaults:
 		holder = cmp.Or(caller.responsible, holder)
+	case s.descendsFrom(caller, bot):
+		return // two bots that held each other's tokens would escape the revocation of their real holder
 	}
 	if x.at.Level >= Upkeep {
 		s.setResponsibleUser(bot, holder)
 	}
+}
+
+// descendsFrom reports whether a bot's token was issued to another bot, directly or through further bots.
+func (s *State) descendsFrom(bot, ancestor *program) bool {
+	for range s.programs.all { // a bot that an operator created is its own holder, so bound the walk
+		bot = s.program(bot.responsible)
+		if bot == nil || bot == ancestor {
+			break
+		}
+	}
+	return bot == ancestor
 }
 
 func (s *State) tokenHolder(a *account) string {
@@ -152,7 +171,7 @@ func (c SetBotToken) audit(out *Outcome) string {
 	case out.Name == "":
 		return ""
 	case c.Hash == InviteHash{}:
-		return "revoked the token of the bot " + out.Name
+		return "revoked the token of the bot " + out.Name + c.Keep.auditSuffix()
 	}
-	return "gave the bot " + out.Name + " a new token"
+	return "gave the bot " + out.Name + " a new token" + c.Keep.auditSuffix()
 }

@@ -105,8 +105,9 @@ func (s *State) isFreeToken(hash InviteHash) bool {
 	return hash != InviteHash{} && s.programs.byHash[hash] == nil
 }
 
-// setToken replaces the token of a bot or webhook, or revokes it if hash is zero.
+// setToken replaces the token of a bot or webhook, or revokes it if hash is zero. A pause applies only to the old token.
 func (s *State) setToken(p *program, hash InviteHash) {
+	s.pauses.remove(s, rowKey{uint64(p.account.uid)})
 	delete(s.programs.byHash, p.hash)
 	p.hash = hash
 	if p.hasToken() {
@@ -115,13 +116,14 @@ func (s *State) setToken(p *program, hash InviteHash) {
 	s.touchProgram(p)
 }
 
-// retireProgram permanently revokes the token of a bot or webhook, and drops its idempotency keys and options. It does
-// nothing for a human account.
+// retireProgram permanently revokes the token of a bot or webhook, and drops its idempotency keys, options and
+// undelivered notices. It does nothing for a human account.
 func (s *State) retireProgram(a *account) {
 	if p := s.program(a.uid); p != nil {
 		s.setToken(p, InviteHash{})
 		s.evictPostKeys(p, len(p.posts))
 		s.botOptions.rows.removeAll(s, a)
+		s.Schedules().dropNotices(a)
 	}
 }
 

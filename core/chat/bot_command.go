@@ -4,14 +4,16 @@ package chat
 // submitted them, but take no lease and fence no device. Any number of servers and devices can therefore act for one
 // bot concurrently.
 
-// BotOf returns the bot whose token has this hash. It rejects any other token with NoSuchHook, and a
-// suspended bot with Suspended.
+// BotOf returns the bot whose token has this hash. It rejects any other token with NoSuchHook, a suspended bot with
+// Suspended, and a paused bot with Paused.
 func (s *State) BotOf(hash InviteHash) (UID, Code) {
 	switch p := s.programs.byHash[hash]; {
 	case p == nil || p.room != 0:
 		return 0, NoSuchHook
 	case p.account.suspended:
 		return 0, Suspended
+	case s.pauseOf(p.account.uid) != 0:
+		return 0, Paused
 	default:
 		return p.account.uid, OK
 	}

@@ -81,7 +81,7 @@ func TestOlderBotsHaveLegacyAPI(t *testing.T) {
 			equal(t, fmt.Sprintf("%+v at level %d", c, level), w.s.Accounts("robo", 1)[0].Options.LegacyAPI, c.want)
 			equal(t, "a person", w.s.Accounts("ada", 1)[0].Options, BotOptions{})
 		}
-		w.operated(SetBotToken{"robo", InviteHash{8}}, OK)
+		w.operated(SetBotToken{Name: "robo", Hash: InviteHash{8}}, OK)
 		equal(t, "with a new token", w.s.BotOptions(bot).LegacyAPI, c.want)
 	}
 }
@@ -93,7 +93,7 @@ func TestNewTokenEndsLegacyAPIAtLevel9(t *testing.T) {
 	w.at.Level = Continuity
 	w.internal(Raise{Level: Continuity})
 	equal(t, "with its first token", w.s.BotOptions(bot).LegacyAPI, true)
-	w.operated(SetBotToken{"robo", InviteHash{8}}, OK)
+	w.operated(SetBotToken{Name: "robo", Hash: InviteHash{8}}, OK)
 	equal(t, "with a new token", w.s.BotOptions(bot).LegacyAPI, false)
 }
 

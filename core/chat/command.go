@@ -26,6 +26,7 @@ var commands = []Command{
 	ChangeRoom{}, Edit{}, Unsend{}, MarkRead{},
 	CreateInvite{}, SetRole{}, Suspend{}, Resume{}, ResetPassword{}, Set{}, SetPassword{}, DeleteUser{},
 	CleanRooms{}, LeaveRooms{}, RevokeInvite{}, Offboard{}, TakeHook{}, SetHookOption{},
+	ResumeProgram{},
 	Warn{},
 	ChangeUserGroup{},
 	React{}, Pin{}, Follow{}, MarkThread{}, SetProfile{}, ConfigureRoom{}, SetRoomOption{}, SetChoice{},

@@ -232,6 +232,15 @@ func (r *reader) later(most byte) byte {
 	return r.byte()
 }
 
+// nonEmptyText reads a text that is only encoded if it is not empty.
+func (r *reader) nonEmptyText() string {
+	text := r.text()
+	if text == "" {
+		r.fail(errCanonical)
+	}
+	return text
+}
+
 func (r *reader) number() uint64 {
 	n, w := binary.Uvarint(r.rest)
 	switch {

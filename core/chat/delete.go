@@ -41,6 +41,7 @@ func (s *State) deleteAccount(at Stamp, d *device, ev Evidence, out *Outcome) {
 func (s *State) endAccount(at Stamp, a *account, out *Outcome) {
 	out.Result.Discarded = a.queued()
 	out.Name = a.name
+	s.endHeldTokens(execution{at: at, out: out}, a)
 	for _, t := range tables {
 		t.forget(s, deletion{at, a, out})
 	}

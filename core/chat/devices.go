@@ -64,19 +64,20 @@ type EndDevices struct {
 	Name   string
 	Device DeviceID // ignored if All is set
 	All    bool
+	Keep   Keep
 }
 
-func (EndDevices) info() Info {
-	return Info{Kind: 19, Name: "enddevices", Level: Teams, From: FromAccounts | FromOperators, Rate: Unlimited,
-		WhenDiskIsShort: true}
+func (c EndDevices) info() Info {
+	return Info{Kind: 19, Name: "enddevices", Level: c.Keep.level(Teams), From: FromAccounts | FromOperators,
+		Rate: Unlimited, WhenDiskIsShort: true}
 }
 
 func (c EndDevices) appendTo(b []byte) []byte {
-	return appendFlag(append(appendText(b, c.Name), c.Device[:]...), c.All)
+	return c.Keep.appendTo(appendFlag(append(appendText(b, c.Name), c.Device[:]...), c.All))
 }
 
 func (EndDevices) decode(r *reader) Command {
-	return EndDevices{Name: r.text(), Device: r.device(), All: r.flag()}
+	return EndDevices{Name: r.text(), Device: r.device(), All: r.flag(), Keep: r.keep()}
 }
 
 func (c EndDevices) apply(s *State, x execution) {
@@ -95,12 +96,13 @@ func (c EndDevices) apply(s *State, x execution) {
 			s.endDevice(x.at, d, x.signOutActor(a), x.out)
 		}
 	}
+	if a.uid != x.by() && len(x.out.Closed) > 0 {
+		x.out.Name = a.name
+	}
 	// Also revoke the pending sign-in grants, or an attacker could return with one that the signed-out device created.
 	if c.All || len(x.out.Closed) > 0 {
 		s.endGrants(a)
-	}
-	if a.uid != x.by() && len(x.out.Closed) > 0 {
-		x.out.Name = a.name
+		s.revokeCreated(x, a, c.Keep)
 	}
 }
 
@@ -109,9 +111,9 @@ func (c EndDevices) audit(out *Outcome) string {
 	case out.Name == "":
 		return ""
 	case c.All:
-		return "ended all devices of " + out.Name
+		return "ended all devices of " + out.Name + c.Keep.auditSuffix()
 	}
-	return fmt.Sprintf("ended the device %x of %s", c.Device[:4], out.Name)
+	return fmt.Sprintf("ended the device %x of %s", c.Device[:4], out.Name) + c.Keep.auditSuffix()
 }
 
 // signOutActor describes the caller to a device of a, completing the phrase "signed out by".
@@ -146,6 +148,14 @@ func (s *State) endDevice(at Stamp, d *device, by string, out *Outcome) {
 func (s *State) endAllDevices(at Stamp, a *account, by string, out *Outcome) {
 	for _, d := range slices.Clone(a.devices) {
 		s.endDevice(at, d, by, out)
+	}
+}
+
+func (s *State) endOtherDevices(x execution, a *account, by string) {
+	for _, d := range slices.Clone(a.devices) {
+		if d.id != x.id {
+			s.endDevice(x.at, d, by, x.out)
+		}
 	}
 }
 

@@ -47,7 +47,7 @@
 // feature that it controls.
 //
 //	settings.go settings_change.go settings_size.go settings_team.go stored_settings.go settings_text.go limits.go
-//	sizes.go daily_limit.go backup_recipient.go call_url.go
+//	sizes.go daily_limit.go backup_recipient.go call_url.go settings_chosen.go
 //
 // Accounts cover names, devices, leases, profiles and blocking. They may use feeds, and they use rooms for #general and
 // to determine what a guest can see. Deleting an account reaches all other features through their tables.
@@ -67,7 +67,12 @@
 // and reports.
 //
 //	admin.go admin_rooms.go admin_rows.go invite.go audit_log.go warning.go warning_watch.go offboard_preview.go
-//	offboard.go
+//	offboard.go invite_shared.go
+//
+// Revocation ends what an account created once its access has ended. It may use accounts, administration, bots, email
+// and scheduling, and the commands that end access call it.
+//
+//	revoke.go program_pause.go
 //
 // Messages and feeds cover sending, editing, mentions and read positions. They may use accounts and rooms, and they
 // keep activities, files, notifications and erasure up to date.
@@ -108,7 +113,7 @@
 // and notifications.
 //
 //	mail.go mail_account.go mail_address.go mail_syntax.go mail_link.go mail_invitation.go mail_missed.go mail_queue.go
-//	mail_failure.go
+//	mail_failure.go mail_address_device.go
 //
 // Erasure covers message removal, reports, retention and sweeps. It may use every feature that stores part of a
 // message.

@@ -349,6 +349,12 @@ func (s *State) Factors(uid UID) FactorList {
 	return l
 }
 
+// HasFactors reports whether a device is signed in to an account that uses 2FA.
+func (s *State) HasFactors(dev DeviceID) bool {
+	d := s.devices[dev]
+	return d != nil && d.owner.hasFactors()
+}
+
 // HasPasskeys reports whether any account has a passkey.
 func (s *State) HasPasskeys() bool { return len(s.passkeyOwners) > 0 }
 

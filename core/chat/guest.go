@@ -3,6 +3,7 @@ package chat
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // This file contains the safeguards for guest accounts: rooms show their number of guests, a guest's inviter can remove
@@ -16,6 +17,34 @@ func (a *account) setProfile(p profile) {
 		}
 	}
 	a.editExtras().profile = &p
+}
+
+// roomsNamed returns the active rooms in a comma-separated list, or the first name that is not one.
+func (s *State) roomsNamed(list string) (rooms []*room, unknown string) {
+	for name := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {
+		r := s.room(Where{Name: name})
+		if r == nil {
+			return nil, name
+		}
+		rooms = append(rooms, r)
+	}
+	return rooms, ""
+}
+
+// endMemberAccess takes from a member who is about to become a guest what a guest would never have been given: the
+// rooms that nobody chose, the shared invites and the tokens. Group DMs stay, because their members chose each other.
+func (s *State) endMemberAccess(x execution, a *account, kept []*room) {
+	if s.level < SafeDefaults {
+		return
+	}
+	s.endSharedInvites(a)
+	s.pauseHeldBy(x, a, PausedByDeparture)
+	for _, m := range slices.Clone(a.rooms) {
+		if !m.room.isGroup() && !slices.Contains(kept, m.room) {
+			s.emitLeft(x.at, m, true, x.out)
+			s.leave(x.at, m, x.out)
+		}
+	}
 }
 
 func (s *State) checkGuests() error {

@@ -133,6 +133,9 @@ func (s *State) createInvite(at Stamp, by UID, c CreateInvite) Code {
 	}
 	s.addInvite(v)
 	s.change(v.row())
+	if c.Uses == 1 && s.level >= SafeDefaults {
+		s.singleInvites.put(s, v.asSingle())
+	}
 	return OK
 }
 
@@ -191,6 +194,7 @@ func (s *State) decrementInviteUses(i int) {
 
 func (s *State) endInvite(i int) {
 	s.Mail().eraseInvitation(s.invites[i].hash, 0)
+	s.singleInvites.remove(s, s.invites[i].asSingle().key())
 	s.change(settingRow(s.invites[i].name(), 0))
 	s.invites = slices.Delete(s.invites, i, i+1)
 }

@@ -107,10 +107,10 @@ func TestSuspendAndReset(t *testing.T) {
 	w.must(dev("ada"), Resume{"eve"})
 	equal(t, "queued", w.login(dev("phone"), "eve").Queued, 1)
 	checked := w.evidence(dev("tablet"), Login{Name: "eve"})
-	w.try(dev("ada"), ResetPassword{"eve"}, Evidence{Hash: "new"})
+	w.try(dev("ada"), ResetPassword{Name: "eve"}, Evidence{Hash: "new"})
 	equal(t, "feeds", w.endings(), "phone: device closed")
 	equal(t, "login", w.try(dev("tablet"), Login{Name: "eve"}, checked).Code, Retry)
-	w.refused(dev("ada"), ResetPassword{"ada"}, Yourself)
+	w.refused(dev("ada"), ResetPassword{Name: "ada"}, Yourself)
 }
 
 // A copy of an operator's command that comes late does not undo what was done since.
@@ -142,8 +142,8 @@ func TestDamageDoesNotOpenRegistration(t *testing.T) {
 func TestInvitesEndWithThePassword(t *testing.T) {
 	for level, want := range map[uint8]Code{Rooms: OK, Teams: NoSuchInvite} {
 		for name, change := range map[string]func(*world){
-			"reset":    func(w *world) { w.try(dev("ada"), ResetPassword{"bob"}, Evidence{Hash: "new"}) },
-			"operator": func(w *world) { w.internal(ByOperator{Seq: 2, Command: SetPassword{"bob", "new"}}) },
+			"reset":    func(w *world) { w.try(dev("ada"), ResetPassword{Name: "bob"}, Evidence{Hash: "new"}) },
+			"operator": func(w *world) { w.internal(ByOperator{Seq: 2, Command: SetPassword{Name: "bob", Hash: "new"}}) },
 			"own":      func(w *world) { w.must(dev("bob"), Passwd{}) },
 		} {
 			w := administeredAt(t, level)

@@ -11,7 +11,7 @@ import (
 // applied with that level's rules, so an old log produces the same rows in every later version.
 // docs/reference/compatibility.md explains the consequences for operators, and CONTRIBUTING.md how to add a level.
 //
-// A level is closed once it has been released, and release 0.7 includes all levels up to Safeguards. A new command,
+// A level is closed once it has been released, and release 0.8 includes all levels up to Oversight. A new command,
 // field, table, setting, event or rule needs a higher level (see TestReleasedLevelsAreClosed in realnet/released).
 const (
 	// FirstLevel is supported by every version.
@@ -45,9 +45,12 @@ const (
 	// Oversight notifies a user when a bot's scheduled items are held, and lets the founding invite create an
 	// administrator only if the team has none.
 	Oversight uint8 = 12
+	// SafeDefaults makes a revocation end what the revoked access created (revoke.go), and closes several leaks.
+	// docs/reference/compatibility.md has the list.
+	SafeDefaults uint8 = 13
 
 	// NewestLevel is the highest level that this version supports.
-	NewestLevel = Oversight
+	NewestLevel = SafeDefaults
 )
 
 // LevelOf returns the lowest feature level whose log entries may contain a command.
@@ -93,6 +96,9 @@ func (c Raise) apply(s *State, x execution) {
 	// Administrators who were demoted below level Continuity may still be members of WarningRoom.
 	if before < Continuity {
 		s.dismissFromWarningRooms(x)
+	}
+	if before < SafeDefaults && c.Level >= SafeDefaults {
+		s.pauseAbandoned(x)
 	}
 }
 

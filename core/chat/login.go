@@ -75,6 +75,8 @@ func (s *State) refuseLogin(x execution, a *account, c Login) Result {
 		return Result{Code: Retry}
 	case a.suspended:
 		return Result{Code: Suspended}
+	case s.pauseOf(a.uid) != 0:
+		return Result{Code: Paused}
 	}
 	return s.refuseDevice(x, a, c.Takeover)
 }

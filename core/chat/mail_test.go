@@ -116,7 +116,7 @@ func TestWhatCancelsAnEmailedReset(t *testing.T) {
 		"a new address":     func(w *world) { w.addEmail("ada", "ada@work.example") },
 		"a removed address": doing("ada", RemoveEmail{}),
 		"a new password":    doing("ada", Passwd{}),
-		"a set password":    doing("root", ResetPassword{"ada"}),
+		"a set password":    doing("root", ResetPassword{Name: "ada"}),
 		"a suspension":      operating(Suspend{"ada"}, Resume{"ada"}),
 		"resets turned off": operating(SetMailRelay{noResets, 1}, SetMailRelay{testRelay, 1}),
 		"a restore":         operating(ConfirmRestore{2}),

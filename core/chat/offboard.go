@@ -1,20 +1,24 @@
 package chat
 
-import "strings"
+import (
+	"fmt"
+	"strings"
+)
 
 // Offboard handles a user's departure in one entry. It suspends the account and removes its administrator role, which
 // revokes its devices, invites and reset links. It hands the account's rooms and webhooks to a successor, revokes the
 // bot tokens that the account received, and removes the account from its user groups. From feature level Safeguards on,
 // the scheduled messages of those bots are held for review, and Result.Discarded counts them. From level Oversight on,
-// To is notified of the hold, or the administrators are if To is empty.
+// To is notified of the hold, or the administrators are if To is empty. From level SafeDefaults on, the webhooks are
+// paused, because the departing user knows their URLs, and the shared invites are revoked.
 //
-// The command adds nobody to a room and creates no token, so it grants no access to private rooms. It posts no notices.
+// The command adds nobody to a room and creates no token, so it grants no access to private rooms.
 // It is idempotent, and repeating it with another To hands over what remains. State.Belongings lists what it affects.
 type Offboard struct {
 	Name string
 	UID  UID // keeps a retry from hitting a newer account with this name. The account may be deleted
-	// To optionally names the user who takes over from the departing user. That user gets the webhooks, whose URLs do
-	// not change, and becomes an owner of the rooms that the user is a member of and that have no other owner.
+	// To optionally names the user who takes over from the departing user. That user gets the webhooks, and becomes
+	// an owner of the rooms that the user is a member of and that have no other owner.
 	To string
 
 	EndHooks     bool // revoke the webhooks instead
@@ -25,7 +29,15 @@ type Offboard struct {
 	// addresses can be linked until the account is resumed or deleted. A non-empty list replaces the previous list. An
 	// invalid list, or a list for a deleted account, is rejected with BadText. It requires feature level Continuity.
 	Refuse string
+
+	KeepHooks bool // do not pause the webhooks. It requires feature level SafeDefaults
 }
+
+// The bits that follow the fixed fields of an encoded Offboard.
+const (
+	offboardRefuses = 1 << iota
+	offboardKeepsHooks
+)
 
 // BadHandover means that the successor chosen for offboarding does not exist, is suspended, or is a guest, a bot or
 // the departing user.
@@ -37,6 +49,9 @@ func (c Offboard) info() Info {
 	if c.Refuse != "" {
 		level = Continuity
 	}
+	if c.KeepHooks {
+		level = SafeDefaults
+	}
 	return Info{Kind: 140, Name: "offboard", Level: level, From: FromAdmins | FromOperators, Rate: Unlimited,
 		WhenDiskIsShort: true}
 }
@@ -44,19 +59,20 @@ func (c Offboard) info() Info {
 func (c Offboard) appendTo(b []byte) []byte {
 	b = appendText(appendNumber(appendText(b, c.Name), uint64(c.UID)), c.To)
 	b = appendFlag(appendFlag(appendFlag(b, c.EndHooks), c.KeepTokens), c.ArchiveRooms)
-	if c.Refuse == "" {
-		return b
+	b = appendLater(b, byte(offboardRefuses*bit(c.Refuse != "")|offboardKeepsHooks*bit(c.KeepHooks)))
+	if c.Refuse != "" {
+		b = appendText(b, c.Refuse)
 	}
-	return appendText(appendLater(b, 1), c.Refuse)
+	return b
 }
 
 func (Offboard) decode(r *reader) Command {
 	c := Offboard{Name: r.text(), UID: UID(r.number()), To: r.text(), EndHooks: r.flag(), KeepTokens: r.flag(),
 		ArchiveRooms: r.flag()}
-	if r.later(1) != 0 {
-		if c.Refuse = r.text(); c.Refuse == "" {
-			r.fail(errCanonical)
-		}
+	later := r.later(offboardRefuses | offboardKeepsHooks)
+	c.KeepHooks = later&offboardKeepsHooks != 0
+	if later&offboardRefuses != 0 {
+		c.Refuse = r.nonEmptyText()
 	}
 	return c
 }
@@ -73,7 +89,9 @@ func (c Offboard) apply(s *State, x execution) {
 	}
 	if a.ended == 0 {
 		s.setAdmin(a, false)
-		Suspend{a.name}.apply(s, x)
+		s.suspend(x, a)
+	} else {
+		s.endSharedInvites(a)
 	}
 	for _, m := range a.rooms {
 		if to != nil && s.isOrphanedBy(a, m.room) && m.room.member(to) != nil {
@@ -83,23 +101,50 @@ func (c Offboard) apply(s *State, x execution) {
 	if c.ArchiveRooms {
 		s.archiveWhere(uint64(len(a.rooms)), func(r *room) bool { return s.isOrphanedBy(a, r) && !r.isSystemRoom() })
 	}
-	for _, p := range s.programs.all {
-		switch {
-		case !p.isHeldBy(a):
-		case p.isHook() && c.EndHooks:
-			s.retireProgram(p.account)
-		case p.isHook() && to != nil:
-			s.setResponsibleUser(p, to.uid)
-		case !p.isHook() && !c.KeepTokens:
-			s.replaceToken(x, p, InviteHash{})
-		}
-	}
+	c.handOverPrograms(s, x, a, to)
 	if x.at.Level >= Safeguards && !c.KeepTokens {
 		x.out.Result.Discarded = s.Schedules().holdLeaversBotItems(x, a, to)
 	}
 	s.dismissFromWarningRooms(x)
 	s.userGroups.removeAccount(s, x.at, a, x.out)
 	s.Mail().removeAddress(a, x.out)
+}
+
+// handOverPrograms revokes, pauses or keeps the bots and webhooks of a departing user. The successor may be nil.
+func (c Offboard) handOverPrograms(s *State, x execution, leaver, successor *account) {
+	notices := 0
+	for _, p := range s.programs.all {
+		if !p.isHeldBy(leaver) {
+			continue
+		}
+		switch {
+		case p.isHook() && c.EndHooks:
+			s.retireProgram(p.account)
+		case p.isHook() && !c.KeepHooks && s.level >= SafeDefaults:
+			s.pause(x, p, PausedByDeparture)
+			if successor != nil && notices < maxNamedPrograms {
+				notices++
+				s.Schedules().queueNotice([]*account{successor}, s.handoverNotice(p, successor))
+			}
+		case !p.isHook() && !c.KeepTokens:
+			s.revokeLeaversToken(x, p)
+		case s.pauseOf(p.account.uid) == PausedBySuspension:
+			s.endPause(p)
+		}
+		if p.isHook() && successor != nil {
+			s.setResponsibleUser(p, successor.uid)
+		}
+	}
+}
+
+// handoverNotice tells a successor how to restart a webhook. It does not name a private room to a non-member.
+func (s *State) handoverNotice(hook *program, successor *account) string {
+	const heading = "You have taken over the webhook %s from a colleague who has left, and its URL is paused. "
+	if !s.roomByID(hook.room).readableBy(successor) {
+		return fmt.Sprintf(heading+"It posts to a private room that you are not in, so only that room's owners can get a new URL.",
+			hook.account.name)
+	}
+	return fmt.Sprintf(heading+"Get a new one with `parley hook take %s --new-url`.", hook.account.name, s.hookArguments(hook))
 }
 
 func (s *State) refuseOffboard(by UID, a, to *account, c Offboard) Code {
@@ -133,6 +178,9 @@ func (c Offboard) audit(*Outcome) string {
 	}
 	if c.EndHooks {
 		text += ", ending the webhooks"
+	}
+	if c.KeepHooks {
+		text += ", keeping the webhooks' URLs"
 	}
 	if c.KeepTokens {
 		text += ", keeping the bots' tokens"

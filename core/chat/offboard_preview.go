@@ -3,7 +3,7 @@ package chat
 import "slices"
 
 // Belongings lists what an account owns or has left open, for review before it is offboarded or deleted. It contains no
-// message text, and does not reveal the members of a private room to non-members.
+// message text, and apart from Successor, does not reveal the members of a private room to non-members.
 type Belongings struct {
 	UID       UID
 	Name      string
@@ -41,6 +41,24 @@ type Belongings struct {
 	// BotItems counts the bots' scheduled messages that an Offboard without KeepTokens would hold for review, including
 	// those of bots whose token is already revoked. It is set only for administrators and operators.
 	BotItems []BotItems
+
+	Scheduled  uint64   // scheduled messages and reminders that have a due time
+	HeldItems  uint64   // those that are held for review
+	PausedBots []string // those of Bots that are paused
+	// SharedInvites lists other people's invites that the account may know, which offboarding revokes. It is set only
+	// for administrators and operators.
+	SharedInvites []OpenInvite
+
+	Address       string   // the email address that the account has added
+	AddressDevice DeviceID // the device that confirmed Address; zero if that is unknown
+
+	// Successor is the user who is in most of the rooms of Hooks, and then of Rooms. It is empty if nobody is in any.
+	// It is set only for administrators and operators, and may reveal one member of a private room to them.
+	Successor string
+	// MemberOf lists the account's active rooms, without group DMs. OtherRooms counts the private rooms that are left
+	// out because the asker is not a member.
+	MemberOf   []string
+	OtherRooms int
 }
 
 // maxBelongings is the maximum length of a list that appendBelonging builds.
@@ -79,7 +97,10 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 		switch {
 		case p.isHeldBy(a) && !p.isHook():
 			b.Bots = appendBelonging(b, b.Bots, p.account.name)
-		case p.isHeldBy(a) && (seesAll || s.roomByID(p.room).ownedBy(a)):
+			if s.pauseOf(p.account.uid) != 0 {
+				b.PausedBots = appendBelonging(b, b.PausedBots, p.account.name)
+			}
+		case p.isHeldBy(a) && (seesAll || s.managesHook(a, p)):
 			b.Hooks = appendBelonging(b, b.Hooks, s.describeHook(p))
 		case p.hasToken() && p.responsible == 0 && seesAll:
 			b.OtherBots = appendBelonging(b, b.OtherBots, p.account.name)
@@ -102,7 +123,56 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 			b.BotItems = appendBelonging(b, b.BotItems, items)
 		}
 	}
+	b.Scheduled = uint64(count(s.Schedules().agenda(a.uid).due, (*scheduledItem).sends))
+	b.HeldItems = uint64(count(s.Schedules().agenda(a.uid).items, (*scheduledItem).isInReview))
+	b.Address, b.AddressDevice = s.Mail().confirmedAddress(a)
+	b.listMemberships(a, by)
+	if seesAll {
+		b.SharedInvites = s.sharedInvites(a, now)
+		b.Successor = s.proposeSuccessor(b)
+	}
 	return b, OK
+}
+
+// hidesMembersFrom reports whether an account must not learn who is in a room. The account is nil for an operator.
+func (r *room) hidesMembersFrom(asker *account) bool {
+	return r.private && asker != nil && r.member(asker) == nil
+}
+
+func (b *Belongings) listMemberships(a, asker *account) {
+	for _, m := range a.rooms {
+		switch r := m.room; {
+		case r.archived || r.isGroup():
+		case r.hidesMembersFrom(asker):
+			b.OtherRooms++
+		default:
+			b.MemberOf = appendBelonging(b, b.MemberOf, r.name)
+		}
+	}
+}
+
+// proposeSuccessor returns Belongings.Successor. The oldest account wins a tie.
+func (s *State) proposeSuccessor(b *Belongings) (name string) {
+	shared := map[*account]int{} // looked up only
+	countMembers := func(id ConversationID, weight int) {
+		for _, m := range s.roomByID(id).members {
+			shared[m.account] += weight
+		}
+	}
+	for _, r := range b.Rooms {
+		countMembers(r.ID, 1)
+	}
+	for _, hook := range b.Hooks {
+		countMembers(hook.Room, len(b.Rooms)+1)
+	}
+	most := 0
+	for _, a := range s.accounts {
+		if shared[a] > most && a.uid != b.UID && a.mayTakeOver() {
+			most = shared[a]
+			name = a.name
+		}
+	}
+	return name
 }
 
 // CheckHandover splits a departing user's rooms by whether the user named "to", who would take them over, is a member

@@ -86,7 +86,7 @@ var accountChanges = []struct {
 	{"administrator again", func(UID) []Command {
 		return []Command{SetRole{Name: "lea"}, SetRole{Name: "lea", Admin: true}}
 	}},
-	{"password", func(UID) []Command { return []Command{SetPassword{"lea", "new"}} }},
+	{"password", func(UID) []Command { return []Command{SetPassword{Name: "lea", Hash: "new"}} }},
 	{"suspended", func(UID) []Command { return []Command{Suspend{"lea"}} }},
 	{"resumed", func(UID) []Command { return []Command{Suspend{"lea"}, Resume{"lea"}} }},
 	{"offboarded", func(lea UID) []Command { return []Command{Offboard{Name: "lea", UID: lea, To: "bob"}} }},

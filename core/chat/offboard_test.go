@@ -28,7 +28,7 @@ func TestOffboardCanBeRepeated(t *testing.T) {
 	w := withLeaver(t, Upkeep)
 	cmd := Offboard{Name: "lea", UID: w.lea, To: "bob"}
 	w.operated(cmd, OK)
-	w.must(dev("cy"), SetBotToken{"digest", InviteHash{9}})
+	w.must(dev("cy"), SetBotToken{Name: "digest", Hash: InviteHash{9}})
 	w.operated(cmd, OK)
 	equal(t, "events of the repeat", len(w.out.Events), 0)
 	w.operated(DeleteUser{Name: "lea", UID: w.lea}, OK)

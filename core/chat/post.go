@@ -141,8 +141,10 @@ func (c Post) apply(s *State, x execution) {
 	switch answerable := s.byUID(p.quotaKey() &^ hookUsageBit); {
 	case c.Since < p.lastEvictedPost:
 		x.out.Result = Result{Code: Retry}
-	case answerable.suspended:
+	case answerable.suspended && (!p.isHook() || s.level < SafeDefaults):
 		x.out.Result = Result{Code: Suspended}
+	case s.pauseOf(p.account.uid) != 0:
+		x.out.Result = Result{Code: Paused}
 	case c.Command != "":
 		s.applyBotCommand(x, p, &c)
 	case s.settings.SendPerSec == 0:

@@ -77,6 +77,9 @@ func (s *State) spendProof(x execution, a *account) {
 	case ByApproval, ByRescue, BySinglePassword:
 		s.grants.remove(s, grantKey(a.uid, p.Way))
 	case ByCode, ByRecoveryCode, ByPasskey, ByNewFactor:
+		if !a.hasFactors() && s.level >= SafeDefaults {
+			s.endOtherDevices(x, a, "the set-up of two-factor authentication") // they have shown only the password
+		}
 		s.spendFactorProof(x.at, a, &p)
 	case ByProvider:
 		s.signedInAtProvider(x.at, a, p.Claims)

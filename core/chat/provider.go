@@ -193,8 +193,8 @@ func (SetProvider) decode(r *reader) Command { return SetProvider{r.provider()} 
 
 func (c SetProvider) apply(s *State, x execution) { s.setProvider(x, c.Provider, false) }
 
-// setProvider replaces the SSO configuration. A change of issuer makes SSO optional unless linksMove is set, because
-// otherwise nobody could sign in.
+// setProvider replaces the SSO configuration. Turning SSO off makes it optional. Below feature level SafeDefaults, so
+// does a change of issuer, unless linksMove is set.
 func (s *State) setProvider(x execution, next Provider, linksMove bool) {
 	was := s.provider
 	sameClient := next.Issuer == was.Issuer && next.ClientID == was.ClientID
@@ -221,7 +221,8 @@ func (s *State) setProvider(x execution, next Provider, linksMove bool) {
 			}
 		}
 	}
-	if next.Issuer != was.Issuer && s.settings.RequireProvider && !linksMove {
+	staysRequired := linksMove || (s.level >= SafeDefaults && next.isOn())
+	if next.Issuer != was.Issuer && s.settings.RequireProvider && !staysRequired {
 		s.set(x.at, Set{requireProviderName, "optional"}, x.out)
 	}
 	next.Version = x.at.Index

@@ -311,7 +311,7 @@ func (s *State) reportRuleLosses(x execution, mayAsk bool) {
 	for _, st := range slices.Concat(v.ruleChanges, v.alreadyReported) {
 		s.setSignOutState(st, lostWithOthers)
 	}
-	reports := s.reportLeavers(v.leavers)
+	reports := s.reportLeavers(x, v.leavers)
 	if v.ruleChanges != nil {
 		reports = append(reports, s.openRuleWarning(x.at, v.ruleChanges))
 	}
@@ -333,7 +333,7 @@ func (s *State) scheduleRefreshes(at Stamp, accounts []*account) {
 
 // reportLeavers revokes the invites of users who have left a group that still admits others, and returns the messages
 // for administrators.
-func (s *State) reportLeavers(lost []standing) (reports []string) {
+func (s *State) reportLeavers(x execution, lost []standing) (reports []string) {
 	var leavers []standing
 	for _, st := range lost {
 		a := s.byUID(st.account)
@@ -344,7 +344,7 @@ func (s *State) reportLeavers(lost []standing) (reports []string) {
 			continue
 		}
 		s.standings.remove(s, st.key())
-		s.markRemoved(a)
+		s.markRemoved(x, a)
 		leavers = append(leavers, st)
 	}
 	for _, st := range leavers[:min(len(leavers), maxNamedAccounts)] {

@@ -110,7 +110,7 @@ func (c RefreshFailed) endToken(s *State, x execution, a *account, t sessionToke
 		s.removeByProvider(x, a, reasonRemoved+quoteReason(c.Reason))
 	default:
 		s.signOutByProvider(x, a)
-		s.markUnexplained(a)
+		s.markUnexplained(x, a)
 		s.notifyAdmins(x.at, fmt.Sprintf("The identity provider has signed %[1]s out on all devices, "+
 			"and does not renew the sign-in%[2]s. "+
 			"That can follow a new password, a new policy or the end of a session, so %[1]s may only need to sign in again. "+
@@ -125,9 +125,10 @@ func (s *State) isDeparture(f TokenFailure) bool { return s.level >= Everyday &&
 
 // markUnexplained revokes the invites, reset links and grants of a user whom the identity provider rejected without a
 // clear reason, because many providers use the same error for a departed user and an expired token. From feature level
-// Everyday on, the account is not shown as removed.
-func (s *State) markUnexplained(a *account) {
-	s.markRemoved(a)
+// Everyday on, the account is not shown as removed. The user's bots and webhooks are paused until the next sign-in.
+func (s *State) markUnexplained(x execution, a *account) {
+	s.markRejected(a)
+	s.pauseHeldBy(x, a, PausedBySuspension)
 	if l, _ := s.linkOf(a); s.level >= Everyday {
 		s.setSignOutState(s.ruleStatusOf(l), unexplained)
 	}
@@ -139,9 +140,9 @@ func (s *State) markUnexplained(a *account) {
 func (c RefreshFailed) expireUnconfirmed(s *State, x execution, a *account, t sessionToken) {
 	s.askForSignIn(x, a)
 	if s.isDeparture(c.Failure) {
-		s.markRemoved(a)
+		s.markRemoved(x, a)
 	} else if t.refusedSince != 0 && !c.isExpiry(t, t.refusedSince) {
-		s.markUnexplained(a)
+		s.markUnexplained(x, a)
 	}
 }
 

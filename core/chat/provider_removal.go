@@ -124,11 +124,10 @@ func (Refreshed) audit(out *Outcome) string {
 }
 
 // removeByProvider revokes everything that would let a user back in, and notifies the administrators. It does not
-// suspend the account, because the provider may send the same error for a token that has merely expired, and a
-// suspension would stop the account's webhooks.
+// suspend the account, because the provider may send the same error for a token that has merely expired.
 func (s *State) removeByProvider(x execution, a *account, why string) {
 	s.signOutByProvider(x, a)
-	s.markRemoved(a)
+	s.markRemoved(x, a)
 	s.notifyAdmins(x.at, removalNotice(a, why), x.out)
 }
 
@@ -150,7 +149,15 @@ func removalNotice(a *account, why string) string {
 		"Otherwise %[1]s can sign in again.", a.name, why)
 }
 
-func (s *State) markRemoved(a *account) {
+// markRemoved revokes what would let a user who has left the identity provider back in.
+func (s *State) markRemoved(x execution, a *account) {
+	s.markRejected(a)
+	s.endHeldTokens(x, a)
+	s.endSharedInvites(a)
+}
+
+// markRejected revokes the grants, invites and reset links of a user whom the identity provider rejects.
+func (s *State) markRejected(a *account) {
 	l, _ := s.links.find(rowKey{uint64(a.uid)})
 	l.removed = true
 	s.links.put(s, l)

@@ -117,7 +117,7 @@ func TestAdmissionByProvider(t *testing.T) {
 			w.imported("tom", "twins@example.org")
 			w.imported("sue", "sue@example.org")
 			held := w.imported("held", "held@example.org")
-			for _, cmd := range []Command{SetPassword{"held", "hash"},
+			for _, cmd := range []Command{SetPassword{Name: "held", Hash: "hash"},
 				SetClaimAddress{held, "held@example.org"}, Suspend{"sue"},
 				CreateInvite{Hash: invite, Uses: 1, LifeNs: dayNs}, CreateReset{"ivy", personal, dayNs}} {
 				w.operated(cmd, OK)
@@ -161,7 +161,7 @@ func TestLinkingAnAccount(t *testing.T) {
 	link(employee("cy"), OtherIdentity)
 	w.shows("thief", Login{Name: "ada"}, checkedBefore, Retry)
 	w.shows("ada", Passwd{}, Evidence{Hash: "new", Proof: &Proof{Way: ByFreshProof}}, CompanySignIn)
-	w.refused(dev("root"), ResetPassword{"ada"}, CompanySignIn)
+	w.refused(dev("root"), ResetPassword{Name: "ada"}, CompanySignIn)
 	w.operated(CreateReset{"ada", InviteHash{1}, dayNs}, CompanySignIn)
 	w.refused(dev("root"), Unlink{"ada"}, ProofNeeded)
 	w.provePassword("root")

@@ -126,7 +126,9 @@ func (c UseReset) apply(s *State, x execution) {
 		return
 	}
 	address := s.Mail().invitedAddress(x.evidence.Invite)
-	if !s.Mail().hasReset(a.uid, x.evidence.Invite, x.at.Time) {
+	if s.Mail().hasReset(a.uid, x.evidence.Invite, x.at.Time) {
+		s.Mail().recordAddressDevice(x, a)
+	} else {
 		s.Mail().revokeAddress(x, a) // an attacker with the old password may have added the address
 	}
 	s.setPassword(x.at, a, x.evidence.Hash)

@@ -51,7 +51,7 @@ func TestWhatEndsAResetLink(t *testing.T) {
 		"its time":               func(w *world) { w.at.Time += 100 * second },
 		"a newer link":           ada(CreateReset{"cat", InviteHash{7}, 100 * second}),
 		"a new password":         func(w *world) { w.must(dev("cat"), Passwd{}) },
-		"a set password":         ada(ResetPassword{"cat"}),
+		"a set password":         ada(ResetPassword{Name: "cat"}),
 		"a suspension":           ada(Suspend{"cat"}, Resume{"cat"}),
 		"a namesake":             func(w *world) { w.must(dev("cat"), DeleteAccount{}); w.join("Cat", founding) },
 		"the maker's role":       ada(SetRole{Name: "bob", Admin: false}, SetRole{Name: "bob", Admin: true}),

@@ -427,6 +427,9 @@ func (s *State) leave(at Stamp, m *membership, out *Outcome) {
 	s.recordMemberLeft(at, m)
 	s.stopNotifying(a, r.thread.id, out)
 	s.closeMentionSource(at, a, r.thread.id)
+	if r.private {
+		s.pauseWhere(execution{at: at, out: out}, PausedByDeparture, func(p *program) bool { return r.hasHook(p) && p.isHeldBy(a) })
+	}
 	if r.private && !r.archived && (len(r.members) == 0 || r.isGroup()) { // nobody could join it again
 		s.archive(r)
 	}

@@ -75,7 +75,14 @@ func (l *rowSet[T]) removeAll(s *State, a *account) {
 func rowSetTable[T keyedRow](
 	t *row.Table, set func(*State) *rowSet[T], read func(*State, []row.Value) (T, bool),
 ) *table {
-	owned := unownedRowSetTable(t, Upkeep, set, read)
+	return rowSetTableSince(t, Upkeep, set, read)
+}
+
+// rowSetTableSince is rowSetTable for a table that was introduced at the given feature level.
+func rowSetTableSince[T keyedRow](
+	t *row.Table, level uint8, set func(*State) *rowSet[T], read func(*State, []row.Value) (T, bool),
+) *table {
+	owned := unownedRowSetTable(t, level, set, read)
 	load := owned.loadRow
 	owned.loadRow = func(s *State, values []row.Value) error {
 		owner := values[0].Int
@@ -84,7 +91,7 @@ func rowSetTable[T keyedRow](
 		}
 		return nil
 	}
-	owned.salvage = salvagedAt(Upkeep, owned.loadRow)
+	owned.salvage = salvagedAt(level, owned.loadRow)
 	owned.forget = func(s *State, d deletion) { set(s).removeAll(s, d.account) }
 	return owned
 }

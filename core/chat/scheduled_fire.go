@@ -153,6 +153,8 @@ func (c Fire) deliver(l Schedules, x execution, it *scheduledItem) {
 		x.out.Result = Result{Code: Suspended, Label: "provider"}
 	case a.program && !l.s.HasToken(a.uid): // the token's holder may have left
 		x.out.Result = Result{Code: Suspended, Label: "token"}
+	case l.s.pauseOf(a.uid) != 0:
+		x.out.Result = Result{Code: Suspended, Label: "paused"}
 	case err != nil:
 		// The leader marks rows that do not fit in the log entry with EvidenceTooLarge, which fails to decode.
 		x.out.Result = Result{Code: TooLarge}
@@ -337,6 +339,7 @@ func (it *scheduledItem) markUnreported(writer *account, news ScheduledState) {
 
 // TellWriter is the leader command that sends an account one message about all its failed, held and late scheduled
 // messages, and its oldest queued notices. It needs its own log entry, because an entry writes at most one message.
+// The notices of a webhook go to its room.
 type TellWriter struct{ Account UID }
 
 // maxNoticeItems is the maximum number of scheduled messages, and of queued notices, that one TellWriter reports.
@@ -355,7 +358,11 @@ func (c TellWriter) apply(s *State, x execution) {
 	if len(lines) == 0 {
 		return
 	}
-	l.writeToSelf(x.at, s.byUID(c.Account), strings.Join(lines, "\n"), x.out)
+	if p := s.program(c.Account); p != nil && p.isHook() {
+		s.postHookNotice(x, p, strings.Join(lines, "\n"))
+	} else {
+		l.writeToSelf(x.at, s.byUID(c.Account), strings.Join(lines, "\n"), x.out)
+	}
 	x.out.Result = Result{}
 	for _, it := range untold {
 		if it.State == SentLate {

@@ -12,8 +12,8 @@ const ReviewLabel = "review"
 // HoldScheduled holds an account's scheduled messages and reminders until their author sends, reschedules or cancels
 // them. Result.Discarded counts the newly held items.
 //
-// Send it after the command that revokes a password, device or token, when an intruder can no longer schedule anything.
-// It covers the whole account, because an intruder may have used devices or tokens that no longer exist.
+// It covers the whole account, because an intruder may have used devices or tokens that no longer exist. From feature
+// level SafeDefaults on, revoking a password, device or token includes it. Below that level, send it afterwards.
 type HoldScheduled struct {
 	// Name is the account, or empty for the caller's own. Only administrators and operators may name another account.
 	Name string
@@ -36,15 +36,21 @@ func (c HoldScheduled) apply(s *State, x execution) {
 		x.out.Result.Code = code
 		return
 	}
-	held := s.Schedules().holdForReview(a, x.out)
+	held := s.Schedules().holdAndAnnounce(x, a)
 	x.out.Result = Result{UID: a.uid, Discarded: held}
 	if held > 0 && a.uid != x.by() {
 		x.out.Name = a.name
 	}
+}
+
+// holdAndAnnounce is holdForReview, and also tells the holder of a bot's token, unless that is the caller.
+func (l Schedules) holdAndAnnounce(x execution, a *account) (held uint64) {
+	held = l.holdForReview(a, x.out)
 	if held > 0 && a.program {
-		others := slices.DeleteFunc(s.responsibleUsers(a), func(holder *account) bool { return holder.uid == x.by() })
-		s.Schedules().announceHold(x.at, others, a, "someone else may have had access to the bot")
+		others := slices.DeleteFunc(l.s.responsibleUsers(a), func(holder *account) bool { return holder.uid == x.by() })
+		l.announceHold(x.at, others, a, "someone else may have had access to the bot")
 	}
+	return held
 }
 
 func (HoldScheduled) audit(out *Outcome) string {
@@ -118,6 +124,8 @@ func (l Schedules) announceHold(at Stamp, to []*account, bot *account, why strin
 	}
 }
 
+func (it *scheduledItem) sends() bool { return it.Kind != StatusEnd }
+
 func (it *scheduledItem) isInReview() bool { return it.State == Held && it.Label == ReviewLabel }
 
 // BotItems counts a bot's scheduled messages and reminders that have a due time.
@@ -129,12 +137,11 @@ type BotItems struct {
 // botItemsOf counts, for each bot whose token a departing user received, the scheduled messages that offboarding would
 // withhold for review.
 func (l Schedules) botItemsOf(leaver *account) (list []BotItems) {
-	sends := func(it *scheduledItem) bool { return it.Kind != StatusEnd }
 	for _, p := range l.s.programs.all {
 		if !p.wasIssuedTo(leaver) {
 			continue
 		}
-		if n := count(l.agenda(p.account.uid).due, sends); n > 0 {
+		if n := count(l.agenda(p.account.uid).due, (*scheduledItem).sends); n > 0 {
 			list = append(list, BotItems{p.account.name, uint64(n)})
 		}
 	}

@@ -61,7 +61,7 @@ func TestOffboardHoldsBotMessages(t *testing.T) {
 			w.must(dev("lea"), SetBotToken{Name: "digest"})
 		}
 		w.must(dev("cy"), Offboard{Name: "lea", UID: w.lea, KeepTokens: c.keepTokens})
-		w.must(dev("cy"), SetBotToken{"digest", InviteHash{9}})
+		w.must(dev("cy"), SetBotToken{Name: "digest", Hash: InviteHash{9}})
 		list, _ := w.reload().ScheduledOf(w.uid("digest"), 0, 1)
 		equal(t, fmt.Sprintf("%+v", c), list[0].State, c.want)
 	}
@@ -113,7 +113,7 @@ func TestHeldBotItemsAreAnnounced(t *testing.T) {
 		w := withBotItems(t, c.level)
 		c.hold(w)
 		equal(t, c.name, w.toldOfHold(), c.told)
-		w.must(dev("cy"), SetBotToken{"digest", InviteHash{9}})
+		w.must(dev("cy"), SetBotToken{Name: "digest", Hash: InviteHash{9}})
 		equal(t, c.name+", with a new token", w.toldOfHold(), c.toldOfToken)
 		w.must(dev("cy"), SetBotToken{Name: "digest"})
 		equal(t, c.name+", after a revocation", w.toldOfHold(), "")

@@ -47,6 +47,8 @@ func (l Schedules) takeNotices(uid UID, most int) (texts []string) {
 	return texts
 }
 
+func (l Schedules) dropNotices(a *account) { l.takeNotices(a.uid, len(l.s.agendas.queuedNotices)) }
+
 // updateAccountsToNotify adds an account to the list of those with undelivered notices, or removes it if it has none
 // left.
 func (l Schedules) updateAccountsToNotify(uid UID) {
@@ -114,7 +116,7 @@ var newsState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: queuedNoticeTable, check: checkedElsewhere,
 	loadRow: loadQueuedNotice, salvage: salvagedAt(Safeguards, loadQueuedNotice),
-	forget: func(s *State, d deletion) { s.Schedules().takeNotices(d.account.uid, len(s.agendas.queuedNotices)) },
+	forget: func(s *State, d deletion) { s.Schedules().dropNotices(d.account) },
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		line, found := s.agendas.queuedNotices.find(key)
 		return line.row(), found
@@ -129,7 +131,8 @@ var newsState = &table{
 func loadQueuedNotice(s *State, values []row.Value) error {
 	var line queuedNotice
 	readRow(values, &line)
-	if !s.byUID(line.account).isLiving() || line.text == "" || !validText(line.text) {
+	hasReader := s.byUID(line.account).isLiving() || s.HasToken(line.account)
+	if !hasReader || line.text == "" || !validText(line.text) {
 		return fmt.Errorf("account %d cannot wait for the news %q", line.account, line.text)
 	}
 	s.agendas.queuedNotices.set(line)

@@ -72,6 +72,9 @@ func (c Set) apply(s *State, x execution) {
 	}
 	before := s.settings.UnsendAlways
 	s.set(x.at, c, x.out)
+	if x.out.Result.Code == OK {
+		s.recordChoice(c.Name)
+	}
 	x.out.ErasedChanged = s.settings.UnsendAlways != before
 }
 

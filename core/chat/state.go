@@ -82,6 +82,11 @@ type State struct {
 	grants    rowSet[signInGrant]
 	signIns   rowSet[deviceSignIn]
 
+	pauses         rowSet[pausedProgram]
+	addressDevices rowSet[addressDevice]
+	singleInvites  rowSet[singleInvite]
+	chosen         rowSet[chosenSetting]
+
 	passkeyOwners map[string]*account // by Passkey.Credential; looked up only
 
 	changed changes
@@ -142,7 +147,7 @@ func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Out
 		}
 		s.updateAlerts(out)
 		s.Mail().requestPurge(at)
-		s.finish(at, dev, cmd, out)
+		s.finish(x, cmd)
 	case info.From.Any(FromAdmins):
 		out.Result.Code = NotAdmin
 	}
@@ -154,13 +159,17 @@ func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Out
 }
 
 // finish writes the rows that follow from what a device's command has done.
-func (s *State) finish(at Stamp, dev DeviceID, cmd Command, out *Outcome) {
-	if at.Level < Teams {
+func (s *State) finish(x execution, cmd Command) {
+	if x.at.Level < Teams {
 		return
 	}
-	noteReferences(at, out)
+	noteReferences(x.at, x.out)
 	if _, ok := cmd.(audited); ok {
-		record(at, s.Whoami(dev).Name, cmd, out)
+		name := s.Whoami(x.id).Name
+		if s.level >= SafeDefaults && x.device != nil { // a bot's command may have paused that bot
+			name = x.caller().name
+		}
+		record(x.at, name, cmd, x.out)
 	}
 }
 

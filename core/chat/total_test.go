@@ -129,7 +129,7 @@ func (w *world) programCommand(kind, x, y byte) Command {
 		operator(BeginImport{string([]byte{'a' + x}), "#a", y&1 != 0, [2]UID{uid(x) * UID(y>>1&1), uid(y) * UID(y>>1&1)}}),
 		msg,
 		operator(FinishImport{to.id, []string{"#" + name, ""}[y&1], "", y&2 != 0, []UID{uid(0), uid(1), uid(y >> 2)}, []UID{uid(0)}}),
-		operator(CreateBot{name, hash}), operator(SetBotToken{name, hash}),
+		operator(CreateBot{name, hash}), operator(SetBotToken{Name: name, Hash: hash}),
 		Post{Hash: hash, Key: PostKey{x >> 2}, To: name, Body: "hi", Since: uint64(y)},
 		CreateHook{Where{Name: "#" + []string{"a", name}[y>>7]}, name, hash}, RevokeHook{uid(x)},
 	}[(kind-32)%9]
@@ -176,8 +176,8 @@ func command(kind, x, y byte) Command {
 	name := []string{"ada", "BOB", "a", "system", "é", ""}[x%6]
 	if kind >= 192 {
 		cmd := []Command{
-			SetRole{name, y%2 == 0, y%8 == 7}, CreateInvite{InviteHash{x % 4}, uint64(y % 4), int64(y) * second, x > 127, y%8 == 7},
-			Suspend{name}, Resume{name}, ResetPassword{name}, Block{name}, Unblock{name}, SetRole{Name: name, Admin: true},
+			SetRole{Name: name, Admin: y%2 == 0, Guest: y%8 == 7}, CreateInvite{InviteHash{x % 4}, uint64(y % 4), int64(y) * second, x > 127, y%8 == 7},
+			Suspend{name}, Resume{name}, ResetPassword{Name: name}, Block{name}, Unblock{name}, SetRole{Name: name, Admin: true},
 		}[kind%8]
 		if kind&8 != 0 {
 			return ByOperator{Seq: uint64(kind >> 4 & 3), Command: cmd}

@@ -128,7 +128,8 @@ const (
 	// TooManyBlocked means that the caller blocks as many accounts as the setting `max-blocked` allows.
 	// Rejected: unblock one, or have the limit raised.
 	TooManyBlocked Code = "E_TOO_MANY_BLOCKED"
-	// InviteNeeded means that somebody tried to sign up without an invite, and the setting `registration` is `invite`.
+	// InviteNeeded means that somebody tried to sign up without an invite, and either the setting `registration` is `invite`, or the
+	// request came over a network and nobody has chosen `registration open`.
 	// Rejected: ask an administrator for an invite, and use it with `parley join` or in a browser.
 	InviteNeeded Code = "E_INVITE_NEEDED"
 	// NoSuchInvite means that the invite is unknown, has expired, is used up or was revoked.
@@ -143,7 +144,7 @@ const (
 	// NotAdmin means that only administrators may do this.
 	// Rejected: ask one. An operator makes the first with `parleyd user role NAME admin`.
 	NotAdmin Code = "E_NOT_ADMIN"
-	// Suspended means that the account is suspended, so it cannot log in, get a reset link, or post through its webhooks.
+	// Suspended means that the account is suspended, so it cannot log in or get a reset link.
 	// What it has scheduled is not sent.
 	// Rejected: ask an administrator to run `parley user resume NAME`.
 	Suspended Code = "E_SUSPENDED"

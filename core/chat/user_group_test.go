@@ -173,7 +173,7 @@ func TestNameOfUserGroupIsTaken(t *testing.T) {
 func TestGuestSeesLittleOfUserGroups(t *testing.T) {
 	w := withOncall(t)
 	w.operated(ImportAccount{Source: "G", Name: "gus", Role: AsGuest}, OK)
-	w.operated(SetPassword{"gus", "hash"}, OK)
+	w.operated(SetPassword{Name: "gus", Hash: "hash"}, OK)
 	w.login(dev("gus"), "gus")
 	w.must(dev("root"), oncall(SetUserGroupManagers, "root"))
 	equal(t, "alone", w.userGroups("gus"), "")

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// A webhook is a token that can post to one room. It is disabled while its creator is suspended, until another user
-// takes it over.
+// A webhook is a token that can post to one room. It is paused when the access of the user who is responsible for it
+// ends (see program_pause.go).
 
 // The errors for webhooks.
 const (
@@ -107,7 +107,7 @@ func (p *program) isHook() bool { return p.room != 0 && p.hasToken() }
 
 func (r *room) hasHook(p *program) bool { return p.room == r.thread.id && p.hasToken() }
 
-// RevokeHook revokes a webhook. Its messages remain. The caller must own the room or be an administrator.
+// RevokeHook revokes a webhook. Its messages remain. The caller must manage the webhook.
 type RevokeHook struct{ ID UID }
 
 func (RevokeHook) info() Info {
@@ -140,17 +140,26 @@ func (RevokeHook) audit(out *Outcome) string {
 	return "revoked the webhook " + out.Name
 }
 
-// managedHook returns a webhook if the account owns its room or is an administrator, and otherwise nil.
+// managedHook returns a webhook if the account may manage it, and otherwise nil.
 func (s *State) managedHook(a *account, id UID) *program {
-	if p := s.program(id); p != nil && p.isHook() && (a.admin || s.roomByID(p.room).ownedBy(a)) {
+	if p := s.program(id); p != nil && p.isHook() && s.managesHook(a, p) {
 		return p
 	}
 	return nil
 }
 
+// managesHook reports whether an account is an administrator or owns a webhook's room. From feature level SafeDefaults
+// on, the responsible user manages it too while able to read the room, so that a successor can get a new URL.
+func (s *State) managesHook(a *account, hook *program) bool {
+	r := s.roomByID(hook.room)
+	isHolder := s.level >= SafeDefaults && hook.isHeldBy(a) && r.readableBy(a)
+	return a.admin || r.ownedBy(a) || isHolder
+}
+
 // TakeHook makes the caller responsible for a webhook, so that it no longer depends on the user who was responsible
 // before. The caller must be allowed to revoke it and must not be a guest. A new token lets the caller post to the
-// room, so replacing the token in a private room requires membership. The command posts no notice.
+// room, so replacing the token in a private room requires membership. The command ends a pause, and posts no
+// notice.
 type TakeHook struct {
 	ID   UID
 	Hash InviteHash // hash of a new token; zero keeps the current token
@@ -182,6 +191,7 @@ func (c TakeHook) apply(s *State, x execution) {
 		x.out.Result = tooManyHooks("own-hooks", s.sizes.OwnHooks)
 	default:
 		s.setResponsibleUser(p, caller.uid)
+		s.endPause(p)
 		if renews {
 			s.setToken(p, c.Hash)
 		}
@@ -204,8 +214,8 @@ func (c TakeHook) audit(out *Outcome) string {
 	return "took over the webhook " + out.Name
 }
 
-// SetHookOption changes a webhook's setting. Only BotLegacyMentions applies to webhooks. The caller must own the room
-// or be an administrator, and must not be a guest.
+// SetHookOption changes a webhook's setting. Only BotLegacyMentions applies to webhooks. The caller must manage the
+// webhook, and must not be a guest.
 type SetHookOption struct {
 	ID     UID
 	Option BotOption
@@ -275,6 +285,8 @@ type Hook struct {
 	// LegacyMentions is true if the parse and link_names arguments of a post do not disable mentions, as in release
 	// 0.5. Only replica.ListHooks sets it, because it can depend on the server.
 	LegacyMentions bool
+
+	Paused Pause // posts are rejected unless this is 0
 }
 
 func (s *State) describeHook(p *program) Hook {
@@ -282,12 +294,13 @@ func (s *State) describeHook(p *program) Hook {
 	maker := s.byUID(p.responsible)
 	return Hook{
 		ID: p.account.uid, Name: p.account.name, Room: p.room, RoomName: r.name, Maker: maker.shownName(),
-		Date: p.date, LastDate: p.lastDate, MakerSuspended: maker.suspended, RoomArchived: r.archived,
+		Date: p.date, LastDate: p.lastDate, RoomArchived: r.archived, Paused: s.pauseOf(p.account.uid),
+		MakerSuspended: maker.suspended && (s.level < SafeDefaults || s.pauseOf(p.account.uid) != 0),
 	}
 }
 
-// Hooks lists a room's webhooks, oldest first, for an owner or administrator. With the zero Where, it lists all
-// webhooks for an administrator.
+// Hooks lists the webhooks of a room that an account manages, oldest first. With the zero Where, it lists all webhooks
+// for an administrator.
 func (s *State) Hooks(uid UID, w Where) (list []Hook, code Code) {
 	a := s.byUID(uid)
 	r := s.room(w)
@@ -297,13 +310,14 @@ func (s *State) Hooks(uid UID, w Where) (list []Hook, code Code) {
 	case all:
 	case r == nil || r.isGroup() || (!a.admin && !r.readableBy(a)):
 		return nil, NoSuchRoom
-	case !a.admin && !r.ownedBy(a):
-		return nil, NotAllowed
 	}
 	for _, p := range s.programs.all {
-		if p.isHook() && (r == nil || r.hasHook(p)) {
+		if p.isHook() && (r == nil || r.hasHook(p)) && s.managesHook(a, p) {
 			list = append(list, s.describeHook(p))
 		}
+	}
+	if list == nil && !a.admin && !r.ownedBy(a) {
+		return nil, NotAllowed
 	}
 	return list, OK
 }

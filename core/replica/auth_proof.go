@@ -107,6 +107,12 @@ func (m *Machine) admitWay(now time.Duration, w *waiting, out *Output) bool {
 
 // passwordPassed continues admitting a command whose password was correct or that has no password to check.
 func (m *Machine) passwordPassed(w waiting, out *Output) {
+	// A password alone must not change or delete an account that uses 2FA. With this evidence, Apply also requires a
+	// recent authentication with a second factor.
+	isSensitive := w.call.Way == chat.ByPassword && chat.InfoOf(w.call.Command).Ways.Has(chat.ByFreshProof)
+	if isSensitive && m.chat.HasFactors(chat.DeviceID(w.call.Device)) {
+		w.evidence.Proof = &chat.Proof{Way: chat.ByFreshProof}
+	}
 	if isSecondFactor(w.call.Way) {
 		m.askProof(w, out)
 	} else {

@@ -94,6 +94,7 @@
 //   - mail.go: internal/mailer, which sends email.
 //   - clock_host.go: internal/wallclock, which provides dates and time zones.
 //   - refresh_host.go: internal/refresh, which renews SSO sessions.
+//   - auto_raise_host.go: internal/autoraise, which raises the feature level without an operator.
 //
 // This package re-exports the types that a part exchanges with the shell, mostly as aliases. An Input or a Query must
 // be a defined type instead, because input logs store type names such as "replica.FileDone". To see the fields of a

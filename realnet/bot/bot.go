@@ -80,6 +80,7 @@ var errorHints = map[string]string{
 	string(replica.BadPassword):    "this is not the bot's token; an administrator makes a new one with parley bot token NAME",
 	string(chat.NoSuchUser):        "no account has that name",
 	string(chat.Suspended):         "the bot is suspended; an administrator ends that with parley user resume NAME",
+	string(chat.Paused):            "the bot is paused; an administrator runs parley bot token NAME, or parley bot resume NAME",
 	string(chat.LoggedInElsewhere): "the bot runs elsewhere, or did within the last minute; stop that one, and try again",
 	string(chat.NotMember):         "a member adds the bot with parley room invite ROOM NAME",
 	string(chat.NoSuchRoom):        "the room is archived, does not exist, or is private and has not invited the bot",

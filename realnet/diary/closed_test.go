@@ -15,8 +15,8 @@ import (
 
 // The newest format that a release writes, and that release's feature level.
 const (
-	releasedFormat format = 9
-	releasedLevel         = chat.Safeguards
+	releasedFormat format = 10
+	releasedLevel         = chat.Oversight
 )
 
 // firstDescribed is the oldest format with a golden file.

@@ -57,6 +57,7 @@ var closed = slices.Concat(anys(chat.Commands()), anys(replica.Queries()), []any
 	replica.SpareKey{}, replica.NotificationDone{}, replica.ClockRead{}, replica.Purged{},
 	replica.MailDone{}, replica.RetainLog{},
 	replica.ProofChecked{}, replica.RefreshDone{}, replica.Drain{}, replica.Dialed{}, replica.AbsentStored{},
+	replica.BackedUp{},
 })
 
 func anys[T any](values []T) (list []any) {

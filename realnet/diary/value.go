@@ -30,7 +30,7 @@ var (
 // format is the number in a diary's title. Formats differ in which fields a type has: later ones come last.
 type format int
 
-const newest format = 10
+const newest format = 11
 
 // formerly is how many fields a type has in format 1, 2 and so on, as far as it has more now.
 var formerly = map[reflect.Type][]int{
@@ -43,10 +43,10 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.Presence]():          {1, 3, 3, 3, 3, 3},
 	reflect.TypeFor[replica.Ack]():               {4},
 	reflect.TypeFor[replica.Call]():              {13, 14, 15, 15, 16, 19, 19},
-	reflect.TypeFor[replica.PeerMessage]():       {10, 10, 13, 13, 17, 17, 17, 18},
+	reflect.TypeFor[replica.PeerMessage]():       {10, 10, 13, 13, 17, 17, 17, 18, 19, 19},
 	reflect.TypeFor[chat.Identity]():             {6, 6, 7, 7, 9},
 	reflect.TypeFor[replica.Reply]():             {13, 16, 18, 18, 33, 36, 36, 39, 40},
-	reflect.TypeFor[replica.Config]():            {12, 15, 21, 24, 31, 32, 42, 44, 47},
+	reflect.TypeFor[replica.Config]():            {12, 15, 21, 24, 31, 32, 42, 44, 47, 53},
 	reflect.TypeFor[replica.LogSurvey]():         {2, 2, 2, 2, 2, 2, 2, 2, 2},
 	reflect.TypeFor[replica.LogReport]():         {5, 5, 5, 5, 5, 5, 5, 5, 5},
 	reflect.TypeFor[replica.Attach]():            {7, 7, 9, 9},
@@ -72,12 +72,12 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.CleanRooms]():           {2, 2, 2, 2, 2},
 	reflect.TypeFor[chat.Post]():                 {6, 6, 6, 6, 6, 8},
 	reflect.TypeFor[replica.Post]():              {5, 5, 5, 5, 5, 6},
-	reflect.TypeFor[chat.Hook]():                 {7, 7, 7, 7, 7, 9, 9, 9},
+	reflect.TypeFor[chat.Hook]():                 {7, 7, 7, 7, 7, 9, 9, 9, 10, 10},
 	reflect.TypeFor[chat.Raise]():                {1, 1, 1, 1, 1, 1, 1, 1},
 	reflect.TypeFor[chat.Person]():               {10, 10, 10, 10, 10},
-	reflect.TypeFor[chat.Account]():              {12, 12, 12, 12, 12, 19, 23, 24},
+	reflect.TypeFor[chat.Account]():              {12, 12, 12, 12, 12, 19, 23, 24, 25, 25},
 	reflect.TypeFor[chat.RoomMember]():           {3, 3, 3, 3, 3},
-	reflect.TypeFor[chat.SetRole]():              {2, 2, 2, 2},
+	reflect.TypeFor[chat.SetRole]():              {2, 2, 2, 2, 3, 3, 3, 3, 3, 3},
 	reflect.TypeFor[chat.OpenInvite]():           {6, 6, 6, 6, 6, 6, 6, 6, 6},
 	reflect.TypeFor[replica.InviteList]():        {1, 1, 1, 1, 1, 1, 1, 1, 1},
 	reflect.TypeFor[replica.EmailState]():        {7, 7, 7, 7, 7, 7, 7, 7, 7},
@@ -94,8 +94,8 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.Claims]():               {11, 11, 11, 11, 11, 11},
 	reflect.TypeFor[replica.RefreshDone]():       {5, 5, 5, 5, 5, 5},
 	reflect.TypeFor[replica.Output]():            {18, 19, 20, 20, 24, 26, 26, 26},
-	reflect.TypeFor[chat.Offboard]():             {6, 6, 6, 6, 6, 6},
-	reflect.TypeFor[chat.Belongings]():           {16, 16, 16, 16, 16, 16, 18, 19, 21},
+	reflect.TypeFor[chat.Offboard]():             {6, 6, 6, 6, 6, 6, 7, 7, 7, 7},
+	reflect.TypeFor[chat.Belongings]():           {16, 16, 16, 16, 16, 16, 18, 19, 21, 22},
 	reflect.TypeFor[replica.ListBelongings]():    {1, 1, 1, 1, 1, 1},
 	reflect.TypeFor[replica.ClockQuery]():        {1, 1, 1, 1, 1, 1, 1},
 	reflect.TypeFor[replica.ZoneOffset]():        {2, 2, 2, 2, 2, 2, 2},
@@ -105,6 +105,11 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.Scheduled]():            {19, 19, 19, 19, 19, 19, 19, 19},
 	reflect.TypeFor[chat.Repeat]():               {4, 4, 4, 4, 4, 4, 4, 4},
 	reflect.TypeFor[chat.Result]():               {15, 15, 15, 15, 15, 15, 15},
+	reflect.TypeFor[chat.Passwd]():               {1, 1, 1, 1, 1, 1, 1, 1, 1, 1},
+	reflect.TypeFor[chat.ResetPassword]():        {1, 1, 1, 1, 1, 1, 1, 1, 1, 1},
+	reflect.TypeFor[chat.SetPassword]():          {2, 2, 2, 2, 2, 2, 2, 2, 2, 2},
+	reflect.TypeFor[chat.EndDevices]():           {3, 3, 3, 3, 3, 3, 3, 3, 3, 3},
+	reflect.TypeFor[chat.SetBotToken]():          {2, 2, 2, 2, 2, 2, 2, 2, 2, 2},
 }
 
 // fields is how many of a type's fields are in a diary.

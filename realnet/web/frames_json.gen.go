@@ -737,6 +737,27 @@ func appendBelongingsJSON(b []byte, m *wire.Belongings) []byte {
 		b = append(appendBotItemsJSON(b, v), ',')
 	}
 	b = append(closeJSON(b, ']'), ',')
+	b = append(strconv.AppendUint(append(b, `"scheduled":`...), m.GetScheduled(), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"heldItems":`...), m.GetHeldItems(), 10), ',')
+	b = append(b, `"pausedBots":[`...)
+	for _, v := range m.GetPausedBots() {
+		b = append(appendText(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(b, `"sharedInvites":[`...)
+	for _, v := range m.GetSharedInvites() {
+		b = append(appendOpenInviteJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(appendText(append(b, `"address":`...), m.GetAddress()), ',')
+	b = append(appendBase64(append(b, `"addressDevice":`...), m.GetAddressDevice()), ',')
+	b = append(appendText(append(b, `"successor":`...), m.GetSuccessor()), ',')
+	b = append(b, `"memberOf":[`...)
+	for _, v := range m.GetMemberOf() {
+		b = append(appendText(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(strconv.AppendUint(append(b, `"otherRooms":`...), uint64(m.GetOtherRooms()), 10), ',')
 	return closeJSON(b, '}')
 }
 
@@ -918,6 +939,7 @@ func appendAccountJSON(b []byte, m *wire.Account) []byte {
 	}
 	b = append(strconv.AppendBool(append(b, `"legacyMentions":`...), m.GetLegacyMentions()), ',')
 	b = append(strconv.AppendBool(append(b, `"legacyRetries":`...), m.GetLegacyRetries()), ',')
+	b = append(strconv.AppendUint(append(b, `"paused":`...), uint64(m.GetPaused()), 10), ',')
 	return closeJSON(b, '}')
 }
 
@@ -1063,6 +1085,7 @@ func appendHookJSON(b []byte, m *wire.Hook) []byte {
 	b = append(strconv.AppendBool(append(b, `"makerSuspended":`...), m.GetMakerSuspended()), ',')
 	b = append(strconv.AppendBool(append(b, `"roomArchived":`...), m.GetRoomArchived()), ',')
 	b = append(strconv.AppendBool(append(b, `"legacyMentions":`...), m.GetLegacyMentions()), ',')
+	b = append(strconv.AppendUint(append(b, `"paused":`...), uint64(m.GetPaused()), 10), ',')
 	return closeJSON(b, '}')
 }
 

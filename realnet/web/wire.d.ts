@@ -136,6 +136,7 @@ declare namespace Sent {
     setHookOption: SetHookOption;
     offboard: Offboard;
     takeHook: TakeHook;
+    resumeProgram: ResumeProgram;
     listBelongings: ListBelongings;
     schedule: Schedule;
     changeScheduled: ChangeScheduled;
@@ -184,6 +185,8 @@ declare namespace Sent {
 
   type Passwd = {
     closeOthers?: boolean;
+    keepOthers?: boolean;
+    keep?: number;
   };
 
   type DeleteAccount = Record<string, never>;
@@ -224,6 +227,7 @@ declare namespace Sent {
     name?: string;
     admin?: boolean;
     guest?: boolean;
+    rooms?: string;
   };
 
   type Suspend = {
@@ -236,6 +240,7 @@ declare namespace Sent {
 
   type ResetPassword = {
     name?: string;
+    keep?: number;
   };
 
   type ChangeRoom = {
@@ -367,6 +372,7 @@ declare namespace Sent {
     name?: string;
     device?: Base64;
     all?: boolean;
+    keep?: number;
   };
 
   type CreateReset = {
@@ -684,6 +690,7 @@ declare namespace Sent {
   type SetBotToken = {
     name?: string;
     hash?: Base64;
+    keep?: number;
   };
 
   type SetBotOption = {
@@ -706,11 +713,16 @@ declare namespace Sent {
     keepTokens?: boolean;
     archiveRooms?: boolean;
     refuse?: string;
+    keepHooks?: boolean;
   };
 
   type TakeHook = {
     id?: number | `${bigint}`;
     hash?: Base64;
+  };
+
+  type ResumeProgram = {
+    id?: number | `${bigint}`;
   };
 
   type ListBelongings = {
@@ -1329,6 +1341,7 @@ declare namespace Received {
     givenUp?: GivenUp;
     legacyMentions: boolean;
     legacyRetries: boolean;
+    paused: number;
   };
 
   type BotRefusal = {
@@ -1530,6 +1543,7 @@ declare namespace Received {
     makerSuspended: boolean;
     roomArchived: boolean;
     legacyMentions: boolean;
+    paused: number;
   };
 
   type Belongings = {
@@ -1555,6 +1569,15 @@ declare namespace Received {
     emptiedGroups: Array<string>;
     reminders: Array<LeftReminder>;
     botItems: Array<BotItems>;
+    scheduled: number;
+    heldItems: number;
+    pausedBots: Array<string>;
+    sharedInvites: Array<OpenInvite>;
+    address: string;
+    addressDevice: Base64 | null;
+    successor: string;
+    memberOf: Array<string>;
+    otherRooms: number;
   };
 
   type LeftReminder = {

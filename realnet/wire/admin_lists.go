@@ -105,7 +105,7 @@ func EncodeAccounts(l *replica.AccountList) *AccountsReply {
 				LegacyApi: a.Options.LegacyAPI, Events: uint32(a.Options.Events), RetryForever: a.Options.RetryForever,
 				LegacyMentions: a.Options.LegacyMentions, LegacyRetries: a.Options.LegacyRetries,
 				LastRefusal: encodeBotRefusal(a.LastRefusal), GivenUp: encodeGivenUp(a.GivenUp),
-				Email:        a.Email,
+				Email: a.Email, Paused: uint32(a.Paused),
 				OutsideRules: a.OutsideRules, InDoubt: a.InDoubt, App: a.App, Passkeys: uint32(a.Passkeys),
 				PasskeyHost: a.PasskeyHost})
 	}
@@ -126,8 +126,8 @@ func DecodeAccounts(w *AccountsReply) (*replica.AccountList, error) {
 				Bot:       a.GetBot(), HasToken: a.GetHasToken(), Unclaimed: a.GetUnclaimed(),
 				TokenHolder: a.GetTokenHolder(),
 				Linked:      a.GetLinked(), Removed: a.GetRemoved(), App: a.GetApp(), Passkeys: limit(a.GetPasskeys()),
-				PasskeyHost:  a.GetPasskeyHost(),
-				Email:        a.GetEmail(),
+				PasskeyHost: a.GetPasskeyHost(),
+				Email:       a.GetEmail(), Paused: chat.Pause(enumByte(a.GetPaused())),
 				OutsideRules: a.GetOutsideRules(), InDoubt: a.GetInDoubt(), LastRefusal: refusal, GivenUp: givenUp,
 				Options: chat.BotOptions{
 					RepeatSec: a.GetRepeatSec(), BacklogSec: a.GetBacklogSec(), EditEvents: a.GetEditEvents(),

@@ -64,10 +64,10 @@ var botAndHookCodecs = []*callCodec{
 	),
 	call(
 		func(c chat.SetBotToken) *Call_SetBotToken {
-			return &Call_SetBotToken{&SetBotToken{Name: c.Name, Hash: clone(c.Hash[:])}}
+			return &Call_SetBotToken{&SetBotToken{Name: c.Name, Hash: clone(c.Hash[:]), Keep: uint32(c.Keep)}}
 		},
 		func(w *Call) (chat.SetBotToken, error) {
-			c := chat.SetBotToken{Name: w.GetSetBotToken().GetName()}
+			c := chat.SetBotToken{Name: w.GetSetBotToken().GetName(), Keep: decodeKeep(w.GetSetBotToken().GetKeep())}
 			err := fill("hash of a token", c.Hash[:], w.GetSetBotToken().GetHash())
 			return c, err
 		},
@@ -119,7 +119,7 @@ func encodeHooks(l *replica.HookList) *HookList {
 	for _, h := range l.Hooks {
 		w.Hooks = append(w.Hooks, &Hook{
 			Id: uint64(h.ID), Name: h.Name, Room: uint64(h.Room), RoomName: h.RoomName, Maker: h.Maker, Date: h.Date,
-			LastDate:       h.LastDate,
+			LastDate: h.LastDate, Paused: uint32(h.Paused),
 			MakerSuspended: h.MakerSuspended, RoomArchived: h.RoomArchived, LegacyMentions: h.LegacyMentions,
 		})
 	}
@@ -133,7 +133,7 @@ func decodeHooks(w *HookList) (*replica.HookList, error) {
 			RoomName: m.GetRoomName(), Maker: m.GetMaker(),
 			Date: m.GetDate(), LastDate: m.GetLastDate(), MakerSuspended: m.GetMakerSuspended(),
 			RoomArchived:   m.GetRoomArchived(),
-			LegacyMentions: m.GetLegacyMentions(),
+			LegacyMentions: m.GetLegacyMentions(), Paused: chat.Pause(enumByte(m.GetPaused())),
 		}
 		return h, texts("names of a webhook", []string{h.Name, h.RoomName, h.Maker})
 	})

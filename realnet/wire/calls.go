@@ -77,9 +77,12 @@ var callCodecs = slices.Concat([]*callCodec{
 		noTextToCheck[chat.Logout],
 	),
 	call(
-		func(c chat.Passwd) *Call_Passwd { return &Call_Passwd{&Passwd{CloseOthers: c.CloseOthers}} },
+		func(c chat.Passwd) *Call_Passwd {
+			return &Call_Passwd{&Passwd{CloseOthers: c.CloseOthers, KeepOthers: !c.CloseOthers, Keep: uint32(c.Keep)}}
+		},
 		func(w *Call) (chat.Passwd, error) {
-			return chat.Passwd{CloseOthers: w.GetPasswd().GetCloseOthers()}, nil
+			m := w.GetPasswd()
+			return chat.Passwd{CloseOthers: m.GetCloseOthers() || !m.GetKeepOthers(), Keep: decodeKeep(m.GetKeep())}, nil
 		},
 		noTextToCheck[chat.Passwd],
 	),
@@ -122,11 +125,12 @@ var callCodecs = slices.Concat([]*callCodec{
 	).sinceLevel(chat.Teams),
 	call(
 		func(c chat.EndDevices) *Call_EndDevices {
-			return &Call_EndDevices{&EndDevices{Name: c.Name, Device: short(chat.Chain(c.Device)), All: c.All}}
+			return &Call_EndDevices{&EndDevices{Name: c.Name, Device: short(chat.Chain(c.Device)), All: c.All,
+				Keep: uint32(c.Keep)}}
 		},
 		func(w *Call) (chat.EndDevices, error) {
 			m := w.GetEndDevices()
-			c := chat.EndDevices{Name: m.GetName(), All: m.GetAll()}
+			c := chat.EndDevices{Name: m.GetName(), All: m.GetAll(), Keep: decodeKeep(m.GetKeep())}
 			err := fill("device to end", c.Device[:], m.GetDevice())
 			return c, err
 		},
@@ -391,13 +395,14 @@ var callCodecs = slices.Concat([]*callCodec{
 	).sinceLevel(chat.Teams),
 	call(
 		func(c chat.SetRole) *Call_SetRole {
-			return &Call_SetRole{&SetRole{Name: c.Name, Admin: c.Admin, Guest: c.Guest}}
+			return &Call_SetRole{&SetRole{Name: c.Name, Admin: c.Admin, Guest: c.Guest, Rooms: c.Rooms}}
 		},
 		func(w *Call) (chat.SetRole, error) {
 			m := w.GetSetRole()
-			return chat.SetRole{Name: m.GetName(), Admin: m.GetAdmin(), Guest: m.GetGuest()}, nil
+			return chat.SetRole{Name: m.GetName(), Admin: m.GetAdmin(), Guest: m.GetGuest(),
+				Rooms: normalRoomList(m.GetRooms())}, nil
 		},
-		func(c chat.SetRole) error { return text("name", c.Name) },
+		func(c chat.SetRole) error { return errors.Join(text("name", c.Name), longText("rooms", c.Rooms)) },
 	),
 	call(
 		func(c chat.Suspend) *Call_Suspend { return &Call_Suspend{&Suspend{Name: c.Name}} },
@@ -428,10 +433,11 @@ var callCodecs = slices.Concat([]*callCodec{
 	),
 	call(
 		func(c chat.ResetPassword) *Call_ResetPassword {
-			return &Call_ResetPassword{&ResetPassword{Name: c.Name}}
+			return &Call_ResetPassword{&ResetPassword{Name: c.Name, Keep: uint32(c.Keep)}}
 		},
 		func(w *Call) (chat.ResetPassword, error) {
-			return chat.ResetPassword{Name: w.GetResetPassword().GetName()}, nil
+			m := w.GetResetPassword()
+			return chat.ResetPassword{Name: m.GetName(), Keep: decodeKeep(m.GetKeep())}, nil
 		},
 		func(c chat.ResetPassword) error { return text("name", c.Name) },
 	),
@@ -509,5 +515,8 @@ func callersToken(w *Call) chat.Token {
 // enumByte converts a protobuf enum to the core's one-byte form. Out-of-range values become 255, which no core enum
 // uses.
 func enumByte[E ~int32 | ~uint32](e E) uint8 { return uint8(min(uint32(e), 255)) }
+
+// decodeKeep ignores what this version does not know, which errs on the side of revoking.
+func decodeKeep(keep uint32) chat.Keep { return chat.Keep(keep) & chat.KeepAll }
 
 func encodeLimit(n int) uint32 { return uint32(max(n, 0)) }

@@ -14,7 +14,7 @@ var offboardingCodecs = []*callCodec{
 			return &Call_Offboard{&Offboard{
 				Name: c.Name, Uid: uint64(c.UID), To: c.To, EndHooks: c.EndHooks, KeepTokens: c.KeepTokens,
 				ArchiveRooms: c.ArchiveRooms,
-				Refuse:       c.Refuse,
+				Refuse:       c.Refuse, KeepHooks: c.KeepHooks,
 			}}
 		},
 		func(w *Call) (chat.Offboard, error) {
@@ -22,6 +22,7 @@ var offboardingCodecs = []*callCodec{
 			return chat.Offboard{
 				Name: m.GetName(), UID: chat.UID(m.GetUid()), To: m.GetTo(), Refuse: m.GetRefuse(),
 				EndHooks: m.GetEndHooks(), KeepTokens: m.GetKeepTokens(), ArchiveRooms: m.GetArchiveRooms(),
+				KeepHooks: m.GetKeepHooks(),
 			}, nil
 		},
 		func(c chat.Offboard) error { return texts("names", []string{c.Name, c.To, c.Refuse}) },
@@ -36,6 +37,15 @@ var offboardingCodecs = []*callCodec{
 			return c, err
 		},
 		noTextToCheck[chat.TakeHook],
+	),
+	call(
+		func(c chat.ResumeProgram) *Call_ResumeProgram {
+			return &Call_ResumeProgram{&ResumeProgram{Id: uint64(c.ID)}}
+		},
+		func(w *Call) (chat.ResumeProgram, error) {
+			return chat.ResumeProgram{ID: chat.UID(w.GetResumeProgram().GetId())}, nil
+		},
+		noTextToCheck[chat.ResumeProgram],
 	),
 	call(
 		func(q replica.ListBelongings) *Call_ListBelongings {
@@ -63,7 +73,10 @@ func encodeBelongings(b *chat.Belongings) *Belongings {
 		ResetLinks: uint32(b.ResetLinks), Groups: uint32(b.Groups), Reports: uint32(b.Reports),
 		WithTo: clone(b.WithTo), WithoutTo: clone(b.WithoutTo), UserGroups: clone(b.UserGroups),
 		EmptiedGroups: clone(b.EmptiedGroups), Reminders: encodeLeftReminders(b.Reminders),
-		BotItems: encodeBotItems(b.BotItems),
+		BotItems: encodeBotItems(b.BotItems), Scheduled: b.Scheduled, HeldItems: b.HeldItems,
+		PausedBots: clone(b.PausedBots), SharedInvites: EncodeInvites(b.SharedInvites).Open,
+		Address: b.Address, AddressDevice: short(chat.Chain(b.AddressDevice)),
+		Successor: b.Successor, MemberOf: clone(b.MemberOf), OtherRooms: uint32(b.OtherRooms),
 	}
 }
 
@@ -74,7 +87,11 @@ func decodeBelongings(w *Belongings) (*chat.Belongings, error) {
 	devices, badDevices := decodeDevices(&DeviceList{Name: w.GetName(), Devices: w.GetDevices()})
 	reminders, badReminders := decodeEach("reminders", w.GetReminders(), decodeLeftReminder)
 	botItems, badBotItems := decodeEach("items of bots", w.GetBotItems(), decodeBotItems)
-	badNames := errors.Join(texts("rooms", w.GetWithTo()), texts("rooms", w.GetWithoutTo()),
+	shared, badShared := DecodeInvites(&InviteList{Open: w.GetSharedInvites()})
+	var addressDevice chat.DeviceID
+	badAddress := errors.Join(longText("address", w.GetAddress()), fill("device", addressDevice[:], w.GetAddressDevice()))
+	badNames := errors.Join(texts("bots", w.GetPausedBots()), text("name", w.GetSuccessor()), texts("rooms", w.GetMemberOf()),
+		texts("rooms", w.GetWithTo()), texts("rooms", w.GetWithoutTo()),
 		texts("user groups", w.GetUserGroups()), texts("user groups", w.GetEmptiedGroups()), badReminders, badBotItems)
 	return &chat.Belongings{
 			UID: chat.UID(w.GetUid()), Name: w.GetName(), Admin: w.GetAdmin(), LastAdmin: w.GetLastAdmin(),
@@ -84,8 +101,11 @@ func decodeBelongings(w *Belongings) (*chat.Belongings, error) {
 			ResetLinks: limit(w.GetResetLinks()), Groups: limit(w.GetGroups()), Reports: limit(w.GetReports()),
 			WithTo: clone(w.GetWithTo()), WithoutTo: clone(w.GetWithoutTo()), UserGroups: clone(w.GetUserGroups()),
 			EmptiedGroups: clone(w.GetEmptiedGroups()), Reminders: reminders, BotItems: botItems,
+			Scheduled: w.GetScheduled(), HeldItems: w.GetHeldItems(), PausedBots: clone(w.GetPausedBots()),
+			SharedInvites: shared, Address: w.GetAddress(), AddressDevice: addressDevice,
+			Successor: w.GetSuccessor(), MemberOf: clone(w.GetMemberOf()), OtherRooms: limit(w.GetOtherRooms()),
 		}, errors.Join(badRooms, badHooks, badInvites, badDevices, badNames, texts("bots", w.GetBots()),
-			texts("bots", w.GetOtherBots()))
+			texts("bots", w.GetOtherBots()), badShared, badAddress)
 }
 
 func encodeBotItems(list []chat.BotItems) (w []*BotItems) {

@@ -2352,6 +2352,7 @@ type PeerMessage struct {
 	//	*PeerMessage_Clock
 	//	*PeerMessage_Survey
 	//	*PeerMessage_History
+	//	*PeerMessage_Raise
 	Part          isPeerMessage_Part `protobuf_oneof:"part"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2570,6 +2571,15 @@ func (x *PeerMessage) GetHistory() *HistoryCheck {
 	return nil
 }
 
+func (x *PeerMessage) GetRaise() *RaisePoll {
+	if x != nil {
+		if x, ok := x.Part.(*PeerMessage_Raise); ok {
+			return x.Raise
+		}
+	}
+	return nil
+}
+
 type isPeerMessage_Part interface {
 	isPeerMessage_Part()
 }
@@ -2646,6 +2656,10 @@ type PeerMessage_History struct {
 	History *HistoryCheck `protobuf:"bytes,971,opt,name=history,proto3,oneof"` // likewise
 }
 
+type PeerMessage_Raise struct {
+	Raise *RaisePoll `protobuf:"bytes,972,opt,name=raise,proto3,oneof"` // from the leader and back, if all members know feature level 13
+}
+
 func (*PeerMessage_Raft) isPeerMessage_Part() {}
 
 func (*PeerMessage_Presence) isPeerMessage_Part() {}
@@ -2682,6 +2696,77 @@ func (*PeerMessage_Survey) isPeerMessage_Part() {}
 
 func (*PeerMessage_History) isPeerMessage_Part() {}
 
+func (*PeerMessage_Raise) isPeerMessage_Part() {}
+
+// RaisePoll is described in core/replica/internal/autoraise.
+type RaisePoll struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Term          uint64                 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	AskedAtNs     int64                  `protobuf:"varint,2,opt,name=asked_at_ns,json=askedAtNs,proto3" json:"asked_at_ns,omitempty"`
+	BackUp        bool                   `protobuf:"varint,3,opt,name=back_up,json=backUp,proto3" json:"back_up,omitempty"`
+	Stage         uint32                 `protobuf:"varint,4,opt,name=stage,proto3" json:"stage,omitempty"` // 0 in a request
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RaisePoll) Reset() {
+	*x = RaisePoll{}
+	mi := &file_parley_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RaisePoll) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RaisePoll) ProtoMessage() {}
+
+func (x *RaisePoll) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RaisePoll.ProtoReflect.Descriptor instead.
+func (*RaisePoll) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *RaisePoll) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *RaisePoll) GetAskedAtNs() int64 {
+	if x != nil {
+		return x.AskedAtNs
+	}
+	return 0
+}
+
+func (x *RaisePoll) GetBackUp() bool {
+	if x != nil {
+		return x.BackUp
+	}
+	return false
+}
+
+func (x *RaisePoll) GetStage() uint32 {
+	if x != nil {
+		return x.Stage
+	}
+	return 0
+}
+
 // OperatorCommand is a command of whoever runs a server.
 type OperatorCommand struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2693,7 +2778,7 @@ type OperatorCommand struct {
 
 func (x *OperatorCommand) Reset() {
 	*x = OperatorCommand{}
-	mi := &file_parley_proto_msgTypes[16]
+	mi := &file_parley_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2705,7 +2790,7 @@ func (x *OperatorCommand) String() string {
 func (*OperatorCommand) ProtoMessage() {}
 
 func (x *OperatorCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[16]
+	mi := &file_parley_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2718,7 +2803,7 @@ func (x *OperatorCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorCommand.ProtoReflect.Descriptor instead.
 func (*OperatorCommand) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{16}
+	return file_parley_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *OperatorCommand) GetCommand() []byte {
@@ -2743,7 +2828,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_parley_proto_msgTypes[17]
+	mi := &file_parley_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2755,7 +2840,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[17]
+	mi := &file_parley_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2768,7 +2853,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{17}
+	return file_parley_proto_rawDescGZIP(), []int{18}
 }
 
 type SettingsReply struct {
@@ -2780,7 +2865,7 @@ type SettingsReply struct {
 
 func (x *SettingsReply) Reset() {
 	*x = SettingsReply{}
-	mi := &file_parley_proto_msgTypes[18]
+	mi := &file_parley_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2792,7 +2877,7 @@ func (x *SettingsReply) String() string {
 func (*SettingsReply) ProtoMessage() {}
 
 func (x *SettingsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[18]
+	mi := &file_parley_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2805,7 +2890,7 @@ func (x *SettingsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsReply.ProtoReflect.Descriptor instead.
 func (*SettingsReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{18}
+	return file_parley_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SettingsReply) GetSettings() []*Setting {
@@ -2827,7 +2912,7 @@ type Setting struct {
 
 func (x *Setting) Reset() {
 	*x = Setting{}
-	mi := &file_parley_proto_msgTypes[19]
+	mi := &file_parley_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2839,7 +2924,7 @@ func (x *Setting) String() string {
 func (*Setting) ProtoMessage() {}
 
 func (x *Setting) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[19]
+	mi := &file_parley_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2852,7 +2937,7 @@ func (x *Setting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Setting.ProtoReflect.Descriptor instead.
 func (*Setting) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{19}
+	return file_parley_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Setting) GetName() string {
@@ -2893,7 +2978,7 @@ type AccountsRequest struct {
 
 func (x *AccountsRequest) Reset() {
 	*x = AccountsRequest{}
-	mi := &file_parley_proto_msgTypes[20]
+	mi := &file_parley_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2905,7 +2990,7 @@ func (x *AccountsRequest) String() string {
 func (*AccountsRequest) ProtoMessage() {}
 
 func (x *AccountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[20]
+	mi := &file_parley_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2918,7 +3003,7 @@ func (x *AccountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountsRequest.ProtoReflect.Descriptor instead.
 func (*AccountsRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{20}
+	return file_parley_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *AccountsRequest) GetFrom() string {
@@ -2938,7 +3023,7 @@ type AccountsReply struct {
 
 func (x *AccountsReply) Reset() {
 	*x = AccountsReply{}
-	mi := &file_parley_proto_msgTypes[21]
+	mi := &file_parley_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2950,7 +3035,7 @@ func (x *AccountsReply) String() string {
 func (*AccountsReply) ProtoMessage() {}
 
 func (x *AccountsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[21]
+	mi := &file_parley_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2963,7 +3048,7 @@ func (x *AccountsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountsReply.ProtoReflect.Descriptor instead.
 func (*AccountsReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{21}
+	return file_parley_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *AccountsReply) GetAccounts() []*Account {
@@ -3015,13 +3100,14 @@ type Account struct {
 	GivenUp        *GivenUp    `protobuf:"bytes,887,opt,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"`
 	LegacyMentions bool        `protobuf:"varint,970,opt,name=legacy_mentions,json=legacyMentions,proto3" json:"legacy_mentions,omitempty"`
 	LegacyRetries  bool        `protobuf:"varint,971,opt,name=legacy_retries,json=legacyRetries,proto3" json:"legacy_retries,omitempty"`
+	Paused         uint32      `protobuf:"varint,293,opt,name=paused,proto3" json:"paused,omitempty"` // a chat.Pause; 0: it is not paused
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_parley_proto_msgTypes[22]
+	mi := &file_parley_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3033,7 +3119,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[22]
+	mi := &file_parley_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3046,7 +3132,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{22}
+	return file_parley_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Account) GetName() string {
@@ -3273,6 +3359,13 @@ func (x *Account) GetLegacyRetries() bool {
 	return false
 }
 
+func (x *Account) GetPaused() uint32 {
+	if x != nil {
+		return x.Paused
+	}
+	return 0
+}
+
 // Missing asks for entries that are damaged, from this one on.
 type Missing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3283,7 +3376,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_parley_proto_msgTypes[23]
+	mi := &file_parley_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3295,7 +3388,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[23]
+	mi := &file_parley_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3308,7 +3401,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{23}
+	return file_parley_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Missing) GetFrom() uint64 {
@@ -3330,7 +3423,7 @@ type Entries struct {
 
 func (x *Entries) Reset() {
 	*x = Entries{}
-	mi := &file_parley_proto_msgTypes[24]
+	mi := &file_parley_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3342,7 +3435,7 @@ func (x *Entries) String() string {
 func (*Entries) ProtoMessage() {}
 
 func (x *Entries) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[24]
+	mi := &file_parley_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3355,7 +3448,7 @@ func (x *Entries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entries.ProtoReflect.Descriptor instead.
 func (*Entries) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{24}
+	return file_parley_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Entries) GetFrom() uint64 {
@@ -3391,7 +3484,7 @@ type Digests struct {
 
 func (x *Digests) Reset() {
 	*x = Digests{}
-	mi := &file_parley_proto_msgTypes[25]
+	mi := &file_parley_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3403,7 +3496,7 @@ func (x *Digests) String() string {
 func (*Digests) ProtoMessage() {}
 
 func (x *Digests) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[25]
+	mi := &file_parley_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3416,7 +3509,7 @@ func (x *Digests) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Digests.ProtoReflect.Descriptor instead.
 func (*Digests) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{25}
+	return file_parley_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Digests) GetIndex() uint64 {
@@ -3451,7 +3544,7 @@ type VoterDigest struct {
 
 func (x *VoterDigest) Reset() {
 	*x = VoterDigest{}
-	mi := &file_parley_proto_msgTypes[26]
+	mi := &file_parley_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3463,7 +3556,7 @@ func (x *VoterDigest) String() string {
 func (*VoterDigest) ProtoMessage() {}
 
 func (x *VoterDigest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[26]
+	mi := &file_parley_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3476,7 +3569,7 @@ func (x *VoterDigest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VoterDigest.ProtoReflect.Descriptor instead.
 func (*VoterDigest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{26}
+	return file_parley_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *VoterDigest) GetVoter() uint64 {
@@ -3511,7 +3604,7 @@ type Refill struct {
 
 func (x *Refill) Reset() {
 	*x = Refill{}
-	mi := &file_parley_proto_msgTypes[27]
+	mi := &file_parley_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3523,7 +3616,7 @@ func (x *Refill) String() string {
 func (*Refill) ProtoMessage() {}
 
 func (x *Refill) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[27]
+	mi := &file_parley_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3536,7 +3629,7 @@ func (x *Refill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refill.ProtoReflect.Descriptor instead.
 func (*Refill) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{27}
+	return file_parley_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Refill) GetAt() uint64 {
@@ -3578,7 +3671,7 @@ type RaftMessage struct {
 
 func (x *RaftMessage) Reset() {
 	*x = RaftMessage{}
-	mi := &file_parley_proto_msgTypes[28]
+	mi := &file_parley_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3590,7 +3683,7 @@ func (x *RaftMessage) String() string {
 func (*RaftMessage) ProtoMessage() {}
 
 func (x *RaftMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[28]
+	mi := &file_parley_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3603,7 +3696,7 @@ func (x *RaftMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftMessage.ProtoReflect.Descriptor instead.
 func (*RaftMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{28}
+	return file_parley_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RaftMessage) GetKind() RaftKind {
@@ -3710,7 +3803,7 @@ type RaftMark struct {
 
 func (x *RaftMark) Reset() {
 	*x = RaftMark{}
-	mi := &file_parley_proto_msgTypes[29]
+	mi := &file_parley_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3722,7 +3815,7 @@ func (x *RaftMark) String() string {
 func (*RaftMark) ProtoMessage() {}
 
 func (x *RaftMark) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[29]
+	mi := &file_parley_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3735,7 +3828,7 @@ func (x *RaftMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftMark.ProtoReflect.Descriptor instead.
 func (*RaftMark) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{29}
+	return file_parley_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RaftMark) GetIndex() uint64 {
@@ -3779,7 +3872,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_parley_proto_msgTypes[30]
+	mi := &file_parley_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3791,7 +3884,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[30]
+	mi := &file_parley_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3804,7 +3897,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{30}
+	return file_parley_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Presence) GetItems() []*HeardItem {
@@ -3847,7 +3940,7 @@ type HeardItem struct {
 
 func (x *HeardItem) Reset() {
 	*x = HeardItem{}
-	mi := &file_parley_proto_msgTypes[31]
+	mi := &file_parley_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3859,7 +3952,7 @@ func (x *HeardItem) String() string {
 func (*HeardItem) ProtoMessage() {}
 
 func (x *HeardItem) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[31]
+	mi := &file_parley_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3872,7 +3965,7 @@ func (x *HeardItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardItem.ProtoReflect.Descriptor instead.
 func (*HeardItem) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{31}
+	return file_parley_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *HeardItem) GetDevice() []byte {
@@ -3914,7 +4007,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_parley_proto_msgTypes[32]
+	mi := &file_parley_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3926,7 +4019,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[32]
+	mi := &file_parley_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3939,7 +4032,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{32}
+	return file_parley_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Mark) GetConversation() uint64 {
@@ -3973,7 +4066,7 @@ type Chunk struct {
 
 func (x *Chunk) Reset() {
 	*x = Chunk{}
-	mi := &file_parley_proto_msgTypes[33]
+	mi := &file_parley_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3985,7 +4078,7 @@ func (x *Chunk) String() string {
 func (*Chunk) ProtoMessage() {}
 
 func (x *Chunk) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[33]
+	mi := &file_parley_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3998,7 +4091,7 @@ func (x *Chunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
 func (*Chunk) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{33}
+	return file_parley_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Chunk) GetMark() *RaftMark {
@@ -4071,7 +4164,7 @@ type ChunkAck struct {
 
 func (x *ChunkAck) Reset() {
 	*x = ChunkAck{}
-	mi := &file_parley_proto_msgTypes[34]
+	mi := &file_parley_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4083,7 +4176,7 @@ func (x *ChunkAck) String() string {
 func (*ChunkAck) ProtoMessage() {}
 
 func (x *ChunkAck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[34]
+	mi := &file_parley_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4096,7 +4189,7 @@ func (x *ChunkAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChunkAck.ProtoReflect.Descriptor instead.
 func (*ChunkAck) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{34}
+	return file_parley_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ChunkAck) GetMark() *RaftMark {
@@ -4158,7 +4251,7 @@ type ClientFrame struct {
 
 func (x *ClientFrame) Reset() {
 	*x = ClientFrame{}
-	mi := &file_parley_proto_msgTypes[35]
+	mi := &file_parley_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4170,7 +4263,7 @@ func (x *ClientFrame) String() string {
 func (*ClientFrame) ProtoMessage() {}
 
 func (x *ClientFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[35]
+	mi := &file_parley_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4183,7 +4276,7 @@ func (x *ClientFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientFrame.ProtoReflect.Descriptor instead.
 func (*ClientFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{35}
+	return file_parley_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ClientFrame) GetHello() *ClientHello {
@@ -4246,7 +4339,7 @@ type Beats struct {
 
 func (x *Beats) Reset() {
 	*x = Beats{}
-	mi := &file_parley_proto_msgTypes[36]
+	mi := &file_parley_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4258,7 +4351,7 @@ func (x *Beats) String() string {
 func (*Beats) ProtoMessage() {}
 
 func (x *Beats) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[36]
+	mi := &file_parley_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4271,7 +4364,7 @@ func (x *Beats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beats.ProtoReflect.Descriptor instead.
 func (*Beats) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{36}
+	return file_parley_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Beats) GetEveryMs() uint32 {
@@ -4293,7 +4386,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_parley_proto_msgTypes[37]
+	mi := &file_parley_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4305,7 +4398,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[37]
+	mi := &file_parley_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4318,7 +4411,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{37}
+	return file_parley_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Beat) GetCurrent() bool {
@@ -4353,7 +4446,7 @@ type Screen struct {
 
 func (x *Screen) Reset() {
 	*x = Screen{}
-	mi := &file_parley_proto_msgTypes[38]
+	mi := &file_parley_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4365,7 +4458,7 @@ func (x *Screen) String() string {
 func (*Screen) ProtoMessage() {}
 
 func (x *Screen) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[38]
+	mi := &file_parley_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4378,7 +4471,7 @@ func (x *Screen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Screen.ProtoReflect.Descriptor instead.
 func (*Screen) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{38}
+	return file_parley_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Screen) GetConversations() []uint64 {
@@ -4401,7 +4494,7 @@ type ClientHello struct {
 
 func (x *ClientHello) Reset() {
 	*x = ClientHello{}
-	mi := &file_parley_proto_msgTypes[39]
+	mi := &file_parley_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4413,7 +4506,7 @@ func (x *ClientHello) String() string {
 func (*ClientHello) ProtoMessage() {}
 
 func (x *ClientHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[39]
+	mi := &file_parley_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4426,7 +4519,7 @@ func (x *ClientHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientHello.ProtoReflect.Descriptor instead.
 func (*ClientHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{39}
+	return file_parley_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ClientHello) GetProtocol() uint32 {
@@ -4570,6 +4663,7 @@ type Call struct {
 	//	*Call_SetHookOption
 	//	*Call_Offboard
 	//	*Call_TakeHook
+	//	*Call_ResumeProgram
 	//	*Call_ListBelongings
 	//	*Call_Schedule
 	//	*Call_ChangeScheduled
@@ -4596,7 +4690,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_parley_proto_msgTypes[40]
+	mi := &file_parley_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4608,7 +4702,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[40]
+	mi := &file_parley_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4621,7 +4715,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{40}
+	return file_parley_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Call) GetId() uint64 {
@@ -5573,6 +5667,15 @@ func (x *Call) GetTakeHook() *TakeHook {
 	return nil
 }
 
+func (x *Call) GetResumeProgram() *ResumeProgram {
+	if x != nil {
+		if x, ok := x.What.(*Call_ResumeProgram); ok {
+			return x.ResumeProgram
+		}
+	}
+	return nil
+}
+
 func (x *Call) GetListBelongings() *ListBelongings {
 	if x != nil {
 		if x, ok := x.What.(*Call_ListBelongings); ok {
@@ -6120,6 +6223,10 @@ type Call_TakeHook struct {
 	TakeHook *TakeHook `protobuf:"bytes,301,opt,name=take_hook,json=takeHook,proto3,oneof"`
 }
 
+type Call_ResumeProgram struct {
+	ResumeProgram *ResumeProgram `protobuf:"bytes,303,opt,name=resume_program,json=resumeProgram,proto3,oneof"`
+}
+
 type Call_ListBelongings struct {
 	ListBelongings *ListBelongings `protobuf:"bytes,302,opt,name=list_belongings,json=listBelongings,proto3,oneof"`
 }
@@ -6382,6 +6489,8 @@ func (*Call_Offboard) isCall_What() {}
 
 func (*Call_TakeHook) isCall_What() {}
 
+func (*Call_ResumeProgram) isCall_What() {}
+
 func (*Call_ListBelongings) isCall_What() {}
 
 func (*Call_Schedule) isCall_What() {}
@@ -6433,7 +6542,7 @@ type SignIn struct {
 
 func (x *SignIn) Reset() {
 	*x = SignIn{}
-	mi := &file_parley_proto_msgTypes[41]
+	mi := &file_parley_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6445,7 +6554,7 @@ func (x *SignIn) String() string {
 func (*SignIn) ProtoMessage() {}
 
 func (x *SignIn) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[41]
+	mi := &file_parley_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6458,7 +6567,7 @@ func (x *SignIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignIn.ProtoReflect.Descriptor instead.
 func (*SignIn) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{41}
+	return file_parley_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SignIn) GetName() string {
@@ -6497,7 +6606,7 @@ type FreshProof struct {
 
 func (x *FreshProof) Reset() {
 	*x = FreshProof{}
-	mi := &file_parley_proto_msgTypes[42]
+	mi := &file_parley_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6509,7 +6618,7 @@ func (x *FreshProof) String() string {
 func (*FreshProof) ProtoMessage() {}
 
 func (x *FreshProof) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[42]
+	mi := &file_parley_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6522,7 +6631,7 @@ func (x *FreshProof) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreshProof.ProtoReflect.Descriptor instead.
 func (*FreshProof) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{42}
+	return file_parley_proto_rawDescGZIP(), []int{43}
 }
 
 type LinkProvider struct {
@@ -6533,7 +6642,7 @@ type LinkProvider struct {
 
 func (x *LinkProvider) Reset() {
 	*x = LinkProvider{}
-	mi := &file_parley_proto_msgTypes[43]
+	mi := &file_parley_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6545,7 +6654,7 @@ func (x *LinkProvider) String() string {
 func (*LinkProvider) ProtoMessage() {}
 
 func (x *LinkProvider) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[43]
+	mi := &file_parley_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6558,7 +6667,7 @@ func (x *LinkProvider) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkProvider.ProtoReflect.Descriptor instead.
 func (*LinkProvider) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{43}
+	return file_parley_proto_rawDescGZIP(), []int{44}
 }
 
 type Unlink struct {
@@ -6570,7 +6679,7 @@ type Unlink struct {
 
 func (x *Unlink) Reset() {
 	*x = Unlink{}
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6582,7 +6691,7 @@ func (x *Unlink) String() string {
 func (*Unlink) ProtoMessage() {}
 
 func (x *Unlink) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6595,7 +6704,7 @@ func (x *Unlink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unlink.ProtoReflect.Descriptor instead.
 func (*Unlink) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{44}
+	return file_parley_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Unlink) GetName() string {
@@ -6614,7 +6723,7 @@ type ApproveDevice struct {
 
 func (x *ApproveDevice) Reset() {
 	*x = ApproveDevice{}
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6626,7 +6735,7 @@ func (x *ApproveDevice) String() string {
 func (*ApproveDevice) ProtoMessage() {}
 
 func (x *ApproveDevice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6639,7 +6748,7 @@ func (x *ApproveDevice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveDevice.ProtoReflect.Descriptor instead.
 func (*ApproveDevice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{45}
+	return file_parley_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ApproveDevice) GetCode() string {
@@ -6658,7 +6767,7 @@ type CreateSinglePassword struct {
 
 func (x *CreateSinglePassword) Reset() {
 	*x = CreateSinglePassword{}
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6670,7 +6779,7 @@ func (x *CreateSinglePassword) String() string {
 func (*CreateSinglePassword) ProtoMessage() {}
 
 func (x *CreateSinglePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6683,7 +6792,7 @@ func (x *CreateSinglePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateSinglePassword.ProtoReflect.Descriptor instead.
 func (*CreateSinglePassword) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{46}
+	return file_parley_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *CreateSinglePassword) GetHash() []byte {
@@ -6701,7 +6810,7 @@ type AddFactor struct {
 
 func (x *AddFactor) Reset() {
 	*x = AddFactor{}
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6713,7 +6822,7 @@ func (x *AddFactor) String() string {
 func (*AddFactor) ProtoMessage() {}
 
 func (x *AddFactor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6726,7 +6835,7 @@ func (x *AddFactor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddFactor.ProtoReflect.Descriptor instead.
 func (*AddFactor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{47}
+	return file_parley_proto_rawDescGZIP(), []int{48}
 }
 
 type RemoveFactor struct {
@@ -6738,7 +6847,7 @@ type RemoveFactor struct {
 
 func (x *RemoveFactor) Reset() {
 	*x = RemoveFactor{}
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6750,7 +6859,7 @@ func (x *RemoveFactor) String() string {
 func (*RemoveFactor) ProtoMessage() {}
 
 func (x *RemoveFactor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6763,7 +6872,7 @@ func (x *RemoveFactor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveFactor.ProtoReflect.Descriptor instead.
 func (*RemoveFactor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{48}
+	return file_parley_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RemoveFactor) GetId() uint64 {
@@ -6782,7 +6891,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6794,7 +6903,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6807,7 +6916,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{49}
+	return file_parley_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ResetFactors) GetName() string {
@@ -6825,7 +6934,7 @@ type ListFactors struct {
 
 func (x *ListFactors) Reset() {
 	*x = ListFactors{}
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6837,7 +6946,7 @@ func (x *ListFactors) String() string {
 func (*ListFactors) ProtoMessage() {}
 
 func (x *ListFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6850,7 +6959,7 @@ func (x *ListFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFactors.ProtoReflect.Descriptor instead.
 func (*ListFactors) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{50}
+	return file_parley_proto_rawDescGZIP(), []int{51}
 }
 
 type FactorList struct {
@@ -6863,7 +6972,7 @@ type FactorList struct {
 
 func (x *FactorList) Reset() {
 	*x = FactorList{}
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6875,7 +6984,7 @@ func (x *FactorList) String() string {
 func (*FactorList) ProtoMessage() {}
 
 func (x *FactorList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6888,7 +6997,7 @@ func (x *FactorList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FactorList.ProtoReflect.Descriptor instead.
 func (*FactorList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{51}
+	return file_parley_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *FactorList) GetList() []*Factor {
@@ -6920,7 +7029,7 @@ type Factor struct {
 
 func (x *Factor) Reset() {
 	*x = Factor{}
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6932,7 +7041,7 @@ func (x *Factor) String() string {
 func (*Factor) ProtoMessage() {}
 
 func (x *Factor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6945,7 +7054,7 @@ func (x *Factor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Factor.ProtoReflect.Descriptor instead.
 func (*Factor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{52}
+	return file_parley_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Factor) GetId() uint64 {
@@ -7008,7 +7117,7 @@ type Signup struct {
 
 func (x *Signup) Reset() {
 	*x = Signup{}
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7020,7 +7129,7 @@ func (x *Signup) String() string {
 func (*Signup) ProtoMessage() {}
 
 func (x *Signup) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7033,7 +7142,7 @@ func (x *Signup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signup.ProtoReflect.Descriptor instead.
 func (*Signup) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{53}
+	return file_parley_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Signup) GetName() string {
@@ -7068,7 +7177,7 @@ type Login struct {
 
 func (x *Login) Reset() {
 	*x = Login{}
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7080,7 +7189,7 @@ func (x *Login) String() string {
 func (*Login) ProtoMessage() {}
 
 func (x *Login) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7093,7 +7202,7 @@ func (x *Login) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Login.ProtoReflect.Descriptor instead.
 func (*Login) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{54}
+	return file_parley_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Login) GetName() string {
@@ -7125,7 +7234,7 @@ type Logout struct {
 
 func (x *Logout) Reset() {
 	*x = Logout{}
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7137,7 +7246,7 @@ func (x *Logout) String() string {
 func (*Logout) ProtoMessage() {}
 
 func (x *Logout) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7150,19 +7259,21 @@ func (x *Logout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logout.ProtoReflect.Descriptor instead.
 func (*Logout) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{55}
+	return file_parley_proto_rawDescGZIP(), []int{56}
 }
 
 type Passwd struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	CloseOthers   bool                   `protobuf:"varint,1,opt,name=close_others,json=closeOthers,proto3" json:"close_others,omitempty"`
+	CloseOthers   bool                   `protobuf:"varint,1,opt,name=close_others,json=closeOthers,proto3" json:"close_others,omitempty"` // for servers up to 0.8. Later ones sign out the other devices unless keep_others is set
+	KeepOthers    bool                   `protobuf:"varint,2,opt,name=keep_others,json=keepOthers,proto3" json:"keep_others,omitempty"`
+	Keep          uint32                 `protobuf:"varint,3,opt,name=keep,proto3" json:"keep,omitempty"` // a chat.Keep. It needs feature level 13, here and in other calls
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Passwd) Reset() {
 	*x = Passwd{}
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7174,7 +7285,7 @@ func (x *Passwd) String() string {
 func (*Passwd) ProtoMessage() {}
 
 func (x *Passwd) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7187,7 +7298,7 @@ func (x *Passwd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passwd.ProtoReflect.Descriptor instead.
 func (*Passwd) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{56}
+	return file_parley_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Passwd) GetCloseOthers() bool {
@@ -7195,6 +7306,20 @@ func (x *Passwd) GetCloseOthers() bool {
 		return x.CloseOthers
 	}
 	return false
+}
+
+func (x *Passwd) GetKeepOthers() bool {
+	if x != nil {
+		return x.KeepOthers
+	}
+	return false
+}
+
+func (x *Passwd) GetKeep() uint32 {
+	if x != nil {
+		return x.Keep
+	}
+	return 0
 }
 
 type DeleteAccount struct {
@@ -7205,7 +7330,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7217,7 +7342,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7230,7 +7355,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{57}
+	return file_parley_proto_rawDescGZIP(), []int{58}
 }
 
 type Send struct {
@@ -7247,7 +7372,7 @@ type Send struct {
 
 func (x *Send) Reset() {
 	*x = Send{}
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7259,7 +7384,7 @@ func (x *Send) String() string {
 func (*Send) ProtoMessage() {}
 
 func (x *Send) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7272,7 +7397,7 @@ func (x *Send) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Send.ProtoReflect.Descriptor instead.
 func (*Send) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{58}
+	return file_parley_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Send) GetTo() string {
@@ -7325,7 +7450,7 @@ type Void struct {
 
 func (x *Void) Reset() {
 	*x = Void{}
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7337,7 +7462,7 @@ func (x *Void) String() string {
 func (*Void) ProtoMessage() {}
 
 func (x *Void) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7350,7 +7475,7 @@ func (x *Void) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Void.ProtoReflect.Descriptor instead.
 func (*Void) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{59}
+	return file_parley_proto_rawDescGZIP(), []int{60}
 }
 
 type List struct {
@@ -7364,7 +7489,7 @@ type List struct {
 
 func (x *List) Reset() {
 	*x = List{}
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7376,7 +7501,7 @@ func (x *List) String() string {
 func (*List) ProtoMessage() {}
 
 func (x *List) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7389,7 +7514,7 @@ func (x *List) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use List.ProtoReflect.Descriptor instead.
 func (*List) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{60}
+	return file_parley_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *List) GetPrefix() string {
@@ -7431,7 +7556,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7443,7 +7568,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7456,7 +7581,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{61}
+	return file_parley_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *History) GetWith() string {
@@ -7537,7 +7662,7 @@ type Whoami struct {
 
 func (x *Whoami) Reset() {
 	*x = Whoami{}
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7549,7 +7674,7 @@ func (x *Whoami) String() string {
 func (*Whoami) ProtoMessage() {}
 
 func (x *Whoami) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7562,7 +7687,7 @@ func (x *Whoami) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Whoami.ProtoReflect.Descriptor instead.
 func (*Whoami) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{62}
+	return file_parley_proto_rawDescGZIP(), []int{63}
 }
 
 // Set changes a setting. It is for administrators, from feature level 5 on.
@@ -7576,7 +7701,7 @@ type Set struct {
 
 func (x *Set) Reset() {
 	*x = Set{}
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7588,7 +7713,7 @@ func (x *Set) String() string {
 func (*Set) ProtoMessage() {}
 
 func (x *Set) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7601,7 +7726,7 @@ func (x *Set) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Set.ProtoReflect.Descriptor instead.
 func (*Set) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{63}
+	return file_parley_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Set) GetName() string {
@@ -7646,7 +7771,7 @@ type Search struct {
 
 func (x *Search) Reset() {
 	*x = Search{}
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7658,7 +7783,7 @@ func (x *Search) String() string {
 func (*Search) ProtoMessage() {}
 
 func (x *Search) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7671,7 +7796,7 @@ func (x *Search) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Search.ProtoReflect.Descriptor instead.
 func (*Search) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{64}
+	return file_parley_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Search) GetWords() string {
@@ -7793,7 +7918,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7805,7 +7930,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7818,7 +7943,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{65}
+	return file_parley_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Found) GetHits() []*Hit {
@@ -7868,7 +7993,7 @@ type IndexBuild struct {
 
 func (x *IndexBuild) Reset() {
 	*x = IndexBuild{}
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7880,7 +8005,7 @@ func (x *IndexBuild) String() string {
 func (*IndexBuild) ProtoMessage() {}
 
 func (x *IndexBuild) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7893,7 +8018,7 @@ func (x *IndexBuild) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexBuild.ProtoReflect.Descriptor instead.
 func (*IndexBuild) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{66}
+	return file_parley_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *IndexBuild) GetDone() uint64 {
@@ -7928,7 +8053,7 @@ type Hit struct {
 
 func (x *Hit) Reset() {
 	*x = Hit{}
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7940,7 +8065,7 @@ func (x *Hit) String() string {
 func (*Hit) ProtoMessage() {}
 
 func (x *Hit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7953,7 +8078,7 @@ func (x *Hit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hit.ProtoReflect.Descriptor instead.
 func (*Hit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{67}
+	return file_parley_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Hit) GetMessage() *Message {
@@ -7987,7 +8112,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7999,7 +8124,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8012,7 +8137,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{68}
+	return file_parley_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Block) GetName() string {
@@ -8031,7 +8156,7 @@ type Unblock struct {
 
 func (x *Unblock) Reset() {
 	*x = Unblock{}
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8043,7 +8168,7 @@ func (x *Unblock) String() string {
 func (*Unblock) ProtoMessage() {}
 
 func (x *Unblock) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8056,7 +8181,7 @@ func (x *Unblock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unblock.ProtoReflect.Descriptor instead.
 func (*Unblock) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{69}
+	return file_parley_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Unblock) GetName() string {
@@ -8074,7 +8199,7 @@ type ListBlocked struct {
 
 func (x *ListBlocked) Reset() {
 	*x = ListBlocked{}
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8086,7 +8211,7 @@ func (x *ListBlocked) String() string {
 func (*ListBlocked) ProtoMessage() {}
 
 func (x *ListBlocked) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8099,7 +8224,7 @@ func (x *ListBlocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocked.ProtoReflect.Descriptor instead.
 func (*ListBlocked) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{70}
+	return file_parley_proto_rawDescGZIP(), []int{71}
 }
 
 // CreateInvite and the other commands of administrators came with feature level 4.
@@ -8116,7 +8241,7 @@ type CreateInvite struct {
 
 func (x *CreateInvite) Reset() {
 	*x = CreateInvite{}
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8128,7 +8253,7 @@ func (x *CreateInvite) String() string {
 func (*CreateInvite) ProtoMessage() {}
 
 func (x *CreateInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8141,7 +8266,7 @@ func (x *CreateInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateInvite.ProtoReflect.Descriptor instead.
 func (*CreateInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{71}
+	return file_parley_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *CreateInvite) GetHash() []byte {
@@ -8184,13 +8309,14 @@ type SetRole struct {
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Admin         bool                   `protobuf:"varint,2,opt,name=admin,proto3" json:"admin,omitempty"`
 	Guest         bool                   `protobuf:"varint,210,opt,name=guest,proto3" json:"guest,omitempty"` // needs feature level 7
+	Rooms         string                 `protobuf:"bytes,3,opt,name=rooms,proto3" json:"rooms,omitempty"`    // that a new guest stays in, with commas between them. It needs feature level 13
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8202,7 +8328,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8215,7 +8341,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{72}
+	return file_parley_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *SetRole) GetName() string {
@@ -8239,6 +8365,13 @@ func (x *SetRole) GetGuest() bool {
 	return false
 }
 
+func (x *SetRole) GetRooms() string {
+	if x != nil {
+		return x.Rooms
+	}
+	return ""
+}
+
 type Suspend struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -8248,7 +8381,7 @@ type Suspend struct {
 
 func (x *Suspend) Reset() {
 	*x = Suspend{}
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8260,7 +8393,7 @@ func (x *Suspend) String() string {
 func (*Suspend) ProtoMessage() {}
 
 func (x *Suspend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8273,7 +8406,7 @@ func (x *Suspend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Suspend.ProtoReflect.Descriptor instead.
 func (*Suspend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{73}
+	return file_parley_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Suspend) GetName() string {
@@ -8292,7 +8425,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8304,7 +8437,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8317,7 +8450,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{74}
+	return file_parley_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Resume) GetName() string {
@@ -8330,13 +8463,14 @@ func (x *Resume) GetName() string {
 type ResetPassword struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Keep          uint32                 `protobuf:"varint,2,opt,name=keep,proto3" json:"keep,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8348,7 +8482,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8361,7 +8495,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{75}
+	return file_parley_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ResetPassword) GetName() string {
@@ -8369,6 +8503,13 @@ func (x *ResetPassword) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *ResetPassword) GetKeep() uint32 {
+	if x != nil {
+		return x.Keep
+	}
+	return 0
 }
 
 // CleanRooms and LeaveRooms need feature level 7. Package chat says what their fields mean.
@@ -8383,7 +8524,7 @@ type CleanRooms struct {
 
 func (x *CleanRooms) Reset() {
 	*x = CleanRooms{}
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8395,7 +8536,7 @@ func (x *CleanRooms) String() string {
 func (*CleanRooms) ProtoMessage() {}
 
 func (x *CleanRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8408,7 +8549,7 @@ func (x *CleanRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRooms.ProtoReflect.Descriptor instead.
 func (*CleanRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{76}
+	return file_parley_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *CleanRooms) GetName() string {
@@ -8441,7 +8582,7 @@ type LeaveRooms struct {
 
 func (x *LeaveRooms) Reset() {
 	*x = LeaveRooms{}
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8453,7 +8594,7 @@ func (x *LeaveRooms) String() string {
 func (*LeaveRooms) ProtoMessage() {}
 
 func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8466,7 +8607,7 @@ func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRooms.ProtoReflect.Descriptor instead.
 func (*LeaveRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{77}
+	return file_parley_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *LeaveRooms) GetInvitedBy() string {
@@ -8486,7 +8627,7 @@ type RevokeInvite struct {
 
 func (x *RevokeInvite) Reset() {
 	*x = RevokeInvite{}
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8498,7 +8639,7 @@ func (x *RevokeInvite) String() string {
 func (*RevokeInvite) ProtoMessage() {}
 
 func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8511,7 +8652,7 @@ func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeInvite.ProtoReflect.Descriptor instead.
 func (*RevokeInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{78}
+	return file_parley_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *RevokeInvite) GetHash() []byte {
@@ -8529,7 +8670,7 @@ type ListInvites struct {
 
 func (x *ListInvites) Reset() {
 	*x = ListInvites{}
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8541,7 +8682,7 @@ func (x *ListInvites) String() string {
 func (*ListInvites) ProtoMessage() {}
 
 func (x *ListInvites) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8554,7 +8695,7 @@ func (x *ListInvites) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListInvites.ProtoReflect.Descriptor instead.
 func (*ListInvites) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{79}
+	return file_parley_proto_rawDescGZIP(), []int{80}
 }
 
 type InviteList struct {
@@ -8567,7 +8708,7 @@ type InviteList struct {
 
 func (x *InviteList) Reset() {
 	*x = InviteList{}
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8579,7 +8720,7 @@ func (x *InviteList) String() string {
 func (*InviteList) ProtoMessage() {}
 
 func (x *InviteList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8592,7 +8733,7 @@ func (x *InviteList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteList.ProtoReflect.Descriptor instead.
 func (*InviteList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{80}
+	return file_parley_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *InviteList) GetOpen() []*OpenInvite {
@@ -8626,7 +8767,7 @@ type OpenInvite struct {
 
 func (x *OpenInvite) Reset() {
 	*x = OpenInvite{}
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8638,7 +8779,7 @@ func (x *OpenInvite) String() string {
 func (*OpenInvite) ProtoMessage() {}
 
 func (x *OpenInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8651,7 +8792,7 @@ func (x *OpenInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenInvite.ProtoReflect.Descriptor instead.
 func (*OpenInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{81}
+	return file_parley_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *OpenInvite) GetHash() []byte {
@@ -8728,7 +8869,7 @@ type ListDevices struct {
 
 func (x *ListDevices) Reset() {
 	*x = ListDevices{}
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8740,7 +8881,7 @@ func (x *ListDevices) String() string {
 func (*ListDevices) ProtoMessage() {}
 
 func (x *ListDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8753,7 +8894,7 @@ func (x *ListDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDevices.ProtoReflect.Descriptor instead.
 func (*ListDevices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{82}
+	return file_parley_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ListDevices) GetName() string {
@@ -8773,7 +8914,7 @@ type DeviceList struct {
 
 func (x *DeviceList) Reset() {
 	*x = DeviceList{}
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8785,7 +8926,7 @@ func (x *DeviceList) String() string {
 func (*DeviceList) ProtoMessage() {}
 
 func (x *DeviceList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8798,7 +8939,7 @@ func (x *DeviceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceList.ProtoReflect.Descriptor instead.
 func (*DeviceList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{83}
+	return file_parley_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *DeviceList) GetName() string {
@@ -8829,7 +8970,7 @@ type Device struct {
 
 func (x *Device) Reset() {
 	*x = Device{}
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8841,7 +8982,7 @@ func (x *Device) String() string {
 func (*Device) ProtoMessage() {}
 
 func (x *Device) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8854,7 +8995,7 @@ func (x *Device) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Device.ProtoReflect.Descriptor instead.
 func (*Device) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{84}
+	return file_parley_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Device) GetId() []byte {
@@ -8904,13 +9045,14 @@ type EndDevices struct {
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`     // empty: the caller's own
 	Device        []byte                 `protobuf:"bytes,2,opt,name=device,proto3" json:"device,omitempty"` // 16 bytes; none with all
 	All           bool                   `protobuf:"varint,3,opt,name=all,proto3" json:"all,omitempty"`      // but the caller
+	Keep          uint32                 `protobuf:"varint,4,opt,name=keep,proto3" json:"keep,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *EndDevices) Reset() {
 	*x = EndDevices{}
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8922,7 +9064,7 @@ func (x *EndDevices) String() string {
 func (*EndDevices) ProtoMessage() {}
 
 func (x *EndDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8935,7 +9077,7 @@ func (x *EndDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndDevices.ProtoReflect.Descriptor instead.
 func (*EndDevices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{85}
+	return file_parley_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *EndDevices) GetName() string {
@@ -8959,6 +9101,13 @@ func (x *EndDevices) GetAll() bool {
 	return false
 }
 
+func (x *EndDevices) GetKeep() uint32 {
+	if x != nil {
+		return x.Keep
+	}
+	return 0
+}
+
 type CreateReset struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -8970,7 +9119,7 @@ type CreateReset struct {
 
 func (x *CreateReset) Reset() {
 	*x = CreateReset{}
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8982,7 +9131,7 @@ func (x *CreateReset) String() string {
 func (*CreateReset) ProtoMessage() {}
 
 func (x *CreateReset) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8995,7 +9144,7 @@ func (x *CreateReset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateReset.ProtoReflect.Descriptor instead.
 func (*CreateReset) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{86}
+	return file_parley_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *CreateReset) GetName() string {
@@ -9030,7 +9179,7 @@ type UseReset struct {
 
 func (x *UseReset) Reset() {
 	*x = UseReset{}
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9042,7 +9191,7 @@ func (x *UseReset) String() string {
 func (*UseReset) ProtoMessage() {}
 
 func (x *UseReset) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9055,7 +9204,7 @@ func (x *UseReset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseReset.ProtoReflect.Descriptor instead.
 func (*UseReset) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{87}
+	return file_parley_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *UseReset) GetName() string {
@@ -9088,7 +9237,7 @@ type ListAllRooms struct {
 
 func (x *ListAllRooms) Reset() {
 	*x = ListAllRooms{}
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9100,7 +9249,7 @@ func (x *ListAllRooms) String() string {
 func (*ListAllRooms) ProtoMessage() {}
 
 func (x *ListAllRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9113,7 +9262,7 @@ func (x *ListAllRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAllRooms.ProtoReflect.Descriptor instead.
 func (*ListAllRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{88}
+	return file_parley_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ListAllRooms) GetAfter() uint64 {
@@ -9133,7 +9282,7 @@ type RoomList struct {
 
 func (x *RoomList) Reset() {
 	*x = RoomList{}
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9145,7 +9294,7 @@ func (x *RoomList) String() string {
 func (*RoomList) ProtoMessage() {}
 
 func (x *RoomList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9158,7 +9307,7 @@ func (x *RoomList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomList.ProtoReflect.Descriptor instead.
 func (*RoomList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{89}
+	return file_parley_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *RoomList) GetRooms() []*RoomOverview {
@@ -9191,7 +9340,7 @@ type RoomOverview struct {
 
 func (x *RoomOverview) Reset() {
 	*x = RoomOverview{}
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9203,7 +9352,7 @@ func (x *RoomOverview) String() string {
 func (*RoomOverview) ProtoMessage() {}
 
 func (x *RoomOverview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9216,7 +9365,7 @@ func (x *RoomOverview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomOverview.ProtoReflect.Descriptor instead.
 func (*RoomOverview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{90}
+	return file_parley_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *RoomOverview) GetId() uint64 {
@@ -9287,7 +9436,7 @@ type Where struct {
 
 func (x *Where) Reset() {
 	*x = Where{}
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9299,7 +9448,7 @@ func (x *Where) String() string {
 func (*Where) ProtoMessage() {}
 
 func (x *Where) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9312,7 +9461,7 @@ func (x *Where) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Where.ProtoReflect.Descriptor instead.
 func (*Where) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{91}
+	return file_parley_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Where) GetName() string {
@@ -9343,7 +9492,7 @@ type ChangeRoom struct {
 
 func (x *ChangeRoom) Reset() {
 	*x = ChangeRoom{}
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9355,7 +9504,7 @@ func (x *ChangeRoom) String() string {
 func (*ChangeRoom) ProtoMessage() {}
 
 func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9368,7 +9517,7 @@ func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoom.ProtoReflect.Descriptor instead.
 func (*ChangeRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{92}
+	return file_parley_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ChangeRoom) GetOp() RoomOp {
@@ -9424,7 +9573,7 @@ type Edit struct {
 
 func (x *Edit) Reset() {
 	*x = Edit{}
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9436,7 +9585,7 @@ func (x *Edit) String() string {
 func (*Edit) ProtoMessage() {}
 
 func (x *Edit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9449,7 +9598,7 @@ func (x *Edit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edit.ProtoReflect.Descriptor instead.
 func (*Edit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{93}
+	return file_parley_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Edit) GetIn() *Where {
@@ -9483,7 +9632,7 @@ type Unsend struct {
 
 func (x *Unsend) Reset() {
 	*x = Unsend{}
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9495,7 +9644,7 @@ func (x *Unsend) String() string {
 func (*Unsend) ProtoMessage() {}
 
 func (x *Unsend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9508,7 +9657,7 @@ func (x *Unsend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsend.ProtoReflect.Descriptor instead.
 func (*Unsend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{94}
+	return file_parley_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Unsend) GetIn() *Where {
@@ -9536,7 +9685,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9548,7 +9697,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9561,7 +9710,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{95}
+	return file_parley_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *MarkRead) GetIn() *Where {
@@ -9597,7 +9746,7 @@ type ListConversations struct {
 
 func (x *ListConversations) Reset() {
 	*x = ListConversations{}
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9609,7 +9758,7 @@ func (x *ListConversations) String() string {
 func (*ListConversations) ProtoMessage() {}
 
 func (x *ListConversations) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9622,7 +9771,7 @@ func (x *ListConversations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListConversations.ProtoReflect.Descriptor instead.
 func (*ListConversations) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{96}
+	return file_parley_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ListConversations) GetOnly() *Where {
@@ -9664,7 +9813,7 @@ type ListRooms struct {
 
 func (x *ListRooms) Reset() {
 	*x = ListRooms{}
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9676,7 +9825,7 @@ func (x *ListRooms) String() string {
 func (*ListRooms) ProtoMessage() {}
 
 func (x *ListRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9689,7 +9838,7 @@ func (x *ListRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRooms.ProtoReflect.Descriptor instead.
 func (*ListRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{97}
+	return file_parley_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ListRooms) GetAfter() string {
@@ -9722,7 +9871,7 @@ type ListMembers struct {
 
 func (x *ListMembers) Reset() {
 	*x = ListMembers{}
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9734,7 +9883,7 @@ func (x *ListMembers) String() string {
 func (*ListMembers) ProtoMessage() {}
 
 func (x *ListMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9747,7 +9896,7 @@ func (x *ListMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembers.ProtoReflect.Descriptor instead.
 func (*ListMembers) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{98}
+	return file_parley_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ListMembers) GetRoom() *Where {
@@ -9790,7 +9939,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9802,7 +9951,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9815,7 +9964,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{99}
+	return file_parley_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Summary) GetId() uint64 {
@@ -10007,7 +10156,7 @@ type RoomMember struct {
 
 func (x *RoomMember) Reset() {
 	*x = RoomMember{}
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10019,7 +10168,7 @@ func (x *RoomMember) String() string {
 func (*RoomMember) ProtoMessage() {}
 
 func (x *RoomMember) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10032,7 +10181,7 @@ func (x *RoomMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomMember.ProtoReflect.Descriptor instead.
 func (*RoomMember) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{100}
+	return file_parley_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *RoomMember) GetUid() uint64 {
@@ -10089,7 +10238,7 @@ type Listing struct {
 
 func (x *Listing) Reset() {
 	*x = Listing{}
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10101,7 +10250,7 @@ func (x *Listing) String() string {
 func (*Listing) ProtoMessage() {}
 
 func (x *Listing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10114,7 +10263,7 @@ func (x *Listing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Listing.ProtoReflect.Descriptor instead.
 func (*Listing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{101}
+	return file_parley_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Listing) GetConversations() []*Summary {
@@ -10159,7 +10308,7 @@ type React struct {
 
 func (x *React) Reset() {
 	*x = React{}
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10171,7 +10320,7 @@ func (x *React) String() string {
 func (*React) ProtoMessage() {}
 
 func (x *React) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10184,7 +10333,7 @@ func (x *React) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use React.ProtoReflect.Descriptor instead.
 func (*React) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{102}
+	return file_parley_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *React) GetIn() *Where {
@@ -10226,7 +10375,7 @@ type Pin struct {
 
 func (x *Pin) Reset() {
 	*x = Pin{}
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10238,7 +10387,7 @@ func (x *Pin) String() string {
 func (*Pin) ProtoMessage() {}
 
 func (x *Pin) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10251,7 +10400,7 @@ func (x *Pin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pin.ProtoReflect.Descriptor instead.
 func (*Pin) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{103}
+	return file_parley_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Pin) GetIn() *Where {
@@ -10286,7 +10435,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_parley_proto_msgTypes[104]
+	mi := &file_parley_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10298,7 +10447,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[104]
+	mi := &file_parley_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10311,7 +10460,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{104}
+	return file_parley_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Follow) GetIn() *Where {
@@ -10347,7 +10496,7 @@ type MarkThread struct {
 
 func (x *MarkThread) Reset() {
 	*x = MarkThread{}
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10359,7 +10508,7 @@ func (x *MarkThread) String() string {
 func (*MarkThread) ProtoMessage() {}
 
 func (x *MarkThread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10372,7 +10521,7 @@ func (x *MarkThread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkThread.ProtoReflect.Descriptor instead.
 func (*MarkThread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{105}
+	return file_parley_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *MarkThread) GetIn() *Where {
@@ -10415,7 +10564,7 @@ type SetProfile struct {
 
 func (x *SetProfile) Reset() {
 	*x = SetProfile{}
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10427,7 +10576,7 @@ func (x *SetProfile) String() string {
 func (*SetProfile) ProtoMessage() {}
 
 func (x *SetProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10440,7 +10589,7 @@ func (x *SetProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetProfile.ProtoReflect.Descriptor instead.
 func (*SetProfile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{106}
+	return file_parley_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *SetProfile) GetParts() uint32 {
@@ -10482,7 +10631,7 @@ type ConfigureRoom struct {
 
 func (x *ConfigureRoom) Reset() {
 	*x = ConfigureRoom{}
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10494,7 +10643,7 @@ func (x *ConfigureRoom) String() string {
 func (*ConfigureRoom) ProtoMessage() {}
 
 func (x *ConfigureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10507,7 +10656,7 @@ func (x *ConfigureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigureRoom.ProtoReflect.Descriptor instead.
 func (*ConfigureRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{107}
+	return file_parley_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ConfigureRoom) GetOp() ConfigureOp {
@@ -10547,7 +10696,7 @@ type ChangeUserGroup struct {
 
 func (x *ChangeUserGroup) Reset() {
 	*x = ChangeUserGroup{}
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10559,7 +10708,7 @@ func (x *ChangeUserGroup) String() string {
 func (*ChangeUserGroup) ProtoMessage() {}
 
 func (x *ChangeUserGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10572,7 +10721,7 @@ func (x *ChangeUserGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserGroup.ProtoReflect.Descriptor instead.
 func (*ChangeUserGroup) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{108}
+	return file_parley_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ChangeUserGroup) GetOp() UserGroupOp {
@@ -10634,7 +10783,7 @@ type ListUserGroups struct {
 
 func (x *ListUserGroups) Reset() {
 	*x = ListUserGroups{}
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10646,7 +10795,7 @@ func (x *ListUserGroups) String() string {
 func (*ListUserGroups) ProtoMessage() {}
 
 func (x *ListUserGroups) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10659,7 +10808,7 @@ func (x *ListUserGroups) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUserGroups.ProtoReflect.Descriptor instead.
 func (*ListUserGroups) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{109}
+	return file_parley_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ListUserGroups) GetAfter() string {
@@ -10686,7 +10835,7 @@ type UserGroupList struct {
 
 func (x *UserGroupList) Reset() {
 	*x = UserGroupList{}
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10698,7 +10847,7 @@ func (x *UserGroupList) String() string {
 func (*UserGroupList) ProtoMessage() {}
 
 func (x *UserGroupList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10711,7 +10860,7 @@ func (x *UserGroupList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserGroupList.ProtoReflect.Descriptor instead.
 func (*UserGroupList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{110}
+	return file_parley_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *UserGroupList) GetList() []*UserGroup {
@@ -10746,7 +10895,7 @@ type UserGroup struct {
 
 func (x *UserGroup) Reset() {
 	*x = UserGroup{}
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10758,7 +10907,7 @@ func (x *UserGroup) String() string {
 func (*UserGroup) ProtoMessage() {}
 
 func (x *UserGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10771,7 +10920,7 @@ func (x *UserGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserGroup.ProtoReflect.Descriptor instead.
 func (*UserGroup) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{111}
+	return file_parley_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *UserGroup) GetId() uint64 {
@@ -10855,7 +11004,7 @@ type UserGroupMember struct {
 
 func (x *UserGroupMember) Reset() {
 	*x = UserGroupMember{}
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10867,7 +11016,7 @@ func (x *UserGroupMember) String() string {
 func (*UserGroupMember) ProtoMessage() {}
 
 func (x *UserGroupMember) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10880,7 +11029,7 @@ func (x *UserGroupMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserGroupMember.ProtoReflect.Descriptor instead.
 func (*UserGroupMember) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{112}
+	return file_parley_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *UserGroupMember) GetUid() uint64 {
@@ -10916,7 +11065,7 @@ type SetRoomOption struct {
 
 func (x *SetRoomOption) Reset() {
 	*x = SetRoomOption{}
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10928,7 +11077,7 @@ func (x *SetRoomOption) String() string {
 func (*SetRoomOption) ProtoMessage() {}
 
 func (x *SetRoomOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10941,7 +11090,7 @@ func (x *SetRoomOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoomOption.ProtoReflect.Descriptor instead.
 func (*SetRoomOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{113}
+	return file_parley_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *SetRoomOption) GetRoom() *Where {
@@ -10975,7 +11124,7 @@ type SetChoice struct {
 
 func (x *SetChoice) Reset() {
 	*x = SetChoice{}
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10987,7 +11136,7 @@ func (x *SetChoice) String() string {
 func (*SetChoice) ProtoMessage() {}
 
 func (x *SetChoice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11000,7 +11149,7 @@ func (x *SetChoice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetChoice.ProtoReflect.Descriptor instead.
 func (*SetChoice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{114}
+	return file_parley_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *SetChoice) GetKey() string {
@@ -11025,7 +11174,7 @@ type ListChoices struct {
 
 func (x *ListChoices) Reset() {
 	*x = ListChoices{}
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11037,7 +11186,7 @@ func (x *ListChoices) String() string {
 func (*ListChoices) ProtoMessage() {}
 
 func (x *ListChoices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11050,7 +11199,7 @@ func (x *ListChoices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChoices.ProtoReflect.Descriptor instead.
 func (*ListChoices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{115}
+	return file_parley_proto_rawDescGZIP(), []int{116}
 }
 
 type ChoiceList struct {
@@ -11063,7 +11212,7 @@ type ChoiceList struct {
 
 func (x *ChoiceList) Reset() {
 	*x = ChoiceList{}
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11075,7 +11224,7 @@ func (x *ChoiceList) String() string {
 func (*ChoiceList) ProtoMessage() {}
 
 func (x *ChoiceList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11088,7 +11237,7 @@ func (x *ChoiceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChoiceList.ProtoReflect.Descriptor instead.
 func (*ChoiceList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{116}
+	return file_parley_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ChoiceList) GetList() []*Choice {
@@ -11115,7 +11264,7 @@ type Choice struct {
 
 func (x *Choice) Reset() {
 	*x = Choice{}
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11127,7 +11276,7 @@ func (x *Choice) String() string {
 func (*Choice) ProtoMessage() {}
 
 func (x *Choice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11140,7 +11289,7 @@ func (x *Choice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Choice.ProtoReflect.Descriptor instead.
 func (*Choice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{117}
+	return file_parley_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Choice) GetKey() string {
@@ -11170,7 +11319,7 @@ type Section struct {
 
 func (x *Section) Reset() {
 	*x = Section{}
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11182,7 +11331,7 @@ func (x *Section) String() string {
 func (*Section) ProtoMessage() {}
 
 func (x *Section) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11195,7 +11344,7 @@ func (x *Section) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Section.ProtoReflect.Descriptor instead.
 func (*Section) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{118}
+	return file_parley_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Section) GetId() uint64 {
@@ -11240,7 +11389,7 @@ type ChangeSidebar struct {
 
 func (x *ChangeSidebar) Reset() {
 	*x = ChangeSidebar{}
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11252,7 +11401,7 @@ func (x *ChangeSidebar) String() string {
 func (*ChangeSidebar) ProtoMessage() {}
 
 func (x *ChangeSidebar) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11265,7 +11414,7 @@ func (x *ChangeSidebar) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeSidebar.ProtoReflect.Descriptor instead.
 func (*ChangeSidebar) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{119}
+	return file_parley_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ChangeSidebar) GetOp() SidebarOp {
@@ -11317,7 +11466,7 @@ type ListMessages struct {
 
 func (x *ListMessages) Reset() {
 	*x = ListMessages{}
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11329,7 +11478,7 @@ func (x *ListMessages) String() string {
 func (*ListMessages) ProtoMessage() {}
 
 func (x *ListMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11342,7 +11491,7 @@ func (x *ListMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessages.ProtoReflect.Descriptor instead.
 func (*ListMessages) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{120}
+	return file_parley_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *ListMessages) GetKind() ListKind {
@@ -11391,7 +11540,7 @@ type ListPeople struct {
 
 func (x *ListPeople) Reset() {
 	*x = ListPeople{}
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11403,7 +11552,7 @@ func (x *ListPeople) String() string {
 func (*ListPeople) ProtoMessage() {}
 
 func (x *ListPeople) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11416,7 +11565,7 @@ func (x *ListPeople) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeople.ProtoReflect.Descriptor instead.
 func (*ListPeople) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{121}
+	return file_parley_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *ListPeople) GetAfter() string {
@@ -11450,7 +11599,7 @@ type People struct {
 
 func (x *People) Reset() {
 	*x = People{}
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11462,7 +11611,7 @@ func (x *People) String() string {
 func (*People) ProtoMessage() {}
 
 func (x *People) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11475,7 +11624,7 @@ func (x *People) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use People.ProtoReflect.Descriptor instead.
 func (*People) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{122}
+	return file_parley_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *People) GetList() []*Person {
@@ -11512,7 +11661,7 @@ type Person struct {
 
 func (x *Person) Reset() {
 	*x = Person{}
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11524,7 +11673,7 @@ func (x *Person) String() string {
 func (*Person) ProtoMessage() {}
 
 func (x *Person) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11537,7 +11686,7 @@ func (x *Person) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Person.ProtoReflect.Descriptor instead.
 func (*Person) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{123}
+	return file_parley_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Person) GetUid() uint64 {
@@ -11634,7 +11783,7 @@ type Typing struct {
 
 func (x *Typing) Reset() {
 	*x = Typing{}
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11646,7 +11795,7 @@ func (x *Typing) String() string {
 func (*Typing) ProtoMessage() {}
 
 func (x *Typing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11659,7 +11808,7 @@ func (x *Typing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typing.ProtoReflect.Descriptor instead.
 func (*Typing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{124}
+	return file_parley_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Typing) GetIn() *Where {
@@ -11688,7 +11837,7 @@ type Typist struct {
 
 func (x *Typist) Reset() {
 	*x = Typist{}
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11700,7 +11849,7 @@ func (x *Typist) String() string {
 func (*Typist) ProtoMessage() {}
 
 func (x *Typist) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11713,7 +11862,7 @@ func (x *Typist) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typist.ProtoReflect.Descriptor instead.
 func (*Typist) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{125}
+	return file_parley_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Typist) GetConversation() uint64 {
@@ -11763,7 +11912,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11775,7 +11924,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11788,7 +11937,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{126}
+	return file_parley_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Activity) GetChanged() uint64 {
@@ -11873,7 +12022,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11885,7 +12034,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11898,7 +12047,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{127}
+	return file_parley_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Reaction) GetEmoji() string {
@@ -11940,7 +12089,7 @@ type ActivityChange struct {
 
 func (x *ActivityChange) Reset() {
 	*x = ActivityChange{}
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11952,7 +12101,7 @@ func (x *ActivityChange) String() string {
 func (*ActivityChange) ProtoMessage() {}
 
 func (x *ActivityChange) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11965,7 +12114,7 @@ func (x *ActivityChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityChange.ProtoReflect.Descriptor instead.
 func (*ActivityChange) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{128}
+	return file_parley_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *ActivityChange) GetConversation() uint64 {
@@ -12011,7 +12160,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12023,7 +12172,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12036,7 +12185,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{129}
+	return file_parley_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -12143,7 +12292,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12155,7 +12304,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12168,7 +12317,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{130}
+	return file_parley_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -12208,7 +12357,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12220,7 +12369,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12233,7 +12382,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{131}
+	return file_parley_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -12258,7 +12407,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12270,7 +12419,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12283,7 +12432,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{132}
+	return file_parley_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -12352,7 +12501,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12364,7 +12513,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12377,7 +12526,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{133}
+	return file_parley_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -12489,7 +12638,7 @@ type Ancestor struct {
 
 func (x *Ancestor) Reset() {
 	*x = Ancestor{}
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12501,7 +12650,7 @@ func (x *Ancestor) String() string {
 func (*Ancestor) ProtoMessage() {}
 
 func (x *Ancestor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12514,7 +12663,7 @@ func (x *Ancestor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
 func (*Ancestor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{134}
+	return file_parley_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Ancestor) GetEpoch() uint64 {
@@ -12543,7 +12692,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12555,7 +12704,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12568,7 +12717,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{135}
+	return file_parley_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Member) GetId() uint64 {
@@ -12620,7 +12769,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12632,7 +12781,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12645,7 +12794,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{136}
+	return file_parley_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -12830,7 +12979,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12842,7 +12991,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12855,7 +13004,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{137}
+	return file_parley_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -13165,7 +13314,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13177,7 +13326,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13190,7 +13339,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{138}
+	return file_parley_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Result) GetCode() string {
@@ -13330,7 +13479,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13342,7 +13491,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13355,7 +13504,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{139}
+	return file_parley_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Page) GetNames() []string {
@@ -13393,7 +13542,7 @@ type Thread struct {
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13405,7 +13554,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13418,7 +13567,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{140}
+	return file_parley_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -13526,7 +13675,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13538,7 +13687,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13551,7 +13700,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{141}
+	return file_parley_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -13674,7 +13823,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13686,7 +13835,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13699,7 +13848,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{142}
+	return file_parley_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -13859,7 +14008,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13871,7 +14020,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13884,7 +14033,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{143}
+	return file_parley_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -13959,7 +14108,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13971,7 +14120,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13984,7 +14133,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{144}
+	return file_parley_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -14064,7 +14213,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14076,7 +14225,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14089,7 +14238,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{145}
+	return file_parley_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -14241,7 +14390,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14253,7 +14402,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14266,7 +14415,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{146}
+	return file_parley_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -14328,7 +14477,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14340,7 +14489,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14353,7 +14502,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{147}
+	return file_parley_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *StatusRequest) GetProof() []byte {
@@ -14448,14 +14597,16 @@ type StatusReply struct {
 	WebPending       bool                   `protobuf:"varint,1213,opt,name=web_pending,json=webPending,proto3" json:"web_pending,omitempty"`                 // it has a web app whose port is not open yet
 	AwaitedPeers     []uint64               `protobuf:"varint,1260,rep,packed,name=awaited_peers,json=awaitedPeers,proto3" json:"awaited_peers,omitempty"`    // it is delaying an election for these, which may have entries that it lacks
 	PeersAhead       []uint64               `protobuf:"varint,1261,rep,packed,name=peers_ahead,json=peersAhead,proto3" json:"peers_ahead,omitempty"`          // those of them that are known to have such entries committed
+	SafeDefaults     []string               `protobuf:"bytes,1450,rep,name=safe_defaults,json=safeDefaults,proto3" json:"safe_defaults,omitempty"`            // settings whose stored value nobody chose, and which this server overrides
 	Machine          []byte                 `protobuf:"bytes,1380,opt,name=machine,proto3" json:"machine,omitempty"`                                          // equal for servers of this cluster that run on the same kernel; empty: unknown
+	Raise            *RaiseStatus           `protobuf:"bytes,1400,opt,name=raise,proto3" json:"raise,omitempty"`                                              // absent if its newest feature level is in effect, or it is 0.8 or older
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14467,7 +14618,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14480,7 +14631,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{148}
+	return file_parley_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -15008,11 +15159,94 @@ func (x *StatusReply) GetPeersAhead() []uint64 {
 	return nil
 }
 
+func (x *StatusReply) GetSafeDefaults() []string {
+	if x != nil {
+		return x.SafeDefaults
+	}
+	return nil
+}
+
 func (x *StatusReply) GetMachine() []byte {
 	if x != nil {
 		return x.Machine
 	}
 	return nil
+}
+
+func (x *StatusReply) GetRaise() *RaiseStatus {
+	if x != nil {
+		return x.Raise
+	}
+	return nil
+}
+
+// RaiseStatus is one server's part in raising the feature level automatically.
+type RaiseStatus struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	AfterMs       int64                  `protobuf:"varint,1,opt,name=after_ms,json=afterMs,proto3" json:"after_ms,omitempty"`            // its waiting period
+	LeftMs        int64                  `protobuf:"varint,2,opt,name=left_ms,json=leftMs,proto3" json:"left_ms,omitempty"`               // the rest of that period
+	BackingUp     bool                   `protobuf:"varint,3,opt,name=backing_up,json=backingUp,proto3" json:"backing_up,omitempty"`      // it is taking the backup that precedes the raise
+	BackupError   string                 `protobuf:"bytes,4,opt,name=backup_error,json=backupError,proto3" json:"backup_error,omitempty"` // why its last attempt at that backup failed
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RaiseStatus) Reset() {
+	*x = RaiseStatus{}
+	mi := &file_parley_proto_msgTypes[150]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RaiseStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RaiseStatus) ProtoMessage() {}
+
+func (x *RaiseStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[150]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RaiseStatus.ProtoReflect.Descriptor instead.
+func (*RaiseStatus) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{150}
+}
+
+func (x *RaiseStatus) GetAfterMs() int64 {
+	if x != nil {
+		return x.AfterMs
+	}
+	return 0
+}
+
+func (x *RaiseStatus) GetLeftMs() int64 {
+	if x != nil {
+		return x.LeftMs
+	}
+	return 0
+}
+
+func (x *RaiseStatus) GetBackingUp() bool {
+	if x != nil {
+		return x.BackingUp
+	}
+	return false
+}
+
+func (x *RaiseStatus) GetBackupError() string {
+	if x != nil {
+		return x.BackupError
+	}
+	return ""
 }
 
 type DomainStatus struct {
@@ -15028,7 +15262,7 @@ type DomainStatus struct {
 
 func (x *DomainStatus) Reset() {
 	*x = DomainStatus{}
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15040,7 +15274,7 @@ func (x *DomainStatus) String() string {
 func (*DomainStatus) ProtoMessage() {}
 
 func (x *DomainStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15053,7 +15287,7 @@ func (x *DomainStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainStatus.ProtoReflect.Descriptor instead.
 func (*DomainStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{149}
+	return file_parley_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *DomainStatus) GetName() string {
@@ -15107,7 +15341,7 @@ type OldName struct {
 
 func (x *OldName) Reset() {
 	*x = OldName{}
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15119,7 +15353,7 @@ func (x *OldName) String() string {
 func (*OldName) ProtoMessage() {}
 
 func (x *OldName) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15132,7 +15366,7 @@ func (x *OldName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OldName.ProtoReflect.Descriptor instead.
 func (*OldName) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{150}
+	return file_parley_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *OldName) GetName() string {
@@ -15185,7 +15419,7 @@ type RevokeDomainRequest struct {
 
 func (x *RevokeDomainRequest) Reset() {
 	*x = RevokeDomainRequest{}
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15197,7 +15431,7 @@ func (x *RevokeDomainRequest) String() string {
 func (*RevokeDomainRequest) ProtoMessage() {}
 
 func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15210,7 +15444,7 @@ func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDomainRequest.ProtoReflect.Descriptor instead.
 func (*RevokeDomainRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{151}
+	return file_parley_proto_rawDescGZIP(), []int{153}
 }
 
 type RevokeDomainReply struct {
@@ -15224,7 +15458,7 @@ type RevokeDomainReply struct {
 
 func (x *RevokeDomainReply) Reset() {
 	*x = RevokeDomainReply{}
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15236,7 +15470,7 @@ func (x *RevokeDomainReply) String() string {
 func (*RevokeDomainReply) ProtoMessage() {}
 
 func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15249,7 +15483,7 @@ func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDomainReply.ProtoReflect.Descriptor instead.
 func (*RevokeDomainReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{152}
+	return file_parley_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *RevokeDomainReply) GetDone() []string {
@@ -15286,7 +15520,7 @@ type DNSRecord struct {
 
 func (x *DNSRecord) Reset() {
 	*x = DNSRecord{}
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15298,7 +15532,7 @@ func (x *DNSRecord) String() string {
 func (*DNSRecord) ProtoMessage() {}
 
 func (x *DNSRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15311,7 +15545,7 @@ func (x *DNSRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DNSRecord.ProtoReflect.Descriptor instead.
 func (*DNSRecord) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{153}
+	return file_parley_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *DNSRecord) GetName() string {
@@ -15365,7 +15599,7 @@ type CertificateStatus struct {
 
 func (x *CertificateStatus) Reset() {
 	*x = CertificateStatus{}
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15377,7 +15611,7 @@ func (x *CertificateStatus) String() string {
 func (*CertificateStatus) ProtoMessage() {}
 
 func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15390,7 +15624,7 @@ func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateStatus.ProtoReflect.Descriptor instead.
 func (*CertificateStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{154}
+	return file_parley_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *CertificateStatus) GetName() string {
@@ -15453,7 +15687,7 @@ type RollbackReport struct {
 
 func (x *RollbackReport) Reset() {
 	*x = RollbackReport{}
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15465,7 +15699,7 @@ func (x *RollbackReport) String() string {
 func (*RollbackReport) ProtoMessage() {}
 
 func (x *RollbackReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15478,7 +15712,7 @@ func (x *RollbackReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackReport.ProtoReflect.Descriptor instead.
 func (*RollbackReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{155}
+	return file_parley_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *RollbackReport) GetAccount() string {
@@ -15524,7 +15758,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15536,7 +15770,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15549,7 +15783,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{156}
+	return file_parley_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -15707,7 +15941,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15719,7 +15953,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15732,7 +15966,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{157}
+	return file_parley_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *BackupStatus) GetEveryMs() int64 {
@@ -15793,7 +16027,7 @@ type ContinuousBackupStatus struct {
 
 func (x *ContinuousBackupStatus) Reset() {
 	*x = ContinuousBackupStatus{}
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15805,7 +16039,7 @@ func (x *ContinuousBackupStatus) String() string {
 func (*ContinuousBackupStatus) ProtoMessage() {}
 
 func (x *ContinuousBackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15818,7 +16052,7 @@ func (x *ContinuousBackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContinuousBackupStatus.ProtoReflect.Descriptor instead.
 func (*ContinuousBackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{158}
+	return file_parley_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *ContinuousBackupStatus) GetLagMs() int64 {
@@ -15878,7 +16112,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15890,7 +16124,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15903,7 +16137,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{159}
+	return file_parley_proto_rawDescGZIP(), []int{161}
 }
 
 // BackUpNowReply has one of its fields.
@@ -15917,7 +16151,7 @@ type BackUpNowReply struct {
 
 func (x *BackUpNowReply) Reset() {
 	*x = BackUpNowReply{}
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15929,7 +16163,7 @@ func (x *BackUpNowReply) String() string {
 func (*BackUpNowReply) ProtoMessage() {}
 
 func (x *BackUpNowReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15942,7 +16176,7 @@ func (x *BackUpNowReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackUpNowReply.ProtoReflect.Descriptor instead.
 func (*BackUpNowReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{160}
+	return file_parley_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *BackUpNowReply) GetProgress() *Task {
@@ -15979,7 +16213,7 @@ type BackupResult struct {
 
 func (x *BackupResult) Reset() {
 	*x = BackupResult{}
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15991,7 +16225,7 @@ func (x *BackupResult) String() string {
 func (*BackupResult) ProtoMessage() {}
 
 func (x *BackupResult) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16004,7 +16238,7 @@ func (x *BackupResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupResult.ProtoReflect.Descriptor instead.
 func (*BackupResult) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{161}
+	return file_parley_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *BackupResult) GetError() string {
@@ -16097,7 +16331,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16109,7 +16343,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16122,7 +16356,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{162}
+	return file_parley_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *Task) GetName() string {
@@ -16161,7 +16395,7 @@ type ReportTaskReply struct {
 
 func (x *ReportTaskReply) Reset() {
 	*x = ReportTaskReply{}
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16173,7 +16407,7 @@ func (x *ReportTaskReply) String() string {
 func (*ReportTaskReply) ProtoMessage() {}
 
 func (x *ReportTaskReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16186,7 +16420,7 @@ func (x *ReportTaskReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportTaskReply.ProtoReflect.Descriptor instead.
 func (*ReportTaskReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{163}
+	return file_parley_proto_rawDescGZIP(), []int{165}
 }
 
 type UpgradeRequest struct {
@@ -16197,7 +16431,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16209,7 +16443,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16222,7 +16456,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{164}
+	return file_parley_proto_rawDescGZIP(), []int{166}
 }
 
 type UpgradeReply struct {
@@ -16234,7 +16468,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16246,7 +16480,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16259,7 +16493,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{165}
+	return file_parley_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -16280,7 +16514,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16292,7 +16526,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16305,7 +16539,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{166}
+	return file_parley_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -16335,7 +16569,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16347,7 +16581,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16360,7 +16594,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{167}
+	return file_parley_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -16406,7 +16640,7 @@ type File struct {
 
 func (x *File) Reset() {
 	*x = File{}
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16418,7 +16652,7 @@ func (x *File) String() string {
 func (*File) ProtoMessage() {}
 
 func (x *File) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16431,7 +16665,7 @@ func (x *File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use File.ProtoReflect.Descriptor instead.
 func (*File) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{168}
+	return file_parley_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *File) GetKey() string {
@@ -16497,7 +16731,7 @@ type Repeat struct {
 
 func (x *Repeat) Reset() {
 	*x = Repeat{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16509,7 +16743,7 @@ func (x *Repeat) String() string {
 func (*Repeat) ProtoMessage() {}
 
 func (x *Repeat) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16522,7 +16756,7 @@ func (x *Repeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repeat.ProtoReflect.Descriptor instead.
 func (*Repeat) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *Repeat) GetZone() string {
@@ -16587,7 +16821,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16599,7 +16833,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16612,7 +16846,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *Schedule) GetKind() ScheduledKind {
@@ -16706,7 +16940,7 @@ type ChangeScheduled struct {
 
 func (x *ChangeScheduled) Reset() {
 	*x = ChangeScheduled{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16718,7 +16952,7 @@ func (x *ChangeScheduled) String() string {
 func (*ChangeScheduled) ProtoMessage() {}
 
 func (x *ChangeScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16731,7 +16965,7 @@ func (x *ChangeScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeScheduled.ProtoReflect.Descriptor instead.
 func (*ChangeScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *ChangeScheduled) GetId() uint64 {
@@ -16787,7 +17021,7 @@ type ManageScheduled struct {
 
 func (x *ManageScheduled) Reset() {
 	*x = ManageScheduled{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16799,7 +17033,7 @@ func (x *ManageScheduled) String() string {
 func (*ManageScheduled) ProtoMessage() {}
 
 func (x *ManageScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16812,7 +17046,7 @@ func (x *ManageScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageScheduled.ProtoReflect.Descriptor instead.
 func (*ManageScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *ManageScheduled) GetId() uint64 {
@@ -16846,7 +17080,7 @@ type HoldScheduled struct {
 
 func (x *HoldScheduled) Reset() {
 	*x = HoldScheduled{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16858,7 +17092,7 @@ func (x *HoldScheduled) String() string {
 func (*HoldScheduled) ProtoMessage() {}
 
 func (x *HoldScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16871,7 +17105,7 @@ func (x *HoldScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldScheduled.ProtoReflect.Descriptor instead.
 func (*HoldScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *HoldScheduled) GetName() string {
@@ -16891,7 +17125,7 @@ type ListScheduled struct {
 
 func (x *ListScheduled) Reset() {
 	*x = ListScheduled{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16903,7 +17137,7 @@ func (x *ListScheduled) String() string {
 func (*ListScheduled) ProtoMessage() {}
 
 func (x *ListScheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16916,7 +17150,7 @@ func (x *ListScheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScheduled.ProtoReflect.Descriptor instead.
 func (*ListScheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *ListScheduled) GetAfter() uint64 {
@@ -16948,7 +17182,7 @@ type ManageReminder struct {
 
 func (x *ManageReminder) Reset() {
 	*x = ManageReminder{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16960,7 +17194,7 @@ func (x *ManageReminder) String() string {
 func (*ManageReminder) ProtoMessage() {}
 
 func (x *ManageReminder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16973,7 +17207,7 @@ func (x *ManageReminder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageReminder.ProtoReflect.Descriptor instead.
 func (*ManageReminder) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *ManageReminder) GetId() uint64 {
@@ -17024,7 +17258,7 @@ type ListRoomReminders struct {
 
 func (x *ListRoomReminders) Reset() {
 	*x = ListRoomReminders{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17036,7 +17270,7 @@ func (x *ListRoomReminders) String() string {
 func (*ListRoomReminders) ProtoMessage() {}
 
 func (x *ListRoomReminders) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17049,7 +17283,7 @@ func (x *ListRoomReminders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomReminders.ProtoReflect.Descriptor instead.
 func (*ListRoomReminders) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *ListRoomReminders) GetRoom() *Where {
@@ -17083,7 +17317,7 @@ type ScheduledList struct {
 
 func (x *ScheduledList) Reset() {
 	*x = ScheduledList{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17095,7 +17329,7 @@ func (x *ScheduledList) String() string {
 func (*ScheduledList) ProtoMessage() {}
 
 func (x *ScheduledList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17108,7 +17342,7 @@ func (x *ScheduledList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledList.ProtoReflect.Descriptor instead.
 func (*ScheduledList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *ScheduledList) GetList() []*Scheduled {
@@ -17153,7 +17387,7 @@ type Scheduled struct {
 
 func (x *Scheduled) Reset() {
 	*x = Scheduled{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17165,7 +17399,7 @@ func (x *Scheduled) String() string {
 func (*Scheduled) ProtoMessage() {}
 
 func (x *Scheduled) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17178,7 +17412,7 @@ func (x *Scheduled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scheduled.ProtoReflect.Descriptor instead.
 func (*Scheduled) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *Scheduled) GetId() uint64 {
@@ -17335,7 +17569,7 @@ type ScheduledStatus struct {
 
 func (x *ScheduledStatus) Reset() {
 	*x = ScheduledStatus{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17347,7 +17581,7 @@ func (x *ScheduledStatus) String() string {
 func (*ScheduledStatus) ProtoMessage() {}
 
 func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17360,7 +17594,7 @@ func (x *ScheduledStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledStatus.ProtoReflect.Descriptor instead.
 func (*ScheduledStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ScheduledStatus) GetWaiting() int64 {
@@ -17415,7 +17649,7 @@ type LogSurvey struct {
 
 func (x *LogSurvey) Reset() {
 	*x = LogSurvey{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17427,7 +17661,7 @@ func (x *LogSurvey) String() string {
 func (*LogSurvey) ProtoMessage() {}
 
 func (x *LogSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17440,7 +17674,7 @@ func (x *LogSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogSurvey.ProtoReflect.Descriptor instead.
 func (*LogSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *LogSurvey) GetId() uint64 {
@@ -17512,7 +17746,7 @@ type Pledge struct {
 
 func (x *Pledge) Reset() {
 	*x = Pledge{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17524,7 +17758,7 @@ func (x *Pledge) String() string {
 func (*Pledge) ProtoMessage() {}
 
 func (x *Pledge) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17537,7 +17771,7 @@ func (x *Pledge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pledge.ProtoReflect.Descriptor instead.
 func (*Pledge) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *Pledge) GetAbsent() []uint64 {
@@ -17583,7 +17817,7 @@ type PledgeNotice struct {
 
 func (x *PledgeNotice) Reset() {
 	*x = PledgeNotice{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17595,7 +17829,7 @@ func (x *PledgeNotice) String() string {
 func (*PledgeNotice) ProtoMessage() {}
 
 func (x *PledgeNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17608,7 +17842,7 @@ func (x *PledgeNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PledgeNotice.ProtoReflect.Descriptor instead.
 func (*PledgeNotice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *PledgeNotice) GetClockNs() int64 {
@@ -17666,7 +17900,7 @@ type HistoryCheck struct {
 
 func (x *HistoryCheck) Reset() {
 	*x = HistoryCheck{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17678,7 +17912,7 @@ func (x *HistoryCheck) String() string {
 func (*HistoryCheck) ProtoMessage() {}
 
 func (x *HistoryCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17691,7 +17925,7 @@ func (x *HistoryCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCheck.ProtoReflect.Descriptor instead.
 func (*HistoryCheck) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *HistoryCheck) GetEntry() uint64 {
@@ -17734,7 +17968,7 @@ type ClockMessage struct {
 
 func (x *ClockMessage) Reset() {
 	*x = ClockMessage{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17746,7 +17980,7 @@ func (x *ClockMessage) String() string {
 func (*ClockMessage) ProtoMessage() {}
 
 func (x *ClockMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17759,7 +17993,7 @@ func (x *ClockMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockMessage.ProtoReflect.Descriptor instead.
 func (*ClockMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *ClockMessage) GetRound() uint64 {
@@ -17794,7 +18028,7 @@ type AddEmoji struct {
 
 func (x *AddEmoji) Reset() {
 	*x = AddEmoji{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17806,7 +18040,7 @@ func (x *AddEmoji) String() string {
 func (*AddEmoji) ProtoMessage() {}
 
 func (x *AddEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17819,7 +18053,7 @@ func (x *AddEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddEmoji.ProtoReflect.Descriptor instead.
 func (*AddEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *AddEmoji) GetName() string {
@@ -17845,7 +18079,7 @@ type RemoveEmoji struct {
 
 func (x *RemoveEmoji) Reset() {
 	*x = RemoveEmoji{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17857,7 +18091,7 @@ func (x *RemoveEmoji) String() string {
 func (*RemoveEmoji) ProtoMessage() {}
 
 func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17870,7 +18104,7 @@ func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveEmoji.ProtoReflect.Descriptor instead.
 func (*RemoveEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *RemoveEmoji) GetName() string {
@@ -17891,7 +18125,7 @@ type ListEmoji struct {
 
 func (x *ListEmoji) Reset() {
 	*x = ListEmoji{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17903,7 +18137,7 @@ func (x *ListEmoji) String() string {
 func (*ListEmoji) ProtoMessage() {}
 
 func (x *ListEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17916,7 +18150,7 @@ func (x *ListEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEmoji.ProtoReflect.Descriptor instead.
 func (*ListEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *ListEmoji) GetAfter() string {
@@ -17951,7 +18185,7 @@ type EmojiList struct {
 
 func (x *EmojiList) Reset() {
 	*x = EmojiList{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17963,7 +18197,7 @@ func (x *EmojiList) String() string {
 func (*EmojiList) ProtoMessage() {}
 
 func (x *EmojiList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17976,7 +18210,7 @@ func (x *EmojiList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmojiList.ProtoReflect.Descriptor instead.
 func (*EmojiList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *EmojiList) GetList() []*CustomEmoji {
@@ -18012,7 +18246,7 @@ type CustomEmoji struct {
 
 func (x *CustomEmoji) Reset() {
 	*x = CustomEmoji{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18024,7 +18258,7 @@ func (x *CustomEmoji) String() string {
 func (*CustomEmoji) ProtoMessage() {}
 
 func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18037,7 +18271,7 @@ func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CustomEmoji.ProtoReflect.Descriptor instead.
 func (*CustomEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *CustomEmoji) GetName() string {
@@ -18077,7 +18311,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18089,7 +18323,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18102,7 +18336,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -18121,7 +18355,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18133,7 +18367,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18146,7 +18380,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -18170,7 +18404,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18182,7 +18416,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18195,7 +18429,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -18251,7 +18485,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18263,7 +18497,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18276,7 +18510,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -18311,7 +18545,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18323,7 +18557,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18336,7 +18570,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -18365,7 +18599,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18377,7 +18611,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18390,7 +18624,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -18433,7 +18667,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18445,7 +18679,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18458,7 +18692,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -18492,7 +18726,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18504,7 +18738,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18517,7 +18751,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -18543,7 +18777,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18555,7 +18789,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18568,7 +18802,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -18597,7 +18831,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18609,7 +18843,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18622,7 +18856,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -18705,7 +18939,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18717,7 +18951,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18730,7 +18964,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -18778,7 +19012,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18790,7 +19024,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18803,7 +19037,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -18964,7 +19198,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18976,7 +19210,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18989,7 +19223,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -19017,7 +19251,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19029,7 +19263,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19042,7 +19276,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -19075,7 +19309,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19087,7 +19321,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19100,7 +19334,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -19119,7 +19353,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19131,7 +19365,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19144,7 +19378,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -19165,7 +19399,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19177,7 +19411,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19190,7 +19424,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{206}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -19224,7 +19458,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19236,7 +19470,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19249,7 +19483,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -19275,7 +19509,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19287,7 +19521,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19300,7 +19534,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -19318,7 +19552,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19330,7 +19564,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19343,7 +19577,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{209}
+	return file_parley_proto_rawDescGZIP(), []int{211}
 }
 
 type OutsideReply struct {
@@ -19364,7 +19598,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19376,7 +19610,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19389,7 +19623,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{210}
+	return file_parley_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -19478,7 +19712,7 @@ type ProviderRequest struct {
 
 func (x *ProviderRequest) Reset() {
 	*x = ProviderRequest{}
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19490,7 +19724,7 @@ func (x *ProviderRequest) String() string {
 func (*ProviderRequest) ProtoMessage() {}
 
 func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19503,7 +19737,7 @@ func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderRequest.ProtoReflect.Descriptor instead.
 func (*ProviderRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{211}
+	return file_parley_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *ProviderRequest) GetCheck() []byte {
@@ -19572,7 +19806,7 @@ type ProviderReply struct {
 
 func (x *ProviderReply) Reset() {
 	*x = ProviderReply{}
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19584,7 +19818,7 @@ func (x *ProviderReply) String() string {
 func (*ProviderReply) ProtoMessage() {}
 
 func (x *ProviderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19597,7 +19831,7 @@ func (x *ProviderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderReply.ProtoReflect.Descriptor instead.
 func (*ProviderReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{212}
+	return file_parley_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *ProviderReply) GetProvider() []byte {
@@ -19680,7 +19914,7 @@ type TrialVerdict struct {
 
 func (x *TrialVerdict) Reset() {
 	*x = TrialVerdict{}
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19692,7 +19926,7 @@ func (x *TrialVerdict) String() string {
 func (*TrialVerdict) ProtoMessage() {}
 
 func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19705,7 +19939,7 @@ func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialVerdict.ProtoReflect.Descriptor instead.
 func (*TrialVerdict) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{213}
+	return file_parley_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *TrialVerdict) GetClaims() []byte {
@@ -19779,7 +20013,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19791,7 +20025,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19804,7 +20038,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{214}
+	return file_parley_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -19866,7 +20100,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19878,7 +20112,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19891,7 +20125,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{215}
+	return file_parley_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -19918,7 +20152,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19930,7 +20164,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19943,7 +20177,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{216}
+	return file_parley_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -19969,7 +20203,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19981,7 +20215,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19994,7 +20228,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{217}
+	return file_parley_proto_rawDescGZIP(), []int{219}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -20011,7 +20245,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20023,7 +20257,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20036,7 +20270,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{218}
+	return file_parley_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -20082,7 +20316,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20094,7 +20328,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20107,7 +20341,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{219}
+	return file_parley_proto_rawDescGZIP(), []int{221}
 }
 
 type ShowNotify struct {
@@ -20118,7 +20352,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20130,7 +20364,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20143,7 +20377,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{220}
+	return file_parley_proto_rawDescGZIP(), []int{222}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -20155,7 +20389,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20167,7 +20401,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20180,7 +20414,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{221}
+	return file_parley_proto_rawDescGZIP(), []int{223}
 }
 
 type NotifyState struct {
@@ -20198,7 +20432,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20210,7 +20444,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20223,7 +20457,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{222}
+	return file_parley_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -20285,7 +20519,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20297,7 +20531,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20310,7 +20544,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{223}
+	return file_parley_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -20339,7 +20573,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20351,7 +20585,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20364,7 +20598,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{224}
+	return file_parley_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -20411,7 +20645,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20423,7 +20657,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20436,7 +20670,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{225}
+	return file_parley_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -20498,7 +20732,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20510,7 +20744,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20523,7 +20757,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{226}
+	return file_parley_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -20551,7 +20785,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20563,7 +20797,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20576,7 +20810,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{227}
+	return file_parley_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -20610,7 +20844,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20622,7 +20856,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20635,7 +20869,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{228}
+	return file_parley_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -20662,7 +20896,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20674,7 +20908,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20687,7 +20921,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{229}
+	return file_parley_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -20714,7 +20948,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20726,7 +20960,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20739,7 +20973,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{230}
+	return file_parley_proto_rawDescGZIP(), []int{232}
 }
 
 type EraseUser struct {
@@ -20752,7 +20986,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20764,7 +20998,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20777,7 +21011,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{231}
+	return file_parley_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *EraseUser) GetName() string {
@@ -20805,7 +21039,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20817,7 +21051,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20830,7 +21064,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{232}
+	return file_parley_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -20863,7 +21097,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20875,7 +21109,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20888,7 +21122,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{233}
+	return file_parley_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -20911,7 +21145,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20923,7 +21157,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20936,7 +21170,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{234}
+	return file_parley_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -20984,7 +21218,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20996,7 +21230,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21009,7 +21243,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{235}
+	return file_parley_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -21040,7 +21274,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21052,7 +21286,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21065,7 +21299,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{236}
+	return file_parley_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -21129,7 +21363,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21141,7 +21375,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21154,7 +21388,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{237}
+	return file_parley_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -21243,7 +21477,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21255,7 +21489,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21268,7 +21502,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{238}
+	return file_parley_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -21289,7 +21523,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21301,7 +21535,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21314,7 +21548,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{239}
+	return file_parley_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -21351,7 +21585,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21363,7 +21597,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21376,7 +21610,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{240}
+	return file_parley_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -21424,7 +21658,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21436,7 +21670,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21449,7 +21683,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{241}
+	return file_parley_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -21476,7 +21710,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21488,7 +21722,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21501,7 +21735,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{242}
+	return file_parley_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -21531,7 +21765,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21543,7 +21777,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21556,7 +21790,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{243}
+	return file_parley_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -21608,15 +21842,18 @@ type ErasureStatus struct {
 	SweepingMs   int64                  `protobuf:"varint,9,opt,name=sweeping_ms,json=sweepingMs,proto3" json:"sweeping_ms,omitempty"`       // for so long some sweep has been due without a break
 	Files        int64                  `protobuf:"varint,10,opt,name=files,proto3" json:"files,omitempty"`                                  // that no row names, and whose bytes this server has yet to delete
 	// What no purge reaches:
-	InputLog      bool `protobuf:"varint,11,opt,name=input_log,json=inputLog,proto3" json:"input_log,omitempty"`                // this server writes one
-	BeforeRecover bool `protobuf:"varint,12,opt,name=before_recover,json=beforeRecover,proto3" json:"before_recover,omitempty"` // its directory has a folder before-recover-*
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	InputLog       bool            `protobuf:"varint,11,opt,name=input_log,json=inputLog,proto3" json:"input_log,omitempty"`                          // this server writes one
+	BeforeRecover  bool            `protobuf:"varint,12,opt,name=before_recover,json=beforeRecover,proto3" json:"before_recover,omitempty"`           // its directory has a folder before-recover-*
+	OldDirectories []*OldDirectory `protobuf:"bytes,13,rep,name=old_directories,json=oldDirectories,proto3" json:"old_directories,omitempty"`         // those folders, and files-before-recover-*
+	RemovedServers []uint64        `protobuf:"varint,14,rep,packed,name=removed_servers,json=removedServers,proto3" json:"removed_servers,omitempty"` // former members, whose data directories no purge reaches
+	DeletedServers []uint64        `protobuf:"varint,15,rep,packed,name=deleted_servers,json=deletedServers,proto3" json:"deleted_servers,omitempty"` // those whose data an operator has confirmed here to be deleted
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21628,7 +21865,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21641,7 +21878,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{244}
+	return file_parley_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -21728,6 +21965,80 @@ func (x *ErasureStatus) GetBeforeRecover() bool {
 	return false
 }
 
+func (x *ErasureStatus) GetOldDirectories() []*OldDirectory {
+	if x != nil {
+		return x.OldDirectories
+	}
+	return nil
+}
+
+func (x *ErasureStatus) GetRemovedServers() []uint64 {
+	if x != nil {
+		return x.RemovedServers
+	}
+	return nil
+}
+
+func (x *ErasureStatus) GetDeletedServers() []uint64 {
+	if x != nil {
+		return x.DeletedServers
+	}
+	return nil
+}
+
+// OldDirectory is a directory in which parleyd recover kept a server's earlier data.
+type OldDirectory struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Expires       bool                   `protobuf:"varint,2,opt,name=expires,proto3" json:"expires,omitempty"` // it is deleted together with the backups of its time
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OldDirectory) Reset() {
+	*x = OldDirectory{}
+	mi := &file_parley_proto_msgTypes[247]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OldDirectory) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OldDirectory) ProtoMessage() {}
+
+func (x *OldDirectory) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[247]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OldDirectory.ProtoReflect.Descriptor instead.
+func (*OldDirectory) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{247}
+}
+
+func (x *OldDirectory) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *OldDirectory) GetExpires() bool {
+	if x != nil {
+		return x.Expires
+	}
+	return false
+}
+
 // CreateHook is answered with the webhook's id in Result.uid.
 type CreateHook struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -21740,7 +22051,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21752,7 +22063,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21765,7 +22076,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{245}
+	return file_parley_proto_rawDescGZIP(), []int{248}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -21798,7 +22109,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21810,7 +22121,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21823,7 +22134,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{246}
+	return file_parley_proto_rawDescGZIP(), []int{249}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -21842,7 +22153,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21854,7 +22165,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21867,7 +22178,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{247}
+	return file_parley_proto_rawDescGZIP(), []int{250}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -21886,7 +22197,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21898,7 +22209,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21911,7 +22222,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{248}
+	return file_parley_proto_rawDescGZIP(), []int{251}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -21933,13 +22244,14 @@ type Hook struct {
 	MakerSuspended bool                   `protobuf:"varint,100,opt,name=maker_suspended,json=makerSuspended,proto3" json:"maker_suspended,omitempty"` // its posts are refused while one of these two is set
 	RoomArchived   bool                   `protobuf:"varint,101,opt,name=room_archived,json=roomArchived,proto3" json:"room_archived,omitempty"`
 	LegacyMentions bool                   `protobuf:"varint,970,opt,name=legacy_mentions,json=legacyMentions,proto3" json:"legacy_mentions,omitempty"`
+	Paused         uint32                 `protobuf:"varint,8,opt,name=paused,proto3" json:"paused,omitempty"` // a chat.Pause; 0: it is not paused
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[252]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21951,7 +22263,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[252]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21964,7 +22276,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{249}
+	return file_parley_proto_rawDescGZIP(), []int{252}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -22037,6 +22349,13 @@ func (x *Hook) GetLegacyMentions() bool {
 	return false
 }
 
+func (x *Hook) GetPaused() uint32 {
+	if x != nil {
+		return x.Paused
+	}
+	return 0
+}
+
 // SetHookOption needs feature level 11.
 type SetHookOption struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -22049,7 +22368,7 @@ type SetHookOption struct {
 
 func (x *SetHookOption) Reset() {
 	*x = SetHookOption{}
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[253]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22061,7 +22380,7 @@ func (x *SetHookOption) String() string {
 func (*SetHookOption) ProtoMessage() {}
 
 func (x *SetHookOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[253]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22074,7 +22393,7 @@ func (x *SetHookOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHookOption.ProtoReflect.Descriptor instead.
 func (*SetHookOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{250}
+	return file_parley_proto_rawDescGZIP(), []int{253}
 }
 
 func (x *SetHookOption) GetId() uint64 {
@@ -22109,7 +22428,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[254]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22121,7 +22440,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[254]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22134,7 +22453,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{251}
+	return file_parley_proto_rawDescGZIP(), []int{254}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -22161,13 +22480,14 @@ type Offboard struct {
 	KeepTokens    bool                   `protobuf:"varint,5,opt,name=keep_tokens,json=keepTokens,proto3" json:"keep_tokens,omitempty"`       // of bots
 	ArchiveRooms  bool                   `protobuf:"varint,6,opt,name=archive_rooms,json=archiveRooms,proto3" json:"archive_rooms,omitempty"` // those that get no owner
 	Refuse        string                 `protobuf:"bytes,7,opt,name=refuse,proto3" json:"refuse,omitempty"`                                  // addresses that company sign-in refuses, with commas between them. It needs level 9
+	KeepHooks     bool                   `protobuf:"varint,8,opt,name=keep_hooks,json=keepHooks,proto3" json:"keep_hooks,omitempty"`          // do not pause the webhooks. It needs level 13
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[255]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22179,7 +22499,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[255]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22192,7 +22512,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{252}
+	return file_parley_proto_rawDescGZIP(), []int{255}
 }
 
 func (x *Offboard) GetName() string {
@@ -22244,6 +22564,57 @@ func (x *Offboard) GetRefuse() string {
 	return ""
 }
 
+func (x *Offboard) GetKeepHooks() bool {
+	if x != nil {
+		return x.KeepHooks
+	}
+	return false
+}
+
+type ResumeProgram struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"` // of a paused bot or webhook
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeProgram) Reset() {
+	*x = ResumeProgram{}
+	mi := &file_parley_proto_msgTypes[256]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeProgram) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeProgram) ProtoMessage() {}
+
+func (x *ResumeProgram) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[256]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeProgram.ProtoReflect.Descriptor instead.
+func (*ResumeProgram) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{256}
+}
+
+func (x *ResumeProgram) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
 type ListBelongings struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // one's own, or for administrators anybody's
@@ -22254,7 +22625,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[257]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22266,7 +22637,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[257]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22279,7 +22650,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{253}
+	return file_parley_proto_rawDescGZIP(), []int{257}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -22320,14 +22691,23 @@ type Belongings struct {
 	UserGroups    []string               `protobuf:"bytes,930,rep,name=user_groups,json=userGroups,proto3" json:"user_groups,omitempty"`          // of which it is a member or a manager
 	EmptiedGroups []string               `protobuf:"bytes,931,rep,name=emptied_groups,json=emptiedGroups,proto3" json:"emptied_groups,omitempty"` // of which it is the only member
 	Reminders     []*LeftReminder        `protobuf:"bytes,910,rep,name=reminders,proto3" json:"reminders,omitempty"`
-	BotItems      []*BotItems            `protobuf:"bytes,19,rep,name=bot_items,json=botItems,proto3" json:"bot_items,omitempty"` // which offboarding holds for review, unless the bots keep their tokens
+	BotItems      []*BotItems            `protobuf:"bytes,19,rep,name=bot_items,json=botItems,proto3" json:"bot_items,omitempty"`     // which offboarding holds for review, unless the bots keep their tokens
+	Scheduled     uint64                 `protobuf:"varint,20,opt,name=scheduled,proto3" json:"scheduled,omitempty"`                  // its scheduled messages and reminders that have a due time
+	HeldItems     uint64                 `protobuf:"varint,21,opt,name=held_items,json=heldItems,proto3" json:"held_items,omitempty"` // those that are held for review
+	PausedBots    []string               `protobuf:"bytes,22,rep,name=paused_bots,json=pausedBots,proto3" json:"paused_bots,omitempty"`
+	SharedInvites []*OpenInvite          `protobuf:"bytes,23,rep,name=shared_invites,json=sharedInvites,proto3" json:"shared_invites,omitempty"` // of other people, which it may know
+	Address       string                 `protobuf:"bytes,24,opt,name=address,proto3" json:"address,omitempty"`                                  // the email address that it has added
+	AddressDevice []byte                 `protobuf:"bytes,25,opt,name=address_device,json=addressDevice,proto3" json:"address_device,omitempty"` // that confirmed the address; none: it is not known
+	Successor     string                 `protobuf:"bytes,26,opt,name=successor,proto3" json:"successor,omitempty"`                              // who is in most of its rooms
+	MemberOf      []string               `protobuf:"bytes,27,rep,name=member_of,json=memberOf,proto3" json:"member_of,omitempty"`
+	OtherRooms    uint32                 `protobuf:"varint,28,opt,name=other_rooms,json=otherRooms,proto3" json:"other_rooms,omitempty"` // private rooms that are not in member_of, because the caller is not a member
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[258]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22339,7 +22719,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[258]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22352,7 +22732,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{254}
+	return file_parley_proto_rawDescGZIP(), []int{258}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -22509,6 +22889,69 @@ func (x *Belongings) GetBotItems() []*BotItems {
 	return nil
 }
 
+func (x *Belongings) GetScheduled() uint64 {
+	if x != nil {
+		return x.Scheduled
+	}
+	return 0
+}
+
+func (x *Belongings) GetHeldItems() uint64 {
+	if x != nil {
+		return x.HeldItems
+	}
+	return 0
+}
+
+func (x *Belongings) GetPausedBots() []string {
+	if x != nil {
+		return x.PausedBots
+	}
+	return nil
+}
+
+func (x *Belongings) GetSharedInvites() []*OpenInvite {
+	if x != nil {
+		return x.SharedInvites
+	}
+	return nil
+}
+
+func (x *Belongings) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *Belongings) GetAddressDevice() []byte {
+	if x != nil {
+		return x.AddressDevice
+	}
+	return nil
+}
+
+func (x *Belongings) GetSuccessor() string {
+	if x != nil {
+		return x.Successor
+	}
+	return ""
+}
+
+func (x *Belongings) GetMemberOf() []string {
+	if x != nil {
+		return x.MemberOf
+	}
+	return nil
+}
+
+func (x *Belongings) GetOtherRooms() uint32 {
+	if x != nil {
+		return x.OtherRooms
+	}
+	return 0
+}
+
 // BotItems counts a bot's scheduled messages and reminders that have a due time.
 type BotItems struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -22520,7 +22963,7 @@ type BotItems struct {
 
 func (x *BotItems) Reset() {
 	*x = BotItems{}
-	mi := &file_parley_proto_msgTypes[255]
+	mi := &file_parley_proto_msgTypes[259]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22532,7 +22975,7 @@ func (x *BotItems) String() string {
 func (*BotItems) ProtoMessage() {}
 
 func (x *BotItems) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[255]
+	mi := &file_parley_proto_msgTypes[259]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22545,7 +22988,7 @@ func (x *BotItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotItems.ProtoReflect.Descriptor instead.
 func (*BotItems) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{255}
+	return file_parley_proto_rawDescGZIP(), []int{259}
 }
 
 func (x *BotItems) GetBot() string {
@@ -22573,7 +23016,7 @@ type LeftReminder struct {
 
 func (x *LeftReminder) Reset() {
 	*x = LeftReminder{}
-	mi := &file_parley_proto_msgTypes[256]
+	mi := &file_parley_proto_msgTypes[260]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22585,7 +23028,7 @@ func (x *LeftReminder) String() string {
 func (*LeftReminder) ProtoMessage() {}
 
 func (x *LeftReminder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[256]
+	mi := &file_parley_proto_msgTypes[260]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22598,7 +23041,7 @@ func (x *LeftReminder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftReminder.ProtoReflect.Descriptor instead.
 func (*LeftReminder) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{256}
+	return file_parley_proto_rawDescGZIP(), []int{260}
 }
 
 func (x *LeftReminder) GetId() uint64 {
@@ -22626,7 +23069,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[257]
+	mi := &file_parley_proto_msgTypes[261]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22638,7 +23081,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[257]
+	mi := &file_parley_proto_msgTypes[261]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22651,7 +23094,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{257}
+	return file_parley_proto_rawDescGZIP(), []int{261}
 }
 
 func (x *CreateBot) GetName() string {
@@ -22672,13 +23115,14 @@ type SetBotToken struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Hash          []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"` // none: the token is revoked
+	Keep          uint32                 `protobuf:"varint,3,opt,name=keep,proto3" json:"keep,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[258]
+	mi := &file_parley_proto_msgTypes[262]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22690,7 +23134,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[258]
+	mi := &file_parley_proto_msgTypes[262]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22703,7 +23147,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{258}
+	return file_parley_proto_rawDescGZIP(), []int{262}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -22720,6 +23164,13 @@ func (x *SetBotToken) GetHash() []byte {
 	return nil
 }
 
+func (x *SetBotToken) GetKeep() uint32 {
+	if x != nil {
+		return x.Keep
+	}
+	return 0
+}
+
 type SetBotOption struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -22731,7 +23182,7 @@ type SetBotOption struct {
 
 func (x *SetBotOption) Reset() {
 	*x = SetBotOption{}
-	mi := &file_parley_proto_msgTypes[259]
+	mi := &file_parley_proto_msgTypes[263]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22743,7 +23194,7 @@ func (x *SetBotOption) String() string {
 func (*SetBotOption) ProtoMessage() {}
 
 func (x *SetBotOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[259]
+	mi := &file_parley_proto_msgTypes[263]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22756,7 +23207,7 @@ func (x *SetBotOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotOption.ProtoReflect.Descriptor instead.
 func (*SetBotOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{259}
+	return file_parley_proto_rawDescGZIP(), []int{263}
 }
 
 func (x *SetBotOption) GetName() string {
@@ -22792,7 +23243,7 @@ type BotRefusal struct {
 
 func (x *BotRefusal) Reset() {
 	*x = BotRefusal{}
-	mi := &file_parley_proto_msgTypes[260]
+	mi := &file_parley_proto_msgTypes[264]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22804,7 +23255,7 @@ func (x *BotRefusal) String() string {
 func (*BotRefusal) ProtoMessage() {}
 
 func (x *BotRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[260]
+	mi := &file_parley_proto_msgTypes[264]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22817,7 +23268,7 @@ func (x *BotRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotRefusal.ProtoReflect.Descriptor instead.
 func (*BotRefusal) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{260}
+	return file_parley_proto_rawDescGZIP(), []int{264}
 }
 
 func (x *BotRefusal) GetError() string {
@@ -22862,7 +23313,7 @@ type GivenUp struct {
 
 func (x *GivenUp) Reset() {
 	*x = GivenUp{}
-	mi := &file_parley_proto_msgTypes[261]
+	mi := &file_parley_proto_msgTypes[265]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22874,7 +23325,7 @@ func (x *GivenUp) String() string {
 func (*GivenUp) ProtoMessage() {}
 
 func (x *GivenUp) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[261]
+	mi := &file_parley_proto_msgTypes[265]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22887,7 +23338,7 @@ func (x *GivenUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenUp.ProtoReflect.Descriptor instead.
 func (*GivenUp) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{261}
+	return file_parley_proto_rawDescGZIP(), []int{265}
 }
 
 func (x *GivenUp) GetCount() uint64 {
@@ -22936,7 +23387,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[262]
+	mi := &file_parley_proto_msgTypes[266]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22948,7 +23399,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[262]
+	mi := &file_parley_proto_msgTypes[266]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22961,7 +23412,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{262}
+	return file_parley_proto_rawDescGZIP(), []int{266}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -22986,7 +23437,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[263]
+	mi := &file_parley_proto_msgTypes[267]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22998,7 +23449,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[263]
+	mi := &file_parley_proto_msgTypes[267]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23011,7 +23462,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{263}
+	return file_parley_proto_rawDescGZIP(), []int{267}
 }
 
 type ImportSiteReply struct {
@@ -23023,7 +23474,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[264]
+	mi := &file_parley_proto_msgTypes[268]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23035,7 +23486,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[264]
+	mi := &file_parley_proto_msgTypes[268]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23048,7 +23499,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{264}
+	return file_parley_proto_rawDescGZIP(), []int{268}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -23068,7 +23519,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[265]
+	mi := &file_parley_proto_msgTypes[269]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23080,7 +23531,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[265]
+	mi := &file_parley_proto_msgTypes[269]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23093,7 +23544,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{265}
+	return file_parley_proto_rawDescGZIP(), []int{269}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -23119,7 +23570,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[266]
+	mi := &file_parley_proto_msgTypes[270]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23131,7 +23582,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[266]
+	mi := &file_parley_proto_msgTypes[270]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23144,7 +23595,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{266}
+	return file_parley_proto_rawDescGZIP(), []int{270}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -23163,7 +23614,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[267]
+	mi := &file_parley_proto_msgTypes[271]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23175,7 +23626,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[267]
+	mi := &file_parley_proto_msgTypes[271]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23188,7 +23639,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{267}
+	return file_parley_proto_rawDescGZIP(), []int{271}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -23211,7 +23662,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[268]
+	mi := &file_parley_proto_msgTypes[272]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23223,7 +23674,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[268]
+	mi := &file_parley_proto_msgTypes[272]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23236,7 +23687,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{268}
+	return file_parley_proto_rawDescGZIP(), []int{272}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -23282,7 +23733,7 @@ type MailRequest struct {
 
 func (x *MailRequest) Reset() {
 	*x = MailRequest{}
-	mi := &file_parley_proto_msgTypes[269]
+	mi := &file_parley_proto_msgTypes[273]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23294,7 +23745,7 @@ func (x *MailRequest) String() string {
 func (*MailRequest) ProtoMessage() {}
 
 func (x *MailRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[269]
+	mi := &file_parley_proto_msgTypes[273]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23307,7 +23758,7 @@ func (x *MailRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailRequest.ProtoReflect.Descriptor instead.
 func (*MailRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{269}
+	return file_parley_proto_rawDescGZIP(), []int{273}
 }
 
 func (x *MailRequest) GetTestTo() string {
@@ -23372,7 +23823,7 @@ type MailReply struct {
 
 func (x *MailReply) Reset() {
 	*x = MailReply{}
-	mi := &file_parley_proto_msgTypes[270]
+	mi := &file_parley_proto_msgTypes[274]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23384,7 +23835,7 @@ func (x *MailReply) String() string {
 func (*MailReply) ProtoMessage() {}
 
 func (x *MailReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[270]
+	mi := &file_parley_proto_msgTypes[274]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23397,7 +23848,7 @@ func (x *MailReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailReply.ProtoReflect.Descriptor instead.
 func (*MailReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{270}
+	return file_parley_proto_rawDescGZIP(), []int{274}
 }
 
 func (x *MailReply) GetRelay() []byte {
@@ -23448,7 +23899,7 @@ type MailTrial struct {
 
 func (x *MailTrial) Reset() {
 	*x = MailTrial{}
-	mi := &file_parley_proto_msgTypes[271]
+	mi := &file_parley_proto_msgTypes[275]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23460,7 +23911,7 @@ func (x *MailTrial) String() string {
 func (*MailTrial) ProtoMessage() {}
 
 func (x *MailTrial) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[271]
+	mi := &file_parley_proto_msgTypes[275]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23473,7 +23924,7 @@ func (x *MailTrial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailTrial.ProtoReflect.Descriptor instead.
 func (*MailTrial) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{271}
+	return file_parley_proto_rawDescGZIP(), []int{275}
 }
 
 func (x *MailTrial) GetServer() uint64 {
@@ -23514,7 +23965,7 @@ type SetEmail struct {
 
 func (x *SetEmail) Reset() {
 	*x = SetEmail{}
-	mi := &file_parley_proto_msgTypes[272]
+	mi := &file_parley_proto_msgTypes[276]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23526,7 +23977,7 @@ func (x *SetEmail) String() string {
 func (*SetEmail) ProtoMessage() {}
 
 func (x *SetEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[272]
+	mi := &file_parley_proto_msgTypes[276]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23539,7 +23990,7 @@ func (x *SetEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEmail.ProtoReflect.Descriptor instead.
 func (*SetEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{272}
+	return file_parley_proto_rawDescGZIP(), []int{276}
 }
 
 func (x *SetEmail) GetAddress() string {
@@ -23559,7 +24010,7 @@ type ConfirmEmail struct {
 
 func (x *ConfirmEmail) Reset() {
 	*x = ConfirmEmail{}
-	mi := &file_parley_proto_msgTypes[273]
+	mi := &file_parley_proto_msgTypes[277]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23571,7 +24022,7 @@ func (x *ConfirmEmail) String() string {
 func (*ConfirmEmail) ProtoMessage() {}
 
 func (x *ConfirmEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[273]
+	mi := &file_parley_proto_msgTypes[277]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23584,7 +24035,7 @@ func (x *ConfirmEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmEmail.ProtoReflect.Descriptor instead.
 func (*ConfirmEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{273}
+	return file_parley_proto_rawDescGZIP(), []int{277}
 }
 
 func (x *ConfirmEmail) GetHash() []byte {
@@ -23604,7 +24055,7 @@ type RemoveEmail struct {
 
 func (x *RemoveEmail) Reset() {
 	*x = RemoveEmail{}
-	mi := &file_parley_proto_msgTypes[274]
+	mi := &file_parley_proto_msgTypes[278]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23616,7 +24067,7 @@ func (x *RemoveEmail) String() string {
 func (*RemoveEmail) ProtoMessage() {}
 
 func (x *RemoveEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[274]
+	mi := &file_parley_proto_msgTypes[278]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23629,7 +24080,7 @@ func (x *RemoveEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveEmail.ProtoReflect.Descriptor instead.
 func (*RemoveEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{274}
+	return file_parley_proto_rawDescGZIP(), []int{278}
 }
 
 func (x *RemoveEmail) GetName() string {
@@ -23649,7 +24100,7 @@ type SetEmailNotify struct {
 
 func (x *SetEmailNotify) Reset() {
 	*x = SetEmailNotify{}
-	mi := &file_parley_proto_msgTypes[275]
+	mi := &file_parley_proto_msgTypes[279]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23661,7 +24112,7 @@ func (x *SetEmailNotify) String() string {
 func (*SetEmailNotify) ProtoMessage() {}
 
 func (x *SetEmailNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[275]
+	mi := &file_parley_proto_msgTypes[279]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23674,7 +24125,7 @@ func (x *SetEmailNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEmailNotify.ProtoReflect.Descriptor instead.
 func (*SetEmailNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{275}
+	return file_parley_proto_rawDescGZIP(), []int{279}
 }
 
 func (x *SetEmailNotify) GetOn() bool {
@@ -23699,7 +24150,7 @@ type MailInvite struct {
 
 func (x *MailInvite) Reset() {
 	*x = MailInvite{}
-	mi := &file_parley_proto_msgTypes[276]
+	mi := &file_parley_proto_msgTypes[280]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23711,7 +24162,7 @@ func (x *MailInvite) String() string {
 func (*MailInvite) ProtoMessage() {}
 
 func (x *MailInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[276]
+	mi := &file_parley_proto_msgTypes[280]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23724,7 +24175,7 @@ func (x *MailInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailInvite.ProtoReflect.Descriptor instead.
 func (*MailInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{276}
+	return file_parley_proto_rawDescGZIP(), []int{280}
 }
 
 func (x *MailInvite) GetAddress() string {
@@ -23781,7 +24232,7 @@ type ResendInvite struct {
 
 func (x *ResendInvite) Reset() {
 	*x = ResendInvite{}
-	mi := &file_parley_proto_msgTypes[277]
+	mi := &file_parley_proto_msgTypes[281]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23793,7 +24244,7 @@ func (x *ResendInvite) String() string {
 func (*ResendInvite) ProtoMessage() {}
 
 func (x *ResendInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[277]
+	mi := &file_parley_proto_msgTypes[281]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23806,7 +24257,7 @@ func (x *ResendInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResendInvite.ProtoReflect.Descriptor instead.
 func (*ResendInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{277}
+	return file_parley_proto_rawDescGZIP(), []int{281}
 }
 
 func (x *ResendInvite) GetHash() []byte {
@@ -23833,7 +24284,7 @@ type AnswerEmailOffer struct {
 
 func (x *AnswerEmailOffer) Reset() {
 	*x = AnswerEmailOffer{}
-	mi := &file_parley_proto_msgTypes[278]
+	mi := &file_parley_proto_msgTypes[282]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23845,7 +24296,7 @@ func (x *AnswerEmailOffer) String() string {
 func (*AnswerEmailOffer) ProtoMessage() {}
 
 func (x *AnswerEmailOffer) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[278]
+	mi := &file_parley_proto_msgTypes[282]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23858,7 +24309,7 @@ func (x *AnswerEmailOffer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnswerEmailOffer.ProtoReflect.Descriptor instead.
 func (*AnswerEmailOffer) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{278}
+	return file_parley_proto_rawDescGZIP(), []int{282}
 }
 
 func (x *AnswerEmailOffer) GetAccept() bool {
@@ -23877,7 +24328,7 @@ type ShowEmail struct {
 
 func (x *ShowEmail) Reset() {
 	*x = ShowEmail{}
-	mi := &file_parley_proto_msgTypes[279]
+	mi := &file_parley_proto_msgTypes[283]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23889,7 +24340,7 @@ func (x *ShowEmail) String() string {
 func (*ShowEmail) ProtoMessage() {}
 
 func (x *ShowEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[279]
+	mi := &file_parley_proto_msgTypes[283]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23902,7 +24353,7 @@ func (x *ShowEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowEmail.ProtoReflect.Descriptor instead.
 func (*ShowEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{279}
+	return file_parley_proto_rawDescGZIP(), []int{283}
 }
 
 // EmailState is an account's address and its status. Push.notify_changed says when to ask again.
@@ -23922,7 +24373,7 @@ type EmailState struct {
 
 func (x *EmailState) Reset() {
 	*x = EmailState{}
-	mi := &file_parley_proto_msgTypes[280]
+	mi := &file_parley_proto_msgTypes[284]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23934,7 +24385,7 @@ func (x *EmailState) String() string {
 func (*EmailState) ProtoMessage() {}
 
 func (x *EmailState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[280]
+	mi := &file_parley_proto_msgTypes[284]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23947,7 +24398,7 @@ func (x *EmailState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmailState.ProtoReflect.Descriptor instead.
 func (*EmailState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{280}
+	return file_parley_proto_rawDescGZIP(), []int{284}
 }
 
 func (x *EmailState) GetAddress() string {
@@ -24016,7 +24467,7 @@ type ListMailFailures struct {
 
 func (x *ListMailFailures) Reset() {
 	*x = ListMailFailures{}
-	mi := &file_parley_proto_msgTypes[281]
+	mi := &file_parley_proto_msgTypes[285]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24028,7 +24479,7 @@ func (x *ListMailFailures) String() string {
 func (*ListMailFailures) ProtoMessage() {}
 
 func (x *ListMailFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[281]
+	mi := &file_parley_proto_msgTypes[285]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24041,7 +24492,7 @@ func (x *ListMailFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMailFailures.ProtoReflect.Descriptor instead.
 func (*ListMailFailures) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{281}
+	return file_parley_proto_rawDescGZIP(), []int{285}
 }
 
 type MailFailureList struct {
@@ -24055,7 +24506,7 @@ type MailFailureList struct {
 
 func (x *MailFailureList) Reset() {
 	*x = MailFailureList{}
-	mi := &file_parley_proto_msgTypes[282]
+	mi := &file_parley_proto_msgTypes[286]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24067,7 +24518,7 @@ func (x *MailFailureList) String() string {
 func (*MailFailureList) ProtoMessage() {}
 
 func (x *MailFailureList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[282]
+	mi := &file_parley_proto_msgTypes[286]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24080,7 +24531,7 @@ func (x *MailFailureList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailFailureList.ProtoReflect.Descriptor instead.
 func (*MailFailureList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{282}
+	return file_parley_proto_rawDescGZIP(), []int{286}
 }
 
 func (x *MailFailureList) GetList() []*MailFailure {
@@ -24120,7 +24571,7 @@ type MailFailure struct {
 
 func (x *MailFailure) Reset() {
 	*x = MailFailure{}
-	mi := &file_parley_proto_msgTypes[283]
+	mi := &file_parley_proto_msgTypes[287]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24132,7 +24583,7 @@ func (x *MailFailure) String() string {
 func (*MailFailure) ProtoMessage() {}
 
 func (x *MailFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[283]
+	mi := &file_parley_proto_msgTypes[287]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24145,7 +24596,7 @@ func (x *MailFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailFailure.ProtoReflect.Descriptor instead.
 func (*MailFailure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{283}
+	return file_parley_proto_rawDescGZIP(), []int{287}
 }
 
 func (x *MailFailure) GetKind() uint32 {
@@ -24213,7 +24664,7 @@ type MailStatus struct {
 
 func (x *MailStatus) Reset() {
 	*x = MailStatus{}
-	mi := &file_parley_proto_msgTypes[284]
+	mi := &file_parley_proto_msgTypes[288]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24225,7 +24676,7 @@ func (x *MailStatus) String() string {
 func (*MailStatus) ProtoMessage() {}
 
 func (x *MailStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[284]
+	mi := &file_parley_proto_msgTypes[288]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24238,7 +24689,7 @@ func (x *MailStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailStatus.ProtoReflect.Descriptor instead.
 func (*MailStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{284}
+	return file_parley_proto_rawDescGZIP(), []int{288}
 }
 
 func (x *MailStatus) GetUnconfirmed() bool {
@@ -24386,7 +24837,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04seen\x18\x04 \x01(\v2\x13.parley.v1.PeerSeenR\x04seen\x12\x14\n" +
 	"\x05level\x18\x05 \x01(\rR\x05level\x12$\n" +
 	"\x03key\x18\x06 \x01(\v2\x12.parley.v1.PeerKeyR\x03key\x12)\n" +
-	"\x06roster\x18P \x01(\v2\x11.parley.v1.RosterR\x06roster\"\x97\a\n" +
+	"\x06roster\x18P \x01(\v2\x11.parley.v1.RosterR\x06roster\"\xc6\a\n" +
 	"\vPeerMessage\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\x04R\x02to\x12,\n" +
@@ -24408,8 +24859,14 @@ const file_parley_proto_rawDesc = "" +
 	"\x05relay\x18\xa2\x02 \x01(\v2\x10.parley.v1.RelayH\x00R\x05relay\x120\n" +
 	"\x05clock\x18\x8e\a \x01(\v2\x17.parley.v1.ClockMessageH\x00R\x05clock\x12/\n" +
 	"\x06survey\x18\xca\a \x01(\v2\x14.parley.v1.LogSurveyH\x00R\x06survey\x124\n" +
-	"\ahistory\x18\xcb\a \x01(\v2\x17.parley.v1.HistoryCheckH\x00R\ahistoryB\x06\n" +
-	"\x04part\"N\n" +
+	"\ahistory\x18\xcb\a \x01(\v2\x17.parley.v1.HistoryCheckH\x00R\ahistory\x12-\n" +
+	"\x05raise\x18\xcc\a \x01(\v2\x14.parley.v1.RaisePollH\x00R\x05raiseB\x06\n" +
+	"\x04part\"n\n" +
+	"\tRaisePoll\x12\x12\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x1e\n" +
+	"\vasked_at_ns\x18\x02 \x01(\x03R\taskedAtNs\x12\x17\n" +
+	"\aback_up\x18\x03 \x01(\bR\x06backUp\x12\x14\n" +
+	"\x05stage\x18\x04 \x01(\rR\x05stage\"N\n" +
 	"\x0fOperatorCommand\x12\x18\n" +
 	"\acommand\x18\x01 \x01(\fR\acommand\x12!\n" +
 	"\fnew_password\x18< \x01(\tR\vnewPassword\"\x11\n" +
@@ -24425,7 +24882,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\tR\x04from\"S\n" +
 	"\rAccountsReply\x12.\n" +
 	"\baccounts\x18\x01 \x03(\v2\x12.parley.v1.AccountR\baccounts\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xd5\a\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xee\a\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -24463,7 +24920,8 @@ const file_parley_proto_rawDesc = "" +
 	"\rretry_forever\x18\xf6\x06 \x01(\bR\fretryForever\x12.\n" +
 	"\bgiven_up\x18\xf7\x06 \x01(\v2\x12.parley.v1.GivenUpR\agivenUp\x12(\n" +
 	"\x0flegacy_mentions\x18\xca\a \x01(\bR\x0elegacyMentions\x12&\n" +
-	"\x0elegacy_retries\x18\xcb\a \x01(\bR\rlegacyRetries\"\x1d\n" +
+	"\x0elegacy_retries\x18\xcb\a \x01(\bR\rlegacyRetries\x12\x17\n" +
+	"\x06paused\x18\xa5\x02 \x01(\rR\x06paused\"\x1d\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\"K\n" +
 	"\aEntries\x12\x12\n" +
@@ -24550,7 +25008,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xcf6\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\x937\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -24683,7 +25141,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x0eset_bot_option\x18\xf0\x06 \x01(\v2\x17.parley.v1.SetBotOptionH\x00R\fsetBotOption\x12C\n" +
 	"\x0fset_hook_option\x18\xca\a \x01(\v2\x18.parley.v1.SetHookOptionH\x00R\rsetHookOption\x122\n" +
 	"\boffboard\x18\xac\x02 \x01(\v2\x13.parley.v1.OffboardH\x00R\boffboard\x123\n" +
-	"\ttake_hook\x18\xad\x02 \x01(\v2\x13.parley.v1.TakeHookH\x00R\btakeHook\x12E\n" +
+	"\ttake_hook\x18\xad\x02 \x01(\v2\x13.parley.v1.TakeHookH\x00R\btakeHook\x12B\n" +
+	"\x0eresume_program\x18\xaf\x02 \x01(\v2\x18.parley.v1.ResumeProgramH\x00R\rresumeProgram\x12E\n" +
 	"\x0flist_belongings\x18\xae\x02 \x01(\v2\x19.parley.v1.ListBelongingsH\x00R\x0elistBelongings\x122\n" +
 	"\bschedule\x18\x8e\a \x01(\v2\x13.parley.v1.ScheduleH\x00R\bschedule\x12H\n" +
 	"\x10change_scheduled\x18\x8f\a \x01(\v2\x1a.parley.v1.ChangeScheduledH\x00R\x0fchangeScheduled\x12H\n" +
@@ -24748,9 +25207,12 @@ const file_parley_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x1a\n" +
 	"\btakeover\x18\x03 \x01(\bR\btakeover\"\b\n" +
-	"\x06Logout\"+\n" +
+	"\x06Logout\"`\n" +
 	"\x06Passwd\x12!\n" +
-	"\fclose_others\x18\x01 \x01(\bR\vcloseOthers\"\x0f\n" +
+	"\fclose_others\x18\x01 \x01(\bR\vcloseOthers\x12\x1f\n" +
+	"\vkeep_others\x18\x02 \x01(\bR\n" +
+	"keepOthers\x12\x12\n" +
+	"\x04keep\x18\x03 \x01(\rR\x04keep\"\x0f\n" +
 	"\rDeleteAccount\"\xa6\x01\n" +
 	"\x04Send\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\x12\x15\n" +
@@ -24820,17 +25282,19 @@ const file_parley_proto_rawDesc = "" +
 	"\x04uses\x18\x02 \x01(\x04R\x04uses\x12\x17\n" +
 	"\alife_ns\x18\x03 \x01(\x03R\x06lifeNs\x12\x14\n" +
 	"\x05admin\x18\x04 \x01(\bR\x05admin\x12\x15\n" +
-	"\x05guest\x18\xd2\x01 \x01(\bR\x05guest\"J\n" +
+	"\x05guest\x18\xd2\x01 \x01(\bR\x05guest\"`\n" +
 	"\aSetRole\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05admin\x18\x02 \x01(\bR\x05admin\x12\x15\n" +
-	"\x05guest\x18\xd2\x01 \x01(\bR\x05guest\"\x1d\n" +
+	"\x05guest\x18\xd2\x01 \x01(\bR\x05guest\x12\x14\n" +
+	"\x05rooms\x18\x03 \x01(\tR\x05rooms\"\x1d\n" +
 	"\aSuspend\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x1c\n" +
 	"\x06Resume\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"#\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"7\n" +
 	"\rResetPassword\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"N\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04keep\x18\x02 \x01(\rR\x04keep\"N\n" +
 	"\n" +
 	"CleanRooms\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
@@ -24870,12 +25334,13 @@ const file_parley_proto_rawDesc = "" +
 	"\x05since\x18\x03 \x01(\x03R\x05since\x12\x17\n" +
 	"\aidle_ns\x18\x04 \x01(\x03R\x06idleNs\x12\x16\n" +
 	"\x06online\x18\x05 \x01(\bR\x06online\x12\x18\n" +
-	"\acurrent\x18\x06 \x01(\bR\acurrent\"J\n" +
+	"\acurrent\x18\x06 \x01(\bR\acurrent\"^\n" +
 	"\n" +
 	"EndDevices\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x10\n" +
-	"\x03all\x18\x03 \x01(\bR\x03all\"N\n" +
+	"\x03all\x18\x03 \x01(\bR\x03all\x12\x12\n" +
+	"\x04keep\x18\x04 \x01(\rR\x04keep\"N\n" +
 	"\vCreateReset\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x17\n" +
@@ -25361,7 +25826,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05moved\x18\a \x01(\bR\x05moved\"B\n" +
 	"\rStatusRequest\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x12\x1b\n" +
-	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\xc9\x14\n" +
+	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\x9e\x15\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -25447,9 +25912,18 @@ const file_parley_proto_rawDesc = "" +
 	"webPending\x12$\n" +
 	"\rawaited_peers\x18\xec\t \x03(\x04R\fawaitedPeers\x12 \n" +
 	"\vpeers_ahead\x18\xed\t \x03(\x04R\n" +
-	"peersAhead\x12\x19\n" +
+	"peersAhead\x12$\n" +
+	"\rsafe_defaults\x18\xaa\v \x03(\tR\fsafeDefaults\x12\x19\n" +
 	"\amachine\x18\xe4\n" +
-	" \x01(\fR\amachine\"\xb7\x01\n" +
+	" \x01(\fR\amachine\x12-\n" +
+	"\x05raise\x18\xf8\n" +
+	" \x01(\v2\x16.parley.v1.RaiseStatusR\x05raise\"\x83\x01\n" +
+	"\vRaiseStatus\x12\x19\n" +
+	"\bafter_ms\x18\x01 \x01(\x03R\aafterMs\x12\x17\n" +
+	"\aleft_ms\x18\x02 \x01(\x03R\x06leftMs\x12\x1d\n" +
+	"\n" +
+	"backing_up\x18\x03 \x01(\bR\tbackingUp\x12!\n" +
+	"\fbackup_error\x18\x04 \x01(\tR\vbackupError\"\xb7\x01\n" +
 	"\fDomainStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
 	"\tdirectory\x18\x02 \x01(\tR\tdirectory\x12.\n" +
@@ -25979,7 +26453,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04date\x18\x02 \x01(\x03R\x04date\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x12\n" +
 	"\x04kind\x18\x04 \x01(\tR\x04kind\x12\x12\n" +
-	"\x04text\x18\x05 \x01(\tR\x04text\"\xdf\x02\n" +
+	"\x04text\x18\x05 \x01(\tR\x04text\"\xf3\x03\n" +
 	"\rErasureStatus\x12\x12\n" +
 	"\x04last\x18\x01 \x01(\x04R\x04last\x12\x16\n" +
 	"\x06purged\x18\x02 \x01(\x04R\x06purged\x12\x1d\n" +
@@ -25995,7 +26469,13 @@ const file_parley_proto_rawDesc = "" +
 	"\x05files\x18\n" +
 	" \x01(\x03R\x05files\x12\x1b\n" +
 	"\tinput_log\x18\v \x01(\bR\binputLog\x12%\n" +
-	"\x0ebefore_recover\x18\f \x01(\bR\rbeforeRecover\"Z\n" +
+	"\x0ebefore_recover\x18\f \x01(\bR\rbeforeRecover\x12@\n" +
+	"\x0fold_directories\x18\r \x03(\v2\x17.parley.v1.OldDirectoryR\x0eoldDirectories\x12'\n" +
+	"\x0fremoved_servers\x18\x0e \x03(\x04R\x0eremovedServers\x12'\n" +
+	"\x0fdeleted_servers\x18\x0f \x03(\x04R\x0edeletedServers\"<\n" +
+	"\fOldDirectory\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x18\n" +
+	"\aexpires\x18\x02 \x01(\bR\aexpires\"Z\n" +
 	"\n" +
 	"CreateHook\x12$\n" +
 	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\x12\x12\n" +
@@ -26007,7 +26487,7 @@ const file_parley_proto_rawDesc = "" +
 	"\tListHooks\x12$\n" +
 	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\"1\n" +
 	"\bHookList\x12%\n" +
-	"\x05hooks\x18\x01 \x03(\v2\x0f.parley.v1.HookR\x05hooks\"\x9a\x02\n" +
+	"\x05hooks\x18\x01 \x03(\v2\x0f.parley.v1.HookR\x05hooks\"\xb2\x02\n" +
 	"\x04Hook\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -26018,14 +26498,15 @@ const file_parley_proto_rawDesc = "" +
 	"\tlast_date\x18\a \x01(\x03R\blastDate\x12'\n" +
 	"\x0fmaker_suspended\x18d \x01(\bR\x0emakerSuspended\x12#\n" +
 	"\rroom_archived\x18e \x01(\bR\froomArchived\x12(\n" +
-	"\x0flegacy_mentions\x18\xca\a \x01(\bR\x0elegacyMentions\"M\n" +
+	"\x0flegacy_mentions\x18\xca\a \x01(\bR\x0elegacyMentions\x12\x16\n" +
+	"\x06paused\x18\b \x01(\rR\x06paused\"M\n" +
 	"\rSetHookOption\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06option\x18\x02 \x01(\rR\x06option\x12\x14\n" +
 	"\x05value\x18\x03 \x01(\x04R\x05value\".\n" +
 	"\bTakeHook\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
-	"\x04hash\x18\x02 \x01(\fR\x04hash\"\xbb\x01\n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\"\xda\x01\n" +
 	"\bOffboard\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x0e\n" +
@@ -26034,10 +26515,14 @@ const file_parley_proto_rawDesc = "" +
 	"\vkeep_tokens\x18\x05 \x01(\bR\n" +
 	"keepTokens\x12#\n" +
 	"\rarchive_rooms\x18\x06 \x01(\bR\farchiveRooms\x12\x16\n" +
-	"\x06refuse\x18\a \x01(\tR\x06refuse\"4\n" +
+	"\x06refuse\x18\a \x01(\tR\x06refuse\x12\x1d\n" +
+	"\n" +
+	"keep_hooks\x18\b \x01(\bR\tkeepHooks\"\x1f\n" +
+	"\rResumeProgram\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\"4\n" +
 	"\x0eListBelongings\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
-	"\x02to\x18\x02 \x01(\tR\x02to\"\xd9\x05\n" +
+	"\x02to\x18\x02 \x01(\tR\x02to\"\x92\b\n" +
 	"\n" +
 	"Belongings\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
@@ -26067,7 +26552,19 @@ const file_parley_proto_rawDesc = "" +
 	"userGroups\x12&\n" +
 	"\x0eemptied_groups\x18\xa3\a \x03(\tR\remptiedGroups\x126\n" +
 	"\treminders\x18\x8e\a \x03(\v2\x17.parley.v1.LeftReminderR\treminders\x120\n" +
-	"\tbot_items\x18\x13 \x03(\v2\x13.parley.v1.BotItemsR\bbotItems\"2\n" +
+	"\tbot_items\x18\x13 \x03(\v2\x13.parley.v1.BotItemsR\bbotItems\x12\x1c\n" +
+	"\tscheduled\x18\x14 \x01(\x04R\tscheduled\x12\x1d\n" +
+	"\n" +
+	"held_items\x18\x15 \x01(\x04R\theldItems\x12\x1f\n" +
+	"\vpaused_bots\x18\x16 \x03(\tR\n" +
+	"pausedBots\x12<\n" +
+	"\x0eshared_invites\x18\x17 \x03(\v2\x15.parley.v1.OpenInviteR\rsharedInvites\x12\x18\n" +
+	"\aaddress\x18\x18 \x01(\tR\aaddress\x12%\n" +
+	"\x0eaddress_device\x18\x19 \x01(\fR\raddressDevice\x12\x1c\n" +
+	"\tsuccessor\x18\x1a \x01(\tR\tsuccessor\x12\x1b\n" +
+	"\tmember_of\x18\x1b \x03(\tR\bmemberOf\x12\x1f\n" +
+	"\vother_rooms\x18\x1c \x01(\rR\n" +
+	"otherRooms\"2\n" +
 	"\bBotItems\x12\x10\n" +
 	"\x03bot\x18\x01 \x01(\tR\x03bot\x12\x14\n" +
 	"\x05items\x18\x02 \x01(\x04R\x05items\"2\n" +
@@ -26076,10 +26573,11 @@ const file_parley_proto_rawDesc = "" +
 	"\x04room\x18\x02 \x01(\tR\x04room\"3\n" +
 	"\tCreateBot\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
-	"\x04hash\x18\x02 \x01(\fR\x04hash\"5\n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\"I\n" +
 	"\vSetBotToken\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
-	"\x04hash\x18\x02 \x01(\fR\x04hash\"P\n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x12\n" +
+	"\x04keep\x18\x03 \x01(\rR\x04keep\"P\n" +
 	"\fSetBotOption\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06option\x18\x02 \x01(\rR\x06option\x12\x14\n" +
@@ -26398,7 +26896,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 20)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 285)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 289)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                  // 0: parley.v1.RaftKind
 	(Way)(0),                       // 1: parley.v1.Way
@@ -26436,275 +26934,279 @@ var file_parley_proto_goTypes = []any{
 	(*PeerSeen)(nil),               // 33: parley.v1.PeerSeen
 	(*PeerWelcome)(nil),            // 34: parley.v1.PeerWelcome
 	(*PeerMessage)(nil),            // 35: parley.v1.PeerMessage
-	(*OperatorCommand)(nil),        // 36: parley.v1.OperatorCommand
-	(*SettingsRequest)(nil),        // 37: parley.v1.SettingsRequest
-	(*SettingsReply)(nil),          // 38: parley.v1.SettingsReply
-	(*Setting)(nil),                // 39: parley.v1.Setting
-	(*AccountsRequest)(nil),        // 40: parley.v1.AccountsRequest
-	(*AccountsReply)(nil),          // 41: parley.v1.AccountsReply
-	(*Account)(nil),                // 42: parley.v1.Account
-	(*Missing)(nil),                // 43: parley.v1.Missing
-	(*Entries)(nil),                // 44: parley.v1.Entries
-	(*Digests)(nil),                // 45: parley.v1.Digests
-	(*VoterDigest)(nil),            // 46: parley.v1.VoterDigest
-	(*Refill)(nil),                 // 47: parley.v1.Refill
-	(*RaftMessage)(nil),            // 48: parley.v1.RaftMessage
-	(*RaftMark)(nil),               // 49: parley.v1.RaftMark
-	(*Presence)(nil),               // 50: parley.v1.Presence
-	(*HeardItem)(nil),              // 51: parley.v1.HeardItem
-	(*Mark)(nil),                   // 52: parley.v1.Mark
-	(*Chunk)(nil),                  // 53: parley.v1.Chunk
-	(*ChunkAck)(nil),               // 54: parley.v1.ChunkAck
-	(*ClientFrame)(nil),            // 55: parley.v1.ClientFrame
-	(*Beats)(nil),                  // 56: parley.v1.Beats
-	(*Beat)(nil),                   // 57: parley.v1.Beat
-	(*Screen)(nil),                 // 58: parley.v1.Screen
-	(*ClientHello)(nil),            // 59: parley.v1.ClientHello
-	(*Call)(nil),                   // 60: parley.v1.Call
-	(*SignIn)(nil),                 // 61: parley.v1.SignIn
-	(*FreshProof)(nil),             // 62: parley.v1.FreshProof
-	(*LinkProvider)(nil),           // 63: parley.v1.LinkProvider
-	(*Unlink)(nil),                 // 64: parley.v1.Unlink
-	(*ApproveDevice)(nil),          // 65: parley.v1.ApproveDevice
-	(*CreateSinglePassword)(nil),   // 66: parley.v1.CreateSinglePassword
-	(*AddFactor)(nil),              // 67: parley.v1.AddFactor
-	(*RemoveFactor)(nil),           // 68: parley.v1.RemoveFactor
-	(*ResetFactors)(nil),           // 69: parley.v1.ResetFactors
-	(*ListFactors)(nil),            // 70: parley.v1.ListFactors
-	(*FactorList)(nil),             // 71: parley.v1.FactorList
-	(*Factor)(nil),                 // 72: parley.v1.Factor
-	(*Signup)(nil),                 // 73: parley.v1.Signup
-	(*Login)(nil),                  // 74: parley.v1.Login
-	(*Logout)(nil),                 // 75: parley.v1.Logout
-	(*Passwd)(nil),                 // 76: parley.v1.Passwd
-	(*DeleteAccount)(nil),          // 77: parley.v1.DeleteAccount
-	(*Send)(nil),                   // 78: parley.v1.Send
-	(*Void)(nil),                   // 79: parley.v1.Void
-	(*List)(nil),                   // 80: parley.v1.List
-	(*History)(nil),                // 81: parley.v1.History
-	(*Whoami)(nil),                 // 82: parley.v1.Whoami
-	(*Set)(nil),                    // 83: parley.v1.Set
-	(*Search)(nil),                 // 84: parley.v1.Search
-	(*Found)(nil),                  // 85: parley.v1.Found
-	(*IndexBuild)(nil),             // 86: parley.v1.IndexBuild
-	(*Hit)(nil),                    // 87: parley.v1.Hit
-	(*Block)(nil),                  // 88: parley.v1.Block
-	(*Unblock)(nil),                // 89: parley.v1.Unblock
-	(*ListBlocked)(nil),            // 90: parley.v1.ListBlocked
-	(*CreateInvite)(nil),           // 91: parley.v1.CreateInvite
-	(*SetRole)(nil),                // 92: parley.v1.SetRole
-	(*Suspend)(nil),                // 93: parley.v1.Suspend
-	(*Resume)(nil),                 // 94: parley.v1.Resume
-	(*ResetPassword)(nil),          // 95: parley.v1.ResetPassword
-	(*CleanRooms)(nil),             // 96: parley.v1.CleanRooms
-	(*LeaveRooms)(nil),             // 97: parley.v1.LeaveRooms
-	(*RevokeInvite)(nil),           // 98: parley.v1.RevokeInvite
-	(*ListInvites)(nil),            // 99: parley.v1.ListInvites
-	(*InviteList)(nil),             // 100: parley.v1.InviteList
-	(*OpenInvite)(nil),             // 101: parley.v1.OpenInvite
-	(*ListDevices)(nil),            // 102: parley.v1.ListDevices
-	(*DeviceList)(nil),             // 103: parley.v1.DeviceList
-	(*Device)(nil),                 // 104: parley.v1.Device
-	(*EndDevices)(nil),             // 105: parley.v1.EndDevices
-	(*CreateReset)(nil),            // 106: parley.v1.CreateReset
-	(*UseReset)(nil),               // 107: parley.v1.UseReset
-	(*ListAllRooms)(nil),           // 108: parley.v1.ListAllRooms
-	(*RoomList)(nil),               // 109: parley.v1.RoomList
-	(*RoomOverview)(nil),           // 110: parley.v1.RoomOverview
-	(*Where)(nil),                  // 111: parley.v1.Where
-	(*ChangeRoom)(nil),             // 112: parley.v1.ChangeRoom
-	(*Edit)(nil),                   // 113: parley.v1.Edit
-	(*Unsend)(nil),                 // 114: parley.v1.Unsend
-	(*MarkRead)(nil),               // 115: parley.v1.MarkRead
-	(*ListConversations)(nil),      // 116: parley.v1.ListConversations
-	(*ListRooms)(nil),              // 117: parley.v1.ListRooms
-	(*ListMembers)(nil),            // 118: parley.v1.ListMembers
-	(*Summary)(nil),                // 119: parley.v1.Summary
-	(*RoomMember)(nil),             // 120: parley.v1.RoomMember
-	(*Listing)(nil),                // 121: parley.v1.Listing
-	(*React)(nil),                  // 122: parley.v1.React
-	(*Pin)(nil),                    // 123: parley.v1.Pin
-	(*Follow)(nil),                 // 124: parley.v1.Follow
-	(*MarkThread)(nil),             // 125: parley.v1.MarkThread
-	(*SetProfile)(nil),             // 126: parley.v1.SetProfile
-	(*ConfigureRoom)(nil),          // 127: parley.v1.ConfigureRoom
-	(*ChangeUserGroup)(nil),        // 128: parley.v1.ChangeUserGroup
-	(*ListUserGroups)(nil),         // 129: parley.v1.ListUserGroups
-	(*UserGroupList)(nil),          // 130: parley.v1.UserGroupList
-	(*UserGroup)(nil),              // 131: parley.v1.UserGroup
-	(*UserGroupMember)(nil),        // 132: parley.v1.UserGroupMember
-	(*SetRoomOption)(nil),          // 133: parley.v1.SetRoomOption
-	(*SetChoice)(nil),              // 134: parley.v1.SetChoice
-	(*ListChoices)(nil),            // 135: parley.v1.ListChoices
-	(*ChoiceList)(nil),             // 136: parley.v1.ChoiceList
-	(*Choice)(nil),                 // 137: parley.v1.Choice
-	(*Section)(nil),                // 138: parley.v1.Section
-	(*ChangeSidebar)(nil),          // 139: parley.v1.ChangeSidebar
-	(*ListMessages)(nil),           // 140: parley.v1.ListMessages
-	(*ListPeople)(nil),             // 141: parley.v1.ListPeople
-	(*People)(nil),                 // 142: parley.v1.People
-	(*Person)(nil),                 // 143: parley.v1.Person
-	(*Typing)(nil),                 // 144: parley.v1.Typing
-	(*Typist)(nil),                 // 145: parley.v1.Typist
-	(*Activity)(nil),               // 146: parley.v1.Activity
-	(*Reaction)(nil),               // 147: parley.v1.Reaction
-	(*ActivityChange)(nil),         // 148: parley.v1.ActivityChange
-	(*Attach)(nil),                 // 149: parley.v1.Attach
-	(*Ack)(nil),                    // 150: parley.v1.Ack
-	(*Detach)(nil),                 // 151: parley.v1.Detach
-	(*ServerFrame)(nil),            // 152: parley.v1.ServerFrame
-	(*ServerHello)(nil),            // 153: parley.v1.ServerHello
-	(*Ancestor)(nil),               // 154: parley.v1.Ancestor
-	(*Member)(nil),                 // 155: parley.v1.Member
-	(*Policy)(nil),                 // 156: parley.v1.Policy
-	(*Reply)(nil),                  // 157: parley.v1.Reply
-	(*Result)(nil),                 // 158: parley.v1.Result
-	(*Page)(nil),                   // 159: parley.v1.Page
-	(*Thread)(nil),                 // 160: parley.v1.Thread
-	(*Identity)(nil),               // 161: parley.v1.Identity
-	(*Message)(nil),                // 162: parley.v1.Message
-	(*Event)(nil),                  // 163: parley.v1.Event
-	(*Attached)(nil),               // 164: parley.v1.Attached
-	(*Push)(nil),                   // 165: parley.v1.Push
-	(*Closing)(nil),                // 166: parley.v1.Closing
-	(*StatusRequest)(nil),          // 167: parley.v1.StatusRequest
-	(*StatusReply)(nil),            // 168: parley.v1.StatusReply
-	(*DomainStatus)(nil),           // 169: parley.v1.DomainStatus
-	(*OldName)(nil),                // 170: parley.v1.OldName
-	(*RevokeDomainRequest)(nil),    // 171: parley.v1.RevokeDomainRequest
-	(*RevokeDomainReply)(nil),      // 172: parley.v1.RevokeDomainReply
-	(*DNSRecord)(nil),              // 173: parley.v1.DNSRecord
-	(*CertificateStatus)(nil),      // 174: parley.v1.CertificateStatus
-	(*RollbackReport)(nil),         // 175: parley.v1.RollbackReport
-	(*MemberStatus)(nil),           // 176: parley.v1.MemberStatus
-	(*BackupStatus)(nil),           // 177: parley.v1.BackupStatus
-	(*ContinuousBackupStatus)(nil), // 178: parley.v1.ContinuousBackupStatus
-	(*BackupRequest)(nil),          // 179: parley.v1.BackupRequest
-	(*BackUpNowReply)(nil),         // 180: parley.v1.BackUpNowReply
-	(*BackupResult)(nil),           // 181: parley.v1.BackupResult
-	(*Task)(nil),                   // 182: parley.v1.Task
-	(*ReportTaskReply)(nil),        // 183: parley.v1.ReportTaskReply
-	(*UpgradeRequest)(nil),         // 184: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),           // 185: parley.v1.UpgradeReply
-	(*BackupPart)(nil),             // 186: parley.v1.BackupPart
-	(*BackupHead)(nil),             // 187: parley.v1.BackupHead
-	(*File)(nil),                   // 188: parley.v1.File
-	(*Repeat)(nil),                 // 189: parley.v1.Repeat
-	(*Schedule)(nil),               // 190: parley.v1.Schedule
-	(*ChangeScheduled)(nil),        // 191: parley.v1.ChangeScheduled
-	(*ManageScheduled)(nil),        // 192: parley.v1.ManageScheduled
-	(*HoldScheduled)(nil),          // 193: parley.v1.HoldScheduled
-	(*ListScheduled)(nil),          // 194: parley.v1.ListScheduled
-	(*ManageReminder)(nil),         // 195: parley.v1.ManageReminder
-	(*ListRoomReminders)(nil),      // 196: parley.v1.ListRoomReminders
-	(*ScheduledList)(nil),          // 197: parley.v1.ScheduledList
-	(*Scheduled)(nil),              // 198: parley.v1.Scheduled
-	(*ScheduledStatus)(nil),        // 199: parley.v1.ScheduledStatus
-	(*LogSurvey)(nil),              // 200: parley.v1.LogSurvey
-	(*Pledge)(nil),                 // 201: parley.v1.Pledge
-	(*PledgeNotice)(nil),           // 202: parley.v1.PledgeNotice
-	(*HistoryCheck)(nil),           // 203: parley.v1.HistoryCheck
-	(*ClockMessage)(nil),           // 204: parley.v1.ClockMessage
-	(*AddEmoji)(nil),               // 205: parley.v1.AddEmoji
-	(*RemoveEmoji)(nil),            // 206: parley.v1.RemoveEmoji
-	(*ListEmoji)(nil),              // 207: parley.v1.ListEmoji
-	(*EmojiList)(nil),              // 208: parley.v1.EmojiList
-	(*CustomEmoji)(nil),            // 209: parley.v1.CustomEmoji
-	(*DropFile)(nil),               // 210: parley.v1.DropFile
-	(*SetPhoto)(nil),               // 211: parley.v1.SetPhoto
-	(*UploadHead)(nil),             // 212: parley.v1.UploadHead
-	(*UploadPart)(nil),             // 213: parley.v1.UploadPart
-	(*UploadReply)(nil),            // 214: parley.v1.UploadReply
-	(*DownloadRequest)(nil),        // 215: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),           // 216: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),       // 217: parley.v1.FetchFileRequest
-	(*FilePart)(nil),               // 218: parley.v1.FilePart
-	(*FileReport)(nil),             // 219: parley.v1.FileReport
-	(*FileCount)(nil),              // 220: parley.v1.FileCount
-	(*FileStatus)(nil),             // 221: parley.v1.FileStatus
-	(*FileSurvey)(nil),             // 222: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),           // 223: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),     // 224: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),      // 225: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),            // 226: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),       // 227: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),         // 228: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),         // 229: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),           // 230: parley.v1.OutsideReply
-	(*ProviderRequest)(nil),        // 231: parley.v1.ProviderRequest
-	(*ProviderReply)(nil),          // 232: parley.v1.ProviderReply
-	(*TrialVerdict)(nil),           // 233: parley.v1.TrialVerdict
-	(*NotifySettings)(nil),         // 234: parley.v1.NotifySettings
-	(*SetNotify)(nil),              // 235: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),         // 236: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),             // 237: parley.v1.AskPushKey
-	(*Subscribe)(nil),              // 238: parley.v1.Subscribe
-	(*Unsubscribe)(nil),            // 239: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),             // 240: parley.v1.ShowNotify
-	(*TryNotify)(nil),              // 241: parley.v1.TryNotify
-	(*NotifyState)(nil),            // 242: parley.v1.NotifyState
-	(*ConversationLevel)(nil),      // 243: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),          // 244: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),      // 245: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),          // 246: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),          // 247: parley.v1.ReportMessage
-	(*DismissReport)(nil),          // 248: parley.v1.DismissReport
-	(*DeleteRoom)(nil),             // 249: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),           // 250: parley.v1.EraseAccount
-	(*EraseUser)(nil),              // 251: parley.v1.EraseUser
-	(*SetRetention)(nil),           // 252: parley.v1.SetRetention
-	(*ListErased)(nil),             // 253: parley.v1.ListErased
-	(*ErasedList)(nil),             // 254: parley.v1.ErasedList
-	(*ErasedSpan)(nil),             // 255: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),         // 256: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),         // 257: parley.v1.ErasurePreview
-	(*ListReports)(nil),            // 258: parley.v1.ListReports
-	(*ReportList)(nil),             // 259: parley.v1.ReportList
-	(*Report)(nil),                 // 260: parley.v1.Report
-	(*ListActions)(nil),            // 261: parley.v1.ListActions
-	(*ActionList)(nil),             // 262: parley.v1.ActionList
-	(*Action)(nil),                 // 263: parley.v1.Action
-	(*ErasureStatus)(nil),          // 264: parley.v1.ErasureStatus
-	(*CreateHook)(nil),             // 265: parley.v1.CreateHook
-	(*RevokeHook)(nil),             // 266: parley.v1.RevokeHook
-	(*ListHooks)(nil),              // 267: parley.v1.ListHooks
-	(*HookList)(nil),               // 268: parley.v1.HookList
-	(*Hook)(nil),                   // 269: parley.v1.Hook
-	(*SetHookOption)(nil),          // 270: parley.v1.SetHookOption
-	(*TakeHook)(nil),               // 271: parley.v1.TakeHook
-	(*Offboard)(nil),               // 272: parley.v1.Offboard
-	(*ListBelongings)(nil),         // 273: parley.v1.ListBelongings
-	(*Belongings)(nil),             // 274: parley.v1.Belongings
-	(*BotItems)(nil),               // 275: parley.v1.BotItems
-	(*LeftReminder)(nil),           // 276: parley.v1.LeftReminder
-	(*CreateBot)(nil),              // 277: parley.v1.CreateBot
-	(*SetBotToken)(nil),            // 278: parley.v1.SetBotToken
-	(*SetBotOption)(nil),           // 279: parley.v1.SetBotOption
-	(*BotRefusal)(nil),             // 280: parley.v1.BotRefusal
-	(*GivenUp)(nil),                // 281: parley.v1.GivenUp
-	(*Relay)(nil),                  // 282: parley.v1.Relay
-	(*ImportSiteRequest)(nil),      // 283: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),        // 284: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),    // 285: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),      // 286: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),            // 287: parley.v1.ImportBatch
-	(*PostCounts)(nil),             // 288: parley.v1.PostCounts
-	(*MailRequest)(nil),            // 289: parley.v1.MailRequest
-	(*MailReply)(nil),              // 290: parley.v1.MailReply
-	(*MailTrial)(nil),              // 291: parley.v1.MailTrial
-	(*SetEmail)(nil),               // 292: parley.v1.SetEmail
-	(*ConfirmEmail)(nil),           // 293: parley.v1.ConfirmEmail
-	(*RemoveEmail)(nil),            // 294: parley.v1.RemoveEmail
-	(*SetEmailNotify)(nil),         // 295: parley.v1.SetEmailNotify
-	(*MailInvite)(nil),             // 296: parley.v1.MailInvite
-	(*ResendInvite)(nil),           // 297: parley.v1.ResendInvite
-	(*AnswerEmailOffer)(nil),       // 298: parley.v1.AnswerEmailOffer
-	(*ShowEmail)(nil),              // 299: parley.v1.ShowEmail
-	(*EmailState)(nil),             // 300: parley.v1.EmailState
-	(*ListMailFailures)(nil),       // 301: parley.v1.ListMailFailures
-	(*MailFailureList)(nil),        // 302: parley.v1.MailFailureList
-	(*MailFailure)(nil),            // 303: parley.v1.MailFailure
-	(*MailStatus)(nil),             // 304: parley.v1.MailStatus
+	(*RaisePoll)(nil),              // 36: parley.v1.RaisePoll
+	(*OperatorCommand)(nil),        // 37: parley.v1.OperatorCommand
+	(*SettingsRequest)(nil),        // 38: parley.v1.SettingsRequest
+	(*SettingsReply)(nil),          // 39: parley.v1.SettingsReply
+	(*Setting)(nil),                // 40: parley.v1.Setting
+	(*AccountsRequest)(nil),        // 41: parley.v1.AccountsRequest
+	(*AccountsReply)(nil),          // 42: parley.v1.AccountsReply
+	(*Account)(nil),                // 43: parley.v1.Account
+	(*Missing)(nil),                // 44: parley.v1.Missing
+	(*Entries)(nil),                // 45: parley.v1.Entries
+	(*Digests)(nil),                // 46: parley.v1.Digests
+	(*VoterDigest)(nil),            // 47: parley.v1.VoterDigest
+	(*Refill)(nil),                 // 48: parley.v1.Refill
+	(*RaftMessage)(nil),            // 49: parley.v1.RaftMessage
+	(*RaftMark)(nil),               // 50: parley.v1.RaftMark
+	(*Presence)(nil),               // 51: parley.v1.Presence
+	(*HeardItem)(nil),              // 52: parley.v1.HeardItem
+	(*Mark)(nil),                   // 53: parley.v1.Mark
+	(*Chunk)(nil),                  // 54: parley.v1.Chunk
+	(*ChunkAck)(nil),               // 55: parley.v1.ChunkAck
+	(*ClientFrame)(nil),            // 56: parley.v1.ClientFrame
+	(*Beats)(nil),                  // 57: parley.v1.Beats
+	(*Beat)(nil),                   // 58: parley.v1.Beat
+	(*Screen)(nil),                 // 59: parley.v1.Screen
+	(*ClientHello)(nil),            // 60: parley.v1.ClientHello
+	(*Call)(nil),                   // 61: parley.v1.Call
+	(*SignIn)(nil),                 // 62: parley.v1.SignIn
+	(*FreshProof)(nil),             // 63: parley.v1.FreshProof
+	(*LinkProvider)(nil),           // 64: parley.v1.LinkProvider
+	(*Unlink)(nil),                 // 65: parley.v1.Unlink
+	(*ApproveDevice)(nil),          // 66: parley.v1.ApproveDevice
+	(*CreateSinglePassword)(nil),   // 67: parley.v1.CreateSinglePassword
+	(*AddFactor)(nil),              // 68: parley.v1.AddFactor
+	(*RemoveFactor)(nil),           // 69: parley.v1.RemoveFactor
+	(*ResetFactors)(nil),           // 70: parley.v1.ResetFactors
+	(*ListFactors)(nil),            // 71: parley.v1.ListFactors
+	(*FactorList)(nil),             // 72: parley.v1.FactorList
+	(*Factor)(nil),                 // 73: parley.v1.Factor
+	(*Signup)(nil),                 // 74: parley.v1.Signup
+	(*Login)(nil),                  // 75: parley.v1.Login
+	(*Logout)(nil),                 // 76: parley.v1.Logout
+	(*Passwd)(nil),                 // 77: parley.v1.Passwd
+	(*DeleteAccount)(nil),          // 78: parley.v1.DeleteAccount
+	(*Send)(nil),                   // 79: parley.v1.Send
+	(*Void)(nil),                   // 80: parley.v1.Void
+	(*List)(nil),                   // 81: parley.v1.List
+	(*History)(nil),                // 82: parley.v1.History
+	(*Whoami)(nil),                 // 83: parley.v1.Whoami
+	(*Set)(nil),                    // 84: parley.v1.Set
+	(*Search)(nil),                 // 85: parley.v1.Search
+	(*Found)(nil),                  // 86: parley.v1.Found
+	(*IndexBuild)(nil),             // 87: parley.v1.IndexBuild
+	(*Hit)(nil),                    // 88: parley.v1.Hit
+	(*Block)(nil),                  // 89: parley.v1.Block
+	(*Unblock)(nil),                // 90: parley.v1.Unblock
+	(*ListBlocked)(nil),            // 91: parley.v1.ListBlocked
+	(*CreateInvite)(nil),           // 92: parley.v1.CreateInvite
+	(*SetRole)(nil),                // 93: parley.v1.SetRole
+	(*Suspend)(nil),                // 94: parley.v1.Suspend
+	(*Resume)(nil),                 // 95: parley.v1.Resume
+	(*ResetPassword)(nil),          // 96: parley.v1.ResetPassword
+	(*CleanRooms)(nil),             // 97: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),             // 98: parley.v1.LeaveRooms
+	(*RevokeInvite)(nil),           // 99: parley.v1.RevokeInvite
+	(*ListInvites)(nil),            // 100: parley.v1.ListInvites
+	(*InviteList)(nil),             // 101: parley.v1.InviteList
+	(*OpenInvite)(nil),             // 102: parley.v1.OpenInvite
+	(*ListDevices)(nil),            // 103: parley.v1.ListDevices
+	(*DeviceList)(nil),             // 104: parley.v1.DeviceList
+	(*Device)(nil),                 // 105: parley.v1.Device
+	(*EndDevices)(nil),             // 106: parley.v1.EndDevices
+	(*CreateReset)(nil),            // 107: parley.v1.CreateReset
+	(*UseReset)(nil),               // 108: parley.v1.UseReset
+	(*ListAllRooms)(nil),           // 109: parley.v1.ListAllRooms
+	(*RoomList)(nil),               // 110: parley.v1.RoomList
+	(*RoomOverview)(nil),           // 111: parley.v1.RoomOverview
+	(*Where)(nil),                  // 112: parley.v1.Where
+	(*ChangeRoom)(nil),             // 113: parley.v1.ChangeRoom
+	(*Edit)(nil),                   // 114: parley.v1.Edit
+	(*Unsend)(nil),                 // 115: parley.v1.Unsend
+	(*MarkRead)(nil),               // 116: parley.v1.MarkRead
+	(*ListConversations)(nil),      // 117: parley.v1.ListConversations
+	(*ListRooms)(nil),              // 118: parley.v1.ListRooms
+	(*ListMembers)(nil),            // 119: parley.v1.ListMembers
+	(*Summary)(nil),                // 120: parley.v1.Summary
+	(*RoomMember)(nil),             // 121: parley.v1.RoomMember
+	(*Listing)(nil),                // 122: parley.v1.Listing
+	(*React)(nil),                  // 123: parley.v1.React
+	(*Pin)(nil),                    // 124: parley.v1.Pin
+	(*Follow)(nil),                 // 125: parley.v1.Follow
+	(*MarkThread)(nil),             // 126: parley.v1.MarkThread
+	(*SetProfile)(nil),             // 127: parley.v1.SetProfile
+	(*ConfigureRoom)(nil),          // 128: parley.v1.ConfigureRoom
+	(*ChangeUserGroup)(nil),        // 129: parley.v1.ChangeUserGroup
+	(*ListUserGroups)(nil),         // 130: parley.v1.ListUserGroups
+	(*UserGroupList)(nil),          // 131: parley.v1.UserGroupList
+	(*UserGroup)(nil),              // 132: parley.v1.UserGroup
+	(*UserGroupMember)(nil),        // 133: parley.v1.UserGroupMember
+	(*SetRoomOption)(nil),          // 134: parley.v1.SetRoomOption
+	(*SetChoice)(nil),              // 135: parley.v1.SetChoice
+	(*ListChoices)(nil),            // 136: parley.v1.ListChoices
+	(*ChoiceList)(nil),             // 137: parley.v1.ChoiceList
+	(*Choice)(nil),                 // 138: parley.v1.Choice
+	(*Section)(nil),                // 139: parley.v1.Section
+	(*ChangeSidebar)(nil),          // 140: parley.v1.ChangeSidebar
+	(*ListMessages)(nil),           // 141: parley.v1.ListMessages
+	(*ListPeople)(nil),             // 142: parley.v1.ListPeople
+	(*People)(nil),                 // 143: parley.v1.People
+	(*Person)(nil),                 // 144: parley.v1.Person
+	(*Typing)(nil),                 // 145: parley.v1.Typing
+	(*Typist)(nil),                 // 146: parley.v1.Typist
+	(*Activity)(nil),               // 147: parley.v1.Activity
+	(*Reaction)(nil),               // 148: parley.v1.Reaction
+	(*ActivityChange)(nil),         // 149: parley.v1.ActivityChange
+	(*Attach)(nil),                 // 150: parley.v1.Attach
+	(*Ack)(nil),                    // 151: parley.v1.Ack
+	(*Detach)(nil),                 // 152: parley.v1.Detach
+	(*ServerFrame)(nil),            // 153: parley.v1.ServerFrame
+	(*ServerHello)(nil),            // 154: parley.v1.ServerHello
+	(*Ancestor)(nil),               // 155: parley.v1.Ancestor
+	(*Member)(nil),                 // 156: parley.v1.Member
+	(*Policy)(nil),                 // 157: parley.v1.Policy
+	(*Reply)(nil),                  // 158: parley.v1.Reply
+	(*Result)(nil),                 // 159: parley.v1.Result
+	(*Page)(nil),                   // 160: parley.v1.Page
+	(*Thread)(nil),                 // 161: parley.v1.Thread
+	(*Identity)(nil),               // 162: parley.v1.Identity
+	(*Message)(nil),                // 163: parley.v1.Message
+	(*Event)(nil),                  // 164: parley.v1.Event
+	(*Attached)(nil),               // 165: parley.v1.Attached
+	(*Push)(nil),                   // 166: parley.v1.Push
+	(*Closing)(nil),                // 167: parley.v1.Closing
+	(*StatusRequest)(nil),          // 168: parley.v1.StatusRequest
+	(*StatusReply)(nil),            // 169: parley.v1.StatusReply
+	(*RaiseStatus)(nil),            // 170: parley.v1.RaiseStatus
+	(*DomainStatus)(nil),           // 171: parley.v1.DomainStatus
+	(*OldName)(nil),                // 172: parley.v1.OldName
+	(*RevokeDomainRequest)(nil),    // 173: parley.v1.RevokeDomainRequest
+	(*RevokeDomainReply)(nil),      // 174: parley.v1.RevokeDomainReply
+	(*DNSRecord)(nil),              // 175: parley.v1.DNSRecord
+	(*CertificateStatus)(nil),      // 176: parley.v1.CertificateStatus
+	(*RollbackReport)(nil),         // 177: parley.v1.RollbackReport
+	(*MemberStatus)(nil),           // 178: parley.v1.MemberStatus
+	(*BackupStatus)(nil),           // 179: parley.v1.BackupStatus
+	(*ContinuousBackupStatus)(nil), // 180: parley.v1.ContinuousBackupStatus
+	(*BackupRequest)(nil),          // 181: parley.v1.BackupRequest
+	(*BackUpNowReply)(nil),         // 182: parley.v1.BackUpNowReply
+	(*BackupResult)(nil),           // 183: parley.v1.BackupResult
+	(*Task)(nil),                   // 184: parley.v1.Task
+	(*ReportTaskReply)(nil),        // 185: parley.v1.ReportTaskReply
+	(*UpgradeRequest)(nil),         // 186: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),           // 187: parley.v1.UpgradeReply
+	(*BackupPart)(nil),             // 188: parley.v1.BackupPart
+	(*BackupHead)(nil),             // 189: parley.v1.BackupHead
+	(*File)(nil),                   // 190: parley.v1.File
+	(*Repeat)(nil),                 // 191: parley.v1.Repeat
+	(*Schedule)(nil),               // 192: parley.v1.Schedule
+	(*ChangeScheduled)(nil),        // 193: parley.v1.ChangeScheduled
+	(*ManageScheduled)(nil),        // 194: parley.v1.ManageScheduled
+	(*HoldScheduled)(nil),          // 195: parley.v1.HoldScheduled
+	(*ListScheduled)(nil),          // 196: parley.v1.ListScheduled
+	(*ManageReminder)(nil),         // 197: parley.v1.ManageReminder
+	(*ListRoomReminders)(nil),      // 198: parley.v1.ListRoomReminders
+	(*ScheduledList)(nil),          // 199: parley.v1.ScheduledList
+	(*Scheduled)(nil),              // 200: parley.v1.Scheduled
+	(*ScheduledStatus)(nil),        // 201: parley.v1.ScheduledStatus
+	(*LogSurvey)(nil),              // 202: parley.v1.LogSurvey
+	(*Pledge)(nil),                 // 203: parley.v1.Pledge
+	(*PledgeNotice)(nil),           // 204: parley.v1.PledgeNotice
+	(*HistoryCheck)(nil),           // 205: parley.v1.HistoryCheck
+	(*ClockMessage)(nil),           // 206: parley.v1.ClockMessage
+	(*AddEmoji)(nil),               // 207: parley.v1.AddEmoji
+	(*RemoveEmoji)(nil),            // 208: parley.v1.RemoveEmoji
+	(*ListEmoji)(nil),              // 209: parley.v1.ListEmoji
+	(*EmojiList)(nil),              // 210: parley.v1.EmojiList
+	(*CustomEmoji)(nil),            // 211: parley.v1.CustomEmoji
+	(*DropFile)(nil),               // 212: parley.v1.DropFile
+	(*SetPhoto)(nil),               // 213: parley.v1.SetPhoto
+	(*UploadHead)(nil),             // 214: parley.v1.UploadHead
+	(*UploadPart)(nil),             // 215: parley.v1.UploadPart
+	(*UploadReply)(nil),            // 216: parley.v1.UploadReply
+	(*DownloadRequest)(nil),        // 217: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),           // 218: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),       // 219: parley.v1.FetchFileRequest
+	(*FilePart)(nil),               // 220: parley.v1.FilePart
+	(*FileReport)(nil),             // 221: parley.v1.FileReport
+	(*FileCount)(nil),              // 222: parley.v1.FileCount
+	(*FileStatus)(nil),             // 223: parley.v1.FileStatus
+	(*FileSurvey)(nil),             // 224: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),           // 225: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),     // 226: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),      // 227: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),            // 228: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),       // 229: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),         // 230: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),         // 231: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),           // 232: parley.v1.OutsideReply
+	(*ProviderRequest)(nil),        // 233: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),          // 234: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),           // 235: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),         // 236: parley.v1.NotifySettings
+	(*SetNotify)(nil),              // 237: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),         // 238: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),             // 239: parley.v1.AskPushKey
+	(*Subscribe)(nil),              // 240: parley.v1.Subscribe
+	(*Unsubscribe)(nil),            // 241: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),             // 242: parley.v1.ShowNotify
+	(*TryNotify)(nil),              // 243: parley.v1.TryNotify
+	(*NotifyState)(nil),            // 244: parley.v1.NotifyState
+	(*ConversationLevel)(nil),      // 245: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),          // 246: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),      // 247: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),          // 248: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),          // 249: parley.v1.ReportMessage
+	(*DismissReport)(nil),          // 250: parley.v1.DismissReport
+	(*DeleteRoom)(nil),             // 251: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),           // 252: parley.v1.EraseAccount
+	(*EraseUser)(nil),              // 253: parley.v1.EraseUser
+	(*SetRetention)(nil),           // 254: parley.v1.SetRetention
+	(*ListErased)(nil),             // 255: parley.v1.ListErased
+	(*ErasedList)(nil),             // 256: parley.v1.ErasedList
+	(*ErasedSpan)(nil),             // 257: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),         // 258: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),         // 259: parley.v1.ErasurePreview
+	(*ListReports)(nil),            // 260: parley.v1.ListReports
+	(*ReportList)(nil),             // 261: parley.v1.ReportList
+	(*Report)(nil),                 // 262: parley.v1.Report
+	(*ListActions)(nil),            // 263: parley.v1.ListActions
+	(*ActionList)(nil),             // 264: parley.v1.ActionList
+	(*Action)(nil),                 // 265: parley.v1.Action
+	(*ErasureStatus)(nil),          // 266: parley.v1.ErasureStatus
+	(*OldDirectory)(nil),           // 267: parley.v1.OldDirectory
+	(*CreateHook)(nil),             // 268: parley.v1.CreateHook
+	(*RevokeHook)(nil),             // 269: parley.v1.RevokeHook
+	(*ListHooks)(nil),              // 270: parley.v1.ListHooks
+	(*HookList)(nil),               // 271: parley.v1.HookList
+	(*Hook)(nil),                   // 272: parley.v1.Hook
+	(*SetHookOption)(nil),          // 273: parley.v1.SetHookOption
+	(*TakeHook)(nil),               // 274: parley.v1.TakeHook
+	(*Offboard)(nil),               // 275: parley.v1.Offboard
+	(*ResumeProgram)(nil),          // 276: parley.v1.ResumeProgram
+	(*ListBelongings)(nil),         // 277: parley.v1.ListBelongings
+	(*Belongings)(nil),             // 278: parley.v1.Belongings
+	(*BotItems)(nil),               // 279: parley.v1.BotItems
+	(*LeftReminder)(nil),           // 280: parley.v1.LeftReminder
+	(*CreateBot)(nil),              // 281: parley.v1.CreateBot
+	(*SetBotToken)(nil),            // 282: parley.v1.SetBotToken
+	(*SetBotOption)(nil),           // 283: parley.v1.SetBotOption
+	(*BotRefusal)(nil),             // 284: parley.v1.BotRefusal
+	(*GivenUp)(nil),                // 285: parley.v1.GivenUp
+	(*Relay)(nil),                  // 286: parley.v1.Relay
+	(*ImportSiteRequest)(nil),      // 287: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),        // 288: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),    // 289: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),      // 290: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),            // 291: parley.v1.ImportBatch
+	(*PostCounts)(nil),             // 292: parley.v1.PostCounts
+	(*MailRequest)(nil),            // 293: parley.v1.MailRequest
+	(*MailReply)(nil),              // 294: parley.v1.MailReply
+	(*MailTrial)(nil),              // 295: parley.v1.MailTrial
+	(*SetEmail)(nil),               // 296: parley.v1.SetEmail
+	(*ConfirmEmail)(nil),           // 297: parley.v1.ConfirmEmail
+	(*RemoveEmail)(nil),            // 298: parley.v1.RemoveEmail
+	(*SetEmailNotify)(nil),         // 299: parley.v1.SetEmailNotify
+	(*MailInvite)(nil),             // 300: parley.v1.MailInvite
+	(*ResendInvite)(nil),           // 301: parley.v1.ResendInvite
+	(*AnswerEmailOffer)(nil),       // 302: parley.v1.AnswerEmailOffer
+	(*ShowEmail)(nil),              // 303: parley.v1.ShowEmail
+	(*EmailState)(nil),             // 304: parley.v1.EmailState
+	(*ListMailFailures)(nil),       // 305: parley.v1.ListMailFailures
+	(*MailFailureList)(nil),        // 306: parley.v1.MailFailureList
+	(*MailFailure)(nil),            // 307: parley.v1.MailFailure
+	(*MailStatus)(nil),             // 308: parley.v1.MailStatus
 }
 var file_parley_proto_depIdxs = []int32{
 	25,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -26720,404 +27222,409 @@ var file_parley_proto_depIdxs = []int32{
 	33,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
 	32,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
 	27,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
-	48,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
-	50,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
-	53,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
-	54,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
-	45,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
-	47,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
-	43,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
-	44,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
-	36,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
+	49,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
+	51,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
+	54,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
+	55,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
+	46,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
+	48,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
+	44,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
+	45,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
+	37,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
 	30,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
 	31,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	145, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	219, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	282, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
-	204, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
-	200, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
-	203, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
-	39,  // 30: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
-	42,  // 31: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	280, // 32: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	281, // 33: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
-	46,  // 34: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
-	0,   // 35: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
-	51,  // 36: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
-	52,  // 37: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
-	49,  // 38: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
-	49,  // 39: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	59,  // 40: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	60,  // 41: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	149, // 42: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	150, // 43: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	151, // 44: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	58,  // 45: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
-	56,  // 46: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
-	1,   // 47: parley.v1.Call.way:type_name -> parley.v1.Way
-	73,  // 48: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	74,  // 49: parley.v1.Call.login:type_name -> parley.v1.Login
-	75,  // 50: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	76,  // 51: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	77,  // 52: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	78,  // 53: parley.v1.Call.send:type_name -> parley.v1.Send
-	79,  // 54: parley.v1.Call.void:type_name -> parley.v1.Void
-	88,  // 55: parley.v1.Call.block:type_name -> parley.v1.Block
-	89,  // 56: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	91,  // 57: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	92,  // 58: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	93,  // 59: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	94,  // 60: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	95,  // 61: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	112, // 62: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	113, // 63: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	114, // 64: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	115, // 65: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	116, // 66: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	117, // 67: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	118, // 68: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	96,  // 69: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	97,  // 70: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
-	80,  // 71: parley.v1.Call.list:type_name -> parley.v1.List
-	81,  // 72: parley.v1.Call.history:type_name -> parley.v1.History
-	82,  // 73: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	90,  // 74: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	83,  // 75: parley.v1.Call.set:type_name -> parley.v1.Set
-	84,  // 76: parley.v1.Call.search:type_name -> parley.v1.Search
-	98,  // 77: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	99,  // 78: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	102, // 79: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
-	105, // 80: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
-	106, // 81: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
-	107, // 82: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
-	61,  // 83: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
-	62,  // 84: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
-	63,  // 85: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
-	64,  // 86: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
-	65,  // 87: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
-	66,  // 88: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
-	67,  // 89: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
-	68,  // 90: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
-	69,  // 91: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
-	70,  // 92: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
-	40,  // 93: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
-	108, // 94: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
-	37,  // 95: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
-	122, // 96: parley.v1.Call.react:type_name -> parley.v1.React
-	123, // 97: parley.v1.Call.pin:type_name -> parley.v1.Pin
-	124, // 98: parley.v1.Call.follow:type_name -> parley.v1.Follow
-	125, // 99: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
-	126, // 100: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
-	127, // 101: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
-	140, // 102: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
-	141, // 103: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
-	144, // 104: parley.v1.Call.typing:type_name -> parley.v1.Typing
-	133, // 105: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
-	134, // 106: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
-	135, // 107: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
-	139, // 108: parley.v1.Call.change_sidebar:type_name -> parley.v1.ChangeSidebar
-	210, // 109: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	211, // 110: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	205, // 111: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
-	206, // 112: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
-	207, // 113: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
-	235, // 114: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	236, // 115: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	237, // 116: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	238, // 117: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	239, // 118: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	240, // 119: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	241, // 120: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	246, // 121: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	247, // 122: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	248, // 123: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	249, // 124: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	251, // 125: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	252, // 126: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	253, // 127: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	256, // 128: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	258, // 129: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	261, // 130: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	250, // 131: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	265, // 132: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	266, // 133: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	267, // 134: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	277, // 135: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	278, // 136: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	279, // 137: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
-	270, // 138: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
-	272, // 139: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	271, // 140: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	273, // 141: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	190, // 142: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
-	191, // 143: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
-	192, // 144: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
-	194, // 145: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
-	195, // 146: parley.v1.Call.manage_reminder:type_name -> parley.v1.ManageReminder
-	196, // 147: parley.v1.Call.list_room_reminders:type_name -> parley.v1.ListRoomReminders
-	193, // 148: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
-	128, // 149: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
-	129, // 150: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
-	292, // 151: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
-	293, // 152: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
-	294, // 153: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
-	295, // 154: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
-	296, // 155: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
-	299, // 156: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
-	297, // 157: parley.v1.Call.resend_invite:type_name -> parley.v1.ResendInvite
-	298, // 158: parley.v1.Call.answer_email_offer:type_name -> parley.v1.AnswerEmailOffer
-	301, // 159: parley.v1.Call.list_mail_failures:type_name -> parley.v1.ListMailFailures
-	72,  // 160: parley.v1.FactorList.list:type_name -> parley.v1.Factor
-	2,   // 161: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	87,  // 162: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	162, // 163: parley.v1.Hit.message:type_name -> parley.v1.Message
-	101, // 164: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	101, // 165: parley.v1.InviteList.personal:type_name -> parley.v1.OpenInvite
-	104, // 166: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	110, // 167: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	3,   // 168: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	111, // 169: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	111, // 170: parley.v1.Edit.in:type_name -> parley.v1.Where
-	111, // 171: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	111, // 172: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	111, // 173: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	111, // 174: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	119, // 175: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	120, // 176: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	111, // 177: parley.v1.React.in:type_name -> parley.v1.Where
-	111, // 178: parley.v1.Pin.in:type_name -> parley.v1.Where
-	111, // 179: parley.v1.Follow.in:type_name -> parley.v1.Where
-	111, // 180: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	4,   // 181: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	111, // 182: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	6,   // 183: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
-	131, // 184: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
-	132, // 185: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
-	132, // 186: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
-	111, // 187: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
-	5,   // 188: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	137, // 189: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
-	138, // 190: parley.v1.ChoiceList.sections:type_name -> parley.v1.Section
-	7,   // 191: parley.v1.ChangeSidebar.op:type_name -> parley.v1.SidebarOp
-	8,   // 192: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	111, // 193: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	143, // 194: parley.v1.People.list:type_name -> parley.v1.Person
-	111, // 195: parley.v1.Typing.in:type_name -> parley.v1.Where
-	147, // 196: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	146, // 197: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	52,  // 198: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	153, // 199: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	164, // 200: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	165, // 201: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	157, // 202: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	166, // 203: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	57,  // 204: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
-	155, // 205: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	156, // 206: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	154, // 207: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	9,   // 208: parley.v1.Reply.class:type_name -> parley.v1.Class
-	158, // 209: parley.v1.Reply.result:type_name -> parley.v1.Result
-	159, // 210: parley.v1.Reply.page:type_name -> parley.v1.Page
-	160, // 211: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	161, // 212: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	85,  // 213: parley.v1.Reply.found:type_name -> parley.v1.Found
-	121, // 214: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	100, // 215: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	103, // 216: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	41,  // 217: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	109, // 218: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	38,  // 219: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	136, // 220: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
-	71,  // 221: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
-	142, // 222: parley.v1.Reply.people:type_name -> parley.v1.People
-	242, // 223: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	254, // 224: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	257, // 225: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	259, // 226: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	262, // 227: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	268, // 228: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	274, // 229: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	197, // 230: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
-	130, // 231: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
-	208, // 232: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
-	300, // 233: parley.v1.Reply.email:type_name -> parley.v1.EmailState
-	302, // 234: parley.v1.Reply.mail_failures:type_name -> parley.v1.MailFailureList
-	162, // 235: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,   // 236: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	146, // 237: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	188, // 238: parley.v1.Message.files:type_name -> parley.v1.File
-	10,  // 239: parley.v1.Message.mention:type_name -> parley.v1.Mention
-	11,  // 240: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	163, // 241: parley.v1.Push.event:type_name -> parley.v1.Event
-	162, // 242: parley.v1.Push.message:type_name -> parley.v1.Message
-	119, // 243: parley.v1.Push.read:type_name -> parley.v1.Summary
-	148, // 244: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	145, // 245: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	12,  // 246: parley.v1.Closing.why:type_name -> parley.v1.Why
-	13,  // 247: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	176, // 248: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	156, // 249: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	177, // 250: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	182, // 251: parley.v1.StatusReply.tasks:type_name -> parley.v1.Task
-	175, // 252: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	169, // 253: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	174, // 254: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	221, // 255: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	244, // 256: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	304, // 257: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
-	199, // 258: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
-	264, // 259: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	86,  // 260: parley.v1.StatusReply.index_build:type_name -> parley.v1.IndexBuild
-	288, // 261: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	173, // 262: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	170, // 263: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	178, // 264: parley.v1.BackupStatus.continuous:type_name -> parley.v1.ContinuousBackupStatus
-	182, // 265: parley.v1.BackUpNowReply.progress:type_name -> parley.v1.Task
-	181, // 266: parley.v1.BackUpNowReply.result:type_name -> parley.v1.BackupResult
-	187, // 267: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	49,  // 268: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	14,  // 269: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
-	189, // 270: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
-	2,   // 271: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
-	111, // 272: parley.v1.Schedule.about:type_name -> parley.v1.Where
-	189, // 273: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
-	16,  // 274: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
-	17,  // 275: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
-	111, // 276: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
-	198, // 277: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
-	14,  // 278: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
-	15,  // 279: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
-	189, // 280: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
-	2,   // 281: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
-	188, // 282: parley.v1.Scheduled.files:type_name -> parley.v1.File
-	111, // 283: parley.v1.Scheduled.about:type_name -> parley.v1.Where
-	49,  // 284: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
-	49,  // 285: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
-	201, // 286: parley.v1.LogSurvey.pledge:type_name -> parley.v1.Pledge
-	202, // 287: parley.v1.LogSurvey.notice:type_name -> parley.v1.PledgeNotice
-	49,  // 288: parley.v1.Pledge.last:type_name -> parley.v1.RaftMark
-	201, // 289: parley.v1.PledgeNotice.pledge:type_name -> parley.v1.Pledge
-	209, // 290: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
-	188, // 291: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
-	212, // 292: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	157, // 293: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	188, // 294: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	157, // 295: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	188, // 296: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	220, // 297: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	220, // 298: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	220, // 299: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	220, // 300: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	220, // 301: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	220, // 302: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	220, // 303: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	223, // 304: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	188, // 305: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	233, // 306: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	233, // 307: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	234, // 308: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	111, // 309: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	18,  // 310: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	234, // 311: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	243, // 312: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	18,  // 313: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	245, // 314: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	111, // 315: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	111, // 316: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	111, // 317: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	255, // 318: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	19,  // 319: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	220, // 320: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	260, // 321: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	87,  // 322: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	263, // 323: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	111, // 324: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	111, // 325: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	269, // 326: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	110, // 327: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	269, // 328: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	101, // 329: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	104, // 330: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	276, // 331: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
-	275, // 332: parley.v1.Belongings.bot_items:type_name -> parley.v1.BotItems
-	291, // 333: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
-	302, // 334: parley.v1.MailReply.failures:type_name -> parley.v1.MailFailureList
-	303, // 335: parley.v1.MailFailureList.list:type_name -> parley.v1.MailFailure
-	23,  // 336: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	28,  // 337: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	217, // 338: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	20,  // 339: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
-	289, // 340: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
-	21,  // 341: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	55,  // 342: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	167, // 343: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	213, // 344: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	215, // 345: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	179, // 346: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	179, // 347: parley.v1.Admin.BackUpNow:input_type -> parley.v1.BackupRequest
-	182, // 348: parley.v1.Admin.ReportTask:input_type -> parley.v1.Task
-	37,  // 349: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	40,  // 350: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	99,  // 351: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	102, // 352: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	273, // 353: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	108, // 354: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	184, // 355: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	36,  // 356: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	30,  // 357: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	224, // 358: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	225, // 359: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	227, // 360: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	229, // 361: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	171, // 362: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	231, // 363: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	289, // 364: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
-	256, // 365: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	283, // 366: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	287, // 367: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	285, // 368: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	213, // 369: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	215, // 370: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	23,  // 371: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	29,  // 372: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	218, // 373: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	20,  // 374: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
-	291, // 375: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
-	22,  // 376: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	152, // 377: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	168, // 378: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	214, // 379: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	216, // 380: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	186, // 381: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	180, // 382: parley.v1.Admin.BackUpNow:output_type -> parley.v1.BackUpNowReply
-	183, // 383: parley.v1.Admin.ReportTask:output_type -> parley.v1.ReportTaskReply
-	38,  // 384: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	41,  // 385: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	100, // 386: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	157, // 387: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	157, // 388: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	109, // 389: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	185, // 390: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	157, // 391: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	27,  // 392: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	222, // 393: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	226, // 394: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	228, // 395: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	230, // 396: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	172, // 397: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	232, // 398: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	290, // 399: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
-	157, // 400: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	284, // 401: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	157, // 402: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	286, // 403: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	214, // 404: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	216, // 405: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	371, // [371:406] is the sub-list for method output_type
-	336, // [336:371] is the sub-list for method input_type
-	336, // [336:336] is the sub-list for extension type_name
-	336, // [336:336] is the sub-list for extension extendee
-	0,   // [0:336] is the sub-list for field type_name
+	146, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
+	221, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	286, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	206, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
+	202, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
+	205, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
+	36,  // 30: parley.v1.PeerMessage.raise:type_name -> parley.v1.RaisePoll
+	40,  // 31: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
+	43,  // 32: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
+	284, // 33: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	285, // 34: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	47,  // 35: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
+	0,   // 36: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
+	52,  // 37: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
+	53,  // 38: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
+	50,  // 39: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
+	50,  // 40: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
+	60,  // 41: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	61,  // 42: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	150, // 43: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	151, // 44: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	152, // 45: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	59,  // 46: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
+	57,  // 47: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
+	1,   // 48: parley.v1.Call.way:type_name -> parley.v1.Way
+	74,  // 49: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	75,  // 50: parley.v1.Call.login:type_name -> parley.v1.Login
+	76,  // 51: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	77,  // 52: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	78,  // 53: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	79,  // 54: parley.v1.Call.send:type_name -> parley.v1.Send
+	80,  // 55: parley.v1.Call.void:type_name -> parley.v1.Void
+	89,  // 56: parley.v1.Call.block:type_name -> parley.v1.Block
+	90,  // 57: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	92,  // 58: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	93,  // 59: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	94,  // 60: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	95,  // 61: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	96,  // 62: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	113, // 63: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	114, // 64: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	115, // 65: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	116, // 66: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	117, // 67: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	118, // 68: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	119, // 69: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	97,  // 70: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	98,  // 71: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	81,  // 72: parley.v1.Call.list:type_name -> parley.v1.List
+	82,  // 73: parley.v1.Call.history:type_name -> parley.v1.History
+	83,  // 74: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	91,  // 75: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	84,  // 76: parley.v1.Call.set:type_name -> parley.v1.Set
+	85,  // 77: parley.v1.Call.search:type_name -> parley.v1.Search
+	99,  // 78: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	100, // 79: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	103, // 80: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	106, // 81: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	107, // 82: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	108, // 83: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	62,  // 84: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
+	63,  // 85: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
+	64,  // 86: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
+	65,  // 87: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
+	66,  // 88: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
+	67,  // 89: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
+	68,  // 90: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
+	69,  // 91: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
+	70,  // 92: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
+	71,  // 93: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
+	41,  // 94: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
+	109, // 95: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	38,  // 96: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
+	123, // 97: parley.v1.Call.react:type_name -> parley.v1.React
+	124, // 98: parley.v1.Call.pin:type_name -> parley.v1.Pin
+	125, // 99: parley.v1.Call.follow:type_name -> parley.v1.Follow
+	126, // 100: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
+	127, // 101: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
+	128, // 102: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
+	141, // 103: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
+	142, // 104: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
+	145, // 105: parley.v1.Call.typing:type_name -> parley.v1.Typing
+	134, // 106: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
+	135, // 107: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
+	136, // 108: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
+	140, // 109: parley.v1.Call.change_sidebar:type_name -> parley.v1.ChangeSidebar
+	212, // 110: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	213, // 111: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	207, // 112: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
+	208, // 113: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
+	209, // 114: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
+	237, // 115: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	238, // 116: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	239, // 117: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	240, // 118: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	241, // 119: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	242, // 120: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	243, // 121: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	248, // 122: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	249, // 123: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	250, // 124: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	251, // 125: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	253, // 126: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	254, // 127: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	255, // 128: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	258, // 129: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	260, // 130: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	263, // 131: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	252, // 132: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	268, // 133: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	269, // 134: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	270, // 135: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	281, // 136: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	282, // 137: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	283, // 138: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	273, // 139: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
+	275, // 140: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	274, // 141: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	276, // 142: parley.v1.Call.resume_program:type_name -> parley.v1.ResumeProgram
+	277, // 143: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	192, // 144: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
+	193, // 145: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
+	194, // 146: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
+	196, // 147: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
+	197, // 148: parley.v1.Call.manage_reminder:type_name -> parley.v1.ManageReminder
+	198, // 149: parley.v1.Call.list_room_reminders:type_name -> parley.v1.ListRoomReminders
+	195, // 150: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
+	129, // 151: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
+	130, // 152: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
+	296, // 153: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
+	297, // 154: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
+	298, // 155: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
+	299, // 156: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
+	300, // 157: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
+	303, // 158: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
+	301, // 159: parley.v1.Call.resend_invite:type_name -> parley.v1.ResendInvite
+	302, // 160: parley.v1.Call.answer_email_offer:type_name -> parley.v1.AnswerEmailOffer
+	305, // 161: parley.v1.Call.list_mail_failures:type_name -> parley.v1.ListMailFailures
+	73,  // 162: parley.v1.FactorList.list:type_name -> parley.v1.Factor
+	2,   // 163: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	88,  // 164: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	163, // 165: parley.v1.Hit.message:type_name -> parley.v1.Message
+	102, // 166: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	102, // 167: parley.v1.InviteList.personal:type_name -> parley.v1.OpenInvite
+	105, // 168: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	111, // 169: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	3,   // 170: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	112, // 171: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	112, // 172: parley.v1.Edit.in:type_name -> parley.v1.Where
+	112, // 173: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	112, // 174: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	112, // 175: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	112, // 176: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	120, // 177: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	121, // 178: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	112, // 179: parley.v1.React.in:type_name -> parley.v1.Where
+	112, // 180: parley.v1.Pin.in:type_name -> parley.v1.Where
+	112, // 181: parley.v1.Follow.in:type_name -> parley.v1.Where
+	112, // 182: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	4,   // 183: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	112, // 184: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	6,   // 185: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
+	132, // 186: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
+	133, // 187: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
+	133, // 188: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
+	112, // 189: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	5,   // 190: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
+	138, // 191: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	139, // 192: parley.v1.ChoiceList.sections:type_name -> parley.v1.Section
+	7,   // 193: parley.v1.ChangeSidebar.op:type_name -> parley.v1.SidebarOp
+	8,   // 194: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	112, // 195: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	144, // 196: parley.v1.People.list:type_name -> parley.v1.Person
+	112, // 197: parley.v1.Typing.in:type_name -> parley.v1.Where
+	148, // 198: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	147, // 199: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	53,  // 200: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	154, // 201: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	165, // 202: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	166, // 203: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	158, // 204: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	167, // 205: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	58,  // 206: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
+	156, // 207: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	157, // 208: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	155, // 209: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	9,   // 210: parley.v1.Reply.class:type_name -> parley.v1.Class
+	159, // 211: parley.v1.Reply.result:type_name -> parley.v1.Result
+	160, // 212: parley.v1.Reply.page:type_name -> parley.v1.Page
+	161, // 213: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	162, // 214: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	86,  // 215: parley.v1.Reply.found:type_name -> parley.v1.Found
+	122, // 216: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	101, // 217: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	104, // 218: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	42,  // 219: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	110, // 220: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	39,  // 221: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	137, // 222: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	72,  // 223: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
+	143, // 224: parley.v1.Reply.people:type_name -> parley.v1.People
+	244, // 225: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	256, // 226: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	259, // 227: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	261, // 228: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	264, // 229: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	271, // 230: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	278, // 231: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	199, // 232: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
+	131, // 233: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
+	210, // 234: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
+	304, // 235: parley.v1.Reply.email:type_name -> parley.v1.EmailState
+	306, // 236: parley.v1.Reply.mail_failures:type_name -> parley.v1.MailFailureList
+	163, // 237: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,   // 238: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	147, // 239: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	190, // 240: parley.v1.Message.files:type_name -> parley.v1.File
+	10,  // 241: parley.v1.Message.mention:type_name -> parley.v1.Mention
+	11,  // 242: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	164, // 243: parley.v1.Push.event:type_name -> parley.v1.Event
+	163, // 244: parley.v1.Push.message:type_name -> parley.v1.Message
+	120, // 245: parley.v1.Push.read:type_name -> parley.v1.Summary
+	149, // 246: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	146, // 247: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	12,  // 248: parley.v1.Closing.why:type_name -> parley.v1.Why
+	13,  // 249: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	178, // 250: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	157, // 251: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	179, // 252: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	184, // 253: parley.v1.StatusReply.tasks:type_name -> parley.v1.Task
+	177, // 254: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	171, // 255: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	176, // 256: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	223, // 257: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	246, // 258: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	308, // 259: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
+	201, // 260: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
+	266, // 261: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	87,  // 262: parley.v1.StatusReply.index_build:type_name -> parley.v1.IndexBuild
+	292, // 263: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	170, // 264: parley.v1.StatusReply.raise:type_name -> parley.v1.RaiseStatus
+	175, // 265: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	172, // 266: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	180, // 267: parley.v1.BackupStatus.continuous:type_name -> parley.v1.ContinuousBackupStatus
+	184, // 268: parley.v1.BackUpNowReply.progress:type_name -> parley.v1.Task
+	183, // 269: parley.v1.BackUpNowReply.result:type_name -> parley.v1.BackupResult
+	189, // 270: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	50,  // 271: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	14,  // 272: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
+	191, // 273: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
+	2,   // 274: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
+	112, // 275: parley.v1.Schedule.about:type_name -> parley.v1.Where
+	191, // 276: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
+	16,  // 277: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
+	17,  // 278: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
+	112, // 279: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
+	200, // 280: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
+	14,  // 281: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
+	15,  // 282: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
+	191, // 283: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
+	2,   // 284: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
+	190, // 285: parley.v1.Scheduled.files:type_name -> parley.v1.File
+	112, // 286: parley.v1.Scheduled.about:type_name -> parley.v1.Where
+	50,  // 287: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
+	50,  // 288: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
+	203, // 289: parley.v1.LogSurvey.pledge:type_name -> parley.v1.Pledge
+	204, // 290: parley.v1.LogSurvey.notice:type_name -> parley.v1.PledgeNotice
+	50,  // 291: parley.v1.Pledge.last:type_name -> parley.v1.RaftMark
+	203, // 292: parley.v1.PledgeNotice.pledge:type_name -> parley.v1.Pledge
+	211, // 293: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
+	190, // 294: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
+	214, // 295: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	158, // 296: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	190, // 297: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	158, // 298: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	190, // 299: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	222, // 300: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	222, // 301: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	222, // 302: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	222, // 303: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	222, // 304: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	222, // 305: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	222, // 306: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	225, // 307: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	190, // 308: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	235, // 309: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	235, // 310: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	236, // 311: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	112, // 312: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	18,  // 313: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	236, // 314: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	245, // 315: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	18,  // 316: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	247, // 317: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	112, // 318: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	112, // 319: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	112, // 320: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	257, // 321: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	19,  // 322: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	222, // 323: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	262, // 324: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	88,  // 325: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	265, // 326: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	267, // 327: parley.v1.ErasureStatus.old_directories:type_name -> parley.v1.OldDirectory
+	112, // 328: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	112, // 329: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	272, // 330: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	111, // 331: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	272, // 332: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	102, // 333: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	105, // 334: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	280, // 335: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
+	279, // 336: parley.v1.Belongings.bot_items:type_name -> parley.v1.BotItems
+	102, // 337: parley.v1.Belongings.shared_invites:type_name -> parley.v1.OpenInvite
+	295, // 338: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
+	306, // 339: parley.v1.MailReply.failures:type_name -> parley.v1.MailFailureList
+	307, // 340: parley.v1.MailFailureList.list:type_name -> parley.v1.MailFailure
+	23,  // 341: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	28,  // 342: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	219, // 343: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	20,  // 344: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
+	293, // 345: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
+	21,  // 346: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	56,  // 347: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	168, // 348: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	215, // 349: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	217, // 350: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	181, // 351: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	181, // 352: parley.v1.Admin.BackUpNow:input_type -> parley.v1.BackupRequest
+	184, // 353: parley.v1.Admin.ReportTask:input_type -> parley.v1.Task
+	38,  // 354: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	41,  // 355: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	100, // 356: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	103, // 357: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	277, // 358: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	109, // 359: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	186, // 360: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	37,  // 361: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	30,  // 362: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	226, // 363: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	227, // 364: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	229, // 365: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	231, // 366: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	173, // 367: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	233, // 368: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	293, // 369: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
+	258, // 370: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	287, // 371: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	291, // 372: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	289, // 373: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	215, // 374: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	217, // 375: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	23,  // 376: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	29,  // 377: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	220, // 378: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	20,  // 379: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
+	295, // 380: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
+	22,  // 381: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	153, // 382: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	169, // 383: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	216, // 384: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	218, // 385: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	188, // 386: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	182, // 387: parley.v1.Admin.BackUpNow:output_type -> parley.v1.BackUpNowReply
+	185, // 388: parley.v1.Admin.ReportTask:output_type -> parley.v1.ReportTaskReply
+	39,  // 389: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	42,  // 390: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	101, // 391: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	158, // 392: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	158, // 393: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	110, // 394: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	187, // 395: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	158, // 396: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	27,  // 397: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	224, // 398: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	228, // 399: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	230, // 400: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	232, // 401: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	174, // 402: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	234, // 403: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	294, // 404: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
+	158, // 405: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	288, // 406: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	158, // 407: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	290, // 408: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	216, // 409: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	218, // 410: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	376, // [376:411] is the sub-list for method output_type
+	341, // [341:376] is the sub-list for method input_type
+	341, // [341:341] is the sub-list for extension type_name
+	341, // [341:341] is the sub-list for extension extendee
+	0,   // [0:341] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -27144,8 +27651,9 @@ func file_parley_proto_init() {
 		(*PeerMessage_Clock)(nil),
 		(*PeerMessage_Survey)(nil),
 		(*PeerMessage_History)(nil),
+		(*PeerMessage_Raise)(nil),
 	}
-	file_parley_proto_msgTypes[40].OneofWrappers = []any{
+	file_parley_proto_msgTypes[41].OneofWrappers = []any{
 		(*Call_Signup)(nil),
 		(*Call_Login)(nil),
 		(*Call_Logout)(nil),
@@ -27239,6 +27747,7 @@ func file_parley_proto_init() {
 		(*Call_SetHookOption)(nil),
 		(*Call_Offboard)(nil),
 		(*Call_TakeHook)(nil),
+		(*Call_ResumeProgram)(nil),
 		(*Call_ListBelongings)(nil),
 		(*Call_Schedule)(nil),
 		(*Call_ChangeScheduled)(nil),
@@ -27265,7 +27774,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      20,
-			NumMessages:   285,
+			NumMessages:   289,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -110,6 +110,8 @@ func EncodePeerIn(buffer []byte, m *replica.PeerMessage) *PeerMessage {
 		w.Part = &PeerMessage_Survey{encodeLogSurvey(m.Survey)}
 	case m.History != nil:
 		w.Part = &PeerMessage_History{encodeHistoryCheck(m.History)}
+	case m.Raise != nil:
+		w.Part = &PeerMessage_Raise{encodeRaisePoll(m.Raise)}
 	case m.Missing != nil:
 		w.Part = &PeerMessage_Missing{&Missing{From: uint64(m.Missing.From)}}
 	case m.Entries != nil:
@@ -149,6 +151,8 @@ func DecodePeer(w *PeerMessage) (*replica.PeerMessage, error) {
 		m.Survey, err = decodeLogSurvey(part.Survey)
 	case *PeerMessage_History:
 		m.History = decodeHistoryCheck(part.History)
+	case *PeerMessage_Raise:
+		m.Raise = decodeRaisePoll(part.Raise)
 	case *PeerMessage_Operator:
 		m.Operator, err = decodeOperator(part.Operator)
 	case *PeerMessage_Change:

@@ -36,4 +36,13 @@ func NormalRoomName(name string) string {
 	return name // far too long to be a valid room name anyway
 }
 
+// normalRoomList applies NormalRoomName to each name in a comma-separated list.
+func normalRoomList(list string) string {
+	names := strings.Split(list, ",")
+	for i, name := range names {
+		names[i] = NormalRoomName(name)
+	}
+	return strings.Join(names, ",")
+}
+
 func beyondASCII(r rune) bool { return r >= utf8.RuneSelf }

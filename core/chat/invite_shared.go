@@ -1,0 +1,67 @@
+package chat
+
+import (
+	"encoding/binary"
+
+	"parley/core/row"
+)
+
+// An invite for several people is passed around, so anyone on the team may know it, and could sign up with it again
+// after losing access. Such invites are therefore revoked when someone leaves. An invite's row has only its remaining
+// uses, so from feature level SafeDefaults on, the invites for one person are listed here. Every other invite counts as
+// shared, unless it was emailed.
+
+// singleInvite identifies an open invite that was created for one person.
+type singleInvite struct {
+	expires int64
+	prefix  uint64 // the first 63 bits of the invite's hash
+}
+
+func (v *invite) asSingle() singleInvite {
+	return singleInvite{v.expires, binary.BigEndian.Uint64(v.hash[:]) >> 1}
+}
+
+// mayKnow reports whether a user may know an invite that someone else created. Guests are not given the invites for
+// members.
+func (s *State) mayKnow(a *account, v *invite) bool {
+	_, isSingle := s.singleInvites.find(v.asSingle().key())
+	address, _ := s.Mail().addressOfInvite(v)
+	isShared := !isSingle && address == ""
+	return isShared && !a.program && (v.guests || !a.isGuest())
+}
+
+// endSharedInvites revokes the invites that a user who loses access may know.
+func (s *State) endSharedInvites(a *account) {
+	for i := len(s.invites) - 1; i >= 0 && s.level >= SafeDefaults; i-- {
+		if s.mayKnow(a, &s.invites[i]) {
+			s.endInvite(i)
+		}
+	}
+}
+
+// sharedInvites lists the invites that endSharedInvites would revoke at cluster time now, except the account's own.
+func (s *State) sharedInvites(a *account, now int64) (list []OpenInvite) {
+	for _, open := range s.Invites(now) {
+		if v := &s.invites[s.findInvite(open.Hash)]; v.by != a.uid && s.mayKnow(a, v) {
+			list = append(list, open)
+		}
+	}
+	return list
+}
+
+func (v *singleInvite) columns(c *columns) {
+	numberColumn(c, "expires", &v.expires)
+	numberColumn(c, "prefix", &v.prefix)
+}
+
+func (v singleInvite) key() rowKey  { return rowKey{uint64(v.expires), v.prefix} }
+func (v singleInvite) row() row.Row { return rowOf(singleInviteTable, &v) }
+
+var singleInviteTable = &row.Table{
+	Name: "single_invite", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(singleInvite)),
+}
+
+// A row without its invite is harmless, so it is accepted.
+var singleInviteState = unownedRowSetTable(singleInviteTable, SafeDefaults,
+	func(s *State) *rowSet[singleInvite] { return &s.singleInvites },
+	validatingDecoder(func(_ *State, v singleInvite) bool { return v.expires > 0 && v.prefix <= maxKey }))
