@@ -4,6 +4,12 @@ global:
   checkNewVersion: false
   sendAnonymousUsage: false
 
+# Webhook URLs and query strings contain tokens, so omit the path if you turn on the access log:
+# accessLog:
+#   fields:
+#     names:
+#       RequestPath: drop
+
 entryPoints:
   websecure:
     address: ":443"
