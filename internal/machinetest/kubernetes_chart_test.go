@@ -9,7 +9,10 @@ import (
 	"parley/internal/tier"
 )
 
-const render = "helm template parley parley-chat-*.tgz --set host=chat.example.com,image=localhost/parley-chat:test "
+const (
+	renderUntrusted = "helm template parley parley-chat-*.tgz --set host=chat.example.com,image=localhost/parley-chat:test "
+	render          = renderUntrusted + "--set 'ingress.trustedRanges={10.244.0.0/16}' "
+)
 
 // allValues turns on what one node cannot show.
 const allValues = `--set replicas=5,clientSecret=client,storage.className=fast,ingress.className=public,nodeSelector.disk=ssd \
@@ -62,13 +65,19 @@ func TestRenderedChart(t *testing.T) {
 	w.renders(render+
 		"--set service.annotations.a=page,service.headlessAnnotations.a=names,commonAnnotations.b=all,commonLabels.c=it",
 		"c: it annotations: a: page b: all spec: selector:", "a: names b: all spec: clusterIP:", "b: all helm.sh/hook:")
-	const image = "--set extraArgs={--log=json},image=registry.example.com/parley-chat"
-	digest := "@sha256:" + strings.Repeat("0", 64)
-	for _, old := range []string{":0.5.0", ":0.5.0" + digest, digest + ",imageVersion=0.5"} {
-		w.renders(render+image+old, "/readyz?voter", "!--hold-file", "!--can-stop")
-	}
-	w.renders(render+image+digest, "/readyz?reachable", "--hold-file", "--can-stop")
-	w.renders("! "+render+"--set imageVersion=old", "imageVersion is old")
+	w.renders(render, "/readyz?reachable", "--hold-file", "--can-stop")
+}
+
+// The chart renders only if the operator has said which pods may report a client's address.
+func TestChartTrustsNoNetworkByDefault(t *testing.T) {
+	tier.Nightly(t, "kubernetes")
+	w := newWorkplace(t)
+	const formerDefault = "10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,100.64.0.0/10,fc00::/7"
+	w.refuses(renderUntrusted, "set ingress.trustedRanges")
+	w.refuses(renderUntrusted+"--set 'ingress.trustedRanges={"+formerDefault+"}'", "set ingress.trustedRanges")
+	w.renders(render, "--web-proxy=10.244.0.0/16 ", "!NetworkPolicy")
+	w.renders(renderUntrusted+"--set 'ingress.allowFrom[0].podSelector.matchLabels.app=proxy'",
+		"--web-proxy="+formerDefault+" ", "kind: NetworkPolicy")
 }
 
 // The jobs ask about the pod that stops first. Only an upgrade insists.
@@ -138,6 +147,7 @@ func TestChartAsSubchart(t *testing.T) {
 		echo '{apiVersion: v2, name: tools, version: 1.0.0, dependencies: [
 			{name: parley-chat, version: ">=0.0.0-0", alias: chat, condition: chat.enabled}]}' >tools/Chart.yaml
 		echo '{global: {team: it}, chat: {enabled: true, host: chat.example.com, image: parley-chat, fullnameOverride: talk,
+			ingress: {trustedRanges: [10.244.0.0/16]},
 			podPatch: {spec: {securityContext: {runAsUser: {$patch: delete}}}}}}' >tools/values.yaml`)
 	w.renders("helm template office tools", "serviceName: talk-servers", "--of=talk-2.talk-servers.",
 		"!runAsUser", `!name: "office`)

@@ -8,8 +8,6 @@ host: ""
 
 # Required: Parley's image in your registry, with its tag or digest. Use the version that this chart has.
 image: ""
-# The image's version. Set it to "0.5" for a 0.5 image whose tag does not say so, such as one pinned by digest.
-imageVersion: ""
 # Names of Secrets.
 imagePullSecrets: []
 
@@ -65,9 +63,11 @@ ingress:
   # The Secret with the certificate for the host. With "" the controller takes its default one.
   tlsSecret: ""
   annotations: {}
-  # Servers believe X-Forwarded-For from these networks. Narrow them to those of the controller's pods.
-  trustedRanges: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10, "fc00::/7"]
-  # Peers of a NetworkPolicy. If there are any, only they reach the page's port.
+  # Required: trustedRanges, allowFrom or both.
+  # The networks of the ingress controller's pods, such as 10.244.0.0/16. Servers trust X-Forwarded-For from them.
+  trustedRanges: []
+  # Peers of a NetworkPolicy. If there are any, only they reach the web app's port, and trustedRanges defaults to all
+  # private networks. The cluster's network plugin must enforce NetworkPolicies.
   allowFrom: []
 
 # Terminals and Go programs outside Kubernetes need an address for each server.

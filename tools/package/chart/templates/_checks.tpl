@@ -18,8 +18,6 @@
     {{- fail "set image to Parley's image in your registry, with its tag, such as registry.example.com/parley-chat:VERSION" }}
   {{- else if regexMatch `\s|://|[:/@]$|:[^/@]*:[^/]*$|(^|/)[^/:@]*[A-Z][^/]*$` $v.image }}
     {{- fail (printf "image is %q: write it as in registry.example.com/parley-chat:VERSION" $v.image) }}
-  {{- else if and $v.imageVersion (not (regexMatch `^v?\d+\.\d+([-.][-+.\w]+)?$` (toString $v.imageVersion))) }}
-    {{- fail (printf "imageVersion is %v: use a version number such as 0.5" $v.imageVersion) }}
   {{- end }}
 
   {{- $ca := $v.companyCA | default dict }}
@@ -80,6 +78,12 @@
     {{- if not (include "parley.isNetwork" .) }}
       {{- fail (printf "ingress.trustedRanges has %q, which is no IP address or network, such as 10.244.0.0/16" .) }}
     {{- end }}
+  {{- end }}
+
+  {{- /* helm upgrade --reuse-values brings along the ranges that were once the default, which nobody chose. */}}
+  {{- if and (eq (include "parley.trustedRanges" .) (include "parley.privateRanges" .)) (not .ingress.allowFrom) }}
+    {{- fail (print "set ingress.trustedRanges to the network of the ingress controller's pods, such as 10.244.0.0/16, "
+      "or ingress.allowFrom to a NetworkPolicy peer that selects them. Otherwise any pod could forge a client's address") }}
   {{- end }}
 
   {{- $ports := list }}

@@ -1,6 +1,6 @@
 {{/* The keys of the values, by their section. */}}
 {{- define "parley.keys" -}}
-"": [enabled, host, image, imageVersion, imagePullSecrets, replicas, onePodPerNode, insist, foundingSecret, clientSecret,
+"": [enabled, host, image, imagePullSecrets, replicas, onePodPerNode, insist, foundingSecret, clientSecret,
   bucketSecret, mailSecret, outgoingProxy, companyCA, storage, service, ingress, terminals, extraArgs, resources, nodeSelector, tolerations,
   podPatch, jobPatch, podMonitor, commonLabels, commonAnnotations, fullnameOverride, global]
 outgoingProxy: [url, except]
@@ -54,8 +54,10 @@ the container parleyd in podPatch.spec.containers: [livenessProbe, readinessProb
   {{- $synonyms := include "parley.synonyms" . | fromYaml }}
   {{- $problems := list }}
   {{- range $section, $known := include "parley.keys" . | fromYaml }}
-    {{- range $key, $_ := ternary $.Values (get $.Values $section | default dict) (empty $section) }}
-      {{- if not (has $key $known) }}
+    {{- range $key, $value := ternary $.Values (get $.Values $section | default dict) (empty $section) }}
+      {{- /* helm upgrade --reuse-values brings along the empty default of a value that has been removed. */}}
+      {{- $isLeftover := and (eq $key "imageVersion") (empty $value) }}
+      {{- if not (or (has $key $known) $isLeftover) }}
         {{- $path := print $section "." $key | trimPrefix "." }}
         {{- $advice := "helm show values lists all, and podPatch sets any field of the pods" }}
         {{- if $section }}{{ $advice = printf "%s has %s" $section (join ", " $known) }}{{ end }}

@@ -4,8 +4,7 @@
   "mail" .Values.mailSecret }}
 {{- $ca := .Values.companyCA | default dict }}
 {{- $labels := include "parley.labels" . | fromYaml }}
-{{- $servers := dict "matchLabels" $labels | toJson }}
-{{- $old := include "parley.isOldImage" . -}}
+{{- $servers := dict "matchLabels" $labels | toJson -}}
 metadata:
   labels: {{ mergeOverwrite dict (.Values.commonLabels | default dict) $labels | toJson }}
   annotations:
@@ -40,10 +39,8 @@ spec:
         - --metrics=:2057
         - --web=:2058
         - {{ print "--web-url=https://" .Values.host | quote }}
-        - {{ join "," .Values.ingress.trustedRanges | print "--web-proxy=" | quote }}
-        {{- if not $old }}
+        - {{ include "parley.trustedRanges" .Values | print "--web-proxy=" | quote }}
         - --hold-file=/run/pod/hold
-        {{- end }}
         {{- if $secrets.founding }}
         - --secret-file=/run/founding/secret
         {{- end }}
@@ -92,11 +89,7 @@ spec:
         - {name: http, containerPort: 2058}
       # The server votes, has all that was acknowledged, and the others have found its new address. Only then may the next one stop.
       readinessProbe:
-        {{- if not $old }}
         httpGet: {port: http, path: "/readyz?reachable"}
-        {{- else }}
-        httpGet: {port: http, path: "/readyz?voter"}
-        {{- end }}
         periodSeconds: 5
         timeoutSeconds: 4
         failureThreshold: 2

@@ -1,5 +1,5 @@
 {{/*
-helm upgrade --reuse-values keeps the defaults of the chart that was installed, so any value that 0.5 lacks may be missing.
+helm upgrade --reuse-values keeps the defaults of the chart that was installed, so a value that was added later may be missing.
 Read such values as (.Values.section).key.
 */}}
 
@@ -7,11 +7,14 @@ Read such values as (.Values.section).key.
 {{- if ne (toString .Values.enabled) "false" }}true{{ end }}
 {{- end }}
 
-{{/* Values that were written for 0.5 name its image, which lacks some of the flags that the chart gives. */}}
-{{- define "parley.isOldImage" -}}
-{{- $tagged := toString .Values.image }}
-{{- with .Values.imageVersion }}{{ $tagged = print ":" . }}{{ end }}
-{{- if regexMatch `:v?0\.5([-._@][^/]*)?$` $tagged }}true{{ end }}
+{{/* All private networks, in which the cluster's pods have their addresses. */}}
+{{- define "parley.privateRanges" -}}
+10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,100.64.0.0/10,fc00::/7
+{{- end }}
+
+{{/* The value of --web-proxy. It takes the values. Any private address can be trusted if only allowFrom reaches the port. */}}
+{{- define "parley.trustedRanges" -}}
+{{ .ingress.trustedRanges | default list | join "," | default (include "parley.privateRanges" .) }}
 {{- end }}
 
 {{/* How the names of all objects begin. */}}

@@ -10,8 +10,7 @@ A rollback runs the jobs as they were rendered for the revision to which it retu
 
 {{- /* With --help the new image reads the flags, and starts nothing. For a single server, no other job tries the image. */}}
 {{- if or .Values.extraArgs (eq $replicas 1) }}
-{{- $args := concat (list "found" "--help") (.Values.extraArgs | default list) }}
-{{- if not (include "parley.isOldImage" .) }}{{ $args = append $args "--hold-file=none" }}{{ end }}
+{{- $args := concat (list "found" "--help") (.Values.extraArgs | default list) (list "--hold-file=none") }}
 {{ include "parley.job" (dict "root" . "suffix" "-wrong-extra-args" "hook" "pre-upgrade,pre-rollback" "weight" -1 "args" $args) }}
 {{- end }}
 
@@ -29,7 +28,7 @@ A rollback runs the jobs as they were rendered for the revision to which it retu
 A rollout stops the last pod even if another is down, and does not ask the disruption budget. From there on it waits for readiness.
 If nobody answers, there is no majority to lose, unless Helm sees ready pods: then something keeps the job from reaching them.
 */}}
-{{- if and (gt $replicas 1) (not (include "parley.isOldImage" .)) }}
+{{- if gt $replicas 1 }}
 {{- $last := include "parley.addresses" (list . (list (sub $replicas 1))) }}
 {{- $ask := list "status" "--can-stop" (print "--server=" $kept) (print "--of=" $last) }}
 {{- /* DNS may give out a pod's old address for 30 s. An earlier rollout stops its next pod within 10 s, which ends the yes. */}}
