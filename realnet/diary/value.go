@@ -43,7 +43,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.Presence]():          {1, 3, 3, 3, 3, 3},
 	reflect.TypeFor[replica.Ack]():               {4},
 	reflect.TypeFor[replica.Call]():              {13, 14, 15, 15, 16, 19, 19},
-	reflect.TypeFor[replica.PeerMessage]():       {10, 10, 13, 13, 17, 17, 17, 18, 19, 19},
+	reflect.TypeFor[replica.PeerMessage]():       {10, 10, 13, 13, 17, 17, 17, 18, 20, 20},
 	reflect.TypeFor[chat.Identity]():             {6, 6, 7, 7, 9},
 	reflect.TypeFor[replica.Reply]():             {13, 16, 18, 18, 33, 36, 36, 39, 40},
 	reflect.TypeFor[replica.Config]():            {12, 15, 21, 24, 31, 32, 42, 44, 47, 53},
