@@ -8,8 +8,8 @@ import (
 	"parley/core/chat"
 )
 
-// BotHooks holds the webhooks of the bots whose tokens were, or may have been, issued to an account. Offboarding
-// doesn't touch these webhooks, although the user could have created them with such a token.
+// BotHooks holds the webhooks of the bots whose tokens were, or may have been, issued to an account. The user
+// could have created these webhooks with such a token.
 type BotHooks struct {
 	hooks     []chat.Hook
 	unchecked []string // bots whose webhooks couldn't be listed

@@ -29,7 +29,8 @@ const AskWithin = 5 * time.Second
 type Speller func(words string) string
 
 // Consequences returns one line for each kind of thing that a change stops, revokes or leaves accessible. b is what the
-// account owned before the change, and may be nil.
+// account owned before the change, and may be nil. Webhooks and bots are mentioned only for a deletion, which can't be
+// undone. A Watch reports them after any change.
 func Consequences(b *chat.Belongings, change Change, command Speller) (lines []string) {
 	if b == nil {
 		return nil
@@ -41,23 +42,17 @@ func Consequences(b *chat.Belongings, change Change, command Speller) (lines []s
 	}
 	offboard := command("user offboard " + b.Name + " --to NAME")
 	hooks := hookNames(b)
-	switch {
-	case change == Suspension:
-		say(hooks != "", "these webhooks stop while %s is suspended: %s. To hand them over: %s",
-			b.Name, hooks, offboard)
-	case b.Suspended:
+	if b.Suspended {
 		say(hooks != "" && change >= Deletion,
 			"these webhooks end for good with the account: %s. Until then, this hands them over: %s", hooks, offboard)
-	default:
-		say(hooks != "",
-			"these webhooks go on, and %s may know their URLs: %s. To replace one: parley hook take ROOM NAME --new-url",
-			b.Name, hooks)
+	} else {
+		say(hooks != "" && change >= Deletion,
+			"these webhooks will be paused: %s. To give one a new owner and URL: parley hook take ROOM NAME --new-url", hooks)
 	}
 	say(change >= Suspension && ownerlessRooms(b) != "",
 		"these rooms have no other owner: %s. To appoint one: parley room role ROOM NAME owner", ownerlessRooms(b))
-	say(len(b.Bots) > 0,
-		"%s got the tokens of these bots, and can go on reading and writing with them: %s. To end one: %s",
-		b.Name, list(b.Bots), command("bot revoke NAME"))
+	say(change >= Deletion && len(b.Bots) > 0, "these bots will lose their tokens: %s. To issue a new token: %s",
+		list(b.Bots), command("bot token NAME"))
 	say(change == Suspension && len(b.UserGroups) > 0,
 		"%s stays in these user groups, but reads no mention of them: %s",
 		b.Name, list(b.UserGroups))

@@ -3,6 +3,7 @@
 package departure
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,15 +24,19 @@ confirmation, and then makes all these changes atomically:
   rooms     Where NAME is the only owner, the --to user becomes an owner if they
             are already a member. Administrators manage the remaining rooms.
             No one is added to a room.
-  webhooks  Webhooks are transferred to the --to user and keep their URLs.
+  webhooks  Webhooks are paused, because NAME knows their URLs. They are
+            transferred to the --to user, who is told how to get new URLs.
+            Below feature level 13, they are revoked instead.
+  invites   Other people's shared invites are revoked, because NAME could use
+            them to rejoin. The command shows how to replace each of them.
   bots      Bot tokens that were issued to NAME are revoked. From feature level
             11, those bots' scheduled messages are held for review.
   reminders NAME's recurring reminders in rooms stop. Room owners and
             administrators can keep them with parley later take.
 
-The command also lists other people's active invites, which NAME could use to
-rejoin. Pass --end-invites to revoke them afterwards. With SSO, use
---refuse-address to block a user whose account is not linked.
+Emailed and single-use invites stay valid unless you pass --end-invites. With
+SSO, NAME's confirmed email address can no longer sign in. Use --refuse-address
+to block other addresses of a user whose account is not linked.
 
 Messages are kept, and NAME can already be suspended or deleted. You can safely
 run the command again, for example after a failover or with a different --to for
@@ -49,10 +54,12 @@ type Options struct {
 func (o *Options) AddFlags(fl *pflag.FlagSet, toUsage string) {
 	fl.StringVar(&o.choices.To, "to", "", toUsage)
 	fl.BoolVar(&o.choices.EndHooks, "end-hooks", false, "revoke webhooks instead of transferring them")
+	fl.BoolVar(&o.choices.KeepHooks, "keep-hook-urls", false,
+		"keep webhook URLs working, even though NAME can still use them")
 	fl.BoolVar(&o.choices.KeepTokens, "keep-tokens", false,
 		"keep bot tokens valid, even though NAME can still use them")
 	fl.BoolVar(&o.choices.ArchiveRooms, "archive-rooms", false, "archive rooms that would be left without an owner")
-	fl.BoolVar(&o.EndInvites, "end-invites", false, "also revoke active invites created by other people")
+	fl.BoolVar(&o.EndInvites, "end-invites", false, "also revoke emailed and single-use invites from other people")
 	fl.StringSliceVar(&o.addresses, "refuse-address", nil,
 		"block SSO for `ADDRESS` until NAME is resumed or deleted (repeatable; requires feature level 9)")
 	fl.BoolVar(&o.DryRun, "dry-run", false, "show what would happen without changing anything")
@@ -67,6 +74,10 @@ func (o *Options) Command(b *chat.Belongings) (chat.Offboard, error) {
 	c := chat.Offboard{
 		Name: b.Name, UID: b.UID, To: o.To(), Refuse: strings.Join(each(o.addresses, strings.TrimSpace), ","),
 		EndHooks: o.choices.EndHooks, KeepTokens: o.choices.KeepTokens, ArchiveRooms: o.choices.ArchiveRooms,
+		KeepHooks: o.choices.KeepHooks,
+	}
+	if c.KeepHooks && c.EndHooks {
+		return c, errors.New("--keep-hook-urls cannot be combined with --end-hooks")
 	}
 	if c.Refuse != "" && b.Deleted {
 		return c, fmt.Errorf("--refuse-address: %s is deleted, so remove the person at the provider instead", b.Name)
@@ -98,8 +109,7 @@ func Plan(b *chat.Belongings, c chat.Offboard, reword func(string) string) []str
 		add(either(r.Private, "private room", "room"), r.Name, roomOutcome(b, r, c))
 	}
 	for _, h := range b.Hooks {
-		add("webhook", hookName(h), either(c.EndHooks, "is revoked", either(c.To == "", "needs --to or --end-hooks",
-			"goes to "+c.To+", with the same URL")))
+		add("webhook", hookName(h), hookOutcome(c))
 	}
 	for _, name := range b.Bots {
 		add("bot", name, either(c.KeepTokens, "keeps the token that "+b.Name+" got",
@@ -117,6 +127,9 @@ func Plan(b *chat.Belongings, c chat.Offboard, reword func(string) string) []str
 	for _, v := range b.Invites {
 		add("invite", v.Hash.ID(), "ends, with "+overview.Count(v.Uses, "use")+" left")
 	}
+	for _, v := range b.SharedInvites {
+		add("shared invite", v.Hash.ID(), "will be revoked, with "+overview.Count(v.Uses, "use")+" left")
+	}
 	if b.ResetLinks > 0 {
 		add("reset links", fmt.Sprint(b.ResetLinks), "end")
 	}
@@ -130,6 +143,34 @@ func Plan(b *chat.Belongings, c chat.Offboard, reword func(string) string) []str
 		add("more", "", "is not listed, and is treated alike")
 	}
 	return overview.Table(rows)
+}
+
+func hookOutcome(c chat.Offboard) string {
+	switch {
+	case c.EndHooks:
+		return "is revoked"
+	case c.To == "":
+		return "needs --to or --end-hooks"
+	case c.KeepHooks:
+		return "goes to " + c.To + ", with the same URL"
+	}
+	return "will be paused and transferred to " + c.To
+}
+
+// SuccessorNotes proposes another --to user, if there is one who is in more of the account's rooms.
+func SuccessorNotes(b *chat.Belongings, c chat.Offboard) []string {
+	if b.Successor == "" || strings.EqualFold(b.Successor, c.To) {
+		return nil
+	}
+	isInAll := c.To != "" && len(b.WithTo) == len(b.Rooms) && !slices.ContainsFunc(b.Hooks, func(h chat.Hook) bool {
+		return !slices.Contains(b.WithTo, h.RoomName)
+	})
+	if isInAll {
+		return nil
+	}
+	return []string{fmt.Sprintf(
+		"only a member can take over a room, or get a new webhook URL in a private room. %s is in most of these rooms: consider --to %[1]s",
+		b.Successor)}
 }
 
 func accountOutcome(b *chat.Belongings) string {
@@ -164,7 +205,7 @@ func ToDo(before, after *chat.Belongings, c chat.Offboard, command Speller) (lin
 		lines = append(lines, fmt.Sprintf("these rooms have no owner now: %s. To hand them to one of their members: %s",
 			ownerlessRooms(after), command("user offboard "+c.Name+" --to NAME"+either(c.KeepTokens, " --keep-tokens", ""))))
 	}
-	if len(before.Hooks) > 0 && !c.EndHooks {
+	if len(before.Hooks) > 0 && c.KeepHooks {
 		lines = append(lines,
 			fmt.Sprintf("%s may still know the URLs of %s. To replace one: parley hook take ROOM NAME --new-url",
 				c.Name, hookNames(before)))
@@ -234,6 +275,8 @@ type Listed struct {
 	BotHooks      []listedHook `json:"bot_hooks"`
 	UncheckedBots []string     `json:"unchecked_bots"`
 
+	SharedInvites  []invites.Listed `json:"shared_invites"` // the part of OtherInvites that is always revoked
+	Successor      string           `json:"successor,omitempty"`
 	OtherInvites   []invites.Listed `json:"other_invites"`
 	RoomsWithTo    []string         `json:"rooms_with_to"`
 	RoomsWithoutTo []string         `json:"rooms_without_to"`
@@ -251,10 +294,11 @@ type listedHook struct {
 	Conv string   `json:"conv"`
 }
 
+func describeHook(h chat.Hook) listedHook { return listedHook{h.ID, h.Name, h.RoomName} }
+
 // Describe converts what an account owns, its bots' webhooks and its ways to rejoin to their JSON form.
 func Describe(b *chat.Belongings, c chat.Offboard, ofBots BotHooks, back WaysBack) Listed {
 	held, heldBots := describeHolds(b, c)
-	describeHook := func(h chat.Hook) listedHook { return listedHook{h.ID, h.Name, h.RoomName} }
 	return Listed{
 		Name: b.Name, UID: b.UID, State: either(b.Deleted, "deleted", either(b.Suspended, "suspended", "active")),
 		Admin: b.Admin, LastAdmin: b.LastAdmin,
@@ -267,7 +311,8 @@ func Describe(b *chat.Belongings, c chat.Offboard, ofBots BotHooks, back WaysBac
 		Invites: each(b.Invites, invites.Describe), ResetLinks: b.ResetLinks,
 		Devices: overview.Devices(b.Devices), More: b.More,
 		BotHooks: each(ofBots.hooks, describeHook), UncheckedBots: append([]string{}, ofBots.unchecked...),
-		OtherInvites: each(back.Invites, invites.Describe),
+		SharedInvites: each(b.SharedInvites, invites.Describe), Successor: b.Successor,
+		OtherInvites: describeInvites(b.SharedInvites, back.Invites),
 		RoomsWithTo:  append([]string{}, b.WithTo...), RoomsWithoutTo: append([]string{}, b.WithoutTo...),
 		Reminders: each(b.Reminders, describeReminder), EmptiedGroups: append([]string{}, b.EmptiedGroups...),
 		Held: held, HeldBots: heldBots,

@@ -11,7 +11,7 @@ import (
 
 // WaysBack lists the ways in which an offboarded user could create a new account.
 type WaysBack struct {
-	Invites []chat.OpenInvite // all created by others, since the user may have seen any of them
+	Invites []chat.OpenInvite // created by others, and not revoked automatically as shared invites
 	Open    bool              // registration is open to anyone
 	Unknown bool              // the cluster didn't respond
 }
@@ -19,7 +19,10 @@ type WaysBack struct {
 // FindWaysBack computes WaysBack from the cluster's open invites and settings.
 func FindWaysBack(b *chat.Belongings, open []chat.OpenInvite, settings []chat.Setting) WaysBack {
 	return WaysBack{
-		Invites: slices.DeleteFunc(open, func(v chat.OpenInvite) bool { return v.By == b.Name }),
+		Invites: slices.DeleteFunc(open, func(v chat.OpenInvite) bool {
+			isSame := func(shared chat.OpenInvite) bool { return shared.Hash == v.Hash }
+			return v.By == b.Name || slices.ContainsFunc(b.SharedInvites, isSame)
+		}),
 		Open: slices.ContainsFunc(settings, func(s chat.Setting) bool {
 			return s.Name == "registration" && s.Value == "open"
 		}),

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
+	"parley/cmd/internal/shell"
 	"parley/core/chat"
 )
 
@@ -21,4 +23,25 @@ func EndedWithPassword(name string, before, after []chat.OpenInvite) (notes []st
 		}
 	}
 	return notes
+}
+
+// Replacement returns the subcommand that creates an invite with the same role, uses and lifetime. An invite whose
+// first use creates an administrator is replaced with one for members.
+func (v Listed) Replacement() string {
+	words := "invite"
+	switch {
+	case v.Guest:
+		words += " --guest"
+	case v.AdminUses == v.Uses:
+		words += " --admin"
+	}
+	if v.Email != "" {
+		return words + " --email " + shell.Word(v.Email)
+	}
+	left := time.Duration(v.ExpiresMs) * time.Millisecond
+	expires := fmt.Sprintf("%dh", max(left.Round(time.Hour)/time.Hour, 1))
+	if left >= 2*day {
+		expires = fmt.Sprintf("%dd", left.Round(day)/day)
+	}
+	return fmt.Sprintf("%s --uses %d --expires %s", words, v.Uses, expires)
 }

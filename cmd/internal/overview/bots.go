@@ -111,6 +111,9 @@ func BotDetails(a chat.Account) (lines []string) {
 	if a.Options.LegacyRetries {
 		add(chat.BotLegacyRetries, 1)
 	}
+	if a.Paused != 0 {
+		lines = append(lines, "  paused, because "+a.Paused.Reason()+". bot token replaces its token, and bot resume keeps it")
+	}
 	if changed != nil {
 		lines = append(lines, "  settings: "+strings.Join(changed, ", "))
 	}

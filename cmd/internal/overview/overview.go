@@ -101,6 +101,13 @@ func GuestNote(name string) string {
 	return name + " stays in the rooms that it is in, and sees their members; an owner takes it out with parley room remove ROOM NAME"
 }
 
+// NameReserved returns the note for a deleted account in a cluster whose registration isn't open. command turns a
+// subcommand into a command line.
+func NameReserved(name string, command func(words string) string) string {
+	return "the name " + name + " stays reserved, so that no one else receives messages meant for that account. To allow its reuse: " +
+		command("user release "+name)
+}
+
 // State returns "suspended", "online" or "offline".
 func State(a chat.Account) string {
 	switch {
@@ -118,7 +125,7 @@ func State(a chat.Account) string {
 func Remark(a chat.Account, fileSize string, onScreen bool) string {
 	switch {
 	case !onScreen:
-		return signInMethod(chat.Account{Bot: a.Bot, HasToken: a.HasToken, Unclaimed: a.Unclaimed})
+		return signInMethod(chat.Account{Bot: a.Bot, HasToken: a.HasToken, Unclaimed: a.Unclaimed, Paused: a.Paused})
 	case a.FileBytes == 0:
 		return signInMethod(a)
 	}
@@ -128,6 +135,8 @@ func Remark(a chat.Account, fileSize string, onScreen bool) string {
 // signInMethod describes how an account signs in, or returns "" if it uses only a password.
 func signInMethod(a chat.Account) string {
 	switch {
+	case a.Paused != 0:
+		return "bot, paused"
 	case a.TokenHolder != "":
 		return "bot, token given to " + a.TokenHolder
 	case a.Bot && a.HasToken:

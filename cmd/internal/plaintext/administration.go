@@ -4,18 +4,12 @@ package plaintext
 // The tests of both programs' catalogs check these entries.
 var Administration = []Wording{
 	// Losing access
-	{Released: "these webhooks stop while %s is suspended: %s. To hand them over: %s",
-		Terminal: "These webhooks are disabled while {1} is suspended: {2}. To transfer them: {3}"},
 	{Released: "these webhooks end for good with the account: %s. Until then, this hands them over: %s",
 		Terminal: "These webhooks will be permanently revoked with the account: {1}. To transfer them first: {2}"},
-	{Released: "these webhooks go on, and %s may know their URLs: %s. To replace one: parley hook take ROOM NAME --new-url",
-		Terminal: "These webhooks stay active, and {1} may know their URLs: {2}. To replace a URL: parley hook take ROOM NAME --new-url"},
 	{Released: "bots keep these webhooks, and %s may know their URLs: %s. To replace one: parley hook take ROOM NAME --new-url",
 		Terminal: "These webhooks belong to bots and stay active, but {1} may know their URLs: {2}. To replace a URL: parley hook take ROOM NAME --new-url"},
 	{Released: "%s may still know the URLs of %s. To replace one: parley hook take ROOM NAME --new-url",
 		Terminal: "The URLs of these webhooks are unchanged, and {1} may still know them: {2}. To replace a URL: parley hook take ROOM NAME --new-url"},
-	{Released: "%s got the tokens of these bots, and can go on reading and writing with them: %s. To end one: %s",
-		Terminal: "The tokens of these bots still let {1} read and post: {2}. To revoke a token: {3}"},
 	{Released: "it is not known who got the tokens of these bots: %s. To replace one: %s",
 		Terminal: "There is no record of who has the tokens of these bots: {1}. To replace a token: {2}"},
 	{Released: "these bots need a new token: %s. Whoever gets one reads that bot's private rooms. To make one: %s",
