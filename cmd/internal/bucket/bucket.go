@@ -56,7 +56,7 @@ func (b *Bucket) Location() Location { return b.location }
 
 // connect reloads the credentials and returns a client that uses them.
 func (b *Bucket) connect() (*minio.Core, accessKeys, error) {
-	k, err := b.credentials.load(b.location.bucket)
+	k, err := b.credentials.loadFor(b.location)
 	if err != nil {
 		return nil, k, err
 	}

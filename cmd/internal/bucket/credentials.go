@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"parley/internal/secretscope"
 	"parley/internal/textfile"
 )
 
@@ -21,6 +22,8 @@ const CredentialsFile = "bucket-credentials"
 type Credentials struct {
 	File   string // empty to use only the environment
 	Getenv func(string) string
+
+	scope *secretscope.Record // the service that each session token is for; nil outside a server's directory
 }
 
 // CredentialsOf returns the Credentials for a server's data directory. If data is empty, only the environment is used.
@@ -28,7 +31,11 @@ func CredentialsOf(data string) Credentials {
 	if data == "" {
 		return Credentials{Getenv: os.Getenv}
 	}
-	return Credentials{File: filepath.Join(data, CredentialsFile), Getenv: os.Getenv}
+	c := Credentials{File: filepath.Join(data, CredentialsFile), Getenv: os.Getenv}
+	if _, err := os.Stat(filepath.Join(data, "node.json")); err == nil { // a restore needs its directory to stay empty
+		c.scope = secretscope.For(data, CredentialsFile)
+	}
+	return c
 }
 
 const (
@@ -46,7 +53,28 @@ func InEnvironment() bool {
 // ErrNoCredentials means that neither a file nor the environment contains access keys.
 var ErrNoCredentials = errors.New("there are no credentials")
 
-type accessKeys struct{ id, secret, token string }
+type accessKeys struct {
+	id, secret, token string
+	isForBucket       bool // they come from the bucket's own section of a file
+}
+
+// loadFor is like load, but withholds a session token that belongs to another service. The secret key needs no such
+// check, because it only signs requests and is never sent.
+func (c Credentials) loadFor(at Location) (accessKeys, error) {
+	k, err := c.load(at.bucket)
+	if err != nil || k.token == "" || k.isForBucket || c.scope == nil {
+		return k, err
+	}
+	service := at.host
+	if strings.HasSuffix(service, ".amazonaws.com") { // a token is valid in every region
+		service = "amazonaws.com"
+	}
+	if err := c.scope.Use(k.token, service); err != nil {
+		return accessKeys{}, fmt.Errorf("%s is not sent to this bucket (%w): put the bucket's credentials into a [%s] "+
+			"section of the server's file %s", sessionTokenVar, err, at.bucket, CredentialsFile)
+	}
+	return k, nil
+}
 
 // load reads the access keys for a bucket. Its errors are shown to users who upload attachments, so they contain
 // neither paths nor file contents.
@@ -75,11 +103,13 @@ func keysFromFile(file, place, bucket string) (accessKeys, error) {
 	if err != nil {
 		return accessKeys{}, fmt.Errorf("read %s: %w", place, cmp.Or(errors.Unwrap(err), err))
 	}
-	values, err := parseCredentials(text, bucket)
+	values, isForBucket, err := parseCredentials(text, bucket)
 	if err != nil {
 		return accessKeys{}, fmt.Errorf("%s: %w", place, err)
 	}
-	return keysFrom(place, func(name string) string { return values[name] })
+	k, err := keysFrom(place, func(name string) string { return values[name] })
+	k.isForBucket = isForBucket
+	return k, err
 }
 
 func readText(file string) (string, error) {
@@ -102,7 +132,7 @@ func readText(file string) (string, error) {
 
 // parseCredentials parses NAME=VALUE lines in the formats of shells, systemd and the AWS tools. A [BUCKET] section
 // applies only to that bucket. Lines before the first section, and the [default] section, apply to all other buckets.
-func parseCredentials(text, bucket string) (map[string]string, error) {
+func parseCredentials(text, bucket string) (values map[string]string, isForBucket bool, err error) {
 	sections := map[string]map[string]string{}
 	section := "default"
 	for i, line := range strings.Split(text, "\n") {
@@ -113,7 +143,7 @@ func parseCredentials(text, bucket string) (map[string]string, error) {
 		case line[0] == '[' && strings.HasSuffix(line, "]"):
 			section = strings.TrimSpace(line[1 : len(line)-1])
 		case !found:
-			return nil, fmt.Errorf("line %d is not NAME=VALUE, such as %s=YOURKEY", i+1, accessKeyIDVar)
+			return nil, false, fmt.Errorf("line %d is not NAME=VALUE, such as %s=YOURKEY", i+1, accessKeyIDVar)
 		default:
 			if sections[section] == nil {
 				sections[section] = map[string]string{}
@@ -122,9 +152,9 @@ func parseCredentials(text, bucket string) (map[string]string, error) {
 		}
 	}
 	if own := sections[bucket]; own != nil {
-		return own, nil
+		return own, true, nil
 	}
-	return sections["default"], nil
+	return sections["default"], false, nil
 }
 
 func keysFrom(place string, get func(name string) string) (accessKeys, error) {
@@ -137,7 +167,7 @@ func keysFrom(place string, get func(name string) string) (accessKeys, error) {
 			return accessKeys{}, fmt.Errorf("%s in %s has a space, or a character that is not ASCII", name, place)
 		}
 	}
-	return accessKeys{value(accessKeyIDVar), value(secretKeyVar), value(sessionTokenVar)}, nil
+	return accessKeys{id: value(accessKeyIDVar), secret: value(secretKeyVar), token: value(sessionTokenVar)}, nil
 }
 
 // redact removes the access keys from text received from the service.

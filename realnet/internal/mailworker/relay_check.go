@@ -92,7 +92,7 @@ func (w *Worker) readRelayState(ctx context.Context) (relayState, error) {
 func (w *Worker) checkRelay(ctx context.Context, proposed chat.MailRelay, r *wire.MailRequest) (failure *mail.Failure) {
 	relay := mail.Relay{MailRelay: proposed, Password: r.GetPassword()}
 	if relay.Password == "" {
-		if relay, failure = w.withPassword(proposed); failure != nil {
+		if relay, failure = w.addPassword(proposed, w.scope.Check); failure != nil {
 			return failure
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/mailconfig"
+	"parley/internal/secretscope"
 	"parley/realnet/internal/logfilter"
 	"parley/realnet/internal/mail"
 	"parley/realnet/internal/worker"
@@ -24,6 +25,7 @@ import (
 type Worker struct {
 	host      Host
 	cfg       Config
+	scope     *secretscope.Record // the relay that each password was saved for
 	sender    mail.Sender
 	settings  atomic.Pointer[Settings] // replaced only by the server loop
 	resets    resetQueue
@@ -50,11 +52,17 @@ const (
 	// than a restart of the relay.
 	relayWarningDelay = 5 * time.Minute
 	idleTimeout       = 5 * time.Second
+
+	// switchWithin is how long an operator has to switch to another relay after updating --mail-password-file for it.
+	switchWithin = time.Hour
 )
 
 // New returns a worker with email turned off, until NoteSettings is called.
 func New(h Host, cfg Config) *Worker {
-	w := &Worker{host: h, cfg: cfg}
+	w := &Worker{host: h, cfg: cfg, scope: secretscope.For(cfg.Dir, mailconfig.PasswordFile)}
+	if cfg.PasswordFile != "" {
+		w.scope.Grace = switchWithin
+	}
 	w.resets.pending = make(chan string, resetsPerServer)
 	w.settings.Store(&Settings{})
 	w.ctx, w.cancel = context.WithCancel(h.WithNetwork(context.Background()))
@@ -79,6 +87,14 @@ func (w *Worker) NoteSettings(state *chat.State) {
 			w.abandonAttempts()
 		}
 		w.settings.Store(new(now))
+	}
+}
+
+// TiePassword ties a password that has no recorded relay to the current one. Call it before the server catches up with
+// its peers, which may have switched to another relay in the meantime.
+func (w *Worker) TiePassword() {
+	if relay := w.settings.Load().Relay; relay.IsOn() {
+		_, _ = w.withPassword(relay) // Maintain reports a failure
 	}
 }
 
@@ -147,22 +163,37 @@ func inviteeOf(letter chat.Letter) string {
 // withPassword adds the SMTP password to a relay that has a user name. It reads the password file each time, so that
 // changing the password needs no restart.
 func (w *Worker) withPassword(relay chat.MailRelay) (mail.Relay, *mail.Failure) {
+	return w.addPassword(relay, w.scope.Use)
+}
+
+// addPassword is like withPassword, with the function that decides whether the relay may receive the password.
+func (w *Worker) addPassword(
+	relay chat.MailRelay, permit func(password, server string) error,
+) (mail.Relay, *mail.Failure) {
 	if mailconfig.OptionsOf(relay).User == "" {
 		return mail.Relay{MailRelay: relay}, nil
 	}
 	password, err := mailconfig.ReadPassword(cmp.Or(w.cfg.PasswordFile, filepath.Join(w.cfg.Dir, mailconfig.PasswordFile)))
-	if err == nil {
-		return mail.Relay{MailRelay: relay, Password: password}, nil
-	}
 	hint := "on that server, run parleyd mail set --password-file FILE"
-	if w.cfg.PasswordFile != "" {
-		hint = "check that server's --mail-password-file"
+	if err != nil {
+		if w.cfg.PasswordFile != "" {
+			hint = "check that server's --mail-password-file"
+		}
+		return mail.Relay{}, &mail.Failure{Outcome: replica.MailFailed,
+			Problem: "cannot read the SMTP password: " + err.Error(), Hint: hint}
 	}
-	return mail.Relay{}, &mail.Failure{Outcome: replica.MailFailed,
-		Problem: "cannot read the SMTP password: " + err.Error(), Hint: hint}
+	if err := permit(password, relay.Server); err != nil {
+		if w.cfg.PasswordFile != "" {
+			hint = "update that server's --mail-password-file. If the password is the same for this relay, " +
+				"confirm it there with parleyd mail set --password-file FILE"
+		}
+		return mail.Relay{}, &mail.Failure{Outcome: replica.MailFailed,
+			Problem: "the SMTP password is not sent to " + relay.Server + ": " + err.Error(), Hint: hint}
+	}
+	return mail.Relay{MailRelay: relay, Password: password}, nil
 }
 
-// Maintain closes idle SMTP connections and warns of an unreadable password until ctx is done. Followers warn too,
+// Maintain closes idle SMTP connections and warns of an unusable password until ctx is done. Followers warn too,
 // because any server may become the leader.
 func (w *Worker) Maintain(ctx context.Context) {
 	for worker.Sleep(ctx, time.Second) {

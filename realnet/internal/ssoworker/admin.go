@@ -37,7 +37,7 @@ func (w *Worker) Admin(ctx context.Context, r *wire.ProviderRequest) (*wire.Prov
 	case r.GetCheck() != nil:
 		err = checkProvider(ctx, r.GetCheck(), r.GetSecret())
 	case r.GetChallenge() != "":
-		if _, err = w.readSecret(); err == nil { // fail before the operator signs in
+		if _, err = w.secretFor(client.Provider()); err == nil { // fail before the operator signs in
 			reply.Address, err = client.Address(ctx, r.GetState(), r.GetChallenge(), r.GetFresh())
 		}
 	case r.GetProof() != "":
@@ -68,7 +68,7 @@ func checkProvider(ctx context.Context, command []byte, secret string) error {
 func (w *Worker) trySignIn(
 	ctx context.Context, client *openid.Client, proof string, reply *wire.ProviderReply,
 ) error {
-	secret, err := w.readSecret()
+	secret, err := w.secretFor(client.Provider())
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (w *Worker) trySignIn(
 func (w *Worker) tryRefresh(
 	ctx context.Context, client *openid.Client, token string, reply *wire.ProviderReply,
 ) error {
-	secret, err := w.readSecret()
+	secret, err := w.secretFor(client.Provider())
 	if err != nil {
 		return err
 	}

@@ -34,20 +34,11 @@ func (w *Worker) SignInAddress(ctx context.Context, state, challenge string, fre
 	return address, nil
 }
 
-// SignOutAddress returns the URL at which a browser ends its session at the provider, or "" if the provider has no such
-// endpoint or doesn't respond. It remains for older programs. The web app uses BeginSignOut, because many providers
-// require an ID token at that endpoint.
-func (w *Worker) SignOutAddress(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(ctx, SignInTimeout)
-	defer cancel()
-	return w.client.Load().SignOutAddress(ctx)
-}
-
 // BeginSignOut returns the URL at which a browser gets an authorisation code for FinishSignOut. With silent, the
-// provider is asked not to prompt the user. It returns "" if SignOutAddress would, or if this server has no client
-// secret.
+// provider is asked not to prompt the user. It returns "" if the provider has no sign-out URL, or if this server has
+// no client secret.
 func (w *Worker) BeginSignOut(ctx context.Context, state, challenge string, silent bool) string {
-	if _, err := w.readSecret(); err != nil {
+	if _, err := w.secretFor(w.Provider()); err != nil {
 		return ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, SignInTimeout)
@@ -68,9 +59,10 @@ func (w *Worker) FinishSignOut(ctx context.Context, proofJSON string) *url.URL {
 		return nil
 	}
 	var address *url.URL
-	secret, err := w.readSecret()
+	client := w.client.Load()
+	secret, err := w.secretFor(client.Provider())
 	if err == nil {
-		address, err = w.client.Load().FinishSignOut(ctx, secret, proofJSON)
+		address, err = client.FinishSignOut(ctx, secret, proofJSON)
 	}
 	if err != nil {
 		w.logLimited(signOutFailed, "reason", err)

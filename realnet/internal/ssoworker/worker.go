@@ -14,6 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/openid"
+	"parley/internal/secretscope"
 	"parley/realnet/internal/logfilter"
 	"parley/realnet/internal/pages"
 	"parley/realnet/internal/worker"
@@ -24,6 +25,8 @@ import (
 type Worker struct {
 	host Host
 	cfg  Config
+	// scope records the issuer that each client secret was saved for.
+	scope *secretscope.Record
 	// client talks to the current provider, and is non-nil even if SSO is off. Only the server loop replaces it.
 	client atomic.Pointer[openid.Client]
 
@@ -70,6 +73,7 @@ const (
 // New returns a worker with SSO turned off, until Use is called.
 func New(h Host, cfg Config) *Worker {
 	w := &Worker{host: h, cfg: cfg, exchangeSlots: make(chan struct{}, maxExchanges), logCounts: map[string]int{}}
+	w.scope = secretscope.For(cfg.Dir, openid.SecretFile)
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	w.client.Store(openid.New(chat.Provider{}))
 	return w
@@ -145,7 +149,7 @@ func (w *Worker) signIn(job replica.CheckProof, secrets wire.Secrets, sent brows
 	case <-ctx.Done():
 		return reject(chat.ProviderAway, errors.New("the provider has not answered earlier sign-ins in time"))
 	}
-	secret, err := w.readSecret()
+	secret, err := w.secretFor(job.Provider)
 	if err != nil {
 		return reject(chat.ProviderAway, err)
 	}
@@ -183,7 +187,7 @@ func (w *Worker) refresh(job replica.Refresh) replica.RefreshDone {
 	ctx, cancel := context.WithTimeout(w.ctx, refreshTimeout)
 	defer cancel()
 	var person openid.Person
-	secret, err := w.readSecret()
+	secret, err := w.secretFor(job.Provider)
 	if err == nil {
 		person, err = w.clientFor(job.Provider).Refresh(ctx, secret, job.Token)
 	}
@@ -229,13 +233,31 @@ func (w *Worker) logLimited(message string, args ...any) {
 	}
 }
 
-// readSecret reads the client secret. It is called for each request, so that changing the secret needs no restart.
-func (w *Worker) readSecret() (string, error) {
+// secretFor reads the client secret, and fails if it was saved for another issuer than that of p. It is called for each
+// request, so that changing the secret needs no restart.
+func (w *Worker) secretFor(p chat.Provider) (string, error) {
 	secret, err := openid.ReadSecret(cmp.Or(w.cfg.SecretFile, filepath.Join(w.cfg.Dir, openid.SecretFile)))
 	if err != nil {
 		return "", fmt.Errorf("%s lacks the client secret (%s: %w)", w.host.ID(), openid.SecretFile, err)
 	}
+	switch {
+	case p.Issuer == "":
+	case openid.MarkOf(secret) == openid.OptionsOf(p).SecretMark: // an operator has set this very secret for the issuer
+		_ = w.scope.Allow(secret, p.Issuer) // the next call tries again
+	default:
+		if err := w.scope.Use(secret, p.Issuer); err != nil {
+			return "", fmt.Errorf("%s does not send its client secret to %s (%w)", w.host.ID(), p.Issuer, err)
+		}
+	}
 	return secret, nil
+}
+
+// TieSecret ties a client secret that has no recorded issuer to the current one. Call it before the server catches up
+// with its peers, which may have switched to another issuer in the meantime.
+func (w *Worker) TieSecret() {
+	if p := w.Provider(); p.Issuer != "" {
+		_, _ = w.secretFor(p) // WatchSecret reports a failure
+	}
 }
 
 // WatchSecret checks the client secret every second until ctx is done.
@@ -254,7 +276,7 @@ func (w *Worker) checkSecret() {
 	}
 	warning := ""
 	if p := w.Provider(); p.Issuer != "" {
-		secret, err := w.readSecret()
+		secret, err := w.secretFor(p)
 		if mark := openid.MarkOf(secret); err != nil {
 			warning = fmt.Sprintf("%v, so company sign-in fails while it leads%s", err, remedy)
 		} else if mark != cmp.Or(openid.OptionsOf(p).SecretMark, mark) {

@@ -23,6 +23,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/mailconfig"
 	"parley/internal/openid"
+	"parley/internal/secretscope"
 	"parley/realnet"
 	"parley/realnet/wire"
 )
@@ -49,8 +50,10 @@ func newMailSet(shared *mailFlags) *cobra.Command {
 the relay. To change the configuration later, pass only the flags that change.
 
 The password is stored only in DIR, so also run this command with --password-file on every other
-server. Connections use TLS and verify the relay's certificate. The only exception is --tls none,
-for a relay without a password at a loopback IP address. Every server then needs its own relay.`,
+server. A server sends a password only to the relay that it was saved for.
+
+Connections use TLS and verify the relay's certificate. The only exception is --tls none, for a
+relay without a password at a loopback IP address. Every server then needs its own relay.`,
 		Example: "  parleyd mail set --relay smtp.example.com:587 --from chat@example.com --user chat --password-file -\n" +
 			"  parleyd mail set --password-file -\n  parleyd mail set --password-resets off",
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context()) },
@@ -105,19 +108,33 @@ func (f *mailSetFlags) run(ctx context.Context) error {
 		}
 	}
 	if old.IsOn() && next.Server != old.Server && mailconfig.OptionsOf(next).User != "" {
-		fmt.Fprintf(f.io.Err, "Until you update them, other servers send their old password to %s.\n", next.Server)
+		fmt.Fprintf(f.io.Err, "Other servers send no email until they have the password for %s.\n", next.Server)
 	}
 	// Store the password last, because a failed command must keep the old one.
 	if password != "" {
-		if err := setup.ReplaceFile(filepath.Join(f.data, mailconfig.PasswordFile), []byte(password+"\n")); err != nil {
+		if err := f.storePassword(password, next, server.GetExternalPassword()); err != nil {
 			return fmt.Errorf("the relay is set, but this server has not stored the password: %w", err)
 		}
 	}
-	if err := f.showChange(ctx, changesConnection, password != ""); err != nil {
+	if err := f.showChange(ctx, changesConnection, password != "" && !server.GetExternalPassword()); err != nil {
 		return err
 	}
 	f.warnOfLocalLinks(next.PublicURL)
 	return nil
+}
+
+// storePassword records that the password is for relay. It also saves the password, unless the server reads it from its
+// own --mail-password-file.
+func (f *mailSetFlags) storePassword(password string, relay chat.MailRelay, isExternal bool) error {
+	if err := secretscope.For(f.data, mailconfig.PasswordFile).Allow(password, relay.Server); err != nil {
+		return err
+	}
+	if isExternal {
+		fmt.Fprintf(f.io.Err, "This server sends this password to %s once its --mail-password-file contains it.\n",
+			relay.Server)
+		return nil
+	}
+	return setup.ReplaceFile(filepath.Join(f.data, mailconfig.PasswordFile), []byte(password+"\n"))
 }
 
 // warnOfLocalLinks warns at a terminal if emails link to an address that only this machine can open.
@@ -227,8 +244,6 @@ func (f *mailSetFlags) readPassword(ctx context.Context, old, next chat.MailRela
 		return "", cli.Usage(`a new relay or user needs --password-file. If the relay needs no password, pass --user ""`)
 	case f.passwordFile == "":
 		return "", nil
-	case isExternal:
-		return "", cli.Usage("this server reads its --mail-password-file: update that file and omit --password-file")
 	case user == "":
 		return "", cli.Usage("--password-file needs --user")
 	case f.passwordFile == "-" && typed:

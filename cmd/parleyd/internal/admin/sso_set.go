@@ -18,6 +18,7 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/internal/openid"
+	"parley/internal/secretscope"
 	"parley/realnet"
 	"parley/realnet/wire"
 )
@@ -103,11 +104,18 @@ func (f *ssoSetFlags) run(ctx context.Context) error {
 	}
 	// Store the secret last, because a failed command must keep the old one.
 	if secret != "" {
-		if err := setup.ReplaceFile(filepath.Join(f.data, openid.SecretFile), []byte(secret+"\n")); err != nil {
+		if err := f.storeSecret(secret, p.Issuer); err != nil {
 			return fmt.Errorf("the provider is set, but this server has not stored the client secret: %w", err)
 		}
 	}
 	return f.showChange(ctx, old, p, secret != "")
+}
+
+func (f *ssoSetFlags) storeSecret(secret, issuer string) error {
+	if err := secretscope.For(f.data, openid.SecretFile).Allow(secret, issuer); err != nil {
+		return err
+	}
+	return setup.ReplaceFile(filepath.Join(f.data, openid.SecretFile), []byte(secret+"\n"))
 }
 
 // changesClient reports whether next uses a different issuer, client ID or client secret than old.
