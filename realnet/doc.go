@@ -1,8 +1,7 @@
 // Package realnet is the server: it connects a replica of the core to sockets, disks and clocks, and decides nothing.
 // It also has what operators do with a server's directory.
 //
-// The client is in package realnet/client, and keys and invitations are in realnet/trust. Their released names are
-// aliases here.
+// The client is in package realnet/client, and keys and invitations are in realnet/trust.
 //
 // # The server
 //
@@ -29,7 +28,7 @@
 // The frame: opens a server, runs its loop, and commits in groups. Begin with server.go and loop.go.
 //
 //	server.go loop.go fatal_error.go gathered.go commit_notices.go loop_keepalive.go loop_notes.go loop_waits.go
-//	settings.go exposure.go
+//	settings.go exposure.go safe_defaults.go
 //
 // The directory: what a server and its cluster are founded with, and how the directory is made or replaced.
 //

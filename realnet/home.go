@@ -40,6 +40,10 @@ type Birth struct {
 	TLS      bool   // all founders have keys from the start, so they dial each other with TLS before they know them
 
 	Ancestors []Ancestor // restored clusters: oldest first
+
+	// Chosen names the settings whose initial value is deliberate. Unless they are listed, "registration" requires an
+	// invite from other machines, and "backup-every" is daily for a parleyd server on a network.
+	Chosen []string
 }
 
 // Member is a server and the address at which the others, and clients, reach it.
@@ -223,12 +227,14 @@ type birthFile struct {
 	TLS      bool              `json:"tls,omitempty"`
 
 	Ancestors []Ancestor `json:"ancestors,omitempty"`
+	Chosen    []string   `json:"chosen,omitempty"`
 }
 
 func (b *Birth) file() birthFile {
 	f := birthFile{
 		Cluster: hex.EncodeToString(b.Cluster[:]), Name: b.Name, Epoch: b.Epoch, Secret: b.Secret,
 		Members: map[string]string{}, Settings: b.Settings, Backup: b.Backup, Level: b.Level, TLS: b.TLS, Ancestors: b.Ancestors,
+		Chosen: b.Chosen,
 	}
 	for _, m := range b.Members {
 		f.Members[NodeName(m.ID)] = m.Address
@@ -238,6 +244,7 @@ func (b *Birth) file() birthFile {
 
 func (f *birthFile) birth() (Birth, error) {
 	b := Birth{Name: f.Name, Epoch: f.Epoch, Secret: f.Secret, Settings: f.Settings, Backup: f.Backup, Level: f.Level, TLS: f.TLS, Ancestors: f.Ancestors}
+	b.Chosen = f.Chosen
 	if n, err := hex.Decode(b.Cluster[:], []byte(f.Cluster)); err != nil || n != len(b.Cluster) || len(f.Cluster) != 32 {
 		return Birth{}, fmt.Errorf("cluster id %q: want 32 hexadecimal digits", f.Cluster)
 	}

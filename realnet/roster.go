@@ -241,7 +241,7 @@ func (c *chatSession) helloAgain() {
 		c.membersTold = members
 		c.levelTold = level
 		c.liveTold = live
-		c.out.hello(c.server.publicHello())
+		c.out.hello(c.publicHello())
 	}
 }
 

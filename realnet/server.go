@@ -116,6 +116,10 @@ type ServerConfig struct {
 	// LogTap receives the applied entries, for the continuous backup of parleyd. Other programs leave it nil.
 	LogTap *logtap.Tap
 
+	// PublicWeb says that other machines can reach the web app, and FollowsBackupSchedule that the cluster's settings
+	// decide whether this server takes backups. Only parleyd sets them: see safe_defaults.go.
+	PublicWeb, FollowsBackupSchedule bool
+
 	// BeforeListen is called when the store is open and the server is about to take its port. It may be nil.
 	BeforeListen func()
 }
@@ -141,6 +145,7 @@ type Server struct {
 	settings atomic.Pointer[chat.Settings] // see noteSettings
 	texts    atomic.Pointer[textSettings]  // the same
 	exposure exposureState
+	choices  choices
 	boot     uint64
 	lives    *lives   // what others may have seen of the store …
 	witness  *witness // … and what was seen of theirs
@@ -225,6 +230,7 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 	cfg.Listen = cmp.Or(cfg.Listen, h.ListenFor(cmp.Or(cfg.Advertise, h.Address(h.ID))))
 	s := newServer(cfg, h)
 	s.loadDNSCache()
+	s.loadChoices()
 	if err := cmp.Or(s.lineage.open(), mayServe(cfg.disk(), cfg.Dir)); err != nil {
 		return nil, err
 	}
@@ -363,8 +369,10 @@ func (s *Server) recover() error {
 	s.level.Store(uint32(s.machine.Level()))
 	s.settings.Store(&s.home.Settings)
 	s.texts.Store(new(textSettings))
-	s.noteSettings()
 	s.noteDomain()
+	s.noteSettings()
+	s.mailer.TiePassword()
+	s.provider.TieSecret()
 	s.logIgnored()
 	s.index = s.newIndex(&rec)
 	return nil

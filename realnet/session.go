@@ -42,6 +42,7 @@ type chatSession struct {
 
 	forwarded bool       // the client is another server, which passes on the commands of its own clients
 	forwarder *forwarder // nil for such a server, and for a gateway's session
+	isRemote  bool       // the client is, or may be, on another machine; fixed before its first frame
 
 	refused atomic.Int64 // calls of people who had too many open, since the reader looked last
 	probed  atomic.Bool  // a probe waits for its answer
@@ -83,6 +84,7 @@ func (s *Server) newSession(ctx context.Context, line sessionLine, socket *guest
 	c.out.wake, c.out.roomy, c.out.all = make(chan struct{}, 1), make(chan struct{}, 1), &s.unsent
 	c.out.mostInAll, c.guest.Of = s.guests.limits.Buffers, c
 	c.out.deliveries.server = s
+	c.isRemote = !isLoopbackOrigin(origin)
 	return c
 }
 
@@ -207,7 +209,7 @@ func (c *chatSession) greet(f *wire.ClientFrame) error {
 	if hello.GetFollowMembers() {
 		c.membersTold, c.levelTold, c.liveTold = s.roster.now(), s.level.Load(), s.liveSettings()
 	}
-	c.out.hello(s.publicHello())
+	c.out.hello(c.publicHello())
 	if hello.GetProtocol() != wire.Protocol {
 		return status.Errorf(codes.FailedPrecondition, "%s speaks protocol %d, the client %d: upgrade the older one",
 			NodeName(s.home.ID), wire.Protocol, hello.GetProtocol())
@@ -326,11 +328,14 @@ func (c *chatSession) calls(list []*wire.Call) error {
 	if len(list) == 0 {
 		return nil
 	}
-	h := happening{calls: make([]replica.Call, len(list)), arrived: c.server.now()}
-	for i, w := range list {
+	h := happening{calls: make([]replica.Call, 0, len(list)), arrived: c.server.now()}
+	for _, w := range list {
 		call, secrets, err := wire.DecodeCall(w)
 		if err != nil && !errors.Is(err, wire.ErrUnknown) { // the replica refuses that one alone
 			return status.Error(codes.InvalidArgument, err.Error())
+		}
+		if c.rejectUninvited(&call) {
+			continue
 		}
 		call.Conn, call.Origin, call.Command = c.conn, c.origin, pushworker.WithValidKey(call.Command)
 		c.server.mailer.AddClientLink(&call)
@@ -342,10 +347,12 @@ func (c *chatSession) calls(list []*wire.Call) error {
 		if call.Secret {
 			h.keep = append(h.keep, keptSecret{call.ID, secrets})
 		}
-		h.calls[i] = call
+		h.calls = append(h.calls, call)
 		c.forwarder.keep(w)
 	}
-	c.server.said(h)
+	if len(h.calls) > 0 {
+		c.server.said(h)
+	}
 	return nil
 }
 

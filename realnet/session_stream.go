@@ -38,6 +38,7 @@ func (s *Server) Session(stream grpc.BidiStreamingServer[wire.ClientFrame, wire.
 	c := &streamSession{stream: stream}
 	c.chatSession = s.newSession(ctx, c, connOf(ctx), origin)
 	c.forwarded = len(metadata.ValueFromIncomingContext(ctx, originHeader)) > 0
+	c.isRemote = c.isRemote || s.isBehindTCPProxy()
 	c.meter.Holds = c.socket.hold
 	leave, err := c.begin()
 	if err != nil {

@@ -20,6 +20,7 @@ func (s *Server) noteSettings() {
 	if s.machine.Settings() == (chat.Settings{}) {
 		return
 	}
+	s.noteChoices()
 	s.logExposure()
 	s.hasPasskeys.Store(s.machine.Chat().HasPasskeys())
 	s.emojiVersion.follow(s.machine.Chat().Emoji().Version(), s.now())

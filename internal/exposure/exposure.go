@@ -1,4 +1,5 @@
-// Package exposure warns operators when a cluster has a public web app and its settings let anyone get an account.
+// Package exposure determines whether other machines can reach a cluster, and tells operators which of its settings are
+// unsafe in that case.
 package exposure
 
 import (
@@ -13,13 +14,13 @@ import (
 // restrict access, or if webURL, the address of the web app, is empty or local.
 func Warning(webURL string, s chat.Settings) string {
 	switch {
-	case !isPublic(webURL):
+	case !IsPublicURL(webURL):
 		return ""
 	case s.OpenAuth:
 		return "anyone who can reach " + webURL +
 			" can sign in to any account without a password, because the cluster was " +
 			"created with --auth open. Use this cluster only for testing"
-	case s.InviteOnly || s.ClosedRegistration || s.RequireProvider:
+	case !AdmitsAnyone(s):
 		return ""
 	}
 	text := "anyone who can reach " + webURL + " can sign up and read all public rooms. " +
@@ -30,13 +31,50 @@ func Warning(webURL string, s chat.Settings) string {
 	return text
 }
 
-func isPublic(webURL string) bool {
+// AdmitsAnyone reports whether the stored settings allow a sign-up without an invite.
+func AdmitsAnyone(s chat.Settings) bool {
+	return !s.InviteOnly && !s.ClosedRegistration && !s.RequireProvider
+}
+
+// The settings that have a value which applies on a network only if someone has chosen it.
+const (
+	Registration = "registration"
+	Backups      = "backup-every"
+)
+
+// NeedsChoice reports whether set selects a value that applies on a network only if someone has chosen it.
+func NeedsChoice(set chat.Set) bool {
+	return set == chat.Set{Name: Registration, Value: "open"} || set == chat.Set{Name: Backups, Value: "off"}
+}
+
+// SafeDefault explains what a server does because nobody has chosen the value of a setting, and names the commands that
+// choose one. level is the active feature level.
+func SafeDefault(setting string, level uint32) string {
+	where := ""
+	if level < uint32(chat.SafeDefaults) {
+		where = " on every server"
+	}
+	if setting == Registration {
+		return "people on other machines need an invite to sign up, because nobody has chosen open registration. " +
+			"To keep it that way, run `parleyd set registration invite`. " +
+			"To let anyone sign up, run `parleyd set registration open`" + where
+	}
+	return "daily backups are on, because the cluster is on a network and nobody has chosen to turn them off. " +
+		"They keep erased text for a week by default. To keep them, run `parleyd set backup-every 1d`. " +
+		"To turn them off, run `parleyd set backup-every off`" + where
+}
+
+// IsPublicURL reports whether webURL names a host other than this machine.
+func IsPublicURL(webURL string) bool {
 	u, err := url.Parse(webURL)
-	if err != nil || u.Hostname() == "" {
-		return false
+	return err == nil && u.Hostname() != "" && !IsLocal(u.Host)
+}
+
+// IsLocal reports whether a host, with or without a port, stands for loopback. It doesn't resolve names.
+func IsLocal(address string) bool {
+	host := strings.ToLower((&url.URL{Host: address}).Hostname())
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return ip.IsLoopback()
 	}
-	if ip, err := netip.ParseAddr(u.Hostname()); err == nil {
-		return !ip.IsLoopback()
-	}
-	return !strings.HasSuffix("."+u.Hostname(), ".localhost")
+	return strings.HasSuffix("."+host, ".localhost")
 }

@@ -62,6 +62,7 @@ var rooms = []room{
 	{name: "internal/host", ours: "internal/disk"},
 	{name: "internal/adminsocket", ours: "internal/host"},
 	{name: "internal/durable", ours: "internal/disk"},
+	{name: "internal/secretscope", ours: "internal/durable"},
 	{name: "internal/latency"},
 	{name: "internal/logtap", ours: "core/chat core/raft core/replica core/row"},
 	{name: "internal/longtask"},
@@ -211,9 +212,9 @@ var rooms = []room{
 	{name: "realnet/internal/worker", ours: "core/chat core/raft core/replica realnet/wire"},
 	{name: "realnet/internal/pushworker", ours: inRealnet("logfilter timezone webpush worker") + "core/chat core/replica realnet/wire"},
 	{name: "realnet/internal/mailworker", ours: inRealnet("logfilter mail worker") +
-		"core/chat core/raft core/replica internal/mailconfig realnet/wire", modules: "google.golang.org/grpc"},
+		"core/chat core/raft core/replica internal/mailconfig internal/secretscope realnet/wire", modules: "google.golang.org/grpc"},
 	{name: "realnet/internal/ssoworker", ours: inRealnet("logfilter pages worker") +
-		"core/chat core/replica internal/openid realnet/wire"},
+		"core/chat core/replica internal/openid internal/secretscope realnet/wire"},
 	{name: "realnet/internal/attachments", ours: inRealnet("blob lastcontact datadir logfilter media socket transfer worker") +
 		"core/chat core/raft core/replica core/session internal/disk internal/emojiname realnet/emoji realnet/wire",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc"},
@@ -239,7 +240,7 @@ var rooms = []room{
 	{name: "realnet/web/internal/webapi", ours: inRealnet("transfer") + "core/chat core/replica core/session " +
 		"internal/slackid realnet realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
 		modules: websocket + " golang.org/x/text"},
-	{name: "realnet/web", ours: "internal/disk internal/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/session " +
+	{name: "realnet/web", ours: "internal/disk internal/exposure internal/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/session " +
 		"internal/onetime internal/openid realnet realnet/emoji realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
 		modules: websocket + " github.com/evanw/esbuild github.com/go-json-experiment/json google.golang.org/grpc/mem google.golang.org/protobuf",
@@ -282,7 +283,7 @@ var rooms = []room{
 	{name: "cmd/internal/helppage", ours: "internal/refpage", modules: "github.com/spf13"},
 	{name: "cmd/internal/hinttest", ours: "cmd/internal/suggest internal/tier", modules: "github.com/spf13"},
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
-	{name: "cmd/internal/bucket", ours: "cmd/internal/junkfiles cmd/internal/backupstore internal/host internal/textfile",
+	{name: "cmd/internal/bucket", ours: "cmd/internal/junkfiles cmd/internal/backupstore internal/host internal/secretscope internal/textfile",
 		modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
 	{name: "cmd/internal/departure", ours: "cmd/internal/invites cmd/internal/overview core/chat", modules: "github.com/spf13"},
 	{name: "cmd/internal/invites", ours: "core/chat core/replica realnet/trust realnet/wire"},
@@ -354,6 +355,7 @@ var rooms = []room{
 		"internal/openid realnet realnet/web realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/adminsocket internal/mailconfig " +
+		"internal/exposure internal/secretscope " +
 		"internal/settingtext cmd/internal/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
 		"internal/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},

@@ -110,6 +110,7 @@ func Start(t testing.TB, o Options) *Cluster {
 	if c.Birth, err = realnet.NewBirth("test", members, settings); err != nil {
 		t.Fatal(err)
 	}
+	c.Birth.Chosen = []string{"registration"} // open also for clients behind a proxy or on a simulated network
 	if o.Older != nil { // such a cluster was founded by an older version
 		c.Birth.Level, c.Birth.TLS = 0, false
 	}

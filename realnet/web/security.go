@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"net/netip"
@@ -8,6 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/exposure"
+	"parley/realnet"
+	"parley/realnet/web/internal/httpbase"
 	"parley/realnet/web/internal/webapi"
 )
 
@@ -124,6 +128,26 @@ func (s *Site) clientAddr(r *http.Request) netip.Addr {
 		from = named
 	}
 	return from
+}
+
+// mayBeRemote reports whether r may come from another machine. A proxy need not identify itself or its client, so a
+// loopback address proves nothing if the site has a proxy or a public URL.
+func (h *handler) mayBeRemote(r *http.Request) bool {
+	isPresent := func(header string) bool { return r.Header.Get(header) != "" }
+	isPublished := len(h.proxies) > 0 || exposure.IsPublicURL(h.pageURL)
+	return isPublished || !h.clientAddr(r).IsLoopback() || !exposure.IsLocal(r.Host) ||
+		slices.ContainsFunc(proxyHeaders, isPresent)
+}
+
+var proxyHeaders = []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP"}
+
+// openSession starts a server session for the client that sent r.
+func (h *handler) openSession(ctx context.Context, r *http.Request) *realnet.GatewaySession {
+	s := h.gateway.Open(ctx, httpbase.ConnOf(r), h.clientAddr(r))
+	if h.mayBeRemote(r) {
+		s.MarkRemote()
+	}
+	return s
 }
 
 func (s *Site) isProxy(ip netip.Addr) bool {

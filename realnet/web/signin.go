@@ -106,7 +106,9 @@ func (h *handler) authenticate(r *http.Request) (*device, *wire.Reply) {
 func (h *handler) serveSession(w http.ResponseWriter, r *http.Request) {
 	d, who := h.authenticate(r)
 	ready := statusOf(who) != http.StatusServiceUnavailable && h.gateway.Ready(r.Context())
-	answer := object{"hello": json.RawMessage(appendServerHelloJSON(nil, h.gateway.Hello())), "code": who.GetCode(),
+	hello := h.gateway.Hello()
+	hello.Policy.InviteOnly = hello.Policy.InviteOnly || (h.mayBeRemote(r) && h.gateway.NeedsInvite())
+	answer := object{"hello": json.RawMessage(appendServerHelloJSON(nil, hello)), "code": who.GetCode(),
 		"why": who.GetWhy(), "url": h.cfg.URL,
 		"ready": ready, "servers": h.failoverAddresses(r, h.gateway.Pages().View())}
 	if d != nil {
@@ -208,7 +210,7 @@ func (h *handler) forgetDevice(w http.ResponseWriter, r *http.Request) {
 func (h *handler) callWithRetry(r *http.Request, call *wire.Call) *wire.Reply {
 	ctx, cancel := context.WithTimeout(r.Context(), httpbase.DecideWithin)
 	defer cancel()
-	s := h.gateway.Open(ctx, httpbase.ConnOf(r), h.clientAddr(r))
+	s := h.openSession(ctx, r)
 	defer s.Close()
 	unknown := &wire.Reply{Code: string(replica.Unavailable)}
 	for {

@@ -70,7 +70,7 @@ func (h *handler) serveSocket(w http.ResponseWriter, r *http.Request) {
 	ws.SetReadLimit(maxFrame)
 	ctx, end := context.WithCancelCause(r.Context())
 	p := &tabRelay{ws: ws, conn: conn, stream: httpbase.StreamOf(r),
-		session: h.gateway.Open(ctx, conn, h.clientAddr(r)), device: d}
+		session: h.openSession(ctx, r), device: d}
 	defer p.session.Close()
 	p.traffic.lastWrite.setNow()
 	// Reads and writes end when the connection closes. That happens immediately if the server is stopping, and

@@ -15,7 +15,9 @@ import (
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
+	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
+	"parley/internal/exposure"
 	"parley/internal/settingtext"
 	lin "parley/linearizability"
 )
@@ -38,6 +40,10 @@ it is safe to retry.
 Changing a setting activates feature level 5, after which older versions cannot participate in the
 cluster. min-password and the settings listed after it require at least level 7 (see
 parleyd upgrade).
+
+Until someone sets registration to open, people on other machines need an invite to sign up. Until
+someone sets backup-every to off, servers on a network take daily backups. parleyd status says when
+these defaults apply. Below feature level 13, make either choice on every server.
 
 max-file limits the size of one file, file-quota limits each user's total, and file-quota-cluster
 limits the cluster's total. Lowering a limit blocks new uploads that exceed it but does not delete
@@ -111,6 +117,9 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 	if set == (chat.Set{Name: "company-sign-in", Value: "required"}) {
 		defer warnOfUnlinked(ctx, io.Err, f.data)
 	}
+	if exposure.NeedsChoice(set) {
+		defer f.printLocalChoiceNote(ctx, io)
+	}
 	if f.json {
 		return f.show(ctx, io, []string{set.Name})
 	}
@@ -130,6 +139,15 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 	}
 	f.warnIfLimitInactive(ctx, io, set)
 	return nil
+}
+
+// printLocalChoiceNote says if the other servers can't learn that an unsafe value was chosen deliberately.
+func (f *setFlags) printLocalChoiceNote(ctx context.Context, io cli.Stdio) {
+	own := status.AskOwn(ctx, f.data)
+	if own.GetLevel() < uint32(chat.SafeDefaults) && len(own.GetMembers()) > 1 {
+		fmt.Fprintf(io.Err, "Below feature level %d, only this server records that you chose this value. "+
+			"Run the same command on every other server.\n", chat.SafeDefaults)
+	}
 }
 
 func (f *setFlags) printEncryptionNote(io cli.Stdio, keys string) {

@@ -75,7 +75,7 @@ func askProvider(ctx context.Context, data string, request *wire.ProviderRequest
 	reply, err := realnet.AskProvider(ctx, data, request)
 	if reply.GetProblem() != "" {
 		return reply, cli.Fail(cli.ExitNo, errors.New(reply.GetProblem()),
-			"nothing was changed. docs/operating/company-sign-in.md lists the usual causes")
+			"nothing was changed. docs/admin/sso.md lists the usual causes")
 	}
 	return reply, cli.ExplainCallError(ctx, data, err)
 }

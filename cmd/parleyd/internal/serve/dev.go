@@ -152,6 +152,7 @@ func (f *devFlags) start(
 
 // prepare makes all directories, or finds all of them there and as they were asked for.
 func (f *devFlags) prepare(cmd *cobra.Command, members []realnet.Member) error {
+	f.policy.selectDefaults(members, false)
 	settings, err := f.policy.settings()
 	if err != nil {
 		return err
@@ -173,6 +174,7 @@ func (f *devFlags) prepare(cmd *cobra.Command, members []realnet.Member) error {
 		if err != nil {
 			return cli.Usage("--peers: %v", err)
 		}
+		birth.Chosen = f.policy.chosen()
 		return f.make(birth)
 	case len(missing) > 0 && !begun: // an earlier dev was ended while it made them
 		home, err := realnet.LoadHome(have[0])

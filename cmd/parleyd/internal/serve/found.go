@@ -14,6 +14,7 @@ import (
 	"parley/cmd/parleyd/internal/bootstrapio"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
+	"parley/internal/exposure"
 	"parley/realnet"
 )
 
@@ -146,6 +147,8 @@ func (f *foundFlags) initialConfig() (birth realnet.Birth, err error) {
 		return birth, cli.Fail(cli.ExitUsage, fmt.Errorf("%s is not among --founders", f.serve.advertise),
 			"give all servers the longer list. With the Helm chart, set the value replicas")
 	}
+	listensOnNetwork := f.serve.listen != "" && !exposure.IsLocal(f.serve.listen)
+	f.policy.selectDefaults(members, listensOnNetwork || f.serve.isPublished())
 	settings, err := f.policy.settings()
 	if err != nil {
 		return birth, err
@@ -153,6 +156,7 @@ func (f *foundFlags) initialConfig() (birth realnet.Birth, err error) {
 	if birth, err = realnet.NewBirth(f.cluster, members, settings); err != nil {
 		return birth, cli.Usage("--founders: %v", err)
 	}
+	birth.Chosen = f.policy.chosen()
 	return birth, nil
 }
 

@@ -35,13 +35,18 @@ func InitCommand(io cli.Stdio) *cobra.Command {
 		Long: `Create the data directory for a cluster's first server. The command prints a join token for two more
 servers and an invite for users.
 
+A cluster that other machines can reach, through a network address, a domain, a proxy or a public
+URL, gets the team defaults: invite-only sign-up, multiple devices, 10-character passwords and daily
+backups. Other flags override them. On loopback, pass --team to get them. For a class on several
+machines, pass --auth open, which turns off passwords and keeps the classroom defaults.
+
 It also accepts all serve flags, and remembers the same ones as serve. With --serve, it runs the
 server, creating it first if necessary, so a container can use the same command on every start.
 
 To create a cluster from several servers at once, pass --name on each. The first server prints a
 cluster token, which the others read from a prompt or from standard input when you pass --cluster -.
 Anyone who has this token can impersonate a founding server that has not started yet.`,
-		Example: `  parleyd init --team --domain chat.example.com --advertise 10.0.0.1:2056
+		Example: `  parleyd init --domain chat.example.com --advertise 10.0.0.1:2056
 
   # Create a cluster from three servers at once
   parleyd init --name n1 --peers n1=10.0.0.1:2056,n2=10.0.0.2:2056,n3=10.0.0.3:2056
@@ -75,6 +80,7 @@ func (f *initFlags) run(cmd *cobra.Command, io cli.Stdio) error {
 	f.serve.data = cmp.Or(f.Data, filepath.Join("parley-data", cmp.Or(f.Name, "n1")))
 	if f.thenServe { // they may have changed since the server was made
 		f.serve.advertise = f.advertise
+		f.serve.web.domain.IsForCreation = true
 		_ = f.serve.flags.Set("listen", f.Listen) // any text will do
 	}
 	err := f.serve.check()
@@ -84,7 +90,7 @@ func (f *initFlags) run(cmd *cobra.Command, io cli.Stdio) error {
 		err = f.foundAlone(cmd.Context(), io, f.serve.data)
 	default:
 		err = f.Found(cmd, io, setup.Founding{Command: "parleyd init --name NAME", Settled: policyNames, Create: f.serve.web.domain.AfterCreating(io.Err, createHome),
-			Birth: func(members []realnet.Member) (realnet.Birth, error) { return f.policy.birth(f.Cluster, members) }})
+			Birth: func(members []realnet.Member) (realnet.Birth, error) { return f.birth(members) }})
 	}
 	switch {
 	case err != nil:
@@ -100,6 +106,11 @@ func (f *initFlags) run(cmd *cobra.Command, io cli.Stdio) error {
 	return nil
 }
 
+func (f *initFlags) birth(members []realnet.Member) (realnet.Birth, error) {
+	listensOnNetwork := f.Listen != "" && !exposure.IsLocal(f.Listen)
+	return f.policy.birth(f.Cluster, members, listensOnNetwork || f.serve.isPublished())
+}
+
 // warnOfExposure warns at a terminal if the new cluster will be open to anyone. With --serve, the server's log does that.
 func (f *initFlags) warnOfExposure(io cli.Stdio) {
 	home, err := realnet.LoadHome(f.serve.data)
@@ -111,7 +122,7 @@ func (f *initFlags) warnOfExposure(io cli.Stdio) {
 		webURL = "https://" + domain
 	}
 	if warning := exposure.Warning(webURL, home.Settings); warning != "" {
-		fmt.Fprintf(cli.Remarks(io), "parleyd: warning: %s\nhint: for a private team, create the cluster with --team\n", warning)
+		fmt.Fprintf(cli.Remarks(io), "parleyd: warning: %s\n", warning)
 	}
 }
 
@@ -140,7 +151,7 @@ func (f *initFlags) makeFirst(ctx context.Context, io cli.Stdio, dir string) err
 	if err := realnet.CheckAdvertised(address); err != nil {
 		return cli.Fail(cli.ExitUsage, err, "--advertise is the address that others connect to, and --listen is the address that the server binds to")
 	}
-	birth, err := f.policy.birth(f.Cluster, []realnet.Member{{ID: 1, Address: address}})
+	birth, err := f.birth([]realnet.Member{{ID: 1, Address: address}})
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/storage"
 	"parley/core/chat"
+	"parley/internal/exposure"
 	"parley/realnet"
 )
 
@@ -27,7 +28,7 @@ type policyFlags struct {
 var policyNames = []string{"auth", "login-policy", "registration", "send-rate", "max-queue", "team", "min-password",
 	"backup-every", "backup-keep", "hide-names", "guest-daily-files"}
 
-// teamSettings lists the defaults that --team applies.
+// teamSettings lists the defaults of a cluster on a network. --team applies them on loopback too.
 var teamSettings = []chat.Set{
 	{Name: "registration", Value: "invite"},
 	{Name: "login-policy", Value: "multi"},
@@ -41,14 +42,15 @@ func (p *policyFlags) add(cmd *cobra.Command) {
 	d := chat.DefaultSettings()
 	f := cmd.Flags()
 	f.BoolVar(&p.team, "team", false,
-		"use team defaults, which other flags override: invite-only sign-up, multiple devices, "+
+		"use the team defaults on loopback too: invite-only sign-up, multiple devices, "+
 			"10-character passwords, daily backups, hidden names and guest limits")
 	f.StringVar(&p.auth, "auth", "password",
-		"`HOW` users sign in: password, or open (anyone can sign in to any account)")
+		"`HOW` users sign in: password, or open (anyone can sign in to any account; "+
+			"keeps the classroom defaults on any address)")
 	f.StringVar(&p.login, "login-policy", "exclusive",
-		"the device `POLICY`: exclusive (one device per account at a time) or multi")
+		"the device `POLICY`: exclusive (one device per account at a time) or multi (team default)")
 	f.StringVar(&p.registration, "registration", "open",
-		"`WHO` can sign up: open (anyone), invite (people with an invite) or closed (nobody)")
+		"`WHO` can sign up: open (anyone), invite (people with an invite; team default) or closed (nobody)")
 	f.IntVar(&p.rate, "send-rate", d.SendPerSec, "limit each account to `N` messages per second (0 for no limit)")
 	f.IntVar(&p.queue, "max-queue", d.MaxQueue, "queue at most `N` messages and other events per account")
 	f.Int("min-password", 0, "require at least `N` characters in new passwords")
@@ -59,6 +61,33 @@ func (p *policyFlags) add(cmd *cobra.Command) {
 	f.String("guest-daily-files", "off",
 		"the total `size` of the files that a guest can upload per day, such as 250MiB")
 	p.flags = f
+}
+
+// selectDefaults selects the team defaults if other machines can reach the new cluster, either at the members' addresses
+// or, with isPublished, in another way. A classroom without passwords keeps its own defaults.
+func (p *policyFlags) selectDefaults(members []realnet.Member, isPublished bool) {
+	isPublic := func(m realnet.Member) bool { return !exposure.IsLocal(m.Address) }
+	if p.auth != "open" && (isPublished || slices.ContainsFunc(members, isPublic)) {
+		p.team = true
+	}
+}
+
+// chosen returns the value of realnet.Birth.Chosen.
+func (p *policyFlags) chosen() (names []string) {
+	if p.flags.Changed(exposure.Registration) && p.registration == "open" {
+		names = append(names, exposure.Registration)
+	}
+	every, _ := p.flags.GetString(exposure.Backups)
+	if every == setup.Off && (p.flags.Changed(exposure.Backups) || p.hasNoBackups()) {
+		names = append(names, exposure.Backups)
+	}
+	return names
+}
+
+// hasNoBackups reports whether --backups off was passed. parleyd dev doesn't have that flag.
+func (p *policyFlags) hasNoBackups() bool {
+	backups, _ := p.flags.GetString("backups")
+	return backups == setup.Off
 }
 
 func (p *policyFlags) settings() (chat.Settings, error) {
@@ -96,8 +125,7 @@ func (p *policyFlags) settings() (chat.Settings, error) {
 // namedSettings returns the settings that are applied by name, as with parleyd set: the --team defaults that no other
 // flag overrides, and the flags that take their values in that form.
 func (p *policyFlags) namedSettings() (list []chat.Set) {
-	backups, _ := p.flags.GetString("backups") // only parleyd init has this flag
-	noBackups := backups == setup.Off
+	noBackups := p.hasNoBackups()
 	for _, set := range teamSettings {
 		if p.team && !p.flags.Changed(set.Name) && !(set.Name == "backup-every" && noBackups) {
 			list = append(list, set)
@@ -111,8 +139,9 @@ func (p *policyFlags) namedSettings() (list []chat.Set) {
 	return list
 }
 
-// birth returns the initial configuration of a new cluster.
-func (p *policyFlags) birth(name string, members []realnet.Member) (realnet.Birth, error) {
+// birth returns the initial configuration of a new cluster. See selectDefaults for isPublished.
+func (p *policyFlags) birth(name string, members []realnet.Member, isPublished bool) (realnet.Birth, error) {
+	p.selectDefaults(members, isPublished)
 	settings, err := p.settings()
 	if err != nil {
 		return realnet.Birth{}, err
@@ -121,10 +150,11 @@ func (p *policyFlags) birth(name string, members []realnet.Member) (realnet.Birt
 	if err != nil {
 		return b, cli.Usage("--peers: %v", err)
 	}
+	b.Chosen = p.chosen()
 	return b, nil
 }
 
-// tellTeam prints the settings that resulted from --team, for the cluster of the server in dir.
+// tellTeam prints the settings that resulted from the team defaults, for the cluster of the server in dir.
 func (p *policyFlags) tellTeam(w io.Writer, dir string) {
 	home, err := realnet.LoadHome(dir)
 	if err != nil || !p.team {

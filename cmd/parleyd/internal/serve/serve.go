@@ -85,7 +85,10 @@ The server remembers these flags once they have been applied successfully: --lis
 --web, --web-cert, --web-key, --web-url, --web-name, --domain-listen, --metrics and the backup
 flags. At startup, it logs the remembered values and how to clear each one (by passing off or
 default). All other flags, including --insecure, --diary, --profiles, --peer and --web-proxy, apply
-only to the current run.`,
+only to the current run.
+
+--domain sets the cluster's domain only if its value differs from that of the previous start, so a
+restart does not undo parleyd domain set.`,
 		Example: `  parleyd serve --data /var/lib/parley
   parleyd serve --data /var/lib/parley --backups /mnt/backups --backup-every 6h`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -209,6 +212,20 @@ func (f *serveFlags) check() (err error) {
 	})
 }
 
+// isPublished reports whether the flags let other machines reach the server, other than at its own address.
+func (f *serveFlags) isPublished() bool {
+	return f.web.isPublic() || f.web.domain.HasName() || len(f.public) > 0
+}
+
+// followsBackupSchedule reports whether the server has no --backups value of its own, either passed or remembered.
+func (f *serveFlags) followsBackupSchedule() bool {
+	if flag := f.flags.Lookup("backups"); flag.Changed {
+		return flag.Value.String() == setup.Default
+	}
+	remembered, _ := setup.Recall(f.data) // the scheduler reports a corrupt file
+	return remembered["backups"] == ""
+}
+
 // lastingFlags have an effect also if the server is only made.
 var lastingFlags = slices.Concat(setup.AddressFlags, strings.Fields(
 	"data advertise backups backup-every backup-keep domain acme-directory acme-root no-serve token-file"))
@@ -309,6 +326,8 @@ func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger
 	cfg.MailPasswordFile = f.mailPassword
 	cfg.Latencies = &f.monitoring.latencies
 	cfg.LogTap = f.backups.LogTap(f.data)
+	cfg.PublicWeb = f.web.isPublic()
+	cfg.FollowsBackupSchedule = f.followsBackupSchedule()
 	cfg.BackUpNow = f.backups.BackUpNow
 	cfg.LeftoverBackups = f.backups.LeftoverBackups
 	cfg.Tuning.AnswerBytes, cfg.Tuning.OpenCalls = int(f.answers), f.requests
@@ -332,7 +351,7 @@ func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger
 	if givenByDev := f.attached && (f.flags.Changed("web") || f.flags.Changed("metrics")); !givenByDev {
 		f.memory.keep(ctx, server, logger)
 	}
-	if err := f.web.domain.Request(f.data); err != nil {
+	if err := f.web.domain.RequestIfChanged(f.data, logger); err != nil {
 		logger.Error("the domain stays as it is", "err", err)
 	}
 	notifyOpened(ctx, server)

@@ -8,6 +8,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
+	"parley/internal/exposure"
 	"parley/realnet"
 	"parley/realnet/trust"
 	"parley/realnet/web"
@@ -37,6 +38,15 @@ func (f *webFlags) add(fl *pflag.FlagSet) {
 	f.domain.AddFlags(fl)
 	fl.StringVar(&f.cfg.DomainListen, "domain-listen", "",
 		"`host:port` to listen on for the cluster's domain (default :443)")
+}
+
+// isPublic reports whether the flags let other machines reach the web app.
+func (f *webFlags) isPublic() bool {
+	if f.cfg.Listen == setup.Off {
+		return false
+	}
+	listensOnNetwork := f.cfg.Listen != "" && !exposure.IsLocal(f.cfg.Listen)
+	return listensOnNetwork || len(f.cfg.Proxies) > 0 || exposure.IsPublicURL(f.cfg.URL)
 }
 
 func (f *webFlags) check() error {

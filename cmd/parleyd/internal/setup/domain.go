@@ -26,6 +26,11 @@ import (
 type DomainFlags struct {
 	name, directory, root string
 	command               *chat.SetDomain // set by Check; nil if no flag was passed
+	isRequested           bool            // Request has stored command
+
+	// IsForCreation says that the flags belong to a command that creates the server if necessary, and so is repeated
+	// at every start.
+	IsForCreation bool
 }
 
 // AddFlags declares --domain and the flags for its CA.
@@ -56,17 +61,20 @@ func (f *DomainFlags) Check() error {
 	return nil
 }
 
+// HasName reports whether the flags turn a domain on.
+func (f *DomainFlags) HasName() bool { return f.command != nil && f.command.Name != "" }
+
 // Request stores the requested domain in a server's data directory. The server submits it to the cluster when it starts
 // serving. Further calls do nothing.
 func (f *DomainFlags) Request(dir string) error {
-	if f.command == nil {
+	if f.command == nil || f.isRequested {
 		return nil
 	}
 	if err := web.RequestDomain(dir, *f.command); err != nil {
 		return fmt.Errorf("keep --domain: %w", err)
 	}
-	f.command = nil
-	return nil
+	f.isRequested = true
+	return f.saveFlags(dir)
 }
 
 // Noting wraps the function that serves the web app, and records the value of --domain so that the server's status can
@@ -85,7 +93,7 @@ func (f *DomainFlags) Noting(serve func(context.Context, *realnet.Gateway)) func
 // Found stores the requested domain in a newly created data directory, and prints the operator's next steps.
 func (f *DomainFlags) Found(w io.Writer, dir string) error {
 	command := f.command
-	if command == nil || command.Name == "" {
+	if !f.HasName() {
 		return nil
 	}
 	home, err := realnet.LoadHome(dir)
@@ -268,7 +276,7 @@ func (f *DomainFlags) change(ctx context.Context, io cli.Stdio, data string) err
 		cli.Println(io.Out,
 			"the domain is off, and the cluster has forgotten its keys. Its DNS records can be deleted")
 		cli.Println(io.Err,
-			"webhooks and pages under its name no longer work. A server that starts with --domain NAME turns it on again")
+			"Webhooks and web app URLs on that domain no longer work. To turn it on again, run parleyd domain set NAME")
 		return nil
 	}
 	home, err := realnet.LoadHome(data)
@@ -285,6 +293,7 @@ func (f *DomainFlags) change(ctx context.Context, io cli.Stdio, data string) err
 	printDNSRecords(io.Out, f.command.Name, home.Servers())
 	cluster := status.AskWithKeys(ctx, status.AddressesOf(home), keys)
 	cluster.PrintOldNames(io.Out, f.command.Name)
+	cluster.PrintSafeDefaults(io.Err)
 	cluster.PrintExposure(cli.Remarks(io))
 	cli.Printf(io.Out, "this shows how far it is: %s\n", cli.DirOf(data).Command("parleyd domain"))
 	return nil

@@ -22,6 +22,10 @@ type siteView struct {
 	Certificates []certificateView `json:"certificates,omitempty"`
 
 	OpenAccess string `json:"open_access,omitempty"` // not a health problem, because it may be intended
+
+	// SafeDefaults names the settings that a server overrides because nobody has chosen their stored value.
+	SafeDefaults     []string `json:"safe_defaults,omitempty"`
+	safeDefaultNotes []string
 }
 
 // domainView describes the cluster's domain. Any problems with it also appear in the servers' warnings.
@@ -68,6 +72,7 @@ func (v *View) findDomain(replies map[uint64]*wire.StatusReply) {
 // addSite merges one server's report into the view, without duplicating identical records and certificates.
 func (v *siteView) addSite(server string, r *wire.StatusReply) {
 	v.OpenAccess = cmp.Or(v.OpenAccess, exposureOf(r))
+	v.addSafeDefaults(r)
 	for _, c := range r.GetCertificates() {
 		v.addCertificate(server, c)
 	}

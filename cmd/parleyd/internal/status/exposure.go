@@ -3,6 +3,7 @@ package status
 import (
 	"fmt"
 	"io"
+	"slices"
 
 	"parley/core/chat"
 	"parley/internal/exposure"
@@ -11,7 +12,7 @@ import (
 
 func exposureOf(r *wire.StatusReply) string {
 	p := r.GetPolicy()
-	if p == nil {
+	if p == nil || slices.Contains(r.GetSafeDefaults(), exposure.Registration) {
 		return ""
 	}
 	webURL := r.GetPage()
@@ -21,6 +22,22 @@ func exposureOf(r *wire.StatusReply) string {
 	return exposure.Warning(webURL, chat.Settings{OpenAuth: p.GetOpenAuth(), InviteOnly: p.GetInviteOnly(),
 		ClosedRegistration: p.GetClosedRegistration(), RequireProvider: p.GetProviderRequired(),
 		MinPassword: int(p.GetMinPassword())})
+}
+
+func (v *siteView) addSafeDefaults(r *wire.StatusReply) {
+	for _, name := range r.GetSafeDefaults() {
+		if !slices.Contains(v.SafeDefaults, name) {
+			v.SafeDefaults = append(v.SafeDefaults, name)
+			v.safeDefaultNotes = append(v.safeDefaultNotes, exposure.SafeDefault(name, r.GetLevel()))
+		}
+	}
+}
+
+// PrintSafeDefaults explains each setting that a server overrides, and names the command that chooses its value.
+func (v *siteView) PrintSafeDefaults(w io.Writer) {
+	for _, note := range v.safeDefaultNotes {
+		fmt.Fprintln(w, "parleyd: note:", note)
+	}
 }
 
 // PrintExposure prints a warning if the cluster is open to anyone.

@@ -55,7 +55,7 @@ func (v *siteView) PrintOldNames(w io.Writer, present string) {
 		cli.Printf(w, "  Put %s into the URLs of all webhooks and bots. People sign in there, install the page anew, and turn notifications on again.\n", present)
 	}
 	for _, server := range slices.Sorted(maps.Keys(v.Domain.Flags)) {
-		cli.Printf(w, "%s was started with --domain %s: take that out of its command, or its next start undoes the change to %s\n",
+		cli.Printf(w, "%s was started with --domain %s, which has no effect now that the domain is %s. You can remove the flag\n",
 			server, v.Domain.Flags[server], present)
 	}
 }

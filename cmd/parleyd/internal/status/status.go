@@ -179,6 +179,7 @@ func (f *statusFlags) run(ctx context.Context, io cli.Stdio) error {
 			cluster.printUpgradeNotes(io.Err, cli.Remarks(io))
 		}
 		if !f.json {
+			view.PrintSafeDefaults(io.Err)
 			view.PrintExposure(cli.Remarks(io))
 		}
 		if !f.watch {
@@ -195,6 +196,7 @@ func (f *statusFlags) run(ctx context.Context, io cli.Stdio) error {
 // statusView is a view of the cluster, or of one server.
 type statusView interface {
 	print(w io.Writer, asJSON bool) error
+	PrintSafeDefaults(w io.Writer)
 	PrintExposure(w io.Writer)
 	verdict() error
 }

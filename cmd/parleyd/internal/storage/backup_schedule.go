@@ -241,7 +241,7 @@ func (s *Schedule) Run(ctx context.Context, data string, server *realnet.Server,
 	defer watching.Wait()
 	watching.Go(func() { s.watchFormerFolders(ctx, data) })
 	wanted := func() setup.Remembered {
-		return clusterScheduleSettings(server.Settings()).With(
+		return clusterScheduleSettings(server.BackupSettings()).With(
 			setup.Remembered{clusterRecipientKey: server.BackupRecipient()})
 	}
 	for ctx.Err() == nil {

@@ -21,7 +21,7 @@ var dataWordings = []plaintext.Wording{
 		Terminal: "It ends at log entry {1} (digest {2}, backup ID {3}).\n"},
 	{Released: "restored index %d of %s\n", Terminal: "Restored {2}, up to log entry {1}.\n"},
 	{Released: "restored index %d of %s", Terminal: "Restored {2}, up to log entry {1}."},
-	{Released: "warning: this brings back all that was erased after %s: messages that were taken back, edited or removed,\ndeleted rooms, and erased accounts. Erase them again; see docs/operating/erasure.md\n",
+	{Released: "warning: this brings back all that was erased after %s: messages that were taken back, edited or removed,\ndeleted rooms, and erased accounts. Erase them again; see docs/admin/retention.md\n",
 		Terminal: "warning: this restores everything that was deleted, edited or erased after {1}, including rooms and accounts. Erase it again; see docs/admin/retention.md\n"},
 	{Released: "warning: whoever was shut out since then is back, with the roles, passwords, devices and tokens of that time. Repeat each\noffboarding, suspension, sign-out and revocation as soon as the server runs. This shows the accounts: %s\n",
 		Terminal: "warning: accounts have the roles, passwords, devices and tokens that they had at the time of the backup. As soon as the server is running, repeat any later offboarding, suspension, sign-out or revocation. To list the accounts: {1}\n"},

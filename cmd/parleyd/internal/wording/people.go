@@ -79,8 +79,6 @@ var peopleWordings = []plaintext.Wording{
 	{Released: "this shows how far it is: %s\n", Terminal: "To check the progress: {1}\n"},
 	{Released: "the domain is off, and the cluster has forgotten its keys. Its DNS records can be deleted",
 		Terminal: "The domain is off and its keys are deleted. You can remove its DNS records."},
-	{Released: "webhooks and pages under its name no longer work. A server that starts with --domain NAME turns it on again",
-		Terminal: "Webhooks and web app URLs on that domain no longer work. Starting a server with --domain NAME turns it on again."},
 	{Released: "Type yes to go on: ", Terminal: "Type yes to continue: "},
 	{Released: "Type %s to go on: ", Terminal: "Type {1} to confirm: "},
 	{Released: "%s Type yes to go on: ", Terminal: "{1:message} Type yes to continue: "},

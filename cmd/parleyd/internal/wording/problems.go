@@ -35,9 +35,9 @@ var problemWordings = []plaintext.Wording{
 		Terminal: "{1} has no space for attachments. Free some space, or move them to a bucket"},
 	{Released: "%s lacks %s, and has got none for %v. parleyd files shows who has them",
 		Terminal: "{1} is missing {2} and has made no progress for {3}. Run parleyd files to see which servers have copies"},
-	{Released: "the servers have been deleting erased messages for %v, and are not done. See docs/operating/erasure.md",
+	{Released: "the servers have been deleting erased messages for %v, and are not done. See docs/admin/retention.md",
 		Terminal: "the servers are still deleting erased messages after {1}. See docs/admin/retention.md"},
-	{Released: "%s still holds data that was erased %v ago%s. See docs/operating/erasure.md",
+	{Released: "%s still holds data that was erased %v ago%s. See docs/admin/retention.md",
 		Terminal: "{1} still holds data that was erased {2} ago{3}. See docs/admin/retention.md"},
 
 	// Warnings about the whole cluster, which needn't name the leader that reported them

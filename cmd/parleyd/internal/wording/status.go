@@ -92,8 +92,6 @@ var statusWordings = []plaintext.Wording{
 		Terminal: "warning: --pace-large-rooms is set on {1}, but not on {2}. Only the leader's flag applies, so pass it to all servers or none\n"},
 	{Released: "  Put %s into the URLs of all webhooks and bots. People sign in there, install the page anew, and turn notifications on again.\n",
 		Terminal: "  Change the URLs of all webhooks and bots to {1}. Users must sign in there, reinstall the web app and turn notifications on again.\n"},
-	{Released: "%s was started with --domain %s: take that out of its command, or its next start undoes the change to %s\n",
-		Terminal: "{1} was started with --domain {2}. Remove that flag, or the next start will undo the change to {3}.\n"},
 	{Released: "the leader tries again by itself. Each server must be able to reach that host, directly or through HTTPS_PROXY: see docs/operating/web-push.md",
 		Terminal: "The leader retries automatically. Check that every server can reach that host, directly or through HTTPS_PROXY; see docs/operating/web-push.md"},
 }

@@ -1,0 +1,194 @@
+package realnet
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/internal/disk"
+	"parley/internal/exposure"
+	"parley/realnet/internal/datadir"
+	"parley/realnet/wire"
+)
+
+// A cluster that was created on loopback, or by an earlier version, stores `registration open` and `backup-every off`
+// although nobody asked for them. Both are unsafe on a network, so each server overrides them until someone chooses
+// them: it requires an invite from anyone who isn't on its own machine, and it takes daily backups if it can be reached
+// from a network.
+//
+// Only the server that receives a request knows where it came from, so none of this is part of chat.State.Apply, and
+// it applies at every feature level. A choice is recorded in one of three places: in Birth.Chosen when the cluster is
+// created, in the replicated state from level chat.SafeDefaults, and below that level in a file on the server where the
+// operator ran the command.
+
+const choicesName = "chosen-settings.json"
+
+// choices tracks which of the unsafe settings are deliberate.
+type choices struct {
+	mu       sync.Mutex               // held while local is saved
+	local    atomic.Pointer[[]string] // names of the settings in choicesName
+	unchosen atomic.Pointer[unchosen] // as of the last applied entry; only the loop changes it
+}
+
+// unchosen says which settings have an unsafe value that nobody chose.
+type unchosen struct{ openRegistration, noBackups bool }
+
+// loadChoices reads the choices that were made on this server. Without them, the safe defaults apply.
+func (s *Server) loadChoices() {
+	var names []string
+	text, err := disk.ReadFile(s.cfg.disk(), filepath.Join(s.cfg.Dir, choicesName))
+	if err == nil {
+		err = json.Unmarshal(text, &names)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.log.Warn("cannot read "+choicesName+", so the safe defaults apply until you run parleyd set again", "err", err)
+	}
+	s.choices.local.Store(&names)
+	s.choices.unchosen.Store(&unchosen{openRegistration: !s.home.Settings.OpenAuth})
+}
+
+// saveChoice records an operator's command on this server if it chooses an unsafe value. It is needed only for a
+// command that was applied below level chat.SafeDefaults.
+func (s *Server) saveChoice(cmd chat.Command) error {
+	set, ok := cmd.(chat.Set)
+	if !ok || !exposure.NeedsChoice(set) {
+		return nil
+	}
+	s.choices.mu.Lock()
+	defer s.choices.mu.Unlock()
+	names := *s.choices.local.Load()
+	if slices.Contains(names, set.Name) {
+		return nil
+	}
+	names = append(slices.Clone(names), set.Name)
+	text, _ := json.Marshal(names) // strings always encode
+	if err := datadir.ReplaceFileOn(s.cfg.disk(), filepath.Join(s.cfg.Dir, choicesName), append(text, '\n')); err != nil {
+		return fmt.Errorf("record the choice of %s on this server: %w", set.Name, err)
+	}
+	s.choices.local.Store(&names)
+	return nil
+}
+
+// findUnchosen evaluates the settings in state. A cluster without passwords is a classroom, in which anyone can sign in
+// to any account, so it keeps its settings on any address.
+func (s *Server) findUnchosen(state *chat.State) unchosen {
+	set := state.Settings()
+	if set.OpenAuth {
+		return unchosen{}
+	}
+	isChosen := func(name string) bool {
+		return state.Chosen(name) || slices.Contains(s.home.Chosen, name) || slices.Contains(*s.choices.local.Load(), name)
+	}
+	return unchosen{
+		openRegistration: exposure.AdmitsAnyone(set) && !isChosen(exposure.Registration),
+		noBackups:        set.BackupEverySec == 0 && !set.ContinuousBackup && !isChosen(exposure.Backups),
+	}
+}
+
+// noteChoices publishes the current result of findUnchosen to other goroutines. The loop calls it.
+func (s *Server) noteChoices() {
+	if now := s.findUnchosen(s.machine.Chat()); now != *s.choices.unchosen.Load() {
+		s.choices.unchosen.Store(new(now))
+	}
+}
+
+// safeDefaults returns the names of the settings that this server currently overrides.
+func (s *Server) safeDefaults() (names []string) {
+	now := *s.choices.unchosen.Load()
+	if now == (unchosen{}) || !s.isOnNetwork() {
+		return nil
+	}
+	if now.openRegistration {
+		names = append(names, exposure.Registration)
+	}
+	if now.noBackups && s.cfg.FollowsBackupSchedule {
+		names = append(names, exposure.Backups)
+	}
+	return names
+}
+
+// isOnNetwork reports whether other machines can reach this server or, judging by their addresses, its peers.
+func (s *Server) isOnNetwork() bool {
+	isPublic := func(m raft.Server) bool { return !exposure.IsLocal(m.Address) }
+	domain, _ := s.certs.Domain()
+	return s.cfg.PublicWeb || domain != nil || s.isBehindTCPProxy() || !exposure.IsLocal(s.cfg.Listen) ||
+		slices.ContainsFunc(s.roster.now().Servers, isPublic)
+}
+
+// isBehindTCPProxy reports whether clients are sent to an address at which this server doesn't listen. A connection
+// from loopback may then have been relayed from anywhere.
+func (s *Server) isBehindTCPProxy() bool {
+	if len(s.cfg.PublicAddresses) > 0 {
+		return true
+	}
+	advertised := s.roster.address(s.home.ID)
+	return exposure.IsLocal(s.cfg.Listen) && advertised != "" && !exposure.IsLocal(advertised)
+}
+
+// BackupSettings is like Settings, but has the backup schedule that applies to this server.
+func (s *Server) BackupSettings() chat.Settings {
+	set := s.Settings()
+	if set.BackupEverySec == 0 && slices.Contains(s.safeDefaults(), exposure.Backups) {
+		set.BackupEverySec = int(24 * time.Hour / time.Second)
+	}
+	return set
+}
+
+// isLoopbackOrigin reports whether a result of networkOf stands for this machine.
+func isLoopbackOrigin(origin string) bool {
+	ip, _ := netip.ParseAddr(origin)
+	return ip.IsLoopback() || origin == "::/64"
+}
+
+// publicHello returns the hello for this session's client, which says whether that client needs an invite.
+func (c *chatSession) publicHello() *wire.ServerHello {
+	h := c.server.publicHello()
+	h.Policy.InviteOnly = h.Policy.InviteOnly || (c.isRemote && c.server.choices.unchosen.Load().openRegistration)
+	return h
+}
+
+// signupCheckTimeout limits how long a session waits for a majority before it lets the client retry.
+const signupCheckTimeout = 2 * time.Second
+
+// rejectUninvited responds to a call and returns true if it is a sign-up that needs an invite because of where it comes
+// from. It blocks only in that case.
+func (c *chatSession) rejectUninvited(call *replica.Call) bool {
+	s := c.server
+	_, isSignup := call.Command.(chat.Signup)
+	if !isSignup || !c.isRemote || call.Invite != (chat.InviteHash{}) || !s.choices.unchosen.Load().openRegistration {
+		return false
+	}
+	// The rejection is final, so it must not rest on settings that another server has just changed.
+	ctx, cancel := context.WithTimeout(c.ctx, signupCheckTimeout)
+	defer cancel()
+	now, err := readChat(ctx, s, s.findUnchosen)
+	reply := replica.Reply{ID: call.ID, Class: session.Rejected, Code: string(chat.InviteNeeded)}
+	if err != nil {
+		reply.Class = session.NotApplied
+		reply.Code = string(replica.Unavailable)
+	} else if !now.openRegistration {
+		return false
+	}
+	c.out.reply(&reply, "")
+	c.send()
+	return true
+}
+
+// NeedsInvite reports whether users on other machines need an invite although registration is open.
+func (g *Gateway) NeedsInvite() bool { return g.server.choices.unchosen.Load().openRegistration }
+
+// MarkRemote treats the client as being on another machine whatever its address, for example because the request has
+// passed through a proxy. Call it before Send.
+func (s *GatewaySession) MarkRemote() { s.session.isRemote = true }
