@@ -52,6 +52,7 @@ func TestInviterRemovesGuest(t *testing.T) {
 	w.must(dev("bob"), change(RemoveMember, "gil"))
 	equal(t, "the record of actions", Audit(change(RemoveMember, "gil"), &w.out), "")
 	equal(t, "guests afterwards", w.summary("ada", ops).Guests, 0)
+	w.operated(SetRole{Name: "cy", Guest: true, Rooms: General}, OK)
 	equal(t, "guests by a change of role", w.summary("ada", Where{Name: General}).Guests, 1)
 }
 

@@ -267,6 +267,7 @@ func (c Passwd) apply(s *State, x execution) {
 	s.passwd(x.at, x.device, c, x.evidence, x.out)
 	if x.out.Result.Code == OK {
 		s.revokeCreated(x, x.caller(), c.Keep)
+		s.revokeForeignPasskeys(x, x.caller(), c.Keep)
 	}
 }
 

@@ -211,6 +211,7 @@ func (c ResetPassword) apply(s *State, x execution) {
 		s.closeAll(a, nil, DeviceClosed, x.out)
 		s.Mail().revokeAddress(x, a) // an attacker with the old password may have added the address
 		s.revokeCreated(x, a, c.Keep)
+		s.revokeForeignPasskeys(x, a, c.Keep)
 	}
 }
 

@@ -106,10 +106,10 @@ func underDemand(t *testing.T, impose func(*world)) *world {
 	w.provePassword("ada")
 	w.must(dev("ada"), ApproveDevice{Approval{1}})
 	w.must(dev("ada"), CreateSinglePassword{InviteHash{5}})
-	w.operateAll(CreateBot{"bot", InviteHash{6}}, CreateReset{"ada", linkCode, dayNs},
-		CreateInvite{Hash: inviteCode, Uses: 9, LifeNs: dayNs, Admin: true},
-		CreateInvite{Hash: guestCode, Uses: 9, LifeNs: dayNs, Guest: true})
+	w.operateAll(CreateBot{"bot", InviteHash{6}}, CreateReset{"ada", linkCode, dayNs})
 	impose(w)
+	w.operateAll(CreateInvite{Hash: inviteCode, Uses: 9, LifeNs: dayNs, Admin: true},
+		CreateInvite{Hash: guestCode, Uses: 9, LifeNs: dayNs, Guest: true})
 	w.operate(CreateRescue{"ada", rescueCode, dayNs})
 	return w
 }

@@ -151,9 +151,11 @@ func (s *State) endAllDevices(at Stamp, a *account, by string, out *Outcome) {
 	}
 }
 
+// endOtherDevices signs out all devices but the caller when an account gets a stronger authentication method. It does
+// nothing below feature level SafeDefaults.
 func (s *State) endOtherDevices(x execution, a *account, by string) {
 	for _, d := range slices.Clone(a.devices) {
-		if d.id != x.id {
+		if d.id != x.id && s.level >= SafeDefaults {
 			s.endDevice(x.at, d, by, x.out)
 		}
 	}

@@ -69,10 +69,10 @@
 //	admin.go admin_rooms.go admin_rows.go invite.go audit_log.go warning.go warning_watch.go offboard_preview.go
 //	offboard.go invite_shared.go
 //
-// Revocation ends what an account created once its access has ended. It may use accounts, administration, bots, email
-// and scheduling, and the commands that end access call it.
+// Revocation ends what an account created once its access has ended. It may use accounts, authentication,
+// administration, bots, email and scheduling, and the commands that end access call it.
 //
-//	revoke.go program_pause.go
+//	revoke.go program_pause.go credential_device.go
 //
 // Messages and feeds cover sending, editing, mentions and read positions. They may use accounts and rooms, and they
 // keep activities, files, notifications and erasure up to date.
@@ -113,7 +113,7 @@
 // and notifications.
 //
 //	mail.go mail_account.go mail_address.go mail_syntax.go mail_link.go mail_invitation.go mail_missed.go mail_queue.go
-//	mail_failure.go mail_address_device.go
+//	mail_failure.go
 //
 // Erasure covers message removal, reports, retention and sweeps. It may use every feature that stores part of a
 // message.

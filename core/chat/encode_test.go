@@ -252,7 +252,8 @@ func TestNotCanonical(t *testing.T) {
 		{"1c06000000", "unknown kind"},              // no ConfigureOp
 		{"060000000003", "not in canonical form"},   // no Placement
 		{"06000000000400", "not in canonical form"}, // an empty list of files
-		{"0b000002", "bytes behind the end"},        // a later flag of 2
+		{"0b000004", "bytes behind the end"},        // an unknown later flag
+		{"0b00000200", "not in canonical form"},     // an empty list of rooms
 		{"3f", "unknown kind"},
 		{"7f", "unknown kind"},
 		{"0402", "not in canonical form"},           // a flag of 2

@@ -78,7 +78,7 @@ func (r *reader) newFactor() NewFactor {
 }
 
 // factors holds the 2FA methods of one account. An account that has this value cannot sign in with only its password.
-// It has an app or a passkey, unless they were lost in a salvage.
+// It has an app or a passkey, unless they were lost in a salvage or revoked with the password.
 type factors struct {
 	app            authenticator // zero if there is no app
 	passkeys       []*storedPasskey
@@ -317,6 +317,7 @@ func (s *State) dropFactors(a *account) {
 func (s *State) dropPasskey(a *account, k *storedPasskey) {
 	a.extra.factors.passkeys = without(a.extra.factors.passkeys, k.id, comparePasskey)
 	delete(s.passkeyOwners, k.Credential)
+	s.forgetCredentialDevice(a, k.id)
 	s.touchRow(passkeyTable, rowKey{uint64(a.uid), k.id})
 }
 

@@ -91,7 +91,7 @@ func (m Mail) confirmAddress(x execution, address string) {
 		m.notifyOldAddress(x, a)
 	}
 	e.Email = Email{Address: address, Off: e.Off && e.Address != "", Version: x.at.Index}
-	m.recordAddressDevice(x, a)
+	m.s.recordCredentialDevice(x, a, addressCredential)
 	m.cancelLinks(a)
 	x.out.notifyChanged(a)
 }
@@ -151,7 +151,7 @@ func (m Mail) removeAddress(a *account, out *Outcome) {
 	e := m.editAccount(a)
 	// The next sign-in restores an SSO address, but must not resume the missed-message emails.
 	e.Email = Email{Off: e.Off || e.FromSSO}
-	m.s.addressDevices.removeAll(m.s, a)
+	m.s.forgetCredentialDevice(a, addressCredential)
 	m.cancelLinks(a)
 	m.dropMissed(e, everyAlert)
 	out.notifyChanged(a)

@@ -59,6 +59,8 @@ type Belongings struct {
 	// out because the asker is not a member.
 	MemberOf   []string
 	OtherRooms int
+
+	Passkeys int // setting the password removes them
 }
 
 // maxBelongings is the maximum length of a list that appendBelonging builds.
@@ -125,7 +127,9 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 	}
 	b.Scheduled = uint64(count(s.Schedules().agenda(a.uid).due, (*scheduledItem).sends))
 	b.HeldItems = uint64(count(s.Schedules().agenda(a.uid).items, (*scheduledItem).isInReview))
-	b.Address, b.AddressDevice = s.Mail().confirmedAddress(a)
+	b.Address = s.Mail().addedAddress(a)
+	b.AddressDevice = s.deviceOfCredential(a, addressCredential)
+	b.Passkeys = len(a.factors().passkeys)
 	b.listMemberships(a, by)
 	if seesAll {
 		b.SharedInvites = s.sharedInvites(a, now)

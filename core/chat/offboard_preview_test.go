@@ -31,6 +31,7 @@ func withLeaver(t *testing.T, level uint8) *leaver {
 		ImportAccount{Source: "U1", Name: "lea", Role: AsMember, Existing: w.lea}} {
 		w.operated(cmd, OK)
 	}
+	w.must(dev("lea"), EndDevices{Device: dev("old")})
 	w.board.ID = w.must(dev("lea"), ChangeRoom{Op: CreateRoom, Room: Where{Name: "#board"}, Private: true}).Conversation
 	w.inRoom("lea", "#board", InviteMember)
 	w.hook = w.must(dev("lea"), CreateHook{w.board, "alerts", hookHash}).UID
@@ -38,7 +39,7 @@ func withLeaver(t *testing.T, level uint8) *leaver {
 	rude := w.send("bob", "#board", "rude").Seq
 	odd := w.send("bob", "#board", "odd").Seq
 	for _, cmd := range []Command{
-		EndDevices{Device: dev("old")}, CreateBot{"digest", botHash},
+		CreateBot{"digest", botHash},
 		CreateInvite{Hash: InviteHash{4}, Uses: 1, LifeNs: dayNs}, CreateReset{"bob", InviteHash{5}, dayNs},
 		Send{To: "bob,cy", Body: "lunch"}, sharing("bob", "a.png", w.upload("lea", "a.png", 1)), Block{"ada"},
 		SetProfile{Parts: ProfileTitle, Title: "CFO"},
@@ -147,7 +148,7 @@ var fates = []struct {
 	{"++++ +++ ++++ ++", "membership_maker", "maker", nil},
 	{"++++ +++ ++++ ++", "room_creator", "account", nil},
 	{"++++ +++ ---- --", "read_mark", "account", nil},
-	{"++++ -++ ---+ --", "membership", "her room has an owner", func(w *leaver) bool {
+	{"+-++ -++ ---+ --", "membership", "her room has an owner", func(w *leaver) bool {
 		return !w.s.managesRoom(w.s.recipient("cy"), w.s.room(w.board))
 	}},
 	{"++++ +++ ++++ ++", "room", "bob reads her room, and cy does not", func(w *leaver) bool {
@@ -193,7 +194,7 @@ var fates = []struct {
 	{"++++ +++ ++++ --", "report", "author", nil},
 
 	{"++++ +++ ---- --", "notify_setting", "account", nil},
-	{"++++ +++ ---- --", "notify_level", "account", nil},
+	{"+-++ +++ ---- --", "notify_level", "account", nil},
 	{"++++ +++ ---- --", "quiet_days", "account", nil},
 	{"++++ +++ ---- --", "choice", "account", nil},
 	{"++++ +++ ---- --", "sidebar_section", "account", nil},
@@ -205,20 +206,21 @@ var fates = []struct {
 	{"+++- ++- ---- --", "email", "her address is stored", func(w *leaver) bool {
 		return w.stores(emailTable, "address", row.S("lea@example.org"))
 	}},
+	{"+++- ++- ---- --", "credential_device", "account", nil},
 	{"+++- ++- ---- --", "missed_message", "account", nil},
 	{"++++ +++ ---- --", "mail_queue", "account", nil},
 	{"++++ +++ ---- --", "mail_failure", "account", nil},
 
-	{"++++ -++ ++-+ ++", "post", "her webhook posts", func(w *leaver) bool { return w.posts(hookHash) }},
-	{"++++ -++ ++-+ ++", "program", "it is listed as working", func(w *leaver) bool {
+	{"+-+- -+- ---- --", "post", "her webhook posts", func(w *leaver) bool { return w.posts(hookHash) }},
+	{"+-+- -+- ---- --", "paused_program", "it is listed as working", func(w *leaver) bool {
 		list, _ := w.s.Hooks(w.uid("cy"), w.board)
-		return len(list) == 1 && !list[0].MakerSuspended
+		return len(list) == 1 && list[0].Paused == 0
 	}},
-	{"++++ ++- +++- ++", "post", "her bot posts", func(w *leaver) bool { return w.posts(botHash) }},
-	{"++++ ++- +++- ++", "device", "it is signed in", func(w *leaver) bool {
+	{"+-+- -+- ---- --", "post", "her bot posts", func(w *leaver) bool { return w.posts(botHash) }},
+	{"+-+- --- ---- --", "device", "it is signed in", func(w *leaver) bool {
 		return w.s.devices[dev("digest")] != nil
 	}},
-	{"++++ ++- +++- ++", "program", "administrators are told that she has its token", func(w *leaver) bool {
+	{"++++ ++- ---- --", "program", "administrators are told that she has its token", func(w *leaver) bool {
 		b, _ := w.s.Belongings(w.uid("cy"), "lea", w.at.Time)
 		return slices.Equal(b.Bots, []string{"digest"}) &&
 			strings.HasPrefix(w.s.Accounts("digest", 1)[0].TokenHolder, "lea")
@@ -231,7 +233,8 @@ var impersonalTables = strings.Fields(`
 	old_room_name room_option shared_history retention erased_messages active_conversation imported_conversation
 	thread unsent edit edit_log edited activity_key reply reply_run shared_file shared_mention shared_alert reference imported_thread
 	message_layout scheduled_restore mentioned message_layout_key mentioned_key call_url missed_mention mail_relay
-	import_calendar import_continued import_update import_note imported_message restored_room thread_backlog`)
+	import_calendar import_continued import_update import_note imported_message restored_room thread_backlog
+	single_invite chosen_setting`)
 
 func (w *world) stores(t *row.Table, column string, v row.Value) bool {
 	i := slices.IndexFunc(t.Columns, func(c row.Column) bool { return c.Name == column })

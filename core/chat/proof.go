@@ -77,10 +77,15 @@ func (s *State) spendProof(x execution, a *account) {
 	case ByApproval, ByRescue, BySinglePassword:
 		s.grants.remove(s, grantKey(a.uid, p.Way))
 	case ByCode, ByRecoveryCode, ByPasskey, ByNewFactor:
-		if !a.hasFactors() && s.level >= SafeDefaults {
+		if !a.hasFactors() {
 			s.endOtherDevices(x, a, "the set-up of two-factor authentication") // they have shown only the password
 		}
 		s.spendFactorProof(x.at, a, &p)
+		if p.Way == ByPasskey {
+			s.recordCredentialDevice(x, a, p.Version)
+		} else if a.factors().passkey(x.at.Index) != nil {
+			s.recordCredentialDevice(x, a, x.at.Index)
+		}
 	case ByProvider:
 		s.signedInAtProvider(x.at, a, p.Claims)
 	}

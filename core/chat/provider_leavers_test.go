@@ -33,7 +33,6 @@ func TestAdministratorsHearOfNewAccounts(t *testing.T) {
 		equal(t, "record", Audit(SignIn{}, &w.out), "joined with company sign-in")
 	}
 	w.signup("lea", "gone")
-	w.operated(CreateInvite{Hash: invite, Uses: 9, LifeNs: dayNs}, OK)
 	joins(employee("ada"), none, "")
 	w.operated(Suspend{"ada"}, OK)
 	joins(employee("bob"), none, "")
@@ -41,6 +40,7 @@ func TestAdministratorsHearOfNewAccounts(t *testing.T) {
 	joins(employee("gone"), none, "A deleted account had that name")
 	w.operated(Offboard{Name: "lea", UID: w.uid("lea")}, OK)
 	joins(employee("lea.berg"), none, "system to root: lea.berg has joined")
+	w.operated(CreateInvite{Hash: invite, Uses: 9, LifeNs: dayNs}, OK)
 	joins(employee("cy"), invite, "")
 	joins(employee("lea"), invite, "not linked: lea.")
 	joins(privateIdentity, invite, "outside the allowed")

@@ -131,6 +131,7 @@ func (LinkProvider) apply(s *State, x execution) {
 	default:
 		s.linkIdentity(x.at, a, p.Claims.Subject)
 		s.entered(x, a)
+		s.endOtherDevices(x, a, "the link to SSO") // they would outlast a removal at the provider
 		x.out.Name = "linked the account to company sign-in"
 	}
 }

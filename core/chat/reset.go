@@ -127,7 +127,7 @@ func (c UseReset) apply(s *State, x execution) {
 	}
 	address := s.Mail().invitedAddress(x.evidence.Invite)
 	if s.Mail().hasReset(a.uid, x.evidence.Invite, x.at.Time) {
-		s.Mail().recordAddressDevice(x, a)
+		s.recordCredentialDevice(x, a, addressCredential)
 	} else {
 		s.Mail().revokeAddress(x, a) // an attacker with the old password may have added the address
 	}

@@ -21,7 +21,7 @@ import (
 type Keep uint8
 
 const (
-	// KeepCreated keeps the account's scheduled messages, webhooks, bot tokens and invites.
+	// KeepCreated keeps the account's scheduled messages, webhooks, bot tokens, invites and passkeys.
 	KeepCreated Keep = 1 << iota
 	// KeepAddress keeps the account's email address, even if another device added it.
 	KeepAddress

@@ -82,10 +82,10 @@ type State struct {
 	grants    rowSet[signInGrant]
 	signIns   rowSet[deviceSignIn]
 
-	pauses         rowSet[pausedProgram]
-	addressDevices rowSet[addressDevice]
-	singleInvites  rowSet[singleInvite]
-	chosen         rowSet[chosenSetting]
+	pauses            rowSet[pausedProgram]
+	credentialDevices rowSet[credentialDevice]
+	singleInvites     rowSet[singleInvite]
+	chosen            rowSet[chosenSetting]
 
 	passkeyOwners map[string]*account // by Passkey.Credential; looked up only
 

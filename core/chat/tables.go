@@ -46,7 +46,7 @@ var tables = []*table{
 	leapState, newsState, toldMissState,
 	mailRelayState, emailState, missedState, mailQueueState,
 	invitationState, mailFailureState,
-	pausedProgramState, addressDeviceState, singleInviteState, chosenSettingState,
+	pausedProgramState, credentialDeviceState, singleInviteState, chosenSettingState,
 }
 
 // Tables lists the row kinds of the chat.

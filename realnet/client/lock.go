@@ -12,13 +12,6 @@ func OpenFileLock(path string) (*FileLock, error) {
 	return (*FileLock)(l), err
 }
 
-// OpenFileLocks is like OpenFileLock, but the lock also covers the additional files that older programs use. Additional
-// files that can't be opened are skipped. All users of the lock must pass the same path first, which prevents deadlock.
-func OpenFileLocks(path string, also ...string) (*FileLock, error) {
-	l, err := filelock.OpenAll(path, also...)
-	return (*FileLock)(l), err
-}
-
 // Lock blocks until this process holds the lock.
 func (l *FileLock) Lock() error { return (*filelock.Lock)(l).Lock() }
 

@@ -758,6 +758,7 @@ func appendBelongingsJSON(b []byte, m *wire.Belongings) []byte {
 	}
 	b = append(closeJSON(b, ']'), ',')
 	b = append(strconv.AppendUint(append(b, `"otherRooms":`...), uint64(m.GetOtherRooms()), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"passkeys":`...), uint64(m.GetPasskeys()), 10), ',')
 	return closeJSON(b, '}')
 }
 

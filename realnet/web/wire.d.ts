@@ -1578,6 +1578,7 @@ declare namespace Received {
     successor: string;
     memberOf: Array<string>;
     otherRooms: number;
+    passkeys: number;
   };
 
   type LeftReminder = {

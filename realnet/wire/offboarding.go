@@ -77,6 +77,7 @@ func encodeBelongings(b *chat.Belongings) *Belongings {
 		PausedBots: clone(b.PausedBots), SharedInvites: EncodeInvites(b.SharedInvites).Open,
 		Address: b.Address, AddressDevice: short(chat.Chain(b.AddressDevice)),
 		Successor: b.Successor, MemberOf: clone(b.MemberOf), OtherRooms: uint32(b.OtherRooms),
+		Passkeys: uint32(b.Passkeys),
 	}
 }
 
@@ -104,6 +105,7 @@ func decodeBelongings(w *Belongings) (*chat.Belongings, error) {
 			Scheduled: w.GetScheduled(), HeldItems: w.GetHeldItems(), PausedBots: clone(w.GetPausedBots()),
 			SharedInvites: shared, Address: w.GetAddress(), AddressDevice: addressDevice,
 			Successor: w.GetSuccessor(), MemberOf: clone(w.GetMemberOf()), OtherRooms: limit(w.GetOtherRooms()),
+			Passkeys: limit(w.GetPasskeys()),
 		}, errors.Join(badRooms, badHooks, badInvites, badDevices, badNames, texts("bots", w.GetBots()),
 			texts("bots", w.GetOtherBots()), badShared, badAddress)
 }

@@ -22701,6 +22701,7 @@ type Belongings struct {
 	Successor     string                 `protobuf:"bytes,26,opt,name=successor,proto3" json:"successor,omitempty"`                              // who is in most of its rooms
 	MemberOf      []string               `protobuf:"bytes,27,rep,name=member_of,json=memberOf,proto3" json:"member_of,omitempty"`
 	OtherRooms    uint32                 `protobuf:"varint,28,opt,name=other_rooms,json=otherRooms,proto3" json:"other_rooms,omitempty"` // private rooms that are not in member_of, because the caller is not a member
+	Passkeys      uint32                 `protobuf:"varint,29,opt,name=passkeys,proto3" json:"passkeys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -22948,6 +22949,13 @@ func (x *Belongings) GetMemberOf() []string {
 func (x *Belongings) GetOtherRooms() uint32 {
 	if x != nil {
 		return x.OtherRooms
+	}
+	return 0
+}
+
+func (x *Belongings) GetPasskeys() uint32 {
+	if x != nil {
+		return x.Passkeys
 	}
 	return 0
 }
@@ -26522,7 +26530,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"4\n" +
 	"\x0eListBelongings\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
-	"\x02to\x18\x02 \x01(\tR\x02to\"\x92\b\n" +
+	"\x02to\x18\x02 \x01(\tR\x02to\"\xae\b\n" +
 	"\n" +
 	"Belongings\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
@@ -26564,7 +26572,8 @@ const file_parley_proto_rawDesc = "" +
 	"\tsuccessor\x18\x1a \x01(\tR\tsuccessor\x12\x1b\n" +
 	"\tmember_of\x18\x1b \x03(\tR\bmemberOf\x12\x1f\n" +
 	"\vother_rooms\x18\x1c \x01(\rR\n" +
-	"otherRooms\"2\n" +
+	"otherRooms\x12\x1a\n" +
+	"\bpasskeys\x18\x1d \x01(\rR\bpasskeys\"2\n" +
 	"\bBotItems\x12\x10\n" +
 	"\x03bot\x18\x01 \x01(\tR\x03bot\x12\x14\n" +
 	"\x05items\x18\x02 \x01(\x04R\x05items\"2\n" +

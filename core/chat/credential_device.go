@@ -1,0 +1,97 @@
+package chat
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// An email address can reset the password, and a passkey signs in without it, so a thief who adds either keeps access
+// after the password has changed. From feature level SafeDefaults on, the state records which device last proved that
+// it has each of them. A revocation keeps those of the calling device, and the others only if the user chooses to.
+
+// credentialDevice is the device that confirmed an account's email address, or that last added or used one of its
+// passkeys. The device may have signed out since.
+type credentialDevice struct {
+	account    UID
+	credential uint64 // a passkey's ID, or addressCredential
+	device     DeviceID
+}
+
+const addressCredential = 0
+
+func (s *State) recordCredentialDevice(x execution, a *account, credential uint64) {
+	if s.level >= SafeDefaults {
+		s.credentialDevices.put(s, credentialDevice{a.uid, credential, x.id})
+	}
+}
+
+func (s *State) forgetCredentialDevice(a *account, credential uint64) {
+	s.credentialDevices.remove(s, rowKey{uint64(a.uid), credential})
+}
+
+// deviceOfCredential returns zero if the device is unknown.
+func (s *State) deviceOfCredential(a *account, credential uint64) DeviceID {
+	known, _ := s.credentialDevices.find(rowKey{uint64(a.uid), credential})
+	return known.device
+}
+
+func (s *State) isCallersCredential(x execution, a *account, credential uint64) bool {
+	return x.by() == a.uid && s.deviceOfCredential(a, credential) == x.id
+}
+
+// addedAddress returns an account's email address, unless it comes from the identity provider.
+func (m Mail) addedAddress(a *account) string {
+	if e := m.Email(a.uid); !e.FromSSO {
+		return e.Address
+	}
+	return ""
+}
+
+// revokeForeignAddress cancels an account's emailed links, and removes its address unless the calling device confirmed
+// it.
+func (m Mail) revokeForeignAddress(x execution, a *account) {
+	if m.addedAddress(a) != "" && !m.s.isCallersCredential(x, a, addressCredential) {
+		m.revokeAddress(x, a)
+	} else {
+		m.cancelLinks(a)
+	}
+}
+
+// revokeForeignPasskeys removes the passkeys of other devices when an account's password changes. The account still
+// requires 2FA, so that setting a password is no way around it.
+func (s *State) revokeForeignPasskeys(x execution, a *account, keep Keep) {
+	if s.level < SafeDefaults || keep&KeepCreated != 0 {
+		return
+	}
+	var names []string
+	for _, k := range slices.Clone(a.factors().passkeys) {
+		if !s.isCallersCredential(x, a, k.id) {
+			names = append(names, fmt.Sprintf("%q", k.Name))
+			s.dropPasskey(a, k)
+		}
+	}
+	if len(names) > 0 {
+		s.Schedules().queueNotice([]*account{a}, "The password change removed these passkeys, because they sign in without the password: "+
+			strings.Join(names, ", ")+". Add your own again in the web app.")
+	}
+}
+
+func (v *credentialDevice) columns(c *columns) {
+	numberColumn(c, "account", &v.account)
+	numberColumn(c, "credential", &v.credential)
+	c.array("device", v.device[:])
+}
+
+func (v credentialDevice) key() rowKey  { return rowKey{uint64(v.account), v.credential} }
+func (v credentialDevice) row() row.Row { return rowOf(credentialDeviceTable, &v) }
+
+var credentialDeviceTable = &row.Table{
+	Name: "credential_device", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(credentialDevice)),
+}
+
+var credentialDeviceState = rowSetTableSince(credentialDeviceTable, SafeDefaults,
+	func(s *State) *rowSet[credentialDevice] { return &s.credentialDevices },
+	validatingDecoder(func(_ *State, v credentialDevice) bool { return v.credential <= maxKey }))
