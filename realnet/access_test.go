@@ -113,6 +113,7 @@ var everyCall = map[string]struct {
 		code: "E_NO_SUCH_REPORT"},
 	"delete_room":     {command: chat.DeleteRoom{Room: 1, Name: "#none"}, admin: true, code: "E_NO_SUCH_ROOM"},
 	"erase_user":      {command: chat.EraseUser{Name: "victim", UID: 1 << 40}, admin: true, code: "E_NO_SUCH_USER"},
+	"release_name":    {command: chat.ReleaseName{Name: "nobody"}, admin: true, code: "E_NO_SUCH_USER"},
 	"set_retention":   {command: chat.SetRetention{Cluster: true, Seconds: 86400}, admin: true},
 	"preview_erasure": {query: replica.PreviewErasure{Kind: replica.PreviewAccount, Name: "victim"}, admin: true},
 	"list_reports":    {query: replica.ListReports{}, admin: true},

@@ -73,7 +73,7 @@ func typeName(v any) string { return reflect.TypeOf(v).Name() }
 func clientQueries() []replica.Query {
 	return slices.DeleteFunc(examples(replica.Queries()), func(q replica.Query) bool {
 		return slices.Contains([]string{"Barrier", "Require", "Operate", "Change", "MayUpload", "Upload", "OpenFile",
-			"SurveyFiles", "PreviewForOperator",
+			"SurveyFiles", "PreviewForOperator", "ReportsForOperator",
 			"Post", "ImportMessages", "FindAttachments"}, typeName(q))
 	})
 }
@@ -127,7 +127,7 @@ func wantInfo(t *testing.T, cmd chat.Command) {
 		t.Error("Info.NeedsMessage is set without In and Seq")
 	}
 	ofImport := slices.Contains([]string{"BeginImport", "FinishImport", "UpdateImport", "NoteImport",
-		"SetClaimAddress", "FinishRestore"},
+		"SetClaimAddress", "FinishRestore", "FinishLimitedImport"},
 		typeName(cmd)) // RecordImport tells of them all at once
 	ofServer := slices.Contains([]string{"NoteRefusal", "NoteDelivery", "RequestReset", "StopMail"}, typeName(cmd))
 	if info.From.Any(chat.FromAdmins|chat.FromOperators) && !ofImport && !ofServer &&

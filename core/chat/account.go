@@ -129,7 +129,7 @@ func (c Signup) apply(s *State, x execution) { s.signup(x.at, x.id, c, x.evidenc
 
 // signup makes an account. The order of the refusals is part of the meaning, here and below.
 func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outcome) {
-	key, invited := fold(c.Name), ev.Invite != InviteHash{}
+	invited := ev.Invite != InviteHash{}
 	switch {
 	case s.settings.ClosedRegistration:
 		out.Result.Code = RegistrationClosed
@@ -143,11 +143,8 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 	case s.devices[dev] != nil:
 		out.Result.Code = DeviceInUse
 		return
-	case !validName(c.Name):
-		out.Result.Code = BadName
-		return
-	case s.isTaken(key):
-		out.Result.Code = NameTaken
+	}
+	if out.Result = s.refuseNewName(at.Level, c.Name); out.Result.Code != OK {
 		return
 	}
 	x := execution{at: at, id: dev, evidence: ev, out: out}

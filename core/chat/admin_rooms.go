@@ -52,6 +52,9 @@ func (s *State) roomOverview(r *room, but *account) RoomOverview {
 
 // ManageRoom lets an operator appoint an owner for a room that has none, or archive it, as an administrator can. It
 // posts no notice, because an operator has no account. It is idempotent.
+//
+// From feature level SafeDefaults on, the owner of a private room that all members have left need not be a member. The
+// owner joins the room and can read its whole history, which would otherwise be lost.
 type ManageRoom struct {
 	Room  ConversationID
 	Owner string // the member to appoint; if empty, the room is archived
@@ -74,6 +77,9 @@ func (c ManageRoom) apply(s *State, x execution) { x.out.Result.Code = s.manageR
 func (s *State) manageRoom(at Stamp, c ManageRoom, out *Outcome) Code {
 	r := s.room(Where{ID: c.Room})
 	user := s.recipient(c.Owner)
+	if at.Level >= SafeDefaults && c.Owner != "" && r.isAdoptableBy(user) {
+		return s.adoptRoom(at, r, user, out)
+	}
 	switch appoints := c.Owner != ""; {
 	case r == nil || r.isGroup() || (r.archived && appoints):
 		return NoSuchRoom
@@ -90,6 +96,34 @@ func (s *State) manageRoom(at Stamp, c ManageRoom, out *Outcome) Code {
 	default:
 		s.archive(r)
 	}
+	out.Name = r.name
+	return OK
+}
+
+// isAdoptableBy reports whether r is a private room that has no members or, in case of a retry, that user already owns.
+// Both r and user may be nil.
+func (r *room) isAdoptableBy(user *account) bool {
+	if r == nil || !r.private || r.isGroup() {
+		return false
+	}
+	isAbandoned := len(r.members) == 0 && !r.importing && r.key != WarningRoom
+	return isAbandoned || (user != nil && r.ownedBy(user))
+}
+
+// adoptRoom makes user the owner of an abandoned private room, and reopens the room if possible.
+func (s *State) adoptRoom(at Stamp, r *room, user *account, out *Outcome) Code {
+	switch {
+	case user == nil:
+		return NoSuchUser
+	case r.ownedBy(user):
+		return OK
+	}
+	// If another room has taken the name or a limit is reached, the room stays archived, but its owner can read it.
+	s.unarchive(r)
+	m := s.join(r, user)
+	m.owner = true
+	s.grantHistory(m, 1)
+	s.emitJoined(at, m, out)
 	out.Name = r.name
 	return OK
 }

@@ -68,3 +68,28 @@ func TestManagingARoomIsLogged(t *testing.T) {
 		equal(t, "log", Audit(step.cmd, &w.out), step.want)
 	}
 }
+
+// An operator gives a private room that everyone has left an owner, who reads its history. The room stays archived if
+// its name is taken.
+func TestOperatorReopensAnEmptyPrivateRoom(t *testing.T) {
+	for _, isNameTaken := range []bool{false, true} {
+		w := administeredAt(t, SafeDefaults)
+		create := ChangeRoom{Op: CreateRoom, Room: Where{Name: "#contracts"}, Private: true}
+		in := Where{ID: w.must(dev("bob"), create).Conversation}
+		w.send("bob", "#contracts", "signed")
+		w.operated(ManageRoom{in.ID, "ada"}, NotMember)
+		w.must(dev("bob"), ChangeRoom{Op: LeaveRoom, Room: in})
+		if isNameTaken {
+			w.must(dev("bob"), create)
+		}
+		w.operated(ManageRoom{in.ID, "nobody"}, NoSuchUser)
+		for _, audit := range []string{"made ada an owner of #contracts", ""} {
+			w.operated(ManageRoom{in.ID, "ada"}, OK)
+			equal(t, "log", Audit(ManageRoom{in.ID, "ada"}, &w.out), audit)
+		}
+		w.s = w.reload()
+		sum := w.summary("ada", in)
+		equal(t, "room", fmt.Sprint(sum.Owner, sum.First, sum.Archived, sum.SharedHistory),
+			fmt.Sprint(true, 1, isNameTaken, false))
+	}
+}

@@ -51,13 +51,12 @@ func (CreateBot) decode(r *reader) Command {
 }
 
 func (c CreateBot) apply(s *State, x execution) {
+	badName := s.refuseNewName(x.at.Level, c.Name)
 	switch bearer, holder := s.recipient(c.Name), s.programs.byHash[c.Hash]; {
-	case !validName(c.Name):
-		x.out.Result.Code = BadName
 	case holder != nil && holder.account == bearer:
 		x.out.Result.UID = bearer.uid
-	case s.isTaken(c.Name):
-		x.out.Result.Code = NameTaken
+	case badName.Code != OK:
+		x.out.Result = badName
 	case !s.isFreeToken(c.Hash):
 		x.out.Result.Code = BadToken
 	default:

@@ -63,14 +63,17 @@ func readList[T any](r *reader, size int, item func() T) []T {
 
 // DecodeEvidence reads evidence.
 func DecodeEvidence(b []byte) (Evidence, error) {
-	b, unknownZone := bytes.CutPrefix(b, []byte(unknownZoneMark))
 	r := reader{rest: b}
+	text := r.evidenceText()
+	var unknownZone bool
+	r.rest, unknownZone = bytes.CutPrefix(r.rest, []byte(unknownZoneMark))
 	proof := r.proof()
 	if r.err != nil {
 		return Evidence{}, fmt.Errorf("evidence: %w", r.err)
 	}
 	ev, err := decodeAfterProof(r.rest)
 	if err == nil {
+		ev.Text = text
 		ev.Proof = proof
 		ev.UnknownZone = unknownZone
 	}

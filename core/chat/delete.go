@@ -23,7 +23,7 @@ func (DeleteAccount) decode(r *reader) Command { return DeleteAccount{Erase: r.l
 func (c DeleteAccount) apply(s *State, x execution) {
 	a := x.caller()
 	if s.deleteAccount(x.at, x.device, x.evidence, x.out); c.Erase && x.out.Result.Code == OK {
-		s.eraseAccount(x.at, a, x.out)
+		s.eraseAccount(x, a)
 	}
 }
 

@@ -31,7 +31,7 @@
 // The framework applies entries and defines how commands are described and encoded. It accesses commands only through
 // the list in command.go.
 //
-//	doc.go state.go types.go outcome.go command.go encode.go decode.go level.go operator.go
+//	doc.go state.go types.go outcome.go command.go encode.go decode.go level.go level_early.go operator.go
 //
 // Storage converts the state to rows and back. It accesses the tables of later features through the list in tables.go.
 //
@@ -53,7 +53,7 @@
 // to determine what a guest can see. Deleting an account reaches all other features through their tables.
 //
 //	account.go name.go namesake.go characters.go login.go lease.go devices.go reset.go profile.go guest.go blocking.go
-//	preferences.go sidebar.go delete.go
+//	preferences.go sidebar.go delete.go name_reuse.go
 //
 // Authentication covers credentials other than passwords, SSO, 2FA and session expiry. It may use accounts, invites and
 // warnings. Every command that signs a device in must pass the check in auth_method.go.
@@ -119,7 +119,7 @@
 // message.
 //
 //	erase.go erase_account.go erase_blank.go erase_delete.go erase_preview.go moderation.go report.go retention.go
-//	room_delete.go retention_imports.go
+//	room_delete.go retention_imports.go report_text.go
 //
 // Bots and webhooks, which the code calls programs, can post with only a token. They may use accounts, rooms and
 // messages.
@@ -131,7 +131,7 @@
 // activities, files and erasure.
 //
 //	import.go import_account.go import_message.go import_finish.go import_cluster_info.go import_update.go
-//	import_read.go import_note.go import_adjust.go import_restore.go
+//	import_read.go import_note.go import_adjust.go import_restore.go import_history.go
 //
 // Scheduling covers scheduled messages, reminders and status expiry. It may use accounts, rooms, messages, files, user
 // groups and bots. User groups and bots call it to report mentions that notify nobody.

@@ -257,7 +257,7 @@ func (s *State) emitEditEvents(v view, msg *Message, out *Outcome) {
 func (s *State) FollowsEdits(uid UID, msg *Message) bool {
 	a := s.byUID(uid)
 	author := s.byUID(msg.Author)
-	v, code := s.view(a, Where{ID: msg.Conversation})
+	v, code := s.readView(a, Where{ID: msg.Conversation})
 	switch {
 	case code != OK || msg.Seq < v.first():
 		return false

@@ -22,6 +22,7 @@ import (
 // unless both are empty and nothing follows, then the text user groups unless it is empty. An OwnCount stands in the place of a
 // message: a zero, then its four numbers.
 // A proof stands before all that: proofMark, then its fields in order. unknownZoneMark stands before a proof.
+// evidenceTextMark and the text stand first.
 //
 // A result is a number whose bits say which fields are not zero, then those fields in the order of
 // their bits: code text, uid, recreated signed, epoch, cursor, queued numbers, label text, since
@@ -74,6 +75,10 @@ func Fingerprint(command []byte) uint64 {
 
 // AppendEvidence appends the bytes of ev.
 func AppendEvidence(b []byte, ev Evidence) []byte {
+	if ev.Text != "" {
+		b = appendText(append(b, evidenceTextMark...), ev.Text)
+		ev.Text = ""
+	}
 	if ev.UnknownZone {
 		b = append(b, unknownZoneMark...)
 		ev.UnknownZone = false

@@ -176,7 +176,7 @@ func (s *State) Erasures(uid UID, after uint64) (list Erasures) {
 		if c.erased.changed <= after {
 			continue
 		}
-		if _, code := s.view(a, Where{ID: c.id}); code == OK || c.erased.deleted {
+		if _, code := s.readView(a, Where{ID: c.id}); code == OK || c.erased.deleted {
 			list.add(c.id, *c.erased)
 		}
 	}

@@ -43,7 +43,7 @@ func (c EraseUser) apply(s *State, x execution) {
 	x.out.Result.UID = a.uid
 	if s.erasedAt(a.uid) == 0 {
 		x.out.Name = a.name
-		s.eraseAccount(x.at, a, x.out)
+		s.eraseAccount(x, a)
 	}
 }
 
@@ -83,17 +83,18 @@ func (s *State) erasedAt(uid UID) uint64 {
 	return 0
 }
 
-func (s *State) eraseAccount(at Stamp, a *account, out *Outcome) {
+func (s *State) eraseAccount(x execution, a *account) {
+	at := x.at
 	s.erasure.accounts = insert(s.erasure.accounts, erasedAccount{a.uid, at.Index}, a.uid, compareErased)
 	s.touchRow(erasedAccountTable, rowKey{uint64(a.uid)})
 	for _, other := range s.subscribers {
 		s.dropAlerts(other, func(alert *Alert) bool { return alert.Author == a.uid })
 	}
-	s.closeReports(func(r *report) bool { return r.author == a.uid || r.by == a.uid })
+	s.eraseReportsOf(x, a)
 	s.retireProgram(a)
 	s.pruneOpenThreads()
 	s.startBlankingWalk(at)
-	out.ErasedChanged = true
+	x.out.ErasedChanged = true
 }
 
 // WithErasedAuthors hides the text of messages whose author has been erased, by adding an empty revision for each of

@@ -67,6 +67,9 @@ type ExportedConversation struct {
 	Owners  []UID
 	// First and Last are the sequence numbers of the oldest message that is not erased and of the newest message.
 	First, Last uint64
+	// FirstReadable maps each member of a private room that doesn't share its history to the first sequence number that
+	// the member may read. It is nil for other conversations, and is never iterated.
+	FirstReadable map[UID]uint64
 }
 
 // Exportable returns the accounts and conversations that an export can include.
@@ -96,6 +99,9 @@ func (s *State) exportedRoom(r *room) ExportedConversation {
 	c := ExportedConversation{
 		ID: t.id, Name: r.name, Topic: r.topic, Group: r.isGroup(), Private: r.private,
 		Archived: r.archived, Members: r.memberUIDs(), First: t.erasedPart().through + 1, Last: t.last,
+	}
+	if r.private && !r.sharesHistory && !c.Group {
+		c.FirstReadable = s.RoomAccess(t.id).First
 	}
 	for _, m := range r.members {
 		if m.owner {

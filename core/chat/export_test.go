@@ -49,7 +49,7 @@ func TestExportable(t *testing.T) {
 		{ID: own, Private: true, Members: []UID{cy}, First: 1, Last: 1},
 		{ID: group, Name: "ada,bob,cy", Group: true, Private: true, Members: []UID{ada, bob, cy}, First: 1, Last: 1},
 		{ID: ops, Name: "#ops", Topic: "t", Private: true, Members: []UID{ada, bob}, Owners: []UID{bob},
-			First: 1, Last: 1},
+			First: 1, Last: 1, FirstReadable: map[UID]uint64{ada: 2, bob: 1}},
 		{ID: old, Name: "#old", Topic: "t", Archived: true, Members: []UID{bob}, Owners: []UID{bob}, First: 1, Last: 2},
 	}}))
 }

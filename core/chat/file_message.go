@@ -217,8 +217,8 @@ func (s *State) MayReadFile(uid UID, id FileID) bool {
 	case f.use == isPhoto:
 		return s.Sees(uid, f.owner)
 	}
-	v, code := s.view(a, Where{ID: f.conversation})
-	return (code == OK && f.seq >= v.first()) || (a.admin && s.reportOn(f.conversation, f.seq) != nil)
+	v, code := s.readView(a, Where{ID: f.conversation})
+	return (code == OK && f.seq >= v.first()) || s.reportOn(f.conversation, f.seq).isHandledBy(NewestLevel, a)
 }
 
 // FileList returns the database range of a conversation's messages that have attachments, newest first, limited to

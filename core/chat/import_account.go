@@ -63,7 +63,7 @@ func (c ImportAccount) apply(s *State, x execution) {
 		return
 	}
 	p := profile{displayName: strings.Clone(c.DisplayName), title: strings.Clone(c.Title), guest: c.Role == AsGuest}
-	if x.out.Result = s.refuseImportedAccount(c, p); x.out.Result.Code != OK {
+	if x.out.Result = s.refuseImportedAccount(x.at, c, p); x.out.Result.Code != OK {
 		return
 	}
 	x.out.Result.UID = c.Existing
@@ -84,7 +84,7 @@ func (c ImportAccount) audit(out *Outcome) string {
 	return fmt.Sprintf("gave %s the history of %q in an import", out.Name, c.Source)
 }
 
-func (s *State) refuseImportedAccount(c ImportAccount, p profile) Result {
+func (s *State) refuseImportedAccount(at Stamp, c ImportAccount, p profile) Result {
 	switch bearer := s.recipient(c.Name); {
 	case !validSource(c.Source):
 		return Result{Code: BadImport}
@@ -96,8 +96,8 @@ func (s *State) refuseImportedAccount(c ImportAccount, p profile) Result {
 		return Result{Code: BadImport}
 	case !validName(c.Name):
 		return Result{Code: BadName}
-	case s.isTaken(c.Name) && c.Role.Lives():
-		return Result{Code: NameTaken}
+	case c.Role.Lives():
+		return cmp.Or(s.refuseImportedName(at.Level, c.Name), p.refusal())
 	}
 	return p.refusal()
 }

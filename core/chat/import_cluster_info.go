@@ -36,6 +36,9 @@ type ImportSite struct {
 	// UserGroups contains only the IDs and names of the user groups. Imported accounts cannot use these names.
 	UserGroups []UserGroup
 	Emoji      []string // sorted names of the custom emoji
+
+	// HeldNames lists the keys of the deleted accounts' names that imported accounts cannot use. See ReleaseName.
+	HeldNames []string
 }
 
 // ImportedAccount is the current state of the account to which a user of the exporting system is mapped.
@@ -94,7 +97,7 @@ func (s *State) ImportSite() ImportSite {
 	site := ImportSite{
 		Living: s.Accounts("", len(s.byKey)), EmptyGeneral: general != nil && general.thread.last == 0,
 		Level: s.Level(), OpenAuth: s.settings.OpenAuth, MaxBody: s.settings.MaxBody, MaxFile: s.settings.LargestFile(),
-		MaxMembers: s.limit(limitMembers),
+		MaxMembers: s.limit(limitMembers), HeldNames: s.namesHeldFromImports(),
 	}
 	for _, known := range s.imports.accounts {
 		a := s.byUID(known.uid)

@@ -95,8 +95,7 @@ func (c FinishRestore) apply(s *State, x execution) {
 
 func (c FinishRestore) refuse(s *State, r *room) Code {
 	former := s.roomByID(c.Former)
-	outside := func(first uint64) bool { return first == 0 || first > r.thread.last+1 }
-	firstFits := r.private && len(c.First) == len(c.Finish.Members) && !slices.ContainsFunc(c.First, outside)
+	firstFits := r.canLimitHistory(c.Finish.Members, c.First)
 	switch {
 	case former == nil || !former.isDeleted() || c.Former >= r.thread.id:
 		return NoSuchRoom
@@ -126,17 +125,6 @@ func (o ImportOrigin) fits(last uint64) bool {
 		before = late[1]
 	}
 	return before <= last
-}
-
-func (s *State) restrictHistory(r *room, members []UID, first []uint64) {
-	r.sharesHistory = false
-	s.touchRow(sharedHistoryTable, rowKey{uint64(r.thread.id)})
-	for i, uid := range members {
-		if m := r.member(s.byUID(uid)); m != nil {
-			m.restoredHistory = m.joined + 1 - first[i]
-			s.touchRow(restoredMemberTable, m.key())
-		}
-	}
 }
 
 func (s *State) adoptImportOrigin(c *imported, o ImportOrigin) {
@@ -253,9 +241,9 @@ func (s *State) loadRestoredRoom(v []row.Value) error {
 	return nil
 }
 
-// restoredMemberTable stores how many messages from before joining each member of a restored room may read
-// (membership.restoredHistory). It duplicates membership.joined, so that salvaging a corrupt store cannot apply a row
-// to a later membership.
+// restoredMemberTable stores how many messages from before joining each member of a private room may read
+// (membership.restoredHistory). Below feature level SafeDefaults, only restored rooms have such members. The row
+// duplicates membership.joined, so that salvaging a corrupt store cannot apply it to a later membership.
 var restoredMemberTable = &row.Table{
 	Name: "restored_member", Key: 2, Hot: true, Later: true,
 	Columns: numberColumns("room", "account", "joined", "earlier"),
@@ -268,8 +256,8 @@ var restoredMemberState = &table{
 	loadRow: (*State).loadRestoredMember, salvage: salvagedAt(Continuity, (*State).loadRestoredMember),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.membership(key).restoredRow() },
 	rows: func(s *State, each func(row.Row)) {
-		for _, restored := range s.imports.restored {
-			for _, m := range s.roomByID(restored.ID).members {
+		for _, room := range s.rooms.all {
+			for _, m := range room.members {
 				if r, has := m.restoredRow(); has {
 					each(r)
 				}
@@ -289,8 +277,8 @@ func (s *State) loadRestoredMember(v []row.Value) error {
 	m := s.membership(rowKey{uint64(v[0].Int), uint64(v[1].Int)})
 	earlier := uint64(v[3].Int)
 	isRestored := lookup(s.imports.restored, ConversationID(v[0].Int), compareRestored) != nil
-	isPrivateMember := m != nil && m.room.private
-	if !isRestored || !isPrivateMember || m.joined != uint64(v[2].Int) || earlier > m.joined {
+	mayHaveRow := m != nil && m.room.private && (isRestored || s.level >= SafeDefaults)
+	if !mayHaveRow || m.joined != uint64(v[2].Int) || earlier > m.joined {
 		return fmt.Errorf("account %d cannot read %d earlier messages of room %d", v[1].Int, earlier, v[0].Int)
 	}
 	m.restoredHistory = earlier

@@ -8,7 +8,8 @@ import (
 
 // RemoveMessage deletes any user's message, regardless of its age, and shows readers who removed it. Room owners and
 // administrators may remove messages that they can read in a room, but not in a group DM. An administrator may also
-// remove any reported message. If the administrator cannot read its conversation, In.ID must be set.
+// remove another user's reported message, which closes its reports. If the administrator cannot read its conversation,
+// In.ID must be set.
 type RemoveMessage struct {
 	In  Where
 	Seq uint64
@@ -26,7 +27,7 @@ func (RemoveMessage) decode(r *reader) Command   { return RemoveMessage{In: r.wh
 
 func (c RemoveMessage) apply(s *State, x execution) {
 	caller := x.caller()
-	v, code := s.viewForModeration(caller, c.In, c.Seq)
+	v, code := s.viewForModeration(x.at.Level, caller, c.In, c.Seq)
 	if code == OK {
 		code = s.refuseEvidence(x, v.thread, c.Seq)
 	}
@@ -42,7 +43,9 @@ func (c RemoveMessage) apply(s *State, x execution) {
 	s.rewrite(x, v, msg)
 	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put,
 		Row: numberRow(removalTable, uint64(msg.Conversation), msg.Seq, msg.Index, uint64(caller.uid))})
-	s.closeReports(func(r *report) bool { return r.message == msg.Index })
+	s.closeReports(func(r *report) bool {
+		return r.message == msg.Index && (x.at.Level < SafeDefaults || r.isHandledBy(x.at.Level, caller))
+	})
 	if caller.admin {
 		x.out.Name = s.describeMessage(msg.Conversation, msg.Seq, msg.Author)
 	}
@@ -57,13 +60,13 @@ func (RemoveMessage) audit(out *Outcome) string {
 }
 
 // viewForModeration returns the conversation of a message if the account may remove that message.
-func (s *State) viewForModeration(a *account, in Where, seq uint64) (view, Code) {
+func (s *State) viewForModeration(level uint8, a *account, in Where, seq uint64) (view, Code) {
 	v, code := s.view(a, in)
 	if code == OK {
 		in.ID = v.thread.id
 	}
 	switch {
-	case a.admin && s.reportOn(in.ID, seq) != nil:
+	case s.reportOn(in.ID, seq).isHandledBy(level, a):
 		return view{viewer: a, thread: s.threadOf(in.ID), room: s.roomByID(in.ID)}, OK
 	case code != OK:
 		return v, code
@@ -87,7 +90,7 @@ func (s *State) Locate(uid UID, in Where, seq uint64) ConversationID {
 	if code == OK && v.has(seq) {
 		return v.thread.id
 	}
-	if v, code = s.viewForModeration(a, in, seq); code == OK {
+	if v, code = s.viewForModeration(s.level, a, in, seq); code == OK {
 		return v.thread.id
 	}
 	return 0

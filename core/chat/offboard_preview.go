@@ -86,8 +86,10 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 		}),
 		ResetLinks: count(s.resets, func(l *resetLink) bool { return l.by == a.uid && now < l.expires }),
 		Groups:     count(a.rooms, func(m *membership) bool { return m.room.isOpenGroup() }),
-		Reports:    count(s.reports, func(r *report) bool { return seesAll && (r.by == a.uid || r.author == a.uid) }),
 		Invites:    slices.DeleteFunc(s.Invites(now), func(v OpenInvite) bool { return v.By != a.name }),
+	}
+	if seesAll {
+		b.Reports = s.reportsInvolving(asker, a)
 	}
 	_, b.Devices, _ = s.Devices(nil, a.name, now)
 	for _, m := range a.rooms {

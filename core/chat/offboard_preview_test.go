@@ -234,7 +234,7 @@ var impersonalTables = strings.Fields(`
 	thread unsent edit edit_log edited activity_key reply reply_run shared_file shared_mention shared_alert reference imported_thread
 	message_layout scheduled_restore mentioned message_layout_key mentioned_key call_url missed_mention mail_relay
 	import_calendar import_continued import_update import_note imported_message restored_room thread_backlog
-	single_invite chosen_setting`)
+	single_invite chosen_setting report_text`)
 
 func (w *world) stores(t *row.Table, column string, v row.Value) bool {
 	i := slices.IndexFunc(t.Columns, func(c row.Column) bool { return c.Name == column })
@@ -295,6 +295,7 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	delete(byName, "bot_option")         // see TestSetLegacyAPI
 	delete(byName, "bot_delivery")       // see TestNoteDelivery
 	delete(byName, "scheduled_interval") // see TestIntervalIsStoredWithItsItem
+	delete(byName, "released_name")      // see TestReleasedNameIsTakenOnce
 	delete(byName, "restored_member")    // see TestRestoredMembersReadNoMore
 	delete(byName, "scheduled_news")     // see TestBotHolderLearnsOfAFailure
 	delete(byName, "scheduled_leap")     // see TestRewindAfterAClockJump

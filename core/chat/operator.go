@@ -18,6 +18,8 @@ func (c ByOperator) info() Info {
 	switch c.Command.(type) {
 	case Suspend, Resume: // operators may submit these only from level Members on
 		level = Members
+	case DismissReport:
+		level = SafeDefaults
 	}
 	if c.Date != 0 {
 		level = max(level, Teams)

@@ -9,7 +9,9 @@ import (
 	"parley/core/row"
 )
 
-// A report lets administrators read and remove one message in any conversation. It does not contain a copy of the text.
+// A report lets administrators read and remove one message in any conversation. The message's author is the report's
+// subject, and can neither see nor close the report, even as an administrator. Operators can do both, so a report about
+// the only administrator still reaches someone. report_text.go keeps the reported text.
 
 // ReportMessage reports another user's message that the caller may read. It is idempotent.
 type ReportMessage struct {
@@ -37,7 +39,10 @@ const (
 	NoSuchReport Code = "E_NO_SUCH_REPORT"
 )
 
-const reportedText = "A message was reported. The page has it under Administration, Reports; so has the command parley reports."
+// ReportedLabel is the Result.Label of NotAllowed if a command would close a report about the caller.
+const ReportedLabel = "reported"
+
+const reportedNotice = "A message was reported. The page has it under Administration, Reports; so has the command parley reports."
 
 func (c ReportMessage) info() Info {
 	return Info{
@@ -55,13 +60,26 @@ func (ReportMessage) decode(r *reader) Command {
 }
 
 func (c ReportMessage) apply(s *State, x execution) {
+	open := len(s.reports)
+	s.fileReport(x, c)
+	// No report accounts for this entry's copy of the text, and the message may already be erased. Purge the copy.
+	if x.evidence.Text != "" && len(s.reports) == open {
+		s.noteErasure(x.at)
+	}
+}
+
+func (s *State) fileReport(x execution, c ReportMessage) {
 	if x.out.Result.Code = s.refuseReport(x, c); x.out.Result.Code != OK {
 		return
 	}
 	msg := x.evidence.Message
+	text := x.evidence.Text
 	by := x.caller().uid
+	isRepeated := func(r *report) bool {
+		return r.message == msg.Index && r.by == by && (text == "" || text == s.reportedText(r))
+	}
 	switch {
-	case slices.ContainsFunc(s.reports, func(r *report) bool { return r.message == msg.Index && r.by == by }):
+	case slices.ContainsFunc(s.reports, isRepeated):
 	case count(s.reports, func(r *report) bool { return r.by == by }) >= s.sizes.OwnReports:
 		x.out.Result = Result{Code: TooManyReports, Label: fmt.Sprint("own-reports=", s.sizes.OwnReports)}
 		return
@@ -69,14 +87,19 @@ func (c ReportMessage) apply(s *State, x execution) {
 		x.out.Result = Result{Code: TooManyReports, Label: fmt.Sprint("reports=", s.sizes.Reports)}
 		return
 	default:
-		if s.reportOn(msg.Conversation, msg.Seq) == nil {
-			s.notifyAdmins(x.at, reportedText, x.out)
+		if s.reportOn(msg.Conversation, msg.Seq) == nil && (x.at.Level < SafeDefaults || s.hasAdminBesides(msg.Author)) {
+			s.notifyAdmins(x.at, reportedNotice, x.out)
 		}
-		s.reports = append(s.reports, &report{x.at.Index, msg.Conversation, msg.Seq, msg.Index, msg.Author, by,
-			x.at.Date, strings.Clone(c.Reason)})
-		s.touchRow(reportTable, rowKey{x.at.Index})
+		r := &report{x.at.Index, msg.Conversation, msg.Seq, msg.Index, msg.Author, by, x.at.Date, strings.Clone(c.Reason)}
+		s.reports = append(s.reports, r)
+		s.touchRow(reportTable, rowKey{r.index})
+		s.keepReportedText(r, text)
 	}
 	x.out.Result = Result{Conversation: msg.Conversation, Seq: msg.Seq}
+}
+
+func (s *State) hasAdminBesides(uid UID) bool {
+	return slices.ContainsFunc(s.byKey, func(a *account) bool { return a.receivesWarnings() && a.uid != uid })
 }
 
 func (s *State) refuseReport(x execution, c ReportMessage) Code {
@@ -104,26 +127,29 @@ func refuseReason(reason string) Code {
 }
 
 // DismissReport closes all reports on a message without removing it. In.ID identifies the conversation.
+// Operators may submit it from feature level SafeDefaults on.
 type DismissReport struct {
 	In  Where
 	Seq uint64
 }
 
 func (DismissReport) info() Info {
-	return Info{Kind: 36, Name: "dismissreport", Level: Teams, From: FromAdmins, Rate: Unlimited, WhenDiskIsShort: true}
+	return Info{Kind: 36, Name: "dismissreport", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true}
 }
 
 func (c DismissReport) appendTo(b []byte) []byte { return appendNumber(appendWhere(b, c.In), c.Seq) }
 func (DismissReport) decode(r *reader) Command   { return DismissReport{In: r.where(), Seq: r.number()} }
 
 func (c DismissReport) apply(s *State, x execution) {
-	if v, code := s.view(x.caller(), c.In); code == OK {
-		c.In.ID = v.thread.id
-	}
-	first := s.reportOn(c.In.ID, c.Seq)
-	if first == nil {
+	caller := s.byUID(x.by())
+	first := s.reportOn(s.reportedConversation(caller, c.In), c.Seq)
+	if first == nil || (caller != nil && !first.isHandledBy(x.at.Level, caller)) {
 		x.out.Result.Code = NoSuchReport
 		return
+	}
+	if s.hasReportedText(first.message) {
+		s.noteErasure(x.at)
 	}
 	s.closeReports(func(r *report) bool { return r.message == first.message })
 	x.out.Result = Result{Conversation: first.conversation, Seq: c.Seq}
@@ -132,7 +158,18 @@ func (c DismissReport) apply(s *State, x execution) {
 
 func (DismissReport) audit(out *Outcome) string { return "dismissed the reports on " + out.Name }
 
-// report is a user's unresolved report of a message to the administrators. It is immutable.
+// reportedConversation returns the conversation that a command about a report means. The caller need not be able to
+// read it if the command gives its ID. caller is nil for an operator.
+func (s *State) reportedConversation(caller *account, in Where) ConversationID {
+	if caller != nil {
+		if v, code := s.view(caller, in); code == OK {
+			return v.thread.id
+		}
+	}
+	return in.ID
+}
+
+// report is a user's unresolved report of a message to the administrators.
 type report struct {
 	index        uint64 // log index of the entry that created it
 	conversation ConversationID
@@ -144,6 +181,19 @@ type report struct {
 
 func compareReport(r *report, index uint64) int { return cmp.Compare(r.index, index) }
 
+// isShownTo reports whether an administrator may see the report. A viewer of 0 is an operator.
+func (r *report) isShownTo(viewer UID) bool { return viewer == 0 || viewer != r.author }
+
+// isHandledBy reports whether an account may close the report under the rules of a feature level. r may be nil.
+func (r *report) isHandledBy(level uint8, a *account) bool {
+	return r != nil && a.admin && (level < SafeDefaults || r.isShownTo(a.uid))
+}
+
+// isReportedIn reports whether a message of the account in this conversation has an open report.
+func (s *State) isReportedIn(id ConversationID, uid UID) bool {
+	return slices.ContainsFunc(s.reports, func(r *report) bool { return r.conversation == id && !r.isShownTo(uid) })
+}
+
 // reportOn returns the first open report on a message, or nil.
 func (s *State) reportOn(id ConversationID, seq uint64) *report {
 	for _, r := range s.reports {
@@ -154,14 +204,29 @@ func (s *State) reportOn(id ConversationID, seq uint64) *report {
 	return nil
 }
 
+// closeReports closes reports and drops their texts. The caller must note the erasure.
 func (s *State) closeReports(closes func(*report) bool) {
 	s.reports = slices.DeleteFunc(s.reports, func(r *report) bool {
 		closed := closes(r)
 		if closed {
 			s.touchRow(reportTable, rowKey{r.index})
+			s.reportTexts.remove(s, rowKey{r.index})
 		}
 		return closed
 	})
+}
+
+// eraseReportsOf closes the reports by and about an account that is being erased. An administrator cannot close a
+// report about themselves by erasing the reporter, so such a report loses only its reason.
+func (s *State) eraseReportsOf(x execution, a *account) {
+	isKept := func(r *report) bool { return x.at.Level >= SafeDefaults && !r.isShownTo(x.by()) }
+	s.closeReports(func(r *report) bool { return r.author == a.uid || (r.by == a.uid && !isKept(r)) })
+	for _, r := range s.reports {
+		if r.by == a.uid {
+			r.reason = ""
+			s.touchRow(reportTable, rowKey{r.index})
+		}
+	}
 }
 
 // Report is an open report as administrators see it.
@@ -171,19 +236,33 @@ type Report struct {
 	By      string
 	Date    int64
 	Reason  string
+	Text    string // the text that was reported; empty for a report from before feature level SafeDefaults
 }
 
-// Reports returns up to limit open reports with IDs above after, oldest first, and whether there are more.
-func (s *State) Reports(after uint64, limit int) (list []Report, more bool) {
-	rest := sortedAfter(s.reports, after, compareReport)
-	for _, r := range rest[:min(len(rest), limit)] {
-		list = append(list, Report{r.index, r.message, s.ShownName(r.by), r.date, r.reason})
+// Reports returns up to limit open reports with IDs above after, oldest first, and whether there are more. viewer is an
+// administrator, who doesn't see the reports about their own messages, or 0 for an operator.
+func (s *State) Reports(viewer UID, after uint64, limit int) (list []Report, more bool) {
+	for _, r := range sortedAfter(s.reports, after, compareReport) {
+		if !r.isShownTo(viewer) {
+			continue
+		}
+		if len(list) == limit {
+			return list, true
+		}
+		list = append(list, Report{r.index, r.message, s.ShownName(r.by), r.date, r.reason, s.reportedText(r)})
 	}
-	return list, len(rest) > limit
+	return list, false
 }
 
-// OpenReports returns the number of open reports.
-func (s *State) OpenReports() int { return len(s.reports) }
+// OpenReports returns the number of open reports that Reports lists for a viewer.
+func (s *State) OpenReports(viewer UID) int {
+	return count(s.reports, func(r *report) bool { return r.isShownTo(viewer) })
+}
+
+// reportsInvolving returns how many of the reports that a viewer may see are by or about an account.
+func (s *State) reportsInvolving(viewer UID, a *account) int {
+	return count(s.reports, func(r *report) bool { return r.isShownTo(viewer) && (r.by == a.uid || r.author == a.uid) })
+}
 
 var reportTable = &row.Table{Name: "report", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(report))}
 

@@ -5,12 +5,17 @@ import "slices"
 // From feature level Teams on, a private room posts a notice when a member is added, is removed or leaves, because
 // members need to know who can read their messages. An entry writes at most one message, so commands that remove
 // memberships in many rooms post no notices.
+//
+// From feature level SafeDefaults on, a public room posts a notice when a bot joins it uninvited. A bot could otherwise
+// join, read the history and leave without anyone noticing.
 
 // postMembershipNotice posts the notice for a membership change, if the command made one. It runs after the change, so
 // a new member sees the notice and a former member does not. The command's result is unchanged, except that it gets the
 // notice's date.
 func (s *State) postMembershipNotice(at Stamp, r *room, caller, user *account, wasMember bool, out *Outcome) {
-	if at.Level < Teams || !r.private || r.archived || wasMember == (r.member(user) != nil) {
+	isBotJoining := at.Level >= SafeDefaults && user == caller && user.program && !wasMember
+	isAnnounced := at.Level >= Teams && (r.private || isBotJoining)
+	if !isAnnounced || r.archived || wasMember == (r.member(user) != nil) {
 		return
 	}
 	// Without a third member there is nobody to inform, and scripts that create a room for two rely on its sequence
@@ -19,7 +24,9 @@ func (s *State) postMembershipNotice(at Stamp, r *room, caller, user *account, w
 		return
 	}
 	text := "added " + user.name
-	if user == caller {
+	if isBotJoining {
+		text = "joined the room"
+	} else if user == caller {
 		text = "left the room"
 	} else if wasMember {
 		text = "removed " + user.name
@@ -39,8 +46,13 @@ func (s *State) postMembershipNotice(at Stamp, r *room, caller, user *account, w
 
 // announcementCost returns the bytes that an invitation to a private room counts towards the daily write limit: its own
 // notice and the notice that will end the membership. Leaving and removing are therefore free but still bounded.
-// Non-members are not charged, because a limit error would reveal the room.
+// Non-members are not charged, because a limit error would reveal the room. A bot pays for the notice about its join.
 func (s *State) announcementCost(d *device, cmd Command) int64 {
+	if c, ok := cmd.(ChangeRoom); ok && c.Op == JoinRoom && s.level >= SafeDefaults {
+		if r := s.room(c.Room); r != nil && r.readableBy(d.owner) && r.view(d.owner).isOutsideBot() {
+			return rowBytes
+		}
+	}
 	if c, ok := cmd.(ChangeRoom); ok && c.Op == InviteMember {
 		if r := s.room(c.Room); r != nil && r.private && r.member(d.owner) != nil {
 			return 2 * rowBytes

@@ -39,6 +39,10 @@ func (c DeleteRoom) apply(s *State, x execution) {
 	if code != OK {
 		return
 	}
+	if x.at.Level >= SafeDefaults && s.isReportedIn(c.Room, x.by()) {
+		x.out.Result = Result{Code: NotAllowed, Label: ReportedLabel}
+		return
+	}
 	x.out.Result.Conversation = c.Room
 	if !r.isDeleted() {
 		x.out.Name = r.name

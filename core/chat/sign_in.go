@@ -182,7 +182,7 @@ func (s *State) admitIdentity(x execution, c SignIn, who admission) *account {
 			s.decrementInviteUses(s.findInvite(x.evidence.Invite))
 		}
 	} else {
-		a = s.newAccount(x.at, s.pickAccountName(c.Name, claims), noPassword)
+		a = s.newAccount(x.at, s.pickAccountName(x.at.Level, c.Name, claims), noPassword)
 		if p := (profile{displayName: strings.Clone(claims.DisplayName)}); p.refusal().Code == OK {
 			s.putProfile(a, p)
 		}
@@ -198,10 +198,10 @@ func (s *State) admitIdentity(x execution, c SignIn, who admission) *account {
 
 // pickAccountName picks an available name for a new SSO account. It never fails, because the provider's authorisation
 // code is already spent.
-func (s *State) pickAccountName(wish string, c Claims) string {
+func (s *State) pickAccountName(level uint8, wish string, c Claims) string {
 	base := cmp.Or(accountNameFrom(wish), accountNameFrom(c.Username), accountNameFrom(c.Address), "user")
 	name := base
-	for n := 2; s.isTaken(name) || !validName(name); n++ {
+	for n := 2; s.refuseNewName(level, name).Code != OK; n++ {
 		number := strconv.Itoa(n)
 		name = base[:min(len(base), maxName-len(number))] + number
 	}
@@ -242,7 +242,7 @@ func (s *State) Verdict(c Claims) Verdict {
 	case refusal.Code != OK:
 		return Verdict{Code: refusal.Code, Why: refusal.Label}
 	case who.account == nil:
-		return Verdict{Account: s.pickAccountName("", c), New: true}
+		return Verdict{Account: s.pickAccountName(s.level, "", c), New: true}
 	case who.account.suspended:
 		return Verdict{Code: Suspended, Account: who.account.name, Linked: !who.needsLink}
 	default:

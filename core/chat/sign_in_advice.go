@@ -18,7 +18,7 @@ func (s *State) NameToConfirm(c SignIn, ev Evidence, now int64) (proposal string
 	if cmp.Or(accountNameFrom(c.Name), accountNameFrom(claims.Username)) == "" {
 		return "", true
 	}
-	proposal = s.pickAccountName(c.Name, claims)
+	proposal = s.pickAccountName(s.level, c.Name, claims)
 	return proposal, proposal != c.Name
 }
 

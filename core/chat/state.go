@@ -59,6 +59,9 @@ type State struct {
 	erasure erasure
 	reports []*report // the open ones, by position
 
+	reportTexts   rowSet[reportText]
+	releasedNames rowSet[releasedName]
+
 	agendas agendas // see Schedules
 
 	userGroups userGroups

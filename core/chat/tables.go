@@ -47,6 +47,7 @@ var tables = []*table{
 	mailRelayState, emailState, missedState, mailQueueState,
 	invitationState, mailFailureState,
 	pausedProgramState, credentialDeviceState, singleInviteState, chosenSettingState,
+	releasedNameState, reportTextState,
 }
 
 // Tables lists the row kinds of the chat.

@@ -52,6 +52,8 @@ type Evidence struct {
 	UnknownZone bool
 	// UserGroups encodes the user groups that Message mentions, for an edit and for a reply in its thread: see StoredMentions.
 	UserGroups string
+	// Text is the current text of Message, for a command for which State.NeedsText holds.
+	Text string
 }
 
 // Code is why a command or a read was refused; empty means it was not.
@@ -71,8 +73,10 @@ const (
 	// underscores, and begins with a letter or digit. Rooms may also use other scripts.
 	// Rejected: choose another name.
 	BadName Code = "E_BAD_NAME"
-	// NameTaken means that another account, user group or room has that name.
-	// Rejected: choose another name. If it is your account, log in instead.
+	// NameTaken means that another account, user group or room has that name. If `Result.Label` is `deleted-name`, the
+	// name belonged to a deleted account and is reserved.
+	// Rejected: choose another name. If it is your account, log in instead. An administrator frees a reserved name with
+	// `parley user release NAME`.
 	NameTaken Code = "E_NAME_TAKEN"
 	// NoSuchUser means that no account has that name, or the caller is a guest who may not see it.
 	// Rejected: check the name; `parley list` shows the names.

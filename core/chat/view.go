@@ -48,6 +48,23 @@ func (s *State) memberView(a *account, w Where) (view, Code) {
 	return v, code
 }
 
+// readView is like view, for a read of the conversation's content. Commands must not use it, because it doesn't depend
+// on the feature level.
+func (s *State) readView(a *account, w Where) (view, Code) {
+	v, code := s.view(a, w)
+	if code == OK && v.isOutsideBot() {
+		return view{}, NotMember
+	}
+	return v, code
+}
+
+// isOutsideBot reports whether the viewer is a bot that has not joined the room. A bot's token is stored in other
+// systems, so it reads a public room only as a member, whom the other members can see.
+func (v view) isOutsideBot() bool { return v.viewer.program && v.room != nil && v.member == nil }
+
+// ReadsOnlyOwnRooms reports whether an account reads a public room only as a member, as guests and bots do.
+func (s *State) ReadsOnlyOwnRooms(uid UID) bool { return s.IsGuest(uid) || s.IsProgram(uid) }
+
 func (v view) first() uint64 {
 	switch {
 	case v.member != nil:
@@ -163,12 +180,18 @@ func (s *State) RoomName(id ConversationID) string {
 }
 
 // Find returns the summary of a conversation that an account may read.
-func (s *State) Find(uid UID, w Where) (Summary, Code) {
+func (s *State) Find(uid UID, w Where) (Summary, Code) { return s.summarise(uid, w, (*State).readView) }
+
+// Describe is like Find, but also finds a public room for a bot that may read the room only after joining it. Never use
+// the result to read messages.
+func (s *State) Describe(uid UID, w Where) (Summary, Code) { return s.summarise(uid, w, (*State).view) }
+
+func (s *State) summarise(uid UID, w Where, resolve func(*State, *account, Where) (view, Code)) (Summary, Code) {
 	a := s.byUID(uid)
 	if a == nil {
 		return Summary{}, NoSuchUser
 	}
-	v, code := s.view(a, w)
+	v, code := resolve(s, a, w)
 	if code != OK {
 		return Summary{}, code
 	}
@@ -254,6 +277,9 @@ func (s *State) RoomMembers(uid UID, w Where) (Summary, []RoomMember, Code) {
 	}
 	if r == nil || (!r.readableBy(a) && !s.managesRoom(a, r)) {
 		return Summary{}, nil, NoSuchRoom
+	}
+	if r.view(a).isOutsideBot() && !s.managesRoom(a, r) {
+		return Summary{}, nil, NotMember
 	}
 	var list []RoomMember
 	byName := func(a, b *membership) int { return strings.Compare(a.account.key, b.account.key) }

@@ -322,7 +322,7 @@ func (w *waiting) advanceLookup(rows []row.Row, s *chat.State) error {
 		return err
 	}
 	msg, err := decodeExpectedMessage(rows, l.conversation, l.seq)
-	if w.isReply() && msg.Body == chat.ReplacedBody {
+	if (w.isReply() || s.NeedsText(w.call.Command)) && msg.Body == chat.ReplacedBody {
 		l.awaitingText = &msg
 	} else {
 		w.handleMessageText(msg, s)
@@ -345,6 +345,9 @@ func (w *waiting) handleMessageText(msg chat.Message, s *chat.State) {
 func (w *waiting) setMessageEvidence(msg chat.Message, s *chat.State) {
 	if w.isReply() && !s.IsErased(msg.Author) {
 		w.evidence.Named = s.NamedIn(msg.Body)
+	}
+	if s.NeedsText(w.call.Command) && msg.Body != chat.ReplacedBody && !s.IsErased(msg.Author) {
+		w.evidence.Text = msg.Body
 	}
 	w.evidence.Unsent = s.Level() >= chat.Teams && msg.Unsent()
 	msg.Body = ""

@@ -8,18 +8,21 @@ import (
 	"parley/core/session"
 )
 
-// This file serves the administrators' moderation queries: the open reports and the audit log.
+// This file serves the moderation queries of administrators and operators: the open reports and the audit log.
 
-// ListReports asks for a page of the open reports, oldest first.
+// ListReports asks for a page of the open reports, oldest first. It omits the reports about the caller's own messages.
 type ListReports struct {
 	After uint64 // ReportList.Next of the previous page
 }
+
+// ReportsForOperator is like ListReports, but lists all reports. Only the shell sends this query.
+type ReportsForOperator ListReports
 
 // ReportList is the response to ListReports.
 type ReportList struct {
 	Reports []Report
 	Next    uint64 // the cursor for the next page, or 0 on the last page
-	Open    int    // the total number of open reports
+	Open    int    // the number of reports on all pages
 }
 
 // Report is one user's report about a message, with the message in its current state. Hit.In is the result of
@@ -30,6 +33,9 @@ type Report struct {
 	By     string
 	Date   int64
 	Reason string
+
+	// ReportedText is the text that was reported, if the message has since been edited, deleted or removed.
+	ReportedText string
 }
 
 const reportsPerPage = 50
@@ -37,23 +43,33 @@ const reportsPerPage = 50
 func (ListReports) level() uint8 { return chat.Teams }
 
 func (ListReports) price(m *Machine) (messages, bytes int) {
-	return reportsPerPage, reportsPerPage * (m.maxMessageBytes() + chat.MaxReason)
+	return reportsPerPage, reportsPerPage * (2*m.maxMessageBytes() + chat.MaxReason)
 }
 
 func (q ListReports) answer(m *Machine, a asking) {
-	if !m.requireAdmin(a) {
-		return
+	if m.requireAdmin(a) {
+		q.start(m, a)
 	}
+}
+
+func (ReportsForOperator) fromShell() {}
+
+// level returns the first level, because a list must not raise the feature level.
+func (ReportsForOperator) level() uint8                             { return chat.FirstLevel }
+func (q ReportsForOperator) price(m *Machine) (messages, bytes int) { return ListReports(q).price(m) }
+func (q ReportsForOperator) answer(m *Machine, a asking)            { ListReports(q).start(m, a) }
+
+func (q ListReports) start(m *Machine, a asking) {
 	f := a.fetch
 	f.call = new(*a.call)
 	f.step = readsReports
-	f.places = q.messageIndexes(m)
+	f.places = q.messageIndexes(m, a.uid)
 	m.fetchMessages(f, f.places, a.out)
 }
 
 // messageIndexes returns the sorted log indexes of the messages that are reported on the page.
-func (q ListReports) messageIndexes(m *Machine) (entries []uint64) {
-	list, _ := m.chat.Reports(q.After, reportsPerPage)
+func (q ListReports) messageIndexes(m *Machine, viewer chat.UID) (entries []uint64) {
+	list, _ := m.chat.Reports(viewer, q.After, reportsPerPage)
 	for _, r := range list {
 		entries = append(entries, r.Message)
 	}
@@ -61,13 +77,22 @@ func (q ListReports) messageIndexes(m *Machine) (entries []uint64) {
 	return slices.Compact(entries)
 }
 
+// reportsQuery returns the query and the account of a call for reports, and whether the caller may still read them. The
+// account is 0 for an operator.
+func (m *Machine) reportsQuery(c *Call) (q ListReports, viewer chat.UID, isAllowed bool) {
+	if q, byOperator := c.Query.(ReportsForOperator); byOperator {
+		return ListReports(q), 0, true
+	}
+	dev := chat.DeviceID(c.Device)
+	viewer, code := m.chat.Access(dev)
+	return c.Query.(ListReports), viewer, code == chat.OK && m.chat.Whoami(dev).Admin
+}
+
 // reportsFetched responds with the current reports. It restarts the query if they now refer to different messages, or
 // if the caller is no longer an administrator.
 func (m *Machine) reportsFetched(f fetch, rows []row.Row, out *Output) {
-	q := f.call.Query.(ListReports)
-	dev := chat.DeviceID(f.call.Device)
-	uid, code := m.chat.Access(dev)
-	if code != chat.OK || !m.chat.Whoami(dev).Admin || !slices.Equal(q.messageIndexes(m), f.places) {
+	q, uid, isAllowed := m.reportsQuery(f.call)
+	if !isAllowed || !slices.Equal(q.messageIndexes(m, uid), f.places) {
 		f.overtaken(m, 0)
 		return
 	}
@@ -75,19 +100,21 @@ func (m *Machine) reportsFetched(f fetch, rows []row.Row, out *Output) {
 		m.stop("read reported messages: %d where %d belong; verify the store", len(rows), len(f.places))
 		return
 	}
-	open, more := m.chat.Reports(q.After, reportsPerPage)
-	list := &ReportList{Open: m.chat.OpenReports()}
+	open, more := m.chat.Reports(uid, q.After, reportsPerPage)
+	list := &ReportList{Open: m.chat.OpenReports(uid)}
 	for _, r := range open {
 		msg, err := chat.MessageOf(rows[slices.Index(f.places, r.Message)])
 		if err != nil {
 			m.stop("read reported messages: %v", err)
 			return
 		}
-		msg = m.present(&f, uid, msg)
 		// A report shows only what the message's author wrote, without other users' reactions and replies.
-		msg.Activity = nil
+		msg = f.mentions.annotate(uid, m.chat.Revised(msg, f.edits))
+		if r.Text == msg.Body {
+			r.Text = ""
+		}
 		hit := Hit{msg, m.chat.ConversationName(msg.Conversation), m.chat.ShownName(msg.Author)}
-		list.Reports = append(list.Reports, Report{hit, r.ID, r.By, r.Date, r.Reason})
+		list.Reports = append(list.Reports, Report{hit, r.ID, r.By, r.Date, r.Reason, r.Text})
 		if more {
 			list.Next = r.ID
 		}
@@ -97,7 +124,7 @@ func (m *Machine) reportsFetched(f fetch, rows []row.Row, out *Output) {
 
 func (l *ReportList) size() (n int) {
 	for i := range l.Reports {
-		n += messageSize(&l.Reports[i].Message) + len(l.Reports[i].Reason)
+		n += messageSize(&l.Reports[i].Message) + len(l.Reports[i].Reason) + len(l.Reports[i].ReportedText)
 	}
 	return n
 }

@@ -28,7 +28,7 @@ var queries = []Query{
 	ListDevices{}, ListFactors{}, ListAccounts{}, ListAllRooms{}, ListSettings{}, ListBelongings{},
 	ListMessages{}, ListPeople{}, Typing{}, ShowNotify{}, TryNotify{}, ListChoices{},
 	ListScheduled{}, ListRoomReminders{},
-	ListErased{}, PreviewErasure{}, PreviewForOperator{}, ListReports{}, ListActions{},
+	ListErased{}, PreviewErasure{}, PreviewForOperator{}, ListReports{}, ReportsForOperator{}, ListActions{},
 	ListUserGroups{},
 	ListHooks{}, Post{}, ImportMessages{}, FindAttachments{},
 	Barrier{}, Require{}, Operate{}, Change{},

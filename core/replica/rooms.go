@@ -38,7 +38,7 @@ func (ListMembers) price(*Machine) (messages, bytes int)       { return 0, maxLi
 
 func (q ListConversations) answer(m *Machine, a asking) {
 	if q.Only != (chat.Where{}) {
-		one, code := m.chat.Find(a.uid, q.Only)
+		one, code := m.chat.Describe(a.uid, q.Only)
 		m.respondWithListing(a, Listing{Conversations: []chat.Summary{one}}, code)
 		return
 	}
@@ -135,9 +135,10 @@ func (m *Machine) fanOut(uid chat.UID, info *chat.Info) int {
 	if !mayNameRoom {
 		return 0
 	}
-	room, _ := m.chat.Find(uid, info.In)
-	// Only private rooms announce membership changes.
-	if info.Quiet && !room.Private {
+	room, _ := m.chat.Describe(uid, info.In)
+	// Private rooms announce membership changes, and public rooms announce a bot's join.
+	isBotJoining := !room.Member && m.chat.IsProgram(uid)
+	if info.Quiet && !room.Private && !isBotJoining {
 		return 0
 	}
 	return perEvent * room.Members
@@ -168,7 +169,7 @@ func (m *Machine) pushReads(out *Output) {
 func (m *Machine) pushUnreadCount(uid chat.UID, id chat.ConversationID, out *Output) {
 	for _, sub := range m.feeds.hub.Subs(uint64(uid)) {
 		if s := m.feeds.find(sub); s.reads {
-			state, _ := m.chat.Find(uid, chat.Where{ID: id})
+			state, _ := m.chat.Describe(uid, chat.Where{ID: id})
 			if state.Group && s.level < chat.Teams {
 				continue
 			}

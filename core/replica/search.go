@@ -250,7 +250,7 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 		match.Before = min(match.Before, q.Before)
 	}
 	switch in, code := m.chat.Find(uid, chat.ParseWhere(q.In)); {
-	case q.In == "" && m.chat.IsGuest(uid):
+	case q.In == "" && m.chat.ReadsOnlyOwnRooms(uid):
 		match.Spans = m.chat.Spans(uid)
 	case q.In == "":
 		match.Account = uid

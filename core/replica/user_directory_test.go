@@ -121,7 +121,7 @@ func TestGuestSeesOnlyItsRooms(t *testing.T) {
 	}
 	for _, q := range replica.Queries() {
 		if !slices.Contains([]string{"Barrier", "Require", "Operate", "Change", "SurveyFiles",
-			"PreviewForOperator", "Post",
+			"PreviewForOperator", "ReportsForOperator", "Post",
 			"ImportMessages", "FindAttachments"}, reflect.TypeOf(q).Name()) { // only the shell asks these
 			all = append(all, q)
 		}

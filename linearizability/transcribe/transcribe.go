@@ -122,6 +122,8 @@ func adminCommand(cmd chat.Command) lin.Event {
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminDeleteRoom, To: c.Name, Room: min(uint64(c.Room), maxNumber)}
 	case chat.EraseUser:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminErase, Name: c.Name, UID: min(uint64(c.UID), maxNumber)}
+	case chat.ReleaseName:
+		return otherCommand("release-name")
 	case chat.SetRetention:
 		return setRetention(c)
 	case chat.AgeImports:

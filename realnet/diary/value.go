@@ -58,6 +58,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.Matched]():           {6, 6, 6, 6, 6, 6, 6, 6},
 	reflect.TypeFor[replica.Found]():             {3, 3, 3, 3, 3, 3, 3, 3},
 	reflect.TypeFor[replica.ListMessages]():      {4, 4, 4, 4, 4, 4, 4, 4},
+	reflect.TypeFor[replica.Report]():            {5, 5, 5, 5, 5, 5, 5, 5, 5, 5},
 	reflect.TypeFor[replica.Thread]():            {5, 5, 8, 8},
 	reflect.TypeFor[replica.Push]():              {8, 8, 11, 11, 16, 16, 16},
 	reflect.TypeFor[replica.Attached]():          {6, 6, 6, 6},

@@ -1061,6 +1061,7 @@ func appendReportJSON(b []byte, m *wire.Report) []byte {
 	b = append(appendText(append(b, `"by":`...), m.GetBy()), ',')
 	b = append(strconv.AppendInt(append(b, `"date":`...), m.GetDate(), 10), ',')
 	b = append(appendText(append(b, `"reason":`...), m.GetReason()), ',')
+	b = append(appendText(append(b, `"reportedText":`...), m.GetReportedText()), ',')
 	return closeJSON(b, '}')
 }
 

@@ -121,6 +121,7 @@ declare namespace Sent {
     dismissReport: DismissReport;
     deleteRoom: DeleteRoom;
     eraseUser: EraseUser;
+    releaseName: ReleaseName;
     setRetention: SetRetention;
     listErased: ListErased;
     previewErasure: PreviewErasure;
@@ -630,6 +631,10 @@ declare namespace Sent {
   type EraseUser = {
     name?: string;
     uid?: number | `${bigint}`;
+  };
+
+  type ReleaseName = {
+    name?: string;
   };
 
   type SetRetention = {
@@ -1513,6 +1518,7 @@ declare namespace Received {
     by: string;
     date: number;
     reason: string;
+    reportedText: string;
   };
 
   type ActionList = {

@@ -67,6 +67,13 @@ var erasureCodecs = []*callCodec{
 		func(c chat.EraseUser) error { return text("name", c.Name) },
 	),
 	call(
+		func(c chat.ReleaseName) *Call_ReleaseName { return &Call_ReleaseName{&ReleaseName{Name: c.Name}} },
+		func(w *Call) (chat.ReleaseName, error) {
+			return chat.ReleaseName{Name: w.GetReleaseName().GetName()}, nil
+		},
+		func(c chat.ReleaseName) error { return text("name", c.Name) },
+	),
+	call(
 		func(c chat.SetRetention) *Call_SetRetention {
 			return &Call_SetRetention{&SetRetention{Cluster: c.Cluster, Room: uint64(c.Room), Seconds: c.Seconds}}
 		},
@@ -188,7 +195,7 @@ func encodeReports(l *replica.ReportList) *ReportList {
 	for i := range l.Reports {
 		r := &l.Reports[i]
 		w.Reports = append(w.Reports,
-			&Report{Hit: encodeHit(&r.Hit), Id: r.ID, By: r.By, Date: r.Date, Reason: r.Reason})
+			&Report{Hit: encodeHit(&r.Hit), Id: r.ID, By: r.By, Date: r.Date, Reason: r.Reason, ReportedText: r.ReportedText})
 	}
 	return w
 }
@@ -196,8 +203,10 @@ func encodeReports(l *replica.ReportList) *ReportList {
 func decodeReports(w *ReportList) (*replica.ReportList, error) {
 	list, err := decodeEach("reports", w.GetReports(), func(m *Report) (replica.Report, error) {
 		hit, err := decodeHit(m.GetHit())
-		r := replica.Report{Hit: hit, ID: m.GetId(), By: m.GetBy(), Date: m.GetDate(), Reason: m.GetReason()}
-		return r, errors.Join(err, text("reporter", r.By), longText("reason", r.Reason))
+		r := replica.Report{Hit: hit, ID: m.GetId(), By: m.GetBy(), Date: m.GetDate(), Reason: m.GetReason(),
+			ReportedText: m.GetReportedText()}
+		return r, errors.Join(err, text("reporter", r.By), longText("reason", r.Reason),
+			longText("reported text", r.ReportedText))
 	})
 	return &replica.ReportList{Reports: list, Next: w.GetNext(), Open: int(min(w.GetOpen(), math.MaxInt32))}, err
 }

@@ -4648,6 +4648,7 @@ type Call struct {
 	//	*Call_DismissReport
 	//	*Call_DeleteRoom
 	//	*Call_EraseUser
+	//	*Call_ReleaseName
 	//	*Call_SetRetention
 	//	*Call_ListErased
 	//	*Call_PreviewErasure
@@ -5532,6 +5533,15 @@ func (x *Call) GetEraseUser() *EraseUser {
 	return nil
 }
 
+func (x *Call) GetReleaseName() *ReleaseName {
+	if x != nil {
+		if x, ok := x.What.(*Call_ReleaseName); ok {
+			return x.ReleaseName
+		}
+	}
+	return nil
+}
+
 func (x *Call) GetSetRetention() *SetRetention {
 	if x != nil {
 		if x, ok := x.What.(*Call_SetRetention); ok {
@@ -6163,6 +6173,10 @@ type Call_EraseUser struct {
 	EraseUser *EraseUser `protobuf:"bytes,274,opt,name=erase_user,json=eraseUser,proto3,oneof"`
 }
 
+type Call_ReleaseName struct {
+	ReleaseName *ReleaseName `protobuf:"bytes,1400,opt,name=release_name,json=releaseName,proto3,oneof"`
+}
+
 type Call_SetRetention struct {
 	SetRetention *SetRetention `protobuf:"bytes,275,opt,name=set_retention,json=setRetention,proto3,oneof"`
 }
@@ -6458,6 +6472,8 @@ func (*Call_DismissReport) isCall_What() {}
 func (*Call_DeleteRoom) isCall_What() {}
 
 func (*Call_EraseUser) isCall_What() {}
+
+func (*Call_ReleaseName) isCall_What() {}
 
 func (*Call_SetRetention) isCall_What() {}
 
@@ -21028,6 +21044,50 @@ func (x *EraseUser) GetUid() uint64 {
 	return 0
 }
 
+type ReleaseName struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReleaseName) Reset() {
+	*x = ReleaseName{}
+	mi := &file_parley_proto_msgTypes[234]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReleaseName) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReleaseName) ProtoMessage() {}
+
+func (x *ReleaseName) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[234]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReleaseName.ProtoReflect.Descriptor instead.
+func (*ReleaseName) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{234}
+}
+
+func (x *ReleaseName) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
 type SetRetention struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Cluster       bool                   `protobuf:"varint,1,opt,name=cluster,proto3" json:"cluster,omitempty"` // instead of room
@@ -21039,7 +21099,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21051,7 +21111,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21064,7 +21124,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{234}
+	return file_parley_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -21097,7 +21157,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21109,7 +21169,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21122,7 +21182,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{235}
+	return file_parley_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -21145,7 +21205,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21157,7 +21217,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21170,7 +21230,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{236}
+	return file_parley_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -21218,7 +21278,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21230,7 +21290,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21243,7 +21303,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{237}
+	return file_parley_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -21274,7 +21334,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21286,7 +21346,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21299,7 +21359,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{238}
+	return file_parley_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -21363,7 +21423,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21375,7 +21435,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21388,7 +21448,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{239}
+	return file_parley_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -21477,7 +21537,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21489,7 +21549,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21502,7 +21562,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{240}
+	return file_parley_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -21523,7 +21583,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21535,7 +21595,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21548,7 +21608,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{241}
+	return file_parley_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -21579,13 +21639,14 @@ type Report struct {
 	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
 	Date          int64                  `protobuf:"varint,4,opt,name=date,proto3" json:"date,omitempty"`
 	Reason        string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	ReportedText  string                 `protobuf:"bytes,6,opt,name=reported_text,json=reportedText,proto3" json:"reported_text,omitempty"` // set if the message has since been edited, deleted or removed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21597,7 +21658,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21610,7 +21671,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{242}
+	return file_parley_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -21648,6 +21709,13 @@ func (x *Report) GetReason() string {
 	return ""
 }
 
+func (x *Report) GetReportedText() string {
+	if x != nil {
+		return x.ReportedText
+	}
+	return ""
+}
+
 type ListActions struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Before        uint64                 `protobuf:"varint,1,opt,name=before,proto3" json:"before,omitempty"` // next of the page before
@@ -21658,7 +21726,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21670,7 +21738,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21683,7 +21751,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{243}
+	return file_parley_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -21710,7 +21778,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21722,7 +21790,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21735,7 +21803,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{244}
+	return file_parley_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -21765,7 +21833,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21777,7 +21845,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21790,7 +21858,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{245}
+	return file_parley_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -21853,7 +21921,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21865,7 +21933,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21878,7 +21946,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{246}
+	return file_parley_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -21997,7 +22065,7 @@ type OldDirectory struct {
 
 func (x *OldDirectory) Reset() {
 	*x = OldDirectory{}
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22009,7 +22077,7 @@ func (x *OldDirectory) String() string {
 func (*OldDirectory) ProtoMessage() {}
 
 func (x *OldDirectory) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22022,7 +22090,7 @@ func (x *OldDirectory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OldDirectory.ProtoReflect.Descriptor instead.
 func (*OldDirectory) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{247}
+	return file_parley_proto_rawDescGZIP(), []int{248}
 }
 
 func (x *OldDirectory) GetPath() string {
@@ -22051,7 +22119,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22063,7 +22131,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22076,7 +22144,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{248}
+	return file_parley_proto_rawDescGZIP(), []int{249}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -22109,7 +22177,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22121,7 +22189,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22134,7 +22202,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{249}
+	return file_parley_proto_rawDescGZIP(), []int{250}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -22153,7 +22221,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22165,7 +22233,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22178,7 +22246,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{250}
+	return file_parley_proto_rawDescGZIP(), []int{251}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -22197,7 +22265,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[252]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22209,7 +22277,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[252]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22222,7 +22290,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{251}
+	return file_parley_proto_rawDescGZIP(), []int{252}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -22251,7 +22319,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[253]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22263,7 +22331,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[253]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22276,7 +22344,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{252}
+	return file_parley_proto_rawDescGZIP(), []int{253}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -22368,7 +22436,7 @@ type SetHookOption struct {
 
 func (x *SetHookOption) Reset() {
 	*x = SetHookOption{}
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[254]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22380,7 +22448,7 @@ func (x *SetHookOption) String() string {
 func (*SetHookOption) ProtoMessage() {}
 
 func (x *SetHookOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[254]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22393,7 +22461,7 @@ func (x *SetHookOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHookOption.ProtoReflect.Descriptor instead.
 func (*SetHookOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{253}
+	return file_parley_proto_rawDescGZIP(), []int{254}
 }
 
 func (x *SetHookOption) GetId() uint64 {
@@ -22428,7 +22496,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[255]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22440,7 +22508,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[255]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22453,7 +22521,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{254}
+	return file_parley_proto_rawDescGZIP(), []int{255}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -22487,7 +22555,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[255]
+	mi := &file_parley_proto_msgTypes[256]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22499,7 +22567,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[255]
+	mi := &file_parley_proto_msgTypes[256]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22512,7 +22580,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{255}
+	return file_parley_proto_rawDescGZIP(), []int{256}
 }
 
 func (x *Offboard) GetName() string {
@@ -22580,7 +22648,7 @@ type ResumeProgram struct {
 
 func (x *ResumeProgram) Reset() {
 	*x = ResumeProgram{}
-	mi := &file_parley_proto_msgTypes[256]
+	mi := &file_parley_proto_msgTypes[257]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22592,7 +22660,7 @@ func (x *ResumeProgram) String() string {
 func (*ResumeProgram) ProtoMessage() {}
 
 func (x *ResumeProgram) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[256]
+	mi := &file_parley_proto_msgTypes[257]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22605,7 +22673,7 @@ func (x *ResumeProgram) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeProgram.ProtoReflect.Descriptor instead.
 func (*ResumeProgram) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{256}
+	return file_parley_proto_rawDescGZIP(), []int{257}
 }
 
 func (x *ResumeProgram) GetId() uint64 {
@@ -22625,7 +22693,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[257]
+	mi := &file_parley_proto_msgTypes[258]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22637,7 +22705,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[257]
+	mi := &file_parley_proto_msgTypes[258]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22650,7 +22718,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{257}
+	return file_parley_proto_rawDescGZIP(), []int{258}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -22708,7 +22776,7 @@ type Belongings struct {
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[258]
+	mi := &file_parley_proto_msgTypes[259]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22720,7 +22788,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[258]
+	mi := &file_parley_proto_msgTypes[259]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22733,7 +22801,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{258}
+	return file_parley_proto_rawDescGZIP(), []int{259}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -22971,7 +23039,7 @@ type BotItems struct {
 
 func (x *BotItems) Reset() {
 	*x = BotItems{}
-	mi := &file_parley_proto_msgTypes[259]
+	mi := &file_parley_proto_msgTypes[260]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22983,7 +23051,7 @@ func (x *BotItems) String() string {
 func (*BotItems) ProtoMessage() {}
 
 func (x *BotItems) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[259]
+	mi := &file_parley_proto_msgTypes[260]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22996,7 +23064,7 @@ func (x *BotItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotItems.ProtoReflect.Descriptor instead.
 func (*BotItems) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{259}
+	return file_parley_proto_rawDescGZIP(), []int{260}
 }
 
 func (x *BotItems) GetBot() string {
@@ -23024,7 +23092,7 @@ type LeftReminder struct {
 
 func (x *LeftReminder) Reset() {
 	*x = LeftReminder{}
-	mi := &file_parley_proto_msgTypes[260]
+	mi := &file_parley_proto_msgTypes[261]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23036,7 +23104,7 @@ func (x *LeftReminder) String() string {
 func (*LeftReminder) ProtoMessage() {}
 
 func (x *LeftReminder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[260]
+	mi := &file_parley_proto_msgTypes[261]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23049,7 +23117,7 @@ func (x *LeftReminder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftReminder.ProtoReflect.Descriptor instead.
 func (*LeftReminder) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{260}
+	return file_parley_proto_rawDescGZIP(), []int{261}
 }
 
 func (x *LeftReminder) GetId() uint64 {
@@ -23077,7 +23145,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[261]
+	mi := &file_parley_proto_msgTypes[262]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23089,7 +23157,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[261]
+	mi := &file_parley_proto_msgTypes[262]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23102,7 +23170,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{261}
+	return file_parley_proto_rawDescGZIP(), []int{262}
 }
 
 func (x *CreateBot) GetName() string {
@@ -23130,7 +23198,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[262]
+	mi := &file_parley_proto_msgTypes[263]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23142,7 +23210,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[262]
+	mi := &file_parley_proto_msgTypes[263]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23155,7 +23223,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{262}
+	return file_parley_proto_rawDescGZIP(), []int{263}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -23190,7 +23258,7 @@ type SetBotOption struct {
 
 func (x *SetBotOption) Reset() {
 	*x = SetBotOption{}
-	mi := &file_parley_proto_msgTypes[263]
+	mi := &file_parley_proto_msgTypes[264]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23202,7 +23270,7 @@ func (x *SetBotOption) String() string {
 func (*SetBotOption) ProtoMessage() {}
 
 func (x *SetBotOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[263]
+	mi := &file_parley_proto_msgTypes[264]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23215,7 +23283,7 @@ func (x *SetBotOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotOption.ProtoReflect.Descriptor instead.
 func (*SetBotOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{263}
+	return file_parley_proto_rawDescGZIP(), []int{264}
 }
 
 func (x *SetBotOption) GetName() string {
@@ -23251,7 +23319,7 @@ type BotRefusal struct {
 
 func (x *BotRefusal) Reset() {
 	*x = BotRefusal{}
-	mi := &file_parley_proto_msgTypes[264]
+	mi := &file_parley_proto_msgTypes[265]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23263,7 +23331,7 @@ func (x *BotRefusal) String() string {
 func (*BotRefusal) ProtoMessage() {}
 
 func (x *BotRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[264]
+	mi := &file_parley_proto_msgTypes[265]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23276,7 +23344,7 @@ func (x *BotRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotRefusal.ProtoReflect.Descriptor instead.
 func (*BotRefusal) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{264}
+	return file_parley_proto_rawDescGZIP(), []int{265}
 }
 
 func (x *BotRefusal) GetError() string {
@@ -23321,7 +23389,7 @@ type GivenUp struct {
 
 func (x *GivenUp) Reset() {
 	*x = GivenUp{}
-	mi := &file_parley_proto_msgTypes[265]
+	mi := &file_parley_proto_msgTypes[266]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23333,7 +23401,7 @@ func (x *GivenUp) String() string {
 func (*GivenUp) ProtoMessage() {}
 
 func (x *GivenUp) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[265]
+	mi := &file_parley_proto_msgTypes[266]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23346,7 +23414,7 @@ func (x *GivenUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenUp.ProtoReflect.Descriptor instead.
 func (*GivenUp) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{265}
+	return file_parley_proto_rawDescGZIP(), []int{266}
 }
 
 func (x *GivenUp) GetCount() uint64 {
@@ -23395,7 +23463,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[266]
+	mi := &file_parley_proto_msgTypes[267]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23407,7 +23475,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[266]
+	mi := &file_parley_proto_msgTypes[267]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23420,7 +23488,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{266}
+	return file_parley_proto_rawDescGZIP(), []int{267}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -23445,7 +23513,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[267]
+	mi := &file_parley_proto_msgTypes[268]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23457,7 +23525,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[267]
+	mi := &file_parley_proto_msgTypes[268]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23470,7 +23538,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{267}
+	return file_parley_proto_rawDescGZIP(), []int{268}
 }
 
 type ImportSiteReply struct {
@@ -23482,7 +23550,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[268]
+	mi := &file_parley_proto_msgTypes[269]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23494,7 +23562,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[268]
+	mi := &file_parley_proto_msgTypes[269]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23507,7 +23575,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{268}
+	return file_parley_proto_rawDescGZIP(), []int{269}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -23527,7 +23595,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[269]
+	mi := &file_parley_proto_msgTypes[270]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23539,7 +23607,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[269]
+	mi := &file_parley_proto_msgTypes[270]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23552,7 +23620,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{269}
+	return file_parley_proto_rawDescGZIP(), []int{270}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -23578,7 +23646,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[270]
+	mi := &file_parley_proto_msgTypes[271]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23590,7 +23658,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[270]
+	mi := &file_parley_proto_msgTypes[271]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23603,7 +23671,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{270}
+	return file_parley_proto_rawDescGZIP(), []int{271}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -23622,7 +23690,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[271]
+	mi := &file_parley_proto_msgTypes[272]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23634,7 +23702,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[271]
+	mi := &file_parley_proto_msgTypes[272]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23647,7 +23715,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{271}
+	return file_parley_proto_rawDescGZIP(), []int{272}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -23670,7 +23738,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[272]
+	mi := &file_parley_proto_msgTypes[273]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23682,7 +23750,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[272]
+	mi := &file_parley_proto_msgTypes[273]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23695,7 +23763,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{272}
+	return file_parley_proto_rawDescGZIP(), []int{273}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -23741,7 +23809,7 @@ type MailRequest struct {
 
 func (x *MailRequest) Reset() {
 	*x = MailRequest{}
-	mi := &file_parley_proto_msgTypes[273]
+	mi := &file_parley_proto_msgTypes[274]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23753,7 +23821,7 @@ func (x *MailRequest) String() string {
 func (*MailRequest) ProtoMessage() {}
 
 func (x *MailRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[273]
+	mi := &file_parley_proto_msgTypes[274]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23766,7 +23834,7 @@ func (x *MailRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailRequest.ProtoReflect.Descriptor instead.
 func (*MailRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{273}
+	return file_parley_proto_rawDescGZIP(), []int{274}
 }
 
 func (x *MailRequest) GetTestTo() string {
@@ -23831,7 +23899,7 @@ type MailReply struct {
 
 func (x *MailReply) Reset() {
 	*x = MailReply{}
-	mi := &file_parley_proto_msgTypes[274]
+	mi := &file_parley_proto_msgTypes[275]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23843,7 +23911,7 @@ func (x *MailReply) String() string {
 func (*MailReply) ProtoMessage() {}
 
 func (x *MailReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[274]
+	mi := &file_parley_proto_msgTypes[275]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23856,7 +23924,7 @@ func (x *MailReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailReply.ProtoReflect.Descriptor instead.
 func (*MailReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{274}
+	return file_parley_proto_rawDescGZIP(), []int{275}
 }
 
 func (x *MailReply) GetRelay() []byte {
@@ -23907,7 +23975,7 @@ type MailTrial struct {
 
 func (x *MailTrial) Reset() {
 	*x = MailTrial{}
-	mi := &file_parley_proto_msgTypes[275]
+	mi := &file_parley_proto_msgTypes[276]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23919,7 +23987,7 @@ func (x *MailTrial) String() string {
 func (*MailTrial) ProtoMessage() {}
 
 func (x *MailTrial) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[275]
+	mi := &file_parley_proto_msgTypes[276]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23932,7 +24000,7 @@ func (x *MailTrial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailTrial.ProtoReflect.Descriptor instead.
 func (*MailTrial) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{275}
+	return file_parley_proto_rawDescGZIP(), []int{276}
 }
 
 func (x *MailTrial) GetServer() uint64 {
@@ -23973,7 +24041,7 @@ type SetEmail struct {
 
 func (x *SetEmail) Reset() {
 	*x = SetEmail{}
-	mi := &file_parley_proto_msgTypes[276]
+	mi := &file_parley_proto_msgTypes[277]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23985,7 +24053,7 @@ func (x *SetEmail) String() string {
 func (*SetEmail) ProtoMessage() {}
 
 func (x *SetEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[276]
+	mi := &file_parley_proto_msgTypes[277]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23998,7 +24066,7 @@ func (x *SetEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEmail.ProtoReflect.Descriptor instead.
 func (*SetEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{276}
+	return file_parley_proto_rawDescGZIP(), []int{277}
 }
 
 func (x *SetEmail) GetAddress() string {
@@ -24018,7 +24086,7 @@ type ConfirmEmail struct {
 
 func (x *ConfirmEmail) Reset() {
 	*x = ConfirmEmail{}
-	mi := &file_parley_proto_msgTypes[277]
+	mi := &file_parley_proto_msgTypes[278]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24030,7 +24098,7 @@ func (x *ConfirmEmail) String() string {
 func (*ConfirmEmail) ProtoMessage() {}
 
 func (x *ConfirmEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[277]
+	mi := &file_parley_proto_msgTypes[278]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24043,7 +24111,7 @@ func (x *ConfirmEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmEmail.ProtoReflect.Descriptor instead.
 func (*ConfirmEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{277}
+	return file_parley_proto_rawDescGZIP(), []int{278}
 }
 
 func (x *ConfirmEmail) GetHash() []byte {
@@ -24063,7 +24131,7 @@ type RemoveEmail struct {
 
 func (x *RemoveEmail) Reset() {
 	*x = RemoveEmail{}
-	mi := &file_parley_proto_msgTypes[278]
+	mi := &file_parley_proto_msgTypes[279]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24075,7 +24143,7 @@ func (x *RemoveEmail) String() string {
 func (*RemoveEmail) ProtoMessage() {}
 
 func (x *RemoveEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[278]
+	mi := &file_parley_proto_msgTypes[279]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24088,7 +24156,7 @@ func (x *RemoveEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveEmail.ProtoReflect.Descriptor instead.
 func (*RemoveEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{278}
+	return file_parley_proto_rawDescGZIP(), []int{279}
 }
 
 func (x *RemoveEmail) GetName() string {
@@ -24108,7 +24176,7 @@ type SetEmailNotify struct {
 
 func (x *SetEmailNotify) Reset() {
 	*x = SetEmailNotify{}
-	mi := &file_parley_proto_msgTypes[279]
+	mi := &file_parley_proto_msgTypes[280]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24120,7 +24188,7 @@ func (x *SetEmailNotify) String() string {
 func (*SetEmailNotify) ProtoMessage() {}
 
 func (x *SetEmailNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[279]
+	mi := &file_parley_proto_msgTypes[280]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24133,7 +24201,7 @@ func (x *SetEmailNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEmailNotify.ProtoReflect.Descriptor instead.
 func (*SetEmailNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{279}
+	return file_parley_proto_rawDescGZIP(), []int{280}
 }
 
 func (x *SetEmailNotify) GetOn() bool {
@@ -24158,7 +24226,7 @@ type MailInvite struct {
 
 func (x *MailInvite) Reset() {
 	*x = MailInvite{}
-	mi := &file_parley_proto_msgTypes[280]
+	mi := &file_parley_proto_msgTypes[281]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24170,7 +24238,7 @@ func (x *MailInvite) String() string {
 func (*MailInvite) ProtoMessage() {}
 
 func (x *MailInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[280]
+	mi := &file_parley_proto_msgTypes[281]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24183,7 +24251,7 @@ func (x *MailInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailInvite.ProtoReflect.Descriptor instead.
 func (*MailInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{280}
+	return file_parley_proto_rawDescGZIP(), []int{281}
 }
 
 func (x *MailInvite) GetAddress() string {
@@ -24240,7 +24308,7 @@ type ResendInvite struct {
 
 func (x *ResendInvite) Reset() {
 	*x = ResendInvite{}
-	mi := &file_parley_proto_msgTypes[281]
+	mi := &file_parley_proto_msgTypes[282]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24252,7 +24320,7 @@ func (x *ResendInvite) String() string {
 func (*ResendInvite) ProtoMessage() {}
 
 func (x *ResendInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[281]
+	mi := &file_parley_proto_msgTypes[282]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24265,7 +24333,7 @@ func (x *ResendInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResendInvite.ProtoReflect.Descriptor instead.
 func (*ResendInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{281}
+	return file_parley_proto_rawDescGZIP(), []int{282}
 }
 
 func (x *ResendInvite) GetHash() []byte {
@@ -24292,7 +24360,7 @@ type AnswerEmailOffer struct {
 
 func (x *AnswerEmailOffer) Reset() {
 	*x = AnswerEmailOffer{}
-	mi := &file_parley_proto_msgTypes[282]
+	mi := &file_parley_proto_msgTypes[283]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24304,7 +24372,7 @@ func (x *AnswerEmailOffer) String() string {
 func (*AnswerEmailOffer) ProtoMessage() {}
 
 func (x *AnswerEmailOffer) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[282]
+	mi := &file_parley_proto_msgTypes[283]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24317,7 +24385,7 @@ func (x *AnswerEmailOffer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnswerEmailOffer.ProtoReflect.Descriptor instead.
 func (*AnswerEmailOffer) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{282}
+	return file_parley_proto_rawDescGZIP(), []int{283}
 }
 
 func (x *AnswerEmailOffer) GetAccept() bool {
@@ -24336,7 +24404,7 @@ type ShowEmail struct {
 
 func (x *ShowEmail) Reset() {
 	*x = ShowEmail{}
-	mi := &file_parley_proto_msgTypes[283]
+	mi := &file_parley_proto_msgTypes[284]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24348,7 +24416,7 @@ func (x *ShowEmail) String() string {
 func (*ShowEmail) ProtoMessage() {}
 
 func (x *ShowEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[283]
+	mi := &file_parley_proto_msgTypes[284]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24361,7 +24429,7 @@ func (x *ShowEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowEmail.ProtoReflect.Descriptor instead.
 func (*ShowEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{283}
+	return file_parley_proto_rawDescGZIP(), []int{284}
 }
 
 // EmailState is an account's address and its status. Push.notify_changed says when to ask again.
@@ -24381,7 +24449,7 @@ type EmailState struct {
 
 func (x *EmailState) Reset() {
 	*x = EmailState{}
-	mi := &file_parley_proto_msgTypes[284]
+	mi := &file_parley_proto_msgTypes[285]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24393,7 +24461,7 @@ func (x *EmailState) String() string {
 func (*EmailState) ProtoMessage() {}
 
 func (x *EmailState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[284]
+	mi := &file_parley_proto_msgTypes[285]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24406,7 +24474,7 @@ func (x *EmailState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmailState.ProtoReflect.Descriptor instead.
 func (*EmailState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{284}
+	return file_parley_proto_rawDescGZIP(), []int{285}
 }
 
 func (x *EmailState) GetAddress() string {
@@ -24475,7 +24543,7 @@ type ListMailFailures struct {
 
 func (x *ListMailFailures) Reset() {
 	*x = ListMailFailures{}
-	mi := &file_parley_proto_msgTypes[285]
+	mi := &file_parley_proto_msgTypes[286]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24487,7 +24555,7 @@ func (x *ListMailFailures) String() string {
 func (*ListMailFailures) ProtoMessage() {}
 
 func (x *ListMailFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[285]
+	mi := &file_parley_proto_msgTypes[286]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24500,7 +24568,7 @@ func (x *ListMailFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMailFailures.ProtoReflect.Descriptor instead.
 func (*ListMailFailures) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{285}
+	return file_parley_proto_rawDescGZIP(), []int{286}
 }
 
 type MailFailureList struct {
@@ -24514,7 +24582,7 @@ type MailFailureList struct {
 
 func (x *MailFailureList) Reset() {
 	*x = MailFailureList{}
-	mi := &file_parley_proto_msgTypes[286]
+	mi := &file_parley_proto_msgTypes[287]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24526,7 +24594,7 @@ func (x *MailFailureList) String() string {
 func (*MailFailureList) ProtoMessage() {}
 
 func (x *MailFailureList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[286]
+	mi := &file_parley_proto_msgTypes[287]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24539,7 +24607,7 @@ func (x *MailFailureList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailFailureList.ProtoReflect.Descriptor instead.
 func (*MailFailureList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{286}
+	return file_parley_proto_rawDescGZIP(), []int{287}
 }
 
 func (x *MailFailureList) GetList() []*MailFailure {
@@ -24579,7 +24647,7 @@ type MailFailure struct {
 
 func (x *MailFailure) Reset() {
 	*x = MailFailure{}
-	mi := &file_parley_proto_msgTypes[287]
+	mi := &file_parley_proto_msgTypes[288]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24591,7 +24659,7 @@ func (x *MailFailure) String() string {
 func (*MailFailure) ProtoMessage() {}
 
 func (x *MailFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[287]
+	mi := &file_parley_proto_msgTypes[288]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24604,7 +24672,7 @@ func (x *MailFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailFailure.ProtoReflect.Descriptor instead.
 func (*MailFailure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{287}
+	return file_parley_proto_rawDescGZIP(), []int{288}
 }
 
 func (x *MailFailure) GetKind() uint32 {
@@ -24672,7 +24740,7 @@ type MailStatus struct {
 
 func (x *MailStatus) Reset() {
 	*x = MailStatus{}
-	mi := &file_parley_proto_msgTypes[288]
+	mi := &file_parley_proto_msgTypes[289]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24684,7 +24752,7 @@ func (x *MailStatus) String() string {
 func (*MailStatus) ProtoMessage() {}
 
 func (x *MailStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[288]
+	mi := &file_parley_proto_msgTypes[289]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24697,7 +24765,7 @@ func (x *MailStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailStatus.ProtoReflect.Descriptor instead.
 func (*MailStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{288}
+	return file_parley_proto_rawDescGZIP(), []int{289}
 }
 
 func (x *MailStatus) GetUnconfirmed() bool {
@@ -25016,7 +25084,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\x937\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xd17\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -25129,7 +25197,9 @@ const file_parley_proto_rawDesc = "" +
 	"\vdelete_room\x18\x91\x02 \x01(\v2\x15.parley.v1.DeleteRoomH\x00R\n" +
 	"deleteRoom\x126\n" +
 	"\n" +
-	"erase_user\x18\x92\x02 \x01(\v2\x14.parley.v1.EraseUserH\x00R\teraseUser\x12?\n" +
+	"erase_user\x18\x92\x02 \x01(\v2\x14.parley.v1.EraseUserH\x00R\teraseUser\x12<\n" +
+	"\frelease_name\x18\xf8\n" +
+	" \x01(\v2\x16.parley.v1.ReleaseNameH\x00R\vreleaseName\x12?\n" +
 	"\rset_retention\x18\x93\x02 \x01(\v2\x17.parley.v1.SetRetentionH\x00R\fsetRetention\x129\n" +
 	"\vlist_erased\x18\x94\x02 \x01(\v2\x15.parley.v1.ListErasedH\x00R\n" +
 	"listErased\x12E\n" +
@@ -26398,7 +26468,9 @@ const file_parley_proto_rawDesc = "" +
 	"\fEraseAccount\"1\n" +
 	"\tEraseUser\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
-	"\x03uid\x18\x02 \x01(\x04R\x03uid\"V\n" +
+	"\x03uid\x18\x02 \x01(\x04R\x03uid\"!\n" +
+	"\vReleaseName\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"V\n" +
 	"\fSetRetention\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\bR\acluster\x12\x12\n" +
 	"\x04room\x18\x02 \x01(\x04R\x04room\x12\x18\n" +
@@ -26442,13 +26514,14 @@ const file_parley_proto_rawDesc = "" +
 	"ReportList\x12+\n" +
 	"\areports\x18\x01 \x03(\v2\x11.parley.v1.ReportR\areports\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x12\n" +
-	"\x04open\x18\x03 \x01(\rR\x04open\"v\n" +
+	"\x04open\x18\x03 \x01(\rR\x04open\"\x9b\x01\n" +
 	"\x06Report\x12 \n" +
 	"\x03hit\x18\x01 \x01(\v2\x0e.parley.v1.HitR\x03hit\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x12\n" +
 	"\x04date\x18\x04 \x01(\x03R\x04date\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\";\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12#\n" +
+	"\rreported_text\x18\x06 \x01(\tR\freportedText\";\n" +
 	"\vListActions\x12\x16\n" +
 	"\x06before\x18\x01 \x01(\x04R\x06before\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\"M\n" +
@@ -26859,7 +26932,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\x87\x01\n" +
 	"\x05Files\x12;\n" +
 	"\x06Upload\x12\x15.parley.v1.UploadPart\x1a\x16.parley.v1.UploadReply(\x010\x01\x12A\n" +
-	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xbe\f\n" +
+	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xf3\f\n" +
 	"\x05Admin\x12;\n" +
 	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x12B\n" +
 	"\tBackUpNow\x12\x18.parley.v1.BackupRequest\x1a\x19.parley.v1.BackUpNowReply0\x01\x129\n" +
@@ -26883,7 +26956,8 @@ const file_parley_proto_rawDesc = "" +
 	"\fRevokeDomain\x12\x1e.parley.v1.RevokeDomainRequest\x1a\x1c.parley.v1.RevokeDomainReply\x12@\n" +
 	"\bProvider\x12\x1a.parley.v1.ProviderRequest\x1a\x18.parley.v1.ProviderReply\x124\n" +
 	"\x04Mail\x12\x16.parley.v1.MailRequest\x1a\x14.parley.v1.MailReply\x126\n" +
-	"\aPreview\x12\x19.parley.v1.PreviewErasure\x1a\x10.parley.v1.Reply\x12F\n" +
+	"\aPreview\x12\x19.parley.v1.PreviewErasure\x1a\x10.parley.v1.Reply\x123\n" +
+	"\aReports\x12\x16.parley.v1.ListReports\x1a\x10.parley.v1.Reply\x12F\n" +
 	"\n" +
 	"ImportSite\x12\x1c.parley.v1.ImportSiteRequest\x1a\x1a.parley.v1.ImportSiteReply\x12:\n" +
 	"\x0eImportMessages\x12\x16.parley.v1.ImportBatch\x1a\x10.parley.v1.Reply\x12L\n" +
@@ -26905,7 +26979,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 20)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 289)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 290)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                  // 0: parley.v1.RaftKind
 	(Way)(0),                       // 1: parley.v1.Way
@@ -27161,61 +27235,62 @@ var file_parley_proto_goTypes = []any{
 	(*DeleteRoom)(nil),             // 251: parley.v1.DeleteRoom
 	(*EraseAccount)(nil),           // 252: parley.v1.EraseAccount
 	(*EraseUser)(nil),              // 253: parley.v1.EraseUser
-	(*SetRetention)(nil),           // 254: parley.v1.SetRetention
-	(*ListErased)(nil),             // 255: parley.v1.ListErased
-	(*ErasedList)(nil),             // 256: parley.v1.ErasedList
-	(*ErasedSpan)(nil),             // 257: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),         // 258: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),         // 259: parley.v1.ErasurePreview
-	(*ListReports)(nil),            // 260: parley.v1.ListReports
-	(*ReportList)(nil),             // 261: parley.v1.ReportList
-	(*Report)(nil),                 // 262: parley.v1.Report
-	(*ListActions)(nil),            // 263: parley.v1.ListActions
-	(*ActionList)(nil),             // 264: parley.v1.ActionList
-	(*Action)(nil),                 // 265: parley.v1.Action
-	(*ErasureStatus)(nil),          // 266: parley.v1.ErasureStatus
-	(*OldDirectory)(nil),           // 267: parley.v1.OldDirectory
-	(*CreateHook)(nil),             // 268: parley.v1.CreateHook
-	(*RevokeHook)(nil),             // 269: parley.v1.RevokeHook
-	(*ListHooks)(nil),              // 270: parley.v1.ListHooks
-	(*HookList)(nil),               // 271: parley.v1.HookList
-	(*Hook)(nil),                   // 272: parley.v1.Hook
-	(*SetHookOption)(nil),          // 273: parley.v1.SetHookOption
-	(*TakeHook)(nil),               // 274: parley.v1.TakeHook
-	(*Offboard)(nil),               // 275: parley.v1.Offboard
-	(*ResumeProgram)(nil),          // 276: parley.v1.ResumeProgram
-	(*ListBelongings)(nil),         // 277: parley.v1.ListBelongings
-	(*Belongings)(nil),             // 278: parley.v1.Belongings
-	(*BotItems)(nil),               // 279: parley.v1.BotItems
-	(*LeftReminder)(nil),           // 280: parley.v1.LeftReminder
-	(*CreateBot)(nil),              // 281: parley.v1.CreateBot
-	(*SetBotToken)(nil),            // 282: parley.v1.SetBotToken
-	(*SetBotOption)(nil),           // 283: parley.v1.SetBotOption
-	(*BotRefusal)(nil),             // 284: parley.v1.BotRefusal
-	(*GivenUp)(nil),                // 285: parley.v1.GivenUp
-	(*Relay)(nil),                  // 286: parley.v1.Relay
-	(*ImportSiteRequest)(nil),      // 287: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),        // 288: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),    // 289: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),      // 290: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),            // 291: parley.v1.ImportBatch
-	(*PostCounts)(nil),             // 292: parley.v1.PostCounts
-	(*MailRequest)(nil),            // 293: parley.v1.MailRequest
-	(*MailReply)(nil),              // 294: parley.v1.MailReply
-	(*MailTrial)(nil),              // 295: parley.v1.MailTrial
-	(*SetEmail)(nil),               // 296: parley.v1.SetEmail
-	(*ConfirmEmail)(nil),           // 297: parley.v1.ConfirmEmail
-	(*RemoveEmail)(nil),            // 298: parley.v1.RemoveEmail
-	(*SetEmailNotify)(nil),         // 299: parley.v1.SetEmailNotify
-	(*MailInvite)(nil),             // 300: parley.v1.MailInvite
-	(*ResendInvite)(nil),           // 301: parley.v1.ResendInvite
-	(*AnswerEmailOffer)(nil),       // 302: parley.v1.AnswerEmailOffer
-	(*ShowEmail)(nil),              // 303: parley.v1.ShowEmail
-	(*EmailState)(nil),             // 304: parley.v1.EmailState
-	(*ListMailFailures)(nil),       // 305: parley.v1.ListMailFailures
-	(*MailFailureList)(nil),        // 306: parley.v1.MailFailureList
-	(*MailFailure)(nil),            // 307: parley.v1.MailFailure
-	(*MailStatus)(nil),             // 308: parley.v1.MailStatus
+	(*ReleaseName)(nil),            // 254: parley.v1.ReleaseName
+	(*SetRetention)(nil),           // 255: parley.v1.SetRetention
+	(*ListErased)(nil),             // 256: parley.v1.ListErased
+	(*ErasedList)(nil),             // 257: parley.v1.ErasedList
+	(*ErasedSpan)(nil),             // 258: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),         // 259: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),         // 260: parley.v1.ErasurePreview
+	(*ListReports)(nil),            // 261: parley.v1.ListReports
+	(*ReportList)(nil),             // 262: parley.v1.ReportList
+	(*Report)(nil),                 // 263: parley.v1.Report
+	(*ListActions)(nil),            // 264: parley.v1.ListActions
+	(*ActionList)(nil),             // 265: parley.v1.ActionList
+	(*Action)(nil),                 // 266: parley.v1.Action
+	(*ErasureStatus)(nil),          // 267: parley.v1.ErasureStatus
+	(*OldDirectory)(nil),           // 268: parley.v1.OldDirectory
+	(*CreateHook)(nil),             // 269: parley.v1.CreateHook
+	(*RevokeHook)(nil),             // 270: parley.v1.RevokeHook
+	(*ListHooks)(nil),              // 271: parley.v1.ListHooks
+	(*HookList)(nil),               // 272: parley.v1.HookList
+	(*Hook)(nil),                   // 273: parley.v1.Hook
+	(*SetHookOption)(nil),          // 274: parley.v1.SetHookOption
+	(*TakeHook)(nil),               // 275: parley.v1.TakeHook
+	(*Offboard)(nil),               // 276: parley.v1.Offboard
+	(*ResumeProgram)(nil),          // 277: parley.v1.ResumeProgram
+	(*ListBelongings)(nil),         // 278: parley.v1.ListBelongings
+	(*Belongings)(nil),             // 279: parley.v1.Belongings
+	(*BotItems)(nil),               // 280: parley.v1.BotItems
+	(*LeftReminder)(nil),           // 281: parley.v1.LeftReminder
+	(*CreateBot)(nil),              // 282: parley.v1.CreateBot
+	(*SetBotToken)(nil),            // 283: parley.v1.SetBotToken
+	(*SetBotOption)(nil),           // 284: parley.v1.SetBotOption
+	(*BotRefusal)(nil),             // 285: parley.v1.BotRefusal
+	(*GivenUp)(nil),                // 286: parley.v1.GivenUp
+	(*Relay)(nil),                  // 287: parley.v1.Relay
+	(*ImportSiteRequest)(nil),      // 288: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),        // 289: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),    // 290: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),      // 291: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),            // 292: parley.v1.ImportBatch
+	(*PostCounts)(nil),             // 293: parley.v1.PostCounts
+	(*MailRequest)(nil),            // 294: parley.v1.MailRequest
+	(*MailReply)(nil),              // 295: parley.v1.MailReply
+	(*MailTrial)(nil),              // 296: parley.v1.MailTrial
+	(*SetEmail)(nil),               // 297: parley.v1.SetEmail
+	(*ConfirmEmail)(nil),           // 298: parley.v1.ConfirmEmail
+	(*RemoveEmail)(nil),            // 299: parley.v1.RemoveEmail
+	(*SetEmailNotify)(nil),         // 300: parley.v1.SetEmailNotify
+	(*MailInvite)(nil),             // 301: parley.v1.MailInvite
+	(*ResendInvite)(nil),           // 302: parley.v1.ResendInvite
+	(*AnswerEmailOffer)(nil),       // 303: parley.v1.AnswerEmailOffer
+	(*ShowEmail)(nil),              // 304: parley.v1.ShowEmail
+	(*EmailState)(nil),             // 305: parley.v1.EmailState
+	(*ListMailFailures)(nil),       // 306: parley.v1.ListMailFailures
+	(*MailFailureList)(nil),        // 307: parley.v1.MailFailureList
+	(*MailFailure)(nil),            // 308: parley.v1.MailFailure
+	(*MailStatus)(nil),             // 309: parley.v1.MailStatus
 }
 var file_parley_proto_depIdxs = []int32{
 	25,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -27244,15 +27319,15 @@ var file_parley_proto_depIdxs = []int32{
 	31,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
 	146, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
 	221, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	286, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	287, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
 	206, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
 	202, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
 	205, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
 	36,  // 30: parley.v1.PeerMessage.raise:type_name -> parley.v1.RaisePoll
 	40,  // 31: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
 	43,  // 32: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	284, // 33: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	285, // 34: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	285, // 33: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	286, // 34: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
 	47,  // 35: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 36: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
 	52,  // 37: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
@@ -27345,295 +27420,298 @@ var file_parley_proto_depIdxs = []int32{
 	250, // 124: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
 	251, // 125: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
 	253, // 126: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	254, // 127: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	255, // 128: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	258, // 129: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	260, // 130: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	263, // 131: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	252, // 132: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	268, // 133: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	269, // 134: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	270, // 135: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	281, // 136: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	282, // 137: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	283, // 138: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
-	273, // 139: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
-	275, // 140: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	274, // 141: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	276, // 142: parley.v1.Call.resume_program:type_name -> parley.v1.ResumeProgram
-	277, // 143: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	192, // 144: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
-	193, // 145: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
-	194, // 146: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
-	196, // 147: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
-	197, // 148: parley.v1.Call.manage_reminder:type_name -> parley.v1.ManageReminder
-	198, // 149: parley.v1.Call.list_room_reminders:type_name -> parley.v1.ListRoomReminders
-	195, // 150: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
-	129, // 151: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
-	130, // 152: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
-	296, // 153: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
-	297, // 154: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
-	298, // 155: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
-	299, // 156: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
-	300, // 157: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
-	303, // 158: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
-	301, // 159: parley.v1.Call.resend_invite:type_name -> parley.v1.ResendInvite
-	302, // 160: parley.v1.Call.answer_email_offer:type_name -> parley.v1.AnswerEmailOffer
-	305, // 161: parley.v1.Call.list_mail_failures:type_name -> parley.v1.ListMailFailures
-	73,  // 162: parley.v1.FactorList.list:type_name -> parley.v1.Factor
-	2,   // 163: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	88,  // 164: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	163, // 165: parley.v1.Hit.message:type_name -> parley.v1.Message
-	102, // 166: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	102, // 167: parley.v1.InviteList.personal:type_name -> parley.v1.OpenInvite
-	105, // 168: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	111, // 169: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	3,   // 170: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	112, // 171: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	112, // 172: parley.v1.Edit.in:type_name -> parley.v1.Where
-	112, // 173: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	112, // 174: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	112, // 175: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	112, // 176: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	120, // 177: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	121, // 178: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	112, // 179: parley.v1.React.in:type_name -> parley.v1.Where
-	112, // 180: parley.v1.Pin.in:type_name -> parley.v1.Where
-	112, // 181: parley.v1.Follow.in:type_name -> parley.v1.Where
-	112, // 182: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	4,   // 183: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	112, // 184: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	6,   // 185: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
-	132, // 186: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
-	133, // 187: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
-	133, // 188: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
-	112, // 189: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
-	5,   // 190: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	138, // 191: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
-	139, // 192: parley.v1.ChoiceList.sections:type_name -> parley.v1.Section
-	7,   // 193: parley.v1.ChangeSidebar.op:type_name -> parley.v1.SidebarOp
-	8,   // 194: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	112, // 195: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	144, // 196: parley.v1.People.list:type_name -> parley.v1.Person
-	112, // 197: parley.v1.Typing.in:type_name -> parley.v1.Where
-	148, // 198: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	147, // 199: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	53,  // 200: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	154, // 201: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	165, // 202: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	166, // 203: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	158, // 204: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	167, // 205: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	58,  // 206: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
-	156, // 207: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	157, // 208: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	155, // 209: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	9,   // 210: parley.v1.Reply.class:type_name -> parley.v1.Class
-	159, // 211: parley.v1.Reply.result:type_name -> parley.v1.Result
-	160, // 212: parley.v1.Reply.page:type_name -> parley.v1.Page
-	161, // 213: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	162, // 214: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	86,  // 215: parley.v1.Reply.found:type_name -> parley.v1.Found
-	122, // 216: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	101, // 217: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	104, // 218: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	42,  // 219: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	110, // 220: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	39,  // 221: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	137, // 222: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
-	72,  // 223: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
-	143, // 224: parley.v1.Reply.people:type_name -> parley.v1.People
-	244, // 225: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	256, // 226: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	259, // 227: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	261, // 228: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	264, // 229: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	271, // 230: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	278, // 231: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	199, // 232: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
-	131, // 233: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
-	210, // 234: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
-	304, // 235: parley.v1.Reply.email:type_name -> parley.v1.EmailState
-	306, // 236: parley.v1.Reply.mail_failures:type_name -> parley.v1.MailFailureList
-	163, // 237: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,   // 238: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	147, // 239: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	190, // 240: parley.v1.Message.files:type_name -> parley.v1.File
-	10,  // 241: parley.v1.Message.mention:type_name -> parley.v1.Mention
-	11,  // 242: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	164, // 243: parley.v1.Push.event:type_name -> parley.v1.Event
-	163, // 244: parley.v1.Push.message:type_name -> parley.v1.Message
-	120, // 245: parley.v1.Push.read:type_name -> parley.v1.Summary
-	149, // 246: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	146, // 247: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	12,  // 248: parley.v1.Closing.why:type_name -> parley.v1.Why
-	13,  // 249: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	178, // 250: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	157, // 251: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	179, // 252: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	184, // 253: parley.v1.StatusReply.tasks:type_name -> parley.v1.Task
-	177, // 254: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	171, // 255: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	176, // 256: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	223, // 257: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	246, // 258: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	308, // 259: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
-	201, // 260: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
-	266, // 261: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	87,  // 262: parley.v1.StatusReply.index_build:type_name -> parley.v1.IndexBuild
-	292, // 263: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	170, // 264: parley.v1.StatusReply.raise:type_name -> parley.v1.RaiseStatus
-	175, // 265: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	172, // 266: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	180, // 267: parley.v1.BackupStatus.continuous:type_name -> parley.v1.ContinuousBackupStatus
-	184, // 268: parley.v1.BackUpNowReply.progress:type_name -> parley.v1.Task
-	183, // 269: parley.v1.BackUpNowReply.result:type_name -> parley.v1.BackupResult
-	189, // 270: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	50,  // 271: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	14,  // 272: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
-	191, // 273: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
-	2,   // 274: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
-	112, // 275: parley.v1.Schedule.about:type_name -> parley.v1.Where
-	191, // 276: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
-	16,  // 277: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
-	17,  // 278: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
-	112, // 279: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
-	200, // 280: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
-	14,  // 281: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
-	15,  // 282: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
-	191, // 283: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
-	2,   // 284: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
-	190, // 285: parley.v1.Scheduled.files:type_name -> parley.v1.File
-	112, // 286: parley.v1.Scheduled.about:type_name -> parley.v1.Where
-	50,  // 287: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
-	50,  // 288: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
-	203, // 289: parley.v1.LogSurvey.pledge:type_name -> parley.v1.Pledge
-	204, // 290: parley.v1.LogSurvey.notice:type_name -> parley.v1.PledgeNotice
-	50,  // 291: parley.v1.Pledge.last:type_name -> parley.v1.RaftMark
-	203, // 292: parley.v1.PledgeNotice.pledge:type_name -> parley.v1.Pledge
-	211, // 293: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
-	190, // 294: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
-	214, // 295: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	158, // 296: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	190, // 297: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	158, // 298: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	190, // 299: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	222, // 300: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	222, // 301: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	222, // 302: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	222, // 303: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	222, // 304: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	222, // 305: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	222, // 306: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	225, // 307: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	190, // 308: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	235, // 309: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	235, // 310: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	236, // 311: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	112, // 312: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	18,  // 313: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	236, // 314: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	245, // 315: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	18,  // 316: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	247, // 317: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	112, // 318: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	112, // 319: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	112, // 320: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	257, // 321: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	19,  // 322: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	222, // 323: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	262, // 324: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	88,  // 325: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	265, // 326: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	267, // 327: parley.v1.ErasureStatus.old_directories:type_name -> parley.v1.OldDirectory
-	112, // 328: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	112, // 329: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	272, // 330: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	111, // 331: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	272, // 332: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	102, // 333: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	105, // 334: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	280, // 335: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
-	279, // 336: parley.v1.Belongings.bot_items:type_name -> parley.v1.BotItems
-	102, // 337: parley.v1.Belongings.shared_invites:type_name -> parley.v1.OpenInvite
-	295, // 338: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
-	306, // 339: parley.v1.MailReply.failures:type_name -> parley.v1.MailFailureList
-	307, // 340: parley.v1.MailFailureList.list:type_name -> parley.v1.MailFailure
-	23,  // 341: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	28,  // 342: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	219, // 343: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	20,  // 344: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
-	293, // 345: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
-	21,  // 346: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	56,  // 347: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	168, // 348: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	215, // 349: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	217, // 350: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	181, // 351: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	181, // 352: parley.v1.Admin.BackUpNow:input_type -> parley.v1.BackupRequest
-	184, // 353: parley.v1.Admin.ReportTask:input_type -> parley.v1.Task
-	38,  // 354: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	41,  // 355: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	100, // 356: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	103, // 357: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	277, // 358: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	109, // 359: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	186, // 360: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	37,  // 361: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	30,  // 362: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	226, // 363: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	227, // 364: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	229, // 365: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	231, // 366: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	173, // 367: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	233, // 368: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	293, // 369: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
-	258, // 370: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	287, // 371: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	291, // 372: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	289, // 373: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	215, // 374: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	217, // 375: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	23,  // 376: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	29,  // 377: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	220, // 378: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	20,  // 379: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
-	295, // 380: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
-	22,  // 381: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	153, // 382: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	169, // 383: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	216, // 384: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	218, // 385: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	188, // 386: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	182, // 387: parley.v1.Admin.BackUpNow:output_type -> parley.v1.BackUpNowReply
-	185, // 388: parley.v1.Admin.ReportTask:output_type -> parley.v1.ReportTaskReply
-	39,  // 389: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	42,  // 390: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	101, // 391: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	158, // 392: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	158, // 393: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	110, // 394: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	187, // 395: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	158, // 396: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	27,  // 397: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	224, // 398: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	228, // 399: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	230, // 400: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	232, // 401: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	174, // 402: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	234, // 403: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	294, // 404: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
-	158, // 405: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	288, // 406: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	158, // 407: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	290, // 408: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	216, // 409: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	218, // 410: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	376, // [376:411] is the sub-list for method output_type
-	341, // [341:376] is the sub-list for method input_type
-	341, // [341:341] is the sub-list for extension type_name
-	341, // [341:341] is the sub-list for extension extendee
-	0,   // [0:341] is the sub-list for field type_name
+	254, // 127: parley.v1.Call.release_name:type_name -> parley.v1.ReleaseName
+	255, // 128: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	256, // 129: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	259, // 130: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	261, // 131: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	264, // 132: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	252, // 133: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	269, // 134: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	270, // 135: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	271, // 136: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	282, // 137: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	283, // 138: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	284, // 139: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	274, // 140: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
+	276, // 141: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	275, // 142: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	277, // 143: parley.v1.Call.resume_program:type_name -> parley.v1.ResumeProgram
+	278, // 144: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	192, // 145: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
+	193, // 146: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
+	194, // 147: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
+	196, // 148: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
+	197, // 149: parley.v1.Call.manage_reminder:type_name -> parley.v1.ManageReminder
+	198, // 150: parley.v1.Call.list_room_reminders:type_name -> parley.v1.ListRoomReminders
+	195, // 151: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
+	129, // 152: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
+	130, // 153: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
+	297, // 154: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
+	298, // 155: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
+	299, // 156: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
+	300, // 157: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
+	301, // 158: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
+	304, // 159: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
+	302, // 160: parley.v1.Call.resend_invite:type_name -> parley.v1.ResendInvite
+	303, // 161: parley.v1.Call.answer_email_offer:type_name -> parley.v1.AnswerEmailOffer
+	306, // 162: parley.v1.Call.list_mail_failures:type_name -> parley.v1.ListMailFailures
+	73,  // 163: parley.v1.FactorList.list:type_name -> parley.v1.Factor
+	2,   // 164: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	88,  // 165: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	163, // 166: parley.v1.Hit.message:type_name -> parley.v1.Message
+	102, // 167: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	102, // 168: parley.v1.InviteList.personal:type_name -> parley.v1.OpenInvite
+	105, // 169: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	111, // 170: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	3,   // 171: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	112, // 172: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	112, // 173: parley.v1.Edit.in:type_name -> parley.v1.Where
+	112, // 174: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	112, // 175: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	112, // 176: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	112, // 177: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	120, // 178: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	121, // 179: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	112, // 180: parley.v1.React.in:type_name -> parley.v1.Where
+	112, // 181: parley.v1.Pin.in:type_name -> parley.v1.Where
+	112, // 182: parley.v1.Follow.in:type_name -> parley.v1.Where
+	112, // 183: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	4,   // 184: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	112, // 185: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	6,   // 186: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
+	132, // 187: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
+	133, // 188: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
+	133, // 189: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
+	112, // 190: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	5,   // 191: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
+	138, // 192: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	139, // 193: parley.v1.ChoiceList.sections:type_name -> parley.v1.Section
+	7,   // 194: parley.v1.ChangeSidebar.op:type_name -> parley.v1.SidebarOp
+	8,   // 195: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	112, // 196: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	144, // 197: parley.v1.People.list:type_name -> parley.v1.Person
+	112, // 198: parley.v1.Typing.in:type_name -> parley.v1.Where
+	148, // 199: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	147, // 200: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	53,  // 201: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	154, // 202: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	165, // 203: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	166, // 204: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	158, // 205: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	167, // 206: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	58,  // 207: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
+	156, // 208: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	157, // 209: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	155, // 210: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	9,   // 211: parley.v1.Reply.class:type_name -> parley.v1.Class
+	159, // 212: parley.v1.Reply.result:type_name -> parley.v1.Result
+	160, // 213: parley.v1.Reply.page:type_name -> parley.v1.Page
+	161, // 214: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	162, // 215: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	86,  // 216: parley.v1.Reply.found:type_name -> parley.v1.Found
+	122, // 217: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	101, // 218: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	104, // 219: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	42,  // 220: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	110, // 221: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	39,  // 222: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	137, // 223: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	72,  // 224: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
+	143, // 225: parley.v1.Reply.people:type_name -> parley.v1.People
+	244, // 226: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	257, // 227: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	260, // 228: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	262, // 229: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	265, // 230: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	272, // 231: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	279, // 232: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	199, // 233: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
+	131, // 234: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
+	210, // 235: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
+	305, // 236: parley.v1.Reply.email:type_name -> parley.v1.EmailState
+	307, // 237: parley.v1.Reply.mail_failures:type_name -> parley.v1.MailFailureList
+	163, // 238: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,   // 239: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	147, // 240: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	190, // 241: parley.v1.Message.files:type_name -> parley.v1.File
+	10,  // 242: parley.v1.Message.mention:type_name -> parley.v1.Mention
+	11,  // 243: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	164, // 244: parley.v1.Push.event:type_name -> parley.v1.Event
+	163, // 245: parley.v1.Push.message:type_name -> parley.v1.Message
+	120, // 246: parley.v1.Push.read:type_name -> parley.v1.Summary
+	149, // 247: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	146, // 248: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	12,  // 249: parley.v1.Closing.why:type_name -> parley.v1.Why
+	13,  // 250: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	178, // 251: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	157, // 252: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	179, // 253: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	184, // 254: parley.v1.StatusReply.tasks:type_name -> parley.v1.Task
+	177, // 255: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	171, // 256: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	176, // 257: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	223, // 258: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	246, // 259: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	309, // 260: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
+	201, // 261: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
+	267, // 262: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	87,  // 263: parley.v1.StatusReply.index_build:type_name -> parley.v1.IndexBuild
+	293, // 264: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	170, // 265: parley.v1.StatusReply.raise:type_name -> parley.v1.RaiseStatus
+	175, // 266: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	172, // 267: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	180, // 268: parley.v1.BackupStatus.continuous:type_name -> parley.v1.ContinuousBackupStatus
+	184, // 269: parley.v1.BackUpNowReply.progress:type_name -> parley.v1.Task
+	183, // 270: parley.v1.BackUpNowReply.result:type_name -> parley.v1.BackupResult
+	189, // 271: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	50,  // 272: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	14,  // 273: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
+	191, // 274: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
+	2,   // 275: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
+	112, // 276: parley.v1.Schedule.about:type_name -> parley.v1.Where
+	191, // 277: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
+	16,  // 278: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
+	17,  // 279: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
+	112, // 280: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
+	200, // 281: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
+	14,  // 282: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
+	15,  // 283: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
+	191, // 284: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
+	2,   // 285: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
+	190, // 286: parley.v1.Scheduled.files:type_name -> parley.v1.File
+	112, // 287: parley.v1.Scheduled.about:type_name -> parley.v1.Where
+	50,  // 288: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
+	50,  // 289: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
+	203, // 290: parley.v1.LogSurvey.pledge:type_name -> parley.v1.Pledge
+	204, // 291: parley.v1.LogSurvey.notice:type_name -> parley.v1.PledgeNotice
+	50,  // 292: parley.v1.Pledge.last:type_name -> parley.v1.RaftMark
+	203, // 293: parley.v1.PledgeNotice.pledge:type_name -> parley.v1.Pledge
+	211, // 294: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
+	190, // 295: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
+	214, // 296: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	158, // 297: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	190, // 298: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	158, // 299: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	190, // 300: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	222, // 301: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	222, // 302: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	222, // 303: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	222, // 304: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	222, // 305: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	222, // 306: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	222, // 307: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	225, // 308: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	190, // 309: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	235, // 310: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	235, // 311: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	236, // 312: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	112, // 313: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	18,  // 314: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	236, // 315: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	245, // 316: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	18,  // 317: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	247, // 318: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	112, // 319: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	112, // 320: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	112, // 321: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	258, // 322: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	19,  // 323: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	222, // 324: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	263, // 325: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	88,  // 326: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	266, // 327: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	268, // 328: parley.v1.ErasureStatus.old_directories:type_name -> parley.v1.OldDirectory
+	112, // 329: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	112, // 330: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	273, // 331: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	111, // 332: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	273, // 333: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	102, // 334: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	105, // 335: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	281, // 336: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
+	280, // 337: parley.v1.Belongings.bot_items:type_name -> parley.v1.BotItems
+	102, // 338: parley.v1.Belongings.shared_invites:type_name -> parley.v1.OpenInvite
+	296, // 339: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
+	307, // 340: parley.v1.MailReply.failures:type_name -> parley.v1.MailFailureList
+	308, // 341: parley.v1.MailFailureList.list:type_name -> parley.v1.MailFailure
+	23,  // 342: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	28,  // 343: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	219, // 344: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	20,  // 345: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
+	294, // 346: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
+	21,  // 347: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	56,  // 348: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	168, // 349: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	215, // 350: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	217, // 351: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	181, // 352: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	181, // 353: parley.v1.Admin.BackUpNow:input_type -> parley.v1.BackupRequest
+	184, // 354: parley.v1.Admin.ReportTask:input_type -> parley.v1.Task
+	38,  // 355: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	41,  // 356: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	100, // 357: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	103, // 358: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	278, // 359: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	109, // 360: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	186, // 361: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	37,  // 362: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	30,  // 363: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	226, // 364: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	227, // 365: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	229, // 366: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	231, // 367: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	173, // 368: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	233, // 369: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	294, // 370: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
+	259, // 371: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	261, // 372: parley.v1.Admin.Reports:input_type -> parley.v1.ListReports
+	288, // 373: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	292, // 374: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	290, // 375: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	215, // 376: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	217, // 377: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	23,  // 378: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	29,  // 379: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	220, // 380: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	20,  // 381: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
+	296, // 382: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
+	22,  // 383: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	153, // 384: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	169, // 385: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	216, // 386: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	218, // 387: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	188, // 388: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	182, // 389: parley.v1.Admin.BackUpNow:output_type -> parley.v1.BackUpNowReply
+	185, // 390: parley.v1.Admin.ReportTask:output_type -> parley.v1.ReportTaskReply
+	39,  // 391: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	42,  // 392: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	101, // 393: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	158, // 394: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	158, // 395: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	110, // 396: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	187, // 397: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	158, // 398: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	27,  // 399: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	224, // 400: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	228, // 401: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	230, // 402: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	232, // 403: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	174, // 404: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	234, // 405: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	295, // 406: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
+	158, // 407: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	158, // 408: parley.v1.Admin.Reports:output_type -> parley.v1.Reply
+	289, // 409: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	158, // 410: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	291, // 411: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	216, // 412: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	218, // 413: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	378, // [378:414] is the sub-list for method output_type
+	342, // [342:378] is the sub-list for method input_type
+	342, // [342:342] is the sub-list for extension type_name
+	342, // [342:342] is the sub-list for extension extendee
+	0,   // [0:342] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -27741,6 +27819,7 @@ func file_parley_proto_init() {
 		(*Call_DismissReport)(nil),
 		(*Call_DeleteRoom)(nil),
 		(*Call_EraseUser)(nil),
+		(*Call_ReleaseName)(nil),
 		(*Call_SetRetention)(nil),
 		(*Call_ListErased)(nil),
 		(*Call_PreviewErasure)(nil),
@@ -27783,7 +27862,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      20,
-			NumMessages:   289,
+			NumMessages:   290,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -723,6 +723,7 @@ const (
 	Admin_Provider_FullMethodName       = "/parley.v1.Admin/Provider"
 	Admin_Mail_FullMethodName           = "/parley.v1.Admin/Mail"
 	Admin_Preview_FullMethodName        = "/parley.v1.Admin/Preview"
+	Admin_Reports_FullMethodName        = "/parley.v1.Admin/Reports"
 	Admin_ImportSite_FullMethodName     = "/parley.v1.Admin/ImportSite"
 	Admin_ImportMessages_FullMethodName = "/parley.v1.Admin/ImportMessages"
 	Admin_ReadImported_FullMethodName   = "/parley.v1.Admin/ReadImported"
@@ -773,6 +774,8 @@ type AdminClient interface {
 	Mail(ctx context.Context, in *MailRequest, opts ...grpc.CallOption) (*MailReply, error)
 	// Preview says what a command of an operator would erase, with all that was acknowledged before the call.
 	Preview(ctx context.Context, in *PreviewErasure, opts ...grpc.CallOption) (*Reply, error)
+	// Reports returns a page of all open moderation reports.
+	Reports(ctx context.Context, in *ListReports, opts ...grpc.CallOption) (*Reply, error)
 	// ImportSite describes what an import finds in the cluster, with all that was acknowledged before the call.
 	ImportSite(ctx context.Context, in *ImportSiteRequest, opts ...grpc.CallOption) (*ImportSiteReply, error)
 	// ImportMessages has the cluster store imported messages, and answers once this server has applied them.
@@ -1019,6 +1022,16 @@ func (c *adminClient) Preview(ctx context.Context, in *PreviewErasure, opts ...g
 	return out, nil
 }
 
+func (c *adminClient) Reports(ctx context.Context, in *ListReports, opts ...grpc.CallOption) (*Reply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Reply)
+	err := c.cc.Invoke(ctx, Admin_Reports_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminClient) ImportSite(ctx context.Context, in *ImportSiteRequest, opts ...grpc.CallOption) (*ImportSiteReply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ImportSiteReply)
@@ -1124,6 +1137,8 @@ type AdminServer interface {
 	Mail(context.Context, *MailRequest) (*MailReply, error)
 	// Preview says what a command of an operator would erase, with all that was acknowledged before the call.
 	Preview(context.Context, *PreviewErasure) (*Reply, error)
+	// Reports returns a page of all open moderation reports.
+	Reports(context.Context, *ListReports) (*Reply, error)
 	// ImportSite describes what an import finds in the cluster, with all that was acknowledged before the call.
 	ImportSite(context.Context, *ImportSiteRequest) (*ImportSiteReply, error)
 	// ImportMessages has the cluster store imported messages, and answers once this server has applied them.
@@ -1202,6 +1217,9 @@ func (UnimplementedAdminServer) Mail(context.Context, *MailRequest) (*MailReply,
 }
 func (UnimplementedAdminServer) Preview(context.Context, *PreviewErasure) (*Reply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Preview not implemented")
+}
+func (UnimplementedAdminServer) Reports(context.Context, *ListReports) (*Reply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Reports not implemented")
 }
 func (UnimplementedAdminServer) ImportSite(context.Context, *ImportSiteRequest) (*ImportSiteReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method ImportSite not implemented")
@@ -1578,6 +1596,24 @@ func _Admin_Preview_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Admin_Reports_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListReports)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).Reports(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_Reports_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).Reports(ctx, req.(*ListReports))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Admin_ImportSite_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ImportSiteRequest)
 	if err := dec(in); err != nil {
@@ -1724,6 +1760,10 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Preview",
 			Handler:    _Admin_Preview_Handler,
+		},
+		{
+			MethodName: "Reports",
+			Handler:    _Admin_Reports_Handler,
 		},
 		{
 			MethodName: "ImportSite",

@@ -120,7 +120,7 @@ func (v botView) findChannel(text string) (apiChannel, error) {
 }
 
 func (v botView) findConversation(w chat.Where) (apiChannel, error) {
-	sum, code := v.state.Find(v.bot, w)
+	sum, code := v.state.Describe(v.bot, w)
 	if code != chat.OK {
 		return apiChannel{}, errNoChannel
 	}

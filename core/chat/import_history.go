@@ -1,0 +1,61 @@
+package chat
+
+import "slices"
+
+// FinishLimitedImport is like FinishImport, for a private room that does not share its history. It preserves what each
+// member could read in the cluster that the room was exported from.
+type FinishLimitedImport struct {
+	Finish FinishImport
+	First  []uint64 // the first sequence number that each of Finish.Members may read
+}
+
+func (FinishLimitedImport) info() Info {
+	return Info{Kind: 254, Name: "finishlimitedimport", Level: SafeDefaults, From: FromOperators, Rate: Unlimited}
+}
+
+func (c FinishLimitedImport) appendTo(b []byte) []byte {
+	return appendSeqs(c.Finish.appendTo(b), c.First)
+}
+
+func (FinishLimitedImport) decode(r *reader) Command {
+	return FinishLimitedImport{FinishImport{}.decode(r).(FinishImport), readList(r, 1, r.number)}
+}
+
+func (c FinishLimitedImport) apply(s *State, x execution) {
+	r := s.roomByID(c.Finish.Conversation)
+	if r == nil || !r.importing { // the room is unknown or already finished
+		c.Finish.apply(s, x)
+		return
+	}
+	if c.Finish.Name == "" || !r.canLimitHistory(c.Finish.Members, c.First) {
+		x.out.Result = Result{Code: BadImport, Conversation: r.thread.id}
+		return
+	}
+	c.Finish.apply(s, x)
+	if x.out.Result.Code == OK {
+		s.restrictHistory(r, c.Finish.Members, c.First)
+	}
+}
+
+// canLimitHistory reports whether the room is private and first has a valid sequence number for each member.
+func (r *room) canLimitHistory(members []UID, first []uint64) bool {
+	outside := func(seq uint64) bool { return seq == 0 || seq > r.thread.last+1 }
+	return r.private && len(first) == len(members) && !slices.ContainsFunc(first, outside)
+}
+
+// restrictHistory lets each member of a newly imported room read it only from the corresponding element of first on.
+func (s *State) restrictHistory(r *room, members []UID, first []uint64) {
+	r.sharesHistory = false
+	s.touchRow(sharedHistoryTable, rowKey{uint64(r.thread.id)})
+	for i, uid := range members {
+		if m := r.member(s.byUID(uid)); m != nil {
+			s.grantHistory(m, first[i])
+		}
+	}
+}
+
+// grantHistory lets a member of a private room read from sequence number first on, which may precede the join.
+func (s *State) grantHistory(m *membership, first uint64) {
+	m.restoredHistory = m.joined + 1 - first
+	s.touchRow(restoredMemberTable, m.key())
+}
