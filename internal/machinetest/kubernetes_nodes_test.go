@@ -48,7 +48,7 @@ func TestChartOnControlPlane(t *testing.T) {
 		})
 	}
 	for name, try := range map[string]func(nodes){
-		"demanded-zones": nodes.demandZones, "from-0-5": nodes.upgradeOldChart, "dead-node": nodes.loseNode,
+		"demanded-zones": nodes.demandZones, "from-0-8": nodes.upgradeOldChart, "dead-node": nodes.loseNode,
 		"enlarge":          nodes.enlarge,
 		"refused-rollback": nodes.upgradeAfterRefusedRollback,
 	} {
@@ -159,11 +159,11 @@ func (n nodes) demandZones() {
 	n.wantZones("abc")
 }
 
-// upgradeOldChart begins with two volumes in one zone, and with values that lack all that came after 0.5.
+// upgradeOldChart begins with two volumes in one zone, and with the values that the 0.8 chart stores.
 func (n nodes) upgradeOldChart() {
-	const release05 = "0684fb0"
+	const release08 = "729201e7f"
 	old := filepath.Join(n.t.TempDir(), "chart.tar.gz")
-	host(n.t, "git", "-C", repository, "archive", "--prefix=parley-chat/", "-o", old, release05+":tools/package/chart")
+	host(n.t, "git", "-C", repository, "archive", "--prefix=parley-chat/", "-o", old, release08+":tools/package/chart")
 	n.addVolumes("a", "a", "b")
 	n.run(strings.Replace(n.helm("install"), "parley-chat-*.tgz", old, 1))
 	n.wantZones("aab")
